@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+	"time"
 )
 
 const (
@@ -41,10 +42,18 @@ func (p *programs) moreMembers(ctx context.Context, o Options) ([]Row, error) {
 		sending{conversations: 100, members: 10}, sending{conversations: 100, members: 100}, sending{conversations: 100, members: 1000})
 }
 
-// moreConvos compares 1,000 active conversations with 100,000.
-func (p *programs) moreConvos(ctx context.Context, o Options) ([]Row, error) {
-	return p.growth(ctx, o.Effort, []string{"1,000 active conversations of 10 members", "100,000 active conversations"},
-		sending{conversations: 1000, members: 10}, sending{conversations: 100_000, members: 10})
+// moreConvos compares 1,000 active conversations with 100,000. Creating them takes minutes, so
+// each side runs once, and long enough to include several updates of the unread counts.
+func (p *programs) moreConvos(ctx context.Context) ([]Row, error) {
+	var sides [2]samples
+	for i, count := range []int{1000, 100_000} {
+		s, err := p.run(ctx, sending{conversations: count, members: 10}, 30*time.Second)
+		if err != nil {
+			return nil, err
+		}
+		sides[i] = samples{rates: []float64{s.rate}, p99: []float64{s.p99}, errors: s.errors, firstErr: s.firstErr}
+	}
+	return []Row{compare("growth: 100,000 active conversations of 10 members / 1,000", .8, sides[1], sides[0])}, nil
 }
 
 // moreMessages compares databases of 100,000 and 10,000,000 stored messages.

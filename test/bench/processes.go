@@ -63,8 +63,8 @@ func (p *programs) build(ctx context.Context, from, to, packages string) error {
 	return err
 }
 
-// buildCommit builds the server of a commit in a temporary git worktree.
-func (p *programs) buildCommit(ctx context.Context, commit string) (server string, err error) {
+// buildCommit builds the programs of a commit in a temporary git worktree, and returns their folder.
+func (p *programs) buildCommit(ctx context.Context, commit string) (dir string, err error) {
 	tree := p.path("tree")
 	if _, err := output(ctx, "", nil, "git", "worktree", "add", "--detach", tree, commit); err != nil {
 		return "", err
@@ -73,8 +73,8 @@ func (p *programs) buildCommit(ctx context.Context, commit string) (server strin
 		_, gone := output(context.WithoutCancel(ctx), "", nil, "git", "worktree", "remove", "--force", tree)
 		err = errors.Join(err, gone)
 	}()
-	server = p.path("catbird-server-base")
-	return server, p.build(ctx, tree, server, "./cmd/catbird-server")
+	dir = p.path("base")
+	return dir, p.build(ctx, tree, dir+"/", "./cmd/...")
 }
 
 // output runs a program and returns its output.
@@ -92,7 +92,7 @@ func output(ctx context.Context, dir string, env []string, name string, args ...
 
 // sending describes a server and the messages that catbirdctl load sends to it.
 type sending struct {
-	server                 string   // the program; "": built from this source
+	programs               string   // their folder; "": built from this source
 	settings               []string // "NAME=value" each, in addition to the defaults with actors
 	database               string   // URL; "": each run uses a new database
 	conversations, members int
@@ -108,7 +108,7 @@ func (p *programs) run(ctx context.Context, s sending, d time.Duration) (out sam
 		}
 		defer func() { err = errors.Join(err, drop()) }()
 	}
-	node, stop, err := p.start(ctx, url, s.server, s.settings...)
+	node, stop, err := p.start(ctx, url, s.programs, s.settings...)
 	if err != nil {
 		return out, err
 	}
@@ -116,15 +116,15 @@ func (p *programs) run(ctx context.Context, s sending, d time.Duration) (out sam
 	return p.send(ctx, "http://"+node.Clients(), s, d)
 }
 
-// start starts a server as a process on the database at url. program "" is built from this
+// start starts a server as a process on the database at url. dir "" means the server of this
 // source. The caller must call stop, which kills the server.
-func (p *programs) start(ctx context.Context, url, program string, settings ...string) (node *harness.Node, stop func() error, err error) {
+func (p *programs) start(ctx context.Context, url, dir string, settings ...string) (node *harness.Node, stop func() error, err error) {
 	// Data of earlier runs is written to disk before this one begins.
 	if err := execute(ctx, p.postgres, "CHECKPOINT"); err != nil {
 		return nil, nil, err
 	}
 	const name = "bench"
-	nodes := harness.NewCluster(harness.Config{Program: cmp.Or(program, p.path("catbird-server")), Env: []string{
+	nodes := harness.NewCluster(harness.Config{Program: filepath.Join(cmp.Or(dir, p.dir), "catbird-server"), Env: []string{
 		"DATABASE_URL=" + url, "ENABLE_ACTOR_SYSTEM=true"}})
 	node, err = nodes.Start(ctx, harness.NodeConfig{Name: name, Env: settings})
 	return node, func() error {
@@ -135,7 +135,7 @@ func (p *programs) start(ctx context.Context, url, program string, settings ...s
 
 // send runs catbirdctl load, which also verifies that all messages are stored.
 func (p *programs) send(ctx context.Context, url string, s sending, d time.Duration) (sample, error) {
-	text, err := output(ctx, "", []string{"JWT_SECRET=" + harness.Secret}, p.path("catbirdctl"), "load", "--quiet", "--json", "--url="+url,
+	text, err := p.load(ctx, cmp.Or(s.programs, p.dir), url, "--quiet",
 		"--duration="+d.String(), "--clients=64", "--mix=sendMessage=1", "--size=1024", "--verify-timeout=1h",
 		"--conversations="+strconv.Itoa(s.conversations), "--members="+strconv.Itoa(s.members))
 	if err != nil {
@@ -150,6 +150,21 @@ func (p *programs) send(ctx context.Context, url string, s sending, d time.Durat
 		out.firstErr = r.Errors[0].Example
 	}
 	return out, nil
+}
+
+// load runs the load generator in dir and returns its report. In early commits it is a separate
+// program, catbird-load.
+func (p *programs) load(ctx context.Context, dir, url string, flags ...string) ([]byte, error) {
+	env := []string{"JWT_SECRET=" + harness.Secret}
+	separate, err := exec.LookPath(filepath.Join(dir, "catbird-load"))
+	if err != nil {
+		return output(ctx, "", env, filepath.Join(dir, "catbirdctl"), append([]string{"load", "--json", "--url=" + url}, flags...)...)
+	}
+	report := p.path("report.json")
+	if _, err := output(ctx, "", env, separate, append(flags, "--json="+report, url)...); err != nil {
+		return nil, err
+	}
+	return os.ReadFile(report)
 }
 
 // newDatabase creates a database. The caller must call drop.

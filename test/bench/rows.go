@@ -21,7 +21,7 @@ const (
 )
 
 // bytesOfRows measures P12: the size of messages, idempotency records and conversations in
-// PostgreSQL, with indexes, after a VACUUM. It has no bar.
+// PostgreSQL, with indexes, after a VACUUM.
 func bytesOfRows(ctx context.Context) (row Row, err error) {
 	server, err := servers.StartPostgres()
 	if err != nil {
@@ -64,12 +64,13 @@ func bytesOfRows(ctx context.Context) (row Row, err error) {
 	}
 	per := func(s map[string]int64, table string, n int) int64 { return s[table] / int64(n) }
 	records := (after["catbird_requests"] - before["catbird_requests"]) / sizedMessages
+	size := per(after, "messages", sizedMessages) + records
 	return Row{
 		Name: "P12 bytes of a message of 1 KiB with its idempotency key",
-		Ours: fmt.Sprint(per(after, "messages", sizedMessages) + records),
+		Ours: fmt.Sprint(size),
 		Other: fmt.Sprintf("a conversation %d, a member %d, its idempotency record %d",
 			per(before, "conversations", sizedGroups), per(before, "members", sizedGroups*sizedMembers), per(before, "catbird_requests", sizedGroups)),
-		Reached: true, Bar: "none",
+		Reached: size <= 1620, Bar: "<= 1620",
 		Comments: fmt.Sprintf("%d messages, %d conversations of %d, stored in %s", sizedMessages, sizedGroups, sizedMembers, time.Since(start).Round(time.Second)),
 	}, nil
 }

@@ -44,7 +44,7 @@ func Processes(ctx context.Context, o Options) (rows []Row, err error) {
 		}},
 		{"P13", o.wants("P13"), func() ([]Row, error) { return p.convoLists(ctx, o.Effort) }},
 		{growthMembers, grow(growthMembers), func() ([]Row, error) { return p.moreMembers(ctx, o) }},
-		{growthConvos, grow(growthConvos), func() ([]Row, error) { return p.moreConvos(ctx, o) }},
+		{growthConvos, grow(growthConvos), func() ([]Row, error) { return p.moreConvos(ctx) }},
 		{growthMessages, grow(growthMessages), func() ([]Row, error) { return p.moreMessages(ctx, o) }},
 	} {
 		if !figure.wanted {
@@ -111,10 +111,10 @@ func (p *programs) hot(ctx context.Context, e Effort) ([]Row, error) {
 	return []Row{compare("P2 sendMessage, one hot conversation of 10, actors on / off", 0, all[0], all[1])}, nil
 }
 
-// against compares this source with base, the server of another commit.
+// against compares this source with base, the programs of another commit.
 func (p *programs) against(ctx context.Context, o Options, base, name string, s sending) ([]Row, error) {
 	old := s
-	old.server = base
+	old.programs = base
 	all, err := alternate(ctx, o.Effort, p.side(s), p.side(old))
 	if err != nil {
 		return nil, err
