@@ -13,7 +13,7 @@
 //     notifications in this order. If one is missing, it reads the revision and the members
 //     again and sends [Changed].
 //   - A Hub compares all its subscriptions with the database when its connection to Redis
-//     was interrupted, when another node has crashed or reports a loss, and every few minutes.
+//     was interrupted, when the session of a node ends, when a node reports a loss, and every few minutes.
 //   - If a client reads slowly, [Changed] replaces the messages that do not fit its queue.
 //
 // A former member receives nothing after the commit that removed it: each revision names the

@@ -40,7 +40,7 @@ type subscribing struct {
 // joined is an account that was added to a conversation.
 type joined struct {
 	did, convo string
-	kind       Kind // Convo or Welcome
+	kind       Kind // Convo or Welcome; "": it may have joined
 }
 
 func (t *tasks) compare(c *convo) {
@@ -100,7 +100,7 @@ func (h *Hub) takeTasks(compareAll bool) (t tasks, wait time.Duration) {
 	now := time.Now()
 	t.behind = slices.DeleteFunc(t.behind, func(c *convo) bool {
 		switch {
-		case c.rev >= c.wantRev && c.seq >= c.wantSeq: // the notifications have arrived
+		case c.rev >= c.wantRev && c.seq >= c.wantSeq && !c.missesMember: // the notifications have arrived
 			c.due = time.Time{}
 			return true
 		case c.due.After(now):
@@ -108,7 +108,7 @@ func (h *Hub) takeTasks(compareAll bool) (t tasks, wait time.Duration) {
 			wait = min(wait, c.due.Sub(now))
 			return true
 		default:
-			c.due = time.Time{}
+			c.due, c.missesMember = time.Time{}, false
 			return false
 		}
 	})
@@ -215,9 +215,7 @@ func (h *Hub) compareAccounts(ctx context.Context) {
 func (h *Hub) compareLater(err error) {
 	if err != nil {
 		h.log.Warn("subscriptions not compared with the database", "error", err)
-		h.mu.Lock()
-		h.tasks.compareAll = true
-		h.mu.Unlock()
+		h.compareAll()
 	}
 }
 
@@ -238,12 +236,15 @@ func (h *Hub) read(ctx context.Context, r reading) error {
 		found, err := h.cfg.Store.Memberships(limited, r.dids, r.convos)
 		cancel()
 		if err != nil {
+			h.mu.Lock()
+			h.tasks.unused = append(h.tasks.unused, created...)
+			h.mu.Unlock()
 			return err
 		}
 		var channels []string
 		h.mu.Lock()
 		for i := range found {
-			if id := found[i].Convo; h.convos[id] == nil {
+			if id := found[i].Convo; h.convos[id] == nil && !found[i].Ended {
 				h.convos[id] = &convo{id: id, rev: -1}
 				created, channels = append(created, id), append(channels, convoChannel(id))
 			}
@@ -268,23 +269,38 @@ func (h *Hub) apply(r reading, found []persistence.Membership) {
 		convos[id] = true
 	}
 	type key struct{ did, convo string }
-	active := make(map[key]bool, len(found))
+	read := make(map[key]*persistence.Membership, len(found))
 	for i := range found {
-		active[key{found[i].DID, found[i].Convo}] = true
+		read[key{found[i].DID, found[i].Convo}] = &found[i]
 		h.add(r, &found[i])
 	}
 	for _, did := range r.dids {
 		for _, s := range h.accounts[did] {
 			for _, c := range slices.Clone(s.convos) {
-				if (r.convos == nil || convos[c.id]) && !active[key{did, c.id}] {
-					h.remove(c, s) // the notification was lost
-					s.put(h.encode(Event{Kind: Convo, Convo: c.id}))
+				if m := read[key{did, c.id}]; (r.convos == nil || convos[c.id]) && (m == nil || m.Ended) {
+					h.removeFormer(r, c, s, m)
 				}
 			}
 		}
 	}
 	for i := range found {
-		h.catchUp(r, &found[i])
+		if !found[i].Ended {
+			h.catchUp(r, &found[i])
+		}
+	}
+}
+
+// removeFormer handles a subscriber who is not a member any more. m may be nil.
+func (h *Hub) removeFormer(r reading, c *convo, s *Subscription, m *persistence.Membership) {
+	if !r.final { // the notification with the removing commit may be on its way
+		c.missesMember = true
+		h.expect(c, 0, 0)
+		return
+	}
+	h.remove(c, s)
+	s.put(h.encode(Event{Kind: Convo, Convo: c.id}))
+	if m != nil && m.Seq > c.seq {
+		s.put(h.encode(Event{Kind: Changed, Convo: c.id, Epoch: m.Epoch, Seq: m.Seq}))
 	}
 }
 
@@ -299,26 +315,38 @@ func (h *Hub) announce(c *convo, e Event) {
 	}
 }
 
-// add adds the subscriptions of an account to a conversation.
+// add adds the subscriptions of an account to a conversation, and announces what was stored
+// before.
 func (h *Hub) add(r reading, m *persistence.Membership) {
 	c := h.convos[m.Convo]
 	kind := Convo
 	if r.added[joined{m.DID, m.Convo, Welcome}] {
 		kind = Welcome
 	}
+	notified := r.added[joined{m.DID, m.Convo, kind}]
 	for _, s := range h.accounts[m.DID] {
-		if slices.Contains(s.convos, c) {
+		stored := Event{Kind: Changed, Convo: m.Convo, Epoch: m.Epoch, Seq: m.Seq}
+		switch subscribed := slices.Contains(s.convos, c); {
+		case subscribed && kind == Welcome:
+			stored.Seq = 0
+		case subscribed, m.Ended && !notified:
 			continue
-		}
-		if c.leftRev > m.Rev { // the account may have left since
+		case m.Ended: // added and removed in quick succession
+		case c.leftRev > m.Rev: // the account may have left since
 			h.tasks.joined = append(h.tasks.joined, joined{m.DID, m.Convo, kind})
 			h.signal()
 			return
+		default:
+			c.members = append(c.members, membership{s, m.Rev})
+			s.convos = append(s.convos, c)
+			stored.Epoch, stored.Seq = max(m.Epoch, c.epoch), max(m.Seq, c.seq)
 		}
-		c.members = append(c.members, membership{s, m.Rev})
-		s.convos = append(s.convos, c)
-		if s.registered {
-			s.put(h.encode(Event{Kind: kind, Convo: c.id}))
+		if !s.registered { // the client lists its conversations after Ready
+			continue
+		}
+		s.put(h.encode(Event{Kind: kind, Convo: m.Convo}))
+		if stored.Seq > 0 {
+			s.put(h.encode(stored))
 		}
 	}
 }
@@ -328,7 +356,7 @@ func (h *Hub) catchUp(r reading, m *persistence.Membership) {
 	c := h.convos[m.Convo]
 	switch {
 	case c.rev < 0: // nobody was subscribed before
-		c.rev, c.seq = m.Rev, m.Seq
+		c.advance(m.Rev, m.Seq, m.Epoch)
 	case m.Rev <= c.rev && m.Seq <= c.seq:
 		return
 	case r.final:
@@ -339,7 +367,7 @@ func (h *Hub) catchUp(r reading, m *persistence.Membership) {
 		if m.Seq > c.seq {
 			h.announce(c, Event{Kind: Changed, Convo: c.id, Epoch: m.Epoch, Seq: m.Seq})
 		}
-		c.rev, c.seq = max(c.rev, m.Rev), max(c.seq, m.Seq)
+		c.advance(m.Rev, m.Seq, m.Epoch)
 	default: // the notifications may be on their way
 		h.expect(c, m.Rev, m.Seq)
 		return

@@ -1,11 +1,11 @@
 package events
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -57,6 +57,7 @@ type Hub struct {
 	closed   bool
 	wake     chan struct{} // for follow; has a buffer of 1
 
+	stopped    <-chan struct{}
 	stop       context.CancelFunc
 	background sync.WaitGroup
 	open       sync.WaitGroup // subscriptions
@@ -67,14 +68,19 @@ type convo struct {
 	id string
 	// rev and seq are those of the last write that the subscribers know of. rev is -1 until
 	// the conversation was read.
-	rev, seq int64
-	leftRev  int64 // of the last write after which somebody was not a member any more
-	members  []membership
-	early    []*notification // whose predecessors have not arrived, by rev
+	rev, seq, epoch int64
+	leftRev         int64 // of the last write after which somebody was not a member any more
+	members         []membership
+	early           []*notification // whose predecessors have not arrived, by rev
 
 	// The database had this rev and seq, which had not arrived at that time.
 	wantRev, wantSeq int64
+	missesMember     bool      // the database did not list a subscriber as a member
 	due              time.Time // when to read it again; zero: never
+}
+
+func (c *convo) advance(rev, seq, epoch int64) {
+	c.rev, c.seq, c.epoch = max(c.rev, rev), max(c.seq, seq), max(c.epoch, epoch)
 }
 
 // membership is a subscription to a conversation. It receives what was written after rev, at
@@ -98,11 +104,15 @@ func New(cfg Config) *Hub {
 // Start begins to publish and to receive.
 func (h *Hub) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
-	h.stop = cancel
+	h.stopped, h.stop = ctx.Done(), cancel
 	h.background.Go(func() { h.publisher.run(ctx) })
 	h.background.Go(func() { h.follow(ctx) })
 	if h.cfg.Channels != nil {
-		h.background.Go(func() { h.cfg.Channels.Run(ctx, h.receiveMessage, h.compareAll) })
+		h.background.Go(func() {
+			if h.join(ctx, []string{allChannel}) == nil { // fails only if the hub stops
+				h.cfg.Channels.Run(ctx, h.receiveMessage, h.compareAll)
+			}
+		})
 	}
 }
 
@@ -132,21 +142,24 @@ func (h *Hub) Drain(over time.Duration) {
 	h.closed = true
 	for _, subscriptions := range h.accounts {
 		for _, s := range subscriptions {
-			s.reconnect(rand.N(over + 1))
+			s.Reconnect(over)
 		}
 	}
 }
 
+var errDraining = conversation.NewError(conversation.Draining, "this node is shutting down; connect again")
+
 // Subscribe registers a subscription to everything that concerns an account. The caller
 // starts it with [Subscription.Start], and must close it. It returns an error if the
-// database is unavailable.
-func (h *Hub) Subscribe(ctx context.Context, did string) (*Subscription, error) {
-	s := &Subscription{hub: h, did: did}
+// database is unavailable. session is the hash of the access token whose deletion ends the
+// subscription.
+func (h *Hub) Subscribe(ctx context.Context, did string, session []byte) (*Subscription, error) {
+	s := &Subscription{hub: h, did: did, session: session}
 	h.mu.Lock()
 	switch {
 	case h.closed:
 		h.mu.Unlock()
-		return nil, conversation.NewError(conversation.Draining, "this node is shutting down; connect again")
+		return nil, errDraining
 	case len(h.accounts[did]) >= maxSubscriptions:
 		h.mu.Unlock()
 		return nil, conversation.NewError(conversation.Overloaded, "this account has too many subscriptions")
@@ -160,6 +173,8 @@ func (h *Hub) Subscribe(ctx context.Context, did string) (*Subscription, error) 
 	var err error
 	select {
 	case err = <-registered:
+	case <-h.stopped:
+		err = errDraining
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
@@ -177,8 +192,8 @@ func (h *Hub) SendEphemeral(ctx context.Context, convo, sender string, payload [
 	if err != nil {
 		return fmt.Errorf("send an ephemeral payload: %w", err)
 	}
-	for _, m := range found { // none if the sender has left
-		h.publisher.add(notification{Convo: convo, Rev: m.Rev, Sender: sender, Payload: payload})
+	if len(found) > 0 && !found[0].Ended {
+		h.publisher.add(notification{Convo: convo, Rev: found[0].Rev, Sender: sender, Payload: payload})
 	}
 	return nil
 }
@@ -233,6 +248,12 @@ func (h *Hub) receiveForAccount(n *notification) {
 	subscriptions := h.accounts[n.DID]
 	switch {
 	case len(subscriptions) == 0:
+	case n.Session != nil:
+		for _, s := range subscriptions {
+			if bytes.Equal(s.session, n.Session) {
+				s.finish()
+			}
+		}
 	case n.Kind == Read:
 		e := h.encode(Event{Kind: Read, Convo: n.Convo, Seq: n.Seq})
 		for _, s := range subscriptions {
@@ -285,7 +306,7 @@ func (h *Hub) deliverEarly(c *convo) {
 // deliver passes the next write of a conversation to its subscribers. Members who have left
 // with it receive the rows up to the commit that removed them, and nothing after it.
 func (h *Hub) deliver(c *convo, n *notification) {
-	c.rev, c.seq = n.Rev, max(c.seq, n.Seq)
+	c.advance(n.Rev, n.Seq, n.Epoch)
 	if len(n.Members) > 0 {
 		h.send(c, n, Event{Kind: Convo, Convo: c.id})
 	}
@@ -298,7 +319,9 @@ func (h *Hub) deliver(c *convo, n *notification) {
 	c.leftRev = n.Rev
 	for _, m := range slices.Clone(c.members) {
 		if n.Rev > m.rev && n.member(m.s.did) != nil {
-			h.remove(c, m.s) // one who has joined again is added by follow
+			h.remove(c, m.s)
+			h.tasks.joined = append(h.tasks.joined, joined{did: m.s.did, convo: c.id}) // it may have joined again
+			h.signal()
 		}
 	}
 }

@@ -2,6 +2,7 @@ package events
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -130,7 +131,7 @@ func (e *env) stop() {
 
 func (e *env) subscribe(did string, c *client) *Subscription {
 	e.t.Helper()
-	s, err := e.hub.Subscribe(e.t.Context(), did)
+	s, err := e.hub.Subscribe(e.t.Context(), did, nil)
 	if err != nil {
 		e.t.Fatal(err)
 	}
@@ -184,11 +185,11 @@ func TestLostNotificationIsAnnounced(t *testing.T) {
 	})
 }
 
-// stalledSessions ends every session.
-type stalledSessions struct{ persistence.Store }
+// endingSessions is a store in which the previous session has ended at each call.
+type endingSessions struct{ persistence.Store }
 
-func (stalledSessions) EndStalledSession(context.Context, string, int64) (bool, error) {
-	return true, nil
+func (endingSessions) LiveSessions(context.Context) ([]persistence.Session, error) {
+	return []persistence.Session{{ID: rand.Text()}}, nil
 }
 
 func TestLossesOfACrashedNodeAreAnnounced(t *testing.T) {
@@ -197,8 +198,11 @@ func TestLossesOfACrashedNodeAreAnnounced(t *testing.T) {
 		defer e.stop()
 		defer e.subscribe(alice, a).Close()
 		e.db.write()
-		if _, err := NewStore(stalledSessions{}, e.hub).EndStalledSession(t.Context(), "crashed", 1); err != nil {
-			t.Fatal(err)
+		store := NewStore(endingSessions{}, e.hub)
+		for range 2 {
+			if _, err := store.LiveSessions(t.Context()); err != nil {
+				t.Fatal(err)
+			}
 		}
 		time.Sleep(time.Second)
 		expect(t, a, "ready convo changed:6")
@@ -354,7 +358,7 @@ func TestSubscribeWithoutDatabase(t *testing.T) {
 		e := newEnv(t)
 		defer e.stop()
 		e.db.err = persistence.ErrUnavailable
-		if _, err := e.hub.Subscribe(t.Context(), alice); err == nil {
+		if _, err := e.hub.Subscribe(t.Context(), alice, nil); err == nil {
 			t.Fatal("subscribed without the database")
 		}
 		synctest.Wait()
@@ -390,7 +394,7 @@ func TestStopEndsSubscriptions(t *testing.T) {
 			s.Close()
 		}()
 		e.stop()
-		if _, err := e.hub.Subscribe(t.Context(), alice); conversation.CodeOf(err) != conversation.Draining {
+		if _, err := e.hub.Subscribe(t.Context(), alice, nil); conversation.CodeOf(err) != conversation.Draining {
 			t.Errorf("subscribing to a stopped hub: %v", err)
 		}
 	})

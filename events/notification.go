@@ -26,6 +26,9 @@ type notification struct {
 	DID  string `cbor:"7,keyasint,omitempty"`
 	Kind Kind   `cbor:"8,keyasint,omitempty"`
 
+	// With DID: the hash of an access token that was deleted.
+	Session []byte `cbor:"12,keyasint,omitempty"`
+
 	// A payload of a member that is not stored. It was sent when the conversation had Rev.
 	Sender  string `cbor:"10,keyasint,omitempty"`
 	Payload []byte `cbor:"11,keyasint,omitempty"`
@@ -96,7 +99,7 @@ func (r *row) event(convo string) Event {
 
 // size returns about how much memory n needs.
 func (n *notification) size() int {
-	size := 256 + 64*len(n.Members)
+	size := 256 + 64*len(n.Members) + len(n.Payload)
 	for i := range n.Rows {
 		size += 256 + len(n.Rows[i].Ciphertext)
 	}

@@ -2,6 +2,7 @@ package events
 
 import (
 	"context"
+	"sync"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -12,10 +13,16 @@ import (
 type Store struct {
 	persistence.Store
 	hub *Hub
+	// Sent is called for each stored application message, at least once. It must not block, and
+	// may be nil.
+	Sent func(convo, sender string, seq int64)
+
+	mu    sync.Mutex
+	nodes map[string]bool // the sessions that were live when they were last read
 }
 
 // NewStore returns a Store that publishes through hub.
-func NewStore(s persistence.Store, hub *Hub) *Store { return &Store{s, hub} }
+func NewStore(s persistence.Store, hub *Hub) *Store { return &Store{Store: s, hub: hub} }
 
 // Append implements [persistence.Appends].
 func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
@@ -33,8 +40,8 @@ func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) 
 func (s *Store) Lookup(ctx context.Context, convos []string, requests []persistence.RequestKey) ([]*conversation.PriorResult, error) {
 	found, err := s.Store.Lookup(ctx, convos, requests)
 	for i, prior := range found {
-		if prior != nil {
-			s.hub.publisher.add(notification{Convo: convos[i], Compare: true})
+		if prior != nil && convos[i] != "" {
+			s.republish(ctx, convos[i], requests[i].Caller, requests[i].Endpoint, prior.Result.Seq)
 		}
 	}
 	return found, err
@@ -49,7 +56,7 @@ func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env 
 	}
 	result, err := s.Store.ExecuteDirect(ctx, r, env)
 	if err == nil && !stored { // by an earlier attempt, which may not have published it
-		s.hub.publisher.add(notification{Convo: r.Convo, Compare: true})
+		s.republish(ctx, r.Convo, r.Caller, r.Command.Op(), result.Seq)
 	}
 	return result, err
 }
@@ -57,7 +64,11 @@ func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env 
 // Create implements [persistence.Appends].
 func (s *Store) Create(ctx context.Context, c persistence.CreateRequest) (response []byte, repeated bool, err error) {
 	response, repeated, err = s.Store.Create(ctx, c)
-	if err == nil && !repeated {
+	switch {
+	case err != nil:
+	case repeated:
+		s.republish(ctx, c.Request.Convo, c.Request.Caller, conversation.OpCreate, 0)
+	default:
 		s.publish(c.Batch)
 	}
 	return response, repeated, err
@@ -75,14 +86,41 @@ func (s *Store) Claim(ctx context.Context, session string, ids []string) ([]pers
 	return claims, err
 }
 
-// EndStalledSession implements [persistence.Sessions]. The node may have crashed before it
-// published what it had stored.
-func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (ended bool, err error) {
-	ended, err = s.Store.EndStalledSession(ctx, id, seen)
-	if ended {
-		s.hub.publisher.add(notification{Compare: true})
+// LiveSessions implements [persistence.Sessions]. Every node calls it regularly. A node whose
+// session has ended may not have published everything that it stored.
+func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error) {
+	sessions, err := s.Store.LiveSessions(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return ended, err
+	live := make(map[string]bool, len(sessions))
+	for _, session := range sessions {
+		live[session.ID] = true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id := range s.nodes {
+		if !live[id] {
+			s.hub.compareAll()
+		}
+	}
+	s.nodes = live
+	return sessions, nil
+}
+
+// DeleteAccessTokens implements [persistence.AccessTokens]. It ends their subscriptions.
+func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []byte) ([]persistence.AccessToken, error) {
+	deleted, err := s.Store.DeleteAccessTokens(ctx, account, hash)
+	if err == nil {
+		s.endSessions(deleted)
+	}
+	return deleted, err
+}
+
+func (s *Store) endSessions(deleted []persistence.AccessToken) {
+	for _, t := range deleted {
+		s.hub.publisher.add(notification{DID: t.DID, Session: t.Hash})
+	}
 }
 
 // ResetUnread implements [persistence.Appends].
@@ -97,6 +135,11 @@ func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64
 // publish publishes a stored write: to the members, and to the accounts that have joined.
 func (s *Store) publish(wb *conversation.WriteBatch) {
 	s.hub.publisher.add(notificationOf(wb))
+	for i := range wb.Rows {
+		if r := &wb.Rows[i]; s.Sent != nil && r.Kind == conversation.KindApp {
+			s.Sent(wb.Convo, r.Sender, r.Seq)
+		}
+	}
 	for _, m := range wb.Members {
 		if !m.Joined || m.Left {
 			continue
@@ -110,5 +153,24 @@ func (s *Store) publish(wb *conversation.WriteBatch) {
 			}
 		}
 		s.hub.publisher.add(notification{Convo: wb.Convo, DID: m.DID, Kind: kind})
+	}
+}
+
+// republish announces a write that an earlier attempt stored, perhaps without publishing it.
+func (s *Store) republish(ctx context.Context, convo, caller string, op conversation.Op, seq int64) {
+	s.hub.publisher.add(notification{Convo: convo, Compare: true})
+	switch op {
+	case conversation.OpSend:
+		if s.Sent != nil {
+			s.Sent(convo, caller, seq)
+		}
+	case conversation.OpCreate, conversation.OpAddMembers: // new members do not receive the conversation's channel yet
+		view, err := s.Convo(ctx, convo, caller)
+		if err != nil && conversation.CodeOf(err) == "" {
+			s.hub.publisher.add(notification{Compare: true})
+		}
+		for _, m := range view.Members {
+			s.hub.publisher.add(notification{Convo: convo, DID: m.DID})
+		}
 	}
 }

@@ -25,21 +25,22 @@ type Conn interface {
 
 // Subscription receives everything that concerns one account.
 type Subscription struct {
-	hub *Hub
-	did string
-
+	hub     *Hub
+	did     string
+	session []byte
 	// The lock of the hub guards these.
 	convos     []*convo
 	registered bool
 
-	mu      sync.Mutex
-	conn    Conn // nil before Start
-	queue   []*encodedEvent
-	bytes   int
-	behind  map[string]*summary // by conversation; nil unless the queue has overflowed
-	writing bool                // write runs
-	ended   bool
-	writer  sync.WaitGroup
+	mu        sync.Mutex
+	conn      Conn // nil before Start
+	queue     []*encodedEvent
+	bytes     int
+	behind    map[string]*summary // by conversation; nil unless the queue has overflowed
+	writing   bool                // write runs
+	finishing bool                // the connection ends when the queue is empty
+	ended     bool
+	writer    sync.WaitGroup
 }
 
 // encodedEvent is an event with its encoding, which all subscribers share.
@@ -106,18 +107,25 @@ func (s *Subscription) end() {
 
 // Reconnect asks the client to connect again, and closes the connection after a random time of
 // at most within.
-func (s *Subscription) Reconnect(within time.Duration) { s.reconnect(rand.N(within + 1)) }
-
-func (s *Subscription) reconnect(after time.Duration) {
+func (s *Subscription) Reconnect(within time.Duration) {
+	after := rand.N(within + 1)
 	s.put(s.hub.encode(Event{Kind: Reconnect, After: after}))
-	time.AfterFunc(after, s.end)
+	time.AfterFunc(after, s.finish)
+}
+
+// finish closes the connection after the events that are queued. It never blocks.
+func (s *Subscription) finish() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.finishing = true
+	s.startWriter()
 }
 
 // put queues an event. It never blocks.
 func (s *Subscription) put(e *encodedEvent) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ended {
+	if s.ended || s.finishing {
 		return
 	}
 	if s.behind == nil && (len(s.queue) >= maxPending || s.bytes+len(e.data) > maxPendingBytes) {
@@ -192,18 +200,18 @@ func (s *Subscription) startWriter() {
 // write writes until nothing is queued: an idle subscription has no goroutine and no buffer.
 func (s *Subscription) write() {
 	for {
-		events := s.take()
+		events, last := s.take()
+		if events != nil && s.conn.Write(events) != nil || last {
+			s.end()
+		}
 		if events == nil {
 			return
-		}
-		if s.conn.Write(events) != nil {
-			s.end()
 		}
 	}
 }
 
 // take returns what is queued. nil: the writer ends.
-func (s *Subscription) take() (events [][]byte) {
+func (s *Subscription) take() (events [][]byte, last bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.queue {
@@ -216,5 +224,5 @@ func (s *Subscription) take() (events [][]byte) {
 	}
 	s.queue, s.bytes, s.behind = nil, 0, nil
 	s.writing = events != nil
-	return events
+	return events, s.finishing
 }

@@ -100,8 +100,11 @@ type Reads interface {
 	// Convos returns a page of the caller's conversations.
 	Convos(ctx context.Context, q ConvosQuery) (ConvosPage, error)
 	// Memberships returns the active memberships of accounts: in all conversations, or only
-	// in convos unless that is nil.
+	// in convos unless that is nil. With convos it also returns memberships that have ended.
 	Memberships(ctx context.Context, dids, convos []string) ([]Membership, error)
+	// Unread returns the active members who have an unread message up to seqs[i] in
+	// convos[i]. It reads each member and each recent message once.
+	Unread(ctx context.Context, convos []string, seqs []int64) ([]UnreadCount, error)
 	// Convo returns one conversation.
 	Convo(ctx context.Context, convo, caller string) (ConvoView, error)
 	// Welcome returns the caller's newest unconsumed welcome and marks it as fetched.
@@ -133,8 +136,9 @@ type AccessTokens interface {
 	// FindAccessToken returns the DID that a token was stored for, and how much longer the
 	// token is valid. did is "" if there is no valid token.
 	FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error)
-	// DeleteAccessTokens deletes one token of an account, or all of them if hash is nil.
-	DeleteAccessTokens(ctx context.Context, account string, hash []byte) error
+	// DeleteAccessTokens deletes one token of an account, or all of them if hash is nil. It
+	// returns the deleted tokens.
+	DeleteAccessTokens(ctx context.Context, account string, hash []byte) ([]AccessToken, error)
 }
 
 // Operations are for operators and maintenance.

@@ -163,11 +163,24 @@ type MemberView struct {
 	JoinedAt time.Time
 }
 
-// Membership is an active membership, with the state of the conversation at that time.
+// Membership is a membership, with the state of the conversation when it was read.
 type Membership struct {
 	DID, Convo string
-	Epoch, Seq int64
+	Epoch, Seq int64 // of the last row that the member may read
 	Rev        int64 // see [conversation.WriteBatch]
+	Ended      bool
+}
+
+// UnreadCount is the number of all unread messages of a member.
+type UnreadCount struct {
+	DID, Convo string
+	Count      int64
+}
+
+// AccessToken identifies the session of an API client.
+type AccessToken struct {
+	Hash []byte // SHA-256 of the token
+	DID  string
 }
 
 // ConvosQuery requests a page of the caller's active conversations by their last

@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -52,6 +53,7 @@ type Verifier interface {
 	Verify(ctx context.Context, token, nsid string, admit func(caller string) error) (caller string, err error)
 	CreateAccessToken(ctx context.Context, caller string) (token string, expires time.Time, err error)
 	DeleteAccessTokens(ctx context.Context, caller, token string) error
+	Forget(hash [sha256.Size]byte)
 }
 
 // Config configures a [Router]. Dispatcher, Store, Verifier and Events are required.

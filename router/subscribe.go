@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"net/http"
@@ -57,8 +58,15 @@ func (rt *Router) subscribeEvents(r *request, _ *subscribeEventsInput) error {
 	if !websocket.IsWebSocketUpgrade(r.http) {
 		return conversation.NewError(conversation.InvalidRequest, "subscribeEvents needs a WebSocket")
 	}
-	s, err := rt.config.Events.Subscribe(r.ctx, r.caller)
+	session := sha256.Sum256([]byte(r.token))
+	s, err := rt.config.Events.Subscribe(r.ctx, r.caller, session[:])
 	if err != nil {
+		return err
+	}
+	// From here on, the end of the session ends the subscription. The cache could hide an earlier end.
+	rt.config.Verifier.Forget(session)
+	if err := rt.checkSession(r.ctx, r.token); err != nil {
+		s.Close()
 		return err
 	}
 	ws, err := upgrader.Upgrade(r.writer, r.http, http.Header{headerRequestID: {r.tracing.id}})
@@ -82,11 +90,14 @@ func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, 
 	var ping *time.Timer
 	opened := time.Now()
 	ping = time.AfterFunc(maxConnectionAge, func() {
-		if time.Since(opened) > maxConnectionAge || rt.sessionEnded(token) {
+		ctx, cancel := context.WithTimeout(context.Background(), eventTimeout)
+		defer cancel()
+		switch {
+		case conversation.CodeOf(rt.checkSession(ctx, token)) == conversation.ExpiredToken:
+			s.Reconnect(0)
+		case time.Since(opened) > maxConnectionAge:
 			s.Reconnect(pingInterval)
-			return
-		}
-		if ws.WriteControl(websocket.PingMessage, nil, time.Now().Add(eventTimeout)) == nil {
+		case ws.WriteControl(websocket.PingMessage, nil, time.Now().Add(eventTimeout)) == nil:
 			ping.Reset(pingInterval)
 		}
 	})
@@ -100,15 +111,13 @@ func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, 
 	}
 }
 
-// sessionEnded reports whether token is an access token that has expired or was deleted.
-func (rt *Router) sessionEnded(token string) bool {
+// checkSession returns ExpiredToken for an access token that has expired or was deleted.
+func (rt *Router) checkSession(ctx context.Context, token string) error {
 	if !auth.IsAccessToken(token) {
-		return false
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), eventTimeout)
-	defer cancel()
 	_, err := rt.config.Verifier.Verify(ctx, token, Prefix+"subscribeEvents", nil)
-	return conversation.CodeOf(err) == conversation.ExpiredToken
+	return err
 }
 
 // eventConn is the [events.Conn] of a WebSocket. It writes frames that are encoded once for
@@ -190,8 +199,8 @@ func protocolToken(h http.Header) string {
 
 // frame is the envelope of an event.
 type frame struct {
-	Type    events.Kind `json:"$type"`
-	Payload any         `json:"payload"`
+	Type    string `json:"$type"` // "message" for every kind of event
+	Payload any    `json:"payload"`
 }
 
 // The payloads of events. Their $type is the name of the event after a #.
@@ -250,7 +259,7 @@ type eventMessage struct {
 func EncodeEvent(e events.Event) []byte {
 	b := buffers.Get().(*bytes.Buffer)
 	defer putBuffer(b)
-	if err := encode(b, frame{e.Kind, payload(e)}); err != nil {
+	if err := encode(b, frame{"message", payload(e)}); err != nil {
 		panic("router: cannot encode an event: " + err.Error()) // impossible: the structs have only plain fields
 	}
 	return textFrame(b.Bytes())

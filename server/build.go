@@ -14,6 +14,7 @@ import (
 	"catbird/cluster/membership"
 	"catbird/cluster/transport"
 	"catbird/events"
+	"catbird/events/push"
 	"catbird/internal/shutdown"
 	"catbird/persistence/redis"
 	"catbird/router"
@@ -47,6 +48,9 @@ func (s *Server) build(ctx context.Context, log *slog.Logger, documents http.Rou
 		return err
 	}
 	s.buildEvents(log)
+	if err := s.buildPush(log); err != nil {
+		return err
+	}
 	if err := s.buildCluster(log); err != nil {
 		return err
 	}
@@ -94,6 +98,25 @@ func (s *Server) buildEvents(log *slog.Logger) {
 	s.published = events.NewStore(s.store, s.events)
 	s.events.Start()
 	s.hooks.Add("events", 0, s.events.Stop)
+}
+
+// buildPush starts reporting unread messages, if a webhook is configured.
+func (s *Server) buildPush(log *slog.Logger) error {
+	if s.cfg.Push.URL == "" {
+		return nil
+	}
+	webhook, err := push.NewWebhook(s.cfg.Push.URL.Reveal(), s.cfg.Push.Secret.Reveal())
+	if err != nil {
+		return fmt.Errorf("PUSH_WEBHOOK_SECRET: %w", err)
+	}
+	notifier := push.Start(push.Config{Store: s.store, Send: webhook.Send, Logger: log.With("component", "events"), Registerer: s.registry})
+	s.published.Sent = notifier.Add
+	s.hooks.Add("push notifications", s.cfg.Drain.Timeout/3, func(ctx context.Context) error {
+		notifier.Stop(ctx)
+		webhook.Close()
+		return nil
+	})
+	return nil
 }
 
 func (s *Server) buildCluster(log *slog.Logger) error {

@@ -41,7 +41,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	verifier, err := auth.New(auth.Config{
 		JWTSecret: []byte(s.cfg.Auth.JWTSecret), Resolver: resolver, ServiceDID: s.cfg.Auth.ServiceDID,
 		EnforceLXM: bool(s.cfg.Auth.EnforceLXM), EnforceJTI: bool(s.cfg.Auth.EnforceJTI),
-		JTITTL: time.Duration(s.cfg.Auth.JTITTL) * time.Second, UsedTokens: usedTokens, AccessTokens: s.store,
+		JTITTL: time.Duration(s.cfg.Auth.JTITTL) * time.Second, UsedTokens: usedTokens, AccessTokens: s.published,
 		Logger: log, Registerer: s.registry,
 	})
 	if err != nil {

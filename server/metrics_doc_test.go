@@ -138,7 +138,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 			always = append(always, s)
 		}
 	}
-	clustered, traced, signed := sections["Only in a cluster"], sections["Only with traces"], sections["Only without development tokens"]
+	clustered, traced, signed := sections["Only in a cluster"], sections["Only with traces or push notifications"], sections["Only without development tokens"]
 	if min(len(always), len(clustered), len(traced), len(signed)) == 0 {
 		t.Fatalf("sections are missing: %v", slices.Collect(maps.Keys(sections)))
 	}
@@ -148,7 +148,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 	})
 	t.Run("clustered", func(t *testing.T) {
 		where, traces := harness.Postgres(servers.Postgres(t)), tracesTo(otlp.Start(t))
-		nodes := harness.StartCluster(t, servers.Redis(t), func(c *config.Config) { where(c); traces(c) }, "a", "b")
+		nodes := harness.StartCluster(t, servers.Redis(t), func(c *config.Config) { where(c); traces(c); pushTo("http://127.0.0.1:1")(c) }, "a", "b")
 		c := harness.Client(t, nil, nodes[0].URL)
 		g := ownedBy(t, nodes[0], c, "b") // metrics about another node exist after the first call
 		if _, err := c.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte{1}}); err != nil {

@@ -2,7 +2,6 @@ package catbird
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -101,8 +100,10 @@ func (a *Caller) OpenEvents(ctx context.Context) (*Events, error) {
 // Next returns the next event. After an error, the connection has ended.
 func (e *Events) Next() (Event, error) {
 	var frame struct {
-		Type    string          `json:"$type"`
-		Payload json.RawMessage `json:"payload"`
+		Payload struct {
+			Type string `json:"$type"`
+			Event
+		} `json:"payload"`
 	}
 	if err := e.ws.SetReadDeadline(time.Now().Add(eventTimeout)); err != nil {
 		return Event{}, fmt.Errorf("receive an event: %w", err)
@@ -110,10 +111,8 @@ func (e *Events) Next() (Event, error) {
 	if err := e.ws.ReadJSON(&frame); err != nil {
 		return Event{}, fmt.Errorf("receive an event: %w", err)
 	}
-	event := Event{Kind: frame.Type}
-	if err := json.Unmarshal(frame.Payload, &event); err != nil {
-		return Event{}, fmt.Errorf("decode an event: %w", err)
-	}
+	event := frame.Payload.Event
+	_, event.Kind, _ = strings.Cut(frame.Payload.Type, "#")
 	return event, nil
 }
 

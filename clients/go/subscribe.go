@@ -42,6 +42,10 @@ func (a *Caller) Subscribe(ctx context.Context, known map[string]int64, handle f
 		case ready:
 			wait = firstReconnect
 		}
+		if s.moving { // the server has already spread the reconnects of its clients
+			s.moving = false
+			continue
+		}
 		if err := sleep(ctx, rand.N(wait)); err != nil {
 			return err
 		}
@@ -59,6 +63,7 @@ type subscription struct {
 	a      *Caller
 	known  map[string]int64
 	listed bool // known has all conversations of the first connection
+	moving bool // the server has asked to reconnect
 	handle func(Event) error
 }
 
@@ -103,6 +108,9 @@ func (s *subscription) receive(ctx context.Context, e Event) error {
 			return s.pass(e)
 		}
 		return s.fetch(ctx, e.ConvoID, e.Message.Seq)
+	case EventReconnect:
+		s.moving = true
+		return s.pass(e)
 	case EventChanged:
 		return s.fetch(ctx, e.ConvoID, e.LastSeq)
 	default:

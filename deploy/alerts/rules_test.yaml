@@ -598,6 +598,21 @@ tests:
     eval_time: 3m
     exp_samples:
     - {labels: '{alertname="CatbirdRedisOutOfReach"}', value: 1}
+- name: 'events and push notifications fail'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'events_lost_notifications_total{job="catbird",instance="a"}'
+    values: '0+5x20'
+  - series: 'push_notifications_total{job="catbird",instance="a",outcome="failed"}'
+    values: '0+5x20'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 8m
+    exp_samples:
+    - {labels: '{alertname="CatbirdEventsLost"}', value: 1}
+    - {labels: '{alertname="CatbirdPushFails"}', value: 1}
 - name: 'metrics of another service'
   interval: 30s
   input_series:

@@ -110,6 +110,15 @@ func (e *Engine) Groups() []*Group {
 	return out
 }
 
+// Accounts returns the first members of all conversations, and the guests of
+// Config.Uncoordinated. [Engine.Prepare] must have returned.
+func (e *Engine) Accounts() (dids []string) {
+	for _, c := range e.convos {
+		dids = append(append(dids, c.Members...), c.guests...)
+	}
+	return dids
+}
+
 // Stop ends the load early: the engine starts no new operations, waits for those in
 // flight, and continues with the verification. Stop returns immediately and may be called
 // several times.

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 const (
@@ -21,7 +22,7 @@ VALUES ($1, $2, $3, now() + make_interval(secs => $4)) RETURNING expires_at`
 	findAccessTokenSQL = `
 SELECT did, extract(epoch FROM expires_at - now())::float8 FROM catbird_access_tokens WHERE hash = $1 AND expires_at > now()`
 
-	deleteAccessTokensSQL = `DELETE FROM catbird_access_tokens WHERE account = $1 AND ($2::bytea IS NULL OR hash = $2)`
+	deleteAccessTokensSQL = `DELETE FROM catbird_access_tokens WHERE account = $1 AND ($2::bytea IS NULL OR hash = $2) RETURNING hash, did`
 
 	deleteExpiredAccessTokensSQL = `DELETE FROM catbird_access_tokens WHERE hash IN (SELECT hash FROM catbird_access_tokens
 	WHERE expires_at <= now() ORDER BY expires_at LIMIT $1)`
@@ -51,9 +52,6 @@ func (s *Store) FindAccessToken(ctx context.Context, hash []byte) (did string, v
 }
 
 // DeleteAccessTokens deletes one token of an account, or all of them.
-func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []byte) error {
-	if _, err := s.prepared(); err != nil {
-		return err
-	}
-	return s.pipeline(ctx, s.main, "delete access tokens", changes, func(b *pgx.Batch) { b.Queue(deleteAccessTokensSQL, account, hash) })
+func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []byte) ([]persistence.AccessToken, error) {
+	return selectAll[persistence.AccessToken](ctx, s, "delete access tokens", changes, deleteAccessTokensSQL, account, hash)
 }

@@ -297,38 +297,28 @@ func (t convosTexts) of(q persistence.ConvosQuery) string {
 	return t.members
 }
 
-// membershipsSQL returns the active memberships of accounts, in all conversations or in
-// those of the second parameter.
+// membershipsSQL returns those memberships of accounts for which where is true.
 func membershipsSQL(where string) string {
 	return fill(`
-SELECT m.member_did, c.id, {epoch}, {seq}, coalesce(c.catbird_rev, 0)
+SELECT m.member_did, c.id,
+	CASE WHEN m.left_at IS NULL THEN {epoch} ELSE coalesce((SELECT g.epoch FROM messages g
+		WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.seq <= m.catbird_left_seq ORDER BY g.seq DESC LIMIT 1), 0) END,
+	CASE WHEN m.left_at IS NULL THEN {seq} ELSE coalesce(m.catbird_left_seq, 0) END,
+	coalesce(c.catbird_rev, 0), m.left_at IS NOT NULL
 FROM members m CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
-WHERE m.member_did = ANY($1::text[]) AND m.left_at IS NULL{where}`, "epoch", currentEpoch, "seq", currentSeq, "where", where)
+WHERE m.member_did = ANY($1::text[]) AND {where}`, "epoch", currentEpoch, "seq", currentSeq, "where", where)
 }
 
 var (
-	allMembershipsSQL  = membershipsSQL("")
-	someMembershipsSQL = membershipsSQL(" AND m.convo_id = ANY($2::text[])")
+	allMembershipsSQL  = membershipsSQL("m.left_at IS NULL")
+	someMembershipsSQL = membershipsSQL("m.convo_id = ANY($2::text[])")
 )
 
-// Memberships returns active memberships of accounts.
+// Memberships returns memberships of accounts.
 func (s *Store) Memberships(ctx context.Context, dids, convos []string) ([]persistence.Membership, error) {
-	if _, err := s.prepared(); err != nil {
-		return nil, err
-	}
 	sql, args := allMembershipsSQL, []any{dids}
 	if convos != nil {
 		sql, args = someMembershipsSQL, []any{dids, convos}
 	}
-	var out []persistence.Membership
-	err := s.queryRows(ctx, s.main, "read memberships", sql, args, func() { out = nil }, func(r pgx.Rows) error {
-		var m persistence.Membership
-		err := r.Scan(&m.DID, &m.Convo, &m.Epoch, &m.Seq, &m.Rev)
-		out = append(out, m)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
+	return selectAll[persistence.Membership](ctx, s, "read memberships", reads, sql, args...)
 }

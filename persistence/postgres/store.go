@@ -170,3 +170,22 @@ func eachRow(read func(pgx.Rows) error) func(pgx.Rows) error {
 		return rows.Err()
 	}
 }
+
+// selectAll runs one statement and returns its rows. The columns are the fields of T, in order.
+func selectAll[T any](ctx context.Context, s *Store, operation string, e effect, sql string, args ...any) (out []T, err error) {
+	if _, err := s.prepared(); err != nil {
+		return nil, err
+	}
+	if err := s.pipeline(ctx, s.main, operation, e, func(b *pgx.Batch) { b.Queue(sql, args...).Query(into(&out)) }); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// into returns a function that replaces out with the rows. The columns are the fields of T, in order.
+func into[T any](out *[]T) func(pgx.Rows) error {
+	return func(rows pgx.Rows) (err error) {
+		*out, err = pgx.CollectRows(rows, pgx.RowToStructByPos[T])
+		return err
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"catbird/persistence"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -213,4 +215,31 @@ func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64
 		}
 	}
 	return nil
+}
+
+// unreadMembersSQL counts recent messages once for each sender, not once for each member. Unread
+// messages are always the newest ones. A member therefore has one up to a seq if the unread
+// count exceeds the number of later messages by others.
+const unreadMembersSQL = `
+SELECT x.did, c.id, x.unread::bigint FROM unnest($1::text[], $2::bigint[]) u (id, seq)
+CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = u.id OFFSET 0) c
+CROSS JOIN LATERAL (
+	WITH sent AS MATERIALIZED (
+		SELECT g.sender_did AS did, count(*) FILTER (WHERE g.seq > c.catbird_folded_seq) AS uncounted, count(*) FILTER (WHERE g.seq > u.seq) AS later
+		FROM messages g
+		WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.seq > least(u.seq, c.catbird_folded_seq)
+		GROUP BY g.sender_did
+	)
+	SELECT m.member_did AS did, (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0) AS later,
+		CASE WHEN ` + legacyMayWrite + ` THEN ` + unreadOf + ` ELSE c.catbird_messages - coalesce(m.catbird_own, 0) - coalesce(m.catbird_read, 0)
+			+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) END AS unread
+	FROM members m LEFT JOIN sent own ON own.did = m.member_did
+	WHERE m.convo_id = c.id AND m.left_at IS NULL
+	OFFSET 0
+) x
+WHERE x.unread > x.later`
+
+// Unread returns the members who have an unread message up to a seq.
+func (s *Store) Unread(ctx context.Context, convos []string, seqs []int64) ([]persistence.UnreadCount, error) {
+	return selectAll[persistence.UnreadCount](ctx, s, "read unread counts", reads, unreadMembersSQL, convos, seqs)
 }

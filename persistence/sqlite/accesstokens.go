@@ -2,9 +2,11 @@ package sqlite
 
 import (
 	"context"
+	"database/sql"
 	"time"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 // AddAccessToken stores a token and deletes the oldest ones above the limit.
@@ -38,11 +40,22 @@ func (s *Store) FindAccessToken(ctx context.Context, hash []byte) (did string, v
 }
 
 // DeleteAccessTokens deletes one token of an account, or all of them.
-func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []byte) error {
-	return s.write(ctx, "delete access tokens", func(c *conn) error {
-		_, err := c.exec(`DELETE FROM catbird_access_tokens WHERE account = ?1 AND (?2 IS NULL OR hash = ?2)`, account, hash)
+func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []byte) (deleted []persistence.AccessToken, err error) {
+	err = s.write(ctx, "delete access tokens", func(c *conn) error {
+		deleted, err = deleteAccessTokens(c, `account = ?1 AND (?2 IS NULL OR hash = ?2)`, account, hash)
 		return err
 	})
+	return deleted, err
+}
+
+func deleteAccessTokens(c *conn, where string, args ...any) (deleted []persistence.AccessToken, err error) {
+	err = c.eachRow(func(rows *sql.Rows) error {
+		var t persistence.AccessToken
+		err := rows.Scan(&t.Hash, &t.DID)
+		deleted = append(deleted, t)
+		return err
+	}, `DELETE FROM catbird_access_tokens WHERE `+where+` RETURNING hash, did`, args...)
+	return deleted, err
 }
 
 const deleteExpiredAccessTokens = `DELETE FROM catbird_access_tokens WHERE hash IN (

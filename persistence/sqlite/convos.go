@@ -155,20 +155,23 @@ func memberViews(c *conn, convo string) ([]persistence.MemberView, error) {
 	return out, err
 }
 
-// Memberships returns active memberships of accounts.
+// Memberships returns memberships of accounts.
 func (s *Store) Memberships(ctx context.Context, dids, convos []string) ([]persistence.Membership, error) {
 	var out []persistence.Membership
 	err := s.query(ctx, "read memberships", func(c *conn) error {
 		return c.eachRow(func(rows *sql.Rows) error {
 			var m persistence.Membership
-			err := rows.Scan(&m.DID, &m.Convo, &m.Epoch, &m.Seq, &m.Rev)
+			err := rows.Scan(&m.DID, &m.Convo, &m.Epoch, &m.Seq, &m.Rev, &m.Ended)
 			out = append(out, m)
 			return err
 		}, `
-			SELECT m.member_did, c.id, c.current_epoch, c.catbird_seq, c.catbird_rev
+			SELECT m.member_did, c.id,
+				CASE WHEN m.left_at IS NULL THEN c.current_epoch ELSE coalesce(
+					(SELECT epoch FROM messages WHERE convo_id = c.id AND seq <= m.catbird_left_seq ORDER BY seq DESC LIMIT 1), 0) END,
+				coalesce(m.catbird_left_seq, c.catbird_seq), c.catbird_rev, m.left_at IS NOT NULL
 			FROM members m JOIN conversations c ON c.id = m.convo_id
-			WHERE m.member_did IN (SELECT value FROM json_each(?1)) AND m.left_at IS NULL
-				AND (?2 OR c.id IN (SELECT value FROM json_each(?3)))`, jsonList(dids), convos == nil, jsonList(convos))
+			WHERE m.member_did IN (SELECT value FROM json_each(?1))
+				AND (?2 AND m.left_at IS NULL OR c.id IN (SELECT value FROM json_each(?3)))`, jsonList(dids), convos == nil, jsonList(convos))
 	})
 	if err != nil {
 		return nil, err

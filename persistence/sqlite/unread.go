@@ -2,7 +2,10 @@ package sqlite
 
 import (
 	"context"
+	"database/sql"
 	"strings"
+
+	"catbird/persistence"
 )
 
 // The cost of a message does not depend on the number of members. A conversation's row
@@ -73,4 +76,36 @@ func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64
 		_, err := c.exec(markRead, convo, caller, seq)
 		return err
 	})
+}
+
+// unreadMembers counts recent messages once for each sender, not once for each member. Unread
+// messages are always the newest ones. A member therefore has one up to a seq if the unread
+// count exceeds the number of later messages by others.
+const unreadMembers = `
+	WITH sent AS MATERIALIZED (
+		SELECT t.sender_did AS did, sum(t.seq > c.catbird_folded_seq) AS uncounted, sum(t.seq > ?2) AS later
+		FROM conversations c JOIN messages t ON t.convo_id = c.id AND t.seq > min(?2, c.catbird_folded_seq)
+		WHERE c.id = ?1 AND t.message_type = 'app' GROUP BY t.sender_did)
+	SELECT m.member_did, c.catbird_messages - m.catbird_own - m.catbird_read
+		+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) AS unread
+	FROM conversations c JOIN members m ON m.convo_id = c.id LEFT JOIN sent own ON own.did = m.member_did
+	WHERE c.id = ?1 AND m.left_at IS NULL AND unread > (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0)`
+
+// Unread returns the members who have an unread message up to a seq.
+func (s *Store) Unread(ctx context.Context, convos []string, seqs []int64) (out []persistence.UnreadCount, err error) {
+	err = s.query(ctx, "read unread counts", func(c *conn) error {
+		for i, convo := range convos {
+			err := c.eachRow(func(rows *sql.Rows) error {
+				u := persistence.UnreadCount{Convo: convo}
+				err := rows.Scan(&u.DID, &u.Count)
+				out = append(out, u)
+				return err
+			}, unreadMembers, convo, seqs[i])
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return out, err
 }

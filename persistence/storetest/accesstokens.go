@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"testing"
 	"time"
 
@@ -69,11 +70,15 @@ func deleteAccessTokens(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	first, second, third := f.addAccessToken(alice, time.Hour), f.addAccessToken(alice, time.Hour), f.addAccessToken(alice+"#phone", time.Hour)
 	others := f.addAccessToken(bob, time.Hour)
-	f.ok(f.Store.DeleteAccessTokens(f.ctx, alice, first), "delete a token")
-	f.ok(f.Store.DeleteAccessTokens(f.ctx, alice, others), "delete a token of another account")
+	deleted, err := f.Store.DeleteAccessTokens(f.ctx, alice, first)
+	f.ok(err, "delete a token")
+	equal(f, fmt.Sprint(deleted), fmt.Sprint([]persistence.AccessToken{{Hash: first, DID: alice}}), "deleted tokens")
+	_, err = f.Store.DeleteAccessTokens(f.ctx, alice, others)
+	f.ok(err, "delete a token of another account")
 	f.expectAccessToken(first, "", "a deleted token")
 	f.expectAccessToken(second, alice, "another token")
-	f.ok(f.Store.DeleteAccessTokens(f.ctx, alice, nil), "delete all tokens")
+	_, err = f.Store.DeleteAccessTokens(f.ctx, alice, nil)
+	f.ok(err, "delete all tokens")
 	f.expectAccessToken(second, "", "a deleted token")
 	f.expectAccessToken(third, "", "a deleted token of a device")
 	f.expectAccessToken(others, bob, "a token of another account")

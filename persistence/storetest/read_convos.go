@@ -85,7 +85,8 @@ func memberships(t *testing.T, f *fixture) {
 	f.expectMemberships([]string{bob}, nil, want, persistence.Membership{DID: bob, Convo: other, Rev: 1})
 	f.expectMemberships([]string{bob}, []string{})
 	equal(f, h.append(f.request(convo, alice, conversation.Leave{Target: bob})).Rev, 4, "revision after a removal")
-	f.expectMemberships([]string{bob}, []string{convo})
+	f.expectMemberships([]string{bob}, []string{convo}, persistence.Membership{DID: bob, Convo: convo, Epoch: 1, Seq: 4, Rev: 4, Ended: true})
+	f.expectMemberships([]string{bob}, nil, persistence.Membership{DID: bob, Convo: other, Rev: 1})
 }
 
 func (f *fixture) expectMemberships(dids, convos []string, want ...persistence.Membership) {

@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"fmt"
 	"testing"
 
 	"catbird/conversation"
@@ -18,6 +19,7 @@ var unreadTests = []test{
 	{name: "ResetUnreadBeyondLog", run: resetUnreadBeyondLog},
 	{name: "ResetUnreadByFormerMember", run: resetUnreadByFormerMember},
 	{name: "MessagesReportUnread", run: messagesReportUnread},
+	{name: "MembersWithUnreadMessages", run: membersWithUnreadMessages},
 }
 
 // expectUnread ends the test unless the members have the given unread counts.
@@ -186,4 +188,25 @@ func messagesReportUnread(t *testing.T, f *fixture) {
 	unread(false, "after the reset")
 	h.execute(alice, send(0, "2"))
 	unread(true, "with a message after the reset")
+}
+
+func membersWithUnreadMessages(_ *testing.T, f *fixture) {
+	alice, bob, carol := f.did("alice"), f.did("bob"), f.did("carol")
+	h := f.newClaimed(alice, bob, carol)
+	for _, sender := range []string{alice, bob, carol, alice} {
+		h.execute(sender, send(0, "hello"))
+	}
+	f.ok(f.Store.ResetUnread(f.ctx, h.convo, carol, 2), "mark as read")
+	for range 2 { // before and after the counts are updated
+		for seq, want := range map[int64]map[string]int64{1: {bob: 3}, 3: {alice: 2, bob: 3}, 4: {alice: 2, bob: 3, carol: 1}} {
+			counts, err := f.Store.Unread(f.ctx, []string{h.convo}, []int64{seq})
+			f.ok(err, "read unread counts")
+			got := map[string]int64{}
+			for _, c := range counts {
+				got[c.DID] = c.Count
+			}
+			equal(f, fmt.Sprint(got), fmt.Sprint(want), fmt.Sprint("members with unread messages up to ", seq))
+		}
+		f.ok(f.Store.UpdateUnread(f.ctx, []string{h.convo}), "update unread counts")
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 // AccessTokenStore stores the hashes of access tokens for all nodes.
@@ -16,7 +17,7 @@ import (
 type AccessTokenStore interface {
 	AddAccessToken(ctx context.Context, hash []byte, did string, lifetime time.Duration, max int) (expires time.Time, err error)
 	FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error)
-	DeleteAccessTokens(ctx context.Context, account string, hash []byte) error
+	DeleteAccessTokens(ctx context.Context, account string, hash []byte) ([]persistence.AccessToken, error)
 }
 
 const (
@@ -50,20 +51,27 @@ func (v *Verifier) CreateAccessToken(ctx context.Context, caller string) (token 
 }
 
 // DeleteAccessTokens ends the access token with which caller has authenticated. If token is
-// a service token, it ends all access tokens of the caller's account. Nodes that have a
+// a service token, it ends all access tokens of the caller's account. Other nodes that have a
 // token in their cache accept it for up to another minute.
 func (v *Verifier) DeleteAccessTokens(ctx context.Context, caller, token string) error {
 	var hash []byte // nil: all
 	if IsAccessToken(token) {
 		sum := sha256.Sum256([]byte(token))
 		hash = sum[:]
-		defer v.accessTokens.remove(sum)
 	}
-	if err := v.config.AccessTokens.DeleteAccessTokens(ctx, conversation.Account(caller), hash); err != nil {
+	deleted, err := v.config.AccessTokens.DeleteAccessTokens(ctx, conversation.Account(caller), hash)
+	if err != nil {
 		return fmt.Errorf("delete access tokens: %w", err)
+	}
+	for _, t := range deleted {
+		v.Forget([sha256.Size]byte(t.Hash))
 	}
 	return nil
 }
+
+// Forget removes an access token from this node's cache, so that its next use is checked
+// against the store.
+func (v *Verifier) Forget(hash [sha256.Size]byte) { v.accessTokens.remove(hash) }
 
 // verifyAccessToken returns the DID that the token was created for.
 func (v *Verifier) verifyAccessToken(ctx context.Context, token string) (caller string, err error) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 // tokenRecords is an AccessTokenStore in memory.
@@ -53,15 +54,16 @@ func (r *tokenRecords) FindAccessToken(ctx context.Context, hash []byte) (string
 	return found.did, found.expires.Sub(r.clock()), r.err
 }
 
-func (r *tokenRecords) DeleteAccessTokens(_ context.Context, account string, hash []byte) error {
+func (r *tokenRecords) DeleteAccessTokens(_ context.Context, account string, hash []byte) (deleted []persistence.AccessToken, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for h, record := range r.records {
 		if conversation.Account(record.did) == account && (hash == nil || h == string(hash)) {
 			delete(r.records, h)
+			deleted = append(deleted, persistence.AccessToken{Hash: []byte(h), DID: record.did})
 		}
 	}
-	return r.err
+	return deleted, r.err
 }
 
 // newTokenNodes returns the verifiers of two nodes with one store.

@@ -17,6 +17,7 @@ type Config struct {
 	Policy   Policy   `embed:"" group:"Conversations"`
 	Auth     Auth     `embed:"" group:"Authentication"`
 	Limits   Limits   `embed:"" group:"Limits"`
+	Push     Push     `embed:"" group:"Push notifications"`
 	Drain    Drain    `embed:"" group:"Shutdown"`
 	Log      Log      `embed:"" group:"Logs"`
 	Traces   Traces   `embed:"" group:"Traces"`
@@ -91,6 +92,12 @@ type Limits struct {
 	RateRPS        float64       `name:"rate-limit-rps" env:"RATE_LIMIT_RPS" default:"50" help:"Requests per second for each account, and for each public address that sends requests without a valid token. 0 means no limit."`
 	RateBurst      int           `name:"rate-limit-burst" env:"RATE_LIMIT_BURST" default:"0" help:"How many requests can exceed that rate at once. 0 means four times the rate."`
 	TrustedProxies []string      `name:"trusted-proxies" env:"TRUSTED_PROXIES" help:"Addresses or networks of proxies whose X-Forwarded-For header is trusted, separated by commas."`
+}
+
+// Push configures the webhook that receives reports of unread messages.
+type Push struct {
+	URL    Secret `name:"push-webhook-url" env:"PUSH_WEBHOOK_URL" help:"Endpoint that receives the accounts that have not read a message after 5 seconds. If empty, nothing is reported."`
+	Secret Secret `name:"push-webhook-secret" env:"PUSH_WEBHOOK_SECRET" help:"Key that signs the requests: 32 random bytes in base64, as printed by catbirdctl secret. Required with PUSH_WEBHOOK_URL."`
 }
 
 // Drain configures the graceful shutdown.

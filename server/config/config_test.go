@@ -45,6 +45,7 @@ func load(t *testing.T, args ...string) (Config, error) {
 func TestVariables(t *testing.T) {
 	want := map[string]string{
 		"SERVER_HOST": "0.0.0.0", "SERVER_PORT": "8080", "INTERNAL_HOST": "", "INTERNAL_PORT": "8081", "CORS_ORIGINS": "",
+		"PUSH_WEBHOOK_URL": "", "PUSH_WEBHOOK_SECRET": "",
 		"DATABASE_URL": "", "DATABASE_MAX_CONNECTIONS": "20", "LEGACY_SERVER": "false", "DATA_DIR": "./data", "REDIS_URL": "",
 		"ENABLE_ACTOR_SYSTEM": "false", "ACTOR_ROLLOUT_PERCENT": "100", "ACTOR_IDLE_TIMEOUT": "1h",
 		"ACTOR_MAX": "100000", "ACTOR_MAILBOX_SIZE": "1024", "NODE_NAME": "", "GOSSIP_HOST": "0.0.0.0",
@@ -235,6 +236,8 @@ func TestInvalidCombinations(t *testing.T) {
 		{"join without port", map[string]string{
 			"GOSSIP_JOIN": "h", "CLUSTER_SECRET": strong, "REDIS_URL": "redis://h", "DATABASE_URL": "postgres://h/d",
 		}, "GOSSIP_JOIN"},
+		{"a webhook without a scheme", map[string]string{"PUSH_WEBHOOK_URL": "push.example.org"}, "PUSH_WEBHOOK_URL"},
+		{"a webhook without a secret", map[string]string{"PUSH_WEBHOOK_URL": "https://push.example.org"}, "PUSH_WEBHOOK_SECRET"},
 		{"a secret without development tokens", map[string]string{"JWT_SECRET": strings.Repeat("s", 32)}, "JWT_SECRET"},
 		{"a cluster with development tokens and without a secret", map[string]string{
 			"DEV_TOKENS": "true", "CLUSTER_SECRET": strong, "REDIS_URL": "redis://h",

@@ -72,7 +72,7 @@ func (c *Config) CheckDatabase() error {
 // embedded database.
 func (c *Config) CheckShared() error {
 	for _, check := range []func() error{
-		c.validateServer, c.validateDatabase, c.validateActors, c.validateCluster,
+		c.validateServer, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush,
 		c.validatePolicy, c.validateAuth, c.validateLimits, c.validateLog, c.validateTraces,
 	} {
 		if err := check(); err != nil {
@@ -372,6 +372,19 @@ func scheme(name string, v Secret, allowed ...string) error {
 	}
 	if !slices.Contains(allowed, got) {
 		return fmt.Errorf("%s: must begin with %s://", name, strings.Join(allowed, ":// or "))
+	}
+	return nil
+}
+
+func (c *Config) validatePush() error {
+	if c.Push.URL == "" {
+		return nil
+	}
+	if u, err := url.Parse(c.Push.URL.Reveal()); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return errors.New("PUSH_WEBHOOK_URL: must begin with https:// or http:// and a host")
+	}
+	if key, err := base64.StdEncoding.DecodeString(c.Push.Secret.Reveal()); err != nil || len(key) < 32 {
+		return errors.New("PUSH_WEBHOOK_SECRET: must be at least 32 bytes in base64; catbirdctl secret prints one")
 	}
 	return nil
 }

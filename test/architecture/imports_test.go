@@ -14,7 +14,7 @@ var layers = []string{
 	"router/...",
 	"cluster/...",
 	"actor/...",
-	"events",
+	"events/...",
 	"persistence/...",
 	"conversation",
 }

@@ -42,7 +42,11 @@ type samples struct {
 
 // String returns the medians, and the lowest and the highest rate.
 func (s samples) String() string {
-	return fmt.Sprintf("%.0f/s (%.0f to %.0f), p99 %.1f ms", median(s.rates), slices.Min(s.rates), slices.Max(s.rates), median(s.p99))
+	text := fmt.Sprintf("%.0f/s (%.0f to %.0f)", median(s.rates), slices.Min(s.rates), slices.Max(s.rates))
+	if p99 := median(s.p99); p99 > 0 {
+		text += fmt.Sprintf(", p99 %.1f ms", p99)
+	}
+	return text
 }
 
 // alternate runs the sides in turn, so that other load on the machine affects all of them. The

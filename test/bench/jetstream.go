@@ -16,13 +16,13 @@ import (
 // jetStream is the program of test/bench/jetstream.
 type jetStream struct{ program string }
 
-func (p *programs) buildJetStream(ctx context.Context) (jetStream, error) {
+// buildModule builds the program in a folder of test/bench that is a separate module.
+func (p *programs) buildModule(ctx context.Context, name string) (program string, err error) {
 	root, err := output(ctx, "", nil, "go", "list", "-m", "-f", "{{.Dir}}")
 	if err != nil {
-		return jetStream{}, err
+		return "", err
 	}
-	js := jetStream{p.path("jetstream")}
-	return js, p.build(ctx, filepath.Join(string(bytes.TrimSpace(root)), "test/bench/jetstream"), js.program, ".")
+	return p.path(name), p.build(ctx, filepath.Join(string(bytes.TrimSpace(root)), "test/bench", name), p.path(name), ".")
 }
 
 // run starts a server and publishes messages for d.

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// Processes measures the released programs: P1, P2, P13, and growth or one of its parts if it is
+// Processes measures the released programs: P1, P2, P13 to P16, and growth or one of its parts if it is
 // requested by name.
 func Processes(ctx context.Context, o Options) (rows []Row, err error) {
 	grow := func(part string) bool {
 		return slices.Contains(o.Only, "growth") || slices.Contains(o.Only, part)
 	}
-	if !slices.ContainsFunc([]string{"P1", "P2", "P13"}, o.wants) &&
+	if !slices.ContainsFunc([]string{"P1", "P2", "P13", "P14", "P15", "P16"}, o.wants) &&
 		!slices.ContainsFunc([]string{growthMembers, growthConvos, growthMessages}, grow) {
 		return nil, nil
 	}
@@ -43,6 +43,9 @@ func Processes(ctx context.Context, o Options) (rows []Row, err error) {
 			return p.against(ctx, o, base, "P2 sendMessage, one hot conversation of 10", oneHot)
 		}},
 		{"P13", o.wants("P13"), func() ([]Row, error) { return p.convoLists(ctx, o.Effort) }},
+		{"P14", o.wants("P14"), func() ([]Row, error) { return p.fanOut(ctx, o.Effort) }},
+		{"P15", o.wants("P15"), func() ([]Row, error) { return p.eventLatency(ctx, o.Effort) }},
+		{"P16", o.wants("P16"), func() ([]Row, error) { return publishingCost(ctx, o.Effort) }},
 		{growthMembers, grow(growthMembers), func() ([]Row, error) { return p.moreMembers(ctx, o) }},
 		{growthConvos, grow(growthConvos), func() ([]Row, error) { return p.moreConvos(ctx) }},
 		{growthMessages, grow(growthMessages), func() ([]Row, error) { return p.moreMessages(ctx, o) }},
@@ -79,13 +82,13 @@ func (p *programs) side(s sending) side {
 
 // many measures P1: messages to many conversations.
 func (p *programs) many(ctx context.Context, e Effort) ([]Row, error) {
-	js, err := p.buildJetStream(ctx)
+	js, err := p.buildModule(ctx, "jetstream")
 	if err != nil {
 		return nil, err
 	}
 	all, err := alternate(ctx, e,
 		p.side(sending{conversations: 1000, members: 10}),
-		js.run,
+		jetStream{js}.run,
 		p.side(sending{conversations: 1000, members: 10, settings: []string{actorsOff}}),
 		p.side(sending{conversations: 20, members: 500}),
 		p.side(sending{conversations: 200, members: 500}))

@@ -23,6 +23,9 @@ func (r *run) check(ctx context.Context) (Result, error) {
 	for _, text := range r.injector.Failures() {
 		v.Findings = append(v.Findings, Finding{Rule: "the cluster recovers without an operator", Text: text})
 	}
+	if err := r.checkEvents(ctx, &v); err != nil { // first, because further messages would reveal gaps
+		return v, err
+	}
 	found, rows := r.verify(ctx)
 	v.Findings, v.Rows = append(v.Findings, found...), int(rows)
 	if err := r.owners.stop(); err != nil {

@@ -59,14 +59,14 @@ func connect(ctx context.Context, c *faults.Cluster) (*pgx.Conn, error) {
 	return conn, nil
 }
 
-// createClaimLog starts the claim log. The tables must exist.
+// createClaimLog starts the logs of claims and memberships. The tables must exist.
 func createClaimLog(ctx context.Context, c *faults.Cluster) error {
 	conn, err := connect(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(ctx)
-	if _, err := conn.Exec(ctx, claimLogSQL); err != nil {
+	if _, err := conn.Exec(ctx, claimLogSQL+memberLogSQL); err != nil {
 		return fmt.Errorf("create the claim log: %w", err)
 	}
 	return nil

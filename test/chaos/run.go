@@ -25,15 +25,16 @@ func (o Options) attemptTimeout() time.Duration {
 
 // run is a cluster, its simulated clients, and everything that is recorded about them.
 type run struct {
-	opt       Options
-	report    *report
-	history   *linearizability.Recorder
-	cluster   *faults.Cluster
-	injector  *faults.Injector
-	traffic   *traffic
-	owners    *ownerLog
-	shutdowns []shutdown // planned
-	closers   []func() error
+	opt         Options
+	report      *report
+	history     *linearizability.Recorder
+	cluster     *faults.Cluster
+	injector    *faults.Injector
+	traffic     *traffic
+	subscribers []*subscriber
+	owners      *ownerLog
+	shutdowns   []shutdown // planned
+	closers     []func() error
 }
 
 // Run causes faults, or makes planned changes, while simulated clients use a cluster. Then it checks the
@@ -109,7 +110,7 @@ func newRun(ctx context.Context, opt Options) (r *run, err error) {
 	r.injector = faults.NewInjector(r.cluster, r.history.Now, r.report.event)
 	r.owners = watchOwners(r.cluster, r.history.Now)
 	r.closers = append(r.closers, r.owners.stop)
-	return r, nil
+	return r, r.subscribe(ctx)
 }
 
 // close stops everything that runs.

@@ -36,10 +36,11 @@ type scenario struct {
 	replays []string
 	say     func(line string) // may be called from any goroutine
 
-	meter     meter
-	load      *workload.Engine
-	failed    atomic.Int64 // operations that failed despite all retries
-	lastError atomic.Pointer[error]
+	meter       meter
+	subscribers subscribers
+	load        *workload.Engine
+	failed      atomic.Int64 // operations that failed despite all retries
+	lastError   atomic.Pointer[error]
 
 	begin     chan struct{}
 	beginOnce sync.Once
@@ -67,6 +68,7 @@ type event struct {
 	// had to be repeated, and Failed the operations that failed despite all retries.
 	Requests, Retried, Failed int64
 	Slowest                   time.Duration
+	Live                      deliveries
 	Example                   error // of a request that was retried, nil for none
 }
 
@@ -160,10 +162,14 @@ func (s *scenario) run(ctx context.Context) (events []event, err error) {
 	defer close(s.done)
 	var load sync.WaitGroup
 	load.Go(func() { s.load.Load(ctx) })
+	subscribed, unsubscribe := context.WithCancel(ctx)
+	var subscribeErr error
+	load.Go(func() { subscribeErr = s.subscribers.run(subscribed, s.cluster, s.load.Groups()) })
 	events, err = s.failNodes(ctx)
 	s.load.Stop()
+	unsubscribe()
 	load.Wait()
-	if err != nil {
+	if err := errors.Join(err, subscribeErr); err != nil {
 		return events, err
 	}
 	if n := s.failed.Load(); n > 0 {
@@ -240,6 +246,7 @@ func (s *scenario) failNode(ctx context.Context, what, node string, end func(own
 	}
 	measured()
 	s.say(fmt.Sprintf("meanwhile %d requests: %s", e.Requests, e.impact()))
+	s.say(fmt.Sprintf("members received %d messages live: half of them within %v, all within %s", e.Live.count, e.Live.median, seconds(e.Live.slowest)))
 	return e, nil
 }
 
@@ -269,12 +276,13 @@ func (s *scenario) measure(e *event) (done func()) {
 	m := &s.meter
 	requests, retried, failed := m.requests.Load(), m.failed.Load(), s.failed.Load()
 	m.reset()
+	s.subscribers.take()
 	return func() {
 		if example := m.example.Load(); example != nil {
 			e.Example = *example
 		}
 		e.Requests, e.Retried, e.Failed = m.requests.Load()-requests, m.failed.Load()-retried, s.failed.Load()-failed
-		e.Slowest = m.slowestAttempt()
+		e.Slowest, e.Live = m.slowestAttempt(), s.subscribers.take()
 	}
 }
 

@@ -12,10 +12,11 @@ import (
 
 func printEvents(w io.Writer, events []event) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprint(t, "node\twas\towned\ttaken over by\tafter\tback after\towns again\trequests\tretried\tfailed\tslowest\t\n")
+	fmt.Fprint(t, "node\twas\towned\ttaken over by\tafter\tback after\towns again\trequests\tretried\tfailed\tslowest\tevents\tdelivery p50\tmax\t\n")
 	for _, e := range events {
-		fmt.Fprintf(t, "%s\t%s\t%d\t%s\t%s\t%s\t%d of %d\t%d\t%d\t%d\t%s\t\n", e.Node, e.What, e.Owned, e.newOwners(),
-			seconds(e.Took), seconds(e.Back), e.Regained, e.Share, e.Requests, e.Retried, e.Failed, seconds(e.Slowest))
+		fmt.Fprintf(t, "%s\t%s\t%d\t%s\t%s\t%s\t%d of %d\t%d\t%d\t%d\t%s\t%d\t%v\t%s\t\n", e.Node, e.What, e.Owned, e.newOwners(),
+			seconds(e.Took), seconds(e.Back), e.Regained, e.Share, e.Requests, e.Retried, e.Failed, seconds(e.Slowest),
+			e.Live.count, e.Live.median, seconds(e.Live.slowest))
 	}
 	return t.Flush()
 }

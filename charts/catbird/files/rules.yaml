@@ -301,5 +301,21 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A Catbird node cannot reach Redis
-      description: '{{ $labels.instance }} continues without Redis. All requests work, but each node detects reused tokens on its own.'
+      description: '{{ $labels.instance }} continues without Redis. All requests work, but live events are delayed, and each node detects reused tokens on its own.'
       runbook_url: docs/runbooks.md#catbirdredisoutofreach
+  - alert: CatbirdEventsLost
+    expr: rate(events_lost_notifications_total{job=~".*catbird.*"}[2m]) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A Catbird node cannot publish live events
+      description: 'Messages that {{ $labels.instance }} stores reach clients of other nodes late.'
+      runbook_url: docs/runbooks.md#catbirdeventslost
+  - alert: CatbirdPushFails
+    expr: rate(push_notifications_total{job=~".*catbird.*", outcome!="sent"}[3m]) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The push webhook of Catbird fails
+      description: '{{ $labels.instance }} cannot report unread messages, so phones receive no notifications.'
+      runbook_url: docs/runbooks.md#catbirdpushfails

@@ -1,0 +1,268 @@
+// Package push reports unread messages to the operator's webhook, which wakes phones through
+// APNs or FCM.
+//
+// A message costs one map update. Five seconds later, the [Notifier] of the node that stored it
+// reads which members have not read it. It reads a busy conversation at most once in five
+// seconds, however many messages arrive.
+//
+// Each account has at most one waiting notification for each conversation: a newer one replaces
+// it. Throttling and a failing webhook therefore delay notifications but do not drop them.
+// They are kept in memory. A node that stops sends them at once, and a killed node loses them.
+package push
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cenkalti/backoff/v5"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"catbird/internal/shutdown"
+	"catbird/persistence"
+)
+
+const (
+	// readDelay is how long members have to read a message before they are reported.
+	readDelay = 5 * time.Second
+	// accountInterval is the minimum time between two reports of one account.
+	accountInterval = 10 * time.Second
+	tick            = 500 * time.Millisecond
+	callTimeout     = 10 * time.Second
+
+	readBatch = 100 // conversations in one query
+	sendBatch = 500 // notifications in one request
+
+	// With maxWaiting notifications, no more conversations are read. With maxConvos waiting
+	// conversations, messages of further ones are not reported.
+	maxWaiting = 1 << 18
+	maxConvos  = 1 << 18
+)
+
+// Notification reports that an account has not read the message with Seq. Unread is its unread
+// count in that conversation.
+type Notification struct {
+	DID     string `json:"did"`
+	ConvoID string `json:"convoId"`
+	Seq     int64  `json:"seq"`
+	Unread  int64  `json:"unread"`
+}
+
+// Store reads unread counts, see [persistence.Reads].
+type Store interface {
+	Unread(ctx context.Context, convos []string, seqs []int64) ([]persistence.UnreadCount, error)
+}
+
+// Config configures a Notifier. Only Registerer may be nil.
+type Config struct {
+	Store      Store
+	Send       func(context.Context, []Notification) error // see [Webhook.Send]
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Notifier finds and reports unread messages. It is safe for concurrent use.
+type Notifier struct {
+	cfg                   Config
+	sent, failed, dropped prometheus.Counter
+	cancel                context.CancelFunc
+	running               sync.WaitGroup
+
+	mu     sync.Mutex
+	convos map[string]*convo
+
+	// Only run uses these, and Stop after it.
+	waiting   map[recipient]Notification
+	throttled map[string]time.Time // until when, by DID
+}
+
+type recipient struct{ did, convo string }
+
+// convo is a conversation with new messages.
+type convo struct {
+	recent []period // oldest first
+	due    latest   // messages that are older than readDelay
+	read   time.Time
+}
+
+// period contains the messages of one tick.
+type period struct {
+	end time.Time
+	latest
+}
+
+// latest is the newest of some messages, and the newest one by another sender.
+type latest struct {
+	sender        string
+	seq, otherSeq int64
+}
+
+func (l *latest) merge(other latest) {
+	if other.seq > l.seq {
+		*l, other = other, *l
+	}
+	l.otherSeq = max(l.otherSeq, other.notBy(l.sender))
+}
+
+// notBy returns the seq of the newest message that did has not sent, 0 if there is none.
+func (l *latest) notBy(did string) int64 {
+	if did == l.sender {
+		return l.otherSeq
+	}
+	return l.seq
+}
+
+// age moves the messages that are older than readDelay to c.due.
+func (c *convo) age(now time.Time) {
+	for len(c.recent) > 0 && now.Sub(c.recent[0].end) >= readDelay {
+		c.due.merge(c.recent[0].latest)
+		c.recent = c.recent[1:]
+	}
+}
+
+// Start returns a running Notifier. The caller must call Stop.
+func Start(cfg Config) *Notifier {
+	outcomes := promauto.With(cfg.Registerer).NewCounterVec(prometheus.CounterOpts{
+		Name: "push_notifications_total", Help: "Notifications for the push webhook: sent, failed (they are retried), or dropped because too many wait.",
+	}, []string{"outcome"})
+	ctx, cancel := context.WithCancel(context.Background())
+	n := &Notifier{
+		cfg: cfg, cancel: cancel,
+		sent: outcomes.WithLabelValues("sent"), failed: outcomes.WithLabelValues("failed"), dropped: outcomes.WithLabelValues("dropped"),
+		convos: map[string]*convo{}, waiting: map[recipient]Notification{}, throttled: map[string]time.Time{},
+	}
+	n.running.Go(func() { n.run(ctx) })
+	return n
+}
+
+// Stop makes one attempt to report everything that is unread, without any delay.
+func (n *Notifier) Stop(ctx context.Context) {
+	n.cancel()
+	n.running.Wait()
+	if err := n.report(ctx, time.Now().Add(readDelay+accountInterval)); err != nil {
+		n.cfg.Logger.Warn("push notifications lost at shutdown", "error", err)
+	}
+}
+
+// Add records a stored application message. It never waits for the database or the webhook.
+func (n *Notifier) Add(convoID, sender string, seq int64) {
+	now := time.Now()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	c := n.convos[convoID]
+	if c == nil {
+		if len(n.convos) >= maxConvos {
+			n.dropped.Inc()
+			return
+		}
+		c = &convo{}
+		n.convos[convoID] = c
+	}
+	c.age(now)
+	if len(c.recent) == 0 || now.After(c.recent[len(c.recent)-1].end) {
+		c.recent = append(c.recent, period{end: now.Add(tick)})
+	}
+	c.recent[len(c.recent)-1].merge(latest{sender: sender, seq: seq})
+}
+
+func (n *Notifier) run(ctx context.Context) {
+	retry := backoff.NewExponentialBackOff() // from half a second to a minute
+	for wait := tick; ; {
+		if shutdown.Sleep(ctx, wait); ctx.Err() != nil {
+			return
+		}
+		if err := n.report(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			wait = retry.NextBackOff()
+			n.cfg.Logger.Warn("push notifications delayed", "waiting", len(n.waiting), "retry_in", wait, "error", err)
+			continue
+		}
+		retry.Reset()
+		wait = tick
+	}
+}
+
+// report reads the conversations and sends the notifications that are due at now.
+func (n *Notifier) report(ctx context.Context, now time.Time) error {
+	var err error
+	due := n.dueConvos(now)
+	for ids := range slices.Chunk(slices.Collect(maps.Keys(due)), readBatch) {
+		if err != nil || len(n.waiting) >= maxWaiting {
+			break
+		}
+		err = n.read(ctx, ids, due, now)
+	}
+	return errors.Join(err, n.send(ctx, now))
+}
+
+// dueConvos returns the conversations to read, and forgets those without new messages.
+func (n *Notifier) dueConvos(now time.Time) map[string]latest {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	due := map[string]latest{}
+	for id, c := range n.convos {
+		c.age(now)
+		if c.due.seq == 0 && len(c.recent) == 0 {
+			delete(n.convos, id)
+		} else if c.due.seq > 0 && now.Sub(c.read) >= readDelay {
+			due[id] = c.due
+		}
+	}
+	return due
+}
+
+// read turns the due messages of some conversations into waiting notifications.
+func (n *Notifier) read(ctx context.Context, ids []string, due map[string]latest, now time.Time) error {
+	seqs := make([]int64, len(ids))
+	for i, id := range ids {
+		seqs[i] = due[id].seq
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	counts, err := n.cfg.Store.Unread(ctx, ids, seqs)
+	if err != nil {
+		return err
+	}
+	for _, u := range counts {
+		messages := due[u.Convo]
+		if seq := messages.notBy(u.DID); seq > 0 {
+			n.waiting[recipient{u.DID, u.Convo}] = Notification{DID: u.DID, ConvoID: u.Convo, Seq: seq, Unread: u.Count}
+		}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, id := range ids {
+		c := n.convos[id]
+		if c.read = now; c.due == due[id] { // otherwise more became due meanwhile
+			c.due = latest{}
+		}
+	}
+	return nil
+}
+
+// send sends the waiting notifications of the accounts that are not throttled.
+func (n *Notifier) send(ctx context.Context, now time.Time) error {
+	maps.DeleteFunc(n.throttled, func(_ string, until time.Time) bool { return !until.After(now) })
+	var ready []Notification
+	for to, notification := range n.waiting {
+		if _, throttled := n.throttled[to.did]; !throttled {
+			ready = append(ready, notification)
+		}
+	}
+	for batch := range slices.Chunk(ready, sendBatch) {
+		if err := n.cfg.Send(ctx, batch); err != nil {
+			n.failed.Add(float64(len(batch)))
+			return err
+		}
+		n.sent.Add(float64(len(batch)))
+		for _, sent := range batch {
+			delete(n.waiting, recipient{sent.DID, sent.ConvoID})
+			n.throttled[sent.DID] = now.Add(accountInterval)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package push
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+)
+
+// Webhook posts notifications, signed with HMAC-SHA256 as https://www.standardwebhooks.com
+// specifies.
+type Webhook struct {
+	url    string
+	signer *standardwebhooks.Webhook
+	client *http.Client
+}
+
+// NewWebhook returns a Webhook. secret is the signing key in base64. The caller must call Close.
+func NewWebhook(endpoint, secret string) (*Webhook, error) {
+	signer, err := standardwebhooks.NewWebhook(secret)
+	if err != nil {
+		return nil, fmt.Errorf("decode the secret: %w", err)
+	}
+	return &Webhook{url: endpoint, signer: signer, client: &http.Client{
+		Timeout: callTimeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment},
+		// A redirect would turn the POST into a GET that succeeds without the notifications.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}, nil
+}
+
+// Send posts one batch. It fails unless the response has a status of 2xx.
+func (w *Webhook) Send(ctx context.Context, batch []Notification) error {
+	body, err := json.Marshal(map[string][]Notification{"notifications": batch})
+	if err != nil {
+		return fmt.Errorf("encode notifications: %w", err)
+	}
+	id, now := rand.Text(), time.Now()
+	signature, err := w.signer.Sign(id, now, body)
+	if err != nil {
+		return fmt.Errorf("sign notifications: %w", err)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url, bytes.NewReader(body))
+	if err != nil {
+		return fmt.Errorf("call the webhook: %w", err)
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Webhook-Id", id)
+	req.Header.Set("Webhook-Timestamp", strconv.FormatInt(now.Unix(), 10))
+	req.Header.Set("Webhook-Signature", signature)
+	resp, err := w.client.Do(req)
+	if err != nil {
+		return fmt.Errorf("call the webhook: %w", errors.Unwrap(err)) // without the URL, which may contain a key
+	}
+	defer resp.Body.Close()
+	_, _ = io.CopyN(io.Discard, resp.Body, 4<<10) // so that the connection can be reused
+	if resp.StatusCode/100 != 2 {
+		return fmt.Errorf("call the webhook: status %d", resp.StatusCode)
+	}
+	return nil
+}
+
+// Close closes idle connections.
+func (w *Webhook) Close() { w.client.CloseIdleConnections() }

@@ -1,0 +1,158 @@
+package server_test
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	catbird "catbird/clients/go"
+	"catbird/events/push"
+	"catbird/internal/workload"
+	"catbird/server/config"
+	"catbird/test/harness"
+	"catbird/test/network"
+	"catbird/test/servers"
+	"catbird/testdata/transcripts"
+)
+
+func TestEventsInACluster(t *testing.T) {
+	t.Parallel()
+	database := harness.Postgres(servers.Postgres(t))
+	nodes := harness.StartCluster(t, servers.Redis(t), func(c *config.Config) {
+		database(c)
+		c.Policy.RemovePolicy = config.RemoveMember
+	}, "a", "b")
+	client := func() *catbird.Client { return harness.Client(t, nil, nodes[0].URL, nodes[1].URL) }
+
+	t.Run("deleteSession ends the subscriptions of that session", func(t *testing.T) {
+		phone, laptop := client(), client()
+		g := harness.NewGroup(t, laptop, 2)
+		did := g.Members[0]
+		ended := []*harness.Subscriber{harness.Subscribe(t, phone, did), harness.Subscribe(t, phone, did)} // one at each node
+		kept := harness.Subscribe(t, laptop, did)
+		if err := phone.As(did).DeleteSession(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range ended {
+			if e, open := s.Next(); open {
+				t.Errorf("received %+v", e)
+			}
+		}
+		send(t, laptop, g, "hello")
+		kept.Await(catbird.EventMessage)
+	})
+
+	for _, recorded := range []*transcripts.Transcript{transcripts.Small(), transcripts.Large()} {
+		t.Run("members of "+recorded.Name+" need only events", func(t *testing.T) { replayWithEvents(t, client(), recorded.Unique()) })
+	}
+}
+
+// replayWithEvents replays an MLS group. After each step, every member must receive the recorded
+// bytes as its next message event.
+func replayWithEvents(t *testing.T, api *catbird.Client, group *transcripts.Transcript) {
+	all, members := map[string]*harness.Subscriber{}, map[string]*harness.Subscriber{}
+	for _, p := range group.People {
+		all[p.DID] = harness.Subscribe(t, api, p.DID)
+	}
+	receive := func(step transcripts.Step) {
+		for did, s := range members {
+			if e := s.Await(catbird.EventMessage); !bytes.Equal(*e.Message.Ciphertext, slices.Concat(step.Commit, step.Ciphertext)) {
+				t.Fatalf("%s received seq %d instead of the %s by %s", did, e.Message.Seq, step.Op, step.By)
+			}
+		}
+		switch step.Op {
+		case transcripts.CreateConvo:
+			members[step.By] = all[step.By]
+			all[step.By].Await(catbird.EventConvo)
+		case transcripts.AddMembers:
+			for _, did := range step.DIDs {
+				members[did] = all[did]
+				all[did].Await(catbird.EventWelcome)
+			}
+		case transcripts.LeaveConvo:
+			delete(members, cmp.Or(step.TargetDID, step.By))
+		}
+	}
+	err := workload.NewReplay(workload.NewLedger(), api, group).Play(t.Context(), func(_ context.Context, next, _ int) error {
+		if next > 0 {
+			receive(group.Steps[next-1])
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	receive(group.Steps[len(group.Steps)-1])
+}
+
+// The subscriber's node keeps its connection to Redis, so only the writer can notice the loss.
+func TestLossesOfAnotherNodeAreAnnounced(t *testing.T) {
+	t.Parallel()
+	redis, err := url.Parse(servers.Redis(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	database := harness.Postgres(servers.Postgres(t))
+	a := harness.Start(t, database, harness.InCluster("a", redis.String()))
+	proxy := network.NewProxy(t, redis.Host)
+	redis.Host = proxy.Addr()
+	b := harness.Start(t, database, harness.InCluster("b", redis.String(), a.GossipAddress(t)))
+	writer := harness.Client(t, nil, b.URL)
+	g := harness.NewGroup(t, writer, 2)
+	local, remote := harness.Subscribe(t, writer, g.Members[0]), harness.Subscribe(t, harness.Client(t, nil, a.URL), g.Members[0])
+	proxy.Cut()
+	missed := send(t, writer, g, "missed")
+	local.Await(catbird.EventMessage) // publishing has failed
+	proxy.Restore()
+	if e := remote.Await(catbird.EventChanged); e.LastSeq != missed.Seq {
+		t.Errorf("announced seq %d, want %d", e.LastSeq, missed.Seq)
+	}
+}
+
+func pushTo(url string) harness.Option {
+	return func(c *config.Config) { c.Push = config.Push{URL: config.Secret(url), Secret: harness.ClusterSecret} }
+}
+
+func TestPushWebhook(t *testing.T) {
+	t.Parallel()
+	verifier, err := standardwebhooks.NewWebhook(harness.ClusterSecret)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var calls atomic.Int64
+	var batch atomic.Pointer[[]push.Notification]
+	webhook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if calls.Add(1) == 1 {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		var in struct{ Notifications []push.Notification }
+		body, err := io.ReadAll(r.Body)
+		if err := errors.Join(err, verifier.Verify(body, r.Header), json.Unmarshal(body, &in)); err != nil {
+			t.Error(err)
+		}
+		batch.Store(&in.Notifications)
+	}))
+	t.Cleanup(webhook.Close)
+	api := harness.Client(t, nil, harness.Start(t, harness.Postgres(servers.Postgres(t)), harness.Actors(true), pushTo(webhook.URL)).URL)
+	g := harness.NewGroup(t, api, 3)
+	reader, sleeper := g.Members[1], g.Members[2]
+	harness.Subscribe(t, api, sleeper) // a connection does not count as reading
+	sent := send(t, api, g, "hello")
+	harness.ReadLog(t, api, g.ID, reader)
+	harness.Await(t, "the webhook", func() bool { return batch.Load() != nil })
+	if got, want := *batch.Load(), []push.Notification{{DID: sleeper, ConvoID: g.ID, Seq: sent.Seq, Unread: 1}}; !slices.Equal(got, want) {
+		t.Errorf("reported %+v, want %+v", got, want)
+	}
+}

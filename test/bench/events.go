@@ -1,0 +1,202 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	catbird "catbird/clients/go"
+	"catbird/conversation"
+	"catbird/events"
+	"catbird/internal/workload"
+	"catbird/persistence"
+	"catbird/persistence/redis"
+	"catbird/test/harness"
+	"catbird/test/servers"
+)
+
+// fanOut measures P14: memory and deliveries of subscriptions, compared with centrifuge.
+func (p *programs) fanOut(ctx context.Context, e Effort) ([]Row, error) {
+	program, err := p.buildModule(ctx, "fanout")
+	if err != nil {
+		return nil, err
+	}
+	run := func(flags ...string) (result struct{ Bytes, PerSecond float64 }, err error) {
+		text, err := output(ctx, "", nil, program, flags...)
+		if err == nil {
+			err = json.Unmarshal(text, &result)
+		}
+		return result, err
+	}
+	deliver := func(flags ...string) side {
+		return func(_ context.Context, d time.Duration) (sample, error) {
+			result, err := run(append(flags, "-duration="+(d/2).String())...)
+			return sample{rate: result.PerSecond}, err
+		}
+	}
+	const centrifuge = "-side=centrifuge"
+	ours, ourErr := run("-connections=10000")
+	other, otherErr := run("-connections=10000", centrifuge)
+	rates, err := alternate(ctx, e,
+		deliver("-members=1000", "-burst=32"), deliver("-members=1000", "-burst=32", centrifuge), deliver(), deliver(centrifuge))
+	if err := errors.Join(ourErr, otherErr, err); err != nil {
+		return nil, err
+	}
+	return []Row{
+		{
+			Name: "P14 memory of each of 10,000 idle connections / centrifuge", Ours: fmt.Sprintf("%.0f B", ours.Bytes), Other: fmt.Sprintf("%.0f B", other.Bytes),
+			Ratio: ours.Bytes / other.Bytes, Bar: "<= 0.5", Reached: ours.Bytes <= other.Bytes/2,
+		},
+		compare("P14 deliveries to 1,000 subscribers / centrifuge", 1, rates[0], rates[1]),
+		compare("P14 deliveries to 500 pairs / centrifuge", 1, rates[2], rates[3]),
+	}, nil
+}
+
+// eventLatency measures P15: the time from the response to sendMessage to the event. Each
+// conversation has a subscriber at both nodes, and the later event counts.
+func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err error) {
+	url, drop, err := p.newDatabase(ctx, "events")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, drop()) }()
+	rd, err := servers.StartRedis()
+	if err != nil {
+		return nil, fmt.Errorf("start Redis: %w", err)
+	}
+	defer rd.Close()
+	bed, err := startTestbed(ctx, p.path("catbird-server"), url, rd.URL(), 5*time.Second, "a", "b")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, bed.close()) }()
+	var acknowledged, received timestamps
+	load, err := workload.New(workload.Config{
+		BaseURLs: []string{"http://" + bed.Nodes()[0].Clients(), "http://" + bed.Nodes()[1].Clients()}, Token: catbird.HS256([]byte(harness.Secret), ""),
+		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: time.Duration(e.Rounds) * e.For,
+		Observe: func(o workload.Operation) { acknowledged.add(o.Convo, o.Seq, o.Done) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer load.Close()
+	if err := errors.Join(bed.AwaitAgreement(ctx), load.Prepare(ctx)); err != nil {
+		return nil, err
+	}
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	for _, did := range load.Accounts() { // the client uses the nodes in turn
+		conn, err := load.Client().As(did).OpenEvents(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer conn.Close()
+		readers.Go(func() {
+			for e, err := conn.Next(); err == nil; e, err = conn.Next() {
+				if e.Kind == catbird.EventMessage {
+					received.add(e.ConvoID, e.Message.Seq, time.Now())
+				}
+			}
+		})
+	}
+	load.Load(ctx)
+	harness.Sleep(ctx, time.Second) // later events count as missing
+	delays := received.since(&acknowledged)
+	return []Row{{
+		Name: "P15 from the response to the event at another node, 1,000 messages a second", Bar: "p99 < 10 ms",
+		Ours:    fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", delays.Quantile(.5).Seconds()*1e3, delays.Quantile(.99).Seconds()*1e3),
+		Reached: delays.Errors == 0 && delays.Quantile(.99) < 10*time.Millisecond, Comments: fmt.Sprintf("%d messages, %d missing", len(delays.Latencies), delays.Errors),
+	}}, nil
+}
+
+// timestamps records when something happened to messages.
+type timestamps struct {
+	mu sync.Mutex
+	at map[string][]time.Time
+}
+
+func (t *timestamps) add(convo string, seq int64, at time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.at == nil {
+		t.at = map[string][]time.Time{}
+	}
+	message := fmt.Sprint(convo, " ", seq)
+	t.at[message] = append(t.at[message], at)
+}
+
+// since returns the time from the start of each message to its second timestamp.
+func (t *timestamps) since(start *timestamps) (delays Load) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for message, began := range start.at {
+		if at := t.at[message]; len(at) == 2 {
+			delays.Latencies = append(delays.Latencies, max(0, at[1].Sub(began[0])))
+		} else {
+			delays.Errors++
+		}
+	}
+	slices.Sort(delays.Latencies)
+	return delays
+}
+
+// publishingCost measures P16: the CPU time that publishing to Redis adds to a message without
+// subscribers. Appends come as in P1, 32 messages every 5 ms, but store nothing: the noise of a
+// database would be larger than the difference.
+func publishingCost(ctx context.Context, e Effort) ([]Row, error) {
+	server, err := servers.StartRedis()
+	if err != nil {
+		return nil, fmt.Errorf("start Redis: %w", err)
+	}
+	defer server.Close()
+	client, err := redis.New(redis.Config{URL: server.URL(), Logger: quiet()})
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	hub := events.New(events.Config{Channels: redis.NewChannels(client, "bench"), Logger: quiet()})
+	hub.Start()
+	defer hub.Stop(ctx)
+	batches := make([]*conversation.WriteBatch, 32)
+	for i := range batches {
+		batches[i] = &conversation.WriteBatch{Convo: convoID(i), Rows: []conversation.Row{{ID: convoID(i), Sender: convoID(i), Ciphertext: make([]byte, 1024)}}}
+	}
+	appendTo := func(store persistence.Store) side {
+		return func(ctx context.Context, d time.Duration) (sample, error) {
+			before, messages := ownCPUTime(), 0
+			for start := time.Now(); time.Since(start) < d/2 && harness.Sleep(ctx, 5*time.Millisecond); messages += len(batches) {
+				if _, err := store.Append(ctx, batches); err != nil {
+					return sample{}, err
+				}
+			}
+			return sample{rate: float64(messages) / (ownCPUTime() - before).Seconds()}, nil
+		}
+	}
+	sides, err := alternate(ctx, e, appendTo(events.NewStore(discard{}, hub)), appendTo(discard{}))
+	if err != nil {
+		return nil, err
+	}
+	with, without := 1e6/median(sides[0].rates), 1e6/median(sides[1].rates)
+	return []Row{{
+		Name: "P16 CPU time of a message without subscribers, with events / without", Ours: fmt.Sprintf("%.1f µs", with), Other: fmt.Sprintf("%.1f µs", without),
+		Bar: "<= 10 µs more", Reached: with-without <= 10,
+	}}, nil
+}
+
+// discard is a store that accepts all appends.
+type discard struct{ persistence.Store }
+
+func (discard) Append(_ context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
+	return slices.Repeat([]persistence.AppendOutcome{persistence.Appended}, len(batches)), nil
+}
+
+func ownCPUTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for invalid arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	catbird "catbird/clients/go"
+	"catbird/test/faults"
+	"catbird/test/harness"
+)
+
+// subscriber records the events of one account at one node. It reconnects until the run ends.
+type subscriber struct {
+	did, node string
+
+	mu     sync.Mutex
+	events []received
+}
+
+// received is an event. The kind ready stands for the lastSeq that getConvos returned after it.
+type received struct {
+	at          time.Duration
+	connection  int
+	kind, convo string
+	seq         int64
+}
+
+// subscribe distributes subscriptions of all accounts over the nodes.
+func (r *run) subscribe(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	r.closers = append(r.closers, func() error {
+		cancel()
+		running.Wait()
+		return nil
+	})
+	for i, did := range r.traffic.Accounts() {
+		s := &subscriber{did: did, node: faults.Nodes[i%len(faults.Nodes)]}
+		api, err := catbird.New(catbird.Config{
+			BaseURLs: []string{"http://" + s.node}, HTTP: &http.Client{Transport: r.cluster.Transport()}, Token: signToken, Attempts: 1,
+		})
+		if err != nil {
+			return err
+		}
+		r.subscribers = append(r.subscribers, s)
+		running.Go(func() {
+			for connection := 0; ctx.Err() == nil; connection++ {
+				s.receive(ctx, api.As(did), connection, r.history.Now)
+				harness.Sleep(ctx, 500*time.Millisecond)
+			}
+		})
+	}
+	return nil
+}
+
+// receive serves one connection until it fails, which faults cause all the time.
+func (s *subscriber) receive(ctx context.Context, as *catbird.Caller, connection int, now func() time.Duration) {
+	record := func(kind, convo string, seq int64) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.events = append(s.events, received{now(), connection, kind, convo, seq})
+	}
+	opening, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	conn, err := as.OpenEvents(opening)
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, conn.Close)()
+	for e, err := conn.Next(); err == nil; e, err = conn.Next() {
+		switch e.Kind {
+		case catbird.EventReady:
+			page, err := as.GetConvosWithoutMembers(opening, 100, "")
+			if err != nil {
+				return
+			}
+			for _, c := range page.Conversations {
+				record(e.Kind, c.ID, c.LastSeq)
+			}
+		case catbird.EventMessage:
+			record(e.Kind, e.ConvoID, e.Message.Seq)
+		case catbird.EventChanged:
+			record(e.Kind, e.ConvoID, e.LastSeq)
+		}
+	}
+}
+
+func (s *subscriber) received() []received {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.events // only ever appended to
+}
