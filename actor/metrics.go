@@ -73,7 +73,7 @@ func newMetrics(reg prometheus.Registerer, r *Registry) *metrics {
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 	}, []string{"message_type"})
 	reg.MustRegister(messages, duration)
-	for _, op := range []conversation.Op{conversation.OpAddMembers, conversation.OpLeave, conversation.OpCommit, conversation.OpSend} {
+	for _, op := range []conversation.Op{conversation.OpAddMembers, conversation.OpLeave, conversation.OpCommit, conversation.OpSend, conversation.OpReplace} {
 		m.messages[op] = messages.WithLabelValues(string(op))
 		m.duration[op] = duration.WithLabelValues(string(op))
 	}

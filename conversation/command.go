@@ -1,9 +1,11 @@
 package conversation
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -19,13 +21,15 @@ const (
 	OpLeave       Op = "leave_convo"
 	OpCommit      Op = "commit"
 	OpSend        Op = "send_message"
+	OpReplace     Op = "replace_convo"
 	OpGetEpoch    Op = "get_epoch"
 	OpGetMessages Op = "get_messages"
 
 	OpPublishKeyPackage Op = "publish_key_package"
 )
 
-// Command is a change that a client requests: [AddMembers], [Leave], [Commit] or [Send].
+// Command is a change that a client requests: [AddMembers], [Leave], [Commit], [Send] or
+// [Replace].
 type Command interface {
 	Op() Op
 	// Size returns the approximate size in bytes.
@@ -66,12 +70,16 @@ func (r *Request) BodyDigest() []byte {
 
 // DigestOf returns the digest of a decoded request: a command or a [CreateConvo]. It does
 // not depend on how the client has formatted the JSON. Fields of type []byte, which may be
-// large, are hashed without encoding them.
+// large, are hashed without encoding them. Fields that are added later have the tag
+// digest:"omitempty", so that a retry still has the same digest after an upgrade.
 func DigestOf(v any) []byte {
 	h := sha256.New()
 	encoder := json.NewEncoder(h)
 	fields := reflect.ValueOf(v)
 	for i := range fields.NumField() {
+		if fields.Field(i).IsZero() && fields.Type().Field(i).Tag.Get("digest") == "omitempty" {
+			continue
+		}
 		field := fields.Field(i).Interface()
 		b, isBytes := field.([]byte)
 		if isBytes {
@@ -92,21 +100,24 @@ type AddMembers struct {
 	Welcome     []byte // nil: none
 	KeyPackages []KeyPackageRef
 	Expected    *int64 // the epoch that the client expects; nil: any
+	GroupInfo   []byte `digest:"omitempty"` // of the new epoch; nil: none
 }
 
 // Leave removes Target from a conversation: the caller or another member. When the last
 // member leaves, the conversation is closed: every later command is refused with
 // NotMember, and its id cannot be used again.
 type Leave struct {
-	Target   string // "": the caller
-	Commit   []byte
-	Expected *int64
+	Target    string // "": the caller
+	Commit    []byte
+	Expected  *int64
+	GroupInfo []byte `digest:"omitempty"` // of the new epoch; nil: none
 }
 
 // Commit is any other MLS commit.
 type Commit struct {
-	Commit   []byte
-	Expected *int64
+	Commit    []byte
+	Expected  *int64
+	GroupInfo []byte `digest:"omitempty"` // of the new epoch; nil: none
 }
 
 // Send appends an application message or a proposal to the log.
@@ -134,14 +145,14 @@ const commandOverhead = 256
 
 // Size returns the approximate size in bytes.
 func (c AddMembers) Size() int {
-	return commandOverhead + len(c.Commit) + len(c.Welcome) + 64*len(c.DIDs) + 128*len(c.KeyPackages)
+	return commandOverhead + len(c.Commit) + len(c.GroupInfo) + len(c.Welcome) + 64*len(c.DIDs) + 128*len(c.KeyPackages)
 }
 
 // Size returns the approximate size in bytes.
-func (c Leave) Size() int { return commandOverhead + len(c.Commit) }
+func (c Leave) Size() int { return commandOverhead + len(c.Commit) + len(c.GroupInfo) }
 
 // Size returns the approximate size in bytes.
-func (c Commit) Size() int { return commandOverhead + len(c.Commit) }
+func (c Commit) Size() int { return commandOverhead + len(c.Commit) + len(c.GroupInfo) }
 
 // Size returns the approximate size in bytes.
 func (c Send) Size() int { return commandOverhead + len(c.Ciphertext) }
@@ -157,7 +168,7 @@ func (c AddMembers) Validate() error {
 	if err := checkWelcome(c.Welcome, c.KeyPackages); err != nil {
 		return err
 	}
-	return checkCommit(c.Commit, c.Expected)
+	return cmp.Or(checkCommit(c.Commit, c.Expected), checkGroupInfo(c.GroupInfo, len(c.Commit) > 0))
 }
 
 // Validate implements Command.
@@ -165,7 +176,7 @@ func (c Leave) Validate() error {
 	if c.Target != "" && !CheckDID(c.Target) {
 		return NewError(InvalidRequest, "targetDid: is not a DID")
 	}
-	return checkCommit(c.Commit, c.Expected)
+	return cmp.Or(checkCommit(c.Commit, c.Expected), checkGroupInfo(c.GroupInfo, len(c.Commit) > 0))
 }
 
 // Validate implements Command.
@@ -173,7 +184,7 @@ func (c Commit) Validate() error {
 	if len(c.Commit) == 0 {
 		return NewError(InvalidRequest, "commit: is required")
 	}
-	return checkCommit(c.Commit, c.Expected)
+	return cmp.Or(checkCommit(c.Commit, c.Expected), checkGroupInfo(c.GroupInfo, len(c.Commit) > 0))
 }
 
 // Validate implements Command.
@@ -214,6 +225,7 @@ type CreateConvo struct {
 	Epoch       int64
 	Name        string
 	Description string
+	GroupInfo   []byte `digest:"omitempty"` // of the first epoch; nil: none
 }
 
 // Op returns OpCreate.
@@ -256,7 +268,7 @@ func (c CreateConvo) Validate(convo string) error {
 		return err
 	}
 	zero := int64(0)
-	if err := checkCommit(c.Commit, &zero); err != nil {
+	if err := cmp.Or(checkCommit(c.Commit, &zero), checkGroupInfo(c.GroupInfo, true)); err != nil {
 		return err
 	}
 	return checkGroup(convo, c.Commit, InvalidCommit, "commit")
@@ -270,7 +282,7 @@ func (c CreateConvo) Create(env Env, r *Request) (State, *WriteBatch, error) {
 		return State{}, nil, NewError(TooManyMembers, "a conversation has at most %d members", env.Policy.MaxMembers)
 	}
 	s := State{Creator: c.Creator, Members: members, MLS: isMLSWelcome(c.Welcome)}
-	ch := Change{}
+	ch := Change{GroupInfo: c.GroupInfo}
 	if c.Start() == 1 {
 		s.Epoch, s.Seq = 1, 1
 		if _, ok := ParseHeader(c.Commit); ok {
@@ -279,9 +291,9 @@ func (c CreateConvo) Create(env Env, r *Request) (State, *WriteBatch, error) {
 		ch.Row = &Row{ID: r.ID, Sender: c.Creator, Kind: KindCommit, Epoch: 1, Seq: 1, Ciphertext: c.Commit, At: env.Now}
 	}
 	for _, did := range append([]string{c.Creator}, c.Initial...) {
-		ch.Members = append(ch.Members, MemberChange{DID: did, Joined: true, JoinedSeq: s.Seq, At: env.Now})
+		ch.Members = append(ch.Members, MemberChange{DID: did, Joined: true, AddedBy: c.Creator, JoinedSeq: s.Seq, At: env.Now})
 	}
-	ch.Welcomes = welcomes(c.Welcome, c.Initial, c.KeyPackages, s, env.Now)
+	ch.Welcomes = welcomes(c.Welcome, c.Creator, c.Initial, c.KeyPackages, s, env.Now)
 	ch.KeyPackages = c.KeyPackages
 	ch.finish(env, r, s, OpCreate)
 	u := NewWriteBatch(r.Convo, State{Creator: c.Creator}, 0)
@@ -362,6 +374,16 @@ func checkCommit(commit []byte, expected *int64) error {
 	return nil
 }
 
+func checkGroupInfo(info []byte, startsEpoch bool) error {
+	switch {
+	case len(info) > MaxGroupInfo:
+		return NewError(MessageTooLarge, "groupInfo: more than %d bytes", MaxGroupInfo)
+	case len(info) > 0 && !startsEpoch:
+		return NewError(InvalidRequest, "groupInfo: requires a commit")
+	}
+	return nil
+}
+
 // checkGroup refuses an MLS message of another group.
 func checkGroup(convo string, b []byte, code Code, field string) error {
 	h, ok := ParseHeader(b)
@@ -374,19 +396,23 @@ func checkGroup(convo string, b []byte, code Code, field string) error {
 	return nil
 }
 
-func welcomes(data []byte, dids []string, refs []KeyPackageRef, s State, now time.Time) []Welcome {
-	if len(data) == 0 || len(dids) == 0 {
-		return nil
-	}
-	hash := make(map[string][]byte, len(refs))
-	for _, r := range refs {
-		if hash[r.DID] == nil {
-			hash[r.DID] = r.Hash
+// welcomes addresses a welcome to each key package of the added members and of the caller's
+// other devices, and to added members for whom no key package is named.
+func welcomes(data []byte, caller string, added []string, refs []KeyPackageRef, s State, now time.Time) []Welcome {
+	var recipients []Recipient
+	for _, did := range append(slices.Clip(added), caller) {
+		before := len(recipients)
+		for _, r := range refs {
+			if r.DID == did {
+				recipients = append(recipients, Recipient{DID: did, KeyPackageHash: r.Hash})
+			}
+		}
+		if len(recipients) == before && did != caller {
+			recipients = append(recipients, Recipient{DID: did})
 		}
 	}
-	recipients := make([]Recipient, len(dids))
-	for i, did := range dids {
-		recipients[i] = Recipient{DID: did, KeyPackageHash: hash[did]}
+	if len(data) == 0 || len(recipients) == 0 {
+		return nil
 	}
 	return []Welcome{{Data: data, Recipients: recipients, Epoch: s.Epoch, Seq: s.Seq, At: now}}
 }

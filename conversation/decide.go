@@ -20,10 +20,13 @@ type Env struct {
 // arguments give the same result. The caller has validated the command and, for a retry,
 // has checked that it is not stored yet.
 //
-// If several checks fail, the API promises this order: membership, epoch, the rest.
+// If several checks fail, the API promises this order: membership, replacement, epoch, the rest.
 func Decide(env Env, s State, r *Request) (Change, State, error) {
 	if !s.Members.Has(r.Caller) {
 		return Change{}, s, NewError(NotMember, "the caller is not a member of this conversation")
+	}
+	if err := checkWritable(s, r); err != nil {
+		return Change{}, s, err
 	}
 	now := s
 	now.Creator = s.currentCreator()
@@ -61,12 +64,12 @@ func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, 
 	if s.Members.Len()+len(c.DIDs) > env.Policy.MaxMembers {
 		return Change{}, s, NewError(TooManyMembers, "a conversation has at most %d members", env.Policy.MaxMembers)
 	}
-	ch, next := commitRow(env, s, r, c.Commit)
+	ch, next := commitRow(env, s, r, c.Commit, c.GroupInfo)
 	next.Members = s.Members.With(env.Now, c.DIDs...)
 	for _, did := range c.DIDs {
-		ch.Members = append(ch.Members, MemberChange{DID: did, Joined: true, JoinedSeq: next.Seq, At: env.Now})
+		ch.Members = append(ch.Members, MemberChange{DID: did, Joined: true, AddedBy: r.Caller, JoinedSeq: next.Seq, At: env.Now})
 	}
-	ch.Welcomes = welcomes(c.Welcome, c.DIDs, c.KeyPackages, next, env.Now)
+	ch.Welcomes = welcomes(c.Welcome, r.Caller, c.DIDs, c.KeyPackages, next, env.Now)
 	ch.KeyPackages = c.KeyPackages
 	ch.finish(env, r, next, OpAddMembers)
 	return ch, next, nil
@@ -86,7 +89,7 @@ func (c Leave) decide(env Env, convo string, s State, r *Request) (Change, State
 	if target != r.Caller && s.Creator != r.Caller && !env.Policy.AnyMemberRemoves {
 		return Change{}, s, NewError(NotAuthorized, "only the creator can remove other members")
 	}
-	ch, next := commitRow(env, s, r, c.Commit)
+	ch, next := commitRow(env, s, r, c.Commit, c.GroupInfo)
 	next.Members = s.Members.Without(target)
 	next.Creator = next.currentCreator()
 	ch.Members = []MemberChange{{DID: target, Left: true, LeftSeq: next.Seq, At: env.Now}}
@@ -98,7 +101,7 @@ func (c Commit) decide(env Env, convo string, s State, r *Request) (Change, Stat
 	if err := checkEpoch(convo, s, c.Commit, c.Expected); err != nil {
 		return Change{}, s, err
 	}
-	ch, next := commitRow(env, s, r, c.Commit)
+	ch, next := commitRow(env, s, r, c.Commit, c.GroupInfo)
 	ch.finish(env, r, next, OpCommit)
 	return ch, next, nil
 }
@@ -157,7 +160,7 @@ func checkHeaderEpoch(s State, b []byte) error {
 
 // commitRow starts a change of the epoch. A change without a commit also starts a new
 // epoch, with an empty commit row, except in an MLS group, where only MLS commits do.
-func commitRow(env Env, s State, r *Request, commit []byte) (Change, State) {
+func commitRow(env Env, s State, r *Request, commit, groupInfo []byte) (Change, State) {
 	next := s
 	if s.MLS && len(commit) == 0 {
 		return Change{}, next
@@ -167,7 +170,7 @@ func commitRow(env Env, s State, r *Request, commit []byte) (Change, State) {
 	if _, ok := ParseHeader(commit); ok {
 		next.MLS = true
 	}
-	return Change{Row: &Row{
+	return Change{GroupInfo: groupInfo, Row: &Row{
 		ID: r.ID, Sender: r.Caller, Kind: KindCommit, Epoch: next.Epoch, Seq: next.Seq, Ciphertext: commit, At: env.Now,
 	}}, next
 }

@@ -20,6 +20,7 @@ const (
 	TooManyMembers         Code = "TooManyMembers"
 	TooManyDids            Code = "TooManyDids"
 	TooManyKeyPackages     Code = "TooManyKeyPackages"
+	TooManyDevices         Code = "TooManyDevices"
 	AuthenticationRequired Code = "AuthenticationRequired"
 	InvalidToken           Code = "InvalidToken"
 	ExpiredToken           Code = "ExpiredToken"
@@ -29,11 +30,13 @@ const (
 	ConvoNotFound          Code = "ConvoNotFound"
 	WelcomeNotFound        Code = "WelcomeNotFound"
 	KeyPackageNotFound     Code = "KeyPackageNotFound"
+	GroupInfoNotFound      Code = "GroupInfoNotFound"
 	MethodNotFound         Code = "MethodNotFound"
 	EpochMismatch          Code = "EpochMismatch"
 	AlreadyMember          Code = "AlreadyMember"
 	TargetNotMember        Code = "TargetNotMember"
 	ConvoAlreadyExists     Code = "ConvoAlreadyExists"
+	ConvoReplaced          Code = "ConvoReplaced"
 	IdempotencyConflict    Code = "IdempotencyConflict"
 	MessageTooLarge        Code = "MessageTooLarge"
 	RateLimitExceeded      Code = "RateLimitExceeded"
@@ -71,7 +74,7 @@ func (e *Error) Is(target error) bool {
 // be stored after the client was told that it was refused.
 func (e *Error) Final() bool {
 	switch e.Code {
-	case IdempotencyConflict:
+	case IdempotencyConflict, ConvoReplaced:
 		return true
 	case EpochMismatch:
 		return e.Expected < e.Current

@@ -4,7 +4,8 @@ import "time"
 
 // KeyPackageUse is the number of key packages of one account that another account consumes
 // with a change. The store refuses the change with [KeyPackageLimit] if Caller would consume
-// more than [MaxKeyPackageUses] key packages of Owner within [KeyPackageWindow].
+// more than [MaxKeyPackageUses] key packages for each device of Owner within
+// [KeyPackageWindow].
 type KeyPackageUse struct {
 	Caller, Owner string // accounts, see [Account]
 	Count         int64
@@ -54,6 +55,6 @@ func checkKeyPackageOwners(caller string, added []string, refs []KeyPackageRef) 
 // key packages of one account.
 func NewKeyPackageLimitError() *Error {
 	return NewError(KeyPackageLimit,
-		"you can use up to %d key packages of another account within %d hours; try again later, or let another member add this account",
+		"you can use up to %d key packages for each device of another account within %d hours; try again later, or let another member add this account",
 		MaxKeyPackageUses, KeyPackageWindow/time.Hour)
 }

@@ -16,6 +16,8 @@ type State struct {
 	Creator string
 	// Members are the active members.
 	Members Members
+	// ReplacedBy is the successor of a read-only conversation, otherwise "".
+	ReplacedBy string
 }
 
 // Kind is the kind of a row of the log.
@@ -48,11 +50,18 @@ type MemberChange struct {
 	// Joined: the member may read the log from JoinedSeq on. Later messages count as unread.
 	Joined    bool
 	JoinedSeq int64
+	AddedBy   string
 	// Left: the member is no longer active and may read the log up to LeftSeq. If Joined is
 	// also set, the member joined and left again.
 	Left    bool
 	LeftSeq int64
 	At      time.Time
+}
+
+// Invited reports whether another account added the member, who then has to accept the
+// conversation.
+func (m *MemberChange) Invited() bool {
+	return m.Joined && !m.Left && Account(m.AddedBy) != Account(m.DID)
 }
 
 // Welcome is a welcome message for the members that one change added.
@@ -64,7 +73,7 @@ type Welcome struct {
 	At         time.Time
 }
 
-// Recipient is a recipient of a welcome.
+// Recipient is the device that has published a key package, or the device "".
 type Recipient struct {
 	DID            string
 	KeyPackageHash []byte // nil: unknown
@@ -103,6 +112,8 @@ type Change struct {
 	Members     []MemberChange
 	Welcomes    []Welcome
 	KeyPackages []KeyPackageRef
+	GroupInfo   []byte // of the epoch that the change starts
+	ReplacedBy  string
 	Record      *IdempotencyRecord
 	Result      Result
 

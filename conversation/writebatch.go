@@ -1,6 +1,7 @@
 package conversation
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -21,7 +22,10 @@ type WriteBatch struct {
 	MLS        bool
 	// Creator is the new creator, "" if it does not change.
 	Creator string
-
+	// GroupInfo belongs to Epoch. It is empty unless the last commit of the batch came with one.
+	GroupInfo []byte
+	// ReplacedBy is the successor, if the batch replaces the conversation.
+	ReplacedBy     string
 	IDs            []string // of all changes, with and without a row
 	Rows           []Row
 	Members        []MemberChange // at most one for each DID
@@ -53,6 +57,10 @@ func NewWriteBatch(convo string, s State, fence int64) *WriteBatch {
 
 // Add appends c, which led to the state next.
 func (b *WriteBatch) Add(c Change, next State) {
+	if next.Epoch != b.Epoch || len(c.GroupInfo) > 0 {
+		b.GroupInfo = c.GroupInfo
+	}
+	b.ReplacedBy = cmp.Or(b.ReplacedBy, c.ReplacedBy)
 	b.Epoch, b.Seq, b.MLS = next.Epoch, next.Seq, next.MLS
 	if next.Creator != b.creator {
 		b.Creator, b.creator = next.Creator, next.Creator
@@ -98,10 +106,8 @@ func (b *WriteBatch) addMember(m MemberChange) {
 func (b *WriteBatch) dropWelcome(did string) {
 	for i := range b.Welcomes {
 		w := &b.Welcomes[i]
-		// Concat makes a new slice: the old one also belongs to the change.
-		if n := slices.IndexFunc(w.Recipients, func(r Recipient) bool { return r.DID == did }); n >= 0 {
-			w.Recipients = slices.Concat(w.Recipients[:n], w.Recipients[n+1:])
-		}
+		// The old slice also belongs to the change.
+		w.Recipients = slices.DeleteFunc(slices.Clone(w.Recipients), func(r Recipient) bool { return r.DID == did })
 	}
 	b.Welcomes = slices.DeleteFunc(b.Welcomes, func(w Welcome) bool { return len(w.Recipients) == 0 })
 }
@@ -121,6 +127,7 @@ const rowOverhead = 256
 
 func (b *WriteBatch) addSize(c *Change) {
 	b.rows += len(c.Members) + len(c.KeyPackages)
+	b.size += len(c.GroupInfo)
 	if c.Row != nil {
 		b.rows++
 		b.size += len(c.Row.Ciphertext) + rowOverhead

@@ -304,14 +304,17 @@ func (h *Hub) removeFormer(r reading, c *convo, s *Subscription, m *persistence.
 	}
 }
 
-// announce sends an event to all subscribers of a conversation.
+// announce sends an event to the subscribers of a conversation. Those who have not accepted it
+// receive only Convo.
 func (h *Hub) announce(c *convo, e Event) {
 	if len(c.members) == 0 {
 		return
 	}
 	encoded := h.encode(e)
 	for _, m := range c.members {
-		m.s.put(encoded)
+		if e.Kind == Convo || !m.s.invited[c] {
+			m.s.put(encoded)
+		}
 	}
 }
 
@@ -325,7 +328,13 @@ func (h *Hub) add(r reading, m *persistence.Membership) {
 	}
 	notified := r.added[joined{m.DID, m.Convo, kind}]
 	for _, s := range h.accounts[m.DID] {
+		if s.invited[c] && !m.Invited && !m.Ended {
+			h.accept(c, s, c.epoch, c.seq)
+		}
 		stored := Event{Kind: Changed, Convo: m.Convo, Epoch: m.Epoch, Seq: m.Seq}
+		if r.final && m.Invited && m.Rev > c.rev && slices.Contains(s.convos, c) { // it may have left and been added again
+			s.invite(c)
+		}
 		switch subscribed := slices.Contains(s.convos, c); {
 		case subscribed && kind == Welcome:
 			stored.Seq = 0
@@ -339,13 +348,16 @@ func (h *Hub) add(r reading, m *persistence.Membership) {
 		default:
 			c.members = append(c.members, membership{s, m.Rev})
 			s.convos = append(s.convos, c)
+			if m.Invited {
+				s.invite(c)
+			}
 			stored.Epoch, stored.Seq = max(m.Epoch, c.epoch), max(m.Seq, c.seq)
 		}
 		if !s.registered { // the client lists its conversations after Ready
 			continue
 		}
 		s.put(h.encode(Event{Kind: kind, Convo: m.Convo}))
-		if stored.Seq > 0 {
+		if stored.Seq > 0 && !m.Invited {
 			s.put(h.encode(stored))
 		}
 	}

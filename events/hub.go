@@ -259,7 +259,12 @@ func (h *Hub) receiveForAccount(n *notification) {
 		for _, s := range subscriptions {
 			s.put(e)
 		}
-	default: // the account has joined
+	default: // the account has joined, or accepted
+		for _, s := range subscriptions {
+			if c := h.convos[n.Convo]; n.Accepted && s.invited[c] {
+				h.accept(c, s, c.epoch, c.seq)
+			}
+		}
 		h.tasks.joined = append(h.tasks.joined, joined{n.DID, n.Convo, n.Kind})
 		h.signal()
 	}
@@ -307,7 +312,7 @@ func (h *Hub) deliverEarly(c *convo) {
 // with it receive the rows up to the commit that removed them, and nothing after it.
 func (h *Hub) deliver(c *convo, n *notification) {
 	c.advance(n.Rev, n.Seq, n.Epoch)
-	if len(n.Members) > 0 {
+	if len(n.Members) > 0 || n.Updated {
 		h.send(c, n, Event{Kind: Convo, Convo: c.id})
 	}
 	for i := range n.Rows {
@@ -341,7 +346,22 @@ func (h *Hub) send(c *convo, n *notification, e Event) {
 				continue
 			}
 		}
+		if e.Kind == Message && m.s.invited[c] {
+			if e.Row.Sender != m.s.did || e.Row.Kind != conversation.KindApp {
+				continue
+			}
+			h.accept(c, m.s, e.Epoch, e.Seq-1)
+		}
 		m.s.put(encoded)
+	}
+}
+
+// accept lets s receive the messages of a conversation, and announces those up to seq.
+func (h *Hub) accept(c *convo, s *Subscription, epoch, seq int64) {
+	delete(s.invited, c)
+	s.put(h.encode(Event{Kind: Convo, Convo: c.id}))
+	if seq > 0 {
+		s.put(h.encode(Event{Kind: Changed, Convo: c.id, Epoch: epoch, Seq: seq}))
 	}
 }
 
@@ -356,6 +376,7 @@ func (n *notification) member(did string) *member {
 // remove ends the subscription s to a conversation.
 func (h *Hub) remove(c *convo, s *Subscription) {
 	c.members = slices.DeleteFunc(c.members, func(m membership) bool { return m.s == s })
+	delete(s.invited, c)
 	s.convos = slices.DeleteFunc(s.convos, func(other *convo) bool { return other == c })
 	if len(c.members) == 0 {
 		h.tasks.unused = append(h.tasks.unused, c.id)

@@ -19,8 +19,8 @@ type notification struct {
 	Epoch   int64    `cbor:"3,keyasint,omitempty"`
 	Seq     int64    `cbor:"4,keyasint,omitempty"`
 	Rows    []row    `cbor:"5,keyasint,omitempty"`
-	Members []member `cbor:"6,keyasint,omitempty"` // whose membership has changed
-
+	Members []member `cbor:"6,keyasint,omitempty"`  // whose membership has changed
+	Updated bool     `cbor:"13,keyasint,omitempty"` // devices or other properties have changed
 	// An event for the subscribers of one account: Convo or Welcome if it has joined, or Read
 	// up to Seq.
 	DID  string `cbor:"7,keyasint,omitempty"`
@@ -28,6 +28,9 @@ type notification struct {
 
 	// With DID: the hash of an access token that was deleted.
 	Session []byte `cbor:"12,keyasint,omitempty"`
+
+	// With DID: the account has accepted Convo.
+	Accepted bool `cbor:"14,keyasint,omitempty"`
 
 	// A payload of a member that is not stored. It was sent when the conversation had Rev.
 	Sender  string `cbor:"10,keyasint,omitempty"`
@@ -72,7 +75,7 @@ func must[T any](v T, err error) T {
 
 // notificationOf describes a stored write.
 func notificationOf(wb *conversation.WriteBatch) notification {
-	n := notification{Convo: wb.Convo, Rev: wb.Rev, Epoch: wb.Epoch, Seq: wb.Seq, Rows: make([]row, len(wb.Rows))}
+	n := notification{Convo: wb.Convo, Rev: wb.Rev, Epoch: wb.Epoch, Seq: wb.Seq, Updated: wb.ReplacedBy != "", Rows: make([]row, len(wb.Rows))}
 	for i := range wb.Rows {
 		r := &wb.Rows[i]
 		n.Rows[i] = row{

@@ -2,6 +2,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"catbird/conversation"
@@ -117,6 +118,36 @@ func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []b
 	return deleted, err
 }
 
+// PublishKeyPackages implements [persistence.Devices].
+func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.Publication) (persistence.DeviceChange, error) {
+	return s.publishDevices(s.Store.PublishKeyPackages(ctx, p))
+}
+
+// RemoveDevice implements [persistence.Devices].
+func (s *Store) RemoveDevice(ctx context.Context, did, device string) (persistence.DeviceChange, error) {
+	return s.publishDevices(s.Store.RemoveDevice(ctx, did, device))
+}
+
+func (s *Store) publishDevices(change persistence.DeviceChange, err error) (persistence.DeviceChange, error) {
+	if err != nil {
+		return persistence.DeviceChange{}, err
+	}
+	s.endSessions(change.DeletedTokens)
+	for _, c := range change.Convos {
+		s.hub.publisher.add(notification{Convo: c.Convo, Rev: c.Rev, Updated: true})
+	}
+	return change, nil
+}
+
+// Accept implements [persistence.Reads].
+func (s *Store) Accept(ctx context.Context, convo, caller string) error {
+	err := s.Store.Accept(ctx, convo, caller)
+	if err == nil || errors.Is(err, persistence.ErrOutcomeUnknown) {
+		s.hub.publisher.add(notification{Convo: convo, DID: caller, Accepted: err == nil})
+	}
+	return err
+}
+
 func (s *Store) endSessions(deleted []persistence.AccessToken) {
 	for _, t := range deleted {
 		s.hub.publisher.add(notification{DID: t.DID, Session: t.Hash})
@@ -140,19 +171,19 @@ func (s *Store) publish(wb *conversation.WriteBatch) {
 			s.Sent(wb.Convo, r.Sender, r.Seq)
 		}
 	}
+	added := map[string]Kind{}
 	for _, m := range wb.Members {
-		if !m.Joined || m.Left {
-			continue
+		if m.Joined && !m.Left {
+			added[m.DID] = Convo
 		}
-		kind := Convo
-		for i := range wb.Welcomes {
-			for _, r := range wb.Welcomes[i].Recipients {
-				if r.DID == m.DID {
-					kind = Welcome
-				}
-			}
+	}
+	for i := range wb.Welcomes {
+		for _, r := range wb.Welcomes[i].Recipients {
+			added[r.DID] = Welcome
 		}
-		s.hub.publisher.add(notification{Convo: wb.Convo, DID: m.DID, Kind: kind})
+	}
+	for did, kind := range added {
+		s.hub.publisher.add(notification{Convo: wb.Convo, DID: did, Kind: kind})
 	}
 }
 

@@ -30,6 +30,7 @@ type Subscription struct {
 	session []byte
 	// The lock of the hub guards these.
 	convos     []*convo
+	invited    map[*convo]bool // those of convos that the account has not accepted
 	registered bool
 
 	mu        sync.Mutex
@@ -53,6 +54,13 @@ type encodedEvent struct {
 type summary struct {
 	epoch, seq, read int64
 	convo, welcome   bool
+}
+
+func (s *Subscription) invite(c *convo) {
+	if s.invited == nil {
+		s.invited = map[*convo]bool{}
+	}
+	s.invited[c] = true
 }
 
 // Start sends [Ready], then all events since Subscribe, and then new ones.

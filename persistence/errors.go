@@ -3,6 +3,8 @@ package persistence
 import (
 	"errors"
 	"fmt"
+
+	"catbird/conversation"
 )
 
 // Errors that callers handle. After any other error of a Store, nothing was
@@ -25,3 +27,6 @@ type OwnedElsewhereError struct{ Owner Owner }
 func (e *OwnedElsewhereError) Error() string {
 	return fmt.Sprintf("conversation is owned by node %s, session %s", e.Owner.Node, e.Owner.Session)
 }
+
+// ErrNoGroupInfo is the error for clients if the current epoch has no GroupInfo.
+var ErrNoGroupInfo = conversation.NewError(conversation.GroupInfoNotFound, "the last commit came without a groupInfo")

@@ -18,7 +18,7 @@ type Store interface {
 	Claims
 	Appends
 	Reads
-	KeyPackages
+	Devices
 	AccessTokens
 	Operations
 }
@@ -103,27 +103,43 @@ type Reads interface {
 	// in convos unless that is nil. With convos it also returns memberships that have ended.
 	Memberships(ctx context.Context, dids, convos []string) ([]Membership, error)
 	// Unread returns the active members who have an unread message up to seqs[i] in
-	// convos[i]. It reads each member and each recent message once.
+	// convos[i], and have accepted it. It reads each member and each recent message once.
 	Unread(ctx context.Context, convos []string, seqs []int64) ([]UnreadCount, error)
 	// Convo returns one conversation.
 	Convo(ctx context.Context, convo, caller string) (ConvoView, error)
-	// Welcome returns the caller's newest unconsumed welcome and marks it as fetched.
+	// GroupInfo returns the GroupInfo of the current epoch, or GroupInfoNotFound.
+	GroupInfo(ctx context.Context, convo, caller string) (GroupInfo, error)
+	// PendingWelcomes returns the ids of the conversations with an unconsumed welcome for a
+	// device, in order, starting after the given one.
+	PendingWelcomes(ctx context.Context, caller, device, after string, limit int) ([]string, error)
+	// Welcome returns a device's newest unconsumed welcome and marks it as fetched.
 	// It returns WelcomeNotFound if there is none.
-	Welcome(ctx context.Context, convo, caller string) (WelcomeView, error)
+	Welcome(ctx context.Context, convo, caller, device string) (WelcomeView, error)
 	// ConfirmWelcome marks the newest welcome as consumed, or as available again.
-	ConfirmWelcome(ctx context.Context, convo, caller string, success bool) error
+	ConfirmWelcome(ctx context.Context, convo, caller, device string, success bool) error
+	// Accept records that a member consents to the conversation. Sending a message has the same
+	// effect. It writes only the member's row.
+	Accept(ctx context.Context, convo, caller string) error
 }
 
-// KeyPackages store the key packages with which accounts can be added to
+// Devices store the devices of accounts, and the key packages with which they can be added to
 // conversations.
-type KeyPackages interface {
-	// PublishKeyPackage stores a key package unless it was published before. It
-	// returns TooManyKeyPackages if the account has max usable ones of the same cipher
-	// suite. If r has an idempotency key, a repeated request has no effect.
-	PublishKeyPackage(ctx context.Context, r *conversation.Request, k KeyPackage, max int) error
-	// FindKeyPackages returns unexpired and unconsumed key packages, oldest first, in
-	// the order of the DIDs. It returns TooManyDids if they exceed q.MaxBytes.
+type Devices interface {
+	// PublishKeyPackages registers a device and stores its key packages, all or none. Those
+	// that were published before stay as they are. It returns TooManyDevices or
+	// TooManyKeyPackages. If p.Request has an idempotency key, a retry has no effect.
+	PublishKeyPackages(ctx context.Context, p Publication) (DeviceChange, error)
+	// ListKeyPackages returns the usable key packages of a device, oldest first, without data.
+	ListKeyPackages(ctx context.Context, did, device string) ([]KeyPackage, error)
+	// FindKeyPackages returns one random usable key package for each device and cipher suite,
+	// in the order of the DIDs, and a last resort only if there is no other. It returns
+	// TooManyDids if they exceed q.MaxBytes.
 	FindKeyPackages(ctx context.Context, q KeyPackagesQuery) ([]KeyPackage, error)
+	// ListDevices returns the devices of accounts, ordered by DID and id. Key packages and
+	// memberships that earlier servers stored imply the device "", until it is removed.
+	ListDevices(ctx context.Context, dids []string) ([]Device, error)
+	// RemoveDevice deletes a device with its key packages, pending welcomes and access tokens.
+	RemoveDevice(ctx context.Context, did, device string) (DeviceChange, error)
 }
 
 // AccessTokens store the access tokens of API clients, which identify them by SHA-256
@@ -132,7 +148,7 @@ type AccessTokens interface {
 	// AddAccessToken stores a token for did that is valid for lifetime, and returns when
 	// it expires. An account keeps the newest max tokens, those of its devices included;
 	// the others are deleted.
-	AddAccessToken(ctx context.Context, hash []byte, did string, lifetime time.Duration, max int) (expires time.Time, err error)
+	AddAccessToken(ctx context.Context, hash []byte, did, device string, lifetime time.Duration, max int) (expires time.Time, err error)
 	// FindAccessToken returns the DID that a token was stored for, and how much longer the
 	// token is valid. did is "" if there is no valid token.
 	FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error)

@@ -155,12 +155,16 @@ type ConvoView struct {
 	WelcomePending bool
 	Name           string
 	Description    string
+	// Invited: another account added the member, who has not accepted the conversation yet.
+	Invited              bool
+	ReplacedBy, Replaces string // ids of conversations, "" for none
 }
 
 // MemberView is an active member.
 type MemberView struct {
 	DID      string
 	JoinedAt time.Time
+	AddedBy  string // "" if unknown
 }
 
 // Membership is a membership, with the state of the conversation when it was read.
@@ -169,6 +173,7 @@ type Membership struct {
 	Epoch, Seq int64 // of the last row that the member may read
 	Rev        int64 // see [conversation.WriteBatch]
 	Ended      bool
+	Invited    bool // see [ConvoView]
 }
 
 // UnreadCount is the number of all unread messages of a member.
@@ -189,7 +194,8 @@ type ConvosQuery struct {
 	Caller    string
 	Limit     int
 	Cursor    string
-	NoMembers bool // omits the lists of members
+	NoMembers bool  // omits the lists of members
+	Accepted  *bool // nil: both
 }
 
 // ConvosPage is a page of conversations. Cursor is "" on the last page.
@@ -211,13 +217,48 @@ type KeyPackage struct {
 	Data        []byte
 	Hash        []byte // SHA-256 of Data
 	Expires     time.Time
+	Device      string
+	// LastResort: it is never consumed (RFC 9420, section 16.8).
+	LastResort bool
+}
+
+// Publication contains new key packages of one device of Request.Caller. A last resort replaces
+// the earlier one of its cipher suite.
+type Publication struct {
+	Request  *conversation.Request
+	Device   string
+	Packages []KeyPackage // DID and Device are ignored
+	Replace  bool         // delete the device's other key packages
+	Limit    int          // of usable key packages for each cipher suite, besides the last resort
+}
+
+// Device is a device of an account.
+type Device struct{ DID, ID string }
+
+// DeviceChange is what adding or removing a device has changed.
+type DeviceChange struct {
+	// Convos are the account's conversations. Their revisions were increased, so that a lost
+	// notification is detected.
+	Convos        []Revision
+	DeletedTokens []AccessToken
+}
+
+// Revision is the revision of a conversation, see [conversation.WriteBatch].
+type Revision struct {
+	Convo string
+	Rev   int64
+}
+
+// GroupInfo is the MLS GroupInfo of an epoch, with which devices join by an external commit.
+type GroupInfo struct {
+	Epoch int64
+	Data  []byte
 }
 
 // KeyPackagesQuery requests key packages of DIDs. An empty CipherSuite means any.
 type KeyPackagesQuery struct {
 	DIDs        []string
 	CipherSuite string
-	PerDID      int // maximum per DID and cipher suite
 	MaxBytes    int
 }
 

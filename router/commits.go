@@ -9,6 +9,7 @@ import (
 type commitInput struct {
 	ConvoID        string      `json:"convoId" xrpc:"required"`
 	Commit         xrpc.Base64 `json:"commit" xrpc:"required"`
+	GroupInfo      xrpc.Base64 `json:"groupInfo"`
 	IdempotencyKey string      `json:"idempotencyKey"`
 	ExpectedEpoch  *int64      `json:"expectedEpoch"`
 }
@@ -16,7 +17,7 @@ type commitInput struct {
 // commit stores an MLS commit that does not change the list of members.
 func (rt *Router) commit(r *request, in *commitInput) (changeResult, error) {
 	return rt.changeGroup(r, in.ConvoID, in.IdempotencyKey, conversation.Commit{
-		Commit: in.Commit, Expected: in.ExpectedEpoch,
+		Commit: in.Commit, Expected: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
 	})
 }
 
@@ -56,4 +57,27 @@ func (rt *Router) getCommits(r *request, in *getCommitsInput) (getCommitsOutput,
 		return getCommitsOutput{}, err
 	}
 	return getCommitsOutput{ConvoID: convo, Commits: viewCommits(page.Commits)}, nil
+}
+
+type getGroupInfoInput struct {
+	ConvoID string `json:"convoId" xrpc:"required"`
+}
+
+type getGroupInfoOutput struct {
+	ConvoID   string `json:"convoId"`
+	GroupInfo []byte `json:"groupInfo"` // encoded as base64
+	Epoch     int64  `json:"epoch"`
+}
+
+// getGroupInfo returns what a member's device needs to join by an external commit.
+func (rt *Router) getGroupInfo(r *request, in *getGroupInfoInput) (getGroupInfoOutput, error) {
+	convo, err := r.setConvo(in.ConvoID)
+	if err != nil {
+		return getGroupInfoOutput{}, err
+	}
+	info, err := rt.config.Store.GroupInfo(r.ctx, convo, r.caller)
+	if err != nil {
+		return getGroupInfoOutput{}, err
+	}
+	return getGroupInfoOutput{ConvoID: convo, GroupInfo: info.Data, Epoch: info.Epoch}, rt.inFlight.reserve(r, int64(len(info.Data))*responseCopies)
 }

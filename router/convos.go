@@ -22,6 +22,7 @@ type createConvoInput struct {
 	Welcome          xrpc.Base64    `json:"welcomeMessage"`
 	KeyPackageHashes []hashInput    `json:"keyPackageHashes"`
 	Commit           xrpc.Base64    `json:"commit"`
+	GroupInfo        xrpc.Base64    `json:"groupInfo"`
 	CurrentEpoch     int64          `json:"currentEpoch"`
 	Metadata         *metadataInput `json:"metadata"`
 	IdempotencyKey   string         `json:"idempotencyKey"`
@@ -66,7 +67,7 @@ func (in *createConvoInput) creation(creator string) conversation.CreateConvo {
 		Creator: creator, CipherSuite: in.CipherSuite,
 		Initial: slices.DeleteFunc(in.InitialMembers, func(did string) bool { return did == creator }),
 		Welcome: in.Welcome, KeyPackages: keyPackageRefs(in.KeyPackageHashes),
-		Commit: in.Commit, Epoch: in.CurrentEpoch,
+		Commit: in.Commit, Epoch: in.CurrentEpoch, GroupInfo: in.GroupInfo,
 	}
 	if in.Metadata != nil {
 		out.Name, out.Description = in.Metadata.Name, in.Metadata.Description
@@ -80,15 +81,16 @@ func viewCreation(convo string, creation conversation.CreateConvo, s conversatio
 		CreatedAt: env.Now, LastSeq: s.Seq, Name: creation.Name, Description: creation.Description,
 	}
 	for _, did := range s.Members.List() {
-		v.Members = append(v.Members, persistence.MemberView{DID: did, JoinedAt: env.Now})
+		v.Members = append(v.Members, persistence.MemberView{DID: did, JoinedAt: env.Now, AddedBy: creation.Creator})
 	}
 	return viewConvo(v)
 }
 
 type getConvosInput struct {
-	Limit   *int64 `json:"limit"`
-	Cursor  string `json:"cursor"`
-	Members *bool  `json:"members"` // nil: true
+	Limit    *int64 `json:"limit"`
+	Cursor   string `json:"cursor"`
+	Members  *bool  `json:"members"`  // nil: true
+	Accepted *bool  `json:"accepted"` // nil: both
 }
 
 type getConvosOutput struct {
@@ -106,7 +108,7 @@ func (rt *Router) getConvos(r *request, in *getConvosInput) (getConvosOutput, er
 		return getConvosOutput{}, err
 	}
 	page, err := rt.config.Store.Convos(r.ctx, persistence.ConvosQuery{
-		Caller: r.caller, Limit: limit, Cursor: in.Cursor, NoMembers: in.Members != nil && !*in.Members,
+		Caller: r.caller, Limit: limit, Cursor: in.Cursor, NoMembers: in.Members != nil && !*in.Members, Accepted: in.Accepted,
 	})
 	if err != nil {
 		return getConvosOutput{}, err
@@ -123,4 +125,68 @@ func (rt *Router) getConvos(r *request, in *getConvosInput) (getConvosOutput, er
 		out.Conversations[i] = viewConvo(v)
 	}
 	return out, nil
+}
+
+type acceptConvoInput struct {
+	ConvoID string `json:"convoId" xrpc:"required"`
+}
+
+type acceptConvoOutput struct{}
+
+// acceptConvo records that the caller consents to a conversation that another account added it to.
+func (rt *Router) acceptConvo(r *request, in *acceptConvoInput) (acceptConvoOutput, error) {
+	convo, err := r.setConvo(in.ConvoID)
+	if err != nil {
+		return acceptConvoOutput{}, err
+	}
+	return acceptConvoOutput{}, rt.config.Store.Accept(r.ctx, convo, r.caller)
+}
+
+type replaceConvoInput struct {
+	ConvoID        string `json:"convoId" xrpc:"required"`
+	NewConvoID     string `json:"newConvoId" xrpc:"required"`
+	IdempotencyKey string `json:"idempotencyKey"`
+}
+
+type replaceConvoOutput struct{}
+
+// replaceConvo makes a conversation read-only and links it with a new one.
+func (rt *Router) replaceConvo(r *request, in *replaceConvoInput) (replaceConvoOutput, error) {
+	convo, err := r.setConvo(in.ConvoID)
+	if err != nil {
+		return replaceConvoOutput{}, err
+	}
+	successor, _ := conversation.ParseConvoID(in.NewConvoID) // Validate rejects ""
+	command := conversation.Replace{NewConvo: successor}
+	if err := command.Validate(); err != nil {
+		return replaceConvoOutput{}, err
+	}
+	if refusal := rt.checkSuccessor(r, convo, successor); refusal != nil {
+		change, err := r.newChange(convo, in.IdempotencyKey, command)
+		if err == nil {
+			_, err = rt.priorResult(r, change, conversation.OpReplace, refusal)
+		}
+		return replaceConvoOutput{}, err
+	}
+	_, err = rt.change(r, convo, in.IdempotencyKey, command)
+	return replaceConvoOutput{}, err
+}
+
+// checkSuccessor checks that the caller has created successor, and that it is not linked with
+// another conversation than convo.
+func (rt *Router) checkSuccessor(r *request, convo, successor string) error {
+	v, err := rt.config.Store.Convo(r.ctx, successor, r.caller)
+	if err != nil && conversation.CodeOf(err) != conversation.NotMember {
+		return err
+	}
+	inherited := slices.ContainsFunc(v.Members, func(m persistence.MemberView) bool {
+		return m.DID == r.caller && m.AddedBy != "" && m.AddedBy != r.caller
+	})
+	switch {
+	case v.Creator != r.caller || inherited:
+		return conversation.NewError(conversation.NotAuthorized, "newConvoId: must be a conversation that the caller has created")
+	case v.ReplacedBy != "" || v.Replaces != "" && v.Replaces != convo:
+		return conversation.NewError(conversation.InvalidRequest, "newConvoId: was replaced itself, or replaces another conversation")
+	}
+	return nil
 }

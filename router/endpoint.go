@@ -31,6 +31,15 @@ func endpoints() []endpoint {
 		procedure("confirmWelcome", opConfirmWelcome, maxBodyDefault, (*Router).confirmWelcome),
 		procedure("publishKeyPackage", conversation.OpPublishKeyPackage, maxBodyKeyPackage, (*Router).publishKeyPackage),
 		query("getKeyPackages", opGetKeyPackages, (*Router).getKeyPackages),
+		procedure("publishKeyPackages", "publish_key_packages", maxBodyKeyPackages, (*Router).publishKeyPackages),
+		query("listKeyPackages", "list_key_packages", (*Router).listKeyPackages),
+		query("getDevices", "get_devices", (*Router).getDevices),
+		procedure("removeDevice", "remove_device", maxBodyDefault, (*Router).removeDevice),
+		query("getMembers", "get_members", (*Router).getMembers),
+		query("getGroupInfo", "get_group_info", (*Router).getGroupInfo),
+		query("getWelcomes", "get_welcomes", (*Router).getWelcomes),
+		procedure("acceptConvo", "accept_convo", maxBodyDefault, (*Router).acceptConvo),
+		procedure("replaceConvo", conversation.OpReplace, maxBodyDefault, (*Router).replaceConvo),
 		procedure("sendEphemeral", opSendEphemeral, maxBodyDefault, (*Router).sendEphemeral),
 		subscription("subscribeEvents", opSubscribeEvents, (*Router).subscribeEvents),
 	}
@@ -68,11 +77,12 @@ const (
 // Maximum body sizes: the largest MLS objects of an endpoint in base64, plus room
 // for escape sequences and the other fields.
 const (
-	maxBodyDefault    = 64 << 10
-	maxBodyKeyPackage = conversation.MaxKeyPackage*3/2 + maxBodyDefault
-	maxBodyMessage    = conversation.MaxMessage*7/5 + maxBodyDefault
-	maxBodyCommit     = conversation.MaxCommit*7/5 + maxBodyDefault
-	maxBodyMembers    = (conversation.MaxCommit+conversation.MaxWelcome)*7/5 + 4*maxBodyDefault
+	maxBodyDefault     = 64 << 10
+	maxBodyKeyPackage  = conversation.MaxKeyPackage*3/2 + maxBodyDefault
+	maxBodyKeyPackages = conversation.MaxKeyPackages*conversation.MaxKeyPackage*7/5 + maxBodyKeyPackage
+	maxBodyMessage     = conversation.MaxMessage*7/5 + maxBodyDefault
+	maxBodyCommit      = (conversation.MaxCommit+conversation.MaxGroupInfo)*7/5 + maxBodyDefault
+	maxBodyMembers     = (conversation.MaxCommit+conversation.MaxWelcome+conversation.MaxGroupInfo)*7/5 + 4*maxBodyDefault
 )
 
 // query returns an endpoint that is called with GET and URL parameters.
@@ -99,9 +109,10 @@ func subscription[In any](name string, op conversation.Op, f func(*Router, *requ
 }
 
 // procedure returns an endpoint that is called with POST and a JSON body. If In has no
-// fields, the body may be empty.
+// required fields, the body may be empty.
 func procedure[In, Out any](name string, op conversation.Op, maxBody int64, f func(*Router, *request, *In) (Out, error)) endpoint {
 	decoder := xrpc.NewBodyDecoder[In]()
+	needsBody := decoder.Decode([]byte("{}"), new(In)) != nil
 	return endpoint{
 		name: name, op: op, method: http.MethodPost, maxBody: maxBody,
 		input: reflect.TypeFor[In](), output: reflect.TypeFor[Out](),
@@ -111,7 +122,7 @@ func procedure[In, Out any](name string, op conversation.Op, maxBody int64, f fu
 				return nil, err
 			}
 			in := new(In)
-			if body.Len() > 0 || reflect.TypeFor[In]().NumField() > 0 {
+			if body.Len() > 0 || needsBody {
 				err = decoder.Decode(body.Bytes(), in)
 			}
 			putBuffer(body)

@@ -1,8 +1,11 @@
 package router
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
+	"slices"
 	"time"
 
 	"catbird/conversation"
@@ -19,31 +22,94 @@ type publishKeyPackageInput struct {
 
 type publishKeyPackageOutput struct{}
 
-// publishKeyPackage stores a key package, which others use to add the caller to a group.
+// publishKeyPackage stores one key package of the device "".
 func (rt *Router) publishKeyPackage(r *request, in *publishKeyPackageInput) (publishKeyPackageOutput, error) {
-	now := rt.now()
-	if err := in.validate(now); err != nil {
-		return publishKeyPackageOutput{}, err
-	}
-	change, err := r.newChange("", in.IdempotencyKey, *in)
-	if err != nil {
-		return publishKeyPackageOutput{}, err
-	}
-	if in.Expires != nil && !in.Expires.After(now) { // a retry may arrive after the expiration
-		_, err := rt.priorResult(r, change, conversation.OpPublishKeyPackage, conversation.NewError(conversation.InvalidRequest, "expires: must be in the future"))
-		return publishKeyPackageOutput{}, err
-	}
-	expires := now.Add(conversation.MaxKeyPackageLife)
-	if in.Expires != nil {
-		expires = in.Expires.Time
-	}
-	hash := sha256.Sum256(in.KeyPackage)
-	return publishKeyPackageOutput{}, rt.config.Store.PublishKeyPackage(r.ctx, change, persistence.KeyPackage{
-		DID: r.caller, CipherSuite: in.CipherSuite, Data: in.KeyPackage, Hash: hash[:], Expires: expires,
-	}, conversation.MaxKeyPackages)
+	one := keyPackageInput{KeyPackage: in.KeyPackage, CipherSuite: in.CipherSuite, Expires: in.Expires}
+	return publishKeyPackageOutput{}, rt.publish(r, &publishKeyPackagesInput{KeyPackages: []keyPackageInput{one}, IdempotencyKey: in.IdempotencyKey}, *in)
 }
 
-func (in *publishKeyPackageInput) validate(now time.Time) error {
+type keyPackageInput struct {
+	KeyPackage  xrpc.Base64 `json:"keyPackage" xrpc:"required"`
+	CipherSuite string      `json:"cipherSuite" xrpc:"required"`
+	Expires     *xrpc.Time  `json:"expires"`
+	LastResort  bool        `json:"lastResort"`
+}
+
+type publishKeyPackagesInput struct {
+	DeviceID       string            `json:"deviceId"`
+	KeyPackages    []keyPackageInput `json:"keyPackages" xrpc:"required"`
+	Replace        bool              `json:"replace"`
+	IdempotencyKey string            `json:"idempotencyKey"`
+}
+
+type supplyView struct {
+	CipherSuite string `json:"cipherSuite"`
+	Available   int64  `json:"available"` // without the last resort
+	LastResort  bool   `json:"lastResort"`
+}
+
+type publishKeyPackagesOutput struct {
+	Supply []supplyView `json:"supply"`
+}
+
+// publishKeyPackages registers a device and stores key packages, which others use to add it to
+// groups.
+func (rt *Router) publishKeyPackages(r *request, in *publishKeyPackagesInput) (publishKeyPackagesOutput, error) {
+	if err := rt.publish(r, in, *in); err != nil {
+		return publishKeyPackagesOutput{}, err
+	}
+	stored, err := rt.config.Store.ListKeyPackages(r.ctx, r.caller, in.DeviceID)
+	if err != nil { // other errors would claim that nothing was stored
+		return publishKeyPackagesOutput{}, fmt.Errorf("%w: %v", persistence.ErrOutcomeUnknown, err)
+	}
+	supply := []supplyView{}
+	for _, k := range stored {
+		i := slices.IndexFunc(supply, func(s supplyView) bool { return s.CipherSuite == k.CipherSuite })
+		if i < 0 {
+			i, supply = len(supply), append(supply, supplyView{CipherSuite: k.CipherSuite})
+		}
+		if k.LastResort {
+			supply[i].LastResort = true
+		} else {
+			supply[i].Available++
+		}
+	}
+	return publishKeyPackagesOutput{supply}, nil
+}
+
+// publish validates and stores key packages. body is the input as the client sent it.
+func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) error {
+	change, err := r.newChange("", in.IdempotencyKey, body)
+	if err := cmp.Or(err, conversation.CheckDeviceID(in.DeviceID), rt.recheckSession(r)); err != nil {
+		return err
+	}
+	now := rt.now()
+	p := persistence.Publication{Request: change, Device: in.DeviceID, Replace: in.Replace, Limit: conversation.MaxKeyPackages}
+	for _, k := range in.KeyPackages {
+		if err := k.validate(now); err != nil {
+			return err
+		}
+		expires := now.Add(conversation.MaxKeyPackageLife)
+		if k.Expires != nil {
+			expires = k.Expires.Time
+		}
+		if !expires.After(now) { // a retry may arrive after the expiration
+			_, err := rt.priorResult(r, change, conversation.OpPublishKeyPackage, conversation.NewError(conversation.InvalidRequest, "expires: must be in the future"))
+			return err
+		}
+		if k.LastResort && slices.ContainsFunc(p.Packages, func(o persistence.KeyPackage) bool { return o.LastResort && o.CipherSuite == k.CipherSuite }) {
+			return conversation.NewError(conversation.InvalidRequest, "keyPackages: must have at most one last resort for each cipher suite")
+		}
+		hash := sha256.Sum256(k.KeyPackage)
+		p.Packages = append(p.Packages, persistence.KeyPackage{
+			CipherSuite: k.CipherSuite, Data: k.KeyPackage, Hash: hash[:], Expires: expires, LastResort: k.LastResort,
+		})
+	}
+	_, err = rt.config.Store.PublishKeyPackages(r.ctx, p)
+	return err
+}
+
+func (in *keyPackageInput) validate(now time.Time) error {
 	switch {
 	case !isCipherSuite(in.CipherSuite):
 		return errCipherSuite
@@ -77,6 +143,8 @@ type keyPackageView struct {
 	KeyPackage     []byte `json:"keyPackage"` // encoded as base64
 	CipherSuite    string `json:"cipherSuite"`
 	KeyPackageHash string `json:"keyPackageHash"`
+	DeviceID       string `json:"deviceId"`
+	LastResort     bool   `json:"lastResort"`
 }
 
 type getKeyPackagesOutput struct {
@@ -84,14 +152,14 @@ type getKeyPackagesOutput struct {
 	Missing     []string         `json:"missing"`
 }
 
-// getKeyPackages returns key packages of the given DIDs, and the DIDs that have none.
+// getKeyPackages returns a key package for each device of the given DIDs, and the DIDs that have none.
 func (rt *Router) getKeyPackages(r *request, in *getKeyPackagesInput) (getKeyPackagesOutput, error) {
 	dids, err := in.uniqueDIDs()
 	if err != nil {
 		return getKeyPackagesOutput{}, err
 	}
 	found, err := rt.config.Store.FindKeyPackages(r.ctx, persistence.KeyPackagesQuery{
-		DIDs: dids, CipherSuite: in.CipherSuite, PerDID: conversation.KeyPackagesPerDID, MaxBytes: conversation.MaxAnswer,
+		DIDs: dids, CipherSuite: in.CipherSuite, MaxBytes: conversation.MaxAnswer,
 	})
 	if err != nil {
 		return getKeyPackagesOutput{}, err
@@ -104,6 +172,7 @@ func (rt *Router) getKeyPackages(r *request, in *getKeyPackagesInput) (getKeyPac
 		size += int64(len(k.Data)) * responseCopies
 		out.KeyPackages[i] = keyPackageView{
 			DID: k.DID, KeyPackage: notNil(k.Data), CipherSuite: k.CipherSuite, KeyPackageHash: hex.EncodeToString(k.Hash),
+			DeviceID: k.Device, LastResort: k.LastResort,
 		}
 	}
 	for _, did := range dids {
@@ -134,4 +203,32 @@ func (in *getKeyPackagesInput) uniqueDIDs() ([]string, error) {
 		}
 	}
 	return dids, nil
+}
+
+type listKeyPackagesInput struct {
+	DeviceID string `json:"deviceId"`
+}
+
+type ownKeyPackageView struct {
+	KeyPackageHash string    `json:"keyPackageHash"`
+	CipherSuite    string    `json:"cipherSuite"`
+	Expires        xrpc.Time `json:"expires"`
+	LastResort     bool      `json:"lastResort"`
+}
+
+type listKeyPackagesOutput struct {
+	KeyPackages []ownKeyPackageView `json:"keyPackages"`
+}
+
+// listKeyPackages returns the hashes of a device's unused key packages.
+func (rt *Router) listKeyPackages(r *request, in *listKeyPackagesInput) (listKeyPackagesOutput, error) {
+	if err := conversation.CheckDeviceID(in.DeviceID); err != nil {
+		return listKeyPackagesOutput{}, err
+	}
+	stored, err := rt.config.Store.ListKeyPackages(r.ctx, r.caller, in.DeviceID)
+	views := make([]ownKeyPackageView, len(stored))
+	for i, k := range stored {
+		views[i] = ownKeyPackageView{hex.EncodeToString(k.Hash), k.CipherSuite, timeOf(k.Expires), k.LastResort}
+	}
+	return listKeyPackagesOutput{views}, err
 }

@@ -11,6 +11,7 @@ type addMembersInput struct {
 	Commit           xrpc.Base64 `json:"commit"`
 	Welcome          xrpc.Base64 `json:"welcomeMessage"`
 	KeyPackageHashes []hashInput `json:"keyPackageHashes"`
+	GroupInfo        xrpc.Base64 `json:"groupInfo"`
 	IdempotencyKey   string      `json:"idempotencyKey"`
 	ExpectedEpoch    *int64      `json:"expectedEpoch"`
 }
@@ -19,7 +20,7 @@ type addMembersInput struct {
 func (rt *Router) addMembers(r *request, in *addMembersInput) (changeResult, error) {
 	return rt.changeGroup(r, in.ConvoID, in.IdempotencyKey, conversation.AddMembers{
 		DIDs: in.DIDList, Commit: in.Commit, Welcome: in.Welcome,
-		KeyPackages: keyPackageRefs(in.KeyPackageHashes), Expected: in.ExpectedEpoch,
+		KeyPackages: keyPackageRefs(in.KeyPackageHashes), Expected: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
 	})
 }
 
@@ -27,6 +28,7 @@ type leaveConvoInput struct {
 	ConvoID        string      `json:"convoId" xrpc:"required"`
 	TargetDID      string      `json:"targetDid"`
 	Commit         xrpc.Base64 `json:"commit"`
+	GroupInfo      xrpc.Base64 `json:"groupInfo"`
 	IdempotencyKey string      `json:"idempotencyKey"`
 	ExpectedEpoch  *int64      `json:"expectedEpoch"`
 }
@@ -34,6 +36,45 @@ type leaveConvoInput struct {
 // leaveConvo removes the caller or another member from a conversation.
 func (rt *Router) leaveConvo(r *request, in *leaveConvoInput) (changeResult, error) {
 	return rt.changeGroup(r, in.ConvoID, in.IdempotencyKey, conversation.Leave{
-		Target: in.TargetDID, Commit: in.Commit, Expected: in.ExpectedEpoch,
+		Target: in.TargetDID, Commit: in.Commit, Expected: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
 	})
+}
+
+type getMembersInput struct {
+	ConvoID string `json:"convoId" xrpc:"required"`
+}
+
+type memberDevicesView struct {
+	DID      string       `json:"did"`
+	JoinedAt xrpc.Time    `json:"joinedAt"`
+	AddedBy  string       `json:"addedBy,omitempty"`
+	Devices  []deviceView `json:"devices"`
+}
+
+type getMembersOutput struct {
+	Members []memberDevicesView `json:"members"`
+	Epoch   int64               `json:"epoch"`
+}
+
+// getMembers returns the accounts and devices that belong in the MLS group. It reads the devices
+// last, so that none is missing that had joined by the returned epoch.
+func (rt *Router) getMembers(r *request, in *getMembersInput) (getMembersOutput, error) {
+	convo, err := r.setConvo(in.ConvoID)
+	if err != nil {
+		return getMembersOutput{}, err
+	}
+	v, err := rt.config.Store.Convo(r.ctx, convo, r.caller)
+	if err != nil {
+		return getMembersOutput{}, err
+	}
+	dids := make([]string, len(v.Members))
+	for i, m := range v.Members {
+		dids[i] = m.DID
+	}
+	devices, err := rt.devicesOf(r, dids...)
+	out := getMembersOutput{Epoch: v.Epoch}
+	for _, m := range v.Members {
+		out.Members = append(out.Members, memberDevicesView{DID: m.DID, JoinedAt: timeOf(m.JoinedAt), AddedBy: m.AddedBy, Devices: devices[m.DID]})
+	}
+	return out, err
 }

@@ -34,16 +34,19 @@ type Dispatcher interface {
 // Store contains the operations that any node may run directly on the database.
 // [persistence.Store] documents them.
 type Store interface {
+	persistence.Devices
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 	Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error)
 	ResetUnread(ctx context.Context, convo, caller string, seq int64) error
 	Commits(ctx context.Context, q persistence.CommitsQuery) (persistence.CommitsPage, error)
 	Convos(ctx context.Context, q persistence.ConvosQuery) (persistence.ConvosPage, error)
-	Welcome(ctx context.Context, convo, caller string) (persistence.WelcomeView, error)
-	ConfirmWelcome(ctx context.Context, convo, caller string, success bool) error
+	Convo(ctx context.Context, convo, caller string) (persistence.ConvoView, error)
+	Accept(ctx context.Context, convo, caller string) error
+	GroupInfo(ctx context.Context, convo, caller string) (persistence.GroupInfo, error)
+	PendingWelcomes(ctx context.Context, caller, device, after string, limit int) ([]string, error)
+	Welcome(ctx context.Context, convo, caller, device string) (persistence.WelcomeView, error)
+	ConfirmWelcome(ctx context.Context, convo, caller, device string, success bool) error
 	Create(ctx context.Context, c persistence.CreateRequest) (response []byte, repeated bool, err error)
-	PublishKeyPackage(ctx context.Context, r *conversation.Request, k persistence.KeyPackage, max int) error
-	FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQuery) ([]persistence.KeyPackage, error)
 	Lookup(ctx context.Context, convos []string, refs []persistence.RequestKey) ([]*conversation.PriorResult, error)
 }
 
@@ -51,7 +54,7 @@ type Store interface {
 // methods.
 type Verifier interface {
 	Verify(ctx context.Context, token, nsid string, admit func(caller string) error) (caller string, err error)
-	CreateAccessToken(ctx context.Context, caller string) (token string, expires time.Time, err error)
+	CreateAccessToken(ctx context.Context, caller, device string) (token string, expires time.Time, err error)
 	DeleteAccessTokens(ctx context.Context, caller, token string) error
 	Forget(hash [sha256.Size]byte)
 }

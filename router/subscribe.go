@@ -63,9 +63,7 @@ func (rt *Router) subscribeEvents(r *request, _ *subscribeEventsInput) error {
 	if err != nil {
 		return err
 	}
-	// From here on, the end of the session ends the subscription. The cache could hide an earlier end.
-	rt.config.Verifier.Forget(session)
-	if err := rt.checkSession(r.ctx, r.token); err != nil {
+	if err := rt.recheckSession(r); err != nil { // from here on, the hub notices when the session ends
 		s.Close()
 		return err
 	}

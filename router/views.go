@@ -15,6 +15,7 @@ import (
 type memberView struct {
 	DID      string    `json:"did"`
 	JoinedAt xrpc.Time `json:"joinedAt"`
+	AddedBy  string    `json:"addedBy,omitempty"`
 }
 
 type metadataView struct {
@@ -35,6 +36,9 @@ type convoView struct {
 	UnreadCount    int64         `json:"unreadCount"`
 	WelcomePending bool          `json:"welcomePending"`
 	Metadata       *metadataView `json:"metadata,omitempty"`
+	Accepted       bool          `json:"accepted"`
+	ReplacedBy     string        `json:"replacedBy,omitempty"`
+	Replaces       string        `json:"replaces,omitempty"`
 }
 
 type messageView struct {
@@ -63,9 +67,10 @@ func viewConvo(v persistence.ConvoView) convoView {
 		ID: v.ID, GroupID: v.GroupID, Creator: v.Creator, Members: make([]memberView, len(v.Members)),
 		Epoch: v.Epoch, CipherSuite: v.CipherSuite, CreatedAt: timeOf(v.CreatedAt),
 		LastSeq: v.LastSeq, UnreadCount: v.Unread, WelcomePending: v.WelcomePending, Metadata: viewMetadata(v.Name, v.Description),
+		Accepted: !v.Invited, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
 	}
 	for i, m := range v.Members {
-		out.Members[i] = memberView{DID: m.DID, JoinedAt: timeOf(m.JoinedAt)}
+		out.Members[i] = memberView{DID: m.DID, JoinedAt: timeOf(m.JoinedAt), AddedBy: m.AddedBy}
 	}
 	if !v.LastMessageAt.IsZero() {
 		out.LastMessageAt = &xrpc.Time{Time: v.LastMessageAt}

@@ -1,7 +1,14 @@
 package router
 
+import (
+	"cmp"
+
+	"catbird/conversation"
+)
+
 type getWelcomeInput struct {
-	ConvoID string `json:"convoId" xrpc:"required"`
+	ConvoID  string `json:"convoId" xrpc:"required"`
+	DeviceID string `json:"deviceId"`
 }
 
 type getWelcomeOutput struct {
@@ -11,13 +18,16 @@ type getWelcomeOutput struct {
 	Seq     int64  `json:"seq"`
 }
 
-// getWelcome returns the caller's newest MLS Welcome message.
+// getWelcome returns a device's newest MLS Welcome message.
 func (rt *Router) getWelcome(r *request, in *getWelcomeInput) (getWelcomeOutput, error) {
 	convo, err := r.setConvo(in.ConvoID)
 	if err != nil {
 		return getWelcomeOutput{}, err
 	}
-	w, err := rt.config.Store.Welcome(r.ctx, convo, r.caller)
+	if err := conversation.CheckDeviceID(in.DeviceID); err != nil {
+		return getWelcomeOutput{}, err
+	}
+	w, err := rt.config.Store.Welcome(r.ctx, convo, r.caller, in.DeviceID)
 	if err != nil {
 		return getWelcomeOutput{}, err
 	}
@@ -25,6 +35,48 @@ func (rt *Router) getWelcome(r *request, in *getWelcomeInput) (getWelcomeOutput,
 		return getWelcomeOutput{}, err
 	}
 	return getWelcomeOutput{ConvoID: convo, Welcome: notNil(w.Data), Epoch: w.Epoch, Seq: w.Seq}, nil
+}
+
+type getWelcomesInput struct {
+	DeviceID string `json:"deviceId"`
+	Limit    *int64 `json:"limit"`
+	Cursor   string `json:"cursor"`
+}
+
+type getWelcomesOutput struct {
+	Welcomes []getWelcomeOutput `json:"welcomes"`
+	Cursor   string             `json:"cursor,omitempty"`
+}
+
+// getWelcomes returns a page of a device's pending welcomes.
+func (rt *Router) getWelcomes(r *request, in *getWelcomesInput) (getWelcomesOutput, error) {
+	limit, err := pageLimit(in.Limit)
+	if err := cmp.Or(err, conversation.CheckDeviceID(in.DeviceID)); err != nil {
+		return getWelcomesOutput{}, err
+	}
+	if _, err := conversation.ParseConvoID(in.Cursor); in.Cursor != "" && err != nil {
+		return getWelcomesOutput{}, conversation.NewError(conversation.InvalidCursor, "cursor: was not returned by this service")
+	}
+	convos, err := rt.config.Store.PendingWelcomes(r.ctx, r.caller, in.DeviceID, in.Cursor, limit+1)
+	if err != nil {
+		return getWelcomesOutput{}, err
+	}
+	out, size := getWelcomesOutput{Welcomes: []getWelcomeOutput{}}, 0
+	for i, convo := range convos {
+		if i == limit || size >= conversation.MaxWelcome {
+			out.Cursor = convos[i-1]
+			break
+		}
+		w, err := rt.getWelcome(r, &getWelcomeInput{ConvoID: convo, DeviceID: in.DeviceID})
+		if code := conversation.CodeOf(err); code == conversation.WelcomeNotFound || code == conversation.NotMember {
+			continue // confirmed or removed meanwhile
+		}
+		if err != nil {
+			return getWelcomesOutput{}, err
+		}
+		out.Welcomes, size = append(out.Welcomes, w), size+len(w.Welcome)
+	}
+	return out, nil
 }
 
 func notNil(b []byte) []byte {
@@ -37,6 +89,7 @@ func notNil(b []byte) []byte {
 type confirmWelcomeInput struct {
 	ConvoID      string `json:"convoId" xrpc:"required"`
 	Success      bool   `json:"success" xrpc:"required"`
+	DeviceID     string `json:"deviceId"`
 	ErrorDetails string `json:"errorDetails"`
 }
 
@@ -51,7 +104,10 @@ func (rt *Router) confirmWelcome(r *request, in *confirmWelcomeInput) (confirmWe
 	if err != nil {
 		return confirmWelcomeOutput{}, err
 	}
-	if err := rt.config.Store.ConfirmWelcome(r.ctx, convo, r.caller, in.Success); err != nil {
+	if err := conversation.CheckDeviceID(in.DeviceID); err != nil {
+		return confirmWelcomeOutput{}, err
+	}
+	if err := rt.config.Store.ConfirmWelcome(r.ctx, convo, r.caller, in.DeviceID, in.Success); err != nil {
 		return confirmWelcomeOutput{}, err
 	}
 	if !in.Success {

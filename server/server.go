@@ -16,7 +16,6 @@ import (
 	"catbird/cluster/transport"
 	"catbird/events"
 	"catbird/internal/shutdown"
-	"catbird/persistence"
 	"catbird/persistence/redis"
 	"catbird/server/config"
 	"catbird/server/telemetry"
@@ -50,7 +49,7 @@ type Server struct {
 	store       Store
 	redis       *redis.Client // nil without REDIS_URL
 	events      *events.Hub
-	published   persistence.Store // store, for everything that clients change or read
+	published   *events.Store // store, for everything that clients change or read
 	cluster     *cluster.Cluster
 	cleaner     *cleaner
 	probe       *probe

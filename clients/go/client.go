@@ -35,6 +35,8 @@ type Config struct {
 	// ServiceTokens authenticates every attempt of a request with a service token, without
 	// sessions.
 	ServiceTokens bool
+	// DeviceID names the device to which sessions, key packages and welcomes belong. It may be "".
+	DeviceID string
 	// HTTP sends the requests. Nil means a new http.Client with [NewTransport]. Redirects
 	// are never followed, even if its CheckRedirect allows them.
 	HTTP *http.Client

@@ -41,6 +41,19 @@ func (a *Caller) Commit(ctx context.Context, in SubmitCommit) (out ChangeResult,
 	return out, err
 }
 
+// AcceptConvo consents to a conversation that another account added the caller to. Until then,
+// or until the caller's first message, it causes no message events and no push notifications.
+func (a *Caller) AcceptConvo(ctx context.Context, convoID string) error {
+	return a.c.do(ctx, request{endpoint: "acceptConvo", did: a.did, body: map[string]string{"convoId": convoID}, idempotent: true}, nil)
+}
+
+// ReplaceConvo makes a conversation read-only, and links it with a new one that the caller has
+// created. If another one came first, the error is ConvoReplaced.
+func (a *Caller) ReplaceConvo(ctx context.Context, convoID, newConvoID string) error {
+	in := map[string]string{"convoId": convoID, "newConvoId": newConvoID, "idempotencyKey": newConvoID}
+	return a.change(ctx, "replaceConvo", in, newConvoID, nil, nil)
+}
+
 // SendMessage stores a message.
 func (a *Caller) SendMessage(ctx context.Context, in SendMessage) (out SendResult, err error) {
 	key := in.IdempotencyKey + in.MsgID
@@ -127,6 +140,11 @@ func (a *Caller) GetConvosWithoutMembers(ctx context.Context, limit int, cursor 
 	return a.getConvos(ctx, url.Values{"members": {"false"}}, limit, cursor)
 }
 
+// GetInvitations is like GetConvos, for the conversations that the caller has not accepted.
+func (a *Caller) GetInvitations(ctx context.Context, limit int, cursor string) (out Convos, err error) {
+	return a.getConvos(ctx, url.Values{"accepted": {"false"}}, limit, cursor)
+}
+
 func (a *Caller) getConvos(ctx context.Context, q url.Values, limit int, cursor string) (out Convos, err error) {
 	setInt(q, "limit", limit)
 	if cursor != "" {
@@ -138,7 +156,7 @@ func (a *Caller) getConvos(ctx context.Context, q url.Values, limit int, cursor 
 
 // GetWelcome returns the newest Welcome message for the caller.
 func (a *Caller) GetWelcome(ctx context.Context, convoID string) (out Welcome, err error) {
-	err = a.query(ctx, "getWelcome", url.Values{"convoId": {convoID}}, &out)
+	err = a.query(ctx, "getWelcome", a.withDevice(url.Values{"convoId": {convoID}}), &out)
 	return out, err
 }
 
@@ -148,18 +166,22 @@ func (a *Caller) ConfirmWelcome(ctx context.Context, in ConfirmWelcome) (confirm
 	var out struct {
 		Confirmed bool `json:"confirmed"`
 	}
-	err = a.c.do(ctx, request{endpoint: "confirmWelcome", did: a.did, body: in, idempotent: true}, &out)
+	body := struct {
+		ConfirmWelcome
+		Device
+	}{in, a.c.device()}
+	err = a.c.do(ctx, request{endpoint: "confirmWelcome", did: a.did, body: body, idempotent: true}, &out)
 	return out.Confirmed, err
 }
 
-// PublishKeyPackage publishes a key package of the caller. Retries are safe without an
+// PublishKeyPackage publishes a key package of the device "". Retries are safe without an
 // idempotency key.
 func (a *Caller) PublishKeyPackage(ctx context.Context, in PublishKeyPackage) error {
 	return a.c.do(ctx, request{endpoint: "publishKeyPackage", did: a.did, body: in, idempotent: true}, nil)
 }
 
-// GetKeyPackages returns unused key packages of dids, for one cipher suite or, if suite is "",
-// for all.
+// GetKeyPackages returns one key package for each device of dids, of one cipher suite or, if
+// suite is "", of each.
 func (a *Caller) GetKeyPackages(ctx context.Context, dids []string, suite string) (out KeyPackages, err error) {
 	q := url.Values{"dids": dids}
 	if suite != "" {

@@ -2,6 +2,7 @@ package catbird
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"time"
@@ -68,7 +69,10 @@ func (c *Client) createSession(ctx context.Context, did, node string, attempt in
 		AccessToken string    `json:"accessToken"`
 		ExpiresAt   time.Time `json:"expiresAt"`
 	}
-	r := request{endpoint: "createSession", did: did, body: struct{}{}, payload: []byte("{}")}
+	r := request{endpoint: "createSession", did: did, body: c.device()}
+	if r.payload, err = json.Marshal(r.body); err != nil {
+		return "", time.Time{}, err
+	}
 	err = c.attempt(ctx, &r, node, attempt, "", &out)
 	return out.AccessToken, time.Now().Add(max(time.Until(out.ExpiresAt)-renewBefore, minSessionUse)), err
 }

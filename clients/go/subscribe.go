@@ -17,7 +17,7 @@ const (
 // ends or handle returns an error, which it returns. It connects again whenever the connection
 // ends, unless servers refuse the caller twice in a row.
 //
-// Every new entry of a log arrives as an [EventMessage] with its ciphertext, exactly once and
+// Every new entry of an accepted conversation arrives as an [EventMessage] with its ciphertext, exactly once and
 // in order for each conversation, also if events were lost meanwhile. known is the seq of the
 // last entry that the caller has, by conversation; for other conversations it is the current
 // one. handle may read known to store it; Subscribe updates it after each call.
@@ -128,6 +128,9 @@ func (s *subscription) compare(ctx context.Context) error {
 		for _, c := range page.Conversations {
 			if _, known := s.known[c.ID]; !known && !s.listed {
 				s.known[c.ID] = c.LastSeq
+			}
+			if !c.Accepted {
+				continue
 			}
 			if err := s.fetch(ctx, c.ID, c.LastSeq); err != nil {
 				return err

@@ -65,6 +65,7 @@ type CreateConvo struct {
 	Welcome          []byte           `json:"welcomeMessage,omitempty"`
 	KeyPackageHashes []KeyPackageHash `json:"keyPackageHashes,omitempty"`
 	Commit           []byte           `json:"commit,omitempty"`
+	GroupInfo        []byte           `json:"groupInfo,omitempty"`
 	CurrentEpoch     *int64           `json:"currentEpoch,omitempty"`
 	Metadata         *Metadata        `json:"metadata,omitempty"`
 	IdempotencyKey   string           `json:"idempotencyKey,omitempty"`
@@ -75,6 +76,7 @@ type AddMembers struct {
 	ConvoID          string           `json:"convoId"`
 	DIDs             []string         `json:"didList"`
 	Commit           []byte           `json:"commit,omitempty"`
+	GroupInfo        []byte           `json:"groupInfo,omitempty"`
 	Welcome          []byte           `json:"welcomeMessage,omitempty"`
 	KeyPackageHashes []KeyPackageHash `json:"keyPackageHashes,omitempty"`
 	IdempotencyKey   string           `json:"idempotencyKey,omitempty"`
@@ -86,6 +88,7 @@ type LeaveConvo struct {
 	ConvoID        string `json:"convoId"`
 	TargetDID      string `json:"targetDid,omitempty"`
 	Commit         []byte `json:"commit,omitempty"`
+	GroupInfo      []byte `json:"groupInfo,omitempty"`
 	IdempotencyKey string `json:"idempotencyKey,omitempty"`
 	ExpectedEpoch  *int64 `json:"expectedEpoch,omitempty"`
 }
@@ -94,6 +97,7 @@ type LeaveConvo struct {
 type SubmitCommit struct {
 	ConvoID        string `json:"convoId"`
 	Commit         []byte `json:"commit"`
+	GroupInfo      []byte `json:"groupInfo,omitempty"`
 	IdempotencyKey string `json:"idempotencyKey,omitempty"`
 	ExpectedEpoch  *int64 `json:"expectedEpoch,omitempty"`
 }
@@ -141,12 +145,17 @@ type Convo struct {
 	UnreadCount    int64      `json:"unreadCount"`
 	WelcomePending bool       `json:"welcomePending"`
 	Metadata       *Metadata  `json:"metadata"`
+	Accepted       bool       `json:"accepted"`   // see [Caller.AcceptConvo]
+	ReplacedBy     string     `json:"replacedBy"` // see [Caller.ReplaceConvo]
+	Replaces       string     `json:"replaces"`
 }
 
 // Member is an active member of a conversation.
 type Member struct {
 	DID      string    `json:"did"`
 	JoinedAt time.Time `json:"joinedAt"`
+	AddedBy  string    `json:"addedBy"`
+	Devices  []Device  `json:"devices"` // only from GetMembers
 }
 
 // Convos is a page of the caller's conversations. Cursor is "" on the last page.
@@ -230,10 +239,13 @@ type PublishKeyPackage struct {
 
 // KeyPackage is a published key package.
 type KeyPackage struct {
-	DID         string `json:"did"`
-	KeyPackage  []byte `json:"keyPackage"`
-	CipherSuite string `json:"cipherSuite"`
-	Hash        string `json:"keyPackageHash"` // SHA-256 in hexadecimal
+	DID         string    `json:"did"`
+	KeyPackage  []byte    `json:"keyPackage"`
+	CipherSuite string    `json:"cipherSuite"`
+	Hash        string    `json:"keyPackageHash"` // SHA-256 in hexadecimal
+	DeviceID    string    `json:"deviceId"`
+	LastResort  bool      `json:"lastResort"`
+	Expires     time.Time `json:"expires"` // only from ListKeyPackages
 }
 
 // KeyPackages contains key packages of several DIDs. Missing lists the DIDs without any.

@@ -67,6 +67,8 @@ func messageName(op conversation.Op) string {
 		return "LeaveConvo"
 	case conversation.OpCommit:
 		return "Commit"
+	case conversation.OpReplace:
+		return "ReplaceConvo"
 	default:
 		return "SendMessage"
 	}
@@ -81,6 +83,8 @@ func describe(op conversation.Op, res conversation.Result) string {
 		return fmt.Sprintf("Member left, new epoch: %d", res.Epoch)
 	case conversation.OpCommit:
 		return fmt.Sprintf("Commit stored, new epoch: %d", res.Epoch)
+	case conversation.OpReplace:
+		return "Conversation replaced"
 	default:
 		return fmt.Sprintf("Message stored, seq: %d", res.Seq)
 	}

@@ -75,7 +75,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		Name: "delivery_operations_total", Help: "Operations by the path they took.",
 	}, []string{"op", "path"})
 	for _, op := range []conversation.Op{
-		conversation.OpAddMembers, conversation.OpLeave, conversation.OpCommit, conversation.OpSend,
+		conversation.OpAddMembers, conversation.OpLeave, conversation.OpCommit, conversation.OpSend, conversation.OpReplace,
 		conversation.OpGetEpoch, conversation.OpGetMessages,
 	} {
 		m.paths[op] = &[2]pathCounter{

@@ -35,6 +35,11 @@ type changeMessage struct {
 	Leave      *leaveMessage      `cbor:"6,keyasint,omitempty"`
 	Commit     *commitMessage     `cbor:"7,keyasint,omitempty"`
 	Send       *sendMessage       `cbor:"8,keyasint,omitempty"`
+	Replace    *replaceMessage    `cbor:"9,keyasint,omitempty"`
+}
+
+type replaceMessage struct {
+	NewConvo string `cbor:"1,keyasint"`
 }
 
 type addMembersMessage struct {
@@ -43,17 +48,20 @@ type addMembersMessage struct {
 	Welcome     []byte                       `cbor:"3,keyasint"`
 	KeyPackages []conversation.KeyPackageRef `cbor:"4,keyasint"` // with its fields' names
 	Expected    *int64                       `cbor:"5,keyasint"`
+	GroupInfo   []byte                       `cbor:"6,keyasint"`
 }
 
 type leaveMessage struct {
-	Target   string `cbor:"1,keyasint,omitempty"`
-	Commit   []byte `cbor:"2,keyasint"`
-	Expected *int64 `cbor:"3,keyasint"`
+	Target    string `cbor:"1,keyasint,omitempty"`
+	Commit    []byte `cbor:"2,keyasint"`
+	Expected  *int64 `cbor:"3,keyasint"`
+	GroupInfo []byte `cbor:"4,keyasint"`
 }
 
 type commitMessage struct {
-	Commit   []byte `cbor:"1,keyasint"`
-	Expected *int64 `cbor:"2,keyasint"`
+	Commit    []byte `cbor:"1,keyasint"`
+	Expected  *int64 `cbor:"2,keyasint"`
+	GroupInfo []byte `cbor:"3,keyasint"`
 }
 
 type sendMessage struct {
@@ -122,6 +130,8 @@ func newRequestMessage(r *Request, timeout time.Duration) *requestMessage {
 		m.Change.Leave = (*leaveMessage)(&c)
 	case conversation.Commit:
 		m.Change.Commit = (*commitMessage)(&c)
+	case conversation.Replace:
+		m.Change.Replace = (*replaceMessage)(&c)
 	case conversation.Send:
 		m.Change.Send = (*sendMessage)(&c)
 	}
@@ -146,6 +156,8 @@ func (m *requestMessage) request() Request {
 		r.Change.Command = conversation.Leave(*c.Leave)
 	case c.Commit != nil:
 		r.Change.Command = conversation.Commit(*c.Commit)
+	case c.Replace != nil:
+		r.Change.Command = conversation.Replace(*c.Replace)
 	case c.Send != nil:
 		r.Change.Command = conversation.Send(*c.Send)
 	}

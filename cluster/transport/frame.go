@@ -36,9 +36,9 @@ const (
 	// headerSize is the size of a frame's header: the length of its body (4
 	// bytes), its kind (1) and the id of its request (8).
 	headerSize = 13
-	// maxFrame bounds the body of a frame. The largest request is a message of 10
-	// MiB.
-	maxFrame = 12 << 20
+	// maxFrame bounds the body of a frame. The largest request has a commit, a welcome and
+	// a GroupInfo of 4 MiB each.
+	maxFrame = 13 << 20
 	// recordSize is the payload of a full TLS record.
 	recordSize = 16 << 10
 	// keptBuffer is the largest buffer that is kept for reuse.

@@ -16,8 +16,8 @@ WITH surplus AS (
 	DELETE FROM catbird_access_tokens WHERE hash IN (
 		SELECT hash FROM catbird_access_tokens WHERE account = $2 ORDER BY expires_at DESC OFFSET $5)
 )
-INSERT INTO catbird_access_tokens (hash, account, did, expires_at)
-VALUES ($1, $2, $3, now() + make_interval(secs => $4)) RETURNING expires_at`
+INSERT INTO catbird_access_tokens (hash, account, did, expires_at, device)
+VALUES ($1, $2, $3, now() + make_interval(secs => $4), $6) RETURNING expires_at`
 
 	findAccessTokenSQL = `
 SELECT did, extract(epoch FROM expires_at - now())::float8 FROM catbird_access_tokens WHERE hash = $1 AND expires_at > now()`
@@ -30,12 +30,12 @@ SELECT did, extract(epoch FROM expires_at - now())::float8 FROM catbird_access_t
 
 // AddAccessToken stores a token. Tokens that are added concurrently may exceed the
 // maximum until the next one is added.
-func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did string, lifetime time.Duration, limit int) (expires time.Time, err error) {
+func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device string, lifetime time.Duration, limit int) (expires time.Time, err error) {
 	if _, err := s.prepared(); err != nil {
 		return time.Time{}, err
 	}
 	err = s.queryRow(ctx, s.main, "add an access token", changes, addAccessTokenSQL,
-		[]any{hash, conversation.Account(did), did, lifetime.Seconds(), limit - 1},
+		[]any{hash, conversation.Account(did), did, lifetime.Seconds(), limit - 1, device},
 		func(row pgx.Row) error { return row.Scan((*utc)(&expires)) })
 	return expires, err
 }

@@ -142,6 +142,9 @@ func (s *Store) appendTransaction(ctx context.Context, st *statements, batches [
 		wb := batches[i]
 		writes[n] = &write{batch: wb, base: wb.Base, fence: wb.Base.Fence, mayExist: mayExist}
 		ids[n] = wb.Convo
+		if wb.ReplacedBy != "" {
+			ids = append(ids, wb.ReplacedBy)
+		}
 	}
 	err := s.pipeline(ctx, s.journal, "append", changes, func(b *pgx.Batch) {
 		b.Queue(lockSQL, ids)
@@ -192,6 +195,18 @@ func (st *statements) queueWrites(b *pgx.Batch, writes []*write) {
 	}
 	if len(uses.caller) > 0 {
 		b.Queue(insertKeyPackageUsesSQL, uses.caller, uses.owner, uses.packages, writes[0].batch.Convo)
+	}
+	var replaced, successors []string
+	for _, w := range writes {
+		if len(w.batch.GroupInfo) > 0 {
+			b.Queue(upsertGroupInfoSQL, w.batch.Convo, w.batch.GroupInfo)
+		}
+		if w.batch.ReplacedBy != "" {
+			replaced, successors = append(replaced, w.batch.Convo), append(successors, w.batch.ReplacedBy)
+		}
+	}
+	if len(replaced) > 0 {
+		b.Queue(replaceSQL, replaced, successors)
 	}
 }
 
@@ -270,7 +285,7 @@ func (st *statements) queueMembers(b *pgx.Batch, writes []*write) {
 		}
 	}
 	if len(join.did) > 0 {
-		b.Queue(st.upsertMembers, join.convo, join.did, join.at, join.joinedSeq, join.gone, join.leftSeq)
+		b.Queue(st.upsertMembers, join.convo, join.did, join.at, join.joinedSeq, join.gone, join.leftSeq, join.addedBy, join.invited)
 		b.Queue(dropWelcomesSQL, join.convo, join.did)
 	}
 	if len(leave.did) > 0 {

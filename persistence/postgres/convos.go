@@ -31,8 +31,8 @@ func (sch schema) viewSQL(members bool, caller string) string {
 	}
 	lists := "NULL"
 	if members {
-		lists = `(SELECT ROW(array_agg(a.did), array_agg(a.joined)) FROM (
-		SELECT a.member_did AS did, coalesce(a.joined_at, 'epoch') AS joined FROM members a
+		lists = `(SELECT ROW(array_agg(a.did), array_agg(a.joined), array_agg(a.added_by)) FROM (
+		SELECT a.member_did AS did, coalesce(a.joined_at, 'epoch') AS joined, coalesce(a.catbird_added_by, '') AS added_by FROM members a
 		WHERE a.convo_id = c.id AND a.left_at IS NULL ORDER BY a.joined_at, a.member_did) a)`
 	}
 	lastMessage := fill(`CASE WHEN {legacy_may_write} THEN greatest(c.catbird_last_message_at, {newest}) ELSE c.catbird_last_message_at END`,
@@ -42,19 +42,20 @@ func (sch schema) viewSQL(members bool, caller string) string {
 	CASE WHEN m.catbird_joined_seq IS NULL OR {last_message} >= m.joined_at THEN {last_message} END,
 	greatest({last_seq}, 0), greatest({unread}, 0),
 	c.id IN (SELECT w.convo_id FROM welcome_messages w WHERE w.recipient_did = {caller} AND w.consumed IS NOT TRUE),
-	coalesce(c.catbird_name, ''), coalesce(c.catbird_description, ''), {lists}`,
+	coalesce(c.catbird_name, ''), coalesce(c.catbird_description, ''), {lists},
+	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, '')`,
 		"group", group, "suite", suite, "current_epoch", currentEpoch, "last_message", lastMessage, "last_seq", currentSeq, "unread", unreadOf,
-		"caller", caller, "lists", lists)
+		"caller", caller, "lists", lists, "invited", invited)
 }
 
 // viewRow scans the columns of viewSQL, and more after them. It is reused for all rows,
 // because creating the destinations costs more than scanning.
 type viewRow struct {
-	view    persistence.ConvoView
-	last    pgtype.Timestamptz
-	dids    []string
-	joined  []time.Time
-	columns []any
+	view          persistence.ConvoView
+	last          pgtype.Timestamptz
+	dids, addedBy []string
+	joined        []time.Time
+	columns       []any
 }
 
 func newViewRow(members bool, more ...any) *viewRow {
@@ -62,11 +63,11 @@ func newViewRow(members bool, more ...any) *viewRow {
 	v := &r.view
 	var lists any // nil is not scanned
 	if members {
-		lists = pgtype.CompositeFields{&r.dids, &r.joined}
+		lists = pgtype.CompositeFields{&r.dids, &r.joined, &r.addedBy}
 	}
 	r.columns = append([]any{
 		&v.ID, &v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, (*utc)(&v.CreatedAt), &r.last,
-		&v.LastSeq, &v.Unread, &v.WelcomePending, &v.Name, &v.Description, lists,
+		&v.LastSeq, &v.Unread, &v.WelcomePending, &v.Name, &v.Description, lists, &v.Invited, &v.ReplacedBy, &v.Replaces,
 	}, more...)
 	return r
 }
@@ -84,7 +85,7 @@ func (r *viewRow) scan(rows pgx.Rows) (persistence.ConvoView, error) {
 		v.Members = make([]persistence.MemberView, len(r.dids))
 	}
 	for i, did := range r.dids {
-		v.Members[i] = persistence.MemberView{DID: did, JoinedAt: r.joined[i].UTC()}
+		v.Members[i] = persistence.MemberView{DID: did, JoinedAt: r.joined[i].UTC(), AddedBy: r.addedBy[i]}
 	}
 	return v, nil
 }
@@ -169,7 +170,7 @@ WITH snap AS MATERIALIZED (
 			{newest_old}, {newest_old_commit}) END) AS activity
 	FROM snap CROSS JOIN members m
 	CROSS JOIN LATERAL (SELECT c.xmin, c.ctid, c.* FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
-	WHERE m.member_did = $1 AND m.left_at IS NULL
+	WHERE m.member_did = $1 AND m.left_at IS NULL AND ($7::boolean IS NULL OR $7 <> {invited})
 ), page AS MATERIALIZED (
 	SELECT * FROM mine WHERE $2::timestamptz IS NULL OR (mine.activity, mine.id) < ($2, $3) ORDER BY activity DESC, id DESC LIMIT $6
 )
@@ -178,7 +179,7 @@ FROM snap CROSS JOIN page
 CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.ctid = page.convo_at OFFSET 0) c
 CROSS JOIN LATERAL (SELECT * FROM members m WHERE m.ctid = page.member_at OFFSET 0) m
 ORDER BY page.activity DESC, page.id DESC`,
-		"legacy_may_write", legacyMayWrite, "seen_convo", fill(seen, "row", "c"),
+		"legacy_may_write", legacyMayWrite, "invited", invited, "seen_convo", fill(seen, "row", "c"),
 		"seen_newest", fill(`(SELECT {seen} FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL ORDER BY g.seq DESC LIMIT 1)`,
 			"seen", seenRow("g")),
 		"newest_ours", newest("g.catbird_v IS NOT NULL", "g.seq DESC"),
@@ -232,7 +233,7 @@ func (s *Store) Convos(ctx context.Context, q persistence.ConvosQuery) (persiste
 		return persistence.ConvosPage{}, err
 	}
 	limit := max(1, min(q.Limit, conversation.MaxPage))
-	if q.Cursor == "" && !st.legacy {
+	if q.Cursor == "" && q.Accepted == nil && !st.legacy {
 		page, usable, err := s.convosPage(ctx, q, st.firstConvos.of(q), []any{q.Caller, limit + 1}, limit)
 		if usable || err != nil {
 			return page, err
@@ -246,7 +247,7 @@ func (s *Store) Convos(ctx context.Context, q persistence.ConvosQuery) (persiste
 		}
 		args = []any{q.Caller, time.UnixMicro(p.Activity), p.ID, p.Snapshot, time.UnixMicro(p.Began), limit + 1}
 	}
-	page, _, err := s.convosPage(ctx, q, st.convos.of(q), args, limit)
+	page, _, err := s.convosPage(ctx, q, st.convos.of(q), append(args, q.Accepted), limit)
 	if code := codeOf(err); q.Cursor != "" && len(code) == 5 && code[:2] == "22" { // an invalid snapshot or time
 		return persistence.ConvosPage{}, invalidCursor()
 	}
@@ -304,9 +305,9 @@ SELECT m.member_did, c.id,
 	CASE WHEN m.left_at IS NULL THEN {epoch} ELSE coalesce((SELECT g.epoch FROM messages g
 		WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.seq <= m.catbird_left_seq ORDER BY g.seq DESC LIMIT 1), 0) END,
 	CASE WHEN m.left_at IS NULL THEN {seq} ELSE coalesce(m.catbird_left_seq, 0) END,
-	coalesce(c.catbird_rev, 0), m.left_at IS NOT NULL
+	coalesce(c.catbird_rev, 0), m.left_at IS NOT NULL, {invited}
 FROM members m CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
-WHERE m.member_did = ANY($1::text[]) AND {where}`, "epoch", currentEpoch, "seq", currentSeq, "where", where)
+WHERE m.member_did = ANY($1::text[]) AND {where}`, "epoch", currentEpoch, "seq", currentSeq, "invited", invited, "where", where)
 }
 
 var (

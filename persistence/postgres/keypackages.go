@@ -4,7 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"time"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -12,98 +12,144 @@ import (
 	"catbird/persistence"
 )
 
-// publishLockSQL publishes an account's key packages one after the other, so that their
-// number is correct when a row is inserted.
-const publishLockSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird key packages of ' || $1, 0))`
-
 // accountOf is [conversation.Account] in SQL.
 func accountOf(did string) string { return "split_part(" + did + ", '#', 1)" }
 
-// publishKeyPackageSQL inserts a key package unless the request was executed before, the
-// key package exists, or the account has too many.
-func (sch schema) publishKeyPackageSQL() string {
-	return fill(`
-INSERT INTO {key_packages} (did, cipher_suite, key_data, key_package_hash, created_at, expires_at, consumed)
-SELECT $1::text, $2::text, $3::bytea, $4::text, clock_timestamp(), $5::timestamptz, false
-WHERE NOT EXISTS (SELECT FROM {key_packages} k WHERE k.did = $1 AND {same_hash})
-	AND NOT EXISTS (SELECT FROM catbird_requests r WHERE r.convo_id = $6 AND r.caller = $7 AND r.endpoint = $8 AND r.key = nullif($9, ''))
-	AND (SELECT count(*) FROM {key_packages} k WHERE {account} = {own_account} AND k.cipher_suite = $2
-		AND k.consumed IS NOT TRUE AND k.expires_at > now()) < $10`,
-		"key_packages", sch.keyPackages, "same_hash", sch.sameHash("k", "$4::text"),
-		"account", accountOf("k.did"), "own_account", accountOf("$1"))
+// Expressions for k, a key package.
+const (
+	deviceOf = `coalesce(k.catbird_device, '')`
+	usable   = `k.consumed IS NOT TRUE AND k.expires_at > now()`
+	hashOf   = `sha256(k.key_data)` // the legacy server may have stored none
+)
+
+// insertKeyPackageSQL inserts a key package unless it exists, even as a consumed one.
+func (sch schema) insertKeyPackageSQL() string {
+	return `
+INSERT INTO ` + sch.keyPackages + ` (did, catbird_device, cipher_suite, key_data, key_package_hash, created_at, expires_at, consumed, catbird_last_resort)
+SELECT $1::text, $2::text, $3::text, $4::bytea, $5::text, clock_timestamp(), $6::timestamptz, false, $7::boolean
+WHERE NOT EXISTS (SELECT FROM ` + sch.keyPackages + ` k WHERE k.did = $1 AND ` + sch.sameHash("k", "$5::text") + `)`
 }
 
-func (sch schema) keyPackageThereSQL() string {
-	return fill(`SELECT EXISTS (SELECT FROM {key_packages} k WHERE k.did = $1 AND {same_hash})`,
-		"key_packages", sch.keyPackages, "same_hash", sch.sameHash("k", "$2::text"))
+// dropKeyPackagesSQL deletes unused key packages of a device, except those with the hashes $3: all
+// of them if $4, and otherwise the last resorts of the cipher suites $5. Like an append, it locks
+// them in the order of their IDs.
+func (sch schema) dropKeyPackagesSQL() string {
+	return `
+DELETE FROM ` + sch.keyPackages + ` WHERE id IN (SELECT k.id FROM ` + sch.keyPackages + ` k
+	WHERE k.did = $1 AND ` + deviceOf + ` = $2 AND k.consumed IS NOT TRUE
+		AND ($4 OR k.catbird_last_resort AND k.cipher_suite = ANY($5::text[])) AND (` + hashOf + ` = ANY($3::bytea[])) IS NOT TRUE
+	ORDER BY k.id FOR UPDATE)`
 }
 
-// queuePublishRecord queues the idempotency record of a request, if its key package is
-// stored.
-func (st *statements) queuePublishRecord(b *pgx.Batch, r *conversation.Request, k persistence.KeyPackage, hash string) {
-	b.Queue(`
-INSERT INTO catbird_requests (id, convo_id, caller, endpoint, key, digest, epoch, seq, at)
-SELECT $3, $4, $5, $6, $7, $8, 0, 0, now() WHERE (`+st.keyPackageThere+`) ON CONFLICT DO NOTHING`,
-		k.DID, hash, r.ID, r.Convo, r.Caller, string(conversation.OpPublishKeyPackage), r.Key, r.Digest)
+// countKeyPackagesSQL returns the largest supply of a device among the cipher suites $3.
+func (sch schema) countKeyPackagesSQL() string {
+	return `
+SELECT coalesce(max(n), 0) FROM (SELECT count(*) AS n FROM ` + sch.keyPackages + ` k
+	WHERE ` + accountOf("k.did") + ` = $1 AND ` + deviceOf + ` = $2 AND k.cipher_suite = ANY($3::text[])
+		AND ` + usable + ` AND k.catbird_last_resort IS NOT TRUE
+	GROUP BY k.cipher_suite) supplies`
 }
 
-// PublishKeyPackage stores a key package. One that was published before stays as it is,
-// even if it was consumed, until DeleteExpired deletes it.
-func (s *Store) PublishKeyPackage(ctx context.Context, r *conversation.Request, k persistence.KeyPackage, limit int) error {
+const recordPublicationSQL = `
+INSERT INTO catbird_requests (id, convo_id, caller, endpoint, key, digest, epoch, seq, at) VALUES ($1, '', $2, $3, $4, $5, 0, 0, now())`
+
+// PublishKeyPackages registers a device and stores its key packages.
+func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.Publication) (change persistence.DeviceChange, err error) {
 	st, err := s.prepared()
 	if err != nil {
+		return change, err
+	}
+	err = s.transaction(ctx, "publish key packages", func(ctx context.Context, conn *pgx.Conn) error {
+		change = persistence.DeviceChange{}
+		return st.publish(ctx, conn, p, &change)
+	})
+	return change, err
+}
+
+func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence.Publication, change *persistence.DeviceChange) error {
+	r, account := p.Request, conversation.Account(p.Request.Caller)
+	var prior []*conversation.PriorResult
+	var devices []persistence.Device
+	var siblings, supply int
+	err := send(ctx, conn, func(b *pgx.Batch) {
+		b.Queue("BEGIN")
+		b.Queue(lockAccountSQL, account)
+		prior = queueLookup(b, []string{""}, []persistence.RequestKey{{Caller: r.Caller, Endpoint: conversation.OpPublishKeyPackage, Key: r.Key}})
+		b.Queue(st.listDevices, []string{r.Caller}).Query(into(&devices))
+		b.Queue(siblingDevicesSQL, account, r.Caller).QueryRow(func(row pgx.Row) error { return row.Scan(&siblings) })
+	})
+	known := slices.Contains(devices, persistence.Device{DID: r.Caller, ID: p.Device})
+	switch {
+	case err != nil:
+		return &uncommittedError{reads, err}
+	case prior[0] != nil:
+		_, err := conversation.ReplayResult(r, *prior[0])
 		return err
+	case !known && len(devices)+siblings >= conversation.MaxDevices:
+		return conversation.ErrTooManyDevices
 	}
-	sum := sha256.Sum256(k.Data)
-	hash := hex.EncodeToString(sum[:])
-	if k.Expires.IsZero() {
-		k.Expires = time.Now().Add(conversation.MaxKeyPackageLife)
-	}
-	endpoint := conversation.OpPublishKeyPackage
-	var there bool
-	var earlier []*conversation.PriorResult
-	err = s.pipeline(ctx, s.main, "publish a key package", changes, func(b *pgx.Batch) {
-		b.Queue(publishLockSQL, conversation.Account(k.DID))
-		earlier = queueLookup(b, []string{r.Convo}, []persistence.RequestKey{{Caller: r.Caller, Endpoint: endpoint, Key: r.Key}})
-		b.Queue(st.publishKeyPackage, k.DID, k.CipherSuite, k.Data, hash, k.Expires, r.Convo, r.Caller, string(endpoint), r.Key, limit)
-		b.Queue(st.keyPackageThere, k.DID, hash).QueryRow(func(row pgx.Row) error { return row.Scan(&there) })
+	err = send(ctx, conn, func(b *pgx.Batch) {
+		if !known {
+			b.Queue(touchConvosSQL, r.Caller).Query(into(&change.Convos))
+		}
+		var hashes [][]byte
+		var suites, lastResorts []string
+		for _, k := range p.Packages {
+			if hashes, suites = append(hashes, k.Hash), append(suites, k.CipherSuite); k.LastResort {
+				lastResorts = append(lastResorts, k.CipherSuite)
+			}
+			b.Queue(st.insertKeyPackage, r.Caller, p.Device, k.CipherSuite, k.Data, hex.EncodeToString(k.Hash), k.Expires, k.LastResort)
+		}
+		b.Queue(st.dropKeyPackages, r.Caller, p.Device, hashes, p.Replace, lastResorts)
+		b.Queue(upsertDeviceSQL, account, r.Caller, p.Device, false)
+		b.Queue(st.countKeyPackages, account, p.Device, suites).QueryRow(func(row pgx.Row) error { return row.Scan(&supply) })
 		if r.Key != "" {
-			st.queuePublishRecord(b, r, k, hash)
+			b.Queue(recordPublicationSQL, r.ID, r.Caller, string(conversation.OpPublishKeyPackage), r.Key, r.Digest)
 		}
 	})
 	switch {
 	case err != nil:
-		return err
-	case earlier[0] != nil:
-		_, err := conversation.ReplayResult(r, *earlier[0])
-		return err
-	case !there:
-		return conversation.NewError(conversation.TooManyKeyPackages, "there are %d unused key packages of this cipher suite", limit)
+		return &uncommittedError{reads, err}
+	case supply > p.Limit:
+		return conversation.ErrTooManyKeyPackages
 	}
-	return nil
+	return send(ctx, conn, func(b *pgx.Batch) { b.Queue("COMMIT") })
 }
 
-// findKeyPackagesSQL returns the oldest key packages of each DID and cipher suite. It
-// omits their data if the total is too large.
+func (sch schema) listKeyPackagesSQL() string {
+	return `
+SELECT k.did, k.cipher_suite, NULL::bytea, ` + hashOf + `, k.expires_at, ` + deviceOf + `, k.catbird_last_resort IS TRUE
+FROM ` + sch.keyPackages + ` k WHERE k.did = $1 AND ` + deviceOf + ` = $2 AND ` + usable + ` ORDER BY k.created_at, k.id`
+}
+
+// ListKeyPackages returns the usable key packages of a device.
+func (s *Store) ListKeyPackages(ctx context.Context, did, device string) ([]persistence.KeyPackage, error) {
+	st, err := s.prepared()
+	if err != nil {
+		return nil, err
+	}
+	return selectAll[persistence.KeyPackage](ctx, s, "list key packages", reads, st.listKeyPackages, did, device)
+}
+
+// findKeyPackagesSQL omits the data of the key packages if the total is too large.
 func (sch schema) findKeyPackagesSQL() string {
-	return fill(`
+	return `
 WITH found AS MATERIALIZED (
 	SELECT d.n, k.* FROM unnest($1::text[]) WITH ORDINALITY d (did, n)
 	CROSS JOIN LATERAL (
-		SELECT k.id, k.did, k.cipher_suite, k.key_data, k.expires_at, k.created_at,
-			row_number() OVER (PARTITION BY k.cipher_suite ORDER BY k.created_at, k.id) AS rank
-		FROM {key_packages} k
-		WHERE k.did = d.did AND ($2 = '' OR k.cipher_suite = $2) AND k.consumed IS NOT TRUE AND k.expires_at > now()
-		OFFSET 0
-	) k WHERE k.rank <= $3
+		SELECT DISTINCT ON (device, k.cipher_suite) k.did, k.cipher_suite, k.key_data, k.expires_at,
+			` + deviceOf + ` AS device, k.catbird_last_resort IS TRUE AS last_resort
+		FROM ` + sch.keyPackages + ` k WHERE k.did = d.did AND ($2 = '' OR k.cipher_suite = $2) AND ` + usable + `
+		ORDER BY device, k.cipher_suite, last_resort, random()
+	) k
 ), size AS MATERIALIZED (
-	SELECT coalesce(sum(octet_length(found.key_data)), 0) <= $4 AS fits FROM found
+	SELECT coalesce(sum(octet_length(found.key_data)), 0) <= $3 AS fits FROM found
 )
-SELECT size.fits, f.did, f.cipher_suite, CASE WHEN size.fits THEN f.key_data END, f.expires_at
-FROM size CROSS JOIN found f ORDER BY f.n, f.created_at, f.id`, "key_packages", sch.keyPackages)
+SELECT size.fits, f.did, f.cipher_suite, CASE WHEN size.fits THEN f.key_data END, f.expires_at, f.device, f.last_resort
+FROM size CROSS JOIN found f ORDER BY f.n, f.device, f.cipher_suite`
 }
 
-// FindKeyPackages returns unexpired and unconsumed key packages, oldest first.
+// FindKeyPackages returns one key package for each device and cipher suite.
 func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQuery) ([]persistence.KeyPackage, error) {
 	st, err := s.prepared()
 	if err != nil {
@@ -114,10 +160,10 @@ func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQu
 	}
 	var out []persistence.KeyPackage
 	fits := true
-	err = s.queryRows(ctx, s.main, "find key packages", st.findKeyPackages, []any{q.DIDs, q.CipherSuite, q.PerDID, q.MaxBytes},
+	err = s.queryRows(ctx, s.main, "find key packages", st.findKeyPackages, []any{q.DIDs, q.CipherSuite, q.MaxBytes},
 		func() { out, fits = nil, true }, func(r pgx.Rows) error {
 			var k persistence.KeyPackage
-			if err := r.Scan(&fits, &k.DID, &k.CipherSuite, &k.Data, (*utc)(&k.Expires)); err != nil {
+			if err := r.Scan(&fits, &k.DID, &k.CipherSuite, &k.Data, (*utc)(&k.Expires), &k.Device, &k.LastResort); err != nil {
 				return err
 			}
 			if fits {

@@ -102,7 +102,7 @@ func TestReadLegacyRows(t *testing.T) {
 					t.Errorf("commits of %s: got %v, %v, want %v", convo, ids(p.Commits), err, want)
 				}
 			}
-			w, err := s.Welcome(timeout(t), legacyIntact, "did:plc:bob")
+			w, err := s.Welcome(timeout(t), legacyIntact, "did:plc:bob", "")
 			if err != nil || string(w.Data) != "welcome" || w.Epoch != 2 || w.Seq != 4 {
 				t.Errorf("welcome: got %+v, %v, want that of the commit at epoch 2, seq 4", w, err)
 			}
@@ -302,7 +302,7 @@ func TestLegacyColumnsAreFilled(t *testing.T) {
 	if got := state(); got != "availablefalsefalse" {
 		t.Errorf("a new welcome is %s", got)
 	}
-	if _, err := s.Welcome(timeout(t), convo, "did:plc:carol"); err != nil {
+	if _, err := s.Welcome(timeout(t), convo, "did:plc:carol", ""); err != nil {
 		t.Fatal(err)
 	}
 	if got := state(); got != "in_flighttruefalse" {
@@ -312,7 +312,7 @@ func TestLegacyColumnsAreFilled(t *testing.T) {
 		success bool
 		want    string
 	}{{true, "consumedtruetrue"}, {true, "consumedtruetrue"}, {false, "availabletruefalse"}, {false, "availabletruefalse"}} {
-		if err := s.ConfirmWelcome(timeout(t), convo, "did:plc:carol", c.success); err != nil {
+		if err := s.ConfirmWelcome(timeout(t), convo, "did:plc:carol", "", c.success); err != nil {
 			t.Fatal(err)
 		}
 		if got := state(); got != c.want {

@@ -97,6 +97,7 @@ func (s *Store) provider(db *sql.DB) (*goose.Provider, error) {
 			goose.NewGoMigration(2, &goose.GoFunc{RunDB: buildIndexes}, nil),
 			goose.NewGoMigration(8, &goose.GoFunc{RunDB: buildIndexes}, nil), // indexes added since version 2
 			goose.NewGoMigration(10, &goose.GoFunc{RunDB: buildIndexes}, nil),
+			goose.NewGoMigration(13, &goose.GoFunc{RunDB: addKeyPackageColumns}, nil),
 		),
 	)
 }
@@ -139,6 +140,34 @@ var keyPackageIndexes = []index{
 	{name: "_account", definition: `(` + accountOf("did") + `, cipher_suite)`},
 }
 
+// keyPackageTables returns Catbird's table, and that of the legacy server if it is usable.
+func keyPackageTables(ctx context.Context, conn *sql.Conn) ([]string, error) {
+	legacy, err := legacyKeyPackages(ctx, conn)
+	if legacy {
+		return []string{"catbird_key_packages", "key_packages"}, err
+	}
+	return []string{"catbird_key_packages"}, err
+}
+
+func addKeyPackageColumns(ctx context.Context, db *sql.DB) error {
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	tables, err := keyPackageTables(ctx, conn)
+	if err != nil {
+		return err
+	}
+	for _, table := range tables {
+		_, err := conn.ExecContext(ctx, "ALTER TABLE "+table+" ADD COLUMN IF NOT EXISTS catbird_device text, ADD COLUMN IF NOT EXISTS catbird_last_resort boolean")
+		if err != nil {
+			return fmt.Errorf("add columns to %s: %w", table, err)
+		}
+	}
+	return nil
+}
+
 func buildIndexes(ctx context.Context, db *sql.DB) error {
 	conn, err := db.Conn(ctx)
 	if err != nil {
@@ -150,13 +179,9 @@ func buildIndexes(ctx context.Context, db *sql.DB) error {
 		return err
 	}
 	all := append([]index{}, indexes...)
-	legacy, err := legacyKeyPackages(ctx, conn)
+	tables, err := keyPackageTables(ctx, conn)
 	if err != nil {
 		return err
-	}
-	tables := []string{"catbird_key_packages"}
-	if legacy {
-		tables = append(tables, "key_packages")
 	}
 	for _, table := range tables {
 		prefix := "catbird_key_packages"

@@ -21,8 +21,11 @@ type statements struct {
 	convos             convosTexts
 	fetchWelcome       string
 	confirmWelcome     string
-	publishKeyPackage  string
-	keyPackageThere    string
+	insertKeyPackage   string
+	dropKeyPackages    string
+	countKeyPackages   string
+	listKeyPackages    string
+	listDevices        string
 	findKeyPackages    string
 	deleteKeyPackages  string
 }
@@ -42,8 +45,11 @@ func newStatements(sch schema, legacy bool) *statements {
 		convos:             newConvosTexts(sch.convosSQL),
 		fetchWelcome:       sch.fetchWelcomeSQL(),
 		confirmWelcome:     sch.confirmWelcomeSQL(),
-		publishKeyPackage:  sch.publishKeyPackageSQL(),
-		keyPackageThere:    sch.keyPackageThereSQL(),
+		insertKeyPackage:   sch.insertKeyPackageSQL(),
+		dropKeyPackages:    sch.dropKeyPackagesSQL(),
+		countKeyPackages:   sch.countKeyPackagesSQL(),
+		listKeyPackages:    sch.listKeyPackagesSQL(),
+		listDevices:        sch.listDevicesSQL(),
 		findKeyPackages:    sch.findKeyPackagesSQL(),
 		deleteKeyPackages:  sch.deleteKeyPackagesSQL(),
 	}

@@ -58,15 +58,16 @@ WITH conv AS MATERIALIZED (
 	SELECT c.id, c.ctid AS at, c.catbird_seq AS seq, c.catbird_folded_seq AS folded FROM conversations c
 	WHERE c.id = ANY($1::text[]) AND c.catbird_messages IS NOT NULL AND c.catbird_seq > c.catbird_folded_seq
 ), sent AS MATERIALIZED (
-	SELECT conv.id, g.sender_did AS did, count(*) AS messages FROM conv
+	SELECT conv.id, g.sender_did AS did, count(*) AS messages, max(g.seq) AS last FROM conv
 	CROSS JOIN LATERAL (
-		SELECT g.sender_did FROM messages g
+		SELECT g.sender_did, g.seq FROM messages g
 		WHERE g.convo_id = conv.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.seq > conv.folded AND g.seq <= conv.seq
 		OFFSET 0
 	) g
 	GROUP BY conv.id, g.sender_did
 ), own AS (
-	UPDATE members m SET catbird_own = coalesce(m.catbird_own, 0) + sent.messages
+	UPDATE members m SET catbird_own = coalesce(m.catbird_own, 0) + sent.messages,
+		catbird_invited = m.catbird_invited AND sent.last <= m.catbird_joined_seq
 	FROM sent WHERE m.convo_id = sent.id AND m.convo_id = ANY($1::text[]) AND m.member_did = sent.did
 )
 UPDATE conversations c SET catbird_messages = c.catbird_messages + coalesce(s.messages, 0), catbird_folded_seq = conv.seq
@@ -80,15 +81,15 @@ func recountSQL(where, convo, member string) string {
 WITH conv AS MATERIALIZED (
 	SELECT c.*, c.ctid AS at, {current_seq} AS seq, {current_epoch} AS epoch FROM conversations c WHERE c.id = ANY($1::text[]) AND {where}
 ), mem AS (
-	UPDATE members m SET {member} FROM (
-		SELECT m.convo_id, m.member_did, c.seq, CASE WHEN m.left_at IS NULL THEN {unread} ELSE 0 END AS unread
+	UPDATE members m SET {member}, catbird_invited = m.catbird_invited AND l.invited FROM (
+		SELECT m.convo_id, m.member_did, c.seq, CASE WHEN m.left_at IS NULL THEN {unread} ELSE 0 END AS unread, {invited} AS invited
 		FROM conv c CROSS JOIN LATERAL (SELECT * FROM members m WHERE m.convo_id = c.id OFFSET 0) m
 		OFFSET 0
 	) l
 	WHERE m.convo_id = l.convo_id AND m.convo_id = ANY($1::text[]) AND m.member_did = l.member_did
 )
 UPDATE conversations c SET {convo}, catbird_folded_seq = conv.seq FROM conv WHERE c.ctid = conv.at`,
-		"current_seq", currentSeq, "current_epoch", currentEpoch, "where", where, "convo", convo, "member", member, "unread", unreadOf)
+		"current_seq", currentSeq, "current_epoch", currentEpoch, "where", where, "convo", convo, "member", member, "invited", invited, "unread", unreadOf)
 }
 
 // recountByConvoSQL starts with 0 messages, so that the unread count of a member is a
@@ -225,7 +226,8 @@ SELECT x.did, c.id, x.unread::bigint FROM unnest($1::text[], $2::bigint[]) u (id
 CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = u.id OFFSET 0) c
 CROSS JOIN LATERAL (
 	WITH sent AS MATERIALIZED (
-		SELECT g.sender_did AS did, count(*) FILTER (WHERE g.seq > c.catbird_folded_seq) AS uncounted, count(*) FILTER (WHERE g.seq > u.seq) AS later
+		SELECT g.sender_did AS did, count(*) FILTER (WHERE g.seq > c.catbird_folded_seq) AS uncounted, count(*) FILTER (WHERE g.seq > u.seq) AS later,
+			max(g.seq) AS last
 		FROM messages g
 		WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.seq > least(u.seq, c.catbird_folded_seq)
 		GROUP BY g.sender_did
@@ -235,6 +237,7 @@ CROSS JOIN LATERAL (
 			+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) END AS unread
 	FROM members m LEFT JOIN sent own ON own.did = m.member_did
 	WHERE m.convo_id = c.id AND m.left_at IS NULL
+		AND CASE WHEN ` + legacyMayWrite + ` THEN NOT ` + invited + ` ELSE m.catbird_invited IS NOT TRUE OR own.last > m.catbird_joined_seq END
 	OFFSET 0
 ) x
 WHERE x.unread > x.later`

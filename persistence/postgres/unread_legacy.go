@@ -49,7 +49,8 @@ WITH conv AS MATERIALIZED (
 		sum(message) OVER (PARTITION BY id, did ORDER BY place DESC, message ROWS UNBOUNDED PRECEDING) AS own
 	FROM line
 ), counted AS (
-	UPDATE members m SET unread_count = coalesce(m.unread_count, 0) + sums.total - sums.own, catbird_counted_seq = sums.seq
+	UPDATE members m SET unread_count = coalesce(m.unread_count, 0) + sums.total - sums.own, catbird_counted_seq = sums.seq,
+		catbird_invited = m.catbird_invited AND sums.own = 0
 	FROM sums WHERE sums.message = 0 AND m.convo_id = sums.id AND m.member_did = sums.did
 )
 UPDATE conversations c SET catbird_folded_seq = conv.seq FROM conv WHERE c.ctid = conv.at`

@@ -56,7 +56,7 @@ func (sch schema) fetchWelcomeSQL() string {
 	}
 	return fill(`
 UPDATE welcome_messages w SET catbird_fetched_at = coalesce(w.catbird_fetched_at, now()){set}
-WHERE w.id = (SELECT n.id FROM welcome_messages n WHERE n.convo_id = $1 AND n.recipient_did = $2 AND n.consumed IS NOT TRUE
+WHERE w.id = (SELECT n.id FROM welcome_messages n WHERE n.convo_id = $1 AND n.recipient_did = $2 AND coalesce(n.catbird_device, '') = $3 AND n.consumed IS NOT TRUE
 		ORDER BY n.created_at DESC, n.id DESC LIMIT 1)
 	AND EXISTS (SELECT FROM members m WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL)
 RETURNING {data},
@@ -68,8 +68,8 @@ RETURNING {data},
 		"old_seq", before("coalesce(g.seq, 0)", "g.catbird_v IS NULL", "coalesce(g.seq, 0) DESC, g.created_at DESC, g.id DESC"))
 }
 
-// Welcome returns the caller's newest unconsumed welcome and marks it as fetched.
-func (s *Store) Welcome(ctx context.Context, convo, caller string) (persistence.WelcomeView, error) {
+// Welcome returns a device's newest unconsumed welcome and marks it as fetched.
+func (s *Store) Welcome(ctx context.Context, convo, caller, device string) (persistence.WelcomeView, error) {
 	st, err := s.prepared()
 	if err != nil {
 		return persistence.WelcomeView{}, err
@@ -80,12 +80,26 @@ func (s *Store) Welcome(ctx context.Context, convo, caller string) (persistence.
 	err = s.pipeline(ctx, s.main, "read a welcome", reads, func(b *pgx.Batch) {
 		found = false
 		refused = queueMembershipCheck(b, convo, caller)
-		b.Queue(st.fetchWelcome, convo, caller).Query(eachRow(func(r pgx.Rows) error {
+		b.Queue(st.fetchWelcome, convo, caller, device).Query(eachRow(func(r pgx.Rows) error {
 			found = true
 			return r.Scan(&v.Data, &v.Epoch, &v.Seq)
 		}))
 	})
 	return v, welcomeError(err, refused, found)
+}
+
+const pendingWelcomesSQL = `
+SELECT ARRAY(SELECT DISTINCT w.convo_id FROM welcome_messages w
+	WHERE w.recipient_did = $1 AND coalesce(w.catbird_device, '') = $2 AND w.consumed IS NOT TRUE AND w.convo_id > $3 ORDER BY w.convo_id LIMIT $4)`
+
+// PendingWelcomes returns the conversations with an unconsumed welcome for a device.
+func (s *Store) PendingWelcomes(ctx context.Context, caller, device, after string, limit int) (convos []string, err error) {
+	if _, err := s.prepared(); err != nil {
+		return nil, err
+	}
+	err = s.queryRow(ctx, s.main, "list welcomes", reads, pendingWelcomesSQL, []any{caller, device, after, limit},
+		func(row pgx.Row) error { return row.Scan(&convos) })
+	return convos, err
 }
 
 func welcomeError(err error, refused *error, found bool) error {
@@ -110,7 +124,7 @@ func (sch schema) confirmWelcomeSQL() string {
 	}
 	return fill(`
 WITH newest AS MATERIALIZED (
-	SELECT n.id, n.key_package_hash FROM welcome_messages n WHERE n.convo_id = $1 AND n.recipient_did = $2
+	SELECT n.id, n.key_package_hash FROM welcome_messages n WHERE n.convo_id = $1 AND n.recipient_did = $2 AND coalesce(n.catbird_device, '') = $4
 		AND EXISTS (SELECT FROM members m WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL)
 	ORDER BY n.created_at DESC, n.id DESC LIMIT 1
 ), marked AS (
@@ -124,7 +138,7 @@ SELECT id FROM newest`, "set", set)
 }
 
 // ConfirmWelcome marks the newest welcome as consumed, or as available again.
-func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller string, success bool) error {
+func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller, device string, success bool) error {
 	st, err := s.prepared()
 	if err != nil {
 		return err
@@ -134,7 +148,7 @@ func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller string, succes
 	err = s.pipeline(ctx, s.main, "confirm a welcome", changes, func(b *pgx.Batch) {
 		found = false
 		refused = queueMembershipCheck(b, convo, caller)
-		b.Queue(st.confirmWelcome, convo, caller, success).Query(eachRow(func(pgx.Rows) error {
+		b.Queue(st.confirmWelcome, convo, caller, success, device).Query(eachRow(func(pgx.Rows) error {
 			found = true
 			return nil
 		}))

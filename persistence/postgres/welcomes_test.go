@@ -70,7 +70,7 @@ func TestWelcomeIsStoredOnce(t *testing.T) {
 		t.Errorf("the database grew by %d bytes for a welcome of %d", written, size)
 	}
 	for _, did := range []string{"did:plc:recipient0", "did:plc:recipient99"} {
-		if v, err := s.Welcome(timeout(t), "bb", did); err != nil || !bytes.Equal(v.Data, welcome) {
+		if v, err := s.Welcome(timeout(t), "bb", did, ""); err != nil || !bytes.Equal(v.Data, welcome) {
 			t.Errorf("the welcome of %s: %d bytes, %v, want what was sent", did, len(v.Data), err)
 		}
 	}
@@ -124,7 +124,7 @@ func TestWelcomesForLegacyServer(t *testing.T) {
 				t.Errorf("%d copies for the legacy server, want 4", got)
 			}
 			for _, s := range []*Store{on, off} {
-				if v, err := s.Welcome(timeout(t), "bb", "did:plc:new"); err != nil || !bytes.Equal(v.Data, welcome) {
+				if v, err := s.Welcome(timeout(t), "bb", "did:plc:new", ""); err != nil || !bytes.Equal(v.Data, welcome) {
 					t.Errorf("welcome: %d bytes, %v", len(v.Data), err)
 				}
 			}
@@ -152,7 +152,7 @@ func TestWelcomeIsDeletedWithLastRecipient(t *testing.T) {
 	if got := left(); got != convos {
 		t.Errorf("%d welcomes are left, want all %d, which bob has not read", got, convos)
 	}
-	if _, err := s.Welcome(timeout(t), "07", "did:plc:bob"); err != nil {
+	if _, err := s.Welcome(timeout(t), "07", "did:plc:bob", ""); err != nil {
 		t.Error(err)
 	}
 	run(t, conn, `DELETE FROM welcome_messages WHERE convo_id <> '07'`)

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 	"time"
 
 	"catbird/conversation"
@@ -10,12 +9,12 @@ import (
 )
 
 // AddAccessToken stores a token and deletes the oldest ones above the limit.
-func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did string, lifetime time.Duration, limit int) (expires time.Time, err error) {
+func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device string, lifetime time.Duration, limit int) (expires time.Time, err error) {
 	account := conversation.Account(did)
 	err = s.write(ctx, "add access token", func(c *conn) error {
 		expires = fromMicros(micros(time.Now().Add(lifetime)))
-		_, err := c.exec(`INSERT INTO catbird_access_tokens (hash, account, did, expires_at) VALUES (?1, ?2, ?3, ?4)`,
-			hash, account, did, micros(expires))
+		_, err := c.exec(`INSERT INTO catbird_access_tokens (hash, account, did, expires_at, device) VALUES (?1, ?2, ?3, ?4, ?5)`,
+			hash, account, did, micros(expires), device)
 		if err != nil {
 			return err
 		}
@@ -48,14 +47,9 @@ func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []b
 	return deleted, err
 }
 
-func deleteAccessTokens(c *conn, where string, args ...any) (deleted []persistence.AccessToken, err error) {
-	err = c.eachRow(func(rows *sql.Rows) error {
-		var t persistence.AccessToken
-		err := rows.Scan(&t.Hash, &t.DID)
-		deleted = append(deleted, t)
-		return err
-	}, `DELETE FROM catbird_access_tokens WHERE `+where+` RETURNING hash, did`, args...)
-	return deleted, err
+func deleteAccessTokens(c *conn, where string, args ...any) ([]persistence.AccessToken, error) {
+	return selectAll(c, func(t *persistence.AccessToken) []any { return []any{&t.Hash, &t.DID} },
+		`DELETE FROM catbird_access_tokens WHERE `+where+` RETURNING hash, did`, args...)
 }
 
 const deleteExpiredAccessTokens = `DELETE FROM catbird_access_tokens WHERE hash IN (

@@ -22,6 +22,11 @@ func apply(c *conn, wb *conversation.WriteBatch) error {
 			return err
 		}
 	}
+	for _, step := range []func(*conn, *conversation.WriteBatch) error{acceptBySending, storeGroupInfo, linkSuccessor} {
+		if err := step(c, wb); err != nil {
+			return err
+		}
+	}
 	if wb.Creator != "" {
 		if err := passRole(c, wb.Convo, wb.Creator); err != nil {
 			return err
@@ -85,28 +90,41 @@ func advance(c *conn, wb *conversation.WriteBatch, no int64) error {
 // insertMember inserts a member, for whom all earlier messages count as read. A former
 // member keeps the number of messages sent.
 var insertMember = `
-	INSERT INTO members (convo_id, member_did, user_did, joined_at, catbird_joined_seq, catbird_read)
-	SELECT ?1, ?2, ?3, ?4, ?5, ` + othersUpTo("?5", "?2", "coalesce(m.catbird_own, 0)") + `
+	INSERT INTO members (convo_id, member_did, user_did, joined_at, catbird_joined_seq, catbird_added_by, catbird_invited, catbird_read)
+	SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ` + othersUpTo("?5", "?2", "coalesce(m.catbird_own, 0)") + `
 	FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = ?2 WHERE c.id = ?1
 	ON CONFLICT (convo_id, member_did) DO UPDATE SET joined_at = excluded.joined_at, left_at = NULL,
+		catbird_added_by = excluded.catbird_added_by, catbird_invited = excluded.catbird_invited,
 		catbird_joined_seq = excluded.catbird_joined_seq, catbird_read = excluded.catbird_read, catbird_left_seq = NULL`
 
 func applyMember(c *conn, convo string, m *conversation.MemberChange) error {
 	if m.Joined {
 		user, _, _ := strings.Cut(m.DID, "#")
-		_, err := c.exec(insertMember, convo, m.DID, user, micros(m.At), m.JoinedSeq)
+		_, err := c.exec(insertMember, convo, m.DID, user, micros(m.At), m.JoinedSeq, m.AddedBy, m.Invited())
 		if err != nil {
 			return err
 		}
 	}
 	if m.Left {
-		_, err := c.exec(`UPDATE members SET left_at = ?3, catbird_left_seq = ?4 WHERE convo_id = ?1 AND member_did = ?2`,
+		_, err := c.exec(`UPDATE members SET left_at = ?3, catbird_left_seq = ?4, catbird_invited = 0 WHERE convo_id = ?1 AND member_did = ?2`,
 			convo, m.DID, micros(m.At), m.LeftSeq)
 		if err != nil {
 			return err
 		}
 	}
 	_, err := c.exec(`DELETE FROM welcome_messages WHERE convo_id = ?1 AND recipient_did = ?2 AND consumed = 0`, convo, m.DID)
+	return err
+}
+
+// linkSuccessor links a replaced conversation with its successor.
+func linkSuccessor(c *conn, wb *conversation.WriteBatch) error {
+	if wb.ReplacedBy == "" {
+		return nil
+	}
+	if _, err := c.exec(`UPDATE conversations SET catbird_replaced_by = ?2 WHERE id = ?1`, wb.Convo, wb.ReplacedBy); err != nil {
+		return err
+	}
+	_, err := c.exec(`UPDATE conversations SET catbird_replaces = ?1 WHERE id = ?2 AND catbird_replaces = ''`, wb.Convo, wb.ReplacedBy)
 	return err
 }
 
@@ -139,8 +157,11 @@ func insertWelcome(c *conn, convo string, w *conversation.Welcome) error {
 			hash = r.KeyPackageHash
 		}
 		_, err = c.exec(`
-			INSERT INTO welcome_messages (id, convo_id, recipient_did, catbird_welcome, key_package_hash, created_at, catbird_epoch, catbird_seq)
-			VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)`,
+			INSERT INTO welcome_messages (id, convo_id, recipient_did, catbird_welcome, key_package_hash, created_at, catbird_epoch, catbird_seq, catbird_device)
+			SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, k.device
+			FROM (SELECT coalesce((SELECT catbird_device FROM catbird_key_packages WHERE did = ?3 AND key_package_hash = lower(hex(?5))), '') AS device) k
+			WHERE NOT EXISTS (SELECT 1 FROM welcome_messages
+				WHERE convo_id = ?2 AND recipient_did = ?3 AND catbird_device = k.device AND catbird_welcome = ?4)`,
 			id.String(), convo, r.DID, data.String(), hash, micros(w.At), w.Epoch, w.Seq)
 		if err != nil {
 			return err
@@ -153,10 +174,11 @@ func insertWelcome(c *conn, convo string, w *conversation.Welcome) error {
 // packages.
 func checkKeyPackages(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome, error) {
 	for _, n := range wb.KeyPackageUses {
-		var used int64
-		err := c.row(`SELECT coalesce(sum(packages), 0) FROM catbird_key_package_uses WHERE caller = ?1 AND owner = ?2 AND used_at > ?3`,
-			n.Caller, n.Owner, micros(time.Now().Add(-conversation.KeyPackageWindow))).scan(&used)
-		if err != nil || used+n.Count > conversation.MaxKeyPackageUses {
+		var used, devices int64
+		err := c.row(`SELECT coalesce(sum(packages), 0), (SELECT count(*) FROM catbird_devices WHERE account = ?2)
+			FROM catbird_key_package_uses WHERE caller = ?1 AND owner = ?2 AND used_at > ?3`,
+			n.Caller, n.Owner, micros(time.Now().Add(-conversation.KeyPackageWindow))).scan(&used, &devices)
+		if err != nil || used+n.Count > conversation.MaxKeyPackageUses*max(1, devices) {
 			return persistence.KeyPackageLimit, err
 		}
 	}
@@ -180,7 +202,7 @@ func consumeKeyPackages(c *conn, wb *conversation.WriteBatch) error {
 		}
 	}
 	for _, r := range wb.KeyPackages {
-		_, err := c.exec(`UPDATE catbird_key_packages SET consumed = 1, consumed_at = ?3 WHERE did = ?1 AND key_package_hash = ?2`,
+		_, err := c.exec(`UPDATE catbird_key_packages SET consumed = 1, consumed_at = ?3 WHERE did = ?1 AND key_package_hash = ?2 AND NOT catbird_last_resort`,
 			r.DID, hex.EncodeToString(r.Hash), micros(time.Now()))
 		if err != nil {
 			return err

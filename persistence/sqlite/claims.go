@@ -23,10 +23,10 @@ func load(c *conn, convo string) (l loaded, found bool, err error) {
 	found, err = c.row(`
 		SELECT c.current_epoch, c.catbird_seq,
 			max(c.catbird_seq, coalesce((SELECT max(seq) FROM messages WHERE convo_id = c.id), 0)),
-			c.catbird_mls, c.creator_did, c.catbird_fence, c.catbird_folded_seq, s.id, s.node, s.address
+			c.catbird_mls, c.creator_did, c.catbird_fence, c.catbird_folded_seq, s.id, s.node, s.address, c.catbird_replaced_by
 		FROM conversations c LEFT JOIN catbird_sessions s ON s.id = c.catbird_claim AND s.ended = 0
 		WHERE c.id = ?1`, convo).
-		found(&l.state.Epoch, &l.rowSeq, &l.state.Seq, &l.state.MLS, &l.state.Creator, &l.fence, &l.unreadSeq, &session, &node, &address)
+		found(&l.state.Epoch, &l.rowSeq, &l.state.Seq, &l.state.MLS, &l.state.Creator, &l.fence, &l.unreadSeq, &session, &node, &address, &l.state.ReplacedBy)
 	if session.Valid {
 		l.owner = persistence.Owner{Session: session.String, Node: node.String, Address: address.String, Fence: l.fence}
 	}

@@ -135,6 +135,15 @@ func (c *conn) eachRow(scan func(*sql.Rows) error, text string, args ...any) err
 	return rows.Err()
 }
 
+// selectAll returns the rows of a statement. fields returns where to scan the columns of one.
+func selectAll[T any](c *conn, fields func(*T) []any, text string, args ...any) (out []T, err error) {
+	err = c.eachRow(func(rows *sql.Rows) error {
+		out = append(out, *new(T))
+		return rows.Scan(fields(&out[len(out)-1])...)
+	}, text, args...)
+	return out, err
+}
+
 // micros returns the stored form of a time.
 func micros(t time.Time) int64 { return t.UnixMicro() }
 

@@ -90,9 +90,9 @@ func listConvos(c *conn, q persistence.ConvosQuery, after cursor) ([]cursor, err
 				(SELECT t.created_at FROM messages t WHERE t.convo_id = c.id AND t.catbird_no <= ?2 ORDER BY t.seq DESC LIMIT 1),
 				c.created_at) END AS active
 			FROM members m JOIN conversations c ON c.id = m.convo_id
-			WHERE m.member_did = ?1 AND m.left_at IS NULL)
+			WHERE m.member_did = ?1 AND m.left_at IS NULL AND m.catbird_invited IS NOT ?6)
 		SELECT id, active FROM mine WHERE ?3 = '' OR (active, id) < (?4, ?3) ORDER BY active DESC, id DESC LIMIT ?5`,
-		q.Caller, after.No, after.ID, after.Active, q.Limit+1)
+		q.Caller, after.No, after.ID, after.Active, q.Limit+1, q.Accepted)
 	return out, err
 }
 
@@ -124,10 +124,12 @@ func views(c *conn, caller string, of []cursor, members bool) ([]persistence.Con
 			SELECT c.group_id, c.creator_did, c.current_epoch, c.catbird_cipher_suite, c.created_at,
 				CASE WHEN m.catbird_joined_seq IS NULL OR c.catbird_last_message_at >= m.joined_at THEN c.catbird_last_message_at END,
 				c.catbird_name, c.catbird_description, c.catbird_seq, `+unreadOf+`,
-				EXISTS (SELECT 1 FROM welcome_messages w WHERE w.convo_id = c.id AND w.recipient_did = ?2 AND w.consumed = 0)
+				EXISTS (SELECT 1 FROM welcome_messages w WHERE w.convo_id = c.id AND w.recipient_did = ?2 AND w.consumed = 0),
+				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces
 			FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
 			WHERE c.id = ?1`, cur.ID, caller).
-			scan(&v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, &created, &last, &v.Name, &v.Description, &v.LastSeq, &v.Unread, &v.WelcomePending)
+			scan(&v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, &created, &last, &v.Name, &v.Description, &v.LastSeq, &v.Unread, &v.WelcomePending,
+				&v.Invited, &v.ReplacedBy, &v.Replaces)
 		if err != nil {
 			return nil, err
 		}
@@ -147,11 +149,11 @@ func memberViews(c *conn, convo string) ([]persistence.MemberView, error) {
 	err := c.eachRow(func(rows *sql.Rows) error {
 		var m persistence.MemberView
 		var joined int64
-		err := rows.Scan(&m.DID, &joined)
+		err := rows.Scan(&m.DID, &joined, &m.AddedBy)
 		m.JoinedAt = fromMicros(joined)
 		out = append(out, m)
 		return err
-	}, `SELECT member_did, joined_at FROM members WHERE convo_id = ?1 AND left_at IS NULL ORDER BY member_did`, convo)
+	}, `SELECT member_did, joined_at, catbird_added_by FROM members WHERE convo_id = ?1 AND left_at IS NULL ORDER BY member_did`, convo)
 	return out, err
 }
 
@@ -161,14 +163,14 @@ func (s *Store) Memberships(ctx context.Context, dids, convos []string) ([]persi
 	err := s.query(ctx, "read memberships", func(c *conn) error {
 		return c.eachRow(func(rows *sql.Rows) error {
 			var m persistence.Membership
-			err := rows.Scan(&m.DID, &m.Convo, &m.Epoch, &m.Seq, &m.Rev, &m.Ended)
+			err := rows.Scan(&m.DID, &m.Convo, &m.Epoch, &m.Seq, &m.Rev, &m.Ended, &m.Invited)
 			out = append(out, m)
 			return err
 		}, `
 			SELECT m.member_did, c.id,
 				CASE WHEN m.left_at IS NULL THEN c.current_epoch ELSE coalesce(
 					(SELECT epoch FROM messages WHERE convo_id = c.id AND seq <= m.catbird_left_seq ORDER BY seq DESC LIMIT 1), 0) END,
-				coalesce(m.catbird_left_seq, c.catbird_seq), c.catbird_rev, m.left_at IS NOT NULL
+				coalesce(m.catbird_left_seq, c.catbird_seq), c.catbird_rev, m.left_at IS NOT NULL, m.catbird_invited
 			FROM members m JOIN conversations c ON c.id = m.convo_id
 			WHERE m.member_did IN (SELECT value FROM json_each(?1))
 				AND (?2 AND m.left_at IS NULL OR c.id IN (SELECT value FROM json_each(?3)))`, jsonList(dids), convos == nil, jsonList(convos))

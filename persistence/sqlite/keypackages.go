@@ -10,19 +10,22 @@ import (
 	"catbird/persistence"
 )
 
-// PublishKeyPackage stores a key package. One that was published before stays as it is,
-// even if it was consumed.
-func (s *Store) PublishKeyPackage(ctx context.Context, r *conversation.Request, k persistence.KeyPackage, limit int) error {
-	return s.write(ctx, "publish key package", func(c *conn) error {
-		e, err := byKey(c, "", persistence.RequestKey{Caller: r.Caller, Endpoint: conversation.OpPublishKeyPackage, Key: r.Key})
+// PublishKeyPackages registers a device and stores its key packages.
+func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.Publication) (change persistence.DeviceChange, err error) {
+	r := p.Request
+	err = s.write(ctx, "publish key packages", func(c *conn) error {
+		prior, err := byKey(c, "", persistence.RequestKey{Caller: r.Caller, Endpoint: conversation.OpPublishKeyPackage, Key: r.Key})
 		if err != nil {
 			return err
 		}
-		if e != nil {
-			_, err := conversation.ReplayResult(r, *e)
+		if prior != nil {
+			_, err := conversation.ReplayResult(r, *prior)
 			return err
 		}
-		if err := publish(c, k, limit); err != nil || r.Key == "" {
+		if change.Convos, err = addDevice(c, r.Caller, p.Device); err != nil {
+			return err
+		}
+		if err := publish(c, p); err != nil || r.Key == "" {
 			return err
 		}
 		return insertRecord(c, "", &conversation.IdempotencyRecord{
@@ -30,31 +33,57 @@ func (s *Store) PublishKeyPackage(ctx context.Context, r *conversation.Request, 
 			Result: conversation.Result{ID: r.ID, At: time.Now()},
 		})
 	})
+	return change, err
 }
 
-func publish(c *conn, k persistence.KeyPackage, limit int) error {
-	hash, at := hex.EncodeToString(k.Hash), micros(time.Now())
-	var there bool
-	var free int
-	err := c.row(`
-		SELECT EXISTS (SELECT 1 FROM catbird_key_packages WHERE did = ?1 AND key_package_hash = ?2),
-			(SELECT count(*) FROM catbird_key_packages
-				WHERE (did = ?5 OR did > ?5 || '#' AND did < ?5 || '$') -- the account with all of its devices
-				AND cipher_suite = ?3 AND consumed = 0 AND expires_at > ?4)`,
-		k.DID, hash, k.CipherSuite, at, conversation.Account(k.DID)).scan(&there, &free)
-	if err != nil || there {
+func publish(c *conn, p persistence.Publication) error {
+	did, now := p.Request.Caller, micros(time.Now())
+	hashes, suites, lastResorts := []string{}, []string{}, []string{}
+	for _, k := range p.Packages {
+		hash := hex.EncodeToString(k.Hash)
+		if hashes, suites = append(hashes, hash), append(suites, k.CipherSuite); k.LastResort {
+			lastResorts = append(lastResorts, k.CipherSuite)
+		}
+		_, err := c.exec(`
+			INSERT INTO catbird_key_packages (did, catbird_device, cipher_suite, key_data, key_package_hash, created_at, expires_at, catbird_last_resort)
+			VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8) ON CONFLICT DO NOTHING`,
+			did, p.Device, k.CipherSuite, blob(k.Data), hash, now, micros(k.Expires), k.LastResort)
+		if err != nil {
+			return err
+		}
+	}
+	_, err := c.exec(`
+		DELETE FROM catbird_key_packages WHERE did = ?1 AND catbird_device = ?2 AND consumed = 0
+			AND key_package_hash NOT IN (SELECT value FROM json_each(?3))
+			AND (?4 OR catbird_last_resort AND cipher_suite IN (SELECT value FROM json_each(?5)))`,
+		did, p.Device, jsonList(hashes), p.Replace, jsonList(lastResorts))
+	if err != nil {
 		return err
 	}
-	if free >= limit {
-		return conversation.NewError(conversation.TooManyKeyPackages, "there are %d unused key packages of this cipher suite already", free)
+	tooMany, err := c.row(`
+		SELECT 1 FROM catbird_key_packages WHERE did IN (SELECT did FROM catbird_devices WHERE account = ?1) AND catbird_device = ?2
+			AND cipher_suite IN (SELECT value FROM json_each(?3)) AND consumed = 0 AND expires_at > ?4 AND NOT catbird_last_resort
+		GROUP BY cipher_suite HAVING count(*) > ?5`, conversation.Account(did), p.Device, jsonList(suites), now, p.Limit).found(new(int))
+	if tooMany {
+		return conversation.ErrTooManyKeyPackages
 	}
-	_, err = c.exec(`
-		INSERT INTO catbird_key_packages (did, cipher_suite, key_data, key_package_hash, created_at, expires_at) VALUES (?1, ?2, ?3, ?4, ?5, ?6)`,
-		k.DID, k.CipherSuite, blob(k.Data), hash, at, micros(k.Expires))
 	return err
 }
 
-// FindKeyPackages returns unexpired and unconsumed key packages, oldest first.
+// ListKeyPackages returns the usable key packages of a device.
+func (s *Store) ListKeyPackages(ctx context.Context, did, device string) (out []persistence.KeyPackage, err error) {
+	err = s.query(ctx, "list key packages", func(c *conn) error {
+		return c.eachRow(func(rows *sql.Rows) error {
+			k, err := scanKeyPackage(rows, did)
+			out = append(out, k)
+			return err
+		}, `SELECT cipher_suite, NULL, key_package_hash, expires_at, catbird_device, catbird_last_resort FROM catbird_key_packages
+			WHERE did = ?1 AND catbird_device = ?2 AND consumed = 0 AND expires_at > ?3 ORDER BY id`, did, device, micros(time.Now()))
+	})
+	return out, err
+}
+
+// FindKeyPackages returns one key package for each device and cipher suite.
 func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQuery) ([]persistence.KeyPackage, error) {
 	var out []persistence.KeyPackage
 	err := s.snapshot(ctx, "find key packages", func(c *conn) error {
@@ -72,10 +101,10 @@ func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQu
 				}
 				out = append(out, k)
 				return err
-			}, `SELECT cipher_suite, key_data, key_package_hash, expires_at FROM (
-					SELECT *, row_number() OVER (PARTITION BY cipher_suite ORDER BY id) AS place FROM catbird_key_packages
+			}, `SELECT cipher_suite, key_data, key_package_hash, expires_at, catbird_device, catbird_last_resort FROM catbird_key_packages JOIN (
+					SELECT id, row_number() OVER (PARTITION BY catbird_device, cipher_suite ORDER BY catbird_last_resort, random()) AS place FROM catbird_key_packages
 					WHERE did = ?1 AND consumed = 0 AND expires_at > ?2 AND (?3 = '' OR cipher_suite = ?3))
-				WHERE place <= ?4 ORDER BY id`, did, at, q.CipherSuite, q.PerDID)
+				USING (id) WHERE place = 1 ORDER BY catbird_device, cipher_suite`, did, at, q.CipherSuite)
 			if err != nil {
 				return err
 			}
@@ -92,7 +121,7 @@ func scanKeyPackage(rows *sql.Rows, did string) (persistence.KeyPackage, error) 
 	k := persistence.KeyPackage{DID: did}
 	var hash string
 	var expires int64
-	if err := rows.Scan(&k.CipherSuite, &k.Data, &hash, &expires); err != nil {
+	if err := rows.Scan(&k.CipherSuite, &k.Data, &hash, &expires, &k.Device, &k.LastResort); err != nil {
 		return k, err
 	}
 	k.Expires = fromMicros(expires)

@@ -89,7 +89,7 @@ const unreadMembers = `
 	SELECT m.member_did, c.catbird_messages - m.catbird_own - m.catbird_read
 		+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) AS unread
 	FROM conversations c JOIN members m ON m.convo_id = c.id LEFT JOIN sent own ON own.did = m.member_did
-	WHERE c.id = ?1 AND m.left_at IS NULL AND unread > (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0)`
+	WHERE c.id = ?1 AND m.left_at IS NULL AND NOT m.catbird_invited AND unread > (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0)`
 
 // Unread returns the members who have an unread message up to a seq.
 func (s *Store) Unread(ctx context.Context, convos []string, seqs []int64) (out []persistence.UnreadCount, err error) {

@@ -8,9 +8,9 @@ import (
 	"catbird/persistence"
 )
 
-// Welcome returns the caller's newest unconsumed welcome. Only the first call writes, to
+// Welcome returns a device's newest unconsumed welcome. Only the first call writes, to
 // mark it as fetched.
-func (s *Store) Welcome(ctx context.Context, convo, caller string) (persistence.WelcomeView, error) {
+func (s *Store) Welcome(ctx context.Context, convo, caller, device string) (persistence.WelcomeView, error) {
 	var v persistence.WelcomeView
 	var id string
 	var fetched bool
@@ -21,7 +21,8 @@ func (s *Store) Welcome(ctx context.Context, convo, caller string) (persistence.
 		found, err := c.row(`
 			SELECT w.id, d.data, w.catbird_epoch, w.catbird_seq, w.catbird_fetched_at IS NOT NULL
 			FROM welcome_messages w JOIN catbird_welcomes d ON d.id = w.catbird_welcome
-			WHERE w.convo_id = ?1 AND w.recipient_did = ?2 AND w.consumed = 0 ORDER BY w.rowid DESC LIMIT 1`, convo, caller).
+			WHERE w.convo_id = ?1 AND w.recipient_did = ?2 AND w.catbird_device = ?3 AND w.consumed = 0
+			ORDER BY w.rowid DESC LIMIT 1`, convo, caller, device).
 			found(&id, &v.Data, &v.Epoch, &v.Seq, &fetched)
 		if err == nil && !found {
 			err = noWelcome()
@@ -41,7 +42,7 @@ func (s *Store) Welcome(ctx context.Context, convo, caller string) (persistence.
 }
 
 // ConfirmWelcome marks the newest welcome as consumed, or as available again.
-func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller string, success bool) error {
+func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller, device string, success bool) error {
 	return s.write(ctx, "confirm welcome", func(c *conn) error {
 		if err := checkActive(c, convo, caller); err != nil {
 			return err
@@ -49,8 +50,8 @@ func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller string, succes
 		var id string
 		var consumed bool
 		found, err := c.row(`
-			SELECT id, consumed FROM welcome_messages WHERE convo_id = ?1 AND recipient_did = ?2 ORDER BY rowid DESC LIMIT 1`,
-			convo, caller).found(&id, &consumed)
+			SELECT id, consumed FROM welcome_messages WHERE convo_id = ?1 AND recipient_did = ?2 AND catbird_device = ?3 ORDER BY rowid DESC LIMIT 1`,
+			convo, caller, device).found(&id, &consumed)
 		switch {
 		case err != nil:
 			return err
@@ -65,6 +66,16 @@ func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller string, succes
 		}
 		return err
 	})
+}
+
+// PendingWelcomes returns the conversations with an unconsumed welcome for a device.
+func (s *Store) PendingWelcomes(ctx context.Context, caller, device, after string, limit int) (convos []string, err error) {
+	err = s.query(ctx, "list welcomes", func(c *conn) error {
+		convos, err = selectAll(c, func(id *string) []any { return []any{id} }, `SELECT DISTINCT convo_id FROM welcome_messages
+			WHERE recipient_did = ?1 AND catbird_device = ?2 AND consumed = 0 AND convo_id > ?3 ORDER BY convo_id LIMIT ?4`, caller, device, after, limit)
+		return err
+	})
+	return convos, err
 }
 
 func noWelcome() error {

@@ -22,7 +22,7 @@ const tokensPerAccount = 3
 func (f *fixture) addAccessToken(did string, lifetime time.Duration) []byte {
 	f.t.Helper()
 	hash := sha256.Sum256([]byte(newID()))
-	expires, err := f.Store.AddAccessToken(f.ctx, hash[:], did, lifetime, tokensPerAccount)
+	expires, err := f.Store.AddAccessToken(f.ctx, hash[:], did, "", lifetime, tokensPerAccount)
 	f.ok(err, "add an access token")
 	if d := time.Until(expires) - lifetime; d.Abs() > time.Minute {
 		f.t.Fatalf("an access token for %v expires at %v", lifetime, expires)

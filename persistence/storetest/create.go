@@ -49,13 +49,13 @@ func createStoresEveryField(t *testing.T, f *fixture) {
 		f.sameTime(members[did].JoinedAt, at, "when "+did+" joined")
 	}
 	for _, did := range []string{bob, carol} {
-		w, err := f.Store.Welcome(f.ctx, id, did)
+		w, err := f.Store.Welcome(f.ctx, id, did, "")
 		f.ok(err, "read a welcome")
 		f.sameBytes(w.Data, c.Welcome, "welcome")
 		equal(f, w.Epoch, 0, "epoch of the welcome")
 		equal(f, w.Seq, 0, "seq of the welcome")
 	}
-	_, err = f.Store.Welcome(f.ctx, id, alice)
+	_, err = f.Store.Welcome(f.ctx, id, alice, "")
 	f.failsWith(err, conversation.WelcomeNotFound, "a welcome for the creator")
 	equal(f, f.log(id, bob).LastSeq, 0, "last seq")
 }
@@ -73,7 +73,7 @@ func createAtEpochOne(t *testing.T, f *fixture) {
 	p := f.log(id, bob)
 	equal(f, len(p.Messages), 1, "rows of the log")
 	f.sameBytes(p.Messages[0].Ciphertext, c.Commit, "commit")
-	w, err := f.Store.Welcome(f.ctx, id, bob)
+	w, err := f.Store.Welcome(f.ctx, id, bob, "")
 	f.ok(err, "read the welcome")
 	equal(f, w.Epoch, 1, "epoch of the welcome")
 	equal(f, w.Seq, 1, "seq of the welcome")

@@ -36,7 +36,7 @@ func executeDirect(t *testing.T, f *fixture) {
 	got = f.executeDirect(convo, alice, conversation.AddMembers{DIDs: []string{bob}, Welcome: []byte("welcome")})
 	equal(f, got.Epoch, 1, "epoch")
 	equal(f, got.Seq, 2, "seq")
-	w, err := f.Store.Welcome(f.ctx, convo, bob)
+	w, err := f.Store.Welcome(f.ctx, convo, bob, "")
 	f.ok(err, "read the welcome")
 	equal(f, w.Epoch, 1, "epoch of the welcome")
 	equal(f, w.Seq, 2, "seq of the welcome")

@@ -108,18 +108,18 @@ func returningReplacesOldWelcome(t *testing.T, f *fixture) {
 	h.execute(alice, conversation.AddMembers{DIDs: []string{bob}, Welcome: []byte("first")})
 	h.execute(bob, conversation.Leave{})
 	h.execute(alice, conversation.AddMembers{DIDs: []string{bob}, Welcome: []byte("second")})
-	w, err := f.Store.Welcome(f.ctx, h.convo, bob)
+	w, err := f.Store.Welcome(f.ctx, h.convo, bob, "")
 	f.ok(err, "read the welcome")
 	f.sameBytes(w.Data, []byte("second"), "welcome")
-	f.ok(f.Store.ConfirmWelcome(f.ctx, h.convo, bob, true), "confirm")
-	_, err = f.Store.Welcome(f.ctx, h.convo, bob)
+	f.ok(f.Store.ConfirmWelcome(f.ctx, h.convo, bob, "", true), "confirm")
+	_, err = f.Store.Welcome(f.ctx, h.convo, bob, "")
 	f.failsWith(err, conversation.WelcomeNotFound, "no older welcome appears")
 
 	h.execute(bob, conversation.Leave{})
 	h.execute(alice, conversation.AddMembers{DIDs: []string{bob}, Welcome: []byte("third")})
 	h.execute(bob, conversation.Leave{})
 	h.execute(alice, add(bob))
-	_, err = f.Store.Welcome(f.ctx, h.convo, bob)
+	_, err = f.Store.Welcome(f.ctx, h.convo, bob, "")
 	f.failsWith(err, conversation.WelcomeNotFound, "a return without welcome")
 }
 

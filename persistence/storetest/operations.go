@@ -223,7 +223,7 @@ func deleteExpiredPendingWelcomes(t *testing.T, f *fixture) {
 	f.sameBytes(f.welcome(convo, bob).Data, []byte("old"), "bob's welcome")
 	r.PendingWelcomes = time.Hour
 	equal(f, f.deleteExpired(r, 100).Welcomes, 1, "welcomes deleted")
-	_, err := f.Store.Welcome(f.ctx, convo, bob)
+	_, err := f.Store.Welcome(f.ctx, convo, bob, "")
 	f.failsWith(err, conversation.WelcomeNotFound, "bob's expired welcome")
 	f.sameBytes(f.welcome(convo, carol).Data, []byte("new"), "carol's new welcome")
 }

@@ -219,14 +219,14 @@ func convosInvalidCursor(t *testing.T, f *fixture) {
 
 func (f *fixture) welcome(convo, did string) persistence.WelcomeView {
 	f.t.Helper()
-	w, err := f.Store.Welcome(f.ctx, convo, did)
+	w, err := f.Store.Welcome(f.ctx, convo, did, "")
 	f.ok(err, "read a welcome")
 	return w
 }
 
 func (f *fixture) confirm(convo, did string, success bool) {
 	f.t.Helper()
-	f.ok(f.Store.ConfirmWelcome(f.ctx, convo, did, success), "confirm a welcome")
+	f.ok(f.Store.ConfirmWelcome(f.ctx, convo, did, "", success), "confirm a welcome")
 }
 
 func welcomeIsFetchedAndConfirmed(t *testing.T, f *fixture) {
@@ -240,9 +240,9 @@ func welcomeIsFetchedAndConfirmed(t *testing.T, f *fixture) {
 	f.sameBytes(f.welcome(convo, bob).Data, []byte("welcome"), "welcome after a failure")
 	f.confirm(convo, bob, true)
 	f.confirm(convo, bob, true)
-	_, err := f.Store.Welcome(f.ctx, convo, bob)
+	_, err := f.Store.Welcome(f.ctx, convo, bob, "")
 	f.failsWith(err, conversation.WelcomeNotFound, "a consumed welcome")
-	f.failsWith(f.Store.ConfirmWelcome(f.ctx, convo, alice, true), conversation.WelcomeNotFound, "confirming none")
+	f.failsWith(f.Store.ConfirmWelcome(f.ctx, convo, alice, "", true), conversation.WelcomeNotFound, "confirming none")
 }
 
 func welcomeContainsPosition(t *testing.T, f *fixture) {
@@ -261,7 +261,7 @@ func welcomeForEachRecipient(t *testing.T, f *fixture) {
 	convo := f.convo(alice)
 	f.executeDirect(convo, alice, conversation.AddMembers{DIDs: []string{bob, carol}, Welcome: []byte("for both")})
 	f.confirm(convo, bob, true)
-	_, err := f.Store.Welcome(f.ctx, convo, bob)
+	_, err := f.Store.Welcome(f.ctx, convo, bob, "")
 	f.failsWith(err, conversation.WelcomeNotFound, "bob's consumed welcome")
 	f.sameBytes(f.welcome(convo, carol).Data, []byte("for both"), "carol's welcome")
 }

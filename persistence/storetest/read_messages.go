@@ -157,14 +157,14 @@ func readsRequireMembership(t *testing.T, f *fixture) {
 			return err
 		}},
 		{"Welcome", false, func(convo, caller string) error {
-			_, err := f.Store.Welcome(f.ctx, convo, caller)
+			_, err := f.Store.Welcome(f.ctx, convo, caller, "")
 			if conversation.CodeOf(err) == conversation.WelcomeNotFound {
 				return nil
 			}
 			return err
 		}},
 		{"ConfirmWelcome", false, func(convo, caller string) error {
-			err := f.Store.ConfirmWelcome(f.ctx, convo, caller, true)
+			err := f.Store.ConfirmWelcome(f.ctx, convo, caller, "", true)
 			if conversation.CodeOf(err) == conversation.WelcomeNotFound {
 				return nil
 			}

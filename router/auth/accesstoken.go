@@ -15,7 +15,7 @@ import (
 // AccessTokenStore stores the hashes of access tokens for all nodes.
 // [persistence.AccessTokens] documents its methods.
 type AccessTokenStore interface {
-	AddAccessToken(ctx context.Context, hash []byte, did string, lifetime time.Duration, max int) (expires time.Time, err error)
+	AddAccessToken(ctx context.Context, hash []byte, did, device string, lifetime time.Duration, max int) (expires time.Time, err error)
 	FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error)
 	DeleteAccessTokens(ctx context.Context, account string, hash []byte) ([]persistence.AccessToken, error)
 }
@@ -38,12 +38,12 @@ func IsAccessToken(token string) bool { return len(token) == accessTokenLength }
 
 // CreateAccessToken returns a new access token, with which caller can call every method at
 // every node until it expires. If the account has too many tokens, the oldest one ends.
-func (v *Verifier) CreateAccessToken(ctx context.Context, caller string) (token string, expires time.Time, err error) {
+func (v *Verifier) CreateAccessToken(ctx context.Context, caller, device string) (token string, expires time.Time, err error) {
 	var random [accessTokenBytes]byte
 	rand.Read(random[:]) // never fails
 	token = base64.RawURLEncoding.EncodeToString(random[:])
 	hash := sha256.Sum256([]byte(token))
-	expires, err = v.config.AccessTokens.AddAccessToken(ctx, hash[:], caller, accessTokenLifetime, accessTokensPerOwner)
+	expires, err = v.config.AccessTokens.AddAccessToken(ctx, hash[:], caller, device, accessTokenLifetime, accessTokensPerOwner)
 	if err != nil {
 		return "", time.Time{}, fmt.Errorf("store an access token: %w", err)
 	}

@@ -1,6 +1,7 @@
 package fakestore
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -104,6 +105,7 @@ func (s *Store) append(wb *conversation.WriteBatch) persistence.AppendOutcome {
 // contains.
 func after(s conversation.State, wb *conversation.WriteBatch) conversation.State {
 	s.Epoch, s.Seq, s.MLS = wb.Epoch, wb.Seq, wb.MLS
+	s.ReplacedBy = cmp.Or(s.ReplacedBy, wb.ReplacedBy)
 	if wb.Creator != "" {
 		s.Creator = wb.Creator
 	}

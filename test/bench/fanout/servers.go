@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -113,8 +112,6 @@ func (noDatabase) Memberships(_ context.Context, users, _ []string) (out []persi
 }
 
 type anyToken struct{ router.Verifier }
-
-func (anyToken) Forget([sha256.Size]byte) {}
 
 func (anyToken) Verify(_ context.Context, token, _ string, _ func(string) error) (string, error) {
 	return token, nil

@@ -1,0 +1,107 @@
+package catbird
+
+import (
+	"context"
+	"crypto/rand"
+	"net/url"
+	"time"
+)
+
+// Device is one MLS client of an account, see Config.DeviceID.
+type Device struct {
+	DeviceID string `json:"deviceId,omitempty"`
+}
+
+func (c *Client) device() Device { return Device{c.cfg.DeviceID} }
+
+func (a *Caller) withDevice(q url.Values) url.Values {
+	if id := a.c.cfg.DeviceID; id != "" {
+		q.Set("deviceId", id)
+	}
+	return q
+}
+
+// NewKeyPackage is a key package to publish. A last resort is used when no other one is left,
+// and is never used up.
+type NewKeyPackage struct {
+	KeyPackage  []byte    `json:"keyPackage"`
+	CipherSuite string    `json:"cipherSuite"`
+	Expires     time.Time `json:"expires,omitzero"`
+	LastResort  bool      `json:"lastResort,omitempty"`
+}
+
+// Supply counts the unused key packages of a device.
+type Supply struct {
+	CipherSuite string `json:"cipherSuite"`
+	Available   int    `json:"available"` // without the last resort
+	LastResort  bool   `json:"lastResort"`
+}
+
+// PublishKeyPackages registers this device and publishes key packages for it. With replace, its
+// other key packages are deleted.
+func (a *Caller) PublishKeyPackages(ctx context.Context, packages []NewKeyPackage, replace bool) ([]Supply, error) {
+	key := rand.Text()
+	in := map[string]any{"deviceId": a.c.cfg.DeviceID, "keyPackages": append([]NewKeyPackage{}, packages...), "replace": replace, "idempotencyKey": key}
+	var out struct{ Supply []Supply }
+	err := a.change(ctx, "publishKeyPackages", in, key, nil, &out)
+	return out.Supply, err
+}
+
+// ListKeyPackages returns the hashes of this device's unused key packages, oldest first.
+func (a *Caller) ListKeyPackages(ctx context.Context) ([]KeyPackage, error) {
+	var out KeyPackages
+	err := a.query(ctx, "listKeyPackages", a.withDevice(url.Values{}), &out)
+	return out.KeyPackages, err
+}
+
+// GetDevices returns the caller's devices.
+func (a *Caller) GetDevices(ctx context.Context) ([]Device, error) {
+	var out struct{ Devices []Device }
+	err := a.query(ctx, "getDevices", url.Values{}, &out)
+	return out.Devices, err
+}
+
+// RemoveDevice deletes a device of the caller, with its key packages, welcomes and sessions.
+func (a *Caller) RemoveDevice(ctx context.Context, deviceID string) error {
+	return a.c.do(ctx, request{endpoint: "removeDevice", did: a.did, body: map[string]string{"deviceId": deviceID}, idempotent: true}, nil)
+}
+
+// Members are the members of a conversation in an epoch.
+type Members struct {
+	Members []Member `json:"members"`
+	Epoch   int64    `json:"epoch"`
+}
+
+// GetMembers returns the members of a conversation with their devices.
+func (a *Caller) GetMembers(ctx context.Context, convoID string) (out Members, err error) {
+	err = a.query(ctx, "getMembers", url.Values{"convoId": {convoID}}, &out)
+	return out, err
+}
+
+// GroupInfo is the MLS GroupInfo of an epoch.
+type GroupInfo struct {
+	GroupInfo []byte `json:"groupInfo"`
+	Epoch     int64  `json:"epoch"`
+}
+
+// GetGroupInfo returns the GroupInfo of the current epoch, with which a device of a member joins
+// by an external commit.
+func (a *Caller) GetGroupInfo(ctx context.Context, convoID string) (out GroupInfo, err error) {
+	err = a.query(ctx, "getGroupInfo", url.Values{"convoId": {convoID}}, &out)
+	return out, err
+}
+
+// Welcomes is a page of welcomes. Cursor is "" on the last page.
+type Welcomes struct {
+	Welcomes []Welcome `json:"welcomes"`
+	Cursor   string    `json:"cursor"`
+}
+
+// GetWelcomes returns a page of this device's pending welcomes. limit 0 means the server's
+// default, and cursor "" the first page.
+func (a *Caller) GetWelcomes(ctx context.Context, limit int, cursor string) (out Welcomes, err error) {
+	q := a.withDevice(url.Values{"cursor": {cursor}})
+	setInt(q, "limit", limit)
+	err = a.query(ctx, "getWelcomes", q, &out)
+	return out, err
+}

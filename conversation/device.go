@@ -1,0 +1,26 @@
+package conversation
+
+import "regexp"
+
+// An account is a DID, and is what conversations have as members. A device is one MLS client of
+// an account. Its id is chosen by the client, and is "" for clients that do not send one.
+const (
+	MaxDevices  = 10 // of one account
+	MaxDeviceID = 64 // characters
+)
+
+var deviceID = regexp.MustCompile(`^[A-Za-z0-9._~-]*$`)
+
+// CheckDeviceID returns InvalidRequest unless id is short and safe to use in a URL.
+func CheckDeviceID(id string) error {
+	if len(id) > MaxDeviceID || !deviceID.MatchString(id) {
+		return NewError(InvalidRequest, "deviceId: must be at most %d letters, digits or characters of -._~", MaxDeviceID)
+	}
+	return nil
+}
+
+// Errors of stores when a device publishes key packages.
+var (
+	ErrTooManyDevices     = NewError(TooManyDevices, "an account has at most %d devices; remove one first", MaxDevices)
+	ErrTooManyKeyPackages = NewError(TooManyKeyPackages, "a device has at most %d unused key packages of each cipher suite", MaxKeyPackages)
+)

@@ -1,0 +1,40 @@
+package conversation
+
+// Replace makes a conversation read-only and names its successor. The router has checked that the
+// caller created NewConvo.
+type Replace struct{ NewConvo string }
+
+// Op returns OpReplace.
+func (Replace) Op() Op { return OpReplace }
+
+// Size returns the approximate size in bytes.
+func (Replace) Size() int { return commandOverhead }
+
+// Validate implements Command.
+func (c Replace) Validate() error {
+	if _, err := ParseConvoID(c.NewConvo); err != nil {
+		return NewError(InvalidRequest, "newConvoId: is not the id of a conversation")
+	}
+	return nil
+}
+
+func (c Replace) decide(env Env, convo string, s State, r *Request) (Change, State, error) {
+	if c.NewConvo == convo {
+		return Change{}, s, NewError(InvalidRequest, "newConvoId: a conversation cannot replace itself")
+	}
+	if s.Creator != r.Caller && !env.Policy.AnyMemberRemoves {
+		return Change{}, s, NewError(NotAuthorized, "only the creator can replace the conversation")
+	}
+	s.ReplacedBy = c.NewConvo
+	ch := Change{ReplacedBy: c.NewConvo}
+	ch.finish(env, r, s, OpReplace)
+	return ch, s, nil
+}
+
+// checkWritable refuses every change of a replaced conversation, except that the caller leaves.
+func checkWritable(s State, r *Request) error {
+	if leave, ok := r.Command.(Leave); s.ReplacedBy == "" || ok && (leave.Target == "" || leave.Target == r.Caller) {
+		return nil
+	}
+	return NewError(ConvoReplaced, "the conversation was replaced by %s", s.ReplacedBy)
+}

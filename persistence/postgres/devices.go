@@ -1,0 +1,72 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+const (
+	// lockAccountSQL serializes the changes of an account's devices, so that their limits hold.
+	lockAccountSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird key packages of ' || $1, 0))`
+
+	// siblingDevicesSQL counts the devices whose DIDs have another #fragment.
+	siblingDevicesSQL = `SELECT count(*) FROM catbird_devices WHERE account = $1 AND did <> $2 AND NOT removed`
+
+	upsertDeviceSQL = `
+INSERT INTO catbird_devices (account, did, id, removed) VALUES ($1, $2, $3, $4) ON CONFLICT (did, id) DO UPDATE SET removed = excluded.removed`
+
+	// touchConvosSQL increases the revisions of a member's conversations. Like an append, a
+	// transaction must lock them in order and before any key package.
+	touchConvosSQL = `
+UPDATE conversations SET catbird_rev = coalesce(catbird_rev, 0) + 1 WHERE id = ANY(ARRAY(
+	SELECT c.id FROM conversations c WHERE c.id = ANY(ARRAY(SELECT m.convo_id FROM members m WHERE m.member_did = $1 AND m.left_at IS NULL))
+	ORDER BY c.id FOR UPDATE))
+RETURNING id, catbird_rev`
+)
+
+func (sch schema) listDevicesSQL() string {
+	return `
+SELECT d.did, d.id FROM catbird_devices d WHERE d.did = ANY($1::text[]) AND NOT d.removed
+UNION ALL
+SELECT u.did, '' FROM unnest($1::text[]) u (did)
+WHERE (SELECT true FROM catbird_devices d WHERE d.did = u.did AND d.id = '') IS NULL
+	AND ((SELECT true FROM ` + sch.keyPackages + ` k WHERE k.did = u.did AND k.catbird_device IS NULL LIMIT 1)
+		OR (SELECT true FROM members m WHERE m.member_did = u.did AND m.catbird_added_by IS NULL LIMIT 1))
+ORDER BY 1, 2`
+}
+
+// ListDevices returns the devices of accounts.
+func (s *Store) ListDevices(ctx context.Context, dids []string) ([]persistence.Device, error) {
+	st, err := s.prepared()
+	if err != nil {
+		return nil, err
+	}
+	return selectAll[persistence.Device](ctx, s, "list devices", reads, st.listDevices, dids)
+}
+
+// RemoveDevice deletes a device and everything that belongs to it.
+func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change persistence.DeviceChange, err error) {
+	st, err := s.prepared()
+	if err != nil {
+		return change, err
+	}
+	account := conversation.Account(did)
+	err = s.pipeline(ctx, s.main, "remove a device", changes, func(b *pgx.Batch) {
+		b.Queue(lockAccountSQL, account)
+		b.Queue(touchConvosSQL, did).Query(into(&change.Convos))
+		b.Queue(st.dropKeyPackages, did, device, nil, true, nil)
+		if device == "" {
+			b.Queue(upsertDeviceSQL, account, did, device, true)
+		} else {
+			b.Queue(`DELETE FROM catbird_devices WHERE did = $1 AND id = $2`, did, device)
+		}
+		b.Queue(`DELETE FROM welcome_messages WHERE recipient_did = $1 AND coalesce(catbird_device, '') = $2 AND consumed IS NOT TRUE`, did, device)
+		b.Queue(`DELETE FROM catbird_access_tokens WHERE account = $1 AND did = $2 AND device = $3 RETURNING hash, did`, account, did, device).
+			Query(into(&change.DeletedTokens))
+	})
+	return change, err
+}
