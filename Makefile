@@ -10,7 +10,11 @@ TOOLS   := .tools
 
 # Starts PostgreSQL and Redis for the tests, unless TEST_DATABASE_URL and TEST_REDIS_URL are set.
 SERVERS := go run ./test/withservers --
-TEST    := go test -p 2 -timeout 15m
+# Tests spend much of their time waiting, so more of them run at once than there are cores.
+TEST    := GORACE=atexit_sleep_ms=0 go test -p 3 -vet=off -timeout 15m
+# SQLite is C code translated to Go. The race detector would make it many times slower without
+# checking any code of Catbird.
+GOTESTFLAGS := -race -gcflags=all=-dwarf=false '-gcflags=modernc.org/...=-dwarf=false -race=false'
 
 .PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
 

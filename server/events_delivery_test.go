@@ -37,7 +37,7 @@ func TestEventsInACluster(t *testing.T) {
 
 	t.Run("deleteSession ends the subscriptions of that session", func(t *testing.T) {
 		phone, laptop := client(), client()
-		g := harness.NewGroup(t, laptop, 2)
+		g := harness.NewAcceptedGroup(t, laptop, 2)
 		did := g.Members[0]
 		ended := []*harness.Subscriber{harness.Subscribe(t, phone, did), harness.Subscribe(t, phone, did)} // one at each node
 		kept := harness.Subscribe(t, laptop, did)
@@ -53,8 +53,56 @@ func TestEventsInACluster(t *testing.T) {
 		kept.Await(catbird.EventMessage)
 	})
 
+	t.Run("no messages before the member accepts", func(t *testing.T) {
+		api := client()
+		g := harness.NewGroup(t, api, 3)
+		accepts, replies := harness.Subscribe(t, api, g.Members[1]), harness.Subscribe(t, api, g.Members[2])
+		witnesses := []*harness.Subscriber{harness.Subscribe(t, api, g.Members[0]), harness.Subscribe(t, api, g.Members[0])}
+		send(t, api, g, "unwanted")
+		for _, s := range witnesses { // both nodes have handled it
+			s.Await(catbird.EventMessage)
+		}
+		if err := api.As(g.Members[1]).AcceptConvo(t.Context(), g.ID); err != nil {
+			t.Fatal(err)
+		}
+		expectKinds(t, accepts, catbird.EventConvo, catbird.EventChanged)
+		if _, err := api.As(g.Members[2]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte("hi")}); err != nil {
+			t.Fatal(err)
+		}
+		expectKinds(t, accepts, catbird.EventMessage)
+		expectKinds(t, replies, catbird.EventConvo, catbird.EventChanged, catbird.EventMessage)
+	})
+
+	t.Run("devices are announced, and removed ones disconnected", func(t *testing.T) {
+		api, phone := client(), harness.Client(t, func(c *catbird.Config) { c.DeviceID = "phone" }, nodes[1].URL)
+		g := harness.NewGroup(t, api, 2)
+		did := g.Members[1]
+		other, lost := harness.Subscribe(t, api, g.Members[0]), harness.Subscribe(t, phone, did)
+		if _, err := phone.As(did).PublishKeyPackages(t.Context(), nil, false); err != nil {
+			t.Fatal(err)
+		}
+		expectKinds(t, other, catbird.EventConvo)
+		expectKinds(t, lost, catbird.EventConvo)
+		if err := api.As(did).RemoveDevice(t.Context(), "phone"); err != nil {
+			t.Fatal(err)
+		}
+		expectKinds(t, other, catbird.EventConvo)
+		if e, open := lost.Next(); open {
+			t.Errorf("the removed device received %+v", e)
+		}
+	})
+
 	for _, recorded := range []*transcripts.Transcript{transcripts.Small(), transcripts.Large()} {
 		t.Run("members of "+recorded.Name+" need only events", func(t *testing.T) { replayWithEvents(t, client(), recorded.Unique()) })
+	}
+}
+
+func expectKinds(t *testing.T, s *harness.Subscriber, kinds ...string) {
+	t.Helper()
+	for _, want := range kinds {
+		if e, _ := s.Next(); e.Kind != want {
+			t.Fatalf("received %+v, want %s", e, want)
+		}
 	}
 }
 
@@ -78,7 +126,7 @@ func replayWithEvents(t *testing.T, api *catbird.Client, group *transcripts.Tran
 		case transcripts.AddMembers:
 			for _, did := range step.DIDs {
 				members[did] = all[did]
-				all[did].Await(catbird.EventWelcome)
+				all[did].Await(catbird.EventChanged) // the member has accepted
 			}
 		case transcripts.LeaveConvo:
 			delete(members, cmp.Or(step.TargetDID, step.By))
@@ -109,7 +157,7 @@ func TestLossesOfAnotherNodeAreAnnounced(t *testing.T) {
 	redis.Host = proxy.Addr()
 	b := harness.Start(t, database, harness.InCluster("b", redis.String(), a.GossipAddress(t)))
 	writer := harness.Client(t, nil, b.URL)
-	g := harness.NewGroup(t, writer, 2)
+	g := harness.NewAcceptedGroup(t, writer, 2)
 	local, remote := harness.Subscribe(t, writer, g.Members[0]), harness.Subscribe(t, harness.Client(t, nil, a.URL), g.Members[0])
 	proxy.Cut()
 	missed := send(t, writer, g, "missed")
@@ -146,7 +194,7 @@ func TestPushWebhook(t *testing.T) {
 	}))
 	t.Cleanup(webhook.Close)
 	api := harness.Client(t, nil, harness.Start(t, harness.Postgres(servers.Postgres(t)), harness.Actors(true), pushTo(webhook.URL)).URL)
-	g := harness.NewGroup(t, api, 3)
+	g := harness.NewAcceptedGroup(t, api, 3)
 	reader, sleeper := g.Members[1], g.Members[2]
 	harness.Subscribe(t, api, sleeper) // a connection does not count as reading
 	sent := send(t, api, g, "hello")

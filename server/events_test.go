@@ -31,7 +31,7 @@ func TestEvents(t *testing.T) {
 	harness.Combinations(t, func(t *testing.T, node harness.Option) {
 		n := harness.Start(t, node)
 		c := harness.Client(t, nil, n.URL)
-		g := harness.NewGroup(t, c, 2)
+		g := harness.NewAcceptedGroup(t, c, 2)
 		bob, carol := harness.Subscribe(t, c, g.Members[1]), harness.Subscribe(t, c, "did:plc:carol"+g.ID[:8])
 
 		sent := send(t, c, g, "hello")
@@ -96,7 +96,7 @@ func TestEventsAcrossNodes(t *testing.T) {
 		rounds = 2
 	}
 	for range rounds {
-		g := harness.NewGroup(t, clients[0], 4)
+		g := harness.NewAcceptedGroup(t, clients[0], 4)
 		stays, removed := harness.Subscribe(t, clients[1], g.Members[1]), harness.Subscribe(t, clients[2], g.Members[2])
 		var writers sync.WaitGroup
 		const each = 50
@@ -163,7 +163,7 @@ func TestEventsAfterRedisOutage(t *testing.T) {
 	redis.Host = proxy.Addr()
 	nodes := harness.StartCluster(t, redis.String(), harness.Postgres(servers.Postgres(t)), "a", "b")
 	writer, reader := harness.Client(t, nil, nodes[0].URL), harness.Client(t, nil, nodes[1].URL)
-	g := harness.NewGroup(t, writer, 2)
+	g := harness.NewAcceptedGroup(t, writer, 2)
 	subscribers := []*harness.Subscriber{harness.Subscribe(t, writer, g.Members[1]), harness.Subscribe(t, reader, g.Members[1])}
 	send(t, writer, g, "before")
 	for _, s := range subscribers {
@@ -195,7 +195,7 @@ func TestEventsAfterRedisOutage(t *testing.T) {
 func TestDrainingEndsSubscriptions(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t.TempDir()), func(c *config.Config) { c.Drain.Delay = 200 * time.Millisecond })
 	c := harness.Client(t, nil, n.URL)
-	g := harness.NewGroup(t, c, 1)
+	g := harness.NewAcceptedGroup(t, c, 1)
 	s := harness.Subscribe(t, c, g.Members[0])
 	n.Drain()
 	if e := s.Await(catbird.EventReconnect); e.AfterMs > 200 {
@@ -215,7 +215,7 @@ func TestClientSubscribesAgain(t *testing.T) {
 	nodes := harness.StartCluster(t, servers.Redis(t), harness.Postgres(servers.Postgres(t)), "a", "b")
 	writer := harness.Client(t, nil, nodes[1].URL)
 	reader := harness.Client(t, func(c *catbird.Config) { c.Attempts = 0 }, nodes[0].URL, nodes[1].URL)
-	g := harness.NewGroup(t, writer, 2)
+	g := harness.NewAcceptedGroup(t, writer, 2)
 	const messages = 40
 	ready, received := make(chan struct{}, messages), make(chan int64, messages)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -35,6 +35,16 @@ func CreateGroup(ctx context.Context, api *catbird.Client, members int) (*Group,
 	return g, nil
 }
 
+// Accept lets all members accept the conversation, so that they receive its events.
+func (g *Group) Accept(ctx context.Context, api *catbird.Client) error {
+	for _, did := range g.Members[1:] {
+		if err := api.As(did).AcceptConvo(ctx, g.ID); err != nil {
+			return fmt.Errorf("accept a conversation: %w", err)
+		}
+	}
+	return nil
+}
+
 // SendMessage sends a new message to g as did, for epoch, and records its outcome.
 func (l *Ledger) SendMessage(ctx context.Context, api *catbird.Client, g *Group, did string, epoch int64) (catbird.SendResult, error) {
 	return l.SendPayload(ctx, api, g, did, epoch, nil)

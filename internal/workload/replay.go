@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -190,8 +191,7 @@ func (r *Replay) create(ctx context.Context, s transcripts.Step) error {
 	return nil
 }
 
-// fetchKeyPackages fetches the key packages of the members to add, as a client does. Those that
-// the recorded client used must be among them.
+// fetchKeyPackages fetches the key packages of the members to add, as a client does.
 func (r *Replay) fetchKeyPackages(ctx context.Context, s transcripts.Step) error {
 	if len(s.KeyPackageHashes) == 0 {
 		return nil
@@ -201,18 +201,14 @@ func (r *Replay) fetchKeyPackages(ctx context.Context, s transcripts.Step) error
 		return err
 	}
 	r.expect(s.By, "getKeyPackages: missing", len(got.Missing), 0)
-	found := map[string]catbird.KeyPackage{}
-	for _, k := range got.KeyPackages {
-		found[k.DID+k.Hash] = k
-	}
-	for _, p := range r.group.People {
-		for _, k := range p.KeyPackages {
-			for _, used := range s.KeyPackageHashes {
-				if used.DID == p.DID && used.Hash == k.SHA256 {
-					r.expectBytes(s.By, "getKeyPackages: the one of "+p.DID, found[p.DID+k.SHA256].KeyPackage, k.Data)
-				}
-			}
-		}
+	r.expect(s.By, "getKeyPackages: number of key packages", len(got.KeyPackages), len(s.DIDs))
+	for _, offered := range got.KeyPackages {
+		published := slices.ContainsFunc(r.group.People, func(p transcripts.Person) bool {
+			return p.DID == offered.DID && slices.ContainsFunc(p.KeyPackages, func(k transcripts.KeyPackage) bool {
+				return k.SHA256 == offered.Hash && bytes.Equal(k.Data, offered.KeyPackage)
+			})
+		})
+		r.expect(s.By, "getKeyPackages: an unused one of "+offered.DID, published && !r.used[offered.Hash], true)
 	}
 	return nil
 }
@@ -246,7 +242,7 @@ func (r *Replay) join(ctx context.Context, s transcripts.Step) error {
 				}
 				r.expect(did, "confirmWelcome", confirmed, true)
 			}
-			return nil
+			return as.AcceptConvo(ctx, r.group.GroupID)
 		})
 	}
 	return g.Wait()

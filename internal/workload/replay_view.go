@@ -172,16 +172,19 @@ func (v *view) verifyKeyPackages(ctx context.Context, p transcripts.Person) erro
 	if err != nil {
 		return err
 	}
+	listed, err := v.as.ListKeyPackages(ctx)
+	if err != nil {
+		return err
+	}
 	var unused []transcripts.KeyPackage
 	for _, k := range p.KeyPackages {
 		if !v.used[k.SHA256] {
 			unused = append(unused, k)
 		}
 	}
-	v.expect(v.did, "getKeyPackages: number of unused key packages", len(got.KeyPackages), len(unused))
-	for i := range min(len(got.KeyPackages), len(unused)) {
-		v.expectBytes(v.did, "getKeyPackages", got.KeyPackages[i].KeyPackage, unused[i].Data)
-		v.expect(v.did, "getKeyPackages: hash", got.KeyPackages[i].Hash, unused[i].SHA256)
+	v.expect(v.did, "listKeyPackages: number of unused key packages", len(listed), len(unused))
+	for i := range min(len(listed), len(unused)) {
+		v.expect(v.did, "listKeyPackages: hash", listed[i].Hash, unused[i].SHA256)
 	}
 	v.expect(v.did, "getKeyPackages: missing", len(got.Missing) > 0, len(unused) == 0)
 	return nil

@@ -168,8 +168,11 @@ func (s *script) confirm(ctx context.Context) error {
 	return checkEqual("confirmed", confirmed, true)
 }
 
-// receive opens bob's WebSocket, and sends him a payload that is not stored.
+// receive accepts the conversation, opens bob's WebSocket, and sends him a payload that is not stored.
 func (s *script) receive(ctx context.Context) error {
+	if err := s.bob.AcceptConvo(ctx, s.id); err != nil {
+		return err
+	}
 	events, err := s.bob.OpenEvents(ctx)
 	if err != nil {
 		return err

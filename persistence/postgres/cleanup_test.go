@@ -249,7 +249,7 @@ func TestKeyPackageUsesExpire(t *testing.T) {
 		VALUES ('did:plc:alice', 'did:plc:bob', 10, now() - interval '23 hours 59 minutes')`)
 	newConvo(t, s, "aa", "did:plc:alice")
 	k := persistence.KeyPackage{DID: "did:plc:bob", CipherSuite: "any", Data: []byte("key package")}
-	if err := s.PublishKeyPackage(timeout(t), &conversation.Request{ID: newID(), Caller: k.DID}, k, 1); err != nil {
+	if _, err := s.PublishKeyPackages(timeout(t), persistence.Publication{Request: &conversation.Request{ID: newID(), Caller: k.DID}, Packages: []persistence.KeyPackage{k}, Limit: 1}); err != nil {
 		t.Fatal(err)
 	}
 	hash := sha256.Sum256(k.Data)

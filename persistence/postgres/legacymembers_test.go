@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
@@ -60,5 +61,42 @@ func TestLegacyColumnsOfCreator(t *testing.T) {
 	execute(t, s, legacyForked, "did:plc:bob", conversation.Leave{Target: "did:plc:carol#phone"})
 	if got := value[string](t, conn, `SELECT creator_did FROM conversations WHERE id = $1`, legacyForked); got != "did:plc:bob" {
 		t.Errorf("the creator is %s, want bob", got)
+	}
+}
+
+func TestDevicesAndConsentBesideTheLegacyServer(t *testing.T) {
+	const alice, bob, zoe = "did:plc:alice", "did:plc:bob", "did:plc:zoe"
+	s, conn := legacyStore(t, fullLegacySchema, legacyServer)
+	expect := func(did string, invited bool, devices ...string) {
+		t.Helper()
+		v, viewErr := s.Convo(timeout(t), legacyIntact, did)
+		got, err := s.ListDevices(timeout(t), []string{did})
+		same := slices.EqualFunc(got, devices, func(d persistence.Device, id string) bool { return d.ID == id })
+		if err := errors.Join(viewErr, err); err != nil || v.Invited != invited || !same {
+			t.Errorf("%s: invited %v, devices %q, %v; want %v, %q", did, v.Invited, got, err, invited, devices)
+		}
+	}
+	expect(bob, false, "")
+	if _, err := s.PublishKeyPackages(timeout(t), persistence.Publication{Request: request("", bob, nil), Device: "phone"}); err != nil {
+		t.Fatal(err)
+	}
+	expect(bob, false, "", "phone")
+	if _, err := s.RemoveDevice(timeout(t), bob, ""); err != nil {
+		t.Fatal(err)
+	}
+	expect(bob, false, "phone")
+
+	hash := value[[]byte](t, conn, `INSERT INTO key_packages (did, cipher_suite, key_data, expires_at)
+		VALUES ($1, $2, 'one', now() + interval '1 day') RETURNING sha256(key_data)`, zoe, suite)
+	execute(t, s, legacyIntact, alice, conversation.AddMembers{
+		DIDs: []string{zoe}, Commit: []byte("add"), GroupInfo: []byte("info"), KeyPackages: []conversation.KeyPackageRef{{DID: zoe, Hash: hash}},
+	})
+	run(t, conn, `DELETE FROM key_packages WHERE consumed`)
+	expect(zoe, true, "")
+	legacySend(t, conn, legacyIntact, zoe)
+	expect(zoe, false, "")
+	legacyCommit(t, conn, legacyIntact, bob, []byte("later"))
+	if _, err := s.GroupInfo(timeout(t), legacyIntact, zoe); !errors.Is(err, persistence.ErrNoGroupInfo) {
+		t.Errorf("GroupInfo after a commit of the legacy server: %v", err)
 	}
 }

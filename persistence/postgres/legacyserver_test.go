@@ -337,7 +337,7 @@ func TestKeyPackageTables(t *testing.T) {
 			s, conn := legacyStore(t, c.ddl)
 			k := persistence.KeyPackage{DID: "did:plc:zoe", CipherSuite: suite, Data: []byte("bytes"), Expires: time.Now().Add(time.Hour)}
 			r := &conversation.Request{ID: newID(), Caller: k.DID}
-			if err := s.PublishKeyPackage(timeout(t), r, k, 100); err != nil {
+			if _, err := s.PublishKeyPackages(timeout(t), persistence.Publication{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 100}); err != nil {
 				t.Fatal(err)
 			}
 			if got := value[int](t, conn, fmt.Sprintf(`SELECT count(*)::int FROM %s`, c.table)); got != 1 {
@@ -358,7 +358,7 @@ func TestLegacyKeyPackages(t *testing.T) {
 	run(t, conn, `UPDATE key_packages SET consumed = true WHERE key_data = 'used'`)
 	find := func() []persistence.KeyPackage {
 		t.Helper()
-		got, err := s.FindKeyPackages(timeout(t), persistence.KeyPackagesQuery{DIDs: []string{"did:plc:zoe"}, PerDID: 5, MaxBytes: 1 << 20})
+		got, err := s.ListKeyPackages(timeout(t), "did:plc:zoe", "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -375,7 +375,7 @@ func TestLegacyKeyPackages(t *testing.T) {
 	}
 	for _, data := range []string{"one", "two", "used"} {
 		k := persistence.KeyPackage{DID: "did:plc:zoe", CipherSuite: suite, Data: []byte(data), Expires: time.Now().Add(time.Hour)}
-		if err := s.PublishKeyPackage(context.Background(), &conversation.Request{ID: newID(), Caller: k.DID}, k, 1); err != nil {
+		if _, err := s.PublishKeyPackages(context.Background(), persistence.Publication{Request: &conversation.Request{ID: newID(), Caller: k.DID}, Packages: []persistence.KeyPackage{k}, Limit: 1}); err != nil {
 			t.Errorf("publish %q again: %v", data, err)
 		}
 	}

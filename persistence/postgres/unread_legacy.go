@@ -63,9 +63,9 @@ var recountByMemberSQL = recountSQL("c.catbird_messages IS NOT NULL", "catbird_m
 // seq, if that is lower. It ignores messages from before the member joined: the member
 // may have left and joined again since it read them.
 var markReadByMemberSQL = fill(`
-UPDATE members m SET unread_count = l.unread, catbird_counted_seq = l.seq
+UPDATE members m SET unread_count = l.unread, catbird_counted_seq = l.seq, catbird_invited = m.catbird_invited AND l.invited
 FROM (
-	SELECT r.seq, {unread} AS before, (
+	SELECT r.seq, {invited} AS invited, {unread} AS before, (
 		SELECT count(*) FROM messages g WHERE g.convo_id = $1 AND g.catbird_v IS NOT NULL AND g.message_type = 'app'
 			AND g.seq > r.read AND g.sender_did IS DISTINCT FROM $2
 	) + (
@@ -77,7 +77,8 @@ FROM (
 	WHERE c.id = $1 AND c.catbird_messages IS NULL AND m.member_did = $2
 	OFFSET 0
 ) l
-WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL AND l.unread < l.before`, "unread", unreadOf, "current_seq", currentSeq)
+WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL AND l.unread < l.before`,
+	"invited", invited, "unread", unreadOf, "current_seq", currentSeq)
 
 // countByMember changes all conversations to counts by member, for the legacy server.
 func (s *Store) countByMember(ctx context.Context) error {

@@ -48,7 +48,8 @@ func (f *fixture) publishUntil(did, text string, expires time.Time) persistence.
 
 func (f *fixture) tryPublish(k persistence.KeyPackage, limit int) error {
 	r := &conversation.Request{ID: newID(), Caller: k.DID, Digest: k.Hash}
-	return f.Store.PublishKeyPackage(f.ctx, r, k, limit)
+	_, err := f.Store.PublishKeyPackages(f.ctx, persistence.Publication{Request: r, Packages: []persistence.KeyPackage{k}, Limit: limit})
+	return err
 }
 
 func (f *fixture) find(dids ...string) []persistence.KeyPackage {
@@ -58,9 +59,6 @@ func (f *fixture) find(dids ...string) []persistence.KeyPackage {
 
 func (f *fixture) findBy(q persistence.KeyPackagesQuery) []persistence.KeyPackage {
 	f.t.Helper()
-	if q.PerDID == 0 {
-		q.PerDID = conversation.KeyPackagesPerDID
-	}
 	if q.MaxBytes == 0 {
 		q.MaxBytes = conversation.MaxAnswer
 	}
@@ -83,20 +81,18 @@ func (f *fixture) expectKeyPackages(got []persistence.KeyPackage, want ...persis
 
 func keyPackagesFind(t *testing.T, f *fixture) {
 	alice, bob, carol := f.did("alice"), f.did("bob"), f.did("carol")
-	b1, b2 := f.publish(bob, "1"), f.publish(bob, "2")
+	b1 := f.publish(bob, "1")
 	f.publishUntil(bob, "expired", now().Add(-time.Second))
-	b3 := f.publish(bob, "3")
 	a1 := f.publish(alice, "1")
 	other := keyPackage(bob, "other suite", now().Add(time.Hour))
 	other.CipherSuite = otherSuite
 	f.ok(f.tryPublish(other, 1), "publish for another suite")
 
 	f.expectKeyPackages(f.find(carol))
-	f.expectKeyPackages(f.find(alice, carol, bob), a1, b1, b2, b3, other)
-	f.expectKeyPackages(f.find(bob, alice), b1, b2, b3, other, a1)
-	f.expectKeyPackages(f.findBy(persistence.KeyPackagesQuery{DIDs: []string{bob}, PerDID: 2}), b1, b2, other)
+	f.expectKeyPackages(f.find(alice, carol, bob), a1, other, b1)
+	f.expectKeyPackages(f.find(bob, alice), other, b1, a1)
 	f.expectKeyPackages(f.findBy(persistence.KeyPackagesQuery{DIDs: []string{bob, alice}, CipherSuite: otherSuite}), other)
-	f.expectKeyPackages(f.findBy(persistence.KeyPackagesQuery{DIDs: []string{bob}, CipherSuite: cipherSuite, PerDID: 1}), b1)
+	f.expectKeyPackages(f.findBy(persistence.KeyPackagesQuery{DIDs: []string{bob}, CipherSuite: cipherSuite}), b1)
 }
 
 func keyPackagesAreStoredOnce(t *testing.T, f *fixture) {
@@ -143,7 +139,8 @@ func keyPackagesPublishByKey(t *testing.T, f *fixture) {
 	bob := f.did("bob")
 	publish := func(key, digest string, k persistence.KeyPackage) error {
 		r := &conversation.Request{ID: newID(), Caller: bob, Key: key, Digest: []byte(digest)}
-		return f.Store.PublishKeyPackage(f.ctx, r, k, 2)
+		_, err := f.Store.PublishKeyPackages(f.ctx, persistence.Publication{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 2})
+		return err
 	}
 	first, second := keyPackage(bob, "1", now().Add(time.Hour)), keyPackage(bob, "2", now().Add(time.Hour))
 	f.ok(publish("k", "d1", first), "publish")
@@ -154,7 +151,7 @@ func keyPackagesPublishByKey(t *testing.T, f *fixture) {
 	third := keyPackage(bob, "3", now().Add(time.Hour))
 	f.failsWith(publish("m", "d3", third), conversation.TooManyKeyPackages, "the third of two")
 	f.ok(publish("l", "d2", second), "a repeat at the limit")
-	f.expectKeyPackages(f.find(bob), first, second)
+	f.expectSupply(bob, "", first, second)
 }
 
 func keyPackagesMaxBytes(t *testing.T, f *fixture) {
@@ -165,7 +162,7 @@ func keyPackagesMaxBytes(t *testing.T, f *fixture) {
 		f.ok(f.tryPublish(k, 1), "publish")
 	}
 	equal(f, len(f.findBy(persistence.KeyPackagesQuery{DIDs: []string{alice, bob}, MaxBytes: 2000})), 2, "just enough")
-	_, err := f.Store.FindKeyPackages(f.ctx, persistence.KeyPackagesQuery{DIDs: []string{alice, bob}, PerDID: 5, MaxBytes: 1999})
+	_, err := f.Store.FindKeyPackages(f.ctx, persistence.KeyPackagesQuery{DIDs: []string{alice, bob}, MaxBytes: 1999})
 	f.failsWith(err, conversation.TooManyDids, "more than fits")
 }
 

@@ -86,7 +86,7 @@ func tests() []test {
 	var all []test
 	for _, group := range [][]test{
 		appendTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
-		convosTests, keyPackagesTests, accessTokensTests, sessionsTests, operationsTests, integrityTests,
+		convosTests, keyPackagesTests, deviceTests, recoveryTests, accessTokensTests, sessionsTests, operationsTests, integrityTests,
 		concurrencyTests, transcriptTests, propertyTests,
 	} {
 		all = append(all, group...)

@@ -80,7 +80,7 @@ func replay(t *testing.T, f *fixture, tr *transcripts.Transcript, claimed bool) 
 	f.expectGroup(tr.GroupID, creator, members, payloads, welcomes)
 	left := 0
 	for _, p := range tr.People {
-		left += len(f.findBy(persistence.KeyPackagesQuery{DIDs: []string{p.DID}, PerDID: 100}))
+		left += len(f.supply(p.DID, ""))
 	}
 	equal(f, left, published-used, "key packages left")
 	f.expectNoDamage("after the replay")

@@ -88,6 +88,11 @@ func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err 
 	if err := errors.Join(bed.AwaitAgreement(ctx), load.Prepare(ctx)); err != nil {
 		return nil, err
 	}
+	for _, g := range load.Groups() {
+		if err := g.Accept(ctx, load.Client()); err != nil {
+			return nil, err
+		}
+	}
 	var readers sync.WaitGroup
 	defer readers.Wait()
 	for _, did := range load.Accounts() { // the client uses the nodes in turn

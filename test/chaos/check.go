@@ -20,6 +20,7 @@ func (r *run) check(ctx context.Context) (Result, error) {
 	r.report.log("reading all conversations")
 	end := r.history.Now()
 	v := Result{Seed: r.opt.Seed, Planned: r.opt.Planned, Dir: r.opt.Dir, Took: end}
+	v.Recoveries, v.Findings = r.traffic.recoveries.completed, r.traffic.recoveries.findings
 	for _, text := range r.injector.Failures() {
 		v.Findings = append(v.Findings, Finding{Rule: "the cluster recovers without an operator", Text: text})
 	}

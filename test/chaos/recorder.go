@@ -162,7 +162,7 @@ func operation(endpoint string, query url.Values, body []byte) (op linearizabili
 			op.Input.Since = &since
 		}
 		return op
-	case linearizability.SendMessage, linearizability.Commit, linearizability.AddMembers, linearizability.LeaveConvo:
+	case linearizability.SendMessage, linearizability.Commit, linearizability.AddMembers, linearizability.LeaveConvo, linearizability.ReplaceConvo:
 		op.Kind = kind
 	default:
 		return op
@@ -174,12 +174,13 @@ func operation(endpoint string, query url.Values, body []byte) (op linearizabili
 		Epoch          *int64        `json:"epoch"`
 		ExpectedEpoch  *int64        `json:"expectedEpoch"`
 		DIDs           []string      `json:"didList"`
+		NewConvoID     string        `json:"newConvoId"`
 		TargetDID      string        `json:"targetDid"`
 		IdempotencyKey string        `json:"idempotencyKey"`
 	}
 	_ = json.Unmarshal(body, &in) // the client has encoded it
 	op.Convo = in.ConvoID
-	op.Input = linearizability.Input{Epoch: in.ExpectedEpoch, DIDs: in.DIDs, Payload: hex.EncodeToString(in.Commit), Key: in.IdempotencyKey}
+	op.Input = linearizability.Input{Epoch: in.ExpectedEpoch, DIDs: in.DIDs, Payload: hex.EncodeToString(in.Commit) + in.NewConvoID, Key: in.IdempotencyKey}
 	if op.Kind == linearizability.SendMessage {
 		op.Input.Epoch, op.Input.Payload = in.Epoch, hex.EncodeToString(in.Ciphertext)
 	}

@@ -42,9 +42,10 @@ type Result struct {
 	Events       int           `json:"events"`       // received by all subscribers
 	SlowestEvent time.Duration `json:"slowestEvent"` // without the time of faults
 
-	Claims    int `json:"claims"`    // changes in the claim log
-	Ownership int `json:"ownership"` // intervals in which nodes reported that they own a conversation
-	Rows      int `json:"rows"`      // messages and commits in all conversations
+	Recoveries int `json:"recoveries"` // see recoveries
+	Claims     int `json:"claims"`     // changes in the claim log
+	Ownership  int `json:"ownership"`  // intervals in which nodes reported that they own a conversation
+	Rows       int `json:"rows"`       // messages and commits in all conversations
 }
 
 // ResponseCount counts attempts by their response; Code "" is success.
@@ -83,6 +84,7 @@ func (v Result) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d: %d attempts in %v; %d messages and commits, %d changes of claims, %d intervals of ownership\n\n",
 		v.Seed, v.Requests, v.Took.Round(time.Second), v.Rows, v.Claims, v.Ownership)
+	fmt.Fprintf(&b, "%d devices were removed and their conversations replaced\n", v.Recoveries)
 	fmt.Fprintf(&b, "subscribers received %d events; the longest delay outside of faults was %s\n\n", v.Events, short(v.SlowestEvent))
 	if v.Late > 0 {
 		fmt.Fprintf(&b, "%d more attempts reached nodes directly after a planned shutdown\n\n", v.Late)

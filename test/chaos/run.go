@@ -45,7 +45,9 @@ func Run(ctx context.Context, opt Options) (result Result, err error) {
 	if err != nil {
 		return result, err
 	}
-	r.traffic.start(r.endpoints()...)
+	if err := r.traffic.start(r.endpoints()...); err != nil {
+		return result, err
+	}
 	harness.Sleep(ctx, warmUp)
 	if opt.Planned {
 		err = r.makeChanges(ctx)

@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	catbird "catbird/clients/go"
@@ -14,6 +16,8 @@ import (
 // subscriber records the events of one account at one node. It reconnects until the run ends.
 type subscriber struct {
 	did, node string
+
+	invited atomic.Bool // there may be a conversation to accept
 
 	mu     sync.Mutex
 	events []received
@@ -39,12 +43,19 @@ func (r *run) subscribe(ctx context.Context) error {
 	for i, did := range r.traffic.Accounts() {
 		s := &subscriber{did: did, node: faults.Nodes[i%len(faults.Nodes)]}
 		api, err := catbird.New(catbird.Config{
-			BaseURLs: []string{"http://" + s.node}, HTTP: &http.Client{Transport: r.cluster.Transport()}, Token: signToken, Attempts: 1,
+			BaseURLs: []string{"http://" + s.node}, HTTP: &http.Client{Transport: r.cluster.Transport()}, Token: signToken, Attempts: 1, AttemptTimeout: 2 * time.Second,
 		})
 		if err != nil {
 			return err
 		}
 		r.subscribers = append(r.subscribers, s)
+		running.Go(func() {
+			for harness.Sleep(ctx, 500*time.Millisecond) {
+				if s.invited.Swap(false) && acceptAll(ctx, api.As(did)) != nil {
+					s.invited.Store(true)
+				}
+			}
+		})
 		running.Go(func() {
 			for connection := 0; ctx.Err() == nil; connection++ {
 				s.receive(ctx, api.As(did), connection, r.history.Now)
@@ -53,6 +64,14 @@ func (r *run) subscribe(ctx context.Context) error {
 		})
 	}
 	return nil
+}
+
+func acceptAll(ctx context.Context, as *catbird.Caller) error {
+	page, err := as.GetInvitations(ctx, 100, "")
+	for _, c := range page.Conversations {
+		err = errors.Join(err, as.AcceptConvo(ctx, c.ID))
+	}
+	return err
 }
 
 // receive serves one connection until it fails, which faults cause all the time.
@@ -72,7 +91,10 @@ func (s *subscriber) receive(ctx context.Context, as *catbird.Caller, connection
 	defer context.AfterFunc(ctx, conn.Close)()
 	for e, err := conn.Next(); err == nil; e, err = conn.Next() {
 		switch e.Kind {
+		case catbird.EventConvo, catbird.EventWelcome:
+			s.invited.Store(true)
 		case catbird.EventReady:
+			s.invited.Store(true)
 			page, err := as.GetConvosWithoutMembers(opening, 100, "")
 			if err != nil {
 				return

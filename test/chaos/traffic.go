@@ -17,14 +17,18 @@ import (
 // and their history is checked for linearizability.
 type traffic struct {
 	*workload.Engine
-	recorder *recorder
-	opt      Options
-	running  sync.WaitGroup
+	recorder   *recorder
+	opt        Options
+	recoveries recoveries
+	stop       chan struct{}
+	running    sync.WaitGroup
 }
+
+const deviceID = "phone"
 
 // newTraffic creates the conversations.
 func newTraffic(ctx context.Context, opt Options, history *linearizability.Recorder, via endpoint) (*traffic, error) {
-	t := &traffic{recorder: &recorder{history: history, endpoints: []endpoint{via}}, opt: opt}
+	t := &traffic{recorder: &recorder{history: history, endpoints: []endpoint{via}}, opt: opt, stop: make(chan struct{})}
 	var err error
 	t.Engine, err = workload.New(workload.Config{
 		BaseURLs: []string{"http://cluster"}, HTTP: &http.Client{Transport: t.recorder}, Token: asDID,
@@ -43,14 +47,21 @@ func newTraffic(ctx context.Context, opt Options, history *linearizability.Recor
 }
 
 // start starts the clients, which are distributed over the endpoints. The caller must call end.
-func (t *traffic) start(endpoints ...endpoint) {
+func (t *traffic) start(endpoints ...endpoint) error {
+	api, err := t.reader(endpoints[0])
+	if err != nil {
+		return err
+	}
 	t.recorder.endpoints = endpoints
 	t.running.Go(func() { t.Load(context.Background()) })
+	t.running.Go(func() { t.recoveries.run(context.Background(), api, t.stop) })
+	return nil
 }
 
 // end stops the clients and waits for their last responses.
 func (t *traffic) end() {
 	t.Stop()
+	close(t.stop)
 	t.running.Wait()
 }
 
@@ -59,7 +70,7 @@ func (t *traffic) end() {
 func (t *traffic) reader(via endpoint) (*catbird.Client, error) {
 	return catbird.New(catbird.Config{
 		BaseURLs: []string{"http://cluster"}, HTTP: &http.Client{Transport: &recorder{history: t.recorder.history, endpoints: []endpoint{via}}}, Token: asDID,
-		Attempts: int(faults.RecoveryTimeout/time.Second) + 1, MaxWait: time.Second, AttemptTimeout: t.opt.attemptTimeout(),
+		Attempts: int(faults.RecoveryTimeout/time.Second) + 1, MaxWait: time.Second, DeviceID: deviceID, AttemptTimeout: t.opt.attemptTimeout(),
 	})
 }
 

@@ -317,7 +317,7 @@ func (w *stores) keyPackage(did string) []conversation.KeyPackageRef {
 		DID: did, CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519", Data: data, Hash: hash[:], Expires: time.Now().Add(time.Hour),
 	}
 	r := &conversation.Request{ID: w.id(), Caller: did}
-	if err := w.real.PublishKeyPackage(w.t.Context(), r, k, 1000); err != nil {
+	if _, err := w.real.PublishKeyPackages(w.t.Context(), persistence.Publication{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 1000}); err != nil {
 		w.t.Fatal(err)
 	}
 	w.mem.AddKeyPackage(did, hash[:])

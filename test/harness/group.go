@@ -27,6 +27,16 @@ func NewGroup(t testing.TB, c *catbird.Client, n int) *Group {
 	return g
 }
 
+// NewAcceptedGroup is [NewGroup] with members who have accepted the conversation.
+func NewAcceptedGroup(t testing.TB, c *catbird.Client, n int) *Group {
+	t.Helper()
+	g := NewGroup(t, c, n)
+	if err := g.Accept(t.Context(), c); err != nil {
+		t.Fatal(err)
+	}
+	return g
+}
+
 // NewGroups creates several conversations.
 func NewGroups(t testing.TB, c *catbird.Client, groups, members int) []*Group {
 	t.Helper()

@@ -28,7 +28,7 @@ func (s subject) placed(calls []*call) placed {
 		}
 	})
 	for _, c := range calls {
-		if !c.op.Kind.changes() || c.op.Output.Outcome == Refused {
+		if !c.op.Kind.appends() || c.op.Output.Outcome == Refused {
 			continue
 		}
 		if seq := c.op.Output.Seq; seq != 0 {
@@ -75,13 +75,13 @@ func (s subject) resolve() subject {
 	owners := s.payloads()
 	returned := map[request]Output{} // by any attempt
 	for i := range s.ops {
-		if op := &s.ops[i]; op.Kind.changes() && op.Output.Outcome == Succeeded {
+		if op := &s.ops[i]; op.Kind.appends() && op.Output.Outcome == Succeeded {
 			returned[op.request()] = op.Output
 		}
 	}
 	for i := range s.ops {
 		op := &s.ops[i]
-		if !op.Kind.changes() || op.Output.Outcome == Refused {
+		if !op.Kind.appends() || op.Output.Outcome == Refused {
 			continue
 		}
 		if r, seen := byPayload[op.Input.Payload]; seen && owners.unique(op) {
@@ -106,13 +106,13 @@ func (s subject) placeByEpoch() {
 		}
 	})
 	for i := range s.ops {
-		if op := &s.ops[i]; op.Kind.changes() && op.Output.Outcome == Succeeded && op.Output.Seq != 0 {
+		if op := &s.ops[i]; op.Kind.appends() && op.Output.Outcome == Succeeded && op.Output.Seq != 0 {
 			epochs[op.Output.Seq] = op.Output.Epoch
 		}
 	}
 	for i := range s.ops {
 		op := &s.ops[i]
-		if !op.Kind.changes() || op.Output.Outcome != Succeeded || op.Output.Seq != 0 {
+		if !op.Kind.appends() || op.Output.Outcome != Succeeded || op.Output.Seq != 0 {
 			continue
 		}
 		if seq, shown := commits[op.Output.Epoch]; shown {
@@ -171,7 +171,7 @@ func (s subject) payloads() payloads {
 	p := payloads{}
 	for i := range s.ops {
 		op := &s.ops[i]
-		if !op.Kind.changes() {
+		if !op.Kind.appends() {
 			continue
 		}
 		r := op.request()
@@ -219,7 +219,7 @@ func (s subject) gaps() bool {
 	for i := range s.ops {
 		out := s.ops[i].Output
 		newest = max(newest, out.Seq)
-		if s.ops[i].Kind.changes() {
+		if s.ops[i].Kind.appends() {
 			seen[out.Seq] = true
 		}
 	}

@@ -25,6 +25,7 @@ type state struct {
 	// creators are the possible creators. There can be several if members were added concurrently, until a
 	// response shows who the creator is.
 	creators uint64
+	replaced bool
 	log      *entry
 	left     *departure
 	joined   *arrival // after the start
@@ -113,7 +114,7 @@ func (m *model) stepUnknown(s state, c *call) (bool, state) {
 	if a.code != "" {
 		return place == 0, s
 	}
-	return m.known.allow(c, next), next
+	return next.seq == s.seq || m.known.allow(c, next), next
 }
 
 // response is the response to a change.
@@ -146,12 +147,19 @@ func (m *model) change(s state, c *call) (response, state) {
 	if !s.has(c.caller) {
 		return response{code: conversation.NotMember}, s
 	}
+	if s.replaced && (c.op.Kind != LeaveConvo || c.who != bit(c.caller)) {
+		return response{code: conversation.ConvoReplaced}, s
+	}
 	if e := c.op.Input.Epoch; e != nil && *e != s.epoch {
 		return response{code: conversation.EpochMismatch, epoch: s.epoch}, s
 	}
 	code, s := m.refuses(s, c)
 	if code != "" {
 		return response{code: code}, s
+	}
+	if c.op.Kind == ReplaceConvo {
+		s.replaced, s.hash, s.done = true, mix(s.hash^c.sum), &doneKey{before: s.done, key: c.key, body: c.body}
+		return response{}, s
 	}
 	next := s.after(c)
 	if c.op.Kind == LeaveConvo && s.creators&c.who != 0 {
@@ -168,8 +176,8 @@ func (m *model) refuses(s state, c *call) (conversation.Code, state) {
 		if s.members&c.who != 0 {
 			return conversation.AlreadyMember, s
 		}
-	case LeaveConvo:
-		if s.members&c.who == 0 {
+	case LeaveConvo, ReplaceConvo:
+		if c.op.Kind == LeaveConvo && s.members&c.who == 0 {
 			return conversation.TargetNotMember, s
 		}
 		if c.who == bit(c.caller) || m.anyMemberRemoves {

@@ -17,6 +17,8 @@ const (
 	Commit      Kind = "commit"
 	AddMembers  Kind = "addMembers"
 	LeaveConvo  Kind = "leaveConvo"
+	// ReplaceConvo has the id of the new conversation as its payload.
+	ReplaceConvo Kind = "replaceConvo"
 	// ReadLog is not a request. It is the whole log as stored in the database at some time between Call and
 	// Return. Recorded at the end, it shows the outcome of all requests without a response.
 	ReadLog Kind = "log"
@@ -24,6 +26,9 @@ const (
 
 // changes reports whether operations of this kind change a conversation.
 func (k Kind) changes() bool { return k != GetEpoch && k != GetMessages && k != ReadLog }
+
+// appends reports whether operations of this kind add a row to the log.
+func (k Kind) appends() bool { return k.changes() && k != ReplaceConvo }
 
 // Op is one attempt of a request. Each retry is another Op.
 type Op struct {
@@ -118,7 +123,8 @@ func outcomeOf(code conversation.Code) Outcome {
 	case "", conversation.OutcomeUnknown:
 		return Unknown
 	case conversation.NotMember, conversation.NotAuthorized, conversation.ConvoNotFound,
-		conversation.EpochMismatch, conversation.AlreadyMember, conversation.TargetNotMember, conversation.IdempotencyConflict:
+		conversation.EpochMismatch, conversation.AlreadyMember, conversation.TargetNotMember, conversation.IdempotencyConflict,
+		conversation.ConvoReplaced:
 		return Refused
 	}
 	return Failed

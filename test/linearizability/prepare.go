@@ -74,7 +74,7 @@ func subjects(h History) ([]subject, error) {
 
 func (op *Op) wellFormed() error {
 	switch op.Kind {
-	case GetEpoch, GetMessages, Commit, ReadLog:
+	case GetEpoch, GetMessages, Commit, ReplaceConvo, ReadLog:
 	case SendMessage:
 		if op.Input.Epoch == nil {
 			return errors.New("a message without an epoch")

@@ -46,9 +46,13 @@ type service struct {
 }
 
 var services = []service{
-	{"TEST_DATABASE_URL", []string{"postgresql"}, servers.StartPostgres},
+	{"TEST_DATABASE_URL", []string{"postgresql"}, startPostgres},
 	{"TEST_REDIS_URL", []string{"redis-server"}, servers.StartRedis},
 }
+
+// startPostgres starts the server that tests share. It need not survive a power failure: tests
+// that crash PostgreSQL, and benchmarks, start their own with the default settings.
+func startPostgres() (*servers.Server, error) { return servers.StartPostgresWith("fsync=off") }
 
 // startServers starts the servers that are needed, and returns variables with their URLs. The caller must call
 // closeAll, also after an error.
