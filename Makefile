@@ -11,10 +11,10 @@ TOOLS   := .tools
 # Starts PostgreSQL and Redis for the tests, unless TEST_DATABASE_URL and TEST_REDIS_URL are set.
 SERVERS := go run ./test/withservers --
 # Tests spend much of their time waiting, so more of them run at once than there are cores.
-TEST    := GORACE=atexit_sleep_ms=0 go test -p 3 -vet=off -timeout 15m
+TEST    := env GORACE=atexit_sleep_ms=0 go test -p 3 -vet=off -timeout 15m
 # SQLite is C code translated to Go. The race detector would make it many times slower without
 # checking any code of Catbird.
-GOTESTFLAGS := -race -gcflags=all=-dwarf=false '-gcflags=modernc.org/...=-dwarf=false -race=false'
+GOTESTFLAGS := -race -gcflags=modernc.org/...=-race=false
 
 .PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
 
@@ -30,10 +30,10 @@ build: ## Build catbird-server and catbirdctl into bin/
 
 # With -short, tests leave out repetitions and rare combinations of faults.
 test: $(TOOLS)/staticcheck ## Check and test everything, with the race detector, on SQLite, PostgreSQL and Redis (10 minutes)
-	$(SERVERS) sh -ec '$(MAKE) --no-print-directory vet; $(TEST) -race -short ./...'
+	$(SERVERS) sh -ec '$(MAKE) --no-print-directory vet; $(TEST) $(GOTESTFLAGS) -short ./...'
 
 test-long: test-chart ## Also run what make test leaves out: the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
-	$(SERVERS) $(TEST) -race -count=1 ./...
+	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
 	go run ./test/bench soak
@@ -46,8 +46,8 @@ test-chart: $(TOOLS)/staticcheck ## Test the Helm chart, the Kubernetes manifest
 # build, so that packages are compiled once.
 vet: $(TOOLS)/staticcheck
 	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
-	go vet -race ./...
-	GOFLAGS=-race $(TOOLS)/staticcheck ./...
+	go vet $(GOTESTFLAGS) ./...
+	GOFLAGS='$(GOTESTFLAGS)' $(TOOLS)/staticcheck ./...
 
 lint: vet $(TOOLS)/gofumpt ## Check format, vet, staticcheck and gofumpt
 	@out="$$($(TOOLS)/gofumpt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }

@@ -400,14 +400,14 @@ func checkGroup(convo string, b []byte, code Code, field string) error {
 // other devices, and to added members for whom no key package is named.
 func welcomes(data []byte, caller string, added []string, refs []KeyPackageRef, s State, now time.Time) []Welcome {
 	var recipients []Recipient
-	for _, did := range append(slices.Clip(added), caller) {
+	for i, did := range append(slices.Clip(added), caller) {
 		before := len(recipients)
 		for _, r := range refs {
 			if r.DID == did {
 				recipients = append(recipients, Recipient{DID: did, KeyPackageHash: r.Hash})
 			}
 		}
-		if len(recipients) == before && did != caller {
+		if len(recipients) == before && i < len(added) {
 			recipients = append(recipients, Recipient{DID: did})
 		}
 	}

@@ -77,9 +77,9 @@ func TestCreateMembersAndWelcomes(t *testing.T) {
 		t.Errorf("members %v", got)
 	}
 	wantMembers := []conversation.MemberChange{
-		{DID: alice, Joined: true, JoinedSeq: 1, At: now},
-		{DID: carol, Joined: true, JoinedSeq: 1, At: now},
-		{DID: bob, Joined: true, JoinedSeq: 1, At: now},
+		{DID: alice, Joined: true, AddedBy: alice, JoinedSeq: 1, At: now},
+		{DID: carol, Joined: true, AddedBy: alice, JoinedSeq: 1, At: now},
+		{DID: bob, Joined: true, AddedBy: alice, JoinedSeq: 1, At: now},
 	}
 	if !reflect.DeepEqual(u.Members, wantMembers) {
 		t.Errorf("member rows %+v, want %+v", u.Members, wantMembers)

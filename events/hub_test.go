@@ -325,7 +325,7 @@ func TestNewMemberIsAdded(t *testing.T) {
 		wb.Members = []conversation.MemberChange{{DID: carol, Joined: true, JoinedSeq: wb.Seq}}
 		wb.Welcomes = []conversation.Welcome{{Recipients: []conversation.Recipient{{DID: carol}}}}
 		e.s.publish(wb)
-		expect(t, c, "welcome")
+		expect(t, c, "welcome changed:7")
 		e.s.publish(e.db.write())
 		expect(t, c, "message:8")
 	})

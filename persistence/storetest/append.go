@@ -198,7 +198,7 @@ func appendConsumesKeyPackages(t *testing.T, f *fixture) {
 	reject("of another DID", ref(bob, carols))
 	reject("of another DID than the hash's", ref(carol, first))
 	reject("unknown", conversation.KeyPackageRef{DID: bob, Hash: bytes.Repeat([]byte{9}, 32)})
-	equal(f, len(f.find(bob)), 2, "bob's key packages after rejected appends")
+	equal(f, len(f.supply(bob, "")), 2, "bob's key packages after rejected appends")
 
 	h.execute(alice, conversation.AddMembers{DIDs: []string{bob}, KeyPackages: []conversation.KeyPackageRef{ref(bob, first)}})
 	left := f.find(bob)
