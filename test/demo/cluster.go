@@ -69,7 +69,9 @@ func startCluster(ctx context.Context, f *flags, out io.Writer) (*cluster, error
 			return c, err
 		}
 		c.addresses[name] = addresses{"http://" + n.Clients(), "https://" + n.Internal()}
-		c.ports[name] = []string{"SERVER_PORT=" + portOf(n.Clients()), "INTERNAL_PORT=" + portOf(n.Internal())}
+		if f.Chat == "" { // the web chat prints no addresses, and a free port may be taken before a restart
+			c.ports[name] = []string{"SERVER_PORT=" + portOf(n.Clients()), "INTERNAL_PORT=" + portOf(n.Internal())}
+		}
 	}
 	return c, c.AwaitAgreement(ctx)
 }

@@ -1,7 +1,7 @@
 // Command demo runs a Catbird cluster in one process, with an embedded database and
 // an embedded Redis. While recorded groups of MLS clients are replayed and simulated
 // clients send messages, it stops one node and kills another. Then it prints what the
-// clients noticed, and requests to try out.
+// clients noticed, and requests to try out. With --chat, it serves the web chat instead.
 package main
 
 import (
@@ -27,6 +27,9 @@ type flags struct {
 	Data  string        `type:"path" help:"Folder for the data. Default: a temporary folder that is removed at the end."`
 	Lease time.Duration `name:"lease-ttl" env:"LEASE_TTL" default:"1s" help:"LEASE_TTL of the nodes."`
 	Once  bool          `help:"Exit after the summary."`
+
+	Chat     string `type:"existingdir" help:"Serve the web chat from this folder instead of running the scenario."`
+	ChatPort int    `default:"3000" help:"Port of the web chat. If it is taken, a free one is used."`
 }
 
 func main() {
@@ -59,7 +62,9 @@ func run(ctx context.Context, args []string, out io.Writer) (err error) {
 	}
 	c, err := startCluster(ctx, &f, out)
 	defer func() { err = errors.Join(err, c.close()) }()
-	if err == nil {
+	if err == nil && f.Chat != "" {
+		err = serveChat(ctx, c, &f, out)
+	} else if err == nil {
 		s := newShow(out, c)
 		if err = s.play(ctx); err == nil && !f.Once {
 			err = s.printHints()
