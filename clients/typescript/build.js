@@ -1,0 +1,71 @@
+// Builds the package into dist/, and the chat page and the tests into build/.
+import { readFile, rm, writeFile } from 'node:fs/promises'
+import { build } from 'esbuild'
+
+// Corrections to clientState.js of ts-mls, as [original, replacement]. test/engine.test.ts covers them.
+const patches = [
+  // RFC 9420, section 12.4.3.1: an unmerged leaf must be a non-blank descendant of the parent, and
+  // the nodes between the two must list it. ts-mls requires equal lists all the way to the root.
+  ['!== "leaf" && !dp.includes(toNodeIndex(i))', '!== "leaf" || !dp.includes(toNodeIndex(i))'],
+  ['for (const parentIdx of dp)', 'for (const parentIdx of dp.slice(0, dp.indexOf(i)))'],
+  [
+    '!arraysEqual(dpNode.parent.unmergedLeaves, n.parent.unmergedLeaves)',
+    '!dpNode.parent.unmergedLeaves.includes(unmergedLeaf)',
+  ],
+  // An invalid proposal among several causes an unhandled rejection, which ends a Node process.
+  ['grouped.add.reduce(async (acc, { proposal }) => {', '$& await acc;'],
+  ['grouped.update.reduce(async (acc, { senderLeafIndex, proposal }) => {', '$& await acc;'],
+]
+
+const tsMls = {
+  name: 'ts-mls',
+  setup(bundler) {
+    bundler.onLoad({ filter: /ts-mls.*clientState\.js$/ }, async ({ path }) => {
+      let contents = await readFile(path, 'utf8')
+      for (const [original, replacement] of patches) {
+        if (contents.split(original).length !== 2) throw new Error(`the patch no longer applies: ${original}`)
+        contents = contents.replace(original, replacement)
+      }
+      return { contents }
+    })
+    // Our cipher suite needs only Web Crypto and @hpke/core. Leave out the libraries of the others.
+    bundler.onResolve({ filter: /^@(noble|hpke)\// }, ({ path, kind }) => {
+      if (kind === 'dynamic-import') return { path: 'cipher-suites', namespace: 'omitted' }
+      return { path, external: true, sideEffects: false }
+    })
+    bundler.onLoad({ filter: /./, namespace: 'omitted' }, () => ({
+      contents: 'throw new Error("unsupported cipher suite")',
+    }))
+  },
+}
+
+const { dependencies } = JSON.parse(await readFile('package.json', 'utf8'))
+// Without the paths of tsconfig.json, the page and the tests import the built package, as an app does.
+const common = { bundle: true, format: 'esm', target: 'es2022', tsconfigRaw: {} }
+
+for (const directory of ['dist', 'build']) await rm(directory, { recursive: true, force: true })
+await build({
+  ...common,
+  entryPoints: ['src/index.ts', 'src/node.ts'],
+  outdir: 'dist',
+  splitting: true,
+  external: ['node:*', ...Object.keys(dependencies)],
+  plugins: [tsMls],
+})
+await writeFile('dist/LICENSE', await readFile('../../LICENSE'))
+await writeFile('dist/LICENSE.ts-mls', await readFile('node_modules/ts-mls/LICENSE'))
+await build({
+  ...common,
+  entryPoints: ['chat/index.html', 'chat/style.css', 'chat/main.ts'],
+  outdir: 'build/chat',
+  loader: { '.html': 'copy' },
+  minify: true,
+})
+await build({
+  ...common,
+  entryPoints: ['test/all.ts', 'test/victim.ts', 'test/bench.ts'],
+  outdir: 'build/test',
+  platform: 'node',
+  packages: 'external',
+  sourcemap: true,
+})

@@ -1,0 +1,37 @@
+export const toUtf8 = (text: string) => new TextEncoder().encode(text)
+export const fromUtf8 = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
+export const toHex = (bytes: Uint8Array) => Array.from(bytes, b => b.toString(16).padStart(2, '0')).join('')
+export const fromHex = (hex: string) => Uint8Array.from(hex.match(/../g) ?? [], pair => parseInt(pair, 16))
+export const toBase64 = (bytes: Uint8Array) => btoa(Array.from(bytes, b => String.fromCharCode(b)).join(''))
+export const fromBase64 = (text: string) => Uint8Array.from(atob(text), c => c.charCodeAt(0))
+export const randomId = () => toHex(crypto.getRandomValues(new Uint8Array(16)))
+
+/** Compares public values. It does not run in constant time. */
+export const equal = (a: Uint8Array, b: Uint8Array) => a.length === b.length && a.every((byte, i) => byte === b[i])
+
+export const sha256 = async (bytes: Uint8Array) =>
+  toHex(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes.slice())))
+
+export const importKey = (raw: Uint8Array) =>
+  crypto.subtle.importKey('raw', raw.slice(), 'AES-GCM', false, ['encrypt', 'decrypt'])
+
+const NONCE_BYTES = 12
+
+/** Encrypts with AES-GCM and a random nonce. Decryption requires the same context. */
+export async function seal(key: CryptoKey, context: string, data: Uint8Array): Promise<Uint8Array> {
+  const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES))
+  const ciphertext = await crypto.subtle.encrypt(
+    { name: 'AES-GCM', iv, additionalData: toUtf8(context) },
+    key,
+    data.slice(),
+  )
+  const sealed = new Uint8Array(NONCE_BYTES + ciphertext.byteLength)
+  sealed.set(iv)
+  sealed.set(new Uint8Array(ciphertext), NONCE_BYTES)
+  return sealed
+}
+
+export async function unseal(key: CryptoKey, context: string, sealed: Uint8Array): Promise<Uint8Array> {
+  const params = { name: 'AES-GCM', iv: sealed.slice(0, NONCE_BYTES), additionalData: toUtf8(context) }
+  return new Uint8Array(await crypto.subtle.decrypt(params, key, sealed.slice(NONCE_BYTES)))
+}

@@ -1,0 +1,140 @@
+import { Deferred } from './async.js'
+import { fromUtf8, randomId, toUtf8 } from './bytes.js'
+import { CatbirdError, ignore } from './errors.js'
+import type { Backend, ConversationInfo, Intent, Message } from './types.js'
+
+const TYPING_INTERVAL_MS = 2000
+
+/** @internal */
+export interface Owner {
+  did: string
+  call: Backend['call']
+  conversation(id: string): Conversation
+}
+
+/**
+ * An encrypted conversation. Changes are stored, and then sent in order, exactly once. Their promises
+ * resolve when the server has stored them, so they stay pending while the device is offline.
+ * Up to 100 changes can wait.
+ */
+export class Conversation {
+  readonly #owner: Owner
+  readonly #readers = new Set<() => void>()
+  #info: ConversationInfo
+  #closed?: CatbirdError
+  #lastTyping = 0
+
+  /** @internal */
+  constructor(owner: Owner, info: ConversationInfo) {
+    this.#owner = owner
+    this.#info = info
+  }
+
+  get id(): string {
+    return this.#info.id
+  }
+
+  /** The current properties. The client emits `change` when they change. */
+  get info(): Readonly<ConversationInfo> {
+    return this.#info
+  }
+
+  /**
+   * Encrypts and sends a message. To repeat the call safely after a crash, pass an `id`: if one of
+   * the last 200 changes has the same id, the call returns that change's outcome.
+   */
+  send(content: string | Uint8Array, options: { id?: string } = {}): Promise<void> {
+    this.#lastTyping = 0
+    return this.#change(
+      { kind: 'send', data: typeof content === 'string' ? toUtf8(content) : new Uint8Array(content) },
+      options.id,
+    )
+  }
+
+  /**
+   * Yields the stored messages, skipping the first `from`, and then new ones, including your own.
+   * It ends when the conversation is removed or replaced, the client closes, or the signal aborts.
+   */
+  async *messages({ from = 0, signal }: { from?: number; signal?: AbortSignal } = {}): AsyncGenerator<Message, void> {
+    let changed = new Deferred()
+    const wake = () => changed.resolve()
+    this.#readers.add(wake)
+    signal?.addEventListener('abort', wake)
+    try {
+      while (!signal?.aborted && !this.#closed) {
+        if (from < this.#info.messageCount) {
+          const page = await this.#owner.call('history', this.id, from).catch(ignore('Closed'))
+          for (const message of page ?? []) {
+            if (signal?.aborted) return
+            from++
+            yield { ...message, text: fromUtf8(message.data) }
+          }
+        } else if (this.#info.status === 'removed' || this.#info.status === 'replaced') {
+          return
+        } else {
+          changed = new Deferred()
+          await changed.promise
+        }
+      }
+      if (this.#closed && this.#closed.code !== 'Closed') throw this.#closed
+    } finally {
+      this.#readers.delete(wake)
+      signal?.removeEventListener('abort', wake)
+    }
+  }
+
+  /** Adds up to 50 accounts with all their devices. Members are skipped. */
+  add(...dids: string[]): Promise<void> {
+    return this.#change({ kind: 'add', dids })
+  }
+
+  /** Removes an account with all its devices. */
+  remove(did: string): Promise<void> {
+    return did === this.#owner.did ? this.leave() : this.#change({ kind: 'remove', did })
+  }
+
+  /** Leaves with all devices of the account, or declines an invitation. Stored messages stay readable. */
+  leave(): Promise<void> {
+    return this.#change({ kind: 'leave' })
+  }
+
+  /** Accepts an invitation. */
+  accept(): Promise<void> {
+    return this.#owner.call('accept', this.id)
+  }
+
+  /** Replaces this device's encryption keys in the group. Call it regularly for post-compromise security. */
+  updateKeys(): Promise<void> {
+    return this.#change({ kind: 'updateKeys' })
+  }
+
+  /** Moves all members to a new group, and makes this one read-only. Throws ConvoReplaced if another member was first. */
+  async replace(): Promise<Conversation> {
+    const successor = randomId()
+    await this.#change({ kind: 'replace', successor })
+    return this.#owner.conversation(successor)
+  }
+
+  /** Marks the messages up to `seq` as read, by default all that this device has received. */
+  markRead(seq?: number): Promise<void> {
+    return this.#owner.call('markRead', this.id, seq)
+  }
+
+  /** Shows others that the user is typing. Call it on every keystroke: it sends at most every two seconds. */
+  typing(): void {
+    if (Date.now() - this.#lastTyping < TYPING_INTERVAL_MS) return
+    this.#lastTyping = Date.now()
+    this.#owner.call('typing', this.id).catch(() => {}) // Indicators may be lost.
+  }
+
+  /** @internal */
+  update(info: ConversationInfo, closed?: CatbirdError): void {
+    this.#info = info
+    this.#closed = closed
+    for (const wake of this.#readers) wake()
+  }
+
+  #change(intent: Intent, id = randomId()): Promise<void> {
+    return this.#owner.call('change', this.id, { ...intent, id })
+  }
+}

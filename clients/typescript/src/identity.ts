@@ -1,0 +1,113 @@
+import { equal, sha256, toBase64, toUtf8 } from './bytes.js'
+import type { DeviceKey } from './engine.js'
+
+/**
+ * Decides which devices belong to an account. The client never encrypts a message to a rejected
+ * device: it first removes the device from the group. It also drops the device's messages.
+ */
+export interface Identity {
+  /**
+   * Reports whether the key belongs to the device. A conversation remembers an accepted key while
+   * it is in the group. Throw if the answer is unknown: sending fails, and receiving waits.
+   */
+  verify(device: DeviceKey, store: IdentityStore): Promise<boolean>
+  /** Announces the key of this device before its first use. It may be called again after a crash. */
+  publish?(device: DeviceKey): Promise<void>
+}
+
+/** A part of the device's store that is reserved for the Identity. */
+export interface IdentityStore {
+  get(key: string): Promise<Uint8Array | undefined>
+  set(key: string, value: Uint8Array): Promise<void>
+}
+
+/** For development only: accepts the first key of each device, so the server can invent devices. */
+export function trustOnFirstUse(): Identity {
+  console.warn('Catbird: trust on first use is for development only. The server can impersonate any account.')
+  let last: Promise<unknown> = Promise.resolve() // Concurrent calls must not both see a first use.
+  return {
+    verify({ did, deviceId, signatureKey }, store) {
+      const result = last.then(async () => {
+        const name = await sha256(toUtf8(`${did}#${deviceId}`))
+        const known = await store.get(name)
+        if (!known) await store.set(name, signatureKey)
+        return !known || equal(known, signatureKey)
+      })
+      last = result.catch(() => {})
+      return result
+    },
+  }
+}
+
+const COLLECTION = 'blue.catbird.mls.device'
+const LOOKUP_TIMEOUT_MS = 10_000
+const MAX_RESPONSE_LENGTH = 65_536
+
+export type DeviceRecord = { $type: typeof COLLECTION; signatureKey: { $bytes: string }; createdAt: string }
+
+export interface RepositoryOptions {
+  /** Calls com.atproto.repo.putRecord on the user's PDS with this JSON input. */
+  putRecord(input: { repo: string; collection: string; rkey: string; record: DeviceRecord }): Promise<unknown>
+  /** Default: https://plc.directory. */
+  plcDirectory?: string
+  /** Other accounts choose the hosts. On a server, pass a fetch that refuses private addresses. */
+  fetch?: typeof fetch
+}
+
+/**
+ * Accepts a device if the record blue.catbird.mls.device/<deviceId> in its account's repository
+ * has the same key. It trusts the DID directory and the account's PDS, over HTTPS.
+ */
+export function repositoryIdentity(options: RepositoryOptions): Identity {
+  const { fetch = globalThis.fetch, plcDirectory = 'https://plc.directory' } = options
+  const encodeKey = (key: Uint8Array) => toBase64(key).replaceAll('=', '')
+
+  async function lookUp<T>(url: string | URL): Promise<T | undefined> {
+    const response = await fetch(url, {
+      redirect: 'error',
+      cache: 'no-store',
+      signal: AbortSignal.timeout(LOOKUP_TIMEOUT_MS),
+    })
+    let text = ''
+    const write = (chunk: string) => {
+      text += chunk
+      if (text.length > MAX_RESPONSE_LENGTH) throw new Error(`the response of ${url} is too large`)
+    }
+    await response.body?.pipeThrough(new TextDecoderStream()).pipeTo(new WritableStream({ write }))
+    if ([400, 404, 410].includes(response.status)) return undefined // A PDS returns 400 for a missing record.
+    if (!response.ok) throw new Error(`${url} returned ${response.status}`)
+    return JSON.parse(text)
+  }
+
+  async function findPds(did: string): Promise<string | undefined> {
+    const [, method, id] = /^did:(plc|web):([a-z0-9.-]+)$/.exec(did) ?? []
+    if (!method) return undefined
+    const document = await lookUp<{ id: string; service?: { id: string; serviceEndpoint: string }[] }>(
+      method === 'plc' ? new URL(`/${did}`, plcDirectory) : `https://${id}/.well-known/did.json`,
+    )
+    if (document?.id !== did) return undefined
+    return document.service?.find(s => s.id === '#atproto_pds' || s.id === `${did}#atproto_pds`)?.serviceEndpoint
+  }
+
+  return {
+    async verify({ did, deviceId, signatureKey }) {
+      const pds = await findPds(did)
+      if (!pds?.startsWith('https://')) return false
+      const query = new URLSearchParams({ repo: did, collection: COLLECTION, rkey: deviceId })
+      const found = await lookUp<{ value?: Partial<DeviceRecord> }>(
+        new URL(`/xrpc/com.atproto.repo.getRecord?${query}`, pds),
+      )
+      const key = found?.value?.signatureKey?.$bytes
+      return key === encodeKey(signatureKey) || key === toBase64(signatureKey)
+    },
+
+    async publish({ did, deviceId, signatureKey }) {
+      const record: DeviceRecord = {
+        $type: COLLECTION,
+        signatureKey: { $bytes: encodeKey(signatureKey) },
+        createdAt: new Date().toISOString(),
+      }
+      await options.putRecord({ repo: did, collection: COLLECTION, rkey: deviceId, record })
+    },
+  }
+}

@@ -1,0 +1,8 @@
+export { Catbird, type Events } from './catbird.js'
+export type { Conversation } from './conversation.js'
+export type * from './engine.js'
+export { CatbirdError, type ClientErrorCode, type ErrorCode } from './errors.js'
+export * from './identity.js'
+export { indexedDBStore, memoryStore, type OpenStore, type Store } from './store.js'
+export { tsMls } from './tsmls.js'
+export type { ConversationInfo, Message, Options } from './types.js'

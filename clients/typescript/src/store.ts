@@ -1,0 +1,111 @@
+import { decode, encode } from '@msgpack/msgpack'
+import { openDB, type IDBPDatabase } from 'idb'
+import type { Lifetime } from './async.js'
+import { seal, unseal } from './bytes.js'
+import { CatbirdError } from './errors.js'
+
+/** Holds the keys and messages of one device. */
+export interface Store {
+  /** Set if browser tabs share the store. Tabs with the same name elect one that opens it. */
+  readonly sharedName?: string
+  /** Opens the store for exclusive use, or throws StoreLocked. */
+  open(): Promise<OpenStore>
+}
+
+export interface OpenStore {
+  get(key: string): Promise<Uint8Array | undefined>
+  /** Replaces the value atomically, and resolves when it is durable. */
+  set(key: string, value: Uint8Array): Promise<void>
+  delete(key: string): Promise<void>
+  close(): Promise<void>
+}
+
+/** Returns a store that is lost when the process ends. */
+export function memoryStore(): Store {
+  const values = new Map<string, Uint8Array>()
+  let locked = false
+  return {
+    async open() {
+      if (locked) throw new CatbirdError('StoreLocked', 'the store is already open')
+      locked = true
+      return {
+        get: async key => values.get(key)?.slice(),
+        set: async (key, value) => void values.set(key, value.slice()),
+        delete: async key => void values.delete(key),
+        close: async () => void (locked = false),
+      }
+    },
+  }
+}
+
+/** Returns a store in the IndexedDB database `name`. Any number of tabs can use it at once. */
+export function indexedDBStore(name: string): Store {
+  return {
+    sharedName: `catbird/${name}`,
+    async open() {
+      const db: IDBPDatabase = await openDB(name, 1, { upgrade: db => db.createObjectStore('values') })
+      return {
+        get: key => db.get('values', key),
+        async set(key, value) {
+          // A lost write would make the device encrypt with the same key twice.
+          const tx = db.transaction('values', 'readwrite', { durability: 'strict' })
+          await Promise.all([tx.store.put(value, key), tx.done])
+        },
+        delete: key => db.delete('values', key),
+        close: async () => db.close(),
+      }
+    },
+  }
+}
+
+/**
+ * Encodes and encrypts the values of a store. Operations run in the order of the calls.
+ * A failure ends the device, because its state in memory is then ahead of the store.
+ */
+export class Records {
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(
+    private readonly store: OpenStore,
+    private readonly lifetime: Lifetime,
+    private readonly secret?: CryptoKey,
+  ) {}
+
+  get<T>(key: string): Promise<T | undefined> {
+    return this.#enqueue(`read ${key}; check storeKey`, async () => {
+      const bytes = await this.store.get(key)
+      return bytes && (decode(this.secret ? await unseal(this.secret, key, bytes) : bytes) as T)
+    })
+  }
+
+  set(key: string, value: unknown): Promise<void> {
+    const bytes = encode(value, { ignoreUndefined: true }).slice()
+    return this.#enqueue(`write ${key}`, async () =>
+      this.store.set(key, this.secret ? await seal(this.secret, key, bytes) : bytes),
+    )
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#enqueue(`delete ${key}`, () => this.store.delete(key))
+  }
+
+  async close(): Promise<void> {
+    await this.#last
+    await this.store.close()
+  }
+
+  #enqueue<T>(action: string, operation: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(async () => {
+      this.lifetime.throwIfEnded()
+      try {
+        return await operation()
+      } catch (cause) {
+        const error = new CatbirdError('StoreFailed', `cannot ${action}: ${cause}`, { cause })
+        this.lifetime.end(error)
+        throw error
+      }
+    })
+    this.#last = result.catch(() => {})
+    return result
+  }
+}

@@ -1,0 +1,92 @@
+import type { Engine } from './engine.js'
+import type { ErrorData } from './errors.js'
+import type { Identity } from './identity.js'
+import type { Store } from './store.js'
+
+export interface Options {
+  /** The URL of the server or its load balancer. */
+  service: string
+  did: string
+  /** Names this installation within the account: 1 to 64 URL-safe characters. */
+  deviceId: string
+  /** Returns a new service token for the method `lxm`, from com.atproto.server.getServiceAuth. */
+  token(lxm: string): Promise<string>
+  store: Store
+  /** An AES-GCM key, or 32 random bytes, that encrypts all values in the store. */
+  storeKey?: CryptoKey | Uint8Array
+  identity: Identity
+  /** Default: tsMls(). */
+  engine?: Engine
+  fetch?: typeof fetch
+}
+
+export interface Message {
+  /** The position in the conversation's log. All members see the same order. */
+  seq: number
+  /** The DID in the sender's verified MLS credential. */
+  sender: string
+  deviceId: string
+  /** When the server received the message. */
+  createdAt: string
+  data: Uint8Array
+  /** `data` decoded as UTF-8. */
+  text: string
+}
+
+export type StoredMessage = Omit<Message, 'text'>
+
+export interface ConversationInfo {
+  id: string
+  /** Not encrypted. */
+  name: string
+  members: string[]
+  /** A `broken` conversation has an MLS group that this device cannot join. */
+  status: 'joining' | 'active' | 'broken' | 'replaced' | 'removed'
+  /** False for an invitation, which receives no live messages until accept() or send(). */
+  accepted: boolean
+  replacedBy?: string
+  replaces?: string
+  /** The number of messages in this device's store. */
+  messageCount: number
+}
+
+/** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
+export type Intent =
+  | { kind: 'create'; name: string; dids: string[] }
+  | { kind: 'send'; data: Uint8Array }
+  | { kind: 'add'; dids: string[]; allowMissing?: boolean }
+  | { kind: 'remove'; did: string }
+  | { kind: 'replace'; successor: string }
+  | { kind: 'updateKeys' }
+  | { kind: 'leave' }
+
+export type Change = Intent & { id: string }
+
+/** The operations of a device. Each can be repeated safely when another tab takes over. */
+export interface Operations {
+  /** Emits the state of the connection and of all conversations. */
+  announce(): Promise<void>
+  change(convoId: string, change: Change): Promise<void>
+  history(convoId: string, from: number): Promise<StoredMessage[]>
+  accept(convoId: string): Promise<void>
+  markRead(convoId: string, seq?: number): Promise<void>
+  typing(convoId: string): Promise<void>
+  devices(): Promise<string[]>
+  removeDevice(deviceId: string): Promise<void>
+}
+
+export type Result<M extends keyof Operations> = Awaited<ReturnType<Operations[M]>>
+
+/** A device in this process or in another tab. */
+export interface Backend {
+  call<M extends keyof Operations>(method: M, ...args: Parameters<Operations[M]>): Promise<Result<M>>
+  close(): Promise<void>
+}
+
+export type DeviceEvent =
+  | { kind: 'info'; info: ConversationInfo }
+  | { kind: 'read'; convoId: string; seq: number }
+  | { kind: 'typing'; convoId: string; did: string }
+  | { kind: 'online'; online: boolean }
+  | { kind: 'error'; convoId?: string; error: ErrorData }
+  | { kind: 'failed'; error: ErrorData }
