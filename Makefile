@@ -22,7 +22,7 @@ help: ## List all targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{printf "  make %-8s %s\n", $$1, $$2}'
 
 run: build ## Run a cluster in one process and show what clients notice when nodes fail
-	@go build -o $(BIN)/demo ./test/demo && exec $(BIN)/demo
+	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo && exec $(BIN)/demo
 
 build: ## Build catbird-server and catbirdctl into bin/
 	@mkdir -p $(BIN)

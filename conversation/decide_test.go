@@ -181,13 +181,13 @@ func TestDecideAddMembers(t *testing.T) {
 		t.Errorf("the previous state was modified: %v", got)
 	}
 	wantMembers := []conversation.MemberChange{
-		{DID: dave, Joined: true, JoinedSeq: 10, At: now}, {DID: carol, Joined: true, JoinedSeq: 10, At: now},
+		{DID: dave, Joined: true, AddedBy: bob, JoinedSeq: 10, At: now}, {DID: carol, Joined: true, AddedBy: bob, JoinedSeq: 10, At: now},
 	}
 	if !reflect.DeepEqual(ch.Members, wantMembers) {
 		t.Errorf("members changed %+v, want %+v", ch.Members, wantMembers)
 	}
 	wantWelcomes := []conversation.Welcome{{
-		Data: []byte("welcome"), Recipients: []conversation.Recipient{{DID: dave}, {DID: carol, KeyPackageHash: hash1}},
+		Data: []byte("welcome"), Recipients: []conversation.Recipient{{DID: dave}, {DID: carol, KeyPackageHash: hash1}, {DID: carol, KeyPackageHash: hash2}},
 		Epoch: 5, Seq: 10, At: now,
 	}}
 	if !reflect.DeepEqual(ch.Welcomes, wantWelcomes) {

@@ -74,6 +74,9 @@ func TestEvents(t *testing.T) {
 		if e := carol.Await(catbird.EventWelcome); e.ConvoID != g.ID {
 			t.Errorf("event %+v", e)
 		}
+		if err := c.As("did:plc:carol"+g.ID[:8]).AcceptConvo(t.Context(), g.ID); err != nil {
+			t.Fatal(err)
+		}
 		if err := c.As(g.Members[0]).SendEphemeral(t.Context(), g.ID, []byte("typing")); err != nil {
 			t.Fatal(err)
 		}

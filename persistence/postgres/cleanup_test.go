@@ -248,11 +248,11 @@ func TestKeyPackageUsesExpire(t *testing.T) {
 	run(t, conn, `INSERT INTO catbird_key_package_uses (caller, owner, packages, used_at)
 		VALUES ('did:plc:alice', 'did:plc:bob', 10, now() - interval '23 hours 59 minutes')`)
 	newConvo(t, s, "aa", "did:plc:alice")
-	k := persistence.KeyPackage{DID: "did:plc:bob", CipherSuite: "any", Data: []byte("key package")}
+	hash := sha256.Sum256([]byte("key package"))
+	k := persistence.KeyPackage{DID: "did:plc:bob", CipherSuite: "any", Data: []byte("key package"), Hash: hash[:], Expires: time.Now().Add(time.Hour)}
 	if _, err := s.PublishKeyPackages(timeout(t), persistence.Publication{Request: &conversation.Request{ID: newID(), Caller: k.DID}, Packages: []persistence.KeyPackage{k}, Limit: 1}); err != nil {
 		t.Fatal(err)
 	}
-	hash := sha256.Sum256(k.Data)
 	add := conversation.AddMembers{DIDs: []string{k.DID}, KeyPackages: []conversation.KeyPackageRef{{DID: k.DID, Hash: hash[:]}}}
 	r := &conversation.Request{ID: newID(), Convo: "aa", Caller: "did:plc:alice", Command: add}
 	env := conversation.Env{Now: time.Now(), Policy: conversation.DefaultPolicy()}

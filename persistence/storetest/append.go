@@ -201,6 +201,7 @@ func appendConsumesKeyPackages(t *testing.T, f *fixture) {
 	equal(f, len(f.supply(bob, "")), 2, "bob's key packages after rejected appends")
 
 	h.execute(alice, conversation.AddMembers{DIDs: []string{bob}, KeyPackages: []conversation.KeyPackageRef{ref(bob, first)}})
+	f.expectSupply(bob, "", second)
 	left := f.find(bob)
 	equal(f, len(left), 1, "bob's key packages after one was used")
 	f.sameBytes(left[0].Data, second.Data, "the one that is left")

@@ -87,7 +87,8 @@ var ErrNotRunning = errors.New("the node is not running")
 // BuildServer builds catbird-server into the folder dir and returns its path.
 func BuildServer(ctx context.Context, dir string) (program string, err error) {
 	program = filepath.Join(dir, "catbird-server")
-	build := exec.CommandContext(ctx, "go", "build", "-o", program, "catbird/cmd/catbird-server")
+	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", program, "catbird/cmd/catbird-server")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0") // like make build, whose packages are in the cache
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building the server: %w\n%s", err, out)
 	}
