@@ -28,7 +28,7 @@ const tsMls = {
       }
       return { contents }
     })
-    // Our cipher suite needs only Web Crypto and @hpke/core. Leave out the libraries of the others.
+    // Leave out the libraries that only other cipher suites need.
     bundler.onResolve({ filter: /^@(noble|hpke)\// }, ({ path, kind }) => {
       if (kind === 'dynamic-import') return { path: 'cipher-suites', namespace: 'omitted' }
       return { path, external: true, sideEffects: false }

@@ -64,8 +64,8 @@ export class Roster {
     } catch (error) {
       // An account that cannot be verified blocks the log only until somebody removes it.
       if (this.state.current.outbox.some(c => c.kind === 'remove' && c.did === sender.did)) return false
-      await this.refresh().catch(ignore('NotMember'))
-      if (this.#lists(sender)) throw error
+      const isMember = (await this.refresh().catch(ignore('NotMember'))) !== undefined
+      if (isMember && this.#lists(sender)) throw error
       return false
     }
   }

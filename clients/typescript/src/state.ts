@@ -28,7 +28,7 @@ export interface Snapshot {
   /** The leaves that the Identity has accepted. */
   trusted: string[]
   /** A welcome that is not confirmed yet, and the hash of the key package that opened it. */
-  welcome?: { keyPackage?: string }
+  welcome?: { epoch: number; keyPackage?: string }
   /** The epoch of the last welcome that was used. */
   welcomeEpoch: number
 }

@@ -1,4 +1,6 @@
 import { decode, encode } from '@msgpack/msgpack'
+import { expand, extract } from '@noble/hashes/hkdf.js'
+import { sha256 } from '@noble/hashes/sha2.js'
 import * as mls from 'ts-mls'
 import { defaultClientConfig } from 'ts-mls/clientConfig.js'
 import { ratchetTreeFromExtension } from 'ts-mls/groupInfo.js'
@@ -26,6 +28,10 @@ const clientConfig: mls.ClientConfig = {
 /** Returns the default engine, which uses ts-mls and Web Crypto. */
 export async function tsMls(): Promise<Engine> {
   const suite = await mls.getCiphersuiteImpl(mls.getCiphersuiteFromName(CIPHER_SUITE))
+  // A commit hashes hundreds of short inputs. For those, JavaScript is faster than a call of Web Crypto.
+  suite.hash.digest = async data => sha256(data)
+  suite.kdf.extract = async (salt, secret) => extract(sha256, secret, salt)
+  suite.kdf.expand = async (key, info, length) => expand(sha256, key, info, length)
 
   function generate(signer: Signer) {
     const now = BigInt(Math.floor(Date.now() / 1000))

@@ -85,7 +85,7 @@ export class Worker {
       // A change never fails while the server may have stored it.
       if (error.temporary || this.state.current.pending) throw error
       if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && ++this.#conflicts < MAX_CONFLICTS) {
-        if (this.#conflicts > 1) await this.context.lifetime.sleep(backoff(this.#conflicts - 2, 1000))
+        if (this.#conflicts > 1) await this.context.lifetime.sleep(backoff(this.#conflicts - 1, 5000))
         return this.task.wake()
       }
       this.#conflicts = 0
@@ -171,14 +171,14 @@ export class Worker {
       joined.group.epoch !== found.epoch ||
       found.epoch <= this.state.current.welcomeEpoch
     ) {
-      await this.state.update({ welcome: this.state.current.welcome ?? {} })
+      await this.state.update({ welcome: { ...this.state.current.welcome, epoch: found.epoch } })
       return false
     }
     await this.state.update({
       group: joined.group,
       seq: found.seq,
       welcomeEpoch: found.epoch,
-      welcome: { keyPackage: joined.used.hash },
+      welcome: { epoch: found.epoch, keyPackage: joined.used.hash },
       info: { status: 'active' },
     })
     return true
@@ -190,9 +190,11 @@ export class Worker {
     if (!welcome) return
     if (welcome.keyPackage) await this.keyPackages.consume(welcome.keyPackage)
     // An unusable welcome is confirmed too, because the server would keep offering it.
-    await api
-      .call('confirmWelcome', { convoId: this.id, deviceId: signer.deviceId, success: true })
-      .catch(ignore('WelcomeNotFound'))
+    // The server confirms the newest welcome, which is another one if the account was added again.
+    const input = { convoId: this.id, deviceId: signer.deviceId }
+    const newest = await api.call('getWelcome', input).catch(ignore('WelcomeNotFound'))
+    if (newest?.epoch === welcome.epoch)
+      await api.call('confirmWelcome', { ...input, success: true }).catch(ignore('WelcomeNotFound'))
     await this.state.update({ welcome: undefined })
   }
 
