@@ -1,0 +1,24 @@
+import { existsSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
+import { chromium, type BrowserContext, type Page } from 'playwright-core'
+
+export function launch() {
+  const onPath = process.env.PATH?.split(delimiter).map(directory => join(directory, 'chromium'))
+  const executablePath = process.env.CHROMIUM ?? onPath?.find(existsSync)
+  if (!executablePath) throw new Error('install chromium, or set CHROMIUM to the path of Chrome')
+  return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })
+}
+
+/** Opens the chat and waits until the user can type. */
+export async function openChat(context: BrowserContext, url: string): Promise<Page> {
+  const page = await context.newPage()
+  page.setDefaultTimeout(60_000)
+  await page.goto(url)
+  await page.locator('input:enabled:focus').waitFor()
+  return page
+}
+
+export async function send(page: Page, text: string): Promise<void> {
+  await page.getByRole('textbox').fill(text)
+  await page.keyboard.press('Enter')
+}

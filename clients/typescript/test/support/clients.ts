@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, type TestContext } from 'node:test'
+import {
+  Catbird,
+  memoryStore,
+  repositoryIdentity,
+  type Conversation,
+  type ConversationInfo,
+  type DeviceRecord,
+  type Events,
+  type Options,
+} from '@catbird/client'
+import { randomId } from '../../src/bytes.js'
+import { Cluster } from './cluster.js'
+
+export let cluster: Cluster
+const root = mkdtempSync(join(tmpdir(), 'catbird-client-'))
+before(async () => void (cluster = await Cluster.start()))
+after(() => cluster.close().finally(() => rmSync(root, { recursive: true })))
+
+export const newDirectory = () => join(root, randomId())
+export const newDid = () => `did:plc:${randomId()}`
+
+/** The accounts whose PDS is down. */
+export const unreachable = new Set<string>()
+const records = new Map<string, DeviceRecord>()
+
+/** repositoryIdentity with a simulated PLC directory and PDS. */
+export const identity = repositoryIdentity({
+  putRecord: async ({ repo, collection, rkey, record }) => records.set([repo, collection, rkey].join(), record),
+  async fetch(input) {
+    const { origin, pathname, searchParams } = new URL(String(input))
+    if (origin === 'https://plc.directory') {
+      return Response.json({
+        id: pathname.slice(1),
+        service: [{ id: '#atproto_pds', serviceEndpoint: 'https://pds.example' }],
+      })
+    }
+    assert.equal(origin + pathname, 'https://pds.example/xrpc/com.atproto.repo.getRecord')
+    if (unreachable.has(searchParams.get('repo')!)) return new Response(null, { status: 503 })
+    const value = records.get(['repo', 'collection', 'rkey'].map(name => searchParams.get(name)).join())
+    return value ? Response.json({ value }) : Response.json({ error: 'RecordNotFound' }, { status: 400 })
+  },
+})
+
+export type Client = Catbird & { options: Options; errors: string[] }
+
+/** Opens a client, by default of a new account, and closes it after the test. */
+export async function open(t: TestContext, overrides: Partial<Options> = {}): Promise<Client> {
+  const did = overrides.did ?? newDid()
+  const options = {
+    service: cluster.url,
+    did,
+    deviceId: 'laptop',
+    token: () => cluster.token(did),
+    store: memoryStore(),
+    identity,
+    ...overrides,
+  }
+  const client: Client = Object.assign(await Catbird.open(options), { options, errors: [] })
+  client.on('error', error => error.temporary || client.errors.push(error.code))
+  client.on('change', () => cluster.progress.resolve())
+  t.after(() => client.close())
+  return client
+}
+
+export const next = <E extends keyof Events>(client: Catbird, event: E) =>
+  new Promise<Events[E]>(resolve => client.on(event, (...args) => resolve(args)))
+
+/** Waits until the condition, which is checked after each of the events, returns a truthy value. */
+export function until<T>(client: Catbird, event: keyof Events, condition: () => T | false | undefined): Promise<T> {
+  const timeout = new Error(`timed out waiting for ${condition}`)
+  return new Promise((resolve, reject) => {
+    const check = () => {
+      const value = condition()
+      if (!value) return
+      off()
+      clearTimeout(timer)
+      resolve(value)
+    }
+    const off = client.on(event, check)
+    const timer = setTimeout(reject, 60_000, timeout).unref()
+    check()
+  })
+}
+
+export const reaches = (client: Catbird, id: string, status: ConversationInfo['status']) =>
+  until(client, 'change', () => client.conversations().find(c => c.id === id && c.info.status === status))
+
+export async function joined(client: Catbird, id: string): Promise<Conversation> {
+  const chat = await reaches(client, id, 'active')
+  await chat.accept()
+  return chat
+}
+
+/** Returns two new accounts, and each one's view of their conversation. */
+export async function pair(t: TestContext, aliceOptions: Partial<Options> = {}) {
+  const [alice, bob] = await Promise.all([open(t, aliceOptions), open(t)])
+  const aliceChat = await alice.create({ name: 'Climbing', members: [bob.did] })
+  return { alice, bob, aliceChat, bobChat: await joined(bob, aliceChat.id), id: aliceChat.id }
+}
+
+/** Returns the texts up to `last`, or up to the end of the conversation. */
+export async function texts(chat: Conversation, last?: string): Promise<string[]> {
+  const all = []
+  const signal = AbortSignal.timeout(60_000)
+  for await (const { text } of chat.messages({ signal })) {
+    all.push(text)
+    if (text === last) break
+  }
+  assert(!signal.aborted, `timed out after ${JSON.stringify(all)} in ${JSON.stringify(chat.info)}`)
+  return all
+}
+
+export async function assertTexts(chat: Conversation, ...expected: string[]): Promise<void> {
+  assert.deepEqual(await texts(chat, expected.at(-1)), expected)
+}

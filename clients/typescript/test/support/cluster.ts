@@ -1,0 +1,70 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createInterface } from 'node:readline'
+import { DevServer } from '../../chat/dev.js'
+import { Deferred } from '../../src/async.js'
+
+export const LONG = Boolean(process.env.LONG)
+
+/** The three nodes and the page of `make chat`, on free ports. */
+export class Cluster extends DevServer {
+  /** Clients resolve this when they make progress. Restarts wait for it, so that they cannot starve a slow machine. */
+  progress = new Deferred()
+
+  private constructor(
+    url: string,
+    readonly close: () => Promise<void>,
+  ) {
+    super(url)
+  }
+
+  static async start(): Promise<Cluster> {
+    const args = ['--chat=build/chat', '--chat-port=0', '--port=0', '--internal-port=0']
+    const child = spawn(process.env.DEMO ?? '../../bin/demo', args, { stdio: ['ignore', 'pipe', 'inherit'] })
+    const exited = once(child, 'exit')
+    process.once('exit', () => child.kill())
+    process.once('SIGTERM', () => process.exit(1)) // The test runner's timeout must not leave the nodes running.
+    const close = async () => {
+      child.kill()
+      const [code] = await exited
+      if (code !== 0) throw new Error(`the cluster exited with ${code}`) // for example, after a data race
+    }
+    for await (const line of createInterface(child.stdout)) {
+      const url = /http:\S+/.exec(line)?.[0]
+      if (url) return new Cluster(url, close)
+    }
+    throw new Error('the cluster did not start')
+  }
+
+  /** Kills or stops one node after the other, and starts it again, until `work` is done. Returns the number of restarts. */
+  async whileRestarting(work: () => Promise<unknown>): Promise<number> {
+    let done = false
+    let restarts = 0
+    const working = work().finally(() => (done = true))
+    const restart = async () => {
+      for (; !done; restarts++) {
+        const node = `dev-${(restarts % 3) + 1}`
+        await this.control(node, restarts % 2 ? 'stop' : 'kill')
+        await this.control(node, 'start')
+        this.progress = new Deferred()
+        await Promise.race([this.progress.promise, working])
+      }
+    }
+    await Promise.all([restart(), working])
+    return restarts
+  }
+
+  /** Calls the API directly, as a faulty or hostile client would. */
+  async call<T>(did: string, method: string, input: object): Promise<T> {
+    const isQuery = /^(get|list)/.test(method)
+    const url = `${this.url}/xrpc/blue.catbird.mls.${method}?${isQuery ? new URLSearchParams({ ...input }) : ''}`
+    const body = isQuery ? undefined : JSON.stringify({ ...input, idempotencyKey: crypto.randomUUID() })
+    const headers = { authorization: `Bearer ${await this.token(did)}` }
+    for (;;) {
+      const response = await fetch(url, { method: isQuery ? 'GET' : 'POST', headers, body })
+      const text = await response.text()
+      if (response.ok) return JSON.parse(text)
+      if (response.status <= 500) throw new Error(`${method}: ${text}`)
+    }
+  }
+}

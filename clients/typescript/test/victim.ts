@@ -1,0 +1,47 @@
+// Runs one operation for crash.test.ts, and kills itself with SIGKILL after a given number of steps.
+// A step is a write to the store or a request that changes the server.
+import { Catbird, type Conversation } from '@catbird/client'
+import { fileStore } from '@catbird/client/node'
+import { DevServer } from '../chat/dev.js'
+
+export interface Job {
+  service: string
+  directory: string
+  did: string
+  convoId: string
+  other: string
+  operation: keyof typeof operations
+  steps: number
+}
+
+const job: Job = JSON.parse(process.argv[2]!)
+
+function step<T>(result: T): T {
+  if (--job.steps === 0) process.kill(process.pid, 'SIGKILL')
+  return result
+}
+
+const store = await fileStore(job.directory).open()
+const me: Catbird = await Catbird.open({
+  service: job.service,
+  did: job.did,
+  deviceId: 'laptop',
+  token: () => new DevServer(job.service).token(job.did),
+  identity: { verify: async () => true },
+  store: { open: async () => ({ ...store, set: (key, value) => store.set(key, value).then(step) }) },
+  fetch: (url, init) =>
+    init?.body && !String(url).endsWith('createSession') ? fetch(url, init).then(step) : fetch(url, init),
+})
+const chat = (): Conversation => me.conversation(job.convoId)
+const operations = {
+  send: () => chat().send('once', { id: 'once' }),
+  create: () => me.create({ members: [job.other] }),
+  add: () => chat().add(job.other),
+  remove: () => chat().remove(job.other),
+  leave: () => chat().leave(),
+  replace: () => chat().replace(),
+  receive: () => new Promise(resolve => me.on('change', c => c.info.messageCount === 2 && resolve(c))),
+  rejoin: () => new Promise(resolve => me.on('change', c => c.info.status === 'active' && resolve(c))),
+}
+await operations[job.operation]()
+await me.close()
