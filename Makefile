@@ -38,6 +38,29 @@ test-long: test-chart ## Also run what make test leaves out: the chart, all comb
 	go run ./test/chaos --planned
 	go run ./test/bench soak
 
+# tools/npm.sh runs npm in clients/typescript, after installing what is missing.
+NPM := sh tools/npm.sh
+.PHONY: chat client test-client test-client-long bench-client
+
+client: ## Build the TypeScript client and the web chat
+	@$(NPM) run --silent build
+
+chat: client ## Run three nodes and an encrypted web chat on 127.0.0.1
+	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
+	@exec $(BIN)/demo --chat=clients/typescript/build/chat --port=0 --internal-port=0
+
+test-client: client ## Test the TypeScript client against three nodes
+	@$(NPM) run --silent lint
+	go build $(GOTESTFLAGS) -o $(BIN)/demo-race ./test/demo
+	DEMO=$(abspath $(BIN))/demo-race $(NPM) test
+
+test-client-long: ## Also test it with 20 clients, with SIGKILL at every step, and in Chromium
+	@LONG=1 NEED_CHROMIUM=1 $(MAKE) --no-print-directory test-client
+
+bench-client: client ## Measure the size and the latencies of the web chat
+	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
+	@NEED_CHROMIUM=1 $(NPM) run --silent bench
+
 # The chart is not part of the module of its tests, so test results must not be cached.
 test-chart: $(TOOLS)/staticcheck ## Test the Helm chart, the Kubernetes manifests, and the alerts and dashboard (3 minutes)
 	cd charts/test && go vet ./... && ../../$(TOOLS)/staticcheck ./... && go test -count=1 ./...
@@ -109,7 +132,7 @@ version: ## Print the version
 	@echo $(VERSION)
 
 clean: ## Remove build results
-	rm -rf $(BIN) $(TOOLS) dist coverage.out
+	rm -rf $(BIN) $(TOOLS) dist coverage.out $(addprefix clients/typescript/,build dist node_modules)
 
 # The tools have a separate module, so that the service does not depend on them.
 tools: $(TOOLS)/staticcheck $(TOOLS)/gofumpt

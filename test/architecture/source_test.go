@@ -140,7 +140,7 @@ func skip(root, p, name string) error {
 	if p == root {
 		return nil
 	}
-	if strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || name == "bin" || name == "data" {
+	if strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || name == "bin" || name == "data" || name == "node_modules" {
 		return filepath.SkipDir
 	}
 	if _, err := os.Stat(filepath.Join(p, "go.mod")); err == nil {
