@@ -36,7 +36,7 @@ func drainKeyPackages(t *testing.T, node harness.Option) {
 	}
 	group := func(i int) string { return hex.EncodeToString(fmt.Append(nil, "drain ", i)) }
 	left := func(did any) int {
-		return len(e.must(bob, "getKeyPackages", map[string]any{"dids": []any{did}})["keyPackages"].([]any))
+		return len(e.must(did.(string), "listKeyPackages", map[string]any{})["keyPackages"].([]any))
 	}
 
 	// One call names all key packages of accounts that it does not add.
