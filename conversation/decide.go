@@ -76,6 +76,9 @@ func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, 
 }
 
 func (c Leave) decide(env Env, convo string, s State, r *Request) (Change, State, error) {
+	if s.ReplacedBy != "" { // the group is read-only
+		c.Commit, c.GroupInfo = nil, nil
+	}
 	if err := checkEpoch(convo, s, c.Commit, c.Expected); err != nil {
 		return Change{}, s, err
 	}

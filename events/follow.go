@@ -276,7 +276,7 @@ func (h *Hub) apply(r reading, found []persistence.Membership) {
 	}
 	for _, did := range r.dids {
 		for _, s := range h.accounts[did] {
-			for _, c := range slices.Clone(s.convos) {
+			for c := range s.convos {
 				if m := read[key{did, c.id}]; (r.convos == nil || convos[c.id]) && (m == nil || m.Ended) {
 					h.removeFormer(r, c, s, m)
 				}
@@ -312,7 +312,7 @@ func (h *Hub) announce(c *convo, e Event) {
 	}
 	encoded := h.encode(e)
 	for _, m := range c.members {
-		if e.Kind == Convo || !m.s.invited[c] {
+		if e.Kind == Convo || m.s.convos[c] == accepted {
 			m.s.put(encoded)
 		}
 	}
@@ -328,14 +328,14 @@ func (h *Hub) add(r reading, m *persistence.Membership) {
 	}
 	notified := r.added[joined{m.DID, m.Convo, kind}]
 	for _, s := range h.accounts[m.DID] {
-		if s.invited[c] && !m.Invited && !m.Ended {
+		if s.convos[c] == invited && !m.Invited && !m.Ended {
 			h.accept(c, s, c.epoch, c.seq)
 		}
 		stored := Event{Kind: Changed, Convo: m.Convo, Epoch: m.Epoch, Seq: m.Seq}
-		if r.final && m.Invited && m.Rev > c.rev && slices.Contains(s.convos, c) { // it may have left and been added again
-			s.invite(c)
+		if s.convos[c] == accepted && m.Invited && r.final && m.Rev > c.rev { // it may have left and been added again
+			s.convos[c] = invited
 		}
-		switch subscribed := slices.Contains(s.convos, c); {
+		switch subscribed := s.convos[c] != 0; {
 		case subscribed && kind == Welcome:
 			stored.Seq = 0
 		case subscribed, m.Ended && !notified:
@@ -347,9 +347,12 @@ func (h *Hub) add(r reading, m *persistence.Membership) {
 			return
 		default:
 			c.members = append(c.members, membership{s, m.Rev})
-			s.convos = append(s.convos, c)
-			if m.Invited {
-				s.invite(c)
+			if s.convos[c] = accepted; m.Invited {
+				s.convos[c] = invited
+			}
+			if m.Invited && c.rev > m.Rev { // it may have sent a message since
+				h.tasks.joined = append(h.tasks.joined, joined{did: m.DID, convo: m.Convo})
+				h.signal()
 			}
 			stored.Epoch, stored.Seq = max(m.Epoch, c.epoch), max(m.Seq, c.seq)
 		}

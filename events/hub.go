@@ -27,6 +27,8 @@ type Config struct {
 	Store Memberships
 	// Encode returns the bytes that clients receive for an event. All subscribers share them.
 	Encode func(Event) []byte
+	// MaxSubscriptions limits the subscriptions of all accounts together; 0: no limit.
+	MaxSubscriptions int
 	// Channels connect the nodes of a cluster; nil: this node is alone.
 	Channels   Channels
 	Logger     *slog.Logger
@@ -38,7 +40,7 @@ const (
 	maxEarly = 64
 	// gapTimeout is how long they wait.
 	gapTimeout = 100 * time.Millisecond
-	// maxSubscriptions is how many subscriptions a DID may have on one node.
+	// maxSubscriptions is how many subscriptions an account may have on one node.
 	maxSubscriptions = 32
 )
 
@@ -50,12 +52,14 @@ type Hub struct {
 	metrics   *metrics
 	publisher publisher
 
-	mu       sync.Mutex
-	accounts map[string][]*Subscription // by DID
-	convos   map[string]*convo          // those with subscriptions
-	tasks    tasks
-	closed   bool
-	wake     chan struct{} // for follow; has a buffer of 1
+	mu         sync.Mutex
+	accounts   map[string][]*Subscription // by DID
+	convos     map[string]*convo          // those with subscriptions
+	total      int                        // subscriptions
+	perAccount map[string]int             // subscriptions, of all #fragments together
+	tasks      tasks
+	closed     bool
+	wake       chan struct{} // for follow; has a buffer of 1
 
 	stopped    <-chan struct{}
 	stop       context.CancelFunc
@@ -95,6 +99,7 @@ func New(cfg Config) *Hub {
 	log := cfg.Logger.With("component", "events")
 	h := &Hub{
 		cfg: cfg, log: log, accounts: map[string][]*Subscription{}, convos: map[string]*convo{}, wake: make(chan struct{}, 1),
+		perAccount: map[string]int{},
 	}
 	h.metrics = newMetrics(cfg.Registerer, h.subscriptions)
 	h.publisher = publisher{channels: cfg.Channels, receive: h.receive, log: log, metrics: h.metrics, wake: make(chan struct{}, 1)}
@@ -154,17 +159,21 @@ var errDraining = conversation.NewError(conversation.Draining, "this node is shu
 // database is unavailable. session is the hash of the access token whose deletion ends the
 // subscription.
 func (h *Hub) Subscribe(ctx context.Context, did string, session []byte) (*Subscription, error) {
-	s := &Subscription{hub: h, did: did, session: session}
+	s := &Subscription{hub: h, did: did, session: session, convos: map[*convo]consent{}}
 	h.mu.Lock()
 	switch {
 	case h.closed:
 		h.mu.Unlock()
 		return nil, errDraining
-	case len(h.accounts[did]) >= maxSubscriptions:
+	case h.cfg.MaxSubscriptions > 0 && h.total >= h.cfg.MaxSubscriptions:
+		h.mu.Unlock()
+		return nil, conversation.NewError(conversation.Overloaded, "this node has too many subscriptions")
+	case h.perAccount[conversation.Account(did)] >= maxSubscriptions:
 		h.mu.Unlock()
 		return nil, conversation.NewError(conversation.Overloaded, "this account has too many subscriptions")
 	}
 	h.open.Add(1)
+	h.count(did, 1)
 	h.accounts[did] = append(h.accounts[did], s)
 	registered := make(chan error, 1)
 	h.tasks.subscribing = append(h.tasks.subscribing, subscribing{s, registered})
@@ -261,7 +270,7 @@ func (h *Hub) receiveForAccount(n *notification) {
 		}
 	default: // the account has joined, or accepted
 		for _, s := range subscriptions {
-			if c := h.convos[n.Convo]; n.Accepted && s.invited[c] {
+			if c := h.convos[n.Convo]; n.Accepted && s.convos[c] == invited {
 				h.accept(c, s, c.epoch, c.seq)
 			}
 		}
@@ -346,7 +355,7 @@ func (h *Hub) send(c *convo, n *notification, e Event) {
 				continue
 			}
 		}
-		if e.Kind == Message && m.s.invited[c] {
+		if e.Kind == Message && m.s.convos[c] == invited {
 			if e.Row.Sender != m.s.did || e.Row.Kind != conversation.KindApp {
 				continue
 			}
@@ -358,7 +367,7 @@ func (h *Hub) send(c *convo, n *notification, e Event) {
 
 // accept lets s receive the messages of a conversation, and announces those up to seq.
 func (h *Hub) accept(c *convo, s *Subscription, epoch, seq int64) {
-	delete(s.invited, c)
+	s.convos[c] = accepted
 	s.put(h.encode(Event{Kind: Convo, Convo: c.id}))
 	if seq > 0 {
 		s.put(h.encode(Event{Kind: Changed, Convo: c.id, Epoch: epoch, Seq: seq}))
@@ -376,8 +385,7 @@ func (n *notification) member(did string) *member {
 // remove ends the subscription s to a conversation.
 func (h *Hub) remove(c *convo, s *Subscription) {
 	c.members = slices.DeleteFunc(c.members, func(m membership) bool { return m.s == s })
-	delete(s.invited, c)
-	s.convos = slices.DeleteFunc(s.convos, func(other *convo) bool { return other == c })
+	delete(s.convos, c)
 	if len(c.members) == 0 {
 		h.tasks.unused = append(h.tasks.unused, c.id)
 		h.signal()
@@ -402,9 +410,14 @@ func (h *Hub) compareAll() {
 func (h *Hub) subscriptions() float64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	n := 0
-	for _, subscriptions := range h.accounts {
-		n += len(subscriptions)
+	return float64(h.total)
+}
+
+// count counts subscriptions that begin or end. The caller holds the lock.
+func (h *Hub) count(did string, change int) {
+	account := conversation.Account(did)
+	h.total += change
+	if h.perAccount[account] += change; h.perAccount[account] == 0 {
+		delete(h.perAccount, account)
 	}
-	return float64(n)
 }

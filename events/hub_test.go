@@ -1,6 +1,7 @@
 package events
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -413,7 +414,7 @@ func TestNotificationEncoding(t *testing.T) {
 		{ID: "2", Sender: alice, Kind: conversation.KindApp, Epoch: 2, Seq: 9, Ciphertext: make([]byte, MaxCiphertext+1)},
 	}}
 	n := notificationOf(wb)
-	b, err := n.encode()
+	b, err := n.encode(new(bytes.Buffer))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -428,4 +429,40 @@ func TestNotificationEncoding(t *testing.T) {
 	if !second.Large || second.Row.Ciphertext != nil {
 		t.Error("a large ciphertext is sent along")
 	}
+}
+
+func TestSubscriptionsAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEnv(t)
+		defer e.stop()
+		e.hub.cfg.MaxSubscriptions = maxSubscriptions + 1
+		expectRefusal := func(did string) {
+			if _, err := e.hub.Subscribe(t.Context(), did, nil); conversation.CodeOf(err) != conversation.Overloaded {
+				t.Fatalf("subscribing as %s: %v", did, err)
+			}
+		}
+		for i := range maxSubscriptions {
+			defer e.subscribe(fmt.Sprint(alice, "#", i), &client{}).Close()
+		}
+		expectRefusal(alice)
+		last := e.subscribe(bob, &client{})
+		expectRefusal(bob)
+		last.Close()
+		e.subscribe(bob, &client{}).Close()
+	})
+}
+
+// A comparison sees the removal in the database before its notification arrives.
+func TestComparisonDoesNotOvertakeTheRemovingCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, b := newEnv(t), &client{}
+		defer e.stop()
+		defer e.subscribe(bob, b).Close()
+		removal := e.db.write(bob)
+		e.hub.compareAll()
+		expect(t, b, "ready")
+		e.s.publish(removal)
+		e.s.publish(e.db.write())
+		expect(t, b, "convo message:6")
+	})
 }

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 
@@ -62,7 +63,7 @@ type member struct {
 }
 
 var (
-	encoding = must(cbor.EncOptions{}.EncMode())
+	encoding = must(cbor.EncOptions{}.UserBufferEncMode())
 	decoding = must(cbor.DecOptions{}.DecMode())
 )
 
@@ -126,12 +127,13 @@ const allChannel = "all"
 func accountChannel(did string) string { return "account:" + did }
 func convoChannel(convo string) string { return "convo:" + convo }
 
-func (n *notification) encode() ([]byte, error) {
-	b, err := encoding.Marshal(n)
-	if err != nil {
+// encode appends n to b and returns that part of b.
+func (n *notification) encode(b *bytes.Buffer) ([]byte, error) {
+	start := b.Len()
+	if err := encoding.MarshalToBuffer(n, b); err != nil {
 		return nil, fmt.Errorf("encoding a notification: %w", err)
 	}
-	return b, nil
+	return b.Bytes()[start:], nil
 }
 
 func decode(b []byte) (*notification, error) {

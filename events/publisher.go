@@ -1,6 +1,7 @@
 package events
 
 import (
+	"bytes"
 	"context"
 	"log/slog"
 	"slices"
@@ -69,7 +70,7 @@ func (p *publisher) take() (queue []notification, lost bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	queue, lost = p.queue, p.lost
-	p.queue, p.bytes, p.lost = nil, 0, false
+	p.queue, p.bytes, p.lost = make([]notification, 0, min(len(queue), publishBatch)), 0, false
 	return queue, lost
 }
 
@@ -125,14 +126,22 @@ func (p *publisher) publish(ctx context.Context) {
 	}
 }
 
+var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
 func (p *publisher) send(ctx context.Context, batch []notification) error {
+	buffer := buffers.Get().(*bytes.Buffer)
+	buffer.Reset()
 	names, messages := make([]string, len(batch)), make([][]byte, len(batch))
 	for i := range batch {
-		b, err := batch[i].encode()
+		b, err := batch[i].encode(buffer)
 		if err != nil {
 			return err
 		}
 		names[i], messages[i] = batch[i].channel(), b
 	}
-	return p.channels.Publish(ctx, names, messages)
+	if err := p.channels.Publish(ctx, names, messages); err != nil {
+		return err // after a timeout, the buffer may still be in use
+	}
+	buffers.Put(buffer)
+	return nil
 }

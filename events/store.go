@@ -59,6 +59,7 @@ func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env 
 	if err == nil && !stored { // by an earlier attempt, which may not have published it
 		s.republish(ctx, r.Convo, r.Caller, r.Command.Op(), result.Seq)
 	}
+	s.compareIfUnknown(err)
 	return result, err
 }
 
@@ -67,6 +68,7 @@ func (s *Store) Create(ctx context.Context, c persistence.CreateRequest) (respon
 	response, repeated, err = s.Store.Create(ctx, c)
 	switch {
 	case err != nil:
+		s.compareIfUnknown(err)
 	case repeated:
 		s.republish(ctx, c.Request.Convo, c.Request.Caller, conversation.OpCreate, 0)
 	default:
@@ -130,6 +132,7 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (persisten
 
 func (s *Store) publishDevices(change persistence.DeviceChange, err error) (persistence.DeviceChange, error) {
 	if err != nil {
+		s.compareIfUnknown(err)
 		return persistence.DeviceChange{}, err
 	}
 	s.endSessions(change.DeletedTokens)
@@ -171,6 +174,9 @@ func (s *Store) publish(wb *conversation.WriteBatch) {
 			s.Sent(wb.Convo, r.Sender, r.Seq)
 		}
 	}
+	if wb.ReplacedBy != "" { // the successor has changed, too
+		s.hub.publisher.add(notification{Convo: wb.ReplacedBy, Compare: true})
+	}
 	added := map[string]Kind{}
 	for _, m := range wb.Members {
 		if m.Joined && !m.Left {
@@ -203,5 +209,13 @@ func (s *Store) republish(ctx context.Context, convo, caller string, op conversa
 		for _, m := range view.Members {
 			s.hub.publisher.add(notification{Convo: convo, DID: m.DID})
 		}
+	}
+}
+
+// compareIfUnknown makes all hubs look for a write whose response was lost. A client that
+// disconnects is not reason enough: it could keep all nodes comparing.
+func (s *Store) compareIfUnknown(err error) {
+	if errors.Is(err, persistence.ErrOutcomeUnknown) && !errors.Is(err, context.Canceled) {
+		s.hub.publisher.add(notification{Compare: true})
 	}
 }

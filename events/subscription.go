@@ -29,8 +29,7 @@ type Subscription struct {
 	did     string
 	session []byte
 	// The lock of the hub guards these.
-	convos     []*convo
-	invited    map[*convo]bool // those of convos that the account has not accepted
+	convos     map[*convo]consent
 	registered bool
 
 	mu        sync.Mutex
@@ -56,12 +55,14 @@ type summary struct {
 	convo, welcome   bool
 }
 
-func (s *Subscription) invite(c *convo) {
-	if s.invited == nil {
-		s.invited = map[*convo]bool{}
-	}
-	s.invited[c] = true
-}
+// consent says whether an account has accepted a conversation. The zero value means that the
+// subscription does not include it.
+type consent uint8
+
+const (
+	invited consent = iota + 1
+	accepted
+)
 
 // Start sends [Ready], then all events since Subscribe, and then new ones.
 func (s *Subscription) Start(conn Conn) {
@@ -93,7 +94,8 @@ func (s *Subscription) Close() {
 		h.tasks.left = append(h.tasks.left, s.did)
 		h.signal()
 	}
-	for _, c := range slices.Clone(s.convos) {
+	h.count(s.did, -1)
+	for c := range s.convos {
 		h.remove(c, s)
 	}
 	h.open.Done()

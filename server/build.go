@@ -91,6 +91,7 @@ func (s *Server) openStores(ctx context.Context, log *slog.Logger) (err error) {
 // publishes everything that was stored.
 func (s *Server) buildEvents(log *slog.Logger) {
 	cfg := events.Config{Store: s.store, Encode: router.EncodeEvent, Logger: log, Registerer: s.registry}
+	cfg.MaxSubscriptions = max(1, s.cfg.Limits.MaxConnections*9/10) // leaves room for requests and health checks
 	if s.redis != nil {
 		cfg.Channels = redis.NewChannels(s.redis, s.cfg.Cluster.Label)
 	}

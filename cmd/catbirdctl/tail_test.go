@@ -15,7 +15,7 @@ import (
 func TestTail(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t.TempDir()))
 	c := harness.Client(t, nil, n.URL)
-	g := harness.NewGroup(t, c, 2)
+	g := harness.NewAcceptedGroup(t, c, 2)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	r, w := io.Pipe()

@@ -230,7 +230,8 @@ func (n *Notifier) read(ctx context.Context, ids []string, due map[string]latest
 	for _, u := range counts {
 		messages := due[u.Convo]
 		if seq := messages.notBy(u.DID); seq > 0 {
-			n.waiting[recipient{u.DID, u.Convo}] = Notification{DID: u.DID, ConvoID: u.Convo, Seq: seq, Unread: u.Count}
+			to := recipient{u.DID, u.Convo} // a retry may have added an older message again
+			n.waiting[to] = Notification{DID: u.DID, ConvoID: u.Convo, Seq: max(seq, n.waiting[to].Seq), Unread: u.Count}
 		}
 	}
 	n.mu.Lock()

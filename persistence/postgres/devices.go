@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -54,10 +55,16 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change pe
 	if err != nil {
 		return change, err
 	}
+	devices, err := s.ListDevices(ctx, []string{did})
+	if err != nil {
+		return change, err
+	}
 	account := conversation.Account(did)
 	err = s.pipeline(ctx, s.main, "remove a device", changes, func(b *pgx.Batch) {
 		b.Queue(lockAccountSQL, account)
-		b.Queue(touchConvosSQL, did).Query(into(&change.Convos))
+		if slices.Contains(devices, persistence.Device{DID: did, ID: device}) {
+			b.Queue(touchConvosSQL, did).Query(into(&change.Convos))
+		}
 		b.Queue(st.dropKeyPackages, did, device, nil, true, nil)
 		if device == "" {
 			b.Queue(upsertDeviceSQL, account, did, device, true)

@@ -89,9 +89,6 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 		return conversation.ErrTooManyDevices
 	}
 	err = send(ctx, conn, func(b *pgx.Batch) {
-		if !known {
-			b.Queue(touchConvosSQL, r.Caller).Query(into(&change.Convos))
-		}
 		var hashes [][]byte
 		var suites, lastResorts []string
 		for _, k := range p.Packages {
@@ -99,6 +96,9 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 				lastResorts = append(lastResorts, k.CipherSuite)
 			}
 			b.Queue(st.insertKeyPackage, r.Caller, p.Device, k.CipherSuite, k.Data, hex.EncodeToString(k.Hash), k.Expires, k.LastResort)
+		}
+		if !known {
+			b.Queue(touchConvosSQL, r.Caller).Query(into(&change.Convos))
 		}
 		b.Queue(st.dropKeyPackages, r.Caller, p.Device, hashes, p.Replace, lastResorts)
 		b.Queue(upsertDeviceSQL, account, r.Caller, p.Device, false)

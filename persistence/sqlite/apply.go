@@ -124,7 +124,7 @@ func linkSuccessor(c *conn, wb *conversation.WriteBatch) error {
 	if _, err := c.exec(`UPDATE conversations SET catbird_replaced_by = ?2 WHERE id = ?1`, wb.Convo, wb.ReplacedBy); err != nil {
 		return err
 	}
-	_, err := c.exec(`UPDATE conversations SET catbird_replaces = ?1 WHERE id = ?2 AND catbird_replaces = ''`, wb.Convo, wb.ReplacedBy)
+	_, err := c.exec(`UPDATE conversations SET catbird_replaces = ?1, catbird_rev = catbird_rev + 1 WHERE id = ?2 AND catbird_replaces = ''`, wb.Convo, wb.ReplacedBy)
 	return err
 }
 

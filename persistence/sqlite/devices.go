@@ -38,7 +38,6 @@ func addDevice(c *conn, did, device string) ([]persistence.Revision, error) {
 func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change persistence.DeviceChange, err error) {
 	err = s.write(ctx, "remove device", func(c *conn) error {
 		for _, statement := range []string{
-			`DELETE FROM catbird_devices WHERE did = ?1 AND id = ?2`,
 			`DELETE FROM catbird_key_packages WHERE did = ?1 AND catbird_device = ?2 AND consumed = 0`,
 			`DELETE FROM welcome_messages WHERE recipient_did = ?1 AND catbird_device = ?2 AND consumed = 0`,
 		} {
@@ -46,7 +45,11 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change pe
 				return err
 			}
 		}
-		if change.Convos, err = touchConvos(c, did); err != nil {
+		removed, err := c.exec(`DELETE FROM catbird_devices WHERE did = ?1 AND id = ?2`, did, device)
+		if removed > 0 {
+			change.Convos, err = touchConvos(c, did)
+		}
+		if err != nil {
 			return err
 		}
 		change.DeletedTokens, err = deleteAccessTokens(c, `account = ?1 AND did = ?2 AND device = ?3`, conversation.Account(did), did, device)

@@ -176,6 +176,9 @@ func removeDevice(_ *testing.T, f *fixture) {
 		f.expectKeyPackages(f.find(bob), kept[1])
 		f.expectPending(bob, lost, "")
 		f.expectPending(bob, "laptop", "", convo)
+		change, err = f.Store.RemoveDevice(f.ctx, bob, lost)
+		f.ok(err, "remove it again")
+		equal(f, len(change.Convos), 0, "changed conversations")
 		for _, want := range []int{1, 0} { // only a new device changes conversations
 			change, err = f.Store.PublishKeyPackages(f.ctx, publication(bob, lost, "3"))
 			f.ok(err, "publish again")

@@ -86,7 +86,7 @@ type Auth struct {
 
 // Limits bounds the resources that clients can use.
 type Limits struct {
-	MaxConnections int           `name:"max-connections" env:"MAX_CONNECTIONS" default:"10000" help:"Maximum number of client connections. Beyond it, idle connections are closed."`
+	MaxConnections int           `name:"max-connections" env:"MAX_CONNECTIONS" default:"10000" help:"Maximum number of client connections. Beyond it, idle connections are closed. Subscriptions can use 90 percent of them."`
 	MaxInFlight    int           `name:"max-in-flight" env:"MAX_IN_FLIGHT" default:"2048" help:"Maximum number of client requests in progress, a quarter of it for each account. Further ones get 503 Overloaded."`
 	RequestTimeout time.Duration `name:"request-timeout" env:"REQUEST_TIMEOUT" default:"30s" help:"Time limit for processing a request, after its body has arrived."`
 	RateRPS        float64       `name:"rate-limit-rps" env:"RATE_LIMIT_RPS" default:"50" help:"Requests per second for each account, and for each public address that sends requests without a valid token. 0 means no limit."`

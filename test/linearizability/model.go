@@ -243,6 +243,9 @@ func (s state) after(c *call) state {
 	s.log = &entry{s.log, Row{
 		ID: c.op.Output.MessageID, Kind: kind, Sender: c.op.Caller, Epoch: s.epoch, Seq: s.seq, Payload: c.op.Input.Payload,
 	}}
+	if s.replaced { // the commit of a member who leaves is ignored
+		s.log.row.Payload = ""
+	}
 	switch c.op.Kind {
 	case AddMembers:
 		s.members |= c.who
