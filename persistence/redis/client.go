@@ -108,6 +108,7 @@ func setLimits(o *redis.UniversalOptions, timeout time.Duration) {
 	o.DialerRetries = 1
 	o.DialTimeout, o.ReadTimeout, o.WriteTimeout, o.PoolTimeout = timeout, timeout, timeout, timeout
 	o.ContextTimeoutEnabled = true
+	o.WriteBufferSize = 256 << 10 // a batch of notifications needs one system call
 	o.PoolSize, o.MaxActiveConns, o.PipelinePoolSize = poolSize, poolSize, -1
 	o.ConnMaxIdleTime = 5 * time.Minute
 	o.FailingTimeoutSeconds = 1

@@ -57,8 +57,8 @@ func (p *programs) fanOut(ctx context.Context, e Effort) ([]Row, error) {
 	}, nil
 }
 
-// eventLatency measures P15: the time from the response to sendMessage to the event. Each
-// conversation has a subscriber at both nodes, and the later event counts.
+// eventLatency measures P15: the time from the response to sendMessage to the event. Node a
+// owns the conversations and receives the requests, and the subscribers are at node b.
 func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err error) {
 	url, drop, err := p.newDatabase(ctx, "events")
 	if err != nil {
@@ -70,14 +70,24 @@ func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err 
 		return nil, fmt.Errorf("start Redis: %w", err)
 	}
 	defer rd.Close()
-	bed, err := startTestbed(ctx, p.path("catbird-server"), url, rd.URL(), 5*time.Second, "a", "b")
+	bed, err := startTestbed(ctx, p.path("catbird-server"), url, rd.URL(), 5*time.Second, "a")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, bed.close()) }()
+	sender := bed.Nodes()[0]
+	receiver, err := bed.Start(ctx, harness.NodeConfig{Name: "b", Env: []string{actorsOff}})
+	if err != nil {
+		return nil, err
+	}
+	api, err := newClient("http://" + receiver.Clients())
+	if err != nil {
+		return nil, err
+	}
+	defer api.Close()
 	var acknowledged, received timestamps
 	load, err := workload.New(workload.Config{
-		BaseURLs: []string{"http://" + bed.Nodes()[0].Clients(), "http://" + bed.Nodes()[1].Clients()}, Token: catbird.HS256([]byte(harness.Secret), ""),
+		BaseURLs: []string{"http://" + sender.Clients()}, Token: catbird.HS256([]byte(harness.Secret), ""),
 		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: time.Duration(e.Rounds) * e.For,
 		Observe: func(o workload.Operation) { acknowledged.add(o.Convo, o.Seq, o.Done) },
 	})
@@ -89,14 +99,14 @@ func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err 
 		return nil, err
 	}
 	for _, g := range load.Groups() {
-		if err := g.Accept(ctx, load.Client()); err != nil {
+		if err := g.Accept(ctx, load.Client()); err != nil { // also creates the sessions
 			return nil, err
 		}
 	}
 	var readers sync.WaitGroup
 	defer readers.Wait()
-	for _, did := range load.Accounts() { // the client uses the nodes in turn
-		conn, err := load.Client().As(did).OpenEvents(ctx)
+	for _, g := range load.Groups() {
+		conn, err := api.As(g.Members[1]).OpenEvents(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -122,26 +132,25 @@ func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err 
 // timestamps records when something happened to messages.
 type timestamps struct {
 	mu sync.Mutex
-	at map[string][]time.Time
+	at map[string]time.Time
 }
 
 func (t *timestamps) add(convo string, seq int64, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.at == nil {
-		t.at = map[string][]time.Time{}
+		t.at = map[string]time.Time{}
 	}
-	message := fmt.Sprint(convo, " ", seq)
-	t.at[message] = append(t.at[message], at)
+	t.at[fmt.Sprint(convo, " ", seq)] = at
 }
 
-// since returns the time from the start of each message to its second timestamp.
+// since returns the time from the start of each message to its timestamp in t.
 func (t *timestamps) since(start *timestamps) (delays Load) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for message, began := range start.at {
-		if at := t.at[message]; len(at) == 2 {
-			delays.Latencies = append(delays.Latencies, max(0, at[1].Sub(began[0])))
+		if at, ok := t.at[message]; ok {
+			delays.Latencies = append(delays.Latencies, max(0, at.Sub(began)))
 		} else {
 			delays.Errors++
 		}
@@ -150,7 +159,7 @@ func (t *timestamps) since(start *timestamps) (delays Load) {
 	return delays
 }
 
-// publishingCost measures P16: the CPU time that publishing to Redis adds to a message without
+// publishingCost measures P16: the CPU time that publishing adds to a message without
 // subscribers. Appends come as in P1, 32 messages every 5 ms, but store nothing: the noise of a
 // database would be larger than the difference.
 func publishingCost(ctx context.Context, e Effort) ([]Row, error) {
@@ -167,6 +176,9 @@ func publishingCost(ctx context.Context, e Effort) ([]Row, error) {
 	hub := events.New(events.Config{Channels: redis.NewChannels(client, "bench"), Logger: quiet()})
 	hub.Start()
 	defer hub.Stop(ctx)
+	alone := events.New(events.Config{Logger: quiet()})
+	alone.Start()
+	defer alone.Stop(ctx)
 	batches := make([]*conversation.WriteBatch, 32)
 	for i := range batches {
 		batches[i] = &conversation.WriteBatch{Convo: convoID(i), Rows: []conversation.Row{{ID: convoID(i), Sender: convoID(i), Ciphertext: make([]byte, 1024)}}}
@@ -182,15 +194,20 @@ func publishingCost(ctx context.Context, e Effort) ([]Row, error) {
 			return sample{rate: float64(messages) / (ownCPUTime() - before).Seconds()}, nil
 		}
 	}
-	sides, err := alternate(ctx, e, appendTo(events.NewStore(discard{}, hub)), appendTo(discard{}))
+	sides, err := alternate(ctx, e, appendTo(discard{}), appendTo(events.NewStore(discard{}, alone)), appendTo(events.NewStore(discard{}, hub)))
 	if err != nil {
 		return nil, err
 	}
-	with, without := 1e6/median(sides[0].rates), 1e6/median(sides[1].rates)
-	return []Row{{
-		Name: "P16 CPU time of a message without subscribers, with events / without", Ours: fmt.Sprintf("%.1f µs", with), Other: fmt.Sprintf("%.1f µs", without),
-		Bar: "<= 10 µs more", Reached: with-without <= 10,
-	}}, nil
+	var rows []Row
+	for i, where := range []string{"on a single node", "through Redis"} {
+		with, without := 1e6/median(sides[i+1].rates), 1e6/median(sides[0].rates)
+		rows = append(rows, Row{
+			Name: "P16 CPU time of a message without subscribers, events " + where + " / none",
+			Ours: fmt.Sprintf("%.1f µs", with), Other: fmt.Sprintf("%.1f µs", without),
+			Bar: "<= 10 µs more", Reached: with-without <= 10,
+		})
+	}
+	return rows, nil
 }
 
 // discard is a store that accepts all appends.
