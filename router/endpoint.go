@@ -3,6 +3,8 @@ package router
 import (
 	"net/http"
 	"reflect"
+	"regexp"
+	"strings"
 
 	"catbird/conversation"
 	"catbird/router/xrpc"
@@ -15,33 +17,33 @@ const Prefix = "blue.catbird.mls."
 // add a line here.
 func endpoints() []endpoint {
 	return []endpoint{
-		procedure("createSession", opCreateSession, maxBodyDefault, (*Router).createSession),
-		procedure("deleteSession", opDeleteSession, maxBodyDefault, (*Router).deleteSession),
-		procedure("createConvo", conversation.OpCreate, maxBodyMembers, (*Router).createConvo),
-		procedure("addMembers", conversation.OpAddMembers, maxBodyMembers, (*Router).addMembers),
-		procedure("leaveConvo", conversation.OpLeave, maxBodyCommit, (*Router).leaveConvo),
-		procedure("commit", conversation.OpCommit, maxBodyCommit, (*Router).commit),
-		procedure("sendMessage", conversation.OpSend, maxBodyMessage, (*Router).sendMessage),
-		query("getMessages", conversation.OpGetMessages, (*Router).getMessages),
-		procedure("updateRead", opUpdateRead, maxBodyDefault, (*Router).updateRead),
-		query("getEpoch", conversation.OpGetEpoch, (*Router).getEpoch),
-		query("getCommits", opGetCommits, (*Router).getCommits),
-		query("getConvos", opGetConvos, (*Router).getConvos),
-		query("getWelcome", opGetWelcome, (*Router).getWelcome),
-		procedure("confirmWelcome", opConfirmWelcome, maxBodyDefault, (*Router).confirmWelcome),
-		procedure("publishKeyPackage", conversation.OpPublishKeyPackage, maxBodyKeyPackage, (*Router).publishKeyPackage),
-		query("getKeyPackages", opGetKeyPackages, (*Router).getKeyPackages),
-		procedure("publishKeyPackages", "publish_key_packages", maxBodyKeyPackages, (*Router).publishKeyPackages),
-		query("listKeyPackages", "list_key_packages", (*Router).listKeyPackages),
-		query("getDevices", "get_devices", (*Router).getDevices),
-		procedure("removeDevice", "remove_device", maxBodyDefault, (*Router).removeDevice),
-		query("getMembers", "get_members", (*Router).getMembers),
-		query("getGroupInfo", "get_group_info", (*Router).getGroupInfo),
-		query("getWelcomes", "get_welcomes", (*Router).getWelcomes),
-		procedure("acceptConvo", "accept_convo", maxBodyDefault, (*Router).acceptConvo),
-		procedure("replaceConvo", conversation.OpReplace, maxBodyDefault, (*Router).replaceConvo),
-		procedure("sendEphemeral", opSendEphemeral, maxBodyDefault, (*Router).sendEphemeral),
-		subscription("subscribeEvents", opSubscribeEvents, (*Router).subscribeEvents),
+		procedure("createSession", maxBodyDefault, (*Router).createSession),
+		procedure("deleteSession", maxBodyDefault, (*Router).deleteSession),
+		procedure("createConvo", maxBodyMembers, (*Router).createConvo),
+		procedure("addMembers", maxBodyMembers, (*Router).addMembers),
+		procedure("leaveConvo", maxBodyCommit, (*Router).leaveConvo),
+		procedure("commit", maxBodyCommit, (*Router).commit),
+		procedure("sendMessage", maxBodyMessage, (*Router).sendMessage),
+		query("getMessages", (*Router).getMessages),
+		procedure("updateRead", maxBodyDefault, (*Router).updateRead),
+		query("getEpoch", (*Router).getEpoch),
+		query("getCommits", (*Router).getCommits),
+		query("getConvos", (*Router).getConvos),
+		query("getWelcome", (*Router).getWelcome),
+		procedure("confirmWelcome", maxBodyDefault, (*Router).confirmWelcome),
+		procedure("publishKeyPackage", maxBodyKeyPackage, (*Router).publishKeyPackage),
+		query("getKeyPackages", (*Router).getKeyPackages),
+		procedure("publishKeyPackages", maxBodyKeyPackages, (*Router).publishKeyPackages),
+		query("listKeyPackages", (*Router).listKeyPackages),
+		query("getDevices", (*Router).getDevices),
+		procedure("removeDevice", maxBodyDefault, (*Router).removeDevice),
+		query("getMembers", (*Router).getMembers),
+		query("getGroupInfo", (*Router).getGroupInfo),
+		query("getWelcomes", (*Router).getWelcomes),
+		procedure("acceptConvo", maxBodyDefault, (*Router).acceptConvo),
+		procedure("replaceConvo", maxBodyDefault, (*Router).replaceConvo),
+		procedure("sendEphemeral", maxBodyDefault, (*Router).sendEphemeral),
+		subscription("subscribeEvents", (*Router).subscribeEvents),
 	}
 }
 
@@ -58,21 +60,15 @@ type endpoint struct {
 
 func (e *endpoint) nsid() string { return Prefix + e.name }
 
-// Operations that are not commands of package conversation.
-const (
-	opCreateSession  conversation.Op = "create_session"
-	opDeleteSession  conversation.Op = "delete_session"
-	opGetCommits     conversation.Op = "get_commits"
-	opGetConvos      conversation.Op = "get_convos"
-	opUpdateRead     conversation.Op = "update_read"
-	opGetWelcome     conversation.Op = "get_welcome"
-	opConfirmWelcome conversation.Op = "confirm_welcome"
-	opGetKeyPackages conversation.Op = "get_key_packages"
-	opUnknown        conversation.Op = "unknown"
+// opUnknown is the operation of requests that match no endpoint.
+const opUnknown conversation.Op = "unknown"
 
-	opSendEphemeral   conversation.Op = "send_ephemeral"
-	opSubscribeEvents conversation.Op = "subscribe_events"
-)
+var capital = regexp.MustCompile(`[A-Z]`)
+
+// opOf returns the name of a method in logs and metrics: get_epoch for getEpoch.
+func opOf(name string) conversation.Op {
+	return conversation.Op(strings.ToLower(capital.ReplaceAllString(name, "_$0")))
+}
 
 // Maximum body sizes: the largest MLS objects of an endpoint in base64, plus room
 // for escape sequences and the other fields.
@@ -86,10 +82,10 @@ const (
 )
 
 // query returns an endpoint that is called with GET and URL parameters.
-func query[In, Out any](name string, op conversation.Op, f func(*Router, *request, *In) (Out, error)) endpoint {
+func query[In, Out any](name string, f func(*Router, *request, *In) (Out, error)) endpoint {
 	decoder := xrpc.NewQueryDecoder[In]()
 	return endpoint{
-		name: name, op: op, method: http.MethodGet,
+		name: name, op: opOf(name), method: http.MethodGet,
 		input: reflect.TypeFor[In](), output: reflect.TypeFor[Out](),
 		serve: func(rt *Router, r *request) (any, error) {
 			in := new(In)
@@ -102,19 +98,19 @@ func query[In, Out any](name string, op conversation.Op, f func(*Router, *reques
 }
 
 // subscription returns an endpoint that turns the request into a WebSocket. It has no output.
-func subscription[In any](name string, op conversation.Op, f func(*Router, *request, *In) error) endpoint {
-	e := query(name, op, func(rt *Router, r *request, in *In) (any, error) { return nil, f(rt, r, in) })
+func subscription[In any](name string, f func(*Router, *request, *In) error) endpoint {
+	e := query(name, func(rt *Router, r *request, in *In) (any, error) { return nil, f(rt, r, in) })
 	e.output = nil
 	return e
 }
 
 // procedure returns an endpoint that is called with POST and a JSON body. If In has no
 // required fields, the body may be empty.
-func procedure[In, Out any](name string, op conversation.Op, maxBody int64, f func(*Router, *request, *In) (Out, error)) endpoint {
+func procedure[In, Out any](name string, maxBody int64, f func(*Router, *request, *In) (Out, error)) endpoint {
 	decoder := xrpc.NewBodyDecoder[In]()
 	needsBody := decoder.Decode([]byte("{}"), new(In)) != nil
 	return endpoint{
-		name: name, op: op, method: http.MethodPost, maxBody: maxBody,
+		name: name, op: opOf(name), method: http.MethodPost, maxBody: maxBody,
 		input: reflect.TypeFor[In](), output: reflect.TypeFor[Out](),
 		serve: func(rt *Router, r *request) (any, error) {
 			body, err := rt.readBody(r)
