@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -76,7 +77,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 
 // serveClient serves the client port.
 func (s *Server) serveClient(w http.ResponseWriter, r *http.Request) {
-	if !strings.HasPrefix(r.URL.Path, "/xrpc/") || r.Method == http.MethodOptions { // CORS preflights need no database
+	if !strings.HasPrefix(r.URL.Path, "/xrpc/") || r.URL.Path == "/xrpc/_health" || r.Method == http.MethodOptions { // CORS preflights need no database
 		s.servePublic(w, r)
 		return
 	}
@@ -105,9 +106,34 @@ func (s *Server) servePublic(w http.ResponseWriter, r *http.Request) {
 		s.serveLive(w, r)
 	case "/health/ready":
 		s.serveReady(w, r)
+	case "/xrpc/_health":
+		s.serveXRPCHealth(w, r)
+	case "/.well-known/did.json":
+		s.serveDIDDocument(w, r)
 	case "/metrics":
 		s.metrics.ServeHTTP(w, r)
 	default:
 		s.api.ServeHTTP(w, r) // a CORS preflight, or a method that does not exist
 	}
+}
+
+// serveDIDDocument serves the document in which clients and PDSs find the URL of this service.
+// Only a did:web without a path resolves to this route.
+func (s *Server) serveDIDDocument(w http.ResponseWriter, r *http.Request) {
+	did, fragment, _ := strings.Cut(s.cfg.Auth.ServiceDID, "#")
+	host, isWeb := strings.CutPrefix(did, "did:web:")
+	if !isWeb || strings.Contains(host, ":") {
+		http.NotFound(w, r)
+		return
+	}
+	w.Header().Set("Access-Control-Allow-Origin", "*")
+	writeJSON(w, http.StatusOK, map[string]any{
+		"@context": []string{"https://www.w3.org/ns/did/v1"},
+		"id":       did,
+		"service": []map[string]string{{
+			"id":              "#" + cmp.Or(fragment, "catbird_mls"),
+			"type":            "CatbirdDeliveryService",
+			"serviceEndpoint": cmp.Or(s.cfg.Server.PublicURL, "https://"+strings.Replace(strings.ToLower(host), "%3a", ":", 1)),
+		}},
+	})
 }

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/bluesky-social/indigo/atproto/identity"
+
 	catbird "catbird/clients/go"
 	"catbird/server/config"
 	"catbird/server/telemetry"
@@ -67,6 +69,42 @@ func TestCORS(t *testing.T) {
 				}
 			}
 			http.DefaultClient.CloseIdleConnections()
+		})
+	}
+}
+
+func TestXRPCHealth(t *testing.T) {
+	status, _, body := harness.Get(t, harness.Start(t, harness.SQLite(t.TempDir())).URL+"/xrpc/_health")
+	var fields map[string]string
+	if err := json.Unmarshal([]byte(body), &fields); err != nil || status != http.StatusOK || len(fields) != 1 || fields["version"] == "" {
+		t.Errorf("got %d %s, want only the version", status, body)
+	}
+}
+
+func TestDIDDocument(t *testing.T) {
+	for _, test := range []struct{ serviceDID, publicURL, id, service, endpoint string }{
+		{"did:web:chat.test%3A8443", "", "did:web:chat.test%3A8443", "catbird_mls", "https://chat.test:8443"},
+		{"did:web:chat.test#mls", "https://api.chat.test", "did:web:chat.test", "mls", "https://api.chat.test"},
+		{serviceDID: "did:plc:service", publicURL: "https://chat.test"},
+	} {
+		t.Run(test.serviceDID, func(t *testing.T) {
+			n := harness.Start(t, harness.SQLite(t.TempDir()), func(c *config.Config) {
+				c.Auth.ServiceDID, c.Server.PublicURL = test.serviceDID, test.publicURL
+			})
+			status, header, body := harness.Get(t, n.URL+"/.well-known/did.json")
+			if test.id == "" {
+				if status != http.StatusNotFound {
+					t.Errorf("got %d %s, want 404", status, body)
+				}
+				return
+			}
+			var document identity.DIDDocument
+			if err := json.Unmarshal([]byte(body), &document); err != nil || status != http.StatusOK || header.Get("Access-Control-Allow-Origin") != "*" {
+				t.Fatalf("got %d %v %s: %v", status, header, body, err)
+			}
+			if id := identity.ParseIdentity(&document); id.DID.String() != test.id || id.GetServiceEndpoint(test.service) != test.endpoint {
+				t.Errorf("got %s, want %+v", body, test)
+			}
 		})
 	}
 }

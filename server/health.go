@@ -125,6 +125,16 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 	return c
 }
 
+// serveXRPCHealth serves the health check of AT Protocol services. It is public, so it contains
+// no details of the cluster.
+func (s *Server) serveXRPCHealth(w http.ResponseWriter, r *http.Request) {
+	status, body := http.StatusOK, map[string]string{"version": s.version}
+	if s.State() == Joining || s.probe.check(r.Context()) != nil {
+		status, body["error"] = http.StatusServiceUnavailable, "Unavailable"
+	}
+	writeJSON(w, status, body)
+}
+
 func (s *Server) serveLive(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, map[string]bool{"live": true})
 }

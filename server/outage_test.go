@@ -34,7 +34,7 @@ func TestStartWithoutDatabase(t *testing.T) {
 	proxy.Cut()
 	n := harness.StartUnready(t, harness.Postgres(url), harness.Actors(true))
 
-	for path, want := range map[string]int{"/health/live": 200, "/health/ready": 503, "/health": 503, "/metrics": 200} {
+	for path, want := range map[string]int{"/health/live": 200, "/health/ready": 503, "/health": 503, "/xrpc/_health": 503, "/metrics": 200} {
 		began := time.Now()
 		if status, _, body := harness.Get(t, n.URL+path); status != want || time.Since(began) > soon {
 			t.Errorf("%s responds %d after %v, want %d: %s", path, status, time.Since(began), want, body)

@@ -223,7 +223,7 @@ ingress:
   # Host names. An empty string matches all.
   hosts: []
   # Path prefixes. Do not expose /metrics.
-  paths: [/xrpc]
+  paths: [/xrpc, /.well-known/did.json]
   tls: []
 
 httpRoute:
@@ -234,7 +234,7 @@ httpRoute:
   parentRefs: []
   hostnames: []
   # Path prefixes.
-  paths: [/xrpc]
+  paths: [/xrpc, /.well-known/did.json]
   # Such as 60s. Must be longer than REQUEST_TIMEOUT.
   requestTimeout: ""
 

@@ -404,13 +404,15 @@ func TestChartTestWithoutTokens(t *testing.T) {
 // The public endpoints give no access to /metrics or the internal port.
 func TestOnlyTheAPIIsPublic(t *testing.T) {
 	r := render(t, `{ingress: {enabled: true, hosts: [a]}, httpRoute: {enabled: true, parentRefs: [{name: g}]}}`)
+	var ingress, route []string
 	for _, p := range find[networkingv1.Ingress](t, r.Objects, "catbird").Spec.Rules[0].HTTP.Paths {
-		if p.Path != "/xrpc" {
-			t.Errorf("the Ingress forwards %s", p.Path)
-		}
+		ingress = append(ingress, p.Path)
 	}
-	if got := find[gatewayv1.HTTPRoute](t, r.Objects, "catbird").Spec.Rules[0].Matches; len(got) != 1 || *got[0].Path.Value != "/xrpc" {
-		t.Errorf("the HTTPRoute forwards %+v", got)
+	for _, m := range find[gatewayv1.HTTPRoute](t, r.Objects, "catbird").Spec.Rules[0].Matches {
+		route = append(route, *m.Path.Value)
+	}
+	if want := []string{"/xrpc", "/.well-known/did.json"}; !slices.Equal(ingress, want) || !slices.Equal(route, want) {
+		t.Errorf("the Ingress forwards %v and the HTTPRoute %v, want %v", ingress, route, want)
 	}
 	if ports := find[corev1.Service](t, r.Objects, "catbird").Spec.Ports; len(ports) != 1 || ports[0].TargetPort.StrVal != "http" {
 		t.Errorf("the client service has %+v", ports)

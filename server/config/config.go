@@ -30,6 +30,7 @@ type Server struct {
 	InternalHost string `name:"internal-host" env:"INTERNAL_HOST" help:"Address of the internal port. If empty, SERVER_HOST, or 127.0.0.1 without CLUSTER_SECRET."`
 	InternalPort int    `name:"internal-port" env:"INTERNAL_PORT" default:"8081" help:"Port for other nodes and the admin API, with mutual TLS."`
 
+	PublicURL   string   `name:"public-url" env:"PUBLIC_URL" help:"URL of this service in /.well-known/did.json, such as https://chat.example.org. If empty, the host of SERVICE_DID with https."`
 	CORSOrigins []string `name:"cors-origins" env:"CORS_ORIGINS" help:"Websites whose scripts may call the client API, separated by commas: https://app.example.org, or * for all. If empty, browsers allow no other website."`
 }
 

@@ -44,7 +44,7 @@ func load(t *testing.T, args ...string) (Config, error) {
 // Operators depend on the variables and their defaults.
 func TestVariables(t *testing.T) {
 	want := map[string]string{
-		"SERVER_HOST": "0.0.0.0", "SERVER_PORT": "8080", "INTERNAL_HOST": "", "INTERNAL_PORT": "8081", "CORS_ORIGINS": "",
+		"SERVER_HOST": "0.0.0.0", "SERVER_PORT": "8080", "INTERNAL_HOST": "", "INTERNAL_PORT": "8081", "CORS_ORIGINS": "", "PUBLIC_URL": "",
 		"PUSH_WEBHOOK_URL": "", "PUSH_WEBHOOK_SECRET": "",
 		"DATABASE_URL": "", "DATABASE_MAX_CONNECTIONS": "20", "LEGACY_SERVER": "false", "DATA_DIR": "./data", "REDIS_URL": "",
 		"ENABLE_ACTOR_SYSTEM": "false", "ACTOR_ROLLOUT_PERCENT": "100", "ACTOR_IDLE_TIMEOUT": "1h",
@@ -174,6 +174,7 @@ func TestInvalidValues(t *testing.T) {
 		"NODE_NAME":                {"a b", strings.Repeat("n", 64)},
 		"CLUSTER_LABEL":            {"ü"},
 		"GOSSIP_PORT":              {"70000"},
+		"PUBLIC_URL":               {"chat.example.org", "https://chat.example.org/xrpc", "ftp://chat.example.org"},
 		"CORS_ORIGINS":             {"app.example.org", "https://app.example.org/", "https://a.example,b", "null"},
 		"GOSSIP_HOST":              {"x/y"},
 		"GOSSIP_KEY":               {"short", key31},

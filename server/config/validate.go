@@ -82,14 +82,21 @@ func (c *Config) CheckShared() error {
 	return nil
 }
 
+func isOrigin(s string) bool {
+	u, err := url.Parse(s)
+	return err == nil && u.Host != "" && s == u.Scheme+"://"+u.Host
+}
+
 func (c *Config) validateServer() error {
 	s := c.Server
 	if s.Port != 0 && s.Port == s.InternalPort && (s.InternalHost == "" || s.InternalHost == s.Host || net.ParseIP(s.Host).IsUnspecified()) {
 		return fmt.Errorf("INTERNAL_PORT: %d is also SERVER_PORT", s.InternalPort)
 	}
+	if u := s.PublicURL; u != "" && (!isOrigin(u) || !strings.HasPrefix(u, "https:") && !strings.HasPrefix(u, "http:")) {
+		return fmt.Errorf("PUBLIC_URL: %q is not an origin such as https://chat.example.org", u)
+	}
 	for _, origin := range s.CORSOrigins {
-		u, err := url.Parse(origin)
-		if origin != "*" && (err != nil || u.Host == "" || origin != u.Scheme+"://"+u.Host) {
+		if origin != "*" && !isOrigin(origin) {
 			return fmt.Errorf("CORS_ORIGINS: %q is neither * nor an origin such as https://app.example.org", origin)
 		}
 	}

@@ -20,7 +20,8 @@ spec:
         paths:
           {{- range $paths }}
           - path: {{ . }}
-            pathType: Prefix
+            {{- /* Some versions of ingress-nginx reject a dot in a path of type Prefix. */}}
+            pathType: {{ contains "." . | ternary "ImplementationSpecific" "Prefix" }}
             backend:
               service:
                 name: {{ include "catbird.fullname" $ }}
