@@ -23,6 +23,11 @@
 // for a caller the client exchanges a service token for a session, which all further requests
 // use, and which it renews before it expires.
 //
+// # Devices and events
+//
+// A Client acts as the device Config.DeviceID, which [Caller.PublishKeyPackages] registers.
+// [Caller.Subscribe] delivers new messages in order, reconnects and fills gaps.
+//
 // # Encryption
 //
 // The package does not implement MLS: it sends and receives MLS messages as bytes.
@@ -33,4 +38,7 @@
 // and a replace directive:
 //
 //	go mod edit -require=catbird@v0.0.0 -replace=catbird=../catbird
+//
+// Import "catbird/clients/go", then run go mod tidy. No server package is compiled. The only
+// other package of this module is catbird/conversation, which has the names of errors.
 package catbird

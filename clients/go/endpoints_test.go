@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// TestEndpoints checks the HTTP request and the decoded response of every method.
+// TestEndpoints checks the HTTP request and the decoded response of methods. TestDevices covers
+// those for devices.
 func TestEndpoints(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	type call = func(context.Context, *Caller) (any, error)
@@ -39,7 +40,7 @@ func TestEndpoints(t *testing.T) {
 			`{"id":"ab","groupId":"ab","creator":"did:plc:a","members":[{"did":"did:plc:a","joinedAt":"2026-01-02T03:04:05Z"}],"epoch":1,
 			  "cipherSuite":"S","createdAt":"2026-01-02T03:04:05Z","lastMessageAt":"2026-01-02T03:04:05Z","unreadCount":3,"metadata":{"name":"n"}}`,
 			Convo{
-				ID: "ab", GroupID: "ab", Creator: "did:plc:a", Members: []Member{{"did:plc:a", at}}, Epoch: 1, CipherSuite: "S",
+				ID: "ab", GroupID: "ab", Creator: "did:plc:a", Members: []Member{{DID: "did:plc:a", JoinedAt: at}}, Epoch: 1, CipherSuite: "S",
 				CreatedAt: at, LastMessageAt: &at, UnreadCount: 3, Metadata: &Metadata{Name: "n"},
 			},
 		},
@@ -186,7 +187,7 @@ func TestEndpoints(t *testing.T) {
 			},
 			"cipherSuite=S&dids=did%3Aplc%3Aa&dids=did%3Aplc%3Ab", "",
 			`{"keyPackages":[{"did":"did:plc:a","keyPackage":"AQ==","cipherSuite":"S","keyPackageHash":"00"}],"missing":["did:plc:b"]}`,
-			KeyPackages{[]KeyPackage{{"did:plc:a", []byte{1}, "S", "00"}}, []string{"did:plc:b"}},
+			KeyPackages{[]KeyPackage{{DID: "did:plc:a", KeyPackage: []byte{1}, CipherSuite: "S", Hash: "00"}}, []string{"did:plc:b"}},
 		},
 	}
 	for _, tt := range tests {

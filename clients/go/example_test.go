@@ -2,6 +2,7 @@ package catbird_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log"
@@ -70,5 +71,50 @@ func ExampleError() {
 		fmt.Println("the commit may have been stored: send the same request again later")
 	default:
 		log.Fatal(err)
+	}
+}
+
+// Receive every message once and in order, also after a restart of the program.
+func ExampleCaller_Subscribe() {
+	var caller *catbird.Caller              // from Client.As
+	known := map[string]int64{"0a1b2c": 41} // the last seq that the program has stored
+
+	err := caller.Subscribe(context.Background(), known, func(e catbird.Event) error {
+		switch e.Kind {
+		case catbird.EventMessage:
+			fmt.Println("decrypt and store", e.ConvoID, e.Message.Seq, *e.Message.Ciphertext)
+		case catbird.EventWelcome:
+			fmt.Println("call GetWelcome, and AcceptConvo to receive the messages of", e.ConvoID)
+		}
+		return nil
+	})
+	log.Fatal(err)
+}
+
+// Register a new device, and join one of the account's conversations by an external commit.
+func Example_newDevice() {
+	var tokens catbird.TokenSource          // from the account's PDS
+	var keyPackages []catbird.NewKeyPackage // from the MLS library, as is join
+	join := func(groupInfo []byte) (commit, nextGroupInfo []byte) { return nil, nil }
+
+	client, err := catbird.New(catbird.Config{BaseURLs: []string{"https://chat.example.org"}, Token: tokens, DeviceID: "laptop"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+	ctx, bob := context.Background(), client.As("did:plc:bob222222222222222222222")
+
+	// Replace the key packages of an earlier installation: their private keys are lost.
+	if _, err := bob.PublishKeyPackages(ctx, keyPackages, true); err != nil {
+		log.Fatal(err)
+	}
+	info, err := bob.GetGroupInfo(ctx, "0a1b2c")
+	if err != nil {
+		log.Fatal(err)
+	}
+	commit, next := join(info.GroupInfo)
+	_, err = bob.Commit(ctx, catbird.SubmitCommit{ConvoID: "0a1b2c", Commit: commit, GroupInfo: next, IdempotencyKey: rand.Text()})
+	if err != nil {
+		log.Fatal(err) // after EpochMismatch, start again with GetGroupInfo
 	}
 }
