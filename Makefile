@@ -95,6 +95,13 @@ cover: ## Measure the test coverage of all packages
 	$(SERVERS) $(TEST) -coverpkg=./... -coverprofile=coverage.out ./...
 	@go tool cover -func=coverage.out | tail -n 1
 
+.PHONY: api test-lexicons
+api: ## Generate the lexicons, docs/openapi.yaml and the tables in docs/api.md from the router's endpoints
+	go run ./tools/apigen
+
+test-lexicons: ## Check that the AT Protocol's generators for TypeScript and Go accept the lexicons (needs npm)
+	sh tools/apigen/test-lexicons.sh
+
 chart: ## Generate the plain manifests and the chart's table of values from charts/catbird
 	cd charts/test && go run ./cmd/generate
 

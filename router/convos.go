@@ -16,16 +16,16 @@ type metadataInput struct {
 }
 
 type createConvoInput struct {
-	GroupID          string         `json:"groupId" xrpc:"required"`
-	CipherSuite      string         `json:"cipherSuite" xrpc:"required"`
-	InitialMembers   []string       `json:"initialMembers"`
-	Welcome          xrpc.Base64    `json:"welcomeMessage"`
-	KeyPackageHashes []hashInput    `json:"keyPackageHashes"`
-	Commit           xrpc.Base64    `json:"commit"`
-	GroupInfo        xrpc.Base64    `json:"groupInfo"`
-	CurrentEpoch     int64          `json:"currentEpoch"`
-	Metadata         *metadataInput `json:"metadata"`
-	IdempotencyKey   string         `json:"idempotencyKey"`
+	GroupID          string          `json:"groupId" xrpc:"required"`
+	CipherSuite      string          `json:"cipherSuite" xrpc:"required"`
+	InitialMembers   []string        `json:"initialMembers"`
+	Welcome          xrpc.Base64     `json:"welcomeMessage"`
+	KeyPackageHashes []keyPackageRef `json:"keyPackageHashes"`
+	Commit           xrpc.Base64     `json:"commit"`
+	GroupInfo        xrpc.Base64     `json:"groupInfo"`
+	CurrentEpoch     int64           `json:"currentEpoch"`
+	Metadata         *metadataInput  `json:"metadata"`
+	IdempotencyKey   string          `json:"idempotencyKey"`
 }
 
 // createConvo creates a conversation. The response, a convoView, is stored with it, so

@@ -16,7 +16,7 @@
 //
 // Write a function with an input struct and an output struct, as in messages.go,
 // and add one line to the table in endpoint.go. Then describe the endpoint in
-// docs/openapi.yaml and docs/api.md: tests compare both with the structs.
+// tools/apigen/descriptions.go, and run make api.
 //
 // The package contains no SQL and does not depend on where a conversation is
 // processed. Changes and epoch queries go to the [Dispatcher], which finds the

@@ -13,8 +13,7 @@ import (
 // Prefix is the common prefix of all method names (NSIDs) of the API.
 const Prefix = "blue.catbird.mls."
 
-// endpoints returns the table of all endpoints. To add one, write its function and
-// add a line here.
+// endpoints returns the table of all endpoints. After a change, run make api.
 func endpoints() []endpoint {
 	return []endpoint{
 		procedure("createSession", maxBodyDefault, (*Router).createSession),
@@ -53,7 +52,7 @@ type endpoint struct {
 	op            conversation.Op // the name in logs and metrics
 	method        string          // HTTP method
 	maxBody       int64           // bytes
-	input, output reflect.Type    // compared with the API's documentation by tests
+	input, output reflect.Type    // for Describe
 	// serve decodes the input and calls the endpoint's function.
 	serve func(rt *Router, r *request) (output any, err error)
 }

@@ -6,14 +6,14 @@ import (
 )
 
 type addMembersInput struct {
-	ConvoID          string      `json:"convoId" xrpc:"required"`
-	DIDList          []string    `json:"didList" xrpc:"required"`
-	Commit           xrpc.Base64 `json:"commit"`
-	Welcome          xrpc.Base64 `json:"welcomeMessage"`
-	KeyPackageHashes []hashInput `json:"keyPackageHashes"`
-	GroupInfo        xrpc.Base64 `json:"groupInfo"`
-	IdempotencyKey   string      `json:"idempotencyKey"`
-	ExpectedEpoch    *int64      `json:"expectedEpoch"`
+	ConvoID          string          `json:"convoId" xrpc:"required"`
+	DIDList          []string        `json:"didList" xrpc:"required"`
+	Commit           xrpc.Base64     `json:"commit"`
+	Welcome          xrpc.Base64     `json:"welcomeMessage"`
+	KeyPackageHashes []keyPackageRef `json:"keyPackageHashes"`
+	GroupInfo        xrpc.Base64     `json:"groupInfo"`
+	IdempotencyKey   string          `json:"idempotencyKey"`
+	ExpectedEpoch    *int64          `json:"expectedEpoch"`
 }
 
 // addMembers adds members to a conversation.

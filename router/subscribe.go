@@ -158,7 +158,8 @@ type sendEphemeralInput struct {
 type sendEphemeralOutput struct{}
 
 const (
-	maxEphemeral = 4 << 10 // bytes
+	// MaxEphemeral is the maximum size of a payload of sendEphemeral, in bytes.
+	MaxEphemeral = 4 << 10
 	// An account may send ephemeralRate payloads a second, and ephemeralBurst at once.
 	ephemeralRate  = 5
 	ephemeralBurst = 20
@@ -171,8 +172,8 @@ func (rt *Router) sendEphemeral(r *request, in *sendEphemeralInput) (sendEphemer
 	if err != nil {
 		return sendEphemeralOutput{}, err
 	}
-	if len(in.Payload) > maxEphemeral {
-		return sendEphemeralOutput{}, conversation.NewError(conversation.MessageTooLarge, "payload: more than %d bytes", maxEphemeral)
+	if len(in.Payload) > MaxEphemeral {
+		return sendEphemeralOutput{}, conversation.NewError(conversation.MessageTooLarge, "payload: more than %d bytes", MaxEphemeral)
 	}
 	if quota := rt.ephemeral.Take(conversation.Account(r.caller)); !quota.OK {
 		return sendEphemeralOutput{}, rateLimitError(r, quota)

@@ -120,15 +120,15 @@ func responseSize(messages []persistence.Message) (n int64) {
 	return n
 }
 
-// hashInput identifies a key package.
-type hashInput struct {
+// keyPackageRef identifies a key package.
+type keyPackageRef struct {
 	DID  string `json:"did" xrpc:"required"`
 	Hash string `json:"hash" xrpc:"required"`
 }
 
 // keyPackageRefs converts the hashes of an input. A hash that is not hexadecimal becomes
 // nil, which the command's Validate rejects because of its length.
-func keyPackageRefs(in []hashInput) []conversation.KeyPackageRef {
+func keyPackageRefs(in []keyPackageRef) []conversation.KeyPackageRef {
 	var out []conversation.KeyPackageRef
 	for _, h := range in {
 		hash, err := hex.DecodeString(h.Hash)

@@ -11,7 +11,7 @@ type getWelcomeInput struct {
 	DeviceID string `json:"deviceId"`
 }
 
-type getWelcomeOutput struct {
+type welcomeView struct {
 	ConvoID string `json:"convoId"`
 	Welcome []byte `json:"welcome"` // encoded as base64
 	Epoch   int64  `json:"epoch"`
@@ -19,22 +19,22 @@ type getWelcomeOutput struct {
 }
 
 // getWelcome returns a device's newest MLS Welcome message.
-func (rt *Router) getWelcome(r *request, in *getWelcomeInput) (getWelcomeOutput, error) {
+func (rt *Router) getWelcome(r *request, in *getWelcomeInput) (welcomeView, error) {
 	convo, err := r.setConvo(in.ConvoID)
 	if err != nil {
-		return getWelcomeOutput{}, err
+		return welcomeView{}, err
 	}
 	if err := conversation.CheckDeviceID(in.DeviceID); err != nil {
-		return getWelcomeOutput{}, err
+		return welcomeView{}, err
 	}
 	w, err := rt.config.Store.Welcome(r.ctx, convo, r.caller, in.DeviceID)
 	if err != nil {
-		return getWelcomeOutput{}, err
+		return welcomeView{}, err
 	}
 	if err := rt.inFlight.reserve(r, int64(len(w.Data))*responseCopies); err != nil {
-		return getWelcomeOutput{}, err
+		return welcomeView{}, err
 	}
-	return getWelcomeOutput{ConvoID: convo, Welcome: notNil(w.Data), Epoch: w.Epoch, Seq: w.Seq}, nil
+	return welcomeView{ConvoID: convo, Welcome: notNil(w.Data), Epoch: w.Epoch, Seq: w.Seq}, nil
 }
 
 type getWelcomesInput struct {
@@ -44,8 +44,8 @@ type getWelcomesInput struct {
 }
 
 type getWelcomesOutput struct {
-	Welcomes []getWelcomeOutput `json:"welcomes"`
-	Cursor   string             `json:"cursor,omitempty"`
+	Welcomes []welcomeView `json:"welcomes"`
+	Cursor   string        `json:"cursor,omitempty"`
 }
 
 // getWelcomes returns a page of a device's pending welcomes.
@@ -61,7 +61,7 @@ func (rt *Router) getWelcomes(r *request, in *getWelcomesInput) (getWelcomesOutp
 	if err != nil {
 		return getWelcomesOutput{}, err
 	}
-	out, size := getWelcomesOutput{Welcomes: []getWelcomeOutput{}}, 0
+	out, size := getWelcomesOutput{Welcomes: []welcomeView{}}, 0
 	for i, convo := range convos {
 		if i == limit || size >= conversation.MaxWelcome {
 			out.Cursor = convos[i-1]

@@ -1,0 +1,198 @@
+package main
+
+import (
+	"fmt"
+
+	"catbird/conversation"
+	"catbird/router"
+)
+
+// Lists of errors. The router's tests fail if a method returns an error that it does not list.
+const (
+	commonErrors = "InvalidRequest AuthenticationRequired InvalidToken ExpiredToken ReplayDetected " +
+		"RateLimitExceeded InternalServerError Overloaded Unavailable Draining"
+	procedureErrors = "MessageTooLarge OutcomeUnknown"
+
+	memberErrors  = "ConvoNotFound NotMember"
+	actorErrors   = memberErrors + " MailboxFull"
+	changeErrors  = actorErrors + " ConvoReplaced IdempotencyConflict"
+	commitErrors  = changeErrors + " EpochMismatch InvalidCommit"
+	addErrors     = "TooManyMembers KeyPackageNotFound KeyPackageLimit"
+	publishErrors = "InvalidCipherSuite InvalidKeyPackage ExpirationTooFar TooManyKeyPackages TooManyDevices IdempotencyConflict"
+)
+
+var methods = map[string]struct{ text, errors string }{
+	"createSession": {"Exchanges a service token for an access token. An account keeps its newest 100 sessions.", ""},
+	"deleteSession": {"Ends this session, on all nodes within a minute. With a service token, ends all sessions of the account.", ""},
+	"createConvo": {
+		"Creates a conversation. If its MLS group is already at epoch 1, send `commit` or `currentEpoch`.",
+		addErrors + " ConvoAlreadyExists InvalidCipherSuite InvalidCommit IdempotencyConflict",
+	},
+	"addMembers":  {"Adds accounts.", commitErrors + " AlreadyMember " + addErrors},
+	"leaveConvo":  {"Removes `targetDid`, or the caller.", commitErrors + " TargetNotMember NotAuthorized"},
+	"commit":      {"Stores a commit that adds or removes no account.", commitErrors},
+	"sendMessage": {"Appends an application message or a proposal.", commitErrors},
+	"getMessages": {
+		"Returns the log, oldest first: after `sinceSeq`, or the newest page. Marks the conversation as read unless `markRead` is false.",
+		memberErrors + " InvalidCursor",
+	},
+	"updateRead":         {"Marks messages up to `seq` as read.", memberErrors},
+	"getEpoch":           {"Returns the current epoch.", actorErrors},
+	"getCommits":         {fmt.Sprintf("Returns the commits that started these epochs, at most %d.", conversation.MaxCommits), memberErrors + " InvalidEpochRange"},
+	"getConvos":          {"Lists your conversations, last active first. `members=false` is several times faster.", "InvalidCursor"},
+	"getWelcome":         {"Returns a device's newest unconfirmed welcome.", memberErrors + " WelcomeNotFound"},
+	"getWelcomes":        {"Lists a device's unconfirmed welcomes.", "InvalidCursor"},
+	"confirmWelcome":     {"Reports whether joining succeeded. If not, the welcome stays available.", memberErrors + " WelcomeNotFound"},
+	"publishKeyPackage":  {"Stores one key package of the device `\"\"`.", publishErrors},
+	"publishKeyPackages": {"Registers a device and stores key packages.", publishErrors},
+	"getKeyPackages":     {"Returns one random key package per device and cipher suite.", "InvalidCipherSuite TooManyDids"},
+	"listKeyPackages":    {"Lists a device's unused key packages.", ""},
+	"getDevices":         {"Lists your devices.", ""},
+	"removeDevice":       {"Deletes a device with its key packages, welcomes and sessions.", ""},
+	"getMembers":         {"Lists members with their devices.", memberErrors},
+	"getGroupInfo":       {"Returns the current epoch's GroupInfo.", memberErrors + " GroupInfoNotFound"},
+	"acceptConvo":        {"Accepts an invitation.", memberErrors},
+	"replaceConvo":       {"Makes a conversation read-only and names its successor.", changeErrors + " NotAuthorized"},
+	"sendEphemeral":      {"Sends an encrypted payload to connected members without storing it. An account can send 5 a second, 20 at once.", actorErrors},
+	"subscribeEvents":    {"Streams the events of your conversations over a WebSocket with the subprotocol xrpc.v1.json.", ""},
+}
+
+const frameText = "Each text frame is a JSON object with the `$type` message and the event in `payload`."
+
+var events = map[string]string{
+	"#ready":     "The subscription is active.",
+	"#message":   "A new message or commit, without `ciphertext` above 64 KiB.",
+	"#changed":   "Messages up to `lastSeq` were not sent.",
+	"#convo":     "Members, devices or other properties changed, or you were removed. Call getConvos and getMembers.",
+	"#welcome":   "You were added. Call getWelcome.",
+	"#read":      "One of your devices read up to `seq`.",
+	"#ephemeral": "From sendEphemeral, such as a typing indicator.",
+	"#reconnect": "The connection closes after `afterMs` milliseconds.",
+}
+
+var errorTexts = map[string]string{
+	"InvalidRequest":         "The message names a missing or invalid field.",
+	"InvalidCursor":          "Unknown `cursor` or `sinceMessage`.",
+	"InvalidEpochRange":      "`fromEpoch` exceeds `toEpoch`.",
+	"InvalidCipherSuite":     "Unknown cipher suite.",
+	"InvalidKeyPackage":      "Empty or oversized key package.",
+	"InvalidCommit":          "Not an MLS commit of this group.",
+	"ExpirationTooFar":       fmt.Sprintf("More than %.0f days from now.", conversation.MaxKeyPackageLife.Hours()/24),
+	"TooManyMembers":         fmt.Sprintf("More than %d members, by default.", conversation.DefaultPolicy().MaxMembers),
+	"TooManyDids":            "Request fewer DIDs at once.",
+	"TooManyKeyPackages":     fmt.Sprintf("More than %d per device and cipher suite.", conversation.MaxKeyPackages),
+	"TooManyDevices":         fmt.Sprintf("More than %d per account.", conversation.MaxDevices),
+	"AuthenticationRequired": "The token is missing.",
+	"InvalidToken":           "Wrong format, signature or claims.",
+	"ExpiredToken":           "The token or session has ended.",
+	"ReplayDetected":         "The service token was used before.",
+	"NotMember":              "You are not a member.",
+	"NotAuthorized":          "Only the creator can do this.",
+	"ConvoNotFound":          "Unknown conversation.",
+	"WelcomeNotFound":        "The device has no welcome.",
+	"KeyPackageNotFound":     "A key package is used or expired.",
+	"GroupInfoNotFound":      "The last commit had no `groupInfo`.",
+	"MethodNotFound":         "Unknown method.",
+	"EpochMismatch":          "Another commit came first.",
+	"AlreadyMember":          "An account is already a member.",
+	"TargetNotMember":        "`targetDid` is not a member.",
+	"ConvoAlreadyExists":     "The group id is taken.",
+	"ConvoReplaced":          "The conversation is read-only.",
+	"IdempotencyConflict":    "The key was used with another body.",
+	"MessageTooLarge":        "Oversized field or body.",
+	"RateLimitExceeded":      "Too many requests.",
+	"KeyPackageLimit":        "You reached the daily limit for an account.",
+	"InternalServerError":    "A bug in the service.",
+	"MailboxFull":            "The conversation is overloaded.",
+	"Overloaded":             "Too many requests in progress.",
+	"Unavailable":            "The database is unreachable.",
+	"Draining":               "The node is shutting down.",
+	"OutcomeUnknown":         "The change may have been stored.",
+}
+
+// DIDs are plain strings, because the Lexicon format did rejects members such as did:plc:abc#phone.
+const didPattern = "^did:[!-~]+$"
+
+// fields describes fields by "owner.name", where the owner is a method, an event or a Go type, or
+// by ".name" for all other owners.
+var fields = map[string]field{
+	".accepted":         {text: "False from being added by another account until acceptConvo or your first message."},
+	".accessToken":      {text: "A bearer token for all methods."},
+	".addedBy":          {text: "The DID that added this member, if known."},
+	".available":        {text: "Unused key packages, without the last resort."},
+	".cipherSuite":      {values: keys(conversation.CipherSuites)},
+	".ciphertext":       {text: "An MLS message.", max: conversation.MaxMessage},
+	".commit":           {text: "An MLS commit, created at the current epoch.", max: conversation.MaxCommit},
+	".convoId":          {text: "The MLS group id in lower-case hexadecimal.", max: 2 * conversation.MaxGroupID, pattern: "^[!-~]+$"},
+	".cursor":           {text: "Continues after a page. The last page has none."},
+	".description":      {text: "Not encrypted.", max: conversation.MaxDescription},
+	".deviceId":         {text: "Chosen by the client: letters, digits and -._~. The default device has the empty id.", max: conversation.MaxDeviceID, pattern: "^[A-Za-z0-9._~-]*$"},
+	".did":              {max: conversation.MaxDID, pattern: didPattern},
+	".didList":          {text: "The DIDs to add.", min: 1, max: conversation.MaxAddMembers},
+	".dids":             {min: 1, max: conversation.MaxKeyPackageDIDs},
+	".embedType":        {text: "Not encrypted.", max: conversation.MaxEmbedType},
+	".embedUri":         {text: "Not encrypted.", max: conversation.MaxEmbedURI},
+	".errorDetails":     {text: "Why joining failed. Not stored."},
+	".expectedEpoch":    {text: "The epoch at which the change was created. By default, the epoch in the commit's MLS header."},
+	".expires":          {text: "At most 90 days after publication, which is also the default."},
+	".groupId":          {text: "The MLS group id in hexadecimal. In lower case, it is the conversation's id.", max: conversation.MaxGroupID, pattern: "^([0-9a-fA-F]{2})+$"},
+	".groupInfo":        {text: "The MLS GroupInfo after the commit, with the extensions ratchet_tree and external_pub.", max: conversation.MaxGroupInfo},
+	".hash":             {text: "SHA-256 of the key package, in hexadecimal.", pattern: "^[0-9a-fA-F]{64}$"},
+	".idempotencyKey":   {text: "For 24 hours, a retry with this key does not repeat the change.", max: conversation.MaxIdempotencyKey},
+	".initialMembers":   {text: "The DIDs of the members besides the caller.", max: conversation.MaxInitialMembers},
+	".keyPackage":       {text: "An MLS key package.", max: conversation.MaxKeyPackage},
+	".keyPackageHash":   {text: "SHA-256 of the key package, in hexadecimal."},
+	".keyPackageHashes": {text: "The key packages that the commit uses, of added accounts and of the caller. Their devices receive the welcome.", max: conversation.MaxKeyPackageHashes},
+	".lastResort":       {text: "A last resort is offered when no other key package is left, and is never used up."},
+	".lastSeq":          {text: "The seq of the newest entry that you can read."},
+	".limit":            {min: 1, max: conversation.MaxPage, fallback: conversation.DefaultPage},
+	".markRead":         {text: "False leaves the unread count as it is; see updateRead.", fallback: true},
+	".messageType":      {values: []string{string(conversation.KindApp), string(conversation.KindCommit)}},
+	".missing":          {text: "The DIDs without key packages."},
+	".msgId":            {text: "The client's id of the message, and the default idempotencyKey.", max: conversation.MaxClientID},
+	".name":             {text: "Not encrypted.", max: conversation.MaxName},
+	".newConvoId":       {text: "A conversation that the caller created, that was not replaced, and that replaces no other."},
+	".payload":          {text: "Encrypted by the client.", max: router.MaxEphemeral},
+	".replace":          {text: "Deletes the device's other key packages."},
+	".replacedBy":       {text: "The id of the successor. This conversation is read-only."},
+	".replaces":         {text: "The id of the predecessor."},
+	".sender":           {text: "A DID. Empty if the sender is unknown."},
+	".senderDid":        {text: "Must be the caller."},
+	".seq":              {text: "A position in the log, which numbers messages and commits together from 1."},
+	".sinceMessage":     {text: "Starts after the message with this id."},
+	".sinceSeq":         {text: "Starts after this seq. Use at most one of sinceSeq, sinceMessage and cursor."},
+	".targetDid":        {text: "By default, the caller.", max: conversation.MaxDID, pattern: didPattern},
+	".toEpoch":          {text: "By default, the current epoch."},
+	".unreadCount":      {text: "Unread messages of others, also before the conversation is accepted."},
+	".welcomeMessage":   {text: "The MLS Welcome for the added devices.", max: conversation.MaxWelcome},
+	".welcomePending":   {text: "Whether any of your devices has an unconfirmed welcome."},
+
+	"commitView.epoch":         {text: "The epoch that the commit started."},
+	"convoView.members":        {text: "Missing if getConvos was called with members=false."},
+	"createConvo.currentEpoch": {text: "1 if the creator has already committed the initial members.", max: 1},
+	"getConvos.accepted":       {text: "Returns only accepted conversations, or only invitations. By default, both."},
+	"getConvos.members":        {text: "False leaves out the lists of members.", fallback: true},
+	"messageView.epoch":        {text: "For a commit, the epoch that it started."},
+	"missedCommits.commits":    {text: fmt.Sprintf("With EpochMismatch: the missed commits, at most %d and %d MiB.", conversation.MaxMissedCommits, conversation.MaxMissedBytes>>20)},
+	"missedCommits.more":       {text: "With EpochMismatch: getCommits returns further commits."},
+	"sendMessage.epoch":        {text: "The epoch in which the message was encrypted. It must be the current one."},
+	"supplyView.lastResort":    {text: "Whether the device has a last resort."},
+	"updateRead.seq":           {text: "A lower value than before has no effect. A value beyond the log means its end."},
+	"welcomeView.epoch":        {text: "The epoch at which the device joins."},
+	"welcomeView.seq":          {text: "The seq of the commit that added the device."},
+}
+
+// deviceRecord is stored in the account's repository, not in Catbird.
+var deviceRecord = lexicon{
+	Type:        "record",
+	Description: "Declares an MLS device of this account, so that other clients can verify its leaves. The record key is the deviceId.",
+	Key:         "any",
+	Record: &lexicon{
+		Type:     "object",
+		Required: []string{"signatureKey", "createdAt"},
+		Properties: map[string]*lexicon{
+			"signatureKey": {Type: "bytes", Description: "The public signature key in the device's MLS leaf nodes."},
+			"createdAt":    {Type: "string", Format: "datetime"},
+		},
+	},
+}
