@@ -76,6 +76,12 @@ var errorTests = map[conversation.Code]errorTest{
 		},
 		call: posting(bob, "publishKeyPackage", obj{"keyPackage": base64Of("one more"), "cipherSuite": suite}),
 	},
+	conversation.TooManyDevices: {call: func(e *env) response {
+		for _, device := range numbered(conversation.MaxDevices) {
+			e.publish(bob, device).want(e.t, "")
+		}
+		return e.publish(bob, "another")
+	}},
 
 	conversation.AuthenticationRequired: {call: gettingEpoch("", group)},
 	conversation.InvalidToken: {call: func(e *env) response {
@@ -96,12 +102,18 @@ var errorTests = map[conversation.Code]errorTest{
 	conversation.ConvoNotFound:      {call: gettingEpoch(alice, group)},
 	conversation.WelcomeNotFound:    {setUp: twoMembers, call: func(e *env) response { return e.get(bob, "getWelcome", "convoId", group) }},
 	conversation.KeyPackageNotFound: {setUp: twoMembers, call: posting(alice, "addMembers", obj{"convoId": group, "didList": []string{carol}, "keyPackageHashes": []obj{{"did": carol, "hash": hashOf("x")}}})},
+	conversation.GroupInfoNotFound:  {setUp: twoMembers, call: func(e *env) response { return e.get(bob, "getGroupInfo", "convoId", group) }},
 	conversation.MethodNotFound:     {call: posting(alice, "deleteEverything", obj{})},
 
 	conversation.EpochMismatch:      {setUp: twoMembers, call: func(e *env) response { return e.send(alice, 1, "x") }},
 	conversation.AlreadyMember:      {setUp: twoMembers, call: posting(alice, "addMembers", obj{"convoId": group, "didList": []string{bob}})},
 	conversation.TargetNotMember:    {setUp: twoMembers, call: posting(alice, "leaveConvo", obj{"convoId": group, "targetDid": carol})},
 	conversation.ConvoAlreadyExists: {setUp: twoMembers, call: posting(carol, "createConvo", obj{"groupId": strings.ToUpper(group), "cipherSuite": suite})},
+	conversation.ConvoReplaced: {setUp: twoMembers, call: func(e *env) response {
+		e.invite("aa", "w").want(e.t, "")
+		e.post(alice, "replaceConvo", obj{"convoId": group, "newConvoId": "aa"}).want(e.t, "")
+		return e.send(bob, 0, "x")
+	}},
 	conversation.IdempotencyConflict: {
 		setUp: func(e *env) {
 			e.convo(bob)
@@ -271,6 +283,26 @@ func TestInvalidInputErrorsNameTheField(t *testing.T) {
 		{"publishKeyPackage", obj{"keyPackage": "*", "cipherSuite": suite}, "keyPackage"},
 		{"publishKeyPackage", obj{"keyPackage": "AQ==", "cipherSuite": suite, "expires": "soon"}, "expires"},
 		{"publishKeyPackage", obj{"keyPackage": "AQ==", "cipherSuite": suite, "expires": "2020-01-01T00:00:00Z"}, "expires"},
+		{"publishKeyPackages", obj{}, "keyPackages"},
+		{"publishKeyPackages", obj{"keyPackages": []obj{{"keyPackage": "AQ=="}}}, "keyPackages[0].cipherSuite"},
+		{"publishKeyPackages", obj{"keyPackages": keyPackages("last 1", "last 2")}, "keyPackages"},
+		{"publishKeyPackages", obj{"keyPackages": keyPackages("k"), "deviceId": strings.Repeat("x", 65)}, "deviceId"},
+		{"createSession", obj{"deviceId": "a#b"}, "deviceId"},
+		{"confirmWelcome", obj{"convoId": group, "success": true, "deviceId": "a/b"}, "deviceId"},
+		{"removeDevice", obj{}, "deviceId"},
+		{"removeDevice", obj{"deviceId": "é"}, "deviceId"},
+		{"addMembers", add("groupInfo", "AQ=="), "groupInfo"},
+		{"acceptConvo", obj{"convoId": "a b"}, "convoId"},
+		{"replaceConvo", obj{"convoId": group, "newConvoId": "a b"}, "newConvoId"},
+		{"replaceConvo", obj{"convoId": group, "newConvoId": "aa", "idempotencyKey": long}, "idempotencyKey"},
+		{"listKeyPackages", []string{"deviceId", "a b"}, "deviceId"},
+		{"getWelcome", []string{"convoId", group, "deviceId", "a b"}, "deviceId"},
+		{"getWelcomes", []string{"deviceId", "a b"}, "deviceId"},
+		{"getWelcomes", []string{"limit", "0"}, "limit"},
+		{"getWelcomes", []string{"limit", "101"}, "limit"},
+		{"getMembers", []string{}, "convoId"},
+		{"getGroupInfo", []string{}, "convoId"},
+		{"getConvos", []string{"accepted", "yes"}, "accepted"},
 		{"getMessages", []string{}, "convoId"},
 		{"getMessages", []string{"convoId", group, "limit", "0"}, "limit"},
 		{"getMessages", []string{"convoId", group, "limit", "101"}, "limit"},

@@ -71,11 +71,11 @@ func (s fakeStore) Create(ctx context.Context, r persistence.CreateRequest) ([]b
 	return s.Store.Create(ctx, r)
 }
 
-func (s fakeStore) PublishKeyPackage(ctx context.Context, r *conversation.Request, k persistence.KeyPackage, max int) error {
+func (s fakeStore) PublishKeyPackages(ctx context.Context, p persistence.Publication) (persistence.DeviceChange, error) {
 	if s.publish != nil {
-		return s.publish()
+		return persistence.DeviceChange{}, s.publish()
 	}
-	return s.Store.PublishKeyPackage(ctx, r, k, max)
+	return s.Store.PublishKeyPackages(ctx, p)
 }
 
 // fakeVerifier accepts any token and uses it as the caller.

@@ -329,7 +329,7 @@ func TestKeyPackages(t *testing.T) {
 			t.Errorf("response %s", a.raw)
 		}
 	}
-	find := func(want ...string) {
+	find := func(oneOf ...string) {
 		t.Helper()
 		a := e.get(alice, "getKeyPackages", "dids", bob, "dids", carol, "dids", bob, "cipherSuite", suite).want(t, "")
 		var got []string
@@ -340,10 +340,11 @@ func TestKeyPackages(t *testing.T) {
 				t.Errorf("key package %v", k)
 			}
 		}
-		if missing := a.body["missing"].([]any); !slices.Equal(got, want) || !slices.Equal(missing, []any{carol}) {
-			t.Errorf("got %v, missing %v; want %v, missing carol", got, missing, want)
+		if missing := a.body["missing"].([]any); len(got) != 1 || !slices.Contains(oneOf, got[0]) || !slices.Equal(missing, []any{carol}) {
+			t.Errorf("got %v, missing %v; want one of %v, missing carol", got, missing, oneOf)
 		}
 	}
+	e.get(bob, "listKeyPackages").wantEach(t, "keyPackages", "keyPackageHash", hashOf("k1"), hashOf("k2"))
 	find("k1", "k2")
 	e.convo()
 	add := obj{"convoId": group, "didList": []string{bob}, "keyPackageHashes": []obj{{"did": bob, "hash": hashOf("k1")}}}

@@ -172,7 +172,11 @@ func (e *env) serve(r *http.Request) response {
 	e.t.Helper()
 	rec := httptest.NewRecorder()
 	e.rt.ServeHTTP(rec, r)
-	return readResponse(e.t, rec.Result())
+	a := readResponse(e.t, rec.Result())
+	if endpoint := e.rt.endpoints[r.URL.Path]; endpoint != nil && a.code() != "" {
+		checkErrorIsDocumented(e.t, endpoint.name, a.code())
+	}
+	return a
 }
 
 func readResponse(t testing.TB, resp *http.Response) response {

@@ -12,6 +12,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"catbird/conversation"
+	"catbird/events"
 )
 
 // dial opens the WebSocket of subscribeEvents with the given headers.
@@ -52,7 +53,7 @@ func TestSubscribeEvents(t *testing.T) {
 				t.Errorf("subprotocol %q", ws.Subprotocol())
 			}
 			_, text, err := ws.ReadMessage()
-			if want := `{"$type":"ready","payload":{"$type":"` + Prefix + `subscribeEvents#ready"}}`; err != nil || string(text) != want {
+			if want := `{"$type":"message","payload":{"$type":"` + Prefix + `subscribeEvents#ready"}}`; err != nil || string(text) != want {
 				t.Errorf("received %s, %v; want %s", text, err, want)
 			}
 			for _, line := range e.logs.lines(t, "request") {
@@ -78,5 +79,15 @@ func TestSubscribeEventsRefused(t *testing.T) {
 	var body errorBody
 	if err := json.Unmarshal(w.Body.Bytes(), &body); err != nil || w.Code != http.StatusBadRequest || body.Error != conversation.InvalidRequest {
 		t.Errorf("without a WebSocket: %d %s", w.Code, w.Body)
+	}
+}
+
+func TestEveryEventHasTheSameEnvelope(t *testing.T) {
+	t.Parallel()
+	for _, e := range Describe().Events {
+		got := string(EncodeEvent(events.Event{Kind: events.Kind(e.Name), Row: &conversation.Row{}}))
+		if want := `{"$type":"message","payload":{"$type":"` + Prefix + "subscribeEvents#" + e.Name + `"`; !strings.Contains(got, want) {
+			t.Errorf("got %q, want %s", got, want)
+		}
 	}
 }
