@@ -175,6 +175,11 @@ func (rt *Router) replaceConvo(r *request, in *replaceConvoInput) (replaceConvoO
 // checkSuccessor checks that the caller has created successor, and that it is not linked with
 // another conversation than convo.
 func (rt *Router) checkSuccessor(r *request, convo, successor string) error {
+	// As for every change, NotMember and ConvoReplaced come before other errors. A replacement
+	// is permanent, so the command itself returns ConvoReplaced.
+	if old, err := rt.config.Store.Convo(r.ctx, convo, r.caller); err != nil || old.ReplacedBy != "" {
+		return err
+	}
 	v, err := rt.config.Store.Convo(r.ctx, successor, r.caller)
 	if err != nil && conversation.CodeOf(err) != conversation.NotMember {
 		return err

@@ -85,6 +85,7 @@ func TestReplaceConvo(t *testing.T) {
 		want                                conversation.Code
 	}{
 		{"by a stranger", carol, group, "c1", "", conversation.NotMember},
+		{"membership before the successor", carol, group, "ff", "", conversation.NotMember},
 		{"by a member who cannot remove others", bob, group, "b1", "", conversation.NotAuthorized},
 		{"unknown conversation", alice, "ff", "a1", "", conversation.ConvoNotFound},
 		{"unknown successor", alice, group, "ff", "", conversation.ConvoNotFound},
@@ -96,6 +97,7 @@ func TestReplaceConvo(t *testing.T) {
 		{"retry", alice, group, "a1", "k", ""},
 		{"reused key", alice, group, "a2", "k", conversation.IdempotencyConflict},
 		{"second call", alice, group, "a2", "", conversation.ConvoReplaced},
+		{"replacement before the successor", alice, group, "ff", "", conversation.ConvoReplaced},
 		{"cycle", alice, "a1", group, "", conversation.InvalidRequest},
 		{"second predecessor", alice, "a2", "a1", "", conversation.InvalidRequest},
 		{"chain", alice, "a1", "a2", "", ""},
@@ -112,5 +114,6 @@ func TestReplaceConvo(t *testing.T) {
 		e.post(alice, method, obj{"convoId": group, "commit": base64Of("c"), "didList": []string{carol}, "targetDid": bob}).want(t, conversation.ConvoReplaced)
 	}
 	e.get(bob, "getMessages", "convoId", group).want(t, "")
-	e.post(bob, "leaveConvo", obj{"convoId": group}).want(t, "")
+	e.post(alice, "leaveConvo", obj{"convoId": group}).want(t, "")
+	e.post(alice, "replaceConvo", obj{"convoId": group, "newConvoId": "a1", "idempotencyKey": "k"}).want(t, "") // a late retry
 }
