@@ -43,19 +43,22 @@ type publisher struct {
 	wake  chan struct{} // has a buffer of 1
 }
 
-// add never blocks.
-func (p *publisher) add(n notification) {
-	size := n.size()
+// add never blocks. Notifications that are added together are sent together.
+func (p *publisher) add(all ...notification) {
+	size := 0
+	for i := range all {
+		size += all[i].size()
+	}
 	p.mu.Lock()
 	if len(p.queue) >= maxQueued || p.bytes+size > maxQueuedBytes {
 		p.lost = true
 		p.mu.Unlock()
-		p.metrics.lost.Inc()
+		p.metrics.lost.Add(float64(len(all)))
 		return
 	}
-	p.queue = append(p.queue, n)
+	p.queue = append(p.queue, all...)
 	p.bytes += size
-	first := len(p.queue) == 1
+	first := len(p.queue) == len(all)
 	p.mu.Unlock()
 	if first {
 		select {
@@ -70,7 +73,7 @@ func (p *publisher) take() (queue []notification, lost bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	queue, lost = p.queue, p.lost
-	p.queue, p.bytes, p.lost = make([]notification, 0, min(len(queue), publishBatch)), 0, false
+	p.queue, p.bytes, p.lost = nil, 0, false
 	return queue, lost
 }
 

@@ -28,11 +28,13 @@ func NewStore(s persistence.Store, hub *Hub) *Store { return &Store{Store: s, hu
 // Append implements [persistence.Appends].
 func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	outcomes, err := s.Store.Append(ctx, batches)
+	stored := make([]*conversation.WriteBatch, 0, len(outcomes))
 	for i, outcome := range outcomes {
 		if outcome == persistence.Appended {
-			s.publish(batches[i])
+			stored = append(stored, batches[i])
 		}
 	}
+	s.publish(stored...)
 	return outcomes, err
 }
 
@@ -166,9 +168,20 @@ func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64
 	return err
 }
 
-// publish publishes a stored write: to the members, and to the accounts that have joined.
-func (s *Store) publish(wb *conversation.WriteBatch) {
-	s.hub.publisher.add(notificationOf(wb))
+// publish publishes stored writes.
+func (s *Store) publish(batches ...*conversation.WriteBatch) {
+	all := make([]notification, len(batches))
+	for i, wb := range batches {
+		all[i] = notificationOf(wb)
+	}
+	s.hub.publisher.add(all...)
+	for _, wb := range batches {
+		s.notifyOthers(wb)
+	}
+}
+
+// notifyOthers reports a write to those who do not receive the channel of its conversation.
+func (s *Store) notifyOthers(wb *conversation.WriteBatch) {
 	for i := range wb.Rows {
 		if r := &wb.Rows[i]; s.Sent != nil && r.Kind == conversation.KindApp {
 			s.Sent(wb.Convo, r.Sender, r.Seq)

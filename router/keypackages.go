@@ -83,6 +83,9 @@ func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) err
 	if err := cmp.Or(err, conversation.CheckDeviceID(in.DeviceID), rt.recheckSession(r)); err != nil {
 		return err
 	}
+	if len(in.KeyPackages) > conversation.MaxKeyPackages*2+len(conversation.CipherSuites) { // bounds the transaction
+		return conversation.NewError(conversation.TooManyKeyPackages, "keyPackages: publish the supply of at most two cipher suites at once")
+	}
 	now := rt.now()
 	p := persistence.Publication{Request: change, Device: in.DeviceID, Replace: in.Replace, Limit: conversation.MaxKeyPackages}
 	for _, k := range in.KeyPackages {

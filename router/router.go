@@ -113,6 +113,7 @@ type Router struct {
 	accountLimiter *auth.RateLimiter[string]   // nil: no limit
 	addressLimiter *auth.RateLimiter[[16]byte] // for requests without a valid token; nil: no limit
 	ephemeral      *auth.RateLimiter[string]
+	removals       *auth.RateLimiter[string] // of devices
 	metrics        *metrics
 	requestIDs     requestIDs
 	tracer         trace.Tracer // nil: no tracing
@@ -135,6 +136,7 @@ func New(c Config) (*Router, error) {
 		accountLimiter: auth.NewRateLimiter[string](c.RateLimit, c.RateBurst, c.Clock),
 		addressLimiter: auth.NewRateLimiter[[16]byte](c.RateLimit, c.RateBurst, c.Clock),
 		ephemeral:      auth.NewRateLimiter[string](ephemeralRate, ephemeralBurst, c.Clock),
+		removals:       auth.NewRateLimiter[string](removalRate, 2*conversation.MaxDevices, c.Clock),
 		requestIDs:     newRequestIDs(),
 		log:            c.Logger.With("component", "router"),
 	}

@@ -56,7 +56,7 @@ ingress:
   enabled: true
   className: nginx
   annotations:
-    nginx.ingress.kubernetes.io/proxy-body-size: 16m
+    nginx.ingress.kubernetes.io/proxy-body-size: 18m
     nginx.ingress.kubernetes.io/proxy-read-timeout: "60"
     # Retry on another node if a connection fails. nginx never retries a POST.
     nginx.ingress.kubernetes.io/proxy-next-upstream: error

@@ -218,7 +218,7 @@ ingress:
   # Create an Ingress.
   enabled: false
   className: ""
-  # Allow request bodies of 14 MiB.
+  # Allow request bodies of 18 MiB.
   annotations: {}
   # Host names. An empty string matches all.
   hosts: []

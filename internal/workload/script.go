@@ -18,7 +18,8 @@ import (
 // Names of the steps that others depend on.
 const (
 	stepPublish  = "bob publishes a key package"
-	stepFind     = "alice finds it"
+	stepDevice   = "bob adds a device"
+	stepFind     = "alice finds its key package"
 	stepCreate   = "alice creates the conversation"
 	stepAdd      = "alice adds bob"
 	stepList     = "bob finds the conversation"
@@ -29,18 +30,18 @@ const (
 	stepClose    = "alice leaves too, which closes it"
 )
 
-// maxKeyPackages is how many key packages of one DID getKeyPackages returns.
-const maxKeyPackages = 5
+// smokeDevice is the device that the script uses, so that it removes no real one.
+const smokeDevice = "catbirdctl-smoke"
 
 // script is the life of one conversation of two members. Its commits, messages
 // and key packages are random bytes, which the service must accept.
 type script struct {
 	alice, bob *catbird.Caller
 
-	id                                      string
-	welcome, keyPackage, add, message, keys []byte
+	id                                                        string
+	welcome, keyPackage, deviceKeyPackage, add, message, keys []byte
 
-	found catbird.KeyPackageHash // the key package that alice uses
+	found []catbird.KeyPackageHash // the key packages that alice uses
 	sent  catbird.SendMessage
 	first catbird.SendResult // the response to it
 }
@@ -55,17 +56,20 @@ func newScript(api *catbird.Client, alice, bob string) *script {
 		alice: api.As(alice), bob: api.As(bob),
 		id:      hex.EncodeToString(randomBytes(16)),
 		welcome: randomBytes(600), keyPackage: randomBytes(300), add: randomBytes(500), message: randomBytes(1024), keys: randomBytes(400),
+		deviceKeyPackage: randomBytes(300),
 	}
 }
 
 func (s *script) steps() []step {
 	return []step{
 		{stepPublish, "publishKeyPackage", nil, s.publish},
-		{stepFind, "getKeyPackages", []string{stepPublish}, s.find},
+		{stepDevice, "publishKeyPackages", []string{stepPublish}, s.addDevice},
+		{stepFind, "getKeyPackages", []string{stepDevice}, s.find},
 		{stepCreate, "createConvo", nil, s.create},
 		{"bob may not read it yet", "getEpoch", []string{stepCreate}, s.checkNotMember},
 		{stepAdd, "addMembers", []string{stepCreate, stepFind}, s.addBob},
 		{stepList, "getConvos", []string{stepAdd}, s.list},
+		{"his device can join", "getGroupInfo", []string{stepAdd}, s.checkJoinable},
 		{stepWelcome, "getWelcome", []string{stepAdd}, s.getWelcome},
 		{"bob confirms it", "confirmWelcome", []string{stepWelcome}, s.confirm},
 		{"bob receives live events", "subscribeEvents", []string{stepAdd}, s.receive},
@@ -77,9 +81,11 @@ func (s *script) steps() []step {
 		{"a message for an old epoch is rejected", "sendMessage", []string{stepCommit}, s.sendLate},
 		{"bob reads the commits", "getCommits", []string{stepCommit}, s.commits},
 		{"bob knows the epoch", "getEpoch", []string{stepCommit}, s.epoch},
+		{"alice replaces the conversation", "replaceConvo", []string{stepAdd}, s.replace},
 		{stepBobLeave, "leaveConvo", []string{stepAdd}, s.leave},
 		{stepClose, "leaveConvo", []string{stepBobLeave}, s.close},
 		{"alice may not read it any more", "getEpoch", []string{stepClose}, s.checkClosed},
+		{"bob removes the device", "removeDevice", []string{stepDevice}, s.removeDevice},
 		{"both end their sessions", "deleteSession", []string{stepCreate}, s.endSessions},
 	}
 }
@@ -88,26 +94,57 @@ func (s *script) publish(ctx context.Context) error {
 	return s.bob.PublishKeyPackage(ctx, catbird.PublishKeyPackage{KeyPackage: s.keyPackage, CipherSuite: suite})
 }
 
-// find looks for the new key package. If bob has too many older ones for it to be
-// returned, alice uses the first that is.
+func (s *script) addDevice(ctx context.Context) error {
+	if _, err := s.bob.PublishKeyPackages(ctx, []catbird.NewKeyPackage{{KeyPackage: s.deviceKeyPackage, CipherSuite: suite}}, true); err != nil {
+		return err
+	}
+	listed, err := s.bob.ListKeyPackages(ctx)
+	return cmp.Or(err, checkEqual("the number of key packages", len(listed), 1))
+}
+
+// find looks for the key package of the new device. Alice uses both that bob has published.
 func (s *script) find(ctx context.Context) error {
 	got, err := s.alice.GetKeyPackages(ctx, []string{s.bob.DID()}, suite)
 	if err != nil {
 		return err
 	}
+	for _, data := range [][]byte{s.deviceKeyPackage, s.keyPackage} {
+		s.found = append(s.found, catbird.KeyPackageHash{DID: s.bob.DID(), Hash: fmt.Sprintf("%x", sha256.Sum256(data))})
+	}
 	for _, k := range got.KeyPackages {
 		if sum := sha256.Sum256(k.KeyPackage); hex.EncodeToString(sum[:]) != k.Hash || k.DID != s.bob.DID() {
 			return fmt.Errorf("a key package of %s with hash %s has another hash", k.DID, k.Hash)
 		}
-		if s.found.Hash == "" || bytes.Equal(k.KeyPackage, s.keyPackage) {
-			s.found = catbird.KeyPackageHash{DID: k.DID, Hash: k.Hash}
+		if k.Hash == s.found[0].Hash {
+			return checkEqual("deviceId", k.DeviceID, smokeDevice)
 		}
 	}
-	sum := sha256.Sum256(s.keyPackage)
-	if len(got.KeyPackages) < maxKeyPackages && s.found.Hash != hex.EncodeToString(sum[:]) {
-		return fmt.Errorf("it is not among the %d there are", len(got.KeyPackages))
+	return fmt.Errorf("it is not among the %d there are", len(got.KeyPackages))
+}
+
+func (s *script) checkJoinable(ctx context.Context) error {
+	members, membersErr := s.alice.GetMembers(ctx, s.id)
+	welcomes, welcomesErr := s.bob.GetWelcomes(ctx, 1, "")
+	info, err := s.bob.GetGroupInfo(ctx, s.id)
+	listed := slices.ContainsFunc(members.Members, func(m catbird.Member) bool { return slices.Contains(m.Devices, catbird.Device{DeviceID: smokeDevice}) })
+	return cmp.Or(membersErr, welcomesErr, err,
+		checkEqual("listed", listed, true), checkEqual("the number of welcomes", len(welcomes.Welcomes), 1), checkBytes("groupInfo", info.GroupInfo, s.add))
+}
+
+// replace replaces the conversation, and closes the new one.
+func (s *script) replace(ctx context.Context) error {
+	successor := s.id + "02"
+	if _, err := s.alice.CreateConvo(ctx, catbird.CreateConvo{GroupID: successor, CipherSuite: suite, IdempotencyKey: "create"}); err != nil {
+		return err
 	}
-	return nil
+	replaceErr := s.alice.ReplaceConvo(ctx, s.id, successor)
+	_, err := s.alice.LeaveConvo(ctx, catbird.LeaveConvo{ConvoID: successor, IdempotencyKey: "leave"})
+	return errors.Join(replaceErr, err)
+}
+
+func (s *script) removeDevice(ctx context.Context) error {
+	devices, err := s.bob.GetDevices(ctx)
+	return cmp.Or(err, checkEqual("listed", slices.Contains(devices, catbird.Device{DeviceID: smokeDevice}), true), s.bob.RemoveDevice(ctx, smokeDevice))
 }
 
 func (s *script) create(ctx context.Context) error {
@@ -132,7 +169,7 @@ func (s *script) checkNotMember(ctx context.Context) error {
 func (s *script) addBob(ctx context.Context) error {
 	got, err := s.alice.AddMembers(ctx, catbird.AddMembers{
 		ConvoID: s.id, DIDs: []string{s.bob.DID()}, Commit: s.add, Welcome: s.welcome,
-		KeyPackageHashes: []catbird.KeyPackageHash{s.found}, IdempotencyKey: "add", ExpectedEpoch: new(int64(0)),
+		KeyPackageHashes: s.found, GroupInfo: s.add, IdempotencyKey: "add", ExpectedEpoch: new(int64(0)),
 	})
 	if err != nil {
 		return err

@@ -80,7 +80,7 @@ func Smoke(ctx context.Context, cfg SmokeConfig) (SmokeReport, error) {
 	r.http = &http.Client{Transport: transport}
 	identities := cmp.Or(cfg.Identities, &Identities{Token: noToken})
 	api, err := catbird.New(catbird.Config{
-		BaseURLs: cfg.BaseURLs, Token: identities.Token, ServiceTokens: identities.ServiceTokens, HTTP: r.http, Attempts: 3,
+		DeviceID: smokeDevice, BaseURLs: cfg.BaseURLs, Token: identities.Token, ServiceTokens: identities.ServiceTokens, HTTP: r.http, Attempts: 3,
 		Observe: func(catbird.Observation) { r.attempts.Add(1) },
 	})
 	if err != nil {

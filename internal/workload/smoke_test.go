@@ -269,6 +269,7 @@ func TestSmokeWithTokens(t *testing.T) {
 			for _, m := range []string{
 				"publishKeyPackage", "getKeyPackages", "createConvo", "getEpoch", "addMembers", "getConvos", "getWelcome",
 				"confirmWelcome", "subscribeEvents", "sendEphemeral", "sendMessage", "getMessages", "updateRead", "commit", "getCommits",
+				"publishKeyPackages", "listKeyPackages", "getDevices", "removeDevice", "getMembers", "getGroupInfo", "getWelcomes", "acceptConvo", "replaceConvo",
 				"leaveConvo",
 			} {
 				for range each {
