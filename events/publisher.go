@@ -1,6 +1,7 @@
 package events
 
 import (
+	"bytes"
 	"context"
 	"log/slog"
 	"slices"
@@ -42,19 +43,22 @@ type publisher struct {
 	wake  chan struct{} // has a buffer of 1
 }
 
-// add never blocks.
-func (p *publisher) add(n notification) {
-	size := n.size()
+// add never blocks. Notifications that are added together are sent together.
+func (p *publisher) add(all ...notification) {
+	size := 0
+	for i := range all {
+		size += all[i].size()
+	}
 	p.mu.Lock()
 	if len(p.queue) >= maxQueued || p.bytes+size > maxQueuedBytes {
 		p.lost = true
 		p.mu.Unlock()
-		p.metrics.lost.Inc()
+		p.metrics.lost.Add(float64(len(all)))
 		return
 	}
-	p.queue = append(p.queue, n)
+	p.queue = append(p.queue, all...)
 	p.bytes += size
-	first := len(p.queue) == 1
+	first := len(p.queue) == len(all)
 	p.mu.Unlock()
 	if first {
 		select {
@@ -125,14 +129,22 @@ func (p *publisher) publish(ctx context.Context) {
 	}
 }
 
+var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
 func (p *publisher) send(ctx context.Context, batch []notification) error {
+	buffer := buffers.Get().(*bytes.Buffer)
+	buffer.Reset()
 	names, messages := make([]string, len(batch)), make([][]byte, len(batch))
 	for i := range batch {
-		b, err := batch[i].encode()
+		b, err := batch[i].encode(buffer)
 		if err != nil {
 			return err
 		}
 		names[i], messages[i] = batch[i].channel(), b
 	}
-	return p.channels.Publish(ctx, names, messages)
+	if err := p.channels.Publish(ctx, names, messages); err != nil {
+		return err // after a timeout, the buffer may still be in use
+	}
+	buffers.Put(buffer)
+	return nil
 }

@@ -28,11 +28,13 @@ func NewStore(s persistence.Store, hub *Hub) *Store { return &Store{Store: s, hu
 // Append implements [persistence.Appends].
 func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	outcomes, err := s.Store.Append(ctx, batches)
+	stored := make([]*conversation.WriteBatch, 0, len(outcomes))
 	for i, outcome := range outcomes {
 		if outcome == persistence.Appended {
-			s.publish(batches[i])
+			stored = append(stored, batches[i])
 		}
 	}
+	s.publish(stored...)
 	return outcomes, err
 }
 
@@ -59,6 +61,7 @@ func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env 
 	if err == nil && !stored { // by an earlier attempt, which may not have published it
 		s.republish(ctx, r.Convo, r.Caller, r.Command.Op(), result.Seq)
 	}
+	s.compareIfUnknown(err)
 	return result, err
 }
 
@@ -67,6 +70,7 @@ func (s *Store) Create(ctx context.Context, c persistence.CreateRequest) (respon
 	response, repeated, err = s.Store.Create(ctx, c)
 	switch {
 	case err != nil:
+		s.compareIfUnknown(err)
 	case repeated:
 		s.republish(ctx, c.Request.Convo, c.Request.Caller, conversation.OpCreate, 0)
 	default:
@@ -130,6 +134,7 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (persisten
 
 func (s *Store) publishDevices(change persistence.DeviceChange, err error) (persistence.DeviceChange, error) {
 	if err != nil {
+		s.compareIfUnknown(err)
 		return persistence.DeviceChange{}, err
 	}
 	s.endSessions(change.DeletedTokens)
@@ -163,13 +168,27 @@ func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64
 	return err
 }
 
-// publish publishes a stored write: to the members, and to the accounts that have joined.
-func (s *Store) publish(wb *conversation.WriteBatch) {
-	s.hub.publisher.add(notificationOf(wb))
+// publish publishes stored writes.
+func (s *Store) publish(batches ...*conversation.WriteBatch) {
+	all := make([]notification, len(batches))
+	for i, wb := range batches {
+		all[i] = notificationOf(wb)
+	}
+	s.hub.publisher.add(all...)
+	for _, wb := range batches {
+		s.notifyOthers(wb)
+	}
+}
+
+// notifyOthers reports a write to those who do not receive the channel of its conversation.
+func (s *Store) notifyOthers(wb *conversation.WriteBatch) {
 	for i := range wb.Rows {
 		if r := &wb.Rows[i]; s.Sent != nil && r.Kind == conversation.KindApp {
 			s.Sent(wb.Convo, r.Sender, r.Seq)
 		}
+	}
+	if wb.ReplacedBy != "" { // the successor has changed, too
+		s.hub.publisher.add(notification{Convo: wb.ReplacedBy, Compare: true})
 	}
 	added := map[string]Kind{}
 	for _, m := range wb.Members {
@@ -203,5 +222,13 @@ func (s *Store) republish(ctx context.Context, convo, caller string, op conversa
 		for _, m := range view.Members {
 			s.hub.publisher.add(notification{Convo: convo, DID: m.DID})
 		}
+	}
+}
+
+// compareIfUnknown makes all hubs look for a write whose response was lost. A client that
+// disconnects is not reason enough: it could keep all nodes comparing.
+func (s *Store) compareIfUnknown(err error) {
+	if errors.Is(err, persistence.ErrOutcomeUnknown) && !errors.Is(err, context.Canceled) {
+		s.hub.publisher.add(notification{Compare: true})
 	}
 }

@@ -218,12 +218,12 @@ ingress:
   # Create an Ingress.
   enabled: false
   className: ""
-  # Allow request bodies of 14 MiB.
+  # Allow request bodies of 18 MiB.
   annotations: {}
   # Host names. An empty string matches all.
   hosts: []
   # Path prefixes. Do not expose /metrics.
-  paths: [/xrpc]
+  paths: [/xrpc, /.well-known/did.json]
   tls: []
 
 httpRoute:
@@ -234,7 +234,7 @@ httpRoute:
   parentRefs: []
   hostnames: []
   # Path prefixes.
-  paths: [/xrpc]
+  paths: [/xrpc, /.well-known/did.json]
   # Such as 60s. Must be longer than REQUEST_TIMEOUT.
   requestTimeout: ""
 

@@ -30,6 +30,7 @@ type Server struct {
 	InternalHost string `name:"internal-host" env:"INTERNAL_HOST" help:"Address of the internal port. If empty, SERVER_HOST, or 127.0.0.1 without CLUSTER_SECRET."`
 	InternalPort int    `name:"internal-port" env:"INTERNAL_PORT" default:"8081" help:"Port for other nodes and the admin API, with mutual TLS."`
 
+	PublicURL   string   `name:"public-url" env:"PUBLIC_URL" help:"URL of this service in /.well-known/did.json, such as https://chat.example.org. If empty, the host of SERVICE_DID with https."`
 	CORSOrigins []string `name:"cors-origins" env:"CORS_ORIGINS" help:"Websites whose scripts may call the client API, separated by commas: https://app.example.org, or * for all. If empty, browsers allow no other website."`
 }
 
@@ -86,7 +87,7 @@ type Auth struct {
 
 // Limits bounds the resources that clients can use.
 type Limits struct {
-	MaxConnections int           `name:"max-connections" env:"MAX_CONNECTIONS" default:"10000" help:"Maximum number of client connections. Beyond it, idle connections are closed."`
+	MaxConnections int           `name:"max-connections" env:"MAX_CONNECTIONS" default:"10000" help:"Maximum number of client connections. Beyond it, idle connections are closed. Subscriptions can use 90 percent of them."`
 	MaxInFlight    int           `name:"max-in-flight" env:"MAX_IN_FLIGHT" default:"2048" help:"Maximum number of client requests in progress, a quarter of it for each account. Further ones get 503 Overloaded."`
 	RequestTimeout time.Duration `name:"request-timeout" env:"REQUEST_TIMEOUT" default:"30s" help:"Time limit for processing a request, after its body has arrived."`
 	RateRPS        float64       `name:"rate-limit-rps" env:"RATE_LIMIT_RPS" default:"50" help:"Requests per second for each account, and for each public address that sends requests without a valid token. 0 means no limit."`
