@@ -12,9 +12,8 @@ TOOLS   := .tools
 SERVERS := go run ./test/withservers --
 # Tests spend much of their time waiting, so more of them run at once than there are cores.
 TEST    := env GORACE=atexit_sleep_ms=0 go test -p 3 -vet=off -timeout 15m
-# SQLite is C code translated to Go. The race detector would make it many times slower without
-# checking any code of Catbird.
-GOTESTFLAGS := -race -gcflags=modernc.org/...=-race=false
+# SQLite is C code translated to Go. The pointer checks that come with -race only slow it down.
+GOTESTFLAGS := -race -gcflags=modernc.org/...=-d=checkptr=0
 
 .PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
 

@@ -148,7 +148,7 @@ func TestSmokeDetectsWrongResponses(t *testing.T) {
 		{path: "/health", new: "<html>", caught: "every node is healthy"},
 		{path: "/health", old: `"connected"`, new: `"disconnected"`, caught: "every node is healthy"},
 		{path: "publishKeyPackage", status: 400, new: `{"error":"InvalidKeyPackage"}`, caught: "bob publishes a key package"},
-		{path: "getKeyPackages", new: `{"keyPackages":[],"missing":[]}`, caught: "alice finds it"},
+		{path: "getKeyPackages", new: `{"keyPackages":[],"missing":[]}`, caught: "alice finds its key package"},
 		{path: "createConvo", old: `"epoch":0`, new: `"epoch":1`, caught: "alice creates the conversation"},
 		{path: "getEpoch", status: 200, new: `{"currentEpoch":0}`, caught: "bob may not read it yet", others: []string{"bob knows the epoch", "alice may not read it any more"}},
 		{path: "getEpoch", old: `:2`, new: `:1`, caught: "bob knows the epoch"},

@@ -92,6 +92,16 @@ var fileSet = token.NewFileSet()
 // source parses every Go file of this module.
 func source(t *testing.T) []*file {
 	t.Helper()
+	if parsedSource == nil {
+		parsedSource = parseSource(t)
+	}
+	return parsedSource
+}
+
+var parsedSource []*file // the tests do not run in parallel
+
+func parseSource(t *testing.T) []*file {
+	t.Helper()
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
