@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Deferred } from '../src/async.js'
 import { assertTexts, cluster, joined, newDid, next, open, pair, reaches, texts, until } from './support/clients.js'
+import { LONG } from './support/cluster.js'
 import { assertLeaves } from './support/mls.js'
 
 test('members are invited, talk, are removed, return and leave', async t => {
@@ -69,7 +70,7 @@ test('a device opens offline, and later catches up and sends what it has queued'
   for (const c of [chat, aliceChat]) await assertTexts(c, 'before', 'missed', 'queued')
 })
 
-test('the outbox is bounded, and a device catches up over several pages', async t => {
+test('the outbox is bounded, and a device catches up over several pages', { skip: !LONG }, async t => {
   const { bob, aliceChat, id } = await pair(t)
   await bob.close()
   const all = Array.from({ length: 100 }, (_, i) => `${i}`)
@@ -114,7 +115,7 @@ test('lost responses, an ended session, junk and a large message lose and repeat
   assert.deepEqual(bob.errors, ['InvalidMessage'])
 })
 
-test('the last resort serves when key packages run out, and the supply is refilled', async t => {
+test('the last resort serves when key packages run out, and the supply is refilled', { skip: !LONG }, async t => {
   const [alice, bob, carol] = await Promise.all([open(t), open(t), open(t)])
   const supply = async () =>
     (await cluster.call<{ keyPackages: unknown[] }>(bob.did, 'listKeyPackages', { deviceId: bob.deviceId })).keyPackages

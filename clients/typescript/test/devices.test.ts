@@ -47,12 +47,15 @@ async function rejoin(t: TestContext) {
   const { alice, bob, aliceChat } = await pair(t)
   await bob.close()
   const withUnusableWelcome = await alice.create({ members: [bob.did] })
+  // Sending makes Alice verify the old key now. After the reinstallation, she would report it as untrusted.
+  for (const chat of [aliceChat, withUnusableWelcome]) await chat.send('lost')
   const reinstalled = await open(t, { did: bob.did })
   for (const chat of [aliceChat, withUnusableWelcome]) {
     const bobChat = await joined(reinstalled, chat.id)
     await bobChat.send('back')
     await chat.send('hello')
-    for (const c of [chat, bobChat]) await assertTexts(c, 'back', 'hello')
+    await assertTexts(chat, 'lost', 'back', 'hello')
+    await assertTexts(bobChat, 'back', 'hello')
     await assertLeaves(chat.id, alice, bob)
   }
   await alice.create({ members: [bob.did] })

@@ -4,10 +4,10 @@ import { assertTexts, cluster, joined, open, texts } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 import { assertLeaves } from './support/mls.js'
 
-const CLIENTS = LONG ? 20 : 5
-const ROUNDS = LONG ? 5 : 2
+const CLIENTS = 20
+const ROUNDS = 5
 
-test(`${CLIENTS} clients race in one group while nodes restart`, async t => {
+test(`${CLIENTS} clients race in one group while nodes restart`, { skip: !LONG }, async t => {
   const clients = await Promise.all(Array.from({ length: CLIENTS }, () => open(t)))
   const { id } = await clients[0]!.create({ members: clients.map(c => c.did) })
   const chats = await Promise.all(clients.map(c => joined(c, id)))
