@@ -10,8 +10,7 @@ TOOLS   := .tools
 
 # Starts PostgreSQL and Redis for the tests, unless TEST_DATABASE_URL and TEST_REDIS_URL are set.
 SERVERS := go run ./test/withservers --
-# Tests spend much of their time waiting, so more of them run at once than there are cores.
-TEST    := env GORACE=atexit_sleep_ms=0 go test -p 3 -vet=off -timeout 15m
+TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 15m
 # SQLite is C code translated to Go. The pointer checks that come with -race only slow it down.
 GOTESTFLAGS := -race -gcflags=modernc.org/...=-d=checkptr=0
 

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"testing"
@@ -374,7 +375,8 @@ func TestLegacyKeyPackages(t *testing.T) {
 		t.Errorf("%d key packages are left, want none", len(got))
 	}
 	for _, data := range []string{"one", "two", "used"} {
-		k := persistence.KeyPackage{DID: "did:plc:zoe", CipherSuite: suite, Data: []byte(data), Expires: time.Now().Add(time.Hour)}
+		hash := sha256.Sum256([]byte(data))
+		k := persistence.KeyPackage{DID: "did:plc:zoe", CipherSuite: suite, Data: []byte(data), Hash: hash[:], Expires: time.Now().Add(time.Hour)}
 		if _, err := s.PublishKeyPackages(context.Background(), persistence.Publication{Request: &conversation.Request{ID: newID(), Caller: k.DID}, Packages: []persistence.KeyPackage{k}, Limit: 1}); err != nil {
 			t.Errorf("publish %q again: %v", data, err)
 		}
