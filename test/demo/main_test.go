@@ -87,7 +87,7 @@ func startDemo(t *testing.T, text string, args ...string) (out *output, stop fun
 }
 
 // events matches the rows of the printed table.
-var events = regexp.MustCompile(`(?m)^ *(dev-\d) +(stopped|killed) +(\d+) +(.*) +[\d.]+s +[\d.]+s +(\d+) of \d+ +(\d+) +(\d+) +(\d+) +[\d.]+s *$`)
+var events = regexp.MustCompile(`(?m)^ *(dev-\d) +(stopped|killed) +(\d+) +(.*) +[\d.]+s +[\d.]+s +(\d+) of \d+ +(\d+) +(\d+) +(\d+) +[\d.]+s +[1-9]\d* +[\d.]+m?s +[\d.]+s *$`)
 
 // No request fails while a node stops, and requests to a killed node succeed when
 // they are retried. The printed requests can be pasted into a shell.
