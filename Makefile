@@ -27,10 +27,10 @@ build: ## Build catbird-server and catbirdctl into bin/
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
 
 # With -short, tests leave out repetitions and rare combinations of faults.
-test: $(TOOLS)/staticcheck ## Check and test everything, with the race detector, on SQLite, PostgreSQL and Redis (10 minutes)
+test: $(TOOLS)/staticcheck ## Check and test everything, with the race detector, on SQLite, PostgreSQL and Redis
 	$(SERVERS) sh -ec '$(MAKE) --no-print-directory vet; $(TEST) $(GOTESTFLAGS) -short ./...'
-
-test-long: test-chart ## Also run what make test leaves out: the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
+	@$(MAKE) --no-print-directory test-client
+test-long: test-chart test-client-long test-lexicons ## Also run what make test leaves out: the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -76,7 +76,7 @@ lint: vet $(TOOLS)/gofumpt ## Check format, vet, staticcheck and gofumpt
 fmt: $(TOOLS)/gofumpt ## Format the code
 	$(TOOLS)/gofumpt -w $$(git ls-files '*.go')
 
-bench: ## Measure and compare with the bars (FIGURES="P1 P4": only those; BASE=commit: P1 and P2 against the server of that commit; FIGURES=growth: larger conversations and databases, or one of its parts: growth-members, growth-conversations, growth-messages)
+bench: ## Measure and compare with the bars (FIGURES="P1 P4": only those; BASE=commit: P1 and P2 against the programs of that commit; FIGURES=growth: larger conversations and databases, or one of its parts: growth-members, growth-conversations, growth-messages)
 	go run ./test/bench $(if $(BASE),--base=$(BASE)) $(FIGURES)
 
 # Files in a release have the time of the commit, so that builds are reproducible.

@@ -69,6 +69,11 @@ export class Task {
     if (!this.#running) void this.#run()
   }
 
+  wakeAfter(ms: number): void {
+    clearTimeout(this.#retry)
+    if (!this.#stopped) this.#retry = setTimeout(() => this.wake(), ms)
+  }
+
   stop(): void {
     this.#stopped = true
     clearTimeout(this.#retry)
@@ -85,7 +90,7 @@ export class Task {
       }
     } catch (error) {
       if (this.#stopped) return
-      this.#retry = setTimeout(() => this.wake(), backoff(this.#failures++))
+      this.wakeAfter(backoff(this.#failures++))
       this.onError(error)
     } finally {
       this.#running = false

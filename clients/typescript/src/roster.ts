@@ -50,10 +50,9 @@ export class Roster {
     if (this.#fetchedVersion !== this.#version || !this.context.online || !peers.every(leaf => this.#lists(leaf))) {
       if ((await this.refresh()) !== group.epoch) return undefined
     }
-    const wanted = await this.verify(
-      group,
-      peers.filter(leaf => leaf.did !== account && this.#lists(leaf)),
-    )
+    const listed = peers.filter(leaf => leaf.did !== account && this.#lists(leaf))
+    // A removal reveals nothing, and must work while several accounts cannot be verified.
+    const wanted = account ? new Set(listed) : await this.verify(group, listed)
     return peers.filter(leaf => !wanted.has(leaf))
   }
 
@@ -63,7 +62,8 @@ export class Roster {
       return (await this.verify(group, [sender])).has(sender)
     } catch (error) {
       // An account that cannot be verified blocks the log only until somebody removes it.
-      if (this.state.current.outbox.some(c => c.kind === 'remove' && c.did === sender.did)) return false
+      if (this.state.current.outbox.some(c => c.kind === 'leave' || (c.kind === 'remove' && c.did === sender.did)))
+        return false
       const isMember = (await this.refresh().catch(ignore('NotMember'))) !== undefined
       if (isMember && this.#lists(sender)) throw error
       return false

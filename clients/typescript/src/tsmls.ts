@@ -188,6 +188,8 @@ class TsMlsGroup implements Group {
     const group = new TsMlsGroup(this.suite, result.newState)
     if (result.kind === 'newState') {
       if (result.actionTaken === 'reject') return { kind: 'removed' }
+      if (result.newState.groupActiveState.kind !== 'active')
+        throw new CatbirdError('InvalidMessage', 'ReInit is not supported')
       return { kind: group.epoch === this.epoch ? 'proposal' : 'commit', group }
     }
     // ts-mls has verified the sender's signature, but does not return the sender.

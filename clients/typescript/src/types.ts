@@ -54,7 +54,7 @@ export interface ConversationInfo {
 export type Intent =
   | { kind: 'create'; name: string; dids: string[] }
   | { kind: 'send'; data: Uint8Array }
-  | { kind: 'add'; dids: string[]; allowMissing?: boolean }
+  | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean }
   | { kind: 'remove'; did: string }
   | { kind: 'replace'; successor: string }
   | { kind: 'updateKeys' }

@@ -142,7 +142,8 @@ export class Worker {
   async #join(): Promise<void> {
     await this.roster.refresh()
     if (await this.#joinByWelcome()) return this.log.fetch().then(() => this.task.wake())
-    if (this.state.current.info.replacedBy || (!this.outbox.first && Date.now() < this.#rejoinAfter)) return
+    if (this.state.current.info.replacedBy) return
+    if (!this.outbox.first && Date.now() < this.#rejoinAfter) return this.task.wakeAfter(this.#rejoinAfter - Date.now())
 
     const { api, engine, signer } = this.context
     const found = await api.call('getGroupInfo', { convoId: this.id }).catch(ignore('GroupInfoNotFound'))
@@ -223,7 +224,9 @@ export class Worker {
     if (change.kind === 'add') {
       const didList = [...new Set(change.dids)].filter(did => !this.state.current.info.members.includes(did))
       if (didList.length === 0) return void (await this.outbox.finish({}))
-      const { messages, hashes } = await fetchKeyPackages(this.context, didList, change.allowMissing ? [] : didList)
+      const { messages, hashes } = change.withoutWelcome
+        ? { messages: [], hashes: [] }
+        : await fetchKeyPackages(this.context, didList, change.allowMissing ? [] : didList)
       const commit = await group.commit(messages, unwanted)
       return this.#stage(
         commit,
@@ -336,13 +339,12 @@ export class Worker {
     }
     await this.state.updateInfo({ replacedBy: successor })
     for (let i = 0; i < members.length; i += MAX_ADDED_AT_ONCE) {
-      // Members without key packages join later, by an external commit.
-      await this.device.change(successor, {
-        kind: 'add',
-        id: randomId(),
-        dids: members.slice(i, i + MAX_ADDED_AT_ONCE),
-        allowMissing: true,
-      })
+      // The old conversation is read-only by now, so every member must be added. Members without a
+      // welcome join by an external commit.
+      const add = { kind: 'add', dids: members.slice(i, i + MAX_ADDED_AT_ONCE), allowMissing: true } as const
+      await this.device
+        .change(successor, { ...add, id: randomId() })
+        .catch(() => this.device.change(successor, { ...add, id: randomId(), withoutWelcome: true }))
     }
     await this.#end('replaced')
     await this.outbox.finish({})

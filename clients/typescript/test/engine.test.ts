@@ -3,7 +3,8 @@ import { test } from 'node:test'
 import { tsMls, type Group } from '@catbird/client'
 import * as mls from 'ts-mls'
 import { defaultClientConfig } from 'ts-mls/clientConfig.js'
-import { randomId } from '../src/bytes.js'
+import { initializeEpoch } from 'ts-mls/keySchedule.js'
+import { equal, randomId } from '../src/bytes.js'
 import { tsMls as unpatchedTsMls } from '../src/tsmls.js'
 
 const engine = await tsMls()
@@ -52,4 +53,53 @@ test('our hash functions derive the same keys as those of ts-mls', async () => {
   const state = { ...mls.decodeGroupState((await join()).encode(), 0)![0], clientConfig: defaultClientConfig }
   const { commit } = await mls.createCommit({ state, cipherSuite: suite })
   assert.equal((await group.process(mls.encodeMlsMessage(commit))).kind, 'commit')
+})
+
+const stateOf = (group: Group) => ({
+  ...mls.decodeGroupState(group.encode(), 0)![0],
+  clientConfig: defaultClientConfig,
+})
+
+test('the last peer cannot derive the epoch after its removal, but only with the patch', async () => {
+  const { group, join } = await add(await engine.createGroup(await newSigner(), 'c0ffee'))
+  const removed = await join()
+  async function derivable(before: Group) {
+    const after = stateOf((await before.commit([], before.peers)).group)
+    const guess = await initializeEpoch(
+      stateOf(removed).keySchedule.initSecret,
+      new Uint8Array(32),
+      after.groupContext,
+      new Uint8Array(32),
+      suite.kdf,
+    )
+    return equal(guess.keySchedule.exporterSecret, after.keySchedule.exporterSecret)
+  }
+  assert.equal(await derivable((await unpatchedTsMls()).decode(group.encode())), true)
+  assert.equal(await derivable(group), false)
+})
+
+test('path secrets that do not match the public keys are refused, but only with the patch', async () => {
+  const { group, join } = await add(await engine.createGroup(await newSigner(), 'c0ffee'))
+  const cipherSuite = { ...suite, hpke: { ...suite.hpke, deriveKeyPair: () => suite.hpke.generateKeyPair() } }
+  const commit = mls.encodeMlsMessage((await mls.createCommit({ state: stateOf(await join()), cipherSuite })).commit)
+  assert.equal((await (await unpatchedTsMls()).decode(group.encode()).process(commit)).kind, 'commit')
+  await assert.rejects(group.process(commit), /does not match/)
+})
+
+test('an index outside the tree is refused', async () => {
+  const { group } = await add(await engine.createGroup(await newSigner(), 'c0ffee'))
+  const state = stateOf((await group.commit([], [])).group)
+  const root = state.ratchetTree[1]
+  assert(root?.nodeType === 'parent')
+  root.parent.unmergedLeaves.push(1000)
+  const groupInfo = await mls.createGroupInfoWithExternalPubAndRatchetTree(state, [], suite)
+  const message = mls.encodeMlsMessage({ version: 'mls10', wireformat: 'mls_group_info', groupInfo })
+  await assert.rejects(engine.joinExternally(await newSigner(), message), /outside the tree/)
+})
+
+test('a lost device replaces the only leaf of a group', async () => {
+  const phone = () => engine.createSigner('did:plc:a', 'phone')
+  const { groupInfo } = await (await engine.createGroup(await phone(), 'c0ffee')).commit([], [])
+  const { group } = await engine.joinExternally(await phone(), groupInfo)
+  assert.equal((await (await add(group)).join()).peers.length, 1)
 })

@@ -66,6 +66,12 @@ for (const end of ['its PDS is back', 'it is removed']) {
   })
 }
 
+test('a replacement includes a member that cannot be verified', async t => {
+  const { bob, aliceChat } = await pair(t)
+  unreachable.add(bob.did)
+  await joined(bob, (await aliceChat.replace()).id)
+})
+
 test('trust on first use warns, and accepts only the first key', async t => {
   const warn = t.mock.method(console, 'warn', () => {})
   const { verify } = trustOnFirstUse()
