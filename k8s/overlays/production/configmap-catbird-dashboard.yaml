@@ -5486,7 +5486,7 @@ data:
        },
        "gridPos": {
         "h": 8,
-        "w": 8,
+        "w": 6,
         "x": 0,
         "y": 223
        },
@@ -5547,8 +5547,8 @@ data:
        },
        "gridPos": {
         "h": 8,
-        "w": 8,
-        "x": 8,
+        "w": 6,
+        "x": 6,
         "y": 223
        },
        "targets": [
@@ -5608,8 +5608,8 @@ data:
        },
        "gridPos": {
         "h": 8,
-        "w": 8,
-        "x": 16,
+        "w": 6,
+        "x": 12,
         "y": 223
        },
        "targets": [
@@ -5654,6 +5654,67 @@ data:
          },
          "expr": "sum(rate(events_comparisons_total{namespace=~\"$namespace\", job=~\"$job\", instance=~\"$instance\"}[$__rate_interval]))",
          "legendFormat": "comparisons",
+         "range": true,
+         "instant": false
+        }
+       ],
+       "fieldConfig": {
+        "defaults": {
+         "unit": "short",
+         "min": 0,
+         "color": {
+          "mode": "palette-classic"
+         },
+         "custom": {
+          "drawStyle": "line",
+          "lineWidth": 1,
+          "fillOpacity": 5,
+          "showPoints": "never",
+          "spanNulls": false,
+          "stacking": {
+           "mode": "none",
+           "group": "A"
+          }
+         }
+        },
+        "overrides": []
+       },
+       "options": {
+        "legend": {
+         "displayMode": "list",
+         "placement": "bottom",
+         "showLegend": true
+        },
+        "tooltip": {
+         "mode": "multi",
+         "sort": "desc"
+        }
+       }
+      },
+      {
+       "type": "timeseries",
+       "id": 94,
+       "title": "Push notifications",
+       "description": "Notifications for the push webhook a second, by outcome.",
+       "datasource": {
+        "type": "prometheus",
+        "uid": "${datasource}"
+       },
+       "gridPos": {
+        "h": 8,
+        "w": 6,
+        "x": 18,
+        "y": 223
+       },
+       "targets": [
+        {
+         "refId": "A",
+         "datasource": {
+          "type": "prometheus",
+          "uid": "${datasource}"
+         },
+         "expr": "sum by (outcome) (rate(push_notifications_total{namespace=~\"$namespace\", job=~\"$job\", instance=~\"$instance\"}[$__rate_interval]))",
+         "legendFormat": "{{outcome}}",
          "range": true,
          "instant": false
         }

@@ -3,7 +3,7 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   annotations:
-    nginx.ingress.kubernetes.io/proxy-body-size: 16m
+    nginx.ingress.kubernetes.io/proxy-body-size: 18m
     nginx.ingress.kubernetes.io/proxy-next-upstream: error
     nginx.ingress.kubernetes.io/proxy-next-upstream-tries: "3"
     nginx.ingress.kubernetes.io/proxy-read-timeout: "60"
@@ -27,6 +27,13 @@ spec:
               name: http
         path: /xrpc
         pathType: Prefix
+      - backend:
+          service:
+            name: catbird
+            port:
+              name: http
+        path: /.well-known/did.json
+        pathType: ImplementationSpecific
   tls:
   - hosts:
     - chat.example.com

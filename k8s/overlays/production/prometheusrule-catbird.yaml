@@ -374,10 +374,32 @@ spec:
     - alert: CatbirdRedisOutOfReach
       annotations:
         description: '{{ $labels.instance }} continues without Redis. All requests
-          work, but each node detects reused tokens on its own.'
+          work, but live events are delayed, and each node detects reused tokens on
+          its own.'
         runbook_url: docs/runbooks.md#catbirdredisoutofreach
         summary: A Catbird node cannot reach Redis
       expr: redis_up{job=~".*catbird.*"} == 0
       for: 1m
+      labels:
+        severity: warning
+    - alert: CatbirdEventsLost
+      annotations:
+        description: Messages that {{ $labels.instance }} stores reach clients of
+          other nodes late.
+        runbook_url: docs/runbooks.md#catbirdeventslost
+        summary: A Catbird node cannot publish live events
+      expr: rate(events_lost_notifications_total{job=~".*catbird.*"}[2m]) > 0
+      for: 5m
+      labels:
+        severity: warning
+    - alert: CatbirdPushFails
+      annotations:
+        description: '{{ $labels.instance }} cannot report unread messages, so phones
+          receive no notifications.'
+        runbook_url: docs/runbooks.md#catbirdpushfails
+        summary: The push webhook of Catbird fails
+      expr: rate(push_notifications_total{job=~".*catbird.*", outcome!="sent"}[3m])
+        > 0
+      for: 5m
       labels:
         severity: warning
