@@ -71,6 +71,7 @@ var own = []string{
 	"SERVER_HOST", "SERVER_PORT", "INTERNAL_HOST", "INTERNAL_PORT", "DATABASE_URL", "DATA_DIR", "REDIS_URL", "NODE_NAME",
 	"GOSSIP_HOST", "GOSSIP_PORT", "GOSSIP_ADVERTISE", "GOSSIP_JOIN", "GOSSIP_KEY", "CLUSTER_LABEL", "CLUSTER_SECRET",
 	"ENABLE_ACTOR_SYSTEM", "ACTOR_ROLLOUT_PERCENT", "DRAIN_DELAY", "DRAIN_TIMEOUT", "DEV_TOKENS", "JWT_SECRET",
+	"PUSH_WEBHOOK_SECRET", // from extraEnv, because config becomes a ConfigMap
 }
 
 // Every setting of the server can be set by exactly one value.
