@@ -47,11 +47,11 @@ const (
 // Hub passes notifications to the subscriptions of this node. Its methods may be called from
 // any goroutine.
 type Hub struct {
-	cfg       Config
-	log       *slog.Logger
-	metrics   *metrics
-	publisher publisher
-
+	cfg        Config
+	log        *slog.Logger
+	metrics    *metrics
+	publisher  publisher
+	ready      func() *encodedEvent // encoded once, because encoding would grow the stack of each connection
 	mu         sync.Mutex
 	accounts   map[string][]*Subscription // by DID
 	convos     map[string]*convo          // those with subscriptions
@@ -101,6 +101,7 @@ func New(cfg Config) *Hub {
 		cfg: cfg, log: log, accounts: map[string][]*Subscription{}, convos: map[string]*convo{}, wake: make(chan struct{}, 1),
 		perAccount: map[string]int{},
 	}
+	h.ready = sync.OnceValue(func() *encodedEvent { return &encodedEvent{Event{Kind: Ready}, cfg.Encode(Event{Kind: Ready})} })
 	h.metrics = newMetrics(cfg.Registerer, h.subscriptions)
 	h.publisher = publisher{channels: cfg.Channels, receive: h.receive, log: log, metrics: h.metrics, wake: make(chan struct{}, 1)}
 	return h

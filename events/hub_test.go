@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -259,8 +260,8 @@ func TestEphemeralDoesNotOvertakeRemoval(t *testing.T) {
 // brokenChannels lose everything.
 type brokenChannels struct{}
 
-func (brokenChannels) Publish(context.Context, []string, [][]byte) error {
-	return errors.New("no connection")
+func (brokenChannels) Publish(context.Context, []string, [][]byte) (bool, error) {
+	return false, errors.New("no connection")
 }
 func (brokenChannels) Join(context.Context, []string) error              { return nil }
 func (brokenChannels) Leave(context.Context, []string)                   {}
@@ -465,4 +466,34 @@ func TestComparisonDoesNotOvertakeTheRemovingCommit(t *testing.T) {
 		e.s.publish(e.db.write())
 		expect(t, b, "convo message:6")
 	})
+}
+
+// countedChannels counts round trips.
+type countedChannels struct {
+	brokenChannels
+	calls    atomic.Int64
+	received atomic.Bool
+}
+
+func (c *countedChannels) Publish(context.Context, []string, [][]byte) (bool, error) {
+	c.calls.Add(1)
+	return c.received.Load(), nil
+}
+
+func TestPublisherPausesOnlyWithoutReceivers(t *testing.T) {
+	for received, want := range map[bool]int64{false: 1, true: 10} {
+		synctest.Test(t, func(t *testing.T) {
+			channels := &countedChannels{}
+			channels.received.Store(received)
+			e := newEnvWith(t, channels)
+			defer e.stop()
+			for range 10 {
+				e.s.publish(e.db.write())
+				synctest.Wait()
+			}
+			if got := channels.calls.Load(); got != want {
+				t.Errorf("with receivers: %v: %d round trips, want %d", received, got, want)
+			}
+		})
+	}
 }

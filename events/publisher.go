@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"catbird/internal/shutdown"
 )
 
 const (
@@ -14,14 +16,18 @@ const (
 	maxQueued      = 1 << 16
 	maxQueuedBytes = 64 << 20
 	// publishBatch is how many notifications one pipeline contains.
-	publishBatch = 128
+	publishBatch = 200
 	// reportInterval is the pause between attempts to report a loss.
 	reportInterval = time.Second
+	// If no notification had a receiver for unusedAfter, the publisher pauses for unusedPause between
+	// round trips, which are most of its cost. The first event of a new subscriber ends that.
+	unusedAfter = time.Minute
+	unusedPause = 25 * time.Millisecond
 )
 
 // Channels connect the hubs of a cluster, see redis.Channels.
 type Channels interface {
-	Publish(ctx context.Context, channels []string, messages [][]byte) error
+	Publish(ctx context.Context, channels []string, messages [][]byte) (received bool, err error)
 	Join(ctx context.Context, channels []string) error
 	Leave(ctx context.Context, channels []string)
 	Run(ctx context.Context, receive func(message []byte), connected func())
@@ -35,12 +41,12 @@ type publisher struct {
 	receive  func(*notification) // passes notifications to this node without channels
 	log      *slog.Logger
 	metrics  *metrics
-
-	mu    sync.Mutex
-	queue []notification
-	bytes int
-	lost  bool          // since the last report
-	wake  chan struct{} // has a buffer of 1
+	received time.Time // when a notification last had a receiver
+	mu       sync.Mutex
+	queue    []notification
+	bytes    int
+	lost     bool          // since the last report
+	wake     chan struct{} // has a buffer of 1
 }
 
 // add never blocks. Notifications that are added together are sent together.
@@ -73,7 +79,7 @@ func (p *publisher) take() (queue []notification, lost bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	queue, lost = p.queue, p.lost
-	p.queue, p.bytes, p.lost = nil, 0, false
+	p.queue, p.bytes, p.lost = make([]notification, 0, min(len(queue), publishBatch)), 0, false
 	return queue, lost
 }
 
@@ -87,10 +93,13 @@ func (p *publisher) run(ctx context.Context) {
 		select {
 		case <-p.wake:
 			p.publish(ctx)
+			if p.channels != nil && !p.hasLost() && time.Since(p.received) > unusedAfter {
+				shutdown.Sleep(ctx, unusedPause)
+			}
 		case <-retry:
 			p.publish(ctx)
 		case <-ctx.Done():
-			p.publish(context.WithoutCancel(ctx))
+			p.publish(ctx)
 			return
 		}
 	}
@@ -103,6 +112,7 @@ func (p *publisher) hasLost() bool {
 }
 
 func (p *publisher) publish(ctx context.Context) {
+	ctx = context.WithoutCancel(ctx) // a node that stops still publishes; each call has a timeout
 	queue, lost := p.take()
 	if lost { // first, so that the others find what follows
 		queue = slices.Insert(queue, 0, notification{Compare: true})
@@ -133,6 +143,7 @@ var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 func (p *publisher) send(ctx context.Context, batch []notification) error {
 	buffer := buffers.Get().(*bytes.Buffer)
+	defer buffers.Put(buffer)
 	buffer.Reset()
 	names, messages := make([]string, len(batch)), make([][]byte, len(batch))
 	for i := range batch {
@@ -142,9 +153,9 @@ func (p *publisher) send(ctx context.Context, batch []notification) error {
 		}
 		names[i], messages[i] = batch[i].channel(), b
 	}
-	if err := p.channels.Publish(ctx, names, messages); err != nil {
-		return err // after a timeout, the buffer may still be in use
+	received, err := p.channels.Publish(ctx, names, messages)
+	if received {
+		p.received = time.Now()
 	}
-	buffers.Put(buffer)
-	return nil
+	return err
 }

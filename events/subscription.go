@@ -66,7 +66,8 @@ const (
 
 // Start sends [Ready], then all events since Subscribe, and then new ones.
 func (s *Subscription) Start(conn Conn) {
-	ready := s.hub.encode(Event{Kind: Ready})
+	s.hub.metrics.events[Ready].Inc()
+	ready := s.hub.ready()
 	s.mu.Lock()
 	s.conn = conn
 	s.queue = slices.Insert(s.queue, 0, ready)

@@ -42,17 +42,19 @@ func NewChannels(client *Client, label string) *Channels {
 	return &Channels{client: client, prefix: label + ":events:", joined: map[string]struct{}{}, waiting: map[string]chan struct{}{}}
 }
 
-// Publish sends one message to each channel, in order.
-func (c *Channels) Publish(ctx context.Context, channels []string, messages [][]byte) error {
-	return c.client.call(ctx, "publish", func(ctx context.Context, client redis.UniversalClient) error {
-		_, err := client.Pipelined(ctx, func(p redis.Pipeliner) error {
+// Publish sends one message to each channel, in order. received reports whether any had a receiver.
+func (c *Channels) Publish(ctx context.Context, channels []string, messages [][]byte) (received bool, err error) {
+	err = c.client.call(ctx, "publish", func(ctx context.Context, client redis.UniversalClient) error {
+		results, err := client.Pipelined(ctx, func(p redis.Pipeliner) error {
 			for i, name := range channels {
 				p.Publish(ctx, c.prefix+name, messages[i])
 			}
 			return nil
 		})
+		received = slices.ContainsFunc(results, func(r redis.Cmder) bool { return r.(*redis.IntCmd).Val() > 0 })
 		return err
 	})
+	return received, err
 }
 
 // Join adds channels to those that Run receives. When it returns nil, everything published

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"syscall"
@@ -85,10 +87,11 @@ func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err 
 		return nil, err
 	}
 	defer api.Close()
+	const warmUp = 15 * time.Second // until the heaps of the nodes have their full size
 	var acknowledged, received timestamps
 	load, err := workload.New(workload.Config{
 		BaseURLs: []string{"http://" + sender.Clients()}, Token: catbird.HS256([]byte(harness.Secret), ""),
-		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: time.Duration(e.Rounds) * e.For,
+		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: warmUp + time.Duration(e.Rounds)*e.For,
 		Observe: func(o workload.Operation) { acknowledged.add(o.Convo, o.Seq, o.Done) },
 	})
 	if err != nil {
@@ -119,9 +122,11 @@ func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err 
 			}
 		})
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the clients' collections would count as latency
+	from := time.Now().Add(warmUp)
 	load.Load(ctx)
 	harness.Sleep(ctx, time.Second) // later events count as missing
-	delays := received.since(&acknowledged)
+	delays := received.since(&acknowledged, from)
 	return []Row{{
 		Name: "P15 from the response to the event at another node, 1,000 messages a second", Bar: "p99 < 10 ms",
 		Ours:    fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", delays.Quantile(.5).Seconds()*1e3, delays.Quantile(.99).Seconds()*1e3),
@@ -144,15 +149,15 @@ func (t *timestamps) add(convo string, seq int64, at time.Time) {
 	t.at[fmt.Sprint(convo, " ", seq)] = at
 }
 
-// since returns the time from the start of each message to its timestamp in t.
-func (t *timestamps) since(start *timestamps) (delays Load) {
+// since returns the time from the start of each message to its timestamp in t, for messages after from.
+func (t *timestamps) since(start *timestamps, from time.Time) (delays Load) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for message, began := range start.at {
-		if at, ok := t.at[message]; ok {
-			delays.Latencies = append(delays.Latencies, max(0, at.Sub(began)))
-		} else {
+		if at, ok := t.at[message]; !ok {
 			delays.Errors++
+		} else if began.After(from) {
+			delays.Latencies = append(delays.Latencies, max(0, at.Sub(began)))
 		}
 	}
 	slices.Sort(delays.Latencies)
@@ -183,6 +188,7 @@ func publishingCost(ctx context.Context, e Effort) ([]Row, error) {
 	for i := range batches {
 		batches[i] = &conversation.WriteBatch{Convo: convoID(i), Rows: []conversation.Row{{ID: convoID(i), Sender: convoID(i), Ciphertext: make([]byte, 1024)}}}
 	}
+	defer runtime.KeepAlive(make([]byte, 16<<20)) // an eighth of the ballast with which catbird-server collects garbage less often
 	appendTo := func(store persistence.Store) side {
 		return func(ctx context.Context, d time.Duration) (sample, error) {
 			before, messages := ownCPUTime(), 0
