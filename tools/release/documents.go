@@ -14,6 +14,7 @@ import (
 // operators without a checkout.
 var documentFolders = []string{
 	"LICENSE", "README.md", changelogFile, "CONTRIBUTING.md", "docker-compose.yml", chartFolder, "deploy", "docs", "k8s",
+	"lexicons", "clients/typescript/README.md",
 }
 
 // documents returns the paths of all files in documentFolders, relative to root.
