@@ -2,12 +2,13 @@ package router
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"math"
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/segmentio/encoding/json" // like encoding/json, but faster
 )
 
 const (

@@ -58,7 +58,7 @@ func (a *Caller) ReplaceConvo(ctx context.Context, convoID, newConvoID string) e
 func (a *Caller) SendMessage(ctx context.Context, in SendMessage) (out SendResult, err error) {
 	key := in.IdempotencyKey + in.MsgID
 	// This produces the same JSON as in itself, but avoids Bytes.MarshalJSON, whose output
-	// encoding/json validates again. That would take longer than everything else.
+	// the encoder would validate and copy.
 	type ciphertext struct {
 		Bytes []byte `json:"$bytes"`
 	}

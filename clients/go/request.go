@@ -3,7 +3,6 @@ package catbird
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +12,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/segmentio/encoding/json"
 
 	"catbird/conversation"
 )
