@@ -253,13 +253,13 @@ func (j *journal) releaseAll(ctx context.Context, claims []ownClaim) error {
 }
 
 func (j *journal) sendReleases(ctx context.Context, session string, claims []persistence.Claim) (err error) {
-	defer func() {
-		convos := make([]string, len(claims))
-		for i, c := range claims {
-			convos[i] = c.Convo
-		}
-		j.cfg.Lease.Release(session, convos)
-	}()
+	convos := make([]string, len(claims))
+	for i, c := range claims {
+		convos[i] = c.Convo
+	}
+	// Leases are deleted in the background. Start with them, so that they are gone when the
+	// next owner claims the conversations. Without a lease, the database decides.
+	j.cfg.Lease.Release(session, convos)
 	defer j.recoverPanic(&err)
 	ctx, cancel := context.WithTimeout(ctx, j.cfg.StoreTimeout)
 	defer cancel()

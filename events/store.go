@@ -83,11 +83,13 @@ func (s *Store) Create(ctx context.Context, c persistence.CreateRequest) (respon
 // publishing it.
 func (s *Store) Claim(ctx context.Context, session string, ids []string) ([]persistence.ClaimResult, error) {
 	claims, err := s.Store.Claim(ctx, session, ids)
+	granted := make([]notification, 0, len(claims))
 	for i := range claims {
 		if claims[i].Outcome == persistence.ClaimGranted {
-			s.hub.publisher.add(notification{Convo: claims[i].Convo, Compare: true})
+			granted = append(granted, notification{Convo: claims[i].Convo, Compare: true})
 		}
 	}
+	s.hub.publisher.add(granted...)
 	return claims, err
 }
 
