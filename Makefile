@@ -76,7 +76,7 @@ lint: vet $(TOOLS)/gofumpt ## Check format, vet, staticcheck and gofumpt
 fmt: $(TOOLS)/gofumpt ## Format the code
 	$(TOOLS)/gofumpt -w $$(git ls-files '*.go')
 
-bench: ## Measure and compare with the bars (FIGURES="P1 P4": only those; BASE=commit: P1 and P2 against the programs of that commit; FIGURES=growth: larger conversations and databases, or one of its parts: growth-members, growth-conversations, growth-messages)
+bench: ## Measure and compare with the bars (FIGURES="P1 P4": only those; BASE=commit: P1, P2 and P13 against the programs of that commit; FIGURES=growth: larger conversations and databases, or one of its parts: growth-members, growth-conversations, growth-messages)
 	go run ./test/bench $(if $(BASE),--base=$(BASE)) $(FIGURES)
 
 # Files in a release have the time of the commit, so that builds are reproducible.

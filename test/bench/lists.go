@@ -18,79 +18,100 @@ import (
 )
 
 // convoLists measures P13: the CPU time of the server and PostgreSQL to list the 50
-// conversations of an account, of 20 members each, without and with their members. Eight
-// clients read concurrently.
-func (p *programs) convoLists(ctx context.Context, e Effort) (rows []Row, err error) {
-	url, drop, err := p.newDatabase(ctx, "lists")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, drop()) }()
-	node, stop, err := p.start(ctx, url, "", "RATE_LIMIT_RPS=0")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, stop()) }()
-	api, err := catbird.New(catbird.Config{BaseURLs: []string{"http://" + node.Clients()}, Token: catbird.HS256([]byte(harness.Secret), "")})
-	if err != nil {
-		return nil, err
-	}
-	defer api.Close()
-	db, err := pgx.Connect(ctx, url)
-	if err != nil {
-		return nil, fmt.Errorf("connect to PostgreSQL: %w", err)
-	}
-	defer db.Close(ctx)
-	const reader = "did:plc:reader"
-	if err := fillList(ctx, api, db, reader); err != nil {
-		return nil, err
-	}
-	type list func(ctx context.Context, limit int, cursor string) (catbird.Convos, error)
-	measure := func(read list, d time.Duration) (server, database float64, err error) {
-		before, err := cpuTime(ctx, node.Clients(), db)
+// conversations of an account, of 20 members each, without and with their members. The lists
+// with members come from the server in the folder base, if it is not "".
+func (p *programs) convoLists(ctx context.Context, o Options, base string) (rows []Row, err error) {
+	var sides [2]listing
+	for i, dir := range []string{"", base} {
+		url, drop, createErr := p.newDatabase(ctx, fmt.Sprint("lists", i))
+		if createErr != nil {
+			return nil, createErr
+		}
+		defer func() { err = errors.Join(err, drop()) }()
+		node, stop, startErr := p.start(ctx, url, dir, "RATE_LIMIT_RPS=0")
+		if startErr != nil {
+			return nil, startErr
+		}
+		defer func() { err = errors.Join(err, stop()) }()
+		api, err := catbird.New(catbird.Config{
+			BaseURLs: []string{"http://" + node.Clients()}, Token: catbird.HS256([]byte(harness.Secret), ""),
+			ServiceTokens: dir != "", // early commits have no sessions
+		})
 		if err != nil {
-			return 0, 0, err
+			return nil, err
 		}
-		var clients errgroup.Group
-		var reads atomic.Int64
-		start := time.Now()
-		for range 8 {
-			clients.Go(func() error {
-				for time.Since(start) < d {
-					if _, err := read(ctx, 50, ""); err != nil {
-						return err
-					}
-					reads.Add(1)
-				}
-				return nil
-			})
+		defer api.Close()
+		db, err := pgx.Connect(ctx, url)
+		if err != nil {
+			return nil, fmt.Errorf("connect to PostgreSQL: %w", err)
 		}
-		if err := clients.Wait(); err != nil {
-			return 0, 0, err
+		defer db.Close(ctx)
+		reader := api.As("did:plc:reader")
+		if err := fillList(ctx, api, db, reader.DID()); err != nil {
+			return nil, err
 		}
-		after, err := cpuTime(ctx, node.Clients(), db)
-		n := float64(reads.Load())
-		return (after[0] - before[0]) / n, (after[1] - before[1]) / n, err
+		sides[i] = listing{address: node.Clients(), db: db, read: reader.GetConvos}
+		if i == 0 {
+			sides[i].read = reader.GetConvosWithoutMembers
+		}
 	}
-	var servers, databases, totals [2][]float64
-	for round := range e.Rounds + 1 { // the first is a warm-up
-		for i, read := range []list{api.As(reader).GetConvosWithoutMembers, api.As(reader).GetConvos} {
-			server, database, err := measure(read, e.For/2)
-			if err != nil {
+	for range o.Effort.Rounds + 1 {
+		for i := range sides {
+			if err := sides[i].measure(ctx, o.Effort.For/2); err != nil {
 				return nil, err
 			}
-			if round > 0 {
-				servers[i], databases[i], totals[i] = append(servers[i], server), append(databases[i], database), append(totals[i], server+database)
-			}
 		}
 	}
-	text := func(i int) string {
-		return fmt.Sprintf("%.2f ms (server %.2f, PostgreSQL %.2f)", median(totals[i]), median(servers[i]), median(databases[i]))
-	}
 	return []Row{{
-		Name: "P13 CPU time of getConvos, 50 conversations of 20, without members / with", Ours: text(0), Other: text(1),
-		Ratio: median(totals[0]) / median(totals[1]), Bar: "<= 0.6 ms", Reached: median(totals[0]) <= .6,
+		Name: "P13 CPU time of getConvos, 50 conversations of 20, without members / with " + o.Base, Ours: sides[0].String(), Other: sides[1].String(),
+		Ratio: sides[0].total() / sides[1].total(), Bar: "<= 0.6 ms", Reached: sides[0].total() <= .6,
 	}}, nil
+}
+
+// listing is one side of P13.
+type listing struct {
+	address string
+	db      *pgx.Conn
+	read    func(ctx context.Context, limit int, cursor string) (catbird.Convos, error)
+	// Milliseconds per request in each round. The first round is a warm-up.
+	server, database, both []float64
+}
+
+func (l *listing) total() float64 { return median(l.both[1:]) }
+
+// String returns the medians.
+func (l *listing) String() string {
+	return fmt.Sprintf("%.2f ms (server %.2f, PostgreSQL %.2f)", l.total(), median(l.server[1:]), median(l.database[1:]))
+}
+
+// measure adds a round in which eight clients read for d.
+func (l *listing) measure(ctx context.Context, d time.Duration) error {
+	before, err := cpuTime(ctx, l.address, l.db)
+	if err != nil {
+		return err
+	}
+	var clients errgroup.Group
+	var reads atomic.Int64
+	start := time.Now()
+	for range 8 {
+		clients.Go(func() error {
+			for time.Since(start) < d {
+				if _, err := l.read(ctx, 50, ""); err != nil {
+					return err
+				}
+				reads.Add(1)
+			}
+			return nil
+		})
+	}
+	if err := clients.Wait(); err != nil {
+		return err
+	}
+	after, err := cpuTime(ctx, l.address, l.db)
+	n := float64(reads.Load())
+	server, database := (after[0]-before[0])/n, (after[1]-before[1])/n
+	l.server, l.database, l.both = append(l.server, server), append(l.database, database), append(l.both, server+database)
+	return err
 }
 
 // fillList creates the conversations, with one message each, and waits until the stored unread

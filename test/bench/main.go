@@ -40,7 +40,7 @@ type figuresCommand struct {
 	For     time.Duration `default:"4s" help:"Length of one round."`
 	Profile string        `help:"Write a CPU profile of this process to the file."`
 	Actors  int           `default:"1000000" help:"Conversations in memory for P7."`
-	Base    string        `placeholder:"COMMIT" help:"Compare P1 and P2 with the server and the load generator of this commit."`
+	Base    string        `placeholder:"COMMIT" help:"Compare P1, P2 and P13 with the server and the load generator of this commit."`
 	Only    []string      `arg:"" optional:"" name:"figures" help:"Figures to measure, such as P1 P4. Default: all except growth."`
 }
 

@@ -16,7 +16,7 @@ type Options struct {
 	Only []string
 	// Actors is the number of conversations in memory for P7.
 	Actors int
-	// Base is a commit. If it is set, P1 and P2 compare with its server.
+	// Base is a commit. If it is set, P1, P2 and P13 compare with its server.
 	Base string
 	// Log gets a line for each figure.
 	Log io.Writer

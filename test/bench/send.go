@@ -42,7 +42,7 @@ func Processes(ctx context.Context, o Options) (rows []Row, err error) {
 		{"P2", o.wants("P2") && base != "", func() ([]Row, error) {
 			return p.against(ctx, o, base, "P2 sendMessage, one hot conversation of 10", oneHot)
 		}},
-		{"P13", o.wants("P13"), func() ([]Row, error) { return p.convoLists(ctx, o.Effort) }},
+		{"P13", o.wants("P13"), func() ([]Row, error) { return p.convoLists(ctx, o, base) }},
 		{"P14", o.wants("P14"), func() ([]Row, error) { return p.fanOut(ctx, o.Effort) }},
 		{"P15", o.wants("P15"), func() ([]Row, error) { return p.eventLatency(ctx, o.Effort) }},
 		{"P16", o.wants("P16"), func() ([]Row, error) { return publishingCost(ctx, o.Effort) }},
