@@ -8,7 +8,7 @@
 //   - session keeps this node's session in the database alive, and ends those of
 //     nodes that have stopped;
 //   - lease records in Redis which node serves a conversation, so that other nodes
-//     need not ask the database;
+//     need not query the database;
 //   - dispatch runs a request in an actor of this node, directly on the database, or
 //     on another node, which transport calls.
 //

@@ -37,8 +37,8 @@ func Decide(env Env, s State, r *Request) (Change, State, error) {
 	return c, next, nil
 }
 
-// currentCreator returns the creator, or, if the creator has left, the member who joined
-// first. The legacy server does not replace a creator who has left.
+// currentCreator returns the creator, or the earliest member if the creator has left. The
+// legacy server does not reassign the role.
 func (s State) currentCreator() string {
 	if s.Members.Has(s.Creator) || s.Members.Len() == 0 {
 		return s.Creator

@@ -101,7 +101,7 @@ func (b *WriteBatch) addMember(m MemberChange) {
 	}
 }
 
-// dropWelcome removes a member who has left or joined again from the recipients of
+// dropWelcome removes a former or re-added member from the recipients of
 // earlier welcomes.
 func (b *WriteBatch) dropWelcome(did string) {
 	for i := range b.Welcomes {

@@ -165,7 +165,7 @@ const (
 	ephemeralBurst = 20
 )
 
-// sendEphemeral sends a payload to the members who are connected, such as a typing indicator.
+// sendEphemeral sends a payload to connected members, such as a typing indicator.
 // It is not stored.
 func (rt *Router) sendEphemeral(r *request, in *sendEphemeralInput) (sendEphemeralOutput, error) {
 	convo, err := r.setConvo(in.ConvoID)

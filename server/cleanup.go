@@ -24,7 +24,7 @@ const (
 	keepPendingWelcomes = conversation.MaxKeyPackageLife
 )
 
-// The cleaner deletes a batch of each kind of row, then pauses: shortly if there is more to
+// The cleaner deletes a batch of each kind of row, then pauses: briefly if there is more to
 // delete, and for cleanupInterval if there is not.
 const (
 	cleanupBatch    = 500

@@ -96,7 +96,7 @@ func (s *Server) servePublic(w http.ResponseWriter, r *http.Request) {
 	if s.State() >= Leaving {
 		w.Header().Set("Connection", "close") // the next request goes to another node
 	}
-	if r.ContentLength != 0 { // net/http would wait for the body, which nobody reads
+	if r.ContentLength != 0 { // net/http would wait for the body, which is never read
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Second))
 	}
 	switch r.URL.Path {

@@ -28,7 +28,7 @@ func (s *Server) Stop(ctx context.Context) error {
 
 // Kill stops the node as SIGKILL would, for tests and demonstrations: connections
 // break, and no other node, Redis or the database is notified. What the database
-// was asked for before may still happen.
+// was requested earlier may still happen.
 //
 // Kill returns within about a second. Stop does nothing afterwards. Do not call it
 // while Start runs.

@@ -9,7 +9,7 @@
 // The client retries a request if that cannot store a change twice:
 //
 //   - The server rejected the request for now (503 or 429). The client waits for as long as
-//     the Retry-After header says.
+//     the Retry-After header specifies.
 //   - The outcome is unknown, because the request timed out or the connection broke, and
 //     the request is a query or a change with an idempotency key.
 //
@@ -18,7 +18,7 @@
 //
 // # Authentication
 //
-// A [TokenSource] returns the service tokens that prove who a caller is. [DIDKeys] signs them
+// A [TokenSource] returns the service tokens that authenticate a caller. [DIDKeys] signs them
 // with the signing keys of the callers' DIDs. [HS256] is for development. With its first request
 // for a caller the client exchanges a service token for a session, which all further requests
 // use, and which it renews before it expires.

@@ -70,7 +70,7 @@ func (a *Caller) SendMessage(ctx context.Context, in SendMessage) (out SendResul
 	return out, err
 }
 
-// SendEphemeral sends a payload of at most 4 KiB to the members who are connected. It is not
+// SendEphemeral sends a payload of at most 4 KiB to connected members. It is not
 // stored.
 func (a *Caller) SendEphemeral(ctx context.Context, convoID string, payload []byte) error {
 	in := struct {

@@ -26,7 +26,7 @@ type Error struct {
 	Commits      []Commit
 	More         bool
 
-	// RetryAfter is how long to wait before a retry; 0 if the response does not say.
+	// RetryAfter is how long to wait before a retry; 0 if the response has no Retry-After header.
 	RetryAfter time.Duration
 }
 

@@ -63,7 +63,7 @@ type subscription struct {
 	a      *Caller
 	known  map[string]int64
 	listed bool // known has all conversations of the first connection
-	moving bool // the server has asked to reconnect
+	moving bool // the server has requested a reconnect
 	handle func(Event) error
 }
 

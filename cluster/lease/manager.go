@@ -53,7 +53,7 @@ type ManagerConfig struct {
 }
 
 // Manager keeps the entries of this node's conversations up to date. It acquires
-// an entry before the database is asked for the claim, and writes fences and
+// an entry before the claim is made in the database, and writes fences and
 // releases in the background. It renews the session every third of its TTL,
 // however many conversations there are.
 //
@@ -140,7 +140,7 @@ func (m *Manager) owner(session string) persistence.Owner {
 }
 
 // Acquire acquires the leases of convos for session. It returns the owners of those that
-// another live session owns; the caller may ask the database for the others. An error
+// another live session owns; the caller may claim the others in the database. An error
 // means that Redis did not respond.
 func (m *Manager) Acquire(ctx context.Context, session string, convos []string) (held map[string]persistence.Owner, err error) {
 	current, err := m.cfg.Store.Acquire(ctx, convos, m.owner(session), "")

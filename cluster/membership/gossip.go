@@ -227,7 +227,7 @@ func (g *Gossip) joinFirst(ctx context.Context) error {
 // View returns the current members. It does not block or allocate.
 func (g *Gossip) View() *View { return g.view.Load() }
 
-// SetInternalAddress sets Config.InternalAddress, for a node that learns its port
+// SetInternalAddress sets Config.InternalAddress, for a node that is assigned its port
 // only when it listens.
 func (g *Gossip) SetInternalAddress(address string) error {
 	if err := checkAddress(address); err != nil {
@@ -276,7 +276,7 @@ func (g *Gossip) Leave(ctx context.Context) error {
 func (g *Gossip) leaveLocked(ctx context.Context) {
 	list := g.list.Load()
 	if list == nil || g.stopped || g.left.Swap(true) {
-		return // the library panics if it is asked to leave after its shutdown
+		return // the library panics if Leave is called after Shutdown
 	}
 	timeout := leaveTimeout
 	if end, ok := ctx.Deadline(); ok {

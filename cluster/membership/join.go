@@ -23,7 +23,7 @@ const (
 )
 
 // joinBatches are how many addresses joinUnknown contacts at the same time, one batch
-// after another until a node responds: that node knows the others.
+// after another until a node responds with its list of members.
 var joinBatches = [...]int{4, 8, 16}
 
 // rejoin contacts nodes that this one should see but does not. A node that is alone

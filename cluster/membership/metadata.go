@@ -10,7 +10,7 @@ import (
 )
 
 // Gossip carries the metadata of each node: a marker byte, followed by fields. A field is
-// a tag byte, a length byte and the value. Nodes skip tags that they do not know and
+// a tag byte, a length byte and the value. Nodes skip unknown tags and
 // ignore extra bytes of a value, so newer nodes may add both.
 //
 // The library's limit is 512 bytes. The longest metadata has 2 + 128 + 255 + 64 bytes of

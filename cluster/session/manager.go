@@ -78,7 +78,7 @@ func NewManager(cfg Config) *Manager {
 	return m
 }
 
-// SetAddress sets Config.Address before Start, for a node that learns its port only when it
+// SetAddress sets Config.Address before Start, for a node that is assigned its port only when it
 // listens.
 func (m *Manager) SetAddress(address string) { m.cfg.Address = address }
 

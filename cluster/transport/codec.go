@@ -139,7 +139,7 @@ func newRequestMessage(r *Request, timeout time.Duration) *requestMessage {
 }
 
 // request returns m as the handler receives it. A command that this version does
-// not know is nil.
+// not support is nil.
 func (m *requestMessage) request() Request {
 	r := m.Request
 	if m.Change == nil {

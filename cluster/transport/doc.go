@@ -9,7 +9,7 @@
 // never delays small ones.
 //
 // The package never repeats a call that may have been received. An error of
-// Call says what the caller may do: after [ErrUnreachable] and [ErrBusy] the
+// Call determines what the caller may do: after [ErrUnreachable] and [ErrBusy] the
 // other node has certainly not acted on the request; after
 // [persistence.ErrOutcomeUnknown] it may have.
 //
@@ -20,5 +20,5 @@
 // the admin API.
 //
 // Messages are CBOR (RFC 8949) with numbered fields. Nodes ignore fields that
-// they do not know, so neighbouring versions understand each other.
+// they do not support, so neighbouring versions are compatible.
 package transport

@@ -14,11 +14,11 @@ import (
 )
 
 // frameKind is the purpose of a frame. Readers ignore kinds that they do not
-// know.
+// support.
 type frameKind uint8
 
 const (
-	// frameReady is the first frame of the server. Only now does the client know
+	// frameReady is the first frame of the server. It confirms to the client
 	// that the server has accepted its certificate and takes requests.
 	frameReady frameKind = iota + 1
 	frameRequest

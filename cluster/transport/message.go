@@ -52,7 +52,7 @@ type Response struct {
 	Refusal *conversation.Error
 	// Accepted lists the conversations of an Offer that the node accepts.
 	Accepted []string
-	// Owner is set with NotOwner, if the node knows the owner.
+	// Owner is set with NotOwner, if the owner is known.
 	Owner persistence.Owner
 }
 

@@ -74,7 +74,7 @@ type Config struct {
 	// the recorded sizes.
 	MessageBytes int
 
-	// Uncoordinated clients do not know who is a member and which requests others make. They act
+	// Uncoordinated clients do not track membership or each other's requests. They act
 	// for former members, build on old epochs, omit idempotency keys and send the same change
 	// twice at once. For tests of races; many requests are refused.
 	Uncoordinated bool

@@ -22,7 +22,7 @@ type convo struct {
 	generated int       // number of generated accounts
 }
 
-// member is a member that can be asked to act.
+// member is a member that can send requests.
 type member struct {
 	did    string
 	joined int64 // epoch of the commit that added the member; 0: a founder

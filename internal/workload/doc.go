@@ -14,6 +14,5 @@
 //     change must be there once, in its place, byte for byte and with the acknowledged epoch,
 //     and no refused change may be there.
 //
-// The package uses only the clients' API. It knows neither the nodes behind it nor how to
-// cause faults.
+// The package uses only the client API. It neither manages nodes nor injects faults.
 package workload

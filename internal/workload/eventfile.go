@@ -21,7 +21,7 @@ const (
 // "text": …}, while the file grows, and calls add with each event. When ctx ends,
 // it reads the rest of the file and returns. The file need not exist at first.
 //
-// Lines that are not events are skipped; the error says how many, or why the file
+// Lines that are not events are skipped; the error reports how many, or why the file
 // could not be read.
 func FollowEvents(ctx context.Context, path string, add func(at time.Time, text string)) error {
 	f := follower{path: path, add: add}

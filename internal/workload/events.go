@@ -17,7 +17,7 @@ const maxEvents = 1000
 type Event struct {
 	Time time.Time `json:"time"`
 	Text string    `json:"text"`
-	// Noted says that the engine detected the event itself.
+	// Noted reports that the engine detected the event itself.
 	Noted bool `json:"noted,omitempty"`
 }
 

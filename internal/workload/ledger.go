@@ -151,7 +151,7 @@ const identityBytes = 16
 
 // begin records that by is about to request a change and returns its serial number and
 // the position of the conversation before the request. It writes the identity of the
-// change to the end of payload, unless exact says that payload must stay as it is.
+// change to the end of payload, unless exact is set.
 func (c *convoLedger) begin(op Op, by string, epoch int64, payload []byte, exact bool) (serial uint32, before position) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -183,7 +183,7 @@ func (c *convoLedger) key(serial uint32) string {
 	return string(b)
 }
 
-// settle records the response to a change: a or err. rowless says that the change
+// settle records the response to a change: a or err. rowless means that the change
 // leaves no row in the log.
 func (c *convoLedger) settle(serial uint32, before position, a ack, err error, rowless bool) {
 	c.mu.Lock()

@@ -30,7 +30,7 @@ type ErrorName struct {
 	Origin Origin `json:"origin"`
 	Name   string `json:"name"`
 	Status int    `json:"status,omitempty"` // HTTP status, if any
-	// Unknown says that the change may have been stored nevertheless.
+	// Unknown reports that the change may have been stored nevertheless.
 	Unknown bool `json:"outcomeUnknown,omitempty"`
 }
 
@@ -44,8 +44,8 @@ type Operation struct {
 	Due, Sent, Done time.Time
 	// Epoch and Seq are those of the response, 0 if it has none.
 	Epoch, Seq int64
-	Err        error // nil: success, see package client
-	// Conflict says that Err is EpochMismatch: another client committed first, and the
+	Err        error // nil: success, see clients/go
+	// Conflict reports that Err is EpochMismatch: another client committed first, and the
 	// service behaved correctly.
 	Conflict bool
 }
@@ -53,10 +53,10 @@ type Operation struct {
 // Latency returns the time from Due to Done.
 func (o *Operation) Latency() time.Duration { return o.Done.Sub(o.Due) }
 
-// Failed reports whether the operation failed for another reason than a conflict.
+// Failed reports whether the operation failed for a reason other than a conflict.
 func (o *Operation) Failed() bool { return o.Err != nil && !o.Conflict }
 
-// NameError classifies err, an error of package client.
+// NameError classifies err, an error of clients/go.
 func NameError(err error) ErrorName {
 	n := ErrorName{Origin: FromHere, Name: "request not created", Unknown: catbird.OutcomeUnknown(err)}
 	var refusal *catbird.Error

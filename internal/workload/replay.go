@@ -25,7 +25,7 @@ type Replay struct {
 	api    *catbird.Client
 	ledger *convoLedger
 
-	// What the service must know after the steps so far.
+	// The expected state of the service after the steps so far.
 	epoch, seq int64
 	members    map[string]*membership
 	used       map[string]bool // hashes of key packages

@@ -41,7 +41,7 @@ type Report struct {
 	Started time.Time `json:"started"`
 	// Seconds is the time from the start of the first operation to the end of the last.
 	Seconds float64 `json:"seconds"`
-	// EndedEarly says that the load was stopped before its duration had passed.
+	// EndedEarly reports that the load was stopped before its duration had passed.
 	EndedEarly bool     `json:"endedEarly"`
 	Settings   Settings `json:"settings"`
 

@@ -17,7 +17,7 @@ const (
 	shareExpected = 40 // of the commits: name the epoch that they expect
 	shareEmpty    = 10 // of the membership changes: without a commit
 	shareReread   = 40 // of all requests: followed by getEpoch
-	maxRowsBack   = 12 // getMessages starts at most so far behind the end
+	maxRowsBack   = 12 // getMessages starts at most this far behind the end
 )
 
 func percent(rng *rand.Rand, n int) bool { return rng.IntN(100) < n }

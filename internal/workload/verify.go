@@ -29,14 +29,14 @@ const (
 
 // Verification is the result of [Ledger.Verify].
 type Verification struct {
-	// Complete says that every conversation was read completely. Otherwise Error says
+	// Complete reports that every conversation was read completely. Otherwise Error explains
 	// why not.
 	Complete      bool   `json:"complete"`
 	Error         string `json:"error,omitempty"`
 	Conversations int    `json:"conversations"` // read completely
 	Messages      int64  `json:"messages"`      // found in their logs
 	Commits       int64  `json:"commits"`
-	// Changes whose outcome the clients do not know, by whether they were stored.
+	// Changes with an unknown outcome, by whether they were stored.
 	UncertainStored  int64 `json:"uncertainStored"`
 	UncertainMissing int64 `json:"uncertainMissing"`
 

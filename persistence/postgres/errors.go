@@ -12,7 +12,7 @@ import (
 	"catbird/persistence"
 )
 
-// effect says what an unknown outcome would mean for a call.
+// effect describes what an unknown outcome would mean for a call.
 type effect uint8
 
 const (

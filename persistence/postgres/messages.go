@@ -62,7 +62,7 @@ const (
 	aliveMessage = `(m.message_type IS DISTINCT FROM 'app' OR m.expires_at IS NULL OR m.expires_at > now())`
 )
 
-// pageKind says where a page starts.
+// pageKind selects where a page starts.
 type pageKind uint8
 
 const (
@@ -153,7 +153,7 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 
 // cut returns the rows that fit on the page; there is one more than the limit if the log
 // continues. It keeps rows with the same seq together, which the legacy server may have
-// written. So a reader who continues after that seq misses none.
+// written. So a reader that continues after that seq misses none.
 func cut(rows []messageRow, limit int, kind pageKind) (messages []persistence.Message, more bool) {
 	if kind == newestPage {
 		for len(rows) > limit || (len(rows) > 0 && rows[0].cut) {

@@ -34,7 +34,7 @@ const unreadOf = `(CASE WHEN ` + legacyMayWrite + ` THEN coalesce(m.unread_count
 			AND (NOT ` + legacyMayWrite + ` OR m.catbird_counted_seq IS NOT NULL OR g.created_at > m.joined_at)
 			AND g.sender_did IS DISTINCT FROM m.member_did) ELSE 0 END)`
 
-// othersUpTo is the number of messages in c by others than did, up to seq; own is the
+// othersUpTo is the number of messages in c not sent by did, up to seq; own is the
 // member's catbird_own. Later updates of the counts do not change it. It is NULL if c
 // has counts by member. Deleted messages after seq count as if they were before it.
 func othersUpTo(seq, did, own string) string {

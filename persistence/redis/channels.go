@@ -21,8 +21,8 @@ const (
 	subscribeBatch = 1000
 )
 
-// Channels are Redis Pub/Sub channels. Messages that are published while a receiver is
-// not connected are lost for it; the receiver is notified of the interruption.
+// Channels are Redis Pub/Sub channels. A receiver misses the messages that are published
+// while it is disconnected, and is notified of the interruption.
 //
 // All methods may be called from any goroutine.
 type Channels struct {

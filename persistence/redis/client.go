@@ -165,7 +165,7 @@ func (r *Client) try(ctx context.Context, op string, f func(context.Context, red
 		r.succeeded()
 		return nil
 	}
-	if ctx.Err() != nil { // the caller canceled, which says nothing about Redis
+	if ctx.Err() != nil { // the caller canceled; Redis may be healthy
 		return fmt.Errorf("redis %s: %w", op, context.Cause(ctx))
 	}
 	r.metrics.errors.WithLabelValues(op).Inc()

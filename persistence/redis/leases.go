@@ -18,7 +18,7 @@ import (
 )
 
 // OwnerTTL is how long the entry of a conversation is kept after it was last
-// written or touched. Without an entry, nodes ask the database for the owner.
+// written or touched. Without an entry, nodes query the database for the owner.
 const OwnerTTL = 24 * time.Hour
 
 // maxPipeline is the number of commands per round trip.

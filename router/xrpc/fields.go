@@ -15,7 +15,7 @@ type Field struct {
 }
 
 // Fields returns the fields of the struct type t in order. Input fields are required if
-// their tag says so, output fields if they are never omitted.
+// they are tagged as such, output fields if they are never omitted.
 func Fields(t reflect.Type, output bool) []Field {
 	var out []Field
 	for i := range t.NumField() {
@@ -30,7 +30,7 @@ func Fields(t reflect.Type, output bool) []Field {
 	return out
 }
 
-// structInfo is what decoders need to know about a struct type. It is computed once, when
+// structInfo describes a struct type for decoders. It is computed once, when
 // the decoder is created.
 type structInfo struct {
 	fields   []fieldInfo // in the order of the struct's fields

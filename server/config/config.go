@@ -125,7 +125,7 @@ func (c *Config) ConversationPolicy() conversation.Policy {
 // Embedded reports whether conversations are stored in the embedded database.
 func (c *Config) Embedded() bool { return c.Database.URL == "" }
 
-// Clustered reports whether the settings ask for more than one node.
+// Clustered reports whether the settings are for more than one node.
 func (c *Config) Clustered() bool {
 	return c.Cluster.RedisURL != "" || len(c.Cluster.GossipJoin) > 0
 }

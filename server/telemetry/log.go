@@ -119,7 +119,7 @@ func NewLogger(w io.Writer, levels Levels, format string) *slog.Logger {
 	return slog.New(&componentHandler{next: h, levels: levels, level: levels.base})
 }
 
-// nameTrace writes the name of the trace level, which slog does not know.
+// nameTrace writes the name of the trace level, which slog does not define.
 func nameTrace(groups []string, a slog.Attr) slog.Attr {
 	if level, ok := a.Value.Any().(slog.Level); ok && len(groups) == 0 && a.Key == slog.LevelKey && level <= LevelTrace {
 		a.Value = slog.StringValue("TRACE")
