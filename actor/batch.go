@@ -91,7 +91,7 @@ func (b *batch) load() (s *snapshot, justLoaded, ok bool) {
 		return s, false, true
 	}
 	b.a.invalidate()
-	claim, err := b.r.journal.claim(session.ID(), b.a.convo)
+	claim, err := b.r.journal.claims.submit(claimRequest{session.ID(), b.a.convo})
 	if err != nil || claim.Outcome != persistence.ClaimGranted {
 		b.claimFailed(claim, err)
 		return nil, false, false
@@ -146,7 +146,7 @@ func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 		b.replyIfCurrent(snap, justLoaded, d)
 		return true
 	}
-	if d.write.Alters() { // from here on, readers must ask the database
+	if d.write.ChangesEpochOrMembers() { // from here on, readers must ask the database
 		pending := *snap
 		pending.pending = true
 		b.a.snap.Store(&pending)

@@ -116,11 +116,6 @@ func (j *journal) withTimeout() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(j.ctx, j.cfg.StoreTimeout)
 }
 
-// claim claims and loads a conversation.
-func (j *journal) claim(session, convo string) (persistence.ClaimResult, error) {
-	return j.claims.submit(claimRequest{session, convo})
-}
-
 func (j *journal) sendClaims(batch []claimRequest) (claims []persistence.ClaimResult, err error) {
 	defer j.recoverPanic(&err)
 	for len(batch) > 0 { // almost always once: sessions rarely change

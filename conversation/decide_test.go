@@ -196,8 +196,8 @@ func TestDecideAddMembers(t *testing.T) {
 	if !reflect.DeepEqual(ch.KeyPackages, refs) {
 		t.Errorf("key packages %+v, want both of them", ch.KeyPackages)
 	}
-	if !ch.Alters() {
-		t.Error("Alters() = false for added members")
+	if !ch.ChangesEpochOrMembers() {
+		t.Error("ChangesEpochOrMembers() = false for added members")
 	}
 }
 
@@ -258,8 +258,8 @@ func TestDecideLeave(t *testing.T) {
 			if next.Members.Has(tt.out) || next.Members.Len() != 2 {
 				t.Errorf("members after: %v", next.Members.List())
 			}
-			if !ch.Alters() {
-				t.Error("Alters() = false for a member who left")
+			if !ch.ChangesEpochOrMembers() {
+				t.Error("ChangesEpochOrMembers() = false for a member who left")
 			}
 		})
 	}
@@ -330,8 +330,8 @@ func TestDecideSend(t *testing.T) {
 	if ch.Row.ClientID != "m1" || ch.Row.EmbedType != "gif" || ch.Row.EmbedURI != "https://example.com/a.gif" {
 		t.Errorf("row %+v lacks fields of the request", ch.Row)
 	}
-	if ch.Alters() {
-		t.Error("Alters() = true for an application message")
+	if ch.ChangesEpochOrMembers() {
+		t.Error("ChangesEpochOrMembers() = true for an application message")
 	}
 
 	forever := testEnv()

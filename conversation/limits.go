@@ -33,7 +33,7 @@ const (
 	MaxPage             = 100
 	DefaultPage         = 50
 	MaxCommits          = 500
-	MaxAnswer           = 16 << 20 // payload of one response
+	MaxResponseBytes    = 16 << 20 // payload of one response
 	MaxMissedCommits    = 100      // in the response to an EpochMismatch
 	MaxMissedBytes      = 4 << 20
 )
@@ -50,9 +50,11 @@ type Policy struct {
 	Retention time.Duration
 }
 
-// OutlivesKeys reports whether messages are kept at least as long as idempotency keys. Only
+// RetentionCoversIdempotency reports whether messages are kept at least as long as idempotency keys. Only
 // then does the log show whether a message with a key is stored.
-func (p Policy) OutlivesKeys() bool { return p.Retention == 0 || p.Retention >= IdempotencyWindow }
+func (p Policy) RetentionCoversIdempotency() bool {
+	return p.Retention == 0 || p.Retention >= IdempotencyWindow
+}
 
 // DefaultPolicy returns the default settings.
 func DefaultPolicy() Policy {

@@ -120,7 +120,7 @@ type Change struct {
 	KeyPackageUses []KeyPackageUse // KeyPackages, counted by account
 }
 
-// Alters reports whether the change affects the epoch or the members.
-func (c *Change) Alters() bool {
+// ChangesEpochOrMembers reports whether the change affects the epoch or the members.
+func (c *Change) ChangesEpochOrMembers() bool {
 	return len(c.Members) > 0 || (c.Row != nil && c.Row.Kind == KindCommit)
 }

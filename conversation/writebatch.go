@@ -115,8 +115,10 @@ func (b *WriteBatch) dropWelcome(did string) {
 // Empty reports whether the batch has no changes.
 func (b *WriteBatch) Empty() bool { return len(b.IDs) == 0 }
 
-// Alters reports whether the batch changes the epoch or the members.
-func (b *WriteBatch) Alters() bool { return b.Epoch != b.Base.Epoch || len(b.Members) > 0 }
+// ChangesEpochOrMembers reports whether the batch changes the epoch or the members.
+func (b *WriteBatch) ChangesEpochOrMembers() bool {
+	return b.Epoch != b.Base.Epoch || len(b.Members) > 0
+}
 
 // Size returns about how many rows and bytes the batch writes, by which transactions are
 // bounded.

@@ -94,8 +94,8 @@ func TestWriteBatchMergesMembers(t *testing.T) {
 			if s.Members.Has(bob) != tt.active {
 				t.Errorf("active = %v, want %v", s.Members.Has(bob), tt.active)
 			}
-			if !u.Alters() {
-				t.Error("Alters() = false")
+			if !u.ChangesEpochOrMembers() {
+				t.Error("ChangesEpochOrMembers() = false")
 			}
 		})
 	}
@@ -171,16 +171,16 @@ func TestWriteBatchAddsUp(t *testing.T) {
 
 func TestWriteBatchOfMessagesAltersNothing(t *testing.T) {
 	u := conversation.NewWriteBatch(group, stateOf(5, 10, alice), 1)
-	if !u.Empty() || u.Alters() {
+	if !u.Empty() || u.ChangesEpochOrMembers() {
 		t.Error("a new batch is not empty")
 	}
 	u, _ = run(t, stateOf(5, 10, alice), 1, conversation.Send{Ciphertext: []byte("x"), Epoch: 5})
-	if u.Empty() || u.Alters() {
-		t.Errorf("empty %v, alters %v; want neither", u.Empty(), u.Alters())
+	if u.Empty() || u.ChangesEpochOrMembers() {
+		t.Errorf("empty %v, alters %v; want neither", u.Empty(), u.ChangesEpochOrMembers())
 	}
 	u, _ = run(t, stateOf(5, 10, alice), 1, conversation.Commit{Commit: []byte("x")})
-	if u.Empty() || !u.Alters() {
-		t.Errorf("a commit: empty %v, alters %v; want only the latter", u.Empty(), u.Alters())
+	if u.Empty() || !u.ChangesEpochOrMembers() {
+		t.Errorf("a commit: empty %v, alters %v; want only the latter", u.Empty(), u.ChangesEpochOrMembers())
 	}
 }
 

@@ -366,7 +366,7 @@ func (h *Hub) add(r reading, m *persistence.Membership) {
 	}
 }
 
-// catchUp compares what the subscribers of a conversation know with what was read.
+// catchUp compares what the subscribers of a conversation have received with what was read.
 func (h *Hub) catchUp(r reading, m *persistence.Membership) {
 	c := h.convos[m.Convo]
 	switch {

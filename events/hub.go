@@ -70,7 +70,7 @@ type Hub struct {
 // convo is a conversation with subscriptions on this node. The lock of the hub guards it.
 type convo struct {
 	id string
-	// rev and seq are those of the last write that the subscribers know of. rev is -1 until
+	// rev and seq are those of the last write that the subscribers have received. rev is -1 until
 	// the conversation was read.
 	rev, seq, epoch int64
 	leftRev         int64 // of the last write after which somebody was not a member any more

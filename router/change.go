@@ -22,7 +22,7 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 		return conversation.Result{}, err
 	}
 	var change *conversation.Request
-	if key != "" && command.Op() == conversation.OpSend && rt.config.Policy.OutlivesKeys() {
+	if key != "" && command.Op() == conversation.OpSend && rt.config.Policy.RetentionCoversIdempotency() {
 		// The message's id is derived from its idempotency key, so no separate record
 		// of the key is needed.
 		err = checkKey(key)

@@ -48,7 +48,7 @@ func (rt *Router) getCommits(r *request, in *getCommitsInput) (getCommitsOutput,
 	}
 	page, err := rt.config.Store.Commits(r.ctx, persistence.CommitsQuery{
 		Convo: convo, Caller: r.caller, From: in.FromEpoch, To: in.ToEpoch,
-		Limit: conversation.MaxCommits, MaxBytes: conversation.MaxAnswer,
+		Limit: conversation.MaxCommits, MaxBytes: conversation.MaxResponseBytes,
 	})
 	if err != nil {
 		return getCommitsOutput{}, err

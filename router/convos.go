@@ -36,7 +36,7 @@ func (rt *Router) createConvo(r *request, in *createConvoInput) (json.RawMessage
 		return nil, err
 	}
 	r.convo = convo
-	creation := in.creation(r.caller)
+	creation := in.command(r.caller)
 	if err := creation.Validate(convo); err != nil {
 		return nil, err
 	}
@@ -60,9 +60,9 @@ func (rt *Router) createConvo(r *request, in *createConvoInput) (json.RawMessage
 	return response, err
 }
 
-// creation returns the command for the input. The creator is always a member and may
+// command returns the command for the input. The creator is always a member and may
 // also be listed in initialMembers.
-func (in *createConvoInput) creation(creator string) conversation.CreateConvo {
+func (in *createConvoInput) command(creator string) conversation.CreateConvo {
 	out := conversation.CreateConvo{
 		Creator: creator, CipherSuite: in.CipherSuite,
 		Initial: slices.DeleteFunc(in.InitialMembers, func(did string) bool { return did == creator }),

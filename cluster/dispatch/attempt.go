@@ -191,7 +191,7 @@ func (a *attempt) remote(ctx context.Context, owner persistence.Owner, claimed b
 	}
 }
 
-// redirect continues at the owner that another node has named. If that node knows
+// redirect continues at the owner that another node has named. If that node names
 // none, the request runs here, so that two rings that disagree do not send it back and
 // forth.
 func (a *attempt) redirect(from, to persistence.Owner, claimed bool) error {

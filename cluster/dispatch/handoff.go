@@ -15,7 +15,7 @@ const (
 	offerTimeout = 2 * time.Second
 	// After the ring has changed, all conversations in memory are checked at once, again
 	// after firstHandoffPause, and then after pauses that double up to maxHandoffPause: the
-	// new owner may learn of the change a little later and not accept yet.
+	// new owner may receive the change a little later and not accept yet.
 	firstHandoffPause = 50 * time.Millisecond
 	maxHandoffPause   = time.Second
 	// handoffInterval is the pause once there is nothing left to hand over. The check is

@@ -33,7 +33,7 @@ func (d *Dispatcher) serve(ctx context.Context, r transport.Request) transport.R
 	if !d.cfg.Trusted() || d.cfg.Session() == "" {
 		return transport.Response{Status: transport.NotOwner}
 	}
-	if convo := r.Subject(); !r.MustServe && !d.actors.Has(convo) {
+	if convo := r.ConvoID(); !r.MustServe && !d.actors.Has(convo) {
 		if _, self, ok := d.cfg.Cluster.Owner(convo); ok && !self || d.cfg.Cluster.Leaving() {
 			return transport.Response{Status: transport.NotOwner}
 		}
@@ -78,7 +78,7 @@ func (d *Dispatcher) TryEpoch(convo, caller string) (r transport.Response, ok bo
 // call sends a request about a conversation to another node, with the id and the trace
 // of the client's request.
 func (d *Dispatcher) call(ctx context.Context, node persistence.Owner, op conversation.Op, r transport.Request) (transport.Response, error) {
-	ctx, span := d.span(ctx, spanCall, trace.SpanKindClient, op, r.Subject())
+	ctx, span := d.span(ctx, spanCall, trace.SpanKindClient, op, r.ConvoID())
 	if d.cfg.RequestContext != nil {
 		r.RequestID, r.Traceparent = d.cfg.RequestContext(ctx)
 	}

@@ -50,7 +50,7 @@ func (d *Dispatcher) serveSpan(ctx context.Context, r *transport.Request) (conte
 		op = r.Change.Command.Op()
 	}
 	ctx = propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{"traceparent": r.Traceparent})
-	ctx, span := d.span(ctx, spanServe, trace.SpanKindServer, op, r.Subject())
+	ctx, span := d.span(ctx, spanServe, trace.SpanKindServer, op, r.ConvoID())
 	if r.RequestID != "" && span.IsRecording() {
 		span.SetAttributes(attribute.String("catbird.request_id", r.RequestID))
 	}

@@ -24,7 +24,7 @@ func TestResponsesArriveUnchanged(t *testing.T) {
 		"moving":    {Status: Moving},
 	}
 	n := startNode(t, &fakeHandler{
-		serve:    func(_ context.Context, r Request) Response { return responses[r.Subject()] },
+		serve:    func(_ context.Context, r Request) Response { return responses[r.ConvoID()] },
 		tryEpoch: func(string, string) (Response, bool) { return Response{}, false },
 	}, nil)
 	c := newTestClient(t, nil)

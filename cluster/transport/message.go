@@ -34,8 +34,8 @@ type Request struct {
 	Traceparent string `cbor:"7,keyasint,omitempty"`
 }
 
-// Subject returns the conversation that r is about.
-func (r *Request) Subject() string {
+// ConvoID returns the conversation that r is about.
+func (r *Request) ConvoID() string {
 	if r.Change != nil {
 		return r.Change.Convo
 	}

@@ -163,7 +163,7 @@ func (s *Server) release(n int) { s.bytes.Add(-int64(n)) }
 func (s *Server) handle(ctx context.Context, r *Request) (resp Response) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.log.Error("handler panicked", "convo", r.Subject(), "request_id", r.RequestID, "panic", p, "stack", string(debug.Stack()))
+			s.log.Error("handler panicked", "convo", r.ConvoID(), "request_id", r.RequestID, "panic", p, "stack", string(debug.Stack()))
 			code := conversation.InternalServerError
 			if r.Change != nil {
 				code = conversation.OutcomeUnknown // it may have been stored

@@ -409,7 +409,7 @@ func FuzzDecode(f *testing.F) {
 		var m requestMessage
 		if decoding.Unmarshal(body, &m) == nil {
 			r := m.request()
-			_ = r.Subject()
+			_ = r.ConvoID()
 		}
 		if r, err := decodeResponse(body); err == nil && (r.Status < Served || r.Status == Refused && r.Refusal == nil) {
 			t.Errorf("decoded %+v", r)

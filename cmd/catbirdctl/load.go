@@ -65,7 +65,7 @@ func (c *loadCmd) Run(ctx context.Context, t *tool) (err error) {
 		defer func() { err = errors.Join(err, page.Close()) }()
 	}
 	stop := context.AfterFunc(ctx, func() {
-		progress.say("interrupted: the load ends and is verified; interrupt again to quit immediately")
+		progress.printLine("interrupted: the load ends and is verified; interrupt again to quit immediately")
 		engine.Stop()
 	})
 	defer stop()
@@ -88,7 +88,7 @@ func (c *loadCmd) Run(ctx context.Context, t *tool) (err error) {
 		}
 	}
 	if c.MaxFailed != nil && report.Total.Failed > *c.MaxFailed {
-		progress.say("%d operations failed, more than --max-failed=%d", report.Total.Failed, *c.MaxFailed)
+		progress.printLine("%d operations failed, more than --max-failed=%d", report.Total.Failed, *c.MaxFailed)
 		return errFound
 	}
 	if !report.OK() {

@@ -65,8 +65,8 @@ func (p *loadProgress) show(s workload.Progress) {
 	}
 }
 
-// say writes a line that stays.
-func (p *loadProgress) say(format string, args ...any) {
+// printLine writes a line that stays.
+func (p *loadProgress) printLine(format string, args ...any) {
 	p.clear()
 	p.mu.Lock()
 	defer p.mu.Unlock()

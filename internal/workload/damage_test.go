@@ -26,7 +26,7 @@ func (l *logOf) request(op Op, epoch int64, empty bool, a ack, err error) []byte
 		payload = make([]byte, MinMessageBytes)
 	}
 	serial, before := l.ledger.begin(op, "alice", epoch, payload, false)
-	l.responses = append(l.responses, func() { l.ledger.settle(serial, before, a, err, false) })
+	l.responses = append(l.responses, func() { l.ledger.recordResponse(serial, before, a, err, false) })
 	return payload
 }
 

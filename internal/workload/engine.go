@@ -190,7 +190,7 @@ func (e *Engine) followEvents() (stop func()) {
 			}
 		})
 		if err != nil {
-			e.events.add(Event{Time: time.Now(), Noted: true, Text: err.Error()})
+			e.events.add(Event{Time: time.Now(), Detected: true, Text: err.Error()})
 		}
 	})
 	return func() {
@@ -341,7 +341,7 @@ func (e *Engine) auditOnce(ctx context.Context) {
 	}
 	wg.Wait()
 	if total >= backlogLimit && !e.stopped() {
-		e.events.add(Event{Time: time.Now(), Noted: true, Text: "the load ends early: too many acknowledged changes could not be read back"})
+		e.events.add(Event{Time: time.Now(), Detected: true, Text: "the load ends early: too many acknowledged changes could not be read back"})
 		e.Stop()
 	}
 }

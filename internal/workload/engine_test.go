@@ -157,7 +157,7 @@ func TestUnreachableNode(t *testing.T) {
 	cfg := everything(s.URL)
 	cfg.Attempts = 1
 	r, err := run(t, t.Context(), cfg)
-	if r != nil || workload.NameError(err).Name != "connection refused" {
+	if r != nil || workload.ErrorNameOf(err).Name != "connection refused" {
 		t.Errorf("report %v, error %v", r, err)
 	}
 }

@@ -17,8 +17,8 @@ const maxEvents = 1000
 type Event struct {
 	Time time.Time `json:"time"`
 	Text string    `json:"text"`
-	// Noted reports that the engine detected the event itself.
-	Noted bool `json:"noted,omitempty"`
+	// Detected reports that the engine detected the event itself.
+	Detected bool `json:"noted,omitempty"`
 }
 
 // eventLog keeps events. It is safe for concurrent use.
@@ -81,7 +81,7 @@ func (r *reachability) observe(o catbird.Observation) {
 	}
 	if o.Status != 0 {
 		if n.unreachable {
-			r.events.add(Event{Time: now, Noted: true, Text: fmt.Sprintf("%s responds again after %.1f s", o.Node, now.Sub(n.since).Seconds())})
+			r.events.add(Event{Time: now, Detected: true, Text: fmt.Sprintf("%s responds again after %.1f s", o.Node, now.Sub(n.since).Seconds())})
 		}
 		*n = nodeState{}
 		return
@@ -91,6 +91,6 @@ func (r *reachability) observe(o catbird.Observation) {
 	}
 	if n.failures >= unreachableAfter && !n.unreachable {
 		n.unreachable = true
-		r.events.add(Event{Time: n.since, Noted: true, Text: fmt.Sprintf("%s is unreachable: %s", o.Node, NameError(o.Err).Name)})
+		r.events.add(Event{Time: n.since, Detected: true, Text: fmt.Sprintf("%s is unreachable: %s", o.Node, ErrorNameOf(o.Err).Name)})
 	}
 }

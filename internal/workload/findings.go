@@ -19,7 +19,7 @@ const (
 	Gap              Kind = "gap"                // seq or epochs are not consecutive
 	Altered          Kind = "altered"            // stored with another payload, sender or time
 	Foreign          Kind = "foreign"            // a row that no client sent
-	StaleAnswer      Kind = "stale-answer"       // a response older than one returned before the request
+	StaleResponse    Kind = "stale-answer"       // a response older than one returned before the request
 	Rewritten        Kind = "rewritten"          // rows that changed after they were read
 	WrongResponse    Kind = "wrong-response"     // a response that contradicts the requests of a recorded group
 	WrongUnread      Kind = "wrong-unread"       // an unread count that differs from the log

@@ -183,9 +183,9 @@ func (c *convoLedger) key(serial uint32) string {
 	return string(b)
 }
 
-// settle records the response to a change: a or err. rowless means that the change
+// recordResponse records the response to a change: a or err. rowless means that the change
 // leaves no row in the log.
-func (c *convoLedger) settle(serial uint32, before position, a ack, err error, rowless bool) {
+func (c *convoLedger) recordResponse(serial uint32, before position, a ack, err error, rowless bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := c.open[serial]
@@ -205,7 +205,7 @@ func (c *convoLedger) settle(serial uint32, before position, a ack, err error, r
 			c.emptyUnknown++
 		}
 	case e.row != nil:
-		c.report(RefusedButStored, "%s was refused (%s) but is stored at seq %d", e.op, NameError(err).Name, e.row.seq)
+		c.report(RefusedButStored, "%s was refused (%s) but is stored at seq %d", e.op, ErrorNameOf(err).Name, e.row.seq)
 		c.outcomes[serial] = stored
 		delete(c.open, serial)
 	default:
@@ -242,7 +242,7 @@ func (c *convoLedger) acknowledge(serial uint32, e *entry, before position, a ac
 // checkAck checks an acknowledgement against what was known before the request.
 func (c *convoLedger) checkAck(e *entry, before position, a ack, rowless bool) {
 	if a.epoch < before.epoch || (!rowless && e.op != SendMessage && a.epoch == before.epoch) {
-		c.report(StaleAnswer, "%s was acknowledged with epoch %d after epoch %d had been returned", e.op, a.epoch, before.epoch)
+		c.report(StaleResponse, "%s was acknowledged with epoch %d after epoch %d had been returned", e.op, a.epoch, before.epoch)
 	}
 	if e.op != SendMessage {
 		return
@@ -251,7 +251,7 @@ func (c *convoLedger) checkAck(e *entry, before position, a ack, rowless bool) {
 		c.report(WrongEpoch, "a message for epoch %d was acknowledged with epoch %d", e.epoch, a.epoch)
 	}
 	if a.seq <= before.seq {
-		c.report(StaleAnswer, "a message was acknowledged with seq %d after seq %d had been returned", a.seq, before.seq)
+		c.report(StaleResponse, "a message was acknowledged with seq %d after seq %d had been returned", a.seq, before.seq)
 	}
 }
 
@@ -272,10 +272,10 @@ func (c *convoLedger) checkRead(op Op, before, now position) {
 
 func (c *convoLedger) advance(op Op, before, now position) {
 	if now.epoch < before.epoch {
-		c.report(StaleAnswer, "%s returned epoch %d after epoch %d had been returned", op, now.epoch, before.epoch)
+		c.report(StaleResponse, "%s returned epoch %d after epoch %d had been returned", op, now.epoch, before.epoch)
 	}
 	if now.seq < before.seq {
-		c.report(StaleAnswer, "%s returned seq %d after seq %d had been returned", op, now.seq, before.seq)
+		c.report(StaleResponse, "%s returned seq %d after seq %d had been returned", op, now.seq, before.seq)
 	}
 	c.latest = position{seq: max(c.latest.seq, now.seq), epoch: max(c.latest.epoch, now.epoch)}
 }

@@ -136,7 +136,7 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 				}
 			}
 		}},
-		{"loses the newest messages", []workload.Kind{workload.Lost, workload.StaleAnswer}, func() func(*exchange) {
+		{"loses the newest messages", []workload.Kind{workload.Lost, workload.StaleResponse}, func() func(*exchange) {
 			return func(x *exchange) {
 				if answered(x, "getMessages") {
 					var kept []any
@@ -222,7 +222,7 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 				}
 			}
 		}},
-		{"returns an old epoch", []workload.Kind{workload.StaleAnswer}, func() func(*exchange) {
+		{"returns an old epoch", []workload.Kind{workload.StaleResponse}, func() func(*exchange) {
 			return func(x *exchange) {
 				if answered(x, "getEpoch") {
 					x.out["currentEpoch"] = max(number(x.out, "currentEpoch")-1, 0)

@@ -124,7 +124,7 @@ func TestErrorsAreNamed(t *testing.T) {
 		{&catbird.UncertainError{Err: &catbird.ConnectionError{Sent: true, Err: errors.New("?")}}, "transport connection failed, outcome unknown"},
 		{errors.New("?"), "client request not created"},
 	} {
-		if n := NameError(test.err); string(n.Origin)+" "+n.String() != test.want {
+		if n := ErrorNameOf(test.err); string(n.Origin)+" "+n.String() != test.want {
 			t.Errorf("%v is named %s %s, want %s", test.err, n.Origin, n, test.want)
 		}
 	}

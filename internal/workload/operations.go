@@ -70,7 +70,7 @@ func (c *convoLedger) do(ctx context.Context, r request) (ack, error) {
 		send = func(ctx context.Context, _, key string) (ack, error) { return c.sendTwice(ctx, &r, key) }
 	}
 	a, err := send(ctx, c.id, key)
-	c.settle(serial, before, a, err, r.rowless)
+	c.recordResponse(serial, before, a, err, r.rowless)
 	return a, err
 }
 

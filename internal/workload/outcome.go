@@ -22,7 +22,7 @@ const (
 	FromAPI       Origin = "api"       // an error of the API
 	FromStatus    Origin = "status"    // an HTTP status without an API error, for example from a proxy
 	FromTransport Origin = "transport" // no complete response
-	FromHere      Origin = "client"    // the request could not be created
+	FromClient    Origin = "client"    // the request could not be created
 )
 
 // ErrorName classifies an error, so that equal errors can be counted.
@@ -56,13 +56,13 @@ func (o *Operation) Latency() time.Duration { return o.Done.Sub(o.Due) }
 // Failed reports whether the operation failed for a reason other than a conflict.
 func (o *Operation) Failed() bool { return o.Err != nil && !o.Conflict }
 
-// NameError classifies err, an error of clients/go.
-func NameError(err error) ErrorName {
-	n := ErrorName{Origin: FromHere, Name: "request not created", Unknown: catbird.OutcomeUnknown(err)}
+// ErrorNameOf classifies err, an error of clients/go.
+func ErrorNameOf(err error) ErrorName {
+	n := ErrorName{Origin: FromClient, Name: "request not created", Unknown: catbird.OutcomeUnknown(err)}
 	var refusal *catbird.Error
 	var lost *catbird.ConnectionError
 	switch {
-	case errors.As(err, &refusal) && word(string(refusal.Name)):
+	case errors.As(err, &refusal) && isErrorName(string(refusal.Name)):
 		n.Origin, n.Name, n.Status = FromAPI, string(refusal.Name), refusal.Status
 	case errors.As(err, &refusal):
 		n.Origin, n.Status = FromStatus, refusal.Status
@@ -75,8 +75,8 @@ func NameError(err error) ErrorName {
 	return n
 }
 
-// word reports whether s has the form of an API error name.
-func word(s string) bool {
+// isErrorName reports whether s has the form of an API error name.
+func isErrorName(s string) bool {
 	other := func(c rune) bool { return (c < 'A' || c > 'Z') && (c < 'a' || c > 'z') }
 	return s != "" && len(s) <= 64 && !strings.ContainsFunc(s, other)
 }

@@ -133,7 +133,7 @@ func (e *Engine) create(ctx context.Context, c *convo) error {
 		return err
 	}
 	if e.cfg.Payload == MLS {
-		c.ledger.settle(serial, before, ack{seq: 1, epoch: out.Epoch}, nil, false)
+		c.ledger.recordResponse(serial, before, ack{seq: 1, epoch: out.Epoch}, nil, false)
 	}
 	for _, did := range first {
 		c.join(did, 0)

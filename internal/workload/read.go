@@ -111,6 +111,6 @@ func (e *Engine) getConvos(ctx context.Context, rng *rand.Rand, c *convo, o *Ope
 		}
 	}
 	if out.Cursor == "" { // it is on no other page
-		c.ledger.report(StaleAnswer, "getConvos does not list the conversation for %s, who is a member", m.did)
+		c.ledger.report(StaleResponse, "getConvos does not list the conversation for %s, who is a member", m.did)
 	}
 }

@@ -115,10 +115,10 @@ type errorCount struct {
 type errorCounts map[errorKey]*errorCount
 
 func (c errorCounts) add(op string, err error) {
-	key := errorKey{op, NameError(err)}
+	key := errorKey{op, ErrorNameOf(err)}
 	if c[key] == nil {
 		if len(c) >= maxErrorNames {
-			key = errorKey{"", ErrorName{Origin: FromHere, Name: "others"}}
+			key = errorKey{"", ErrorName{Origin: FromClient, Name: "others"}}
 		}
 		if c[key] == nil {
 			c[key] = &errorCount{example: err.Error()}

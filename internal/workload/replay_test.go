@@ -146,7 +146,7 @@ func TestWrongResponsesToReplays(t *testing.T) {
 				o["commits"] = []any{object{"epoch": json.Number("5")}}
 			}
 		}},
-		{"a stale epoch", "getEpoch", false, workload.StaleAnswer, func(o object) { o["currentEpoch"] = max(number(o, "currentEpoch")-1, 0) }},
+		{"a stale epoch", "getEpoch", false, workload.StaleResponse, func(o object) { o["currentEpoch"] = max(number(o, "currentEpoch")-1, 0) }},
 		{"the new epoch", "addMembers", false, workload.WrongResponse, func(o object) { add(o, "newEpoch", 1) }},
 		{"a message's seq", "sendMessage", false, workload.WrongResponse, func(o object) { add(o, "seq", 1) }},
 		{"a message's epoch", "sendMessage", false, workload.WrongEpoch, func(o object) { add(o, "epoch", 1) }},

@@ -293,7 +293,7 @@ func (st *statements) queueMembers(b *pgx.Batch, writes []*write) {
 		b.Queue(dropWelcomesSQL, leave.convo, leave.did)
 	}
 	if len(passed) > 0 {
-		b.Queue(st.passRole, passed, creators)
+		b.Queue(st.changeCreator, passed, creators)
 	}
 }
 
@@ -350,5 +350,7 @@ func newID() string {
 	return id.String()
 }
 
-// maybe returns NULL for the zero time.
-func maybe(t time.Time) pgtype.Timestamptz { return pgtype.Timestamptz{Time: t, Valid: !t.IsZero()} }
+// timeOrNull returns NULL for the zero time.
+func timeOrNull(t time.Time) pgtype.Timestamptz {
+	return pgtype.Timestamptz{Time: t, Valid: !t.IsZero()}
+}

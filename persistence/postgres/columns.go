@@ -39,7 +39,7 @@ func (c *batchColumns) add(w *write) {
 	c.baseEpoch, c.baseSeq, c.baseFence = append(c.baseEpoch, w.base.Epoch), append(c.baseSeq, w.base.Seq), append(c.baseFence, w.base.Fence)
 	c.epoch, c.seq, c.fence = append(c.epoch, wb.Epoch), append(c.seq, wb.Seq), append(c.fence, w.fence)
 	c.mls, c.release = append(c.mls, wb.MLS), append(c.release, w.release)
-	c.changed, c.active, c.messaged = append(c.changed, maybe(wb.At)), append(c.active, maybe(active)), append(c.messaged, maybe(wb.LastMessage))
+	c.changed, c.active, c.messaged = append(c.changed, timeOrNull(wb.At)), append(c.active, timeOrNull(active)), append(c.messaged, timeOrNull(wb.LastMessage))
 }
 
 func (c *batchColumns) args() []any {
@@ -109,7 +109,7 @@ func (c *rowColumns) add(n int32, r *conversation.Row) {
 	c.batch, c.id, c.sender, c.kind = append(c.batch, n), append(c.id, r.ID), append(c.sender, r.Sender), append(c.kind, string(r.Kind))
 	c.epoch, c.seq = append(c.epoch, r.Epoch), append(c.seq, r.Seq)
 	c.ciphertext = append(c.ciphertext, bytesOf(r.Ciphertext))
-	c.at, c.expires = append(c.at, r.At), append(c.expires, maybe(r.Expires))
+	c.at, c.expires = append(c.at, r.At), append(c.expires, timeOrNull(r.Expires))
 	if c.embedType != nil {
 		c.embedType, c.embedURI = append(c.embedType, orNull(r.EmbedType)), append(c.embedURI, orNull(r.EmbedURI))
 		c.clientID = append(c.clientID, orNull(r.ClientID))

@@ -87,7 +87,7 @@ func messagesText(kind pageKind, n int) string {
 		since = `SELECT coalesce(s.seq, 0) AS place, s.created_at AS at, s.id FROM messages s WHERE s.id = $3 AND s.convo_id = $1`
 	}
 	return fill(messagesSQL, "head", head, "since", since, "ours_after", after, "old_after", legacyAfter, "dir", dir,
-		"columns", messageColumns, "alive", aliveMessage, "old_joined", legacyJoined, "limit", strconv.Itoa(n), "bytes", strconv.Itoa(conversation.MaxAnswer))
+		"columns", messageColumns, "alive", aliveMessage, "old_joined", legacyJoined, "limit", strconv.Itoa(n), "bytes", strconv.Itoa(conversation.MaxResponseBytes))
 }
 
 // messagesTexts are the statements by the start of the page. The limit is part of the
@@ -107,7 +107,7 @@ type messageRow struct {
 	at   pgtype.Timestamptz
 }
 
-// Messages returns a page of the log. It contains at most conversation.MaxAnswer bytes
+// Messages returns a page of the log. It contains at most conversation.MaxResponseBytes bytes
 // of ciphertext, but at least one message.
 func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error) {
 	if _, err := s.prepared(); err != nil {
@@ -147,14 +147,14 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 	case since == 0:
 		return persistence.MessagesPage{}, conversation.NewError(conversation.InvalidCursor, "sinceMessage: is not a message of this conversation")
 	}
-	page.Messages, page.More = cut(rows, limit, kind)
+	page.Messages, page.More = trimPage(rows, limit, kind)
 	return page, nil
 }
 
-// cut returns the rows that fit on the page; there is one more than the limit if the log
+// trimPage returns the rows that fit on the page; there is one more than the limit if the log
 // continues. It keeps rows with the same seq together, which the legacy server may have
 // written. So a reader that continues after that seq misses none.
-func cut(rows []messageRow, limit int, kind pageKind) (messages []persistence.Message, more bool) {
+func trimPage(rows []messageRow, limit int, kind pageKind) (messages []persistence.Message, more bool) {
 	if kind == newestPage {
 		for len(rows) > limit || (len(rows) > 0 && rows[0].cut) {
 			rows = rows[1:]

@@ -147,7 +147,7 @@ func TestCut(t *testing.T) {
 		"too many bytes in the newest": {tooBigNewest, 3, newestPage, []int64{3}, false},
 		"none":                         {nil, 3, newestPage, nil, false},
 	} {
-		got, more := cut(c.rows, c.limit, c.kind)
+		got, more := trimPage(c.rows, c.limit, c.kind)
 		var seqs []int64
 		for _, m := range got {
 			seqs = append(seqs, m.Seq)

@@ -13,7 +13,7 @@ type statements struct {
 	consumeKeyPackages string
 	appendChanges      string
 	upsertMembers      string
-	passRole           string
+	changeCreator      string
 	insertWelcomes     string
 	insertConversation string
 	convo              string
@@ -37,7 +37,7 @@ func newStatements(sch schema, legacy bool) *statements {
 		consumeKeyPackages: sch.consumeKeyPackagesSQL(),
 		appendChanges:      sch.appendChangesSQL(),
 		upsertMembers:      sch.upsertMembersSQL(),
-		passRole:           sch.passRoleSQL(),
+		changeCreator:      sch.changeCreatorSQL(),
 		insertWelcomes:     sch.insertWelcomesSQL(legacy),
 		insertConversation: sch.insertConversationSQL(legacy),
 		convo:              sch.convoSQL(),

@@ -28,7 +28,7 @@ func apply(c *conn, wb *conversation.WriteBatch) error {
 		}
 	}
 	if wb.Creator != "" {
-		if err := passRole(c, wb.Convo, wb.Creator); err != nil {
+		if err := changeCreator(c, wb.Convo, wb.Creator); err != nil {
 			return err
 		}
 	}
@@ -128,8 +128,8 @@ func linkSuccessor(c *conn, wb *conversation.WriteBatch) error {
 	return err
 }
 
-// passRole changes the creator of a conversation.
-func passRole(c *conn, convo, creator string) error {
+// changeCreator changes the creator of a conversation.
+func changeCreator(c *conn, convo, creator string) error {
 	_, err := c.exec(`UPDATE members SET is_admin = member_did = ?2
 		WHERE convo_id = ?1 AND member_did IN (?2, (SELECT creator_did FROM conversations WHERE id = ?1))`, convo, creator)
 	if err != nil {

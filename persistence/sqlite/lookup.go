@@ -50,20 +50,20 @@ func byKey(c *conn, convo string, request persistence.RequestKey) (*conversation
 	if request.Key == "" {
 		return nil, nil
 	}
-	return earlier(c.row(`
+	return scanPriorResult(c.row(`
 		SELECT id, epoch, seq, at, digest, response FROM catbird_requests
 		WHERE convo_id = ?1 AND caller = ?2 AND endpoint = ?3 AND key = ?4`,
 		convo, request.Caller, string(request.Endpoint), request.Key))
 }
 
 func recordByID(c *conn, convo, id string) (*conversation.PriorResult, error) {
-	return earlier(c.row(`SELECT id, epoch, seq, at, digest, response FROM catbird_requests WHERE id = ?1 AND convo_id = ?2`, id, convo))
+	return scanPriorResult(c.row(`SELECT id, epoch, seq, at, digest, response FROM catbird_requests WHERE id = ?1 AND convo_id = ?2`, id, convo))
 }
 
 // rowByID finds a row of the log. keyed: the request has an idempotency key. The digest
 // is then computed from the message, because no record contains it.
 func rowByID(c *conn, convo, id string, keyed bool) (*conversation.PriorResult, error) {
-	e, err := earlier(c.row(`SELECT id, epoch, coalesce(seq, 0), created_at, NULL, NULL FROM messages WHERE id = ?1 AND convo_id = ?2`, id, convo))
+	e, err := scanPriorResult(c.row(`SELECT id, epoch, coalesce(seq, 0), created_at, NULL, NULL FROM messages WHERE id = ?1 AND convo_id = ?2`, id, convo))
 	if err != nil || e == nil || !keyed {
 		return e, err
 	}
@@ -77,7 +77,7 @@ func rowByID(c *conn, convo, id string, keyed bool) (*conversation.PriorResult, 
 	return e, err
 }
 
-func earlier(r row) (*conversation.PriorResult, error) {
+func scanPriorResult(r row) (*conversation.PriorResult, error) {
 	var e conversation.PriorResult
 	var at int64
 	found, err := r.found(&e.Result.ID, &e.Result.Epoch, &e.Result.Seq, &at, &e.Digest, &e.Response)

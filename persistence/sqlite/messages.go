@@ -10,7 +10,7 @@ import (
 	"catbird/persistence"
 )
 
-// Messages returns a page of the log. It contains at most conversation.MaxAnswer bytes
+// Messages returns a page of the log. It contains at most conversation.MaxResponseBytes bytes
 // of ciphertext, but at least one message.
 func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error) {
 	var p persistence.MessagesPage
@@ -30,7 +30,7 @@ func messagesPage(c *conn, q persistence.MessagesQuery) (persistence.MessagesPag
 		return persistence.MessagesPage{}, err
 	}
 	p := persistence.MessagesPage{LastSeq: a.last, Unread: a.unread > 0}
-	g := page{limit: q.Limit, bytes: conversation.MaxAnswer}
+	g := page{limit: q.Limit, bytes: conversation.MaxResponseBytes}
 	if q.SinceSeq == nil && q.SinceID == "" {
 		err = c.eachRow(g.add, selectMessage+visible+`AND seq <= ?2 AND seq >= ?5 ORDER BY seq DESC LIMIT ?4`,
 			q.Convo, a.last, micros(time.Now()), q.Limit, a.first)

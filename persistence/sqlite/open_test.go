@@ -121,7 +121,7 @@ func TestPagesAreLimitedInSize(t *testing.T) {
 	t.Parallel()
 	s := openStore(t, t.TempDir())
 	create(t, s, "aa")
-	large := bytes.Repeat([]byte("x"), conversation.MaxAnswer/2-10)
+	large := bytes.Repeat([]byte("x"), conversation.MaxResponseBytes/2-10)
 	send(t, s, "aa", large)
 	send(t, s, "aa", large)
 	send(t, s, "aa", large)

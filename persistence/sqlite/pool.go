@@ -88,15 +88,15 @@ func (p *pool) wait(ctx context.Context, line *list.List, place *list.Element, w
 	select {
 	case c := <-w.ready:
 		if c != nil {
-			p.give(c)
+			p.release(c)
 		}
 	default:
 	}
 	return nil, fmt.Errorf("%w: %w: %w", persistence.ErrUnavailable, errNoneFree, ctx.Err())
 }
 
-// give returns a connection, which goes to the next waiter.
-func (p *pool) give(c *conn) {
+// release returns a connection, which goes to the next waiter.
+func (p *pool) release(c *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, line := range []*list.List{&p.urgent, &p.normal} {

@@ -41,11 +41,11 @@ func TestPoolOrder(t *testing.T) {
 					return
 				}
 				order <- name
-				p.give(c)
+				p.release(c)
 			}()
 			synctest.Wait()
 		}
-		p.give(held)
+		p.release(held)
 		for _, want := range []string{"urgent a", "urgent b", "a", "b"} {
 			if got := <-order; got != want {
 				t.Errorf("got %s, want %s", got, want)
@@ -69,7 +69,7 @@ func TestPoolWithCanceledWaiters(t *testing.T) {
 			go func() {
 				c, err := p.take(ctx, false)
 				if err == nil {
-					p.give(c)
+					p.release(c)
 				}
 				done <- err
 			}()
@@ -81,7 +81,7 @@ func TestPoolWithCanceledWaiters(t *testing.T) {
 				t.Errorf("got error %v, want unavailable for a canceled context", err)
 			}
 		}
-		p.give(held)
+		p.release(held)
 		if s := p.stats(); s.Idle != 1 || s.Active != 0 {
 			t.Errorf("stats: %+v", s)
 		}
@@ -95,10 +95,10 @@ func TestPoolWithLateConnection(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	w := &waiter{ready: make(chan *conn, 1)}
 	place := p.normal.PushBack(w)
-	p.give(held) // handed over
-	cancel()     // and canceled at the same time
+	p.release(held) // handed over
+	cancel()        // and canceled at the same time
 	if c, err := p.wait(ctx, &p.normal, place, w); err == nil {
-		p.give(c)
+		p.release(c)
 	}
 	if s := p.stats(); s.Idle != 1 || s.Active != 0 {
 		t.Errorf("stats: %+v", s)
@@ -120,7 +120,7 @@ func TestPoolLimitsWaiters(t *testing.T) {
 		}
 		cancel()
 		synctest.Wait()
-		p.give(held)
+		p.release(held)
 	})
 }
 
@@ -148,7 +148,7 @@ func TestCloseWaitsForRunningCalls(t *testing.T) {
 	if err := startSession(held, "at work"); err != nil {
 		t.Errorf("a running call: %v", err)
 	}
-	s.writers.give(held)
+	s.writers.release(held)
 	for range 2 {
 		if err := <-closed; err != nil {
 			t.Error(err)

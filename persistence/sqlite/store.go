@@ -132,7 +132,7 @@ func (s *Store) prepare(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	defer s.writers.give(c)
+	defer s.writers.release(c)
 	db, err := openDB(s.path) // goose closes the handle
 	if err != nil {
 		return err

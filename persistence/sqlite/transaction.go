@@ -28,7 +28,7 @@ func (s *Store) transact(ctx context.Context, operation string, urgent bool, f f
 	if err != nil {
 		return wrapError(operation, err)
 	}
-	defer s.writers.give(c)
+	defer s.writers.release(c)
 	if err := begin(c, "BEGIN IMMEDIATE"); err != nil {
 		return wrapError(operation, err)
 	}
@@ -72,7 +72,7 @@ func (s *Store) query(ctx context.Context, operation string, f func(*conn) error
 	if err != nil {
 		return wrapError(operation, err)
 	}
-	defer s.readers.give(c)
+	defer s.readers.release(c)
 	return wrapError(operation, f(c))
 }
 

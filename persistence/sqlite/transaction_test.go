@@ -63,7 +63,7 @@ func TestFullDisk(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer s.writers.give(c)
+		defer s.writers.release(c)
 		if err := exhaust(c, on); err != nil {
 			t.Fatal(err)
 		}
@@ -184,7 +184,7 @@ func TestRenewalsTakePrecedence(t *testing.T) {
 		order <- "renewal"
 	}()
 	waiting(t, s.writers, 2)
-	s.writers.give(held)
+	s.writers.release(held)
 	if first := <-order; first != "renewal" {
 		t.Errorf("the %s went first", first)
 	}

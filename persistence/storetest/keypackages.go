@@ -60,7 +60,7 @@ func (f *fixture) find(dids ...string) []persistence.KeyPackage {
 func (f *fixture) findBy(q persistence.KeyPackagesQuery) []persistence.KeyPackage {
 	f.t.Helper()
 	if q.MaxBytes == 0 {
-		q.MaxBytes = conversation.MaxAnswer
+		q.MaxBytes = conversation.MaxResponseBytes
 	}
 	got, err := f.Store.FindKeyPackages(f.ctx, q)
 	f.ok(err, "find key packages")

@@ -197,7 +197,7 @@ func (f *fixture) commits(q persistence.CommitsQuery) persistence.CommitsPage {
 		q.Limit = conversation.MaxCommits
 	}
 	if q.MaxBytes == 0 {
-		q.MaxBytes = conversation.MaxAnswer
+		q.MaxBytes = conversation.MaxResponseBytes
 	}
 	p, err := f.Store.Commits(f.ctx, q)
 	f.ok(err, "read commits")

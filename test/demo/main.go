@@ -69,7 +69,7 @@ func run(ctx context.Context, args []string, out io.Writer) (err error) {
 		if err = s.play(ctx); err == nil && !f.Once {
 			err = s.printHints()
 			<-ctx.Done()
-			s.say("\nstopping")
+			s.printLine("\nstopping")
 		}
 	}
 	if ctx.Err() != nil {

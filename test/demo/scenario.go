@@ -88,7 +88,7 @@ func newScenario(ctx context.Context, c *cluster, replays []string, say func(str
 	if err := s.load.Prepare(ctx); err != nil {
 		return nil, err
 	}
-	say(fmt.Sprintf("simulated clients use %s all the time", conversations(len(s.load.Groups()))))
+	printLine(fmt.Sprintf("simulated clients use %s all the time", conversations(len(s.load.Groups()))))
 	return s, nil
 }
 
@@ -179,7 +179,7 @@ func (s *scenario) run(ctx context.Context) (events []event, err error) {
 	if !v.OK() {
 		return events, fmt.Errorf("%s %+v", v.Summary(), v.Findings)
 	}
-	s.say("simulated clients: " + v.Summary())
+	s.printLine("simulated clients: " + v.Summary())
 	return events, nil
 }
 
@@ -225,7 +225,7 @@ func (s *scenario) failNode(ctx context.Context, what, node string, end func(own
 		return e, err
 	}
 	e.Owned = len(owned)
-	s.say(fmt.Sprintf("%s is %s; it owns %s", node, what, conversations(e.Owned)))
+	s.printLine(fmt.Sprintf("%s is %s; it owns %s", node, what, conversations(e.Owned)))
 	measured := s.measure(&e)
 	began := time.Now()
 	if err := end(owned); err != nil {
@@ -240,13 +240,13 @@ func (s *scenario) failNode(ctx context.Context, what, node string, end func(own
 	for _, name := range owners {
 		e.NewOwners[name]++
 	}
-	s.say(fmt.Sprintf("after %s, the other nodes have taken over: %s", seconds(e.Took), e.newOwners()))
+	s.printLine(fmt.Sprintf("after %s, the other nodes have taken over: %s", seconds(e.Took), e.newOwners()))
 	if err := s.restart(ctx, &e); err != nil {
 		return e, err
 	}
 	measured()
-	s.say(fmt.Sprintf("meanwhile %d requests: %s", e.Requests, e.impact()))
-	s.say(fmt.Sprintf("members received %d messages live: half of them within %v, all within %s", e.Live.count, e.Live.median, seconds(e.Live.slowest)))
+	s.printLine(fmt.Sprintf("meanwhile %d requests: %s", e.Requests, e.impact()))
+	s.printLine(fmt.Sprintf("members received %d messages live: half of them within %v, all within %s", e.Live.count, e.Live.median, seconds(e.Live.slowest)))
 	return e, nil
 }
 
@@ -267,7 +267,7 @@ func (s *scenario) restart(ctx context.Context, e *event) error {
 		return err
 	}
 	e.Back = time.Since(began)
-	s.say(fmt.Sprintf("%s is back after %s and owns %s", e.Node, seconds(e.Back), conversations(e.Regained)))
+	s.printLine(fmt.Sprintf("%s is back after %s and owns %s", e.Node, seconds(e.Back), conversations(e.Regained)))
 	return nil
 }
 

@@ -29,7 +29,7 @@ func newShow(out io.Writer, c *cluster) *show {
 	return &show{out: out, cluster: c, groups: []*transcripts.Transcript{transcripts.Large().Unique(), transcripts.Small().Unique()}}
 }
 
-func (s *show) say(line string) {
+func (s *show) printLine(line string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fmt.Fprintln(s.out, line)
@@ -38,10 +38,10 @@ func (s *show) say(line string) {
 // play replays the recorded groups. In a cluster of several nodes the scenario runs
 // at the same time.
 func (s *show) play(ctx context.Context) error {
-	s.say(fmt.Sprintf("%d nodes run in this process, with an embedded database and an embedded Redis:", len(s.cluster.names)))
+	s.printLine(fmt.Sprintf("%d nodes run in this process, with an embedded database and an embedded Redis:", len(s.cluster.names)))
 	for _, name := range s.cluster.names {
 		a := s.cluster.addresses[name]
-		s.say(fmt.Sprintf("  %s  clients %s  admin %s", name, a.clients, a.internal))
+		s.printLine(fmt.Sprintf("  %s  clients %s  admin %s", name, a.clients, a.internal))
 	}
 	if len(s.cluster.names) == 1 {
 		return s.replay(ctx, nil)
@@ -66,7 +66,7 @@ func (s *show) play(ctx context.Context) error {
 	if err := s.cluster.checkIntegrity(ctx); err != nil {
 		return err
 	}
-	s.say("\nevery epoch has one commit, and no log has a gap")
+	s.printLine("\nevery epoch has one commit, and no log has a gap")
 	return nil
 }
 
@@ -90,13 +90,13 @@ func (s *show) replay(ctx context.Context, sc *scenario) error {
 	g, each := errgroup.WithContext(ctx)
 	for _, t := range s.groups {
 		g.Go(func() error {
-			s.say(fmt.Sprintf("%s: %d steps of a recorded group of %d MLS clients", t.Name, len(t.Steps), len(t.People)))
+			s.printLine(fmt.Sprintf("%s: %d steps of a recorded group of %d MLS clients", t.Name, len(t.Steps), len(t.People)))
 			r := workload.NewReplay(ledger, api, t)
 			err := r.Play(each, func(ctx context.Context, step, total int) error { return beforeStep(ctx, t.GroupID, step, total) })
 			if err != nil {
 				return err
 			}
-			s.say(t.Name + ": complete; every member reads everything back")
+			s.printLine(t.Name + ": complete; every member reads everything back")
 			return r.Verify(each, api)
 		})
 	}
@@ -107,7 +107,7 @@ func (s *show) replay(ctx context.Context, sc *scenario) error {
 	if !v.OK() {
 		return fmt.Errorf("replaying the recorded groups: %s %+v", v.Summary(), v.Findings)
 	}
-	s.say("recorded groups: " + v.Summary())
+	s.printLine("recorded groups: " + v.Summary())
 	return nil
 }
 
@@ -156,6 +156,6 @@ As an operator:
 		fmt.Fprintf(s.out, "\n  export CATBIRD_NODE=%s CLUSTER_SECRET=%s\n  %s nodes\n  %s owner %s\n  %s watch\n",
 			node(0).internal, s.cluster.adminKey, tool, tool, group.GroupID, tool)
 	}
-	s.say("\nCtrl-C stops it.")
+	s.printLine("\nCtrl-C stops it.")
 	return nil
 }

@@ -36,7 +36,7 @@ func codeOf(n workload.ErrorName) conversation.Code {
 	switch {
 	case n.Unknown:
 		return conversation.OutcomeUnknown
-	case n.Origin == workload.FromTransport || n.Origin == workload.FromHere: // such as a timeout before the request was sent
+	case n.Origin == workload.FromTransport || n.Origin == workload.FromClient: // such as a timeout before the request was sent
 		return Unreachable
 	default:
 		return conversation.Code(n.Name)

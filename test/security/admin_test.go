@@ -146,12 +146,12 @@ func (i *injector) adminState(convo string) (s adminState) {
 // log.
 func TestInjectionThroughTheAdminAPI(t *testing.T) {
 	harness.Databases(t, func(t *testing.T, where harness.Option) {
-		format, fellow := telemetry.FormatJSON, func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret }
+		format, clustered := telemetry.FormatJSON, func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret }
 		if strings.HasSuffix(t.Name(), "postgres") {
-			format, fellow = telemetry.FormatText, harness.InCluster("a", servers.Redis(t)) // leases are looked up, too
+			format, clustered = telemetry.FormatText, harness.InCluster("a", servers.Redis(t)) // leases are looked up, too
 		}
 		var log journal
-		n := harness.StartLogging(t, log.logger(t, format), where, harness.Actors(true), fellow)
+		n := harness.StartLogging(t, log.logger(t, format), where, harness.Actors(true), clustered)
 		clients, operators := newInjector(t, n), newInjector(t, n)
 		canary := clients.fresh()
 		before := clients.adminState(canary)
