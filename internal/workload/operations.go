@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -52,6 +53,7 @@ type request struct {
 	checkEpoch  bool
 	dids        []string // the members to add, or the one to remove; none: the caller leaves
 	welcome     []byte
+	groupInfo   []byte
 	keyPackages []catbird.KeyPackageHash
 	keyless     bool // no idempotency key
 	twice       bool // two attempts at once
@@ -87,7 +89,7 @@ func (r *request) send(ctx context.Context, convo, key string) (ack, error) {
 		return ack{id: sent.MessageID, seq: sent.Seq, epoch: sent.Epoch, at: sent.ReceivedAt}, err
 	case AddMembers:
 		out, err = r.as.AddMembers(ctx, catbird.AddMembers{
-			ConvoID: convo, DIDs: r.dids, Commit: r.payload, Welcome: r.welcome, KeyPackageHashes: r.keyPackages,
+			ConvoID: convo, DIDs: r.dids, Commit: r.payload, Welcome: r.welcome, KeyPackageHashes: r.keyPackages, GroupInfo: r.groupInfo,
 			ExpectedEpoch: expected, IdempotencyKey: key,
 		})
 	case LeaveConvo:
@@ -99,7 +101,7 @@ func (r *request) send(ctx context.Context, convo, key string) (ack, error) {
 	default:
 		out, err = r.as.Commit(ctx, catbird.SubmitCommit{ConvoID: convo, Commit: r.payload, ExpectedEpoch: expected, IdempotencyKey: key})
 	}
-	return ack{epoch: out.NewEpoch}, err
+	return ack{epoch: out.NewEpoch}, cmp.Or(err, checkEqual("success", out.Success, true))
 }
 
 // currentEpoch returns the epoch that an EpochMismatch reports.

@@ -37,13 +37,13 @@ const smokeDevice = "catbirdctl-smoke"
 // and key packages are random bytes, which the service must accept.
 type script struct {
 	alice, bob *catbird.Caller
+	ledger     *convoLedger
 
 	id                                                        string
 	welcome, keyPackage, deviceKeyPackage, add, message, keys []byte
 
 	found []catbird.KeyPackageHash // the key packages that alice uses
-	sent  catbird.SendMessage
-	first catbird.SendResult // the response to it
+	first ack                      // the response to the message
 }
 
 func newScript(api *catbird.Client, alice, bob string) *script {
@@ -52,9 +52,10 @@ func newScript(api *catbird.Client, alice, bob string) *script {
 		_, _ = rand.Read(b) // never fails
 		return b
 	}
+	id := hex.EncodeToString(randomBytes(16))
 	return &script{
 		alice: api.As(alice), bob: api.As(bob),
-		id:      hex.EncodeToString(randomBytes(16)),
+		id: id, ledger: NewLedger().convo(id, alice),
 		welcome: randomBytes(600), keyPackage: randomBytes(300), add: randomBytes(500), message: randomBytes(1024), keys: randomBytes(400),
 		deviceKeyPackage: randomBytes(300),
 	}
@@ -167,14 +168,11 @@ func (s *script) checkNotMember(ctx context.Context) error {
 }
 
 func (s *script) addBob(ctx context.Context) error {
-	got, err := s.alice.AddMembers(ctx, catbird.AddMembers{
-		ConvoID: s.id, DIDs: []string{s.bob.DID()}, Commit: s.add, Welcome: s.welcome,
-		KeyPackageHashes: s.found, GroupInfo: s.add, IdempotencyKey: "add", ExpectedEpoch: new(int64(0)),
+	got, err := s.ledger.do(ctx, request{
+		op: AddMembers, as: s.alice, dids: []string{s.bob.DID()}, payload: s.add, checkEpoch: true,
+		welcome: s.welcome, keyPackages: s.found, groupInfo: s.add,
 	})
-	if err != nil {
-		return err
-	}
-	return errors.Join(checkEqual("success", got.Success, true), checkEqual("newEpoch", got.NewEpoch, 1))
+	return cmp.Or(err, checkEqual("newEpoch", got.epoch, 1))
 }
 
 func (s *script) list(ctx context.Context) error {
@@ -233,37 +231,31 @@ func (s *script) receive(ctx context.Context) error {
 }
 
 func (s *script) send(ctx context.Context) (err error) {
-	s.sent = catbird.SendMessage{ConvoID: s.id, Ciphertext: s.message, Epoch: 1, IdempotencyKey: "hello"}
-	s.first, err = s.alice.SendMessage(ctx, s.sent)
-	if err != nil {
-		return err
-	}
-	return errors.Join(checkEqual("seq", s.first.Seq, 2), checkEqual("epoch", s.first.Epoch, 1))
+	s.first, err = s.ledger.do(ctx, request{op: SendMessage, as: s.alice, payload: s.message, epoch: 1})
+	return cmp.Or(err, checkEqual("seq", s.first.seq, 2), checkEqual("epoch", s.first.epoch, 1))
 }
 
 func (s *script) sendAgain(ctx context.Context) error {
-	got, err := s.alice.SendMessage(ctx, s.sent)
-	if err != nil {
-		return err
-	}
-	return errors.Join(checkEqual("messageId", got.MessageID, s.first.MessageID), checkEqual("seq", got.Seq, s.first.Seq))
+	key := s.ledger.key(1) // the message is the second change
+	got, err := s.alice.SendMessage(ctx, catbird.SendMessage{ConvoID: s.id, Ciphertext: s.message, Epoch: 1, IdempotencyKey: key})
+	return cmp.Or(err, checkEqual("messageId", got.MessageID, s.first.id), checkEqual("seq", got.Seq, s.first.seq))
 }
 
+// read compares the log with the ledger.
 func (s *script) read(ctx context.Context) error {
 	got, err := s.bob.GetMessages(ctx, catbird.GetMessages{ConvoID: s.id, SinceSeq: new(int64(0)), KeepUnread: true})
 	if err != nil {
 		return err
 	}
-	if len(got.Messages) != 2 {
-		return fmt.Errorf("%d rows in the log, want a commit and a message", len(got.Messages))
+	var log scan
+	for i := range got.Messages {
+		s.ledger.checkNext(&log, &got.Messages[i])
 	}
-	commit, message := got.Messages[0], got.Messages[1]
-	return errors.Join(
-		checkEqual("lastSeq", got.LastSeq, 2),
-		checkEqual("messageType of the first", commit.MessageType, "commit"), checkEqual("its seq", commit.Seq, 1), checkBytes("the commit", commit.Ciphertext, s.add),
-		checkEqual("messageType of the second", message.MessageType, "app"), checkEqual("its seq", message.Seq, 2), checkBytes("the message", message.Ciphertext, s.message),
-		checkEqual("its id", message.ID, s.first.MessageID), checkEqual("its sender", message.Sender, s.alice.DID()),
-	)
+	s.ledger.finish()
+	if _, found := s.ledger.ledger.findings.all(); len(found) > 0 {
+		return errors.New(found[0].Text)
+	}
+	return cmp.Or(checkEqual("lastSeq", got.LastSeq, 2), checkEqual("messageType", got.Messages[1].MessageType, "app"))
 }
 
 func (s *script) markRead(ctx context.Context) error {
@@ -279,7 +271,7 @@ func (s *script) markRead(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.bob.UpdateRead(ctx, s.id, s.first.Seq); err != nil {
+	if err := s.bob.UpdateRead(ctx, s.id, s.first.seq); err != nil {
 		return err
 	}
 	after, err := unread()
@@ -287,11 +279,8 @@ func (s *script) markRead(ctx context.Context) error {
 }
 
 func (s *script) commit(ctx context.Context) error {
-	got, err := s.alice.Commit(ctx, catbird.SubmitCommit{ConvoID: s.id, Commit: s.keys, IdempotencyKey: "keys", ExpectedEpoch: new(int64(1))})
-	if err != nil {
-		return err
-	}
-	return errors.Join(checkEqual("success", got.Success, true), checkEqual("newEpoch", got.NewEpoch, 2))
+	got, err := s.ledger.do(ctx, request{op: Commit, as: s.alice, payload: s.keys, epoch: 1, checkEpoch: true})
+	return cmp.Or(err, checkEqual("newEpoch", got.epoch, 2))
 }
 
 func (s *script) sendLate(ctx context.Context) error {
