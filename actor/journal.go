@@ -67,7 +67,7 @@ func (j *journal) init(ctx context.Context, cfg Config, m *metrics) {
 	}
 	j.appends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,
-		maxRows: maxRows, maxBytes: maxBytes, workers: 2, backlog: 100, retryAlone: notAvailabilityError,
+		maxRows: maxRows, maxBytes: maxBytes, workers: 2, backlog: 24, retryAlone: notAvailabilityError,
 	}
 	j.largeAppends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,
