@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+	"github.com/segmentio/encoding/json"
 )
 
 // The kinds of events.
@@ -108,8 +109,12 @@ func (e *Events) Next() (Event, error) {
 	if err := e.ws.SetReadDeadline(time.Now().Add(eventTimeout)); err != nil {
 		return Event{}, fmt.Errorf("receive an event: %w", err)
 	}
-	if err := e.ws.ReadJSON(&frame); err != nil {
+	_, text, err := e.ws.ReadMessage()
+	if err != nil {
 		return Event{}, fmt.Errorf("receive an event: %w", err)
+	}
+	if err := json.Unmarshal(text, &frame); err != nil {
+		return Event{}, fmt.Errorf("decode an event: %w", err)
 	}
 	event := frame.Payload.Event
 	_, event.Kind, _ = strings.Cut(frame.Payload.Type, "#")

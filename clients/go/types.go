@@ -3,11 +3,12 @@ package catbird
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/segmentio/encoding/json"
 )
 
 // Bytes is a value of the AT Protocol's type bytes: {"$bytes": base64}.
