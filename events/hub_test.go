@@ -263,6 +263,7 @@ type brokenChannels struct{}
 func (brokenChannels) Publish(context.Context, []string, [][]byte) (bool, error) {
 	return false, errors.New("no connection")
 }
+func (brokenChannels) Unused(context.Context, []string) bool             { return false }
 func (brokenChannels) Join(context.Context, []string) error              { return nil }
 func (brokenChannels) Leave(context.Context, []string)                   {}
 func (brokenChannels) Run(ctx context.Context, _ func([]byte), _ func()) { <-ctx.Done() }
@@ -468,32 +469,42 @@ func TestComparisonDoesNotOvertakeTheRemovingCommit(t *testing.T) {
 	})
 }
 
-// countedChannels counts round trips.
+// countedChannels count checks for receivers, and published messages.
 type countedChannels struct {
 	brokenChannels
-	calls    atomic.Int64
-	received atomic.Bool
+	checks, published atomic.Int64
+	received          atomic.Bool
 }
 
-func (c *countedChannels) Publish(context.Context, []string, [][]byte) (bool, error) {
-	c.calls.Add(1)
+func (c *countedChannels) Unused(context.Context, []string) bool {
+	c.checks.Add(1)
+	return !c.received.Load()
+}
+
+func (c *countedChannels) Publish(_ context.Context, _ []string, messages [][]byte) (bool, error) {
+	c.published.Add(int64(len(messages)))
 	return c.received.Load(), nil
 }
 
 func TestPublisherPausesOnlyWithoutReceivers(t *testing.T) {
-	for received, want := range map[bool]int64{false: 1, true: 10} {
-		synctest.Test(t, func(t *testing.T) {
-			channels := &countedChannels{}
-			channels.received.Store(received)
-			e := newEnvWith(t, channels)
-			defer e.stop()
+	synctest.Test(t, func(t *testing.T) {
+		channels := &countedChannels{}
+		e := newEnvWith(t, channels)
+		defer e.stop()
+		for _, want := range []struct {
+			received          bool
+			checks, published int64
+		}{{false, 1, 0}, {true, 1, 10}, {false, 1, 0}} {
+			time.Sleep(unusedAfter + time.Second)
+			channels.checks.Store(0)
+			channels.received.Store(want.received)
 			for range 10 {
 				e.s.publish(e.db.write())
 				synctest.Wait()
 			}
-			if got := channels.calls.Load(); got != want {
-				t.Errorf("with receivers: %v: %d round trips, want %d", received, got, want)
+			if checks, published := channels.checks.Load(), channels.published.Swap(0); checks != want.checks || published != want.published {
+				t.Errorf("%d checks and %d messages, want %+v", checks, published, want)
 			}
-		})
-	}
+		}
+	})
 }

@@ -19,8 +19,8 @@ const (
 	publishBatch = 200
 	// reportInterval is the pause between attempts to report a loss.
 	reportInterval = time.Second
-	// If no notification had a receiver for unusedAfter, the publisher pauses for unusedPause between
-	// round trips, which are most of its cost. The first event of a new subscriber ends that.
+	// If no notification had a receiver for unusedAfter, the publisher checks for receivers before it
+	// encodes anything, and pauses for unusedPause between checks. The first receiver ends that.
 	unusedAfter = time.Minute
 	unusedPause = 25 * time.Millisecond
 )
@@ -28,6 +28,7 @@ const (
 // Channels connect the hubs of a cluster, see redis.Channels.
 type Channels interface {
 	Publish(ctx context.Context, channels []string, messages [][]byte) (received bool, err error)
+	Unused(ctx context.Context, channels []string) bool
 	Join(ctx context.Context, channels []string) error
 	Leave(ctx context.Context, channels []string)
 	Run(ctx context.Context, receive func(message []byte), connected func())
@@ -142,16 +143,27 @@ func (p *publisher) publish(ctx context.Context) {
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 func (p *publisher) send(ctx context.Context, batch []notification) error {
+	names := make([]string, len(batch))
+	for i := range batch {
+		names[i] = batch[i].channel()
+	}
+	if time.Since(p.received) > unusedAfter {
+		// A hub that joins a channel after this check then reads the writes from the database.
+		if p.channels.Unused(ctx, names) {
+			return nil
+		}
+		p.received = time.Now()
+	}
 	buffer := buffers.Get().(*bytes.Buffer)
 	defer buffers.Put(buffer)
 	buffer.Reset()
-	names, messages := make([]string, len(batch)), make([][]byte, len(batch))
+	messages := make([][]byte, len(batch))
 	for i := range batch {
 		b, err := batch[i].encode(buffer)
 		if err != nil {
 			return err
 		}
-		names[i], messages[i] = batch[i].channel(), b
+		messages[i] = b
 	}
 	received, err := p.channels.Publish(ctx, names, messages)
 	if received {

@@ -57,6 +57,31 @@ func (c *Channels) Publish(ctx context.Context, channels []string, messages [][]
 	return received, err
 }
 
+// Unused reports whether none of the channels has a receiver. It returns false if that is not
+// known: after an error, and on a Redis Cluster, where each server counts only its own receivers.
+func (c *Channels) Unused(ctx context.Context, channels []string) bool {
+	if _, cluster := c.client.client.(*redis.ClusterClient); cluster {
+		return false
+	}
+	var receivers int64
+	err := c.client.call(ctx, "publish", func(ctx context.Context, client redis.UniversalClient) error {
+		counts, err := client.PubSubNumSub(ctx, c.withPrefix(channels)...).Result()
+		for _, n := range counts {
+			receivers += n
+		}
+		return err
+	})
+	return err == nil && receivers == 0
+}
+
+func (c *Channels) withPrefix(channels []string) []string {
+	names := make([]string, len(channels))
+	for i, name := range channels {
+		names[i] = c.prefix + name
+	}
+	return names
+}
+
 // Join adds channels to those that Run receives. When it returns nil, everything published
 // from now on will be received, or Run will report an interruption.
 func (c *Channels) Join(ctx context.Context, channels []string) error {
@@ -101,11 +126,7 @@ func (c *Channels) Join(ctx context.Context, channels []string) error {
 
 func (c *Channels) subscribe(ctx context.Context, conn *redis.PubSub, channels []string) error {
 	for chunk := range slices.Chunk(channels, subscribeBatch) {
-		names := make([]string, len(chunk))
-		for i, name := range chunk {
-			names[i] = c.prefix + name
-		}
-		if err := conn.Subscribe(ctx, names...); err != nil {
+		if err := conn.Subscribe(ctx, c.withPrefix(chunk)...); err != nil {
 			return err
 		}
 	}
@@ -114,15 +135,13 @@ func (c *Channels) subscribe(ctx context.Context, conn *redis.PubSub, channels [
 
 // Leave removes channels.
 func (c *Channels) Leave(ctx context.Context, channels []string) {
-	names := make([]string, len(channels))
 	c.mu.Lock()
-	for i, name := range channels {
+	for _, name := range channels {
 		delete(c.joined, name)
-		names[i] = c.prefix + name
 	}
 	conn := c.conn
 	c.mu.Unlock()
-	if conn != nil && len(names) > 0 && conn.Unsubscribe(ctx, names...) != nil {
+	if conn != nil && len(channels) > 0 && conn.Unsubscribe(ctx, c.withPrefix(channels)...) != nil {
 		_ = conn.Close() // Run connects again
 	}
 }
