@@ -124,7 +124,7 @@ func (c *loadCmd) engine(t *tool, progress func(workload.Progress)) (*workload.E
 		BaseURLs: c.URL, Conversations: c.Conversations, Members: c.Members, Mix: mix, Payload: c.Payload, MessageBytes: c.Size,
 		Clients: c.Clients, Rate: c.Rate, Duration: c.Duration, Seed: c.Seed, Timeout: t.timeout, AttemptTimeout: c.AttemptTimeout,
 		Attempts: c.Attempts, VerifyTimeout: c.VerifyTimeout, EventsFile: c.Events, Progress: progress,
-		HTTP: &http.Client{Transport: newLoadTransport()},
+		HTTP: &http.Client{Transport: workload.NewTransport()},
 	}
 	switch accounts, err := c.accounts(); {
 	case err != nil:

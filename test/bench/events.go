@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -92,6 +93,7 @@ func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err 
 	load, err := workload.New(workload.Config{
 		BaseURLs: []string{"http://" + sender.Clients()}, Token: catbird.HS256([]byte(harness.Secret), ""),
 		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: warmUp + time.Duration(e.Rounds)*e.For,
+		Clients: 64, HTTP: &http.Client{Transport: workload.NewTransport()}, // like catbirdctl load in P1
 		Observe: func(o workload.Operation) { acknowledged.add(o.Convo, o.Seq, o.Done) },
 	})
 	if err != nil {

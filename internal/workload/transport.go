@@ -1,4 +1,4 @@
-package main
+package workload
 
 import (
 	"bytes"
@@ -13,14 +13,15 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// loadTransport sends requests with fasthttp, which takes about half the CPU time of
+// Transport sends requests with fasthttp, which takes about half the CPU time of
 // net/http: the load generator often runs on the same machine as the nodes that it measures.
 // Requests end at the deadline of their context; canceling it does not end them.
-type loadTransport struct{ client *fasthttp.Client }
+type Transport struct{ client *fasthttp.Client }
 
-func newLoadTransport() *loadTransport {
+// NewTransport returns a Transport for Config.HTTP.
+func NewTransport() *Transport {
 	dialer := &net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}
-	return &loadTransport{&fasthttp.Client{
+	return &Transport{&fasthttp.Client{
 		Dial:                     func(addr string) (net.Conn, error) { return dialer.Dial("tcp", addr) },
 		MaxConnsPerHost:          1 << 20, // the engine limits how many requests are open
 		MaxIdleConnDuration:      30 * time.Second,
@@ -31,7 +32,7 @@ func newLoadTransport() *loadTransport {
 }
 
 // RoundTrip implements [http.RoundTripper].
-func (t *loadTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	req, res := fasthttp.AcquireRequest(), fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseRequest(req)
 	req.Header.SetMethod(r.Method)
@@ -71,7 +72,7 @@ func (t *loadTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // CloseIdleConnections is called by [http.Client.CloseIdleConnections].
-func (t *loadTransport) CloseIdleConnections() { t.client.CloseIdleConnections() }
+func (t *Transport) CloseIdleConnections() { t.client.CloseIdleConnections() }
 
 // body is a response's body. Closing it returns the response to fasthttp's pool.
 type body struct {

@@ -1,4 +1,4 @@
-package main
+package workload
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-func TestLoadTransport(t *testing.T) {
+func TestTransport(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch body, err := io.ReadAll(r.Body); {
 		case err != nil:
@@ -28,7 +28,7 @@ func TestLoadTransport(t *testing.T) {
 		}
 	}))
 	defer s.Close()
-	transport := newLoadTransport()
+	transport := NewTransport()
 	defer transport.CloseIdleConnections()
 	send := func(url string) (*http.Response, error) {
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
