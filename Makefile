@@ -9,10 +9,13 @@ BIN     := bin
 TOOLS   := .tools
 
 # Starts PostgreSQL and Redis for the tests, unless TEST_DATABASE_URL and TEST_REDIS_URL are set.
-SERVERS := go run ./test/withservers --
+SERVERS  = go run $(GOTESTFLAGS) ./test/withservers --
 TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 15m
-# SQLite is C code translated to Go. The pointer checks that come with -race only slow it down.
-GOTESTFLAGS := -race -gcflags=modernc.org/...=-d=checkptr=0
+# Everything in make test uses these flags, so that each package is compiled once, and without debug
+# information. SQLite is C code translated to Go: the pointer checks of -race only slow it down.
+GOTESTFLAGS := -race -gcflags=all=-dwarf=false "-gcflags=modernc.org/...=-dwarf=false -d=checkptr=0"
+# The benchmarks need large libraries that nothing else does.
+PACKAGES     = $$(go list ./... | grep -v /test/bench)
 
 .PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
 
@@ -27,10 +30,10 @@ build: ## Build catbird-server and catbirdctl into bin/
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
 
 # With -short, tests leave out repetitions and rare combinations of faults.
-test: $(TOOLS)/staticcheck ## Check and test everything, with the race detector, on SQLite, PostgreSQL and Redis
-	$(SERVERS) sh -ec '$(MAKE) --no-print-directory vet; $(TEST) $(GOTESTFLAGS) -short ./...'
+test: ## Vet and test the code, with the race detector, on SQLite, PostgreSQL and Redis
+	$(SERVERS) sh -ec '$(MAKE) --no-print-directory vet; $(TEST) $(GOTESTFLAGS) -short $(PACKAGES)'
 	@$(MAKE) --no-print-directory test-client
-test-long: test-chart test-client-long test-lexicons ## Also run what make test leaves out: the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: lint test-chart test-client-long test-lexicons ## Also run what make test leaves out: staticcheck, the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -63,14 +66,13 @@ bench-client: client ## Measure the size and the latencies of the web chat
 test-chart: $(TOOLS)/staticcheck ## Test the Helm chart, the Kubernetes manifests, and the alerts and dashboard (3 minutes)
 	cd charts/test && go vet ./... && ../../$(TOOLS)/staticcheck ./... && go test -count=1 ./...
 
-# The race detector needs another build of every package. Everything in make test uses that
-# build, so that packages are compiled once.
-vet: $(TOOLS)/staticcheck
+vet:
 	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
-	go vet $(GOTESTFLAGS) ./...
-	GOFLAGS='$(GOTESTFLAGS)' $(TOOLS)/staticcheck ./...
+	go vet $(GOTESTFLAGS) $(PACKAGES)
 
-lint: vet $(TOOLS)/gofumpt ## Check format, vet, staticcheck and gofumpt
+lint: vet tools ## Check format, vet, staticcheck and gofumpt
+	go vet $(GOTESTFLAGS) ./test/bench
+	GOFLAGS='$(GOTESTFLAGS)' $(TOOLS)/staticcheck ./...
 	@out="$$($(TOOLS)/gofumpt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
 
 fmt: $(TOOLS)/gofumpt ## Format the code
@@ -91,7 +93,7 @@ smoke: ## Test a deployment through its client port (URL=https://…, with JWT_S
 	@$(BIN)/catbirdctl smoke --url "$(URL)" $(if $(KEYS),--keys "$(KEYS)") $(if $(TOKEN),--token "$(TOKEN)") \
 		$(if $(filter no,$(HEALTH)),--without-health)
 
-# docs/testing.md lists its variables.
+# go run ./test/chaos --help lists its variables.
 chaos: ## Cause random faults in a cluster while clients use it, and check its guarantees (CHAOS_SECONDS=120, CHAOS_SEED=…; CHAOS_PLANNED=true: planned changes)
 	go run ./test/chaos
 

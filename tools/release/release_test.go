@@ -86,6 +86,9 @@ func versionIn(t *testing.T, root string) string {
 
 func releaseTo(t *testing.T, root string) (out string) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("part of make test-long: it compiles programs")
+	}
 	out = filepath.Join(t.TempDir(), "dist")
 	c := cli{Root: root, Out: out, Epoch: 1_700_000_000, On: []string{runtime.GOOS + "/" + runtime.GOARCH}}
 	if err := c.release(t.Context()); err != nil {
