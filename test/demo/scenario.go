@@ -34,7 +34,7 @@ type scenario struct {
 	// replays are the ids of the conversations that are replayed meanwhile. The owner
 	// of the first is stopped and that of the second killed.
 	replays []string
-	say     func(line string) // may be called from any goroutine
+	printLine     func(line string) // may be called from any goroutine
 
 	meter       meter
 	subscribers subscribers
@@ -73,8 +73,8 @@ type event struct {
 }
 
 // newScenario creates the conversations of the simulated clients.
-func newScenario(ctx context.Context, c *cluster, replays []string, say func(string)) (*scenario, error) {
-	s := &scenario{cluster: c, replays: replays, say: say, begin: make(chan struct{}), done: make(chan struct{}), advanced: make(chan struct{})}
+func newScenario(ctx context.Context, c *cluster, replays []string, printLine func(string)) (*scenario, error) {
+	s := &scenario{cluster: c, replays: replays, printLine: printLine, begin: make(chan struct{}), done: make(chan struct{}), advanced: make(chan struct{})}
 	var err error
 	s.load, err = workload.New(workload.Config{
 		BaseURLs: []string{"http://cluster"}, HTTP: c.httpClient(), Token: c.token(),

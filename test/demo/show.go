@@ -46,7 +46,7 @@ func (s *show) play(ctx context.Context) error {
 	if len(s.cluster.names) == 1 {
 		return s.replay(ctx, nil)
 	}
-	sc, err := newScenario(ctx, s.cluster, []string{s.groups[0].GroupID, s.groups[1].GroupID}, s.say)
+	sc, err := newScenario(ctx, s.cluster, []string{s.groups[0].GroupID, s.groups[1].GroupID}, s.printLine)
 	if err != nil {
 		return err
 	}
