@@ -33,8 +33,8 @@ type scenario struct {
 	cluster *cluster
 	// replays are the ids of the conversations that are replayed meanwhile. The owner
 	// of the first is stopped and that of the second killed.
-	replays []string
-	printLine     func(line string) // may be called from any goroutine
+	replays   []string
+	printLine func(line string) // may be called from any goroutine
 
 	meter       meter
 	subscribers subscribers
