@@ -58,8 +58,8 @@ func (h *Hub) follow(ctx context.Context) {
 	var compared time.Time // when all subscriptions were last compared
 	for {
 		t, wait := h.takeTasks(time.Since(compared) >= minCompareInterval)
-		h.leaveUnused(ctx, t.left, t.unused)
 		h.register(ctx, t.subscribing)
+		h.leaveUnused(ctx, t.left, t.unused) // also those of new subscriptions that are closed already
 		h.addJoined(ctx, t.joined)
 		h.compareConvos(ctx, slices.Collect(maps.Keys(t.convos)), false)
 		if t.compareAll {
@@ -346,7 +346,7 @@ func (h *Hub) add(r reading, m *persistence.Membership) {
 			h.signal()
 			return
 		default:
-			c.members = append(c.members, membership{s, m.Rev})
+			c.members = append(c.members, membership{s, m.Rev, m.Epoch, m.Seq})
 			if s.convos[c] = accepted; m.Invited {
 				s.convos[c] = invited
 			}

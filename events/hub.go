@@ -87,11 +87,18 @@ func (c *convo) advance(rev, seq, epoch int64) {
 	c.rev, c.seq, c.epoch = max(c.rev, rev), max(c.seq, seq), max(c.epoch, epoch)
 }
 
+// isNext reports whether nothing was written between the state of c and n. The legacy server
+// does not increase rev, so its writes show only in the epoch and seq.
+func (c *convo) isNext(n *notification) bool {
+	return c.rev >= 0 && n.Rev == c.rev+1 && n.BaseEpoch <= c.epoch && n.BaseSeq <= c.seq
+}
+
 // membership is a subscription to a conversation. It receives what was written after rev, at
 // which the account was a member.
 type membership struct {
-	s   *Subscription
-	rev int64
+	s          *Subscription
+	rev        int64
+	epoch, seq int64 // at rev
 }
 
 // New returns a Hub. Call Start next.
@@ -246,7 +253,7 @@ func (h *Hub) receive(n *notification) {
 	case n.Sender != "":
 		h.announce(c, Event{Kind: Ephemeral, Convo: n.Convo, Sender: n.Sender, Payload: n.Payload})
 	case n.Rev <= c.rev:
-	case n.Rev == c.rev+1 && c.rev >= 0:
+	case c.isNext(n):
 		h.deliver(c, n)
 		h.deliverEarly(c)
 	default:
@@ -303,7 +310,7 @@ func (h *Hub) expect(c *convo, rev, seq int64) {
 
 // deliverEarly delivers the notifications that were early and are not any more.
 func (h *Hub) deliverEarly(c *convo) {
-	for len(c.early) > 0 && c.early[0].Rev <= c.rev+1 {
+	for len(c.early) > 0 && (c.early[0].Rev <= c.rev || c.isNext(c.early[0])) {
 		n := c.early[0]
 		c.early = c.early[1:]
 		if n.Rev > c.rev {
@@ -369,6 +376,11 @@ func (h *Hub) send(c *convo, n *notification, e Event) {
 // accept lets s receive the messages of a conversation, and announces those up to seq.
 func (h *Hub) accept(c *convo, s *Subscription, epoch, seq int64) {
 	s.convos[c] = accepted
+	for _, m := range c.members {
+		if m.s == s { // its membership may have been read before the notifications arrived
+			epoch, seq = max(epoch, m.epoch), max(seq, m.seq)
+		}
+	}
 	s.put(h.encode(Event{Kind: Convo, Convo: c.id}))
 	if seq > 0 {
 		s.put(h.encode(Event{Kind: Changed, Convo: c.id, Epoch: epoch, Seq: seq}))

@@ -33,20 +33,25 @@ const (
 type database struct {
 	mu      sync.Mutex
 	members map[string]bool
+	left    map[string]int64 // the last seq of former members
+	invited string
+	epoch   int64
 	seq     int64
 	rev     int64
 	reads   int
 	err     error
 }
 
-func (d *database) Memberships(_ context.Context, dids, _ []string) ([]persistence.Membership, error) {
+func (d *database) Memberships(_ context.Context, dids, convos []string) ([]persistence.Membership, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.reads++
 	var out []persistence.Membership
 	for _, did := range dids {
 		if d.members[did] {
-			out = append(out, persistence.Membership{DID: did, Convo: group, Rev: d.rev, Seq: d.seq})
+			out = append(out, persistence.Membership{DID: did, Convo: group, Rev: d.rev, Epoch: d.epoch, Seq: d.seq, Invited: did == d.invited})
+		} else if seq, left := d.left[did]; left && convos != nil {
+			out = append(out, persistence.Membership{DID: did, Convo: group, Rev: d.rev, Seq: seq, Ended: true})
 		}
 	}
 	return out, d.err
@@ -59,7 +64,9 @@ func (d *database) write(left ...string) *conversation.WriteBatch {
 	d.rev++
 	d.seq++
 	wb := &conversation.WriteBatch{Convo: group, Rev: d.rev, Seq: d.seq, Rows: []conversation.Row{{Kind: conversation.KindApp, Seq: d.seq}}}
+	wb.Epoch, wb.Base = d.epoch, conversation.Version{Epoch: d.epoch, Seq: d.seq - 1}
 	for _, did := range left {
+		d.left[did] = d.seq
 		delete(d.members, did)
 		wb.Members = append(wb.Members, conversation.MemberChange{DID: did, Left: true, LeftSeq: d.seq})
 	}
@@ -119,7 +126,7 @@ type env struct {
 func newEnv(t *testing.T) *env { return newEnvWith(t, nil) }
 
 func newEnvWith(t *testing.T, channels Channels) *env {
-	db := &database{members: map[string]bool{alice: true, bob: true}, rev: 10, seq: 5}
+	db := &database{members: map[string]bool{alice: true, bob: true}, left: map[string]int64{}, rev: 10, seq: 5}
 	h := New(Config{Store: db, Encode: encodeText, Channels: channels, Logger: slog.New(slog.DiscardHandler)})
 	h.Start()
 	return &env{t, db, h, NewStore(nil, h)}
@@ -300,7 +307,7 @@ func TestFormerMemberReceivesNothing(t *testing.T) {
 				synctest.Wait()
 				time.Sleep(time.Second)
 				if lost {
-					expect(t, b, "ready convo")
+					expect(t, b, "ready convo changed:6")
 					expect(t, a, "ready convo changed:7")
 				} else {
 					expect(t, b, "ready convo message:6")

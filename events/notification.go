@@ -22,6 +22,10 @@ type notification struct {
 	Rows    []row    `cbor:"5,keyasint,omitempty"`
 	Members []member `cbor:"6,keyasint,omitempty"`  // whose membership has changed
 	Updated bool     `cbor:"13,keyasint,omitempty"` // devices or other properties have changed
+	// The epoch and seq before the write.
+	BaseEpoch int64 `cbor:"15,keyasint,omitempty"`
+	BaseSeq   int64 `cbor:"16,keyasint,omitempty"`
+
 	// An event for the subscribers of one account: Convo or Welcome if it has joined, or Read
 	// up to Seq.
 	DID  string `cbor:"7,keyasint,omitempty"`
@@ -76,7 +80,10 @@ func must[T any](v T, err error) T {
 
 // notificationOf describes a stored write.
 func notificationOf(wb *conversation.WriteBatch) notification {
-	n := notification{Convo: wb.Convo, Rev: wb.Rev, Epoch: wb.Epoch, Seq: wb.Seq, Updated: wb.ReplacedBy != "", Rows: make([]row, len(wb.Rows))}
+	n := notification{
+		Convo: wb.Convo, Rev: wb.Rev, Epoch: wb.Epoch, Seq: wb.Seq, BaseEpoch: wb.Base.Epoch, BaseSeq: wb.Base.Seq,
+		Updated: wb.ReplacedBy != "", Rows: make([]row, len(wb.Rows)),
+	}
 	for i := range wb.Rows {
 		r := &wb.Rows[i]
 		n.Rows[i] = row{

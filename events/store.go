@@ -35,6 +35,11 @@ func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) 
 		}
 	}
 	s.publish(stored...)
+	if errors.Is(err, persistence.ErrOutcomeUnknown) {
+		for _, wb := range batches {
+			s.hub.publisher.add(notification{Convo: wb.Convo, Compare: true})
+		}
+	}
 	return outcomes, err
 }
 
@@ -60,6 +65,9 @@ func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env 
 	result, err := s.Store.ExecuteDirect(ctx, r, env)
 	if err == nil && !stored { // by an earlier attempt, which may not have published it
 		s.republish(ctx, r.Convo, r.Caller, r.Command.Op(), result.Seq)
+	}
+	if errors.Is(err, persistence.ErrOutcomeUnknown) { // even if the client has disconnected
+		s.hub.publisher.add(notification{Convo: r.Convo, Compare: true})
 	}
 	s.compareIfUnknown(err)
 	return result, err

@@ -1,0 +1,72 @@
+package events
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+func TestMemberRemovedByTheLegacyServerReceivesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, a, b := newEnv(t), &client{}, &client{}
+		defer e.stop()
+		defer e.subscribe(alice, a).Close()
+		defer e.subscribe(bob, b).Close()
+		delete(e.db.members, bob)
+		e.db.epoch++
+		e.s.publish(e.db.write())
+		time.Sleep(2 * gapTimeout)
+		e.s.publish(e.db.write())
+		expect(t, a, "ready convo changed:6 message:7")
+		expect(t, b, "ready convo")
+	})
+}
+
+func TestAcceptanceOvertakesAMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, b := newEnv(t), &client{}
+		defer e.stop()
+		e.db.invited = bob
+		defer e.subscribe(alice, &client{}).Close()
+		late := e.db.write()
+		defer e.subscribe(bob, b).Close()
+		e.db.invited = ""
+		e.hub.publisher.add(notification{Convo: group, DID: bob, Accepted: true})
+		e.s.publish(late)
+		expect(t, b, "ready convo changed:6")
+	})
+}
+
+// lostResponses is a store whose callers give up during the commit.
+type lostResponses struct{ persistence.Store }
+
+var errLost = errors.Join(persistence.ErrOutcomeUnknown, context.Canceled)
+
+func (lostResponses) Append(context.Context, []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
+	return nil, errLost
+}
+
+func (lostResponses) ExecuteDirect(context.Context, *conversation.Request, conversation.Env) (conversation.Result, error) {
+	return conversation.Result{}, errLost
+}
+
+func TestWriteWithAnUnknownOutcomeIsAnnounced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, a := newEnv(t), &client{}
+		defer e.stop()
+		defer e.subscribe(alice, a).Close()
+		store := NewStore(lostResponses{}, e.hub)
+		_, _ = store.Append(t.Context(), []*conversation.WriteBatch{e.db.write()})
+		time.Sleep(time.Second)
+		expect(t, a, "ready convo changed:6")
+		e.db.write()
+		_, _ = store.ExecuteDirect(t.Context(), &conversation.Request{Convo: group}, conversation.Env{})
+		time.Sleep(time.Second)
+		expect(t, a, "convo changed:7")
+	})
+}
