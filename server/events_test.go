@@ -257,3 +257,32 @@ func TestClientSubscribesAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestClientRemovedWhileDisconnectedReceivesTheRest(t *testing.T) {
+	c := harness.Client(t, nil, harness.Start(t, harness.Postgres(servers.Postgres(t))).URL)
+	g := harness.NewAcceptedGroup(t, c, 2)
+	send(t, c, g, "before")
+	creator := c.As(g.Members[0])
+	if _, err := creator.LeaveConvo(t.Context(), catbird.LeaveConvo{ConvoID: g.ID, TargetDID: g.Members[1], Commit: []byte("removal")}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := creator.SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Epoch: 1, Ciphertext: []byte("after")}); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), harness.DefaultTimeout)
+	defer cancel()
+	var got []string
+	known := map[string]int64{g.ID: 0}
+	err := c.As(g.Members[1]).Subscribe(ctx, known, func(e catbird.Event) error {
+		switch e.Kind {
+		case catbird.EventMessage:
+			got = append(got, string(*e.Message.Ciphertext))
+		case catbird.EventConvo:
+			cancel()
+		}
+		return nil
+	})
+	if !errors.Is(err, context.Canceled) || !slices.Equal(got, []string{"before", "removal"}) || known[g.ID] != 2 {
+		t.Errorf("received %q up to seq %d: %v", got, known[g.ID], err)
+	}
+}

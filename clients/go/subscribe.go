@@ -3,9 +3,13 @@ package catbird
 import (
 	"context"
 	"errors"
+	"maps"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"time"
+
+	"catbird/conversation"
 )
 
 const (
@@ -20,7 +24,8 @@ const (
 // Every new entry of an accepted conversation arrives as an [EventMessage] with its ciphertext, exactly once and
 // in order for each conversation, also if events were lost meanwhile. known is the seq of the
 // last entry that the caller has, by conversation; for other conversations it is the current
-// one. handle may read known to store it; Subscribe updates it after each call.
+// one. handle may read known to store it; Subscribe updates it after each call. Conversations in
+// known that the caller has left are read to their end and reported by [EventConvo] after each connect.
 func (a *Caller) Subscribe(ctx context.Context, known map[string]int64, handle func(Event) error) error {
 	s := subscription{a: a, known: known, handle: handle}
 	if known == nil {
@@ -120,27 +125,39 @@ func (s *subscription) receive(ctx context.Context, e Event) error {
 
 // compare fetches what is missing of each conversation.
 func (s *subscription) compare(ctx context.Context) error {
+	unlisted := maps.Clone(s.known)
 	for cursor := ""; ; {
 		page, err := s.a.GetConvosWithoutMembers(ctx, 100, cursor)
 		if err != nil {
 			return err
 		}
 		for _, c := range page.Conversations {
-			if _, known := s.known[c.ID]; !known && !s.listed {
-				s.known[c.ID] = c.LastSeq
-			}
+			delete(unlisted, c.ID)
 			if !c.Accepted {
 				continue
+			}
+			if _, known := s.known[c.ID]; !known && !s.listed {
+				s.known[c.ID] = c.LastSeq
 			}
 			if err := s.fetch(ctx, c.ID, c.LastSeq); err != nil {
 				return err
 			}
 		}
 		if cursor = page.Cursor; cursor == "" {
-			s.listed = true
-			return nil
+			break
 		}
 	}
+	s.listed = true
+	for convo := range unlisted { // the caller has left, and may read up to that point
+		err := s.fetch(ctx, convo, math.MaxInt64)
+		if name := NameOf(err); err != nil && name != conversation.NotMember && name != conversation.ConvoNotFound {
+			return err
+		}
+		if err := s.pass(Event{Kind: EventConvo, ConvoID: convo}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // fetch passes the entries of a conversation after the known ones, up to at least last.
@@ -157,8 +174,9 @@ func (s *subscription) fetch(ctx context.Context, convo string, last int64) erro
 				return err
 			}
 		}
+		last = min(last, page.LastSeq)
 		if len(page.Messages) == 0 { // the rest has expired
-			s.known[convo] = last
+			s.known[convo] = max(since, last)
 		}
 	}
 	return nil
