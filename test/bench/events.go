@@ -129,10 +129,12 @@ func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err 
 	load.Load(ctx)
 	harness.Sleep(ctx, time.Second) // later events count as missing
 	delays := received.since(&acknowledged, from)
+	rate := float64(len(delays.Latencies)) / (float64(e.Rounds) * e.For.Seconds())
 	return []Row{{
 		Name: "P15 from the response to the event at another node, 1,000 messages a second", Bar: "p99 < 10 ms",
-		Ours:    fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", delays.Quantile(.5).Seconds()*1e3, delays.Quantile(.99).Seconds()*1e3),
-		Reached: delays.Errors == 0 && delays.Quantile(.99) < 10*time.Millisecond, Comments: fmt.Sprintf("%d messages, %d missing", len(delays.Latencies), delays.Errors),
+		Ours:     fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", delays.Quantile(.5).Seconds()*1e3, delays.Quantile(.99).Seconds()*1e3),
+		Reached:  rate >= 990 && delays.Errors == 0 && delays.Quantile(.99) < 10*time.Millisecond,
+		Comments: fmt.Sprintf("%.0f messages a second, %d missing", rate, delays.Errors),
 	}}, nil
 }
 
@@ -210,7 +212,7 @@ func publishingCost(ctx context.Context, e Effort) ([]Row, error) {
 	for i, where := range []string{"on a single node", "through Redis"} {
 		with, without := 1e6/median(sides[i+1].rates), 1e6/median(sides[0].rates)
 		rows = append(rows, Row{
-			Name: "P16 CPU time of a message without subscribers, events " + where + " / none",
+			Name: "P16 CPU time of a message while nobody is subscribed, events " + where + " / none",
 			Ours: fmt.Sprintf("%.1f µs", with), Other: fmt.Sprintf("%.1f µs", without),
 			Bar: "<= 10 µs more", Reached: with-without <= 10,
 		})

@@ -19,6 +19,7 @@ import (
 const (
 	ruleEventOrder   = "events arrive in order and without unannounced gaps"
 	ruleEventMembers = "only members receive messages"
+	ruleEventLive    = "messages are sent, not only announced"
 	ruleEventArrives = "every acknowledged message reaches every member in time"
 
 	// maxEventDelay does not include the time during which a fault is active.
@@ -74,12 +75,20 @@ func (r *run) checkEvents(ctx context.Context, v *Result) error {
 		}
 		events := s.received()
 		v.Events, v.SlowestEvent = v.Events+len(events), max(v.SlowestEvent, slowest)
+		for _, e := range events {
+			if e.kind == catbird.EventMessage {
+				v.MessageEvents++
+			}
+		}
 		for _, f := range []*Finding{late, check.sequence(s.did, events)} {
 			if f != nil {
 				f.Text = fmt.Sprintf("%s at node %s: %s", s.did, s.node, f.Text)
 				v.Findings = append(v.Findings, *f)
 			}
 		}
+	}
+	if v.MessageEvents < v.Events/4 {
+		v.Findings = append(v.Findings, Finding{Rule: ruleEventLive, Text: fmt.Sprintf("only %d of %d events were messages", v.MessageEvents, v.Events)})
 	}
 	return nil
 }
@@ -110,11 +119,11 @@ func (c *eventCheck) sequence(did string, events []received) *Finding {
 	return nil
 }
 
-// arrival returns the longest delay of an acknowledged message in the conversations of which did
-// is still a member, and the first message that was late, or nil.
+// arrival returns the longest delay of an acknowledged message that is due to did,
+// and the first message that was late, or nil.
 func (c *eventCheck) arrival(did string, events []received) (slowest time.Duration, late *Finding) {
 	for _, m := range c.memberships {
-		if m.DID != did || m.Last != math.MaxInt64 {
+		if m.DID != did || !c.isDue(m, events) {
 			continue
 		}
 		var known []time.Duration // since when, by seq
@@ -125,7 +134,7 @@ func (c *eventCheck) arrival(did string, events []received) (slowest time.Durati
 		}
 		for i := range c.ops {
 			op, seq := &c.ops[i], c.ops[i].Output.Seq
-			if op.Convo != m.Convo || seq <= m.First {
+			if op.Convo != m.Convo || seq <= m.First || seq > m.Last {
 				continue
 			}
 			if seq >= int64(len(known)) {
@@ -137,6 +146,16 @@ func (c *eventCheck) arrival(did string, events []received) (slowest time.Durati
 		}
 	}
 	return slowest, nil
+}
+
+// isDue reports whether the messages of m must have arrived. A membership that has ended counts
+// if a message shows that it was accepted, and no later one has made its messages unreadable.
+func (c *eventCheck) isDue(m membership, events []received) bool {
+	accepted := slices.ContainsFunc(events, func(e received) bool {
+		return e.kind == catbird.EventMessage && e.convo == m.Convo && e.seq > m.First
+	})
+	rejoined := slices.ContainsFunc(c.memberships, func(o membership) bool { return o.Convo == m.Convo && o.DID == m.DID && o.First > m.First })
+	return m.Last == math.MaxInt64 || accepted && !rejoined
 }
 
 // withoutFaults returns for how much of a period no fault was active.

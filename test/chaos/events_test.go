@@ -37,4 +37,10 @@ func TestWrongEventsAreFound(t *testing.T) {
 			t.Errorf("%s: found %+v, want %q", name, got, c.rule)
 		}
 	}
+	for last, missing := range map[int64]bool{5: false, 6: true} {
+		check.memberships = []membership{{"c", "bob", 0, last}}
+		if _, late := check.arrival("bob", []received{message(5)}); (late != nil) != missing {
+			t.Errorf("a member until seq %d received seq 5: found %+v", last, late)
+		}
+	}
 }

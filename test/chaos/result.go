@@ -39,8 +39,9 @@ type Result struct {
 	WithoutFaults Latency        `json:"withoutFaults"`
 	DuringFaults  Latency        `json:"duringFaults"`
 
-	Events       int           `json:"events"`       // received by all subscribers
-	SlowestEvent time.Duration `json:"slowestEvent"` // without the time of faults
+	Events        int           `json:"events"`        // received by all subscribers
+	MessageEvents int           `json:"messageEvents"` // those with a message
+	SlowestEvent  time.Duration `json:"slowestEvent"`  // without the time of faults
 
 	Recoveries int `json:"recoveries"` // see recoveries
 	Claims     int `json:"claims"`     // changes in the claim log
@@ -85,7 +86,7 @@ func (v Result) String() string {
 	fmt.Fprintf(&b, "seed %d: %d attempts in %v; %d messages and commits, %d changes of claims, %d intervals of ownership\n\n",
 		v.Seed, v.Requests, v.Took.Round(time.Second), v.Rows, v.Claims, v.Ownership)
 	fmt.Fprintf(&b, "%d devices were removed and their conversations replaced\n", v.Recoveries)
-	fmt.Fprintf(&b, "subscribers received %d events; the longest delay outside of faults was %s\n\n", v.Events, short(v.SlowestEvent))
+	fmt.Fprintf(&b, "subscribers received %d events, %d of them messages; the longest delay outside of faults was %s\n\n", v.Events, v.MessageEvents, short(v.SlowestEvent))
 	if v.Late > 0 {
 		fmt.Fprintf(&b, "%d more attempts reached nodes directly after a planned shutdown\n\n", v.Late)
 	}

@@ -23,7 +23,7 @@ type subscriber struct {
 	events []received
 }
 
-// received is an event. The kind ready stands for the lastSeq that getConvos returned after it.
+// received is an event. The kind ready stands for the lastSeq that the subscriber read after it.
 type received struct {
 	at          time.Duration
 	connection  int
@@ -99,8 +99,20 @@ func (s *subscriber) receive(ctx context.Context, as *catbird.Caller, connection
 			if err != nil {
 				return
 			}
+			unlisted := map[string]bool{}
+			for _, earlier := range s.received() {
+				unlisted[earlier.convo] = true
+			}
 			for _, c := range page.Conversations {
 				record(e.Kind, c.ID, c.LastSeq)
+				delete(unlisted, c.ID)
+			}
+			for convo := range unlisted {
+				rest, err := as.GetMessages(opening, catbird.GetMessages{ConvoID: convo, Limit: 1, KeepUnread: true})
+				if err != nil {
+					return
+				}
+				record(e.Kind, convo, rest.LastSeq)
 			}
 		case catbird.EventMessage:
 			record(e.Kind, e.ConvoID, e.Message.Seq)
