@@ -69,7 +69,12 @@ var (
 type errorBody struct {
 	Error   conversation.Code `json:"error"`
 	Message string            `json:"message"`
-	*missedCommits
+}
+
+// mismatchBody is the body of an EpochMismatch.
+type mismatchBody struct {
+	errorBody
+	missedCommits
 }
 
 // missedCommits is added to an EpochMismatch, so that the client can catch up without
@@ -107,7 +112,11 @@ func (rt *Router) respondError(r *request, err error) {
 	case http.StatusRequestEntityTooLarge:
 		h["Connection"] = connectionClose // so that net/http does not read the rest of the body
 	}
-	if err := r.respond(status, errorBody{e.Code, e.Message, r.missed}); err != nil {
+	var body any = errorBody{e.Code, e.Message}
+	if r.missed != nil {
+		body = mismatchBody{errorBody{e.Code, e.Message}, *r.missed}
+	}
+	if err := r.respond(status, body); err != nil {
 		panic("router: " + err.Error()) // impossible: the struct has only plain fields
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/segmentio/encoding/json" // like encoding/json, but faster
+	"github.com/segmentio/encoding/json"
 )
 
 const (
@@ -36,7 +36,9 @@ func putBuffer(b *bytes.Buffer) {
 	}
 }
 
-// encode writes v as JSON, without the escape sequences that only HTML needs.
+// encode writes v as JSON, without the escape sequences that only HTML needs. The library is
+// faster than encoding/json, but mishandles omitzero and embedded pointers.
+// TestEncodeEqualsTheStandardLibrary compares the two for every output.
 func encode(b *bytes.Buffer, v any) error {
 	e := json.NewEncoder(b)
 	e.SetEscapeHTML(false)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
-	"github.com/segmentio/encoding/json"
+	fastjson "github.com/segmentio/encoding/json"
 )
 
 // The kinds of events.
@@ -113,7 +113,7 @@ func (e *Events) Next() (Event, error) {
 	if err != nil {
 		return Event{}, fmt.Errorf("receive an event: %w", err)
 	}
-	if err := json.Unmarshal(text, &frame); err != nil {
+	if err := fastjson.Unmarshal(text, &frame); err != nil {
 		return Event{}, fmt.Errorf("decode an event: %w", err)
 	}
 	event := frame.Payload.Event

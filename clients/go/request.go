@@ -3,6 +3,7 @@ package catbird
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +14,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/segmentio/encoding/json"
+	fastjson "github.com/segmentio/encoding/json" // only to decode: it ignores omitzero
 
 	"catbird/conversation"
 )
@@ -227,7 +228,7 @@ func (c *Client) send(req *http.Request, r *request, node string, out any) (stat
 	case out == nil:
 		return resp.StatusCode, nil
 	default:
-		if err = json.Unmarshal(body, out); err == nil {
+		if err = fastjson.Unmarshal(body, out); err == nil {
 			return resp.StatusCode, nil
 		}
 		err = fmt.Errorf("decode the response: %w", err)
@@ -261,7 +262,7 @@ func decodeError(endpoint string, resp *http.Response, body []byte) *Error {
 		Commits      []Commit          `json:"commits"`
 		More         bool              `json:"more"`
 	}
-	if json.Unmarshal(body, &in) != nil { // the response of a proxy: only the status is known
+	if fastjson.Unmarshal(body, &in) != nil { // the response of a proxy: only the status is known
 		return e
 	}
 	e.Name, e.Message = in.Error, in.Message

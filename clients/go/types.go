@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/segmentio/encoding/json"
+	fastjson "github.com/segmentio/encoding/json"
 )
 
 // Bytes is a value of the AT Protocol's type bytes: {"$bytes": base64}.
@@ -31,7 +31,7 @@ func (b *Bytes) UnmarshalJSON(data []byte) error {
 	var in struct {
 		Bytes *string `json:"$bytes"`
 	}
-	if err := json.Unmarshal(data, &in); err != nil {
+	if err := fastjson.Unmarshal(data, &in); err != nil {
 		return err
 	}
 	if in.Bytes == nil {
