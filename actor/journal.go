@@ -18,6 +18,9 @@ const (
 	// largeWrite is the size from which a write uses the worker for large ones, so
 	// that small ones need not wait behind it.
 	largeWrite = 1 << 20
+	// With more than appendBacklog waiting rows, a second transaction starts. It uses the
+	// processors while the first one waits for the disk.
+	appendBacklog = 24
 
 	claimBatch   = 256
 	lookupBatch  = 512
@@ -67,7 +70,7 @@ func (j *journal) init(ctx context.Context, cfg Config, m *metrics) {
 	}
 	j.appends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,
-		maxRows: maxRows, maxBytes: maxBytes, workers: 2, backlog: 24, retryAlone: notAvailabilityError,
+		maxRows: maxRows, maxBytes: maxBytes, workers: 2, backlog: appendBacklog, retryAlone: notAvailabilityError,
 	}
 	j.largeAppends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,

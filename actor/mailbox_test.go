@@ -188,7 +188,7 @@ func TestManyActorsShareATransaction(t *testing.T) {
 		hold := make(chan struct{})
 		h.store.FailAlways(fakestore.Append, fakestore.Fault{Hold: hold})
 		var rs []*conversation.Request
-		for i := range 50 {
+		for i := range 20 {
 			id := convoID(i)
 			h.store.Seed(id, alice)
 			rs = append(rs, request(id, alice, send(0, "x")))
@@ -198,17 +198,17 @@ func TestManyActorsShareATransaction(t *testing.T) {
 		h.checkOK(calls)
 		h.checkStoredOnce(calls)
 		if n := h.store.Calls(fakestore.Append); n != 2 { // the first alone, and then all others
-			t.Errorf("%d transactions for 50 conversations, want 2", n)
+			t.Errorf("%d transactions for 20 conversations, want 2", n)
 		}
-		if n := h.store.Calls(fakestore.Claim); n > 50 {
+		if n := h.store.Calls(fakestore.Claim); n > 20 {
 			t.Errorf("%d claims", n)
 		}
 	})
 }
 
-// A second transaction runs in parallel only while more than 100 rows wait.
+// A second transaction runs in parallel only while more than 24 rows wait.
 func TestSecondTransactionStartsWhenManyRowsWait(t *testing.T) {
-	for conversations, want := range map[int]int{101: 1, 102: 2} {
+	for conversations, want := range map[int]int{25: 1, 26: 2} {
 		synctest.Test(t, func(t *testing.T) {
 			h := newHarness(t, nil)
 			hold := make(chan struct{})
