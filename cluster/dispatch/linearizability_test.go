@@ -25,7 +25,6 @@ import (
 // answers from memory.
 
 const (
-	histories     = 100
 	clients       = 8
 	opsPerClient  = 80
 	historyConvos = 2
@@ -34,7 +33,10 @@ const (
 var users = []string{alice, bob, carol, "did:plc:dave"}
 
 func TestHistoriesAreLinearizable(t *testing.T) {
-	answered := 0
+	answered, histories := 0, 100
+	if testing.Short() {
+		histories = 24 // each combination of flags and network twice
+	}
 	for seed := range uint64(histories) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			var got linearizability.History
