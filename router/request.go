@@ -53,6 +53,9 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	if rt.config.Draining() {
 		w.Header()["Connection"] = connectionClose // the client's next request goes to another node
 	}
+	// The runtime keeps the stopped timer of r.ctx for a while, and r with it. It must not keep
+	// the buffers of net/http, which a WebSocket no longer needs.
+	defer func() { r.http, r.writer = nil, nil }()
 	defer rt.finish(r)
 	r.setTimeout(rt.config.RequestTimeout)
 	defer func() { r.cancel() }()
