@@ -228,12 +228,20 @@ func (s *Subscription) take() (events [][]byte, last bool) {
 	for _, e := range s.queue {
 		events = append(events, e.data)
 	}
+	if s.behind != nil {
+		events = append(events, s.summaries()...)
+	}
+	s.queue, s.bytes, s.behind = nil, 0, nil
+	s.writing = events != nil
+	return events, s.finishing
+}
+
+// summaries returns the events that replace those that did not fit the queue.
+func (s *Subscription) summaries() (events [][]byte) {
 	for _, convo := range slices.Sorted(maps.Keys(s.behind)) {
 		for _, e := range s.behind[convo].events(convo) {
 			events = append(events, s.hub.encode(e).data)
 		}
 	}
-	s.queue, s.bytes, s.behind = nil, 0, nil
-	s.writing = events != nil
-	return events, s.finishing
+	return events
 }
