@@ -200,8 +200,11 @@ func (c *cleanup) deleteUnlocked() error {
 	}{
 		{"delete key packages", c.st.deleteKeyPackages, []any{c.batch}, &c.removed.KeyPackages},
 		{"delete uses of key packages", deleteKeyPackageUsesSQL, []any{conversation.KeyPackageWindow.Seconds(), c.batch}, new(int64)},
-		{"delete welcomes", deleteWelcomesSQL,
-			[]any{c.retention.Welcomes.Seconds(), c.retention.PendingWelcomes.Seconds(), c.batch}, &c.removed.Welcomes},
+		{
+			"delete welcomes", deleteWelcomesSQL,
+			[]any{c.retention.Welcomes.Seconds(), c.retention.PendingWelcomes.Seconds(), c.batch},
+			&c.removed.Welcomes,
+		},
 		{"delete idempotency records", deleteRequestsSQL, []any{c.retention.Requests.Seconds(), c.batch}, &c.removed.Requests},
 		{"delete sessions", deleteSessionsSQL, []any{c.retention.Sessions.Seconds(), c.batch}, &c.removed.Sessions},
 		{"delete release requests", deleteReleaseRequestsSQL, []any{c.batch}, &c.removed.ReleaseRequests},

@@ -125,7 +125,8 @@ func (p *programs) start(ctx context.Context, url, dir string, settings ...strin
 	}
 	const name = "bench"
 	nodes := harness.NewCluster(harness.Config{Program: filepath.Join(cmp.Or(dir, p.dir), "catbird-server"), Env: []string{
-		"DATABASE_URL=" + url, "ENABLE_ACTOR_SYSTEM=true"}})
+		"DATABASE_URL=" + url, "ENABLE_ACTOR_SYSTEM=true",
+	}})
 	node, err = nodes.Start(ctx, harness.NodeConfig{Name: name, Env: settings})
 	return node, func() error {
 		_, err := nodes.Kill(name)
