@@ -308,7 +308,7 @@ func TestDecideCreatorLeaves(t *testing.T) {
 			t.Errorf("new creator %q, want none", u.Creator)
 		}
 	}
-	// The legacy server does not replace a creator who has left.
+	// The legacy server does not reassign the role when the creator leaves.
 	s.Members = s.Members.Without(alice)
 	_, next, err := conversation.Decide(testEnv(), s, request(bob, conversation.AddMembers{DIDs: []string{alice}}))
 	wantCode(t, err, "")
@@ -317,7 +317,7 @@ func TestDecideCreatorLeaves(t *testing.T) {
 	}
 }
 
-// A creator who has left cannot do more than other non-members.
+// After leaving, the creator has the same permissions as any non-member.
 func TestDecideFormerCreator(t *testing.T) {
 	_, _, err := conversation.Decide(testEnv(), stateOf(4, 9, bob, carol), request(alice, conversation.Leave{Target: bob}))
 	wantCode(t, err, conversation.NotMember)

@@ -125,7 +125,7 @@ func TestWriteBatchDropsWelcomesWithoutRecipients(t *testing.T) {
 	}
 }
 
-// A member who has left needs no welcome.
+// A former member needs no welcome.
 func TestWriteBatchDropsTheWelcomeOfAFormerMember(t *testing.T) {
 	u, _ := run(t, stateOf(5, 10, alice), 1, add("welcome", bob, carol), remove(bob))
 	if len(u.Welcomes) != 1 || len(u.Welcomes[0].Recipients) != 1 || u.Welcomes[0].Recipients[0].DID != carol {

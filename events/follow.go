@@ -59,7 +59,7 @@ func (h *Hub) follow(ctx context.Context) {
 	for {
 		t, wait := h.takeTasks(time.Since(compared) >= minCompareInterval)
 		h.register(ctx, t.subscribing)
-		h.leaveUnused(ctx, t.left, t.unused) // also those of new subscriptions that are closed already
+		h.leaveUnused(ctx, t.left, t.unused) // after register, because a new subscription may already be closed
 		h.addJoined(ctx, t.joined)
 		h.compareConvos(ctx, slices.Collect(maps.Keys(t.convos)), false)
 		if t.compareAll {

@@ -17,7 +17,7 @@ const maxEvents = 1000
 type Event struct {
 	Time time.Time `json:"time"`
 	Text string    `json:"text"`
-	// Detected reports that the engine detected the event itself.
+	// Detected is true for events from the engine, false for those from the user.
 	Detected bool `json:"noted,omitempty"`
 }
 
