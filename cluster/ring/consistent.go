@@ -2,7 +2,6 @@ package ring
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/buraksezer/consistent"
 	"github.com/cespare/xxhash/v2"
@@ -13,39 +12,39 @@ type hasher struct{}
 // Sum64 hashes b.
 func (hasher) Sum64(b []byte) uint64 { return xxhash.Sum64(b) }
 
-// hashedName is the name of a member with "#" appended, which the library hashes.
-//
-// The library appends a number to the name for each of a member's points. Without the "#",
-// point 25 of catbird-1 and point 5 of catbird-12 would be the same. If one of the two
-// members left, the other would lose that point, and the library would panic.
-type hashedName string
+// memberName is a member of the library's ring.
+type memberName string
 
-// String returns what the library hashes.
-func (n hashedName) String() string { return string(n) }
+// String returns the name.
+func (n memberName) String() string { return string(n) }
 
-func newHashedName(member string) hashedName { return hashedName(member + "#") }
+// pointKey returns what is hashed for a point of a member. Without the "#", point 25 of
+// catbird-1 and point 5 of catbird-12 would be the same. Another form would move most
+// conversations during an upgrade.
+func pointKey(member string, point int) []byte { return fmt.Appendf(nil, "%s#%d", member, point) }
 
 // build builds the consistent hashing from scratch.
 func (p parameters) build(members []string) *consistent.Consistent {
 	list := make([]consistent.Member, len(members))
 	for i, m := range members {
-		list[i] = newHashedName(m)
+		list[i] = memberName(m)
 	}
 	return consistent.New(list, consistent.Config{
 		Hasher:            hasher{},
 		PartitionCount:    p.partitions,
 		ReplicationFactor: p.pointsPerMember,
 		Load:              p.load,
+		ReplicaKey:        pointKey,
 	})
 }
 
 // changeMembers adds members before it removes others, so that there is always one.
 func changeMembers(c *consistent.Consistent, left, joined []string) {
 	for _, m := range joined {
-		c.Add(newHashedName(m))
+		c.Add(memberName(m))
 	}
 	for _, m := range left {
-		c.Remove(newHashedName(m).String())
+		c.Remove(m)
 	}
 }
 
@@ -63,12 +62,16 @@ func (p parameters) read(c *consistent.Consistent, members []string) (*Table, er
 	t := p.empty(members)
 	t.owners = make([]uint16, p.partitions)
 	t.counts = make([]int, len(members))
+	index := make(map[memberName]int, len(members))
+	for i, m := range members {
+		index[memberName(m)] = i
+	}
 	for partition := range t.owners {
-		owner, ok := c.GetPartitionOwner(partition).(hashedName)
+		owner, ok := c.GetPartitionOwner(partition).(memberName)
 		if !ok {
 			return nil, fmt.Errorf("partition %d has no owner", partition)
 		}
-		i, ok := slices.BinarySearch(members, string(owner[:len(owner)-1]))
+		i, ok := index[owner]
 		if !ok {
 			return nil, fmt.Errorf("partition %d belongs to %q, which is not a member", partition, owner)
 		}

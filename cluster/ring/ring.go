@@ -21,10 +21,10 @@ import (
 // All nodes must use the same parameters, so they are not configurable.
 //
 // The number of partitions is a compromise, measured with up to 1,000 nodes. With 39,989
-// partitions and a maximum load of 1.22, the node with the most partitions has less than
+// partitions and a maximum load of 1.2, the node with the most partitions has less than
 // 1.25 times the mean, and a node that joins moves 1.2 times the ideal number. With 4,099
 // partitions, a join moves 1.8 to 2.5 times the ideal number. With more than 39,989,
-// changing the ring takes too long. A prime keeps rounding from raising the maximum load.
+// changing the ring takes too long.
 const (
 	Partitions = 39989
 	// MaxRingMembers is the largest number of members. Building a ring of 1,000 takes about
@@ -32,7 +32,7 @@ const (
 	MaxRingMembers = 4096
 )
 
-var defaultParameters = parameters{partitions: Partitions, pointsPerMember: 100, load: 1.22}
+var defaultParameters = parameters{partitions: Partitions, pointsPerMember: 100, load: 1.2}
 
 // parameters of the consistent hashing.
 type parameters struct {

@@ -78,14 +78,15 @@ func requireLibraryResult(t fataler, v *Table, members []string) {
 	t.Helper()
 	lib := consistent.New(nil, consistent.Config{
 		Hasher: hasher{}, PartitionCount: smallParameters.partitions, ReplicationFactor: smallParameters.pointsPerMember, Load: smallParameters.load,
+		ReplicaKey: pointKey,
 	})
 	for _, m := range members {
-		lib.Add(newHashedName(m))
+		lib.Add(memberName(m))
 	}
 	for i := range 50 {
 		convo := fmt.Sprintf("convo %d", i)
 		owner, ok := v.Owner(convo)
-		if want := lib.LocateKey([]byte(convo)).String(); !ok || owner+"#" != want || v.Partition(convo) != lib.FindPartitionID([]byte(convo)) {
+		if want := lib.LocateKey([]byte(convo)).String(); !ok || owner != want || v.Partition(convo) != lib.FindPartitionID([]byte(convo)) {
 			t.Fatalf("%s belongs to %s, the library assigns it to %s", convo, owner, want)
 		}
 	}
@@ -94,7 +95,7 @@ func requireLibraryResult(t fataler, v *Table, members []string) {
 	}
 }
 
-// Without the "#" after the names, the library panics here.
+// Without the "#" in pointKey, the library panics here.
 func TestNamesThatArePrefixesOfOthers(t *testing.T) {
 	t.Parallel()
 	r := newTestRing(defaultParameters)
@@ -104,17 +105,6 @@ func TestNamesThatArePrefixesOfOthers(t *testing.T) {
 	requireEqual(t, set(t, r, all), whole)
 	set(t, r, all[2:])
 	requireEqual(t, set(t, r, all), whole)
-
-	plain := consistent.New(nil, consistent.Config{Hasher: hasher{}, PartitionCount: 211, ReplicationFactor: 100, Load: 1.25})
-	for _, m := range all {
-		plain.Add(hashedName(m))
-	}
-	defer func() {
-		if recover() == nil {
-			t.Error("the library handles such names by itself now: remove hashedName")
-		}
-	}()
-	plain.Remove("catbird-12")
 }
 
 func TestRingVersions(t *testing.T) {
@@ -164,9 +154,11 @@ func TestErrorsKeepTheRing(t *testing.T) {
 	if v, err := r.Set(names("n-", MaxRingMembers+1)); !errors.Is(err, ErrTooManyMembers) || v != before {
 		t.Errorf("too many members: %v", err)
 	}
-	if v, err := r.Set(names("n-", 300)); err == nil || v != before || r.Table() != before {
-		t.Errorf("more members than partitions: %v", err)
+	r.parameters.load = 0.5 // the library panics
+	if v, err := r.Set(names("n-", 30)); err == nil || v != before || r.Table() != before {
+		t.Errorf("no room for all partitions: %v", err)
 	}
+	r.parameters = smallParameters
 	requireEqual(t, set(t, r, names("n-", 4)), set(t, newTestRing(smallParameters), names("n-", 4)))
 }
 
