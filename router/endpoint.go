@@ -49,6 +49,7 @@ func endpoints() []endpoint {
 // endpoint is one method of the API.
 type endpoint struct {
 	name          string          // without Prefix; "" for requests that match no endpoint
+	nsid          string          // with Prefix
 	op            conversation.Op // the name in logs and metrics
 	method        string          // HTTP method
 	maxBody       int64           // bytes
@@ -56,8 +57,6 @@ type endpoint struct {
 	// serve decodes the input and calls the endpoint's function.
 	serve func(rt *Router, r *request) (output any, err error)
 }
-
-func (e *endpoint) nsid() string { return Prefix + e.name }
 
 // opUnknown is the operation of requests that match no endpoint.
 const opUnknown conversation.Op = "unknown"
@@ -84,7 +83,7 @@ const (
 func query[In, Out any](name string, f func(*Router, *request, *In) (Out, error)) endpoint {
 	decoder := xrpc.NewQueryDecoder[In]()
 	return endpoint{
-		name: name, op: opOf(name), method: http.MethodGet,
+		name: name, nsid: Prefix + name, op: opOf(name), method: http.MethodGet,
 		input: reflect.TypeFor[In](), output: reflect.TypeFor[Out](),
 		serve: func(rt *Router, r *request) (any, error) {
 			in := new(In)
@@ -109,7 +108,7 @@ func procedure[In, Out any](name string, maxBody int64, f func(*Router, *request
 	decoder := xrpc.NewBodyDecoder[In]()
 	needsBody := decoder.Decode([]byte("{}"), new(In)) != nil
 	return endpoint{
-		name: name, op: opOf(name), method: http.MethodPost, maxBody: maxBody,
+		name: name, nsid: Prefix + name, op: opOf(name), method: http.MethodPost, maxBody: maxBody,
 		input: reflect.TypeFor[In](), output: reflect.TypeFor[Out](),
 		serve: func(rt *Router, r *request) (any, error) {
 			body, err := rt.readBody(r)

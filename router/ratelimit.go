@@ -19,9 +19,8 @@ func (rt *Router) limitAccount(r *request, account string) error {
 	}
 	quota := rt.accountLimiter.Take(account)
 	h := r.writer.Header()
-	h.Set("RateLimit-Limit", strconv.Itoa(quota.Limit))
-	h.Set("RateLimit-Remaining", strconv.Itoa(quota.Remaining))
-	h.Set("RateLimit-Reset", seconds(quota.Reset))
+	values := []string{strconv.Itoa(quota.Limit), strconv.Itoa(quota.Remaining), seconds(quota.Reset)} // h.Set would allocate twice for each
+	h["Ratelimit-Limit"], h["Ratelimit-Remaining"], h["Ratelimit-Reset"] = values[0:1:1], values[1:2:2], values[2:]
 	if quota.OK {
 		return nil
 	}
@@ -32,7 +31,7 @@ func (rt *Router) limitAccount(r *request, account string) error {
 // address. It returns err, or RateLimitExceeded if the limit is reached.
 func (rt *Router) limitAddress(r *request, err error) error {
 	key, limited := rt.addressKey(r.http)
-	if !limited || rt.addressLimiter == nil {
+	if !limited {
 		return err
 	}
 	if quota := rt.addressLimiter.Take(key); !quota.OK {
@@ -51,6 +50,9 @@ func rateLimitError(r *request, quota auth.Quota) error {
 // customer gets at least a /64. Loopback and private addresses are not limited,
 // because proxies and internal services share them.
 func (rt *Router) addressKey(hr *http.Request) (key [16]byte, limited bool) {
+	if rt.addressLimiter == nil {
+		return key, false
+	}
 	a := clientAddress(hr, rt.config.TrustedProxies)
 	if !a.IsValid() || a.IsLoopback() || a.IsPrivate() || a.IsLinkLocalUnicast() {
 		return key, false

@@ -95,13 +95,13 @@ func (rt *Router) admit(r *request) error {
 		return rt.limitAddress(r, err)
 	}
 	ctx := r.ctx
-	if key, limited := rt.addressKey(r.http); limited && rt.addressLimiter != nil && rt.addressLimiter.Exhausted(key) {
+	if key, limited := rt.addressKey(r.http); limited && rt.addressLimiter.Exhausted(key) {
 		ctx = auth.CachedKeysOnly(ctx)
 	}
 	// An account over its rate limit is rejected before its token is recorded as used, so
 	// that it cannot fill that record.
 	var checkRate func(caller string) error
-	if rt.accountLimiter != nil {
+	if rt.accountLimiter != nil && !auth.IsAccessToken(r.token) {
 		checkRate = func(caller string) error {
 			account := conversation.Account(caller)
 			if !rt.accountLimiter.Exhausted(account) {
@@ -111,7 +111,7 @@ func (rt *Router) admit(r *request) error {
 			return rt.limitAccount(r, account)
 		}
 	}
-	caller, err := rt.config.Verifier.Verify(ctx, r.token, r.endpoint.nsid(), checkRate)
+	caller, err := rt.config.Verifier.Verify(ctx, r.token, r.endpoint.nsid, checkRate)
 	switch {
 	case err != nil && r.caller != "": // rejected by checkRate
 		return err

@@ -146,7 +146,7 @@ func New(c Config) (*Router, error) {
 	table := endpoints()
 	rt.metrics = newMetrics(c.Registerer, table, rt.inFlight)
 	for i := range table {
-		rt.endpoints["/xrpc/"+table[i].nsid()] = &table[i]
+		rt.endpoints["/xrpc/"+table[i].nsid] = &table[i]
 	}
 	return rt, nil
 }

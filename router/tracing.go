@@ -46,7 +46,7 @@ func (rt *Router) startTracing(r *request) {
 	}
 	name := "unknown method"
 	if r.endpoint.name != "" {
-		name = r.endpoint.nsid()
+		name = r.endpoint.nsid
 	}
 	ctx := propagation.TraceContext{}.Extract(r.tracing.Context, propagation.HeaderCarrier(r.http.Header))
 	r.tracing.Context, r.tracing.span = rt.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(
