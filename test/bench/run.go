@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 
 	"catbird/test/servers"
@@ -63,6 +64,8 @@ func Node(ctx context.Context, o Options) ([]Row, error) {
 }
 
 func withDatabase(ctx context.Context, o Options, add func(string, func() (Row, error)) error) error {
+	// Collect garbage as rarely as catbird-server does, on both sides.
+	defer runtime.KeepAlive(make([]byte, 128<<20))
 	server, err := servers.StartPostgres()
 	if err != nil {
 		return fmt.Errorf("starting PostgreSQL: %w", err)
