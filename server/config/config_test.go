@@ -178,7 +178,7 @@ func TestInvalidValues(t *testing.T) {
 		"CORS_ORIGINS":             {"app.example.org", "https://app.example.org/", "https://a.example,b", "null"},
 		"GOSSIP_HOST":              {"x/y"},
 		"GOSSIP_KEY":               {"short", key31},
-		"CLUSTER_SECRET":           {"a secret in words, but with more than 32 bytes", key31, strings.Repeat("A", 44), strong + ",weak"},
+		"CLUSTER_SECRET":           {"a secret in words, but with more than 32 bytes", key31, strings.Repeat("A", 44), strong + ",weak", ",", " ", "\n"},
 		"HANDOFF_CONCURRENCY":      {"0", "65", "all"},
 		"LEASE_TTL":                {"100ms", "1h", "5"},
 		"MAX_MEMBERS":              {"0"},

@@ -101,10 +101,10 @@ func (c *Config) validateServer() error {
 		}
 	}
 	return first(
-		port("SERVER_PORT", s.Port),
-		port("INTERNAL_PORT", s.InternalPort),
-		host("SERVER_HOST", s.Host),
-		host("INTERNAL_HOST", s.InternalHost),
+		checkPort("SERVER_PORT", s.Port),
+		checkPort("INTERNAL_PORT", s.InternalPort),
+		checkHost("SERVER_HOST", s.Host),
+		checkHost("INTERNAL_HOST", s.InternalHost),
 	)
 }
 
@@ -114,18 +114,18 @@ func (c *Config) validateDatabase() error {
 		return errors.New("DATA_DIR: must be set when DATABASE_URL is not")
 	}
 	return first(
-		scheme("DATABASE_URL", d.URL, "postgres", "postgresql"),
-		between("DATABASE_MAX_CONNECTIONS", d.MaxConnections, 3, 10_000),
+		checkScheme("DATABASE_URL", d.URL, "postgres", "postgresql"),
+		checkRange("DATABASE_MAX_CONNECTIONS", d.MaxConnections, 3, 10_000),
 	)
 }
 
 func (c *Config) validateActors() error {
 	a := c.Actors
 	return first(
-		between("ACTOR_ROLLOUT_PERCENT", a.RolloutPercent, 0, 100),
-		duration("ACTOR_IDLE_TIMEOUT", a.IdleTimeout, time.Millisecond, 0),
-		between("ACTOR_MAX", a.Max, 1, 100_000_000),
-		between("ACTOR_MAILBOX_SIZE", a.MailboxSize, 1, 1_000_000),
+		checkRange("ACTOR_ROLLOUT_PERCENT", a.RolloutPercent, 0, 100),
+		checkDuration("ACTOR_IDLE_TIMEOUT", a.IdleTimeout, time.Millisecond, 0),
+		checkRange("ACTOR_MAX", a.Max, 1, 100_000_000),
+		checkRange("ACTOR_MAILBOX_SIZE", a.MailboxSize, 1, 1_000_000),
 	)
 }
 
@@ -141,7 +141,7 @@ func (c *Config) validateCluster() error {
 		return errors.New("CLUSTER_SECRET: is required unless INTERNAL_HOST is a loopback address")
 	}
 	if len(k.GossipJoin) > 0 && k.RedisURL == "" {
-		return errors.New("GOSSIP_JOIN: needs REDIS_URL; without it, a node is the only one")
+		return errors.New("GOSSIP_JOIN: requires REDIS_URL")
 	}
 	for _, addr := range k.GossipJoin {
 		h, p, err := net.SplitHostPort(addr)
@@ -154,14 +154,14 @@ func (c *Config) validateCluster() error {
 		return err
 	}
 	return first(
-		scheme("REDIS_URL", k.RedisURL, "redis", "rediss", "redis-sentinel", "rediss-sentinel", "redis+cluster", "rediss+cluster", "unix"),
-		between("HANDOFF_CONCURRENCY", k.HandoffConcurrency, 1, 64),
-		name("NODE_NAME", k.NodeName, 63),
-		name("CLUSTER_LABEL", k.Label, 63),
-		port("GOSSIP_PORT", k.GossipPort),
-		host("GOSSIP_HOST", k.GossipHost),
-		host("GOSSIP_ADVERTISE", k.GossipAdvertise),
-		duration("LEASE_TTL", k.LeaseTTL, 300*time.Millisecond, 5*time.Minute),
+		checkScheme("REDIS_URL", k.RedisURL, "redis", "rediss", "redis-sentinel", "rediss-sentinel", "redis+cluster", "rediss+cluster", "unix"),
+		checkRange("HANDOFF_CONCURRENCY", k.HandoffConcurrency, 1, 64),
+		checkName("NODE_NAME", k.NodeName, 63),
+		checkName("CLUSTER_LABEL", k.Label, 63),
+		checkPort("GOSSIP_PORT", k.GossipPort),
+		checkHost("GOSSIP_HOST", k.GossipHost),
+		checkHost("GOSSIP_ADVERTISE", k.GossipAdvertise),
+		checkDuration("LEASE_TTL", k.LeaseTTL, 300*time.Millisecond, 5*time.Minute),
 	)
 }
 
@@ -173,6 +173,8 @@ func loopback(host string) bool {
 
 // minSecret is the minimum length of a cluster secret in bytes.
 const minSecret = 32
+
+var errWeakSecret = fmt.Errorf("CLUSTER_SECRET: must be at least %d random bytes in base64, several separated by commas; catbirdctl secret prints one", minSecret)
 
 // Secrets returns the values of CLUSTER_SECRET; none if it is not set. The first one is used,
 // and all are accepted.
@@ -189,9 +191,12 @@ func (c Cluster) Secrets() ([][]byte, error) {
 		}
 		// 32 random bytes practically never have fewer than 16 distinct values.
 		if err != nil || len(secret) < minSecret || len(distinct) < minSecret/2 {
-			return nil, fmt.Errorf("CLUSTER_SECRET: must be at least %d random bytes in base64, several separated by commas; catbirdctl secret prints one", minSecret)
+			return nil, errWeakSecret
 		}
 		secrets = append(secrets, secret)
+	}
+	if c.Secret != "" && len(secrets) == 0 { // only commas and spaces, which would turn authentication off
+		return nil, errWeakSecret
 	}
 	return secrets, nil
 }
@@ -233,9 +238,9 @@ func (c *Config) validatePolicy() error {
 		return fmt.Errorf("REMOVE_POLICY: %q is neither %s nor %s", p.RemovePolicy, RemoveCreator, RemoveMember)
 	}
 	return first(
-		between("MAX_MEMBERS", p.MaxMembers, 1, 100_000),
-		keep("MESSAGE_RETENTION", p.MessageRetention),
-		keep("COMMIT_RETENTION", p.CommitRetention),
+		checkRange("MAX_MEMBERS", p.MaxMembers, 1, 100_000),
+		checkRetention("MESSAGE_RETENTION", p.MessageRetention),
+		checkRetention("COMMIT_RETENTION", p.CommitRetention),
 	)
 }
 
@@ -256,7 +261,7 @@ func (c *Config) validateAuth() error {
 	case !bool(a.DevTokens) && a.ServiceDID == "":
 		return errors.New("SERVICE_DID: set the DID of this service, such as did:web:chat.example.org, or DEV_TOKENS=true for development and tests")
 	}
-	return between("JTI_TTL_SECONDS", a.JTITTL, 1, 86_400)
+	return checkRange("JTI_TTL_SECONDS", a.JTITTL, 1, 86_400)
 }
 
 func (c *Config) validateLimits() error {
@@ -268,12 +273,12 @@ func (c *Config) validateLimits() error {
 		return err
 	}
 	return first(
-		between("MAX_CONNECTIONS", l.MaxConnections, 1, 10_000_000),
-		between("MAX_IN_FLIGHT", l.MaxInFlight, 1, 1_000_000),
-		duration("REQUEST_TIMEOUT", l.RequestTimeout, 100*time.Millisecond, time.Hour),
-		between("RATE_LIMIT_BURST", l.RateBurst, 0, 1_000_000_000),
-		duration("DRAIN_DELAY", c.Drain.Delay, 0, time.Hour),
-		duration("DRAIN_TIMEOUT", c.Drain.Timeout, 100*time.Millisecond, time.Hour),
+		checkRange("MAX_CONNECTIONS", l.MaxConnections, 1, 10_000_000),
+		checkRange("MAX_IN_FLIGHT", l.MaxInFlight, 1, 1_000_000),
+		checkDuration("REQUEST_TIMEOUT", l.RequestTimeout, 100*time.Millisecond, time.Hour),
+		checkRange("RATE_LIMIT_BURST", l.RateBurst, 0, 1_000_000_000),
+		checkDuration("DRAIN_DELAY", c.Drain.Delay, 0, time.Hour),
+		checkDuration("DRAIN_TIMEOUT", c.Drain.Timeout, 100*time.Millisecond, time.Hour),
 	)
 }
 
@@ -315,21 +320,21 @@ func first(errs ...error) error {
 	return nil
 }
 
-func port(name string, v int) error {
+func checkPort(name string, v int) error {
 	if v < 0 || v > 65535 {
 		return fmt.Errorf("%s: %d is not a port (0 to 65535)", name, v)
 	}
 	return nil
 }
 
-func host(name, v string) error {
+func checkHost(name, v string) error {
 	if strings.ContainsAny(v, " \t\r\n/") || (strings.Contains(v, ":") && net.ParseIP(v) == nil) {
 		return fmt.Errorf("%s: %q is not a host name or an IP address", name, v)
 	}
 	return nil
 }
 
-func between(name string, v, low, high int) error {
+func checkRange(name string, v, low, high int) error {
 	if v < low || v > high {
 		return fmt.Errorf("%s: %d is not between %d and %d", name, v, low, high)
 	}
@@ -337,7 +342,7 @@ func between(name string, v, low, high int) error {
 }
 
 // duration checks a duration; high 0 means no upper bound.
-func duration(name string, v, low, high time.Duration) error {
+func checkDuration(name string, v, low, high time.Duration) error {
 	if v < low {
 		return fmt.Errorf("%s: %v is less than %v", name, v, low)
 	}
@@ -347,14 +352,14 @@ func duration(name string, v, low, high time.Duration) error {
 	return nil
 }
 
-func keep(name string, v time.Duration) error {
+func checkRetention(name string, v time.Duration) error {
 	if v != 0 && v < time.Second {
 		return fmt.Errorf("%s: %v is less than a second; 0 keeps all", name, v)
 	}
 	return nil
 }
 
-func name(variable, v string, longest int) error {
+func checkName(variable, v string, longest int) error {
 	if v == "" || len(v) > longest {
 		return fmt.Errorf("%s: must have 1 to %d characters", variable, longest)
 	}
@@ -367,7 +372,7 @@ func name(variable, v string, longest int) error {
 }
 
 // scheme checks the scheme of a URL. The error does not contain the URL, because it may include a password.
-func scheme(name string, v Secret, allowed ...string) error {
+func checkScheme(name string, v Secret, allowed ...string) error {
 	if v == "" {
 		return nil
 	}
