@@ -199,11 +199,11 @@ func TestRepeatedlyLostResponsesAreUnknown(t *testing.T) {
 		h := newHarness(t, nil)
 		hold := make(chan struct{})
 		h.store.FailAlways(fakestore.Append, fakestore.Fault{Kind: fakestore.RequestLost, Hold: hold})
-		doubt := h.start(sends(1, 0)...)
+		pending := h.start(sends(1, 0)...)
 		waits := h.start(sends(1, 0)...)
 		close(hold)
 		synctest.Wait()
-		if err := doubt[0].err; !errors.Is(err, persistence.ErrOutcomeUnknown) {
+		if err := pending[0].err; !errors.Is(err, persistence.ErrOutcomeUnknown) {
 			t.Errorf("error %v, want an unknown outcome", err)
 		}
 		if err := waits[0].err; !errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrOutcomeUnknown) {
@@ -220,16 +220,16 @@ func TestRepeatedlyLostResponsesAreUnknown(t *testing.T) {
 
 // If the session is no longer trusted, the actor does not retry: that would only make
 // the client wait longer, while another node may be able to reach the database.
-func TestLostResponseAfterTheSessionHasLapsed(t *testing.T) {
+func TestLostResponseAfterTheSessionHasUntrusted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		h.do(sends(1, 0)[0])
 		h.store.FailAlways(fakestore.Append, fakestore.Fault{Kind: fakestore.RequestLost})
 		claims := h.store.Calls(fakestore.Claim)
-		h.sessions.p.Load().lapsed.Store(true)
-		doubt := h.start(sends(1, 0)...)
+		h.sessions.p.Load().untrusted.Store(true)
+		pending := h.start(sends(1, 0)...)
 		synctest.Wait()
-		if err := doubt[0].err; !errors.Is(err, persistence.ErrOutcomeUnknown) {
+		if err := pending[0].err; !errors.Is(err, persistence.ErrOutcomeUnknown) {
 			t.Errorf("error %v, want an unknown outcome", err)
 		}
 		if h.store.Calls(fakestore.Claim) != claims {
@@ -273,13 +273,13 @@ func TestLostResponseThenFailedClaim(t *testing.T) {
 				h.do(sends(1, 0)[0])
 				hold := make(chan struct{})
 				h.store.FailAlways(fakestore.Append, fakestore.Fault{Kind: fakestore.ReplyLost, Hold: hold})
-				doubt := h.start(sends(1, 0)...)
+				pending := h.start(sends(1, 0)...)
 				waits := h.start(sends(1, 0)...)
 				f := tt.then(h)
 				h.store.FailAlways(fakestore.Claim, f)
 				close(hold)
 				synctest.Wait()
-				if err := doubt[0].err; !errors.Is(err, persistence.ErrOutcomeUnknown) || !tt.check(err) {
+				if err := pending[0].err; !errors.Is(err, persistence.ErrOutcomeUnknown) || !tt.check(err) {
 					t.Errorf("sent to the database: error %v", err)
 				}
 				if err := waits[0].err; errors.Is(err, persistence.ErrOutcomeUnknown) || !tt.check(err) {
@@ -290,12 +290,12 @@ func TestLostResponseThenFailedClaim(t *testing.T) {
 				}
 				h.store.SetFaults(nil)
 				if tt.name == "database gone" || tt.name == "reply lost" {
-					retry := *doubt[0].req
+					retry := *pending[0].req
 					retry.Retry = true
-					if res := h.do(&retry); res.ID != doubt[0].req.ID {
+					if res := h.do(&retry); res.ID != pending[0].req.ID {
 						t.Errorf("retry got %+v", res)
 					}
-					h.checkStoredOnce(doubt)
+					h.checkStoredOnce(pending)
 				}
 			})
 		})
@@ -432,11 +432,11 @@ func TestKeyPackageChangesAreStoredAlone(t *testing.T) {
 }
 
 // Like every refusal, that of a missing key package is only sent under a trusted session.
-func TestKeyPackageGoneUnderALapsedSessionIsDecidedAgain(t *testing.T) {
+func TestKeyPackageGoneUnderAnUntrustedSessionIsDecidedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		h.do(sends(1, 0)[0])
-		h.sessions.p.Load().lapsed.Store(true)
+		h.sessions.p.Load().untrusted.Store(true)
 		r := request(convo, alice, conversation.AddMembers{
 			DIDs: []string{carol}, KeyPackages: []conversation.KeyPackageRef{{DID: carol, Hash: make([]byte, 32)}},
 		})

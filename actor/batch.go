@@ -36,8 +36,16 @@ type batch struct {
 	unknowns  int
 }
 
-// run processes a's mailbox until it is empty.
+// run processes a's mailbox, one batch after another, until it is empty or the actor has stopped.
 func (r *Registry) run(a *actor) {
+	b := &batch{r: r, a: a}
+	defer func() {
+		if p := recover(); p != nil {
+			r.log.Error("Actor crashed", "convo", a.convo, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			r.metrics.errors.WithLabelValues("panic").Inc()
+			b.crash()
+		}
+	}()
 	for {
 		messages, released := a.next(maxRows, maxBytes)
 		if messages == nil {
@@ -48,34 +56,18 @@ func (r *Registry) run(a *actor) {
 		}
 		r.queued.Add(-int64(len(messages)))
 		a.lastUsed.Store(time.Now().UnixNano())
-		b := &batch{r: r, a: a, messages: slices.DeleteFunc(messages, func(m *message) bool { return !m.begin() })}
-		if !b.run() {
-			return
+		*b = batch{r: r, a: a, messages: slices.DeleteFunc(messages, func(m *message) bool { return !m.begin() })}
+		r.log.LogAttrs(context.Background(), levelTrace, "processing a batch", slog.String("convo", a.convo), slog.Int("messages", len(b.messages)))
+		if r.cfg.Traced {
+			traceTaken(b.messages)
+		}
+		for len(b.messages) > 0 {
+			snap, justLoaded, ok := b.load()
+			if !ok || !b.process(snap, justLoaded) {
+				return
+			}
 		}
 	}
-}
-
-// run answers all messages. It returns false if the actor has stopped.
-func (b *batch) run() (alive bool) {
-	b.r.log.LogAttrs(context.Background(), levelTrace, "processing a batch",
-		slog.String("convo", b.a.convo), slog.Int("messages", len(b.messages)))
-	if b.r.cfg.Traced {
-		traceTaken(b.messages)
-	}
-	defer func() {
-		if p := recover(); p != nil {
-			b.r.log.Error("Actor crashed", "convo", b.a.convo, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
-			b.r.metrics.errors.WithLabelValues("panic").Inc()
-			alive = b.crash()
-		}
-	}()
-	for len(b.messages) > 0 {
-		snap, justLoaded, ok := b.load()
-		if !ok || !b.process(snap, justLoaded) {
-			return false
-		}
-	}
-	return true
 }
 
 // load returns the state to decide on. If memory holds none, or one from an

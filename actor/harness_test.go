@@ -27,11 +27,11 @@ const (
 	convo = "c0ffee"
 )
 
-// fakeSession is trusted until lapsed is set.
+// fakeSession is trusted until untrusted is set.
 type fakeSession struct {
-	id     string
-	lapsed atomic.Bool
-	panics atomic.Bool
+	id        string
+	untrusted atomic.Bool
+	panics    atomic.Bool
 }
 
 func (s *fakeSession) ID() string { return s.id }
@@ -40,7 +40,7 @@ func (s *fakeSession) Trusted(time.Time) bool {
 	if s.panics.Load() {
 		panic("test panic in the session")
 	}
-	return !s.lapsed.Load()
+	return !s.untrusted.Load()
 }
 
 type fakeSessions struct{ p atomic.Pointer[fakeSession] }

@@ -58,7 +58,7 @@ func (j *journal) init(ctx context.Context, cfg Config, m *metrics) {
 	j.ctx, j.cfg, j.metrics = ctx, cfg, m
 	idempotent := func(err error) bool {
 		var p *panicError
-		return errors.As(err, &p) || notAvailabilityError(err)
+		return errors.As(err, &p) || isRejection(err)
 	}
 	j.claims = batcher[claimRequest, persistence.ClaimResult]{
 		call: j.sendClaims, measure: func(claimRequest) (int, int) { return 1, 0 },
@@ -70,11 +70,11 @@ func (j *journal) init(ctx context.Context, cfg Config, m *metrics) {
 	}
 	j.appends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,
-		maxRows: maxRows, maxBytes: maxBytes, workers: 2, backlog: appendBacklog, retryAlone: notAvailabilityError,
+		maxRows: maxRows, maxBytes: maxBytes, workers: 2, backlog: appendBacklog, retryAlone: isRejection,
 	}
 	j.largeAppends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,
-		maxRows: maxRows, maxBytes: maxBytes, workers: 1, retryAlone: notAvailabilityError,
+		maxRows: maxRows, maxBytes: maxBytes, workers: 1, retryAlone: isRejection,
 	}
 	j.releases = batcher[ownClaim, struct{}]{
 		call: func(claims []ownClaim) ([]struct{}, error) {
@@ -85,9 +85,9 @@ func (j *journal) init(ctx context.Context, cfg Config, m *metrics) {
 	}
 }
 
-// notAvailabilityError reports whether nothing was stored for a reason other than
+// isRejection reports whether nothing was stored for a reason other than
 // an unavailable database: a single request of the batch may be the cause.
-func notAvailabilityError(err error) bool {
+func isRejection(err error) bool {
 	return !slices.ContainsFunc([]error{
 		persistence.ErrOutcomeUnknown, persistence.ErrUnavailable, persistence.ErrSessionExpired,
 		context.Canceled, context.DeadlineExceeded,
@@ -143,7 +143,7 @@ func (j *journal) claimAll(session string, convos []string) ([]persistence.Claim
 	held, err := j.cfg.Lease.Acquire(ctx, session, convos)
 	cancel()
 	if err != nil {
-		j.cfg.Logger.Debug("leases not acquired: the database decides", "error", err)
+		j.cfg.Logger.Debug("could not acquire leases; using only the claims in the database", "error", err)
 	}
 	free := slices.DeleteFunc(slices.Clone(convos), func(convo string) bool { return held[convo].Session != "" })
 	var got []persistence.ClaimResult

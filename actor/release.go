@@ -15,16 +15,16 @@ import (
 
 // Why an actor stopped, the label of actor_stops_total.
 const (
-	stopIdle     = "idle"
-	stopEvicted  = "evicted"
-	stopReleased = "released"
-	stopHeld     = "held_elsewhere"
-	stopNotFound = "not_found"
-	stopNoStore  = "database_unavailable"
-	stopSession  = "session_over"
-	stopConflict = "conflict"
-	stopCrashed  = "crashed"
-	stopLapsed   = "session_lost"
+	stopIdle        = "idle"
+	stopEvicted     = "evicted"
+	stopReleased    = "released"
+	stopHeld        = "held_elsewhere"
+	stopNotFound    = "not_found"
+	stopNoStore     = "database_unavailable"
+	stopSession     = "session_over"
+	stopConflict    = "conflict"
+	stopCrashed     = "crashed"
+	stopSessionLost = "session_lost"
 )
 
 // Release releases conversations: each actor finishes its current batch, rejects
@@ -73,15 +73,15 @@ func (r *Registry) ReleaseClaim(ctx context.Context, convo string) error {
 // DropSession drops the idle actors that were loaded under session, which has
 // ended. Their claims ended with it. Busy actors load again by themselves.
 func (r *Registry) DropSession(session Session) {
-	var lapsed []*actor
+	var untrusted []*actor
 	r.each(func(a *actor) {
 		if s := a.snap.Load(); s != nil && s.session == session {
-			lapsed = append(lapsed, a)
+			untrusted = append(untrusted, a)
 		}
 	})
-	for _, a := range lapsed {
+	for _, a := range untrusted {
 		if a.releaseIfIdle() {
-			r.detach(a, stopLapsed)
+			r.detach(a, stopSessionLost)
 		}
 	}
 }

@@ -53,7 +53,7 @@ func TestStaleStateRefusesNothing(t *testing.T) {
 		if _, err := h.store.ExecuteDirect(t.Context(), r, env()); err != nil {
 			t.Fatal(err)
 		}
-		session.lapsed.Store(true)
+		session.untrusted.Store(true)
 		// The state in memory has epoch 0 and would refuse it.
 		_, err := h.reg.Execute(t.Context(), request(convo, alice, send(1, "right")))
 		if !errors.Is(err, ErrMoving) {
@@ -66,7 +66,7 @@ func TestStaleStateRefusesNothing(t *testing.T) {
 
 // If the session is no longer trusted but has not ended, the conversation is loaded
 // again before a request is refused.
-func TestRefusalUnderALapsedSessionReloads(t *testing.T) {
+func TestRefusalUnderAnUntrustedSessionReloads(t *testing.T) {
 	h := newHarness(t, nil)
 	h.do(sends(1, 0)[0])
 	_, err := h.reg.Execute(t.Context(), sends(1, 5)[0])
@@ -74,7 +74,7 @@ func TestRefusalUnderALapsedSessionReloads(t *testing.T) {
 	if n := h.store.Calls(fakestore.Claim); n != 1 {
 		t.Errorf("%d claims, want 1: the session is trusted", n)
 	}
-	h.sessions.p.Load().lapsed.Store(true)
+	h.sessions.p.Load().untrusted.Store(true)
 	_, err = h.reg.Execute(t.Context(), sends(1, 5)[0])
 	checkCode(t, err, conversation.EpochMismatch)
 	if n := h.store.Calls(fakestore.Claim); n != 2 {
@@ -276,7 +276,7 @@ func TestNewSessionClaimsAgain(t *testing.T) {
 	if err := h.store.EndSession(t.Context(), old.id); err != nil {
 		t.Fatal(err)
 	}
-	old.lapsed.Store(true)
+	old.untrusted.Store(true)
 	h.newSession()
 	if e := h.epoch(); e != -1 {
 		t.Errorf("epoch %d read under an ended session", e)

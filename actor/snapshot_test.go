@@ -129,20 +129,20 @@ func TestMemoryIsNeverBehindTheDatabase(t *testing.T) {
 }
 
 // State that was loaded under a session that is no longer trusted is not used.
-func TestMemoryDoesNotAnswerUnderALapsedSession(t *testing.T) {
+func TestMemoryDoesNotAnswerUnderAnUntrustedSession(t *testing.T) {
 	h := newHarness(t, nil)
 	h.do(request(convo, alice, commit()))
 	if e := h.epoch(); e != 1 {
 		t.Errorf("epoch %d", e)
 	}
-	h.sessions.p.Load().lapsed.Store(true)
+	h.sessions.p.Load().untrusted.Store(true)
 	if e := h.epoch(); e != -1 {
-		t.Errorf("epoch %d from a lapsed session", e)
+		t.Errorf("epoch %d from a untrusted session", e)
 	}
 	if page, _ := h.reg.List(1, ""); len(page) != 1 || page[0].Trusted {
-		t.Errorf("listed as %+v under a lapsed session", page)
+		t.Errorf("listed as %+v under a untrusted session", page)
 	}
-	h.sessions.p.Load().lapsed.Store(false) // renewed late, before another node ended it
+	h.sessions.p.Load().untrusted.Store(false) // renewed late, before another node ended it
 	if e := h.epoch(); e != 1 {
 		t.Errorf("epoch %d", e)
 	}

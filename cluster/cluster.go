@@ -266,7 +266,7 @@ func (c *Cluster) Stop(ctx context.Context) error { return c.hooks.Run(ctx) }
 func (c *Cluster) leaveGossip(ctx context.Context) error {
 	if !c.killed.Load() {
 		if err := c.Members.Leave(ctx); err != nil { // the others detect it as a crash
-			c.log.Warn("other nodes were not notified that this node leaves", "error", err)
+			c.log.Warn("could not notify other nodes of the shutdown", "error", err)
 		}
 	}
 	return c.Members.Stop(ctx)
@@ -329,7 +329,7 @@ func (c *Cluster) Owner(convo string) (owner persistence.Owner, self, ok bool) {
 }
 
 // Leaving implements [dispatch.Cluster].
-func (c *Cluster) Leaving() bool { return c.draining.Load() }
+func (c *Cluster) Draining() bool { return c.draining.Load() }
 
 // Invalidate implements [dispatch.Cluster].
 func (c *Cluster) Invalidate(convo, session string) { c.leases.Release(session, []string{convo}) }

@@ -15,6 +15,7 @@ import (
 	"catbird/conversation"
 	"catbird/persistence"
 	"catbird/persistence/sqlite"
+	"catbird/test/sqlitetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -29,7 +30,7 @@ const (
 func newCluster(t *testing.T) (*cluster.Cluster, persistence.Store) {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
-	store, err := sqlite.Open(t.Context(), sqlite.Config{Dir: t.TempDir(), Logger: logger})
+	store, err := sqlite.Open(t.Context(), sqlite.Config{Dir: sqlitetest.Dir(t), Logger: logger})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -73,11 +73,11 @@ type convo struct {
 	// rev and seq are those of the last write that the subscribers have received. rev is -1 until
 	// the conversation was read.
 	rev, seq, epoch int64
-	leftRev         int64 // of the last write after which somebody was not a member any more
+	leftRev         int64 // of the last write that removed a member
 	members         []membership
 	early           []*notification // whose predecessors have not arrived, by rev
 
-	// The database had this rev and seq, which had not arrived at that time.
+	// The highest rev and seq seen in the database before their notifications arrived.
 	wantRev, wantSeq int64
 	missesMember     bool      // the database did not list a subscriber as a member
 	due              time.Time // when to read it again; zero: never
@@ -184,7 +184,7 @@ func (h *Hub) Subscribe(ctx context.Context, did string, session []byte) (*Subsc
 	h.count(did, 1)
 	h.accounts[did] = append(h.accounts[did], s)
 	registered := make(chan error, 1)
-	h.tasks.subscribing = append(h.tasks.subscribing, subscribing{s, registered})
+	h.tasks.subscribing = append(h.tasks.subscribing, pendingSubscription{s, registered})
 	h.mu.Unlock()
 	h.signal()
 	var err error
@@ -226,7 +226,7 @@ func (h *Hub) signal() {
 // receiveMessage receives a message of a channel.
 func (h *Hub) receiveMessage(message []byte) {
 	n, err := decode(message)
-	if err != nil { // of a newer version
+	if err != nil { // sent by a newer version
 		h.log.Warn("notification ignored", "error", err)
 		h.compareAll()
 		return
@@ -308,7 +308,7 @@ func (h *Hub) expect(c *convo, rev, seq int64) {
 	}
 }
 
-// deliverEarly delivers the notifications that were early and are not any more.
+// deliverEarly delivers buffered notifications whose predecessors have arrived.
 func (h *Hub) deliverEarly(c *convo) {
 	for len(c.early) > 0 && (c.early[0].Rev <= c.rev || c.isNext(c.early[0])) {
 		n := c.early[0]

@@ -133,7 +133,7 @@ func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []b
 }
 
 // PublishKeyPackages implements [persistence.Devices].
-func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.Publication) (persistence.DeviceChange, error) {
+func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.KeyPackageUpload) (persistence.DeviceChange, error) {
 	return s.publishDevices(s.Store.PublishKeyPackages(ctx, p))
 }
 

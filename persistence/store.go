@@ -128,7 +128,7 @@ type Devices interface {
 	// PublishKeyPackages registers a device and stores its key packages, all or none. Those
 	// that were published before stay as they are. It returns TooManyDevices or
 	// TooManyKeyPackages. If p.Request has an idempotency key, a retry has no effect.
-	PublishKeyPackages(ctx context.Context, p Publication) (DeviceChange, error)
+	PublishKeyPackages(ctx context.Context, p KeyPackageUpload) (DeviceChange, error)
 	// ListKeyPackages returns the usable key packages of a device, oldest first, without data.
 	ListKeyPackages(ctx context.Context, did, device string) ([]KeyPackage, error)
 	// FindKeyPackages returns one random usable key package for each device and cipher suite,
@@ -170,8 +170,8 @@ type Operations interface {
 	Integrity(ctx context.Context, since time.Time) (Integrity, error)
 	// DeleteExpired deletes one batch of each kind of expired rows. It also updates
 	// unread counts that a crashed node did not update. Only one node can run it at a
-	// time; others get Removed.Busy.
-	DeleteExpired(ctx context.Context, r Retention, batch int) (Removed, error)
+	// time; others get CleanupCounts.Busy.
+	DeleteExpired(ctx context.Context, r Retention, batch int) (CleanupCounts, error)
 	// Stats returns connection statistics.
 	Stats() PoolStats
 	// Close waits for running calls and closes all connections.

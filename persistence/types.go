@@ -222,9 +222,9 @@ type KeyPackage struct {
 	LastResort bool
 }
 
-// Publication contains new key packages of one device of Request.Caller. A last resort replaces
+// KeyPackageUpload contains new key packages of one device of Request.Caller. A last resort replaces
 // the earlier one of its cipher suite.
-type Publication struct {
+type KeyPackageUpload struct {
 	Request  *conversation.Request
 	Device   string
 	Packages []KeyPackage // DID and Device are ignored
@@ -357,9 +357,9 @@ type Retention struct {
 	Sessions time.Duration
 }
 
-// Removed contains the numbers of rows that a call of DeleteExpired deleted, and of
+// CleanupCounts contains the numbers of rows that a call of DeleteExpired deleted, and of
 // updated unread counts.
-type Removed struct {
+type CleanupCounts struct {
 	Messages, Commits, KeyPackages, Welcomes, Requests, Sessions, ReleaseRequests, AccessTokens int64
 	UnreadUpdates                                                                               int64
 	// More reports whether a batch was full, so that there may be more to delete.

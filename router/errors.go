@@ -1,14 +1,12 @@
 package router
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"time"
 
 	"catbird/conversation"
 	"catbird/persistence"
-	"catbird/router/xrpc"
 )
 
 // statusOf maps each error code of the API to its HTTP status.
@@ -88,7 +86,7 @@ type missedCommits struct {
 // respondError responds with err, counts it and logs internal errors. It is the only
 // place that writes error responses.
 func (rt *Router) respondError(r *request, err error) {
-	e := classifyError(err, r.changing)
+	e := hideInternal(persistence.ClassifyError(err, r.changing))
 	status := statusOf[e.Code]
 	r.err, r.code, r.status = err, e.Code, status
 	if r.http.Context().Err() != nil && !errors.Is(err, errPanic) {
@@ -121,31 +119,10 @@ func (rt *Router) respondError(r *request, err error) {
 	}
 }
 
-// classifyError returns the error to report to the client for err. Messages of internal
-// errors never reach clients. changing reports whether the request may have changed
-// something: if so, a timeout means that the outcome is unknown, and otherwise that the
-// client can simply retry.
-func classifyError(err error, changing bool) *conversation.Error {
-	var apiError *conversation.Error
-	var fieldError *xrpc.FieldError
-	switch {
-	case errors.As(err, &apiError):
-		if _, known := statusOf[apiError.Code]; !known || apiError.Code == conversation.InternalServerError {
-			return errInternal
-		}
-		return apiError
-	case errors.As(err, &fieldError):
-		return conversation.NewError(conversation.InvalidRequest, "%s", fieldError.Error())
-	case errors.Is(err, persistence.ErrUnavailable):
-		return conversation.NewError(conversation.Unavailable, "the database is unavailable")
-	case errors.Is(err, persistence.ErrOutcomeUnknown),
-		errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		if changing {
-			return conversation.NewError(conversation.OutcomeUnknown,
-				"the request timed out and the change may have been stored; retry with the same idempotencyKey to find out")
-		}
-		return conversation.NewError(conversation.Unavailable, "the request timed out")
-	default:
+// hideInternal replaces unexpected and internal errors, whose messages must not reach clients.
+func hideInternal(e *conversation.Error) *conversation.Error {
+	if e == nil || statusOf[e.Code] == 0 || e.Code == conversation.InternalServerError {
 		return errInternal
 	}
+	return e
 }

@@ -374,13 +374,15 @@ func TestClassifyError(t *testing.T) {
 		{fmt.Errorf("x: %w", persistence.ErrUnavailable), true, conversation.Unavailable},
 		{fmt.Errorf("x: %w", persistence.ErrOutcomeUnknown), true, conversation.OutcomeUnknown},
 		{fmt.Errorf("x: %w", persistence.ErrOutcomeUnknown), false, conversation.Unavailable},
+		{errors.Join(persistence.ErrUnavailable, persistence.ErrOutcomeUnknown), true, conversation.OutcomeUnknown},
+		{errors.Join(conversation.NewError(conversation.Overloaded, "x"), persistence.ErrOutcomeUnknown), true, conversation.OutcomeUnknown},
 		{context.DeadlineExceeded, true, conversation.OutcomeUnknown},
 		{context.DeadlineExceeded, false, conversation.Unavailable},
 		{context.Canceled, true, conversation.OutcomeUnknown},
 		{&persistence.OwnedElsewhereError{}, true, conversation.InternalServerError},
 		{errors.New("x"), true, conversation.InternalServerError},
 	} {
-		got := classifyError(tt.err, tt.changing)
+		got := hideInternal(persistence.ClassifyError(tt.err, tt.changing))
 		if got.Code != tt.want || strings.Contains(got.Message, "SELECT") {
 			t.Errorf("%d: %v: got %v, want %s", i, tt.err, got, tt.want)
 		}

@@ -71,7 +71,7 @@ func (s fakeStore) Create(ctx context.Context, r persistence.CreateRequest) ([]b
 	return s.Store.Create(ctx, r)
 }
 
-func (s fakeStore) PublishKeyPackages(ctx context.Context, p persistence.Publication) (persistence.DeviceChange, error) {
+func (s fakeStore) PublishKeyPackages(ctx context.Context, p persistence.KeyPackageUpload) (persistence.DeviceChange, error) {
 	if s.publish != nil {
 		return persistence.DeviceChange{}, s.publish()
 	}

@@ -25,6 +25,7 @@ import (
 	"catbird/events"
 	"catbird/persistence/sqlite"
 	"catbird/router/auth"
+	"catbird/test/sqlitetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -68,7 +69,7 @@ func (d directDispatcher) CountPath(context.Context, conversation.Op, string) {}
 // newEnv returns an env. configure, if not nil, changes its configuration.
 func newEnv(t testing.TB, configure func(*Config)) *env {
 	t.Helper()
-	store, err := sqlite.Open(t.Context(), sqlite.Config{Dir: t.TempDir()})
+	store, err := sqlite.Open(t.Context(), sqlite.Config{Dir: sqlitetest.Dir(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

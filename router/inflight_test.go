@@ -177,7 +177,7 @@ func TestClientAddress(t *testing.T) {
 			t.Errorf("%+v: got %s", tt, got)
 		}
 	}
-	rt := newBareEnv(t, nil).rt
+	rt := newBareEnv(t, func(c *Config) { c.RateLimit = 1 }).rt
 	network := func(s string) [16]byte {
 		r := newRequest("GET", "/", "")
 		r.RemoteAddr = "[" + s + "]:80"

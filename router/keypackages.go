@@ -87,7 +87,7 @@ func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) err
 		return conversation.NewError(conversation.TooManyKeyPackages, "keyPackages: publish the supply of at most two cipher suites at once")
 	}
 	now := rt.now()
-	p := persistence.Publication{Request: change, Device: in.DeviceID, Replace: in.Replace, Limit: conversation.MaxKeyPackages}
+	p := persistence.KeyPackageUpload{Request: change, Device: in.DeviceID, Replace: in.Replace, Limit: conversation.MaxKeyPackages}
 	for _, k := range in.KeyPackages {
 		if err := k.validate(now); err != nil {
 			return err

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net/http"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
@@ -23,7 +23,7 @@ import (
 )
 
 // build builds the parts, each after those that it uses.
-func (s *Server) build(ctx context.Context, log *slog.Logger, documents http.RoundTripper) error {
+func (s *Server) build(ctx context.Context, log *slog.Logger, o Options) error {
 	var err error
 	if s.registry, err = telemetry.NewRegistry(s.version); err != nil {
 		return err
@@ -51,7 +51,7 @@ func (s *Server) build(ctx context.Context, log *slog.Logger, documents http.Rou
 	if err := s.buildPush(log); err != nil {
 		return err
 	}
-	if err := s.buildCluster(log); err != nil {
+	if err := s.buildCluster(log, o.UnreadInterval); err != nil {
 		return err
 	}
 	if s.cleaner, err = newCleaner(s.store, s.cfg.Policy.CommitRetention, log, s.registry); err != nil {
@@ -66,7 +66,7 @@ func (s *Server) build(ctx context.Context, log *slog.Logger, documents http.Rou
 	s.admin = admin.New(admin.Config{
 		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, Logger: log,
 	})
-	return s.buildAPI(log, documents)
+	return s.buildAPI(log, o.Documents)
 }
 
 // openStores opens the database, unless several nodes share it, and Redis if it is
@@ -120,7 +120,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 	return nil
 }
 
-func (s *Server) buildCluster(log *slog.Logger) error {
+func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) error {
 	c := &s.cfg.Cluster
 	keys, err := c.GossipKeys()
 	if err != nil {
@@ -129,7 +129,7 @@ func (s *Server) buildCluster(log *slog.Logger) error {
 	s.cluster, err = cluster.New(cluster.Config{
 		Node: c.NodeName, Version: s.version, Store: s.published, Policy: s.cfg.ConversationPolicy(), SessionTTL: c.LeaseTTL,
 		Flags:  dispatch.Flags{ActorSystem: bool(s.cfg.Actors.Enable), RolloutPercent: s.cfg.Actors.RolloutPercent},
-		Actors: actor.Config{MaxActors: s.cfg.Actors.Max, MailboxSize: s.cfg.Actors.MailboxSize, IdleTimeout: s.cfg.Actors.IdleTimeout},
+		Actors: actor.Config{MaxActors: s.cfg.Actors.Max, MailboxSize: s.cfg.Actors.MailboxSize, IdleTimeout: s.cfg.Actors.IdleTimeout, UnreadInterval: unreadInterval},
 		Redis:  s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency,
 		Gossip: membership.Config{
 			BindHost: c.GossipHost, BindPort: c.GossipPort, Advertise: c.GossipAdvertise, Join: c.GossipJoin, Keys: keys,

@@ -35,7 +35,7 @@ const (
 
 // expiredStore deletes expired rows.
 type expiredStore interface {
-	DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (persistence.Removed, error)
+	DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (persistence.CleanupCounts, error)
 }
 
 // cleaner deletes expired rows in small batches. Every node runs one, but the database lets
@@ -64,7 +64,7 @@ func newCleaner(store expiredStore, commits time.Duration, log *slog.Logger, reg
 	for _, outcome := range []string{"ok", "busy", "error"} {
 		c.runs.WithLabelValues(outcome)
 	}
-	c.count(persistence.Removed{})
+	c.count(persistence.CleanupCounts{})
 	for _, m := range []prometheus.Collector{c.runs, c.removed} {
 		if err := reg.Register(m); err != nil {
 			return nil, fmt.Errorf("registering the metrics of the cleanup: %w", err)
@@ -118,7 +118,7 @@ func (c *cleaner) deleteBatch(ctx context.Context) (more bool) {
 	return removed.More
 }
 
-func (c *cleaner) count(r persistence.Removed) (total int64) {
+func (c *cleaner) count(r persistence.CleanupCounts) (total int64) {
 	for kind, n := range map[string]int64{
 		"messages": r.Messages, "commits": r.Commits, "key_packages": r.KeyPackages, "welcomes": r.Welcomes,
 		"requests": r.Requests, "sessions": r.Sessions, "wants": r.ReleaseRequests, "access_tokens": r.AccessTokens, "folded": r.UnreadUpdates,

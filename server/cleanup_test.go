@@ -16,10 +16,10 @@ import (
 type fakeExpiredStore struct {
 	calls     []time.Time
 	retention persistence.Retention
-	respond   func(call int) (persistence.Removed, error)
+	respond   func(call int) (persistence.CleanupCounts, error)
 }
 
-func (f *fakeExpiredStore) DeleteExpired(_ context.Context, r persistence.Retention, batch int) (persistence.Removed, error) {
+func (f *fakeExpiredStore) DeleteExpired(_ context.Context, r persistence.Retention, batch int) (persistence.CleanupCounts, error) {
 	if batch != cleanupBatch {
 		panic("unexpected batch size")
 	}
@@ -40,18 +40,18 @@ func newTestCleaner(t *testing.T, f *fakeExpiredStore) *cleaner {
 // after errors.
 func TestCleanupPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fakeExpiredStore{respond: func(call int) (persistence.Removed, error) {
+		f := &fakeExpiredStore{respond: func(call int) (persistence.CleanupCounts, error) {
 			switch call {
 			case 1, 2:
-				return persistence.Removed{Messages: 500, More: true}, nil
+				return persistence.CleanupCounts{Messages: 500, More: true}, nil
 			case 3:
-				return persistence.Removed{Messages: 7}, nil
+				return persistence.CleanupCounts{Messages: 7}, nil
 			case 4:
-				return persistence.Removed{Busy: true, More: true}, nil
+				return persistence.CleanupCounts{Busy: true, More: true}, nil
 			case 5:
-				return persistence.Removed{}, persistence.ErrUnavailable
+				return persistence.CleanupCounts{}, persistence.ErrUnavailable
 			default:
-				return persistence.Removed{}, errors.New("boom")
+				return persistence.CleanupCounts{}, errors.New("boom")
 			}
 		}}
 		h := newTestCleaner(t, f)
@@ -80,7 +80,7 @@ func TestCleanupPauses(t *testing.T) {
 }
 
 func TestCleanupRetention(t *testing.T) {
-	f := &fakeExpiredStore{respond: func(int) (persistence.Removed, error) { return persistence.Removed{}, nil }}
+	f := &fakeExpiredStore{respond: func(int) (persistence.CleanupCounts, error) { return persistence.CleanupCounts{}, nil }}
 	newTestCleaner(t, f).deleteBatch(t.Context())
 	if f.retention.Commits != time.Hour || f.retention.Requests < 24*time.Hour || f.retention.Welcomes == 0 || f.retention.PendingWelcomes == 0 || f.retention.Sessions == 0 {
 		t.Errorf("retention = %+v", f.retention)
@@ -89,7 +89,7 @@ func TestCleanupRetention(t *testing.T) {
 
 func TestCleanupEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fakeExpiredStore{respond: func(int) (persistence.Removed, error) { return persistence.Removed{More: true}, nil }}
+		f := &fakeExpiredStore{respond: func(int) (persistence.CleanupCounts, error) { return persistence.CleanupCounts{More: true}, nil }}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		h := newTestCleaner(t, f)

@@ -196,11 +196,11 @@ func TestEventsAfterRedisOutage(t *testing.T) {
 
 // A node that stops asks its subscribers to connect again, and then closes their connections.
 func TestDrainingEndsSubscriptions(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), func(c *config.Config) { c.Drain.Delay = 200 * time.Millisecond })
+	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Drain.Delay = 200 * time.Millisecond })
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewAcceptedGroup(t, c, 1)
 	s := harness.Subscribe(t, c, g.Members[0])
-	n.Drain()
+	n.Server.Drain()
 	if e := s.Await(catbird.EventReconnect); e.AfterMs > 200 {
 		t.Errorf("event %+v", e)
 	}
@@ -242,7 +242,7 @@ func TestClientSubscribesAgain(t *testing.T) {
 	<-ready
 	for n := range int64(messages) {
 		if n == messages/2 {
-			nodes[0].Drain()
+			nodes[0].Server.Drain()
 		}
 		send(t, writer, g, "x")
 	}

@@ -21,7 +21,7 @@ func TestDevelopmentSecretIsLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	var log bytes.Buffer
-	n := harness.StartLogging(t, telemetry.NewLogger(&log, levels, telemetry.FormatJSON), harness.SQLite(t.TempDir()),
+	n := harness.StartLogging(t, telemetry.NewLogger(&log, levels, telemetry.FormatJSON), harness.SQLite(t),
 		func(c *config.Config) { c.Auth.JWTSecret = "" })
 	var line struct {
 		Secret string `json:"JWT_SECRET"`
@@ -48,7 +48,7 @@ func TestCORS(t *testing.T) {
 		{"all websites", app, []string{"*"}, "*"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			n := harness.Start(t, harness.SQLite(t.TempDir()), func(c *config.Config) { c.Server.CORSOrigins = test.allowed })
+			n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Server.CORSOrigins = test.allowed })
 			for _, method := range []string{http.MethodOptions, http.MethodPost} {
 				req, err := http.NewRequestWithContext(t.Context(), method, n.URL+"/xrpc/blue.catbird.mls.createSession", nil)
 				if err != nil {
@@ -74,7 +74,7 @@ func TestCORS(t *testing.T) {
 }
 
 func TestXRPCHealth(t *testing.T) {
-	status, _, body := harness.Get(t, harness.Start(t, harness.SQLite(t.TempDir())).URL+"/xrpc/_health")
+	status, _, body := harness.Get(t, harness.Start(t, harness.SQLite(t)).URL+"/xrpc/_health")
 	var fields map[string]string
 	if err := json.Unmarshal([]byte(body), &fields); err != nil || status != http.StatusOK || len(fields) != 1 || fields["version"] == "" {
 		t.Errorf("got %d %s, want only the version", status, body)
@@ -88,7 +88,7 @@ func TestDIDDocument(t *testing.T) {
 		{serviceDID: "did:plc:service", publicURL: "https://chat.test"},
 	} {
 		t.Run(test.serviceDID, func(t *testing.T) {
-			n := harness.Start(t, harness.SQLite(t.TempDir()), func(c *config.Config) {
+			n := harness.Start(t, harness.SQLite(t), func(c *config.Config) {
 				c.Auth.ServiceDID, c.Server.PublicURL = test.serviceDID, test.publicURL
 			})
 			status, header, body := harness.Get(t, n.URL+"/.well-known/did.json")

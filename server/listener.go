@@ -111,8 +111,8 @@ func (s *listener) attach(t *transport.Server) {
 	}
 }
 
-// cut closes the port and all its connections at once.
-func (s *listener) cut() {
+// closeAll closes the port and all its connections at once.
+func (s *listener) closeAll() {
 	if s == nil {
 		return
 	}

@@ -69,7 +69,7 @@ func sorted(labels []string) string {
 }
 
 // scraped returns the metrics of a node.
-func scraped(t *testing.T, n *harness.LocalNode) map[string]*dto.MetricFamily {
+func scraped(t *testing.T, n *harness.Node) map[string]*dto.MetricFamily {
 	t.Helper()
 	status, _, body := harness.Get(t, n.URL+"/metrics")
 	if status != 200 {
@@ -84,7 +84,7 @@ func scraped(t *testing.T, n *harness.LocalNode) map[string]*dto.MetricFamily {
 }
 
 // exposed returns the type and labels of the metrics of a node, without those of the Go runtime.
-func exposed(t *testing.T, n *harness.LocalNode) map[string]string {
+func exposed(t *testing.T, n *harness.Node) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	for name, f := range scraped(t, n) {
@@ -142,7 +142,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 	if min(len(always), len(clustered), len(traced), len(signed)) == 0 {
 		t.Fatalf("sections are missing: %v", slices.Collect(maps.Keys(sections)))
 	}
-	alone := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true), didTokens)
+	alone := harness.Start(t, harness.SQLite(t), harness.Actors(true), didTokens)
 	t.Run("alone", func(t *testing.T) {
 		compare(t, exposed(t, alone), append(always, signed)...)
 	})

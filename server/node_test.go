@@ -63,7 +63,7 @@ func TestHealth(t *testing.T) {
 
 // Dashboards and alerts depend on these names. The series exist before the first event.
 func TestMetrics(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)
 	if _, err := c.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte{1}}); err != nil {
@@ -87,7 +87,7 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestAdminAPI(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	c, op := harness.Client(t, nil, n.URL), n.Admin(t)
 	g := harness.NewGroup(t, c, 2)
 	ctx := t.Context()
@@ -119,12 +119,12 @@ func TestAdminAPI(t *testing.T) {
 }
 
 func TestAdminAPIRequiresACertificate(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret })
+	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret })
 	for _, path := range []string{"/flags", "/actors", "/integrity", "/conversations/ab"} {
-		if status, _, body := harness.Get(t, "http://"+n.InternalAddr()+path); status != http.StatusBadRequest {
+		if status, _, body := harness.Get(t, "http://"+n.Internal()+path); status != http.StatusBadRequest {
 			t.Errorf("%s over plain HTTP: %d %s", path, status, body)
 		}
-		if status, _, _ := harness.Get(t, "https://"+n.InternalAddr()+path); status != 0 {
+		if status, _, _ := harness.Get(t, "https://"+n.Internal()+path); status != 0 {
 			t.Errorf("%s without a certificate: %d", path, status)
 		}
 	}
@@ -135,7 +135,7 @@ func TestAdminAPIRequiresACertificate(t *testing.T) {
 
 // A draining node is not ready and closes client connections, but still serves every request.
 func TestDrainWithoutStop(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)
 	if d, err := n.Admin(t).Drain(t.Context()); err != nil || !d.Draining {
@@ -163,8 +163,8 @@ func TestDrainWithoutStop(t *testing.T) {
 		}
 	}
 	ledger.Verify(t, c)
-	if n.State() != server.Leaving {
-		t.Errorf("the node is %v", n.State())
+	if n.Server.State() != server.Leaving {
+		t.Errorf("the node is %v", n.Server.State())
 	}
 }
 
@@ -175,7 +175,7 @@ func TestStopUnderLoad(t *testing.T) {
 		n := harness.Start(t, node)
 		load := harness.StartLoad(t, workload.Config{BaseURLs: []string{n.URL}, Conversations: 8, Members: 3})
 		load.AwaitMore(t, 200)
-		if err := n.Stop(t.Context()); err != nil {
+		if err := n.Server.Stop(t.Context()); err != nil {
 			t.Errorf("stopping: %v", err)
 		}
 		load.Stop()
@@ -233,7 +233,7 @@ func TestNewErrors(t *testing.T) {
 		"INTERNAL_PORT": func(c *config.Config) { c.Server.Port, c.Server.InternalPort = 1234, 1234 },
 	} {
 		t.Run(name, func(t *testing.T) {
-			cfg := harness.Settings(harness.SQLite(t.TempDir()), change)
+			cfg := harness.Settings(harness.SQLite(t), change)
 			a, err := server.New(t.Context(), server.Options{Config: cfg, Logger: harness.Logger(t)})
 			if err == nil {
 				t.Error(errors.Join(errors.New("New succeeded"), a.Stop(t.Context())))
@@ -252,7 +252,7 @@ func TestFailedStartReleasesEverything(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	cfg := harness.Settings(harness.SQLite(dir), func(c *config.Config) {
+	cfg := harness.Settings(harness.DataDir(dir), func(c *config.Config) {
 		c.Server.Port = taken.Addr().(*net.TCPAddr).Port
 	})
 	a, err := server.New(t.Context(), server.Options{Config: cfg, Logger: harness.Logger(t)})
@@ -265,11 +265,11 @@ func TestFailedStartReleasesEverything(t *testing.T) {
 	if a.State() != server.Gone {
 		t.Errorf("the node is %v", a.State())
 	}
-	harness.Start(t, harness.SQLite(dir))
+	harness.Start(t, harness.DataDir(dir))
 }
 
 func TestRunEndsWithItsContext(t *testing.T) {
-	a, err := server.New(t.Context(), server.Options{Config: harness.Settings(harness.SQLite(t.TempDir())), Logger: harness.Logger(t)})
+	a, err := server.New(t.Context(), server.Options{Config: harness.Settings(harness.SQLite(t)), Logger: harness.Logger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -292,12 +292,12 @@ func TestRunEndsWithItsContext(t *testing.T) {
 
 func TestStopWithoutStart(t *testing.T) {
 	dir := t.TempDir()
-	a, err := server.New(t.Context(), server.Options{Config: harness.Settings(harness.SQLite(dir)), Logger: harness.Logger(t)})
+	a, err := server.New(t.Context(), server.Options{Config: harness.Settings(harness.DataDir(dir)), Logger: harness.Logger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := a.Stop(t.Context()); err != nil {
 		t.Errorf("stopping: %v", err)
 	}
-	harness.Start(t, harness.SQLite(dir)) // the database is not locked
+	harness.Start(t, harness.DataDir(dir)) // the database is not locked
 }

@@ -14,7 +14,7 @@ import (
 
 // everywhere runs f on a node with and without actors, and on a node whose flags keep changing, with each
 // database.
-func everywhere(t *testing.T, f func(t *testing.T, n *harness.LocalNode)) {
+func everywhere(t *testing.T, f func(t *testing.T, n *harness.Node)) {
 	harness.Combinations(t, func(t *testing.T, node harness.Option) { f(t, harness.Start(t, node)) })
 	t.Run("the flag changing", func(t *testing.T) {
 		harness.Databases(t, func(t *testing.T, where harness.Option) {
@@ -30,7 +30,7 @@ func everywhere(t *testing.T, f func(t *testing.T, n *harness.LocalNode)) {
 }
 
 // flipFlags keeps changing the flags.
-func flipFlags(ctx context.Context, t *testing.T, n *harness.LocalNode) {
+func flipFlags(ctx context.Context, t *testing.T, n *harness.Node) {
 	op := n.Admin(t)
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -52,7 +52,7 @@ const many = 60
 
 // Concurrent changes get consecutive epochs, and concurrent messages consecutive sequence numbers.
 func TestConcurrentChangesAreNumbered(t *testing.T) {
-	everywhere(t, func(t *testing.T, n *harness.LocalNode) {
+	everywhere(t, func(t *testing.T, n *harness.Node) {
 		c := harness.Client(t, nil, n.URL)
 		g := harness.NewGroup(t, c, 3)
 		ledger := harness.NewLedger()
@@ -85,7 +85,7 @@ func TestConcurrentChangesAreNumbered(t *testing.T) {
 
 // Of many concurrent changes for one epoch, exactly one succeeds. The others get EpochMismatch.
 func TestConcurrentChangesOnOneEpoch(t *testing.T) {
-	everywhere(t, func(t *testing.T, n *harness.LocalNode) {
+	everywhere(t, func(t *testing.T, n *harness.Node) {
 		c := harness.Client(t, nil, n.URL)
 		g := harness.NewGroup(t, c, 2)
 		zero := int64(0)
@@ -110,7 +110,7 @@ func TestConcurrentChangesOnOneEpoch(t *testing.T) {
 
 // Every message counts once for each member except its sender, also with concurrent reads.
 func TestUnreadCountsAreExact(t *testing.T) {
-	everywhere(t, func(t *testing.T, n *harness.LocalNode) {
+	everywhere(t, func(t *testing.T, n *harness.Node) {
 		c := harness.Client(t, nil, n.URL)
 		g := harness.NewGroup(t, c, 4)
 		reader, never := g.Members[2], g.Members[3]

@@ -57,7 +57,7 @@ func TestStopWhileWaitingForTheDatabase(t *testing.T) {
 	proxy.Cut()
 	n := harness.StartUnready(t, harness.Postgres(url))
 	began := time.Now()
-	if err := n.Stop(t.Context()); err != nil {
+	if err := n.Server.Stop(t.Context()); err != nil {
 		t.Errorf("stopping: %v", err)
 	}
 	if took := time.Since(began); took > soon {
@@ -146,7 +146,7 @@ func TestStalledDatabaseAndLostResponses(t *testing.T) {
 	}
 }
 
-func checkIntegrity(t *testing.T, n *harness.LocalNode) {
+func checkIntegrity(t *testing.T, n *harness.Node) {
 	t.Helper()
 	found, err := n.Admin(t).Integrity(t.Context(), "")
 	if err != nil {
@@ -234,7 +234,7 @@ func TestMailboxFull(t *testing.T) {
 }
 
 func TestBodyTooLarge(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)
 	for _, size := range []int{conversation.MaxMessage + 1, 16 << 20} {
@@ -252,7 +252,7 @@ func TestBodyTooLarge(t *testing.T) {
 
 // Clients that send slowly, stop sending or disconnect do not affect others.
 func TestSlowAndVanishedClients(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true),
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true),
 		func(c *config.Config) { c.Limits.RequestTimeout = 500 * time.Millisecond })
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)
@@ -298,9 +298,9 @@ func TestSlowAndVanishedClients(t *testing.T) {
 	}
 }
 
-func dialNode(t *testing.T, n *harness.LocalNode) net.Conn {
+func dialNode(t *testing.T, n *harness.Node) net.Conn {
 	t.Helper()
-	conn, err := net.Dial("tcp", n.Addr())
+	conn, err := net.Dial("tcp", n.Clients())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -34,6 +35,8 @@ type Options struct {
 	Listen func(ctx context.Context, network, address string) (net.Listener, error)
 	// Documents fetches DID documents; nil connects to public addresses only.
 	Documents http.RoundTripper
+	// UnreadInterval is how often stored unread counts are updated; 0 is the default of package actor.
+	UnreadInterval time.Duration
 }
 
 // Server is one node. Its methods may be called from any goroutine.
@@ -120,7 +123,7 @@ func New(ctx context.Context, opts Options) (*Server, error) {
 	if s.listen == nil {
 		s.listen = (&net.ListenConfig{}).Listen
 	}
-	if err := s.build(ctx, opts.Logger, opts.Documents); err != nil {
+	if err := s.build(ctx, opts.Logger, opts); err != nil {
 		return nil, errors.Join(err, s.hooks.Run(ctx))
 	}
 	return s, nil

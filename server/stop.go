@@ -35,8 +35,8 @@ func (s *Server) Stop(ctx context.Context) error {
 func (s *Server) Kill() {
 	s.killed.Store(true)
 	s.state.Store(int32(Gone))
-	s.clients.cut()
-	s.internal.cut()
+	s.clients.closeAll()
+	s.internal.closeAll()
 	s.cluster.Kill()
 	ended, cancel := context.WithCancelCause(context.Background())
 	cancel(errors.New("node was killed"))

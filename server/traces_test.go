@@ -34,7 +34,7 @@ func (h headers) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // tracing returns a client that sends the trace with each request, and its id as the request id.
-func tracing(t *testing.T, n *harness.LocalNode, trace string) *catbird.Client {
+func tracing(t *testing.T, n *harness.Node, trace string) *catbird.Client {
 	transport := catbird.NewTransport()
 	t.Cleanup(transport.CloseIdleConnections)
 	return harness.Client(t, func(c *catbird.Config) {
@@ -62,7 +62,7 @@ func traceOf(t *testing.T, c *otlp.Collector, trace string) map[string]otlp.Span
 }
 
 // ownedBy returns a conversation that the ring assigns to a node.
-func ownedBy(t *testing.T, n *harness.LocalNode, c *catbird.Client, name string) *harness.Group {
+func ownedBy(t *testing.T, n *harness.Node, c *catbird.Client, name string) *harness.Group {
 	t.Helper()
 	for range 100 {
 		if g := harness.NewGroup(t, c, 2); owner(t, n, g.ID).ShouldOwn == name {
@@ -94,7 +94,7 @@ func TestTraceAcrossNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range nodes {
-		if err := n.Stop(t.Context()); err != nil { // exports the queued spans
+		if err := n.Server.Stop(t.Context()); err != nil { // exports the queued spans
 			t.Errorf("stopping: %v", err)
 		}
 	}
@@ -154,7 +154,7 @@ func TestHangingCollector(t *testing.T) {
 	t.Setenv("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "8")
 	collector := otlp.StartHanging(t)
 	const drain = 2 * time.Second
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true), tracesTo(collector), func(c *config.Config) {
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true), tracesTo(collector), func(c *config.Config) {
 		c.Drain.Timeout = drain
 	})
 	c := harness.Client(t, nil, n.URL)
@@ -175,7 +175,7 @@ func TestHangingCollector(t *testing.T) {
 		t.Errorf("dropped spans are not counted")
 	}
 	began := time.Now()
-	if err := n.Stop(t.Context()); err != nil {
+	if err := n.Server.Stop(t.Context()); err != nil {
 		t.Errorf("stopping: %v", err)
 	}
 	if took := time.Since(began); took > drain {
@@ -185,7 +185,7 @@ func TestHangingCollector(t *testing.T) {
 
 // Without a collector, the trace headers of clients have no effect.
 func TestTracesDisabled(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	c := tracing(t, n, "0af7651916cd43dd8448eb211c803104")
 	g := harness.NewGroup(t, c, 2)
 	if _, err := c.As(g.Members[0]).GetEpoch(t.Context(), g.ID); err != nil {

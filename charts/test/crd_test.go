@@ -15,18 +15,18 @@ import (
 // crdRules returns the validation rules of the custom resources that the chart can create.
 func crdRules(t *testing.T) *crd.Rules {
 	t.Helper()
-	folders := map[string]string{
+	directories := map[string]string{
 		"github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1": "",
 		"sigs.k8s.io/gateway-api/apis/v1":                                           "",
 	}
-	for pkg := range folders {
+	for pkg := range directories {
 		dir, err := exec.CommandContext(t.Context(), "go", "list", "-f", "{{.Dir}}", pkg).Output()
 		if err != nil {
 			t.Fatal(err)
 		}
-		folders[pkg] = strings.TrimSpace(string(dir))
+		directories[pkg] = strings.TrimSpace(string(dir))
 	}
-	d, err := crd.Read(folders)
+	d, err := crd.Read(directories)
 	if err != nil {
 		t.Fatal(err)
 	}

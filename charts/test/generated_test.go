@@ -71,7 +71,7 @@ func TestManifestsAreGenerated(t *testing.T) {
 	}
 }
 
-// kustomize builds the same objects from a folder as the chart renders with its values.
+// kustomize builds the same objects from a directory as the chart renders with its values.
 func TestKustomizeMatchesTheChart(t *testing.T) {
 	for _, layer := range append([]manifests.Layer{manifests.Base}, manifests.Overlays...) {
 		t.Run(filepath.Base(layer.Dir), func(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"catbird/charts/test/manifests"
 )
 
-// binaries is the folder in which the server is built once for all tests.
+// binaries is the directory in which the server is built once for all tests.
 var binaries string
 
 func TestMain(m *testing.M) {
@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// Paths of the tested files, relative to this folder.
+// Paths of the tested files, relative to this directory.
 const (
 	repository = "../.."
 	plainDir   = "../../k8s"

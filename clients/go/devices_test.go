@@ -11,7 +11,7 @@ import (
 // TestDevices calls the methods for devices, consent and replacement on a real node.
 func TestDevices(t *testing.T) {
 	const suite = "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"
-	ctx, n := t.Context(), harness.Start(t, harness.SQLite(t.TempDir()))
+	ctx, n := t.Context(), harness.Start(t, harness.SQLite(t))
 	alice := harness.Client(t, nil, n.URL).As("did:plc:alice")
 	bob := harness.Client(t, func(c *catbird.Config) { c.DeviceID = "phone" }, n.URL).As("did:plc:bob")
 	check := func(got any, err error, ok bool) {

@@ -15,7 +15,7 @@ import (
 // Send a message and read it back. The conversation's id is its MLS group id in hexadecimal.
 func Example() {
 	client, err := catbird.New(catbird.Config{
-		BaseURLs: []string{"http://127.0.0.1:8080", "http://127.0.0.1:8081"},
+		BaseURLs: []string{"http://node-a:8080", "http://node-b:8080"},
 		Token:    catbird.HS256([]byte("the JWT_SECRET of the servers, 32 bytes or more"), ""),
 	})
 	if err != nil {

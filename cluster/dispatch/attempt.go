@@ -106,12 +106,12 @@ func (a *attempt) handleError(ctx context.Context, err error) (wait bool, final 
 	if errors.Is(err, errRedirected) {
 		return false, nil
 	}
-	resp, unknown := classifyError(err)
+	resp, unknown := responseFor(err)
 	if unknown {
 		a.unknown, a.r.Retry = true, true
 		a.d.metrics.unknown.Inc()
 		if ctx.Err() != nil || a.unknowns >= unknownRetries && resp.Status == transport.Refused {
-			return false, outcomeUnknown()
+			return false, errOutcomeUnknown
 		}
 		a.unknowns++
 	}
@@ -142,7 +142,7 @@ func (a *attempt) safeError(err error) error {
 	if !a.unknown || errors.As(err, &refusal) && refusal.Final() {
 		return err
 	}
-	return outcomeUnknown()
+	return errOutcomeUnknown
 }
 
 // expired returns the error for a request whose context has ended between two tries.
@@ -261,38 +261,43 @@ func (a *attempt) requestRelease(ctx context.Context, owner persistence.Owner) {
 // database.
 func (d *Dispatcher) local(ctx context.Context, r *conversation.Request, logged *loggedPaths) (conversation.Result, error) {
 	// A node that is leaving loads no more conversations.
-	if d.UsesActor(r.Convo) && (!d.cfg.Cluster.Leaving() || d.actors.Has(r.Convo)) {
-		if !logged.actor {
-			logged.actor = true
-			d.countPath(ctx, r.Command.Op(), r.Convo, true)
-		}
-		res, err := d.viaActor(ctx, r)
-		if !errors.Is(err, actor.ErrClosed) {
+	usesActor := d.UsesActor(r.Convo) && (!d.cfg.Cluster.Draining() || d.actors.Has(r.Convo))
+	if !usesActor {
+		if res, err := d.direct(ctx, r, logged); !errors.Is(err, errClaimedHere) {
 			return res, err
 		}
+	} else if !logged.actor {
+		logged.actor = true
+		d.countPath(ctx, r.Command.Op(), r.Convo, true)
 	}
+	if d.log.Enabled(ctx, slog.LevelDebug) {
+		d.logRequest(ctx, slog.LevelDebug, "Sending "+messageName(r.Command.Op())+" message to actor", slog.String("convo", r.Convo))
+	}
+	spanCtx, span := d.span(ctx, spanActor, trace.SpanKindInternal, r.Command.Op(), r.Convo)
+	res, err := d.actors.Execute(spanCtx, r)
+	endSpan(span, err)
+	if usesActor && errors.Is(err, actor.ErrClosed) {
+		return d.direct(ctx, r, logged)
+	}
+	return res, err
+}
+
+// errClaimedHere: a conversation that should be served directly is still claimed by this node.
+var errClaimedHere = fmt.Errorf("%w: this node still has its claim", actor.ErrMoving)
+
+// direct runs r in one transaction, without an actor.
+func (d *Dispatcher) direct(ctx context.Context, r *conversation.Request, logged *loggedPaths) (conversation.Result, error) {
 	if !logged.direct {
 		logged.direct = true
 		d.countPath(ctx, r.Command.Op(), r.Convo, false)
 	}
 	env := conversation.Env{Now: time.Now().UTC().Truncate(time.Microsecond), Policy: d.cfg.Policy}
-	spanCtx, span := d.span(ctx, spanDirect, trace.SpanKindInternal, r.Command.Op(), r.Convo)
-	res, err := d.cfg.Store.ExecuteDirect(spanCtx, r, env)
+	ctx, span := d.span(ctx, spanDirect, trace.SpanKindInternal, r.Command.Op(), r.Convo)
+	res, err := d.cfg.Store.ExecuteDirect(ctx, r, env)
 	endSpan(span, err)
 	var elsewhere *persistence.OwnedElsewhereError
 	if errors.As(err, &elsewhere) && elsewhere.Owner.Session == d.cfg.Session() {
-		return d.viaActor(ctx, r) // this node has claimed the conversation
+		err = errClaimedHere
 	}
-	return res, err
-}
-
-// viaActor runs r through the conversation's actor on this node.
-func (d *Dispatcher) viaActor(ctx context.Context, r *conversation.Request) (conversation.Result, error) {
-	if d.log.Enabled(ctx, slog.LevelDebug) {
-		d.logRequest(ctx, slog.LevelDebug, "Sending "+messageName(r.Command.Op())+" message to actor", slog.String("convo", r.Convo))
-	}
-	ctx, span := d.span(ctx, spanActor, trace.SpanKindInternal, r.Command.Op(), r.Convo)
-	res, err := d.actors.Execute(ctx, r)
-	endSpan(span, err)
 	return res, err
 }

@@ -339,7 +339,7 @@ func TestLostSessionFailsNoRequest(t *testing.T) {
 		n := w.node("a", setup{flags: on, noNetwork: true})
 		n.do(request(convo, alice, commit()))
 		other := w.node("b", setup{flags: off, noNetwork: true})
-		frozen := n.keeper.Current().ID()
+		frozen := n.sessions.Current().ID()
 		w.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
 			if c.Op == fakestore.RenewSession && c.Session == frozen {
 				return fakestore.Fault{Kind: fakestore.RequestLost}

@@ -72,7 +72,7 @@ type node struct {
 	name       string
 	dispatcher *dispatch.Dispatcher
 	reg        *actor.Registry
-	keeper     *session.Manager
+	sessions   *session.Manager
 	logs       *logBuffer
 	leaving    atomic.Bool
 }
@@ -108,15 +108,15 @@ func (w *testCluster) node(name string, s setup) *node {
 	if s.quiet {
 		logger = slog.New(slog.DiscardHandler)
 	}
-	n.keeper = session.NewManager(session.Config{Store: w.store, Node: name, Address: name, TTL: ttl, Logger: logger})
+	n.sessions = session.NewManager(session.Config{Store: w.store, Node: name, Address: name, TTL: ttl, Logger: logger})
 	cfg := dispatch.Config{
-		Store: w.store, Policy: conversation.DefaultPolicy(), Flags: s.flags, Logger: logger, Renewed: n.keeper.RenewedSince,
+		Store: w.store, Policy: conversation.DefaultPolicy(), Flags: s.flags, Logger: logger, Renewed: n.sessions.RenewedSince,
 		Trusted: func() bool {
-			s := n.keeper.Current()
+			s := n.sessions.Current()
 			return s != nil && s.Trusted(time.Now())
 		},
 		Session: func() string {
-			if s := n.keeper.Current(); s != nil {
+			if s := n.sessions.Current(); s != nil {
 				return s.ID()
 			}
 			return ""
@@ -129,15 +129,15 @@ func (w *testCluster) node(name string, s setup) *node {
 		s.service(&cfg)
 	}
 	n.dispatcher = dispatch.New(cfg)
-	acfg := actor.Config{Store: w.store, Sessions: sessions{n.keeper}, Logger: logger, UsesActor: n.dispatcher.UsesActor}
+	acfg := actor.Config{Store: w.store, Sessions: sessions{n.sessions}, Logger: logger, UsesActor: n.dispatcher.UsesActor}
 	if s.actors != nil {
 		s.actors(&acfg)
 	}
 	n.reg = actor.NewRegistry(acfg)
 	n.dispatcher.SetActors(n.reg)
-	n.keeper.OnReleaseRequested(n.dispatcher.ReleaseRequested)
+	n.sessions.OnReleaseRequested(n.dispatcher.ReleaseRequested)
 	w.t.Cleanup(n.stop)
-	if err := n.keeper.Start(context.Background()); err != nil {
+	if err := n.sessions.Start(context.Background()); err != nil {
 		w.t.Fatal(err)
 	}
 	w.mu.Lock()
@@ -153,8 +153,8 @@ func (n *node) stop() {
 	if err := n.reg.Stop(ctx); err != nil {
 		n.w.t.Errorf("stopping actors of %s: %v", n.name, err)
 	}
-	if err := n.keeper.Stop(ctx); err != nil {
-		n.w.t.Errorf("stopping keeper of %s: %v", n.name, err)
+	if err := n.sessions.Stop(ctx); err != nil {
+		n.w.t.Errorf("stopping sessions of %s: %v", n.name, err)
 	}
 }
 
@@ -201,7 +201,7 @@ func (n *node) Owner(convo string) (persistence.Owner, bool, bool) {
 const nobody = "nobody"
 
 // Leaving implements dispatch.Cluster.
-func (n *node) Leaving() bool { return n.leaving.Load() }
+func (n *node) Draining() bool { return n.leaving.Load() }
 
 // Invalidate does nothing, since there are no leases.
 func (n *node) Invalidate(string, string) {}
@@ -291,7 +291,7 @@ func (w *testCluster) checkNotStored(r *conversation.Request) {
 func (w *testCluster) ownerOf(convo string) string {
 	session, _ := w.store.Owner(convo)
 	for name, n := range w.nodes {
-		if s := n.keeper.Current(); s != nil && s.ID() == session {
+		if s := n.sessions.Current(); s != nil && s.ID() == session {
 			return name
 		}
 	}
@@ -313,7 +313,7 @@ func advance(d time.Duration) {
 
 // kill simulates the death of a node: its statements and all calls to it fail.
 func (w *testCluster) kill(n *node) {
-	session := n.keeper.Current().ID()
+	session := n.sessions.Current().ID()
 	w.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
 		if c.Session == session && c.Op != fakestore.EndStalledSession && c.Op != fakestore.RequestRelease { // sent by other nodes
 			return fakestore.Fault{Kind: fakestore.RequestLost}

@@ -39,8 +39,8 @@ type Cluster interface {
 	// whether that is this node. ok is false if the ring is empty, or if that node does
 	// not serve the conversation by an actor.
 	Owner(convo string) (owner persistence.Owner, self, ok bool)
-	// Leaving reports whether this node is leaving the cluster.
-	Leaving() bool
+	// Draining reports whether this node is leaving the cluster.
+	Draining() bool
 	// Invalidate deletes the lease of a conversation if its owner is still session. Call
 	// it when the node of session does not own the conversation.
 	Invalidate(convo, session string)
@@ -82,7 +82,7 @@ type singleNode struct{}
 func (singleNode) Owner(string) (persistence.Owner, bool, bool) {
 	return persistence.Owner{}, true, true
 }
-func (singleNode) Leaving() bool             { return false }
+func (singleNode) Draining() bool            { return false }
 func (singleNode) Invalidate(string, string) {}
 
 // Dispatcher executes requests wherever their conversations are served. All methods

@@ -37,7 +37,7 @@ func (d *Dispatcher) Epoch(ctx context.Context, convo, caller string) (int64, er
 
 // localEpoch loads the conversation, if this node may, and returns its epoch.
 func (d *Dispatcher) localEpoch(ctx context.Context, convo, caller string) (int64, error) {
-	if d.UsesActor(convo) && !d.cfg.Cluster.Leaving() {
+	if d.UsesActor(convo) && !d.cfg.Cluster.Draining() {
 		spanCtx, span := d.span(ctx, spanActor, trace.SpanKindInternal, conversation.OpGetEpoch, convo)
 		err := d.actors.Load(spanCtx, convo)
 		endSpan(span, err)

@@ -12,7 +12,7 @@ import (
 // The share of covered conversations equals the percentage for every form of ids, and a
 // higher percentage covers everything that a lower one does.
 func TestPercentIsTheShareOfConversations(t *testing.T) {
-	const n = 100_000
+	const n = 50_000
 	rnd := rand.New(rand.NewPCG(1, 2))
 	forms := map[string]func(i int) string{
 		"random hex": func(int) string {

@@ -152,7 +152,7 @@ func TestOwnClaimGoesThroughTheActor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newCluster(t)
 		n := w.node("a", setup{flags: off, noNetwork: true})
-		if _, err := w.store.Claim(t.Context(), n.keeper.Current().ID(), []string{convo}); err != nil {
+		if _, err := w.store.Claim(t.Context(), n.sessions.Current().ID(), []string{convo}); err != nil {
 			t.Fatal(err)
 		}
 		n.do(request(convo, alice, send(0)))

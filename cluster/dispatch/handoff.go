@@ -66,8 +66,8 @@ func (d *Dispatcher) handOver(ctx context.Context, concurrency int) (moved, left
 			withoutOwner = append(withoutOwner, convo)
 		}
 	})
-	ctx = context.WithoutCancel(ctx)                      // a handover that has begun must be completed; each step has a timeout
-	if d.cfg.Cluster.Leaving() && len(withoutOwner) > 0 { // other nodes serve these directly on the database
+	ctx = context.WithoutCancel(ctx)                       // a handover that has begun must be completed; each step has a timeout
+	if d.cfg.Cluster.Draining() && len(withoutOwner) > 0 { // other nodes serve these directly on the database
 		if err := d.actors.Release(ctx, withoutOwner); err != nil {
 			d.log.Warn("not all conversations released", "error", err)
 		}
@@ -143,10 +143,10 @@ func (d *Dispatcher) offer(ctx context.Context, owner persistence.Owner, convos 
 	return slices.DeleteFunc(resp.Accepted, func(convo string) bool { return !offered[convo] }), nil
 }
 
-// Accepts returns those of convos that this node should own according to its own ring,
+// FilterOffered returns those of convos that this node should own according to its own ring,
 // and serves by actors.
-func (d *Dispatcher) Accepts(convos []string) []string {
-	if d.cfg.Cluster.Leaving() || d.cfg.Session() == "" {
+func (d *Dispatcher) FilterOffered(convos []string) []string {
+	if d.cfg.Cluster.Draining() || d.cfg.Session() == "" {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(convos), func(convo string) bool {
@@ -159,7 +159,7 @@ func (d *Dispatcher) Accepts(convos []string) []string {
 // loaded with its next request.
 func (d *Dispatcher) Preload(ctx context.Context, convos []string) {
 	var wg sync.WaitGroup
-	for _, convo := range d.Accepts(convos) {
+	for _, convo := range d.FilterOffered(convos) {
 		d.owners.remove(convo)
 		wg.Go(func() {
 			if err := d.actors.Load(ctx, convo); err != nil {

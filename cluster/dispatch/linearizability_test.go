@@ -273,7 +273,7 @@ func (h *run) injectFailures() {
 			h.wait(pause)
 			h.set(func() { h.out = false })
 		case 1: // a node cannot renew its session until it has ended
-			if s := n.keeper.Current(); s != nil {
+			if s := n.sessions.Current(); s != nil {
 				h.set(func() { h.expiring = s.ID() })
 				h.wait(ttl + 2*time.Second)
 				h.set(func() { h.expiring = "" })
@@ -322,7 +322,7 @@ func check(t *testing.T, h linearizability.History) (answered int) {
 		t.Error(v)
 	}
 	for _, one := range r.Results {
-		if one.Verdict == linearizability.Undecided {
+		if one.Status == linearizability.Undecided {
 			t.Errorf("conversation %s: too many concurrent operations to check", one.Convo)
 		}
 		answered += one.Ops

@@ -110,7 +110,7 @@ func TestRequestedReleaseOfAClaimWithoutAnActor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newCluster(t)
 		a, b := w.node("a", setup{flags: on, noNetwork: true}), w.node("b", setup{flags: off, noNetwork: true})
-		if _, err := w.store.Claim(t.Context(), a.keeper.Current().ID(), []string{convo}); err != nil {
+		if _, err := w.store.Claim(t.Context(), a.sessions.Current().ID(), []string{convo}); err != nil {
 			t.Fatal(err)
 		}
 		b.do(request(convo, bob, send(0)))

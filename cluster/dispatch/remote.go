@@ -25,7 +25,7 @@ func (d *Dispatcher) Serve(ctx context.Context, r transport.Request) transport.R
 func (d *Dispatcher) serve(ctx context.Context, r transport.Request) transport.Response {
 	switch {
 	case len(r.Offer) > 0:
-		return transport.Response{Status: transport.Served, Accepted: d.Accepts(r.Offer)}
+		return transport.Response{Status: transport.Served, Accepted: d.FilterOffered(r.Offer)}
 	case len(r.Take) > 0:
 		d.Preload(ctx, r.Take)
 		return transport.Response{Status: transport.Served}
@@ -34,7 +34,7 @@ func (d *Dispatcher) serve(ctx context.Context, r transport.Request) transport.R
 		return transport.Response{Status: transport.NotOwner}
 	}
 	if convo := r.ConvoID(); !r.MustServe && !d.actors.Has(convo) {
-		if _, self, ok := d.cfg.Cluster.Owner(convo); ok && !self || d.cfg.Cluster.Leaving() {
+		if _, self, ok := d.cfg.Cluster.Owner(convo); ok && !self || d.cfg.Cluster.Draining() {
 			return transport.Response{Status: transport.NotOwner}
 		}
 	}
@@ -47,11 +47,11 @@ func (d *Dispatcher) serve(ctx context.Context, r transport.Request) transport.R
 		change := *r.Change
 		result, err = d.local(ctx, &change, &loggedPaths{})
 	}
-	resp, unknown := classifyError(err)
+	resp, unknown := responseFor(err)
 	resp.Result, resp.Epoch = result, epoch
 	switch {
 	case unknown:
-		return transport.Response{Status: transport.Refused, Refusal: outcomeUnknown()}
+		return transport.Response{Status: transport.Refused, Refusal: errOutcomeUnknown}
 	case resp.Status != transport.Refused:
 		return resp
 	case resp.Refusal == nil && ctx.Err() != nil: // the caller no longer waits

@@ -217,7 +217,7 @@ func TestServe(t *testing.T) {
 				if tt.code != "" && (a.Refusal == nil || a.Refusal.Code != tt.code) {
 					t.Errorf("refusal %v", a.Refusal)
 				}
-				if tt.name == "claimed by another node" && (a.Owner.Node != "c" || a.Owner.Address != "c" || a.Owner.Session != w.nodes["c"].keeper.Current().ID()) {
+				if tt.name == "claimed by another node" && (a.Owner.Node != "c" || a.Owner.Address != "c" || a.Owner.Session != w.nodes["c"].sessions.Current().ID()) {
 					t.Errorf("owner %+v", a.Owner)
 				}
 			})
@@ -276,14 +276,14 @@ func TestNodeWithoutASessionFailsNoRequest(t *testing.T) {
 		w := newCluster(t)
 		a, b := w.node("a", setup{flags: on}), w.node("b", setup{flags: on})
 		w.setOwner(convo, "b")
-		if err := b.keeper.Stop(t.Context()); err != nil {
+		if err := b.sessions.Stop(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		a.do(request(convo, alice, send(0)))
 		if got := w.ownerOf(convo); got != "a" {
 			t.Errorf("owned by %q, want the node that has a session", got)
 		}
-		if got := b.dispatcher.Accepts([]string{convo}); got != nil {
+		if got := b.dispatcher.FilterOffered([]string{convo}); got != nil {
 			t.Errorf("a node without a session accepts %v", got)
 		}
 	})
@@ -365,7 +365,7 @@ func TestHandoffToAnUnreachableNodeReleasesNothing(t *testing.T) {
 			t.Error("not handed over once the node is reachable")
 		}
 		b.leaving.Store(true)
-		if got := b.dispatcher.Accepts([]string{convo}); got != nil {
+		if got := b.dispatcher.FilterOffered([]string{convo}); got != nil {
 			t.Errorf("a leaving node accepts %v", got)
 		}
 		cancel()

@@ -63,10 +63,10 @@ func endSpan(span trace.Span, err error) {
 		span.End()
 		return
 	}
-	resp, unknown := classifyError(err)
+	resp, unknown := responseFor(err)
 	switch {
 	case unknown:
-		resp = transport.Response{Status: transport.Refused, Refusal: outcomeUnknown()}
+		resp = transport.Response{Status: transport.Refused, Refusal: errOutcomeUnknown}
 	case resp.Status == transport.Refused && resp.Refusal == nil:
 		if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 			endWith(span, "given_up", false)

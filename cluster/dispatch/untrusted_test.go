@@ -12,7 +12,7 @@ import (
 // ring names it as the owner. Other nodes take over its conversations once its session
 // has ended.
 func TestOwnerWithoutDatabase(t *testing.T) {
-	for name, fate := range map[string]fakestore.Fault{
+	for name, fault := range map[string]fakestore.Fault{
 		"refused":     {Kind: fakestore.Refused},
 		"no response": {Kind: fakestore.RunsLater, Before: time.Minute},
 	} {
@@ -22,10 +22,10 @@ func TestOwnerWithoutDatabase(t *testing.T) {
 				a, b := w.node("a", setup{flags: on}), w.node("b", setup{flags: on})
 				w.setOwner(convo, "b")
 				a.do(request(convo, alice, send(0)))
-				session := b.keeper.Current().ID()
+				session := b.sessions.Current().ID()
 				w.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
 					if c.Session == session && c.Op != fakestore.EndStalledSession || c.Op == fakestore.Append && w.ownerOf(convo) != "a" {
-						return fate
+						return fault
 					}
 					return fakestore.Fault{}
 				})

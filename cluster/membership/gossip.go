@@ -217,7 +217,7 @@ func (g *Gossip) joinFirst(ctx context.Context) error {
 	}
 	if g.others() == 0 {
 		if len(g.cfg.Join) > 0 {
-			g.log.Info("no node to join responds yet, starting alone")
+			g.log.Info("no seed node has responded yet; starting alone")
 		}
 		return nil
 	}

@@ -37,7 +37,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 }
 
-func (m *metrics) show(v *Table, node string) {
+func (m *metrics) update(v *Table, node string) {
 	m.version.Set(float64(v.version))
 	m.members.Set(float64(len(v.members)))
 	m.partitions.Set(float64(v.Partitions(node)))

@@ -179,7 +179,7 @@ func (r *Ring) Set(members []string) (*Table, error) {
 
 func (r *Ring) publish(t *Table) {
 	r.table.Store(t)
-	r.metrics.show(t, r.node)
+	r.metrics.update(t, r.node)
 	r.WakeAll()
 }
 

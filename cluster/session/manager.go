@@ -138,7 +138,7 @@ func (m *Manager) Stop(ctx context.Context) error {
 	}
 	if err := m.cfg.Store.EndSession(ctx, s.id); err != nil {
 		if errors.Is(err, persistence.ErrUnavailable) {
-			m.log.Warn("session not ended, it expires: the database is unreachable", "session", s.id, "error", err)
+			m.log.Warn("could not end the session because the database is unreachable; it will expire", "session", s.id, "error", err)
 			return nil
 		}
 		return fmt.Errorf("ending session: %w", err)
@@ -240,7 +240,7 @@ func (m *Manager) lose(s *Session) {
 	s.end()
 	m.current.Store(nil)
 	m.metrics.lost.Inc()
-	m.log.Warn("session lost: dropping what was loaded under it", "session", s.id)
+	m.log.Warn("session lost: dropping its conversations from memory", "session", s.id)
 	if m.onLost != nil {
 		m.onLost(s)
 	}

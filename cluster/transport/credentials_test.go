@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -152,7 +153,9 @@ func TestHTTPOnTheSamePort(t *testing.T) {
 	if resp.StatusCode != http.StatusBadRequest {
 		t.Errorf("plain HTTP: got status %d", resp.StatusCode)
 	}
-	n.kill() // all connections are counted now
+	for ctx := testContext(t); testutil.ToFloat64(refused) < 2 && ctx.Err() == nil; { // counted after they are closed
+		runtime.Gosched()
+	}
 	if got := testutil.ToFloat64(refused); got != 2 {
 		t.Errorf("%v refused connections are counted, want 2", got)
 	}

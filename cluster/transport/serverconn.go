@@ -61,7 +61,7 @@ func (c *serverConn) run() {
 	aborted := len(c.running)
 	c.mu.Unlock()
 	if aborted > 0 {
-		c.server.log.Info("lost connection of node", "peer", c.node, "requests", aborted, "error", err)
+		c.server.log.Info("lost connection from node", "peer", c.node, "requests", aborted, "error", err)
 	}
 	c.cancel(err)
 	c.handlers.Wait()

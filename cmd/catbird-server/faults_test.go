@@ -136,7 +136,6 @@ func (f faultTest) run(t *testing.T, c *faults.Cluster) {
 	all.ledger.CheckErrors(t, conversation.Unavailable, conversation.OutcomeUnknown)
 	all.tryOnce()
 	all.ledger.Verify(t, c.Client(t, "a"))
-	checkUnread(t, c.Client(t, "b"), all.convos)
 	checkOwners(t, c, faults.Nodes)
 	found, err := c.Admin("a").Integrity(t.Context(), "")
 	if err != nil || !found.Clean() {

@@ -89,7 +89,7 @@ func TestMigrate(t *testing.T) {
 
 func TestDataDirInUse(t *testing.T) {
 	dir := t.TempDir()
-	start(t, harness.SQLite(dir), actorsOff)
+	start(t, harness.DataDir(dir), actorsOff)
 	code, _, stderr := runServer(t, []string{"DATA_DIR=" + dir, "SERVER_PORT=0", "INTERNAL_PORT=0", "SERVICE_DID=did:web:chat.example.org"})
 	if code != exitFailure || !strings.Contains(stderr, "in use") {
 		t.Errorf("exit code %d: %s", code, stderr)

@@ -150,7 +150,7 @@ func TestRetryAcrossACrash(t *testing.T) {
 
 // An interrupt starts a graceful shutdown. A second signal ends the process at once.
 func TestSecondSignalEndsAtOnce(t *testing.T) {
-	c := start(t, harness.SQLite(t.TempDir()), actorsOn, "DRAIN_DELAY=10m")
+	c := start(t, harness.SQLite(t), actorsOn, "DRAIN_DELAY=10m")
 	sendSignal(t, c, "a", syscall.SIGINT)
 	awaitDraining(t, c)
 	var exit *harness.ExitError
@@ -203,7 +203,7 @@ func TestLogLines(t *testing.T) {
 		},
 	} {
 		dir := t.TempDir()
-		c := harness.StartProcesses(t, harness.Config{LogDir: dir, Env: append(settings(harness.SQLite(t.TempDir())), flag, "LOG_LEVEL=trace")}, "a")
+		c := harness.StartProcesses(t, harness.Config{LogDir: dir, Env: append(settings(harness.SQLite(t)), flag, "LOG_LEVEL=trace")}, "a")
 		useEverything(t, c.Client(t, "a"))
 		if _, err := c.Stop(t.Context(), "a"); err != nil {
 			t.Error(err)

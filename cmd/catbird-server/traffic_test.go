@@ -18,8 +18,8 @@ import (
 	"catbird/test/harness"
 )
 
-// traffic is clients that send requests to every node for every conversation. It fails the test if a response is older
-// than a previous one.
+// traffic probes every conversation at every node, to measure how long each is unavailable. The ledger checks
+// the responses.
 type traffic struct {
 	t       *testing.T
 	ledger  harness.Ledger
@@ -36,14 +36,6 @@ type convo struct {
 	// quiet conversations are not written to by clients of their owner, and by no client while writers are paused, so
 	// that the owner's memory does not change.
 	quiet bool
-	// The newest epoch and sequence number in a response.
-	epoch, seq atomic.Int64
-}
-
-// raise sets v to n if n is larger.
-func raise(v *atomic.Int64, n int64) {
-	for old := v.Load(); old < n && !v.CompareAndSwap(old, n); old = v.Load() {
-	}
 }
 
 // client repeats an operation on one conversation at one node.
@@ -54,7 +46,6 @@ type client struct {
 	name  string
 	do    func(context.Context, *client) error
 
-	stale    sync.Once // reports one stale response
 	mu       sync.Mutex
 	attempts []attempt
 	sent     time.Time // of the current request; zero: there is none
@@ -72,6 +63,9 @@ func startTraffic(t *testing.T, c *faults.Cluster) *traffic {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	tr := &traffic{t: t, ledger: harness.NewLedger(), convos: createConvos(t, c), cancel: cancel}
 	t.Cleanup(tr.stop)
+	for _, g := range tr.convos {
+		tr.ledger.WatchUnread(g.Group, g.Members[3])
+	}
 	for _, name := range faults.Nodes {
 		api := c.Client(t, name)
 		for _, g := range tr.convos {
@@ -176,54 +170,27 @@ func (tr *traffic) tryOnce() {
 }
 
 func (tr *traffic) write(ctx context.Context, c *client) error {
-	g := c.convo
-	epoch, seq := g.epoch.Load(), g.seq.Load()
-	did := g.Members[rand.N(len(g.Members))]
+	g := c.convo.Group
+	epoch, did := tr.ledger.Epoch(g), g.Members[rand.N(len(g.Members))]
 	if rand.N(8) == 0 {
-		next, err := tr.ledger.Commit(ctx, c.api, g.Group, did)
-		if err == nil {
-			tr.atLeast(c, &g.epoch, next, epoch+1)
-		}
+		_, err := tr.ledger.Commit(ctx, c.api, g, did)
 		return err
 	}
-	out, err := tr.ledger.SendMessage(ctx, c.api, g.Group, did, epoch)
+	_, err := tr.ledger.SendMessage(ctx, c.api, g, did, epoch)
 	var refusal *catbird.Error
-	switch {
-	case err == nil:
-		tr.atLeast(c, &g.seq, out.Seq, seq+1)
-	case errors.As(err, &refusal) && refusal.Name == conversation.EpochMismatch:
-		tr.atLeast(c, &g.epoch, refusal.CurrentEpoch, epoch+1)
+	if errors.As(err, &refusal) && refusal.Name == conversation.EpochMismatch && refusal.CurrentEpoch > epoch {
 		return nil // another client was faster
 	}
 	return err
 }
 
 func (tr *traffic) readEpoch(ctx context.Context, c *client) error {
-	known := c.convo.epoch.Load()
-	epoch, err := c.api.As(c.convo.Members[1]).GetEpoch(ctx, c.convo.ID)
-	if err == nil {
-		tr.atLeast(c, &c.convo.epoch, epoch, known)
-	}
+	_, err := tr.ledger.GetEpoch(ctx, c.api, c.convo.Group, c.convo.Members[1])
 	return err
 }
 
 func (tr *traffic) readLog(ctx context.Context, c *client) error {
-	known := c.convo.seq.Load()
-	page, err := c.api.As(c.convo.Members[2]).GetMessages(ctx, catbird.GetMessages{ConvoID: c.convo.ID, Limit: 5})
-	if err == nil {
-		tr.atLeast(c, &c.convo.seq, page.LastSeq, known)
-	}
-	return err
-}
-
-// atLeast records a response, and fails the test if it is older than those before the request.
-func (tr *traffic) atLeast(c *client, newest *atomic.Int64, got, want int64) {
-	if got < want {
-		c.stale.Do(func() {
-			tr.t.Errorf("stale response to %s of %s at %s: got %d, want at least %d", c.name, c.convo.ID, c.node, got, want)
-		})
-	}
-	raise(newest, got)
+	return tr.ledger.ReadNewest(ctx, c.api, c.convo.Group, c.convo.Members[2])
 }
 
 // servedSince reports whether a request that began after since has succeeded.
@@ -329,27 +296,4 @@ func countErrors(clients []*client, since time.Time) map[string]int {
 		}
 	}
 	return out
-}
-
-// checkUnread waits until the unread counts of members that never read agree with the log.
-func checkUnread(t *testing.T, c *catbird.Client, convos []*convo) {
-	t.Helper()
-	for _, g := range convos {
-		log := harness.ReadLog(t, c, g.ID, g.Members[0])
-		for _, did := range []string{g.Members[1], g.Members[3]} {
-			want := int64(0)
-			for _, m := range log {
-				if m.MessageType == "app" && m.Sender != did {
-					want++
-				}
-			}
-			harness.Await(t, fmt.Sprintf("%s to have %d unread messages in %s", did, want, g.ID), func() bool {
-				got := harness.Unread(t, c, g.ID, did)
-				if got > want {
-					t.Fatalf("%s has %d unread messages in %s, want %d", did, got, g.ID, want)
-				}
-				return got == want
-			})
-		}
-	}
 }

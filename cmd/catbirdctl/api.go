@@ -2,9 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base64"
-	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -31,15 +28,5 @@ func (c *apiCmd) Run(ctx context.Context, t *tool) error {
 		return err
 	}
 	_, err = t.out.Write(data)
-	return err
-}
-
-type secretCmd struct{}
-
-// Run prints a secret.
-func (secretCmd) Run(t *tool) error {
-	secret := make([]byte, 32)
-	_, _ = rand.Read(secret) // never fails
-	_, err := fmt.Fprintln(t.out, base64.StdEncoding.EncodeToString(secret))
 	return err
 }

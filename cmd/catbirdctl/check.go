@@ -19,7 +19,7 @@ import (
 var errFound = errors.New("a check failed")
 
 type checkCmd struct {
-	Database config.Secret `name:"database" env:"DATABASE_URL" help:"Check this database directly: postgresql://… or the folder of an embedded database whose node is stopped. If empty, the node checks its own."`
+	Database config.Secret `name:"database" env:"DATABASE_URL" help:"Check this database directly: postgresql://… or the directory of an embedded database whose node is stopped. If empty, the node checks its own."`
 	Since    string        `name:"since" help:"Check only data of the last hours or days, such as 48h or 7d. If not given, check all data."`
 }
 
@@ -60,7 +60,7 @@ type database interface {
 }
 
 // withDatabase opens a database without migrating it, and calls f. where is a URL or a
-// folder; timeout bounds the call.
+// directory; timeout bounds the call.
 func withDatabase(ctx context.Context, timeout time.Duration, where config.Secret, f func(context.Context, database) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -54,7 +54,7 @@ func TestLoadUsage(t *testing.T) {
 		{"--token", []string{"-d1s", "--token=" + file("tokens", "abc"), node}},
 		{"--token: a token expires at", []string{"-d1s", "--token=" + file("old", "e30.eyJpc3MiOiJkaWQ6cGxjOmEiLCJleHAiOjF9.x"), node}},
 		{"can't be used together", []string{"-d1s", "--keys=x", "--token=x", node}},
-		{"--html", []string{"-d1s", secret, "--html=" + dir + "/no/such/folder", node}},
+		{"--html", []string{"-d1s", secret, "--html=" + dir + "/no/such/directory", node}},
 		{"unknown flag", []string{"-d1s", secret, "--speed=1", node}},
 	} {
 		code, _, stderr := runTool(t, append([]string{"load"}, test.args...)...)
@@ -65,7 +65,7 @@ func TestLoadUsage(t *testing.T) {
 }
 
 func TestLoad(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	t.Setenv("JWT_SECRET", harness.Secret)
 	page := filepath.Join(t.TempDir(), "report.html")
 	args := []string{"load", "--duration=300ms", "--conversations=3", "--members=3", "--html=" + page, "--url=" + n.URL}
@@ -116,7 +116,7 @@ func TestLoadMaxFailed(t *testing.T) {
 // forwards all other requests.
 func startProxy(t *testing.T, send func(w http.ResponseWriter, serve func(http.ResponseWriter))) string {
 	t.Helper()
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	target, err := url.Parse(n.URL)
 	if err != nil {
 		t.Fatal(err)
@@ -157,7 +157,7 @@ func (i *interrupting) Write(b []byte) (int, error) {
 
 // An interrupt ends the load, which is verified and reported.
 func TestLoadInterrupted(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	var out bytes.Buffer
 	var errs interrupting
 	args := []string{"load", "--jwt-secret=" + harness.Secret, "-d1h", "--conversations=1", "--rate=50", "--url=" + n.URL}

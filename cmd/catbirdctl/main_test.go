@@ -40,10 +40,10 @@ func TestMain(m *testing.M) {
 
 // Shells call the tool with the command line so far in COMP_LINE.
 func TestCompletion(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()))
+	n := harness.Start(t, harness.SQLite(t))
 	for line, want := range map[string]string{"catbirdctl fl": "flags", "catbirdctl load --max": "--max-failed", "catbirdctl drain ": "test"} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0])
-		cmd.Env = append(os.Environ(), actAsTool+"=1", "COMP_LINE="+line, "CATBIRD_NODE=https://"+n.InternalAddr())
+		cmd.Env = append(os.Environ(), actAsTool+"=1", "COMP_LINE="+line, "CATBIRD_NODE=https://"+n.Internal())
 		if out, err := cmd.Output(); err != nil || strings.TrimSpace(string(out)) != want {
 			t.Errorf("%q is completed to %q, %v; want %s", line, out, err, want)
 		}
@@ -62,7 +62,7 @@ func runTool(t *testing.T, args ...string) (code int, stdout, stderr string) {
 func node(t *testing.T, where harness.Option) *harness.Group {
 	t.Helper()
 	n := harness.Start(t, where, harness.Actors(true), func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret })
-	t.Setenv("CATBIRD_NODE", "https://"+n.InternalAddr())
+	t.Setenv("CATBIRD_NODE", "https://"+n.Internal())
 	t.Setenv("CLUSTER_SECRET", harness.ClusterSecret)
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)
@@ -102,7 +102,7 @@ func TestSecret(t *testing.T) {
 }
 
 func TestNodeCommands(t *testing.T) {
-	g := node(t, harness.SQLite(t.TempDir()))
+	g := node(t, harness.SQLite(t))
 	for _, test := range []struct {
 		args []string
 		want []string
@@ -137,7 +137,7 @@ func TestNodeCommands(t *testing.T) {
 }
 
 func TestJSONOutput(t *testing.T) {
-	g := node(t, harness.SQLite(t.TempDir()))
+	g := node(t, harness.SQLite(t))
 	for _, test := range []struct {
 		args []string
 		into any
@@ -163,7 +163,7 @@ func TestJSONOutput(t *testing.T) {
 }
 
 func TestErrors(t *testing.T) {
-	node(t, harness.SQLite(t.TempDir()))
+	node(t, harness.SQLite(t))
 	for _, test := range []struct {
 		args []string
 		want string
@@ -219,7 +219,7 @@ func TestHangingNode(t *testing.T) {
 func TestCheckDatabase(t *testing.T) {
 	t.Run("sqlite", func(t *testing.T) {
 		dir := t.TempDir()
-		g := stoppedNode(t, harness.SQLite(dir))
+		g := stoppedNode(t, harness.DataDir(dir))
 		checkTwice(t, dir, g, func() {
 			db, err := sql.Open("sqlite", filepath.Join(dir, "catbird.db"))
 			if err != nil {

@@ -1,11 +1,19 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 
 	"catbird/router/admin"
 )
+
+type nodesCmd struct{}
+
+// Run lists the nodes.
+func (nodesCmd) Run(ctx context.Context, t *tool) error {
+	return query(ctx, t, func(c *admin.Client) (admin.ClusterView, error) { return c.Cluster(ctx) }, writeNodes)
+}
 
 // writeNodes writes the members of a cluster, one per line, and marks the one that sent the response.
 func writeNodes(w io.Writer, v admin.ClusterView) error {

@@ -2,11 +2,22 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 
 	"catbird/router/admin"
 )
+
+type ringCmd struct{}
+
+// Run shows the ring.
+func (ringCmd) Run(ctx context.Context, t *tool) error {
+	return query(ctx, t, func(c *admin.Client) (ringView, error) {
+		v, err := c.Cluster(ctx)
+		return newRingView(v), err
+	}, writeRing)
+}
 
 // ringView is the assignment of the partitions to the members.
 type ringView struct {

@@ -12,7 +12,7 @@ import (
 )
 
 func TestSmoke(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	t.Setenv("JWT_SECRET", harness.Secret)
 	code, out, stderr := runTool(t, "smoke", "--url="+n.URL)
 	if code != exitOK || !strings.Contains(out, "\npassed: ") || !strings.Contains(out, "is closed: both members have left") || !strings.Contains(out, "leaveConvo") {

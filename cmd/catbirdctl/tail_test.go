@@ -13,7 +13,7 @@ import (
 )
 
 func TestTail(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()))
+	n := harness.Start(t, harness.SQLite(t))
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewAcceptedGroup(t, c, 2)
 	ctx, cancel := context.WithCancel(t.Context())

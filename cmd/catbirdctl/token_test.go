@@ -9,7 +9,7 @@ import (
 )
 
 func TestToken(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()))
+	n := harness.Start(t, harness.SQLite(t))
 	t.Setenv("JWT_SECRET", harness.Secret)
 	code, token, stderr := runTool(t, "token", "--url="+n.URL, "did:plc:alice")
 	if code != exitOK {

@@ -71,7 +71,7 @@ func (w *watcher) update(ctx context.Context) snapshot {
 		w.client = nil // try another node next time
 		return w.last
 	}
-	w.last.View, w.last.Base, w.last.Seen = view, w.client.Base(), now
+	w.last.View, w.last.Base, w.last.Seen = view, w.client.BaseURL(), now
 	return w.last
 }
 

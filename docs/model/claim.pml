@@ -124,7 +124,7 @@ proctype Tick() {
 #else
 #define GAIN(n) gain[n]
 #endif
-proctype Keeper(byte n) {
+proctype SessionManager(byte n) {
   byte s; bit ok;
   do
   :: d_step { COARSE(n) && cur[n]!=0 -> if :: OVER(cur[n]) -> cur[n]=0 :: else -> trust[cur[n]]=T; MOVED(cur[n]) fi }
@@ -166,7 +166,7 @@ proctype Actor(byte n) {
      fi
   :: d_step { sn[n].v && !sn[n].silent && dbEpoch<EMAX ->                /* append */
         e=sn[n].e; m=sn[n].m; f=sn[n].f;
-#ifndef M_NO_SILENCE
+#ifndef M_NO_PENDING
         sn[n].silent=1
 #endif
      };
@@ -224,7 +224,7 @@ proctype Direct() {
 #else
 #define TRUSTED(n) (trust[s]>0)
 #endif
-#ifdef M_NO_SILENCE
+#ifdef M_NO_PENDING
 #define STALE(n) (sn[n].v && (sn[n].e!=dbEpoch || sn[n].m!=dbMem))
 #else
 #define STALE(n) (sn[n].v && !sn[n].silent && (sn[n].e!=dbEpoch || sn[n].m!=dbMem))
@@ -255,9 +255,9 @@ proctype Monitor() {
 
 init { atomic {
   cur[0]=1; cur[1]=3; trust[1]=T; trust[3]=T;
-  run Tick(); run Keeper(0);
+  run Tick(); run SessionManager(0);
 #ifdef LAPSE
-  run Keeper(1);
+  run SessionManager(1);
 #endif
   run Watcher(); run Actor(0); run Actor(1); run Late(0); run Direct(); run Reader(0); run Monitor()
 } }

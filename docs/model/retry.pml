@@ -45,12 +45,12 @@ proctype First() {
   byte a; bit unknown;
   sent=1;
   if
-  :: first!=0 -> a=first; goto judge
+  :: first!=0 -> a=first; goto classify
   :: unknown=1                          /* the connection breaks */
   fi;
 again:
   atomic { decide(a) };
-judge:
+classify:
   if
   :: a==1 || a==2 || (!unknown && a==3) -> goto tell
   :: a==4 ->

@@ -106,11 +106,11 @@ func (l *latest) merge(other latest) {
 	if other.seq > l.seq {
 		*l, other = other, *l
 	}
-	l.otherSeq = max(l.otherSeq, other.notBy(l.sender))
+	l.otherSeq = max(l.otherSeq, other.lastSeqFromOthers(l.sender))
 }
 
-// notBy returns the seq of the newest message that did has not sent, 0 if there is none.
-func (l *latest) notBy(did string) int64 {
+// lastSeqFromOthers returns the seq of the newest message that did has not sent, 0 if there is none.
+func (l *latest) lastSeqFromOthers(did string) int64 {
 	if did == l.sender {
 		return l.otherSeq
 	}
@@ -229,7 +229,7 @@ func (n *Notifier) read(ctx context.Context, ids []string, due map[string]latest
 	}
 	for _, u := range counts {
 		messages := due[u.Convo]
-		if seq := messages.notBy(u.DID); seq > 0 {
+		if seq := messages.lastSeqFromOthers(u.DID); seq > 0 {
 			to := recipient{u.DID, u.Convo} // a retry may have added an older message again
 			n.waiting[to] = Notification{DID: u.DID, ConvoID: u.Convo, Seq: max(seq, n.waiting[to].Seq), Unread: u.Count}
 		}

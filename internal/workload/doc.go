@@ -6,7 +6,7 @@
 //     or as fast as the cluster responds (closed loop), and measures latencies. In an open
 //     loop the latency of an operation counts from the time it was due, so that the time
 //     during which a stalled server delays further requests is included.
-//   - [Play] replays recorded groups of real MLS clients step by step.
+//   - [Replay] replays recorded groups of real MLS clients step by step.
 //   - [Smoke] tests a deployment with one conversation.
 //   - [Ledger] records every change that clients request, and its outcome. During the
 //     traffic it checks that no response is older than one returned before the request. At

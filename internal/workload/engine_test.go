@@ -61,7 +61,7 @@ func TestLoadOnANode(t *testing.T) {
 		actors  bool
 	}{{"random", workload.Random, true}, {"mls", workload.MLS, true}, {"direct", workload.Random, false}} {
 		t.Run(test.name, func(t *testing.T) {
-			n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(test.actors))
+			n := harness.Start(t, harness.SQLite(t), harness.Actors(test.actors))
 			cfg := everything(n.URL)
 			if cfg.Payload = test.payload; cfg.Payload == workload.MLS {
 				cfg.MessageBytes = 0
@@ -93,7 +93,7 @@ func TestLoadOnANode(t *testing.T) {
 
 // Uncoordinated clients are refused many requests, but the cluster must keep its guarantees.
 func TestUncoordinatedClients(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	cfg := everything(n.URL)
 	cfg.Uncoordinated = true
 	r, _ := until(t, cfg, 500)
@@ -107,7 +107,7 @@ func TestUncoordinatedClients(t *testing.T) {
 
 // Large conversations are created in several steps.
 func TestLargeConversations(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	cfg := everything(n.URL)
 	cfg.Conversations, cfg.Members, cfg.Payload, cfg.MessageBytes = 1, 180, workload.MLS, 0
 	r, _ := until(t, cfg, 20)
@@ -121,7 +121,7 @@ func TestLargeConversations(t *testing.T) {
 }
 
 func TestStopEndsTheLoadEarly(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	cfg := everything(n.URL)
 	cfg.Duration = workload.MaxDuration
 	r, _ := until(t, cfg, 10)
@@ -140,7 +140,7 @@ func run(t *testing.T, ctx context.Context, cfg workload.Config) (*workload.Repo
 }
 
 func TestEndOfContextAborts(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	ctx, cancel := context.WithCancelCause(t.Context())
 	gone := errors.New("enough")
 	cfg := everything(n.URL)
@@ -163,7 +163,7 @@ func TestUnreachableNode(t *testing.T) {
 }
 
 func TestAnEngineRunsOnce(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()))
+	n := harness.Start(t, harness.SQLite(t))
 	cfg := everything(n.URL)
 	cfg.Duration = time.Millisecond
 	e, err := workload.New(cfg)
@@ -180,7 +180,7 @@ func TestAnEngineRunsOnce(t *testing.T) {
 
 // With given tokens, their accounts leave conversations and join them again.
 func TestGivenTokens(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true), func(c *config.Config) {
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true), func(c *config.Config) {
 		c.Auth.EnforceLXM, c.Auth.EnforceJTI = false, false
 	})
 	made := catbird.HS256([]byte(harness.Secret), "")

@@ -52,7 +52,7 @@ func TestFollowEvents(t *testing.T) {
 
 func TestUnreadableEventsFile(t *testing.T) {
 	if err := FollowEvents(t.Context(), t.TempDir(), func(time.Time, string) {}); err == nil {
-		t.Error("a folder is read for events")
+		t.Error("a directory is read for events")
 	}
 }
 

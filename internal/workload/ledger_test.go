@@ -115,7 +115,7 @@ func answered(x *exchange, endpoint string) bool {
 
 // Every wrong response of a cluster is detected and classified.
 func TestWrongResponsesAreDetected(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	later := once(3)
 	for _, test := range []struct {
 		name   string
@@ -294,7 +294,7 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 
 // Retries of a request are identical, so that the change is stored once.
 func TestRetriesAreIdentical(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	var mu sync.Mutex
 	seen := map[string][]string{} // bodies by key
 	url := behind(t, n.URL, func(x *exchange) {

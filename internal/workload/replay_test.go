@@ -25,7 +25,7 @@ func anyMemberRemoves(c *config.Config) { c.Policy.RemovePolicy = config.RemoveM
 func TestReplay(t *testing.T) {
 	for name, actors := range map[string]bool{"actors": true, "direct": false} {
 		t.Run(name, func(t *testing.T) {
-			dir := harness.SQLite(t.TempDir())
+			dir := harness.SQLite(t)
 			ledger := workload.NewLedger()
 			n := harness.Start(t, dir, harness.Actors(actors), anyMemberRemoves)
 			api := harness.Client(t, nil, n.URL)
@@ -57,7 +57,7 @@ func TestReplay(t *testing.T) {
 				harness.Ledger{Ledger: ledger}.Verify(t, api)
 			}
 			verify(api, replays[:2]) // many members read the large group: once is enough
-			if err := n.Stop(t.Context()); err != nil {
+			if err := n.Server.Stop(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			verify(harness.Client(t, nil, harness.Start(t, dir, harness.Actors(!actors), anyMemberRemoves).URL), replays)
@@ -66,7 +66,7 @@ func TestReplay(t *testing.T) {
 }
 
 func TestReplayNeedsRemovePolicy(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()))
+	n := harness.Start(t, harness.SQLite(t))
 	r := workload.NewReplay(workload.NewLedger(), harness.Client(t, nil, n.URL), transcripts.Small())
 	if err := r.Play(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "REMOVE_POLICY=member") {
 		t.Errorf("got %v", err)
@@ -80,7 +80,7 @@ func TestReplayNeedsRemovePolicy(t *testing.T) {
 
 // Every wrong response to a client of a recorded group is detected, and no payload is reported.
 func TestWrongResponsesToReplays(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true), anyMemberRemoves)
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true), anyMemberRemoves)
 	list := func(o object, name string) []any {
 		l, _ := o[name].([]any)
 		return l

@@ -75,7 +75,7 @@ func TestSmokeUsesEveryEndpoint(t *testing.T) {
 		t.Fatalf("%d paths: %v", len(described.Paths), err)
 	}
 	called := &calls{}
-	smoke(t, between(t, harness.Start(t, harness.SQLite(t.TempDir())).URL, called.note, nil))
+	smoke(t, between(t, harness.Start(t, harness.SQLite(t)).URL, called.note, nil))
 	for path, verbs := range described.Paths {
 		for verb := range verbs {
 			if want := strings.ToUpper(verb) + " " + path; !slices.Contains(called.all(), want) {
@@ -139,7 +139,7 @@ type wrongResponse struct {
 }
 
 func TestSmokeDetectsWrongResponses(t *testing.T) {
-	node := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	node := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	const late = "a message for an old epoch is rejected"
 	for _, l := range []wrongResponse{
 		{path: "/health/live", status: 500, caught: "every node is alive"},
@@ -211,7 +211,7 @@ func (l wrongResponse) apply(resp *http.Response) error {
 
 // The members leave even after a failed step.
 func TestBobLeavesAfterAFailure(t *testing.T) {
-	node := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	node := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	l := wrongResponse{path: "sendMessage", status: 500, new: `{"error":"InternalServerError"}`}
 	r := smoke(t, between(t, node.URL, nil, l.apply))
 	if r.Passed || len(failed(r, workload.Skipped)) == 0 {
@@ -246,7 +246,7 @@ func TestSmokeWithoutServer(t *testing.T) {
 
 // Requests go to several nodes in turn.
 func TestSmokeWithSeveralURLs(t *testing.T) {
-	dir := harness.SQLite(t.TempDir())
+	dir := harness.SQLite(t)
 	first, second := &calls{}, &calls{}
 	n := harness.Start(t, dir)
 	r := smoke(t, between(t, n.URL, first.note, nil), between(t, n.URL, second.note, nil)+"/")
@@ -261,7 +261,7 @@ func TestSmokeWithSeveralURLs(t *testing.T) {
 }
 
 func TestSmokeWithTokens(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()), func(c *config.Config) { c.Auth.EnforceLXM = true })
+	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Auth.EnforceLXM = true })
 	source := catbird.HS256([]byte(harness.Secret), "")
 	wallet := func(each int, dids ...string) string {
 		lines := []string{"# tokens", ""}
@@ -318,7 +318,7 @@ func TestSmokeWithTokens(t *testing.T) {
 
 // Without tokens only the health checks and the API's demand for a token are tested.
 func TestSmokeWithoutAccounts(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()))
+	n := harness.Start(t, harness.SQLite(t))
 	seen := &calls{}
 	r := smokeAs(t, nil, between(t, n.URL, seen.note, nil))
 	if !r.Passed || len(r.Steps) != 4 || r.Convo != "" {
@@ -337,7 +337,7 @@ func TestSmokeWithoutAccounts(t *testing.T) {
 
 // A proxy may forward only the API. The error then explains --without-health.
 func TestSmokeBehindAProxy(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t.TempDir()))
+	n := harness.Start(t, harness.SQLite(t))
 	seen := &calls{}
 	front := between(t, n.URL, seen.note, func(resp *http.Response) error {
 		if !strings.HasPrefix(resp.Request.URL.Path, "/xrpc/") {

@@ -35,20 +35,13 @@ func (e *Engine) doUncoordinated(ctx context.Context, rng *rand.Rand, c *convo, 
 		if percent(rng, shareGuests) {
 			o.DID = guest
 		}
-		e.rereadEpoch(ctx, c, o)
+		o.Epoch, o.Err = e.ledger.GetEpoch(ctx, e.client, &c.Group, o.DID)
 	default:
 		r := e.uncoordinatedRequest(rng, c, o.Op, founder, guest)
 		_ = e.change(ctx, c, o, r) // the error is in o
 	}
 	if percent(rng, shareReread) { // a node that is behind would return an old epoch
-		e.rereadEpoch(ctx, c, &Operation{DID: founder})
-	}
-}
-
-func (e *Engine) rereadEpoch(ctx context.Context, c *convo, o *Operation) {
-	before := c.ledger.position()
-	if o.Epoch, o.Err = e.client.As(o.DID).GetEpoch(ctx, c.ID); o.Err == nil {
-		c.ledger.checkRead(GetEpoch, before, position{epoch: o.Epoch, seq: before.seq})
+		_, _ = e.ledger.GetEpoch(ctx, e.client, &c.Group, founder)
 	}
 }
 

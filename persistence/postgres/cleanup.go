@@ -27,10 +27,10 @@ const sweepFactor = 10
 // conversations for old commits, and for unread counts that a crashed node did not
 // update; it continues where the last call stopped. The lock belongs to a connection, so
 // it is released if the node crashes.
-func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (removed persistence.Removed, err error) {
+func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (removed persistence.CleanupCounts, err error) {
 	st, err := s.prepared()
 	if err != nil {
-		return persistence.Removed{}, err
+		return persistence.CleanupCounts{}, err
 	}
 	if batch <= 0 {
 		batch = defaultBatch
@@ -38,7 +38,7 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 	s.terminateEnded(ctx, s.main) // one of them may hold the lock
 	conn, err := s.main.acquire(ctx)
 	if err != nil {
-		return persistence.Removed{}, fmt.Errorf("delete expired rows: %w", err)
+		return persistence.CleanupCounts{}, fmt.Errorf("delete expired rows: %w", err)
 	}
 	defer func() { s.main.done(conn, err) }()
 	locked := false
@@ -46,7 +46,7 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 		b.Queue("SELECT pg_try_advisory_lock($1)", int64(cleanupLock)).QueryRow(func(row pgx.Row) error { return row.Scan(&locked) })
 	})
 	if err != nil || !locked {
-		return persistence.Removed{Busy: err == nil}, err
+		return persistence.CleanupCounts{Busy: err == nil}, err
 	}
 	defer unlock(ctx, conn)
 	c := &cleanup{ctx: ctx, s: s, st: st, conn: conn.Conn(), retention: r, batch: batch}
@@ -71,7 +71,7 @@ type cleanup struct {
 	conn      *pgx.Conn
 	retention persistence.Retention
 	batch     int
-	removed   persistence.Removed
+	removed   persistence.CleanupCounts
 }
 
 func (c *cleanup) run() error {

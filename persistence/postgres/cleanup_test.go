@@ -13,7 +13,7 @@ import (
 
 var keepAll = persistence.Retention{Requests: time.Hour, Welcomes: time.Hour, Sessions: time.Hour}
 
-func deleteExpired(t testing.TB, s *Store, r persistence.Retention, batch int) persistence.Removed {
+func deleteExpired(t testing.TB, s *Store, r persistence.Retention, batch int) persistence.CleanupCounts {
 	t.Helper()
 	got, err := s.DeleteExpired(timeout(t), r, batch)
 	if err != nil {
@@ -250,7 +250,7 @@ func TestKeyPackageUsesExpire(t *testing.T) {
 	newConvo(t, s, "aa", "did:plc:alice")
 	hash := sha256.Sum256([]byte("key package"))
 	k := persistence.KeyPackage{DID: "did:plc:bob", CipherSuite: "any", Data: []byte("key package"), Hash: hash[:], Expires: time.Now().Add(time.Hour)}
-	if _, err := s.PublishKeyPackages(timeout(t), persistence.Publication{Request: &conversation.Request{ID: newID(), Caller: k.DID}, Packages: []persistence.KeyPackage{k}, Limit: 1}); err != nil {
+	if _, err := s.PublishKeyPackages(timeout(t), persistence.KeyPackageUpload{Request: &conversation.Request{ID: newID(), Caller: k.DID}, Packages: []persistence.KeyPackage{k}, Limit: 1}); err != nil {
 		t.Fatal(err)
 	}
 	add := conversation.AddMembers{DIDs: []string{k.DID}, KeyPackages: []conversation.KeyPackageRef{{DID: k.DID, Hash: hash[:]}}}

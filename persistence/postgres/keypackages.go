@@ -54,7 +54,7 @@ const recordPublicationSQL = `
 INSERT INTO catbird_requests (id, convo_id, caller, endpoint, key, digest, epoch, seq, at) VALUES ($1, '', $2, $3, $4, $5, 0, 0, now())`
 
 // PublishKeyPackages registers a device and stores its key packages.
-func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.Publication) (change persistence.DeviceChange, err error) {
+func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.KeyPackageUpload) (change persistence.DeviceChange, err error) {
 	st, err := s.prepared()
 	if err != nil {
 		return change, err
@@ -66,7 +66,7 @@ func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.Publicatio
 	return change, err
 }
 
-func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence.Publication, change *persistence.DeviceChange) error {
+func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence.KeyPackageUpload, change *persistence.DeviceChange) error {
 	r, account := p.Request, conversation.Account(p.Request.Caller)
 	var prior []*conversation.PriorResult
 	var devices []persistence.Device

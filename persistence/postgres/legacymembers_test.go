@@ -77,7 +77,7 @@ func TestDevicesAndConsentBesideTheLegacyServer(t *testing.T) {
 		}
 	}
 	expect(bob, false, "")
-	if _, err := s.PublishKeyPackages(timeout(t), persistence.Publication{Request: &conversation.Request{Caller: bob}, Device: "phone"}); err != nil {
+	if _, err := s.PublishKeyPackages(timeout(t), persistence.KeyPackageUpload{Request: &conversation.Request{Caller: bob}, Device: "phone"}); err != nil {
 		t.Fatal(err)
 	}
 	expect(bob, false, "", "phone")

@@ -338,7 +338,7 @@ func TestKeyPackageTables(t *testing.T) {
 			s, conn := legacyStore(t, c.ddl)
 			k := persistence.KeyPackage{DID: "did:plc:zoe", CipherSuite: suite, Data: []byte("bytes"), Expires: time.Now().Add(time.Hour)}
 			r := &conversation.Request{ID: newID(), Caller: k.DID}
-			if _, err := s.PublishKeyPackages(timeout(t), persistence.Publication{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 100}); err != nil {
+			if _, err := s.PublishKeyPackages(timeout(t), persistence.KeyPackageUpload{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 100}); err != nil {
 				t.Fatal(err)
 			}
 			if got := value[int](t, conn, fmt.Sprintf(`SELECT count(*)::int FROM %s`, c.table)); got != 1 {
@@ -377,7 +377,7 @@ func TestLegacyKeyPackages(t *testing.T) {
 	for _, data := range []string{"one", "two", "used"} {
 		hash := sha256.Sum256([]byte(data))
 		k := persistence.KeyPackage{DID: "did:plc:zoe", CipherSuite: suite, Data: []byte(data), Hash: hash[:], Expires: time.Now().Add(time.Hour)}
-		if _, err := s.PublishKeyPackages(context.Background(), persistence.Publication{Request: &conversation.Request{ID: newID(), Caller: k.DID}, Packages: []persistence.KeyPackage{k}, Limit: 1}); err != nil {
+		if _, err := s.PublishKeyPackages(context.Background(), persistence.KeyPackageUpload{Request: &conversation.Request{ID: newID(), Caller: k.DID}, Packages: []persistence.KeyPackage{k}, Limit: 1}); err != nil {
 			t.Errorf("publish %q again: %v", data, err)
 		}
 	}

@@ -16,9 +16,9 @@ import (
 // Consumed key packages are kept as long as requests may be repeated: a client that did
 // not receive the response publishes the key package again, which must not make it
 // available.
-func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (persistence.Removed, error) {
+func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (persistence.CleanupCounts, error) {
 	if !s.cleaning.TryLock() {
-		return persistence.Removed{Busy: true}, nil
+		return persistence.CleanupCounts{Busy: true}, nil
 	}
 	defer s.cleaning.Unlock()
 	batch = max(batch, 1)
@@ -30,7 +30,7 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 		pending = before(r.PendingWelcomes)
 	}
 
-	var out persistence.Removed
+	var out persistence.CleanupCounts
 	steps := []struct {
 		operation string
 		count     *int64
@@ -59,7 +59,7 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 			return err
 		})
 		if err != nil {
-			return persistence.Removed{}, err
+			return persistence.CleanupCounts{}, err
 		}
 		out.More = out.More || *step.count >= int64(batch)
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // PublishKeyPackages registers a device and stores its key packages.
-func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.Publication) (change persistence.DeviceChange, err error) {
+func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.KeyPackageUpload) (change persistence.DeviceChange, err error) {
 	r := p.Request
 	err = s.write(ctx, "publish key packages", func(c *conn) error {
 		prior, err := byKey(c, "", persistence.RequestKey{Caller: r.Caller, Endpoint: conversation.OpPublishKeyPackage, Key: r.Key})
@@ -36,7 +36,7 @@ func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.Publicatio
 	return change, err
 }
 
-func publish(c *conn, p persistence.Publication) error {
+func publish(c *conn, p persistence.KeyPackageUpload) error {
 	did, now := p.Request.Caller, micros(time.Now())
 	hashes, suites, lastResorts := []string{}, []string{}, []string{}
 	for _, k := range p.Packages {

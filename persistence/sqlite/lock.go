@@ -10,12 +10,12 @@ import (
 	"syscall"
 )
 
-// ErrInUse means that another process uses the data folder.
-var ErrInUse = errors.New("data folder is in use by another process")
+// ErrInUse means that another process uses the data directory.
+var ErrInUse = errors.New("data directory is in use by another process")
 
 const lockName = "catbird.lock"
 
-// lockDir locks the folder until the returned file is closed. The kernel releases the
+// lockDir locks the directory until the returned file is closed. The kernel releases the
 // lock when the process ends. The file is never deleted; otherwise two processes could
 // lock different files of the same name.
 func lockDir(dir string) (*os.File, error) {

@@ -13,7 +13,7 @@ import (
 	"catbird/persistence/sqlite"
 )
 
-func TestOpenLocksTheFolder(t *testing.T) {
+func TestOpenLocksTheDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	first, err := sqlite.Open(t.Context(), sqlite.Config{Dir: dir})
@@ -72,7 +72,7 @@ func TestOpenInvalidFolder(t *testing.T) {
 			s.Close()
 		}
 	}
-	// A failed Open releases the folder.
+	// A failed Open releases the directory.
 	if err := os.Remove(filepath.Join(notDatabase, "catbird.db")); err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ const (
 
 // Config configures a Store. Dir is required.
 type Config struct {
-	// Dir is the folder of the files catbird.db and catbird.lock. It must be on a local
+	// Dir is the directory of the files catbird.db and catbird.lock. It must be on a local
 	// disk, and is created if it does not exist.
 	Dir string
 	// Logger may be nil.
@@ -52,18 +52,18 @@ type Store struct {
 
 var _ persistence.Store = (*Store)(nil)
 
-// Open opens the database in cfg.Dir and locks the folder. It returns [ErrInUse] if
-// another process uses the folder. [Store.Prepare] creates the tables.
+// Open opens the database in cfg.Dir and locks the directory. It returns [ErrInUse] if
+// another process uses the directory. [Store.Prepare] creates the tables.
 func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if cfg.Dir == "" {
-		return nil, errors.New("sqlite: the data folder is required")
+		return nil, errors.New("sqlite: the data directory is required")
 	}
 	dir, err := filepath.Abs(cfg.Dir)
 	if err != nil {
-		return nil, fmt.Errorf("sqlite: data folder %s: %w", cfg.Dir, err)
+		return nil, fmt.Errorf("sqlite: data directory %s: %w", cfg.Dir, err)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("sqlite: create data folder: %w", err)
+		return nil, fmt.Errorf("sqlite: create data directory: %w", err)
 	}
 	lock, err := lockDir(dir)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"catbird/persistence/sqlite"
 	"catbird/persistence/storetest"
+	"catbird/test/sqlitetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -41,7 +42,7 @@ func openStore(t testing.TB, dir string) *sqlite.Store {
 
 func openHarness(t testing.TB) storetest.Harness {
 	t.Helper()
-	dir := t.TempDir()
+	dir := sqlitetest.Dir(t)
 	s := openStore(t, dir)
 	return storetest.Harness{Store: s, Raw: &raw{db: openRaw(t, dir)}}
 }

@@ -23,8 +23,8 @@ var deviceTests = []test{
 
 // publication returns key packages with the given names. A name that begins with "last" is a
 // last resort.
-func publication(did, device string, names ...string) persistence.Publication {
-	p := persistence.Publication{Request: &conversation.Request{ID: newID(), Caller: did}, Device: device, Limit: 3}
+func publication(did, device string, names ...string) persistence.KeyPackageUpload {
+	p := persistence.KeyPackageUpload{Request: &conversation.Request{ID: newID(), Caller: did}, Device: device, Limit: 3}
 	for _, name := range names {
 		k := keyPackage(did, device+name, now().Add(time.Hour))
 		k.LastResort = strings.HasPrefix(name, "last")

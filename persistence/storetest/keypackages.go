@@ -48,7 +48,7 @@ func (f *fixture) publishUntil(did, text string, expires time.Time) persistence.
 
 func (f *fixture) tryPublish(k persistence.KeyPackage, limit int) error {
 	r := &conversation.Request{ID: newID(), Caller: k.DID, Digest: k.Hash}
-	_, err := f.Store.PublishKeyPackages(f.ctx, persistence.Publication{Request: r, Packages: []persistence.KeyPackage{k}, Limit: limit})
+	_, err := f.Store.PublishKeyPackages(f.ctx, persistence.KeyPackageUpload{Request: r, Packages: []persistence.KeyPackage{k}, Limit: limit})
 	return err
 }
 
@@ -139,7 +139,7 @@ func keyPackagesPublishByKey(t *testing.T, f *fixture) {
 	bob := f.did("bob")
 	publish := func(key, digest string, k persistence.KeyPackage) error {
 		r := &conversation.Request{ID: newID(), Caller: bob, Key: key, Digest: []byte(digest)}
-		_, err := f.Store.PublishKeyPackages(f.ctx, persistence.Publication{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 2})
+		_, err := f.Store.PublishKeyPackages(f.ctx, persistence.KeyPackageUpload{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 2})
 		return err
 	}
 	first, second := keyPackage(bob, "1", now().Add(time.Hour)), keyPackage(bob, "2", now().Add(time.Hour))

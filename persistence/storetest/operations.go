@@ -156,7 +156,7 @@ var deleteAllExpired = persistence.Retention{
 	Requests: time.Nanosecond, Welcomes: time.Nanosecond, Sessions: time.Nanosecond,
 }
 
-func (f *fixture) deleteExpired(r persistence.Retention, batch int) persistence.Removed {
+func (f *fixture) deleteExpired(r persistence.Retention, batch int) persistence.CleanupCounts {
 	f.t.Helper()
 	got, err := f.Store.DeleteExpired(f.ctx, r, batch)
 	f.ok(err, "delete expired rows")
@@ -196,7 +196,7 @@ func deleteExpiredRows(t *testing.T, f *fixture) {
 	}
 	got = f.deleteExpired(deleteAllExpired, 100)
 	got.More = false
-	equal(f, got, persistence.Removed{}, "deleted once all is gone")
+	equal(f, got, persistence.CleanupCounts{}, "deleted once all is gone")
 
 	f.expectKeyPackages(f.find(bob), kept)
 	f.expectSeqs(f.log(convo, alice), []int64{1, 3, 4}, "the log")

@@ -27,7 +27,7 @@ const (
 // dialTimeout bounds the connection to a node.
 const dialTimeout = 5 * time.Second
 
-// Credentials authenticate a client and a node to each other; *transport.Credentials does.
+// Credentials authenticate a client and a node to each other; *transport.Credentials implements it.
 type Credentials interface {
 	// Handshake starts TLS on conn. It fails if the server is not the named node; with node "" it
 	// accepts every node of the cluster. protocol is the ALPN protocol.
@@ -38,6 +38,9 @@ type Credentials interface {
 type ClientConfig struct {
 	Credentials Credentials
 	Timeout     time.Duration // of a request; 0: none
+	// KeepAlive is how long an idle connection stays open; 0: it is closed at once. A node
+	// that stops waits up to a second for open connections.
+	KeepAlive time.Duration
 	// Dial connects to host:port; nil uses TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -64,7 +67,7 @@ func NewClient(cfg ClientConfig, node, base string) (*Client, error) {
 	h := &http.Client{
 		Timeout: cfg.Timeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DisableKeepAlives: true, // a node that stops would wait for the connection to be closed
+			DisableKeepAlives: cfg.KeepAlive == 0, IdleConnTimeout: cfg.KeepAlive,
 			DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 				ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 				defer cancel()
@@ -79,12 +82,12 @@ func NewClient(cfg ClientConfig, node, base string) (*Client, error) {
 	return &Client{cfg: cfg, base: strings.TrimRight(base, "/"), http: h}, nil
 }
 
-// Base returns the address that the client was made with.
-func (c *Client) Base() string { return c.base }
+// BaseURL returns the address that the client was made with.
+func (c *Client) BaseURL() string { return c.base }
 
-// At returns a client of the named node, whose internal port is at address,
+// ForNode returns a client of the named node, whose internal port is at address,
 // host:port.
-func (c *Client) At(node, address string) (*Client, error) {
+func (c *Client) ForNode(node, address string) (*Client, error) {
 	return NewClient(c.cfg, node, "https://"+address)
 }
 
@@ -127,7 +130,7 @@ func (c *Client) Integrity(ctx context.Context, since string) (i persistence.Int
 
 // Node returns the status of the node.
 func (c *Client) Node(ctx context.Context) (s Status, err error) {
-	return s, c.exchange(ctx, http.MethodGet, "/node", nil, &s, maxStatus)
+	return s, c.do(ctx, http.MethodGet, "/node", nil, &s)
 }
 
 // Cluster returns the cluster as the node sees it.
@@ -146,10 +149,6 @@ func (c *Client) Drain(ctx context.Context) (d Drained, err error) {
 }
 
 func (c *Client) do(ctx context.Context, method, path string, request, response any) error {
-	return c.exchange(ctx, method, path, request, response, maxResponse)
-}
-
-func (c *Client) exchange(ctx context.Context, method, path string, request, response any, limit int64) error {
 	var body io.Reader
 	if request != nil {
 		data, err := json.Marshal(request)
@@ -158,7 +157,7 @@ func (c *Client) exchange(ctx context.Context, method, path string, request, res
 		}
 		body = bytes.NewReader(data)
 	}
-	data, err := c.request(ctx, method, path, body, limit)
+	data, err := c.Request(ctx, method, path, body)
 	if err != nil {
 		return err
 	}
@@ -171,10 +170,10 @@ func (c *Client) exchange(ctx context.Context, method, path string, request, res
 // Request sends a request of any method to any path of the admin API and returns
 // the response's body. An unsuccessful status is an *[Error].
 func (c *Client) Request(ctx context.Context, method, path string, body io.Reader) ([]byte, error) {
-	return c.request(ctx, method, path, body, maxResponse)
-}
-
-func (c *Client) request(ctx context.Context, method, path string, body io.Reader, limit int64) ([]byte, error) {
+	limit := int64(maxResponse)
+	if path == "/node" {
+		limit = maxStatus
+	}
 	req, err := http.NewRequestWithContext(ctx, method, c.base+path, body)
 	if err != nil {
 		return nil, fmt.Errorf("building the request: %w", err)

@@ -156,7 +156,7 @@ func TestFirstReachable(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c, err := FirstReachable(t.Context(), operatorConfig(t), test.bases)
-			if test.want != "" && (err != nil || c.Base() != test.want) {
+			if test.want != "" && (err != nil || c.BaseURL() != test.want) {
 				t.Errorf("got %v, %v, want %s", c, err, test.want)
 			}
 			if test.want == "" && (err == nil || !strings.Contains(err.Error(), test.reason) || strings.Contains(err.Error(), "\n")) {
@@ -211,7 +211,7 @@ func TestAt(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{"a": "", "c": `reached node "a" instead of "c"`} {
-		c, err := asked.At(name, strings.TrimPrefix(s.URL, "https://"))
+		c, err := asked.ForNode(name, strings.TrimPrefix(s.URL, "https://"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -219,7 +219,7 @@ func TestAt(t *testing.T) {
 			t.Errorf("node %s: %v, want %q", name, err, want)
 		}
 	}
-	if _, err := asked.At("a", ""); err == nil {
+	if _, err := asked.ForNode("a", ""); err == nil {
 		t.Error("an empty address was accepted")
 	}
 }

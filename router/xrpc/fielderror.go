@@ -1,6 +1,10 @@
 package xrpc
 
-import "fmt"
+import (
+	"fmt"
+
+	"catbird/conversation"
+)
 
 // FieldError describes an invalid input.
 type FieldError struct {
@@ -10,6 +14,11 @@ type FieldError struct {
 
 // Error returns "field: problem".
 func (e *FieldError) Error() string { return e.Field + ": " + e.Problem }
+
+// Unwrap returns the InvalidRequest that the client receives.
+func (e *FieldError) Unwrap() error {
+	return conversation.NewError(conversation.InvalidRequest, "%s", e.Error())
+}
 
 const wholeBody = "body" // the Field of errors that concern the whole input
 

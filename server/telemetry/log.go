@@ -110,7 +110,7 @@ func (l Levels) lowest() slog.Level {
 func NewLogger(w io.Writer, levels Levels, format string) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: levels.lowest()}
 	if levels.lowest() <= LevelTrace { // replacing attributes makes every line slower
-		opts.ReplaceAttr = nameTrace
+		opts.ReplaceAttr = replaceTraceLevel
 	}
 	var h slog.Handler = slog.NewJSONHandler(w, opts)
 	if format == FormatText {
@@ -119,8 +119,8 @@ func NewLogger(w io.Writer, levels Levels, format string) *slog.Logger {
 	return slog.New(&componentHandler{next: h, levels: levels, level: levels.base})
 }
 
-// nameTrace writes the name of the trace level, which slog does not define.
-func nameTrace(groups []string, a slog.Attr) slog.Attr {
+// replaceTraceLevel writes the name of the trace level, which slog does not define.
+func replaceTraceLevel(groups []string, a slog.Attr) slog.Attr {
 	if level, ok := a.Value.Any().(slog.Level); ok && len(groups) == 0 && a.Key == slog.LevelKey && level <= LevelTrace {
 		a.Value = slog.StringValue("TRACE")
 	}

@@ -46,7 +46,7 @@ var bans = []ban{
 	{"test/linearizability", []string{"server/...", "persistence/...", "clients/..."}, "recorded histories are checked without the service"},
 }
 
-// onlyIn limits who may import a package, besides packages in the same folder.
+// onlyIn limits who may import a package, besides packages in the same directory.
 var onlyIn = []struct {
 	what   string
 	in     []string
@@ -162,7 +162,7 @@ func TestImageContextContainsTheSource(t *testing.T) {
 			pending = append(pending, f.dir)
 		}
 	}
-	needed := map[string]bool{} // folders of this module
+	needed := map[string]bool{} // directories of this module
 	for len(pending) > 0 {
 		dir := pending[0]
 		pending = pending[1:]
@@ -172,13 +172,13 @@ func TestImageContextContainsTheSource(t *testing.T) {
 			}
 		}
 		delete(imports, dir)
-		folder, _, _ := strings.Cut(dir, "/")
-		needed[folder] = true
+		directory, _, _ := strings.Cut(dir, "/")
+		needed[directory] = true
 	}
 	context := strings.Fields(read(t, ".dockerignore"))
-	for folder := range needed {
-		if !slices.Contains(context, "!"+folder) {
-			t.Errorf(".dockerignore excludes %s, which the programs need", folder)
+	for directory := range needed {
+		if !slices.Contains(context, "!"+directory) {
+			t.Errorf(".dockerignore excludes %s, which the programs need", directory)
 		}
 	}
 }

@@ -107,7 +107,7 @@ func parseSource(t *testing.T) []*file {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(root, "go.mod")); err != nil {
-		t.Fatalf("this test must be two folders below the root of the module: %v", err)
+		t.Fatalf("this test must be two directories below the root of the module: %v", err)
 	}
 	var files []*file
 	err = filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
@@ -145,7 +145,7 @@ func parseSource(t *testing.T) []*file {
 	return files
 }
 
-// skip returns SkipDir for folders without code of this module.
+// skip returns SkipDir for directories without code of this module.
 func skip(root, p, name string) error {
 	if p == root {
 		return nil

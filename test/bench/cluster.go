@@ -21,8 +21,8 @@ import (
 	"catbird/test/servers"
 )
 
-// Cluster measures the figures of several nodes.
-func Cluster(ctx context.Context, o Options) (rows []Row, err error) {
+// measureCluster measures the figures of several nodes.
+func measureCluster(ctx context.Context, o Options) (rows []Row, err error) {
 	if o.wants("P11") {
 		fmt.Fprintln(o.Log, "measuring P11")
 		row, err := ringAtScale()
@@ -208,52 +208,27 @@ func touch(ctx context.Context, f *testbed, ids []string, tok string) error {
 	return errors.Join(errs...)
 }
 
-// load sends small messages to the groups in turn until stop is called, which returns all
-// requests.
-func (f *testbed) load(ctx context.Context, groups []group, connections int) (stop func() []event, err error) {
-	bodies := make([][]byte, len(groups))
-	for i, g := range groups {
-		if bodies[i], err = sendBody(g.id, 256); err != nil {
-			return nil, err
-		}
-	}
-	next := func(buf *bytes.Buffer, c, n int) {
-		i := (c + n*connections) % len(groups)
-		writePost(buf, nsid+"sendMessage", groups[i].tokens[n%10], bodies[i])
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	result := make(chan []event, 1)
-	go func() { result <- f.send(ctx, connections, next) }()
-	return func() []event {
-		cancel()
-		return <-result
-	}, nil
-}
-
 // rollingRestart measures P9: a rolling restart under load, with active conversations in memory.
 func rollingRestart(ctx context.Context, f *testbed, active int) (Row, error) {
-	some, err := makeGroups(ctx, f, "p9", 200)
-	if err != nil {
-		return Row{}, err
-	}
-	all, err := storeGroups(ctx, f, "p9x", active-len(some))
+	all, err := storeGroups(ctx, f, "p9x", active-loadedGroups)
 	if err != nil {
 		return Row{}, err
 	}
 	if err := touch(ctx, f, all.ids, all.token); err != nil {
 		return Row{}, fmt.Errorf("load %d conversations: %w", active, err)
 	}
-	stop, err := f.load(ctx, some, 16)
+	stop, err := f.load(ctx, 16)
 	if err != nil {
 		return Row{}, err
 	}
+	defer stop()
 	harness.Sleep(ctx, 8*time.Second)
 	began := time.Now()
 	slowest, moved := time.Duration(0), 0
 	for _, name := range f.names {
 		p, err := f.Stop(ctx, name)
 		if err != nil {
-			return Row{}, errors.Join(err, fmt.Errorf("after %d requests", len(stop())))
+			return Row{}, err
 		}
 		slowest, moved = max(slowest, p.Handoff().Took()), max(moved, p.Handoff().Moved)
 		if _, err := f.Start(ctx, harness.NodeConfig{Name: name}); err != nil {
@@ -263,19 +238,22 @@ func rollingRestart(ctx context.Context, f *testbed, active int) (Row, error) {
 	}
 	ended := time.Now()
 	harness.Sleep(ctx, 2*time.Second)
-	events := stop()
+	requests, err := stop()
+	if err != nil {
+		return Row{}, err
+	}
 	before, during, failed, first := []time.Duration{}, []time.Duration{}, 0, ""
-	for _, e := range events {
+	for _, e := range requests {
 		switch {
-		case e.err != "":
+		case e.Err != nil:
 			failed++
 			if first == "" {
-				first = e.err
+				first = e.Err.Error()
 			}
-		case e.at.Before(began):
-			before = append(before, e.took)
-		case e.at.Before(ended):
-			during = append(during, e.took)
+		case e.Done.Before(began):
+			before = append(before, e.Done.Sub(e.Sent))
+		case e.Done.Before(ended):
+			during = append(during, e.Done.Sub(e.Sent))
 		}
 	}
 	slices.Sort(before)
@@ -287,40 +265,40 @@ func rollingRestart(ctx context.Context, f *testbed, active int) (Row, error) {
 		Ours: fmt.Sprintf("p99 %.1f ms", slow.Seconds()*1e3), Other: fmt.Sprintf("p99 %.1f ms", usual.Seconds()*1e3),
 		Reached: failed == 0 && ratio < 5 && slowest < time.Second,
 		Comments: fmt.Sprintf("%d active, %d requests, %d failed %s; slowest hand-off of one node %v (at most %d moved)",
-			active, len(events), failed, first, slowest.Round(time.Millisecond), moved),
+			active, len(requests), failed, first, slowest.Round(time.Millisecond), moved),
 	}, nil
 }
 
 // killed measures P10: the time from SIGKILL of a node until the last failed or slow request.
 func killed(ctx context.Context, f *testbed, lease time.Duration) (Row, error) {
-	some, err := makeGroups(ctx, f, "p10", 200)
+	stop, err := f.load(ctx, 64)
 	if err != nil {
 		return Row{}, err
 	}
-	stop, err := f.load(ctx, some, 64)
-	if err != nil {
-		return Row{}, err
-	}
+	defer stop()
 	harness.Sleep(ctx, 5*time.Second)
 	at := time.Now()
 	if _, err := f.Kill("b"); err != nil {
 		return Row{}, err
 	}
 	harness.Sleep(ctx, lease+8*time.Second)
-	events := stop()
+	requests, err := stop()
+	if err != nil {
+		return Row{}, err
+	}
 	if _, err := f.Start(ctx, harness.NodeConfig{Name: "b"}); err != nil {
 		return Row{}, err
 	}
 	last, failed, bad := time.Duration(0), 0, 0
-	for _, e := range events {
-		if e.at.Before(at) {
+	for _, e := range requests {
+		if e.Done.Before(at) {
 			continue
 		}
-		if e.err != "" {
+		if e.Err != nil {
 			failed++
 		}
-		if e.err != "" || e.took > time.Second {
-			last = max(last, e.at.Sub(at))
+		if e.Err != nil || e.Done.Sub(e.Sent) > time.Second {
+			last = max(last, e.Done.Sub(at))
 			bad++
 		}
 	}
@@ -328,7 +306,7 @@ func killed(ctx context.Context, f *testbed, lease time.Duration) (Row, error) {
 		Name: "P10 last failed or slow (1 s) request after SIGKILL", Ratio: last.Seconds() / lease.Seconds(),
 		Bar: "within LEASE_TTL + 1 s", Ours: last.Round(time.Millisecond).String(), Other: lease.String(),
 		Reached:  last <= lease+time.Second,
-		Comments: fmt.Sprintf("%d requests, %d failed, %d failed or slow", len(events), failed, bad),
+		Comments: fmt.Sprintf("%d requests, %d failed, %d failed or slow", len(requests), failed, bad),
 	}, nil
 }
 

@@ -118,7 +118,7 @@ func (p *programs) store(ctx context.Context, o Options, url string, count int) 
 	return execute(ctx, url, "VACUUM (ANALYZE)")
 }
 
-// checkDisk returns an error if the temporary folder, where PostgreSQL stores its data, does not have
+// checkDisk returns an error if the temporary directory, where PostgreSQL stores its data, does not have
 // size bytes and a reserve free.
 func checkDisk(size int) error {
 	var disk syscall.Statfs_t

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -85,13 +84,6 @@ func compare(name string, bar float64, ours, other samples) Row {
 	}
 	r.Reached = r.Ratio >= bar && ours.errors == 0
 	return r
-}
-
-func sendBody(convo string, size int) ([]byte, error) {
-	return json.Marshal(map[string]any{
-		"convoId": convo, "epoch": 0,
-		"ciphertext": map[string]string{"$bytes": base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{0x5a}, size))},
-	})
 }
 
 // epochOverHTTP measures P5: getEpoch compared with a gin handler that only returns the same

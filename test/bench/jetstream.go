@@ -16,7 +16,7 @@ import (
 // jetStream is the program of test/bench/jetstream.
 type jetStream struct{ program string }
 
-// buildModule builds the program in a folder of test/bench that is a separate module.
+// buildModule builds the program in a directory of test/bench that is a separate module.
 func (p *programs) buildModule(ctx context.Context, name string) (program string, err error) {
 	root, err := output(ctx, "", nil, "go", "list", "-m", "-f", "{{.Dir}}")
 	if err != nil {

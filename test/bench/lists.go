@@ -19,7 +19,7 @@ import (
 
 // convoLists measures P13: the CPU time of the server and PostgreSQL to list the 50
 // conversations of an account, of 20 members each, without and with their members. The lists
-// with members come from the server in the folder base, if it is not "".
+// with members come from the server in the directory base, if it is not "".
 func (p *programs) convoLists(ctx context.Context, o Options, base string) (rows []Row, err error) {
 	var sides [2]listing
 	for i, dir := range []string{"", base} {

@@ -94,7 +94,7 @@ func (p Plan) connection(ctx context.Context, i int) (l Load, err error) {
 		if _, err := conn.Write(buf.Bytes()); err != nil {
 			return l, err
 		}
-		status, body, _, err := readResponse(in)
+		status, body, err := readResponse(in)
 		if err != nil {
 			return l, err
 		}
@@ -110,50 +110,43 @@ func (p Plan) connection(ctx context.Context, i int) (l Load, err error) {
 	return l, nil
 }
 
-// readResponse reads an HTTP/1.1 response with a Content-Length. closing is true if the server closes the
-// connection after it. body is only set for errors.
-func readResponse(in *bufio.Reader) (status int, body string, closing bool, err error) {
+// readResponse reads an HTTP/1.1 response with a Content-Length. body is only set for errors.
+func readResponse(in *bufio.Reader) (status int, body string, err error) {
 	line, err := in.ReadSlice('\n')
 	if err != nil {
-		return 0, "", false, err
+		return 0, "", err
 	}
 	if len(line) < 12 {
-		return 0, "", false, fmt.Errorf("bad status line %q", line)
+		return 0, "", fmt.Errorf("bad status line %q", line)
 	}
 	if status, err = strconv.Atoi(string(line[9:12])); err != nil {
-		return 0, "", false, err
+		return 0, "", err
 	}
 	length := 0
 	for {
 		line, err = in.ReadSlice('\n')
 		if err != nil {
-			return 0, "", false, err
+			return 0, "", err
 		}
 		if len(line) <= 2 {
 			break
 		}
 		if v, ok := bytes.CutPrefix(line, []byte("Content-Length: ")); ok {
 			if length, err = strconv.Atoi(string(bytes.TrimSpace(v))); err != nil {
-				return 0, "", false, err
+				return 0, "", err
 			}
 		}
-		closing = closing || bytes.HasPrefix(line, []byte("Connection: close"))
 	}
 	if status == http.StatusOK {
 		_, err = in.Discard(length)
-		return status, "", closing, err
+		return status, "", err
 	}
 	b := make([]byte, length)
 	_, err = io.ReadFull(in, b)
-	return status, string(b), closing, err
+	return status, string(b), err
 }
 
-// writeGet and writePost write complete requests.
+// writeGet writes a complete request.
 func writeGet(buf *bytes.Buffer, path, token string) {
 	fmt.Fprintf(buf, "GET %s HTTP/1.1\r\nHost: bench\r\nAuthorization: Bearer %s\r\n\r\n", path, token)
-}
-
-func writePost(buf *bytes.Buffer, path, token string, body []byte) {
-	fmt.Fprintf(buf, "POST %s HTTP/1.1\r\nHost: bench\r\nAuthorization: Bearer %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n", path, token, len(body))
-	buf.Write(body)
 }

@@ -59,7 +59,7 @@ func (c *figuresCommand) Run(ctx context.Context, passed *bool) error {
 	}
 	o := Options{Effort: Effort{Rounds: c.Rounds, For: c.For}, Only: c.Only, Actors: c.Actors, Base: c.Base, Log: os.Stderr}
 	var rows []Row
-	for _, measure := range []func(context.Context, Options) ([]Row, error){Processes, Node, Cluster} {
+	for _, measure := range []func(context.Context, Options) ([]Row, error){measurePrograms, measureNode, measureCluster} {
 		more, err := measure(ctx, o)
 		if err != nil {
 			return err

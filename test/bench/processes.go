@@ -57,13 +57,13 @@ func (p *programs) close() error {
 
 func (p *programs) path(name string) string { return filepath.Join(p.dir, name) }
 
-// build builds packages in the folder from, like make build.
+// build builds packages in the directory from, like make build.
 func (p *programs) build(ctx context.Context, from, to, packages string) error {
 	_, err := output(ctx, from, []string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-o", to, packages)
 	return err
 }
 
-// buildCommit builds the programs of a commit in a temporary git worktree, and returns their folder.
+// buildCommit builds the programs of a commit in a temporary git worktree, and returns their directory.
 func (p *programs) buildCommit(ctx context.Context, commit string) (dir string, err error) {
 	tree := p.path("tree")
 	if _, err := output(ctx, "", nil, "git", "worktree", "add", "--detach", tree, commit); err != nil {
@@ -92,7 +92,7 @@ func output(ctx context.Context, dir string, env []string, name string, args ...
 
 // sending describes a server and the messages that catbirdctl load sends to it.
 type sending struct {
-	programs               string   // their folder; "": built from this source
+	programs               string   // their directory; "": built from this source
 	settings               []string // "NAME=value" each, in addition to the defaults with actors
 	database               string   // URL; "": each run uses a new database
 	conversations, members int

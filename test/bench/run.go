@@ -25,8 +25,8 @@ type Options struct {
 
 func (o Options) wants(name string) bool { return len(o.Only) == 0 || slices.Contains(o.Only, name) }
 
-// Node measures the figures of one node in this process.
-func Node(ctx context.Context, o Options) ([]Row, error) {
+// measureNode measures the figures of one node in this process.
+func measureNode(ctx context.Context, o Options) ([]Row, error) {
 	var rows []Row
 	add := func(name string, measure func() (Row, error)) error {
 		if !o.wants(name) {

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Processes measures the released programs: P1, P2, P13 to P16, and growth or one of its parts if it is
+// measurePrograms measures the released programs: P1, P2, P13 to P16, and growth or one of its parts if it is
 // requested by name.
-func Processes(ctx context.Context, o Options) (rows []Row, err error) {
+func measurePrograms(ctx context.Context, o Options) (rows []Row, err error) {
 	grow := func(part string) bool {
 		return slices.Contains(o.Only, "growth") || slices.Contains(o.Only, part)
 	}

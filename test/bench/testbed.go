@@ -1,18 +1,15 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"sync"
 	"time"
 
 	catbird "catbird/clients/go"
+	"catbird/internal/workload"
 	"catbird/test/harness"
 )
 
@@ -64,77 +61,38 @@ func (b *testbed) api() (*catbird.Client, error) {
 	return newClient(urls...)
 }
 
-// event is one request of [testbed.load].
-type event struct {
-	at   time.Time // of the response
-	took time.Duration
-	err  string
-}
+const loadedGroups = 200
 
-// send sends requests through the load balancer, one after another on each connection, until
-// ctx ends, and returns all of them. Like real clients, it opens a new connection when a node
-// closes one.
-func (b *testbed) send(ctx context.Context, connections int, next func(buf *bytes.Buffer, connection, n int)) []event {
-	parts := make([][]event, connections)
-	var wg sync.WaitGroup
-	for i := range connections {
-		wg.Go(func() { parts[i] = b.sendOn(ctx, i, next) })
+// load sends small messages to loadedGroups new conversations through the load balancer, without
+// retries. stop ends the load, verifies that every acknowledged message is stored, and returns
+// all requests.
+func (b *testbed) load(ctx context.Context, clients int) (stop func() ([]workload.Operation, error), err error) {
+	var mu sync.Mutex
+	var requests []workload.Operation
+	e, err := workload.New(workload.Config{
+		BaseURLs: []string{"http://balancer"}, HTTP: &http.Client{Transport: b.Balancer}, Token: catbird.HS256([]byte(harness.Secret), ""),
+		Conversations: loadedGroups, Members: 10, Mix: workload.Mix{workload.SendMessage: 1}, MessageBytes: 256,
+		Clients: clients, Attempts: 1, Duration: 10 * time.Minute,
+		Observe: func(o workload.Operation) {
+			mu.Lock()
+			defer mu.Unlock()
+			requests = append(requests, o)
+		},
+	})
+	if err != nil {
+		return nil, err
 	}
-	wg.Wait()
-	var all []event
-	for _, p := range parts {
-		all = append(all, p...)
+	if err := e.Prepare(ctx); err != nil {
+		return nil, err
 	}
-	return all
-}
-
-func (b *testbed) sendOn(ctx context.Context, i int, next func(buf *bytes.Buffer, connection, n int)) (events []event) {
-	var conn net.Conn
-	var in *bufio.Reader
-	var buf bytes.Buffer
-	drop := func() {
-		if conn != nil {
-			conn.Close()
-			conn = nil
+	var running sync.WaitGroup
+	running.Go(func() { e.Load(ctx) })
+	return sync.OnceValues(func() ([]workload.Operation, error) {
+		e.Stop()
+		running.Wait()
+		if v := e.Ledger().Verify(ctx, e.Client()); !v.OK() {
+			return nil, errors.New(v.Summary())
 		}
-	}
-	defer drop()
-	for n := 0; ctx.Err() == nil; n++ {
-		buf.Reset()
-		next(&buf, i, n)
-		sent := time.Now()
-		var err error
-		if conn == nil {
-			if conn, err = net.DialTimeout("tcp", b.Balancer.Next(), time.Second); err == nil {
-				in = bufio.NewReaderSize(conn, 64<<10)
-			} else {
-				conn = nil
-			}
-		}
-		status, body, closing := 0, "", false
-		if err == nil {
-			conn.SetDeadline(sent.Add(20 * time.Second))
-			if _, err = conn.Write(buf.Bytes()); err == nil {
-				status, body, closing, err = readResponse(in)
-			}
-		}
-		e := event{at: time.Now(), took: time.Since(sent)}
-		switch {
-		case err != nil:
-			e.err = err.Error()
-		case status != http.StatusOK:
-			e.err = fmt.Sprintf("%d %s", status, body)
-		}
-		events = append(events, e)
-		if err != nil || closing {
-			drop()
-		}
-		if err != nil {
-			select {
-			case <-time.After(20 * time.Millisecond):
-			case <-ctx.Done():
-			}
-		}
-	}
-	return events
+		return requests, nil
+	}), nil
 }

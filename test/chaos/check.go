@@ -50,7 +50,7 @@ func (r *run) check(ctx context.Context) (Result, error) {
 		v.Findings = append(v.Findings, Finding{Rule: f.Rule, Convo: f.Convo, Text: f.Text, Files: f.Files})
 	}
 	for _, c := range checked.Results {
-		if c.Verdict == linearizability.Undecided {
+		if c.Status == linearizability.Undecided {
 			v.Undecided = append(v.Undecided, c.Convo)
 		}
 	}

@@ -35,7 +35,7 @@ func TestOptions(t *testing.T) {
 		t.Errorf("options %+v, %v", opt, err)
 	}
 	if !strings.HasSuffix(filepath.Base(opt.Dir), "-7") {
-		t.Errorf("the folder %s of the report does not contain the seed", opt.Dir)
+		t.Errorf("the directory %s of the report does not contain the seed", opt.Dir)
 	}
 	t.Setenv("CHAOS_SEED", "0")
 	first, err1 := parse(nil, io.Discard, io.Discard)

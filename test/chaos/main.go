@@ -29,7 +29,7 @@ type Options struct {
 	Clients       int           `default:"16" help:"Number of concurrent clients."`
 	ThinkTime     time.Duration `default:"60ms" help:"Mean pause of a client between two requests."`
 	Loopback      bool          `help:"Do not use network namespaces. TCP proxies in front of the internal ports cause network faults instead."`
-	Dir           string        `env:"CHAOS_DIR" help:"Folder for the report. Default: a new temporary folder."`
+	Dir           string        `env:"CHAOS_DIR" help:"Directory for the report. Default: a new temporary directory."`
 	Program       string        `env:"CHAOS_PROGRAM" help:"The server program. Default: it is built from the source."`
 
 	Log io.Writer `kong:"-"` // progress; nil: none

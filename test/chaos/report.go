@@ -13,7 +13,7 @@ import (
 	"catbird/test/faults"
 )
 
-// The files in the folder of a report.
+// The files in the directory of a report.
 const (
 	historyFile  = "history.jsonl"
 	scheduleFile = "schedule.jsonl"
@@ -40,12 +40,12 @@ type report struct {
 
 func newReport(opt Options) (*report, error) {
 	if opt.Dir == "" {
-		return nil, errors.New("the folder for the report is missing")
+		return nil, errors.New("the directory for the report is missing")
 	}
 	r := &report{dir: opt.Dir, nodes: filepath.Join(opt.Dir, nodesDir)}
 	for _, dir := range []string{r.nodes, filepath.Join(opt.Dir, violationDir)} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return nil, fmt.Errorf("create the folder for the report: %w", err)
+			return nil, fmt.Errorf("create the directory for the report: %w", err)
 		}
 	}
 	var err error

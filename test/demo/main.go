@@ -24,11 +24,11 @@ type flags struct {
 	Host  string        `env:"SERVER_HOST" default:"127.0.0.1" help:"Address to listen on."`
 	Port  int           `env:"SERVER_PORT" default:"8080" help:"Port of the first node's client API. The next nodes use every other port. If a port is taken, a free one is used."`
 	Admin int           `name:"internal-port" env:"INTERNAL_PORT" default:"8081" help:"Port of the first node's admin API, likewise."`
-	Data  string        `type:"path" help:"Folder for the data. Default: a temporary folder that is removed at the end."`
+	Data  string        `type:"path" help:"Directory for the data. Default: a temporary directory that is removed at the end."`
 	Lease time.Duration `name:"lease-ttl" env:"LEASE_TTL" default:"1s" help:"LEASE_TTL of the nodes."`
 	Once  bool          `help:"Exit after the summary."`
 
-	Chat     string `type:"existingdir" help:"Serve the web chat from this folder instead of running the scenario."`
+	Chat     string `type:"existingdir" help:"Serve the web chat from this directory instead of running the scenario."`
 	ChatPort int    `default:"3000" help:"Port of the web chat. If it is taken, a free one is used."`
 }
 

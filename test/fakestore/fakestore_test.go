@@ -17,6 +17,7 @@ import (
 	"catbird/persistence"
 	"catbird/persistence/sqlite"
 	"catbird/test/fakestore"
+	"catbird/test/sqlitetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -35,7 +36,7 @@ func TestBehavesLikeSQLite(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			real, err := sqlite.Open(t.Context(), sqlite.Config{Dir: t.TempDir()})
+			real, err := sqlite.Open(t.Context(), sqlite.Config{Dir: sqlitetest.Dir(t)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -317,7 +318,7 @@ func (w *stores) keyPackage(did string) []conversation.KeyPackageRef {
 		DID: did, CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519", Data: data, Hash: hash[:], Expires: time.Now().Add(time.Hour),
 	}
 	r := &conversation.Request{ID: w.id(), Caller: did}
-	if _, err := w.real.PublishKeyPackages(w.t.Context(), persistence.Publication{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 1000}); err != nil {
+	if _, err := w.real.PublishKeyPackages(w.t.Context(), persistence.KeyPackageUpload{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 1000}); err != nil {
 		w.t.Fatal(err)
 	}
 	w.mem.AddKeyPackage(did, hash[:])

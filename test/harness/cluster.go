@@ -46,7 +46,7 @@ type Config struct {
 	// loopback interface by default, and tokens signed with [Secret]. They do not inherit
 	// settings from the environment of this process.
 	Env []string
-	// LogDir is a folder for the log of each node, NAME.log. "": no logs are kept.
+	// LogDir is a directory for the log of each node, NAME.log. "": no logs are kept.
 	LogDir string
 	// Timeout limits how long a node takes to become ready, and to stop.
 	Timeout time.Duration
@@ -64,6 +64,9 @@ type NodeConfig struct {
 	// OnHost calls a function on the host that the process starts on, see
 	// network.Host.Do. nil: the process starts on this machine.
 	OnHost func(func() error) error
+
+	options *server.Options // of a node in this process, instead of Env
+	noWait  bool            // until the node is ready
 }
 
 // Cluster is a set of nodes that share a database and a Redis. Its methods are safe for
@@ -77,14 +80,15 @@ type Cluster struct {
 	http  *http.Transport
 	store localStore
 
-	mu    sync.Mutex
-	nodes map[string]*Node
+	mu     sync.Mutex
+	nodes  map[string]*Node
+	admins map[string]*admin.Client
 }
 
 // ErrNotRunning is returned for a node that does not run.
 var ErrNotRunning = errors.New("the node is not running")
 
-// BuildServer builds catbird-server into the folder dir and returns its path.
+// BuildServer builds catbird-server into the directory dir and returns its path.
 func BuildServer(ctx context.Context, dir string) (program string, err error) {
 	program = filepath.Join(dir, "catbird-server")
 	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", program, "catbird/cmd/catbird-server")
@@ -102,7 +106,7 @@ func NewCluster(cfg Config) *Cluster {
 	if cfg.Dial == nil {
 		cfg.Dial = (&net.Dialer{}).DialContext
 	}
-	c := &Cluster{cfg: cfg, nodes: map[string]*Node{}}
+	c := &Cluster{cfg: cfg, nodes: map[string]*Node{}, admins: map[string]*admin.Client{}}
 	c.http = &http.Transport{DialContext: c.dial, MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute, DisableCompression: true}
 	if cfg.BalancerInterval > 0 {
 		c.Balancer = NewBalancer(cfg.BalancerInterval)
@@ -117,12 +121,19 @@ func (c *Cluster) Start(ctx context.Context, nc NodeConfig) (*Node, error) {
 	if _, err := c.Node(nc.Name); err == nil {
 		return nil, fmt.Errorf("node %s is already running", nc.Name)
 	}
-	nc.Env = slices.Concat(c.cfg.Env, []string{"NODE_NAME=" + nc.Name}, c.join(), nc.Env)
+	own := []string{"NODE_NAME=" + nc.Name}
+	if others := c.gossipAddresses(); len(others) > 0 {
+		own = append(own, "GOSSIP_JOIN="+strings.Join(others, ","))
+	}
+	nc.Env = slices.Concat(c.cfg.Env, own, nc.Env)
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
 	n, err := c.launch(ctx, nc)
 	if err != nil {
 		return nil, fmt.Errorf("starting node %s: %w", nc.Name, err)
+	}
+	if nc.noWait {
+		return n, nil
 	}
 	select {
 	case <-n.ready:
@@ -156,7 +167,7 @@ func (c *Cluster) launch(ctx context.Context, nc NodeConfig) (*Node, error) {
 	}
 	var err error
 	if c.cfg.Program == "" {
-		n.run, err = startLocal(ctx, n, nc.Env, &c.store)
+		n.run, err = startLocal(ctx, n, nc, &c.store)
 	} else {
 		n.run, err = startProcess(n, c.cfg.Program, nc)
 	}
@@ -166,18 +177,14 @@ func (c *Cluster) launch(ctx context.Context, nc NodeConfig) (*Node, error) {
 	return n, err
 }
 
-// join returns the setting that makes a node join the running ones.
-func (c *Cluster) join() []string {
-	var addresses []string
+// gossipAddresses returns the addresses at which a new node joins the running ones.
+func (c *Cluster) gossipAddresses() (addresses []string) {
 	for _, n := range c.Nodes() {
 		if a := n.Gossip(); a != "" {
 			addresses = append(addresses, a)
 		}
 	}
-	if len(addresses) == 0 {
-		return nil
-	}
-	return []string{"GOSSIP_JOIN=" + strings.Join(addresses, ",")}
+	return addresses
 }
 
 // Node returns a running node, or [ErrNotRunning]. A node that is stopping counts as
@@ -250,6 +257,7 @@ func (c *Cluster) Kill(name string) (*Node, error) {
 func (c *Cluster) remove(name string) {
 	c.mu.Lock()
 	delete(c.nodes, name)
+	delete(c.admins, name)
 	c.mu.Unlock()
 	if c.Balancer != nil {
 		c.Balancer.Remove(name)
@@ -301,6 +309,11 @@ func (c *Cluster) dial(ctx context.Context, network, address string) (net.Conn, 
 
 // Admin returns a client of a node's admin API.
 func (c *Cluster) Admin(name string) *admin.Client {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if known := c.admins[name]; known != nil {
+		return known
+	}
 	secret := ""
 	for _, setting := range c.cfg.Env {
 		if value, ok := strings.CutPrefix(setting, "CLUSTER_SECRET="); ok {
@@ -311,12 +324,12 @@ func (c *Cluster) Admin(name string) *admin.Client {
 	if err != nil {
 		panic(err) // nodes do not start with an invalid secret either
 	}
-	cfg.Dial = c.dial
-	admin, err := admin.NewClient(cfg, name, "https://"+name+internalSuffix)
+	cfg.Dial, cfg.KeepAlive = c.dial, 250*time.Millisecond // tests poll, and handshakes are expensive
+	c.admins[name], err = admin.NewClient(cfg, name, "https://"+name+internalSuffix)
 	if err != nil {
 		panic(err) // only for an invalid URL
 	}
-	return admin
+	return c.admins[name]
 }
 
 const adminTimeout = 20 * time.Second
@@ -328,7 +341,7 @@ func (c *Cluster) Ready(ctx context.Context, name string) bool { return isReady(
 // and use the same ring. Its error describes the last difference.
 func (c *Cluster) AwaitAgreement(ctx context.Context) error {
 	for {
-		if err := c.disagreement(ctx); err == nil || !Sleep(ctx, 25*time.Millisecond) {
+		if err := c.disagreement(ctx); err == nil || !Sleep(ctx, 100*time.Millisecond) {
 			return err
 		}
 	}
@@ -339,35 +352,37 @@ func (c *Cluster) disagreement(ctx context.Context) error {
 	for _, n := range c.Nodes() {
 		gossip[n.Name] = n.Gossip()
 	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	// The status comes first, because for its view a node connects to all others.
 	var ring uint64
 	for name := range gossip {
-		v, err := c.view(ctx, name)
+		if !c.Ready(ctx, name) {
+			return fmt.Errorf("node %s is not ready", name)
+		}
+		s, err := c.Admin(name).Node(ctx)
+		if err != nil {
+			return fmt.Errorf("node %s: %w", name, err)
+		}
+		if ring = cmp.Or(ring, s.RingVersion); s.RingVersion != ring {
+			return fmt.Errorf("node %s has another ring", name)
+		}
+	}
+	for name := range gossip {
+		v, err := c.Admin(name).Cluster(ctx)
 		if err != nil {
 			return fmt.Errorf("node %s: %w", name, err)
 		}
 		if len(v.Members) != len(gossip) {
 			return fmt.Errorf("node %s sees %d members, but %d nodes are running", name, len(v.Members), len(gossip))
 		}
-		if ring == 0 {
-			ring = v.Ring.Version
-		}
 		for _, m := range v.Members {
-			if m.GossipAddress != gossip[m.Name] || m.State != server.Ready.String() || m.RingVersion == nil || *m.RingVersion != ring {
+			if m.GossipAddress != gossip[m.Name] || m.State != server.Ready.String() || m.Partitions == 0 || m.RingVersion == nil || *m.RingVersion != ring {
 				return fmt.Errorf("node %s sees node %s in state %s, at %s, or with another ring", name, m.Name, m.State, m.GossipAddress)
 			}
 		}
 	}
 	return nil
-}
-
-// view returns how a node sees the cluster, or an error if the node is not ready.
-func (c *Cluster) view(ctx context.Context, name string) (admin.ClusterView, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	if !c.Ready(ctx, name) {
-		return admin.ClusterView{}, errors.New("not ready")
-	}
-	return c.Admin(name).Cluster(ctx)
 }
 
 // ExitError is returned for a node that exited with a code other than 0 after SIGTERM; -1

@@ -20,35 +20,34 @@ import (
 // local is a node in this process. It handles signals like a process.
 type local struct {
 	node *Node
-	app  *server.Server
 	log  *localLog
 	stop sync.Once
 }
 
-func startLocal(ctx context.Context, n *Node, env []string, store *localStore) (runner, error) {
-	cfg, err := parseEnv(env)
+func startLocal(ctx context.Context, n *Node, nc NodeConfig, store *localStore) (_ runner, err error) {
+	var o server.Options
+	if nc.options != nil {
+		o = *nc.options
+	} else if o.Config, err = parseEnv(nc.Env); err == nil && o.Config.Embedded() {
+		o.Store, err = store.open(ctx, &o.Config)
+	}
 	if err != nil {
 		return nil, err
 	}
-	levels, err := telemetry.ParseLevels(cfg.Log.Level)
+	levels, err := telemetry.ParseLevels(o.Config.Log.Level)
 	if err != nil {
 		return nil, err
 	}
 	l := &local{node: n, log: &localLog{node: n}}
 	logger := telemetry.NewLogger(l.log, levels, telemetry.FormatJSON)
-	o := server.Options{Config: cfg, Logger: logger}
-	if cfg.Embedded() {
-		if o.Store, err = store.open(ctx, &cfg); err != nil {
-			return nil, err
-		}
+	if o.Logger != nil {
+		logger = slog.New(slog.NewMultiHandler(o.Logger.Handler(), logger.Handler()))
 	}
-	if l.app, err = server.New(ctx, o); err != nil {
+	o.Logger = logger
+	if n.Server, err = server.New(ctx, o); err != nil {
 		return nil, err
 	}
-	if err := l.app.Start(ctx); err != nil {
-		return nil, err
-	}
-	return l, nil
+	return l, n.Server.Start(ctx)
 }
 
 // parseEnv returns the settings that a node reads from env.
@@ -80,14 +79,14 @@ func (l *local) signal(sig syscall.Signal) error {
 	case syscall.SIGTERM:
 		go l.stop.Do(func() {
 			code := 0
-			if l.app.Stop(context.Background()) != nil {
+			if l.node.Server.Stop(context.Background()) != nil {
 				code = 1
 			}
 			l.node.end(code)
 		})
 	case syscall.SIGKILL:
 		l.log.closed.Store(true)
-		l.app.Kill()
+		l.node.Server.Kill()
 		l.stop.Do(func() { l.node.end(-1) })
 	default:
 		return errors.ErrUnsupported

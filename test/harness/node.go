@@ -10,14 +10,20 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"catbird/server"
 )
 
 // Node is a running node of a [Cluster]. After a restart there is a new Node. Its methods
 // are safe for concurrent use.
 type Node struct {
 	Name string
+	URL  string // of the client API
+	// Server is nil if the node is a separate process.
+	Server *server.Server
 
 	run      runner
+	secret   string         // CLUSTER_SECRET
 	logFile  io.WriteCloser // nil: the log is not kept
 	ready    chan struct{}
 	done     chan struct{} // closed when the node has exited
@@ -130,7 +136,7 @@ func (n *Node) log(text []byte) {
 	}
 	switch line.Message {
 	case "node started":
-		n.clients, n.internal = line.Clients, line.Internal
+		n.URL, n.clients, n.internal = "http://"+line.Clients, line.Clients, line.Internal
 	case "gossip started":
 		n.gossip = line.Address
 	case "draining":

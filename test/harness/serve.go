@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/alecthomas/kong"
 	"go.uber.org/goleak"
@@ -46,7 +47,10 @@ func serveNode() error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	node, err := server.New(ctx, server.Options{Config: c, Logger: telemetry.NewLogger(os.Stderr, levels, c.Log.Format)})
+	node, err := server.New(ctx, server.Options{
+		Config: c, Logger: telemetry.NewLogger(os.Stderr, levels, c.Log.Format),
+		UnreadInterval: time.Second, // so that updates also happen during short faults
+	})
 	if err != nil {
 		return err
 	}

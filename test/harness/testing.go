@@ -17,6 +17,7 @@ import (
 	"catbird/server/config"
 	"catbird/server/telemetry"
 	"catbird/test/servers"
+	"catbird/test/sqlitetest"
 )
 
 // Option changes the settings of a node before it starts.
@@ -26,7 +27,7 @@ type Option func(*config.Config)
 // Nodes that get the option database share it.
 func Databases(t *testing.T, f func(t *testing.T, database Option)) {
 	t.Helper()
-	t.Run("sqlite", func(t *testing.T) { f(t, SQLite(t.TempDir())) })
+	t.Run("sqlite", func(t *testing.T) { f(t, SQLite(t)) })
 	t.Run("postgres", func(t *testing.T) { f(t, Postgres(servers.Postgres(t))) })
 }
 
@@ -41,7 +42,7 @@ func Combinations(t *testing.T, f func(t *testing.T, node Option)) {
 				continue
 			}
 			t.Run(fmt.Sprintf("postgres=%v,actors=%v", postgres, actors), func(t *testing.T) {
-				database := SQLite(t.TempDir())
+				database := SQLite(t)
 				if postgres {
 					database = Postgres(servers.Postgres(t))
 				}
@@ -54,8 +55,11 @@ func Combinations(t *testing.T, f func(t *testing.T, node Option)) {
 	}
 }
 
-// SQLite makes a node use the embedded database in dir.
-func SQLite(dir string) Option {
+// SQLite makes nodes use one new embedded database.
+func SQLite(t testing.TB) Option { return DataDir(sqlitetest.Dir(t)) }
+
+// DataDir makes a node use the embedded database in dir.
+func DataDir(dir string) Option {
 	return func(c *config.Config) { c.Database.DataDir = dir }
 }
 
@@ -67,6 +71,15 @@ func Postgres(url string) Option {
 // Actors turns actors on or off.
 func Actors(on bool) Option {
 	return func(c *config.Config) { c.Actors.Enable = config.Switch(on) }
+}
+
+// InCluster makes a node a member of a cluster that uses the Redis at redis. join are the
+// gossip addresses of other members.
+func InCluster(name, redis string, join ...string) Option {
+	return func(c *config.Config) {
+		c.Cluster.NodeName, c.Cluster.RedisURL, c.Cluster.Secret = name, config.Secret(redis), ClusterSecret
+		c.Cluster.GossipHost, c.Cluster.GossipPort, c.Cluster.GossipJoin = "127.0.0.1", 0, join
+	}
 }
 
 // Settings returns the settings of a node for tests: free ports of the loopback
@@ -85,61 +98,64 @@ func Settings(options ...Option) config.Config {
 	return c
 }
 
-// LocalNode is a node in the process of a test.
-type LocalNode struct {
-	*server.Server
-	URL    string // of the client API
-	secret string // CLUSTER_SECRET
-}
-
-// Start starts a node and waits until it is ready. The test's cleanup stops the node,
-// and fails the test if it does not stop gracefully.
-func Start(t testing.TB, options ...Option) *LocalNode {
+// Start starts a node in this process and waits until it is ready. The test's cleanup stops
+// the node, and fails the test if it does not stop gracefully.
+func Start(t testing.TB, options ...Option) *Node {
 	t.Helper()
 	return StartLogging(t, Logger(t), options...)
 }
 
 // StartLogging is [Start] for a node that logs to log.
-func StartLogging(t testing.TB, log *slog.Logger, options ...Option) *LocalNode {
+func StartLogging(t testing.TB, log *slog.Logger, options ...Option) *Node {
 	t.Helper()
 	return StartOptions(t, server.Options{Config: Settings(options...), Logger: log})
 }
 
 // StartOptions is [Start] for a node with these options.
-func StartOptions(t testing.TB, o server.Options) *LocalNode {
+func StartOptions(t testing.TB, o server.Options) *Node {
 	t.Helper()
-	n := startUnready(t, o)
-	ctx, cancel := context.WithTimeout(t.Context(), DefaultTimeout)
-	defer cancel()
-	select {
-	case <-n.Ready():
-	case <-ctx.Done():
-		t.Fatalf("the node is not ready after %v", DefaultTimeout)
-	}
-	return n
+	return NewCluster(Config{}).startForTest(t, NodeConfig{options: &o})
 }
 
 // StartUnready is [Start], but does not wait until the node is ready.
-func StartUnready(t testing.TB, options ...Option) *LocalNode {
+func StartUnready(t testing.TB, options ...Option) *Node {
 	t.Helper()
-	return startUnready(t, server.Options{Config: Settings(options...), Logger: Logger(t)})
+	o := server.Options{Config: Settings(options...), Logger: Logger(t)}
+	return NewCluster(Config{}).startForTest(t, NodeConfig{options: &o, noWait: true})
 }
 
-func startUnready(t testing.TB, o server.Options) *LocalNode {
+// StartCluster is [Start] for one node with actors for each name. It waits until they agree,
+// see [Cluster.AwaitAgreement].
+func StartCluster(t testing.TB, redis string, database Option, names ...string) []*Node {
 	t.Helper()
-	s, err := server.New(t.Context(), o)
+	c := NewCluster(Config{Env: []string{"CLUSTER_SECRET=" + ClusterSecret}})
+	for _, name := range names {
+		settings := Settings(database, Actors(true), InCluster(name, redis, c.gossipAddresses()...))
+		c.startForTest(t, NodeConfig{options: &server.Options{Config: settings, Logger: Logger(t)}})
+	}
+	defer c.http.CloseIdleConnections()
+	ctx, cancel := context.WithTimeout(t.Context(), DefaultTimeout)
+	defer cancel()
+	if err := c.AwaitAgreement(ctx); err != nil {
+		t.Fatal(err)
+	}
+	return c.Nodes()
+}
+
+func (c *Cluster) startForTest(t testing.TB, nc NodeConfig) *Node {
+	t.Helper()
+	nc.Name = nc.options.Config.Cluster.NodeName
+	n, err := c.Start(t.Context(), nc)
 	if err != nil {
-		t.Fatalf("building a node: %v", err)
+		t.Fatal(err)
 	}
-	if err := s.Start(t.Context()); err != nil {
-		t.Fatalf("starting a node: %v", err)
-	}
+	n.secret = nc.options.Config.Cluster.Secret.Reveal()
 	t.Cleanup(func() {
-		if err := s.Stop(context.Background()); err != nil {
-			t.Errorf("stopping the node: %v", err)
+		if err := n.Server.Stop(context.Background()); err != nil {
+			t.Errorf("stop node %s: %v", n.Name, err)
 		}
 	})
-	return &LocalNode{Server: s, URL: "http://" + s.Addr(), secret: o.Config.Cluster.Secret.Reveal()}
+	return n
 }
 
 // Logger writes warnings to the test's log.
@@ -167,14 +183,14 @@ func Client(t testing.TB, change func(*catbird.Config), urls ...string) *catbird
 	return c
 }
 
-// Admin returns a client of the node's admin API.
-func (n *LocalNode) Admin(t testing.TB) *admin.Client {
+// Admin returns a client of the admin API of a node from [Start] or [StartCluster].
+func (n *Node) Admin(t testing.TB) *admin.Client {
 	t.Helper()
 	cfg, err := config.AdminClient(n.secret, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := admin.NewClient(cfg, "", "https://"+n.InternalAddr())
+	c, err := admin.NewClient(cfg, "", "https://"+n.Internal())
 	if err != nil {
 		t.Fatal(err)
 	}

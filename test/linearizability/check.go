@@ -10,14 +10,14 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Verdict is the result of checking one conversation.
-type Verdict string
+// Status is the result of checking one conversation.
+type Status string
 
 // The possible verdicts.
 const (
-	OK        Verdict = "ok"
-	Violated  Verdict = "violated"
-	Undecided Verdict = "undecided" // the check timed out
+	OK        Status = "ok"
+	Violated  Status = "violated"
+	Undecided Status = "undecided" // the check timed out
 )
 
 // CheckConfig configures [Check]. The zero value is valid.
@@ -27,7 +27,7 @@ type CheckConfig struct {
 	PerConvo time.Duration
 	// Workers is the number of conversations that are checked concurrently; 0: GOMAXPROCS.
 	Workers int
-	// Dir is an existing folder for files about violations: the smallest history as text, as lines of JSON,
+	// Dir is an existing directory for files about violations: the smallest history as text, as lines of JSON,
 	// and as a drawing in HTML. "": no files.
 	Dir string
 	// AnyMemberRemoves must be true if the nodes run with REMOVE_POLICY=member.
@@ -43,7 +43,7 @@ type Report struct {
 // OK reports whether all conversations were checked and none violates a rule.
 func (r Report) OK() bool {
 	for _, one := range r.Results {
-		if one.Verdict != OK {
+		if one.Status != OK {
 			return false
 		}
 	}
@@ -52,10 +52,10 @@ func (r Report) OK() bool {
 
 // Result is the result for the operations of one conversation.
 type Result struct {
-	Convo   string
-	Verdict Verdict
-	Ops     int // the number of checked operations; failed ones are ignored
-	Took    time.Duration
+	Convo  string
+	Status Status
+	Ops    int // the number of checked operations; failed ones are ignored
+	Took   time.Duration
 }
 
 // Violation is a violated rule.
@@ -130,10 +130,10 @@ func (s subject) check(ctx context.Context, cfg CheckConfig) finding {
 	checked := len(s.ops)
 	s = s.resolve()
 	v, err := s.decide(ctx, cfg.PerConvo, cfg.AnyMemberRemoves)
-	f := finding{err: err, result: Result{Convo: s.convo.ID, Verdict: v, Ops: checked}}
+	f := finding{err: err, result: Result{Convo: s.convo.ID, Status: v, Ops: checked}}
 	f.result.Took = time.Since(begin)
 	if f.violations = s.checkPages(); len(f.violations) > 0 {
-		f.result.Verdict = Violated
+		f.result.Status = Violated
 	}
 	if v != Violated || err != nil {
 		return f
@@ -144,7 +144,7 @@ func (s subject) check(ctx context.Context, cfg CheckConfig) finding {
 }
 
 // decide searches for an order in which the model returns the same responses.
-func (s subject) decide(ctx context.Context, limit time.Duration, anyMemberRemoves bool) (Verdict, error) {
+func (s subject) decide(ctx context.Context, limit time.Duration, anyMemberRemoves bool) (Status, error) {
 	m, calls, err := s.prepare(anyMemberRemoves)
 	if err != nil {
 		return Undecided, err
@@ -152,7 +152,7 @@ func (s subject) decide(ctx context.Context, limit time.Duration, anyMemberRemov
 	return m.decide(ctx, limit, calls), nil
 }
 
-func (m *model) decide(ctx context.Context, limit time.Duration, calls []*call) Verdict {
+func (m *model) decide(ctx context.Context, limit time.Duration, calls []*call) Status {
 	stop := func() bool { return ctx.Err() != nil }
 	result := porcupine.CheckOperationsTimeout(m.porcupine(stop), operations(calls), limit)
 	switch {

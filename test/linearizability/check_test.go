@@ -262,7 +262,7 @@ func TestWrongHistories(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for place, h := range map[string]linearizability.History{"alone": of(tt.ops...), "amid others": amid(tt.ops)} {
 				r := check(t, h, linearizability.CheckConfig{PerConvo: 10 * time.Second})
-				if len(r.Violations) == 0 || r.Results[0].Verdict != linearizability.Violated || r.OK() {
+				if len(r.Violations) == 0 || r.Results[0].Status != linearizability.Violated || r.OK() {
 					t.Fatalf("%s: %v", place, r.Results)
 				}
 				if v := r.Violations[0]; len(v.Ops) > tt.smallest {
@@ -317,7 +317,7 @@ func TestUndecidedIsNotOK(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	r, err := linearizability.Check(ctx, h, linearizability.CheckConfig{})
-	if err != nil || r.OK() || r.Results[0].Verdict != linearizability.Undecided || len(r.Violations) != 0 {
+	if err != nil || r.OK() || r.Results[0].Status != linearizability.Undecided || len(r.Violations) != 0 {
 		t.Errorf("%+v, %v", r, err)
 	}
 	// Twenty commits without a response can have any order, and no order explains the read. There are too many to
@@ -328,7 +328,7 @@ func TestUndecidedIsNotOK(t *testing.T) {
 	}
 	h = of(append(ops, epoch(from(2, 3), 60), refused(conversation.NotMember, by(carol, epoch(from(4, 5), 0))), epoch(by(carol, from(6, 7)), 61))...)
 	r = check(t, h, linearizability.CheckConfig{PerConvo: 50 * time.Millisecond})
-	if r.OK() || r.Results[0].Verdict != linearizability.Undecided {
+	if r.OK() || r.Results[0].Status != linearizability.Undecided {
 		t.Errorf("%+v", r)
 	}
 }

@@ -201,7 +201,7 @@ func (r *reference) current(err error) int64 {
 const propertyLimit = 2 * time.Second
 
 // verdict checks a history like Check.
-func verdict(t *rapid.T, s subject) Verdict {
+func verdict(t *rapid.T, s subject) Status {
 	v, err := s.resolve().decide(t.Context(), propertyLimit, false)
 	if err != nil {
 		t.Fatal(err)

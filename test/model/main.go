@@ -30,7 +30,7 @@ Patterns select runs by name, such as 'claim*' or '*NOFENCE'. Default: all.
 func command(args []string) int {
 	flags := flag.NewFlagSet("model", flag.ContinueOnError)
 	flags.Usage = func() { fmt.Fprint(flags.Output(), usage); flags.PrintDefaults() }
-	dir := flags.String("dir", "docs/model", "folder of the models")
+	dir := flags.String("dir", "docs/model", "directory of the models")
 	long := flags.Bool("long", false, "also run the larger, exhaustive runs, which take minutes and up to 9 GB each")
 	trail := flags.Bool("trail", false, "print the steps that lead to each failure")
 	if err := flags.Parse(args); err != nil {

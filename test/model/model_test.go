@@ -126,7 +126,7 @@ func TestChoose(t *testing.T) {
 	if slices.Contains(short, "claim/large") || !slices.Contains(all, "claim/large") || !slices.Contains(short, "claim/small") {
 		t.Errorf("the short runs are %v, all runs are %v", short, all)
 	}
-	if got := names([]string{"reach/*", "*/NO_SILENCE"}, false); !slices.Equal(got, []string{"claim/NO_SILENCE", "reach/built", "reach/ANY_RENEWAL", "reach/AT_ONCE"}) {
+	if got := names([]string{"reach/*", "*/NO_PENDING"}, false); !slices.Equal(got, []string{"claim/NO_PENDING", "reach/built", "reach/ANY_RENEWAL", "reach/AT_ONCE"}) {
 		t.Errorf("chosen runs: %v", got)
 	}
 	if _, err := choose([]string{"nothing"}, false); err == nil {

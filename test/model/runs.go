@@ -58,7 +58,7 @@ var families = []family{
 		missed: []string{
 			"RENEW_IGNORES_END", "MARK_UNCOND", "DEADLINE_FROM_RECEIPT", "CHECK_FIRST", "CUR_SESSION", "END_FIRST",
 			"RELEASE_BEFORE_DROP", "DIRECT_IGNORES_CLAIM", "DIRECT_KEEPS_FENCE", "APPEND_NOFENCE",
-			"NO_SILENCE", "RELOAD_NOBUMP", "UNKNOWN_GOES_ON",
+			"NO_PENDING", "RELOAD_NOBUMP", "UNKNOWN_GOES_ON",
 		},
 		sizes: []string{"EMAX=1", "FMAX=2"},
 		more: []sized{
@@ -102,10 +102,10 @@ var families = []family{
 		},
 	},
 	{
-		model:  "wants",
+		model:  "release",
 		live:   true,
 		holds:  []sized{{name: "built"}},
-		missed: []string{"ASK_ONCE", "HOLDER_STAYS"},
+		missed: []string{"ASK_ONCE", "OWNER_STAYS"},
 	},
 	{
 		model:  "reach",

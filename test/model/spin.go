@@ -17,7 +17,7 @@ import (
 
 // checker runs models with spin.
 type checker struct {
-	models   string // folder
+	models   string // directory
 	compiler string
 	// trail receives the steps that lead to a failure. It may be nil.
 	trail io.Writer
@@ -36,7 +36,7 @@ type result struct {
 func (c *checker) check(ctx context.Context, r run) (result, error) {
 	dir, err := os.MkdirTemp("", "catbird-model-")
 	if err != nil {
-		return result{}, fmt.Errorf("create a folder: %w", err)
+		return result{}, fmt.Errorf("create a directory: %w", err)
 	}
 	defer os.RemoveAll(dir)
 	text, err := os.ReadFile(filepath.Join(c.models, r.model+".pml"))
@@ -77,7 +77,7 @@ func (c *checker) check(ctx context.Context, r run) (result, error) {
 	return res, nil
 }
 
-// file is the name of the model in the folder of a run.
+// file is the name of the model in the directory of a run.
 const file = "model.pml"
 
 // call runs a program in dir and returns its output, also with an error.

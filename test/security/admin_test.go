@@ -87,7 +87,7 @@ func (i *injector) put(g injectionPoint, text string) string {
 		body = strings.NewReader(said)
 	}
 	plain := onOneLine(text)
-	status, answer := i.send(verb, "https://"+i.node.InternalAddr()+target, body, http.Header{
+	status, answer := i.send(verb, "https://"+i.node.Internal()+target, body, http.Header{
 		"X-Request-Id": {plain}, "Traceparent": {plain}, "User-Agent": {plain},
 	})
 	name, _ := answer["error"].(string)

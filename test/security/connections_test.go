@@ -21,7 +21,7 @@ import (
 	"catbird/test/harness"
 )
 
-// childVariable makes the test binary run a node with the data in the folder that the variable names.
+// childVariable makes the test binary run a node with the data in the directory that the variable names.
 const childVariable = "CATBIRD_HOSTILE_DATA"
 
 // childConnections is the maximum number of connections of the child.
@@ -30,7 +30,7 @@ const childConnections = 2000
 func runChild() int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	cfg := harness.Settings(harness.SQLite(os.Getenv(childVariable)), harness.Actors(true), func(c *config.Config) {
+	cfg := harness.Settings(harness.DataDir(os.Getenv(childVariable)), harness.Actors(true), func(c *config.Config) {
 		c.Limits.MaxConnections = childConnections
 	})
 	a, err := server.New(ctx, server.Options{Config: cfg, Logger: slog.New(slog.DiscardHandler)})

@@ -71,7 +71,7 @@ func newKey(t *testing.T) atcrypto.PrivateKey {
 func startIssuers(t *testing.T, change ...harness.Option) (c *catbird.Client, sign catbird.TokenSource, url string) {
 	t.Helper()
 	i := issuers{map[string]atcrypto.PrivateKey{known: newKey(t), newcomer: newKey(t), otherHost: newKey(t)}}
-	change = append([]harness.Option{harness.SQLite(t.TempDir()), harness.Actors(true), func(c *config.Config) {
+	change = append([]harness.Option{harness.SQLite(t), harness.Actors(true), func(c *config.Config) {
 		c.Auth.DevTokens, c.Auth.JWTSecret, c.Auth.ServiceDID = false, "", service
 	}}, change...)
 	n := harness.StartOptions(t, server.Options{Config: harness.Settings(change...), Logger: harness.Logger(t), Documents: i})
@@ -159,13 +159,13 @@ func TestForgedTokensDoNotExhaustANode(t *testing.T) {
 // Connections that announce large bodies but send little of them do not use up the memory for requests.
 func TestContentLengthIsNotCharged(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true))
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)
 	const connections, inFlightBytes = 48, 512 << 20
 	promise := fmt.Sprintf("Content-Length: %d\r\nExpect: 100-continue\r\n", inFlightBytes/connections)
 	for range connections {
-		conn := dial(t, n.Addr())
+		conn := dial(t, n.Clients())
 		if _, err := io.WriteString(conn, post(t, "createConvo", promise)); err != nil {
 			t.Fatal(err)
 		}

@@ -39,7 +39,7 @@ var evil = []string{
 // injector sends requests to one node and counts them.
 type injector struct {
 	t    *testing.T
-	node *harness.LocalNode
+	node *harness.Node
 	http *http.Client
 	sent int
 	// convo is an unused conversation; "": none.
@@ -47,7 +47,7 @@ type injector struct {
 	taken int // texts that were not refused
 }
 
-func newInjector(t *testing.T, n *harness.LocalNode) *injector {
+func newInjector(t *testing.T, n *harness.Node) *injector {
 	operator := nodeCredentials(t, harness.ClusterSecret)
 	h := &http.Transport{DialTLSContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 		return operator.Handshake(ctx, dial(t, address), "", "http/1.1")

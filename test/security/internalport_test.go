@@ -48,7 +48,7 @@ func TestInternalPortRequiresACertificate(t *testing.T) {
 		"of nodes without a secret": nodeCredentials(t, "").ServerConfig().Certificates,
 	} {
 		for _, protocol := range []string{"http/1.1", transport.Protocol} {
-			c := tls.Client(dial(t, n.InternalAddr()), &tls.Config{
+			c := tls.Client(dial(t, n.Internal()), &tls.Config{
 				InsecureSkipVerify: true, Certificates: certificates, NextProtos: []string{protocol},
 			})
 			_, _ = io.WriteString(c, "PUT /flags HTTP/1.1\r\nHost: x\r\nContent-Length: 21\r\n\r\n"+`{"actorSystem":false}`) // the connection may be closed
@@ -57,7 +57,7 @@ func TestInternalPortRequiresACertificate(t *testing.T) {
 			}
 		}
 	}
-	if got := exchange(t, n.InternalAddr(), "GET /flags HTTP/1.1\r\nHost: x\r\n\r\n"); len(got) != 1 || got[0].status != http.StatusBadRequest {
+	if got := exchange(t, n.Internal(), "GET /flags HTTP/1.1\r\nHost: x\r\n\r\n"); len(got) != 1 || got[0].status != http.StatusBadRequest {
 		t.Errorf("plain HTTP: %v", got)
 	}
 	if f, err := n.Admin(t).Flags(t.Context()); err != nil || !f.ActorSystem {
@@ -69,7 +69,7 @@ func TestInternalPortRequiresACertificate(t *testing.T) {
 }
 
 // call queries an epoch like another node with this secret.
-func call(t *testing.T, n *harness.LocalNode, secret config.Secret, dial func(ctx context.Context, network, address string) (net.Conn, error)) (transport.Response, error) {
+func call(t *testing.T, n *harness.Node, secret config.Secret, dial func(ctx context.Context, network, address string) (net.Conn, error)) (transport.Response, error) {
 	t.Helper()
 	c := transport.NewClient(transport.ClientConfig{Credentials: nodeCredentials(t, secret), Logger: slog.New(slog.DiscardHandler), Dial: dial})
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), harness.DefaultTimeout)
@@ -79,7 +79,7 @@ func call(t *testing.T, n *harness.LocalNode, secret config.Secret, dial func(ct
 			t.Error(err)
 		}
 	}()
-	return c.Call(ctx, "a", n.InternalAddr(), transport.Request{Convo: "00ff", Caller: alice, MustServe: true})
+	return c.Call(ctx, "a", n.Internal(), transport.Request{Convo: "00ff", Caller: alice, MustServe: true})
 }
 
 // Nodes of another cluster are refused. A recorded connection between nodes reveals no secrets and cannot be replayed.
@@ -96,7 +96,7 @@ func TestForgedNodesAreRefused(t *testing.T) {
 	if err != nil || r.Status != transport.Refused || r.Refusal.Code != conversation.ConvoNotFound {
 		t.Fatalf("a node of this cluster: %+v, %v", r, err)
 	}
-	c := dial(t, n.InternalAddr())
+	c := dial(t, n.Internal())
 	if _, err := io.WriteString(c, tape.String()); err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestForgedNodesAreRefused(t *testing.T) {
 }
 
 // queries returns the number of refused epoch queries of other nodes.
-func queries(t *testing.T, n *harness.LocalNode) string {
+func queries(t *testing.T, n *harness.Node) string {
 	t.Helper()
 	_, _, body := harness.Get(t, n.URL+"/metrics")
 	return regexp.MustCompile(`peer_questions_total{kind="epoch",outcome="refused"} .*`).FindString(body)

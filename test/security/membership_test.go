@@ -132,7 +132,7 @@ func TestMLSGroupsAreDetected(t *testing.T) {
 		"welcome": {"welcomeMessage": base64.StdEncoding.EncodeToString([]byte("\x00\x01\x00\x03welcome"))},
 		"message": {},
 	} {
-		e := newMembership(t, harness.SQLite(t.TempDir()))
+		e := newMembership(t, harness.SQLite(t))
 		maps.Copy(create, map[string]any{
 			"groupId": "aabb01", "cipherSuite": suite, "initialMembers": []string{bob}, "currentEpoch": 1,
 		})

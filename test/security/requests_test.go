@@ -20,9 +20,9 @@ import (
 const mallory = "did:plc:mallory"
 
 // startShort starts a node with short timeouts for bodies.
-func startShort(t *testing.T) *harness.LocalNode {
+func startShort(t *testing.T) *harness.Node {
 	t.Helper()
-	return harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true),
+	return harness.Start(t, harness.SQLite(t), harness.Actors(true),
 		func(c *config.Config) { c.Limits.RequestTimeout = 2 * time.Second })
 }
 
@@ -66,7 +66,7 @@ func TestHostileBodies(t *testing.T) {
 	t.Parallel()
 	n := startShort(t)
 	// The timeouts of this node are longer than those of the test: it must not wait for data that it does not read.
-	patient := harness.Start(t, harness.SQLite(t.TempDir()), func(c *config.Config) { c.Limits.RequestTimeout = harness.DefaultTimeout })
+	patient := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Limits.RequestTimeout = harness.DefaultTimeout })
 	chunk := strings.Repeat("a", 1<<16)
 	for name, tt := range map[string]struct {
 		head   string
@@ -89,9 +89,9 @@ func TestHostileBodies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			address := n.Addr()
+			address := n.Clients()
 			if tt.status == http.StatusUnauthorized || tt.status == http.StatusOK || tt.status == http.StatusNotFound {
-				address = patient.Addr()
+				address = patient.Clients()
 			}
 			c := dial(t, address)
 			if _, err := io.WriteString(c, tt.head); err != nil {
@@ -125,7 +125,7 @@ func TestHostileBodies(t *testing.T) {
 // Headers that are too many, too large or endless.
 func TestHostileHeaders(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, harness.SQLite(t.TempDir()))
+	n := harness.Start(t, harness.SQLite(t))
 	many := func(n int) string {
 		var b strings.Builder
 		for i := range n {
@@ -160,7 +160,7 @@ func TestHostileHeaders(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := exchange(t, n.Addr(), tt.raw)
+			got := exchange(t, n.Clients(), tt.raw)
 			if len(got) == 0 && tt.status == http.StatusRequestHeaderFieldsTooLarge {
 				return // the connection was reset before the response was read
 			}
@@ -171,7 +171,7 @@ func TestHostileHeaders(t *testing.T) {
 	}
 	t.Run("never ending", func(t *testing.T) {
 		t.Parallel()
-		c := dial(t, n.Addr())
+		c := dial(t, n.Clients())
 		if taken := endless(c, "X: y\r\n"+strings.Repeat("Y: zzzzzzzz\r\n", 1000)); taken > 32<<20 {
 			t.Errorf("the node read %d bytes of headers", taken)
 		}
@@ -181,8 +181,8 @@ func TestHostileHeaders(t *testing.T) {
 // A header that arrives byte by byte does not keep its connection open.
 func TestSlowHeader(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, harness.SQLite(t.TempDir()))
-	c := dial(t, n.Addr())
+	n := harness.Start(t, harness.SQLite(t))
+	c := dial(t, n.Clients())
 	if _, err := io.WriteString(c, "GET /health/live HTTP/1.1\r\nHost: x\r\nX-Slow: "); err != nil {
 		t.Fatal(err)
 	}
@@ -236,7 +236,7 @@ func TestSmuggledRequests(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := exchange(t, n.Addr(), tt.raw)
+			got := exchange(t, n.Clients(), tt.raw)
 			if len(got) == 0 || got[0].status != tt.status {
 				t.Fatalf("got %v, want status %d first", got, tt.status)
 			}
@@ -248,7 +248,7 @@ func TestSmuggledRequests(t *testing.T) {
 		})
 	}
 	// Two normal requests on one connection are both served.
-	got := exchange(t, n.Addr(), hidden+hidden)
+	got := exchange(t, n.Clients(), hidden+hidden)
 	if len(got) != 2 || got[0].status != 200 || got[1].status != 200 {
 		t.Errorf("two normal requests get %v", got)
 	}

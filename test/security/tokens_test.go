@@ -28,7 +28,7 @@ func TestTokensForOtherServicesAreRefused(t *testing.T) {
 		"tokens may be reused": func(c *config.Config) { c.Auth.EnforceJTI = false },
 	} {
 		t.Run(name, func(t *testing.T) {
-			i := newInjector(t, harness.Start(t, harness.SQLite(t.TempDir()), change, func(c *config.Config) { c.Auth.ServiceDID = us }))
+			i := newInjector(t, harness.Start(t, harness.SQLite(t), change, func(c *config.Config) { c.Auth.ServiceDID = us }))
 			call := func(claims jwt.MapClaims) int {
 				all := jwt.MapClaims{"iss": alice, "aud": us, "lxm": publish, "jti": rand.Text(), "exp": time.Now().Add(time.Minute).Unix()}
 				maps.Copy(all, claims)

@@ -58,7 +58,7 @@ var sharedPostgres = sync.OnceValues(StartPostgres)
 
 // admin runs a statement on a new connection.
 func admin(base, sql string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, base)
 	if err != nil {

@@ -33,12 +33,12 @@ type Server struct {
 	stdin *os.File  // the shell stops the server when this closes
 }
 
-// patience limits how long a server takes to start.
-const patience = 60 * time.Second
+// startTimeout limits how long a server takes to start.
+const startTimeout = 60 * time.Second
 
-// keeper is a shell script that runs a server until standard input closes. Then it removes the directory,
+// watchdog is a shell script that runs a server until standard input closes. Then it removes the directory,
 // unless it has read "keep".
-const keeper = `
+const watchdog = `
 "$@" </dev/null >>"$DIR/log" 2>&1 &
 pid=$!
 echo $pid >"$DIR/pid"
@@ -128,7 +128,7 @@ func (s *Server) Start() error {
 	}
 	defer stdin.Close()
 	_ = os.Remove(filepath.Join(s.dir, "pid"))
-	c := exec.Command("/bin/sh", append([]string{"-c", keeper, "keeper"}, s.program...)...)
+	c := exec.Command("/bin/sh", append([]string{"-c", watchdog, "watchdog"}, s.program...)...)
 	s.account.apply(c)
 	c.Dir = s.dir
 	if c.Env == nil {
@@ -158,7 +158,7 @@ func tail(s string, n int) string {
 
 // await waits until the server responds.
 func (s *Server) await() error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	for {
 		err := s.ready(ctx, s.url)

@@ -61,7 +61,7 @@ func (e entry) write(t *tar.Writer, at time.Time) error {
 	return err
 }
 
-// writeSums writes the SHA-256 checksums of files in the format of sha256sum, without their folders.
+// writeSums writes the SHA-256 checksums of files in the format of sha256sum, without their directories.
 func writeSums(target string, files []string) error {
 	var lines []string
 	for _, name := range files {

@@ -41,11 +41,11 @@ func archiveName(version, platform string) string {
 	return "catbird_" + version + "_" + strings.ReplaceAll(platform, "/", "_")
 }
 
-// archiveEntries returns the entries of an archive: the programs and the documents, in one folder.
-func archiveEntries(folder, root, version string, binaries []string) ([]entry, error) {
+// archiveEntries returns the entries of an archive: the programs and the documents, in one directory.
+func archiveEntries(directory, root, version string, binaries []string) ([]entry, error) {
 	var all []entry
 	for _, b := range binaries {
-		all = append(all, entry{name: folder + "/" + filepath.Base(b), file: b, mode: 0o755})
+		all = append(all, entry{name: directory + "/" + filepath.Base(b), file: b, mode: 0o755})
 	}
 	files, err := documents(root)
 	if err != nil {
@@ -56,7 +56,7 @@ func archiveEntries(folder, root, version string, binaries []string) ([]entry, e
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, entry{name: folder + "/" + name, data: data, mode: 0o644})
+		all = append(all, entry{name: directory + "/" + name, data: data, mode: 0o644})
 	}
 	return all, nil
 }

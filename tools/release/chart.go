@@ -10,20 +10,20 @@ import (
 	"time"
 )
 
-// packChart packages the chart in folder like `helm package --version --app-version`. Unlike
+// packChart packages the chart in directory like `helm package --version --app-version`. Unlike
 // Helm, it always creates the same file from the same chart.
-func packChart(target, folder, version string, at time.Time) error {
-	ignored, err := ignoreRules(filepath.Join(folder, ".helmignore"))
+func packChart(target, directory, version string, at time.Time) error {
+	ignored, err := ignoreRules(filepath.Join(directory, ".helmignore"))
 	if err != nil {
 		return err
 	}
-	files, err := filesIn(folder, ignored)
+	files, err := filesIn(directory, ignored)
 	if err != nil {
 		return fmt.Errorf("listing the chart: %w", err)
 	}
 	var entries []entry
 	for _, name := range files {
-		data, err := readStamped(filepath.Join(folder, filepath.FromSlash(name)), name, version)
+		data, err := readStamped(filepath.Join(directory, filepath.FromSlash(name)), name, version)
 		if err != nil {
 			return err
 		}
@@ -68,10 +68,10 @@ func ignoreRules(file string) (ignore, error) {
 	return rules, nil
 }
 
-func (r ignore) match(name string, folder bool) bool {
+func (r ignore) match(name string, directory bool) bool {
 	return slices.ContainsFunc(r, func(rule string) bool {
 		pattern, onlyFolders := strings.CutSuffix(rule, "/")
 		ok, err := path.Match(pattern, name)
-		return err == nil && ok && (folder || !onlyFolders)
+		return err == nil && ok && (directory || !onlyFolders)
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// documentFolders contains the files and folders that are published with the programs, for
+// documentFolders contains the files and directories that are published with the programs, for
 // operators without a checkout.
 var documentFolders = []string{
 	"LICENSE", "README.md", changelogFile, "CONTRIBUTING.md", "docker-compose.yml", chartFolder, "deploy", "docs", "k8s",
@@ -24,27 +24,27 @@ func documents(root string) ([]string, error) {
 		return nil, err
 	}
 	var all []string
-	for _, folder := range documentFolders {
-		files, err := filesIn(filepath.Join(root, filepath.FromSlash(folder)), ignored)
+	for _, directory := range documentFolders {
+		files, err := filesIn(filepath.Join(root, filepath.FromSlash(directory)), ignored)
 		if err != nil {
 			return nil, fmt.Errorf("listing documents: %w", err)
 		}
 		for _, file := range files {
-			all = append(all, strings.TrimSuffix(folder+"/"+file, "/."))
+			all = append(all, strings.TrimSuffix(directory+"/"+file, "/."))
 		}
 	}
 	return all, nil
 }
 
-// filesIn returns the paths of the files in a folder, sorted and with slashes, without ignored
-// files. If folder is a file, it returns ".".
-func filesIn(folder string, ignored ignore) ([]string, error) {
+// filesIn returns the paths of the files in a directory, sorted and with slashes, without ignored
+// files. If directory is a file, it returns ".".
+func filesIn(directory string, ignored ignore) ([]string, error) {
 	var files []string
-	err := filepath.WalkDir(folder, func(p string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(directory, func(p string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case p != folder && ignored.match(d.Name(), d.IsDir()):
+		case p != directory && ignored.match(d.Name(), d.IsDir()):
 			if d.IsDir() {
 				return filepath.SkipDir
 			}
@@ -52,7 +52,7 @@ func filesIn(folder string, ignored ignore) ([]string, error) {
 		case d.IsDir():
 			return nil
 		}
-		rel, err := filepath.Rel(folder, p)
+		rel, err := filepath.Rel(directory, p)
 		files = append(files, filepath.ToSlash(rel))
 		return err
 	})

@@ -19,8 +19,8 @@ import (
 )
 
 type cli struct {
-	Root  string   `name:"root" default:"." type:"existingdir" help:"Root folder of the module."`
-	Out   string   `name:"out" default:"dist" help:"Output folder. Existing files are overwritten."`
+	Root  string   `name:"root" default:"." type:"existingdir" help:"Root directory of the module."`
+	Out   string   `name:"out" default:"dist" help:"Output directory. Existing files are overwritten."`
 	Epoch int64    `name:"epoch" env:"SOURCE_DATE_EPOCH" required:"" help:"Modification time of all files, in seconds since 1970. Usually the time of the commit."`
 	On    []string `name:"on" default:"linux/amd64,linux/arm64,darwin/amd64,darwin/arm64" help:"Platforms."`
 }
@@ -54,7 +54,7 @@ func (c *cli) release(ctx context.Context) error {
 		return err
 	}
 	if err := os.MkdirAll(c.Out, 0o755); err != nil {
-		return fmt.Errorf("creating the output folder: %w", err)
+		return fmt.Errorf("creating the output directory: %w", err)
 	}
 	at := time.Unix(c.Epoch, 0).UTC()
 	var made []string
@@ -83,7 +83,7 @@ func (c *cli) release(ctx context.Context) error {
 func (c *cli) buildPlatform(ctx context.Context, version, platform string, at time.Time) ([]string, error) {
 	work, err := os.MkdirTemp("", "catbird-release-")
 	if err != nil {
-		return nil, fmt.Errorf("creating a temporary folder: %w", err)
+		return nil, fmt.Errorf("creating a temporary directory: %w", err)
 	}
 	defer os.RemoveAll(work)
 	binaries, err := build(ctx, c.Root, work, platform, version)

@@ -97,7 +97,7 @@ func releaseTo(t *testing.T, root string) (out string) {
 	return out
 }
 
-// all returns the files of a folder.
+// all returns the files of a directory.
 func all(t *testing.T, dir string) map[string][]byte {
 	t.Helper()
 	files := map[string][]byte{}
@@ -113,7 +113,7 @@ func all(t *testing.T, dir string) map[string][]byte {
 	return files
 }
 
-// Builds of the same source in different folders result in the same files.
+// Builds of the same source in different directories result in the same files.
 func TestReleaseIsReproducible(t *testing.T) {
 	one, other := all(t, releaseTo(t, smallModule(t))), all(t, releaseTo(t, smallModule(t)))
 	if len(one) != 4 { // an archive, its SBOM, the chart, the checksums
@@ -166,24 +166,24 @@ func contents(t *testing.T, file string) (names []string, data map[string][]byte
 func TestArchiveContents(t *testing.T) {
 	root := smallModule(t)
 	out, version := releaseTo(t, root), versionIn(t, root)
-	folder := archiveName(version, runtime.GOOS+"/"+runtime.GOARCH)
-	_, data := contents(t, filepath.Join(out, folder+".tar.gz"))
+	directory := archiveName(version, runtime.GOOS+"/"+runtime.GOARCH)
+	_, data := contents(t, filepath.Join(out, directory+".tar.gz"))
 	for _, name := range append(slices.Clone(programs), published(t)...) {
-		if len(data[folder+"/"+name]) == 0 {
+		if len(data[directory+"/"+name]) == 0 {
 			t.Errorf("the archive does not contain %s", name)
 		}
 	}
-	if !bytes.Contains(data[folder+"/catbirdctl"], []byte(version)) {
+	if !bytes.Contains(data[directory+"/catbirdctl"], []byte(version)) {
 		t.Error("the programs do not contain their version")
 	}
-	if text := data[folder+"/k8s/base/statefulset-catbird.yaml"]; !bytes.Contains(text, []byte("image: catbird:"+version+"\n")) {
+	if text := data[directory+"/k8s/base/statefulset-catbird.yaml"]; !bytes.Contains(text, []byte("image: catbird:"+version+"\n")) {
 		t.Error("the manifests use an image of another version")
 	}
-	if text := data[folder+"/docker-compose.yml"]; !bytes.Contains(text, []byte("image: ${IMAGE:-catbird}:${VERSION:-"+version+"}\n")) {
+	if text := data[directory+"/docker-compose.yml"]; !bytes.Contains(text, []byte("image: ${IMAGE:-catbird}:${VERSION:-"+version+"}\n")) {
 		t.Error("docker-compose.yml uses an image of another version")
 	}
 	var list bom
-	text, err := os.ReadFile(filepath.Join(out, folder+".cdx.json"))
+	text, err := os.ReadFile(filepath.Join(out, directory+".cdx.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +191,7 @@ func TestArchiveContents(t *testing.T) {
 		t.Errorf("SBOM: %v, %+v", err, list)
 	}
 	for _, c := range list.Components {
-		if sum := sha256.Sum256(data[folder+"/"+c.Name]); c.Type == "application" && c.Hashes[0].Content != fmt.Sprintf("%x", sum) {
+		if sum := sha256.Sum256(data[directory+"/"+c.Name]); c.Type == "application" && c.Hashes[0].Content != fmt.Sprintf("%x", sum) {
 			t.Errorf("the SBOM has a wrong checksum of %s", c.Name)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"gopkg.in/yaml.v3"
 )
@@ -138,7 +139,7 @@ func checkDocuments(root, own string) error {
 		if err != nil {
 			return fmt.Errorf("checking the versions in documents: %w", err)
 		}
-		if name == changelogFile { // it mentions all versions
+		if name == changelogFile || !utf8.Valid(text) { // the changelog mentions all versions; images mention none
 			continue
 		}
 		for _, m := range mention.FindAllSubmatchIndex(text, -1) {

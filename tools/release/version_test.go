@@ -179,12 +179,12 @@ func TestVersionWithoutGit(t *testing.T) {
 	newRepository(t, "1.2.3", someUnreleased).expect("1.2.4-next")
 	newRepository(t, "1.3.0", someUnreleased).expect("1.3.0-next")
 
-	// The .git file of a copied worktree refers to a folder that does not exist.
+	// The .git file of a copied worktree refers to a directory that does not exist.
 	h := newRepository(t, "1.3.0", someUnreleased)
 	h.write(".git", "gitdir: /nowhere/worktrees/a\n")
 	h.expect("1.3.0-next")
 
-	// The source is in a folder of another repository.
+	// The source is in a directory of another repository.
 	outer := newRepository(t, "1.2.3", allReleased)
 	outer.commit()
 	outer.git("tag", "v1.2.3")
@@ -232,7 +232,7 @@ func TestDocumentsWithAnotherVersion(t *testing.T) {
 
 func TestVersionErrors(t *testing.T) {
 	if _, err := versionOf(t.Context(), t.TempDir()); err == nil {
-		t.Error("an empty folder has a version")
+		t.Error("an empty directory has a version")
 	}
 	h := newRepository(t, "1.2.3", allReleased)
 	h.commit()

@@ -13,7 +13,7 @@ import (
 	"helm.sh/helm/v4/pkg/engine"
 )
 
-// Dir is the folder of the chart, from the root of this module.
+// Dir is the directory of the chart, from the root of this module.
 const Dir = "../catbird"
 
 // Values are the values that a user sets.

@@ -29,10 +29,10 @@ type rule struct{ kind, value string }
 // +listType=map; := is the same as =.
 var marker = regexp.MustCompile(`(?m)^\s*\+(?:kubebuilder:validation:)?([\w:]+?)(?::?=(.*))?$`)
 
-// Read parses the packages in folders, which are keyed by import path.
-func Read(folders map[string]string) (*Rules, error) {
+// Read parses the packages in directories, which are keyed by import path.
+func Read(directories map[string]string) (*Rules, error) {
 	d := &Rules{types: map[string]typeRules{}}
-	for pkg, dir := range folders {
+	for pkg, dir := range directories {
 		entries, err := fs.Glob(os.DirFS(dir), "*.go")
 		if err != nil {
 			return nil, err

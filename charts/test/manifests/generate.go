@@ -17,7 +17,7 @@ import (
 // Header is the first line of every generated file.
 const Header = "# Generated from charts/catbird by `make chart`: change the values, not this file.\n"
 
-// Layer is a folder of manifests and its file of values, both relative to the folder of all
+// Layer is a directory of manifests and its file of values, both relative to the directory of all
 // manifests.
 type Layer struct{ Dir, Values string }
 

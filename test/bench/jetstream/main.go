@@ -37,7 +37,7 @@ func run(args []string) error {
 	flags := flag.NewFlagSet("jetstream "+args[0], flag.ExitOnError)
 	switch args[0] {
 	case "serve":
-		dir := flags.String("dir", "", "folder for the streams")
+		dir := flags.String("dir", "", "directory for the streams")
 		_ = flags.Parse(args[1:]) // ExitOnError
 		return serve(ctx, *dir)
 	case "load":

@@ -21,18 +21,18 @@ const (
 	readTimeout = 5 * time.Second
 )
 
-// tasks is what follow has to do. The lock of the hub guards it.
+// tasks is the pending work of the follow goroutine. The lock of the hub guards it.
 type tasks struct {
-	subscribing []subscribing
+	subscribing []pendingSubscription
 	joined      []joined
-	behind      []*convo        // whose due is set
+	behind      []*convo        // with a scheduled check
 	unused      []string        // conversations that may have no subscribers any more
 	left        []string        // accounts that may have no subscriptions any more
 	convos      map[string]bool // to compare with the database
 	compareAll  bool
 }
 
-type subscribing struct {
+type pendingSubscription struct {
 	s          *Subscription
 	registered chan error // has a buffer of 1
 }
@@ -146,7 +146,7 @@ func (h *Hub) join(ctx context.Context, channels []string) error {
 }
 
 // register completes new subscriptions.
-func (h *Hub) register(ctx context.Context, all []subscribing) {
+func (h *Hub) register(ctx context.Context, all []pendingSubscription) {
 	for batch := range slices.Chunk(all, readBatch) {
 		dids, channels := make([]string, len(batch)), make([]string, len(batch))
 		for i, one := range batch {
@@ -154,7 +154,7 @@ func (h *Hub) register(ctx context.Context, all []subscribing) {
 		}
 		err := h.join(ctx, channels)
 		if err == nil {
-			err = h.read(ctx, reading{dids: dids})
+			err = h.read(ctx, reconciliation{dids: dids})
 		}
 		h.mu.Lock()
 		for _, one := range batch {
@@ -168,7 +168,7 @@ func (h *Hub) register(ctx context.Context, all []subscribing) {
 // addJoined adds the subscriptions of accounts to the conversations that they have joined.
 func (h *Hub) addJoined(ctx context.Context, all []joined) {
 	for batch := range slices.Chunk(all, readBatch) {
-		r := reading{convos: []string{}, added: map[joined]bool{}}
+		r := reconciliation{convos: []string{}, added: map[joined]bool{}}
 		for _, j := range batch {
 			r.dids, r.convos = append(r.dids, j.did), append(r.convos, j.convo)
 			r.added[j] = true
@@ -192,7 +192,7 @@ func (h *Hub) compareConvos(ctx context.Context, convos []string, final bool) {
 		}
 		h.mu.Unlock()
 		if len(dids) > 0 {
-			h.compareLater(h.read(ctx, reading{dids: slices.Collect(maps.Keys(dids)), convos: batch, final: final}))
+			h.compareLater(h.read(ctx, reconciliation{dids: slices.Collect(maps.Keys(dids)), convos: batch, final: final}))
 		}
 	}
 }
@@ -204,14 +204,14 @@ func (h *Hub) compareAccounts(ctx context.Context) {
 	h.mu.Unlock()
 	h.metrics.comparisons.Inc()
 	for batch := range slices.Chunk(dids, readBatch) {
-		if err := h.read(ctx, reading{dids: batch}); err != nil {
+		if err := h.read(ctx, reconciliation{dids: batch}); err != nil {
 			h.compareLater(err)
 			return
 		}
 	}
 }
 
-// compareLater repeats a comparison that has failed, as one of all subscriptions.
+// compareLater schedules a full comparison after one has failed.
 func (h *Hub) compareLater(err error) {
 	if err != nil {
 		h.log.Warn("subscriptions not compared with the database", "error", err)
@@ -219,8 +219,8 @@ func (h *Hub) compareLater(err error) {
 	}
 }
 
-// reading is one comparison of subscriptions with the database.
-type reading struct {
+// reconciliation is one comparison of subscriptions with the database.
+type reconciliation struct {
 	dids   []string
 	convos []string // nil: all
 	final  bool     // notifications that have not arrived by now are lost
@@ -229,7 +229,7 @@ type reading struct {
 
 // read reads memberships and corrects the subscriptions. Before it adds a subscription to a
 // conversation that nobody here was subscribed to, it joins the channel and reads again.
-func (h *Hub) read(ctx context.Context, r reading) error {
+func (h *Hub) read(ctx context.Context, r reconciliation) error {
 	var created []string
 	for {
 		limited, cancel := context.WithTimeout(ctx, readTimeout)
@@ -263,7 +263,7 @@ func (h *Hub) read(ctx context.Context, r reading) error {
 }
 
 // apply corrects subscriptions after memberships were read.
-func (h *Hub) apply(r reading, found []persistence.Membership) {
+func (h *Hub) apply(r reconciliation, found []persistence.Membership) {
 	convos := map[string]bool{}
 	for _, id := range r.convos {
 		convos[id] = true
@@ -291,7 +291,7 @@ func (h *Hub) apply(r reading, found []persistence.Membership) {
 }
 
 // removeFormer handles a subscriber who is not a member any more. m may be nil.
-func (h *Hub) removeFormer(r reading, c *convo, s *Subscription, m *persistence.Membership) {
+func (h *Hub) removeFormer(r reconciliation, c *convo, s *Subscription, m *persistence.Membership) {
 	if !r.final { // the notification with the removing commit may be on its way
 		c.missesMember = true
 		h.expect(c, 0, 0)
@@ -320,7 +320,7 @@ func (h *Hub) announce(c *convo, e Event) {
 
 // add adds the subscriptions of an account to a conversation, and announces what was stored
 // before.
-func (h *Hub) add(r reading, m *persistence.Membership) {
+func (h *Hub) add(r reconciliation, m *persistence.Membership) {
 	c := h.convos[m.Convo]
 	kind := Convo
 	if r.added[joined{m.DID, m.Convo, Welcome}] {
@@ -367,7 +367,7 @@ func (h *Hub) add(r reading, m *persistence.Membership) {
 }
 
 // catchUp compares what the subscribers of a conversation have received with what was read.
-func (h *Hub) catchUp(r reading, m *persistence.Membership) {
+func (h *Hub) catchUp(r reconciliation, m *persistence.Membership) {
 	c := h.convos[m.Convo]
 	switch {
 	case c.rev < 0: // nobody was subscribed before

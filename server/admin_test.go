@@ -16,7 +16,7 @@ import (
 	"catbird/test/servers"
 )
 
-func view(t *testing.T, n *harness.LocalNode) admin.ClusterView {
+func view(t *testing.T, n *harness.Node) admin.ClusterView {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.DefaultTimeout)
 	defer cancel()
@@ -27,7 +27,7 @@ func view(t *testing.T, n *harness.LocalNode) admin.ClusterView {
 	return v
 }
 
-func owner(t *testing.T, n *harness.LocalNode, convo string) admin.Ownership {
+func owner(t *testing.T, n *harness.Node, convo string) admin.Ownership {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.DefaultTimeout)
 	defer cancel()
@@ -39,7 +39,7 @@ func owner(t *testing.T, n *harness.LocalNode, convo string) admin.Ownership {
 }
 
 // checksOf returns the checks in /health.
-func checksOf(t *testing.T, n *harness.LocalNode) (status int, redis, clusterText string) {
+func checksOf(t *testing.T, n *harness.Node) (status int, redis, clusterText string) {
 	t.Helper()
 	status, _, body := harness.Get(t, n.URL+"/health")
 	var h struct {
@@ -69,7 +69,7 @@ func TestClusterInAdminAPI(t *testing.T) {
 			}
 			partitions, actors := 0, 0
 			for j, m := range v.Members {
-				if m.Name != string("abc"[j]) || m.Address != nodes[j].InternalAddr() || !m.ActorsEnabled || m.RolloutPercent != 100 || m.Version == "" {
+				if m.Name != string("abc"[j]) || m.Address != nodes[j].Internal() || !m.ActorsEnabled || m.RolloutPercent != 100 || m.Version == "" {
 					t.Errorf("%s sees %+v", v.Node, m)
 				}
 				if m.Checks == nil || *m.Checks != (admin.Checks{Database: "healthy", Redis: "healthy", Cluster: "3 members"}) {
@@ -111,7 +111,7 @@ func TestClusterInAdminAPI(t *testing.T) {
 
 	t.Run("strangers", func(t *testing.T) {
 		for _, path := range []string{"/node", "/cluster", "/cluster/owner?convoId=" + groups[0].ID} {
-			if status, _, body := harness.Get(t, "http://"+nodes[0].InternalAddr()+path); status != http.StatusBadRequest {
+			if status, _, body := harness.Get(t, "http://"+nodes[0].Internal()+path); status != http.StatusBadRequest {
 				t.Errorf("%s returns data without a certificate: %d %s", path, status, body)
 			}
 		}
@@ -140,7 +140,7 @@ func TestClusterInAdminAPI(t *testing.T) {
 	})
 
 	t.Run("a node that is gone", func(t *testing.T) {
-		if err := nodes[2].Stop(context.WithoutCancel(t.Context())); err != nil {
+		if err := nodes[2].Server.Stop(context.WithoutCancel(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 		harness.Await(t, "a to see two members", func() bool {
@@ -196,7 +196,7 @@ func TestClusterOfOneInAdminAPI(t *testing.T) {
 			t.Fatalf("the cluster of one: %+v", v)
 		}
 		m := v.Members[0]
-		if m.Name != "solo" || m.State != "ready" || m.Address != n.InternalAddr() || m.Partitions != v.Ring.Partitions || *m.ActiveActors != 1 || *m.RingVersion != v.Ring.Version {
+		if m.Name != "solo" || m.State != "ready" || m.Address != n.Internal() || m.Partitions != v.Ring.Partitions || *m.ActiveActors != 1 || *m.RingVersion != v.Ring.Version {
 			t.Errorf("the only member: %+v", m)
 		}
 		o := owner(t, n, g.ID)

@@ -58,11 +58,11 @@ func TestNightlyCheckUpdatesMetrics(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := harness.Start(t, harness.SQLite(t.TempDir()), harness.Actors(true), func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret })
+			n := harness.Start(t, harness.SQLite(t), harness.Actors(true), func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret })
 			harness.NewGroup(t, harness.Client(t, nil, n.URL), 2)
 			t.Setenv("CLUSTER_SECRET", harness.ClusterSecret)
 			t.Setenv("DATABASE_URL", "postgresql://nobody@127.0.0.1:1/nowhere")
-			host, port, err := net.SplitHostPort(n.InternalAddr())
+			host, port, err := net.SplitHostPort(n.Internal())
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -49,7 +49,7 @@ proctype Wants0() {
 }
 proctype Wants1() {
   do
-#ifdef M_HOLDER_STAYS
+#ifdef M_OWNER_STAYS
   :: d_step { request1 -> request1=0 }; d_step { if :: claim==2 -> claim=0 :: else fi }
 #else
   :: d_step { request1 -> request1=0; direct1=1 }; d_step { if :: claim==2 -> claim=0 :: else fi }
