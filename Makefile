@@ -10,10 +10,12 @@ TOOLS   := .tools
 
 # Starts PostgreSQL and Redis for the tests, unless TEST_DATABASE_URL and TEST_REDIS_URL are set.
 SERVERS  = go run $(GOTESTFLAGS) ./test/withservers --
-TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 15m
-# Everything in make test uses these flags, so that each package is compiled once, and without debug
-# information. SQLite is C code translated to Go: the pointer checks of -race only slow it down.
-GOTESTFLAGS := -race -gcflags=all=-dwarf=false "-gcflags=modernc.org/...=-dwarf=false -d=checkptr=0"
+TEST    := env GORACE=atexit_sleep_ms=0 go test -p 3 -vet=off -timeout 15m
+# Everything in make test uses these flags, so that each package is compiled once. Leaving out debug
+# information and inlining halves the compile time. SQLite is C code translated to Go, whose memory the
+# race detector cannot check. Turning it off in a package that uses generics causes false reports.
+GOTESTFLAGS := -race "-gcflags=all=-dwarf=false -l" -gcflags=std=-dwarf=false \
+	"-gcflags=modernc.org/...=-dwarf=false -l -d=checkptr=0" "-gcflags=modernc.org/sqlite/lib=-dwarf=false -l -race=false"
 # The benchmarks need large libraries that nothing else does.
 PACKAGES     = $$(go list ./... | grep -v /test/bench)
 
@@ -30,10 +32,19 @@ build: ## Build catbird-server and catbirdctl into bin/
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
 
 # With -short, tests leave out repetitions and rare combinations of faults.
-test: ## Vet and test the code, with the race detector, on SQLite, PostgreSQL and Redis
-	$(SERVERS) sh -ec '$(MAKE) --no-print-directory vet; $(TEST) $(GOTESTFLAGS) -short $(PACKAGES)'
-	@$(MAKE) --no-print-directory test-client
-test-long: lint test-chart test-client-long test-lexicons ## Also run what make test leaves out: staticcheck, the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
+test: export GOGC = 400
+test: cc ## Vet and test the code, with the race detector, on SQLite, PostgreSQL and Redis
+	$(SERVERS) sh -ec '$(MAKE) -sj2 vet client; $(MAKE) -sj2 -o client test-go test-client'
+
+.PHONY: test-go cc
+test-go:
+	$(TEST) $(GOTESTFLAGS) -short $(PACKAGES)
+
+# The race detector needs a C compiler. Built without one, withservers installs it.
+cc:
+	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
+
+test-long: cc lint test-chart test-client-long test-lexicons ## Also run what make test leaves out: staticcheck, the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
