@@ -112,3 +112,17 @@ func TestSetAllStopsAtTheFirstFailure(t *testing.T) {
 		t.Errorf("set on %v", set)
 	}
 }
+
+// The address of --node may lead to another node with each connection.
+func TestClientOfReachesOnlyTheMember(t *testing.T) {
+	n := harness.Start(t, harness.SQLite(t))
+	for _, name := range []string{n.Name, "another"} {
+		c, err := clientOf(admin.Member{Name: name}, admin.ClusterView{Node: name}, n.Admin(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Flags(t.Context()); (err == nil) != (name == n.Name) {
+			t.Errorf("a request for node %s at the address of %s: %v", name, n.Name, err)
+		}
+	}
+}
