@@ -10,7 +10,7 @@ TOOLS   := .tools
 
 # Starts PostgreSQL and Redis for the tests, unless TEST_DATABASE_URL and TEST_REDIS_URL are set.
 SERVERS  = go run $(GOTESTFLAGS) ./test/withservers --
-TEST    := env GORACE=atexit_sleep_ms=0 go test -p 3 -vet=off -timeout 15m
+TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 15m
 # Everything in make test uses these flags, so that each package is compiled once. Leaving out debug
 # information and inlining halves the compile time. SQLite is C code translated to Go, whose memory the
 # race detector cannot check. Turning it off in a package that uses generics causes false reports.
