@@ -13,7 +13,7 @@ SERVERS  = go run $(GOTESTFLAGS) ./test/withservers --
 TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 15m
 # Everything in make test uses these flags, so that each package is compiled once. Leaving out debug
 # information and inlining halves the compile time. SQLite is C code translated to Go, whose memory the
-# race detector cannot check. Turning it off in a package that uses generics causes false reports.
+# race detector cannot check. Turning the detector off in a package that uses generics causes false reports.
 GOTESTFLAGS := -race "-gcflags=all=-dwarf=false -l" -gcflags=std=-dwarf=false \
 	"-gcflags=modernc.org/...=-dwarf=false -l -d=checkptr=0" "-gcflags=modernc.org/sqlite/lib=-dwarf=false -l -race=false"
 # The benchmarks need large libraries that nothing else does.

@@ -220,7 +220,7 @@ func TestRepeatedlyLostResponsesAreUnknown(t *testing.T) {
 
 // If the session is no longer trusted, the actor does not retry: that would only make
 // the client wait longer, while another node may be able to reach the database.
-func TestLostResponseAfterTheSessionHasUntrusted(t *testing.T) {
+func TestLostResponseUnderAnUntrustedSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		h.do(sends(1, 0)[0])

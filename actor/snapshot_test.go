@@ -137,10 +137,10 @@ func TestMemoryDoesNotAnswerUnderAnUntrustedSession(t *testing.T) {
 	}
 	h.sessions.p.Load().untrusted.Store(true)
 	if e := h.epoch(); e != -1 {
-		t.Errorf("epoch %d from a untrusted session", e)
+		t.Errorf("epoch %d from an untrusted session", e)
 	}
 	if page, _ := h.reg.List(1, ""); len(page) != 1 || page[0].Trusted {
-		t.Errorf("listed as %+v under a untrusted session", page)
+		t.Errorf("listed as %+v under an untrusted session", page)
 	}
 	h.sessions.p.Load().untrusted.Store(false) // renewed late, before another node ended it
 	if e := h.epoch(); e != 1 {

@@ -328,7 +328,7 @@ func (c *Cluster) Owner(convo string) (owner persistence.Owner, self, ok bool) {
 	return persistence.Owner{Node: name, Address: m.InternalAddress}, false, true
 }
 
-// Leaving implements [dispatch.Cluster].
+// Draining implements [dispatch.Cluster].
 func (c *Cluster) Draining() bool { return c.draining.Load() }
 
 // Invalidate implements [dispatch.Cluster].

@@ -2150,7 +2150,7 @@ components:
         - Draining: The node is shutting down.
         - MailboxFull: The conversation is overloaded.
         - Overloaded: Too many requests in progress.
-        - Unavailable: The database is unreachable.
+        - Unavailable: A temporary failure; retry.
       headers:
         Retry-After:
           description: Seconds to wait before a retry.

@@ -27,8 +27,8 @@ func (s *Server) Stop(ctx context.Context) error {
 }
 
 // Kill stops the node as SIGKILL would, for tests and demonstrations: connections
-// break, and no other node, Redis or the database is notified. What the database
-// was requested earlier may still happen.
+// break, and no other node, Redis or the database is notified. Statements already
+// sent to the database may still commit.
 //
 // Kill returns within about a second. Stop does nothing afterwards. Do not call it
 // while Start runs.

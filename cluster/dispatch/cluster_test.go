@@ -154,7 +154,7 @@ func (n *node) stop() {
 		n.w.t.Errorf("stopping actors of %s: %v", n.name, err)
 	}
 	if err := n.sessions.Stop(ctx); err != nil {
-		n.w.t.Errorf("stopping sessions of %s: %v", n.name, err)
+		n.w.t.Errorf("stop the session manager of %s: %v", n.name, err)
 	}
 }
 
@@ -200,7 +200,7 @@ func (n *node) Owner(convo string) (persistence.Owner, bool, bool) {
 // nobody is a ring owner that does not use actors.
 const nobody = "nobody"
 
-// Leaving implements dispatch.Cluster.
+// Draining implements dispatch.Cluster.
 func (n *node) Draining() bool { return n.leaving.Load() }
 
 // Invalidate does nothing, since there are no leases.

@@ -135,7 +135,7 @@ func (f faultTest) run(t *testing.T, c *faults.Cluster) {
 	all.stop()
 	all.ledger.CheckErrors(t, conversation.Unavailable, conversation.OutcomeUnknown)
 	all.tryOnce()
-	all.ledger.Verify(t, c.Client(t, "a"))
+	all.ledger.Verify(t, c.Client(t, "a", "b"))
 	checkOwners(t, c, faults.Nodes)
 	found, err := c.Admin("a").Integrity(t.Context(), "")
 	if err != nil || !found.Clean() {

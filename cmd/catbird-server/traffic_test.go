@@ -178,7 +178,10 @@ func (tr *traffic) write(ctx context.Context, c *client) error {
 	}
 	_, err := tr.ledger.SendMessage(ctx, c.api, g, did, epoch)
 	var refusal *catbird.Error
-	if errors.As(err, &refusal) && refusal.Name == conversation.EpochMismatch && refusal.CurrentEpoch > epoch {
+	if errors.As(err, &refusal) && refusal.Name == conversation.EpochMismatch {
+		if refusal.CurrentEpoch == epoch { // the ledger reports older ones
+			tr.t.Errorf("%s refused a message for the current epoch %d", c.node, epoch)
+		}
 		return nil // another client was faster
 	}
 	return err

@@ -8,8 +8,6 @@ import (
 	"catbird/server/config"
 )
 
-const maxActorsPage = 1000
-
 type convoCmd struct {
 	ID       string        `arg:"" help:"The conversation's id."`
 	Database config.Secret `name:"database" help:"Read this database directly instead of asking a node: postgresql://… or the directory of an embedded database."`

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -85,25 +84,6 @@ func writeRing(w io.Writer, r ringView) error {
 
 // ringVersion formats a version as nodes log it.
 func ringVersion(v uint64) string { return fmt.Sprintf("%x", v) }
-
-// writeOwner writes which node should own a conversation, which one does, and a summary.
-func writeOwner(w io.Writer, o admin.Ownership) error {
-	t := newTable(w)
-	t.row("conversation", o.Convo)
-	t.row("partition", o.Partition)
-	t.row("ring", cmp.Or(o.ShouldOwn, none))
-	if o.LeaseUnknown {
-		t.row("lease", "unknown: Redis did not respond")
-	} else {
-		t.row("lease", formatOwner(o.Lease))
-	}
-	t.row("claim", formatOwner(o.Claim))
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintf(w, "\n%s\n", clean(summarizeOwner(o)))
-	return err
-}
 
 // none stands for a missing owner.
 const none = "none"

@@ -50,7 +50,7 @@ SELECT coalesce(max(n), 0) FROM (SELECT count(*) AS n FROM ` + sch.keyPackages +
 	GROUP BY k.cipher_suite) supplies`
 }
 
-const recordPublicationSQL = `
+const recordUploadSQL = `
 INSERT INTO catbird_requests (id, convo_id, caller, endpoint, key, digest, epoch, seq, at) VALUES ($1, '', $2, $3, $4, $5, 0, 0, now())`
 
 // PublishKeyPackages registers a device and stores its key packages.
@@ -104,7 +104,7 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 		b.Queue(upsertDeviceSQL, account, r.Caller, p.Device, false)
 		b.Queue(st.countKeyPackages, account, p.Device, suites).QueryRow(func(row pgx.Row) error { return row.Scan(&supply) })
 		if r.Key != "" {
-			b.Queue(recordPublicationSQL, r.ID, r.Caller, string(conversation.OpPublishKeyPackage), r.Key, r.Digest)
+			b.Queue(recordUploadSQL, r.ID, r.Caller, string(conversation.OpPublishKeyPackage), r.Key, r.Digest)
 		}
 	})
 	switch {

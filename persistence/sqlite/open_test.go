@@ -55,7 +55,7 @@ func TestOpenKeepsFilesPrivate(t *testing.T) {
 	}
 }
 
-func TestOpenInvalidFolder(t *testing.T) {
+func TestOpenInvalidDirectory(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {

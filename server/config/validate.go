@@ -341,7 +341,7 @@ func checkRange(name string, v, low, high int) error {
 	return nil
 }
 
-// duration checks a duration; high 0 means no upper bound.
+// checkDuration checks a duration; high 0 means no upper bound.
 func checkDuration(name string, v, low, high time.Duration) error {
 	if v < low {
 		return fmt.Errorf("%s: %v is less than %v", name, v, low)
@@ -371,7 +371,7 @@ func checkName(variable, v string, longest int) error {
 	return nil
 }
 
-// scheme checks the scheme of a URL. The error does not contain the URL, because it may include a password.
+// checkScheme checks the scheme of a URL. The error does not contain the URL, because it may include a password.
 func checkScheme(name string, v Secret, allowed ...string) error {
 	if v == "" {
 		return nil

@@ -66,7 +66,7 @@ type NodeConfig struct {
 	OnHost func(func() error) error
 
 	options *server.Options // of a node in this process, instead of Env
-	noWait  bool            // until the node is ready
+	noWait  bool            // Start returns before the node is ready
 }
 
 // Cluster is a set of nodes that share a database and a Redis. Its methods are safe for
@@ -354,7 +354,7 @@ func (c *Cluster) disagreement(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	// The status comes first, because for its view a node connects to all others.
+	// Check the status first: a cluster view makes a node connect to all others.
 	var ring uint64
 	for name := range gossip {
 		if !c.Ready(ctx, name) {

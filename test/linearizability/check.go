@@ -13,7 +13,7 @@ import (
 // Status is the result of checking one conversation.
 type Status string
 
-// The possible verdicts.
+// The values of Status.
 const (
 	OK        Status = "ok"
 	Violated  Status = "violated"

@@ -105,7 +105,7 @@ var errorTexts = map[string]string{
 	"InternalServerError":    "A bug in the service.",
 	"MailboxFull":            "The conversation is overloaded.",
 	"Overloaded":             "Too many requests in progress.",
-	"Unavailable":            "The database is unreachable.",
+	"Unavailable":            "A temporary failure; retry.",
 	"Draining":               "The node is shutting down.",
 	"OutcomeUnknown":         "The change may have been stored.",
 }

@@ -70,8 +70,8 @@ func ignoreRules(file string) (ignore, error) {
 
 func (r ignore) match(name string, directory bool) bool {
 	return slices.ContainsFunc(r, func(rule string) bool {
-		pattern, onlyFolders := strings.CutSuffix(rule, "/")
+		pattern, onlyDirs := strings.CutSuffix(rule, "/")
 		ok, err := path.Match(pattern, name)
-		return err == nil && ok && (directory || !onlyFolders)
+		return err == nil && ok && (directory || !onlyDirs)
 	})
 }

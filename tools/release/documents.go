@@ -10,21 +10,21 @@ import (
 	"strings"
 )
 
-// documentFolders contains the files and directories that are published with the programs, for
+// documentPaths contains the files and directories that are published with the programs, for
 // operators without a checkout.
-var documentFolders = []string{
-	"LICENSE", "README.md", changelogFile, "CONTRIBUTING.md", "docker-compose.yml", chartFolder, "deploy", "docs", "k8s",
+var documentPaths = []string{
+	"LICENSE", "README.md", changelogFile, "CONTRIBUTING.md", "docker-compose.yml", chartDir, "deploy", "docs", "k8s",
 	"lexicons", "clients/typescript/README.md",
 }
 
-// documents returns the paths of all files in documentFolders, relative to root.
+// documents returns the paths of all files in documentPaths, relative to root.
 func documents(root string) ([]string, error) {
-	ignored, err := ignoreRules(filepath.Join(root, chartFolder, ".helmignore"))
+	ignored, err := ignoreRules(filepath.Join(root, chartDir, ".helmignore"))
 	if err != nil {
 		return nil, err
 	}
 	var all []string
-	for _, directory := range documentFolders {
+	for _, directory := range documentPaths {
 		files, err := filesIn(filepath.Join(root, filepath.FromSlash(directory)), ignored)
 		if err != nil {
 			return nil, fmt.Errorf("listing documents: %w", err)

@@ -66,7 +66,7 @@ func (c *cli) release(ctx context.Context) error {
 		made = append(made, files...)
 	}
 	chart := filepath.Join(c.Out, "catbird-"+version+".tgz")
-	if err := packChart(chart, filepath.Join(c.Root, filepath.FromSlash(chartFolder)), version, at); err != nil {
+	if err := packChart(chart, filepath.Join(c.Root, filepath.FromSlash(chartDir)), version, at); err != nil {
 		return fmt.Errorf("packing the chart: %w", err)
 	}
 	made = append(made, chart)

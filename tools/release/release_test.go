@@ -46,11 +46,11 @@ func smallModule(t *testing.T) string {
 	for _, p := range programs {
 		write("cmd/"+p+"/main.go", "package main\n\nimport \"catbird/server/telemetry\"\n\nfunc main() { println(telemetry.Version()) }\n")
 	}
-	write(chartFolder+"/.helmignore", fileOf(t, chartFolder+"/.helmignore"))
+	write(chartDir+"/.helmignore", fileOf(t, chartDir+"/.helmignore"))
 	for _, d := range published(t) {
 		write(d, fileOf(t, d))
 	}
-	write(chartFolder+"/values.yaml.orig", "a backup of an editor")
+	write(chartDir+"/values.yaml.orig", "a backup of an editor")
 	return root
 }
 
@@ -246,7 +246,7 @@ func TestPackagedChart(t *testing.T) {
 	if len(names) == 0 || names[0] != "catbird/Chart.yaml" {
 		t.Errorf("the package starts with %q", names)
 	}
-	chart := os.DirFS(filepath.Join(module, chartFolder))
+	chart := os.DirFS(filepath.Join(module, chartDir))
 	err := fs.WalkDir(chart, ".", func(p string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	chartFolder   = "charts/catbird"
-	chartFile     = chartFolder + "/Chart.yaml"
+	chartDir      = "charts/catbird"
+	chartFile     = chartDir + "/Chart.yaml"
 	changelogFile = "CHANGELOG.md"
 	// versionScript prints the version.
 	versionScript = "tools/version.sh"
