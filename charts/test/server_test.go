@@ -106,7 +106,7 @@ func TestSchemaHasAllSettings(t *testing.T) {
 
 // free contains the settings in own that may also come from elsewhere: the addresses of
 // servers, and the secrets that nodes share.
-var free = []string{"DATABASE_URL", "REDIS_URL", "GOSSIP_ADVERTISE", "GOSSIP_KEY", "CLUSTER_SECRET"}
+var free = []string{"DATABASE_URL", "REDIS_URL", "GOSSIP_ADVERTISE", "GOSSIP_KEY", "CLUSTER_SECRET", "PUSH_WEBHOOK_SECRET"}
 
 // A setting that has its own value cannot be overridden in another way. Otherwise the chart
 // could compute the grace period from a wrong value.
