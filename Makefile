@@ -40,7 +40,7 @@ test: cc ## Vet and test the code, with the race detector, on SQLite, PostgreSQL
 test-go:
 	$(TEST) $(GOTESTFLAGS) -short $(PACKAGES)
 
-# The race detector needs a C compiler. Built without one, withservers installs it.
+# The race detector needs a C compiler. If there is none, withservers installs it.
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 

@@ -70,8 +70,8 @@ type Config struct {
 	// [conversation.DefaultPolicy].
 	Policy conversation.Policy
 
-	// RequestTimeout limits the time for receiving a request's body, and again the
-	// time for processing the request. 0 means 30 s.
+	// RequestTimeout limits the time for receiving a request's body and, separately,
+	// the time for processing it. 0 means 30 s.
 	RequestTimeout time.Duration
 	// MaxInFlight is how many authenticated requests are processed at once; 0 means
 	// 2,048. MaxInFlightBytes is how much memory their bodies and responses may use

@@ -23,7 +23,8 @@ import (
 )
 
 // build builds the parts, each after those that it uses.
-func (s *Server) build(ctx context.Context, log *slog.Logger, o Options) error {
+func (s *Server) build(ctx context.Context, o Options) error {
+	log := o.Logger
 	var err error
 	if s.registry, err = telemetry.NewRegistry(s.version); err != nil {
 		return err

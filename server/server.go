@@ -123,7 +123,7 @@ func New(ctx context.Context, opts Options) (*Server, error) {
 	if s.listen == nil {
 		s.listen = (&net.ListenConfig{}).Listen
 	}
-	if err := s.build(ctx, opts.Logger, opts); err != nil {
+	if err := s.build(ctx, opts); err != nil {
 		return nil, errors.Join(err, s.hooks.Run(ctx))
 	}
 	return s, nil

@@ -17,10 +17,7 @@ func (e *Engine) getEpoch(ctx context.Context, rng *rand.Rand, c *convo, o *Oper
 	m := c.acquire(rng, false)
 	defer c.release(m)
 	o.DID = m.did
-	before := c.ledger.position()
-	if o.Epoch, o.Err = e.client.As(m.did).GetEpoch(ctx, c.ID); o.Err == nil {
-		c.ledger.checkRead(GetEpoch, before, position{epoch: o.Epoch, seq: before.seq})
-	}
+	o.Epoch, o.Err = e.ledger.GetEpoch(ctx, e.client, &c.Group, m.did)
 }
 
 // getMessages reads the newest page, or one that starts anywhere in the log.

@@ -21,9 +21,9 @@ var deviceTests = []test{
 	{name: "RemoveDevice", run: removeDevice},
 }
 
-// publication returns key packages with the given names. A name that begins with "last" is a
+// newUpload returns key packages with the given names. A name that begins with "last" is a
 // last resort.
-func publication(did, device string, names ...string) persistence.KeyPackageUpload {
+func newUpload(did, device string, names ...string) persistence.KeyPackageUpload {
 	p := persistence.KeyPackageUpload{Request: &conversation.Request{ID: newID(), Caller: did}, Device: device, Limit: 3}
 	for _, name := range names {
 		k := keyPackage(did, device+name, now().Add(time.Hour))
@@ -35,7 +35,7 @@ func publication(did, device string, names ...string) persistence.KeyPackageUplo
 
 func (f *fixture) publishFor(did, device string, names ...string) []persistence.KeyPackage {
 	f.t.Helper()
-	p := publication(did, device, names...)
+	p := newUpload(did, device, names...)
 	_, err := f.Store.PublishKeyPackages(f.ctx, p)
 	f.ok(err, "publish key packages")
 	return p.Packages
@@ -115,7 +115,7 @@ func lastResortIsNeverUsedUp(_ *testing.T, f *fixture) {
 func publishingIsAtomic(_ *testing.T, f *fixture) {
 	bob := f.did("bob")
 	old, laptop := f.publishFor(bob, "phone", "1", "2", "last"), f.publishFor(bob, "laptop", "1", "2", "3")
-	p := publication(bob, "phone", "2", "3", "4", "5")
+	p := newUpload(bob, "phone", "2", "3", "4", "5")
 	p.Replace = true
 	_, err := f.Store.PublishKeyPackages(f.ctx, p)
 	f.failsWith(err, conversation.TooManyKeyPackages, "four of three")
@@ -132,13 +132,13 @@ func concurrentDevicesAreLimited(_ *testing.T, f *fixture) {
 	errs := make([]error, conversation.MaxDevices+3)
 	var wg sync.WaitGroup
 	for i := range errs {
-		wg.Go(func() { _, errs[i] = f.Store.PublishKeyPackages(f.ctx, publication(bob, fmt.Sprint(i), "1")) })
+		wg.Go(func() { _, errs[i] = f.Store.PublishKeyPackages(f.ctx, newUpload(bob, fmt.Sprint(i), "1")) })
 	}
 	wg.Wait()
 	f.failsWith(errors.Join(errs...), conversation.TooManyDevices, "further devices")
 	equal(f, len(f.deviceIDs(bob)), conversation.MaxDevices, "devices")
 	f.publishFor(bob, f.deviceIDs(bob)[0], "2")
-	_, err := f.Store.PublishKeyPackages(f.ctx, publication(bob+"#fragment", "", "1"))
+	_, err := f.Store.PublishKeyPackages(f.ctx, newUpload(bob+"#fragment", "", "1"))
 	f.failsWith(err, conversation.TooManyDevices, "a device that is named by a fragment")
 }
 
@@ -180,7 +180,7 @@ func removeDevice(_ *testing.T, f *fixture) {
 		f.ok(err, "remove it again")
 		equal(f, len(change.Convos), 0, "changed conversations")
 		for _, want := range []int{1, 0} { // only a new device changes conversations
-			change, err = f.Store.PublishKeyPackages(f.ctx, publication(bob, lost, "3"))
+			change, err = f.Store.PublishKeyPackages(f.ctx, newUpload(bob, lost, "3"))
 			f.ok(err, "publish again")
 			equal(f, len(change.Convos), want, "changed conversations")
 		}

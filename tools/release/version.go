@@ -126,8 +126,8 @@ func checkChart(chart, changes []byte, version string) (string, error) {
 // mention matches the version of an image or an archive.
 var mention = regexp.MustCompile(`\bcatbird[:_-](v?\d+\.\d+\.\d+)\b`)
 
-// checkDocuments returns an error if the published documents mention an image or archive of another
-// version than own.
+// checkDocuments returns an error if the published documents mention an image or archive whose
+// version differs from own.
 func checkDocuments(root, own string) error {
 	files, err := documents(root)
 	if err != nil {
