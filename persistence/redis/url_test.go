@@ -21,6 +21,9 @@ func TestParseURL(t *testing.T) {
 		{url: "rediss+cluster://a", addrs: "a:6379", cluster: true, tls: true},
 		{url: "redis-sentinel://a,b:2,[::1]/mine", addrs: "a:26379 b:2 [::1]:26379", master: "mine"},
 		{url: "rediss-sentinel://:p@a/mine/4?sentinel_password=q", addrs: "a:26379", master: "mine", password: "p", db: 4, tls: true},
+		{url: "redis://a:1,b:2", addrs: "a:1 b:2", cluster: true},
+		{url: "redis://a:1?addr=b:2", addrs: "a:1 b:2", cluster: true},
+		{url: "redis://a:1/2?addr=b:2&master_name=mine", addrs: "a:1 b:2", master: "mine", db: 2},
 		{url: "unix:///run/redis.sock?db=1", addrs: "/run/redis.sock", db: 1},
 	} {
 		o, err := parseURL(test.url)
@@ -37,8 +40,8 @@ func TestParseURL(t *testing.T) {
 		}
 	}
 	for _, invalid := range []string{
-		"", "h:6379", "http://h", "redis://h:x", "redis://h/x", "redis://h/1/2", "redis://h?unknown=1", "redis://h?db=x",
-		"redis://:secret%zz@h", "redis://:secret@h:port", "redis://:secret@h/%zz", "redis://a:1,b:1", "unix://",
+		"", "redis://", "redis://h?addr=x:y", "h:6379", "http://h", "redis://h:x", "redis://h/x", "redis://h/1/2", "redis://h?unknown=1", "redis://h?db=x",
+		"redis://:secret%zz@h", "redis://:secret@h:port", "redis://:secret@h/%zz", "redis://a:1,b:1/1", "redis://h?pool_size=5", "unix://",
 		"redis-sentinel://:secret@h", "redis-sentinel://a,b:x/mine", "redis+cluster://h/1", "redis+cluster://a,b?unknown=1", "redis+other://h",
 	} {
 		_, err := New(Config{URL: invalid, Logger: discard})
