@@ -211,10 +211,9 @@ func TestCloseEndsProbe(t *testing.T) {
 
 func TestSentinel(t *testing.T) {
 	t.Parallel()
-	ports := freePorts(t, 2)
-	startServer(t, ports[0], "save \"\"", "appendonly no", "requirepass p@ss")
-	startServer(t, ports[1], "sentinel monitor mine 127.0.0.1 "+ports[0]+" 1", "sentinel auth-pass mine p@ss")
-	c := newClient(t, "redis-sentinel://:p%40ss@127.0.0.1:"+ports[1]+"/mine")
+	master := startServer(t, "--requirepass", "p@ss")
+	sentinel := startServer(t, "--sentinel", "monitor", "mine", "127.0.0.1", master, "1", "--sentinel", "auth-pass", "mine", "p@ss")
+	c := newClient(t, "redis-sentinel://:p%40ss@127.0.0.1:"+sentinel+"/mine")
 	waitFor(t, "the Sentinel knows the master", func() bool { return c.Ping(timeout(t)) == nil })
 	a := ownerOn("a")
 	acquire(t, NewLeases(LeasesConfig{Redis: c, Label: "l"}), "x", a, "", a)

@@ -3,10 +3,12 @@ package servers
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -33,7 +35,10 @@ var sharedRedis = sync.OnceValues(StartRedis)
 
 // StartRedis starts a Redis server on a free port of the loopback interface and waits until it responds. It
 // does not write to disk, so it is empty after a restart. The caller must close it.
-func StartRedis() (*Server, error) {
+func StartRedis() (*Server, error) { return StartRedisWith() }
+
+// StartRedisWith is [StartRedis] with more arguments for redis-server.
+func StartRedisWith(args ...string) (*Server, error) {
 	program, err := exec.LookPath("redis-server")
 	if err != nil {
 		return nil, fmt.Errorf("set TEST_REDIS_URL, or install the server (apt-get install redis-server)")
@@ -42,14 +47,15 @@ func StartRedis() (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	file := filepath.Join(dir, "redis.conf") // a Sentinel stores its state there
 	host, port, err := FreeAddress()
-	if err != nil {
+	if err = errors.Join(err, os.WriteFile(file, nil, 0o600)); err != nil {
 		_ = os.RemoveAll(dir)
 		return nil, err
 	}
 	s := &Server{
 		name: "Redis", dir: dir, url: "redis://" + net.JoinHostPort(host, port) + "/0",
-		program: []string{program, "--bind", host, "--port", port, "--save", "", "--appendonly", "no", "--dir", dir},
+		program: append([]string{program, file, "--bind", host, "--port", port, "--save", "", "--appendonly", "no", "--dir", dir}, args...),
 		stopBy:  "TERM",
 		killBy:  syscall.SIGKILL,
 		ready:   pingRedis,
@@ -76,7 +82,7 @@ func pingRedis(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
-	if !strings.HasPrefix(line, "+PONG") {
+	if !strings.HasPrefix(line, "+PONG") && !strings.HasPrefix(line, "-NOAUTH") {
 		return fmt.Errorf("unexpected response %q", line)
 	}
 	return nil
