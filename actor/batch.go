@@ -149,7 +149,11 @@ func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 	if b.r.cfg.Traced {
 		traceSent(b.appending, d.write)
 	}
-	result, err := b.r.journal.append(d.write)
+	appends := &b.r.journal.appends
+	if _, size := d.write.Size(); size >= largeWrite {
+		appends = &b.r.journal.largeAppends
+	}
+	result, err := appends.submit(d.write)
 	if b.r.cfg.Traced {
 		traceAnswered(b.appending, result, err)
 	}

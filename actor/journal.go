@@ -201,14 +201,6 @@ func (j *journal) sendLookups(batch []lookupRequest) (found [][]*conversation.Pr
 	return found, nil
 }
 
-// append stores w if the conversation is still in the state that w was decided on.
-func (j *journal) append(w *conversation.WriteBatch) (persistence.AppendOutcome, error) {
-	if _, size := w.Size(); size >= largeWrite {
-		return j.largeAppends.submit(w)
-	}
-	return j.appends.submit(w)
-}
-
 func (j *journal) sendAppends(writes []*conversation.WriteBatch) (outcomes []persistence.AppendOutcome, err error) {
 	defer j.recoverPanic(&err)
 	ctx, cancel := j.withTimeout()

@@ -62,7 +62,14 @@ type attempt struct {
 func (d *Dispatcher) Execute(ctx context.Context, r *conversation.Request) (conversation.Result, error) {
 	a := attempt{d: d, r: *r, pause: firstPause}
 	for {
-		res, err := a.try(ctx)
+		var res conversation.Result
+		var err error
+		if owner, claimed, remote := a.nextOwner(); remote {
+			res, err = a.remote(ctx, owner, claimed)
+		} else {
+			r := a.r // a copy, since an actor may still read it after the try was given up
+			res, err = d.local(ctx, &r, &a.logged)
+		}
 		if err == nil {
 			if d.log.Enabled(ctx, slog.LevelDebug) {
 				d.logRequest(ctx, slog.LevelDebug, describe(r.Command.Op(), res),
@@ -84,20 +91,18 @@ func (d *Dispatcher) Execute(ctx context.Context, r *conversation.Request) (conv
 	}
 }
 
-// try runs the request once, on this node or on the conversation's likely owner.
-func (a *attempt) try(ctx context.Context) (conversation.Result, error) {
-	d, owner, here := a.d, a.owner, a.here
+// nextOwner returns the node for the next try. remote is false for this node. claimed is true
+// if a claim or a lease names the owner, and false if it is only the likely one.
+func (a *attempt) nextOwner() (owner persistence.Owner, claimed, remote bool) {
+	named, here := a.owner, a.here
 	a.owner, a.here = nil, false
-	if owner != nil {
-		return a.remote(ctx, *owner, true)
+	if named != nil {
+		return *named, true, true
 	}
-	if !here && d.UsesActor(a.r.Convo) && !d.actors.Has(a.r.Convo) {
-		if owner, ok := d.likelyOwner(a.r.Convo); ok {
-			return a.remote(ctx, owner, false)
-		}
+	if !here && a.d.UsesActor(a.r.Convo) && !a.d.actors.Has(a.r.Convo) {
+		owner, remote = a.d.likelyOwner(a.r.Convo)
 	}
-	r := a.r // a copy, since an actor may still read it after the try was given up
-	return d.local(ctx, &r, &a.logged)
+	return owner, false, remote
 }
 
 // handleError decides what to do after a failed try. It returns the error for the
