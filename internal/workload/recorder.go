@@ -58,8 +58,6 @@ func (l latencies) quantile(q float64) float64 {
 	return millis(time.Duration(l.h.ValueAtQuantile(q)) * time.Microsecond)
 }
 
-func (l latencies) max() float64 { return millis(time.Duration(l.h.Max()) * time.Microsecond) }
-
 func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
 // measurement is the result of one kind of operation, or of all.
@@ -95,7 +93,7 @@ func (t *measurement) record(o *Operation) {
 // endInterval starts a new interval.
 func (t *measurement) endInterval() {
 	s := t.current
-	s.P50, s.P99, s.Max = t.interval.quantile(50), t.interval.quantile(99), t.interval.max()
+	s.P50, s.P99, s.Max = t.interval.quantile(50), t.interval.quantile(99), t.interval.quantile(100)
 	t.series = append(t.series, s)
 	t.current = Sample{}
 	t.interval.h.Reset()
@@ -246,7 +244,7 @@ func (r *recorder) progress() (p Progress) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p.OK, p.Conflicts, p.Failed, p.Late = r.all.ok, r.all.conflicts, r.all.failed, r.late
-	p.P50, p.P99, p.Max = r.recent.quantile(50), r.recent.quantile(99), r.recent.max()
+	p.P50, p.P99, p.Max = r.recent.quantile(50), r.recent.quantile(99), r.recent.quantile(100)
 	r.recent.h.Reset()
 	return p
 }

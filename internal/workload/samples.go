@@ -41,7 +41,7 @@ func (t *measurement) report(op Op, seconds float64) OpReport {
 	out := OpReport{
 		Op: op, OK: t.ok, Conflicts: t.conflicts, Failed: t.failed, PerSecond: float64(t.ok) / max(seconds, 1e-9),
 		P50: t.total.quantile(50), P90: t.total.quantile(90), P99: t.total.quantile(99), P999: t.total.quantile(99.9),
-		Max: t.total.max(), Series: slices.Clone(t.series),
+		Max: t.total.quantile(100), Series: slices.Clone(t.series),
 	}
 	if n := t.ok + t.conflicts + t.failed; n > 0 {
 		out.Mean = millis(t.sum / time.Duration(n))
