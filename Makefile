@@ -12,12 +12,18 @@ TOOLS   := .tools
 SERVERS  = go run $(GOTESTFLAGS) ./test/withservers --
 TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 15m
 # Everything in make test uses these flags, so that each package is compiled once. Leaving out debug
-# information and inlining halves the compile time. SQLite is C code translated to Go, whose memory the
-# race detector cannot check. Turning the detector off in a package that uses generics causes false reports.
-GOTESTFLAGS := -race "-gcflags=all=-dwarf=false -l" -gcflags=std=-dwarf=false \
-	"-gcflags=modernc.org/...=-dwarf=false -l -d=checkptr=0" "-gcflags=modernc.org/sqlite/lib=-dwarf=false -l -race=false"
+# information and inlining halves the compile time. Catbird does not use unsafe pointers. The race detector
+# skips SQLite, which is translated C code, and the library that the ring calls under its lock. Skipping a
+# package that uses generics causes false reports.
+QUICK       := -dwarf=false -d=checkptr=0
+GOTESTFLAGS := -race "-gcflags=all=$(QUICK) -l" "-gcflags=std=$(QUICK)" \
+	$(foreach p,modernc.org/sqlite/lib github.com/buraksezer/consistent,"-gcflags=$(p)=$(QUICK) -l -race=false")
 # The benchmarks need large libraries that nothing else does.
-PACKAGES     = $$(go list ./... | grep -v /test/bench)
+PACKAGES = $(filter-out catbird/test/bench,$(shell go list ./...))
+# These packages start clusters and mostly wait for leases to expire. They run one at a time, beside the others.
+CLUSTERS := catbird/test/chaos catbird/cmd/catbird-server catbird/test/demo
+# These take longest of the others, so they start first.
+FIRST    := catbird/server catbird/test/security catbird/persistence/postgres
 
 .PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
 
@@ -31,14 +37,17 @@ build: ## Build catbird-server and catbirdctl into bin/
 	@mkdir -p $(BIN)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
 
-# With -short, tests leave out repetitions and rare combinations of faults.
+# With -short, tests leave out repetitions, rare combinations of faults, and slow tests of the test tools.
 test: export GOGC = 400
 test: cc ## Vet and test the code, with the race detector, on SQLite, PostgreSQL and Redis
-	$(SERVERS) sh -ec '$(MAKE) -sj2 vet client; $(MAKE) -sj2 -o client test-go test-client'
+	@$(SERVERS) sh -ec '$(MAKE) -sj2 vet client; $(MAKE) -sj2 -o client test-packages test-clusters'
 
-.PHONY: test-go cc
-test-go:
-	$(TEST) $(GOTESTFLAGS) -short $(PACKAGES)
+.PHONY: test-packages test-clusters cc
+test-packages:
+	$(TEST) $(GOTESTFLAGS) -short $(FIRST) $(filter-out $(FIRST) $(CLUSTERS),$(PACKAGES))
+
+test-clusters: test-client
+	$(TEST) $(GOTESTFLAGS) -short -p 1 $(CLUSTERS)
 
 # The race detector needs a C compiler. If there is none, withservers installs it.
 cc:

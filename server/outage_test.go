@@ -80,7 +80,7 @@ func TestDatabaseOutage(t *testing.T) {
 			proxy, url := network.ProxyURL(t, servers.Postgres(t))
 			n := harness.Start(t, harness.Postgres(url), harness.Actors(actors))
 			c := harness.Client(t, nil, n.URL)
-			load := harness.StartLoad(t, workload.Config{BaseURLs: []string{n.URL}, Conversations: 8, Members: 3})
+			load := harness.StartLoad(t, workload.Config{BaseURLs: []string{n.URL}, Conversations: 8, Members: 3, ThinkTime: 30 * time.Millisecond})
 			load.AwaitMore(t, 200)
 
 			proxy.Cut()

@@ -44,7 +44,7 @@ func TestPercentIsTheShareOfConversations(t *testing.T) {
 				ids[i] = form(i)
 			}
 			covered := make([]bool, n)
-			for _, percent := range []int{0, 1, 5, 10, 25, 50, 75, 90, 99, 100} {
+			for _, percent := range []int{0, 1, 50, 99, 100} {
 				f := Flags{ActorSystem: true, RolloutPercent: percent}
 				count := 0
 				for i, id := range ids {

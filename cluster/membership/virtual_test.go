@@ -113,6 +113,9 @@ func TestCrashDetectionTime(t *testing.T) {
 				t.Errorf("%s looks for %v", m.cfg.Name, lost)
 			}
 		}
+		if testing.Short() {
+			return // simulating gossip for that long takes many seconds
+		}
 		advance(lostTTL + time.Minute)
 		if targets := all[1].targets(testContext(t)); len(targets) != 0 {
 			t.Errorf("after the TTL it still looks for %v", targets)
@@ -169,7 +172,11 @@ func TestIsolatedNodeRejoins(t *testing.T) {
 func TestPartitionedHalvesMerge(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, g *virtualCluster) {
 		all := g.cluster("a", "b", "c", "d")
-		for _, away := range []time.Duration{time.Minute, lostTTL + time.Minute} {
+		durations := []time.Duration{time.Minute}
+		if !testing.Short() {
+			durations = append(durations, lostTTL+time.Minute)
+		}
+		for _, away := range durations {
 			g.faults.split(all[:2], all[2:])
 			for i, m := range all {
 				awaitFor(t, m, detectionTimeOfSeveral, "its half", sees([]string{"a", "c"}[i/2], []string{"b", "d"}[i/2]))

@@ -50,6 +50,7 @@ func startBalancedLoad(t *testing.T, c *faults.Cluster) *harness.Load {
 	t.Helper()
 	load := harness.StartLoad(t, workload.Config{
 		BaseURLs: []string{"http://cluster"}, HTTP: &http.Client{Transport: c.Balancer}, Conversations: 24, Members: 5, Clients: 8,
+		ThinkTime:      20 * time.Millisecond,
 		AttemptTimeout: leaseTTL + tolerance, // requests to a frozen node end only this way
 	})
 	load.AwaitMore(t, 200)

@@ -56,7 +56,13 @@ type attempt struct {
 	err        error
 }
 
-const meanPause = 120 * time.Millisecond
+// meanPause returns how long a client waits between requests. There are about 80 clients.
+func meanPause() time.Duration {
+	if testing.Short() {
+		return 300 * time.Millisecond
+	}
+	return 120 * time.Millisecond
+}
 
 // startTraffic creates conversations and starts the clients, until stop is called or the test ends.
 func startTraffic(t *testing.T, c *faults.Cluster) *traffic {
@@ -109,7 +115,7 @@ func (tr *traffic) start(ctx context.Context, c *client) {
 				c.try(context.WithoutCancel(ctx)) // requests are not canceled when the traffic stops
 			}
 			select {
-			case <-time.After(meanPause/2 + rand.N(meanPause)):
+			case <-time.After(meanPause()/2 + rand.N(meanPause())):
 			case <-ctx.Done():
 			}
 		}
@@ -150,7 +156,7 @@ func (tr *traffic) pauseWriters() {
 	tr.paused.Store(true)
 	since := time.Now()
 	harness.Await(tr.t, "the writers to pause", func() bool {
-		return time.Since(since) >= 2*meanPause && !slices.ContainsFunc(tr.clients, func(c *client) bool { return c.writesQuiet() && c.waiting() > 0 })
+		return time.Since(since) >= 2*meanPause() && !slices.ContainsFunc(tr.clients, func(c *client) bool { return c.writesQuiet() && c.waiting() > 0 })
 	})
 }
 

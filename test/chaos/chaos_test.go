@@ -35,7 +35,7 @@ func shortRun(t *testing.T) Options {
 	t.Helper()
 	return Options{
 		Seed: seed(t), Lease: time.Second, Conversations: 12, Clients: 8, ThinkTime: 80 * time.Millisecond,
-		Program: program(t), Dir: t.TempDir(), Log: t.Output(),
+		Pause: 300 * time.Millisecond, Program: program(t), Dir: t.TempDir(), Log: t.Output(),
 	}
 }
 
@@ -118,6 +118,9 @@ func TestPlannedChangesFailNoRequest(t *testing.T) {
 
 // The test damages the data, and each check must report it.
 func TestDamageIsFound(t *testing.T) {
+	if testing.Short() {
+		t.Skip("tests a test tool: part of make test-long")
+	}
 	opt := shortRun(t)
 	opt.Conversations, opt.Loopback = 6, true
 	r, err := newRun(t.Context(), opt)
@@ -153,7 +156,6 @@ func TestDamageIsFound(t *testing.T) {
 	for _, want := range []struct {
 		rule, convo string
 	}{
-		{"ledger: rewritten", groups[0].ID},
 		{"ledger: rewritten", groups[0].ID},
 		{"the stored data is consistent", ""},
 		{"ledger: wrong-unread", groups[1].ID},

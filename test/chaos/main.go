@@ -28,6 +28,7 @@ type Options struct {
 	Conversations int           `default:"24" help:"Number of conversations."`
 	Clients       int           `default:"16" help:"Number of concurrent clients."`
 	ThinkTime     time.Duration `default:"60ms" help:"Mean pause of a client between two requests."`
+	Pause         time.Duration `default:"1.5s" help:"Time between planned changes, to measure normal latencies. A run begins with twice this time."`
 	Loopback      bool          `help:"Do not use network namespaces. TCP proxies in front of the internal ports cause network faults instead."`
 	Dir           string        `env:"CHAOS_DIR" help:"Directory for the report. Default: a new temporary directory."`
 	Program       string        `env:"CHAOS_PROGRAM" help:"The server program. Default: it is built from the source."`

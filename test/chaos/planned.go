@@ -40,20 +40,17 @@ var plan = []struct {
 	{"drain", func(ctx context.Context, r *run) error { return r.drain(ctx, faults.Nodes[1]) }},
 }
 
-// changeInterval is the time between two changes, to measure latencies without changes.
-const changeInterval = 1500 * time.Millisecond
-
 // makeChanges makes all planned changes, one after another.
 func (r *run) makeChanges(ctx context.Context) error {
 	for _, p := range plan {
-		if !harness.Sleep(ctx, changeInterval) {
+		if !harness.Sleep(ctx, r.opt.Pause) {
 			return nil
 		}
 		if err := r.injector.Change(ctx, p.name, func(ctx context.Context) error { return p.change(ctx, r) }); err != nil {
 			return err
 		}
 	}
-	harness.Sleep(ctx, changeInterval)
+	harness.Sleep(ctx, r.opt.Pause)
 	return nil
 }
 

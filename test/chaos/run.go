@@ -48,7 +48,7 @@ func Run(ctx context.Context, opt Options) (result Result, err error) {
 	if err := r.traffic.start(r.endpoints()...); err != nil {
 		return result, err
 	}
-	harness.Sleep(ctx, warmUp)
+	harness.Sleep(ctx, 2*opt.Pause)
 	if opt.Planned {
 		err = r.makeChanges(ctx)
 	} else {
@@ -60,9 +60,6 @@ func Run(ctx context.Context, opt Options) (result Result, err error) {
 	}
 	return r.check(context.WithoutCancel(ctx))
 }
-
-// warmUp is how long clients use the cluster before the first fault, to measure latencies without faults.
-const warmUp = 3 * time.Second
 
 // newRun starts a cluster. The caller must close the run, also after an error.
 func newRun(ctx context.Context, opt Options) (r *run, err error) {

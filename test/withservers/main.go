@@ -52,7 +52,9 @@ var services = []service{
 
 // startPostgres starts the server that tests share. It need not survive a power failure: tests
 // that crash PostgreSQL, and benchmarks, start their own with the default settings.
-func startPostgres() (*servers.Server, error) { return servers.StartPostgresWith("fsync=off") }
+func startPostgres() (*servers.Server, error) {
+	return servers.StartPostgresWith("fsync=off", "full_page_writes=off", "wal_init_zero=off", "wal_level=minimal", "max_wal_senders=0")
+}
 
 // startServers starts the servers that are needed, and returns variables with their URLs. The caller must call
 // closeAll, also after an error.
