@@ -99,8 +99,8 @@ func TestClusterFaults(t *testing.T) {
 }
 
 func (f faultTest) run(t *testing.T, c *faults.Cluster) {
-	all := startTraffic(t, c)
-	all.await("a response to each client", time.Now(), all.clients)
+	all := startProbes(t, c)
+	all.await("a response to each client", time.Now(), all.probes)
 	all.pauseWriters()
 	checkOwners(t, c, faults.Nodes)
 
@@ -130,12 +130,16 @@ func (f faultTest) run(t *testing.T, c *faults.Cluster) {
 	ended := time.Now()
 	revert(t, c, f.faults...)
 	awaitAgreement(t, c)
-	all.await("a response to each client after the fault", time.Now(), all.clients)
-	t.Logf("all clients are served %v after the fault", time.Since(ended))
-	all.stop()
-	all.ledger.CheckErrors(t, conversation.Unavailable, conversation.OutcomeUnknown)
-	all.tryOnce()
-	all.ledger.Verify(t, c.Client(t, "a", "b"))
+	all.await("a response to each client after the fault", time.Now(), all.probes)
+	recovered := time.Now()
+	t.Logf("all clients are served %v after the fault", recovered.Sub(ended))
+	all.await("another response to each client", recovered, all.probes)
+	all.Stop()
+	if errs := countErrors(all.probes, recovered); len(errs) > 0 {
+		t.Errorf("requests failed after the cluster had recovered: %v", errs)
+	}
+	all.CheckErrors(t, conversation.Unavailable, conversation.OutcomeUnknown)
+	all.Verify(t, c.Client(t, "a", "b"))
 	checkOwners(t, c, faults.Nodes)
 	found, err := c.Admin("a").Integrity(t.Context(), "")
 	if err != nil || !found.Clean() {
@@ -144,7 +148,7 @@ func (f faultTest) run(t *testing.T, c *faults.Cluster) {
 }
 
 // checkServed checks that the online nodes are ready and served their clients.
-func (f faultTest) checkServed(t *testing.T, c *faults.Cluster, all *traffic, online []string, began time.Time) {
+func (f faultTest) checkServed(t *testing.T, c *faults.Cluster, all *probeLoad, online []string, began time.Time) {
 	t.Helper()
 	for _, name := range online {
 		gap := longestGap(all.at(name), began)
@@ -159,22 +163,22 @@ func (f faultTest) checkServed(t *testing.T, c *faults.Cluster, all *traffic, on
 }
 
 // checkErrors checks that a node without PostgreSQL is not ready, and returns errors quickly and with Retry-After.
-func checkErrors(t *testing.T, c *faults.Cluster, name string, clients []*client, from time.Time) {
+func checkErrors(t *testing.T, c *faults.Cluster, name string, probes []*probe, from time.Time) {
 	t.Helper()
 	if c.Ready(t.Context(), name) {
 		t.Errorf("%s is ready", name)
 	}
 	var took []time.Duration
-	for _, cl := range clients {
-		for _, a := range cl.errorsSince(from) {
-			took = append(took, a.end.Sub(a.begin))
+	for _, p := range probes {
+		for _, o := range p.failedSince(from) {
+			took = append(took, o.Latency())
 			var e *catbird.Error
-			if errors.As(a.err, &e) && e.Name == conversation.Unavailable && (e.Status != http.StatusServiceUnavailable || e.RetryAfter <= 0) {
+			if errors.As(o.Err, &e) && e.Name == conversation.Unavailable && (e.Status != http.StatusServiceUnavailable || e.RetryAfter <= 0) {
 				t.Errorf("the error is %v with Retry-After %v", e, e.RetryAfter)
 			}
 		}
-		if d := cl.waiting(); d > errorTime {
-			t.Errorf("no response for %v: %v", d, cl)
+		if d := p.waiting(); d > errorTime {
+			t.Errorf("no response for %v: %v", d, p)
 		}
 	}
 	if len(took) == 0 {

@@ -74,6 +74,11 @@ type Config struct {
 	// the recorded sizes.
 	MessageBytes int
 
+	// Choose, if set, replaces the random choice from Mix. It returns the next operation of a
+	// client, and the index of its conversation in [Engine.Groups]. If op is "", the client
+	// skips its turn. Choose is called concurrently for different clients.
+	Choose func(client int) (op Op, convo int)
+
 	// Uncoordinated clients do not track membership or each other's requests. They act
 	// for former members, build on old epochs, omit idempotency keys and send the same change
 	// twice at once. For tests of races; many requests are refused.

@@ -30,7 +30,7 @@ type member struct {
 	silent bool  // never reads messages and never leaves, so that the unread count is known
 }
 
-func (c *convo) creator() string { return c.members[0].did } // never changes
+func (c *convo) creator() string { return c.Members[0] }
 
 // acquire returns a random member to act as, one that may read messages if reads is set.
 // The caller must release the member.

@@ -269,10 +269,17 @@ func (e *Engine) operate(ctx context.Context, n int64, due time.Time) {
 	opCtx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
 	defer cancel()
 	rng := mathrand.New(mathrand.NewPCG(e.cfg.Seed, uint64(n)))
-	op := e.cfg.Mix.pick(rng)
-	c := e.convos[rng.IntN(len(e.convos))]
+	client := ClientNumber(ctx)
+	op, index := e.cfg.Mix.pick(rng), rng.IntN(len(e.convos))
+	if e.cfg.Choose != nil {
+		if op, index = e.cfg.Choose(client); op == "" {
+			e.think(ctx, &Operation{})
+			return
+		}
+	}
+	c := e.convos[index]
 
-	o := Operation{Op: op, Convo: c.ID, Due: due, Sent: time.Now()}
+	o := Operation{Op: op, Convo: c.ID, Client: client, Due: due, Sent: time.Now()}
 	if e.cfg.Rate == 0 { // in a closed loop an operation is due when it starts
 		o.Due = o.Sent
 	}

@@ -26,13 +26,18 @@ func CreateGroup(ctx context.Context, api *catbird.Client, members int) (*Group,
 	for i := range members {
 		g.Members = append(g.Members, fmt.Sprintf("did:plc:%s%d", g.ID[:8], i))
 	}
+	return g, g.Create(ctx, api)
+}
+
+// Create creates the conversation.
+func (g *Group) Create(ctx context.Context, api *catbird.Client) error {
 	_, err := api.As(g.Members[0]).CreateConvo(ctx, catbird.CreateConvo{
 		GroupID: g.ID, CipherSuite: suite, InitialMembers: g.Members[1:], IdempotencyKey: "create",
 	})
 	if err != nil {
-		return nil, fmt.Errorf("create a conversation: %w", err)
+		return fmt.Errorf("create a conversation: %w", err)
 	}
-	return g, nil
+	return nil
 }
 
 // Accept lets all members accept the conversation, so that they receive its events.
@@ -68,35 +73,6 @@ func (l *Ledger) Commit(ctx context.Context, api *catbird.Client, g *Group, did 
 	a, err := l.convo(g.ID, g.Members[0]).do(ctx, r)
 	return a.epoch, err
 }
-
-// Epoch returns the newest epoch of g in any response so far.
-func (l *Ledger) Epoch(g *Group) int64 { return l.convo(g.ID, g.Members[0]).position().epoch }
-
-// GetEpoch reads the epoch of g as did, and reports a violation if it is stale.
-func (l *Ledger) GetEpoch(ctx context.Context, api *catbird.Client, g *Group, did string) (int64, error) {
-	c := l.convo(g.ID, g.Members[0])
-	before := c.position()
-	epoch, err := api.As(did).GetEpoch(ctx, g.ID)
-	if err == nil {
-		c.checkRead(GetEpoch, before, position{epoch: epoch, seq: before.seq})
-	}
-	return epoch, err
-}
-
-// ReadNewest reads the newest messages of g as did, and reports a violation if they are stale.
-func (l *Ledger) ReadNewest(ctx context.Context, api *catbird.Client, g *Group, did string) error {
-	c := l.convo(g.ID, g.Members[0])
-	before := c.position()
-	page, err := api.As(did).GetMessages(ctx, catbird.GetMessages{ConvoID: g.ID, Limit: 5})
-	if err == nil {
-		c.checkRead(GetMessages, before, position{epoch: before.epoch, seq: page.LastSeq})
-	}
-	return err
-}
-
-// WatchUnread makes [Ledger.Verify] check the unread count of did, who must never read g. Call
-// it before the first request.
-func (l *Ledger) WatchUnread(g *Group, did string) { l.convo(g.ID, g.Members[0]).silent = did }
 
 // SendToEach sends one message to each of the conversations with ids, or to all if there are
 // none, and returns when all are acknowledged or have failed.

@@ -192,6 +192,9 @@ func (c *convoLedger) recordResponse(serial uint32, before position, a ack, err 
 	c.ledger.count(e.op, err)
 	if current, ok := currentEpoch(err); ok {
 		c.advance(e.op, before, position{epoch: current, seq: before.seq})
+		if e.op == SendMessage && current == e.epoch {
+			c.report(WrongEpoch, "a message for the current epoch %d was refused with EpochMismatch", current)
+		}
 	}
 	switch {
 	case err == nil:

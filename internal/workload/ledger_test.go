@@ -250,6 +250,13 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 				}
 			}
 		}},
+		{"refuses a message for the current epoch", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
+			return func(x *exchange) {
+				if sent(x) {
+					x.status, x.out = http.StatusConflict, object{"error": "EpochMismatch", "message": "no", "currentEpoch": x.in["epoch"]}
+				}
+			}
+		}},
 		{"returns a wrong unread count", []workload.Kind{workload.WrongUnread}, func() func(*exchange) {
 			return func(x *exchange) {
 				convos, _ := x.out["conversations"].([]any)

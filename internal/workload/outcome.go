@@ -39,6 +39,8 @@ type Operation struct {
 	Op    Op
 	Convo string
 	DID   string // of the client
+	// Client is the number of the simulated client, see [ClientNumber].
+	Client int
 	// Due is when the operation should have started according to Config.Rate; in a closed
 	// loop it equals Sent, the actual start.
 	Due, Sent, Done time.Time

@@ -17,7 +17,17 @@ func (e *Engine) getEpoch(ctx context.Context, rng *rand.Rand, c *convo, o *Oper
 	m := c.acquire(rng, false)
 	defer c.release(m)
 	o.DID = m.did
-	o.Epoch, o.Err = e.ledger.GetEpoch(ctx, e.client, &c.Group, m.did)
+	o.Epoch, o.Err = c.ledger.readEpoch(ctx, e.client.As(m.did))
+}
+
+// readEpoch reads the conversation's epoch, and reports a violation if it is stale.
+func (c *convoLedger) readEpoch(ctx context.Context, as *catbird.Caller) (int64, error) {
+	before := c.position()
+	epoch, err := as.GetEpoch(ctx, c.id)
+	if err == nil {
+		c.checkRead(GetEpoch, before, position{epoch: epoch, seq: before.seq})
+	}
+	return epoch, err
 }
 
 // getMessages reads the newest page, or one that starts anywhere in the log.

@@ -35,13 +35,13 @@ func (e *Engine) doUncoordinated(ctx context.Context, rng *rand.Rand, c *convo, 
 		if percent(rng, shareGuests) {
 			o.DID = guest
 		}
-		o.Epoch, o.Err = e.ledger.GetEpoch(ctx, e.client, &c.Group, o.DID)
+		o.Epoch, o.Err = c.ledger.readEpoch(ctx, e.client.As(o.DID))
 	default:
 		r := e.uncoordinatedRequest(rng, c, o.Op, founder, guest)
 		_ = e.change(ctx, c, o, r) // the error is in o
 	}
 	if percent(rng, shareReread) { // a node that is behind would return an old epoch
-		_, _ = e.ledger.GetEpoch(ctx, e.client, &c.Group, founder)
+		_, _ = c.ledger.readEpoch(ctx, e.client.As(founder))
 	}
 }
 

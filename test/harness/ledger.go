@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -72,13 +73,20 @@ func (l Ledger) Verify(t testing.TB, c *catbird.Client) {
 type Load struct {
 	Ledger
 	*workload.Engine
-	ended chan struct{}
+	running sync.WaitGroup
 }
 
-// StartLoad creates conversations and starts traffic on them, until Stop is called or the
-// test ends. Fields of cfg that are not set have defaults for tests: tokens of test nodes, no
-// retries, small messages, and a mix of mostly messages.
+// StartLoad calls [PrepareLoad] and [Load.Start].
 func StartLoad(t testing.TB, cfg workload.Config) *Load {
+	t.Helper()
+	l := PrepareLoad(t, cfg)
+	l.Start(t)
+	return l
+}
+
+// PrepareLoad creates the conversations of a load. Fields of cfg that are not set have defaults
+// for tests: tokens of test nodes, no retries, small messages, and a mix of mostly messages.
+func PrepareLoad(t testing.TB, cfg workload.Config) *Load {
 	t.Helper()
 	cfg.Token, cfg.Attempts, cfg.MessageBytes = catbird.HS256([]byte(Secret), ""), cmp.Or(cfg.Attempts, 1), 64
 	cfg.Duration, cfg.Timeout = workload.MaxDuration, 30*time.Second
@@ -91,23 +99,23 @@ func StartLoad(t testing.TB, cfg workload.Config) *Load {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx := context.WithoutCancel(t.Context())
-	if err := e.Prepare(ctx); err != nil {
+	l := &Load{Ledger: Ledger{e.Ledger()}, Engine: e}
+	t.Cleanup(l.Stop)
+	if err := e.Prepare(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	l := &Load{Ledger: Ledger{e.Ledger()}, Engine: e, ended: make(chan struct{})}
-	go func() {
-		defer close(l.ended)
-		e.Load(ctx)
-	}()
-	t.Cleanup(l.Stop)
 	return l
+}
+
+// Start sends traffic until Stop is called or the test ends.
+func (l *Load) Start(t testing.TB) {
+	l.running.Go(func() { l.Engine.Load(context.WithoutCancel(t.Context())) })
 }
 
 // Stop ends the traffic and waits for the responses to all requests.
 func (l *Load) Stop() {
 	l.Engine.Stop()
-	<-l.ended
+	l.running.Wait()
 	l.Engine.Close()
 }
 
