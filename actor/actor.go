@@ -25,8 +25,8 @@ type actor struct {
 	mu       sync.Mutex
 	phase    phase
 	running  bool     // a goroutine processes the mailbox
-	mailbox  *mailbox // nil while empty, to keep idle actors small
 	loaded   bool     // the conversation was loaded at least once
+	mailbox  *mailbox // nil while empty, to keep idle actors small
 	released chan struct{}
 }
 
