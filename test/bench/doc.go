@@ -1,8 +1,7 @@
-// Command bench measures Catbird and compares each figure with a bar. Most figures are ratios of two sides
-// that run in turn on the same machine, because ratios depend less on the machine than absolute numbers.
+// Command bench measures Catbird and compares each result with a target. Peak results are ratios
+// of two sides that run alternately on the same machine, because ratios depend less on the machine
+// than absolute numbers do.
 //
-// [measurePrograms] measures the released programs as separate processes, so that users can repeat it. [measureNode]
-// measures one node in this process, and [measureCluster] several server processes.
-//
-// The command starts its own PostgreSQL and Redis.
+// The table in benchmarks.go lists the benchmarks, and docs/performance.md describes them. The
+// command starts its own PostgreSQL and Redis.
 package main

@@ -24,8 +24,8 @@ import (
 )
 
 // fanOut measures P14: memory and deliveries of subscriptions, compared with centrifuge.
-func (p *programs) fanOut(ctx context.Context, e Effort) ([]Row, error) {
-	program, err := p.buildModule(ctx, "fanout")
+func (s *suite) fanOut(ctx context.Context) ([]result, error) {
+	program, err := s.buildModule(ctx, "fanout")
 	if err != nil {
 		return nil, err
 	}
@@ -45,15 +45,15 @@ func (p *programs) fanOut(ctx context.Context, e Effort) ([]Row, error) {
 	const centrifuge = "-side=centrifuge"
 	ours, ourErr := run("-connections=10000")
 	other, otherErr := run("-connections=10000", centrifuge)
-	rates, err := alternate(ctx, e,
+	rates, err := s.alternate(ctx,
 		deliver("-members=1000", "-burst=32"), deliver("-members=1000", "-burst=32", centrifuge), deliver(), deliver(centrifuge))
 	if err := errors.Join(ourErr, otherErr, err); err != nil {
 		return nil, err
 	}
-	return []Row{
+	return []result{
 		{
-			Name: "P14 memory of each of 10,000 idle connections / centrifuge", Ours: fmt.Sprintf("%.0f B", ours.Bytes), Other: fmt.Sprintf("%.0f B", other.Bytes),
-			Ratio: ours.Bytes / other.Bytes, Bar: "<= 0.5", Reached: ours.Bytes <= other.Bytes/2,
+			Name: "P14 memory of each of 10,000 idle connections / centrifuge", Catbird: fmt.Sprintf("%.0f B", ours.Bytes), Baseline: fmt.Sprintf("%.0f B", other.Bytes),
+			Ratio: ours.Bytes / other.Bytes, Target: "<= 0.5", Met: ours.Bytes <= other.Bytes/2,
 		},
 		compare("P14 deliveries to 1,000 subscribers / centrifuge", 1, rates[0], rates[1]),
 		compare("P14 deliveries to 500 pairs / centrifuge", 1, rates[2], rates[3]),
@@ -62,28 +62,13 @@ func (p *programs) fanOut(ctx context.Context, e Effort) ([]Row, error) {
 
 // eventLatency measures P15: the time from the response to sendMessage to the event. Node a
 // owns the conversations and receives the requests, and the subscribers are at node b.
-func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err error) {
-	url, drop, err := p.newDatabase(ctx, "events")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, drop()) }()
-	rd, err := servers.StartRedis()
-	if err != nil {
-		return nil, fmt.Errorf("start Redis: %w", err)
-	}
-	defer rd.Close()
-	bed, err := startTestbed(ctx, p.path("catbird-server"), url, rd.URL(), 5*time.Second, "a")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, bed.close()) }()
+func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error) {
 	sender := bed.Nodes()[0]
 	receiver, err := bed.Start(ctx, harness.NodeConfig{Name: "b", Env: []string{actorsOff}})
 	if err != nil {
 		return nil, err
 	}
-	api, err := newClient("http://" + receiver.Clients())
+	api, err := catbird.New(catbird.Config{BaseURLs: []string{receiver.URL}, Token: reusableToken})
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +77,7 @@ func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err 
 	var acknowledged, received timestamps
 	load, err := workload.New(workload.Config{
 		BaseURLs: []string{"http://" + sender.Clients()}, Token: catbird.HS256([]byte(harness.Secret), ""),
-		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: warmUp + time.Duration(e.Rounds)*e.For,
+		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: warmUp + time.Duration(s.Rounds)*s.For,
 		Clients: 64, HTTP: &http.Client{Transport: workload.NewTransport()}, // like catbirdctl load in P1
 		Observe: func(o workload.Operation) { acknowledged.add(o.Convo, o.Seq, o.Done) },
 	})
@@ -128,13 +113,13 @@ func (p *programs) eventLatency(ctx context.Context, e Effort) (rows []Row, err 
 	from := time.Now().Add(warmUp)
 	load.Load(ctx)
 	harness.Sleep(ctx, time.Second) // later events count as missing
-	delays := received.since(&acknowledged, from)
-	rate := float64(len(delays.Latencies)) / (float64(e.Rounds) * e.For.Seconds())
-	return []Row{{
-		Name: "P15 from the response to the event at another node, 1,000 messages a second", Bar: "p99 < 10 ms",
-		Ours:     fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", delays.Quantile(.5).Seconds()*1e3, delays.Quantile(.99).Seconds()*1e3),
-		Reached:  rate >= 990 && delays.Errors == 0 && delays.Quantile(.99) < 10*time.Millisecond,
-		Comments: fmt.Sprintf("%.0f messages a second, %d missing", rate, delays.Errors),
+	delays, missing := received.since(&acknowledged, from)
+	rate := float64(len(delays)) / (float64(s.Rounds) * s.For.Seconds())
+	return []result{{
+		Name: "P15 from the response to the event at another node, 1,000 messages a second", Target: "p99 < 10 ms",
+		Catbird: fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", median(delays), quantile(delays, .99)),
+		Met:     rate >= 990 && missing == 0 && quantile(delays, .99) < 10,
+		Notes:   fmt.Sprintf("%.0f messages a second, %d missing", rate, missing),
 	}}, nil
 }
 
@@ -153,46 +138,46 @@ func (t *timestamps) add(convo string, seq int64, at time.Time) {
 	t.at[fmt.Sprint(convo, " ", seq)] = at
 }
 
-// since returns the time from the start of each message to its timestamp in t, for messages after from.
-func (t *timestamps) since(start *timestamps, from time.Time) (delays Load) {
+// since returns the milliseconds from each timestamp in start that is after from to the same
+// message's timestamp in t, and the number of messages that t lacks.
+func (t *timestamps) since(start *timestamps, from time.Time) (delays []float64, missing int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for message, began := range start.at {
 		if at, ok := t.at[message]; !ok {
-			delays.Errors++
+			missing++
 		} else if began.After(from) {
-			delays.Latencies = append(delays.Latencies, max(0, at.Sub(began)))
+			delays = append(delays, millis(max(0, at.Sub(began))))
 		}
 	}
-	slices.Sort(delays.Latencies)
-	return delays
+	return delays, missing
 }
 
 // publishingCost measures P16: the CPU time that publishing adds to a message without
 // subscribers. Appends come as in P1, 32 messages every 5 ms, but store nothing: the noise of a
 // database would be larger than the difference.
-func publishingCost(ctx context.Context, e Effort) ([]Row, error) {
+func (s *suite) publishingCost(ctx context.Context) ([]result, error) {
 	server, err := servers.StartRedis()
 	if err != nil {
 		return nil, fmt.Errorf("start Redis: %w", err)
 	}
 	defer server.Close()
-	client, err := redis.New(redis.Config{URL: server.URL(), Logger: quiet()})
+	client, err := redis.New(redis.Config{URL: server.URL(), Logger: discardLogger})
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	hub := events.New(events.Config{Channels: redis.NewChannels(client, "bench"), Logger: quiet()})
+	hub := events.New(events.Config{Channels: redis.NewChannels(client, "bench"), Logger: discardLogger})
 	hub.Start()
 	defer hub.Stop(ctx)
-	alone := events.New(events.Config{Logger: quiet()})
+	alone := events.New(events.Config{Logger: discardLogger})
 	alone.Start()
 	defer alone.Stop(ctx)
 	batches := make([]*conversation.WriteBatch, 32)
 	for i := range batches {
 		batches[i] = &conversation.WriteBatch{Convo: convoID(i), Rows: []conversation.Row{{ID: convoID(i), Sender: convoID(i), Ciphertext: make([]byte, 1024)}}}
 	}
-	defer runtime.KeepAlive(make([]byte, 16<<20)) // an eighth of the ballast with which catbird-server collects garbage less often
+	defer runtime.KeepAlive(make([]byte, serverBallast/8))
 	appendTo := func(store persistence.Store) side {
 		return func(ctx context.Context, d time.Duration) (sample, error) {
 			before, messages := ownCPUTime(), 0
@@ -204,26 +189,26 @@ func publishingCost(ctx context.Context, e Effort) ([]Row, error) {
 			return sample{rate: float64(messages) / (ownCPUTime() - before).Seconds()}, nil
 		}
 	}
-	sides, err := alternate(ctx, e, appendTo(discard{}), appendTo(events.NewStore(discard{}, alone)), appendTo(events.NewStore(discard{}, hub)))
+	sides, err := s.alternate(ctx, appendTo(discardStore{}), appendTo(events.NewStore(discardStore{}, alone)), appendTo(events.NewStore(discardStore{}, hub)))
 	if err != nil {
 		return nil, err
 	}
-	var rows []Row
+	var rows []result
 	for i, where := range []string{"on a single node", "through Redis"} {
 		with, without := 1e6/median(sides[i+1].rates), 1e6/median(sides[0].rates)
-		rows = append(rows, Row{
-			Name: "P16 CPU time of a message while nobody is subscribed, events " + where + " / none",
-			Ours: fmt.Sprintf("%.1f µs", with), Other: fmt.Sprintf("%.1f µs", without),
-			Bar: "<= 10 µs more", Reached: with-without <= 10,
+		rows = append(rows, result{
+			Name:    "P16 CPU time of a message while nobody is subscribed, events " + where + " / none",
+			Catbird: fmt.Sprintf("%.1f µs", with), Baseline: fmt.Sprintf("%.1f µs", without),
+			Target: "<= 10 µs more", Met: with-without <= 10,
 		})
 	}
 	return rows, nil
 }
 
-// discard is a store that accepts all appends.
-type discard struct{ persistence.Store }
+// discardStore is a store that accepts all appends.
+type discardStore struct{ persistence.Store }
 
-func (discard) Append(_ context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
+func (discardStore) Append(_ context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	return slices.Repeat([]persistence.AppendOutcome{persistence.Appended}, len(batches)), nil
 }
 

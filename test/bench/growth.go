@@ -14,93 +14,92 @@ const (
 	storedBytes = 2048
 )
 
-// growth measures how throughput and latency change with the size of something. Each load has another
-// size, which names describes.
-func (p *programs) growth(ctx context.Context, e Effort, names []string, loads ...sending) ([]Row, error) {
+// compareSizes compares loads of different sizes with the first one. names describes each load.
+func (s *suite) compareSizes(ctx context.Context, names []string, loads ...sendLoad) ([]result, error) {
 	sides := make([]side, len(loads))
-	for i, s := range loads {
-		sides[i] = p.side(s)
+	for i, l := range loads {
+		sides[i] = s.loadSide(l)
 	}
-	out, err := alternate(ctx, e, sides...)
+	out, err := s.alternate(ctx, sides...)
 	if err != nil {
 		return nil, err
 	}
-	rows := make([]Row, len(out))
-	for i, s := range out {
-		rows[i] = Row{
-			Name: "growth: " + names[i], Ours: s.String(), Other: out[0].String(), Ratio: median(s.rates) / median(out[0].rates),
-			Bar: ">= 0.8", Comments: fmt.Sprintf("errors %d %s", s.errors, s.firstErr),
+	rows := make([]result, len(out))
+	for i, got := range out {
+		rows[i] = result{
+			Name: "growth: " + names[i], Catbird: got.String(), Baseline: out[0].String(), Ratio: median(got.rates) / median(out[0].rates),
+			Target: ">= 0.8", Notes: fmt.Sprintf("errors %d %s", got.errors, got.firstErr),
 		}
-		rows[i].Reached = s.errors == 0 && rows[i].Ratio >= .8
+		rows[i].Met = got.errors == 0 && rows[i].Ratio >= .8
 	}
 	return rows, nil
 }
 
-// moreMembers compares conversations of 10, 100 and 1,000 members.
-func (p *programs) moreMembers(ctx context.Context, o Options) ([]Row, error) {
-	return p.growth(ctx, o.Effort, []string{"100 conversations of 10 members", "of 100 members", "of 1,000 members"},
-		sending{conversations: 100, members: 10}, sending{conversations: 100, members: 100}, sending{conversations: 100, members: 1000})
+// growMembers compares conversations of 10, 100 and 1,000 members.
+func (s *suite) growMembers(ctx context.Context) ([]result, error) {
+	return s.compareSizes(ctx, []string{"100 conversations of 10 members", "of 100 members", "of 1,000 members"},
+		sendLoad{conversations: 100, members: 10}, sendLoad{conversations: 100, members: 100}, sendLoad{conversations: 100, members: 1000})
 }
 
-// moreConvos compares 1,000 active conversations with 100,000. Creating them takes minutes, so
+// growConvos compares 1,000 active conversations with 100,000. Creating them takes minutes, so
 // each side runs once, and long enough to include several updates of the unread counts.
-func (p *programs) moreConvos(ctx context.Context) ([]Row, error) {
+func (s *suite) growConvos(ctx context.Context) ([]result, error) {
 	var sides [2]samples
 	for i, count := range []int{1000, 100_000} {
-		s, err := p.run(ctx, sending{conversations: count, members: 10}, 30*time.Second)
+		got, err := s.runLoad(ctx, sendLoad{conversations: count, members: 10}, 30*time.Second)
 		if err != nil {
 			return nil, err
 		}
-		sides[i] = samples{rates: []float64{s.rate}, p99: []float64{s.p99}, errors: s.errors, firstErr: s.firstErr}
+		sides[i] = samples{rates: []float64{got.rate}, p99: []float64{got.p99}, errors: got.errors, firstErr: got.firstErr}
 	}
-	return []Row{compare("growth: 100,000 active conversations of 10 members / 1,000", .8, sides[1], sides[0])}, nil
+	return []result{compare("growth: 100,000 active conversations of 10 members / 1,000", .8, sides[1], sides[0])}, nil
 }
 
-// moreMessages compares databases of 100,000 and 10,000,000 stored messages.
-func (p *programs) moreMessages(ctx context.Context, o Options) ([]Row, error) {
-	few, err := p.storedMessages(ctx, o, 100_000)
+// growMessages compares databases of 100,000 and 10,000,000 stored messages.
+func (s *suite) growMessages(ctx context.Context) ([]result, error) {
+	few, err := s.loadOnStoredMessages(ctx, 100_000)
 	if err != nil {
 		return nil, err
 	}
-	many, err := p.storedMessages(ctx, o, 10_000_000)
+	many, err := s.loadOnStoredMessages(ctx, 10_000_000)
 	if err != nil {
 		return nil, err
 	}
-	return p.growth(ctx, o.Effort, []string{"100,000 stored messages, 1,000 active conversations of 10 members", "10,000,000 stored messages"}, few, many)
+	return s.compareSizes(ctx, []string{"100,000 stored messages, 1,000 active conversations of 10 members", "10,000,000 stored messages"}, few, many)
 }
 
-// storedMessages returns a load on a database with count messages of the last 30 days, in many
+// loadOnStoredMessages returns a load on a database with count messages of the last 30 days, in many
 // conversations. The database is kept for later runs on the same PostgreSQL (TEST_DATABASE_URL).
-func (p *programs) storedMessages(ctx context.Context, o Options, count int) (sending, error) {
+func (s *suite) loadOnStoredMessages(ctx context.Context, count int) (sendLoad, error) {
 	name := fmt.Sprintf("catbird_bench_%d", count)
-	url, err := p.database(name)
+	url, err := s.databaseURL(name)
 	if err != nil {
-		return sending{}, err
+		return sendLoad{}, err
 	}
-	s := sending{database: url, conversations: 1000, members: 10}
+	l := sendLoad{database: url, conversations: 1000, members: 10}
 	if execute(ctx, url, "SELECT") == nil {
-		return s, nil
+		return l, nil
 	}
 	if err := checkDisk(count * storedBytes); err != nil {
-		return s, err
+		return l, err
 	}
 	filling := name + "_filling"
-	if err := execute(ctx, p.postgres, "DROP DATABASE IF EXISTS "+filling); err != nil {
-		return s, err
+	if err := execute(ctx, s.postgres, "DROP DATABASE IF EXISTS "+filling); err != nil {
+		return l, err
 	}
-	full, _, err := p.newDatabase(ctx, filling)
+	full, _, err := s.newDatabase(ctx, filling)
 	if err != nil {
-		return s, err
+		return l, err
 	}
-	if err := p.store(ctx, o, full, count); err != nil {
-		return s, err
+	if err := s.fillDatabase(ctx, full, count); err != nil {
+		return l, err
 	}
-	return s, execute(ctx, p.postgres, "ALTER DATABASE "+filling+" RENAME TO "+name)
+	return l, execute(ctx, s.postgres, "ALTER DATABASE "+filling+" RENAME TO "+name)
 }
 
-// store stores conversations and messages in the database at url.
-func (p *programs) store(ctx context.Context, o Options, url string, count int) error {
-	if _, err := output(ctx, "", []string{"DATABASE_URL=" + url}, p.path("catbird-server"), "migrate"); err != nil {
+// fillDatabase stores conversations and messages in the database at url.
+func (s *suite) fillDatabase(ctx context.Context, url string, count int) error {
+	if _, err := output(ctx, "", []string{"DATABASE_URL=" + url}, s.path("catbird-server"), "migrate"); err != nil {
 		return err
 	}
 	if err := execute(ctx, url, storeConvosSQL, storedConvos, count/storedConvos); err != nil {
@@ -109,7 +108,7 @@ func (p *programs) store(ctx context.Context, o Options, url string, count int) 
 	const chunk = 100_000
 	for from := 0; from < count; from += chunk {
 		if from%(10*chunk) == 0 {
-			fmt.Fprintf(o.Log, "storing messages: %d of %d\n", from, count)
+			fmt.Fprintf(os.Stderr, "storing messages: %d of %d\n", from, count)
 		}
 		if err := execute(ctx, url, storeMessagesSQL, from, min(from+chunk, count)-1, count, storedConvos); err != nil {
 			return err

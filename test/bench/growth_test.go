@@ -9,32 +9,32 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A small run of the released programs on a database with stored messages.
+// A small run of the released binaries on a database with stored messages.
 func TestStoredMessages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds and starts servers")
 	}
 	ctx := t.Context()
-	p, err := startPrograms(ctx)
+	s, err := startSuite(ctx, options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() {
-		if err := p.close(); err != nil {
+		if err := s.close(); err != nil {
 			t.Error(err)
 		}
 	}()
 	const count = 2 * storedConvos
 	defer func() {
-		if err := execute(context.WithoutCancel(ctx), p.postgres, fmt.Sprintf("DROP DATABASE IF EXISTS catbird_bench_%d WITH (FORCE)", count)); err != nil {
+		if err := execute(context.WithoutCancel(ctx), s.postgres, fmt.Sprintf("DROP DATABASE IF EXISTS catbird_bench_%d WITH (FORCE)", count)); err != nil {
 			t.Error(err)
 		}
 	}()
-	s, err := p.storedMessages(ctx, Options{Log: t.Output()}, count)
+	load, err := s.loadOnStoredMessages(ctx, count)
 	if err != nil {
 		t.Fatal(err)
 	}
-	db, err := pgx.Connect(ctx, s.database)
+	db, err := pgx.Connect(ctx, load.database)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func TestStoredMessages(t *testing.T) {
 	if err != nil || stored < count*99/100 || convos != storedConvos || time.Since(oldest) < 29*24*time.Hour {
 		t.Errorf("%d messages of %d conversations since %v are stored, %v", stored, convos, oldest, err)
 	}
-	if got, err := p.run(ctx, s, time.Second); err != nil || got.rate == 0 || got.errors > 0 {
+	if got, err := s.runLoad(ctx, load, time.Second); err != nil || got.rate == 0 || got.errors > 0 {
 		t.Errorf("%+v, %v", got, err)
 	}
 }

@@ -14,65 +14,51 @@ import (
 	"catbird/test/harness"
 )
 
-// statementCounter makes PostgreSQL count statements.
-const statementCounter = "shared_preload_libraries=pg_stat_statements"
-
 // idleSpan is how long an idle node is measured, long enough to include the cleanup, which runs once
 // a minute.
 const idleSpan = 70 * time.Second
 
-// idleNode measures P8: the Redis commands and database statements of a node with active
-// conversations but without requests. It stops the other two nodes first.
-func idleNode(ctx context.Context, f *testbed, databaseURL, redisURL string, active int) (Row, error) {
-	for _, name := range []string{"b", "c"} {
-		if _, err := f.Stop(ctx, name); err != nil {
-			return Row{}, err
-		}
-	}
-	all, err := storeGroups(ctx, f, "p8", active)
+// idleTraffic measures P8: the Redis commands and database statements of a node with active
+// conversations but without requests.
+func (*suite) idleTraffic(ctx context.Context, c *testbed) ([]result, error) {
+	const active = 100_000
+	ids, err := c.insertConvos(ctx, active)
 	if err != nil {
-		return Row{}, err
+		return nil, err
 	}
-	if err := touch(ctx, f, all.ids, all.token); err != nil {
-		return Row{}, fmt.Errorf("load conversations: %w", err)
+	if err := c.activate(ctx, ids); err != nil {
+		return nil, err
 	}
-	a, err := f.Node("a")
+	a, err := c.Node("a")
 	if err != nil {
-		return Row{}, err
+		return nil, err
 	}
-	held, err := metric(a.Clients(), "actor_registry_active_actors")
+	actors, err := readMetric(a.Clients(), "actor_registry_active_actors")
 	if err != nil {
-		return Row{}, err
+		return nil, err
 	}
-	w, err := newCounter(ctx, databaseURL, redisURL)
+	w, err := newCounter(ctx, c.postgres.URL(), c.redis.URL())
 	if err != nil {
-		return Row{}, err
+		return nil, err
 	}
 	defer w.close(ctx)
-	f.Balancer.Remove("a") // readiness probes cause database statements
-	defer f.Balancer.Set("a", a.Clients())
+	c.Balancer.Remove("a")            // readiness probes cause database statements
 	harness.Sleep(ctx, 5*time.Second) // until unread counts and leases are written
 	if err := w.begin(ctx); err != nil {
-		return Row{}, err
+		return nil, err
 	}
 	harness.Sleep(ctx, idleSpan)
-	commands, statements, most, err := w.end(ctx)
+	commands, statements, top, err := w.end(ctx)
 	if err != nil {
-		return Row{}, err
-	}
-	f.Balancer.Set("a", a.Clients())
-	for _, name := range []string{"b", "c"} {
-		if _, err := f.Start(ctx, harness.NodeConfig{Name: name}); err != nil {
-			return Row{}, err
-		}
+		return nil, err
 	}
 	perSecond := func(n float64) float64 { return n / idleSpan.Seconds() }
-	return Row{
-		Name: "P8 idle node: Redis commands and database statements", Bar: "< 10/s each",
-		Ours: fmt.Sprintf("%.1f/s", perSecond(commands)), Other: fmt.Sprintf("%.1f/s", perSecond(statements)),
-		Reached:  perSecond(commands) < 10 && perSecond(statements) < 10 && held >= float64(active),
-		Comments: fmt.Sprintf("%.0f active actors, over %v; most frequent statement: %s", held, idleSpan, most),
-	}, nil
+	return []result{{
+		Name: "P8 idle node: Redis commands and database statements", Target: "< 10/s each",
+		Catbird: fmt.Sprintf("%.1f/s", perSecond(commands)), Baseline: fmt.Sprintf("%.1f/s", perSecond(statements)),
+		Met:   perSecond(commands) < 10 && perSecond(statements) < 10 && actors >= float64(active),
+		Notes: fmt.Sprintf("%.0f active actors, over %v; most frequent statement: %s", actors, idleSpan, top),
+	}}, nil
 }
 
 // counter counts the commands of a Redis and the statements of a database.

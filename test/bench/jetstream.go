@@ -17,12 +17,12 @@ import (
 type jetStream struct{ program string }
 
 // buildModule builds the program in a directory of test/bench that is a separate module.
-func (p *programs) buildModule(ctx context.Context, name string) (program string, err error) {
+func (s *suite) buildModule(ctx context.Context, name string) (program string, err error) {
 	root, err := output(ctx, "", nil, "go", "list", "-m", "-f", "{{.Dir}}")
 	if err != nil {
 		return "", err
 	}
-	return p.path(name), p.build(ctx, filepath.Join(string(bytes.TrimSpace(root)), "test/bench", name), p.path(name), ".")
+	return s.path(name), s.build(ctx, filepath.Join(string(bytes.TrimSpace(root)), "test/bench", name), s.path(name), ".")
 }
 
 // run starts a server and publishes messages for d.

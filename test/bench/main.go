@@ -8,12 +8,14 @@ import (
 	"runtime/pprof"
 	"time"
 
+	"catbird/test/harness"
+
 	"github.com/alecthomas/kong"
 )
 
 type commands struct {
-	Figures figuresCommand `cmd:"" default:"withargs" help:"Measure figures and compare them with their bars. Exits with 1 if one is missed."`
-	Soak    soakCommand    `cmd:"" help:"Run a cluster at full load and check that its resource usage does not grow. Exits with 1 if it does."`
+	Bench options     `cmd:"" name:"run" default:"withargs" help:"Run benchmarks and compare the results with their targets. Exits with 1 if a target is missed."`
+	Soak  soakCommand `cmd:"" help:"Run a cluster at full load and check that its resource usage does not grow. Exits with 1 if it does."`
 }
 
 func main() { os.Exit(run()) }
@@ -35,19 +37,20 @@ func run() int {
 	return 0
 }
 
-type figuresCommand struct {
-	Rounds  int           `default:"5" help:"Rounds of each side."`
-	For     time.Duration `default:"4s" help:"Length of one round."`
+// options are the flags of the command run.
+type options struct {
+	Rounds  int           `default:"5" help:"Number of rounds for each side of a comparison."`
+	For     time.Duration `default:"4s" help:"Duration of one round."`
 	Profile string        `help:"Write a CPU profile of this process to the file."`
-	Actors  int           `default:"1000000" help:"Conversations in memory for P7."`
+	Actors  int           `default:"1000000" help:"Number of conversations in memory for P7."`
 	Base    string        `placeholder:"COMMIT" help:"Compare P1, P2 and P13 with the server and the load generator of this commit."`
-	Only    []string      `arg:"" optional:"" name:"figures" help:"Figures to measure, such as P1 P4. Default: all except growth."`
+	Names   []string      `arg:"" optional:"" name:"benchmarks" help:"Benchmarks to run, such as P1 P4. Default: all except growth."`
 }
 
 // Run is called by kong.
-func (c *figuresCommand) Run(ctx context.Context, passed *bool) error {
-	if c.Profile != "" {
-		f, err := os.Create(c.Profile)
+func (o *options) Run(ctx context.Context, passed *bool) error {
+	if o.Profile != "" {
+		f, err := os.Create(o.Profile)
 		if err != nil {
 			return err
 		}
@@ -57,30 +60,34 @@ func (c *figuresCommand) Run(ctx context.Context, passed *bool) error {
 		}
 		defer pprof.StopCPUProfile()
 	}
-	o := Options{Effort: Effort{Rounds: c.Rounds, For: c.For}, Only: c.Only, Actors: c.Actors, Base: c.Base, Log: os.Stderr}
-	var rows []Row
-	for _, measure := range []func(context.Context, Options) ([]Row, error){measurePrograms, measureNode, measureCluster} {
-		more, err := measure(ctx, o)
-		if err != nil {
-			return err
-		}
-		rows = append(rows, more...)
+	results, err := runBenchmarks(ctx, *o)
+	if len(results) > 0 { // also after an error, because they took long to measure
+		*passed = printResults(os.Stdout, results)
 	}
-	*passed = Print(os.Stdout, rows)
-	return nil
+	return err
 }
 
 type soakCommand struct {
-	Seconds  int `env:"SOAK_SECONDS" default:"600" help:"Duration of the load."`
-	Clients  int `default:"64" help:"Concurrent clients."`
-	Touched  int `default:"200000" help:"Conversations that are loaded once each."`
-	ActorMax int `default:"20000" help:"ACTOR_MAX of the node."`
+	Seconds       int `env:"SOAK_SECONDS" default:"600" help:"Duration of the load."`
+	Clients       int `default:"64" help:"Concurrent clients."`
+	Conversations int `default:"200000" help:"Conversations that are loaded once each."`
+	ActorMax      int `default:"20000" help:"ACTOR_MAX of the node."`
 }
 
 // Run is called by kong.
 func (c *soakCommand) Run(ctx context.Context, passed *bool) error {
+	dir, err := os.MkdirTemp("", "catbird-soak-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	binary, err := harness.BuildServer(ctx, dir)
+	if err != nil {
+		return err
+	}
 	report, err := Soak(ctx, SoakOptions{
-		For: time.Duration(c.Seconds) * time.Second, Clients: c.Clients, Touched: c.Touched, ActorMax: c.ActorMax, Log: os.Stderr,
+		Program: binary,
+		For:     time.Duration(c.Seconds) * time.Second, Clients: c.Clients, Conversations: c.Conversations, ActorMax: c.ActorMax, Log: os.Stderr,
 	})
 	if err != nil {
 		return err

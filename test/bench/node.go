@@ -2,81 +2,72 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"golang.org/x/sync/errgroup"
 
 	catbird "catbird/clients/go"
+	"catbird/internal/workload"
 	"catbird/test/harness"
+	"catbird/test/servers"
 )
 
-// node is a node in this process.
-type node struct {
-	cluster *harness.Cluster
-	address string // of the client API
-	api     *catbird.Client
+// serverBallast is the memory that catbird-server allocates to collect garbage less often.
+// Benchmarks that run a node in this process allocate it too.
+const serverBallast = 128 << 20
+
+// localNode is a node in this process, with its own PostgreSQL.
+type localNode struct {
+	cluster  *harness.Cluster
+	postgres *servers.Server
+	address  string // of the client API
+	api      *catbird.Client
 }
 
-// startNode starts a node on databaseURL and waits until it is ready.
-func startNode(ctx context.Context, databaseURL string, settings ...string) (*node, error) {
-	n := &node{cluster: harness.NewCluster(harness.Config{Env: append([]string{
-		"DATABASE_URL=" + databaseURL, "ENABLE_ACTOR_SYSTEM=true", "ENFORCE_LXM=false", "ENFORCE_JTI=false", "RATE_LIMIT_RPS=0",
-		"LOG_LEVEL=error,app=info",
-	}, settings...)})}
-	started, err := n.cluster.Start(ctx, harness.NodeConfig{Name: "bench"})
+// startLocalNode starts a node and waits until it is ready. The caller must close it.
+func startLocalNode(ctx context.Context) (*localNode, error) {
+	postgres, err := servers.StartPostgres()
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("start PostgreSQL: %w", err)
 	}
-	n.address = started.Clients()
-	n.api, err = newClient("http://" + n.address)
-	return n, err
+	n := &localNode{postgres: postgres, cluster: harness.NewCluster(harness.Config{Env: []string{
+		"DATABASE_URL=" + postgres.URL(), "ENABLE_ACTOR_SYSTEM=true", "ENFORCE_LXM=false", "ENFORCE_JTI=false", "RATE_LIMIT_RPS=0",
+		"LOG_LEVEL=error,app=info",
+	}})}
+	started, err := n.cluster.Start(ctx, harness.NodeConfig{Name: "bench"})
+	if err == nil {
+		n.address = started.Clients()
+		n.api, err = catbird.New(catbird.Config{BaseURLs: []string{started.URL}, Token: reusableToken})
+	}
+	if err != nil {
+		return nil, errors.Join(err, n.close())
+	}
+	return n, nil
 }
 
-func (n *node) stop(ctx context.Context) error {
-	n.api.Close()
-	return n.cluster.Close(ctx)
+func (n *localNode) close() error {
+	defer n.postgres.Close()
+	if n.api != nil {
+		n.api.Close()
+	}
+	return n.cluster.Close(context.Background())
 }
 
-// token returns a token of did that can be used more than once.
-func token(did string) (string, error) { return harness.Token(harness.Secret, did) }
+// reusableToken returns a service token of did for all methods. Nodes accept it more than once if
+// they run with ENFORCE_JTI=false and ENFORCE_LXM=false.
+func reusableToken(did, _ string) (string, error) { return harness.Token(harness.Secret, did) }
 
-// newClient returns a client that uses such tokens.
-func newClient(urls ...string) (*catbird.Client, error) {
-	return catbird.New(catbird.Config{BaseURLs: urls, Token: func(did, _ string) (string, error) { return token(did) }})
-}
-
-// group is a conversation.
-type group struct {
-	id      string
-	members []string
-	tokens  []string // of the members
-}
-
-// createGroups creates count conversations of size members each.
-func createGroups(ctx context.Context, api *catbird.Client, prefix string, count, size int) ([]group, error) {
-	all := make([]group, count)
+// createGroups creates count conversations with the given number of members.
+func createGroups(ctx context.Context, api *catbird.Client, count, members int) ([]*workload.Group, error) {
+	groups := make([]*workload.Group, count)
 	work, ctx := errgroup.WithContext(ctx)
 	work.SetLimit(8)
-	for i := range all {
-		g := group{id: fmt.Sprintf("%x", fmt.Sprintf("%s-%05d", prefix, i))}
-		for m := range size {
-			did := fmt.Sprintf("did:plc:%s%05d%02daaaaaaaaaaaaaa", prefix, i, m)
-			t, err := token(did)
-			if err != nil {
-				return nil, err
-			}
-			g.members, g.tokens = append(g.members, did), append(g.tokens, t)
-		}
-		all[i] = g
-		work.Go(func() error {
-			_, err := api.As(g.members[0]).CreateConvo(ctx, catbird.CreateConvo{
-				GroupID: g.id, CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519", InitialMembers: g.members[1:],
-			})
+	for i := range groups {
+		work.Go(func() (err error) {
+			groups[i], err = workload.CreateGroup(ctx, api, members)
 			return err
 		})
 	}
-	if err := work.Wait(); err != nil {
-		return nil, fmt.Errorf("create conversations: %w", err)
-	}
-	return all, nil
+	return groups, work.Wait()
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/hex"
 	"fmt"
 	"log/slog"
@@ -12,10 +13,10 @@ import (
 
 // ringReport describes how a ring distributes conversations.
 type ringReport struct {
-	// Fullest is the load of the fullest node, relative to the mean.
-	Fullest float64
+	// MaxLoad is the load of the busiest node, relative to the mean.
+	MaxLoad float64
 	// Moved is the number of conversations that change their node when one node
-	// joins, relative to the new node's fair share: the mean and the maximum.
+	// joins, relative to the new node's fair relative: the mean and the maximum.
 	Moved, WorstMoved float64
 	// Change is how long a node takes to apply one join or leave: the mean and the
 	// maximum.
@@ -41,7 +42,7 @@ func measureRing(nodes, conversations int) (ringReport, error) {
 	report := ringReport{Build: time.Since(began)}
 	load := newPartitionLoad(view, conversations)
 	before := load.owners(view)
-	report.Fullest = load.fullest(before) * float64(nodes) / float64(conversations)
+	report.MaxLoad = load.maxLoad(before) * float64(nodes) / float64(conversations)
 
 	change := func(members []string) (*ring.Table, error) {
 		began := time.Now()
@@ -99,7 +100,7 @@ func (l partitionLoad) owners(v *ring.Table) []string {
 	return owners
 }
 
-func (l partitionLoad) fullest(owners []string) float64 {
+func (l partitionLoad) maxLoad(owners []string) float64 {
 	byNode := map[string]int{}
 	for p, owner := range owners {
 		byNode[owner] += l.counts[p]
@@ -119,4 +120,20 @@ func (l partitionLoad) moved(before, after []string) float64 {
 		}
 	}
 	return float64(n)
+}
+
+// largeRing measures P11: the balance of a ring of 1,000 nodes, and the time to change it.
+func (*suite) largeRing(context.Context) ([]result, error) {
+	r, err := measureRing(1000, 10_000_000)
+	if err != nil {
+		return nil, err
+	}
+	return []result{{
+		Name: "P11 ring of 1,000 nodes, 10,000,000 conversations", Ratio: r.MaxLoad, Target: "<= 1.25, < 1.5, < 50 ms",
+		Catbird:  fmt.Sprintf("busiest node %.3f of the mean", r.MaxLoad),
+		Baseline: fmt.Sprintf("a join moves %.2f of the ideal", r.Moved),
+		Met:      r.MaxLoad <= 1.25 && r.Moved < 1.5 && r.Change < 50*time.Millisecond,
+		Notes: fmt.Sprintf("worst join %.2f, a change %v (slowest %v), built in %v", r.WorstMoved, r.Change.Round(time.Millisecond),
+			r.WorstChange.Round(time.Millisecond), r.Build.Round(10*time.Millisecond)),
+	}}, nil
 }

@@ -9,7 +9,7 @@ func TestRingIsBalanced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.Fullest > 1.25 || r.Moved > 1.5 || r.WorstMoved < r.Moved || r.Fullest < 1 || r.Moved < 0.5 {
+	if r.MaxLoad > 1.25 || r.Moved > 1.5 || r.WorstMoved < r.Moved || r.MaxLoad < 1 || r.Moved < 0.5 {
 		t.Errorf("%+v", r)
 	}
 }

@@ -15,62 +15,51 @@ import (
 	catbird "catbird/clients/go"
 	"catbird/internal/workload"
 	"catbird/test/harness"
-	"catbird/test/servers"
 )
 
 // SoakOptions configures [Soak].
 type SoakOptions struct {
 	For     time.Duration // duration of the load; required
 	Clients int           // concurrent
-	// Touched is the number of conversations that are loaded once each, by a node with this
+	// Conversations is the number of conversations that are loaded once each, by a node with this
 	// ACTOR_MAX.
-	Touched, ActorMax int
-	Program           string // the server; "": built from this source
-	Log               io.Writer
+	Conversations, ActorMax int
+	Program                 string // the server binary; required
+	Log                     io.Writer
 }
 
 // SoakReport is the result of [Soak].
 type SoakReport struct {
 	Load *workload.Report
-	// Levels has the usage of each resource by each node under load.
-	Levels []Level
-	// Bounded has the usage of the node with ActorMax while it loaded the Touched
-	// conversations. It had at most MostActors in memory.
-	Bounded             []Level
-	Touched, MostActors int
-	ActorMax            int
+	// Usage has the usage of each resource by each node under load.
+	Usage []resourceUsage
+	// Bounded has the usage of the node with ActorMax while it loaded the Conversations
+	// conversations. It had at most PeakActors in memory.
+	Bounded                   []resourceUsage
+	Conversations, PeakActors int
+	ActorMax                  int
 }
 
 // OK reports whether no resource usage grows, no operation failed, and all data is correct.
 func (r SoakReport) OK() bool {
-	grows := func(l Level) bool { return !l.Flat }
-	return r.Load.OK() && r.Load.Total.Failed == 0 && !slices.ContainsFunc(r.Levels, grows) && !slices.ContainsFunc(r.Bounded, grows) &&
-		0 < r.MostActors && r.MostActors <= r.ActorMax
+	grows := func(l resourceUsage) bool { return !l.Stable }
+	return r.Load.OK() && r.Load.Total.Failed == 0 && !slices.ContainsFunc(r.Usage, grows) && !slices.ContainsFunc(r.Bounded, grows) &&
+		0 < r.PeakActors && r.PeakActors <= r.ActorMax
 }
 
 // Soak runs a cluster of three server processes at full load and measures their memory,
 // goroutines, connections and files. Then one node loads more conversations than ACTOR_MAX.
 func Soak(ctx context.Context, o SoakOptions) (report SoakReport, err error) {
-	pg, err := servers.StartPostgres()
-	if err != nil {
-		return report, fmt.Errorf("start PostgreSQL: %w", err)
-	}
-	defer pg.Close()
-	rd, err := servers.StartRedis()
-	if err != nil {
-		return report, fmt.Errorf("start Redis: %w", err)
-	}
-	defer rd.Close()
-	bed, err := startTestbed(ctx, o.Program, pg.URL(), rd.URL(), 5*time.Second, "a", "b", "c")
+	bed, err := startTestbed(ctx, o.Program, "a", "b", "c")
 	if err != nil {
 		return report, err
 	}
 	defer func() { err = errors.Join(err, bed.close()) }()
 	fmt.Fprintf(o.Log, "%d clients for %v\n", o.Clients, o.For)
-	if report.Load, report.Levels, err = soakLoad(ctx, bed, o); err != nil {
+	if report.Load, report.Usage, err = soakLoad(ctx, bed, o); err != nil {
 		return report, fmt.Errorf("load: %w", err)
 	}
-	fmt.Fprintf(o.Log, "loading %d conversations on a node with ACTOR_MAX=%d\n", o.Touched, o.ActorMax)
+	fmt.Fprintf(o.Log, "loading %d conversations on a node with ACTOR_MAX=%d\n", o.Conversations, o.ActorMax)
 	if err := soakActors(ctx, bed, o, &report); err != nil {
 		return report, fmt.Errorf("load conversations: %w", err)
 	}
@@ -78,12 +67,12 @@ func Soak(ctx context.Context, o SoakOptions) (report SoakReport, err error) {
 }
 
 // soakLoad sends requests to all nodes and measures their resource usage.
-func soakLoad(ctx context.Context, bed *testbed, o SoakOptions) (*workload.Report, []Level, error) {
+func soakLoad(ctx context.Context, bed *testbed, o SoakOptions) (*workload.Report, []resourceUsage, error) {
 	var urls []string
 	for _, n := range bed.Nodes() {
 		urls = append(urls, "http://"+n.Clients())
 	}
-	db, err := pgx.Connect(ctx, bed.database)
+	db, err := pgx.Connect(ctx, bed.postgres.URL())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -91,9 +80,10 @@ func soakLoad(ctx context.Context, bed *testbed, o SoakOptions) (*workload.Repor
 	every := max(o.For/120, time.Second)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var levels levels
+	var sampler usageSampler
 	var sampling sync.WaitGroup
 	stop := make(chan struct{})
+	stopSampling := sync.OnceFunc(func() { close(stop) })
 	sampling.Go(func() {
 		t := time.NewTicker(every)
 		defer t.Stop()
@@ -103,7 +93,7 @@ func soakLoad(ctx context.Context, bed *testbed, o SoakOptions) (*workload.Repor
 				return
 			case <-t.C:
 			}
-			if err := levels.sample(ctx, bed, db); err != nil {
+			if err := sampler.sample(ctx, bed, db); err != nil {
 				cancel(err)
 				return
 			}
@@ -114,12 +104,8 @@ func soakLoad(ctx context.Context, bed *testbed, o SoakOptions) (*workload.Repor
 		BaseURLs: urls, Token: catbird.HS256([]byte(harness.Secret), ""), Conversations: 500, Members: 5, MessageBytes: 256,
 		Clients: o.Clients, Duration: o.For, VerifyTimeout: o.For + time.Minute,
 		Progress: func(p workload.Progress) {
-			if p.Phase != workload.Loading && levels.started() {
-				select {
-				case <-stop:
-				default:
-					close(stop) // the verification is not part of the load
-				}
+			if p.Phase != workload.Loading && sampler.started() {
+				stopSampling() // the verification is not part of the load
 			}
 			if time.Since(last) > 15*time.Second {
 				last = time.Now()
@@ -132,13 +118,9 @@ func soakLoad(ctx context.Context, bed *testbed, o SoakOptions) (*workload.Repor
 	if err == nil {
 		report, err = engine.Run(ctx)
 	}
-	select {
-	case <-stop:
-	default:
-		close(stop)
-	}
+	stopSampling()
 	sampling.Wait()
-	return report, levels.report(), err
+	return report, sampler.report(), err
 }
 
 // soakActors loads many conversations on one node.
@@ -151,26 +133,26 @@ func soakActors(ctx context.Context, bed *testbed, o SoakOptions, r *SoakReport)
 	if _, err := bed.Start(ctx, harness.NodeConfig{Name: "bounded", Env: []string{fmt.Sprintf("ACTOR_MAX=%d", o.ActorMax)}}); err != nil {
 		return err
 	}
-	all, err := storeGroups(ctx, bed, "soak", o.Touched)
+	ids, err := bed.insertConvos(ctx, o.Conversations)
 	if err != nil {
 		return err
 	}
 	r.ActorMax = o.ActorMax
-	var levels levels
-	for chunk := range slices.Chunk(all.ids, max(len(all.ids)/60, 1)) {
-		if err := touch(ctx, bed, chunk, all.token); err != nil {
+	var sampler usageSampler
+	for chunk := range slices.Chunk(ids, max(len(ids)/60, 1)) {
+		if err := bed.activate(ctx, chunk); err != nil {
 			return err
 		}
-		if err := levels.sample(ctx, bed, nil); err != nil {
+		if err := sampler.sample(ctx, bed, nil); err != nil {
 			return err
 		}
-		actors, err := metric(bed.Balancer.Next(), "actor_registry_active_actors")
+		actors, err := readMetric(bed.Balancer.Next(), "actor_registry_active_actors")
 		if err != nil {
 			return err
 		}
-		r.Touched, r.MostActors = r.Touched+len(chunk), max(r.MostActors, int(actors))
+		r.Conversations, r.PeakActors = r.Conversations+len(chunk), max(r.PeakActors, int(actors))
 	}
-	r.Bounded = levels.report()
+	r.Bounded = sampler.report()
 	return nil
 }
 
@@ -181,13 +163,13 @@ func PrintSoak(w io.Writer, r SoakReport) error {
 	}
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "\nnode\tresource\tstart\tmiddle\tend\tmaximum\tgrowth\t")
-	for _, l := range slices.Concat(r.Levels, r.Bounded) {
-		verdict := "stable"
-		if !l.Flat {
-			verdict = "GROWS"
+	for _, l := range slices.Concat(r.Usage, r.Bounded) {
+		outcome := "stable"
+		if !l.Stable {
+			outcome = "GROWS"
 		}
-		fmt.Fprintf(t, "%s\t%s\t%.0f\t%.0f\t%.0f\t%.0f\t%+.1f\t%s\n", l.Node, l.Resource, l.First, l.Middle, l.Last, l.Most, l.Growth, verdict)
+		fmt.Fprintf(t, "%s\t%s\t%.0f\t%.0f\t%.0f\t%.0f\t%+.1f\t%s\n", l.Node, l.Resource, l.First, l.Middle, l.Last, l.Peak, l.Growth, outcome)
 	}
-	fmt.Fprintf(t, "\n%d conversations loaded once each: at most %d in memory, ACTOR_MAX %d\n", r.Touched, r.MostActors, r.ActorMax)
+	fmt.Fprintf(t, "\n%d conversations loaded once each: at most %d in memory, ACTOR_MAX %d\n", r.Conversations, r.PeakActors, r.ActorMax)
 	return t.Flush()
 }

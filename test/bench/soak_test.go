@@ -16,7 +16,7 @@ func TestSoak(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := SoakOptions{Program: self, For: 2 * time.Second, Clients: 4, Touched: 400, ActorMax: 50, Log: t.Output()}
+	o := SoakOptions{Program: self, For: 2 * time.Second, Clients: 4, Conversations: 400, ActorMax: 50, Log: t.Output()}
 	r, err := Soak(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -25,24 +25,24 @@ func TestSoak(t *testing.T) {
 		t.Errorf("load: %+v", r.Load)
 	}
 	seen := map[string]bool{}
-	for _, l := range r.Levels {
-		seen[l.Node+": "+l.Resource] = l.First > 0 && l.Middle > 0 && l.Last > 0 && l.Most >= l.Last
+	for _, l := range r.Usage {
+		seen[l.Node+": "+l.Resource] = l.First > 0 && l.Middle > 0 && l.Last > 0 && l.Peak >= l.Last
 	}
-	for _, res := range ofNode {
+	for _, res := range nodeResources {
 		for _, node := range []string{"a", "b", "c"} {
 			if !seen[node+": "+res.name] {
 				t.Errorf("no samples of the %s of node %s", res.name, node)
 			}
 		}
 	}
-	if !seen["all: "+ofDatabase.name] {
-		t.Errorf("no samples of the %s", ofDatabase.name)
+	if !seen["all: "+databaseConnections.name] {
+		t.Errorf("no samples of the %s", databaseConnections.name)
 	}
-	if len(r.Bounded) != len(ofNode) {
+	if len(r.Bounded) != len(nodeResources) {
 		t.Errorf("levels of the node with ACTOR_MAX: %+v", r.Bounded)
 	}
-	if r.Touched != o.Touched || r.MostActors == 0 || r.MostActors > o.ActorMax {
-		t.Errorf("%d conversations loaded, at most %d in memory", r.Touched, r.MostActors)
+	if r.Conversations != o.Conversations || r.PeakActors == 0 || r.PeakActors > o.ActorMax {
+		t.Errorf("%d conversations loaded, at most %d in memory", r.Conversations, r.PeakActors)
 	}
 	var out bytes.Buffer
 	if err := PrintSoak(&out, r); err != nil {
@@ -60,18 +60,18 @@ func TestSoakReportOK(t *testing.T) {
 		ok     bool
 	}{
 		"good":                          {func(*SoakReport) {}, true},
-		"as many actors as allowed":     {func(r *SoakReport) { r.MostActors = r.ActorMax }, true},
+		"as many actors as allowed":     {func(r *SoakReport) { r.PeakActors = r.ActorMax }, true},
 		"an operation failed":           {func(r *SoakReport) { r.Load.Total.Failed = 1 }, false},
 		"not verified":                  {func(r *SoakReport) { r.Load.Verification.Complete = false }, false},
 		"a lost message":                {func(r *SoakReport) { r.Load.Verification.Counts = map[workload.Kind]int64{workload.Lost: 1} }, false},
-		"a node grows":                  {func(r *SoakReport) { r.Levels[1].Flat = false }, false},
-		"the node with ACTOR_MAX grows": {func(r *SoakReport) { r.Bounded[0].Flat = false }, false},
-		"more actors than allowed":      {func(r *SoakReport) { r.MostActors = r.ActorMax + 1 }, false},
-		"no actors":                     {func(r *SoakReport) { r.MostActors = 0 }, false},
+		"a node grows":                  {func(r *SoakReport) { r.Usage[1].Stable = false }, false},
+		"the node with ACTOR_MAX grows": {func(r *SoakReport) { r.Bounded[0].Stable = false }, false},
+		"more actors than allowed":      {func(r *SoakReport) { r.PeakActors = r.ActorMax + 1 }, false},
+		"no actors":                     {func(r *SoakReport) { r.PeakActors = 0 }, false},
 	} {
 		r := SoakReport{
-			Load:   &workload.Report{Verification: workload.Verification{Complete: true}},
-			Levels: []Level{{Flat: true}, {Flat: true}}, Bounded: []Level{{Flat: true}}, MostActors: 40, ActorMax: 50,
+			Load:  &workload.Report{Verification: workload.Verification{Complete: true}},
+			Usage: []resourceUsage{{Stable: true}, {Stable: true}}, Bounded: []resourceUsage{{Stable: true}}, PeakActors: 40, ActorMax: 50,
 		}
 		c.change(&r)
 		if got := r.OK(); got != c.ok {

@@ -10,26 +10,26 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Level is the usage of a resource by a node over time.
-type Level struct {
+// resourceUsage is the usage of a resource by a node over time.
+type resourceUsage struct {
 	Node, Resource string
 	// The medians of the first tenth, the second third and the last third, and the maximum.
-	First, Middle, Last, Most float64
+	First, Middle, Last, Peak float64
 	// Growth is the increase during the second half, by the median slope between two samples
 	// (Theil-Sen estimator). Trend is how steady the increase is: Kendall's tau, -1 to 1.
 	Growth, Trend float64
-	// Flat is true if usage was not higher in the last third than in the second one, beyond
+	// Stable is true if usage was not higher in the last third than in the second one, beyond
 	// normal variation, and did not increase steadily during the second half.
-	Flat bool
+	Stable bool
 }
 
 // resource is a resource of a node. From the second to the last third, usage may increase by
-// the fraction share plus more. A steady increase by leak during the second half is a leak.
+// the fraction relative plus absolute. A steady increase by leak during the second half is a leak.
 type resource struct {
-	name, metric string
-	unit         float64
-	share, more  float64
-	leak         float64
+	name, metric       string
+	unit               float64
+	relative, absolute float64
+	leak               float64
 }
 
 // A trend needs minSamples, and tau of at least steady. For 60 samples without a trend, tau
@@ -40,27 +40,27 @@ const (
 )
 
 var (
-	ofNode = []resource{
+	nodeResources = []resource{
 		{"memory, MiB", "process_resident_memory_bytes", 1 << 20, .1, 16, 8},
 		{"goroutines", "go_goroutines", 1, .1, 20, 10},
 		{"open files and connections", "process_open_fds", 1, .1, 10, 5},
 	}
-	ofDatabase = resource{name: "connections to the database", share: 0, more: 2, leak: 2}
+	databaseConnections = resource{name: "connections to the database", relative: 0, absolute: 2, leak: 2}
 )
 
-// levels collects samples. It is safe for concurrent use.
-type levels struct {
+// usageSampler collects samples. It is safe for concurrent use.
+type usageSampler struct {
 	mu     sync.Mutex
 	series map[string]map[resource][]float64 // by node
 }
 
-func (l *levels) started() bool {
+func (l *usageSampler) started() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.series) > 0
 }
 
-func (l *levels) add(node string, r resource, v float64) {
+func (l *usageSampler) add(node string, r resource, v float64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.series == nil {
@@ -73,10 +73,10 @@ func (l *levels) add(node string, r resource, v float64) {
 }
 
 // sample measures every node, and the connections to the database unless db is nil.
-func (l *levels) sample(ctx context.Context, bed *testbed, db *pgx.Conn) error {
+func (l *usageSampler) sample(ctx context.Context, bed *testbed, db *pgx.Conn) error {
 	for _, n := range bed.Nodes() {
-		for _, r := range ofNode {
-			v, err := metric(n.Clients(), r.metric)
+		for _, r := range nodeResources {
+			v, err := readMetric(n.Clients(), r.metric)
 			if err != nil {
 				return fmt.Errorf("read the metrics of node %s: %w", n.Name, err)
 			}
@@ -91,35 +91,37 @@ func (l *levels) sample(ctx context.Context, bed *testbed, db *pgx.Conn) error {
 	if err != nil {
 		return fmt.Errorf("count connections: %w", err)
 	}
-	l.add("all", ofDatabase, connections)
+	l.add("all", databaseConnections, connections)
 	return nil
 }
 
 // report returns the usage of each resource.
-func (l *levels) report() (out []Level) {
+func (l *usageSampler) report() (out []resourceUsage) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for node, of := range l.series {
 		for r, all := range of {
-			out = append(out, level(node, r, all))
+			out = append(out, summarize(node, r, all))
 		}
 	}
-	slices.SortFunc(out, func(a, b Level) int { return cmp.Or(cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.Node, b.Node)) })
+	slices.SortFunc(out, func(a, b resourceUsage) int {
+		return cmp.Or(cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.Node, b.Node))
+	})
 	return out
 }
 
-// level requires at least one sample.
-func level(node string, r resource, all []float64) Level {
+// summarize returns the usage that the samples show. There must be at least one.
+func summarize(node string, r resource, all []float64) resourceUsage {
 	n := len(all)
-	l := Level{
-		Node: node, Resource: r.name, Most: slices.Max(all),
+	l := resourceUsage{
+		Node: node, Resource: r.name, Peak: slices.Max(all),
 		First: median(all[:max(n/10, 1)]), Middle: median(all[n/3 : max(2*n/3, n/3+1)]), Last: median(all[2*n/3:]),
 	}
-	l.Flat = l.Last <= l.Middle*(1+r.share)+r.more
+	l.Stable = l.Last <= l.Middle*(1+r.relative)+r.absolute
 	if half := all[n/2:]; len(half) >= minSamples {
 		slope, tau := trend(half)
 		l.Growth, l.Trend = slope*float64(len(half)), tau
-		l.Flat = l.Flat && (tau < steady || l.Growth < r.leak)
+		l.Stable = l.Stable && (tau < steady || l.Growth < r.leak)
 	}
 	return l
 }

@@ -21,51 +21,58 @@ import (
 	"catbird/test/servers"
 )
 
-// programs are the released programs, and a PostgreSQL server for them: the one at
-// TEST_DATABASE_URL, or a new one.
-type programs struct {
-	dir      string
-	postgres string          // its URL
+// suite holds what benchmarks relative: the options, the binaries, and a PostgreSQL server for the
+// binaries, which is the one at TEST_DATABASE_URL or a new one.
+type suite struct {
+	options
+	dir      string          // contains the binaries
+	baseDir  string          // contains the binaries of the commit Base; "" if there is none
+	postgres string          // the server's URL
 	server   *servers.Server // nil with TEST_DATABASE_URL
 }
 
-func startPrograms(ctx context.Context) (*programs, error) {
+// startSuite builds the binaries and starts PostgreSQL. The caller must close the suite.
+func startSuite(ctx context.Context, o options) (*suite, error) {
 	dir, err := os.MkdirTemp("", "catbird-bench-")
 	if err != nil {
 		return nil, err
 	}
-	p := &programs{dir: dir, postgres: os.Getenv("TEST_DATABASE_URL")}
-	if err := p.build(ctx, "", dir+"/", "catbird/cmd/..."); err != nil {
-		return nil, errors.Join(err, p.close())
+	s := &suite{options: o, dir: dir, postgres: os.Getenv("TEST_DATABASE_URL")}
+	err = s.build(ctx, "", dir+"/", "catbird/cmd/...")
+	if err == nil && o.Base != "" {
+		s.baseDir, err = s.buildCommit(ctx, o.Base)
 	}
-	if p.postgres != "" {
-		return p, nil
+	if err != nil {
+		return nil, errors.Join(err, s.close())
 	}
-	if p.server, err = servers.StartPostgres(); err != nil {
-		return nil, errors.Join(fmt.Errorf("start PostgreSQL: %w", err), p.close())
+	if s.postgres != "" {
+		return s, nil
 	}
-	p.postgres = p.server.URL()
-	return p, nil
+	if s.server, err = servers.StartPostgres(); err != nil {
+		return nil, errors.Join(fmt.Errorf("start PostgreSQL: %w", err), s.close())
+	}
+	s.postgres = s.server.URL()
+	return s, nil
 }
 
-func (p *programs) close() error {
-	if p.server != nil {
-		p.server.Close()
+func (s *suite) close() error {
+	if s.server != nil {
+		s.server.Close()
 	}
-	return os.RemoveAll(p.dir)
+	return os.RemoveAll(s.dir)
 }
 
-func (p *programs) path(name string) string { return filepath.Join(p.dir, name) }
+func (s *suite) path(name string) string { return filepath.Join(s.dir, name) }
 
 // build builds packages in the directory from, like make build.
-func (p *programs) build(ctx context.Context, from, to, packages string) error {
+func (s *suite) build(ctx context.Context, from, to, packages string) error {
 	_, err := output(ctx, from, []string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-o", to, packages)
 	return err
 }
 
-// buildCommit builds the programs of a commit in a temporary git worktree, and returns their directory.
-func (p *programs) buildCommit(ctx context.Context, commit string) (dir string, err error) {
-	tree := p.path("tree")
+// buildCommit builds the binaries of a commit in a temporary git worktree, and returns their directory.
+func (s *suite) buildCommit(ctx context.Context, commit string) (dir string, err error) {
+	tree := s.path("tree")
 	if _, err := output(ctx, "", nil, "git", "worktree", "add", "--detach", tree, commit); err != nil {
 		return "", err
 	}
@@ -73,8 +80,8 @@ func (p *programs) buildCommit(ctx context.Context, commit string) (dir string, 
 		_, gone := output(context.WithoutCancel(ctx), "", nil, "git", "worktree", "remove", "--force", tree)
 		err = errors.Join(err, gone)
 	}()
-	dir = p.path("base")
-	return dir, p.build(ctx, tree, dir+"/", "./cmd/...")
+	dir = s.path("base")
+	return dir, s.build(ctx, tree, dir+"/", "./cmd/...")
 }
 
 // output runs a program and returns its output.
@@ -90,41 +97,41 @@ func output(ctx context.Context, dir string, env []string, name string, args ...
 	return out, nil
 }
 
-// sending describes a server and the messages that catbirdctl load sends to it.
-type sending struct {
-	programs               string   // their directory; "": built from this source
+// sendLoad describes a server and the messages that catbirdctl load sends to it.
+type sendLoad struct {
+	binaries               string   // their directory; "" for the current source
 	settings               []string // "NAME=value" each, in addition to the defaults with actors
 	database               string   // URL; "": each run uses a new database
 	conversations, members int
 }
 
-// run runs the server and catbirdctl load as processes.
-func (p *programs) run(ctx context.Context, s sending, d time.Duration) (out sample, err error) {
-	url := s.database
+// runLoad runs the server and catbirdctl load as processes.
+func (s *suite) runLoad(ctx context.Context, l sendLoad, d time.Duration) (out sample, err error) {
+	url := l.database
 	if url == "" {
 		var drop func() error
-		if url, drop, err = p.newDatabase(ctx, "bench"); err != nil {
+		if url, drop, err = s.newDatabase(ctx, "bench"); err != nil {
 			return out, err
 		}
 		defer func() { err = errors.Join(err, drop()) }()
 	}
-	node, stop, err := p.start(ctx, url, s.programs, s.settings...)
+	node, stop, err := s.startServer(ctx, url, l.binaries, l.settings...)
 	if err != nil {
 		return out, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	return p.send(ctx, "http://"+node.Clients(), s, d)
+	return s.send(ctx, "http://"+node.Clients(), l, d)
 }
 
-// start starts a server as a process on the database at url. dir "" means the server of this
+// startServer starts a server as a process on the database at url. dir "" means the server of this
 // source. The caller must call stop, which kills the server.
-func (p *programs) start(ctx context.Context, url, dir string, settings ...string) (node *harness.Node, stop func() error, err error) {
+func (s *suite) startServer(ctx context.Context, url, dir string, settings ...string) (node *harness.Node, stop func() error, err error) {
 	// Data of earlier runs is written to disk before this one begins.
-	if err := execute(ctx, p.postgres, "CHECKPOINT"); err != nil {
+	if err := execute(ctx, s.postgres, "CHECKPOINT"); err != nil {
 		return nil, nil, err
 	}
 	const name = "bench"
-	nodes := harness.NewCluster(harness.Config{Program: filepath.Join(cmp.Or(dir, p.dir), "catbird-server"), Env: []string{
+	nodes := harness.NewCluster(harness.Config{Program: filepath.Join(cmp.Or(dir, s.dir), "catbird-server"), Env: []string{
 		"DATABASE_URL=" + url, "ENABLE_ACTOR_SYSTEM=true",
 	}})
 	node, err = nodes.Start(ctx, harness.NodeConfig{Name: name, Env: settings})
@@ -135,10 +142,10 @@ func (p *programs) start(ctx context.Context, url, dir string, settings ...strin
 }
 
 // send runs catbirdctl load, which also verifies that all messages are stored.
-func (p *programs) send(ctx context.Context, url string, s sending, d time.Duration) (sample, error) {
-	text, err := p.load(ctx, cmp.Or(s.programs, p.dir), url, "--quiet",
+func (s *suite) send(ctx context.Context, url string, l sendLoad, d time.Duration) (sample, error) {
+	text, err := s.runLoadGenerator(ctx, cmp.Or(l.binaries, s.dir), url, "--quiet",
 		"--duration="+d.String(), "--clients=64", "--mix=sendMessage=1", "--size=1024", "--verify-timeout=1h",
-		"--conversations="+strconv.Itoa(s.conversations), "--members="+strconv.Itoa(s.members))
+		"--conversations="+strconv.Itoa(l.conversations), "--members="+strconv.Itoa(l.members))
 	if err != nil {
 		return sample{}, err
 	}
@@ -153,15 +160,15 @@ func (p *programs) send(ctx context.Context, url string, s sending, d time.Durat
 	return out, nil
 }
 
-// load runs the load generator in dir and returns its report. In early commits it is a separate
-// program, catbird-load.
-func (p *programs) load(ctx context.Context, dir, url string, flags ...string) ([]byte, error) {
+// runLoadGenerator runs the load generator in dir and returns its report. In early commits it is a separate
+// binary, catbird-load.
+func (s *suite) runLoadGenerator(ctx context.Context, dir, url string, flags ...string) ([]byte, error) {
 	env := []string{"JWT_SECRET=" + harness.Secret}
 	separate, err := exec.LookPath(filepath.Join(dir, "catbird-load"))
 	if err != nil {
 		return output(ctx, "", env, filepath.Join(dir, "catbirdctl"), append([]string{"load", "--json", "--url=" + url}, flags...)...)
 	}
-	report := p.path("report.json")
+	report := s.path("report.json")
 	if _, err := output(ctx, "", env, separate, append(flags, "--json="+report, url)...); err != nil {
 		return nil, err
 	}
@@ -169,19 +176,19 @@ func (p *programs) load(ctx context.Context, dir, url string, flags ...string) (
 }
 
 // newDatabase creates a database. The caller must call drop.
-func (p *programs) newDatabase(ctx context.Context, name string) (url string, drop func() error, err error) {
-	if err := execute(ctx, p.postgres, "CREATE DATABASE "+name); err != nil {
+func (s *suite) newDatabase(ctx context.Context, name string) (url string, drop func() error, err error) {
+	if err := execute(ctx, s.postgres, "CREATE DATABASE "+name); err != nil {
 		return "", nil, err
 	}
-	url, err = p.database(name)
+	url, err = s.databaseURL(name)
 	return url, func() error {
-		return execute(context.WithoutCancel(ctx), p.postgres, "DROP DATABASE "+name+" WITH (FORCE)")
+		return execute(context.WithoutCancel(ctx), s.postgres, "DROP DATABASE "+name+" WITH (FORCE)")
 	}, err
 }
 
-// database returns the URL of a database.
-func (p *programs) database(name string) (string, error) {
-	u, err := url.Parse(p.postgres)
+// databaseURL returns the URL of a database.
+func (s *suite) databaseURL(name string) (string, error) {
+	u, err := url.Parse(s.postgres)
 	if err != nil {
 		return "", fmt.Errorf("parse the URL of PostgreSQL: %w", err)
 	}

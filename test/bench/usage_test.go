@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-func TestLevel(t *testing.T) {
-	r := resource{name: "memory", share: .1, more: 20, leak: 5}
+func TestSummarizeDetectsGrowth(t *testing.T) {
+	r := resource{name: "memory", relative: .1, absolute: 20, leak: 5}
 	chance := rand.New(rand.NewPCG(1, 2))
 	for name, c := range map[string]struct {
 		at   func(i int) float64
@@ -30,11 +30,11 @@ func TestLevel(t *testing.T) {
 		for i := range all {
 			all[i] = c.at(i)
 		}
-		if l := level("a", r, all); l.Flat != c.flat {
+		if l := summarize("a", r, all); l.Stable != c.flat {
 			t.Errorf("%s: %+v", name, l)
 		}
 	}
-	if l := level("a", r, []float64{3}); l.First != 3 || l.Middle != 3 || l.Last != 3 || !l.Flat {
+	if l := summarize("a", r, []float64{3}); l.First != 3 || l.Middle != 3 || l.Last != 3 || !l.Stable {
 		t.Errorf("one sample: %+v", l)
 	}
 }

@@ -17,18 +17,18 @@ import (
 	"catbird/test/harness"
 )
 
-// convoLists measures P13: the CPU time of the server and PostgreSQL to list the 50
+// getConvosCPU measures P13: the CPU time of the server and PostgreSQL to list the 50
 // conversations of an account, of 20 members each, without and with their members. The lists
-// with members come from the server in the directory base, if it is not "".
-func (p *programs) convoLists(ctx context.Context, o Options, base string) (rows []Row, err error) {
-	var sides [2]listing
-	for i, dir := range []string{"", base} {
-		url, drop, createErr := p.newDatabase(ctx, fmt.Sprint("lists", i))
+// with members come from the server of the commit Base, if it is set.
+func (s *suite) getConvosCPU(ctx context.Context) (results []result, err error) {
+	var sides [2]listReader
+	for i, dir := range []string{"", s.baseDir} {
+		url, drop, createErr := s.newDatabase(ctx, fmt.Sprint("lists", i))
 		if createErr != nil {
 			return nil, createErr
 		}
 		defer func() { err = errors.Join(err, drop()) }()
-		node, stop, startErr := p.start(ctx, url, dir, "RATE_LIMIT_RPS=0")
+		node, stop, startErr := s.startServer(ctx, url, dir, "RATE_LIMIT_RPS=0")
 		if startErr != nil {
 			return nil, startErr
 		}
@@ -50,26 +50,26 @@ func (p *programs) convoLists(ctx context.Context, o Options, base string) (rows
 		if err := fillList(ctx, api, db, reader.DID()); err != nil {
 			return nil, err
 		}
-		sides[i] = listing{address: node.Clients(), db: db, read: reader.GetConvos}
+		sides[i] = listReader{address: node.Clients(), db: db, read: reader.GetConvos}
 		if i == 0 {
 			sides[i].read = reader.GetConvosWithoutMembers
 		}
 	}
-	for range o.Effort.Rounds + 1 {
+	for range s.Rounds + 1 {
 		for i := range sides {
-			if err := sides[i].measure(ctx, o.Effort.For/2); err != nil {
+			if err := sides[i].measure(ctx, s.For/2); err != nil {
 				return nil, err
 			}
 		}
 	}
-	return []Row{{
-		Name: "P13 CPU time of getConvos, 50 conversations of 20, without members / with " + o.Base, Ours: sides[0].String(), Other: sides[1].String(),
-		Ratio: sides[0].total() / sides[1].total(), Bar: "<= 0.6 ms", Reached: sides[0].total() <= .6,
+	return []result{{
+		Name: "P13 CPU time of getConvos, 50 conversations of 20, without members / with " + s.Base, Catbird: sides[0].String(), Baseline: sides[1].String(),
+		Ratio: sides[0].total() / sides[1].total(), Target: "<= 0.6 ms", Met: sides[0].total() <= .6,
 	}}, nil
 }
 
-// listing is one side of P13.
-type listing struct {
+// listReader is one side of P13.
+type listReader struct {
 	address string
 	db      *pgx.Conn
 	read    func(ctx context.Context, limit int, cursor string) (catbird.Convos, error)
@@ -77,15 +77,15 @@ type listing struct {
 	server, database, both []float64
 }
 
-func (l *listing) total() float64 { return median(l.both[1:]) }
+func (l *listReader) total() float64 { return median(l.both[1:]) }
 
 // String returns the medians.
-func (l *listing) String() string {
+func (l *listReader) String() string {
 	return fmt.Sprintf("%.2f ms (server %.2f, PostgreSQL %.2f)", l.total(), median(l.server[1:]), median(l.database[1:]))
 }
 
 // measure adds a round in which eight clients read for d.
-func (l *listing) measure(ctx context.Context, d time.Duration) error {
+func (l *listReader) measure(ctx context.Context, d time.Duration) error {
 	before, err := cpuTime(ctx, l.address, l.db)
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func fillList(ctx context.Context, api *catbird.Client, db *pgx.Conn, reader str
 // cpuTime returns the CPU time in milliseconds that the server at addr has used, and that
 // PostgreSQL has used for its connections.
 func cpuTime(ctx context.Context, addr string, db *pgx.Conn) (used [2]float64, err error) {
-	seconds, err := metric(addr, "process_cpu_seconds_total")
+	seconds, err := readMetric(addr, "process_cpu_seconds_total")
 	if err != nil {
 		return used, err
 	}

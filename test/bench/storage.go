@@ -3,13 +3,14 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	catbird "catbird/clients/go"
-	"catbird/test/servers"
+	"catbird/internal/workload"
 )
 
 // The stored data of P12.
@@ -20,59 +21,61 @@ const (
 	sizedBytes    = 1024
 )
 
-// bytesOfRows measures P12: the size of messages, idempotency records and conversations in
+// storageSize measures P12: the size of messages, idempotency records and conversations in
 // PostgreSQL, with indexes, after a VACUUM.
-func bytesOfRows(ctx context.Context) (row Row, err error) {
-	server, err := servers.StartPostgres()
+func (*suite) storageSize(ctx context.Context) (results []result, err error) {
+	n, err := startLocalNode(ctx)
 	if err != nil {
-		return Row{}, fmt.Errorf("starting PostgreSQL: %w", err)
+		return nil, err
 	}
-	defer server.Close()
-	n, err := startNode(ctx, server.URL())
+	defer func() { err = errors.Join(err, n.close()) }()
+	db, err := pgx.Connect(ctx, n.postgres.URL())
 	if err != nil {
-		return Row{}, err
-	}
-	defer n.stop(ctx)
-	db, err := pgx.Connect(ctx, server.URL())
-	if err != nil {
-		return Row{}, fmt.Errorf("connect to PostgreSQL: %w", err)
+		return nil, fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
 	defer db.Close(ctx)
-	groups, err := createGroups(ctx, n.api, "size", sizedGroups, sizedMembers)
-	if err != nil {
-		return Row{}, err
+	groups := make([]workload.Group, sizedGroups)
+	for i := range groups { // the lengths of ids and DIDs affect the result
+		g := &groups[i]
+		g.ID = fmt.Sprintf("%020x", i)
+		for m := range sizedMembers {
+			g.Members = append(g.Members, fmt.Sprintf("did:plc:%023d%02d", i, m))
+		}
+		if err := g.Create(ctx, n.api); err != nil {
+			return nil, err
+		}
 	}
 	before, err := sizes(ctx, db)
 	if err != nil {
-		return Row{}, err
+		return nil, err
 	}
 	start := time.Now()
 	body := make([]byte, sizedBytes)
 	for i := range sizedMessages {
 		_, _ = rand.Read(body) // never fails
-		g := &groups[i%len(groups)]
-		_, err := n.api.As(g.members[i%len(g.members)]).SendMessage(ctx, catbird.SendMessage{
-			ConvoID: g.id, Ciphertext: body, IdempotencyKey: fmt.Sprintf("message-%016d", i),
+		g := groups[i%len(groups)]
+		_, err := n.api.As(g.Members[i%len(g.Members)]).SendMessage(ctx, catbird.SendMessage{
+			ConvoID: g.ID, Ciphertext: body, IdempotencyKey: fmt.Sprintf("message-%016d", i),
 		})
 		if err != nil {
-			return Row{}, fmt.Errorf("send a message: %w", err)
+			return nil, fmt.Errorf("send a message: %w", err)
 		}
 	}
 	after, err := sizes(ctx, db)
 	if err != nil {
-		return Row{}, err
+		return nil, err
 	}
 	per := func(s map[string]int64, table string, n int) int64 { return s[table] / int64(n) }
 	records := (after["catbird_requests"] - before["catbird_requests"]) / sizedMessages
 	size := per(after, "messages", sizedMessages) + records
-	return Row{
-		Name: "P12 bytes of a message of 1 KiB with its idempotency key",
-		Ours: fmt.Sprint(size),
-		Other: fmt.Sprintf("a conversation %d, a member %d, its idempotency record %d",
+	return []result{{
+		Name:    "P12 bytes of a message of 1 KiB with its idempotency key",
+		Catbird: fmt.Sprint(size),
+		Baseline: fmt.Sprintf("a conversation %d, a member %d, its idempotency record %d",
 			per(before, "conversations", sizedGroups), per(before, "members", sizedGroups*sizedMembers), per(before, "catbird_requests", sizedGroups)),
-		Reached: size <= 1620, Bar: "<= 1620",
-		Comments: fmt.Sprintf("%d messages, %d conversations of %d, stored in %s", sizedMessages, sizedGroups, sizedMembers, time.Since(start).Round(time.Second)),
-	}, nil
+		Met: size <= 1620, Target: "<= 1620",
+		Notes: fmt.Sprintf("%d messages, %d conversations of %d, stored in %s", sizedMessages, sizedGroups, sizedMembers, time.Since(start).Round(time.Second)),
+	}}, nil
 }
 
 // sizes returns the bytes of each table with its indexes, without dead rows.

@@ -1,0 +1,108 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"catbird/test/harness"
+)
+
+// rollingRestart measures P9: a rolling restart under load, with active conversations in memory.
+func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) {
+	const active = 10_000
+	ids, err := c.insertConvos(ctx, active-loadedGroups)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.activate(ctx, ids); err != nil {
+		return nil, err
+	}
+	stop, err := c.startLoad(ctx, 16)
+	if err != nil {
+		return nil, err
+	}
+	defer stop()
+	harness.Sleep(ctx, 8*time.Second)
+	began := time.Now()
+	slowest, moved := time.Duration(0), 0
+	for _, name := range c.Names() {
+		p, err := c.Stop(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		slowest, moved = max(slowest, p.Handoff().Took()), max(moved, p.Handoff().Moved)
+		if _, err := c.Start(ctx, harness.NodeConfig{Name: name}); err != nil {
+			return nil, err
+		}
+		harness.Sleep(ctx, time.Second)
+	}
+	ended := time.Now()
+	harness.Sleep(ctx, 2*time.Second)
+	requests, err := stop()
+	if err != nil {
+		return nil, err
+	}
+	var before, during []float64
+	failed, first := 0, ""
+	for _, e := range requests {
+		switch {
+		case e.Err != nil:
+			failed++
+			if first == "" {
+				first = e.Err.Error()
+			}
+		case e.Done.Before(began):
+			before = append(before, millis(e.Latency()))
+		case e.Done.Before(ended):
+			during = append(during, millis(e.Latency()))
+		}
+	}
+	usual, slow := quantile(before, .99), quantile(during, .99)
+	ratio := slow / usual
+	return []result{{
+		Name: "P9 rolling restart of 3 nodes, p99 during / before", Ratio: ratio, Target: "no failed request, < 5, hand-off < 1 s",
+		Catbird: fmt.Sprintf("p99 %.1f ms", slow), Baseline: fmt.Sprintf("p99 %.1f ms", usual),
+		Met: failed == 0 && ratio < 5 && slowest < time.Second,
+		Notes: fmt.Sprintf("%d active, %d requests, %d failed %s; slowest hand-off of one node %v (at most %d moved)",
+			active, len(requests), failed, first, slowest.Round(time.Millisecond), moved),
+	}}, nil
+}
+
+// crashRecovery measures P10: the time from SIGKILL of a node until the last failed or slow request.
+func (*suite) crashRecovery(ctx context.Context, c *testbed) ([]result, error) {
+	stop, err := c.startLoad(ctx, 64)
+	if err != nil {
+		return nil, err
+	}
+	defer stop()
+	harness.Sleep(ctx, 5*time.Second)
+	at := time.Now()
+	if _, err := c.Kill("b"); err != nil {
+		return nil, err
+	}
+	harness.Sleep(ctx, leaseTTL+8*time.Second)
+	requests, err := stop()
+	if err != nil {
+		return nil, err
+	}
+	last, failed, bad := time.Duration(0), 0, 0
+	for _, e := range requests {
+		if e.Done.Before(at) {
+			continue
+		}
+		if e.Err != nil {
+			failed++
+		}
+		if e.Err != nil || e.Done.Sub(e.Sent) > time.Second {
+			last = max(last, e.Done.Sub(at))
+			bad++
+		}
+	}
+	return []result{{
+		Name: "P10 last failed or slow (1 s) request after SIGKILL", Ratio: last.Seconds() / leaseTTL.Seconds(),
+		Target: "within LEASE_TTL + 1 s", Catbird: last.Round(time.Millisecond).String(), Baseline: leaseTTL.String(),
+		Met:   last <= leaseTTL+time.Second,
+		Notes: fmt.Sprintf("%d requests, %d failed, %d failed or slow", len(requests), failed, bad),
+	}}, nil
+}
