@@ -7,15 +7,15 @@ import (
 	"catbird/conversation"
 )
 
-// ErrTimedOut is what a client receives if its request timed out without changing anything.
+// ErrTimedOut is returned to a client whose request timed out without changing anything.
 var ErrTimedOut = conversation.NewError(conversation.Unavailable, "the request timed out")
 
-// ClassifyError returns the error that a client receives for err, or nil if err is unexpected.
-// Responses to clients and to other nodes both use it.
+// ClassifyError returns the error that a client receives for err, or nil if err is unexpected. It
+// applies to responses to both clients and other nodes.
 //
-// changing reports whether the request may have changed something. If so, a timeout means that
-// the outcome is unknown, and otherwise that the client can simply retry.
-func ClassifyError(err error, changing bool) *conversation.Error {
+// mayHaveWritten says whether the request may have changed something. If it is true, a timeout
+// means that the outcome is unknown. If it is false, the client can safely retry.
+func ClassifyError(err error, mayHaveWritten bool) *conversation.Error {
 	var refusal *conversation.Error
 	switch {
 	case errors.Is(err, ErrOutcomeUnknown): // takes precedence over the errors that it is joined with
@@ -26,7 +26,7 @@ func ClassifyError(err error, changing bool) *conversation.Error {
 	case !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled):
 		return nil
 	}
-	if changing {
+	if mayHaveWritten {
 		return conversation.NewError(conversation.OutcomeUnknown,
 			"the change may have been stored; retry with the same idempotencyKey to get the result")
 	}

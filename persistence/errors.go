@@ -7,8 +7,7 @@ import (
 	"catbird/conversation"
 )
 
-// Errors that callers handle. After any other error of a Store, nothing was
-// stored.
+// Errors that callers handle. If a Store returns any other error, nothing was stored.
 var (
 	// ErrUnavailable means that the database is unreachable, or that no connection
 	// became free in time. Nothing was stored.
@@ -23,10 +22,10 @@ var (
 // OwnedElsewhereError means that another session owns the conversation.
 type OwnedElsewhereError struct{ Owner Owner }
 
-// Error returns a message with the owner.
+// Error names the node and session that own the conversation.
 func (e *OwnedElsewhereError) Error() string {
 	return fmt.Sprintf("conversation is owned by node %s, session %s", e.Owner.Node, e.Owner.Session)
 }
 
-// ErrNoGroupInfo is the error for clients if the current epoch has no GroupInfo.
+// ErrNoGroupInfo is returned to clients when the current epoch has no GroupInfo.
 var ErrNoGroupInfo = conversation.NewError(conversation.GroupInfoNotFound, "the last commit came without a groupInfo")

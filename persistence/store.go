@@ -7,8 +7,8 @@ import (
 	"catbird/conversation"
 )
 
-// Store is a database with everything that Catbird stores. Callers declare
-// interfaces with the few methods that they use.
+// Store is the complete interface to Catbird's database. Callers declare their own interfaces with
+// only the few methods that they use.
 //
 // All methods are safe for concurrent use. They block until the database has
 // responded or ctx is done. They return [ErrUnavailable], wrapped, if the database is
@@ -23,9 +23,9 @@ type Store interface {
 	Operations
 }
 
-// Sessions store which nodes are alive. A node renews its session by incrementing a
-// counter. If the counter does not change for the session's TTL, as measured by
-// another node, that node may end the session.
+// Sessions tracks which nodes are alive. A node renews its session by incrementing a counter. If
+// the counter does not change for the session's TTL, as measured by another node, that node may end
+// the session.
 type Sessions interface {
 	// StartSession stores a new session with counter 0.
 	StartSession(ctx context.Context, s Session) error
@@ -34,10 +34,10 @@ type Sessions interface {
 	RenewSession(ctx context.Context, id string) error
 	// LiveSessions returns all sessions that have not ended.
 	LiveSessions(ctx context.Context) ([]Session, error)
-	// EndStalledSession ends a session if its counter is still seen. ended reports
-	// whether this call ended it.
+	// EndStalledSession ends a session if its counter still equals seen. ended reports whether this
+	// call ended it.
 	EndStalledSession(ctx context.Context, id string, seen int64) (ended bool, err error)
-	// EndSession ends the caller's session, and with it all of its claims.
+	// EndSession ends the caller's session, which voids all of its claims.
 	EndSession(ctx context.Context, id string) error
 
 	// RequestRelease asks the session that owns a conversation to release it. It is
@@ -48,36 +48,35 @@ type Sessions interface {
 	ReleaseRequests(ctx context.Context, session string) ([]string, error)
 }
 
-// Claims store which session owns a conversation, that is, serves it from memory.
+// Claims tracks which session owns a conversation, that is, serves it from memory.
 type Claims interface {
-	// Claim claims conversations for session and loads them. It succeeds if there is
-	// no claim, or one of an expired session or of session itself, and increases the
-	// fence in each case. It returns ErrSessionExpired if session has ended. The
-	// results have the order of ids, which must be distinct.
+	// Claim claims conversations for session and loads them. A claim is granted if the conversation
+	// is unclaimed, or is claimed by an expired session or by session itself. Every granted claim
+	// increases the fence. Claim returns ErrSessionExpired if session has ended. Results are in the
+	// same order as ids, which must be distinct.
 	Claim(ctx context.Context, session string, ids []string) ([]ClaimResult, error)
-	// Release releases those claims that session still has with the same fence. The
-	// caller must have dropped its copies in memory before.
+	// Release releases each claim that session still holds with the same fence. The caller must
+	// drop its in-memory state first.
 	Release(ctx context.Context, session string, claims []Claim) error
 }
 
-// Appends change conversations.
+// Appends contains the methods that change conversations.
 type Appends interface {
-	// Append stores each batch whose conversation still has the version on which the
-	// batch is based. The batches must be for different conversations. The outcomes
-	// have the order of the batches. After ErrOutcomeUnknown, any of the batches may
-	// have been stored.
+	// Append stores each batch whose conversation still has the version on which the batch is
+	// based. The batches must be for different conversations. Outcomes are in the same order as
+	// batches. After ErrOutcomeUnknown, any of the batches may have been stored.
 	Append(ctx context.Context, batches []*conversation.WriteBatch) ([]AppendOutcome, error)
-	// Lookup returns the results of earlier requests, nil for requests that were not
-	// executed. convos[i] is the conversation of requests[i].
+	// Lookup returns the results of earlier requests, or nil for requests that were not executed.
+	// convos[i] is the conversation of requests[i].
 	Lookup(ctx context.Context, convos []string, requests []RequestKey) ([]*conversation.PriorResult, error)
 	// ExecuteDirect executes a request in one transaction, without a claim: it locks
 	// the conversation, looks for the result of an earlier attempt, loads the state,
 	// decides and appends. It returns an *OwnedElsewhereError if a live session owns
 	// the conversation, even if it is the session of the calling node.
 	ExecuteDirect(ctx context.Context, r *conversation.Request, env conversation.Env) (conversation.Result, error)
-	// Create stores a new conversation. If the request was executed before, it returns
-	// the response of that time, and repeated is true. If the ID belongs to another
-	// conversation, it returns ConvoAlreadyExists.
+	// Create stores a new conversation. If the request was executed before, Create returns the
+	// original response, and repeated is true. If the ID belongs to another conversation, it
+	// returns ConvoAlreadyExists.
 	Create(ctx context.Context, c CreateRequest) (response []byte, repeated bool, err error)
 	// UpdateUnread includes new messages in the unread counts of conversations.
 	// Readers get exact counts without it, but at a higher cost.
@@ -87,30 +86,31 @@ type Appends interface {
 	ResetUnread(ctx context.Context, convo, caller string, seq int64) error
 }
 
-// Reads need neither an owner nor a lock. Each reads one snapshot. Callers who are not
-// members get NotMember. Former members can read the log up to the commit that removed
-// them.
+// Reads contains the methods that need neither an owner nor a lock on the conversation. Each call
+// sees one consistent snapshot. Callers who are not members get NotMember. Former members can read
+// the log up to the commit that removed them.
 type Reads interface {
 	// Epoch returns the current epoch.
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 	// Messages returns a page of the log.
 	Messages(ctx context.Context, q MessagesQuery) (MessagesPage, error)
-	// Commits returns commits by epoch.
+	// Commits returns the commits in a range of epochs.
 	Commits(ctx context.Context, q CommitsQuery) (CommitsPage, error)
 	// Convos returns a page of the caller's conversations.
 	Convos(ctx context.Context, q ConvosQuery) (ConvosPage, error)
-	// Memberships returns the active memberships of accounts: in all conversations, or only
-	// in convos unless that is nil. With convos it also returns memberships that have ended.
+	// Memberships returns the memberships of the given accounts. If convos is nil, it returns their
+	// active memberships in all conversations. Otherwise it returns their active and ended
+	// memberships in convos.
 	Memberships(ctx context.Context, dids, convos []string) ([]Membership, error)
-	// Unread returns the active members who have an unread message up to seqs[i] in
-	// convos[i], and have accepted it. It reads each member and each recent message once.
+	// Unread returns the active members who have an unread message up to seqs[i] in convos[i], and
+	// who have accepted that conversation. It reads each member and each recent message once.
 	Unread(ctx context.Context, convos []string, seqs []int64) ([]UnreadCount, error)
-	// Convo returns one conversation.
+	// Convo returns a conversation as the caller sees it.
 	Convo(ctx context.Context, convo, caller string) (ConvoView, error)
 	// GroupInfo returns the GroupInfo of the current epoch, or GroupInfoNotFound.
 	GroupInfo(ctx context.Context, convo, caller string) (GroupInfo, error)
-	// PendingWelcomes returns the ids of the conversations with an unconsumed welcome for a
-	// device, in order, starting after the given one.
+	// PendingWelcomes returns the sorted IDs of conversations that have an unconsumed welcome for a
+	// device. It returns at most limit IDs, all greater than after.
 	PendingWelcomes(ctx context.Context, caller, device, after string, limit int) ([]string, error)
 	// Welcome returns a device's newest unconsumed welcome and marks it as fetched.
 	// It returns WelcomeNotFound if there is none.
@@ -122,32 +122,34 @@ type Reads interface {
 	Accept(ctx context.Context, convo, caller string) error
 }
 
-// Devices store the devices of accounts, and the key packages with which they can be added to
-// conversations.
+// Devices stores the devices of accounts, and the key packages that are used to add those devices
+// to conversations.
 type Devices interface {
-	// PublishKeyPackages registers a device and stores its key packages, all or none. Those
-	// that were published before stay as they are. It returns TooManyDevices or
-	// TooManyKeyPackages. If p.Request has an idempotency key, a retry has no effect.
+	// PublishKeyPackages registers a device and stores its key packages, all or none. Key packages
+	// that were already published are left unchanged. It returns TooManyDevices or
+	// TooManyKeyPackages if a limit would be exceeded. If p.Request has an idempotency key, a retry
+	// has no effect.
 	PublishKeyPackages(ctx context.Context, p KeyPackageUpload) (DeviceChange, error)
 	// ListKeyPackages returns the usable key packages of a device, oldest first, without data.
 	ListKeyPackages(ctx context.Context, did, device string) ([]KeyPackage, error)
-	// FindKeyPackages returns one random usable key package for each device and cipher suite,
-	// in the order of the DIDs, and a last resort only if there is no other. It returns
-	// TooManyDids if they exceed q.MaxBytes.
+	// FindKeyPackages returns one random usable key package for each device and cipher suite, in
+	// the order of the DIDs, but a last-resort key package only if there is no other. It returns
+	// TooManyDids if the total size exceeds q.MaxBytes.
 	FindKeyPackages(ctx context.Context, q KeyPackagesQuery) ([]KeyPackage, error)
-	// ListDevices returns the devices of accounts, ordered by DID and id. Key packages and
-	// memberships that earlier servers stored imply the device "", until it is removed.
+	// ListDevices returns the devices of accounts, ordered by DID and ID. Key packages and
+	// memberships that were stored without a device ID belong to an implicit device with the ID "",
+	// which is listed until it is removed.
 	ListDevices(ctx context.Context, dids []string) ([]Device, error)
 	// RemoveDevice deletes a device with its key packages, pending welcomes and access tokens.
 	RemoveDevice(ctx context.Context, did, device string) (DeviceChange, error)
 }
 
-// AccessTokens store the access tokens of API clients, which identify them by SHA-256
-// hash. Tokens expire by the clock of the database, so the clocks of nodes may differ.
+// AccessTokens stores the access tokens of API clients, keyed by their SHA-256 hashes. Expiry uses
+// the database's clock, so clock skew between nodes does not matter.
 type AccessTokens interface {
-	// AddAccessToken stores a token for did that is valid for lifetime, and returns when
-	// it expires. An account keeps the newest max tokens, those of its devices included;
-	// the others are deleted.
+	// AddAccessToken stores a token for did that is valid for lifetime, and returns when it
+	// expires. An account keeps its newest max tokens across all of its devices; older ones are
+	// deleted.
 	AddAccessToken(ctx context.Context, hash []byte, did, device string, lifetime time.Duration, max int) (expires time.Time, err error)
 	// FindAccessToken returns the DID that a token was stored for, and how much longer the
 	// token is valid. did is "" if there is no valid token.
@@ -157,16 +159,16 @@ type AccessTokens interface {
 	DeleteAccessTokens(ctx context.Context, account string, hash []byte) ([]AccessToken, error)
 }
 
-// Operations are for operators and maintenance.
+// Operations contains the methods for administration and maintenance.
 type Operations interface {
 	// Ping checks that the database responds.
 	Ping(ctx context.Context) error
-	// Overview returns one conversation.
+	// Overview returns a summary of a conversation for operators.
 	Overview(ctx context.Context, convo string) (Overview, error)
 	// Owner returns the owner of a conversation. owned is false if no live session has
 	// claimed it.
 	Owner(ctx context.Context, convo string) (owner Owner, owned bool, err error)
-	// Integrity checks the rows written since the given time, or all for the zero time.
+	// Integrity checks the log rows written since the given time, or all rows if since is zero.
 	Integrity(ctx context.Context, since time.Time) (Integrity, error)
 	// DeleteExpired deletes one batch of each kind of expired rows. It also updates
 	// unread counts that a crashed node did not update. Only one node can run it at a

@@ -14,7 +14,7 @@ type Session struct {
 	Node    string
 	Address string // host:port of the node's internal port; "" on a single node
 	TTL     time.Duration
-	// Counter increases with each renewal, so that nodes need not compare clocks.
+	// Counter increases with each renewal, so that nodes do not need to compare clocks.
 	Counter int64
 }
 
@@ -54,29 +54,28 @@ type ClaimResult struct {
 	Owner          Owner
 }
 
-// AppendOutcome is the outcome of appending a batch. Only with Appended was it stored.
+// AppendOutcome is the outcome of appending a batch. The batch was stored only if the outcome is
+// Appended.
 type AppendOutcome uint8
 
 // The outcomes of an append.
 const (
-	// Appended: the batch was stored.
+	// Appended means that the batch was stored.
 	Appended AppendOutcome = iota + 1
-	// Conflict: the conversation does not have the version on which the batch is based.
+	// Conflict means that the conversation does not have the version on which the batch is based.
 	Conflict
-	// Repeated: one of the changes was stored before, according to its ID or its idempotency
-	// key.
+	// Repeated means that a change with the same ID or idempotency key is already stored.
 	Repeated
-	// KeyPackageGone: a key package that the batch uses is gone.
+	// KeyPackageGone means that the batch uses a key package that is missing, expired or consumed.
 	KeyPackageGone
-	// KeyPackageLimit: the batch uses more key packages of one account than its caller may
-	// (see [conversation.KeyPackageUse]).
+	// KeyPackageLimit means that the caller would use too many of one account's key packages (see
+	// [conversation.KeyPackageUse]).
 	KeyPackageLimit
-	// Failed: the database rejected the batch unexpectedly.
+	// Failed means that the database rejected the batch unexpectedly.
 	Failed
 )
 
-// RequestKey identifies a request: by its ID and, unless Key is empty, by its
-// idempotency key.
+// RequestKey identifies a request by its ID and, unless Key is empty, by its idempotency key.
 type RequestKey struct {
 	ID       string
 	Caller   string
@@ -105,8 +104,8 @@ type Message struct {
 type MessagesQuery struct {
 	Convo, Caller string
 	Limit         int
-	// The page starts after the message with SinceSeq or SinceID. If neither is set, it is
-	// the newest page.
+	// The page starts after the message with SinceSeq or SinceID. If neither is set, the query
+	// returns the newest page.
 	SinceSeq *int64
 	SinceID  string
 }
@@ -123,18 +122,17 @@ type MessagesPage struct {
 	Unread bool
 }
 
-// CommitsQuery requests commits by epoch, including both ends. If To is nil, the range
-// ends at the current epoch.
+// CommitsQuery requests the commits from epoch From through epoch To. If To is nil, the range ends
+// at the current epoch.
 type CommitsQuery struct {
 	Convo, Caller string
 	From          int64
 	To            *int64
-	Limit         int // rows
-	MaxBytes      int // of ciphertext, but at least one row
+	Limit         int // maximum number of commits
+	MaxBytes      int // maximum total ciphertext size; at least one commit is returned
 }
 
-// CommitsPage contains commits in the order of epochs. More reports whether the range
-// contains others.
+// CommitsPage contains commits in epoch order. More reports whether the range has further commits.
 type CommitsPage struct {
 	Commits []Message
 	More    bool
@@ -155,9 +153,10 @@ type ConvoView struct {
 	WelcomePending bool
 	Name           string
 	Description    string
-	// Invited: another account added the member, who has not accepted the conversation yet.
+	// Invited reports whether another account added the member and the member has not yet accepted
+	// the conversation.
 	Invited              bool
-	ReplacedBy, Replaces string // ids of conversations, "" for none
+	ReplacedBy, Replaces string // IDs of the successor and predecessor; "" if there is none
 }
 
 // MemberView is an active member.
@@ -167,7 +166,8 @@ type MemberView struct {
 	AddedBy  string // "" if unknown
 }
 
-// Membership is a membership, with the state of the conversation when it was read.
+// Membership is an account's membership in a conversation, with the conversation's state at the
+// time of the read.
 type Membership struct {
 	DID, Convo string
 	Epoch, Seq int64 // of the last row that the member may read
@@ -176,7 +176,7 @@ type Membership struct {
 	Invited    bool // see [ConvoView]
 }
 
-// UnreadCount is the number of all unread messages of a member.
+// UnreadCount is a member's total number of unread messages in a conversation.
 type UnreadCount struct {
 	DID, Convo string
 	Count      int64
@@ -188,14 +188,14 @@ type AccessToken struct {
 	DID  string
 }
 
-// ConvosQuery requests a page of the caller's active conversations by their last
-// activity, newest first. Cursor is that of the previous page.
+// ConvosQuery requests a page of the caller's active conversations ordered by last activity, newest
+// first. Cursor comes from the previous page.
 type ConvosQuery struct {
 	Caller    string
 	Limit     int
 	Cursor    string
 	NoMembers bool  // omits the lists of members
-	Accepted  *bool // nil: both
+	Accepted  *bool // filters by whether the caller has accepted; nil means no filter
 }
 
 // ConvosPage is a page of conversations. Cursor is "" on the last page.
@@ -218,24 +218,24 @@ type KeyPackage struct {
 	Hash        []byte // SHA-256 of Data
 	Expires     time.Time
 	Device      string
-	// LastResort: it is never consumed (RFC 9420, section 16.8).
+	// LastResort marks a key package that is never consumed (RFC 9420, section 16.8).
 	LastResort bool
 }
 
-// KeyPackageUpload contains new key packages of one device of Request.Caller. A last resort replaces
-// the earlier one of its cipher suite.
+// KeyPackageUpload contains new key packages of one device of Request.Caller. A last-resort key
+// package replaces the previous one for its cipher suite.
 type KeyPackageUpload struct {
 	Request  *conversation.Request
 	Device   string
 	Packages []KeyPackage // DID and Device are ignored
 	Replace  bool         // delete the device's other key packages
-	Limit    int          // of usable key packages for each cipher suite, besides the last resort
+	Limit    int          // maximum usable key packages per cipher suite, excluding the last resort
 }
 
 // Device is a device of an account.
 type Device struct{ DID, ID string }
 
-// DeviceChange is what adding or removing a device has changed.
+// DeviceChange describes the effects of adding or removing a device.
 type DeviceChange struct {
 	// Convos are the account's conversations. Their revisions were increased, so that a lost
 	// notification is detected.
@@ -243,19 +243,19 @@ type DeviceChange struct {
 	DeletedTokens []AccessToken
 }
 
-// Revision is the revision of a conversation, see [conversation.WriteBatch].
+// Revision is the revision of a conversation. See [conversation.WriteBatch].
 type Revision struct {
 	Convo string
 	Rev   int64
 }
 
-// GroupInfo is the MLS GroupInfo of an epoch, with which devices join by an external commit.
+// GroupInfo is the MLS GroupInfo of an epoch. Devices use it to join with an external commit.
 type GroupInfo struct {
 	Epoch int64
 	Data  []byte
 }
 
-// KeyPackagesQuery requests key packages of DIDs. An empty CipherSuite means any.
+// KeyPackagesQuery requests key packages for the given DIDs. An empty CipherSuite means any.
 type KeyPackagesQuery struct {
 	DIDs        []string
 	CipherSuite string
@@ -290,8 +290,7 @@ type OverviewMember struct {
 	Unread   int64      `json:"unread"`
 }
 
-// EpochSummary contains the number of rows in an epoch, and the times of the first and
-// the last.
+// EpochSummary counts the log rows of an epoch and gives the times of the first and last row.
 type EpochSummary struct {
 	Epoch    int64     `json:"epoch"`
 	Commits  int64     `json:"commits"`
@@ -302,13 +301,13 @@ type EpochSummary struct {
 
 // Integrity is the result of a check of the logs. Each finding has up to 10 examples.
 type Integrity struct {
-	// DuplicateEpochs: epochs with more than one commit.
+	// DuplicateEpochs counts epochs with more than one commit.
 	DuplicateEpochs Finding `json:"duplicateEpochs"`
-	// MissingEpochs: epochs without a commit, between others.
+	// MissingEpochs counts epochs that have no commit although earlier and later epochs do.
 	MissingEpochs Finding `json:"missingEpochs"`
-	// SequenceGaps: missing or duplicate seqs, and rows without one.
+	// SequenceGaps counts missing and duplicate seqs, and rows without a seq.
 	SequenceGaps Finding `json:"sequenceGaps"`
-	// EpochMismatches: conversations whose current epoch or seq differs from their log's.
+	// EpochMismatches counts conversations whose current epoch or seq differs from their log's.
 	EpochMismatches Finding `json:"epochMismatches"`
 }
 
@@ -317,13 +316,13 @@ func (i Integrity) Clean() bool {
 	return i.DuplicateEpochs.Count+i.MissingEpochs.Count+i.SequenceGaps.Count+i.EpochMismatches.Count == 0
 }
 
-// Finding is one kind of damage.
+// Finding reports the occurrences of one kind of damage.
 type Finding struct {
 	Count    int64     `json:"count"`
 	Examples []Example `json:"examples"`
 }
 
-// Example is a damaged place in a conversation.
+// Example locates one occurrence of damage in a conversation.
 type Example struct {
 	Convo  string `json:"convoId"`
 	Epoch  *int64 `json:"epoch,omitempty"`
@@ -342,33 +341,32 @@ func (f Finding) MarshalJSON() ([]byte, error) {
 
 // Retention configures how long DeleteExpired keeps rows.
 type Retention struct {
-	// Commits are kept for this time after they were stored; 0 keeps all. Application
-	// messages have their own expiry.
+	// Commits is how long commits are kept; 0 keeps them forever. Application messages have their
+	// own expiry.
 	Commits time.Duration
-	// Requests are idempotency records. They are kept for 25 hours, slightly longer than the
-	// API guarantees.
+	// Requests is how long idempotency records are kept. It must be longer than the 24 hours that
+	// the API guarantees.
 	Requests time.Duration
-	// Welcomes are kept for this time after they were consumed.
+	// Welcomes is how long welcomes are kept after they are consumed.
 	Welcomes time.Duration
-	// PendingWelcomes were not consumed. They are kept for this time after they were stored;
-	// 0 keeps all.
+	// PendingWelcomes is how long unconsumed welcomes are kept; 0 keeps them forever.
 	PendingWelcomes time.Duration
-	// Sessions are kept for this time after they ended.
+	// Sessions is how long sessions are kept after they end.
 	Sessions time.Duration
 }
 
-// CleanupCounts contains the numbers of rows that a call of DeleteExpired deleted, and of
-// updated unread counts.
+// CleanupCounts reports how many rows a DeleteExpired call deleted, and in how many conversations
+// it updated the unread counts.
 type CleanupCounts struct {
 	Messages, Commits, KeyPackages, Welcomes, Requests, Sessions, ReleaseRequests, AccessTokens int64
 	UnreadUpdates                                                                               int64
-	// More reports whether a batch was full, so that there may be more to delete.
+	// More reports whether a batch was full, in which case there may be more to delete.
 	More bool
-	// Busy reports that another node is deleting, and that this call did nothing.
+	// Busy reports whether the call did nothing because another cleanup was running.
 	Busy bool
 }
 
-// PoolStats are connection statistics.
+// PoolStats describes the usage of a store's connection pools.
 type PoolStats struct {
 	Active, Idle, Max int
 	// Waits counts the calls that had to wait for a connection.
