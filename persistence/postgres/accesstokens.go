@@ -31,18 +31,18 @@ SELECT did, extract(epoch FROM expires_at - now())::float8 FROM catbird_access_t
 // AddAccessToken stores a token. Tokens that are added concurrently may exceed the
 // maximum until the next one is added.
 func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device string, lifetime time.Duration, limit int) (expires time.Time, err error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return time.Time{}, err
 	}
 	err = s.queryRow(ctx, s.main, "add an access token", changes, addAccessTokenSQL,
 		[]any{hash, conversation.Account(did), did, lifetime.Seconds(), limit - 1, device},
-		func(row pgx.Row) error { return row.Scan((*utc)(&expires)) })
+		func(row pgx.Row) error { return row.Scan((*utcTime)(&expires)) })
 	return expires, err
 }
 
 // FindAccessToken returns the DID of a valid token.
 func (s *Store) FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return "", 0, err
 	}
 	var seconds float64

@@ -15,7 +15,7 @@ import (
 	"catbird/persistence"
 )
 
-// write is a batch to store, and the result.
+// write is a batch to store, together with the result of storing it.
 type write struct {
 	batch *conversation.WriteBatch
 	// base is the version that the conversation's row must have. fence is the new fence.
@@ -23,12 +23,12 @@ type write struct {
 	fence int64
 	// release removes the claim from the row.
 	release bool
-	// mayExist: some rows may be stored already. If it is false, such a row makes the whole
-	// transaction fail.
+	// mayExist makes the append check whether the rows are already stored. Without the check, a
+	// duplicate row fails the whole transaction.
 	mayExist bool
 
-	// The result. atBase: the conversation had the version base, and none of the changes was
-	// stored before.
+	// The remaining fields hold the result. atBase is true if the conversation was at version base
+	// and none of the changes was already stored.
 	atBase, stored bool
 	repeated       bool // one of its changes is stored already
 	overLimit      bool // it uses too many key packages of one account
@@ -37,35 +37,35 @@ type write struct {
 // Append stores the batches whose conversations have not changed. Batches that use key
 // packages depend on other rows, so each of them gets its own transaction.
 func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return nil, err
 	}
 	out := make([]persistence.AppendOutcome, len(batches))
-	var together, alone []int
+	var shared, separate []int
 	for i, wb := range batches {
 		if len(wb.KeyPackages) > 0 {
-			alone = append(alone, i)
+			separate = append(separate, i)
 		} else {
-			together = append(together, i)
+			shared = append(shared, i)
 		}
 	}
-	if len(together) > 0 {
-		err := s.appendTransaction(ctx, st, batches, together, false, out)
+	if len(shared) > 0 {
+		err := s.appendTransaction(ctx, st, batches, shared, false, out)
 		if err != nil {
-			err = s.retryAppend(ctx, st, batches, together, err, out)
+			err = s.retryAppend(ctx, st, batches, shared, err, out)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	for n, i := range alone {
+	for n, i := range separate {
 		err := s.appendTransaction(ctx, st, batches, []int{i}, true, out)
 		if err == nil {
 			continue
 		}
-		if unavailable(err) {
-			if n > 0 || len(together) > 0 { // the others are stored
+		if isUnavailable(err) {
+			if n > 0 || len(shared) > 0 { // the others are stored
 				err = partlyStored(err)
 			}
 			return nil, err
@@ -76,9 +76,9 @@ func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) 
 	return out, nil
 }
 
-// unavailable reports whether err concerns the database as a whole, not the rows to
-// store.
-func unavailable(err error) bool {
+// isUnavailable reports whether err is a failure of the database itself, as opposed to a rejection
+// of the rows being stored.
+func isUnavailable(err error) bool {
 	return errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrOutcomeUnknown)
 }
 
@@ -88,32 +88,32 @@ func partlyStored(err error) error {
 	return fmt.Errorf("append: %w: stored in part: %v", persistence.ErrOutcomeUnknown, err)
 }
 
-// retryAppend stores the batches with the indexes which after their transaction failed
-// with err. If the database rejects them again, each batch gets its own transaction, so
-// that one bad batch does not affect the others.
-func (s *Store) retryAppend(ctx context.Context, st *statements, batches []*conversation.WriteBatch, which []int, err error, out []persistence.AppendOutcome) error {
+// retryAppend stores the batches at the selected indexes after their shared transaction failed with
+// err. If the database rejects them again, each batch gets its own transaction, so that one bad
+// batch does not affect the others.
+func (s *Store) retryAppend(ctx context.Context, st *statements, batches []*conversation.WriteBatch, selected []int, err error, out []persistence.AppendOutcome) error {
 	if codeOf(err) == uniqueViolation { // a row is stored already
-		err = s.appendTransaction(ctx, st, batches, which, true, out)
+		err = s.appendTransaction(ctx, st, batches, selected, true, out)
 	}
 	if err == nil || errors.Is(err, persistence.ErrOutcomeUnknown) {
 		return err
 	}
-	if errors.Is(err, persistence.ErrUnavailable) && (len(which) == 1 || codeOf(err) != lockTimeout) {
+	if errors.Is(err, persistence.ErrUnavailable) && (len(selected) == 1 || codeOf(err) != lockTimeout) {
 		return err
 	}
-	if len(which) == 1 {
-		s.logRejected(ctx, batches[which[0]], err)
-		out[which[0]] = persistence.Failed
+	if len(selected) == 1 {
+		s.logRejected(ctx, batches[selected[0]], err)
+		out[selected[0]] = persistence.Failed
 		return nil
 	}
-	s.log.WarnContext(ctx, "append rejected, storing each batch in its own transaction", "batches", len(which), "error", err)
+	s.log.WarnContext(ctx, "append rejected, storing each batch in its own transaction", "batches", len(selected), "error", err)
 	stored := false
-	for _, i := range which {
+	for _, i := range selected {
 		err := s.appendTransaction(ctx, st, batches, []int{i}, true, out)
 		switch {
 		case err == nil:
 			stored = true
-		case codeOf(err) == lockTimeout || !unavailable(err):
+		case codeOf(err) == lockTimeout || !isUnavailable(err):
 			s.logRejected(ctx, batches[i], err)
 			out[i] = persistence.Failed
 		case stored:
@@ -134,11 +134,11 @@ func (s *Store) logRejected(ctx context.Context, wb *conversation.WriteBatch, er
 	s.log.ErrorContext(ctx, "the database rejected a change", "convo", wb.Convo, "changes", len(wb.IDs), "error", err)
 }
 
-// appendTransaction stores the batches with the indexes which in one transaction.
-func (s *Store) appendTransaction(ctx context.Context, st *statements, batches []*conversation.WriteBatch, which []int, mayExist bool, out []persistence.AppendOutcome) error {
-	writes := make([]*write, len(which))
-	ids := make([]string, len(which))
-	for n, i := range which {
+// appendTransaction stores the batches at the selected indexes in one transaction.
+func (s *Store) appendTransaction(ctx context.Context, st *statements, batches []*conversation.WriteBatch, selected []int, mayExist bool, out []persistence.AppendOutcome) error {
+	writes := make([]*write, len(selected))
+	ids := make([]string, len(selected))
+	for n, i := range selected {
 		wb := batches[i]
 		writes[n] = &write{batch: wb, base: wb.Base, fence: wb.Base.Fence, mayExist: mayExist}
 		ids[n] = wb.Convo
@@ -153,7 +153,7 @@ func (s *Store) appendTransaction(ctx context.Context, st *statements, batches [
 	if err != nil {
 		return err
 	}
-	for n, i := range which {
+	for n, i := range selected {
 		switch w := writes[n]; {
 		case w.stored:
 			out[i] = persistence.Appended
@@ -170,8 +170,8 @@ func (s *Store) appendTransaction(ctx context.Context, st *statements, batches [
 	return nil
 }
 
-// queueWrites queues the statements that store writes, whose conversations are locked.
-// Only a single write may use key packages.
+// queueWrites queues the statements that store writes, whose conversations are locked. A write that
+// uses key packages must be the only one in writes.
 func (st *statements) queueWrites(b *pgx.Batch, writes []*write) {
 	dids, hashes, uses := []string{}, []string{}, newUseColumns(nil)
 	if len(writes) == 1 {
@@ -211,11 +211,11 @@ func (st *statements) queueWrites(b *pgx.Batch, writes []*write) {
 }
 
 func (st *statements) queueAppend(b *pgx.Batch, writes []*write, dids, hashes []string, uses useColumns) {
-	us, keys, rows := newBatchColumns(writes), keyColumns{}, newRowColumns(writes)
+	cols, keys, rows := newBatchColumns(writes), keyColumns{}, newRowColumns(writes)
 	var recorded, logged changeColumns
 	for i, w := range writes {
 		n := int32(i + 1)
-		us.add(w)
+		cols.add(w)
 		w.addIDs(n, &recorded, &logged)
 		keys.add(n, w.batch)
 		for j := range w.batch.Rows {
@@ -223,7 +223,7 @@ func (st *statements) queueAppend(b *pgx.Batch, writes []*write, dids, hashes []
 		}
 	}
 	sql := appendMessagesSQL
-	args := append(append(us.args(), logged.batch, logged.id), rows.args()...)
+	args := append(append(cols.args(), logged.batch, logged.id), rows.args()...)
 	if len(recorded.id)+len(keys.key)+len(dids) > 0 {
 		sql = st.appendChanges
 		args = append(args, recorded.batch, recorded.id, keys.batch, keys.convo, keys.caller, keys.endpoint, keys.key, dids, hashes,
@@ -233,29 +233,29 @@ func (st *statements) queueAppend(b *pgx.Batch, writes []*write, dids, hashes []
 	// argument needs a larger buffer.
 	b.Queue(sql, append(args, rows.ciphertext)...).Query(eachRow(func(r pgx.Rows) error {
 		var n int32
-		var fits, stored, repeated, allowed bool
+		var atBase, stored, repeated, allowed bool
 		var rev int64
-		if err := r.Scan(&n, &fits, &stored, &repeated, &allowed, &rev); err != nil {
+		if err := r.Scan(&n, &atBase, &stored, &repeated, &allowed, &rev); err != nil {
 			return err
 		}
 		if n < 1 || int(n) > len(writes) {
 			return fmt.Errorf("unexpected result for batch %d of %d", n, len(writes))
 		}
 		w := writes[n-1]
-		w.atBase, w.stored, w.repeated, w.overLimit = fits, stored, repeated, !allowed
+		w.atBase, w.stored, w.repeated, w.overLimit = atBase, stored, repeated, !allowed
 		w.batch.Rev = rev
 		return nil
 	}))
 }
 
-// addIDs adds the IDs to look for, since changes may be stored already: IDs of
-// idempotency records to recorded, and IDs of rows to logged. A new row need not be
-// looked for, because its ID is unique in the log. A message whose ID is derived from
-// its idempotency key has no record.
+// addIDs collects the IDs that the append checks for duplicates: IDs of idempotency records in
+// recorded, and IDs of log rows in logged. A new row normally needs no check, because the log's
+// primary key rejects a duplicate. A message whose ID is derived from its idempotency key has no
+// record.
 func (w *write) addIDs(n int32, recorded, logged *changeColumns) {
 	row := 0
 	for _, id := range w.batch.IDs {
-		hasRow := row < len(w.batch.Rows) && w.batch.Rows[row].ID == id // rows have the order of their changes
+		hasRow := row < len(w.batch.Rows) && w.batch.Rows[row].ID == id // rows are in the same order as their changes
 		if hasRow {
 			row++
 		}
@@ -271,10 +271,10 @@ func (w *write) addIDs(n int32, recorded, logged *changeColumns) {
 
 func (st *statements) queueMembers(b *pgx.Batch, writes []*write) {
 	var join, leave memberColumns
-	var passed, creators []string // conversations with a new creator, and the creators
+	var newCreatorConvos, creators []string // conversations with a new creator, and the creators
 	for _, w := range writes {
 		if w.batch.Creator != "" {
-			passed, creators = append(passed, w.batch.Convo), append(creators, w.batch.Creator)
+			newCreatorConvos, creators = append(newCreatorConvos, w.batch.Convo), append(creators, w.batch.Creator)
 		}
 		for _, m := range w.batch.Members {
 			if m.Joined {
@@ -292,8 +292,8 @@ func (st *statements) queueMembers(b *pgx.Batch, writes []*write) {
 		b.Queue(leaveMembersSQL, leave.convo, leave.did, leave.at, leave.leftSeq)
 		b.Queue(dropWelcomesSQL, leave.convo, leave.did)
 	}
-	if len(passed) > 0 {
-		b.Queue(st.changeCreator, passed, creators)
+	if len(newCreatorConvos) > 0 {
+		b.Queue(st.changeCreator, newCreatorConvos, creators)
 	}
 }
 
@@ -341,7 +341,7 @@ func queueRequests(b *pgx.Batch, writes []*write) {
 	}
 }
 
-// newID returns the ID of a row that is not named by a request.
+// newID generates an ID for a row that does not take its ID from a request.
 func newID() string {
 	id, err := uuid.NewV7()
 	if err != nil {

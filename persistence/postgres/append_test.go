@@ -37,12 +37,12 @@ func TestAppendIsolatesRejectedBatches(t *testing.T) {
 	}
 	out, err = s.Append(timeout(t), batches[2:3])
 	if err != nil || out[0] != persistence.Failed {
-		t.Fatalf("alone: %v, %v, want failed", out, err)
+		t.Fatalf("the bad batch alone: got %v, %v; want Failed", out, err)
 	}
 }
 
-// A batch that contains a stored row is rejected alone, although the row is found only
-// when it is inserted.
+// A batch that contains a stored row is the only one rejected, even though the duplicate is
+// detected only on insert.
 func TestAppendDetectsStoredRows(t *testing.T) {
 	s, _ := newStore(t)
 	ses := session(t, s)
@@ -59,12 +59,12 @@ func TestAppendDetectsStoredRows(t *testing.T) {
 	if err != nil || out[0] != persistence.Repeated || out[1] != persistence.Appended {
 		t.Fatalf("got %v, %v, want a repeat and an append", out, err)
 	}
-	// So is a batch with a stored idempotency key.
+	// A batch with a stored idempotency key is rejected, too.
 	keyed := request("bb", "did:plc:alice", message("keyed"))
 	keyed.Key = "k"
 	out, err = s.Append(timeout(t), []*conversation.WriteBatch{batchOf(t, claim(t, s, ses, "bb"), keyed)})
 	if err != nil || out[0] != persistence.Appended {
-		t.Fatalf("got %v, %v", out, err)
+		t.Fatalf("got %v, %v; want Appended", out, err)
 	}
 	keyed.ID = newID()
 	out, err = s.Append(timeout(t), []*conversation.WriteBatch{batchOf(t, claim(t, s, ses, "bb"), keyed)})
@@ -82,7 +82,7 @@ func TestUpdatesAreHOT(t *testing.T) {
 	for range 50 {
 		wb := batchOf(t, c, request("aa", "did:plc:alice", message("x")), request("aa", "did:plc:bob", message("y")))
 		if out, err := s.Append(timeout(t), []*conversation.WriteBatch{wb}); err != nil || out[0] != persistence.Appended {
-			t.Fatal(out, err)
+			t.Fatalf("append: got %v, %v; want Appended", out, err)
 		}
 		c.State.Seq = wb.Seq
 		if err := s.UpdateUnread(timeout(t), []string{"aa"}); err != nil {
@@ -98,7 +98,7 @@ func TestUpdatesAreHOT(t *testing.T) {
 			got = value[int](t, conn, share, table)
 		}
 		if got < 90 {
-			t.Errorf("%d%% of the updates of %s are HOT, want 90", got, table)
+			t.Errorf("%d%% of the updates of %s are HOT, want at least 90%%", got, table)
 		}
 	}
 }
@@ -130,13 +130,13 @@ func TestConcurrentOperations(t *testing.T) {
 	}
 	appends := func(ses string) error {
 		for range rounds {
-			held, err := s.Claim(ctx, ses, someConvos())
+			claims, err := s.Claim(ctx, ses, someConvos())
 			if err != nil {
 				return err
 			}
 			var batches []*conversation.WriteBatch
 			var release []persistence.Claim
-			for _, c := range held {
+			for _, c := range claims {
 				if c.Outcome == persistence.ClaimGranted {
 					batches = append(batches, batchOf(t, c, request(c.Convo, members[0], message("x"))))
 					release = append(release, persistence.Claim{Convo: c.Convo, Fence: c.Fence})
@@ -165,10 +165,10 @@ func TestConcurrentOperations(t *testing.T) {
 		for range rounds {
 			convo := convos[rand.IntN(n)]
 			_, err := s.ExecuteDirect(ctx, request(convo, members[0], message("y")), envNow())
-			var held *persistence.OwnedElsewhereError
+			var ownedErr *persistence.OwnedElsewhereError
 			if err == nil {
 				count(convo)
-			} else if !errors.As(err, &held) {
+			} else if !errors.As(err, &ownedErr) {
 				return err
 			}
 		}
@@ -213,9 +213,9 @@ func TestConcurrentOperations(t *testing.T) {
 		}
 	}
 	if found, err := s.Integrity(ctx, time.Time{}); err != nil || !found.Clean() {
-		t.Errorf("integrity: %+v, %v", found, err)
+		t.Errorf("integrity: got %+v, %v; want no findings", found, err)
 	}
 	if got := value[int](t, conn, `SELECT deadlocks::int FROM pg_stat_database WHERE datname = current_database()`); got != 0 {
-		t.Errorf("%d deadlocks", got)
+		t.Errorf("got %d deadlocks, want 0", got)
 	}
 }

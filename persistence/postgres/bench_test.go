@@ -27,8 +27,8 @@ func benchPayload() []byte {
 	return b
 }
 
-// BenchmarkAppend appends 1,024 messages of 1 KiB to 100 conversations in one call. The
-// difference to BenchmarkBareInsert is the cost of the conditions.
+// BenchmarkAppend appends 1,024 messages of 1 KiB to 100 conversations in one call. The difference
+// from BenchmarkBareInsert is the cost of the conditions.
 func BenchmarkAppend(b *testing.B) {
 	ctx := context.Background()
 	s := prepare(b, servers.Postgres(b))
@@ -99,7 +99,7 @@ func BenchmarkBareInsert(b *testing.B) {
 		var convos, ids, senders, kinds []string
 		var epochs, seqs []int64
 		var data [][]byte
-		var ats, ends []time.Time
+		var times, expiries []time.Time
 		now := time.Now().UTC().Truncate(time.Microsecond)
 		for n := range benchRows {
 			i := n % benchConvos
@@ -107,14 +107,14 @@ func BenchmarkBareInsert(b *testing.B) {
 			convos, ids = append(convos, fmt.Sprintf("%032x", i+1)), append(ids, newID())
 			senders, kinds = append(senders, "did:plc:alice"), append(kinds, "app")
 			epochs, seqs, data = append(epochs, 0), append(seqs, next[i]), append(data, payload)
-			ats, ends = append(ats, now), append(ends, now.Add(720*time.Hour))
+			times, expiries = append(times, now), append(expiries, now.Add(720*time.Hour))
 		}
 		_, err := s.journal.p.Exec(ctx, `
 			INSERT INTO messages (id, convo_id, sender_did, message_type, epoch, seq, ciphertext, created_at, expires_at, catbird_v)
 			SELECT id, convo, sender, kind, epoch, seq, data, at, ends, 1
 			FROM unnest($1::text[], $2::text[], $3::text[], $4::text[], $5::bigint[], $6::bigint[], $7::bytea[], $8::timestamptz[], $9::timestamptz[])
 				r (id, convo, sender, kind, epoch, seq, data, at, ends)`,
-			ids, convos, senders, kinds, epochs, seqs, data, ats, ends)
+			ids, convos, senders, kinds, epochs, seqs, data, times, expiries)
 		if err != nil {
 			b.Fatal(err)
 		}

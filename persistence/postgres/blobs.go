@@ -8,9 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// blobs is a bytea[] parameter. pgx would grow the buffer while it encodes, which copies
-// a batch of several MiB repeatedly. blobs allocates the whole size at once. A nil
-// element is NULL.
+// blobs is a bytea[] parameter. pgx would grow the buffer while it encodes, which copies a batch of
+// several MiB repeatedly. blobs allocates the full size up front. A nil element is NULL.
 type blobs [][]byte
 
 // blobsCodec adds blobs to the types that can be encoded as bytea[].

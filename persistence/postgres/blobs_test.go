@@ -10,7 +10,7 @@ import (
 
 // Blobs have the same encoding as other arrays of bytea, but allocate their buffer only
 // once.
-func TestBlobs(t *testing.T) {
+func TestBlobsEncoding(t *testing.T) {
 	plain, withBlobs := pgtype.NewMap(), pgtype.NewMap()
 	registerBlobs(withBlobs)
 	rapid.Check(t, func(t *rapid.T) {
@@ -25,11 +25,11 @@ func TestBlobs(t *testing.T) {
 		}
 		got, err := withBlobs.Encode(pgtype.ByteaArrayOID, pgtype.BinaryFormatCode, blobs(all), before)
 		if err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%x, %v, want %x", got, err, want)
+			t.Errorf("blobs: got %x, %v; want %x", got, err, want)
 		}
 		other, err := withBlobs.Encode(pgtype.ByteaArrayOID, pgtype.BinaryFormatCode, all, before)
 		if err != nil || !bytes.Equal(other, want) {
-			t.Errorf("a plain slice: %x, %v, want %x", other, err, want)
+			t.Errorf("a plain slice: got %x, %v; want %x", other, err, want)
 		}
 	})
 	batch := make(blobs, 1024)
@@ -43,6 +43,6 @@ func TestBlobs(t *testing.T) {
 		}
 	})
 	if allocated > 3 {
-		t.Errorf("%v allocations for a batch", allocated)
+		t.Errorf("got %v allocations per batch, want at most 3", allocated)
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"catbird/persistence"
 )
 
-// claimSQL claims the conversations that may be claimed, and updates their epoch and seq
-// from their logs. In a conversation without rows of Catbird, the unread counts are
-// complete.
+// claimSQL claims the conversations that may be claimed, and updates their epoch and seq from their
+// logs. If Catbird has written no rows to a conversation, its unread counts are marked as up to
+// date.
 const claimSQL = `
 UPDATE conversations c SET
 	catbird_claim = $2,
@@ -33,7 +33,7 @@ const sessionLiveSQL = `SELECT EXISTS (SELECT FROM catbird_sessions s WHERE s.id
 
 // Claim claims conversations for a session and loads them, in one transaction.
 func (s *Store) Claim(ctx context.Context, session string, ids []string) ([]persistence.ClaimResult, error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return nil, err
 	}
 	if len(ids) == 0 {
@@ -41,7 +41,7 @@ func (s *Store) Claim(ctx context.Context, session string, ids []string) ([]pers
 	}
 	var live bool
 	var granted map[string]bool
-	var found map[string]*loaded
+	var found map[string]*loadedConvo
 	err := s.pipeline(ctx, s.journal, "claim", changes, func(b *pgx.Batch) {
 		granted = make(map[string]bool, len(ids))
 		b.Queue(lockSQL, ids)
@@ -62,12 +62,12 @@ func (s *Store) Claim(ctx context.Context, session string, ids []string) ([]pers
 	}
 	out := make([]persistence.ClaimResult, len(ids))
 	for i, id := range ids {
-		out[i] = claimed(id, found[id], granted[id])
+		out[i] = claimResult(id, found[id], granted[id])
 	}
 	return out, nil
 }
 
-func claimed(id string, l *loaded, granted bool) persistence.ClaimResult {
+func claimResult(id string, l *loadedConvo, granted bool) persistence.ClaimResult {
 	c := persistence.ClaimResult{Convo: id}
 	switch {
 	case l == nil:
@@ -91,9 +91,9 @@ FROM (
 ) r
 WHERE c.ctid = r.at`
 
-// Release releases those claims that the session still has with the same fence.
+// Release releases each claim that the session still holds with the same fence.
 func (s *Store) Release(ctx context.Context, session string, claims []persistence.Claim) error {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return err
 	}
 	if len(claims) == 0 {

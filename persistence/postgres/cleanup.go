@@ -3,6 +3,8 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -13,7 +15,7 @@ import (
 	"catbird/persistence"
 )
 
-// cleanupLock is held by the node that is deleting.
+// cleanupLock is the advisory lock that a node holds while it runs DeleteExpired.
 const cleanupLock = 0x63617462697265 // migrationLock + 1
 
 // defaultBatch limits the rows of each kind that one call deletes.
@@ -27,20 +29,20 @@ const sweepFactor = 10
 // conversations for old commits, and for unread counts that a crashed node did not
 // update; it continues where the last call stopped. The lock belongs to a connection, so
 // it is released if the node crashes.
-func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (removed persistence.CleanupCounts, err error) {
-	st, err := s.prepared()
+func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (counts persistence.CleanupCounts, err error) {
+	st, err := s.requirePrepared()
 	if err != nil {
 		return persistence.CleanupCounts{}, err
 	}
 	if batch <= 0 {
 		batch = defaultBatch
 	}
-	s.terminateEnded(ctx, s.main) // one of them may hold the lock
+	s.terminateEnded(ctx, s.main) // a suspended process may still hold the lock
 	conn, err := s.main.acquire(ctx)
 	if err != nil {
 		return persistence.CleanupCounts{}, fmt.Errorf("delete expired rows: %w", err)
 	}
-	defer func() { s.main.done(conn, err) }()
+	defer func() { s.main.release(conn, err) }()
 	locked := false
 	err = sendWithRetry(ctx, conn.Conn(), "delete expired rows", changes, func(b *pgx.Batch) {
 		b.Queue("SELECT pg_try_advisory_lock($1)", int64(cleanupLock)).QueryRow(func(row pgx.Row) error { return row.Scan(&locked) })
@@ -48,14 +50,14 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 	if err != nil || !locked {
 		return persistence.CleanupCounts{Busy: err == nil}, err
 	}
-	defer unlock(ctx, conn)
+	defer releaseCleanupLock(ctx, conn)
 	c := &cleanup{ctx: ctx, s: s, st: st, conn: conn.Conn(), retention: r, batch: batch}
 	err = c.run()
-	return c.removed, err
+	return c.counts, err
 }
 
-// unlock releases the lock, by closing the connection if necessary.
-func unlock(ctx context.Context, conn *pgxpool.Conn) {
+// releaseCleanupLock releases the lock, by closing the connection if necessary.
+func releaseCleanupLock(ctx context.Context, conn *pgxpool.Conn) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	if _, err := conn.Exec(ctx, "SELECT pg_advisory_unlock($1)", int64(cleanupLock)); err != nil {
@@ -71,11 +73,11 @@ type cleanup struct {
 	conn      *pgx.Conn
 	retention persistence.Retention
 	batch     int
-	removed   persistence.CleanupCounts
+	counts    persistence.CleanupCounts
 }
 
 func (c *cleanup) run() error {
-	for _, step := range []func() error{c.deleteMessages, c.deleteUnlocked, c.deleteUnusedWelcomes, c.sweep} {
+	for _, step := range []func() error{c.deleteMessages, c.deleteWithoutLock, c.deleteUnusedWelcomes, c.sweep} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -87,10 +89,10 @@ func (c *cleanup) sendWithRetry(operation string, build func(*pgx.Batch)) error 
 	return sendWithRetry(c.ctx, c.conn, operation, changes, build)
 }
 
-// noteFull records that there may be more rows to delete, if a batch was full.
-func (c *cleanup) noteFull(n int64) {
+// setMoreIfFull sets More if n rows are a full batch.
+func (c *cleanup) setMoreIfFull(n int64) {
 	if n >= int64(c.batch) {
-		c.removed.More = true
+		c.counts.More = true
 	}
 }
 
@@ -101,9 +103,9 @@ SELECT m.id, m.convo_id, m.catbird_v IS NOT NULL
 FROM messages m WHERE m.expires_at IS NOT NULL AND m.message_type = 'app' AND m.expires_at <= now()
 ORDER BY m.expires_at LIMIT $1`
 
-	// trimSQL deletes messages that are included in unread counts, and records the highest
-	// seq, so that the gap is not reported as damage. It finds the rows by ID: an index on
-	// the expiry would lead through all expired rows.
+	// trimSQL deletes messages that are included in unread counts, and records the highest seq, so
+	// that the gap is not reported as damage. It finds the rows by ID, because the index on
+	// expires_at would scan all expired rows.
 	trimSQL = `
 WITH gone AS (
 	DELETE FROM messages m WHERE m.id = ANY($1::text[]) AND m.convo_id = ANY($2::text[]) AND {due}
@@ -152,17 +154,14 @@ func (c *cleanup) deleteMessages() error {
 		return err
 	}
 	n, err := c.deleteRows(trimExpiredSQL, ids, convos)
-	c.removed.Messages = n
-	c.noteFull(n)
+	c.counts.Messages = n
+	c.setMoreIfFull(n)
 	return err
 }
 
 // deleteRows deletes rows of the log while their conversations are locked.
 func (c *cleanup) deleteRows(sql string, ids []string, convos map[string]bool, more ...any) (n int64, err error) {
-	locked := make([]string, 0, len(convos))
-	for id := range convos {
-		locked = append(locked, id)
-	}
+	locked := slices.Collect(maps.Keys(convos))
 	err = c.sendWithRetry("delete old messages", func(b *pgx.Batch) {
 		b.Queue(lockSQL, locked)
 		b.Queue(sql, append([]any{ids, locked}, more...)...).QueryRow(func(row pgx.Row) error { return row.Scan(&n) })
@@ -175,7 +174,7 @@ func (c *cleanup) updateUnread(convos []string) error {
 		return nil
 	}
 	n, err := c.s.updateUnread(convos, func(build func(*pgx.Batch)) error { return c.sendWithRetry("update unread counts", build) })
-	c.removed.UnreadUpdates += n
+	c.counts.UnreadUpdates += n
 	return err
 }
 
@@ -190,25 +189,25 @@ const (
 	WHERE (SELECT NOT s.ended FROM catbird_sessions s WHERE s.id = w.session) IS NOT TRUE LIMIT $1)`
 )
 
-// deleteUnlocked deletes rows that need no lock.
-func (c *cleanup) deleteUnlocked() error {
+// deleteWithoutLock deletes the expired rows that need no lock on a conversation.
+func (c *cleanup) deleteWithoutLock() error {
 	for _, kind := range []struct {
 		operation string
 		sql       string
 		args      []any
 		count     *int64
 	}{
-		{"delete key packages", c.st.deleteKeyPackages, []any{c.batch}, &c.removed.KeyPackages},
+		{"delete key packages", c.st.deleteKeyPackages, []any{c.batch}, &c.counts.KeyPackages},
 		{"delete uses of key packages", deleteKeyPackageUsesSQL, []any{conversation.KeyPackageWindow.Seconds(), c.batch}, new(int64)},
 		{
 			"delete welcomes", deleteWelcomesSQL,
 			[]any{c.retention.Welcomes.Seconds(), c.retention.PendingWelcomes.Seconds(), c.batch},
-			&c.removed.Welcomes,
+			&c.counts.Welcomes,
 		},
-		{"delete idempotency records", deleteRequestsSQL, []any{c.retention.Requests.Seconds(), c.batch}, &c.removed.Requests},
-		{"delete sessions", deleteSessionsSQL, []any{c.retention.Sessions.Seconds(), c.batch}, &c.removed.Sessions},
-		{"delete release requests", deleteReleaseRequestsSQL, []any{c.batch}, &c.removed.ReleaseRequests},
-		{"delete access tokens", deleteExpiredAccessTokensSQL, []any{c.batch}, &c.removed.AccessTokens},
+		{"delete idempotency records", deleteRequestsSQL, []any{c.retention.Requests.Seconds(), c.batch}, &c.counts.Requests},
+		{"delete sessions", deleteSessionsSQL, []any{c.retention.Sessions.Seconds(), c.batch}, &c.counts.Sessions},
+		{"delete release requests", deleteReleaseRequestsSQL, []any{c.batch}, &c.counts.ReleaseRequests},
+		{"delete access tokens", deleteExpiredAccessTokensSQL, []any{c.batch}, &c.counts.AccessTokens},
 	} {
 		err := c.sendWithRetry(kind.operation, func(b *pgx.Batch) {
 			b.Queue(kind.sql, kind.args...).Exec(func(tag pgconn.CommandTag) error {
@@ -219,7 +218,7 @@ func (c *cleanup) deleteUnlocked() error {
 		if err != nil {
 			return err
 		}
-		c.noteFull(*kind.count)
+		c.setMoreIfFull(*kind.count)
 	}
 	return nil
 }
@@ -249,7 +248,7 @@ CROSS JOIN LATERAL (
 ) g
 WHERE g.epoch < c.newest AND g.created_at <= now() - make_interval(secs => $2) LIMIT $3`
 
-// sweep checks the next conversations.
+// sweep updates unread counts and deletes old commits in the next range of conversations.
 func (c *cleanup) sweep() error {
 	c.s.sweepMu.Lock()
 	from := c.s.sweepAt
@@ -303,21 +302,21 @@ func (c *cleanup) deleteCommits(convos []string) (done bool, err error) {
 		return true, nil
 	}
 	var ids []string
-	var of map[string]bool
+	var affected map[string]bool
 	err = c.sendWithRetry("find old commits", func(b *pgx.Batch) {
-		ids, of = nil, map[string]bool{}
+		ids, affected = nil, map[string]bool{}
 		b.Queue(oldCommitsSQL, convos, c.retention.Commits.Seconds(), c.batch).Query(eachRow(func(rows pgx.Rows) error {
 			var id, convo string
 			err := rows.Scan(&id, &convo)
-			ids, of[convo] = append(ids, id), true
+			ids, affected[convo] = append(ids, id), true
 			return err
 		}))
 	})
 	if err != nil || len(ids) == 0 {
 		return true, err
 	}
-	n, err := c.deleteRows(trimCommitsSQL, ids, of, c.retention.Commits.Seconds())
-	c.removed.Commits = n
-	c.noteFull(n)
+	n, err := c.deleteRows(trimCommitsSQL, ids, affected, c.retention.Commits.Seconds())
+	c.counts.Commits = n
+	c.setMoreIfFull(n)
 	return len(ids) < c.batch, err
 }

@@ -31,8 +31,8 @@ func integrity(t testing.TB, s *Store) persistence.Integrity {
 	return got
 }
 
-// Gaps of expired messages are not reported as damage. Other gaps are.
-func TestDeletedMessagesAreNoDamage(t *testing.T) {
+// Gaps left by expired messages are not reported as damage. Other gaps are.
+func TestDeletedMessagesAreNotDamage(t *testing.T) {
 	s, conn := newStore(t)
 	fill := func(convo string) {
 		t.Helper()
@@ -43,10 +43,10 @@ func TestDeletedMessagesAreNoDamage(t *testing.T) {
 		}
 	}
 	for i, c := range []struct {
-		name string
-		do   string // to conversation $1
-		want int64  // gaps
-		mism int64
+		name       string
+		sql        string // SQL that modifies conversation $1
+		gaps       int64
+		mismatches int64
 	}{
 		{"expired, from the oldest", `UPDATE messages SET expires_at = now() - interval '1 hour' WHERE convo_id = $1 AND message_type = 'app' AND seq < 6`, 0, 0},
 		{"expired, all", `UPDATE messages SET expires_at = now() - interval '1 hour' WHERE convo_id = $1 AND message_type = 'app'`, 0, 0},
@@ -60,25 +60,25 @@ func TestDeletedMessagesAreNoDamage(t *testing.T) {
 		convo := fmt.Sprintf("%02x", i)
 		fill(convo)
 		before := integrity(t, s)
-		run(t, conn, c.do, convo)
+		run(t, conn, c.sql, convo)
 		deleteExpired(t, s, keepAll, 100)
 		after := integrity(t, s)
-		if got := after.SequenceGaps.Count - before.SequenceGaps.Count; got != c.want {
-			t.Errorf("%s: %d gaps more, want %d: %+v", c.name, got, c.want, after.SequenceGaps.Examples)
+		if got := after.SequenceGaps.Count - before.SequenceGaps.Count; got != c.gaps {
+			t.Errorf("%s: got %d new gaps, want %d: %+v", c.name, got, c.gaps, after.SequenceGaps.Examples)
 		}
-		if got := after.EpochMismatches.Count - before.EpochMismatches.Count; got != c.mism {
-			t.Errorf("%s: %d mismatches more, want %d: %+v", c.name, got, c.mism, after.EpochMismatches.Examples)
+		if got := after.EpochMismatches.Count - before.EpochMismatches.Count; got != c.mismatches {
+			t.Errorf("%s: got %d new mismatches, want %d: %+v", c.name, got, c.mismatches, after.EpochMismatches.Examples)
 		}
 		if after.MissingEpochs.Count != before.MissingEpochs.Count {
-			t.Errorf("%s: missing epochs: %+v", c.name, after.MissingEpochs.Examples)
+			t.Errorf("%s: got missing epochs %+v, want no new ones", c.name, after.MissingEpochs.Examples)
 		}
 		run(t, conn, `DELETE FROM conversations WHERE id = $1`, convo)
 		run(t, conn, `DELETE FROM messages WHERE convo_id = $1`, convo)
 	}
 }
 
-// Commits are deleted only if a retention is configured, in batches over all
-// conversations, and never the newest one of a conversation.
+// Commits are deleted only if a retention period is configured, in batches over all conversations,
+// and never the newest one of a conversation.
 func TestCommitRetention(t *testing.T) {
 	s, conn := newStore(t)
 	const convos, commits = 7, 5
@@ -92,7 +92,7 @@ func TestCommitRetention(t *testing.T) {
 	run(t, conn, `UPDATE messages SET created_at = now() - interval '2 days'`)
 	run(t, conn, `UPDATE messages SET catbird_v = NULL WHERE convo_id = '03'`) // like rows of the legacy server
 	if got := deleteExpired(t, s, keepAll, 4); got.Commits != 0 {
-		t.Errorf("%d commits deleted without a retention", got.Commits)
+		t.Errorf("got %d commits deleted without a retention period, want 0", got.Commits)
 	}
 	r := keepAll
 	r.Commits = 24 * time.Hour
@@ -100,32 +100,32 @@ func TestCommitRetention(t *testing.T) {
 	for range 100 {
 		got := deleteExpired(t, s, r, 4)
 		if got.Commits > 4 {
-			t.Fatalf("%d commits in a batch of 4", got.Commits)
+			t.Fatalf("got %d commits deleted, want at most the batch size of 4", got.Commits)
 		}
 		if total += got.Commits; !got.More {
 			break
 		}
 	}
 	if want := int64(convos * (commits - 1)); total != want {
-		t.Errorf("%d commits are gone, want %d", total, want)
+		t.Errorf("got %d commits deleted, want %d", total, want)
 	}
 	if got := value[int](t, conn, `SELECT count(*)::int FROM messages m WHERE epoch = $1`, commits); got != convos {
 		t.Errorf("%d newest commits are left, want %d", got, convos)
 	}
 	if got := integrity(t, s); !got.Clean() {
-		t.Errorf("integrity: %+v", got)
+		t.Errorf("integrity: got %+v, want no findings", got)
 	}
 }
 
-// Messages that a crashed node has not counted are included in the unread counts before
-// they are deleted.
+// Messages that a crashed node left uncounted are included in the unread counts before they are
+// deleted.
 func TestExpiredMessagesAreCountedFirst(t *testing.T) {
 	s, conn := newStore(t)
 	ses := session(t, s)
 	newConvo(t, s, "aa", "did:plc:alice", "did:plc:bob")
 	c := claim(t, s, ses, "aa")
 	if out, err := s.Append(timeout(t), []*conversation.WriteBatch{batchOf(t, c, request("aa", "did:plc:alice", message("x")))}); err != nil || out[0] != persistence.Appended {
-		t.Fatal(out, err)
+		t.Fatalf("append: got %v, %v; want Appended", out, err)
 	}
 	run(t, conn, `UPDATE messages SET expires_at = now() - interval '1 hour'`)
 	got := deleteExpired(t, s, keepAll, 10)
@@ -141,7 +141,7 @@ func TestExpiredMessagesAreCountedFirst(t *testing.T) {
 // DeleteExpired finds all conversations with outdated unread counts, a few per call.
 func TestDeleteExpiredUpdatesUnreadCounts(t *testing.T) {
 	s, conn := newStore(t)
-	const n = 25 // more than one call with batch 1 checks
+	const n = 25 // more than a single call with batch size 1 checks
 	for i := range n {
 		convo := fmt.Sprintf("%02x", i)
 		newConvo(t, s, convo, "did:plc:alice", "did:plc:bob")
@@ -179,66 +179,7 @@ func TestOnlyOneNodeDeletes(t *testing.T) {
 		t.Error("no error for a canceled context")
 	}
 	if got := deleteExpired(t, s, keepAll, 10); got.Busy {
-		t.Errorf("got %+v after a canceled call", got)
-	}
-}
-
-// For members that the legacy server has added, messages of Catbird count from the time
-// when they joined.
-func TestUnreadCountsOfLegacyMembers(t *testing.T) {
-	s, conn := newStore(t, legacyServer)
-	newConvo(t, s, "aa", "did:plc:alice")
-	execute(t, s, "aa", "did:plc:alice", message("before"))
-	run(t, conn, `INSERT INTO members (convo_id, member_did, joined_at, unread_count) VALUES ('aa', 'did:plc:old', now(), 4)`)
-	unread := func() int64 {
-		t.Helper()
-		v, err := s.Convo(timeout(t), "aa", "did:plc:old")
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v.Unread
-	}
-	if got := unread(); got != 4 {
-		t.Errorf("%d unread on joining, want the count of the legacy server", got)
-	}
-	ses := session(t, s)
-	c := claim(t, s, ses, "aa")
-	if out, err := s.Append(timeout(t), []*conversation.WriteBatch{batchOf(t, c, request("aa", "did:plc:alice", message("after")))}); err != nil || out[0] != persistence.Appended {
-		t.Fatal(out, err)
-	}
-	if got := unread(); got != 5 {
-		t.Errorf("%d unread before the update, want 5", got)
-	}
-	if err := s.UpdateUnread(timeout(t), []string{"aa"}); err != nil {
-		t.Fatal(err)
-	}
-	if got := unread(); got != 5 {
-		t.Errorf("%d unread after the update, want 5", got)
-	}
-}
-
-// The cost of an update is one sort, even if all members have read up to different
-// messages.
-func TestUpdateUnreadOfLargeConversation(t *testing.T) {
-	s, conn := newStore(t, legacyServer)
-	const members, messages = 1000, 2000
-	newConvo(t, s, "aa", "did:plc:alice")
-	run(t, conn, `INSERT INTO members (convo_id, member_did, joined_at, unread_count, catbird_counted_seq)
-		SELECT 'aa', 'did:plc:' || n, now(), 0, n FROM generate_series(1, $1::int) n`, members)
-	run(t, conn, `INSERT INTO messages (id, convo_id, sender_did, message_type, epoch, seq, ciphertext, created_at, catbird_v)
-		SELECT 'm' || n, 'aa', 'did:plc:' || (n % 10 + 1), 'app', 0, n, '', now(), 1 FROM generate_series(1, $1::int) n`, messages)
-	run(t, conn, `UPDATE conversations SET catbird_seq = $1 WHERE id = 'aa'`, messages)
-	start := time.Now()
-	if err := s.UpdateUnread(timeout(t), []string{"aa"}); err != nil {
-		t.Fatal(err)
-	}
-	if d := time.Since(start); d > 3*time.Second {
-		t.Errorf("the update took %v", d)
-	}
-	wrong := value[int](t, conn, `SELECT count(*)::int FROM members m WHERE member_did <> 'did:plc:alice' AND unread_count <> (
-		SELECT count(*) FROM messages g WHERE g.seq > substr(m.member_did, 9)::int AND g.sender_did <> m.member_did)`)
-	if wrong != 0 {
-		t.Errorf("%d of %d members are counted wrong", wrong, members)
+		t.Errorf("after a canceled call: got %+v, want not busy", got)
 	}
 }
 

@@ -14,7 +14,7 @@ type batchColumns struct {
 	convo                                            []string
 	baseEpoch, baseSeq, baseFence, epoch, seq, fence []int64
 	mls, release                                     []bool
-	changed, active, messaged                        []pgtype.Timestamptz
+	changed, active, lastMessage                     []pgtype.Timestamptz
 }
 
 func newBatchColumns(writes []*write) batchColumns {
@@ -25,7 +25,7 @@ func newBatchColumns(writes []*write) batchColumns {
 		convo:     make([]string, 0, n),
 		baseEpoch: part(0), baseSeq: part(1), baseFence: part(2), epoch: part(3), seq: part(4), fence: part(5),
 		mls: make([]bool, 0, n), release: make([]bool, 0, n),
-		changed: make([]pgtype.Timestamptz, 0, n), active: make([]pgtype.Timestamptz, 0, n), messaged: make([]pgtype.Timestamptz, 0, n),
+		changed: make([]pgtype.Timestamptz, 0, n), active: make([]pgtype.Timestamptz, 0, n), lastMessage: make([]pgtype.Timestamptz, 0, n),
 	}
 }
 
@@ -39,12 +39,12 @@ func (c *batchColumns) add(w *write) {
 	c.baseEpoch, c.baseSeq, c.baseFence = append(c.baseEpoch, w.base.Epoch), append(c.baseSeq, w.base.Seq), append(c.baseFence, w.base.Fence)
 	c.epoch, c.seq, c.fence = append(c.epoch, wb.Epoch), append(c.seq, wb.Seq), append(c.fence, w.fence)
 	c.mls, c.release = append(c.mls, wb.MLS), append(c.release, w.release)
-	c.changed, c.active, c.messaged = append(c.changed, timeOrNull(wb.At)), append(c.active, timeOrNull(active)), append(c.messaged, timeOrNull(wb.LastMessage))
+	c.changed, c.active, c.lastMessage = append(c.changed, timeOrNull(wb.At)), append(c.active, timeOrNull(active)), append(c.lastMessage, timeOrNull(wb.LastMessage))
 }
 
 func (c *batchColumns) args() []any {
 	return []any{
-		c.convo, c.baseEpoch, c.baseSeq, c.baseFence, c.epoch, c.seq, c.fence, c.mls, c.release, c.changed, c.active, c.messaged,
+		c.convo, c.baseEpoch, c.baseSeq, c.baseFence, c.epoch, c.seq, c.fence, c.mls, c.release, c.changed, c.active, c.lastMessage,
 	}
 }
 
@@ -80,7 +80,7 @@ type rowColumns struct {
 	ciphertext       blobs
 	at               []time.Time
 	expires          []pgtype.Timestamptz
-	// Most batches have none of these; then the arrays are nil, which PostgreSQL reads as
+	// Most batches use none of these columns. The slices are then nil, which PostgreSQL reads as
 	// NULL.
 	embedType, embedURI, clientID []*string
 }
@@ -108,11 +108,11 @@ func newRowColumns(writes []*write) rowColumns {
 func (c *rowColumns) add(n int32, r *conversation.Row) {
 	c.batch, c.id, c.sender, c.kind = append(c.batch, n), append(c.id, r.ID), append(c.sender, r.Sender), append(c.kind, string(r.Kind))
 	c.epoch, c.seq = append(c.epoch, r.Epoch), append(c.seq, r.Seq)
-	c.ciphertext = append(c.ciphertext, bytesOf(r.Ciphertext))
+	c.ciphertext = append(c.ciphertext, nonNilBytes(r.Ciphertext))
 	c.at, c.expires = append(c.at, r.At), append(c.expires, timeOrNull(r.Expires))
 	if c.embedType != nil {
-		c.embedType, c.embedURI = append(c.embedType, orNull(r.EmbedType)), append(c.embedURI, orNull(r.EmbedURI))
-		c.clientID = append(c.clientID, orNull(r.ClientID))
+		c.embedType, c.embedURI = append(c.embedType, textOrNull(r.EmbedType)), append(c.embedURI, textOrNull(r.EmbedURI))
+		c.clientID = append(c.clientID, textOrNull(r.ClientID))
 	}
 }
 
@@ -123,15 +123,15 @@ func (c *rowColumns) args() []any {
 	}
 }
 
-// bytesOf returns b, or an empty slice if b is nil: the column may be NOT NULL.
-func bytesOf(b []byte) []byte {
+// nonNilBytes returns b, or an empty slice if b is nil: the column may be NOT NULL.
+func nonNilBytes(b []byte) []byte {
 	if b == nil {
 		return []byte{}
 	}
 	return b
 }
 
-func orNull(s string) *string {
+func textOrNull(s string) *string {
 	if s == "" {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,10 +15,10 @@ import (
 // Config configures a Store. URL is required; a zero value of any other field means its
 // default.
 type Config struct {
-	// URL is postgresql://user:password@host:port/database with the options of libpq. A
-	// connection pooler in between must be in session mode, because the store uses prepared
-	// statements, session settings and session locks. The application_name is kept, with a
-	// suffix that identifies the process.
+	// URL is postgresql://user:password@host:port/database with the options of libpq. A connection
+	// pooler in front of the database must be in session mode, because the store uses prepared
+	// statements, session settings and session locks. The application_name is kept, with a suffix
+	// that identifies the process.
 	URL string
 	// MaxConnections limits the connections of all pools together: 20 by default, at least
 	// 3.
@@ -31,8 +32,8 @@ type Config struct {
 	StatementTimeout time.Duration
 	// LockTimeout limits the wait for a row lock on the server: 5s by default.
 	LockTimeout time.Duration
-	// ReplyTimeout limits the wait for the reply to a pipeline, in case the server or the
-	// network hangs: 3s by default. It is doubled for changes, whose outcome would be
+	// ReplyTimeout limits the wait for the reply to a pipeline, in case the server or the network
+	// hangs: 3s by default. It is doubled for writes, because a timeout leaves their outcome
 	// unknown.
 	ReplyTimeout time.Duration
 	// LegacyServer maintains the columns that only the legacy server reads, so that it can
@@ -50,33 +51,24 @@ const (
 )
 
 func (c Config) withDefaults() Config {
-	if c.MaxConnections == 0 {
-		c.MaxConnections = defaultConnections
-	}
-	c.AcquireTimeout = orDefault(c.AcquireTimeout, 2*time.Second)
-	c.ConnectTimeout = orDefault(c.ConnectTimeout, 3*time.Second)
-	c.StatementTimeout = orDefault(c.StatementTimeout, 15*time.Second)
-	c.LockTimeout = orDefault(c.LockTimeout, 5*time.Second)
-	c.ReplyTimeout = orDefault(c.ReplyTimeout, 3*time.Second)
+	c.MaxConnections = cmp.Or(c.MaxConnections, defaultConnections)
+	c.AcquireTimeout = cmp.Or(c.AcquireTimeout, 2*time.Second)
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 3*time.Second)
+	c.StatementTimeout = cmp.Or(c.StatementTimeout, 15*time.Second)
+	c.LockTimeout = cmp.Or(c.LockTimeout, 5*time.Second)
+	c.ReplyTimeout = cmp.Or(c.ReplyTimeout, 3*time.Second)
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
 	return c
 }
 
-// reply returns how long to wait for the reply to a pipeline with effect e.
-func (c Config) reply(e effect) time.Duration {
+// replyTimeout returns how long to wait for the reply to a pipeline with effect e.
+func (c Config) replyTimeout(e effect) time.Duration {
 	if e == changes {
 		return 2 * c.ReplyTimeout
 	}
 	return c.ReplyTimeout
-}
-
-func orDefault(d, def time.Duration) time.Duration {
-	if d == 0 {
-		return def
-	}
-	return d
 }
 
 func (c Config) validate() error {

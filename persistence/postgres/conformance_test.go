@@ -10,14 +10,16 @@ import (
 	"catbird/test/servers"
 )
 
-func TestConformance(t *testing.T) { conform(t, "") }
+func TestConformance(t *testing.T) { runConformance(t, "") }
 
 // The suite must also pass on a database of the legacy server, while that server uses
 // it.
-func TestConformanceWithLegacyServer(t *testing.T) { conform(t, fullLegacySchema, legacyServer) }
+func TestConformanceWithLegacyServer(t *testing.T) {
+	runConformance(t, fullLegacySchema, withLegacyServer)
+}
 
-// conform runs the suite on databases that initially have the given legacy tables.
-func conform(t *testing.T, legacyTables string, change ...func(*Config)) {
+// runConformance runs the suite on databases that initially have the given legacy tables.
+func runConformance(t *testing.T, legacyTables string, change ...func(*Config)) {
 	original := servers.Postgres(t)
 	conn := connect(t, original)
 	run(t, conn, legacyTables)
@@ -25,14 +27,14 @@ func conform(t *testing.T, legacyTables string, change ...func(*Config)) {
 	prepare(t, original).Close()
 	storetest.Run(t, func(t testing.TB) storetest.Harness {
 		url := servers.CopyPostgres(t, original)
-		return storetest.Harness{Store: prepare(t, url, change...), Raw: raw{url}}
+		return storetest.Harness{Store: prepare(t, url, change...), Raw: rawWriter{url}}
 	})
 }
 
-// raw writes to the database like the legacy server or an operator.
-type raw struct{ url string }
+// rawWriter writes to the database like the legacy server or an operator.
+type rawWriter struct{ url string }
 
-func (r raw) exec(ctx context.Context, sql string, args ...any) error {
+func (r rawWriter) exec(ctx context.Context, sql string, args ...any) error {
 	conn, err := pgx.Connect(ctx, r.url)
 	if err != nil {
 		return err
@@ -42,9 +44,9 @@ func (r raw) exec(ctx context.Context, sql string, args ...any) error {
 	return err
 }
 
-// InsertMessage writes like the legacy server. This is only allowed if the conversation
-// is marked accordingly.
-func (r raw) InsertMessage(ctx context.Context, m storetest.RawMessage) error {
+// InsertMessage writes like the legacy server. It first marks the conversation as one that the
+// legacy server may write to.
+func (r rawWriter) InsertMessage(ctx context.Context, m storetest.RawMessage) error {
 	if err := r.exec(ctx, `UPDATE conversations SET catbird_messages = NULL, catbird_legacy_rows = NULL WHERE id = $1`, m.Convo); err != nil {
 		return err
 	}
@@ -59,10 +61,10 @@ func (r raw) InsertMessage(ctx context.Context, m storetest.RawMessage) error {
 	return err
 }
 
-func (r raw) DeleteMessage(ctx context.Context, id string) error {
+func (r rawWriter) DeleteMessage(ctx context.Context, id string) error {
 	return r.exec(ctx, `DELETE FROM messages WHERE id = $1`, id)
 }
 
-func (r raw) SetVersion(ctx context.Context, convo string, epoch, seq int64) error {
+func (r rawWriter) SetVersion(ctx context.Context, convo string, epoch, seq int64) error {
 	return r.exec(ctx, `UPDATE conversations SET current_epoch = $2, catbird_seq = $3 WHERE id = $1`, convo, epoch, seq)
 }

@@ -4,5 +4,5 @@ package postgres
 
 import "net"
 
-// connAlive always returns true, since it cannot inspect the socket on this platform.
+// connAlive always returns true, because it cannot inspect the socket on this platform.
 func connAlive(net.Conn) bool { return true }

@@ -8,8 +8,9 @@ import (
 	"syscall"
 )
 
-// connAlive reports whether there is nothing to read from c. Between two calls, the
-// server sends only the reason why it closes the connection. connAlive does not block.
+// connAlive reports whether the idle connection c is still usable, without blocking. The server
+// sends data on an idle connection only when it closes it, so any pending data means that c is
+// dead.
 func connAlive(c net.Conn) bool {
 	if t, ok := c.(interface{ NetConn() net.Conn }); ok { // TLS
 		c = t.NetConn()
@@ -24,7 +25,7 @@ func connAlive(c net.Conn) bool {
 	}
 	var peeked error
 	var one [1]byte
-	// Not raw.Read, which would wait for a read that pgx may have left pending.
+	// Use Control, because raw.Read would wait for a read that pgx may have left pending.
 	err = raw.Control(func(fd uintptr) {
 		_, _, peeked = syscall.Recvfrom(int(fd), one[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 	})

@@ -2,10 +2,10 @@ package postgres
 
 import "context"
 
-// invited is true if m, a row of members, has not accepted c, its conversation. A first message
-// accepts it without writing m: the next update of the unread counts does that, and until then
-// the log shows it.
-const invited = `(m.catbird_invited IS TRUE AND CASE WHEN ` + legacyMayWrite + ` THEN coalesce(
+// memberInvited is true if m, a row of members, has not accepted c, its conversation. A member's
+// first message counts as acceptance, but m is not written until the next update of the unread
+// counts. Until then, the expression looks for the message in the log.
+const memberInvited = `(m.catbird_invited IS TRUE AND CASE WHEN ` + legacyMayWrite + ` THEN coalesce(
 		(SELECT false FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.seq > m.catbird_counted_seq AND ` + sentByMember + ` LIMIT 1),
 		(SELECT false FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NULL AND coalesce(g.seq, 0) > m.catbird_joined_seq AND ` + sentByMember + ` LIMIT 1),
 		true)

@@ -17,10 +17,10 @@ import (
 	"catbird/persistence"
 )
 
-// viewSQL is a conversation as a member sees it: c is its row, and m the row of the
-// member. It includes all active members, or none. It omits a last message from before
-// the member joined. caller is the parameter with the member's DID: a condition without
-// columns of m lets PostgreSQL read all pending welcomes of the member at once.
+// viewSQL is a conversation as a member sees it: c is its row, and m the row of the member. It
+// includes all active members, or none. It omits a last message from before the member joined.
+// caller is the placeholder for the member's DID. Using it instead of a column of m lets PostgreSQL
+// read all of the member's pending welcomes in one scan.
 func (sch schema) viewSQL(members bool, caller string) string {
 	group, suite := "''", "coalesce(c.catbird_cipher_suite, '')"
 	if sch.hasText("conversations", "group_id") {
@@ -44,11 +44,11 @@ func (sch schema) viewSQL(members bool, caller string) string {
 	c.id IN (SELECT w.convo_id FROM welcome_messages w WHERE w.recipient_did = {caller} AND w.consumed IS NOT TRUE),
 	coalesce(c.catbird_name, ''), coalesce(c.catbird_description, ''), {lists},
 	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, '')`,
-		"group", group, "suite", suite, "current_epoch", currentEpoch, "last_message", lastMessage, "last_seq", currentSeq, "unread", unreadOf,
-		"caller", caller, "lists", lists, "invited", invited)
+		"group", group, "suite", suite, "current_epoch", currentEpoch, "last_message", lastMessage, "last_seq", currentSeq, "unread", memberUnread,
+		"caller", caller, "lists", lists, "invited", memberInvited)
 }
 
-// viewRow scans the columns of viewSQL, and more after them. It is reused for all rows,
+// viewRow scans the columns of viewSQL, followed by any extra columns. It is reused for all rows,
 // because creating the destinations costs more than scanning.
 type viewRow struct {
 	view          persistence.ConvoView
@@ -66,7 +66,7 @@ func newViewRow(members bool, more ...any) *viewRow {
 		lists = pgtype.CompositeFields{&r.dids, &r.joined, &r.addedBy}
 	}
 	r.columns = append([]any{
-		&v.ID, &v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, (*utc)(&v.CreatedAt), &r.last,
+		&v.ID, &v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, (*utcTime)(&v.CreatedAt), &r.last,
 		&v.LastSeq, &v.Unread, &v.WelcomePending, &v.Name, &v.Description, lists, &v.Invited, &v.ReplacedBy, &v.Replaces,
 	}, more...)
 	return r
@@ -99,23 +99,23 @@ WHERE c.id = $1`, "view", sch.viewSQL(true, "$2"))
 
 // Convo returns a conversation to an active member.
 func (s *Store) Convo(ctx context.Context, convo, caller string) (persistence.ConvoView, error) {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return persistence.ConvoView{}, err
 	}
 	var v persistence.ConvoView
-	var there, member bool
+	var exists, member bool
 	row := newViewRow(true, &member)
 	err = s.queryRows(ctx, s.main, "read a conversation", st.convo, []any{convo, caller},
-		func() { there = false }, func(r pgx.Rows) (err error) {
-			there = true
+		func() { exists = false }, func(r pgx.Rows) (err error) {
+			exists = true
 			v, err = row.scan(r)
 			return err
 		})
 	switch {
 	case err != nil:
 		return persistence.ConvoView{}, err
-	case !there:
+	case !exists:
 		return persistence.ConvoView{}, convoNotFound()
 	case !member:
 		return persistence.ConvoView{}, notMember()
@@ -123,11 +123,11 @@ func (s *Store) Convo(ctx context.Context, convo, caller string) (persistence.Co
 	return v, nil
 }
 
-// firstConvosSQL returns the first page of a member's conversations by activity, newest
-// first. It reads the activity from the conversations' rows. If the legacy server may
-// write to a conversation, its row may be outdated: it then has the activity infinity,
-// which puts it first, and the page must not be used. So the statement needs no code for
-// such conversations.
+// firstConvosSQL returns the first page of a member's conversations by activity, newest first. It
+// reads the activity from the conversations' rows. If the legacy server may write to a
+// conversation, its row may be outdated. Such a conversation gets an activity of infinity, which
+// sorts it first and signals the caller to fall back to convosSQL. This keeps the legacy cases out
+// of the statement.
 func (sch schema) firstConvosSQL(members bool) string {
 	return strings.ReplaceAll(fill(`
 SELECT {view},
@@ -138,18 +138,16 @@ WHERE m.member_did = $1 AND m.left_at IS NULL ORDER BY activity DESC, c.id DESC 
 		"view", sch.viewSQL(members, "$1")), legacyMayWrite, "false")
 }
 
-// convosSQL returns a page of a member's conversations by (activity, id), descending.
-// The activity is the one at the snapshot of the first page. So later pages neither
-// repeat nor omit a conversation, whatever is written in between, even by transactions
-// that were open at the first page.
+// convosSQL returns a page of a member's conversations by (activity, id), descending. Activity is
+// evaluated as of the first page's snapshot, so later pages neither repeat nor omit a conversation,
+// whatever is written in between, even by transactions that were open at the first page.
 //
-// On the first page, the row of a conversation contains its activity, unless the legacy
-// server may write. On later pages this still holds if the snapshot includes the row, or
-// if the log has no newer row. For other conversations, the activity is that of the
-// newest row in the log that the snapshot includes. The xmin of a row shows whether it
-// does: it is a transaction ID without its epoch, for which the statement uses the one
-// nearest to the snapshot. A row that is much older than the first page is always
-// included, because its xmin may have wrapped around.
+// On the first page, the row of a conversation contains its activity, unless the legacy server may
+// write. On later pages this still holds if the snapshot includes the row, or if the log has no
+// newer row. For other conversations, the activity is that of the newest row in the log that the
+// snapshot includes. Visibility is determined from the row's xmin. Because xmin is a 32-bit
+// transaction ID, the statement extends it to the 64-bit ID nearest to the snapshot. A row that is
+// much older than the first page is always included, because its xmin may have wrapped around.
 func (sch schema) convosSQL(members bool) string {
 	seen := `pg_visible_in_snapshot(greatest(snap.top + ((({row}.xmin::text::bigint - snap.top + 2147483648) & 4294967295) - 2147483648), 3)::text::xid8, snap.at)`
 	seenRow := func(row string) string {
@@ -179,7 +177,7 @@ FROM snap CROSS JOIN page
 CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.ctid = page.convo_at OFFSET 0) c
 CROSS JOIN LATERAL (SELECT * FROM members m WHERE m.ctid = page.member_at OFFSET 0) m
 ORDER BY page.activity DESC, page.id DESC`,
-		"legacy_may_write", legacyMayWrite, "invited", invited, "seen_convo", fill(seen, "row", "c"),
+		"legacy_may_write", legacyMayWrite, "invited", memberInvited, "seen_convo", fill(seen, "row", "c"),
 		"seen_newest", fill(`(SELECT {seen} FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL ORDER BY g.seq DESC LIMIT 1)`,
 			"seen", seenRow("g")),
 		"newest_ours", newest("g.catbird_v IS NOT NULL", "g.seq DESC"),
@@ -191,7 +189,7 @@ ORDER BY page.activity DESC, page.id DESC`,
 // cursor is the position after a page of conversations.
 type cursor struct {
 	Snapshot string `json:"s"` // of the first page
-	Began    int64  `json:"t"` // when that was, in microseconds
+	Began    int64  `json:"t"` // when the first page was read, in microseconds
 	Activity int64  `json:"a"` // of the last conversation, in microseconds
 	ID       string `json:"i"` // of the last conversation
 }
@@ -199,24 +197,24 @@ type cursor struct {
 func (p cursor) String() string {
 	b, err := json.Marshal(p)
 	if err != nil {
-		panic("postgres: cannot encode a cursor: " + err.Error()) // strings and numbers always do
+		panic("postgres: cannot encode a cursor: " + err.Error()) // cannot happen for strings and numbers
 	}
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-var snapshotForm = regexp.MustCompile(`^[0-9]{1,20}:[0-9]{1,20}:([0-9]{1,20}(,[0-9]{1,20})*)?$`)
+var snapshotPattern = regexp.MustCompile(`^[0-9]{1,20}:[0-9]{1,20}:([0-9]{1,20}(,[0-9]{1,20})*)?$`)
 
-const maxCursor = 32 << 10
+const maxCursorBytes = 32 << 10
 
 func parseCursor(s string) (cursor, error) {
 	var p cursor
 	b, err := base64.RawURLEncoding.DecodeString(s)
-	if err != nil || len(b) > maxCursor {
+	if err != nil || len(b) > maxCursorBytes {
 		return cursor{}, invalidCursor()
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
-	if err := d.Decode(&p); err != nil || p.ID == "" || p.Began <= 0 || !snapshotForm.MatchString(p.Snapshot) {
+	if err := d.Decode(&p); err != nil || p.ID == "" || p.Began <= 0 || !snapshotPattern.MatchString(p.Snapshot) {
 		return cursor{}, invalidCursor()
 	}
 	return p, nil
@@ -228,7 +226,7 @@ func invalidCursor() error {
 
 // Convos returns a page of the caller's active conversations.
 func (s *Store) Convos(ctx context.Context, q persistence.ConvosQuery) (persistence.ConvosPage, error) {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return persistence.ConvosPage{}, err
 	}
@@ -298,7 +296,7 @@ func (t convosTexts) of(q persistence.ConvosQuery) string {
 	return t.members
 }
 
-// membershipsSQL returns those memberships of accounts for which where is true.
+// membershipsSQL returns the memberships of the accounts $1 that match the condition where.
 func membershipsSQL(where string) string {
 	return fill(`
 SELECT m.member_did, c.id,
@@ -307,7 +305,7 @@ SELECT m.member_did, c.id,
 	CASE WHEN m.left_at IS NULL THEN {seq} ELSE coalesce(m.catbird_left_seq, 0) END,
 	coalesce(c.catbird_rev, 0), m.left_at IS NOT NULL, {invited}
 FROM members m CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
-WHERE m.member_did = ANY($1::text[]) AND {where}`, "epoch", currentEpoch, "seq", currentSeq, "invited", invited, "where", where)
+WHERE m.member_did = ANY($1::text[]) AND {where}`, "epoch", currentEpoch, "seq", currentSeq, "invited", memberInvited, "where", where)
 }
 
 var (
@@ -315,7 +313,7 @@ var (
 	someMembershipsSQL = membershipsSQL("m.convo_id = ANY($2::text[])")
 )
 
-// Memberships returns memberships of accounts.
+// Memberships returns the memberships of the given accounts.
 func (s *Store) Memberships(ctx context.Context, dids, convos []string) ([]persistence.Membership, error) {
 	sql, args := allMembershipsSQL, []any{dids}
 	if convos != nil {

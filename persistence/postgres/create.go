@@ -15,9 +15,9 @@ import (
 // executed before. It waits for concurrent transactions that create the same
 // conversation.
 func (sch schema) insertConversationSQL(legacy bool) string {
-	columns, values, kept := "", "", "0, false"
+	columns, values, counters := "", "", "0, false"
 	if legacy {
-		kept = "NULL, NULL"
+		counters = "NULL, NULL"
 	}
 	switch t := sch.columns["conversations"]["group_id"]; {
 	case sch.hasText("conversations", "group_id"):
@@ -31,7 +31,7 @@ INSERT INTO conversations (id, creator_did, current_epoch, created_at, updated_a
 SELECT $1::text, $2::text, 0, $3::timestamptz, $3, 0, 0, 0, {kept}, $4, nullif($5, ''), nullif($6, ''){values}
 WHERE NOT EXISTS (SELECT FROM catbird_requests r
 	WHERE r.convo_id = $1 AND r.caller = $2 AND r.endpoint = $7 AND r.key = nullif($8, ''))
-ON CONFLICT (id) DO NOTHING RETURNING id`, "columns", columns, "values", values, "kept", kept)
+ON CONFLICT (id) DO NOTHING RETURNING id`, "columns", columns, "values", values, "kept", counters)
 }
 
 // readAllSQL marks everything as read: a new conversation has no unread messages.
@@ -39,7 +39,7 @@ const readAllSQL = `UPDATE conversations SET catbird_folded_seq = catbird_seq, c
 
 // Create stores a new conversation. Its transaction takes two pipelines.
 func (s *Store) Create(ctx context.Context, c persistence.CreateRequest) (response []byte, repeated bool, err error) {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return nil, false, err
 	}
@@ -59,8 +59,8 @@ func (s *Store) Create(ctx context.Context, c persistence.CreateRequest) (respon
 
 func create(ctx context.Context, conn *pgx.Conn, st *statements, c persistence.CreateRequest) (response []byte, repeated bool, err error) {
 	r, created := c.Request, false
-	var earlier []*conversation.PriorResult
-	ref := persistence.RequestKey{ID: r.ID, Caller: r.Caller, Endpoint: conversation.OpCreate, Key: r.Key}
+	var prior []*conversation.PriorResult
+	key := persistence.RequestKey{ID: r.ID, Caller: r.Caller, Endpoint: conversation.OpCreate, Key: r.Key}
 	err = send(ctx, conn, func(b *pgx.Batch) {
 		b.Queue("BEGIN")
 		b.Queue(st.insertConversation, r.Convo, c.Convo.Creator, c.Batch.At, c.Convo.CipherSuite, c.Convo.Name,
@@ -68,20 +68,20 @@ func create(ctx context.Context, conn *pgx.Conn, st *statements, c persistence.C
 			created = true
 			return nil
 		}))
-		earlier = queueLookup(b, []string{r.Convo}, []persistence.RequestKey{ref})
+		prior = queueLookup(b, []string{r.Convo}, []persistence.RequestKey{key})
 	})
 	switch {
 	case err != nil:
 		return nil, false, &uncommittedError{reads, err}
-	case earlier[0] != nil:
-		if _, err := conversation.ReplayResult(r, *earlier[0]); err != nil {
+	case prior[0] != nil:
+		if _, err := conversation.ReplayResult(r, *prior[0]); err != nil {
 			return nil, false, err
 		}
-		return earlier[0].Response, true, nil
+		return prior[0].Response, true, nil
 	case !created:
 		return nil, false, conversation.NewError(conversation.ConvoAlreadyExists, "there is a conversation with this groupId")
 	}
-	w := &write{batch: recorded(c), mayExist: true}
+	w := &write{batch: batchWithRecord(c), mayExist: true}
 	err = send(ctx, conn, func(b *pgx.Batch) {
 		st.queueWrites(b, []*write{w})
 		b.Queue(readAllSQL, r.Convo)
@@ -106,9 +106,9 @@ func create(ctx context.Context, conn *pgx.Conn, st *statements, c persistence.C
 	return c.Response, false, nil
 }
 
-// recorded returns the batch with an idempotency record, which contains the response for
-// repeated requests.
-func recorded(c persistence.CreateRequest) *conversation.WriteBatch {
+// batchWithRecord returns a copy of the batch with an idempotency record, which contains the
+// response for repeated requests.
+func batchWithRecord(c persistence.CreateRequest) *conversation.WriteBatch {
 	wb := *c.Batch
 	record := conversation.IdempotencyRecord{
 		ID: c.Request.ID, Caller: c.Request.Caller, Endpoint: conversation.OpCreate, Key: c.Request.Key, Digest: c.Request.Digest,

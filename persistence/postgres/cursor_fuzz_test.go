@@ -15,12 +15,12 @@ func FuzzParseCursor(f *testing.F) {
 		p, err := parseCursor(s)
 		if err != nil {
 			if conversation.CodeOf(err) != conversation.InvalidCursor || p != (cursor{}) {
-				t.Fatalf("%q: got %+v, %v", s, p, err)
+				t.Fatalf("parseCursor(%q) = %+v, %v; want the zero cursor and InvalidCursor", s, p, err)
 			}
 			return
 		}
-		if again, err := parseCursor(p.String()); err != nil || again != p || !snapshotForm.MatchString(p.Snapshot) {
-			t.Fatalf("%+v came back as %+v, %v", p, again, err)
+		if again, err := parseCursor(p.String()); err != nil || again != p || !snapshotPattern.MatchString(p.Snapshot) {
+			t.Fatalf("round trip of %+v: got %+v, %v", p, again, err)
 		}
 	})
 }

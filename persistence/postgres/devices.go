@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// lockAccountSQL serializes the changes of an account's devices, so that their limits hold.
+	// lockAccountSQL serializes changes to an account's devices, so that their limits hold.
 	lockAccountSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird key packages of ' || $1, 0))`
 
-	// siblingDevicesSQL counts the devices whose DIDs have another #fragment.
+	// siblingDevicesSQL counts the account's devices whose DIDs have a different #fragment.
 	siblingDevicesSQL = `SELECT count(*) FROM catbird_devices WHERE account = $1 AND did <> $2 AND NOT removed`
 
 	upsertDeviceSQL = `
@@ -42,7 +42,7 @@ ORDER BY 1, 2`
 
 // ListDevices returns the devices of accounts.
 func (s *Store) ListDevices(ctx context.Context, dids []string) ([]persistence.Device, error) {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (s *Store) ListDevices(ctx context.Context, dids []string) ([]persistence.D
 
 // RemoveDevice deletes a device and everything that belongs to it.
 func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change persistence.DeviceChange, err error) {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return change, err
 	}
@@ -63,7 +63,7 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change pe
 	err = s.pipeline(ctx, s.main, "remove a device", changes, func(b *pgx.Batch) {
 		b.Queue(lockAccountSQL, account)
 		if slices.Contains(devices, persistence.Device{DID: did, ID: device}) {
-			b.Queue(touchConvosSQL, did).Query(into(&change.Convos))
+			b.Queue(touchConvosSQL, did).Query(collectInto(&change.Convos))
 		}
 		b.Queue(st.dropKeyPackages, did, device, nil, true, nil)
 		if device == "" {
@@ -73,7 +73,7 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change pe
 		}
 		b.Queue(`DELETE FROM welcome_messages WHERE recipient_did = $1 AND coalesce(catbird_device, '') = $2 AND consumed IS NOT TRUE`, did, device)
 		b.Queue(`DELETE FROM catbird_access_tokens WHERE account = $1 AND did = $2 AND device = $3 RETURNING hash, did`, account, did, device).
-			Query(into(&change.DeletedTokens))
+			Query(collectInto(&change.DeletedTokens))
 	})
 	return change, err
 }

@@ -12,18 +12,18 @@ import (
 	"catbird/persistence"
 )
 
-// effect describes what an unknown outcome would mean for a call.
+// effect classifies a call. It determines the error that a lost response causes.
 type effect uint8
 
 const (
-	// reads can be repeated: they change nothing, or the same change twice has no further
-	// effect.
+	// reads marks calls that are read-only or idempotent. A lost response is ErrUnavailable.
 	reads effect = iota
+	// changes marks all other calls. A lost response is ErrOutcomeUnknown.
 	changes
 )
 
-// translate returns the error of package persistence for an error of pgx. lost reports
-// whether the connection was closed.
+// translate maps a pgx error to an error of package persistence. lost says whether the connection
+// was closed.
 //
 // An error from the server means that it rolled the transaction back. The exception is a
 // server that is shutting down: it may send the error after the commit.
@@ -31,14 +31,14 @@ func translate(operation string, e effect, lost bool, err error) error {
 	if err == nil {
 		return nil
 	}
-	if translated(err) {
+	if isTranslated(err) {
 		return err
 	}
 	var pg *pgconn.PgError
 	switch {
 	case pgconn.SafeToRetry(err): // nothing was sent
 		return fmt.Errorf("%s: %w: %w", operation, persistence.ErrUnavailable, err)
-	case errors.As(err, &pg) && !shuttingDown(pg.Code):
+	case errors.As(err, &pg) && !isShuttingDown(pg.Code):
 		if cannotServe(pg.Code) {
 			return fmt.Errorf("%s: %w: %w", operation, persistence.ErrUnavailable, err)
 		}
@@ -52,16 +52,16 @@ func translate(operation string, e effect, lost bool, err error) error {
 	}
 }
 
-// translated reports whether err is already an error for the caller.
-func translated(err error) bool {
+// isTranslated reports whether err can be returned to the caller as is.
+func isTranslated(err error) bool {
 	var rejection *conversation.Error
-	var held *persistence.OwnedElsewhereError
-	return errors.As(err, &rejection) || errors.As(err, &held) || errors.Is(err, persistence.ErrUnavailable) ||
+	var ownedErr *persistence.OwnedElsewhereError
+	return errors.As(err, &rejection) || errors.As(err, &ownedErr) || errors.Is(err, persistence.ErrUnavailable) ||
 		errors.Is(err, persistence.ErrOutcomeUnknown) || errors.Is(err, persistence.ErrSessionExpired)
 }
 
-// shuttingDown reports whether the server, or a proxy, is closing the connection.
-func shuttingDown(code string) bool {
+// isShuttingDown reports whether the server, or a proxy, is closing the connection.
+func isShuttingDown(code string) bool {
 	return strings.HasPrefix(code, "57P") || strings.HasPrefix(code, "08")
 }
 
@@ -73,12 +73,12 @@ func cannotServe(code string) bool {
 	case "55P03", "57014", "25006", "25P03", "58030":
 		return true
 	}
-	return strings.HasPrefix(code, "53") || retryable(code)
+	return strings.HasPrefix(code, "53") || isRetryable(code)
 }
 
-// retryable reports whether the same transaction may succeed when it is repeated: after
-// a deadlock, a conflict, or a prepared statement that no longer matches the tables.
-func retryable(code string) bool {
+// isRetryable reports whether the same transaction may succeed when it is retried: after a
+// deadlock, a conflict, or a prepared statement that no longer matches the tables.
+func isRetryable(code string) bool {
 	switch code {
 	case "40001", "40P01", "0A000", "26000":
 		return true
@@ -86,7 +86,7 @@ func retryable(code string) bool {
 	return false
 }
 
-// codeOf returns the SQLSTATE of err, "" if there is none.
+// codeOf returns the SQLSTATE of err, or "" if there is none.
 func codeOf(err error) string {
 	var pg *pgconn.PgError
 	if errors.As(err, &pg) {

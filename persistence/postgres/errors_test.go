@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -15,14 +13,14 @@ import (
 	"catbird/persistence"
 )
 
-func TestTranslate(t *testing.T) {
+func TestTranslateError(t *testing.T) {
 	pg := func(code string) error { return fmt.Errorf("sent: %w", &pgconn.PgError{Code: code, Severity: "ERROR"}) }
 	rejection := conversation.NewError(conversation.NotMember, "no")
 	fault := errors.New("fault")
 	for name, c := range map[string]struct {
 		err           error
 		lost          bool
-		read, changed error // what it becomes; fault: neither of the two known
+		read, changed error // expected errors; fault means neither ErrUnavailable nor ErrOutcomeUnknown
 	}{
 		"an API error":                   {rejection, false, rejection, rejection},
 		"an owner":                       {&persistence.OwnedElsewhereError{}, false, &persistence.OwnedElsewhereError{}, &persistence.OwnedElsewhereError{}},
@@ -43,7 +41,7 @@ func TestTranslate(t *testing.T) {
 	} {
 		for e, want := range map[effect]error{reads: c.read, changes: c.changed} {
 			got := translate("doing", e, c.lost, c.err)
-			var held *persistence.OwnedElsewhereError
+			var ownedErr *persistence.OwnedElsewhereError
 			ok := errors.Is(got, want)
 			switch want {
 			case fault:
@@ -53,7 +51,7 @@ func TestTranslate(t *testing.T) {
 			case persistence.ErrOutcomeUnknown:
 				ok = ok && !errors.Is(got, persistence.ErrUnavailable)
 			default:
-				ok = ok || errors.As(got, &held)
+				ok = ok || errors.As(got, &ownedErr)
 			}
 			if !ok {
 				t.Errorf("%s, effect %d: got %v, want %v", name, e, got, want)
@@ -61,91 +59,6 @@ func TestTranslate(t *testing.T) {
 		}
 	}
 	if translate("doing", changes, true, nil) != nil {
-		t.Error("no error became one")
+		t.Error("translate returned an error for nil")
 	}
-}
-
-func TestBreaker(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := &breaker{}
-		for range breakerFailures {
-			if err := g.allow(); err != nil {
-				t.Fatalf("rejected after fewer than %d failures: %v", breakerFailures, err)
-			}
-			g.failed()
-		}
-		if err := g.allow(); !errors.Is(err, persistence.ErrUnavailable) {
-			t.Fatalf("allowed after %d failures: %v", breakerFailures, err)
-		}
-		time.Sleep(breakerPause)
-		synctest.Wait()
-		if err := g.allow(); err != nil {
-			t.Fatalf("rejected after the pause: %v", err)
-		}
-		if err := g.allow(); err == nil {
-			t.Fatal("two calls allowed after the pause")
-		}
-		g.succeeded()
-		if err := g.allow(); err != nil {
-			t.Fatalf("rejected after a success: %v", err)
-		}
-		var none *breaker
-		none.failed()
-		none.succeeded()
-		if err := none.allow(); err != nil {
-			t.Fatal(err)
-		}
-	})
-}
-
-func TestConnAlive(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	pair := func() (client, server net.Conn) {
-		t.Helper()
-		client, err := net.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		server, err = l.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { client.Close(); server.Close() })
-		return client, server
-	}
-	client, _ := pair()
-	if !connAlive(client) {
-		t.Error("an idle connection is not alive")
-	}
-	for name, end := range map[string]func(net.Conn){
-		"closed":    func(c net.Conn) { c.Close() },
-		"sent data": func(c net.Conn) { c.Write([]byte{1}) },
-	} {
-		client, server := pair()
-		end(server)
-		for deadline := time.Now().Add(10 * time.Second); connAlive(client); {
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: the connection is alive", name)
-			}
-		}
-	}
-	client, _ = pair()
-	client.Close()
-	if connAlive(client) {
-		t.Error("a closed connection is alive")
-	}
-}
-
-// A name without a value is found when the statement is built.
-func TestFillRequiresAllNames(t *testing.T) {
-	defer func() {
-		if recover() == nil {
-			t.Error("no panic")
-		}
-	}()
-	fill("SELECT {what}", "where", "x")
 }

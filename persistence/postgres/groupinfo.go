@@ -8,7 +8,7 @@ import (
 
 const (
 	upsertGroupInfoSQL = `
-INSERT INTO catbird_group_infos (convo_id, epoch, data) SELECT c.id, c.current_epoch, $2 FROM conversations c WHERE c.id = $1 AND ` + written + `
+INSERT INTO catbird_group_infos (convo_id, epoch, data) SELECT c.id, c.current_epoch, $2 FROM conversations c WHERE c.id = $1 AND ` + convoWritten + `
 ON CONFLICT (convo_id) DO UPDATE SET epoch = excluded.epoch, data = excluded.data`
 
 	groupInfoSQL = `

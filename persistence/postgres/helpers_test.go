@@ -42,3 +42,43 @@ func execute(t testing.TB, s *Store, convo, caller string, c conversation.Comman
 	}
 	return res
 }
+
+// session starts a session.
+func session(t testing.TB, s *Store) string {
+	t.Helper()
+	ses := persistence.Session{ID: newID(), Node: "node", Address: "10.0.0.1:8081", TTL: 5 * time.Second}
+	if err := s.StartSession(context.Background(), ses); err != nil {
+		t.Fatalf("start a session: %v", err)
+	}
+	return ses.ID
+}
+
+// claim claims one conversation.
+func claim(t testing.TB, s *Store, session, convo string) persistence.ClaimResult {
+	t.Helper()
+	got, err := s.Claim(context.Background(), session, []string{convo})
+	if err != nil || got[0].Outcome != persistence.ClaimGranted {
+		t.Fatalf("claim: %+v, %v", got, err)
+	}
+	return got[0]
+}
+
+// batchOf returns a batch with the changes of requests to a claimed conversation.
+func batchOf(t testing.TB, c persistence.ClaimResult, requests ...*conversation.Request) *conversation.WriteBatch {
+	t.Helper()
+	s := c.State
+	wb := conversation.NewWriteBatch(c.Convo, s, c.Fence)
+	for _, r := range requests {
+		ch, next, err := conversation.Decide(envNow(), s, r)
+		if err != nil {
+			t.Fatalf("decide: %v", err)
+		}
+		wb.Add(ch, next)
+		s = next
+	}
+	return wb
+}
+
+func message(s string) conversation.Send { return conversation.Send{Ciphertext: []byte(s)} }
+
+func withLegacyServer(c *Config) { c.LegacyServer = true }

@@ -32,8 +32,8 @@ FROM (
 	FROM {commits} m GROUP BY m.convo_id, m.epoch
 ) x WHERE x.epoch - x.before > 1 AND x.at >= $2 ORDER BY 1, 2`
 
-	// Deleted messages are not a gap. They are below catbird_trimmed_seq or, since operators
-	// may delete messages by age, below the oldest remaining application message.
+	// Deleted messages are not a gap. They are below catbird_trimmed_seq or, because operators may
+	// delete messages by age, below the oldest remaining application message.
 	sequenceGapsSQL = `
 SELECT * FROM (
 	SELECT x.convo_id, NULL::bigint, x.first, x.seq - x.first, 'seq ' || x.first || ' to ' || x.seq - 1 || ' missing'
@@ -71,25 +71,25 @@ FROM (
 ) x WHERE (x.current_epoch <> x.top OR x.seq < x.newest OR (x.kept AND x.seq > greatest(x.newest, x.old, x.trimmed))) AND x.at >= $2 ORDER BY 1`
 )
 
-// integrityTexts are the complete statements. Rows of Catbird and of the legacy server
-// are in different indexes.
-var integrityTexts = func() (textsByLimit [4]string) {
+// integrityTexts are the complete statements. Catbird's rows and legacy rows are in separate
+// indexes.
+var integrityTexts = func() (texts [4]string) {
 	rows := func(where string) string {
 		part := `SELECT m.convo_id, m.message_type, m.epoch, m.seq, m.created_at FROM messages m WHERE m.convo_id = ANY($1::text[]) AND `
 		return "(" + part + "m.catbird_v IS NOT NULL" + where + " UNION ALL " + part + "m.catbird_v IS NULL" + where + ")"
 	}
 	for i, text := range []string{duplicateEpochsSQL, missingEpochsSQL, sequenceGapsSQL, epochMismatchesSQL} {
-		textsByLimit[i] = fill(text, "log", rows(""), "commits", rows(" AND m.message_type = 'commit'"),
+		texts[i] = fill(text, "log", rows(""), "commits", rows(" AND m.message_type = 'commit'"),
 			"our_seq", maxSeq, "old_seq", maxLegacySeq, "our_epoch", maxEpoch, "old_epoch", maxLegacyEpoch)
 	}
-	return textsByLimit
+	return texts
 }()
 
 // Integrity checks all conversations, integrityPage at a time. It reads each
 // conversation in one snapshot and locks none.
 func (s *Store) Integrity(ctx context.Context, since time.Time) (persistence.Integrity, error) {
 	var out persistence.Integrity
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return out, err
 	}
 	for from, more := "", true; more; {
@@ -107,7 +107,7 @@ func (s *Store) Integrity(ctx context.Context, since time.Time) (persistence.Int
 		if len(ids) == 0 {
 			break
 		}
-		if err := s.integrityOf(ctx, ids, since, &out); err != nil {
+		if err := s.checkConvos(ctx, ids, since, &out); err != nil {
 			return persistence.Integrity{}, err
 		}
 		from, more = ids[len(ids)-1], len(ids) == integrityPage
@@ -115,8 +115,8 @@ func (s *Store) Integrity(ctx context.Context, since time.Time) (persistence.Int
 	return out, nil
 }
 
-// integrityOf adds the findings for the conversations ids to out.
-func (s *Store) integrityOf(ctx context.Context, ids []string, since time.Time, out *persistence.Integrity) error {
+// checkConvos adds the findings for the conversations ids to out.
+func (s *Store) checkConvos(ctx context.Context, ids []string, since time.Time, out *persistence.Integrity) error {
 	if since.IsZero() {
 		since = time.Unix(0, 0)
 	}
@@ -126,11 +126,11 @@ func (s *Store) integrityOf(ctx context.Context, ids []string, since time.Time, 
 	if err != nil {
 		return fmt.Errorf("check conversations: %w", err)
 	}
-	defer func() { s.main.done(conn, err) }()
-	// Not pipeline, which has a short time limit.
+	defer func() { s.main.release(conn, err) }()
+	// Store.pipeline is not used here because its timeout is too short.
 	err = sendWithRetry(ctx, conn.Conn(), "check conversations", reads, func(b *pgx.Batch) {
 		clear(found)
-		snapshot(b, func() {
+		queueSnapshot(b, func() {
 			b.Queue(fmt.Sprintf("SET LOCAL statement_timeout = %d", integrityTimeout.Milliseconds()))
 			b.Queue(transactionTimeoutSQL, "0", true)
 			for i := range kinds {

@@ -15,14 +15,14 @@ import (
 // accountOf is [conversation.Account] in SQL.
 func accountOf(did string) string { return "split_part(" + did + ", '#', 1)" }
 
-// Expressions for k, a key package.
+// SQL expressions over k, a row of the key package table.
 const (
-	deviceOf = `coalesce(k.catbird_device, '')`
-	usable   = `k.consumed IS NOT TRUE AND k.expires_at > now()`
-	hashOf   = `sha256(k.key_data)` // the legacy server may have stored none
+	keyPackageDevice = `coalesce(k.catbird_device, '')`
+	keyPackageUsable = `k.consumed IS NOT TRUE AND k.expires_at > now()`
+	keyPackageHash   = `sha256(k.key_data)` // computed, because legacy rows may have no hash
 )
 
-// insertKeyPackageSQL inserts a key package unless it exists, even as a consumed one.
+// insertKeyPackageSQL inserts a key package unless it already exists, consumed or not.
 func (sch schema) insertKeyPackageSQL() string {
 	return `
 INSERT INTO ` + sch.keyPackages + ` (did, catbird_device, cipher_suite, key_data, key_package_hash, created_at, expires_at, consumed, catbird_last_resort)
@@ -31,22 +31,23 @@ WHERE NOT EXISTS (SELECT FROM ` + sch.keyPackages + ` k WHERE k.did = $1 AND ` +
 }
 
 // dropKeyPackagesSQL deletes unused key packages of a device, except those with the hashes $3: all
-// of them if $4, and otherwise the last resorts of the cipher suites $5. Like an append, it locks
-// them in the order of their IDs.
+// of them if $4 is true, and otherwise only the last-resort key packages of the cipher suites $5.
+// Like an append, it locks them in the order of their IDs.
 func (sch schema) dropKeyPackagesSQL() string {
 	return `
 DELETE FROM ` + sch.keyPackages + ` WHERE id IN (SELECT k.id FROM ` + sch.keyPackages + ` k
-	WHERE k.did = $1 AND ` + deviceOf + ` = $2 AND k.consumed IS NOT TRUE
-		AND ($4 OR k.catbird_last_resort AND k.cipher_suite = ANY($5::text[])) AND (` + hashOf + ` = ANY($3::bytea[])) IS NOT TRUE
+	WHERE k.did = $1 AND ` + keyPackageDevice + ` = $2 AND k.consumed IS NOT TRUE
+		AND ($4 OR k.catbird_last_resort AND k.cipher_suite = ANY($5::text[])) AND (` + keyPackageHash + ` = ANY($3::bytea[])) IS NOT TRUE
 	ORDER BY k.id FOR UPDATE)`
 }
 
-// countKeyPackagesSQL returns the largest supply of a device among the cipher suites $3.
+// countKeyPackagesSQL counts a device's usable key packages for each of the cipher suites $3, and
+// returns the highest count.
 func (sch schema) countKeyPackagesSQL() string {
 	return `
 SELECT coalesce(max(n), 0) FROM (SELECT count(*) AS n FROM ` + sch.keyPackages + ` k
-	WHERE ` + accountOf("k.did") + ` = $1 AND ` + deviceOf + ` = $2 AND k.cipher_suite = ANY($3::text[])
-		AND ` + usable + ` AND k.catbird_last_resort IS NOT TRUE
+	WHERE ` + accountOf("k.did") + ` = $1 AND ` + keyPackageDevice + ` = $2 AND k.cipher_suite = ANY($3::text[])
+		AND ` + keyPackageUsable + ` AND k.catbird_last_resort IS NOT TRUE
 	GROUP BY k.cipher_suite) supplies`
 }
 
@@ -55,7 +56,7 @@ INSERT INTO catbird_requests (id, convo_id, caller, endpoint, key, digest, epoch
 
 // PublishKeyPackages registers a device and stores its key packages.
 func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.KeyPackageUpload) (change persistence.DeviceChange, err error) {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return change, err
 	}
@@ -70,12 +71,12 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 	r, account := p.Request, conversation.Account(p.Request.Caller)
 	var prior []*conversation.PriorResult
 	var devices []persistence.Device
-	var siblings, supply int
+	var siblings, count int
 	err := send(ctx, conn, func(b *pgx.Batch) {
 		b.Queue("BEGIN")
 		b.Queue(lockAccountSQL, account)
 		prior = queueLookup(b, []string{""}, []persistence.RequestKey{{Caller: r.Caller, Endpoint: conversation.OpPublishKeyPackage, Key: r.Key}})
-		b.Queue(st.listDevices, []string{r.Caller}).Query(into(&devices))
+		b.Queue(st.listDevices, []string{r.Caller}).Query(collectInto(&devices))
 		b.Queue(siblingDevicesSQL, account, r.Caller).QueryRow(func(row pgx.Row) error { return row.Scan(&siblings) })
 	})
 	known := slices.Contains(devices, persistence.Device{DID: r.Caller, ID: p.Device})
@@ -98,11 +99,11 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 			b.Queue(st.insertKeyPackage, r.Caller, p.Device, k.CipherSuite, k.Data, hex.EncodeToString(k.Hash), k.Expires, k.LastResort)
 		}
 		if !known {
-			b.Queue(touchConvosSQL, r.Caller).Query(into(&change.Convos))
+			b.Queue(touchConvosSQL, r.Caller).Query(collectInto(&change.Convos))
 		}
 		b.Queue(st.dropKeyPackages, r.Caller, p.Device, hashes, p.Replace, lastResorts)
 		b.Queue(upsertDeviceSQL, account, r.Caller, p.Device, false)
-		b.Queue(st.countKeyPackages, account, p.Device, suites).QueryRow(func(row pgx.Row) error { return row.Scan(&supply) })
+		b.Queue(st.countKeyPackages, account, p.Device, suites).QueryRow(func(row pgx.Row) error { return row.Scan(&count) })
 		if r.Key != "" {
 			b.Queue(recordUploadSQL, r.ID, r.Caller, string(conversation.OpPublishKeyPackage), r.Key, r.Digest)
 		}
@@ -110,7 +111,7 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 	switch {
 	case err != nil:
 		return &uncommittedError{reads, err}
-	case supply > p.Limit:
+	case count > p.Limit:
 		return conversation.ErrTooManyKeyPackages
 	}
 	return send(ctx, conn, func(b *pgx.Batch) { b.Queue("COMMIT") })
@@ -118,13 +119,13 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 
 func (sch schema) listKeyPackagesSQL() string {
 	return `
-SELECT k.did, k.cipher_suite, NULL::bytea, ` + hashOf + `, k.expires_at, ` + deviceOf + `, k.catbird_last_resort IS TRUE
-FROM ` + sch.keyPackages + ` k WHERE k.did = $1 AND ` + deviceOf + ` = $2 AND ` + usable + ` ORDER BY k.created_at, k.id`
+SELECT k.did, k.cipher_suite, NULL::bytea, ` + keyPackageHash + `, k.expires_at, ` + keyPackageDevice + `, k.catbird_last_resort IS TRUE
+FROM ` + sch.keyPackages + ` k WHERE k.did = $1 AND ` + keyPackageDevice + ` = $2 AND ` + keyPackageUsable + ` ORDER BY k.created_at, k.id`
 }
 
 // ListKeyPackages returns the usable key packages of a device.
 func (s *Store) ListKeyPackages(ctx context.Context, did, device string) ([]persistence.KeyPackage, error) {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return nil, err
 	}
@@ -138,8 +139,8 @@ WITH found AS MATERIALIZED (
 	SELECT d.n, k.* FROM unnest($1::text[]) WITH ORDINALITY d (did, n)
 	CROSS JOIN LATERAL (
 		SELECT DISTINCT ON (device, k.cipher_suite) k.did, k.cipher_suite, k.key_data, k.expires_at,
-			` + deviceOf + ` AS device, k.catbird_last_resort IS TRUE AS last_resort
-		FROM ` + sch.keyPackages + ` k WHERE k.did = d.did AND ($2 = '' OR k.cipher_suite = $2) AND ` + usable + `
+			` + keyPackageDevice + ` AS device, k.catbird_last_resort IS TRUE AS last_resort
+		FROM ` + sch.keyPackages + ` k WHERE k.did = d.did AND ($2 = '' OR k.cipher_suite = $2) AND ` + keyPackageUsable + `
 		ORDER BY device, k.cipher_suite, last_resort, random()
 	) k
 ), size AS MATERIALIZED (
@@ -151,7 +152,7 @@ FROM size CROSS JOIN found f ORDER BY f.n, f.device, f.cipher_suite`
 
 // FindKeyPackages returns one key package for each device and cipher suite.
 func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQuery) ([]persistence.KeyPackage, error) {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return nil, err
 	}
@@ -163,7 +164,7 @@ func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQu
 	err = s.queryRows(ctx, s.main, "find key packages", st.findKeyPackages, []any{q.DIDs, q.CipherSuite, q.MaxBytes},
 		func() { out, fits = nil, true }, func(r pgx.Rows) error {
 			var k persistence.KeyPackage
-			if err := r.Scan(&fits, &k.DID, &k.CipherSuite, &k.Data, (*utc)(&k.Expires), &k.Device, &k.LastResort); err != nil {
+			if err := r.Scan(&fits, &k.DID, &k.CipherSuite, &k.Data, (*utcTime)(&k.Expires), &k.Device, &k.LastResort); err != nil {
 				return err
 			}
 			if fits {

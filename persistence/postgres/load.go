@@ -9,11 +9,11 @@ import (
 	"catbird/persistence"
 )
 
-// loaded is what a transaction reads of a locked conversation.
-type loaded struct {
+// loadedConvo holds the rows that a transaction has read for a locked conversation.
+type loadedConvo struct {
 	state conversation.State
-	// row is the version in the row. The log may be ahead of it; then state has the epoch
-	// and seq of the log.
+	// row is the version in the row. If the log is ahead of it, state has the epoch and seq of the
+	// log.
 	row        conversation.Version
 	unreadSeq  int64  // the seq up to which unread counts are complete
 	claim      string // the session in the row, "" for none
@@ -47,9 +47,8 @@ CROSS JOIN LATERAL (SELECT array_agg(m.member_did) AS dids, array_agg(coalesce(m
 	FROM members m WHERE m.convo_id = u.id AND m.left_at IS NULL) m
 WHERE m.dids IS NOT NULL`
 
-// legacyMLSSQL finds messages of the legacy server that may be MLS messages, and returns
-// enough of each to parse its header. For other messages, the conversation's row
-// contains the answer.
+// legacyMLSSQL finds messages of the legacy server that may be MLS messages, and returns enough of
+// each to parse its header. For messages that Catbird wrote, catbird_mls already records this.
 const legacyMLSSQL = `
 SELECT u.id, g.prefix FROM unnest($1::text[]) u (id)
 CROSS JOIN LATERAL (
@@ -61,10 +60,10 @@ CROSS JOIN LATERAL (
 
 // queueLoad queues the statements that load conversations. They fill the returned map
 // when the batch runs.
-func queueLoad(b *pgx.Batch, sql string, ids []string) map[string]*loaded {
-	found := make(map[string]*loaded, len(ids))
+func queueLoad(b *pgx.Batch, sql string, ids []string) map[string]*loadedConvo {
+	found := make(map[string]*loadedConvo, len(ids))
 	b.Queue(sql, ids).Query(eachRow(func(rows pgx.Rows) error {
-		l := &loaded{}
+		l := &loadedConvo{}
 		var id string
 		err := rows.Scan(&id, &l.state.Creator, &l.row.Epoch, &l.row.Seq, &l.row.Fence, &l.unreadSeq, &l.mls, &l.byMember,
 			&l.claim, &l.ownerAlive, &l.owner.Node, &l.owner.Address, &l.state.Epoch, &l.state.Seq, &l.state.ReplacedBy)
@@ -101,7 +100,7 @@ func queueLoad(b *pgx.Batch, sql string, ids []string) map[string]*loaded {
 }
 
 // finish completes l.state from the rows that were read.
-func (l *loaded) finish() {
+func (l *loadedConvo) finish() {
 	l.state.Members = conversation.NewMembers(l.members...)
 	l.state.MLS = l.mls
 	for _, prefix := range l.prefixes {

@@ -12,8 +12,8 @@ import (
 	"catbird/persistence"
 )
 
-// lookupSQL finds, for each request, the record with its key, else the record with its
-// ID, else the row of the log with its ID. For a message with a key it also returns the
+// lookupSQL finds, for each request, the first of these that exists: the record with its key, the
+// record with its ID, or the log row with its ID. For a message with a key it also returns the
 // content, because no record contains its digest.
 const lookupSQL = `
 SELECT q.n::int, e.* FROM unnest($1::text[], $2::text[], $3::text[], $4::text[], $5::text[])
@@ -33,7 +33,7 @@ CROSS JOIN LATERAL (
 
 // Lookup returns the results of earlier requests.
 func (s *Store) Lookup(ctx context.Context, convos []string, requests []persistence.RequestKey) ([]*conversation.PriorResult, error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return nil, err
 	}
 	if len(convos) != len(requests) {
@@ -51,47 +51,47 @@ func (s *Store) Lookup(ctx context.Context, convos []string, requests []persiste
 
 func queueLookup(b *pgx.Batch, convos []string, requests []persistence.RequestKey) []*conversation.PriorResult {
 	found := make([]*conversation.PriorResult, len(requests))
-	var of []int // the index in requests, for each of the following
-	var in, ids, callers, endpoints, keys []string
+	var requestIndex []int // for each element of the slices below, its index in requests
+	var convoIDs, ids, callers, endpoints, keys []string
 	for i, r := range requests {
 		for _, id := range conversation.KeyedIDs(r.ID, time.Now()) {
-			of, in, ids = append(of, i), append(in, convos[i]), append(ids, id)
+			requestIndex, convoIDs, ids = append(requestIndex, i), append(convoIDs, convos[i]), append(ids, id)
 			callers, endpoints, keys = append(callers, r.Caller), append(endpoints, string(r.Endpoint)), append(keys, r.Key)
 		}
 	}
-	b.Queue(lookupSQL, in, ids, callers, endpoints, keys).Query(eachRow(func(rows pgx.Rows) error {
+	b.Queue(lookupSQL, convoIDs, ids, callers, endpoints, keys).Query(eachRow(func(rows pgx.Rows) error {
 		var n int
 		var e conversation.PriorResult
 		var body []byte
 		var clientID, embedType, embedURI pgtype.Text
-		err := rows.Scan(&n, &e.Result.ID, &e.Result.Epoch, &e.Result.Seq, (*utc)(&e.Result.At), &e.Digest, &e.Response,
+		err := rows.Scan(&n, &e.Result.ID, &e.Result.Epoch, &e.Result.Seq, (*utcTime)(&e.Result.At), &e.Digest, &e.Response,
 			&body, &clientID, &embedType, &embedURI)
 		if err != nil {
 			return err
 		}
-		if n < 1 || n > len(of) {
-			return fmt.Errorf("a result for request %d of %d", n, len(of))
+		if n < 1 || n > len(requestIndex) {
+			return fmt.Errorf("a result for request %d of %d", n, len(requestIndex))
 		}
 		if body != nil {
 			e.Digest = conversation.DigestOf(conversation.Send{
 				Ciphertext: body, Epoch: e.Result.Epoch, ClientID: clientID.String, EmbedType: embedType.String, EmbedURI: embedURI.String,
 			})
 		}
-		found[of[n-1]] = &e
+		found[requestIndex[n-1]] = &e
 		return nil
 	}))
 	return found
 }
 
-// utc scans a time in UTC; NULL is the zero time.
-type utc time.Time
+// utcTime scans a time in UTC; NULL is the zero time.
+type utcTime time.Time
 
 // ScanTimestamptz implements pgtype.TimestamptzScanner.
-func (t *utc) ScanTimestamptz(v pgtype.Timestamptz) error {
+func (t *utcTime) ScanTimestamptz(v pgtype.Timestamptz) error {
 	if !v.Valid {
-		*t = utc{}
+		*t = utcTime{}
 		return nil
 	}
-	*t = utc(v.Time.UTC())
+	*t = utcTime(v.Time.UTC())
 	return nil
 }

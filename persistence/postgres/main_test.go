@@ -15,10 +15,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// discard hides the logs of expected failures.
+// discard suppresses the log output of expected failures.
 var discard = slog.New(slog.DiscardHandler)
 
-// timeout returns a context that limits a step of a test.
+// timeout returns a context with a deadline for one step of a test.
 func timeout(t testing.TB) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"math"
 	"slices"
 	"strconv"
 
@@ -12,11 +13,11 @@ import (
 	"catbird/persistence"
 )
 
-// headSQL returns one row about a conversation and its reader, and none if the
-// conversation does not exist: whether the reader is or was a member, the range of the
-// log that it may read, and whether it has unread messages. For members who left under
-// the legacy server, which stored no seq, the range ends at the time when they left.
-// Members without a stored seq of joining can read from the start.
+// headSQL returns one row about a conversation and its reader, and none if the conversation does
+// not exist: whether the reader is or was a member, the range of the log that they may read, and
+// whether they have unread messages. For members who left under the legacy server, which stored no
+// seq, the range ends at the time when they left. Members without a catbird_joined_seq can read
+// from the start.
 const headSQL = `
 SELECT c.id, {legacy_rows} AS legacy, m.member_did IS NOT NULL AS known, m.left_at, coalesce(m.catbird_joined_seq, 0) AS first, m.joined_at,
 	CASE WHEN m.left_at IS NULL THEN {current_seq} ELSE coalesce(m.catbird_left_seq, greatest(
@@ -28,9 +29,9 @@ SELECT c.id, {legacy_rows} AS legacy, m.member_did IS NOT NULL AS known, m.left_
 FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = $2
 WHERE c.id = $1`
 
-// messagesSQL returns a page of the log. It merges rows of Catbird and of the legacy
-// server, each from its own index, in the order (place, created_at, id), where place is
-// the seq or 0. It omits the ciphertexts that exceed the size of a response.
+// messagesSQL returns a page of the log. It merges Catbird's rows and legacy rows, each from its
+// own index, in the order (place, created_at, id), where place is the seq or 0. It omits the
+// ciphertexts that do not fit in a response.
 const messagesSQL = `
 WITH h AS MATERIALIZED ({head}), since AS MATERIALIZED ({since})
 SELECT h.known, h.last, h.unread, (SELECT count(*) FROM since), p.id, coalesce(p.sender_did, ''), coalesce(p.message_type, ''),
@@ -58,8 +59,8 @@ const (
 	// seq.
 	legacyJoined   = `(coalesce(m.seq, 0) >= h.first OR (coalesce(m.seq, 0) = 0 AND m.created_at >= h.joined_at))`
 	messageColumns = `m.id, m.sender_did, m.message_type, m.epoch, m.ciphertext, m.created_at, m.catbird_embed_type, m.catbird_embed_uri`
-	// aliveMessage is true unless m is an expired application message.
-	aliveMessage = `(m.message_type IS DISTINCT FROM 'app' OR m.expires_at IS NULL OR m.expires_at > now())`
+	// notExpired is true unless m is an expired application message.
+	notExpired = `(m.message_type IS DISTINCT FROM 'app' OR m.expires_at IS NULL OR m.expires_at > now())`
 )
 
 // pageKind selects where a page starts.
@@ -73,7 +74,7 @@ const (
 
 // messagesText returns the statement for a page of n rows.
 func messagesText(kind pageKind, n int) string {
-	head := fill(headSQL, "current_seq", currentSeq, "unread", unreadOf, "legacy_rows", legacyRows)
+	head := fill(headSQL, "current_seq", currentSeq, "unread", memberUnread, "legacy_rows", legacyRows)
 	since, after, legacyAfter, dir := `SELECT 1 AS place`, "true", "true", "DESC"
 	if kind != newestPage {
 		dir = "ASC"
@@ -87,11 +88,11 @@ func messagesText(kind pageKind, n int) string {
 		since = `SELECT coalesce(s.seq, 0) AS place, s.created_at AS at, s.id FROM messages s WHERE s.id = $3 AND s.convo_id = $1`
 	}
 	return fill(messagesSQL, "head", head, "since", since, "ours_after", after, "old_after", legacyAfter, "dir", dir,
-		"columns", messageColumns, "alive", aliveMessage, "old_joined", legacyJoined, "limit", strconv.Itoa(n), "bytes", strconv.Itoa(conversation.MaxResponseBytes))
+		"columns", messageColumns, "alive", notExpired, "old_joined", legacyJoined, "limit", strconv.Itoa(n), "bytes", strconv.Itoa(conversation.MaxResponseBytes))
 }
 
-// messagesTexts are the statements by the start of the page. The limit is part of the
-// text: only then does the planner read the index in order and stop early.
+// messagesTexts holds the statements for each pageKind. The limit is part of the text: only then
+// does the planner read the index in order and stop early.
 var messagesTexts = [...]*textsByLimit{
 	newestPage: newTextsByLimit(conversation.MaxPage+1, func(n int) string { return messagesText(newestPage, n) }),
 	afterSeq:   newTextsByLimit(conversation.MaxPage+1, func(n int) string { return messagesText(afterSeq, n) }),
@@ -101,16 +102,16 @@ var messagesTexts = [...]*textsByLimit{
 // messageRow is a row of a page. The id is nil if the page is empty.
 type messageRow struct {
 	persistence.Message
-	id   *string
-	cut  bool // omitted because of its size
-	kind string
-	at   pgtype.Timestamptz
+	id      *string
+	omitted bool // the ciphertext did not fit in the response
+	kind    string
+	at      pgtype.Timestamptz
 }
 
 // Messages returns a page of the log. It contains at most conversation.MaxResponseBytes bytes
 // of ciphertext, but at least one message.
 func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return persistence.MessagesPage{}, err
 	}
 	limit := max(1, min(q.Limit, conversation.MaxPage))
@@ -122,17 +123,17 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 		kind, args = afterSeq, append(args, *q.SinceSeq)
 	}
 	var page persistence.MessagesPage
-	var there, known bool
+	var exists, isMember bool
 	var since int
 	var rows []messageRow
 	err := s.queryRows(ctx, s.main, "read messages", messagesTexts[kind].of(limit+1), args,
-		func() { page, there, rows = persistence.MessagesPage{}, false, nil }, func(r pgx.Rows) error {
+		func() { page, exists, rows = persistence.MessagesPage{}, false, nil }, func(r pgx.Rows) error {
 			var m messageRow
-			err := r.Scan(&known, &page.LastSeq, &page.Unread, &since, &m.id, &m.Sender, &m.kind, &m.Epoch, &m.Seq, &m.Ciphertext,
+			err := r.Scan(&isMember, &page.LastSeq, &page.Unread, &since, &m.id, &m.Sender, &m.kind, &m.Epoch, &m.Seq, &m.Ciphertext,
 				&m.at, &m.EmbedType, &m.EmbedURI)
-			there = true
+			exists = true
 			if m.id != nil {
-				m.ID, m.Kind, m.CreatedAt, m.cut = *m.id, conversation.Kind(m.kind), m.at.Time.UTC(), m.Ciphertext == nil
+				m.ID, m.Kind, m.CreatedAt, m.omitted = *m.id, conversation.Kind(m.kind), m.at.Time.UTC(), m.Ciphertext == nil
 				rows = append(rows, m)
 			}
 			return err
@@ -140,9 +141,9 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 	switch {
 	case err != nil:
 		return persistence.MessagesPage{}, err
-	case !there:
+	case !exists:
 		return persistence.MessagesPage{}, convoNotFound()
-	case !known:
+	case !isMember:
 		return persistence.MessagesPage{}, notMember()
 	case since == 0:
 		return persistence.MessagesPage{}, conversation.NewError(conversation.InvalidCursor, "sinceMessage: is not a message of this conversation")
@@ -151,17 +152,17 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 	return page, nil
 }
 
-// trimPage returns the rows that fit on the page; there is one more than the limit if the log
-// continues. It keeps rows with the same seq together, which the legacy server may have
-// written. So a reader that continues after that seq misses none.
+// trimPage returns the rows that fit on the page. If the log continues, rows has one element more
+// than limit. The legacy server may have written several rows with the same seq. trimPage keeps
+// them together, so that a reader who continues after that seq misses none.
 func trimPage(rows []messageRow, limit int, kind pageKind) (messages []persistence.Message, more bool) {
 	if kind == newestPage {
-		for len(rows) > limit || (len(rows) > 0 && rows[0].cut) {
+		for len(rows) > limit || (len(rows) > 0 && rows[0].omitted) {
 			rows = rows[1:]
 		}
 	} else {
 		n := min(limit, len(rows))
-		if i := slices.IndexFunc(rows[:n], func(m messageRow) bool { return m.cut }); i >= 0 {
+		if i := slices.IndexFunc(rows[:n], func(m messageRow) bool { return m.omitted }); i >= 0 {
 			n = i
 		}
 		more = n < len(rows)
@@ -197,20 +198,20 @@ WHERE c.id = $1`
 
 // Epoch returns the current epoch to an active member.
 func (s *Store) Epoch(ctx context.Context, convo, caller string) (int64, error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return 0, err
 	}
-	var there, member bool
+	var exists, member bool
 	var epoch int64
 	err := s.queryRows(ctx, s.main, "read the epoch", epochSQL, []any{convo, caller},
-		func() { there = false }, func(r pgx.Rows) error {
-			there = true
+		func() { exists = false }, func(r pgx.Rows) error {
+			exists = true
 			return r.Scan(&member, &epoch)
 		})
 	switch {
 	case err != nil:
 		return 0, err
-	case !there:
+	case !exists:
 		return 0, convoNotFound()
 	case !member:
 		return 0, notMember()
@@ -218,8 +219,7 @@ func (s *Store) Epoch(ctx context.Context, convo, caller string) (int64, error) 
 	return epoch, nil
 }
 
-// commitsSQL returns commits by epoch. It merges rows of Catbird and of the legacy
-// server.
+// commitsSQL returns commits by epoch. It merges Catbird's rows and legacy rows.
 const commitsSQL = `
 WITH h AS MATERIALIZED ({head})
 SELECT h.known, p.id, coalesce(p.sender_did, ''), coalesce(p.epoch, 0), coalesce(p.seq, 0),
@@ -249,13 +249,13 @@ func commitsText(n int) string {
 
 var commitsTexts = newTextsByLimit(conversation.MaxCommits+1, commitsText)
 
-// Commits returns commits by epoch.
+// Commits returns the commits in a range of epochs.
 func (s *Store) Commits(ctx context.Context, q persistence.CommitsQuery) (persistence.CommitsPage, error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return persistence.CommitsPage{}, err
 	}
 	limit := max(1, min(q.Limit, conversation.MaxCommits))
-	to := int64(1<<63 - 1)
+	to := int64(math.MaxInt64)
 	if q.To != nil {
 		to = *q.To
 	}
@@ -263,17 +263,17 @@ func (s *Store) Commits(ctx context.Context, q persistence.CommitsQuery) (persis
 		return persistence.CommitsPage{}, conversation.NewError(conversation.InvalidEpochRange, "fromEpoch: is after toEpoch")
 	}
 	var page persistence.CommitsPage
-	var there, known bool
+	var exists, isMember bool
 	n, complete := 0, true
 	err := s.queryRows(ctx, s.main, "read commits", commitsTexts.of(limit+1), []any{q.Convo, q.Caller, q.From, to, q.MaxBytes},
-		func() { page, there, n, complete = persistence.CommitsPage{}, false, 0, true }, func(r pgx.Rows) error {
+		func() { page, exists, n, complete = persistence.CommitsPage{}, false, 0, true }, func(r pgx.Rows) error {
 			m := persistence.Message{Kind: conversation.KindCommit}
 			var id *string
 			var at pgtype.Timestamptz
-			if err := r.Scan(&known, &id, &m.Sender, &m.Epoch, &m.Seq, &m.Ciphertext, &at); err != nil {
+			if err := r.Scan(&isMember, &id, &m.Sender, &m.Epoch, &m.Seq, &m.Ciphertext, &at); err != nil {
 				return err
 			}
-			there = true
+			exists = true
 			if id == nil {
 				return nil
 			}
@@ -289,9 +289,9 @@ func (s *Store) Commits(ctx context.Context, q persistence.CommitsQuery) (persis
 	switch {
 	case err != nil:
 		return persistence.CommitsPage{}, err
-	case !there:
+	case !exists:
 		return persistence.CommitsPage{}, convoNotFound()
-	case !known:
+	case !isMember:
 		return persistence.CommitsPage{}, notMember()
 	}
 	return page, nil

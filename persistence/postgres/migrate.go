@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
@@ -18,18 +19,18 @@ import (
 //go:embed migrations/*.sql
 var migrations embed.FS
 
-// versionTable is the table of goose. Another application may use goose_db_version.
+// versionTable is where goose records applied migrations. The default, goose_db_version, may belong
+// to another application.
 const versionTable = "catbird_goose_version"
 
-// migrationLock lets only one node migrate at a time. Nodes poll it: a statement that
-// waits for a lock holds a snapshot, and CREATE INDEX CONCURRENTLY would wait for that.
+// migrationLock lets only one node migrate at a time. Nodes poll the lock instead of waiting for
+// it: a waiting statement holds a snapshot, which would block CREATE INDEX CONCURRENTLY.
 const migrationLock = 0x63617462697264 // "catbird"
 
-// Prepare migrates the database and prepares the store. With [Config.LegacyServer] it
-// also fills the columns that the legacy server reads. Until it has succeeded, every
-// other method returns ErrUnavailable. It may be repeated, and several nodes may call it
-// at the same time. It returns an error while the database is unreachable; the caller
-// repeats it.
+// Prepare migrates the database and prepares the store. With [Config.LegacyServer] it also fills
+// the columns that the legacy server reads. Until it succeeds, methods that use the tables return
+// ErrUnavailable. It is idempotent, and several nodes may call it concurrently. It returns an error
+// while the database is unreachable; the caller should retry.
 func (s *Store) Prepare(ctx context.Context) error {
 	if err := s.Migrate(ctx); err != nil {
 		return err
@@ -39,7 +40,7 @@ func (s *Store) Prepare(ctx context.Context) error {
 		return err
 	}
 	if s.cfg.LegacyServer {
-		if err := s.countByMember(ctx); err != nil {
+		if err := s.convertToMemberCounts(ctx); err != nil {
 			return err
 		}
 		if err := s.fillLegacyWelcomes(ctx); err != nil {
@@ -112,10 +113,10 @@ type index struct {
 // version mls10, wire format public or private message.
 const mlsPrefix = `substring(ciphertext from 1 for 4) IN ('\x00010001'::bytea, '\x00010002'::bytea)`
 
-// indexes are the indexes on tables of the legacy server. Unique indexes cover only rows
-// of Catbird: the legacy server inserts commits without a seq, and takes other seqs from
-// MAX + 1 without a lock. No index covers a column of conversations or members that
-// every append changes, so that these updates stay heap-only (HOT).
+// indexes are the indexes on tables of the legacy server. Unique indexes cover only Catbird's rows:
+// the legacy server inserts commits without a seq, and takes other seqs from MAX + 1 without a
+// lock. No index covers a column of conversations or members that every append changes, so that
+// these updates stay heap-only (HOT).
 //
 // The index on members is not partial. With a partial one, a plan made while the table
 // was empty would read the whole index instead of the rows of one conversation.
@@ -142,7 +143,7 @@ var keyPackageIndexes = []index{
 
 // keyPackageTables returns Catbird's table, and that of the legacy server if it is usable.
 func keyPackageTables(ctx context.Context, conn *sql.Conn) ([]string, error) {
-	legacy, err := legacyKeyPackages(ctx, conn)
+	legacy, err := hasLegacyKeyPackageTable(ctx, conn)
 	if legacy {
 		return []string{"catbird_key_packages", "key_packages"}, err
 	}
@@ -178,7 +179,7 @@ func buildIndexes(ctx context.Context, db *sql.DB) error {
 	if _, err := conn.ExecContext(ctx, "SET lock_timeout = 0"); err != nil {
 		return err
 	}
-	all := append([]index{}, indexes...)
+	all := slices.Clone(indexes)
 	tables, err := keyPackageTables(ctx, conn)
 	if err != nil {
 		return err
@@ -201,8 +202,8 @@ func buildIndexes(ctx context.Context, db *sql.DB) error {
 	return nil
 }
 
-// build builds the index unless it exists and is valid. An interrupted build leaves an
-// invalid index, which costs time on writes and is never read.
+// build builds the index unless it exists and is valid. An interrupted build leaves an invalid
+// index, which slows down writes and is never used.
 func (i index) build(ctx context.Context, conn *sql.Conn) error {
 	var valid sql.NullBool
 	err := conn.QueryRowContext(ctx, "SELECT (SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass($1))", i.name).Scan(&valid)

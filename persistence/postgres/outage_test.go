@@ -15,56 +15,18 @@ import (
 	"catbird/test/servers"
 )
 
-// session starts a session.
-func session(t testing.TB, s *Store) string {
-	t.Helper()
-	ses := persistence.Session{ID: newID(), Node: "node", Address: "10.0.0.1:8081", TTL: 5 * time.Second}
-	if err := s.StartSession(context.Background(), ses); err != nil {
-		t.Fatalf("start a session: %v", err)
-	}
-	return ses.ID
-}
-
-// claim claims one conversation.
-func claim(t testing.TB, s *Store, session, convo string) persistence.ClaimResult {
-	t.Helper()
-	got, err := s.Claim(context.Background(), session, []string{convo})
-	if err != nil || got[0].Outcome != persistence.ClaimGranted {
-		t.Fatalf("claim: %+v, %v", got, err)
-	}
-	return got[0]
-}
-
-// batchOf returns a batch with the changes of requests to a claimed conversation.
-func batchOf(t testing.TB, c persistence.ClaimResult, requests ...*conversation.Request) *conversation.WriteBatch {
-	t.Helper()
-	s := c.State
-	wb := conversation.NewWriteBatch(c.Convo, s, c.Fence)
-	for _, r := range requests {
-		ch, next, err := conversation.Decide(envNow(), s, r)
-		if err != nil {
-			t.Fatalf("decide: %v", err)
-		}
-		wb.Add(ch, next)
-		s = next
-	}
-	return wb
-}
-
-func message(s string) conversation.Send { return conversation.Send{Ciphertext: []byte(s)} }
-
-// proxied returns a store whose network can fail, with one conversation.
-func proxied(t *testing.T, change ...func(*Config)) (*Store, *network.Proxy, *pgx.Conn) {
+// newProxiedStore returns a store whose network can fail, with one conversation.
+func newProxiedStore(t *testing.T, change ...func(*Config)) (*Store, *network.Proxy, *pgx.Conn) {
 	t.Helper()
 	url := servers.Postgres(t)
-	p, through := network.ProxyURL(t, url)
-	s := prepare(t, through, change...)
+	p, proxyURL := network.ProxyURL(t, url)
+	s := prepare(t, proxyURL, change...)
 	newConvo(t, s, "aa", "did:plc:alice", "did:plc:bob")
 	return s, p, connect(t, url)
 }
 
 func TestLostReplyToAppend(t *testing.T) {
-	s, proxy, _ := proxied(t)
+	s, proxy, _ := newProxiedStore(t)
 	ses := session(t, s)
 	c := claim(t, s, ses, "aa")
 	wb := batchOf(t, c, request("aa", "did:plc:alice", message("warm")))
@@ -82,7 +44,7 @@ func TestLostReplyToAppend(t *testing.T) {
 	next := claim(t, s, ses, "aa")
 	found, err := s.Lookup(timeout(t), []string{"aa"}, []persistence.RequestKey{persistence.RequestKeyOf(r)})
 	if err != nil || found[0] == nil || next.State.Seq != 2 {
-		t.Fatalf("look up: %v, %v, seq %d", found, err, next.State.Seq)
+		t.Fatalf("look up: got %v, %v, seq %d; want the stored request and seq 2", found, err, next.State.Seq)
 	}
 	out, err := s.Append(timeout(t), []*conversation.WriteBatch{batchOf(t, c, r)})
 	if err != nil || out[0] != persistence.Conflict {
@@ -91,7 +53,7 @@ func TestLostReplyToAppend(t *testing.T) {
 }
 
 func TestLostReplyToExecuteDirect(t *testing.T) {
-	s, proxy, _ := proxied(t)
+	s, proxy, _ := newProxiedStore(t)
 	for i := range 3 { // prepares the statements
 		execute(t, s, "aa", "did:plc:alice", message(fmt.Sprint(i)))
 	}
@@ -102,7 +64,7 @@ func TestLostReplyToExecuteDirect(t *testing.T) {
 	if !errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrOutcomeUnknown) {
 		t.Fatalf("lost before the commit: %v, want unavailable", err)
 	}
-	execute(t, s, "aa", "did:plc:alice", message("goes on"))
+	execute(t, s, "aa", "did:plc:alice", message("next"))
 	// The second pipeline contains the ciphertext.
 	r = request("aa", "did:plc:alice", message("needle in the second pipeline"))
 	proxy.DropResponse("needle in the second pipeline")
@@ -113,14 +75,14 @@ func TestLostReplyToExecuteDirect(t *testing.T) {
 	r.Retry = true
 	got, err := s.ExecuteDirect(timeout(t), r, envNow())
 	if err != nil || got.ID != r.ID || got.Seq != 5 {
-		t.Fatalf("again: %+v, %v, want the first answer", got, err)
+		t.Fatalf("again: %+v, %v, want the result of the first attempt", got, err)
 	}
 }
 
-// While the database does not respond, most calls fail immediately. They succeed again
-// after it returns.
-func TestOutage(t *testing.T) {
-	s, proxy, _ := proxied(t, func(c *Config) { c.AcquireTimeout = 300 * time.Millisecond })
+// While the database does not respond, most calls fail immediately. They succeed again once it
+// recovers.
+func TestCallsFailFastDuringOutage(t *testing.T) {
+	s, proxy, _ := newProxiedStore(t, func(c *Config) { c.AcquireTimeout = 300 * time.Millisecond })
 	ctx := timeout(t)
 	for name, fail := range map[string]func(){"Cut": proxy.Cut, "Stall": func() { proxy.Break(); proxy.Stall() }} {
 		t.Run(name, func(t *testing.T) {
@@ -131,15 +93,13 @@ func TestOutage(t *testing.T) {
 				}
 			}
 			start := time.Now()
-			quick := 0
 			for range 1000 {
 				if _, err := s.ExecuteDirect(ctx, request("aa", "did:plc:alice", message("x")), envNow()); !errors.Is(err, persistence.ErrUnavailable) {
 					t.Fatalf("direct: %v, want unavailable", err)
 				}
-				quick++
 			}
 			if d := time.Since(start); d > 3*time.Second {
-				t.Errorf("%d refusals took %v", quick, d)
+				t.Errorf("1000 failing calls took %v, want at most 3s", d)
 			}
 			proxy.Restore()
 			for {
@@ -167,14 +127,14 @@ func TestServerRestart(t *testing.T) {
 	s := prepare(t, server.URL())
 	newConvo(t, s, "aa", "did:plc:alice")
 	ses := session(t, s)
-	for _, again := range []func() error{server.Restart, func() error { server.Kill(); return server.Start() }} {
+	for _, restart := range []func() error{server.Restart, func() error { server.Kill(); return server.Start() }} {
 		c := claim(t, s, ses, "aa")
-		if err := again(); err != nil {
+		if err := restart(); err != nil {
 			t.Fatal(err)
 		}
 		out, err := s.Append(timeout(t), []*conversation.WriteBatch{batchOf(t, c, request("aa", "did:plc:alice", message("x")))})
 		if err != nil || out[0] != persistence.Appended {
-			t.Fatalf("append after a restart: %v, %v", out, err)
+			t.Fatalf("append after a restart: got %v, %v; want Appended", out, err)
 		}
 		if _, err := s.Epoch(timeout(t), "aa", "did:plc:alice"); err != nil {
 			t.Fatalf("epoch after a restart: %v", err)
@@ -214,32 +174,32 @@ func TestSessionsHaveTheirOwnConnection(t *testing.T) {
 		go func() {
 			_, err := s.ExecuteDirect(ctx, request("aa", "did:plc:alice", message("x")), envNow())
 			if _, aerr := s.Claim(ctx, ses, []string{"aa"}); aerr == nil {
-				err = errors.New("a claim got through")
+				err = errors.New("a claim succeeded despite the lock")
 			}
 			done <- err
 		}()
 	}
 	for s.journal.p.Stat().AcquiredConns()+s.main.p.Stat().AcquiredConns() < minConnections-1 {
 		if ctx.Err() != nil {
-			t.Fatal("the pools never fill")
+			t.Fatal("timed out waiting for the pools to fill")
 		}
 	}
 	if err := s.RenewSession(timeout(t), ses); err != nil {
 		t.Errorf("renew: %v", err)
 	}
 	if got, err := s.LiveSessions(timeout(t)); err != nil || len(got) != 1 || got[0].Counter != 1 {
-		t.Errorf("sessions: %+v, %v", got, err)
+		t.Errorf("sessions: got %+v, %v; want one with counter 1", got, err)
 	}
 	if _, err := s.Epoch(timeout(t), "aa", "did:plc:alice"); !errors.Is(err, persistence.ErrUnavailable) {
 		t.Errorf("a read without a connection: %v, want unavailable", err)
 	}
 	if got := s.Stats(); got.Waits == 0 || got.Active != minConnections-1 || got.Max != minConnections {
-		t.Errorf("stats: %+v", got)
+		t.Errorf("stats: got %+v, want some waits, %d active and a maximum of %d", got, minConnections-1, minConnections)
 	}
 	cancel()
 	for range cap(done) {
 		if err := <-done; err == nil {
-			t.Error("a change got through")
+			t.Error("a change succeeded despite the lock")
 		}
 	}
 	run(t, conn, "ROLLBACK")
@@ -265,10 +225,37 @@ func TestFrozenTransaction(t *testing.T) {
 	start := time.Now()
 	execute(t, s, "aa", "did:plc:alice", message("x"))
 	if d := time.Since(start); d > 3*time.Second {
-		t.Errorf("the lock was held for %v", d)
+		t.Errorf("the lock was held for %v, want at most 3s", d)
 	}
 	err = send(timeout(t), conn.Conn(), func(b *pgx.Batch) { b.Queue("COMMIT") })
 	if err := translate("commit", changes, true, err); !errors.Is(err, persistence.ErrUnavailable) {
-		t.Errorf("the frozen one: %v, want unavailable", err)
+		t.Errorf("commit of the frozen transaction: got %v, want unavailable", err)
+	}
+}
+
+// A read fails after ReplyTimeout if the server hangs.
+func TestReadTimeout(t *testing.T) {
+	proxy, url := network.ProxyURL(t, servers.Postgres(t))
+	prepare(t, url)
+	s, err := Open(t.Context(), Config{URL: url, ReplyTimeout: 300 * time.Millisecond})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	if err := s.Prepare(timeout(t)); err != nil {
+		t.Fatal(err)
+	}
+	newConvo(t, s, "aa", "did:plc:a")
+	if _, err := s.Epoch(timeout(t), "aa", "did:plc:a"); err != nil {
+		t.Fatal(err)
+	}
+	proxy.Stall()
+	defer proxy.Restore()
+	began := time.Now()
+	if _, err := s.Epoch(timeout(t), "aa", "did:plc:a"); err == nil {
+		t.Error("a read succeeded although the server hangs")
+	}
+	if took := time.Since(began); took > 10*time.Second {
+		t.Errorf("the read failed after %v, want at most 10s", took)
 	}
 }

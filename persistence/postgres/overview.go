@@ -14,7 +14,7 @@ SELECT c.id, ` + currentEpoch + `, ` + currentSeq + `, coalesce(c.creator_did, '
 FROM conversations c WHERE c.id = $1`
 	overviewMembersSQL = `
 SELECT m.member_did, coalesce(m.joined_at, 'epoch'), m.left_at,
-	CASE WHEN m.left_at IS NULL THEN greatest(` + unreadOf + `, 0) ELSE 0 END
+	CASE WHEN m.left_at IS NULL THEN greatest(` + memberUnread + `, 0) ELSE 0 END
 FROM members m JOIN conversations c ON c.id = m.convo_id WHERE m.convo_id = $1 ORDER BY m.joined_at, m.member_did`
 	overviewEpochsSQL = `
 SELECT coalesce(m.epoch, 0), count(*) FILTER (WHERE m.message_type = 'commit'),
@@ -25,8 +25,8 @@ FROM (
 ) m GROUP BY 1 ORDER BY 1`
 )
 
-// snapshot queues the statements of build in a read-only transaction with one snapshot.
-func snapshot(b *pgx.Batch, build func()) {
+// queueSnapshot queues the statements of build in a read-only transaction with one snapshot.
+func queueSnapshot(b *pgx.Batch, build func()) {
 	b.Queue("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
 	build()
 	b.Queue("COMMIT")
@@ -34,21 +34,21 @@ func snapshot(b *pgx.Batch, build func()) {
 
 // Overview returns one conversation for operators.
 func (s *Store) Overview(ctx context.Context, convo string) (persistence.Overview, error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return persistence.Overview{}, err
 	}
 	var o persistence.Overview
-	var there bool
+	var exists bool
 	err := s.pipeline(ctx, s.main, "read an overview", reads, func(b *pgx.Batch) {
-		o, there = persistence.Overview{Members: []persistence.OverviewMember{}, ByEpoch: []persistence.EpochSummary{}}, false
-		snapshot(b, func() {
+		o, exists = persistence.Overview{Members: []persistence.OverviewMember{}, ByEpoch: []persistence.EpochSummary{}}, false
+		queueSnapshot(b, func() {
 			b.Queue(overviewSQL, convo).Query(eachRow(func(r pgx.Rows) error {
-				there = true
-				return r.Scan(&o.ID, &o.Epoch, &o.Seq, &o.Creator, (*utc)(&o.CreatedAt))
+				exists = true
+				return r.Scan(&o.ID, &o.Epoch, &o.Seq, &o.Creator, (*utcTime)(&o.CreatedAt))
 			}))
 			b.Queue(overviewMembersSQL, convo).Query(eachRow(func(r pgx.Rows) error {
 				var m persistence.OverviewMember
-				if err := r.Scan(&m.DID, (*utc)(&m.JoinedAt), &m.LeftAt, &m.Unread); err != nil {
+				if err := r.Scan(&m.DID, (*utcTime)(&m.JoinedAt), &m.LeftAt, &m.Unread); err != nil {
 					return err
 				}
 				if m.LeftAt != nil {
@@ -60,13 +60,13 @@ func (s *Store) Overview(ctx context.Context, convo string) (persistence.Overvie
 			}))
 			b.Queue(overviewEpochsSQL, convo).Query(eachRow(func(r pgx.Rows) error {
 				var e persistence.EpochSummary
-				err := r.Scan(&e.Epoch, &e.Commits, &e.Messages, (*utc)(&e.First), (*utc)(&e.Last))
+				err := r.Scan(&e.Epoch, &e.Commits, &e.Messages, (*utcTime)(&e.First), (*utcTime)(&e.Last))
 				o.ByEpoch = append(o.ByEpoch, e)
 				return err
 			}))
 		})
 	})
-	if err == nil && !there {
+	if err == nil && !exists {
 		err = convoNotFound()
 	}
 	if err != nil {

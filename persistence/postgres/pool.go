@@ -19,11 +19,12 @@ type pool struct {
 	wait    time.Duration
 	breaker *breaker // nil for the session pool
 	waits   *atomic.Int64
-	// views are created on each connection before its first use.
+	// views are the statements that create temporary views. They run on each connection before its
+	// first use.
 	views atomic.Pointer[[]string]
 }
 
-func newPool(base *pgxpool.Config, size int, wait time.Duration, g *breaker, waits *atomic.Int64) (*pool, error) {
+func newPool(base *pgxpool.Config, size int, wait time.Duration, b *breaker, waits *atomic.Int64) (*pool, error) {
 	c := base.Copy()
 	c.MaxConns = int32(size)
 	// connAlive replaces the ping. It needs no round trip and detects connections that a
@@ -34,7 +35,7 @@ func newPool(base *pgxpool.Config, size int, wait time.Duration, g *breaker, wai
 		_, err := conn.Exec(ctx, transactionTimeoutSQL, pgx.QueryExecModeExec, transactionTimeout, false)
 		return err
 	}
-	out := &pool{wait: wait, breaker: g, waits: waits}
+	out := &pool{wait: wait, breaker: b, waits: waits}
 	c.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
 		if views := out.views.Load(); views != nil {
 			if err := createViews(ctx, conn, *views); err != nil {
@@ -51,12 +52,12 @@ func newPool(base *pgxpool.Config, size int, wait time.Duration, g *breaker, wai
 	return out, nil
 }
 
-// acquire returns a connection, which the caller passes to done, or ErrUnavailable.
+// acquire returns a connection, which the caller must pass to release, or ErrUnavailable.
 func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	if err := p.breaker.allow(); err != nil {
 		return nil, err
 	}
-	start, asked := time.Now(), ctx
+	start, parent := time.Now(), ctx
 	ctx, cancel := context.WithTimeout(ctx, p.wait)
 	defer cancel()
 	if s := p.p.Stat(); s.IdleConns() == 0 && s.TotalConns() == s.MaxConns() {
@@ -68,15 +69,15 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	}
 	// The failure does not count if all connections are in use, or if the caller did not
 	// wait long enough.
-	patient := asked.Err() == nil || time.Since(start) > breakerPause
-	if s := p.p.Stat(); patient && !errors.Is(err, context.Canceled) && s.AcquiredConns() < s.MaxConns() {
+	waitedLongEnough := parent.Err() == nil || time.Since(start) > breakerPause
+	if s := p.p.Stat(); waitedLongEnough && !errors.Is(err, context.Canceled) && s.AcquiredConns() < s.MaxConns() {
 		p.breaker.failed()
 	}
 	return nil, fmt.Errorf("%w: no connection: %w", persistence.ErrUnavailable, err)
 }
 
-// done returns conn to the pool and records whether the database responded.
-func (p *pool) done(conn *pgxpool.Conn, err error) {
+// release returns conn to the pool and records whether the database responded.
+func (p *pool) release(conn *pgxpool.Conn, err error) {
 	if conn.Conn().IsClosed() && !errors.Is(err, context.Canceled) {
 		p.breaker.failed()
 	} else if !conn.Conn().IsClosed() {
@@ -100,27 +101,27 @@ const (
 
 var errDown = fmt.Errorf("%w: it did not respond recently", persistence.ErrUnavailable)
 
-func (g *breaker) allow() error {
-	if g == nil || g.failures.Load() < breakerFailures {
+func (b *breaker) allow() error {
+	if b == nil || b.failures.Load() < breakerFailures {
 		return nil
 	}
 	now := time.Now().UnixNano()
-	next := g.next.Load()
-	if now < next || !g.next.CompareAndSwap(next, now+int64(breakerPause)) {
+	next := b.next.Load()
+	if now < next || !b.next.CompareAndSwap(next, now+int64(breakerPause)) {
 		return errDown
 	}
 	return nil
 }
 
-func (g *breaker) failed() {
-	if g != nil {
-		g.failures.Add(1)
-		g.next.Store(time.Now().Add(breakerPause).UnixNano())
+func (b *breaker) failed() {
+	if b != nil {
+		b.failures.Add(1)
+		b.next.Store(time.Now().Add(breakerPause).UnixNano())
 	}
 }
 
-func (g *breaker) succeeded() {
-	if g != nil && g.failures.Load() != 0 {
-		g.failures.Store(0)
+func (b *breaker) succeeded() {
+	if b != nil && b.failures.Load() != 0 {
+		b.failures.Store(0)
 	}
 }

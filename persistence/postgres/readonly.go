@@ -14,8 +14,8 @@ import (
 // ErrNoTables means that no server has created tables in the database.
 var ErrNoTables = errors.New("the database holds no conversations: no server has used it yet")
 
-// addedColumns are the columns that migrations add to the tables of the legacy server,
-// as far as read-only statements use them.
+// addedColumns are the columns that migrations add to the legacy tables and that read-only
+// statements use.
 var addedColumns = map[string]map[string]string{
 	"conversations": {
 		"catbird_seq": "bigint", "catbird_fence": "bigint", "catbird_claim": "text", "catbird_mls": "boolean",
@@ -28,10 +28,9 @@ var addedColumns = map[string]map[string]string{
 	},
 }
 
-// PrepareReadOnly prepares the store for reading, like [Store.Prepare], but without
-// changing the database. If the tables lack columns of this version, each connection
-// gets temporary views that add them as NULL. Only methods that read may be called
-// afterwards.
+// PrepareReadOnly prepares the store for reading, like [Store.Prepare], but without changing the
+// database. If the tables lack columns of this version, each connection gets temporary views that
+// add them as NULL. Only methods that read may be called afterward.
 func (s *Store) PrepareReadOnly(ctx context.Context) error {
 	sch, err := s.inspect(ctx)
 	if err != nil {
@@ -57,8 +56,8 @@ func (s *Store) PrepareReadOnly(ctx context.Context) error {
 	return nil
 }
 
-// viewFor returns the statement that creates a view of table with the missing columns,
-// "" if there are none.
+// viewFor returns the statement that creates a view of table with the missing columns, or "" if
+// there are none.
 func (s *Store) viewFor(ctx context.Context, sch schema, table string) (view string, err error) {
 	var missing strings.Builder
 	for _, column := range slices.Sorted(maps.Keys(addedColumns[table])) {

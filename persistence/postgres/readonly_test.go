@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"catbird/test/network"
 	"catbird/test/servers"
 )
 
@@ -32,14 +31,14 @@ func TestPrepareReadOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	if found.DuplicateEpochs.Count != 1 || found.SequenceGaps.Count == 0 || found.EpochMismatches.Count != 1 {
-		t.Errorf("found %+v", found)
+		t.Errorf("integrity: got %+v, want 1 duplicate epoch, some gaps and 1 mismatch", found)
 	}
 	view, err := s.Overview(timeout(t), "aa")
 	if err != nil || view.Epoch != 2 || len(view.Members) != 1 {
-		t.Errorf("overview %+v, %v", view, err)
+		t.Errorf("overview: got %+v, %v; want epoch 2 and 1 member", view, err)
 	}
 	if n := value[int](t, conn, `SELECT count(*)::int FROM pg_attribute WHERE attrelid = 'messages'::regclass AND attname LIKE 'catbird%'`); n != 0 {
-		t.Errorf("PrepareReadOnly has added %d columns", n)
+		t.Errorf("PrepareReadOnly added %d columns, want 0", n)
 	}
 	prepare(t, url)
 	s = openStore(t, url)
@@ -48,33 +47,6 @@ func TestPrepareReadOnly(t *testing.T) {
 	}
 	again, err := s.Integrity(timeout(t), time.Time{})
 	if err != nil || again.DuplicateEpochs.Count != 1 {
-		t.Errorf("after the migration: %+v, %v", again, err)
-	}
-}
-
-// A read fails after ReplyTimeout if the server hangs.
-func TestReadTimeout(t *testing.T) {
-	proxy, url := network.ProxyURL(t, servers.Postgres(t))
-	prepare(t, url)
-	s, err := Open(t.Context(), Config{URL: url, ReplyTimeout: 300 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { s.Close() })
-	if err := s.Prepare(timeout(t)); err != nil {
-		t.Fatal(err)
-	}
-	newConvo(t, s, "aa", "did:plc:a")
-	if _, err := s.Epoch(timeout(t), "aa", "did:plc:a"); err != nil {
-		t.Fatal(err)
-	}
-	proxy.Stall()
-	defer proxy.Restore()
-	began := time.Now()
-	if _, err := s.Epoch(timeout(t), "aa", "did:plc:a"); err == nil {
-		t.Error("a read succeeded although the server hangs")
-	}
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("given up after %v", took)
+		t.Errorf("integrity after the migration: got %+v, %v; want 1 duplicate epoch", again, err)
 	}
 }

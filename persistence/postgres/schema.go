@@ -5,11 +5,12 @@ import (
 	"database/sql"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
 
-// schema describes the tables of a database, as far as the statements depend on it.
+// schema describes the properties of the tables that the statements depend on.
 type schema struct {
 	columns map[string]map[string]string // by table: column to type
 	// keyPackages is the table of key packages. legacyHash reports whether the legacy server
@@ -22,7 +23,7 @@ func (s schema) has(table, column string) bool { return s.columns[table][column]
 
 func (s schema) hasText(table, column string) bool {
 	t := s.columns[table][column]
-	return t == "text" || len(t) >= 17 && t[:17] == "character varying"
+	return t == "text" || strings.HasPrefix(t, "character varying")
 }
 
 // columnsSQL lists the columns of a table: name, type, and whether an insert must set
@@ -45,12 +46,12 @@ func (s *Store) inspect(ctx context.Context) (schema, error) {
 			required[table] = nil
 			b.Queue(columnsSQL, table).Query(eachRow(func(rows pgx.Rows) error {
 				var name, typ string
-				var must bool
-				if err := rows.Scan(&name, &typ, &must); err != nil {
+				var isRequired bool
+				if err := rows.Scan(&name, &typ, &isRequired); err != nil {
 					return err
 				}
 				columns[name] = typ
-				if must {
+				if isRequired {
 					required[table] = append(required[table], name)
 				}
 				return nil
@@ -61,14 +62,14 @@ func (s *Store) inspect(ctx context.Context) (schema, error) {
 		return schema{}, err
 	}
 	sch.keyPackages = "catbird_key_packages"
-	if usableKeyPackages(sch.columns["key_packages"], required["key_packages"]) {
+	if isUsableKeyPackageTable(sch.columns["key_packages"], required["key_packages"]) {
 		sch.keyPackages, sch.legacyHash = "key_packages", true
 	}
 	return sch, nil
 }
 
-// legacyKeyPackageColumns are the columns and types of a table key_packages that Catbird
-// can use.
+// legacyKeyPackageColumns are the columns and types that a legacy key_packages table must have for
+// Catbird to use it.
 var legacyKeyPackageColumns = map[string][]string{
 	"id":               {"integer", "bigint"},
 	"did":              {"text"},
@@ -81,9 +82,9 @@ var legacyKeyPackageColumns = map[string][]string{
 	"consumed_at":      {"timestamp with time zone"},
 }
 
-// usableKeyPackages reports whether a table key_packages has all columns that Catbird
-// needs, and requires no others.
-func usableKeyPackages(columns map[string]string, required []string) bool {
+// isUsableKeyPackageTable reports whether a key_packages table has all columns that Catbird needs,
+// and requires no others.
+func isUsableKeyPackageTable(columns map[string]string, required []string) bool {
 	for name, types := range legacyKeyPackageColumns {
 		if !slices.Contains(types, columns[name]) {
 			return false
@@ -97,9 +98,9 @@ func usableKeyPackages(columns map[string]string, required []string) bool {
 	return true
 }
 
-// legacyKeyPackages reports whether a database has a usable table key_packages. It is
-// for migrations.
-func legacyKeyPackages(ctx context.Context, conn *sql.Conn) (bool, error) {
+// hasLegacyKeyPackageTable reports whether a database has a usable key_packages table. Migrations
+// call it.
+func hasLegacyKeyPackageTable(ctx context.Context, conn *sql.Conn) (bool, error) {
 	rows, err := conn.QueryContext(ctx, columnsSQL, "key_packages")
 	if err != nil {
 		return false, err
@@ -108,17 +109,17 @@ func legacyKeyPackages(ctx context.Context, conn *sql.Conn) (bool, error) {
 	columns, required := map[string]string{}, []string(nil)
 	for rows.Next() {
 		var name, typ string
-		var must bool
-		if err := rows.Scan(&name, &typ, &must); err != nil {
+		var isRequired bool
+		if err := rows.Scan(&name, &typ, &isRequired); err != nil {
 			return false, err
 		}
 		columns[name] = typ
-		if must {
+		if isRequired {
 			required = append(required, name)
 		}
 	}
 	if err := rows.Err(); err != nil {
 		return false, fmt.Errorf("inspect key_packages: %w", err)
 	}
-	return usableKeyPackages(columns, required), nil
+	return isUsableKeyPackageTable(columns, required), nil
 }

@@ -14,7 +14,7 @@ import (
 
 // StartSession stores a new session with counter 0.
 func (s *Store) StartSession(ctx context.Context, ses persistence.Session) error {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return err
 	}
 	return s.pipeline(ctx, s.session, "start a session", changes, func(b *pgx.Batch) {
@@ -25,7 +25,7 @@ func (s *Store) StartSession(ctx context.Context, ses persistence.Session) error
 
 // RenewSession increments the counter of a session that has not ended.
 func (s *Store) RenewSession(ctx context.Context, id string) error {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return err
 	}
 	return s.queryRow(ctx, s.session, "renew the session", changes,
@@ -45,7 +45,7 @@ func expiredIfNoRows(err error) error {
 
 // LiveSessions returns all sessions that have not ended.
 func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return nil, err
 	}
 	var out []persistence.Session
@@ -66,10 +66,10 @@ func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error)
 
 const endSessionSQL = `UPDATE catbird_sessions SET ended = true, ended_at = now() WHERE id = $1 AND NOT ended`
 
-// EndStalledSession ends a session if its counter is still seen. It then terminates the
+// EndStalledSession ends a session if its counter still equals seen. It then terminates the
 // connections of its process, which may be suspended and hold row locks.
 func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (ended bool, err error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return false, err
 	}
 	err = s.queryRows(ctx, s.session, "end a stalled session", endSessionSQL+` AND counter = $2 RETURNING id`, []any{id, seen},
@@ -84,9 +84,9 @@ func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (e
 	return true, nil
 }
 
-// EndSession ends the caller's session, and with it all of its claims.
+// EndSession ends the caller's session, which voids all of its claims.
 func (s *Store) EndSession(ctx context.Context, id string) error {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return err
 	}
 	return s.pipeline(ctx, s.session, "end the session", changes, func(b *pgx.Batch) { b.Queue(endSessionSQL, id) })
@@ -94,7 +94,7 @@ func (s *Store) EndSession(ctx context.Context, id string) error {
 
 // RequestRelease asks the session that owns a conversation to release it.
 func (s *Store) RequestRelease(ctx context.Context, ownerSession, convo string) error {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return err
 	}
 	return s.pipeline(ctx, s.session, "request a release", changes, func(b *pgx.Batch) {
@@ -102,10 +102,10 @@ func (s *Store) RequestRelease(ctx context.Context, ownerSession, convo string) 
 	})
 }
 
-// ReleaseRequests returns and deletes the requests to a session. If the reply is lost,
-// so are the requests; the nodes that need the conversations repeat them.
+// ReleaseRequests returns and deletes the release requests addressed to a session. If the reply is
+// lost, so are the requests; the nodes that need the conversations send them again.
 func (s *Store) ReleaseRequests(ctx context.Context, session string) ([]string, error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return nil, err
 	}
 	var out []string

@@ -69,42 +69,42 @@ func fill(text string, pairs ...string) string {
 	return text
 }
 
-// textsByLimit caches statements that contain a number of rows.
+// textsByLimit caches the variants of a statement that has its LIMIT in the text.
 type textsByLimit struct {
-	made []atomic.Pointer[string]
-	text func(n int) string
+	cache []atomic.Pointer[string]
+	text  func(n int) string
 }
 
-// newTextsByLimit returns a cache for the numbers 0 to n.
+// newTextsByLimit returns a cache for the limits 0 to n.
 func newTextsByLimit(n int, text func(n int) string) *textsByLimit {
-	return &textsByLimit{made: make([]atomic.Pointer[string], n+1), text: text}
+	return &textsByLimit{cache: make([]atomic.Pointer[string], n+1), text: text}
 }
 
 func (t *textsByLimit) of(n int) string {
-	if text := t.made[n].Load(); text != nil {
+	if text := t.cache[n].Load(); text != nil {
 		return *text
 	}
 	text := t.text(n)
-	t.made[n].Store(&text)
+	t.cache[n].Store(&text)
 	return text
 }
 
 // lockSQL is the first statement of every transaction that changes conversations.
 const lockSQL = `SELECT 1 FROM conversations WHERE id = ANY($1::text[]) ORDER BY id FOR UPDATE`
 
-// written is true if an earlier statement of this transaction has changed c.
-const written = `c.xmin = pg_current_xact_id()::xid`
+// convoWritten is true if an earlier statement of this transaction has changed c.
+const convoWritten = `c.xmin = pg_current_xact_id()::xid`
 
-// Expressions for c, a row of conversations. Each reads one row of an index.
+// SQL expressions over c, a row of conversations. Each reads one row of an index.
 const (
 	maxSeq         = `(SELECT max(m.seq) FROM messages m WHERE m.convo_id = c.id AND m.catbird_v IS NOT NULL)`
 	maxLegacySeq   = `(SELECT max(coalesce(m.seq, 0)) FROM messages m WHERE m.convo_id = c.id AND m.catbird_v IS NULL)`
 	maxEpoch       = `(SELECT max(m.epoch) FROM messages m WHERE m.convo_id = c.id AND m.catbird_v IS NOT NULL AND m.message_type = 'commit')`
 	maxLegacyEpoch = `(SELECT max(m.epoch) FROM messages m WHERE m.convo_id = c.id AND m.catbird_v IS NULL AND m.message_type = 'commit')`
 
-	// currentEpoch and currentSeq are the values in the row, unless the legacy server may
-	// write. It writes a commit before the epoch, and never catbird_seq; so the log may be
-	// ahead of the row.
+	// currentEpoch and currentSeq are the values in the row, unless the legacy server may write. It
+	// writes a commit before the epoch, and never updates catbird_seq, so the log may be ahead of
+	// the row.
 	currentEpoch = `CASE WHEN ` + legacyMayWrite + ` THEN greatest(coalesce(c.current_epoch, 0), ` + maxEpoch + `, ` + maxLegacyEpoch + `)
 		ELSE c.current_epoch END::bigint`
 	currentSeq = `CASE WHEN ` + legacyMayWrite + ` THEN greatest(coalesce(c.catbird_seq, 0), ` + maxSeq + `, ` + maxLegacySeq + `)

@@ -32,8 +32,8 @@ type Store struct {
 
 var _ persistence.Store = (*Store)(nil)
 
-// Open returns a Store. It does not connect: until [Store.Prepare] has succeeded, every
-// other method returns ErrUnavailable. An error means that the configuration is invalid.
+// Open returns a Store. It does not connect: until [Store.Prepare] succeeds, methods that use the
+// tables return ErrUnavailable. An error means that the configuration is invalid.
 func Open(_ context.Context, cfg Config) (*Store, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -54,14 +54,14 @@ func Open(_ context.Context, cfg Config) (*Store, error) {
 func (s *Store) openPools() (err error) {
 	journal := min(journalConnections, (s.cfg.MaxConnections-sessionConnections)/2)
 	rest := s.cfg.MaxConnections - sessionConnections - journal
-	g := &breaker{}
+	b := &breaker{}
 	if s.session, err = newPool(s.base, sessionConnections, s.cfg.AcquireTimeout, nil, &s.waits); err != nil {
 		return err
 	}
-	if s.journal, err = newPool(s.base, journal, s.cfg.AcquireTimeout, g, &s.waits); err != nil {
+	if s.journal, err = newPool(s.base, journal, s.cfg.AcquireTimeout, b, &s.waits); err != nil {
 		return err
 	}
-	s.main, err = newPool(s.base, rest, s.cfg.AcquireTimeout, g, &s.waits)
+	s.main, err = newPool(s.base, rest, s.cfg.AcquireTimeout, b, &s.waits)
 	return err
 }
 
@@ -95,17 +95,18 @@ func (s *Store) Ping(ctx context.Context) error {
 	return s.pipeline(ctx, s.main, "ping", reads, func(b *pgx.Batch) { b.Queue("SELECT 1") })
 }
 
-// prepared returns the statements for this database.
-func (s *Store) prepared() (*statements, error) {
+// requirePrepared returns the statements for this database, or ErrUnavailable until Prepare
+// succeeds.
+func (s *Store) requirePrepared() (*statements, error) {
 	if st := s.statements.Load(); st != nil {
 		return st, nil
 	}
 	return nil, fmt.Errorf("%w: the database is not prepared yet", persistence.ErrUnavailable)
 }
 
-// attempts limits how often a transaction is run that the server has rolled back for a
-// temporary reason.
-const attempts = 3
+// maxAttempts limits the attempts at a transaction that the server rolls back with a transient
+// error.
+const maxAttempts = 3
 
 // pipeline runs the statements that build queues as one transaction in one round trip.
 // The callbacks that build attaches to them receive the results. build runs again for
@@ -115,8 +116,8 @@ func (s *Store) pipeline(ctx context.Context, p *pool, operation string, e effec
 	if err != nil {
 		return fmt.Errorf("%s: %w", operation, err)
 	}
-	defer func() { p.done(conn, err) }()
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.reply(e))
+	defer func() { p.release(conn, err) }()
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.replyTimeout(e))
 	defer cancel()
 	err = sendWithRetry(ctx, conn.Conn(), operation, e, build)
 	return err
@@ -130,7 +131,7 @@ func sendWithRetry(ctx context.Context, conn *pgx.Conn, operation string, e effe
 		if err == nil {
 			return nil
 		}
-		if attempt == attempts || conn.IsClosed() || ctx.Err() != nil || !retryable(codeOf(err)) {
+		if attempt == maxAttempts || conn.IsClosed() || ctx.Err() != nil || !isRetryable(codeOf(err)) {
 			return translate(operation, e, conn.IsClosed(), err)
 		}
 	}
@@ -150,8 +151,8 @@ func (s *Store) queryRow(ctx context.Context, p *pool, operation string, e effec
 	return s.pipeline(ctx, p, operation, e, func(b *pgx.Batch) { b.Queue(sql, args...).QueryRow(read) })
 }
 
-// queryRows runs a statement that changes nothing and passes each row to read. start
-// resets the result before each attempt.
+// queryRows runs a statement that is safe to retry and passes each row to read. start resets the
+// result before each attempt.
 func (s *Store) queryRows(ctx context.Context, p *pool, operation string, sql string, args []any, start func(), read func(pgx.Rows) error) error {
 	return s.pipeline(ctx, p, operation, reads, func(b *pgx.Batch) {
 		start()
@@ -173,17 +174,18 @@ func eachRow(read func(pgx.Rows) error) func(pgx.Rows) error {
 
 // selectAll runs one statement and returns its rows. The columns are the fields of T, in order.
 func selectAll[T any](ctx context.Context, s *Store, operation string, e effect, sql string, args ...any) (out []T, err error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return nil, err
 	}
-	if err := s.pipeline(ctx, s.main, operation, e, func(b *pgx.Batch) { b.Queue(sql, args...).Query(into(&out)) }); err != nil {
+	if err := s.pipeline(ctx, s.main, operation, e, func(b *pgx.Batch) { b.Queue(sql, args...).Query(collectInto(&out)) }); err != nil {
 		return nil, err
 	}
 	return out, nil
 }
 
-// into returns a function that replaces out with the rows. The columns are the fields of T, in order.
-func into[T any](out *[]T) func(pgx.Rows) error {
+// collectInto returns a function that replaces out with the rows. The columns are the fields of T,
+// in order.
+func collectInto[T any](out *[]T) func(pgx.Rows) error {
 	return func(rows pgx.Rows) (err error) {
 		*out, err = pgx.CollectRows(rows, pgx.RowToStructByPos[T])
 		return err

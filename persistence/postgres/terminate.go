@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"strings"
@@ -22,10 +23,9 @@ const (
 
 // uniqueApplicationName returns name, truncated if necessary, with a random suffix.
 func uniqueApplicationName(name string) string {
-	if name == "" {
-		name = defaultApplicationName
-	}
-	// The server replaces other characters, since version 16 by longer sequences.
+	name = cmp.Or(name, defaultApplicationName)
+	// The server replaces anything but printable ASCII, and from version 16 on uses longer escape
+	// sequences to do so.
 	name = strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
 			return '?'
@@ -48,15 +48,15 @@ JOIN (
 ) s ON s.application_name = a.application_name
 WHERE a.datname = current_database() AND pg_has_role(a.usesysid, 'USAGE') AND a.backend_start < s.ended_at`
 
-// terminateEnded terminates the connections of processes whose sessions have ended. It
-// can be repeated, since a node may crash between ending a session and this call. It
-// logs errors, because the session has ended anyway.
+// terminateEnded terminates the connections of processes whose sessions have ended. It is
+// idempotent, and cleanup calls it too, because a node may crash between ending a session and this
+// call. Errors are only logged, because the session has ended regardless.
 func (s *Store) terminateEnded(ctx context.Context, p *pool) {
 	n := 0
 	err := s.queryRows(ctx, p, "terminate the connections of ended sessions", terminateSQL, []any{s.applicationName()},
 		func() { n = 0 }, func(pgx.Rows) error { n++; return nil })
 	switch {
-	case err != nil && unavailable(err):
+	case isUnavailable(err):
 		s.log.DebugContext(ctx, "connections of ended sessions not terminated", "error", err)
 	case err != nil:
 		s.log.WarnContext(ctx, "connections of ended sessions not terminated: a stopped node may keep its row locks", "error", err)

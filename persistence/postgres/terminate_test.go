@@ -35,28 +35,28 @@ func TestEndStalledSessionTerminatesConnections(t *testing.T) {
 	url := servers.Postgres(t)
 	legacy := connect(t, url)
 	run(t, legacy, "SET application_name = 'catbird'")
-	ender, stalled, renewed := prepare(t, url), prepare(t, url), prepare(t, url)
-	session(t, ender)
-	// The reply to its first StartSession was lost, and it has started another.
+	observer, stalled, renewed := prepare(t, url), prepare(t, url), prepare(t, url)
+	session(t, observer)
+	// The reply to renewed's first StartSession was lost, so it started a second session.
 	lost, _ := session(t, renewed), session(t, renewed)
 	ended := session(t, stalled)
-	ofEnder, ofStalled, ofRenewed := acquireConn(t, ender), acquireConn(t, stalled), acquireConn(t, renewed)
+	observerConn, stalledConn, renewedConn := acquireConn(t, observer), acquireConn(t, stalled), acquireConn(t, renewed)
 
-	if ok, err := ender.EndStalledSession(timeout(t), ended, 1); ok || err != nil {
-		t.Fatalf("end a session that was renewed: %v, %v", ok, err)
+	if ok, err := observer.EndStalledSession(timeout(t), ended, 1); ok || err != nil {
+		t.Fatalf("end a session with a different counter: got %v, %v; want false", ok, err)
 	}
-	if terminated(t, ofStalled.Conn()) {
+	if terminated(t, stalledConn.Conn()) {
 		t.Fatal("connections of a live session were terminated")
 	}
 	for _, id := range []string{lost, ended} {
-		if ok, err := ender.EndStalledSession(timeout(t), id, 0); !ok || err != nil {
-			t.Fatalf("end a stalled session: %v, %v", ok, err)
+		if ok, err := observer.EndStalledSession(timeout(t), id, 0); !ok || err != nil {
+			t.Fatalf("end a stalled session: got %v, %v; want true", ok, err)
 		}
 	}
-	if !terminated(t, ofStalled.Conn()) {
-		t.Error("the connections of the ended session are still there")
+	if !terminated(t, stalledConn.Conn()) {
+		t.Error("the connections of the ended session are still open")
 	}
-	for name, conn := range map[string]*pgx.Conn{"the ender": ofEnder.Conn(), "a process with a live session": ofRenewed.Conn(), "the legacy server": legacy} {
+	for name, conn := range map[string]*pgx.Conn{"the node that ended the session": observerConn.Conn(), "a process with a live session": renewedConn.Conn(), "the legacy server": legacy} {
 		if terminated(t, conn) {
 			t.Errorf("a connection of %s was terminated", name)
 		}
@@ -64,7 +64,7 @@ func TestEndStalledSessionTerminatesConnections(t *testing.T) {
 
 	// The process has reconnected, but not yet started a new session.
 	again := acquireConn(t, stalled)
-	ender.terminateEnded(timeout(t), ender.main)
+	observer.terminateEnded(timeout(t), observer.main)
 	if terminated(t, again.Conn()) {
 		t.Error("a new connection was terminated")
 	}
@@ -85,26 +85,26 @@ func TestDeleteExpiredTerminatesConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !terminated(t, conn.Conn()) {
-		t.Error("the connection of the ended session is still there")
+		t.Error("the connection of the ended session is still open")
 	}
 }
 
-func TestApplicationName(t *testing.T) {
+func TestApplicationNameIsUnique(t *testing.T) {
 	url := servers.Postgres(t)
-	for set, want := range map[string]string{
+	for name, want := range map[string]string{
 		"": "catbird-", "chat-eu": "chat-eu-", "Übersicht": "?bersicht-", strings.Repeat("x", 80): strings.Repeat("x", 36) + "-",
 	} {
-		through := url
-		if set != "" {
-			through += "&application_name=" + set
+		namedURL := url
+		if name != "" {
+			namedURL += "&application_name=" + name
 		}
 		seen := map[string]bool{}
 		for range 2 {
-			s := prepare(t, through)
+			s := prepare(t, namedURL)
 			conn := acquireConn(t, s)
 			got := value[string](t, conn.Conn(), "SELECT application_name FROM pg_stat_activity WHERE pid = pg_backend_pid()")
 			if !strings.HasPrefix(got, want) || got != s.applicationName() || seen[got] {
-				t.Errorf("application_name=%q: got %q, want %q and a suffix of its own", set, got, want)
+				t.Errorf("application_name=%q: got %q, want %q and a unique suffix", name, got, want)
 			}
 			seen[got] = true
 		}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"catbird/persistence"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"catbird/persistence"
 )
 
 // The cost of a message does not depend on the number of members. A conversation's row
@@ -24,10 +24,10 @@ import (
 // countedSeq is the seq up to which the rows c and m contain the unread count of m.
 const countedSeq = `CASE WHEN ` + legacyMayWrite + ` THEN coalesce(m.catbird_counted_seq, 0) ELSE c.catbird_folded_seq END`
 
-// unreadOf is the unread count of m, a row of members, in c, its conversation. The
-// legacy server counts its own messages. For members that it has added, messages of
-// Catbird count from the time when they joined.
-const unreadOf = `(CASE WHEN ` + legacyMayWrite + ` THEN coalesce(m.unread_count, 0)
+// memberUnread is the unread count of m, a row of members, in c, its conversation. The legacy
+// server counts its own messages. For members that it added, only the messages that Catbird stored
+// after they joined count.
+const memberUnread = `(CASE WHEN ` + legacyMayWrite + ` THEN coalesce(m.unread_count, 0)
 		ELSE c.catbird_messages - coalesce(m.catbird_own, 0) - coalesce(m.catbird_read, 0) END
 	+ CASE WHEN c.catbird_seq > ` + countedSeq + ` THEN (SELECT count(*) FROM messages g
 		WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.seq > ` + countedSeq + `
@@ -48,8 +48,7 @@ func othersUpTo(seq, did, own string) string {
 		END)`, "seq", seq, "did", did, "own", own, "legacy_rows", legacyRows)
 }
 
-// lockForUnreadSQL is lockSQL. It also returns which conversations have counts by
-// member.
+// lockForUnreadSQL is like lockSQL, but also returns which conversations have counts by member.
 const lockForUnreadSQL = `SELECT id, catbird_messages IS NULL FROM conversations WHERE id = ANY($1::text[]) ORDER BY id FOR UPDATE`
 
 // updateUnreadSQL adds new application messages to the counts of locked conversations.
@@ -74,8 +73,7 @@ UPDATE conversations c SET catbird_messages = c.catbird_messages + coalesce(s.me
 FROM conv LEFT JOIN (SELECT sent.id, sum(sent.messages)::bigint AS messages FROM sent GROUP BY sent.id) s ON s.id = conv.id
 WHERE c.ctid = conv.at`
 
-// recountSQL changes locked conversations to the other form of counts, and counts all
-// messages.
+// recountSQL converts locked conversations to the other form of counts, and counts all messages.
 func recountSQL(where, convo, member string) string {
 	return fill(`
 WITH conv AS MATERIALIZED (
@@ -89,20 +87,20 @@ WITH conv AS MATERIALIZED (
 	WHERE m.convo_id = l.convo_id AND m.convo_id = ANY($1::text[]) AND m.member_did = l.member_did
 )
 UPDATE conversations c SET {convo}, catbird_folded_seq = conv.seq FROM conv WHERE c.ctid = conv.at`,
-		"current_seq", currentSeq, "current_epoch", currentEpoch, "where", where, "convo", convo, "member", member, "invited", invited, "unread", unreadOf)
+		"current_seq", currentSeq, "current_epoch", currentEpoch, "where", where, "convo", convo, "member", member, "invited", memberInvited, "unread", memberUnread)
 }
 
-// recountByConvoSQL starts with 0 messages, so that the unread count of a member is a
-// negative catbird_read. From then on the legacy server does not write, so the row also
-// gets everything that was only in the log.
+// recountByConvoSQL converts conversations to counts by conversation. catbird_messages starts at 0,
+// so a member's unread count becomes a negative catbird_read. The legacy server no longer writes
+// after this, so the statement also copies into the row the values that were only in the log.
 var recountByConvoSQL = recountSQL(legacyMayWrite, fill(`catbird_messages = 0, catbird_seq = conv.seq, current_epoch = conv.epoch,
 	catbird_last_message_at = greatest(c.catbird_last_message_at, {message}),
 	catbird_last_activity = greatest(c.catbird_last_activity, c.created_at, {row}, {commit}),
 	catbird_legacy_rows = EXISTS (SELECT FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NULL)`,
 	"message", newestLegacyMessage, "row", newestLegacyRow, "commit", newestLegacyCommit), "catbird_own = 0, catbird_read = -l.unread")
 
-// updateUnreadText returns the statement that updates conversations. byMember is their
-// current form of counts, legacy whether the legacy server uses the database.
+// updateUnreadText returns the statement that updates conversations. byMember is their current form
+// of counts, and legacy says whether the legacy server uses the database.
 func updateUnreadText(byMember, legacy bool) string {
 	switch {
 	case byMember && legacy:
@@ -118,7 +116,7 @@ func updateUnreadText(byMember, legacy bool) string {
 
 // UpdateUnread includes new messages in the unread counts.
 func (s *Store) UpdateUnread(ctx context.Context, convos []string) error {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return err
 	}
 	return s.countUnread(ctx, convos)
@@ -134,24 +132,25 @@ func (s *Store) countUnread(ctx context.Context, convos []string) error {
 	return err
 }
 
-// updateUnread updates conversations in one transaction, and those that change their
-// form of counts in others. It returns the number of updated conversations.
+// updateUnread updates conversations in one transaction, and uses further transactions for those
+// that must be converted to the other form of counts. It returns the number of updated
+// conversations.
 func (s *Store) updateUnread(convos []string, send func(build func(*pgx.Batch)) error) (updated int64, err error) {
 	legacy := s.cfg.LegacyServer
-	var others []string
+	var toConvert []string
 	var n int64
 	count := func(tag pgconn.CommandTag) error {
 		n = tag.RowsAffected()
 		return nil
 	}
 	err = send(func(b *pgx.Batch) {
-		others = nil
+		toConvert = nil
 		b.Queue(lockForUnreadSQL, convos).Query(eachRow(func(r pgx.Rows) error {
 			var id string
 			var byMember bool
 			err := r.Scan(&id, &byMember)
 			if byMember != legacy {
-				others = append(others, id)
+				toConvert = append(toConvert, id)
 			}
 			return err
 		}))
@@ -161,7 +160,7 @@ func (s *Store) updateUnread(convos []string, send func(build func(*pgx.Batch)) 
 		return 0, err
 	}
 	updated = n
-	for ids := range slices.Chunk(others, recountBatch) {
+	for ids := range slices.Chunk(toConvert, recountBatch) {
 		err := send(func(b *pgx.Batch) {
 			b.Queue(lockSQL, ids)
 			b.Queue(updateUnreadText(!legacy, legacy), ids).Exec(count)
@@ -194,11 +193,11 @@ SELECT others IS NULL FROM upto`, "others", othersUpTo("$3::bigint", "m.member_d
 // ResetUnread marks messages up to seq as read. It never decreases what the caller has
 // read.
 func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64) error {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return err
 	}
 	legacy := s.cfg.LegacyServer
-	for range attempts {
+	for range maxAttempts {
 		byMember := legacy
 		err := s.pipeline(ctx, s.main, "mark messages as read", changes, func(b *pgx.Batch) {
 			if legacy {
@@ -233,11 +232,11 @@ CROSS JOIN LATERAL (
 		GROUP BY g.sender_did
 	)
 	SELECT m.member_did AS did, (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0) AS later,
-		CASE WHEN ` + legacyMayWrite + ` THEN ` + unreadOf + ` ELSE c.catbird_messages - coalesce(m.catbird_own, 0) - coalesce(m.catbird_read, 0)
+		CASE WHEN ` + legacyMayWrite + ` THEN ` + memberUnread + ` ELSE c.catbird_messages - coalesce(m.catbird_own, 0) - coalesce(m.catbird_read, 0)
 			+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) END AS unread
 	FROM members m LEFT JOIN sent own ON own.did = m.member_did
 	WHERE m.convo_id = c.id AND m.left_at IS NULL
-		AND CASE WHEN ` + legacyMayWrite + ` THEN NOT ` + invited + ` ELSE m.catbird_invited IS NOT TRUE OR own.last > m.catbird_joined_seq END
+		AND CASE WHEN ` + legacyMayWrite + ` THEN NOT ` + memberInvited + ` ELSE m.catbird_invited IS NOT TRUE OR own.last > m.catbird_joined_seq END
 	OFFSET 0
 ) x
 WHERE x.unread > x.later`

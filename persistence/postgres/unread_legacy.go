@@ -6,10 +6,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The legacy server reads and writes members.unread_count. While it uses the database,
-// unread counts are stored there. Each member's row also contains the seq up to which it
-// includes messages of Catbird (catbird_counted_seq), and UpdateUnread writes all
-// members.
+// The legacy server reads and writes members.unread_count. While it uses the database, unread
+// counts are stored there. Each member's row also contains the seq up to which it includes
+// Catbird's messages (catbird_counted_seq), and UpdateUnread writes all members.
 
 // updateUnreadByMemberSQL adds new application messages to the counts of all active
 // members in locked conversations.
@@ -55,7 +54,7 @@ WITH conv AS MATERIALIZED (
 )
 UPDATE conversations c SET catbird_folded_seq = conv.seq FROM conv WHERE c.ctid = conv.at`
 
-// recountByMemberSQL changes conversations to counts by member.
+// recountByMemberSQL converts conversations to counts by member.
 var recountByMemberSQL = recountSQL("c.catbird_messages IS NOT NULL", "catbird_messages = NULL, catbird_legacy_rows = NULL",
 	"unread_count = l.unread, catbird_counted_seq = l.seq")
 
@@ -78,14 +77,14 @@ FROM (
 	OFFSET 0
 ) l
 WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL AND l.unread < l.before`,
-	"invited", invited, "unread", unreadOf, "current_seq", currentSeq)
+	"invited", memberInvited, "unread", memberUnread, "current_seq", currentSeq)
 
-// countByMember changes all conversations to counts by member, for the legacy server.
-func (s *Store) countByMember(ctx context.Context) error {
+// convertToMemberCounts converts all conversations to counts by member, for the legacy server.
+func (s *Store) convertToMemberCounts(ctx context.Context) error {
 	for from, more := "", true; more; {
 		var last string
 		var ids []string
-		err := s.queryRows(ctx, s.main, "find conversations without counts by member", countedByConvoSQL, []any{from, countBatch},
+		err := s.queryRows(ctx, s.main, "find conversations without counts by member", listCountFormsSQL, []any{from, countBatch},
 			func() { ids, more = nil, false }, func(r pgx.Rows) error {
 				var byMember bool
 				err := r.Scan(&last, &byMember)
@@ -108,4 +107,4 @@ func (s *Store) countByMember(ctx context.Context) error {
 // countBatch is the number of conversations that one statement checks.
 const countBatch = 500
 
-const countedByConvoSQL = `SELECT id, catbird_messages IS NULL FROM conversations WHERE id > $1 ORDER BY id LIMIT $2`
+const listCountFormsSQL = `SELECT id, catbird_messages IS NULL FROM conversations WHERE id > $1 ORDER BY id LIMIT $2`

@@ -34,14 +34,14 @@ func queueMembershipCheck(b *pgx.Batch, convo, caller string) *error {
 	return &err
 }
 
-// welcomeData is the data of w, a row of welcome_messages: its own, if the legacy server
-// wrote it, else the shared data.
+// welcomeData is the data of w, a row of welcome_messages: welcome_data if it is set, and otherwise
+// the shared data.
 const welcomeData = `CASE WHEN w.welcome_data <> '' THEN w.welcome_data
 	ELSE (SELECT d.data FROM catbird_welcomes d WHERE d.id = w.catbird_welcome) END`
 
-// fetchWelcomeSQL marks the newest unconsumed welcome as fetched and returns it. A
-// welcome of the legacy server does not contain the epoch and seq from which the member
-// can read: these are the newest ones that are not newer than the welcome.
+// fetchWelcomeSQL marks the newest unconsumed welcome as fetched and returns it. A legacy welcome
+// does not record the epoch and seq from which the member can read, so they are taken from the
+// newest log rows that are not newer than the welcome.
 func (sch schema) fetchWelcomeSQL() string {
 	before := func(what, where, order string) string {
 		return fill(`(SELECT {what} FROM messages g WHERE g.convo_id = w.convo_id AND {where} AND g.created_at <= w.created_at ORDER BY {order} LIMIT 1)`,
@@ -70,22 +70,22 @@ RETURNING {data},
 
 // Welcome returns a device's newest unconsumed welcome and marks it as fetched.
 func (s *Store) Welcome(ctx context.Context, convo, caller, device string) (persistence.WelcomeView, error) {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return persistence.WelcomeView{}, err
 	}
 	var v persistence.WelcomeView
 	var found bool
-	var refused *error
+	var memberErr *error
 	err = s.pipeline(ctx, s.main, "read a welcome", reads, func(b *pgx.Batch) {
 		found = false
-		refused = queueMembershipCheck(b, convo, caller)
+		memberErr = queueMembershipCheck(b, convo, caller)
 		b.Queue(st.fetchWelcome, convo, caller, device).Query(eachRow(func(r pgx.Rows) error {
 			found = true
 			return r.Scan(&v.Data, &v.Epoch, &v.Seq)
 		}))
 	})
-	return v, welcomeError(err, refused, found)
+	return v, welcomeError(err, memberErr, found)
 }
 
 const pendingWelcomesSQL = `
@@ -94,7 +94,7 @@ SELECT ARRAY(SELECT DISTINCT w.convo_id FROM welcome_messages w
 
 // PendingWelcomes returns the conversations with an unconsumed welcome for a device.
 func (s *Store) PendingWelcomes(ctx context.Context, caller, device, after string, limit int) (convos []string, err error) {
-	if _, err := s.prepared(); err != nil {
+	if _, err := s.requirePrepared(); err != nil {
 		return nil, err
 	}
 	err = s.queryRow(ctx, s.main, "list welcomes", reads, pendingWelcomesSQL, []any{caller, device, after, limit},
@@ -102,21 +102,21 @@ func (s *Store) PendingWelcomes(ctx context.Context, caller, device, after strin
 	return convos, err
 }
 
-func welcomeError(err error, refused *error, found bool) error {
+func welcomeError(err error, memberErr *error, found bool) error {
 	switch {
 	case err != nil:
 		return err
-	case *refused != nil:
-		return *refused
+	case *memberErr != nil:
+		return *memberErr
 	case !found:
 		return conversation.NewError(conversation.WelcomeNotFound, "there is no welcome for the caller")
 	}
 	return nil
 }
 
-// confirmWelcomeSQL marks the newest welcome as consumed or available. It does not make
-// a welcome available if there is an equal one, since some databases have a unique index
-// for that.
+// confirmWelcomeSQL marks the newest welcome as consumed or available. It does not make a welcome
+// available if another unconsumed welcome has the same key package, because some legacy databases
+// have a unique index that forbids it.
 func (sch schema) confirmWelcomeSQL() string {
 	set := ""
 	if sch.hasText("welcome_messages", "state") {
@@ -139,21 +139,21 @@ SELECT id FROM newest`, "set", set)
 
 // ConfirmWelcome marks the newest welcome as consumed, or as available again.
 func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller, device string, success bool) error {
-	st, err := s.prepared()
+	st, err := s.requirePrepared()
 	if err != nil {
 		return err
 	}
 	var found bool
-	var refused *error
+	var memberErr *error
 	err = s.pipeline(ctx, s.main, "confirm a welcome", changes, func(b *pgx.Batch) {
 		found = false
-		refused = queueMembershipCheck(b, convo, caller)
+		memberErr = queueMembershipCheck(b, convo, caller)
 		b.Queue(st.confirmWelcome, convo, caller, success, device).Query(eachRow(func(pgx.Rows) error {
 			found = true
 			return nil
 		}))
 	})
-	return welcomeError(err, refused, found)
+	return welcomeError(err, memberErr, found)
 }
 
 // deleteWelcomesSQL deletes recipients of welcomes: those who consumed them $1 seconds
@@ -167,8 +167,8 @@ DELETE FROM welcome_messages WHERE id IN (
 		WHERE consumed IS NOT TRUE AND created_at <= now() - make_interval(secs => nullif($2, 0)) ORDER BY created_at LIMIT $3)
 	LIMIT $3)`
 
-// A welcome and its recipients are stored in the same transaction. So data without
-// recipients never gets any, and can be deleted at any time.
+// A welcome and its recipients are stored in the same transaction, so data without recipients never
+// gets any and can be deleted at any time.
 const (
 	unusedWelcomesSQL = `
 SELECT d.id, NOT EXISTS (SELECT FROM welcome_messages w WHERE w.catbird_welcome = d.id)
@@ -228,8 +228,8 @@ WITH empty AS MATERIALIZED (
 UPDATE welcome_messages w SET welcome_data = d.data
 FROM empty, catbird_welcomes d WHERE w.id = empty.id AND d.id = w.catbird_welcome`
 
-// fillLegacyWelcomes copies welcomes for the legacy server that were stored without a
-// copy.
+// fillLegacyWelcomes fills welcome_data, which the legacy server reads, in the rows that were
+// stored without it.
 func (s *Store) fillLegacyWelcomes(ctx context.Context) error {
 	total := int64(0)
 	for {

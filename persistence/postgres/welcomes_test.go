@@ -49,8 +49,7 @@ func databaseSize(t testing.TB, conn *pgx.Conn) int64 {
 	return value[int64](t, conn, `SELECT pg_database_size(current_database())`)
 }
 
-// A welcome takes its size in memory and on disk only once, however many recipients it
-// has.
+// A welcome is held once in memory and once on disk, however many recipients it has.
 func TestWelcomeIsStoredOnce(t *testing.T) {
 	s, conn := newStore(t)
 	createWithWelcome(t, s, "aa", []byte("first"), recipients(100)...) // opens connections and prepares statements
@@ -64,10 +63,10 @@ func TestWelcomeIsStoredOnce(t *testing.T) {
 	allocated, written := int64(after.TotalAlloc-before.TotalAlloc), databaseSize(t, conn)-disk
 	t.Logf("a welcome of %d bytes for 100 members: %d bytes allocated, %d bytes on disk", size, allocated, written)
 	if allocated > 5*size {
-		t.Errorf("%d bytes were allocated for a welcome of %d", allocated, size)
+		t.Errorf("%d bytes were allocated for a welcome of %d, want at most 5 times as many", allocated, size)
 	}
 	if written > 2*size {
-		t.Errorf("the database grew by %d bytes for a welcome of %d", written, size)
+		t.Errorf("the database grew by %d bytes for a welcome of %d, want at most twice as many", written, size)
 	}
 	for _, did := range []string{"did:plc:recipient0", "did:plc:recipient99"} {
 		if v, err := s.Welcome(timeout(t), "bb", did, ""); err != nil || !bytes.Equal(v.Data, welcome) {
@@ -83,8 +82,6 @@ func legacyCopies(t testing.TB, conn *pgx.Conn, convo string, welcome []byte) in
 	return value[int](t, conn, `SELECT count(*)::int FROM welcome_messages WHERE convo_id = $1 AND welcome_data = $2`, convo, welcome)
 }
 
-func legacyServer(c *Config) { c.LegacyServer = true }
-
 func TestWelcomesForLegacyServer(t *testing.T) {
 	for name, ddl := range map[string]string{"Plain": minimalLegacySchema, "Full": fullLegacySchema} {
 		t.Run(name, func(t *testing.T) {
@@ -99,11 +96,12 @@ func TestWelcomesForLegacyServer(t *testing.T) {
 				t.Errorf("%d copies without a legacy server, want none", got)
 			}
 
-			// Several nodes start with LegacyServer at the same time. Each waits until all copies exist.
+			// Several nodes start with LegacyServer at the same time. Each waits until all copies
+			// exist.
 			const nodes = 3
 			found := make(chan int, nodes)
 			for range nodes {
-				s, watcher := openStore(t, url, legacyServer, func(c *Config) { c.MaxConnections = minConnections }), connect(t, url)
+				s, watcher := openStore(t, url, withLegacyServer, func(c *Config) { c.MaxConnections = minConnections }), connect(t, url)
 				go func() {
 					if err := s.Prepare(timeout(t)); err != nil {
 						t.Errorf("prepare: %v", err)
@@ -117,7 +115,7 @@ func TestWelcomesForLegacyServer(t *testing.T) {
 				}
 			}
 
-			on := prepare(t, url, legacyServer)
+			on := prepare(t, url, withLegacyServer)
 			createWithWelcome(t, on, "bb", welcome, recipients(3)...)
 			execute(t, on, "bb", "did:plc:alice", conversation.AddMembers{DIDs: []string{"did:plc:new"}, Welcome: welcome})
 			if got := legacyCopies(t, conn, "bb", welcome); got != 4 {
@@ -125,7 +123,7 @@ func TestWelcomesForLegacyServer(t *testing.T) {
 			}
 			for _, s := range []*Store{on, off} {
 				if v, err := s.Welcome(timeout(t), "bb", "did:plc:new", ""); err != nil || !bytes.Equal(v.Data, welcome) {
-					t.Errorf("welcome: %d bytes, %v", len(v.Data), err)
+					t.Errorf("welcome: got %d bytes, %v; want the data that was sent", len(v.Data), err)
 				}
 			}
 		})
@@ -137,7 +135,7 @@ func TestWelcomeIsDeletedWithLastRecipient(t *testing.T) {
 	s, conn := newStore(t)
 	r := keepAll
 	r.PendingWelcomes = time.Hour
-	const convos = 25 // more than one call with batch 1 checks
+	const convos = 25 // more than a single call with batch size 1 checks
 	for i := range convos {
 		createWithWelcome(t, s, fmt.Sprintf("%02x", i), []byte("welcome"), "did:plc:bob", "did:plc:carol")
 	}

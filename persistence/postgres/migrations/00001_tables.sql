@@ -1,5 +1,5 @@
 -- Creates the four tables of the legacy server if they do not exist, adds columns to
--- them, and creates the tables of Catbird. Any of them may exist already. Each statement
+-- them, and creates Catbird's own tables. Any of them may exist already. Each statement
 -- is its own transaction, so that no two tables are locked at the same time.
 
 -- +goose NO TRANSACTION
@@ -45,7 +45,7 @@ CREATE TABLE IF NOT EXISTS welcome_messages (
 );
 
 -- catbird_seq: seq of the newest row of the log.
--- catbird_fence: rises with every claim and every direct write.
+-- catbird_fence: increases with every claim and every direct write.
 -- catbird_claim: the session that serves the conversation from memory.
 -- catbird_mls: whether the conversation is an MLS group.
 -- catbird_folded_seq: the seq up to which messages are included in unread counts.
@@ -64,7 +64,7 @@ ALTER TABLE conversations
 	ADD COLUMN IF NOT EXISTS catbird_name            text,
 	ADD COLUMN IF NOT EXISTS catbird_description     text;
 
--- catbird_counted_seq: the seq up to which unread_count includes messages of Catbird.
+-- catbird_counted_seq: the seq up to which unread_count includes Catbird's messages.
 -- catbird_left_seq: the seq up to which a former member may read the log.
 ALTER TABLE members
 	ADD COLUMN IF NOT EXISTS catbird_counted_seq bigint,

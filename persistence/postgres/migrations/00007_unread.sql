@@ -2,8 +2,8 @@
 -- count of a member up to catbird_folded_seq is
 -- catbird_messages - catbird_own - catbird_read.
 --
--- catbird_messages: number of application messages in the conversation. NULL: the unread
--- counts are in members.unread_count, as the legacy server requires, which may also write
+-- catbird_messages: number of application messages in the conversation. NULL means that the
+-- unread counts are in members.unread_count for the legacy server, which may also write
 -- to the log without updating this row.
 -- catbird_legacy_rows: false if the log has no rows of the legacy server.
 -- catbird_own: how many of the messages the member has sent.

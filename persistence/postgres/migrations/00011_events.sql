@@ -1,4 +1,4 @@
--- rev: the number of writes to the conversation. Nodes use it to apply notifications in
+-- catbird_rev: the number of writes to the conversation. Nodes use it to apply notifications in
 -- order and to detect lost ones (package events).
 
 -- +goose NO TRANSACTION

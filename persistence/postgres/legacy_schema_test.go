@@ -67,18 +67,18 @@ func TestMigrationOnlyAdds(t *testing.T) {
 			run(t, conn, ddl)
 			insertLegacyRows(t, conn)
 			nodes := filenodes(t, conn)
-			columns := value[string](t, conn, columnsOf, false)
-			rows := value[string](t, conn, digestOf)
+			columns := value[string](t, conn, legacyColumnsSQL, false)
+			rows := value[string](t, conn, rowDigestSQL)
 
 			s := prepare(t, url)
 			if got := filenodes(t, conn); got != nodes {
 				t.Errorf("a table was rewritten: %s, was %s", got, nodes)
 			}
-			if got := value[string](t, conn, columnsOf, false); got != columns {
+			if got := value[string](t, conn, legacyColumnsSQL, false); got != columns {
 				t.Errorf("legacy columns have changed: %s, were %s", got, columns)
 			}
-			if got := value[string](t, conn, digestOf); got != rows {
-				t.Errorf("legacy rows have changed")
+			if got := value[string](t, conn, rowDigestSQL); got != rows {
+				t.Errorf("legacy rows have changed: got digest %s, want %s", got, rows)
 			}
 			if got := value[int](t, conn, `SELECT count(*)::int FROM pg_attribute WHERE attname LIKE 'catbird\_%' AND attnotnull
 				AND attrelid IN ('conversations'::regclass, 'members'::regclass, 'messages'::regclass, 'welcome_messages'::regclass)`); got != 0 {
@@ -92,10 +92,10 @@ func TestMigrationOnlyAdds(t *testing.T) {
 }
 
 const (
-	columnsOf = `SELECT string_agg(attrelid::regclass || '.' || attname || ' ' || format_type(atttypid, atttypmod) || attnotnull, ',' ORDER BY attrelid, attnum)
+	legacyColumnsSQL = `SELECT string_agg(attrelid::regclass || '.' || attname || ' ' || format_type(atttypid, atttypmod) || attnotnull, ',' ORDER BY attrelid, attnum)
 		FROM pg_attribute WHERE attnum > 0 AND NOT attisdropped AND attname LIKE 'catbird\_%' = $1
 		AND attrelid IN ('conversations'::regclass, 'members'::regclass, 'messages'::regclass, 'welcome_messages'::regclass)`
-	digestOf = `SELECT md5(string_agg(x, '|' ORDER BY x)) FROM (
+	rowDigestSQL = `SELECT md5(string_agg(x, '|' ORDER BY x)) FROM (
 		SELECT id || creator_did || current_epoch AS x FROM conversations UNION ALL
 		SELECT convo_id || member_did || unread_count || coalesce(left_at::text, '-') FROM members UNION ALL
 		SELECT id || convo_id || coalesce(sender_did, '') || epoch || coalesce(seq, -1) || ciphertext FROM messages UNION ALL
@@ -105,8 +105,8 @@ const (
 // Conversations of the legacy server: an intact one, and three that are damaged.
 const (
 	legacyIntact  = "00000000000000000000000000000001"
-	legacyForked  = "00000000000000000000000000000002" // two commits at one epoch, the row behind
-	legacyNoSeq   = "00000000000000000000000000000003" // commits without seq, senders system and null
+	legacyForked  = "00000000000000000000000000000002" // two commits at one epoch; the row's epoch is behind the log
+	legacyNoSeq   = "00000000000000000000000000000003" // commits without a seq, some from "system" or a NULL sender
 	legacySkipped = "00000000000000000000000000000004" // the row's epoch is ahead
 )
 

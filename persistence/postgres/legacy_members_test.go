@@ -16,7 +16,7 @@ func TestNewMembersOfLegacyConversations(t *testing.T) {
 	for name, ddl := range map[string]string{"Plain": minimalLegacySchema, "Full": fullLegacySchema} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, conn := legacyStore(t, ddl, legacyServer)
+			s, conn := legacyStore(t, ddl, withLegacyServer)
 			added := execute(t, s, legacyNoSeq, "did:plc:alice", conversation.AddMembers{DIDs: []string{"did:plc:zoe"}})
 			legacySend(t, conn, legacyNoSeq, "did:plc:bob")
 			legacyCommit(t, conn, legacyNoSeq, "did:plc:bob", []byte("later"))
@@ -38,7 +38,7 @@ func TestNewMembersOfLegacyConversations(t *testing.T) {
 }
 
 // The legacy server uses creator_did and is_admin to decide who may remove others.
-func TestLegacyColumnsOfCreator(t *testing.T) {
+func TestCreatorChangeUpdatesLegacyColumns(t *testing.T) {
 	s, conn := legacyStore(t, fullLegacySchema)
 	admins := func() string {
 		t.Helper()
@@ -47,7 +47,7 @@ func TestLegacyColumnsOfCreator(t *testing.T) {
 	}
 	run(t, conn, `UPDATE members SET is_admin = true WHERE member_did IN ('did:plc:alice', 'did:plc:carol#phone')`)
 	for _, c := range []struct{ leaves, want string }{
-		{"did:plc:alice", "did:plc:bob: did:plc:bob did:plc:carol#phone"}, // bob and carol joined at once; carol stays an admin
+		{"did:plc:alice", "did:plc:bob: did:plc:bob did:plc:carol#phone"}, // bob and carol joined at the same time; carol stays an admin
 		{"did:plc:bob", "did:plc:carol#phone: did:plc:carol#phone"},
 		{"did:plc:carol#phone", "did:plc:carol#phone: did:plc:carol#phone"},
 	} {
@@ -64,9 +64,9 @@ func TestLegacyColumnsOfCreator(t *testing.T) {
 	}
 }
 
-func TestDevicesAndConsentBesideTheLegacyServer(t *testing.T) {
+func TestDevicesAndConsentWithLegacyServer(t *testing.T) {
 	const alice, bob, zoe = "did:plc:alice", "did:plc:bob", "did:plc:zoe"
-	s, conn := legacyStore(t, fullLegacySchema, legacyServer)
+	s, conn := legacyStore(t, fullLegacySchema, withLegacyServer)
 	expect := func(did string, invited bool, devices ...string) {
 		t.Helper()
 		v, viewErr := s.Convo(timeout(t), legacyIntact, did)
@@ -97,6 +97,6 @@ func TestDevicesAndConsentBesideTheLegacyServer(t *testing.T) {
 	expect(zoe, false, "")
 	legacyCommit(t, conn, legacyIntact, bob, []byte("later"))
 	if _, err := s.GroupInfo(timeout(t), legacyIntact, zoe); !errors.Is(err, persistence.ErrNoGroupInfo) {
-		t.Errorf("GroupInfo after a commit of the legacy server: %v", err)
+		t.Errorf("GroupInfo after a legacy commit: got %v, want ErrNoGroupInfo", err)
 	}
 }

@@ -38,7 +38,7 @@ func TestConvosPagesAreConsistent(t *testing.T) {
 	ses := session(t, s)
 	var got []string
 	cursor := ""
-	for turn := 0; ; turn++ {
+	for page := 0; ; page++ {
 		p, err := s.Convos(timeout(t), persistence.ConvosQuery{Caller: "did:plc:alice", Limit: 7, Cursor: cursor})
 		if err != nil {
 			t.Fatal(err)
@@ -49,19 +49,19 @@ func TestConvosPagesAreConsistent(t *testing.T) {
 		if cursor = p.Cursor; cursor == "" {
 			break
 		}
-		if turn == 0 {
+		if page == 0 {
 			run(t, open, "COMMIT")
 			claim(t, s, ses, "001d")
 			claim(t, s, ses, "0002")
 		}
 		env := envNow()
 		env.Now = env.Now.Add(-time.Minute) // this clock is slow, too
-		for _, convo := range []string{"0001", got[1], fmt.Sprintf("%04x", 10+turn)} {
+		for _, convo := range []string{"0001", got[1], fmt.Sprintf("%04x", 10+page)} {
 			if _, err := s.ExecuteDirect(timeout(t), request(convo, "did:plc:alice", message("meanwhile")), env); err != nil {
 				t.Fatal(err)
 			}
 		}
-		newConvo(t, s, fmt.Sprintf("ff%02x", turn), "did:plc:alice")
+		newConvo(t, s, fmt.Sprintf("ff%02x", page), "did:plc:alice")
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -109,7 +109,7 @@ func TestMessagesAreLimitedInSize(t *testing.T) {
 		for _, m := range p.Messages {
 			got = append(got, m.Seq)
 			if len(m.Ciphertext) != 7<<20 {
-				t.Errorf("%s: message %d has %d bytes", name, m.Seq, len(m.Ciphertext))
+				t.Errorf("%s: message %d has %d bytes, want 7 MiB", name, m.Seq, len(m.Ciphertext))
 			}
 		}
 		if !slices.Equal(got, c.want) || p.More != c.more || p.LastSeq != 4 {
@@ -118,7 +118,7 @@ func TestMessagesAreLimitedInSize(t *testing.T) {
 	}
 }
 
-func TestCut(t *testing.T) {
+func TestTrimPage(t *testing.T) {
 	rows := func(seqs ...int64) []messageRow {
 		out := make([]messageRow, len(seqs))
 		for i, n := range seqs {
@@ -127,9 +127,9 @@ func TestCut(t *testing.T) {
 		return out
 	}
 	tooBig := rows(1, 2, 3)
-	tooBig[1].cut, tooBig[2].cut = true, true
+	tooBig[1].omitted, tooBig[2].omitted = true, true
 	tooBigNewest := rows(1, 2, 3)
-	tooBigNewest[0].cut, tooBigNewest[1].cut = true, true
+	tooBigNewest[0].omitted, tooBigNewest[1].omitted = true, true
 	for name, c := range map[string]struct {
 		rows  []messageRow
 		limit int
@@ -140,9 +140,9 @@ func TestCut(t *testing.T) {
 		"all fit":                      {rows(1, 2, 3), 3, afterSeq, []int64{1, 2, 3}, false},
 		"one too many":                 {rows(1, 2, 3), 2, afterSeq, []int64{1, 2}, true},
 		"newest, one too many":         {rows(1, 2, 3), 2, newestPage, []int64{2, 3}, false},
-		"one seq at the end":           {rows(1, 2, 2), 2, afterSeq, []int64{1}, true},
-		"one seq throughout":           {rows(2, 2, 2), 2, afterSeq, []int64{2, 2}, true},
-		"one seq, by id":               {rows(1, 2, 2), 2, afterID, []int64{1, 2}, true},
+		"duplicate seq at the end":     {rows(1, 2, 2), 2, afterSeq, []int64{1}, true},
+		"duplicate seq throughout":     {rows(2, 2, 2), 2, afterSeq, []int64{2, 2}, true},
+		"duplicate seq, by ID":         {rows(1, 2, 2), 2, afterID, []int64{1, 2}, true},
 		"too many bytes":               {tooBig, 3, afterSeq, []int64{1}, true},
 		"too many bytes in the newest": {tooBigNewest, 3, newestPage, []int64{3}, false},
 		"none":                         {nil, 3, newestPage, nil, false},

@@ -78,17 +78,17 @@ func TestReadLegacyRows(t *testing.T) {
 				want []string
 				last int64
 			}{
-				{"whole, newest", persistence.MessagesQuery{Convo: legacyIntact, Caller: "did:plc:bob"}, []string{"11", "12", "13", "14", "16"}, 6},
-				{"whole, two", persistence.MessagesQuery{Convo: legacyIntact, Caller: "did:plc:bob", Limit: 2}, []string{"14", "16"}, 6},
-				{"whole, after an id", persistence.MessagesQuery{Convo: legacyIntact, Caller: "did:plc:bob", SinceID: "12", Limit: 2}, []string{"13", "14"}, 6},
-				{"whole, who left", persistence.MessagesQuery{Convo: legacyIntact, Caller: "did:plc:dave"}, []string{"11", "12"}, 2},
+				{"intact, newest", persistence.MessagesQuery{Convo: legacyIntact, Caller: "did:plc:bob"}, []string{"11", "12", "13", "14", "16"}, 6},
+				{"intact, two", persistence.MessagesQuery{Convo: legacyIntact, Caller: "did:plc:bob", Limit: 2}, []string{"14", "16"}, 6},
+				{"intact, after an id", persistence.MessagesQuery{Convo: legacyIntact, Caller: "did:plc:bob", SinceID: "12", Limit: 2}, []string{"13", "14"}, 6},
+				{"intact, former member", persistence.MessagesQuery{Convo: legacyIntact, Caller: "did:plc:dave"}, []string{"11", "12"}, 2},
 				{"forked, all", persistence.MessagesQuery{Convo: legacyForked, Caller: "did:plc:bob"}, []string{"21", "22", "23", "24"}, 3},
-				{"forked, never between two of a seq", persistence.MessagesQuery{Convo: legacyForked, Caller: "did:plc:bob", SinceSeq: &zero, Limit: 2}, []string{"21"}, 3},
-				{"forked, between two of a seq by id", persistence.MessagesQuery{Convo: legacyForked, Caller: "did:plc:bob", SinceID: "22"}, []string{"23", "24"}, 3},
+				{"forked, page does not split a duplicate seq", persistence.MessagesQuery{Convo: legacyForked, Caller: "did:plc:bob", SinceSeq: &zero, Limit: 2}, []string{"21"}, 3},
+				{"forked, ID cursor inside a duplicate seq", persistence.MessagesQuery{Convo: legacyForked, Caller: "did:plc:bob", SinceID: "22"}, []string{"23", "24"}, 3},
 				{"no seq, newest", persistence.MessagesQuery{Convo: legacyNoSeq, Caller: "did:plc:bob"}, []string{"31", "32", "33", "34"}, 1},
 				{"no seq, two", persistence.MessagesQuery{Convo: legacyNoSeq, Caller: "did:plc:bob", Limit: 2}, []string{"33", "34"}, 1},
 				{"no seq, from the start", persistence.MessagesQuery{Convo: legacyNoSeq, Caller: "did:plc:bob", SinceSeq: &zero}, []string{"34"}, 1},
-				{"no seq, after one without", persistence.MessagesQuery{Convo: legacyNoSeq, Caller: "did:plc:bob", SinceID: "32"}, []string{"33", "34"}, 1},
+				{"no seq, after a row without a seq", persistence.MessagesQuery{Convo: legacyNoSeq, Caller: "did:plc:bob", SinceID: "32"}, []string{"33", "34"}, 1},
 			} {
 				p := readPage(t, s, c.q)
 				if got := ids(p.Messages); !slices.Equal(got, c.want) || p.LastSeq != c.last {
@@ -105,11 +105,11 @@ func TestReadLegacyRows(t *testing.T) {
 			}
 			w, err := s.Welcome(timeout(t), legacyIntact, "did:plc:bob", "")
 			if err != nil || string(w.Data) != "welcome" || w.Epoch != 2 || w.Seq != 4 {
-				t.Errorf("welcome: got %+v, %v, want that of the commit at epoch 2, seq 4", w, err)
+				t.Errorf("welcome: got %+v, %v, want the welcome of the commit at epoch 2, seq 4", w, err)
 			}
 			v, err := s.Convo(timeout(t), legacyIntact, "did:plc:bob")
 			if err != nil || v.Unread != 2 || v.Epoch != 2 || len(v.Members) != 3 || v.LastMessageAt.IsZero() {
-				t.Errorf("conversation: got %+v, %v", v, err)
+				t.Errorf("conversation: got %+v, %v; want 2 unread, epoch 2, 3 members and a last message", v, err)
 			}
 		})
 	}
@@ -138,10 +138,10 @@ func TestRetireLegacyServer(t *testing.T) {
 	before := read()
 	deleteExpired(t, s, keepAll, 10)
 	if n := value[int](t, conn, `SELECT count(*)::int FROM conversations WHERE catbird_messages IS NOT NULL AND catbird_legacy_rows`); n != 4 {
-		t.Fatalf("%d conversations went over, want 4", n)
+		t.Fatalf("%d conversations were converted, want 4", n)
 	}
 	if after := read(); after != before {
-		t.Errorf("bob reads\n%s\nand read before\n%s", after, before)
+		t.Errorf("after the conversion: got\n%s\nwant\n%s", after, before)
 	}
 }
 
@@ -157,7 +157,7 @@ func TestDamagedLegacyConversations(t *testing.T) {
 				t.Fatal(err)
 			}
 			if before.DuplicateEpochs.Count != 1 || before.MissingEpochs.Count != 2 || before.SequenceGaps.Count != 1+3 || before.EpochMismatches.Count != 2 {
-				t.Errorf("integrity: %+v", before)
+				t.Errorf("integrity: got %+v, want 1 duplicate epoch, 2 missing epochs, 4 gaps and 2 mismatches", before)
 			}
 			for convo, want := range map[string]struct{ epoch, seq int64 }{
 				legacyIntact: {2, 6}, legacyForked: {2, 3}, legacyNoSeq: {3, 1}, legacySkipped: {9, 3},
@@ -181,18 +181,18 @@ func TestDamagedLegacyConversations(t *testing.T) {
 			}
 			// The epochs between 4 and 9, which the conversation had skipped, are missing.
 			if after.DuplicateEpochs.Count != 1 || after.MissingEpochs.Count != 2+5 || after.SequenceGaps.Count != 1+3 || after.EpochMismatches.Count != 0 {
-				t.Errorf("integrity afterwards: %+v", after)
+				t.Errorf("integrity after writing: got %+v, want 1 duplicate epoch, 7 missing epochs, 4 gaps and no mismatch", after)
 			}
 		})
 	}
 }
 
 // Catbird and the legacy server can write to the same conversation in turn.
-func TestLegacyServerWritesToo(t *testing.T) {
+func TestAlternatingWritesWithLegacyServer(t *testing.T) {
 	for name, ddl := range map[string]string{"Plain": minimalLegacySchema, "Full": fullLegacySchema} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, conn := legacyStore(t, ddl, legacyServer)
+			s, conn := legacyStore(t, ddl, withLegacyServer)
 			send := func(caller string) conversation.Result {
 				t.Helper()
 				epoch, err := s.Epoch(timeout(t), legacyIntact, caller)
@@ -222,7 +222,7 @@ func TestLegacyServerWritesToo(t *testing.T) {
 				t.Errorf("got %+v, want seq 12 at epoch 6", got)
 			}
 			if got := unread("did:plc:bob"); got != 2+1+2 {
-				t.Errorf("bob has %d unread, want those of both servers", got)
+				t.Errorf("bob has %d unread, want 5 from both servers", got)
 			}
 			if got := unread("did:plc:alice"); got != 1 {
 				t.Errorf("alice has %d unread, want 1", got)
@@ -235,7 +235,7 @@ func TestLegacyServerWritesToo(t *testing.T) {
 			}
 			found, err := s.Integrity(timeout(t), time.Time{})
 			if err != nil || found.DuplicateEpochs.Count != 1 || found.MissingEpochs.Count != 2 {
-				t.Errorf("integrity: %+v, %v", found, err)
+				t.Errorf("integrity: got %+v, %v; want 1 duplicate epoch and 2 missing epochs", found, err)
 			}
 		})
 	}
@@ -254,17 +254,17 @@ func TestLegacyCommitMakesMLSGroup(t *testing.T) {
 	}
 	got, err := s.Claim(timeout(t), session.ID, []string{legacyIntact, legacyForked})
 	if err != nil || !got[0].State.MLS || got[1].State.MLS || got[0].State.Epoch != 4 {
-		t.Fatalf("claim: %+v, %v", got, err)
+		t.Fatalf("claim: got %+v, %v; want only the first to be an MLS group, at epoch 4", got, err)
 	}
 	if got[0].UnreadOutdated {
-		t.Error("the unread counts of a conversation without rows of Catbird are outdated")
+		t.Error("UnreadOutdated is true for a conversation with only legacy rows, want false")
 	}
 	if err := s.EndSession(timeout(t), session.ID); err != nil {
 		t.Fatal(err)
 	}
 	res, err := s.ExecuteDirect(timeout(t), leave, envNow())
 	if err != nil || res.Epoch != 4 {
-		t.Fatalf("leaving an MLS group without a commit: %+v, %v, want the epoch as it is", res, err)
+		t.Fatalf("leaving an MLS group without a commit: %+v, %v, want epoch 4", res, err)
 	}
 }
 
@@ -287,7 +287,7 @@ func TestLegacyColumnsAreFilled(t *testing.T) {
 	const convo = "aa"
 	newConvo(t, s, convo, "did:plc:alice", "did:plc:bob#phone")
 	if got := value[string](t, conn, `SELECT group_id FROM conversations WHERE id = $1`, convo); got != convo {
-		t.Errorf("group_id %q", got)
+		t.Errorf("group_id: got %q, want %q", got, convo)
 	}
 	for did, want := range map[string]string{"did:plc:alice": "did:plc:alice true", "did:plc:bob#phone": "did:plc:bob false"} {
 		got := value[string](t, conn, `SELECT user_did || ' ' || is_admin FROM members WHERE convo_id = $1 AND member_did = $2`, convo, did)
@@ -301,13 +301,13 @@ func TestLegacyColumnsAreFilled(t *testing.T) {
 		return value[string](t, conn, `SELECT state || (fetched_at IS NOT NULL) || consumed FROM welcome_messages WHERE convo_id = $1`, convo)
 	}
 	if got := state(); got != "availablefalsefalse" {
-		t.Errorf("a new welcome is %s", got)
+		t.Errorf("state of a new welcome: got %s, want availablefalsefalse", got)
 	}
 	if _, err := s.Welcome(timeout(t), convo, "did:plc:carol", ""); err != nil {
 		t.Fatal(err)
 	}
 	if got := state(); got != "in_flighttruefalse" {
-		t.Errorf("a fetched welcome is %s", got)
+		t.Errorf("state of a fetched welcome: got %s, want in_flighttruefalse", got)
 	}
 	for _, c := range []struct {
 		success bool
@@ -321,17 +321,17 @@ func TestLegacyColumnsAreFilled(t *testing.T) {
 		}
 	}
 	if got := value[int](t, conn, `SELECT count(*)::int FROM messages WHERE catbird_v IS NOT NULL AND (seq IS NULL OR ciphertext IS NULL OR msg_id IS NOT NULL OR idempotency_key IS NOT NULL)`); got != 0 {
-		t.Errorf("%d rows of Catbird have wrong values in legacy columns", got)
+		t.Errorf("%d rows written by Catbird have wrong values in legacy columns", got)
 	}
 }
 
-func TestKeyPackageTables(t *testing.T) {
-	newForm := `CREATE TABLE key_packages (id text PRIMARY KEY, owner_did text NOT NULL, cipher_suite text NOT NULL, key_package bytea NOT NULL)`
-	demanding := `CREATE TABLE key_packages (id serial PRIMARY KEY, did text, cipher_suite text, key_data bytea, key_package_hash text,
+func TestChoiceOfKeyPackageTable(t *testing.T) {
+	otherColumns := `CREATE TABLE key_packages (id text PRIMARY KEY, owner_did text NOT NULL, cipher_suite text NOT NULL, key_package bytea NOT NULL)`
+	extraRequired := `CREATE TABLE key_packages (id serial PRIMARY KEY, did text, cipher_suite text, key_data bytea, key_package_hash text,
 		created_at timestamptz, expires_at timestamptz, consumed boolean, consumed_at timestamptz, device text NOT NULL)`
 	for name, c := range map[string]struct{ ddl, table string }{
-		"Old": {fullLegacySchema, "key_packages"}, "None": {minimalLegacySchema, "catbird_key_packages"},
-		"NewForm": {minimalLegacySchema + newForm, "catbird_key_packages"}, "RequiresMore": {minimalLegacySchema + demanding, "catbird_key_packages"},
+		"Legacy": {fullLegacySchema, "key_packages"}, "None": {minimalLegacySchema, "catbird_key_packages"},
+		"OtherColumns": {minimalLegacySchema + otherColumns, "catbird_key_packages"}, "ExtraRequiredColumn": {minimalLegacySchema + extraRequired, "catbird_key_packages"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

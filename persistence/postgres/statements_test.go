@@ -1,0 +1,64 @@
+package postgres
+
+import (
+	"strings"
+	"testing"
+)
+
+// Plans that were made while the tables were empty must still be fast when they are
+// large.
+func TestStatementsUseIndexes(t *testing.T) {
+	s, _ := newStore(t)
+	st := s.statements.Load()
+	conn, err := s.main.acquire(timeout(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Release()
+	for name, c := range map[string]struct {
+		sql  string
+		args int
+	}{
+		"lock": {lockSQL, 1}, "core": {st.appendChanges, 38}, "messages": {appendMessagesSQL, 26}, "claim": {claimSQL, 2}, "release": {releaseSQL, 3},
+		"state": {stateByLogSQL, 1}, "members": {activeMembersSQL, 1}, "mls": {legacyMLSSQL, 1}, "lookup": {lookupSQL, 5},
+		"lock for unread": {lockForUnreadSQL, 1}, "update unread": {updateUnreadSQL, 1}, "read": {markReadSQL, 3},
+		"recount": {recountByConvoSQL, 1}, "recount by member": {recountByMemberSQL, 1}, "counted": {listCountFormsSQL, 2},
+		"update unread by member": {updateUnreadByMemberSQL, 1}, "read by member": {markReadByMemberSQL, 3}, "upsert": {st.upsertMembers, 8}, "leave": {leaveMembersSQL, 4},
+		"drop welcomes": {dropWelcomesSQL, 2}, "welcome data": {insertWelcomeDataSQL, 3}, "welcomes": {st.insertWelcomes, 8}, "requests": {insertRequestsSQL, 10},
+		"consume": {st.consumeKeyPackages, 3}, "use key packages": {insertKeyPackageUsesSQL, 4}, "newest": {messagesText(newestPage, 51), 2}, "after seq": {messagesText(afterSeq, 51), 3},
+		"after id": {messagesText(afterID, 51), 3}, "commits": {commitsText(101), 5}, "epoch": {epochSQL, 2},
+		"convo": {st.convo, 2}, "convos": {st.convos.members, 7}, "first convos": {st.firstConvos.members, 2}, "first convos alone": {st.firstConvos.noMembers, 2}, "fetch": {st.fetchWelcome, 3}, "confirm": {st.confirmWelcome, 4},
+		"publish": {st.insertKeyPackage, 7}, "find": {st.findKeyPackages, 3}, "expired": {expiredSQL, 1},
+		"trim": {trimExpiredSQL, 2}, "trim commits": {trimCommitsSQL, 3}, "sweep": {sweepText, 3}, "old commits": {oldCommitsSQL, 3},
+		"delete requests": {deleteRequestsSQL, 2}, "delete key packages": {st.deleteKeyPackages, 1}, "delete uses": {deleteKeyPackageUsesSQL, 2}, "delete welcomes": {deleteWelcomesSQL, 3},
+		"unused welcomes": {unusedWelcomesSQL, 2}, "delete welcome data": {deleteWelcomeDataSQL, 1}, "legacy welcomes": {fillLegacyWelcomesSQL, 1},
+		"devices": {st.listDevices, 1}, "siblings": {siblingDevicesSQL, 2}, "touch": {touchConvosSQL, 1}, "replace": {replaceSQL, 2},
+		"list key packages": {st.listKeyPackages, 2}, "drop key packages": {st.dropKeyPackages, 5}, "count key packages": {st.countKeyPackages, 3},
+		"group info": {groupInfoSQL, 2}, "pending welcomes": {pendingWelcomesSQL, 4}, "unread members": {unreadMembersSQL, 2}, "memberships": {someMembershipsSQL, 2},
+		"overview": {overviewSQL, 1}, "overview members": {overviewMembersSQL, 1}, "overview epochs": {overviewEpochsSQL, 1},
+		"duplicates": {integrityTexts[0], 2}, "missing": {integrityTexts[1], 2}, "gaps": {integrityTexts[2], 2}, "mismatches": {integrityTexts[3], 2},
+	} {
+		plan := explain(t, conn.Conn(), c.sql, c.args)
+		if strings.Contains(plan, "Seq Scan") {
+			t.Errorf("%s scans a table:\n%s", name, plan)
+		}
+	}
+	for name, c := range map[string]struct {
+		sql  string
+		args int
+	}{"append": {st.appendChanges, 38}, "append messages": {appendMessagesSQL, 26}, "claim": {claimSQL, 2}, "release": {releaseSQL, 3}, "update unread": {updateUnreadSQL, 1}, "update unread by member": {updateUnreadByMemberSQL, 1}} {
+		if plan := explain(t, conn.Conn(), c.sql, c.args); strings.Count(plan, "Tid Scan") != 1 {
+			t.Errorf("%s does not find its conversations by ctid:\n%s", name, plan)
+		}
+	}
+}
+
+// fill panics if a placeholder has no value.
+func TestFillRequiresAllNames(t *testing.T) {
+	defer func() {
+		if recover() == nil {
+			t.Error("fill did not panic")
+		}
+	}()
+	fill("SELECT {what}", "where", "x")
+}
