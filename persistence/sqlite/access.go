@@ -1,10 +1,8 @@
 package sqlite
 
-import (
-	"context"
-)
+import "context"
 
-// access is what a caller may read of a conversation.
+// access describes the part of a conversation that a caller may read.
 type access struct {
 	active bool
 	first  int64 // the lowest seq; 0 means all
@@ -24,7 +22,7 @@ func readAccess(c *conn, convo, caller string) (access, error) {
 		SELECT c.current_epoch, max(c.catbird_seq, coalesce((SELECT max(seq) FROM messages WHERE convo_id = c.id), 0)),
 			m.member_did IS NOT NULL, m.member_did IS NOT NULL AND m.left_at IS NULL, coalesce(m.catbird_left_seq, 0),
 			coalesce(m.catbird_joined_seq, 0),
-			coalesce(CASE WHEN m.left_at IS NULL THEN `+unreadOf+` END, 0)
+			coalesce(CASE WHEN m.left_at IS NULL THEN `+memberUnread+` END, 0)
 		FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
 		WHERE c.id = ?1`, convo, caller).found(&a.epoch, &a.last, &member, &a.active, &leftSeq, &a.first, &a.unread)
 	switch {
@@ -51,7 +49,7 @@ func (s *Store) Epoch(ctx context.Context, convo, caller string) (int64, error) 
 		found, err := c.row(`
 			SELECT c.current_epoch, EXISTS (SELECT 1 FROM members m WHERE m.convo_id = c.id AND m.member_did = ?2 AND m.left_at IS NULL)
 			FROM conversations c WHERE c.id = ?1`, convo, caller).found(&epoch, &active)
-		return activeOnly(found, active, err)
+		return membershipError(found, active, err)
 	})
 	if err != nil {
 		return 0, err
@@ -59,9 +57,9 @@ func (s *Store) Epoch(ctx context.Context, convo, caller string) (int64, error) 
 	return epoch, nil
 }
 
-// activeOnly returns an error unless the conversation was found and the caller is an
+// membershipError returns an error unless the conversation was found and the caller is an
 // active member.
-func activeOnly(found, active bool, err error) error {
+func membershipError(found, active bool, err error) error {
 	switch {
 	case err != nil:
 		return err
@@ -78,5 +76,5 @@ func checkActive(c *conn, convo, caller string) error {
 	found, err := c.row(`
 		SELECT EXISTS (SELECT 1 FROM members m WHERE m.convo_id = c.id AND m.member_did = ?2 AND m.left_at IS NULL)
 		FROM conversations c WHERE c.id = ?1`, convo, caller).found(&active)
-	return activeOnly(found, active, err)
+	return membershipError(found, active, err)
 }

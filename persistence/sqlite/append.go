@@ -9,28 +9,27 @@ import (
 
 // Append stores the batches whose conversations have not changed.
 //
-// It checks a whole batch before it writes, so that there is nothing to roll back. If
-// the database rejects a row anyway, it repeats the transaction with a savepoint for
-// each batch.
+// It checks a whole batch before it writes, so that there is nothing to roll back. If the database
+// rejects a row anyway, it retries the transaction with a savepoint for each batch.
 func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	if len(batches) == 0 {
 		return nil, nil
 	}
 	out, err := s.appendAll(ctx, batches, appendBatch)
-	if err != nil && rejectedRow(err) {
+	if isRejectedRow(err) {
 		s.log.Warn("append rejected, storing each batch under its own savepoint", "batches", len(batches), "error", err)
-		out, err = s.appendAll(ctx, batches, s.appendAlone)
+		out, err = s.appendAll(ctx, batches, s.appendWithSavepoint)
 	}
 	return out, err
 }
 
 type appender func(*conn, *conversation.WriteBatch) (persistence.AppendOutcome, error)
 
-func (s *Store) appendAll(ctx context.Context, batches []*conversation.WriteBatch, one appender) ([]persistence.AppendOutcome, error) {
+func (s *Store) appendAll(ctx context.Context, batches []*conversation.WriteBatch, appendOne appender) ([]persistence.AppendOutcome, error) {
 	out := make([]persistence.AppendOutcome, len(batches))
 	err := s.write(ctx, "append", func(c *conn) (err error) {
 		for i, wb := range batches {
-			if out[i], err = one(c, wb); err != nil {
+			if out[i], err = appendOne(c, wb); err != nil {
 				return err
 			}
 		}
@@ -43,10 +42,10 @@ func (s *Store) appendAll(ctx context.Context, batches []*conversation.WriteBatc
 }
 
 func appendBatch(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome, error) {
-	if ok, err := atBase(c, wb); err != nil || !ok {
+	if ok, err := isAtBase(c, wb); err != nil || !ok {
 		return persistence.Conflict, err
 	}
-	if ok, err := unused(c, wb); err != nil || !ok {
+	if ok, err := noneStored(c, wb); err != nil || !ok {
 		return persistence.Repeated, err
 	}
 	if outcome, err := checkKeyPackages(c, wb); err != nil || outcome != persistence.Appended {
@@ -55,12 +54,12 @@ func appendBatch(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcom
 	return persistence.Appended, apply(c, wb)
 }
 
-func (s *Store) appendAlone(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome, error) {
+func (s *Store) appendWithSavepoint(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome, error) {
 	if _, err := c.exec("SAVEPOINT batch"); err != nil {
 		return 0, err
 	}
 	outcome, err := appendBatch(c, wb)
-	if err != nil && rejectedRow(err) {
+	if isRejectedRow(err) {
 		s.log.Error("the database rejected a change", "convo", wb.Convo, "error", err)
 		outcome = persistence.Failed
 		_, err = c.exec("ROLLBACK TO batch")
@@ -72,17 +71,17 @@ func (s *Store) appendAlone(c *conn, wb *conversation.WriteBatch) (persistence.A
 	return outcome, err
 }
 
-// atBase reports whether the conversation has the version on which the batch is based.
-func atBase(c *conn, wb *conversation.WriteBatch) (bool, error) {
+// isAtBase reports whether the conversation has the version on which the batch is based.
+func isAtBase(c *conn, wb *conversation.WriteBatch) (bool, error) {
 	var at conversation.Version
 	found, err := c.row(`SELECT current_epoch, catbird_seq, catbird_fence FROM conversations WHERE id = ?1`, wb.Convo).
 		found(&at.Epoch, &at.Seq, &at.Fence)
 	return found && at == wb.Base, err
 }
 
-// unused reports whether none of the changes in a batch is stored, by ID or by
+// noneStored reports whether none of the changes in a batch is stored, by ID or by
 // idempotency key.
-func unused(c *conn, wb *conversation.WriteBatch) (bool, error) {
+func noneStored(c *conn, wb *conversation.WriteBatch) (bool, error) {
 	var used bool
 	var err error
 	ids := make([]string, 0, len(wb.IDs))
@@ -103,7 +102,7 @@ func unused(c *conn, wb *conversation.WriteBatch) (bool, error) {
 	}
 	for i := range wb.Records {
 		r := &wb.Records[i]
-		e, err := byKey(c, wb.Convo, persistence.RequestKey{Caller: r.Caller, Endpoint: r.Endpoint, Key: r.Key})
+		e, err := recordByKey(c, wb.Convo, persistence.RequestKey{Caller: r.Caller, Endpoint: r.Endpoint, Key: r.Key})
 		if err != nil || e != nil {
 			return false, err
 		}

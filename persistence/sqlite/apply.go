@@ -45,11 +45,11 @@ func apply(c *conn, wb *conversation.WriteBatch) error {
 			return err
 		}
 	}
-	return advance(c, wb, no)
+	return updateConvoRow(c, wb, no)
 }
 
-// insertRows inserts the rows of the log. It returns the number (catbird_no) of the last
-// one, 0 if there are none.
+// insertRows inserts the rows of the log. It returns the number (catbird_no) of the last one, or 0
+// if there are none.
 func insertRows(c *conn, wb *conversation.WriteBatch) (no int64, err error) {
 	for i := range wb.Rows {
 		r := &wb.Rows[i]
@@ -69,9 +69,9 @@ func insertRows(c *conn, wb *conversation.WriteBatch) (no int64, err error) {
 	return no, nil
 }
 
-// advance updates the conversation's row. If the unread counts were complete and the
+// updateConvoRow updates the conversation's row. If the unread counts were complete and the
 // batch contains no messages, they stay complete.
-func advance(c *conn, wb *conversation.WriteBatch, no int64) error {
+func updateConvoRow(c *conn, wb *conversation.WriteBatch, no int64) error {
 	var activeAt, activeNo any
 	if n := len(wb.Rows); n > 0 {
 		activeAt, activeNo = micros(wb.Rows[n-1].At), no
@@ -87,8 +87,8 @@ func advance(c *conn, wb *conversation.WriteBatch, no int64) error {
 		wb.LastMessage.IsZero(), wb.Base.Seq).scan(&wb.Rev)
 }
 
-// insertMember inserts a member, for whom all earlier messages count as read. A former
-// member keeps the number of messages sent.
+// insertMember inserts a member, for whom all earlier messages count as read. A former member who
+// rejoins keeps their count of sent messages.
 var insertMember = `
 	INSERT INTO members (convo_id, member_did, user_did, joined_at, catbird_joined_seq, catbird_added_by, catbird_invited, catbird_read)
 	SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ` + othersUpTo("?5", "?2", "coalesce(m.catbird_own, 0)") + `

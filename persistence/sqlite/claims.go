@@ -8,17 +8,17 @@ import (
 	"catbird/persistence"
 )
 
-// loaded is a conversation's row with its owner.
-type loaded struct {
+// loadedConvo is a conversation's row with its owner.
+type loadedConvo struct {
 	state     conversation.State // without members
 	fence     int64
 	unreadSeq int64             // the seq up to which unread counts are complete
-	rowSeq    int64             // in the row; state.Seq is that of the log if it is higher
+	rowSeq    int64             // the seq in the row; state.Seq is higher if the log is ahead
 	owner     persistence.Owner // zero if no live session has claimed it
 }
 
 // load reads the row of a conversation.
-func load(c *conn, convo string) (l loaded, found bool, err error) {
+func load(c *conn, convo string) (l loadedConvo, found bool, err error) {
 	var session, node, address sql.NullString
 	found, err = c.row(`
 		SELECT c.current_epoch, c.catbird_seq,
@@ -47,8 +47,8 @@ func activeMembers(c *conn, convo string) (conversation.Members, error) {
 	return conversation.NewMembers(members...), err
 }
 
-// live reports whether a session has not ended.
-func live(c *conn, session string) (bool, error) {
+// isSessionLive reports whether a session has not ended.
+func isSessionLive(c *conn, session string) (bool, error) {
 	var one int
 	return c.row(`SELECT 1 FROM catbird_sessions WHERE id = ?1 AND ended = 0`, session).found(&one)
 }
@@ -57,7 +57,7 @@ func live(c *conn, session string) (bool, error) {
 func (s *Store) Claim(ctx context.Context, session string, ids []string) ([]persistence.ClaimResult, error) {
 	out := make([]persistence.ClaimResult, len(ids))
 	err := s.write(ctx, "claim", func(c *conn) error {
-		ok, err := live(c, session)
+		ok, err := isSessionLive(c, session)
 		if err != nil {
 			return err
 		}
@@ -100,7 +100,7 @@ func claim(c *conn, session, convo string) (persistence.ClaimResult, error) {
 	return out, nil
 }
 
-// Release releases those claims that the session still has with the same fence.
+// Release releases each claim that the session still holds with the same fence.
 func (s *Store) Release(ctx context.Context, session string, claims []persistence.Claim) error {
 	if len(claims) == 0 {
 		return nil

@@ -13,9 +13,8 @@ import (
 // DeleteExpired deletes one batch of each kind of expired rows. Each kind has its own
 // transaction, so that other writes can run in between.
 //
-// Consumed key packages are kept as long as requests may be repeated: a client that did
-// not receive the response publishes the key package again, which must not make it
-// available.
+// Consumed key packages are kept as long as requests may be retried: a client that did not receive
+// the response publishes the key package again, which must not make it available.
 func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (persistence.CleanupCounts, error) {
 	if !s.cleaning.TryLock() {
 		return persistence.CleanupCounts{Busy: true}, nil
@@ -38,12 +37,12 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 	}{
 		// Messages are deleted only after they are included in the unread counts.
 		{"update unread counts", &out.UnreadUpdates, func(c *conn) (int64, error) { return updateUnclaimedUnread(c, batch) }},
-		{"delete expired messages", &out.Messages, func(c *conn) (int64, error) { return deleteLogRows(c, expiredMessages, micros(now), batch) }},
+		{"delete expired messages", &out.Messages, func(c *conn) (int64, error) { return deleteLogRows(c, deleteExpiredMessages, micros(now), batch) }},
 		{"delete old commits", &out.Commits, func(c *conn) (int64, error) {
 			if r.Commits == 0 {
 				return 0, nil
 			}
-			return deleteLogRows(c, oldCommits, before(r.Commits), batch)
+			return deleteLogRows(c, deleteOldCommits, before(r.Commits), batch)
 		}},
 		{"delete key packages", &out.KeyPackages, deleteRows(deleteKeyPackages, micros(now), before(r.Requests), batch)},
 		{"delete uses of key packages", new(int64), deleteRows(deleteKeyPackageUses, before(conversation.KeyPackageWindow), batch)},
@@ -67,12 +66,12 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 }
 
 const (
-	expiredMessages = `DELETE FROM messages WHERE catbird_no IN (
+	deleteExpiredMessages = `DELETE FROM messages WHERE catbird_no IN (
 			SELECT m.catbird_no FROM messages m JOIN conversations c ON c.id = m.convo_id
 			WHERE m.expires_at <= ?1 AND m.message_type = 'app' AND coalesce(m.seq, 0) <= c.catbird_folded_seq
 			ORDER BY m.expires_at LIMIT ?2)
 		RETURNING convo_id, coalesce(seq, 0)`
-	oldCommits = `DELETE FROM messages WHERE catbird_no IN (
+	deleteOldCommits = `DELETE FROM messages WHERE catbird_no IN (
 			SELECT catbird_no FROM messages WHERE created_at <= ?1 AND message_type = 'commit' ORDER BY created_at LIMIT ?2)
 		RETURNING convo_id, coalesce(seq, 0)`
 	deleteKeyPackages = `DELETE FROM catbird_key_packages WHERE id IN (
@@ -96,8 +95,8 @@ func deleteRows(text string, args ...any) func(*conn) (int64, error) {
 	return func(c *conn) (int64, error) { return c.exec(text, args...) }
 }
 
-// updateUnclaimedUnread updates the unread counts of conversations without an owner.
-// Owners update those of theirs.
+// updateUnclaimedUnread updates the unread counts of conversations without an owner. Owners update
+// the counts of their own conversations.
 func updateUnclaimedUnread(c *conn, batch int) (int64, error) {
 	var convos []string
 	err := c.eachRow(func(rows *sql.Rows) error {

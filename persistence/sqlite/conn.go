@@ -12,14 +12,14 @@ import (
 	_ "modernc.org/sqlite" // the driver
 )
 
-// conn is a connection with its prepared statements. Their number is limited, because
-// all statements are constants. Only one goroutine may use it at a time.
+// conn is a connection with its prepared statements. The cache is bounded, because all statement
+// texts are constants. A conn is not safe for concurrent use.
 type conn struct {
 	sc    *sql.Conn
 	stmts map[string]*sql.Stmt
 }
 
-// background is the context of all statements: they are not interrupted.
+// background is the context of every statement, because running statements are never interrupted.
 var background = context.Background()
 
 // openDB opens the database file at path with additional pragmas.
@@ -52,7 +52,7 @@ func (c *conn) close() error {
 	return errors.Join(errs...)
 }
 
-func (c *conn) prepared(text string) (*sql.Stmt, error) {
+func (c *conn) prepare(text string) (*sql.Stmt, error) {
 	if s := c.stmts[text]; s != nil {
 		return s, nil
 	}
@@ -74,7 +74,7 @@ func (c *conn) exec(text string, args ...any) (int64, error) {
 }
 
 func (c *conn) result(text string, args ...any) (sql.Result, error) {
-	s, err := c.prepared(text)
+	s, err := c.prepare(text)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func (r row) found(dest ...any) (bool, error) {
 }
 
 func (c *conn) row(text string, args ...any) row {
-	s, err := c.prepared(text)
+	s, err := c.prepare(text)
 	if err != nil {
 		return row{err: err}
 	}
@@ -116,7 +116,7 @@ var errStop = errors.New("stop")
 
 // eachRow calls scan for each row.
 func (c *conn) eachRow(scan func(*sql.Rows) error, text string, args ...any) error {
-	s, err := c.prepared(text)
+	s, err := c.prepare(text)
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func (c *conn) eachRow(scan func(*sql.Rows) error, text string, args ...any) err
 	return rows.Err()
 }
 
-// selectAll returns the rows of a statement. fields returns where to scan the columns of one.
+// selectAll returns the rows of a statement. fields returns the scan destinations for one row.
 func selectAll[T any](c *conn, fields func(*T) []any, text string, args ...any) (out []T, err error) {
 	err = c.eachRow(func(rows *sql.Rows) error {
 		out = append(out, *new(T))
@@ -180,8 +180,8 @@ func blob(b []byte) []byte {
 	return b
 }
 
-// jsonList returns a list for json_each, so that a statement with a list has a constant
-// text.
+// jsonList encodes a list for json_each, so that a statement's text does not depend on the length
+// of the list.
 func jsonList(list []string) string {
 	b, err := json.Marshal(list)
 	if err != nil {

@@ -10,9 +10,8 @@ import (
 	"catbird/persistence"
 )
 
-// cursor is the position after a page of conversations. No is the last row of all logs
-// when the first page was read. Later pages ignore newer rows, so that the order does
-// not change.
+// cursor is the position after a page of conversations. No is the highest catbird_no at the time
+// the first page was read. Later pages ignore newer rows, so that the order does not change.
 type cursor struct {
 	No     int64  `json:"n"`
 	Active int64  `json:"a"`
@@ -72,7 +71,7 @@ func convosPage(c *conn, q persistence.ConvosQuery) (persistence.ConvosPage, err
 		found = found[:q.Limit]
 		p.Cursor = found[len(found)-1].String()
 	}
-	p.Convos, err = views(c, q.Caller, found, !q.NoMembers)
+	p.Convos, err = convoViews(c, q.Caller, found, !q.NoMembers)
 	return p, err
 }
 
@@ -103,7 +102,7 @@ func (s *Store) Convo(ctx context.Context, convo, caller string) (persistence.Co
 		if err := checkActive(c, convo, caller); err != nil {
 			return err
 		}
-		v, err = views(c, caller, []cursor{{ID: convo}}, true)
+		v, err = convoViews(c, caller, []cursor{{ID: convo}}, true)
 		return err
 	})
 	if err != nil {
@@ -112,18 +111,18 @@ func (s *Store) Convo(ctx context.Context, convo, caller string) (persistence.Co
 	return v[0], nil
 }
 
-// views returns conversations as caller, an active member, sees them, with or without
+// convoViews returns conversations as caller, an active member, sees them, with or without
 // the list of members. It omits a last message from before the caller joined.
-func views(c *conn, caller string, of []cursor, members bool) ([]persistence.ConvoView, error) {
-	out := make([]persistence.ConvoView, 0, len(of))
-	for _, cur := range of {
+func convoViews(c *conn, caller string, cursors []cursor, members bool) ([]persistence.ConvoView, error) {
+	out := make([]persistence.ConvoView, 0, len(cursors))
+	for _, cur := range cursors {
 		v := persistence.ConvoView{ID: cur.ID}
 		var created int64
 		var last sql.NullInt64
 		err := c.row(`
 			SELECT c.group_id, c.creator_did, c.current_epoch, c.catbird_cipher_suite, c.created_at,
 				CASE WHEN m.catbird_joined_seq IS NULL OR c.catbird_last_message_at >= m.joined_at THEN c.catbird_last_message_at END,
-				c.catbird_name, c.catbird_description, c.catbird_seq, `+unreadOf+`,
+				c.catbird_name, c.catbird_description, c.catbird_seq, `+memberUnread+`,
 				EXISTS (SELECT 1 FROM welcome_messages w WHERE w.convo_id = c.id AND w.recipient_did = ?2 AND w.consumed = 0),
 				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces
 			FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
@@ -157,7 +156,7 @@ func memberViews(c *conn, convo string) ([]persistence.MemberView, error) {
 	return out, err
 }
 
-// Memberships returns memberships of accounts.
+// Memberships returns the memberships of the given accounts.
 func (s *Store) Memberships(ctx context.Context, dids, convos []string) ([]persistence.Membership, error) {
 	var out []persistence.Membership
 	err := s.query(ctx, "read memberships", func(c *conn) error {

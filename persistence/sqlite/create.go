@@ -21,20 +21,20 @@ func (s *Store) Create(ctx context.Context, r persistence.CreateRequest) (respon
 
 func create(c *conn, r persistence.CreateRequest) (response []byte, repeated bool, err error) {
 	request := persistence.RequestKey{ID: r.Request.ID, Caller: r.Request.Caller, Endpoint: conversation.OpCreate, Key: r.Request.Key}
-	e, err := lookup(c, r.Request.Convo, request)
+	prior, err := lookup(c, r.Request.Convo, request)
 	if err != nil {
 		return nil, false, err
 	}
-	if e != nil {
-		_, err := conversation.ReplayResult(r.Request, *e)
-		return e.Response, true, err
+	if prior != nil {
+		_, err := conversation.ReplayResult(r.Request, *prior)
+		return prior.Response, true, err
 	}
 	var one int
-	taken, err := c.row(`SELECT 1 FROM conversations WHERE id = ?1`, r.Request.Convo).found(&one)
+	exists, err := c.row(`SELECT 1 FROM conversations WHERE id = ?1`, r.Request.Convo).found(&one)
 	if err != nil {
 		return nil, false, err
 	}
-	if taken {
+	if exists {
 		return nil, false, conversation.NewError(conversation.ConvoAlreadyExists, "there is a conversation with this groupId")
 	}
 	if err := requireKeyPackages(c, r.Batch); err != nil {

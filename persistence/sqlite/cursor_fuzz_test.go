@@ -15,12 +15,12 @@ func FuzzParseCursor(f *testing.F) {
 		cur, err := parseCursor(s)
 		if err != nil {
 			if conversation.CodeOf(err) != conversation.InvalidCursor || cur != (cursor{}) {
-				t.Fatalf("%q: got %+v, %v", s, cur, err)
+				t.Fatalf("parseCursor(%q) = %+v, %v; want the zero cursor and InvalidCursor", s, cur, err)
 			}
 			return
 		}
 		if again, err := parseCursor(cur.String()); err != nil || again != cur || cur.ID == "" || cur.No < 0 {
-			t.Fatalf("%+v came back as %+v, %v", cur, again, err)
+			t.Fatalf("round trip of %+v: got %+v, %v", cur, again, err)
 		}
 	})
 }

@@ -12,7 +12,7 @@ func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env 
 	var res conversation.Result
 	var stored *conversation.WriteBatch
 	err := s.write(ctx, "execute "+string(r.Command.Op()), func(c *conn) (err error) {
-		res, stored, err = direct(c, r, env)
+		res, stored, err = executeDirect(c, r, env)
 		return err
 	})
 	if err != nil {
@@ -24,10 +24,10 @@ func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env 
 	return res, nil
 }
 
-// direct rejects the request if any live session has claimed the conversation, even the
-// own one: its copy in memory would be outdated. It returns the batch that it has written, nil
-// if the request had been executed before.
-func direct(c *conn, r *conversation.Request, env conversation.Env) (conversation.Result, *conversation.WriteBatch, error) {
+// executeDirect rejects the request if any live session has claimed the conversation. That includes
+// this node's session, whose in-memory state would become stale. It returns the batch that it
+// wrote, or nil if the request had already been executed.
+func executeDirect(c *conn, r *conversation.Request, env conversation.Env) (conversation.Result, *conversation.WriteBatch, error) {
 	l, found, err := load(c, r.Convo)
 	if err != nil {
 		return conversation.Result{}, nil, err
@@ -35,12 +35,12 @@ func direct(c *conn, r *conversation.Request, env conversation.Env) (conversatio
 	if l.owner.Session != "" {
 		return conversation.Result{}, nil, &persistence.OwnedElsewhereError{Owner: l.owner}
 	}
-	e, err := lookup(c, r.Convo, persistence.RequestKeyOf(r))
+	prior, err := lookup(c, r.Convo, persistence.RequestKeyOf(r))
 	if err != nil {
 		return conversation.Result{}, nil, err
 	}
-	if e != nil {
-		res, err := conversation.ReplayResult(r, *e)
+	if prior != nil {
+		res, err := conversation.ReplayResult(r, *prior)
 		return res, nil, err
 	}
 	if !found {

@@ -7,7 +7,7 @@
 // stays valid until it commits. This replaces the row locks of package postgres. A
 // commit is synced to disk before the call returns.
 //
-// Running statements are not interrupted; the limits of each request limit their
-// duration. The store checks the context of a call before it takes a connection, between
-// the steps of long operations, and before a commit.
+// Running statements are not interrupted; the size limits on requests keep them short. The store
+// checks the context of a call before it takes a connection, between the steps of long operations,
+// and before a commit.
 package sqlite

@@ -61,5 +61,3 @@ func seqs(p persistence.MessagesPage) string {
 	}
 	return fmt.Sprint(out)
 }
-
-func ptr[T any](v T) *T { return &v }

@@ -18,10 +18,10 @@ const (
 
 // Integrity checks all conversations, integrityStep at a time.
 //
-// Deleted messages are not a gap. They are up to catbird_trimmed_seq or below the oldest
+// Deleted messages are not a gap. They are at or below catbird_trimmed_seq, or below the oldest
 // remaining application message.
 func (s *Store) Integrity(ctx context.Context, since time.Time) (persistence.Integrity, error) {
-	r := integrityRange{since: 0}
+	r := integrityRange{}
 	if !since.IsZero() {
 		r.since = micros(since)
 	}
@@ -68,7 +68,7 @@ func (r *integrityRange) check(c *conn, out *persistence.Integrity) error {
 	return nil
 }
 
-func found(f *persistence.Finding, n int64, e persistence.Example) {
+func addFinding(f *persistence.Finding, n int64, e persistence.Example) {
 	f.Count += n
 	if len(f.Examples) < maxExamples {
 		f.Examples = append(f.Examples, e)
@@ -81,7 +81,7 @@ func (r *integrityRange) duplicateEpochs(c *conn, out *persistence.Integrity) er
 		var epoch, n int64
 		err := rows.Scan(&e.Convo, &epoch, &n)
 		e.Epoch, e.Detail = &epoch, fmt.Sprintf("%d commits at epoch %d", n, epoch)
-		found(&out.DuplicateEpochs, 1, e)
+		addFinding(&out.DuplicateEpochs, 1, e)
 		return err
 	}, `SELECT convo_id, epoch, count(*) FROM messages
 		WHERE convo_id > ?1 AND convo_id <= ?2 AND message_type = 'commit'
@@ -95,7 +95,7 @@ func (r *integrityRange) missingEpochs(c *conn, out *persistence.Integrity) erro
 		err := rows.Scan(&e.Convo, &epoch, &before)
 		first := before + 1
 		e.Epoch, e.Detail = &first, fmt.Sprintf("no commit between those of epochs %d and %d", before, epoch)
-		found(&out.MissingEpochs, epoch-first, e)
+		addFinding(&out.MissingEpochs, epoch-first, e)
 		return err
 	}, `SELECT convo_id, epoch, before FROM (
 			SELECT convo_id, epoch, created_at, lag(epoch) OVER (PARTITION BY convo_id ORDER BY epoch) AS before
@@ -110,12 +110,12 @@ func (r *integrityRange) sequenceGaps(c *conn, out *persistence.Integrity) error
 		err := rows.Scan(&e.Convo, &seq, &before, &trimmed)
 		if seq == before {
 			e.Seq, e.Detail = &seq, fmt.Sprintf("seq %d is there more than once", seq)
-			found(&out.SequenceGaps, 1, e)
+			addFinding(&out.SequenceGaps, 1, e)
 			return err
 		}
 		first := max(before, trimmed) + 1
 		e.Seq, e.Detail = &first, fmt.Sprintf("nothing between seq %d and %d", before, seq)
-		found(&out.SequenceGaps, seq-first, e)
+		addFinding(&out.SequenceGaps, seq-first, e)
 		return err
 	}, `SELECT s.convo_id, s.seq, s.before, c.catbird_trimmed_seq FROM (
 			SELECT convo_id, seq, created_at, lag(seq) OVER log AS before,
@@ -134,7 +134,7 @@ func (r *integrityRange) rowsWithoutSeq(c *conn, out *persistence.Integrity) err
 		var epoch int64
 		err := rows.Scan(&e.Convo, &epoch, &e.Detail)
 		e.Epoch, e.Detail = &epoch, "row "+e.Detail+" has no seq"
-		found(&out.SequenceGaps, 1, e)
+		addFinding(&out.SequenceGaps, 1, e)
 		return err
 	}, `SELECT convo_id, epoch, id FROM messages
 		WHERE convo_id > ?1 AND convo_id <= ?2 AND coalesce(seq, 0) <= 0 AND created_at >= ?3 ORDER BY convo_id, epoch`,
@@ -153,13 +153,13 @@ func (r *integrityRange) mismatches(c *conn, out *persistence.Integrity) error {
 			return err
 		}
 		if logEpoch.Valid && logEpoch.Int64 != epoch {
-			found(&out.EpochMismatches, 1, persistence.Example{
+			addFinding(&out.EpochMismatches, 1, persistence.Example{
 				Convo: convo, Epoch: &epoch,
 				Detail: fmt.Sprintf("the conversation is at epoch %d, its log at %d", epoch, logEpoch.Int64),
 			})
 		}
 		if logSeq.Int64 > seq || (firstApp.Valid && logSeq.Int64 < seq && trimmed < seq) {
-			found(&out.EpochMismatches, 1, persistence.Example{
+			addFinding(&out.EpochMismatches, 1, persistence.Example{
 				Convo: convo, Seq: &seq,
 				Detail: fmt.Sprintf("the conversation is at seq %d, its log at %d", seq, logSeq.Int64),
 			})

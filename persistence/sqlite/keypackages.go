@@ -14,7 +14,7 @@ import (
 func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.KeyPackageUpload) (change persistence.DeviceChange, err error) {
 	r := p.Request
 	err = s.write(ctx, "publish key packages", func(c *conn) error {
-		prior, err := byKey(c, "", persistence.RequestKey{Caller: r.Caller, Endpoint: conversation.OpPublishKeyPackage, Key: r.Key})
+		prior, err := recordByKey(c, "", persistence.RequestKey{Caller: r.Caller, Endpoint: conversation.OpPublishKeyPackage, Key: r.Key})
 		if err != nil {
 			return err
 		}
@@ -88,12 +88,12 @@ func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQu
 	var out []persistence.KeyPackage
 	err := s.snapshot(ctx, "find key packages", func(c *conn) error {
 		size, at := 0, micros(time.Now())
-		asked := make(map[string]bool, len(q.DIDs))
+		seen := make(map[string]bool, len(q.DIDs))
 		for _, did := range q.DIDs {
-			if asked[did] {
+			if seen[did] {
 				continue
 			}
-			asked[did] = true
+			seen[did] = true
 			err := c.eachRow(func(rows *sql.Rows) error {
 				k, err := scanKeyPackage(rows, did)
 				if size += len(k.Data); err == nil && size > q.MaxBytes {

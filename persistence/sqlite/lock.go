@@ -15,9 +15,9 @@ var ErrInUse = errors.New("data directory is in use by another process")
 
 const lockName = "catbird.lock"
 
-// lockDir locks the directory until the returned file is closed. The kernel releases the
-// lock when the process ends. The file is never deleted; otherwise two processes could
-// lock different files of the same name.
+// lockDir locks the directory until the returned file is closed. The kernel releases the lock when
+// the process exits. The file is never deleted; otherwise two processes could lock different files
+// of the same name.
 func lockDir(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

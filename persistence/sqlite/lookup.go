@@ -28,10 +28,10 @@ func (s *Store) Lookup(ctx context.Context, convos []string, requests []persiste
 	return out, nil
 }
 
-// lookup finds the result of an earlier request: the record with its key, else the
-// record with its ID, else the row of the log with its ID.
+// lookup finds the result of an earlier request in the first of these that exists: the record with
+// its key, the record with its ID, or the log row with its ID.
 func lookup(c *conn, convo string, request persistence.RequestKey) (*conversation.PriorResult, error) {
-	e, err := byKey(c, convo, request)
+	e, err := recordByKey(c, convo, request)
 	if err != nil || e != nil {
 		return e, err
 	}
@@ -46,7 +46,7 @@ func lookup(c *conn, convo string, request persistence.RequestKey) (*conversatio
 	return nil, nil
 }
 
-func byKey(c *conn, convo string, request persistence.RequestKey) (*conversation.PriorResult, error) {
+func recordByKey(c *conn, convo string, request persistence.RequestKey) (*conversation.PriorResult, error) {
 	if request.Key == "" {
 		return nil, nil
 	}
@@ -60,8 +60,8 @@ func recordByID(c *conn, convo, id string) (*conversation.PriorResult, error) {
 	return scanPriorResult(c.row(`SELECT id, epoch, seq, at, digest, response FROM catbird_requests WHERE id = ?1 AND convo_id = ?2`, id, convo))
 }
 
-// rowByID finds a row of the log. keyed: the request has an idempotency key. The digest
-// is then computed from the message, because no record contains it.
+// rowByID finds a row of the log. If the request has an idempotency key (keyed), the digest is
+// computed from the message, because no record contains it.
 func rowByID(c *conn, convo, id string, keyed bool) (*conversation.PriorResult, error) {
 	e, err := scanPriorResult(c.row(`SELECT id, epoch, coalesce(seq, 0), created_at, NULL, NULL FROM messages WHERE id = ?1 AND convo_id = ?2`, id, convo))
 	if err != nil || e == nil || !keyed {

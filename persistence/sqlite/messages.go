@@ -30,28 +30,28 @@ func messagesPage(c *conn, q persistence.MessagesQuery) (persistence.MessagesPag
 		return persistence.MessagesPage{}, err
 	}
 	p := persistence.MessagesPage{LastSeq: a.last, Unread: a.unread > 0}
-	g := page{limit: q.Limit, bytes: conversation.MaxResponseBytes}
+	b := pageBuilder{limit: q.Limit, bytes: conversation.MaxResponseBytes}
 	if q.SinceSeq == nil && q.SinceID == "" {
-		err = c.eachRow(g.add, selectMessage+visible+`AND seq <= ?2 AND seq >= ?5 ORDER BY seq DESC LIMIT ?4`,
+		err = c.eachRow(b.add, selectMessage+whereNotExpired+`AND seq <= ?2 AND seq >= ?5 ORDER BY seq DESC LIMIT ?4`,
 			q.Convo, a.last, micros(time.Now()), q.Limit, a.first)
-		slices.Reverse(g.messages)
-		p.Messages = g.messages
+		slices.Reverse(b.messages)
+		p.Messages = b.messages
 		return p, err
 	}
-	since, err := sinceOf(c, q, a.last)
+	since, err := startSeq(c, q, a.last)
 	if err != nil {
 		return persistence.MessagesPage{}, err
 	}
-	err = c.eachRow(g.add, selectMessage+visible+`AND seq > ?5 AND seq <= ?2 ORDER BY seq LIMIT ?4`,
+	err = c.eachRow(b.add, selectMessage+whereNotExpired+`AND seq > ?5 AND seq <= ?2 ORDER BY seq LIMIT ?4`,
 		q.Convo, a.last, micros(time.Now()), q.Limit+1, max(since, a.first-1))
-	p.Messages, p.More = g.messages, g.more
+	p.Messages, p.More = b.messages, b.more
 	return p, err
 }
 
-// visible omits application messages that have expired by ?3.
-const visible = ` WHERE convo_id = ?1 AND (message_type = 'commit' OR expires_at IS NULL OR expires_at > ?3) `
+// whereNotExpired is a WHERE clause that omits application messages that have expired by ?3.
+const whereNotExpired = ` WHERE convo_id = ?1 AND (message_type = 'commit' OR expires_at IS NULL OR expires_at > ?3) `
 
-func sinceOf(c *conn, q persistence.MessagesQuery, last int64) (int64, error) {
+func startSeq(c *conn, q persistence.MessagesQuery, last int64) (int64, error) {
 	if q.SinceSeq != nil {
 		return *q.SinceSeq, nil
 	}
@@ -66,18 +66,18 @@ func sinceOf(c *conn, q persistence.MessagesQuery, last int64) (int64, error) {
 const selectMessage = `SELECT id, coalesce(sender_did, ''), message_type, epoch, coalesce(seq, 0), ciphertext, created_at,
 	coalesce(catbird_embed_type, ''), coalesce(catbird_embed_uri, '') FROM messages `
 
-// page collects the rows of selectMessage up to a limit and a size, but at least one.
-// more reports whether there are others.
-type page struct {
+// pageBuilder collects the rows of selectMessage up to a row limit and a byte limit, but always at
+// least one row. more reports whether rows were left out.
+type pageBuilder struct {
 	limit, bytes int
 	messages     []persistence.Message
 	size         int
 	more         bool
 }
 
-func (g *page) add(rows *sql.Rows) error {
-	if len(g.messages) == g.limit {
-		g.more = true
+func (b *pageBuilder) add(rows *sql.Rows) error {
+	if len(b.messages) == b.limit {
+		b.more = true
 		return errStop
 	}
 	var m persistence.Message
@@ -87,16 +87,16 @@ func (g *page) add(rows *sql.Rows) error {
 		return err
 	}
 	m.CreatedAt = fromMicros(at)
-	g.size += len(m.Ciphertext)
-	if len(g.messages) > 0 && g.size > g.bytes {
-		g.more = true
+	b.size += len(m.Ciphertext)
+	if len(b.messages) > 0 && b.size > b.bytes {
+		b.more = true
 		return errStop
 	}
-	g.messages = append(g.messages, m)
+	b.messages = append(b.messages, m)
 	return nil
 }
 
-// Commits returns commits by epoch.
+// Commits returns the commits in a range of epochs.
 func (s *Store) Commits(ctx context.Context, q persistence.CommitsQuery) (persistence.CommitsPage, error) {
 	var p persistence.CommitsPage
 	err := s.snapshot(ctx, "read commits", func(c *conn) (err error) {
@@ -121,11 +121,11 @@ func commitsPage(c *conn, q persistence.CommitsQuery) (persistence.CommitsPage, 
 		}
 		to = min(to, *q.To)
 	}
-	g := page{limit: q.Limit, bytes: q.MaxBytes}
-	err = c.eachRow(g.add, selectMessage+`
+	b := pageBuilder{limit: q.Limit, bytes: q.MaxBytes}
+	err = c.eachRow(b.add, selectMessage+`
 		WHERE convo_id = ?1 AND message_type = 'commit' AND epoch BETWEEN ?2 AND ?3 AND (?4 OR seq <= ?5)
 			AND coalesce(seq, 0) >= ?7
 		ORDER BY epoch, seq LIMIT ?6`,
 		q.Convo, q.From, to, a.active, a.last, q.Limit+1, a.first)
-	return persistence.CommitsPage{Commits: g.messages, More: g.more}, err
+	return persistence.CommitsPage{Commits: b.messages, More: b.more}, err
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/pressly/goose/v3"
 )
 
-// The migration to the new form of unread counts does not change them.
+// Migration 7 changes how unread counts are stored, but not their values.
 func TestMigrationKeepsUnreadCounts(t *testing.T) {
 	s, err := Open(t.Context(), Config{Dir: t.TempDir()})
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"catbird/conversation"
 	"catbird/persistence"
 	"catbird/persistence/sqlite"
 )
@@ -22,7 +21,7 @@ func TestOpenLocksTheDirectory(t *testing.T) {
 	}
 	_, err = sqlite.Open(t.Context(), sqlite.Config{Dir: dir})
 	if !errors.Is(err, sqlite.ErrInUse) || !strings.Contains(err.Error(), dir) {
-		t.Fatalf("second opener: got error %v, want one that names %s", err, dir)
+		t.Fatalf("second Open: got error %v, want one that names %s", err, dir)
 	}
 	for range 2 {
 		if err := first.Close(); err != nil {
@@ -42,7 +41,7 @@ func TestOpenKeepsFilesPrivate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(files) < 3 { // the database, its log, the lock
-		t.Fatalf("files: %v", files)
+		t.Fatalf("got files %v, want at least 3", files)
 	}
 	for _, f := range files {
 		info, err := f.Info()
@@ -50,7 +49,7 @@ func TestOpenKeepsFilesPrivate(t *testing.T) {
 			t.Fatal(err)
 		}
 		if mode := info.Mode().Perm(); mode&0o077 != 0 {
-			t.Errorf("%s has mode %o", f.Name(), mode)
+			t.Errorf("%s has mode %o, want access for the owner only", f.Name(), mode)
 		}
 	}
 }
@@ -68,7 +67,7 @@ func TestOpenInvalidDirectory(t *testing.T) {
 	for name, dir := range map[string]string{"none": "", "a file": file, "below a file": filepath.Join(file, "x"), "no database": notDatabase} {
 		s, err := sqlite.Open(t.Context(), sqlite.Config{Dir: dir})
 		if err == nil {
-			t.Errorf("%s: opened", name)
+			t.Errorf("%s: Open succeeded, want an error", name)
 			s.Close()
 		}
 	}
@@ -79,7 +78,7 @@ func TestOpenInvalidDirectory(t *testing.T) {
 	openStore(t, notDatabase)
 }
 
-func TestReopen(t *testing.T) {
+func TestDataSurvivesReopen(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "100% of ?#&odd names")
 	s := openStore(t, dir)
@@ -94,7 +93,7 @@ func TestReopen(t *testing.T) {
 	}
 	p := readLog(t, s, persistence.MessagesQuery{Convo: "aa"})
 	if len(p.Messages) != 1 || string(p.Messages[0].Ciphertext) != "one" {
-		t.Fatalf("messages: %+v", p.Messages)
+		t.Fatalf("got messages %+v, want the one sent before reopening", p.Messages)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "catbird.db")); err != nil {
 		t.Fatal(err)
@@ -112,85 +111,6 @@ func TestUnpreparedStore(t *testing.T) {
 		t.Fatalf("ping: %v", err)
 	}
 	if _, err := s.LiveSessions(t.Context()); err == nil || errors.Is(err, persistence.ErrUnavailable) {
-		t.Fatalf("got error %v, want a fault", err)
-	}
-}
-
-// A page has a maximum size, but contains at least one message.
-func TestPagesAreLimitedInSize(t *testing.T) {
-	t.Parallel()
-	s := openStore(t, t.TempDir())
-	create(t, s, "aa")
-	large := bytes.Repeat([]byte("x"), conversation.MaxResponseBytes/2-10)
-	send(t, s, "aa", large)
-	send(t, s, "aa", large)
-	send(t, s, "aa", large)
-	send(t, s, "aa", large[:100])
-	for _, c := range []struct {
-		since *int64
-		want  string
-		more  bool
-	}{
-		{ptr[int64](0), "[1 2]", true},
-		{ptr[int64](1), "[2 3]", true},
-		{ptr[int64](2), "[3 4]", false},
-		{nil, "[3 4]", false},
-	} {
-		p := readLog(t, s, persistence.MessagesQuery{Convo: "aa", SinceSeq: c.since})
-		if got := seqs(p); got != c.want || p.More != c.more {
-			t.Errorf("seqs %s, more %t; want %s, %t", got, p.More, c.want, c.more)
-		}
-	}
-}
-
-// A batch that the database rejects does not affect the other batches of a call.
-func TestAppendIsolatesRejectedBatches(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	s, other := openStore(t, dir), openRaw(t, dir)
-	session := persistence.Session{ID: "s", Node: "n"}
-	if err := s.StartSession(t.Context(), session); err != nil {
-		t.Fatal(err)
-	}
-	convos := []string{"aa", "bb", "cc"}
-	for _, convo := range convos {
-		create(t, s, convo)
-	}
-	claimed, err := s.Claim(t.Context(), session.ID, convos)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, err = other.Exec(`INSERT INTO messages (id, convo_id, message_type, epoch, seq, created_at, ciphertext) VALUES ('x', 'bb', 'app', 0, 1, 0, x'00')`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var batches []*conversation.WriteBatch
-	for _, c := range claimed {
-		r := request(c.Convo, conversation.Send{Ciphertext: []byte("one")})
-		change, next, err := conversation.Decide(env(), c.State, r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		wb := conversation.NewWriteBatch(c.Convo, c.State, c.Fence)
-		wb.Add(change, next)
-		batches = append(batches, wb)
-	}
-	got, err := s.Append(t.Context(), batches)
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := []persistence.AppendOutcome{persistence.Appended, persistence.Failed, persistence.Appended}
-	for i, convo := range convos {
-		if got[i] != want[i] {
-			t.Errorf("%s: outcome %d, want %d", convo, got[i], want[i])
-		}
-		if p := readLog(t, s, persistence.MessagesQuery{Convo: convo}); len(p.Messages) != 1 {
-			t.Errorf("%s: %d messages", convo, len(p.Messages))
-		}
-	}
-	// The next claim continues after the last row.
-	claimed, err = s.Claim(t.Context(), session.ID, []string{"bb"})
-	if err != nil || claimed[0].State.Seq != 1 {
-		t.Fatalf("claim again: seq %d, error %v", claimed[0].State.Seq, err)
+		t.Fatalf("got error %v, want an error other than ErrUnavailable", err)
 	}
 }

@@ -10,8 +10,7 @@ import (
 	"catbird/persistence"
 )
 
-// maxWaiting limits the callers that wait for a connection. Further calls fail
-// immediately.
+// maxWaiting limits the callers that wait for a connection. Additional calls fail immediately.
 const maxWaiting = 4096
 
 var (
@@ -20,8 +19,8 @@ var (
 	errNoneFree       = errors.New("no connection free in time")
 )
 
-// pool hands out connections in the order of requests, but to urgent callers first: a
-// session must be renewed in time, however many writes wait.
+// pool hands out connections in FIFO order, but serves urgent callers first: a session must be
+// renewed in time no matter how many writes are waiting.
 type pool struct {
 	max int
 
@@ -42,8 +41,9 @@ func newPool(conns ...*conn) *pool {
 	return &pool{max: len(conns), idle: conns, drained: make(chan struct{})}
 }
 
-// take returns a free connection. It waits until ctx is done.
-func (p *pool) take(ctx context.Context, urgent bool) (*conn, error) {
+// acquire returns a free connection. If there is none, it waits until one is released or ctx is
+// done.
+func (p *pool) acquire(ctx context.Context, urgent bool) (*conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("%w: %w", persistence.ErrUnavailable, err)
 	}
@@ -59,21 +59,21 @@ func (p *pool) take(ctx context.Context, urgent bool) (*conn, error) {
 		p.mu.Unlock()
 		return c, nil
 	}
-	line := &p.normal
+	queue := &p.normal
 	if urgent {
-		line = &p.urgent
-	} else if line.Len() >= maxWaiting {
+		queue = &p.urgent
+	} else if queue.Len() >= maxWaiting {
 		p.mu.Unlock()
 		return nil, fmt.Errorf("%w: %w", persistence.ErrUnavailable, errTooManyWaiting)
 	}
 	w := &waiter{ready: make(chan *conn, 1)}
-	place := line.PushBack(w)
+	elem := queue.PushBack(w)
 	p.waits++
 	p.mu.Unlock()
-	return p.wait(ctx, line, place, w)
+	return p.wait(ctx, queue, elem, w)
 }
 
-func (p *pool) wait(ctx context.Context, line *list.List, place *list.Element, w *waiter) (*conn, error) {
+func (p *pool) wait(ctx context.Context, queue *list.List, elem *list.Element, w *waiter) (*conn, error) {
 	select {
 	case c := <-w.ready:
 		if c == nil {
@@ -83,7 +83,7 @@ func (p *pool) wait(ctx context.Context, line *list.List, place *list.Element, w
 	case <-ctx.Done():
 	}
 	p.mu.Lock()
-	line.Remove(place) // no effect if w has received a connection
+	queue.Remove(elem) // no effect if w has received a connection
 	p.mu.Unlock()
 	select {
 	case c := <-w.ready:
@@ -99,9 +99,9 @@ func (p *pool) wait(ctx context.Context, line *list.List, place *list.Element, w
 func (p *pool) release(c *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, line := range []*list.List{&p.urgent, &p.normal} {
-		if first := line.Front(); first != nil {
-			line.Remove(first).(*waiter).ready <- c
+	for _, queue := range []*list.List{&p.urgent, &p.normal} {
+		if first := queue.Front(); first != nil {
+			queue.Remove(first).(*waiter).ready <- c
 			return
 		}
 	}
@@ -112,8 +112,7 @@ func (p *pool) release(c *conn) {
 	}
 }
 
-// close rejects the callers that wait, waits until all connections are returned, and
-// closes them.
+// close rejects all waiting callers, waits until all connections are returned, and closes them.
 func (p *pool) close() error {
 	p.mu.Lock()
 	if p.closed {
@@ -122,9 +121,9 @@ func (p *pool) close() error {
 		return nil
 	}
 	p.closed = true
-	for _, line := range []*list.List{&p.urgent, &p.normal} {
-		for first := line.Front(); first != nil; first = line.Front() {
-			line.Remove(first).(*waiter).ready <- nil
+	for _, queue := range []*list.List{&p.urgent, &p.normal} {
+		for first := queue.Front(); first != nil; first = queue.Front() {
+			queue.Remove(first).(*waiter).ready <- nil
 		}
 	}
 	if p.busy == 0 {

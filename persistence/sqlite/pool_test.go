@@ -18,24 +18,24 @@ func newTestPool(n int) *pool {
 	return newPool(conns...)
 }
 
-func mustTake(t *testing.T, p *pool) *conn {
+func mustAcquire(t *testing.T, p *pool) *conn {
 	t.Helper()
-	c, err := p.take(t.Context(), false)
+	c, err := p.acquire(t.Context(), false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-func TestPoolOrder(t *testing.T) {
+func TestPoolServesUrgentCallersFirst(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := newTestPool(1)
-		held := mustTake(t, p)
+		held := mustAcquire(t, p)
 		order := make(chan string, 4)
 		for _, name := range []string{"a", "b", "urgent a", "urgent b"} {
 			go func() {
-				c, err := p.take(t.Context(), len(name) > 1)
+				c, err := p.acquire(t.Context(), len(name) > 1)
 				if err != nil {
 					t.Error(err)
 					return
@@ -53,7 +53,7 @@ func TestPoolOrder(t *testing.T) {
 		}
 		synctest.Wait()
 		if s := p.stats(); s != (persistence.PoolStats{Idle: 1, Max: 1, Waits: 4}) {
-			t.Errorf("stats: %+v", s)
+			t.Errorf("stats: got %+v, want 1 idle connection of 1, and 4 waits", s)
 		}
 	})
 }
@@ -62,12 +62,12 @@ func TestPoolWithCanceledWaiters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := newTestPool(1)
-		held := mustTake(t, p)
+		held := mustAcquire(t, p)
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		for range 3 {
 			go func() {
-				c, err := p.take(ctx, false)
+				c, err := p.acquire(ctx, false)
 				if err == nil {
 					p.release(c)
 				}
@@ -83,25 +83,25 @@ func TestPoolWithCanceledWaiters(t *testing.T) {
 		}
 		p.release(held)
 		if s := p.stats(); s.Idle != 1 || s.Active != 0 {
-			t.Errorf("stats: %+v", s)
+			t.Errorf("stats: got %+v, want 1 idle connection and none active", s)
 		}
 	})
 }
 
-func TestPoolWithLateConnection(t *testing.T) {
+func TestPoolKeepsConnectionOfCanceledWaiter(t *testing.T) {
 	t.Parallel()
 	p := newTestPool(1)
-	held := mustTake(t, p)
+	held := mustAcquire(t, p)
 	ctx, cancel := context.WithCancel(t.Context())
 	w := &waiter{ready: make(chan *conn, 1)}
-	place := p.normal.PushBack(w)
+	elem := p.normal.PushBack(w)
 	p.release(held) // handed over
 	cancel()        // and canceled at the same time
-	if c, err := p.wait(ctx, &p.normal, place, w); err == nil {
+	if c, err := p.wait(ctx, &p.normal, elem, w); err == nil {
 		p.release(c)
 	}
 	if s := p.stats(); s.Idle != 1 || s.Active != 0 {
-		t.Errorf("stats: %+v", s)
+		t.Errorf("stats: got %+v, want 1 idle connection and none active", s)
 	}
 }
 
@@ -109,13 +109,13 @@ func TestPoolLimitsWaiters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := newTestPool(1)
-		held := mustTake(t, p)
+		held := mustAcquire(t, p)
 		ctx, cancel := context.WithCancel(t.Context())
 		for range maxWaiting {
-			go func() { _, _ = p.take(ctx, false) }()
+			go func() { _, _ = p.acquire(ctx, false) }()
 		}
 		synctest.Wait()
-		if _, err := p.take(ctx, false); !errors.Is(err, errTooManyWaiting) || !errors.Is(err, persistence.ErrUnavailable) {
+		if _, err := p.acquire(ctx, false); !errors.Is(err, errTooManyWaiting) || !errors.Is(err, persistence.ErrUnavailable) {
 			t.Errorf("got error %v, want errTooManyWaiting", err)
 		}
 		cancel()
@@ -128,24 +128,24 @@ func TestPoolLimitsWaiters(t *testing.T) {
 func TestCloseWaitsForRunningCalls(t *testing.T) {
 	t.Parallel()
 	s := openForTest(t)
-	held := mustTake(t, s.writers)
+	held := mustAcquire(t, s.writers)
 	rejected := make(chan error)
 	go func() { rejected <- s.StartSession(t.Context(), persistence.Session{ID: "late"}) }()
-	waiting(t, s.writers, 1)
+	awaitWaiters(t, s.writers, 1)
 	closed := make(chan error, 2)
 	for range 2 {
 		go func() { closed <- s.Close() }()
 	}
 	if err := <-rejected; !errors.Is(err, persistence.ErrUnavailable) || !errors.Is(err, errClosed) {
-		t.Errorf("a waiting call: %v", err)
+		t.Errorf("a waiting call: got %v, want ErrUnavailable and errClosed", err)
 	}
-	if _, err := s.writers.take(t.Context(), true); !errors.Is(err, errClosed) {
-		t.Errorf("a new call: %v", err)
+	if _, err := s.writers.acquire(t.Context(), true); !errors.Is(err, errClosed) {
+		t.Errorf("a new call: got %v, want errClosed", err)
 	}
 	if len(closed) != 0 {
-		t.Error("closed while a connection was busy")
+		t.Error("Close returned while a connection was in use")
 	}
-	if err := startSession(held, "at work"); err != nil {
+	if err := startSession(held, "running"); err != nil {
 		t.Errorf("a running call: %v", err)
 	}
 	s.writers.release(held)

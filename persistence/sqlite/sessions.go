@@ -34,13 +34,13 @@ func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error)
 	var out []persistence.Session
 	err := s.query(ctx, "list sessions", func(c *conn) error {
 		return c.eachRow(func(rows *sql.Rows) error {
-			var one persistence.Session
+			var session persistence.Session
 			var ttl int64
-			if err := rows.Scan(&one.ID, &one.Node, &one.Address, &ttl, &one.Counter); err != nil {
+			if err := rows.Scan(&session.ID, &session.Node, &session.Address, &ttl, &session.Counter); err != nil {
 				return err
 			}
-			one.TTL = time.Duration(ttl) * time.Millisecond
-			out = append(out, one)
+			session.TTL = time.Duration(ttl) * time.Millisecond
+			out = append(out, session)
 			return nil
 		}, `SELECT id, node, address, ttl_ms, counter FROM catbird_sessions WHERE ended = 0 ORDER BY id`)
 	})
@@ -50,7 +50,7 @@ func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error)
 	return out, nil
 }
 
-// EndStalledSession ends a session if its counter is still seen.
+// EndStalledSession ends a session if its counter still equals seen.
 func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (ended bool, err error) {
 	err = s.writeUrgent(ctx, "end stalled session", func(c *conn) error {
 		n, err := c.exec(`UPDATE catbird_sessions SET ended = 1, ended_at = ?3 WHERE id = ?1 AND counter = ?2 AND ended = 0`,
@@ -61,7 +61,7 @@ func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (e
 	return ended && err == nil, err
 }
 
-// EndSession ends the caller's session, and with it all of its claims.
+// EndSession ends the caller's session, which voids all of its claims.
 func (s *Store) EndSession(ctx context.Context, id string) error {
 	return s.writeUrgent(ctx, "end session", func(c *conn) error {
 		_, err := c.exec(`UPDATE catbird_sessions SET ended = 1, ended_at = ?2 WHERE id = ?1 AND ended = 0`, id, micros(time.Now()))
@@ -78,8 +78,8 @@ func (s *Store) RequestRelease(ctx context.Context, ownerSession, convo string) 
 	})
 }
 
-// ReleaseRequests returns and deletes the requests to a session. It writes only if there
-// are any.
+// ReleaseRequests returns and deletes the release requests addressed to a session. It writes only
+// if there are any.
 func (s *Store) ReleaseRequests(ctx context.Context, session string) ([]string, error) {
 	var out []string
 	list := func(c *conn) error {

@@ -82,8 +82,8 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 
 // open opens the database file and all connections.
 func (s *Store) open(ctx context.Context) error {
-	// SQLite would make the file readable for others. The files that it creates next to it
-	// get the same mode.
+	// Create the file here, because SQLite would make it world-readable. SQLite gives its auxiliary
+	// files the same mode.
 	f, err := os.OpenFile(s.path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func (s *Store) prepare(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c, err := s.writers.take(ctx, true)
+	c, err := s.writers.acquire(ctx, true)
 	if err != nil {
 		return err
 	}

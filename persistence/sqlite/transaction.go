@@ -18,13 +18,13 @@ func (s *Store) write(ctx context.Context, operation string, f func(*conn) error
 	return s.transact(ctx, operation, false, f)
 }
 
-// writeUrgent is write, but takes precedence over other writes that wait.
+// writeUrgent is like write, but goes ahead of other waiting writes.
 func (s *Store) writeUrgent(ctx context.Context, operation string, f func(*conn) error) error {
 	return s.transact(ctx, operation, true, f)
 }
 
 func (s *Store) transact(ctx context.Context, operation string, urgent bool, f func(*conn) error) error {
-	c, err := s.writers.take(ctx, urgent)
+	c, err := s.writers.acquire(ctx, urgent)
 	if err != nil {
 		return wrapError(operation, err)
 	}
@@ -68,7 +68,7 @@ func (s *Store) snapshot(ctx context.Context, operation string, f func(*conn) er
 
 // query runs f, which reads with a single statement.
 func (s *Store) query(ctx context.Context, operation string, f func(*conn) error) error {
-	c, err := s.readers.take(ctx, false)
+	c, err := s.readers.acquire(ctx, false)
 	if err != nil {
 		return wrapError(operation, err)
 	}
@@ -91,7 +91,7 @@ func begin(c *conn, text string) error {
 // already.
 func rollback(c *conn) { _, _ = c.exec("ROLLBACK") }
 
-// codeOf returns the primary result code of SQLite, 0 if err has none.
+// codeOf returns SQLite's primary result code, or 0 if err has none.
 func codeOf(err error) int {
 	var e *driver.Error
 	if errors.As(err, &e) {
@@ -100,25 +100,25 @@ func codeOf(err error) int {
 	return 0
 }
 
-// wrapError adds the operation to err, and ErrUnavailable if the database is. It returns
-// nil and errors for the caller unchanged.
+// wrapError adds the operation to err, and also ErrUnavailable if the database is unavailable. It
+// returns nil, API errors and ownership errors unchanged.
 func wrapError(operation string, err error) error {
 	var refusal *conversation.Error
-	var held *persistence.OwnedElsewhereError
+	var ownedErr *persistence.OwnedElsewhereError
 	switch {
-	case err == nil, errors.As(err, &refusal), errors.As(err, &held):
+	case err == nil, errors.As(err, &refusal), errors.As(err, &ownedErr):
 		return err
 	case errors.Is(err, persistence.ErrUnavailable), errors.Is(err, persistence.ErrSessionExpired):
 		return fmt.Errorf("sqlite: %s: %w", operation, err)
-	case unavailable(err):
+	case isUnavailable(err):
 		return fmt.Errorf("sqlite: %s: %w: %w", operation, persistence.ErrUnavailable, err)
 	default:
 		return fmt.Errorf("sqlite: %s: %w", operation, err)
 	}
 }
 
-// unavailable reports whether the file or the machine failed, rather than the statement.
-func unavailable(err error) bool {
+// isUnavailable reports whether the file or the machine failed, rather than the statement.
+func isUnavailable(err error) bool {
 	switch codeOf(err) {
 	case sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED, sqlite3.SQLITE_NOMEM, sqlite3.SQLITE_READONLY, sqlite3.SQLITE_IOERR,
 		sqlite3.SQLITE_FULL, sqlite3.SQLITE_CANTOPEN, sqlite3.SQLITE_PROTOCOL, sqlite3.SQLITE_INTERRUPT:
@@ -127,9 +127,9 @@ func unavailable(err error) bool {
 	return errors.Is(err, sql.ErrConnDone)
 }
 
-// rejectedRow reports whether the database rejected a row because of its content, which
-// concerns only one batch.
-func rejectedRow(err error) bool {
+// isRejectedRow reports whether the database rejected a row because of its content, which affects
+// only one batch.
+func isRejectedRow(err error) bool {
 	switch codeOf(err) {
 	case sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_TOOBIG, sqlite3.SQLITE_MISMATCH, sqlite3.SQLITE_RANGE:
 		return true

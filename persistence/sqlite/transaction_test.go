@@ -34,7 +34,7 @@ func startSession(c *conn, id string) error {
 	return err
 }
 
-func sessions(t *testing.T, s *Store) int {
+func countSessions(t *testing.T, s *Store) int {
 	t.Helper()
 	all, err := s.LiveSessions(t.Context())
 	if err != nil {
@@ -43,13 +43,13 @@ func sessions(t *testing.T, s *Store) int {
 	return len(all)
 }
 
-// exhaust prevents the database from growing, or allows it again.
-func exhaust(c *conn, limit bool) error {
+// setDiskFull simulates a full disk by capping the size of the database, or lifts the cap.
+func setDiskFull(c *conn, full bool) error {
 	var pages int64
 	if err := c.row("PRAGMA page_count").scan(&pages); err != nil {
 		return err
 	}
-	if !limit {
+	if !full {
 		pages = 1 << 30
 	}
 	return c.sc.QueryRowContext(background, fmt.Sprintf("PRAGMA max_page_count = %d", pages)).Scan(&pages)
@@ -59,12 +59,12 @@ func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	s := openForTest(t)
 	limit := func(on bool) {
-		c, err := s.writers.take(t.Context(), false)
+		c, err := s.writers.acquire(t.Context(), false)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer s.writers.release(c)
-		if err := exhaust(c, on); err != nil {
+		if err := setDiskFull(c, on); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -73,7 +73,7 @@ func TestFullDisk(t *testing.T) {
 	if err := s.StartSession(t.Context(), large); !errors.Is(err, persistence.ErrUnavailable) {
 		t.Fatalf("on a full disk: got error %v, want unavailable", err)
 	}
-	if n := sessions(t, s); n != 0 {
+	if n := countSessions(t, s); n != 0 {
 		t.Fatalf("%d sessions, want 0", n)
 	}
 	limit(false)
@@ -103,7 +103,7 @@ func TestFailedCommit(t *testing.T) {
 	if err := s.StartSession(t.Context(), persistence.Session{ID: "next"}); err != nil {
 		t.Fatalf("the next transaction: %v", err)
 	}
-	if n := sessions(t, s); n != 1 {
+	if n := countSessions(t, s); n != 1 {
 		t.Fatalf("%d sessions, want 1", n)
 	}
 }
@@ -124,7 +124,7 @@ func TestPanicRollsBack(t *testing.T) {
 			panic("in a transaction")
 		})
 	}()
-	if n := sessions(t, s); n != 0 {
+	if n := countSessions(t, s); n != 0 {
 		t.Fatalf("%d sessions, want 0", n)
 	}
 	if err := s.StartSession(t.Context(), persistence.Session{ID: "next"}); err != nil {
@@ -144,7 +144,7 @@ func TestCanceledBeforeCommit(t *testing.T) {
 	if !errors.Is(err, persistence.ErrUnavailable) || !errors.Is(err, context.Canceled) {
 		t.Fatalf("got error %v, want unavailable for a canceled context", err)
 	}
-	if n := sessions(t, s); n != 0 {
+	if n := countSessions(t, s); n != 0 {
 		t.Fatalf("%d sessions, want 0", n)
 	}
 }
@@ -154,7 +154,7 @@ func TestReadersCannotWrite(t *testing.T) {
 	s := openForTest(t)
 	err := s.query(t.Context(), "write", func(c *conn) error { return startSession(c, "x") })
 	if !errors.Is(err, persistence.ErrUnavailable) {
-		t.Fatalf("got error %v, want an error", err)
+		t.Fatalf("got error %v, want ErrUnavailable", err)
 	}
 }
 
@@ -165,7 +165,7 @@ func TestRenewalsTakePrecedence(t *testing.T) {
 	if err := s.StartSession(t.Context(), persistence.Session{ID: "mine"}); err != nil {
 		t.Fatal(err)
 	}
-	held, err := s.writers.take(t.Context(), false)
+	held, err := s.writers.acquire(t.Context(), false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,28 +176,28 @@ func TestRenewalsTakePrecedence(t *testing.T) {
 		}
 		order <- "write"
 	}()
-	waiting(t, s.writers, 1)
+	awaitWaiters(t, s.writers, 1)
 	go func() {
 		if err := s.RenewSession(t.Context(), "mine"); err != nil {
 			t.Error(err)
 		}
 		order <- "renewal"
 	}()
-	waiting(t, s.writers, 2)
+	awaitWaiters(t, s.writers, 2)
 	s.writers.release(held)
 	if first := <-order; first != "renewal" {
-		t.Errorf("the %s went first", first)
+		t.Errorf("the %s ran first, want the renewal", first)
 	}
 	<-order
 }
 
-// waiting waits until n calls have had to wait.
-func waiting(t *testing.T, p *pool, n int64) {
+// awaitWaiters waits until n calls have had to wait.
+func awaitWaiters(t *testing.T, p *pool, n int64) {
 	t.Helper()
 	deadline := time.Now().Add(10 * time.Second)
 	for ; p.stats().Waits < n; runtime.Gosched() {
 		if time.Now().After(deadline) {
-			t.Fatalf("%d wait, want %d", p.stats().Waits, n)
+			t.Fatalf("got %d waiting calls, want %d", p.stats().Waits, n)
 		}
 	}
 }

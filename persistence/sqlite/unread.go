@@ -15,12 +15,12 @@ import (
 // count is the difference, plus the newer messages by others. So UpdateUnread writes
 // only the conversation and the senders.
 
-// unreadOf is the unread count of m, a row of members, in c, its conversation.
-const unreadOf = `(c.catbird_messages - m.catbird_own - m.catbird_read + (SELECT count(*) FROM messages t WHERE t.convo_id = c.id
+// memberUnread is the unread count of m, a row of members, in c, its conversation.
+const memberUnread = `(c.catbird_messages - m.catbird_own - m.catbird_read + (SELECT count(*) FROM messages t WHERE t.convo_id = c.id
 	AND t.seq > c.catbird_folded_seq AND t.message_type = 'app' AND t.sender_did IS NOT m.member_did))`
 
-// othersUpTo is the number of messages in c by others than did, up to seq; own is the
-// member's catbird_own. Deleted messages after seq count as if they were before it.
+// othersUpTo is the number of messages in c not sent by did, up to seq; own is the member's
+// catbird_own. Deleted messages after seq count as if they were before it.
 func othersUpTo(seq, did, own string) string {
 	return strings.NewReplacer("{seq}", seq, "{did}", did, "{own}", own).Replace(`(c.catbird_messages - {own}
 	+ (SELECT count(*) FROM messages t WHERE t.convo_id = c.id

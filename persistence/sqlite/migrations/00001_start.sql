@@ -15,7 +15,7 @@ CREATE TABLE conversations (
     catbird_name            TEXT    NOT NULL DEFAULT '',
     catbird_description     TEXT    NOT NULL DEFAULT '',
     catbird_seq             INTEGER NOT NULL DEFAULT 0, -- of the newest row of the log
-    catbird_fence           INTEGER NOT NULL DEFAULT 0, -- rises with every claim and every direct write
+    catbird_fence           INTEGER NOT NULL DEFAULT 0, -- increases with every claim and every direct write
     catbird_claim           TEXT,                       -- the session that serves the conversation from memory
     catbird_mls             INTEGER NOT NULL DEFAULT 0, -- whether the conversation is an MLS group
     catbird_folded_seq      INTEGER NOT NULL DEFAULT 0, -- the seq up to which messages are included in unread counts

@@ -1,4 +1,4 @@
--- rev: the number of writes to the conversation. Events are applied in its order
+-- catbird_rev: the number of writes to the conversation. Events are applied in this order
 -- (package events).
 
 -- +goose Up

@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestStore(t *testing.T) {
+func TestConformance(t *testing.T) {
 	t.Parallel()
 	storetest.Run(t, openHarness)
 }
@@ -44,7 +44,7 @@ func openHarness(t testing.TB) storetest.Harness {
 	t.Helper()
 	dir := sqlitetest.Dir(t)
 	s := openStore(t, dir)
-	return storetest.Harness{Store: s, Raw: &raw{db: openRaw(t, dir)}}
+	return storetest.Harness{Store: s, Raw: &rawWriter{db: openRaw(t, dir)}}
 }
 
 // openRaw opens the database file without the store.
@@ -62,9 +62,9 @@ func openRaw(t testing.TB, dir string) *sql.DB {
 	return db
 }
 
-type raw struct{ db *sql.DB }
+type rawWriter struct{ db *sql.DB }
 
-func (r *raw) InsertMessage(ctx context.Context, m storetest.RawMessage) error {
+func (r *rawWriter) InsertMessage(ctx context.Context, m storetest.RawMessage) error {
 	_, err := r.db.ExecContext(ctx, `DROP INDEX IF EXISTS catbird_messages_seq; DROP INDEX IF EXISTS catbird_messages_epoch`)
 	if err != nil {
 		return fmt.Errorf("drop the unique indexes: %w", err)
@@ -76,12 +76,12 @@ func (r *raw) InsertMessage(ctx context.Context, m storetest.RawMessage) error {
 	return err
 }
 
-func (r *raw) DeleteMessage(ctx context.Context, id string) error {
+func (r *rawWriter) DeleteMessage(ctx context.Context, id string) error {
 	_, err := r.db.ExecContext(ctx, `DELETE FROM messages WHERE id = ?1`, id)
 	return err
 }
 
-func (r *raw) SetVersion(ctx context.Context, convo string, epoch, seq int64) error {
+func (r *rawWriter) SetVersion(ctx context.Context, convo string, epoch, seq int64) error {
 	_, err := r.db.ExecContext(ctx, `UPDATE conversations SET current_epoch = ?2, catbird_seq = ?3 WHERE id = ?1`, convo, epoch, seq)
 	return err
 }
