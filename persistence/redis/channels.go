@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -14,8 +15,8 @@ import (
 )
 
 const (
-	// pingInterval is how long a connection for messages may be silent before it is
-	// checked, and then how long the check may take.
+	// pingInterval is how long a subscriber connection may be idle before it is pinged. It is also
+	// the timeout of the ping.
 	pingInterval = 2 * time.Second
 	// subscribeBatch is the number of channels in one command.
 	subscribeBatch = 1000
@@ -24,7 +25,7 @@ const (
 // Channels are Redis Pub/Sub channels. A receiver misses the messages that are published
 // while it is disconnected, and is notified of the interruption.
 //
-// All methods may be called from any goroutine.
+// All methods are safe for concurrent use.
 type Channels struct {
 	client *Client
 	prefix string
@@ -42,7 +43,8 @@ func NewChannels(client *Client, label string) *Channels {
 	return &Channels{client: client, prefix: label + ":events:", joined: map[string]struct{}{}, waiting: map[string]chan struct{}{}}
 }
 
-// Publish sends one message to each channel, in order. received reports whether any had a receiver.
+// Publish sends one message to each channel, in order. received reports whether any channel had a
+// receiver.
 func (c *Channels) Publish(ctx context.Context, channels []string, messages [][]byte) (received bool, err error) {
 	err = c.client.call(ctx, "publish", func(ctx context.Context, client redis.UniversalClient) error {
 		results, err := client.Pipelined(ctx, func(p redis.Pipeliner) error {
@@ -108,7 +110,7 @@ func (c *Channels) Join(ctx context.Context, channels []string) error {
 	}
 	if err == nil {
 		select {
-		case <-ping: // or the connection has ended
+		case <-ping: // also closed if the connection is lost
 			return nil
 		case <-ctx.Done():
 			err = ctx.Err()
@@ -146,7 +148,7 @@ func (c *Channels) Leave(ctx context.Context, channels []string) {
 	}
 }
 
-// Run passes each message to receive until ctx ends. It calls connected after each new
+// Run passes each message to receive until ctx is done. It calls connected after each new
 // connection: earlier messages may have been lost.
 func (c *Channels) Run(ctx context.Context, receive func(message []byte), connected func()) {
 	for wait := minProbeWait; ctx.Err() == nil; wait = min(2*wait, maxProbeWait) {
@@ -174,12 +176,9 @@ func (c *Channels) receive(ctx context.Context, receive func([]byte), connected 
 
 	c.mu.Lock()
 	c.conn = conn
-	channels := make([]string, 0, len(c.joined))
-	for name := range c.joined {
-		channels = append(channels, name)
-	}
+	channels := slices.Collect(maps.Keys(c.joined))
 	c.mu.Unlock()
-	defer c.disconnected()
+	defer c.handleDisconnect()
 	if err := c.subscribe(ctx, conn, channels); err != nil {
 		return err
 	}
@@ -206,14 +205,14 @@ func (c *Channels) receive(ctx context.Context, receive func([]byte), connected 
 			if m.Payload == first {
 				connected()
 			} else {
-				c.joinedBefore(m.Payload)
+				c.finishJoin(m.Payload)
 			}
 		}
 	}
 }
 
-// joinedBefore ends the Join call whose ping had the given payload.
-func (c *Channels) joinedBefore(payload string) {
+// finishJoin unblocks the Join call whose ping had the given payload.
+func (c *Channels) finishJoin(payload string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if ping := c.waiting[payload]; ping != nil {
@@ -222,8 +221,8 @@ func (c *Channels) joinedBefore(payload string) {
 	}
 }
 
-// disconnected ends all Join calls: the next connection joins their channels.
-func (c *Channels) disconnected() {
+// handleDisconnect unblocks all Join calls. The next connection joins their channels.
+func (c *Channels) handleDisconnect() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.conn = nil

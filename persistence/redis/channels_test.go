@@ -20,19 +20,19 @@ func TestChannelsAreUnusedOnlyWithoutReceivers(t *testing.T) {
 
 	both := []string{"a", "b"}
 	if !sender.Unused(ctx, both) {
-		t.Error("in use before a receiver has joined")
+		t.Error("Unused = false before a receiver has joined, want true")
 	}
 	if err := receiver.Join(ctx, both[1:]); err != nil {
 		t.Fatal(err)
 	}
 	if sender.Unused(ctx, both) {
-		t.Error("unused after a receiver has joined")
+		t.Error("Unused = true after a receiver has joined, want false")
 	}
 	server.Close()
 	if sender.Unused(ctx, both[:1]) {
-		t.Error("unused without a response from Redis")
+		t.Error("Unused = true without a response from Redis, want false")
 	}
 	if NewChannels(newClient(t, startCluster(t)), "test").Unused(ctx, both) {
-		t.Error("unused on a cluster, whose other servers may have receivers")
+		t.Error("Unused = true on a cluster, want false because other servers may have receivers")
 	}
 }

@@ -29,14 +29,14 @@ type Config struct {
 	//	redis+cluster://[user:password@]host,host
 	//	unix:///path/to/socket
 	//
-	// rediss instead of redis uses TLS.
+	// Replace redis with rediss to use TLS.
 	URL string
 	// CallTimeout limits each call, including a pipeline of 256 commands; 0 means
 	// 300 ms.
 	CallTimeout time.Duration
 
 	Logger *slog.Logger
-	// Registerer receives the metrics; nil keeps them private.
+	// Registerer receives the metrics; if it is nil, they are not registered.
 	Registerer prometheus.Registerer
 
 	// dial opens connections in tests with virtual time; nil opens sockets.
@@ -46,15 +46,15 @@ type Config struct {
 const (
 	defaultCallTimeout = 300 * time.Millisecond
 	poolSize           = 16 // connections per server
-	// maxFailures is the number of failures in a row after which Redis counts as
-	// unreachable. A single failure may be one closed connection.
+	// maxFailures is the number of failures in a row after which Redis is considered unreachable. A
+	// single failure may be one closed connection.
 	maxFailures  = 2
 	minProbeWait = 100 * time.Millisecond
 	maxProbeWait = time.Second
 )
 
-// disableLibraryLog keeps go-redis from writing to standard error. It has one
-// logger per process; calls return the same errors.
+// disableLibraryLog keeps go-redis from writing to standard error. Its logger is global to the
+// process, and the errors that it logs are also returned to callers.
 var disableLibraryLog = sync.OnceFunc(func() { redis.SetLogger(discardLogger{}) })
 
 type discardLogger struct{}
@@ -62,12 +62,12 @@ type discardLogger struct{}
 // Printf does nothing.
 func (discardLogger) Printf(context.Context, string, ...any) {}
 
-// Client is a connection to Redis that never slows its callers down for long.
-// Each call has a timeout and is not retried. After two failures in a row, Redis
-// counts as unreachable: calls fail immediately with [ErrUnavailable] until Redis
-// responds to a ping, which the client sends at least once a second.
+// Client is a connection to Redis that never slows its callers down for long. Each call has a
+// timeout and is not retried. After two failures in a row, Redis is considered unreachable: calls
+// fail immediately with [ErrUnavailable] until Redis responds to a ping, which the client sends at
+// least once a second.
 //
-// All methods may be called from any goroutine.
+// All methods are safe for concurrent use.
 type Client struct {
 	client  redis.UniversalClient
 	timeout time.Duration
@@ -80,11 +80,11 @@ type Client struct {
 	wg     sync.WaitGroup
 
 	mu       sync.Mutex
-	failures int // in a row
+	failures int // consecutive
 	closed   bool
 }
 
-// New returns a client that connects on first use. Close ends it.
+// New returns a client that connects on first use. The caller must close it.
 func New(cfg Config) (*Client, error) {
 	o, err := parseURL(cfg.URL)
 	if err != nil {
@@ -102,7 +102,7 @@ func New(cfg Config) (*Client, error) {
 	return r, nil
 }
 
-// setLimits limits what go-redis would wait for or retry.
+// setLimits sets the timeouts and pool sizes of go-redis, and disables its retries.
 func setLimits(o *redis.UniversalOptions, timeout time.Duration) {
 	o.MaxRetries = -1
 	o.DialerRetries = 1
@@ -112,23 +112,22 @@ func setLimits(o *redis.UniversalOptions, timeout time.Duration) {
 	o.PoolSize, o.MaxActiveConns, o.PipelinePoolSize = poolSize, poolSize, -1
 	o.ConnMaxIdleTime = 5 * time.Minute
 	o.FailingTimeoutSeconds = 1
-	// Catbird uses neither, and older servers respond with errors.
+	// Catbird needs neither of these features, and older servers reject their commands.
 	o.DisableIdentity = true
 	o.MaintNotificationsConfig = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
 }
 
-// Up reports whether Redis counts as reachable.
+// Up reports whether Redis is considered reachable.
 func (r *Client) Up() bool { return !r.down.Load() }
 
-// Ping checks that Redis responds. It also tries while Redis counts as
-// unreachable.
+// Ping checks that Redis responds. It sends the ping even if Redis is considered unreachable.
 func (r *Client) Ping(ctx context.Context) error {
 	return r.try(ctx, "ping", func(ctx context.Context, c redis.UniversalClient) error {
 		return c.Ping(ctx).Err()
 	})
 }
 
-// Close ends all connections and the probe. It may be called twice.
+// Close closes all connections and stops the probe. It may be called more than once.
 func (r *Client) Close() error {
 	r.mu.Lock()
 	closed := r.closed
@@ -145,7 +144,7 @@ func (r *Client) Close() error {
 	return nil
 }
 
-// call runs f with a timeout, unless Redis counts as unreachable.
+// call runs f with a timeout, unless Redis is considered unreachable.
 func (r *Client) call(ctx context.Context, op string, f func(context.Context, redis.UniversalClient) error) error {
 	if r.down.Load() {
 		r.metrics.refused.Inc()
@@ -154,26 +153,26 @@ func (r *Client) call(ctx context.Context, op string, f func(context.Context, re
 	return r.try(ctx, op, f)
 }
 
-// try runs f with a timeout, even if Redis counts as unreachable.
+// try runs f with a timeout, even if Redis is considered unreachable.
 func (r *Client) try(ctx context.Context, op string, f func(context.Context, redis.UniversalClient) error) error {
-	limited, cancel := context.WithTimeout(ctx, r.timeout)
+	callCtx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 	start := time.Now()
-	err := f(limited, r.client)
+	err := f(callCtx, r.client)
 	r.metrics.seconds.WithLabelValues(op).Observe(time.Since(start).Seconds())
 	if err == nil {
-		r.succeeded()
+		r.recordSuccess()
 		return nil
 	}
 	if ctx.Err() != nil { // the caller canceled; Redis may be healthy
 		return fmt.Errorf("redis %s: %w", op, context.Cause(ctx))
 	}
 	r.metrics.errors.WithLabelValues(op).Inc()
-	if !unavailable(err) {
-		r.succeeded()
+	if !isUnavailable(err) {
+		r.recordSuccess()
 		return fmt.Errorf("redis %s: %w", op, err)
 	}
-	r.failed(err)
+	r.recordFailure(err)
 	return fmt.Errorf("redis %s: %w: %w", op, ErrUnavailable, err)
 }
 
@@ -184,15 +183,15 @@ var unavailableErrors = []string{
 	"BUSY", "NOAUTH", "WRONGPASS", "max number of clients",
 }
 
-// unavailable reports whether err means that Redis cannot serve requests, rather
+// isUnavailable reports whether err means that Redis cannot serve requests, rather
 // than that it rejected one command.
-func unavailable(err error) bool {
+func isUnavailable(err error) bool {
 	var reply redis.Error
 	return !errors.As(err, &reply) ||
 		slices.ContainsFunc(unavailableErrors, func(prefix string) bool { return redis.HasErrorPrefix(reply, prefix) })
 }
 
-func (r *Client) succeeded() {
+func (r *Client) recordSuccess() {
 	r.mu.Lock()
 	r.failures = 0
 	recovered := r.down.Swap(false)
@@ -203,7 +202,7 @@ func (r *Client) succeeded() {
 	}
 }
 
-func (r *Client) failed(err error) {
+func (r *Client) recordFailure(err error) {
 	r.mu.Lock()
 	r.failures++
 	lost := r.failures >= maxFailures && !r.closed && !r.down.Load()

@@ -27,24 +27,24 @@ func startRedis(t *testing.T, callTimeout time.Duration) (*servers.Server, *Clie
 	return server, c, NewLeases(LeasesConfig{Redis: c, Label: "l"})
 }
 
-// expectOutage makes calls until Redis counts as unreachable, and checks that calls
-// fail immediately from then on.
+// expectOutage makes calls until Redis is considered unreachable, and checks that calls fail
+// immediately from then on.
 func expectOutage(t *testing.T, c *Client, l *Leases) {
 	t.Helper()
 	ctx := timeout(t)
 	for c.Up() {
 		if _, err := l.Acquire(ctx, []string{"x"}, ownerOn("a"), ""); !errors.Is(err, ErrUnavailable) {
-			t.Fatalf("without Redis: %v", err)
+			t.Fatalf("without Redis: got %v, want ErrUnavailable", err)
 		}
 	}
 	start := time.Now()
 	for range 1000 {
 		if _, _, err := l.Find(ctx, "x"); !errors.Is(err, ErrUnavailable) {
-			t.Fatalf("during the outage: %v", err)
+			t.Fatalf("during the outage: got %v, want ErrUnavailable", err)
 		}
 	}
 	if took := time.Since(start); took > 2*time.Second {
-		t.Errorf("1000 calls took %v during the outage", took)
+		t.Errorf("1000 calls took %v during the outage, want at most 2s", took)
 	}
 	if testutil.ToFloat64(c.metrics.up) != 0 || testutil.ToFloat64(c.metrics.refused) == 0 || l.Up() {
 		t.Error("the metrics do not show the outage")
@@ -53,7 +53,7 @@ func expectOutage(t *testing.T, c *Client, l *Leases) {
 
 func awaitUp(t *testing.T, c *Client) {
 	t.Helper()
-	waitFor(t, "Redis counts as reachable", c.Up)
+	waitFor(t, "Redis is considered reachable", c.Up)
 }
 
 func TestFrozenServer(t *testing.T) {
@@ -70,13 +70,13 @@ func TestFrozenServer(t *testing.T) {
 	for range 100 { // more than there are connections
 		wg.Go(func() {
 			if _, _, err := l.Find(timeout(t), "x"); !errors.Is(err, ErrUnavailable) {
-				t.Errorf("while the server is frozen: %v", err)
+				t.Errorf("while the server is frozen: got %v, want ErrUnavailable", err)
 			}
 		})
 	}
 	wg.Wait()
 	if took := time.Since(start); took > 10*time.Second {
-		t.Errorf("100 concurrent calls took %v", took)
+		t.Errorf("100 concurrent calls took %v, want at most 10s", took)
 	}
 	expectOutage(t, c, l)
 	if err := server.Thaw(); err != nil {
@@ -96,7 +96,7 @@ func TestKilledServer(t *testing.T) {
 	server.Kill()
 	expectOutage(t, c, l)
 	if err := l.RenewSession(timeout(t), a.Session, a.Node, a.Address, time.Minute); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("renewal: %v", err)
+		t.Errorf("renewal: got %v, want ErrUnavailable", err)
 	}
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
@@ -111,7 +111,7 @@ func TestKilledServer(t *testing.T) {
 	expectOwner(t, l, "x", withFence(a, 5), true)
 }
 
-// A call whose reply is lost has taken effect and can be repeated.
+// A call whose reply is lost has taken effect and can be retried.
 func TestLostReply(t *testing.T) {
 	t.Parallel()
 	server := miniredis.RunT(t)
@@ -125,7 +125,7 @@ func TestLostReply(t *testing.T) {
 		t.Fatalf("got %v, want %v", err, ErrUnavailable)
 	}
 	if !c.Up() {
-		t.Error("Redis counts as unreachable after one failure")
+		t.Error("Redis is considered unreachable after one failure")
 	}
 	if !server.Exists("l:convo:x") {
 		t.Fatal("the call did not take effect")
@@ -162,11 +162,11 @@ func TestWhichErrorsAreOutages(t *testing.T) {
 					return c.Get(ctx, "x").Err()
 				})
 				if err == nil || errors.Is(err, ErrUnavailable) != test.outage {
-					t.Errorf("the error is %v", err)
+					t.Errorf("got error %v, want one with errors.Is(err, ErrUnavailable) = %v", err, test.outage)
 				}
 			}
 			if c.Up() == test.outage {
-				t.Errorf("reachable: %v", c.Up())
+				t.Errorf("Up() = %v, want %v", c.Up(), !test.outage)
 			}
 			server.SetError("")
 			awaitUp(t, c)
@@ -174,32 +174,33 @@ func TestWhichErrorsAreOutages(t *testing.T) {
 	}
 }
 
-// A renewal is sent even if Redis counts as unreachable, and ends that state.
+// A renewal is sent even if Redis is considered unreachable. If it succeeds, Redis is reachable
+// again.
 func TestRenewalEndsOutage(t *testing.T) {
 	t.Parallel()
 	server := miniredis.RunT(t)
 	c := newClient(t, "redis://"+server.Addr())
 	l := NewLeases(LeasesConfig{Redis: c, Label: "l"})
 	if l.sinceRenewal() != 0 {
-		t.Error("time since a renewal before the first")
+		t.Error("sinceRenewal is not 0 before the first renewal")
 	}
 	c.down.Store(true) // without a probe
 	renewSession(t, l, ownerOn("a"), time.Minute)
 	if !c.Up() || l.sinceRenewal() <= 0 {
-		t.Errorf("reachable: %v; renewed %v ago", c.Up(), l.sinceRenewal())
+		t.Errorf("got Up() = %v and sinceRenewal() = %v, want true and a positive duration", c.Up(), l.sinceRenewal())
 	}
 }
 
-func TestCloseEndsProbe(t *testing.T) {
+func TestCloseStopsProbe(t *testing.T) {
 	t.Parallel()
 	c := newClient(t, "redis://127.0.0.1:1")
 	for range maxFailures {
 		if err := c.Ping(timeout(t)); !errors.Is(err, ErrUnavailable) {
-			t.Errorf("ping: %v", err)
+			t.Errorf("ping: got %v, want ErrUnavailable", err)
 		}
 	}
 	if c.Up() {
-		t.Error("Redis counts as reachable")
+		t.Error("Redis is considered reachable")
 	}
 	if err := c.Close(); err != nil {
 		t.Error(err)
@@ -214,7 +215,7 @@ func TestSentinel(t *testing.T) {
 	master := startServer(t, "--requirepass", "p@ss")
 	sentinel := startServer(t, "--sentinel", "monitor", "mine", "127.0.0.1", master, "1", "--sentinel", "auth-pass", "mine", "p@ss")
 	c := newClient(t, "redis-sentinel://:p%40ss@127.0.0.1:"+sentinel+"/mine")
-	waitFor(t, "the Sentinel knows the master", func() bool { return c.Ping(timeout(t)) == nil })
+	waitFor(t, "the Sentinel reports the master", func() bool { return c.Ping(timeout(t)) == nil })
 	a := ownerOn("a")
 	acquire(t, NewLeases(LeasesConfig{Redis: c, Label: "l"}), "x", a, "", a)
 }

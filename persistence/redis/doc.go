@@ -1,5 +1,6 @@
-// Package redis stores what the nodes of a cluster share for speed: the owners
-// of conversations ([Leases]) and the IDs of used tokens ([UsedTokens]).
+// Package redis holds the state that the nodes of a cluster share through Redis: the owners of
+// conversations ([Leases]), the IDs of used tokens ([UsedTokens]), and Pub/Sub channels for events
+// ([Channels]).
 //
 // Redis may be slow, unreachable or emptied at any time. Every call has a short
 // timeout, and after two failures in a row calls fail immediately with

@@ -13,8 +13,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is the time limit for events that a busy machine may delay.
-const patience = 30 * time.Second
+// testTimeout limits each wait. It is long because the machine may be busy.
+const testTimeout = 30 * time.Second
 
 var discard = slog.New(slog.DiscardHandler)
 
@@ -40,7 +40,7 @@ func newClientWith(t *testing.T, cfg Config) *Client {
 
 func timeout(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -50,12 +50,12 @@ func waitFor(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	limit := time.After(patience)
+	limit := time.After(testTimeout)
 	for !condition() {
 		select {
 		case <-tick.C:
 		case <-limit:
-			t.Fatalf("waited %v until %s", patience, what)
+			t.Fatalf("timed out after %v waiting until %s", testTimeout, what)
 		}
 	}
 }
@@ -77,7 +77,7 @@ func renewSession(t *testing.T, l *Leases, o persistence.Owner, ttl time.Duratio
 	}
 }
 
-// acquire expects that o acquires convo and that the resulting entry is want.
+// acquire checks that o acquires convo and that the resulting entry is want.
 func acquire(t *testing.T, l *Leases, convo string, o persistence.Owner, expired string, want persistence.Owner) {
 	t.Helper()
 	if current, err := l.Acquire(timeout(t), []string{convo}, o, expired); err != nil || o.Session != want.Session || current[0] != want {
@@ -85,11 +85,11 @@ func acquire(t *testing.T, l *Leases, convo string, o persistence.Owner, expired
 	}
 }
 
-// acquireFails expects that o does not acquire convo, which want owns.
+// acquireFails checks that o does not acquire convo, which want owns.
 func acquireFails(t *testing.T, l *Leases, convo string, o persistence.Owner, expired string, want persistence.Owner) {
 	t.Helper()
 	if current, err := l.Acquire(timeout(t), []string{convo}, o, expired); err != nil || o.Session == want.Session || current[0] != want {
-		t.Fatalf("%s acquires %s: %+v, %v; want that %+v keeps it", o.Node, convo, current, err, want)
+		t.Fatalf("%s acquires %s: %+v, %v; want %+v to keep it", o.Node, convo, current, err, want)
 	}
 }
 
@@ -101,7 +101,7 @@ func setFence(t *testing.T, l *Leases, convo string, o persistence.Owner, fence 
 	}
 }
 
-// expectOwner expects an entry and whether its session is alive.
+// expectOwner checks the entry of convo and whether its session is alive.
 func expectOwner(t *testing.T, l *Leases, convo string, want persistence.Owner, wantAlive bool) {
 	t.Helper()
 	if owner, alive, err := l.Find(timeout(t), convo); err != nil || owner != want || alive != wantAlive {

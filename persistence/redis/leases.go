@@ -29,27 +29,25 @@ type LeasesConfig struct {
 	Redis *Client
 	// Label separates clusters that share one Redis: keys begin with it.
 	Label string
-	// Registerer receives the metrics; nil keeps them private.
+	// Registerer receives the metrics; if it is nil, they are not registered.
 	Registerer prometheus.Registerer
 }
 
-// Leases stores the owners of conversations, so that nodes find each other
-// without asking the database:
+// Leases stores the owners of conversations, so that nodes find each other without querying the
+// database:
 //
 //	{label}:session:{session}  exists while the session is alive
 //	{label}:convo:{convo}      the owner, as "fence session node address"
 //
-// An entry counts only while its session's key exists. So a node renews one key,
-// however many conversations it owns.
+// An entry counts only while its session's key exists, so a node renews one key, however many
+// conversations it owns.
 //
-// Entries are hints. They may be missing, outdated or wrong; the claim in the
-// database decides. But while an entry exists its fence never decreases, and
-// Acquire never replaces the entry of a session that the caller has not found
-// expired.
+// Entries are hints. They may be missing, outdated or wrong; the claim in the database is
+// authoritative. However, while an entry exists its fence never decreases, and Acquire never
+// replaces the entry of a session that the caller has not found expired.
 //
-// Methods may be called from any goroutine. They return [ErrUnavailable] when
-// Redis does not respond; the call may then have taken effect, and can be
-// repeated.
+// All methods are safe for concurrent use. They return [ErrUnavailable] when Redis does not
+// respond; the call may then have taken effect, and is safe to retry.
 type Leases struct {
 	redis   *Client
 	label   string
@@ -57,7 +55,8 @@ type Leases struct {
 	renewed atomic.Int64 // in Unix nanoseconds
 }
 
-// NewLeases returns the leases in cfg.Redis, which the caller closes.
+// NewLeases returns Leases that are stored in cfg.Redis. The caller remains responsible for closing
+// the client.
 func NewLeases(cfg LeasesConfig) *Leases {
 	l := &Leases{redis: cfg.Redis, label: cfg.Label}
 	l.metrics = newLeaseMetrics(cfg.Registerer, l.sinceRenewal)
@@ -70,8 +69,7 @@ func (l *Leases) convoKey(convo string) string     { return l.label + ":convo:" 
 // Up reports whether Redis is reachable.
 func (l *Leases) Up() bool { return l.redis.Up() }
 
-// sinceRenewal returns the time since the last renewal of a session, 0 before
-// the first.
+// sinceRenewal returns the time since the last renewal of a session, or 0 before the first.
 func (l *Leases) sinceRenewal() time.Duration {
 	at := l.renewed.Load()
 	if at == 0 {
@@ -80,8 +78,8 @@ func (l *Leases) sinceRenewal() time.Duration {
 	return time.Since(time.Unix(0, at))
 }
 
-// RenewSession keeps a session alive for ttl from now, or starts it. It also
-// tries while Redis counts as unreachable.
+// RenewSession keeps a session alive for ttl from now, or starts it. It sends the command even if
+// Redis is considered unreachable.
 func (l *Leases) RenewSession(ctx context.Context, session, node, address string, ttl time.Duration) error {
 	value, err := encodeOwner(persistence.Owner{Session: session, Node: node, Address: address})
 	if err != nil {
@@ -97,16 +95,16 @@ func (l *Leases) RenewSession(ctx context.Context, session, node, address string
 	return err
 }
 
-// EndSession ends a session, and with it everything that it owns.
+// EndSession ends a session, which voids all of its leases.
 func (l *Leases) EndSession(ctx context.Context, session string) error {
 	return l.redis.call(ctx, "end", func(ctx context.Context, c redis.UniversalClient) error {
 		return c.Del(ctx, l.sessionKey(session)).Err()
 	})
 }
 
-// Each script uses one key, so that it runs on a Redis Cluster. Values that do not
-// have the form of an owner count as missing. Fences are compared as decimal
-// strings, since numbers in Lua are exact only up to 2^53.
+// Each script uses one key, so that it runs on a Redis Cluster. Values that do not have the form of
+// an owner count as missing. Fences are compared as decimal strings, because numbers in Lua are
+// exact only up to 2^53.
 const (
 	// Arguments: session, expired session, owner without fence, TTL.
 	acquireScript = `
@@ -149,9 +147,9 @@ if v and string.match(v, '^%d+ (%S+) %S+ %S+$') == ARGV[1] then return redis.cal
 return 0`
 )
 
-// Acquire makes owner the owner of each of convos that has no entry, or whose entry
-// names owner's session or the session expired ("" for none). It keeps the fences
-// of the entries and ignores owner's. It returns the resulting entries, in order.
+// Acquire assigns each of convos to owner if it has no entry, or if its entry belongs to owner's
+// session or to expired, the ID of a session known to have expired ("" for none). Entries keep
+// their fences; owner.Fence is ignored. Acquire returns the resulting entries, in order.
 func (l *Leases) Acquire(ctx context.Context, convos []string, owner persistence.Owner, expired string) ([]persistence.Owner, error) {
 	value, err := encodeOwner(owner)
 	if err != nil {
@@ -201,9 +199,8 @@ func (l *Leases) SetFences(ctx context.Context, owner persistence.Owner, claims 
 	return err
 }
 
-// Find returns the owner of convo, the zero Owner if there is no entry, and
-// whether the owner's session is alive. It takes two round trips, since the two
-// keys may be on different servers.
+// Find returns the owner of convo, the zero Owner if there is no entry, and whether the owner's
+// session is alive. It takes two round trips, because the two keys may be on different servers.
 func (l *Leases) Find(ctx context.Context, convo string) (owner persistence.Owner, alive bool, err error) {
 	value, err := l.get(ctx, "find", l.convoKey(convo))
 	if err != nil {
@@ -220,7 +217,7 @@ func (l *Leases) Find(ctx context.Context, convo string) (owner persistence.Owne
 	return owner, session != "", nil
 }
 
-// get returns the value of a key, "" if there is none.
+// get returns the value of a key, or "" if there is none.
 func (l *Leases) get(ctx context.Context, op, key string) (value string, err error) {
 	err = l.redis.call(ctx, op, func(ctx context.Context, c redis.UniversalClient) (err error) {
 		value, err = c.Get(ctx, key).Result()
@@ -232,19 +229,19 @@ func (l *Leases) get(ctx context.Context, op, key string) (value string, err err
 	return value, err
 }
 
-// Release deletes the entries of convos that name session.
+// Release deletes the entries of convos that belong to session.
 func (l *Leases) Release(ctx context.Context, session string, convos []string) error {
 	_, err := l.run(ctx, "release", releaseScript, commandsFor(convos, session))
 	return err
 }
 
-// Touch renews the entries of convos that name session for [OwnerTTL].
+// Touch resets the TTL of the entries of convos that belong to session to [OwnerTTL].
 func (l *Leases) Touch(ctx context.Context, session string, convos []string) error {
 	_, err := l.run(ctx, "touch", touchScript, commandsFor(convos, session, OwnerTTL.Milliseconds()))
 	return err
 }
 
-// command runs a script for one conversation.
+// command holds the arguments of a script call for one conversation.
 type command struct {
 	convo string
 	args  []any

@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,10 +13,10 @@ import (
 	"catbird/persistence"
 )
 
-// TestLeasesModel runs nodes that crash, requests that arrive after their node is
-// gone, and replies that are lost, in virtual time. After each step it compares
-// the data of the server with a model and checks two guarantees: the fence of an
-// entry never decreases, and nobody acquires a conversation of a live session.
+// TestLeasesModel runs nodes that crash, requests that arrive after their node is gone, and replies
+// that are lost, in virtual time. After each step it compares the data of the server with a model
+// and checks two guarantees: the fence of an entry never decreases, and no node acquires a
+// conversation of a live session.
 func TestLeasesModel(t *testing.T) {
 	t.Parallel()
 	server := miniredis.RunT(t)
@@ -31,7 +32,7 @@ func TestLeasesModel(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"advance":         s.advance,
 			"expire sessions": s.expireSessions,
-			"take":            s.take,
+			"take":            s.takeOwnership,
 			"renew":           s.renew,
 			"crash":           s.crash,
 			"find":            s.find,
@@ -53,7 +54,7 @@ type node struct {
 	session  persistence.Owner // the current one
 	expires  time.Duration
 	expired  map[string]string // by conversation: the expired session in its entry
-	acquired map[string]bool   // by conversation, as far as the node knows
+	acquired map[string]bool   // by conversation, according to the replies that the node received
 }
 
 // simulation consists of the nodes, the database, the network and Redis.
@@ -184,8 +185,8 @@ func (s *simulation) claimFor(t *rapid.T, n *node, convo string) {
 	})
 }
 
-// take is what a node does when it receives a request for a conversation.
-func (s *simulation) take(t *rapid.T) {
+// takeOwnership runs the steps that a node takes when it receives a request for a conversation.
+func (s *simulation) takeOwnership(t *rapid.T) {
 	n, convo := s.node(t), s.convo(t)
 	s.findFor(t, n, convo)
 	s.acquireFor(t, n, convo)
@@ -217,7 +218,7 @@ func (s *simulation) deliver(t *rapid.T) {
 	}
 	i := rapid.IntRange(0, len(s.delayed)-1).Draw(t, "request")
 	request := s.delayed[i]
-	s.delayed = append(s.delayed[:i], s.delayed[i+1:]...)
+	s.delayed = slices.Delete(s.delayed, i, i+1)
 	request(t)
 }
 
@@ -236,7 +237,7 @@ func (s *simulation) check(t *rapid.T) {
 		if value, err := s.server.Get(s.leases.convoKey(convo)); err == nil {
 			owner, ok := decodeOwner(value)
 			if !ok {
-				t.Fatalf("the entry of %s is %q", convo, value)
+				t.Fatalf("the entry of %s is %q, want an encoded owner", convo, value)
 			}
 			got = owner
 		}
@@ -252,7 +253,7 @@ func (s *simulation) check(t *rapid.T) {
 	}
 	for session := range s.model.sessions {
 		if exists := s.server.Exists(s.leases.sessionKey(session)); exists != s.model.alive(session) {
-			t.Fatalf("the key of session %s exists: %v", session, exists)
+			t.Fatalf("the key of session %s exists = %v, want %v", session, exists, !exists)
 		}
 	}
 }

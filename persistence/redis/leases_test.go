@@ -21,13 +21,13 @@ import (
 	"catbird/test/servers"
 )
 
-// leasesFixture is a Leases with keys of its own, whose time the test controls.
+// leasesFixture is a Leases with its own key prefix and a clock that the test controls.
 type leasesFixture struct {
 	*Leases
 	advance func(d time.Duration)
 }
 
-// leasesFixtures start a kind of server. The function that they return creates a
+// Each function in leasesFixtures starts one kind of server, and returns a function that creates a
 // fixture for each test.
 var leasesFixtures = map[string]func(t *testing.T) func(t *testing.T) leasesFixture{
 	"miniredis": func(*testing.T) func(*testing.T) leasesFixture {
@@ -100,7 +100,7 @@ func TestLeases(t *testing.T) {
 		"fences":         testFences,
 		"release":        testRelease,
 		"expiry":         testExpiry,
-		"many":           testMany,
+		"many":           testManyConvos,
 		"invalid owners": testInvalidOwners,
 		"invalid values": testInvalidValues,
 	}
@@ -120,7 +120,7 @@ func testAcquire(t *testing.T, f leasesFixture) {
 	a, b := ownerOn("a"), persistence.Owner{Session: "sb", Node: "b"} // b has no address
 	renewSession(t, l, a, time.Minute)
 	if !l.Up() {
-		t.Error("Redis counts as unreachable")
+		t.Error("Redis is considered unreachable")
 	}
 	expectNoOwner(t, l, "x")
 	acquire(t, l, "x", a, "", a)
@@ -227,8 +227,8 @@ func testExpiry(t *testing.T, f leasesFixture) {
 	}
 }
 
-// testMany needs several pipelines.
-func testMany(t *testing.T, f leasesFixture) {
+// testManyConvos uses more conversations than fit in one pipeline.
+func testManyConvos(t *testing.T, f leasesFixture) {
 	l := f.Leases
 	a, b := ownerOn("a"), ownerOn("b")
 	convos := make([]string, 2*maxPipeline+3)
@@ -271,17 +271,17 @@ func testInvalidOwners(t *testing.T, f leasesFixture) {
 		"newline":    {Session: "s", Node: "a", Address: "h:1\n"},
 	} {
 		if _, err := l.Acquire(timeout(t), []string{"x"}, o, ""); err == nil {
-			t.Errorf("%s: acquired", name)
+			t.Errorf("%s: Acquire succeeded, want an error", name)
 		}
 		if err := l.SetFences(timeout(t), o, []persistence.Claim{{Convo: "x"}}); err == nil {
-			t.Errorf("%s: fence written", name)
+			t.Errorf("%s: SetFences succeeded, want an error", name)
 		}
 		if err := l.RenewSession(timeout(t), o.Session, o.Node, o.Address, time.Second); err == nil {
-			t.Errorf("%s: session renewed", name)
+			t.Errorf("%s: RenewSession succeeded, want an error", name)
 		}
 	}
 	if err := l.SetFences(timeout(t), ownerOn("a"), []persistence.Claim{{Convo: "x", Fence: -1}}); err == nil {
-		t.Error("negative fence written")
+		t.Error("SetFences accepted a negative fence")
 	}
 	expectNoOwner(t, l, "x")
 }
@@ -337,7 +337,7 @@ func TestCommandsUseOneKey(t *testing.T) {
 		}
 		sent++
 		if keys != 1 && cmd.Name() != "hello" && cmd.Name() != "pipeline" {
-			t.Errorf("%s uses %d keys", cmd.Name(), keys)
+			t.Errorf("%s uses %d keys, want 1", cmd.Name(), keys)
 		}
 	}))
 	a, convos := ownerOn("a"), []string{"x", "y"}

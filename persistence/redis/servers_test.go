@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"catbird/test/servers"
-
 	"github.com/redis/go-redis/v9"
+
+	"catbird/test/servers"
 )
 
-// startServer starts a redis-server that ends with the test, and returns its port.
+// startServer starts a redis-server that is stopped when the test ends, and returns its port.
 func startServer(t *testing.T, args ...string) string {
 	t.Helper()
 	s, err := servers.StartRedisWith(args...)

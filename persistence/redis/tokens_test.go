@@ -27,6 +27,6 @@ func TestUsedTokens(t *testing.T) {
 	add(one, "a", true)
 	server.Close()
 	if added, err := one.Add(t.Context(), "c", time.Minute); added || !errors.Is(err, ErrUnavailable) {
-		t.Errorf("without Redis: %v, %v", added, err)
+		t.Errorf("without Redis: got %v, %v; want false and ErrUnavailable", added, err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // urlOptions are the options that a URL may have. go-redis has more, which [setLimits] overrides.
 var urlOptions = []string{"addr", "db", "master_name", "sentinel_username", "sentinel_password", "skip_verify"}
 
-// These errors do not repeat the URL, which may contain a password.
+// These errors do not include the URL, which may contain a password.
 var (
 	errURL = errors.New("must be redis://user:password@host:port/database, redis-sentinel://user:password@host,host/master, " +
 		"redis+cluster://user:password@host,host or unix:///path; rediss instead of redis uses TLS; " +
@@ -57,12 +57,12 @@ func parseURL(raw string) (*redis.UniversalOptions, error) {
 		out.MasterName, port = cmp.Or(out.MasterName, master), "26379"
 	}
 	hosts = append(hosts, query["addr"]...)
-	ofServer := url.Values{"db": query["db"], "skip_verify": query["skip_verify"]}
+	serverOptions := url.Values{"db": query["db"], "skip_verify": query["skip_verify"]}
 	for _, host := range hosts {
 		if _, _, err := net.SplitHostPort(host); err != nil {
 			host += ":" + port
 		}
-		o, err := redis.ParseURL(scheme + "://" + user + host + "/" + database + "?" + ofServer.Encode())
+		o, err := redis.ParseURL(scheme + "://" + user + host + "/" + database + "?" + serverOptions.Encode())
 		if err != nil || strings.HasPrefix(host, ":") {
 			return nil, errURL
 		}

@@ -33,10 +33,10 @@ func TestParseURL(t *testing.T) {
 		}
 		if got := strings.Join(o.Addrs, " "); got != test.addrs || o.MasterName != test.master || o.Username != test.user ||
 			o.Password != test.password || o.DB != test.db || (o.TLSConfig != nil) != test.tls || o.IsClusterMode != test.cluster {
-			t.Errorf("%s: %+v", test.url, o)
+			t.Errorf("%s: got %+v, want %+v", test.url, o, test)
 		}
 		if strings.Contains(test.url, "sentinel_password") != (o.SentinelPassword == "q") {
-			t.Errorf("%s: the password of the Sentinels is %q", test.url, o.SentinelPassword)
+			t.Errorf("%s: unexpected Sentinel password %q", test.url, o.SentinelPassword)
 		}
 	}
 	for _, invalid := range []string{
@@ -46,7 +46,7 @@ func TestParseURL(t *testing.T) {
 	} {
 		_, err := New(Config{URL: invalid, Logger: discard})
 		if err == nil || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%q: %v", invalid, err)
+			t.Errorf("%q: got %v, want an error that does not contain the password", invalid, err)
 		}
 	}
 }

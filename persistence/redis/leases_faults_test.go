@@ -41,7 +41,7 @@ func advance(d time.Duration) {
 	synctest.Wait()
 }
 
-// inVirtualTime runs test with a server of its own.
+// inVirtualTime runs test in a synctest bubble with its own server.
 func inVirtualTime(t *testing.T, test func(t *testing.T, m *memoryServer, c *Client, l *Leases)) {
 	t.Helper()
 	t.Parallel()
@@ -127,7 +127,7 @@ func (c lossyConn) Read(b []byte) (int, error) {
 	}
 }
 
-// expectUnavailable expects that call fails with ErrUnavailable after exactly d.
+// expectUnavailable checks that call fails with ErrUnavailable after exactly d.
 func expectUnavailable(t *testing.T, d time.Duration, call func() error) {
 	t.Helper()
 	start := time.Now()
@@ -171,8 +171,8 @@ func TestOnlyExpiredSessionsLoseTheirLeases(t *testing.T) {
 	})
 }
 
-// A caller that does not receive a reply can repeat the call without harm.
-func TestCallsCanBeRepeated(t *testing.T) {
+// A caller that does not receive a reply can safely retry the call.
+func TestCallsCanBeRetried(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *memoryServer, c *Client, l *Leases) {
 		a, b := ownerOn("a"), ownerOn("b")
 		renewSession(t, l, a, sessionTTL)
@@ -182,7 +182,7 @@ func TestCallsCanBeRepeated(t *testing.T) {
 			expectUnavailable(t, defaultCallTimeout, call)
 			m.losesReply.Store(false)
 			if !c.Up() {
-				t.Fatal("Redis counts as unreachable after one lost reply")
+				t.Fatal("Redis is considered unreachable after one lost reply")
 			}
 		}
 		loseReply(func() error { _, err := l.Acquire(t.Context(), []string{"x"}, a, ""); return err })
@@ -230,9 +230,9 @@ func TestLateCommandsAreHarmless(t *testing.T) {
 	}
 }
 
-// During an outage only the first two calls wait for the timeout. The client uses
-// Redis again about a second after its return.
-func TestOutage(t *testing.T) {
+// During an outage only the first two calls wait for the timeout. The client uses Redis again about
+// a second after it recovers.
+func TestCallsFailFastDuringOutage(t *testing.T) {
 	for name, outage := range map[string]struct {
 		set     func(m *memoryServer, down bool)
 		timeout time.Duration
@@ -251,7 +251,7 @@ func TestOutage(t *testing.T) {
 					expectUnavailable(t, outage.timeout, find)
 				}
 				if c.Up() {
-					t.Fatal("Redis counts as reachable")
+					t.Fatal("Redis is considered reachable")
 				}
 				for range 100 {
 					expectUnavailable(t, 0, find)
@@ -262,7 +262,7 @@ func TestOutage(t *testing.T) {
 				outage.set(m, false)
 				advance(maxProbeWait + 2*defaultCallTimeout)
 				if !c.Up() {
-					t.Fatal("Redis counts as unreachable after its return")
+					t.Fatal("Redis is considered unreachable after it has recovered")
 				}
 				expectOwner(t, l, "x", a, true)
 			})
@@ -272,7 +272,7 @@ func TestOutage(t *testing.T) {
 
 // After a flush, any node can acquire a conversation. The owner's fence then
 // replaces the entry, and its session returns with the next renewal.
-func TestFlush(t *testing.T) {
+func TestLeasesRecoverAfterFlush(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *memoryServer, _ *Client, l *Leases) {
 		a, b := ownerOn("a"), ownerOn("b")
 		renewSession(t, l, a, sessionTTL)
