@@ -30,8 +30,8 @@ func (f *fixture) addAccessToken(did string, lifetime time.Duration) []byte {
 	return hash[:]
 }
 
-// expectAccessToken ends the test unless a token belongs to did; "" means that there is
-// no such token.
+// expectAccessToken fails the test unless a token belongs to did; "" means that there is no such
+// token.
 func (f *fixture) expectAccessToken(hash []byte, did, what string) {
 	f.t.Helper()
 	got, valid, err := f.Store.FindAccessToken(f.ctx, hash)

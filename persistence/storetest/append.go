@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"time"
 
@@ -17,7 +18,7 @@ var appendTests = []test{
 	{name: "AppendBatchesAreIndependent", run: appendBatchesAreIndependent},
 	{name: "AppendConsumesKeyPackages", run: appendConsumesKeyPackages},
 	{name: "AppendWithoutRowsChangesMembers", run: appendWithoutRowsChangesMembers},
-	{name: "AppendOfNothing", run: appendOfNothing},
+	{name: "AppendWithoutBatches", run: appendWithoutBatches},
 	{name: "AppendStoresLargeMessage", run: appendStoresLargeMessage},
 }
 
@@ -34,7 +35,7 @@ func appendStoresEveryField(t *testing.T, f *fixture) {
 
 	p := f.log(h.convo, alice)
 	equal(f, len(p.Messages), 2, "messages")
-	app, com := p.Messages[0], p.Messages[1]
+	app, stored := p.Messages[0], p.Messages[1]
 	equal(f, app.ID, wb.IDs[0], "id")
 	equal(f, app.Sender, alice, "sender")
 	equal(f, app.Kind, conversation.KindApp, "kind")
@@ -44,13 +45,13 @@ func appendStoresEveryField(t *testing.T, f *fixture) {
 	f.sameTime(app.CreatedAt, at, "time of the message")
 	equal(f, app.EmbedType, sent.EmbedType, "embed type")
 	equal(f, app.EmbedURI, sent.EmbedURI, "embed uri")
-	equal(f, com.ID, wb.IDs[1], "id of the commit")
-	equal(f, com.Sender, bob, "sender of the commit")
-	equal(f, com.Kind, conversation.KindCommit, "kind of the commit")
-	equal(f, com.Epoch, 1, "epoch of the commit")
-	equal(f, com.Seq, 2, "seq of the commit")
-	f.sameBytes(com.Ciphertext, commit.Commit, "bytes of the commit")
-	equal(f, com.EmbedType+com.EmbedURI, "", "embed of the commit")
+	equal(f, stored.ID, wb.IDs[1], "id of the commit")
+	equal(f, stored.Sender, bob, "sender of the commit")
+	equal(f, stored.Kind, conversation.KindCommit, "kind of the commit")
+	equal(f, stored.Epoch, 1, "epoch of the commit")
+	equal(f, stored.Seq, 2, "seq of the commit")
+	f.sameBytes(stored.Ciphertext, commit.Commit, "bytes of the commit")
+	equal(f, stored.EmbedType+stored.EmbedURI, "", "embed of the commit")
 
 	epoch, err := f.Store.Epoch(f.ctx, h.convo, bob)
 	f.ok(err, "read the epoch")
@@ -82,17 +83,9 @@ func appendStoresManyChanges(t *testing.T, f *fixture) {
 	loaded := f.claim(h.session, h.convo).state
 	equal(f, loaded.Epoch, 3, "epoch")
 	equal(f, loaded.Seq, 6, "seq")
-	equal(f, bytes.Equal(membersJSON(loaded), membersJSON(h.state)), true, "members are those decided")
+	equal(f, slices.Equal(loaded.Members.List(), h.state.Members.List()), true, "stored members match the decided state")
 	equal(f, f.log(h.convo, bob).LastSeq, 4, "last seq in bob's log")
 	equal(f, f.log(h.convo, dave).LastSeq, 5, "last seq in dave's log")
-}
-
-func membersJSON(s conversation.State) []byte {
-	var b bytes.Buffer
-	for _, did := range s.Members.List() {
-		b.WriteString(did + "\n")
-	}
-	return b.Bytes()
 }
 
 func appendRequiresBase(t *testing.T, f *fixture) {
@@ -120,7 +113,7 @@ func appendRequiresBase(t *testing.T, f *fixture) {
 	h.execute(alice, send(1, "the base is still valid"))
 }
 
-// A change is stored if its ID is in the log of any conversation, or among the
+// A change counts as already stored if its ID is in the log of any conversation, or among the
 // idempotency records.
 func appendDetectsStoredChanges(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
@@ -145,7 +138,7 @@ func appendDetectsStoredChanges(t *testing.T, f *fixture) {
 func appendBatchesAreIndependent(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	session := f.session().ID
-	var holds []*claimedConvo
+	var claims []*claimedConvo
 	var batches []*conversation.WriteBatch
 	for i := range 5 {
 		h := f.claim(session, f.convo(alice))
@@ -157,7 +150,7 @@ func appendBatchesAreIndependent(t *testing.T, f *fixture) {
 		if i == 1 {
 			wb.Base.Fence++
 		}
-		holds, batches = append(holds, h), append(batches, wb)
+		claims, batches = append(claims, h), append(batches, wb)
 	}
 	got, err := f.Store.Append(f.ctx, batches)
 	f.ok(err, "append")
@@ -171,7 +164,7 @@ func appendBatchesAreIndependent(t *testing.T, f *fixture) {
 		if want[i] != persistence.Appended {
 			wantSeq, wantEpoch = 0, 0
 		}
-		loaded := f.claim(session, holds[i].convo).state
+		loaded := f.claim(session, claims[i].convo).state
 		equal(f, loaded.Seq, wantSeq, "seq after the append")
 		equal(f, loaded.Epoch, wantEpoch, "epoch after the append")
 		equal(f, loaded.Members.Has(bob), want[i] == persistence.Appended, "bob is a member")
@@ -196,13 +189,13 @@ func appendConsumesKeyPackages(t *testing.T, f *fixture) {
 	}
 	reject("expired", ref(bob, first), ref(bob, old))
 	reject("of another DID", ref(bob, carols))
-	reject("of another DID than the hash's", ref(carol, first))
+	reject("with a hash that belongs to another DID", ref(carol, first))
 	reject("unknown", conversation.KeyPackageRef{DID: bob, Hash: bytes.Repeat([]byte{9}, 32)})
-	equal(f, len(f.supply(bob, "")), 2, "bob's key packages after rejected appends")
+	equal(f, len(f.listKeyPackages(bob, "")), 2, "bob's key packages after rejected appends")
 
 	h.execute(alice, conversation.AddMembers{DIDs: []string{bob}, KeyPackages: []conversation.KeyPackageRef{ref(bob, first)}})
-	f.expectSupply(bob, "", second)
-	left := f.find(bob)
+	f.expectDeviceKeyPackages(bob, "", second)
+	left := f.findKeyPackages(bob)
 	equal(f, len(left), 1, "bob's key packages after one was used")
 	f.sameBytes(left[0].Data, second.Data, "the one that is left")
 
@@ -225,7 +218,7 @@ func appendWithoutRowsChangesMembers(t *testing.T, f *fixture) {
 	equal(f, f.appendOne(wb), persistence.Conflict, "the same batch again")
 }
 
-func appendOfNothing(t *testing.T, f *fixture) {
+func appendWithoutBatches(t *testing.T, f *fixture) {
 	got, err := f.Store.Append(f.ctx, nil)
 	f.ok(err, "append nothing")
 	equal(f, len(got), 0, "outcomes")

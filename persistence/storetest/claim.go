@@ -74,9 +74,9 @@ func claimOfOwnedConversation(t *testing.T, f *fixture) {
 }
 
 func claimAfterSessionEnded(t *testing.T, f *fixture) {
-	dead, next := f.session(), f.session()
-	h := f.claim(dead.ID, f.convo(f.did("alice")))
-	f.ok(f.Store.EndSession(f.ctx, dead.ID), "end the session")
+	ended, next := f.session(), f.session()
+	h := f.claim(ended.ID, f.convo(f.did("alice")))
+	f.ok(f.Store.EndSession(f.ctx, ended.ID), "end the session")
 	taken := f.claim(next.ID, h.convo)
 	equal(f, taken.fence, h.fence+1, "fence")
 	wb, _ := h.batch(env(), f.request(h.convo, f.did("alice"), send(0, "late")))
@@ -89,7 +89,7 @@ func claimNeedsLiveSession(t *testing.T, f *fixture) {
 	f.ok(f.Store.EndSession(f.ctx, ended), "end the session")
 	for what, session := range map[string]string{"ended": ended, "never started": newID()} {
 		_, err := f.Store.Claim(f.ctx, session, []string{convo})
-		f.is(err, persistence.ErrSessionExpired, "claim for a session "+what)
+		f.errorIs(err, persistence.ErrSessionExpired, "claim for a session "+what)
 	}
 	equal(f, f.claim(f.session().ID, convo).fence, 1, "fence after rejected claims")
 }
@@ -106,7 +106,7 @@ func claimManyInOrder(t *testing.T, f *fixture) {
 	slices.Reverse(ids)
 	got, err := f.Store.Claim(f.ctx, mine, ids)
 	f.ok(err, "claim")
-	equal(f, len(got), len(ids), "answers")
+	equal(f, len(got), len(ids), "results")
 	for i, c := range got {
 		want := persistence.ClaimGranted
 		switch ids[i] {
@@ -145,7 +145,7 @@ func claimContinuesFromLog(t *testing.T, f *fixture) {
 	h := f.newClaimed(alice)
 	h.execute(alice, send(0, "one"))
 	f.ok(f.Raw.InsertMessage(f.ctx, RawMessage{
-		ID: newID(), Convo: h.convo, Sender: alice, Kind: conversation.KindApp, Seq: ptr[int64](7),
+		ID: newID(), Convo: h.convo, Sender: alice, Kind: conversation.KindApp, Seq: new(int64(7)),
 		Ciphertext: []byte("from someone else"), At: now().Add(-time.Minute),
 	}), "insert a row")
 	next := f.claim(h.session, h.convo)
@@ -154,7 +154,7 @@ func claimContinuesFromLog(t *testing.T, f *fixture) {
 	f.ok(f.Store.Release(f.ctx, next.session, []persistence.Claim{{Convo: h.convo, Fence: next.fence}}), "release")
 
 	f.ok(f.Raw.InsertMessage(f.ctx, RawMessage{
-		ID: newID(), Convo: h.convo, Sender: alice, Kind: conversation.KindApp, Seq: ptr[int64](9),
+		ID: newID(), Convo: h.convo, Sender: alice, Kind: conversation.KindApp, Seq: new(int64(9)),
 		Ciphertext: []byte("from someone else"), At: now().Add(-time.Minute),
 	}), "insert a row")
 	equal(f, f.executeDirect(h.convo, alice, send(0, "direct")).Seq, 10, "seq of a direct message")

@@ -13,36 +13,35 @@ import (
 )
 
 var concurrencyTests = []test{
-	{name: "ConcurrentExecuteDirect", run: concurrentDirectChanges},
-	{name: "ConcurrentCreatesWithOneKey", run: concurrentCreatesOfOneKey},
-	{name: "ConcurrentCreatesWithOneID", run: concurrentCreatesOfOneID},
-	{name: "ConcurrentRepeatedRequests", run: concurrentRepeats},
+	{name: "ConcurrentExecuteDirect", run: concurrentExecuteDirect},
+	{name: "ConcurrentCreatesWithOneKey", run: concurrentCreatesWithOneKey},
+	{name: "ConcurrentCreatesWithOneID", run: concurrentCreatesWithOneID},
+	{name: "ConcurrentRepeatedRequests", run: concurrentRepeatedRequests},
 	{name: "ConcurrentAppends", run: concurrentAppends},
-	{name: "ConcurrentBatchesInOppositeOrder", run: concurrentBatches},
+	{name: "ConcurrentBatchesInOppositeOrder", run: concurrentBatchesInOppositeOrder},
 	{name: "ConcurrentClaims", run: concurrentClaims},
-	{name: "ConcurrentUsesOfKeyPackage", run: concurrentKeyPackage},
+	{name: "ConcurrentUsesOfKeyPackage", run: concurrentUsesOfKeyPackage},
 	{name: "ConcurrentUnread", run: concurrentUnread},
 	{name: "ConcurrentReads", run: concurrentReads},
 	{name: "ConcurrentDeleteExpired", ownStore: true, run: concurrentDeleteExpired},
 }
 
-// failures collects errors of goroutines, which must not end the test themselves.
-type failures struct {
+// errorList collects errors of goroutines, which must not call Fatal themselves.
+type errorList struct {
 	mu   sync.Mutex
 	list []error
 }
 
-func (e *failures) addf(format string, args ...any) {
+func (e *errorList) addf(format string, args ...any) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.list = append(e.list, fmt.Errorf(format, args...))
 }
 
-// concurrently runs do n times at the same time. The test ends if one of them returns an
-// error.
+// concurrently calls do in n goroutines, and fails the test if any call returns an error.
 func (f *fixture) concurrently(n int, do func(i int) error) {
 	f.t.Helper()
-	var all failures
+	var all errorList
 	var wg sync.WaitGroup
 	start := make(chan struct{})
 	for i := range n {
@@ -60,7 +59,7 @@ func (f *fixture) concurrently(n int, do func(i int) error) {
 	}
 }
 
-func concurrentDirectChanges(t *testing.T, f *fixture) {
+func concurrentExecuteDirect(t *testing.T, f *fixture) {
 	const n = 20
 	alice := f.did("alice")
 	convo := f.convo(alice)
@@ -86,48 +85,48 @@ func concurrentDirectChanges(t *testing.T, f *fixture) {
 	}
 }
 
-func concurrentCreatesOfOneKey(t *testing.T, f *fixture) {
+func concurrentCreatesWithOneKey(t *testing.T, f *fixture) {
 	const n = 8
 	alice := f.did("alice")
 	id := newConvoID()
-	answers, firsts := make([][]byte, n), make([]bool, n)
+	responses, isFirst := make([][]byte, n), make([]bool, n)
 	f.concurrently(n, func(i int) error {
 		r := &conversation.Request{ID: newID(), Convo: id, Caller: alice, Key: "k", Digest: []byte("d")}
-		answer, repeated, err := f.Store.Create(f.ctx, f.creationOf(r, conversation.CreateConvo{Creator: alice, CipherSuite: cipherSuite}, env()))
-		answers[i], firsts[i] = answer, !repeated
+		response, repeated, err := f.Store.Create(f.ctx, f.createRequestFor(r, conversation.CreateConvo{Creator: alice, CipherSuite: cipherSuite}, env()))
+		responses[i], isFirst[i] = response, !repeated
 		return err
 	})
 	created := 0
 	for i := range n {
-		f.sameBytes(answers[i], answers[0], "answer")
-		if firsts[i] {
+		f.sameBytes(responses[i], responses[0], "response")
+		if isFirst[i] {
 			created++
 		}
 	}
-	equal(f, created, 1, "creations that were the first")
+	equal(f, created, 1, "calls that created the conversation")
 	equal(f, len(f.members(id, alice)), 1, "members")
 }
 
-func concurrentCreatesOfOneID(t *testing.T, f *fixture) {
+func concurrentCreatesWithOneID(t *testing.T, f *fixture) {
 	const n = 8
 	id := newConvoID()
-	made := make([]bool, n)
+	created := make([]bool, n)
 	f.concurrently(n, func(i int) error {
-		_, _, err := f.Store.Create(f.ctx, f.creation(id, conversation.CreateConvo{Creator: f.did(fmt.Sprint("m", i))}, env()))
-		made[i] = err == nil
+		_, _, err := f.Store.Create(f.ctx, f.createRequest(id, conversation.CreateConvo{Creator: f.did(fmt.Sprint("m", i))}, env()))
+		created[i] = err == nil
 		if err != nil && conversation.CodeOf(err) != conversation.ConvoAlreadyExists {
 			return err
 		}
 		return nil
 	})
-	creator := slices.Index(made, true)
-	if creator < 0 || slices.Contains(made[creator+1:], true) {
-		t.Fatalf("created: %v, want one", made)
+	creator := slices.Index(created, true)
+	if creator < 0 || slices.Contains(created[creator+1:], true) {
+		t.Fatalf("created: %v, want one", created)
 	}
 	equal(f, len(f.members(id, f.did(fmt.Sprint("m", creator)))), 1, "members")
 }
 
-func concurrentRepeats(t *testing.T, f *fixture) {
+func concurrentRepeatedRequests(t *testing.T, f *fixture) {
 	const n = 8
 	alice := f.did("alice")
 	convo := f.convo(alice)
@@ -136,7 +135,7 @@ func concurrentRepeats(t *testing.T, f *fixture) {
 	one.Retry = true
 	f.concurrently(2*n, func(i int) (err error) {
 		if i < n {
-			byKey[i], err = f.Store.ExecuteDirect(f.ctx, f.keyed(convo, alice, "k", send(0, "by key")), env())
+			byKey[i], err = f.Store.ExecuteDirect(f.ctx, f.keyedRequest(convo, alice, "k", send(0, "by key")), env())
 		} else {
 			byID[i-n], err = f.Store.ExecuteDirect(f.ctx, one, env())
 		}
@@ -184,17 +183,17 @@ func concurrentAppends(t *testing.T, f *fixture) {
 
 // Appends to the same conversations in different orders neither deadlock nor store parts
 // of batches.
-func concurrentBatches(t *testing.T, f *fixture) {
+func concurrentBatchesInOppositeOrder(t *testing.T, f *fixture) {
 	const n, convos = 6, 4
 	alice := f.did("alice")
 	session := f.session().ID
-	var holds []*claimedConvo
+	var claims []*claimedConvo
 	for range convos {
-		holds = append(holds, f.claim(session, f.convo(alice)))
+		claims = append(claims, f.claim(session, f.convo(alice)))
 	}
 	batches := make([][]*conversation.WriteBatch, n)
 	for i := range n {
-		for _, h := range holds {
+		for _, h := range claims {
 			wb, _ := h.batch(env(), f.request(h.convo, alice, send(0, "x")))
 			batches[i] = append(batches[i], wb)
 		}
@@ -215,7 +214,7 @@ func concurrentBatches(t *testing.T, f *fixture) {
 		}
 		return err
 	})
-	for _, h := range holds {
+	for _, h := range claims {
 		equal(f, won[h.convo], 1, "batches appended to one base")
 		equal(f, f.log(h.convo, alice).LastSeq, 1, "last seq")
 	}
@@ -249,7 +248,7 @@ func concurrentClaims(t *testing.T, f *fixture) {
 	}
 }
 
-func concurrentKeyPackage(t *testing.T, f *fixture) {
+func concurrentUsesOfKeyPackage(t *testing.T, f *fixture) {
 	const n = 6
 	bob := f.did("bob")
 	k := f.publish(bob, "one")
@@ -270,17 +269,17 @@ func concurrentKeyPackage(t *testing.T, f *fixture) {
 		return nil
 	})
 	count := 0
-	for i, wb := range used {
-		if wb {
+	for i, ok := range used {
+		if ok {
 			count++
 		}
-		equal(f, f.epoch(convos[i], callers[i]) == 1, wb, "bob was added")
+		equal(f, f.epoch(convos[i], callers[i]) == 1, ok, "bob was added")
 	}
 	equal(f, count, 1, "uses of one key package")
 }
 
-// Appends, updates and resets of unread counts run at the same time. In the end, all
-// counts are exact.
+// Appends, updates and resets of unread counts run at the same time. At the end, all counts are
+// exact.
 func concurrentUnread(t *testing.T, f *fixture) {
 	const rounds = 25
 	members := []string{f.did("alice"), f.did("bob"), f.did("carol")}
@@ -350,14 +349,14 @@ func concurrentReads(t *testing.T, f *fixture) {
 			return nil
 		}
 		for range n {
-			p, err := f.Store.Messages(f.ctx, persistence.MessagesQuery{Convo: convo, Caller: bob, Limit: 100, SinceSeq: ptr[int64](0)})
+			p, err := f.Store.Messages(f.ctx, persistence.MessagesQuery{Convo: convo, Caller: bob, Limit: 100, SinceSeq: new(int64(0))})
 			if err != nil {
 				return err
 			}
 			// Bob leaves at odd seqs and joins at even ones.
 			joined := max(p.LastSeq-p.LastSeq%2, 1)
 			if got := seqs(p.Messages); !slices.Equal(got, seqRange(joined, p.LastSeq)) {
-				return fmt.Errorf("seqs %v, last %d", got, p.LastSeq)
+				return fmt.Errorf("got seqs %v, want %d to %d", got, joined, p.LastSeq)
 			}
 			// Bob is a member at even epochs.
 			v, err := f.Store.Convo(f.ctx, convo, alice)
@@ -377,7 +376,7 @@ func concurrentDeleteExpired(t *testing.T, f *fixture) {
 	alice := f.did("alice")
 	convo := f.convo(alice)
 	for range n {
-		f.executeDirectAt(expired(), convo, alice, send(0, "goes"))
+		f.executeDirectAt(expiredEnv(), convo, alice, send(0, "goes"))
 	}
 	var mu sync.Mutex
 	total := int64(0)

@@ -22,14 +22,14 @@ func createStoresEveryField(t *testing.T, f *fixture) {
 	at := now()
 	c := conversation.CreateConvo{
 		Creator: alice, CipherSuite: cipherSuite, Initial: []string{bob, carol}, Welcome: []byte("welcome"),
-		Name: "Näme", Description: "what it is about",
+		Name: "Näme", Description: "a description",
 	}
 	id := newConvoID()
-	r := f.creation(id, c, envAt(at))
-	answer, repeated, err := f.Store.Create(f.ctx, r)
+	r := f.createRequest(id, c, envAt(at))
+	response, repeated, err := f.Store.Create(f.ctx, r)
 	f.ok(err, "create")
 	equal(f, repeated, false, "repeated")
-	f.sameBytes(answer, r.Response, "answer")
+	f.sameBytes(response, r.Response, "response")
 
 	v, err := f.Store.Convo(f.ctx, id, carol)
 	f.ok(err, "read the conversation")
@@ -64,7 +64,7 @@ func createAtEpochOne(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	id := newConvoID()
 	c := conversation.CreateConvo{Creator: alice, Initial: []string{bob}, Welcome: []byte("w"), Commit: mlsCommit(id, 0)}
-	_, _, err := f.Store.Create(f.ctx, f.creation(id, c, env()))
+	_, _, err := f.Store.Create(f.ctx, f.createRequest(id, c, env()))
 	f.ok(err, "create")
 	h := f.claim(f.session().ID, id)
 	equal(f, h.state.Epoch, 1, "epoch")
@@ -85,7 +85,7 @@ func createWithExistingID(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	id := f.convo(alice)
 	for what, who := range map[string]string{"its creator": alice, "another caller": bob} {
-		r := f.creation(id, conversation.CreateConvo{Creator: who}, env())
+		r := f.createRequest(id, conversation.CreateConvo{Creator: who}, env())
 		r.Request.Key = "k" + who
 		_, _, err := f.Store.Create(f.ctx, r)
 		f.failsWith(err, conversation.ConvoAlreadyExists, "an existing ID, by "+what)
@@ -96,22 +96,22 @@ func createWithExistingID(t *testing.T, f *fixture) {
 func createRepeatsByKey(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	id := newConvoID()
-	create := func(caller, digest, answer string) ([]byte, bool, error) {
+	create := func(caller, digest, response string) ([]byte, bool, error) {
 		r := &conversation.Request{ID: newID(), Convo: id, Caller: caller, Key: "k", Digest: []byte(digest)}
-		c := f.creationOf(r, conversation.CreateConvo{Creator: caller, CipherSuite: cipherSuite}, env())
-		c.Response = []byte(answer)
+		c := f.createRequestFor(r, conversation.CreateConvo{Creator: caller, CipherSuite: cipherSuite}, env())
+		c.Response = []byte(response)
 		return f.Store.Create(f.ctx, c)
 	}
-	_, repeated, err := create(alice, "d", "first answer")
+	_, repeated, err := create(alice, "d", "first response")
 	f.ok(err, "create")
 	equal(f, repeated, false, "repeated")
-	answer, repeated, err := create(alice, "d", "second answer")
+	response, repeated, err := create(alice, "d", "second response")
 	f.ok(err, "create again")
 	equal(f, repeated, true, "repeated")
-	f.sameBytes(answer, []byte("first answer"), "answer to the repeat")
-	_, _, err = create(alice, "another", "third answer")
+	f.sameBytes(response, []byte("first response"), "response to the retry")
+	_, _, err = create(alice, "another", "third response")
 	f.failsWith(err, conversation.IdempotencyConflict, "the key with another body")
-	_, _, err = create(bob, "d", "fourth answer")
+	_, _, err = create(bob, "d", "fourth response")
 	f.failsWith(err, conversation.ConvoAlreadyExists, "the key of another caller")
 }
 
@@ -122,19 +122,19 @@ func createRepeatsByID(t *testing.T, f *fixture) {
 		if commit {
 			c.Commit = []byte("opaque commit")
 		}
-		r := f.creation(newConvoID(), c, env())
+		r := f.createRequest(newConvoID(), c, env())
 		first, _, err := f.Store.Create(f.ctx, r)
 		f.ok(err, "create")
 		r.Request.Retry = true
 		again, repeated, err := f.Store.Create(f.ctx, r)
 		f.ok(err, "create again")
 		equal(f, repeated, true, "repeated")
-		f.sameBytes(again, first, "answer to the repeat")
+		f.sameBytes(again, first, "response to the retry")
 		e := f.lookup(r.Request.Convo, persistence.RequestKey{ID: r.Request.ID})
 		if e == nil {
-			t.Fatal("the creation is not found by its id")
+			t.Fatal("Lookup did not find the create request by its ID")
 		}
-		f.sameBytes(e.Response, first, "answer found by its id")
+		f.sameBytes(e.Response, first, "response found by its id")
 	}
 }
 
@@ -146,16 +146,16 @@ func createConsumesKeyPackages(t *testing.T, f *fixture) {
 	c := conversation.CreateConvo{Creator: alice, Initial: []string{bob}, KeyPackages: []conversation.KeyPackageRef{
 		{DID: bob, Hash: k.Hash}, {DID: bob, Hash: gone.Hash},
 	}}
-	_, _, err := f.Store.Create(f.ctx, f.creation(id, c, env()))
+	_, _, err := f.Store.Create(f.ctx, f.createRequest(id, c, env()))
 	f.failsWith(err, conversation.KeyPackageNotFound, "one of two has expired")
-	equal(f, len(f.find(bob)), 1, "bob's key packages after the rejected request")
+	equal(f, len(f.findKeyPackages(bob)), 1, "bob's key packages after the rejected request")
 	_, err = f.Store.Epoch(f.ctx, id, alice)
 	f.failsWith(err, conversation.ConvoNotFound, "the conversation after the rejected request")
 
 	c.KeyPackages = c.KeyPackages[:1]
-	_, _, err = f.Store.Create(f.ctx, f.creation(id, c, env()))
+	_, _, err = f.Store.Create(f.ctx, f.createRequest(id, c, env()))
 	f.ok(err, "create")
-	equal(f, len(f.find(bob)), 0, "bob's key packages")
-	_, _, err = f.Store.Create(f.ctx, f.creation(newConvoID(), c, env()))
+	equal(f, len(f.findKeyPackages(bob)), 0, "bob's key packages")
+	_, _, err = f.Store.Create(f.ctx, f.createRequest(newConvoID(), c, env()))
 	f.failsWith(err, conversation.KeyPackageNotFound, "the same key package again")
 }

@@ -21,8 +21,8 @@ var deviceTests = []test{
 	{name: "RemoveDevice", run: removeDevice},
 }
 
-// newUpload returns key packages with the given names. A name that begins with "last" is a
-// last resort.
+// newUpload returns key packages with the given names. A name that begins with "last" makes a
+// last-resort key package.
 func newUpload(did, device string, names ...string) persistence.KeyPackageUpload {
 	p := persistence.KeyPackageUpload{Request: &conversation.Request{ID: newID(), Caller: did}, Device: device, Limit: 3}
 	for _, name := range names {
@@ -41,16 +41,16 @@ func (f *fixture) publishFor(did, device string, names ...string) []persistence.
 	return p.Packages
 }
 
-func (f *fixture) supply(did, device string) []persistence.KeyPackage {
+func (f *fixture) listKeyPackages(did, device string) []persistence.KeyPackage {
 	f.t.Helper()
 	got, err := f.Store.ListKeyPackages(f.ctx, did, device)
 	f.ok(err, "list key packages")
 	return got
 }
 
-func (f *fixture) expectSupply(did, device string, want ...persistence.KeyPackage) {
+func (f *fixture) expectDeviceKeyPackages(did, device string, want ...persistence.KeyPackage) {
 	f.t.Helper()
-	got := f.supply(did, device)
+	got := f.listKeyPackages(did, device)
 	equal(f, len(got), len(want), "key packages of the device")
 	for i := range want {
 		f.sameBytes(got[i].Hash, want[i].Hash, "hash")
@@ -92,7 +92,7 @@ func oneKeyPackageForEachDevice(_ *testing.T, f *fixture) {
 	f.publishFor(bob, "phone", "1", "2", "3", "last")
 	offered := map[string]bool{}
 	for range 50 { // misses one of three with a probability below 1e-8
-		got := f.find(bob)
+		got := f.findKeyPackages(bob)
 		equal(f, len(got), 2, "key packages")
 		equal(f, fmt.Sprint(got[0].Device, got[1].Device, got[1].LastResort), fmt.Sprint("laptop", "phone", false), "devices")
 		offered[string(got[1].Hash)] = true
@@ -103,13 +103,13 @@ func oneKeyPackageForEachDevice(_ *testing.T, f *fixture) {
 func lastResortIsNeverUsedUp(_ *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	k := f.publishFor(bob, "phone", "1", "last")
-	f.publishFor(bob, "laptop") // doubles how many alice may use
+	f.publishFor(bob, "laptop") // a second device doubles the number that alice may use
 	f.invite(alice, bob, k[0])
 	for range conversation.MaxKeyPackageUses {
 		f.invite(alice, bob, k[1])
 	}
-	f.expectKeyPackages(f.find(bob), k[1])
-	f.expectSupply(bob, "phone", f.publishFor(bob, "phone", "last, newer")...)
+	f.expectKeyPackages(f.findKeyPackages(bob), k[1])
+	f.expectDeviceKeyPackages(bob, "phone", f.publishFor(bob, "phone", "last, newer")...)
 }
 
 func publishingIsAtomic(_ *testing.T, f *fixture) {
@@ -118,13 +118,13 @@ func publishingIsAtomic(_ *testing.T, f *fixture) {
 	p := newUpload(bob, "phone", "2", "3", "4", "5")
 	p.Replace = true
 	_, err := f.Store.PublishKeyPackages(f.ctx, p)
-	f.failsWith(err, conversation.TooManyKeyPackages, "four of three")
-	f.expectSupply(bob, "phone", old...)
+	f.failsWith(err, conversation.TooManyKeyPackages, "four key packages with a limit of three")
+	f.expectDeviceKeyPackages(bob, "phone", old...)
 	p.Packages = p.Packages[:3]
 	_, err = f.Store.PublishKeyPackages(f.ctx, p)
 	f.ok(err, "replace")
-	f.expectSupply(bob, "phone", p.Packages...)
-	f.expectSupply(bob, "laptop", laptop...)
+	f.expectDeviceKeyPackages(bob, "phone", p.Packages...)
+	f.expectDeviceKeyPackages(bob, "laptop", laptop...)
 }
 
 func concurrentDevicesAreLimited(_ *testing.T, f *fixture) {
@@ -135,7 +135,7 @@ func concurrentDevicesAreLimited(_ *testing.T, f *fixture) {
 		wg.Go(func() { _, errs[i] = f.Store.PublishKeyPackages(f.ctx, newUpload(bob, fmt.Sprint(i), "1")) })
 	}
 	wg.Wait()
-	f.failsWith(errors.Join(errs...), conversation.TooManyDevices, "further devices")
+	f.failsWith(errors.Join(errs...), conversation.TooManyDevices, "devices beyond the limit")
 	equal(f, len(f.deviceIDs(bob)), conversation.MaxDevices, "devices")
 	f.publishFor(bob, f.deviceIDs(bob)[0], "2")
 	_, err := f.Store.PublishKeyPackages(f.ctx, newUpload(bob+"#fragment", "", "1"))
@@ -173,7 +173,7 @@ func removeDevice(_ *testing.T, f *fixture) {
 			Convos: []persistence.Revision{{Convo: convo, Rev: 3}}, DeletedTokens: []persistence.AccessToken{{Hash: sum([]byte(bob + lost)), DID: bob}},
 		}), "the change")
 		equal(f, fmt.Sprintf("%q", f.deviceIDs(bob)), `["laptop"]`, "devices")
-		f.expectKeyPackages(f.find(bob), kept[1])
+		f.expectKeyPackages(f.findKeyPackages(bob), kept[1])
 		f.expectPending(bob, lost, "")
 		f.expectPending(bob, "laptop", "", convo)
 		change, err = f.Store.RemoveDevice(f.ctx, bob, lost)

@@ -18,7 +18,7 @@ var directTests = []test{
 	{name: "ExecuteDirectRepeatedByFormerMember", run: executeDirectRepeatedByFormerMember},
 	{name: "ExecuteDirectUpdatesUnread", run: executeDirectUpdatesUnread},
 	{name: "ExecuteDirectConsumesKeyPackages", run: executeDirectConsumesKeyPackages},
-	{name: "ExecuteDirectRetriesErrors", run: executeDirectRetriesErrors},
+	{name: "ExecuteDirectCanRetryAfterError", run: executeDirectCanRetryAfterError},
 }
 
 func executeDirect(t *testing.T, f *fixture) {
@@ -53,11 +53,11 @@ func executeDirectRequiresNoOwner(t *testing.T, f *fixture) {
 	s := f.session()
 	h := f.claim(s.ID, f.convo(alice))
 	_, err := f.Store.ExecuteDirect(f.ctx, f.request(h.convo, alice, send(0, "x")), env())
-	var held *persistence.OwnedElsewhereError
-	if !errors.As(err, &held) {
+	var ownedErr *persistence.OwnedElsewhereError
+	if !errors.As(err, &ownedErr) {
 		t.Fatalf("got error %v, want an OwnedElsewhereError", err)
 	}
-	equal(f, held.Owner, persistence.Owner{Session: s.ID, Node: s.Node, Address: s.Address, Fence: h.fence}, "owner")
+	equal(f, ownedErr.Owner, persistence.Owner{Session: s.ID, Node: s.Node, Address: s.Address, Fence: h.fence}, "owner")
 	h.execute(alice, send(0, "the owner can still append"))
 }
 
@@ -106,23 +106,23 @@ func executeDirectRepeatedByKey(t *testing.T, f *fixture) {
 	try := func(r *conversation.Request) (conversation.Result, error) {
 		return f.Store.ExecuteDirect(f.ctx, r, env())
 	}
-	first, err := try(f.keyed(convo, alice, "k", send(0, "one")))
+	first, err := try(f.keyedRequest(convo, alice, "k", send(0, "one")))
 	f.ok(err, "send")
-	f.executeDirect(convo, alice, conversation.Commit{Commit: []byte("the epoch moves on")})
-	again, err := try(f.keyed(convo, alice, "k", send(0, "one")))
+	f.executeDirect(convo, alice, conversation.Commit{Commit: []byte("next epoch")})
+	again, err := try(f.keyedRequest(convo, alice, "k", send(0, "one")))
 	f.ok(err, "send again")
 	equal(f, again.ID, first.ID, "id")
 	equal(f, again.Seq, first.Seq, "seq")
 	equal(f, again.Epoch, first.Epoch, "epoch")
 	f.sameTime(again.At, first.At, "time")
 
-	_, err = try(f.keyed(convo, alice, "k", send(0, "another body")))
+	_, err = try(f.keyedRequest(convo, alice, "k", send(0, "another body")))
 	f.failsWith(err, conversation.IdempotencyConflict, "the key with another body")
 
 	for what, r := range map[string]*conversation.Request{
-		"another caller":       f.keyed(convo, bob, "k", send(1, "one")),
-		"another endpoint":     f.keyed(convo, alice, "k", conversation.Commit{Commit: []byte("one")}),
-		"another conversation": f.keyed(other, alice, "k", send(0, "one")),
+		"another caller":       f.keyedRequest(convo, bob, "k", send(1, "one")),
+		"another endpoint":     f.keyedRequest(convo, alice, "k", conversation.Commit{Commit: []byte("one")}),
+		"another conversation": f.keyedRequest(other, alice, "k", send(0, "one")),
 	} {
 		if r.Caller == bob { // the epoch depends on the order of the map
 			r.Command = send(f.epoch(convo, bob), "one")
@@ -147,7 +147,7 @@ func executeDirectRepeatedByID(t *testing.T, f *fixture) {
 	r.Retry = true // the first attempt was lost
 	first, err := f.Store.ExecuteDirect(f.ctx, r, env())
 	f.ok(err, "send")
-	f.executeDirect(convo, bob, conversation.Commit{Commit: []byte("the epoch moves on")})
+	f.executeDirect(convo, bob, conversation.Commit{Commit: []byte("next epoch")})
 	again, err := f.Store.ExecuteDirect(f.ctx, r, env())
 	f.ok(err, "send again")
 	equal(f, again.ID, first.ID, "id")
@@ -170,9 +170,9 @@ func executeDirectRepeatedByFormerMember(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	convo := f.convo(alice, bob)
 	leave := conversation.Leave{}
-	first, err := f.Store.ExecuteDirect(f.ctx, f.keyed(convo, bob, "bye", leave), env())
+	first, err := f.Store.ExecuteDirect(f.ctx, f.keyedRequest(convo, bob, "bye", leave), env())
 	f.ok(err, "leave")
-	again, err := f.Store.ExecuteDirect(f.ctx, f.keyed(convo, bob, "bye", leave), env())
+	again, err := f.Store.ExecuteDirect(f.ctx, f.keyedRequest(convo, bob, "bye", leave), env())
 	f.ok(err, "leave again")
 	equal(f, again.ID, first.ID, "id")
 	f.failsWith(f.tryExecuteDirect(convo, bob, leave), conversation.NotMember, "leaving without the key")
@@ -204,23 +204,23 @@ func executeDirectConsumesKeyPackages(t *testing.T, f *fixture) {
 	}}
 	f.failsWith(f.tryExecuteDirect(convo, alice, c), conversation.KeyPackageNotFound, "one of two is gone")
 	equal(f, f.epoch(convo, alice), 0, "epoch")
-	equal(f, len(f.find(bob)), 1, "bob's key packages")
+	equal(f, len(f.findKeyPackages(bob)), 1, "bob's key packages")
 	c.KeyPackages = c.KeyPackages[:1]
 	f.executeDirect(convo, alice, c)
-	equal(f, len(f.find(bob)), 0, "bob's key packages")
+	equal(f, len(f.findKeyPackages(bob)), 0, "bob's key packages")
 	f.executeDirect(convo, bob, conversation.Leave{})
 	f.failsWith(f.tryExecuteDirect(convo, alice, c), conversation.KeyPackageNotFound, "consumed")
 }
 
 // An error leaves no idempotency record, so the same request can succeed later.
-func executeDirectRetriesErrors(t *testing.T, f *fixture) {
+func executeDirectCanRetryAfterError(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	convo := f.convo(alice)
-	r := f.keyed(convo, bob, "k", send(0, "one"))
+	r := f.keyedRequest(convo, bob, "k", send(0, "one"))
 	_, err := f.Store.ExecuteDirect(f.ctx, r, env())
 	f.failsWith(err, conversation.NotMember, "a caller who is not a member")
 	f.executeDirect(convo, alice, add(bob))
-	r = f.keyed(convo, bob, "k", send(1, "one"))
+	r = f.keyedRequest(convo, bob, "k", send(1, "one"))
 	got, err := f.Store.ExecuteDirect(f.ctx, r, env())
 	f.ok(err, "the same key after joining")
 	equal(f, got.Seq, 2, "seq")

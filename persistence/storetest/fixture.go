@@ -21,8 +21,8 @@ type tb interface {
 	Fatalf(format string, args ...any)
 }
 
-// fixture provides the steps of tests on a store. Each test has its own DIDs and
-// conversations. A failed step ends the test.
+// fixture provides the helpers that tests use on a store. Each test has its own DIDs and
+// conversations. A helper that fails stops the test.
 type fixture struct {
 	Harness
 	t   tb
@@ -77,16 +77,14 @@ func envAt(at time.Time) conversation.Env {
 
 func env() conversation.Env { return envAt(now()) }
 
-// expired returns an environment whose messages have expired.
-func expired() conversation.Env {
+// expiredEnv returns an environment whose messages have expired.
+func expiredEnv() conversation.Env {
 	e := envAt(now().Add(-2 * time.Hour))
 	e.Policy.Retention = time.Hour
 	return e
 }
 
-func ptr[T any](v T) *T { return &v }
-
-// ok ends the test if there is an error.
+// ok fails the test if there is an error.
 func (f *fixture) ok(err error, what string) {
 	f.t.Helper()
 	if err != nil {
@@ -94,7 +92,7 @@ func (f *fixture) ok(err error, what string) {
 	}
 }
 
-// failsWith ends the test unless err has the given code.
+// failsWith fails the test unless err has the given code.
 func (f *fixture) failsWith(err error, code conversation.Code, what string) {
 	f.t.Helper()
 	if conversation.CodeOf(err) != code {
@@ -102,7 +100,7 @@ func (f *fixture) failsWith(err error, code conversation.Code, what string) {
 	}
 }
 
-func (f *fixture) is(err, target error, what string) {
+func (f *fixture) errorIs(err, target error, what string) {
 	f.t.Helper()
 	if !errors.Is(err, target) {
 		f.t.Fatalf("%s: got error %v, want %v", what, err, target)
@@ -130,22 +128,22 @@ func (f *fixture) sameTime(got, want time.Time, what string) {
 	}
 }
 
-// creation returns the request that creates a conversation. Its response is an arbitrary
+// createRequest returns the request that creates a conversation. Its response is an arbitrary
 // value.
-func (f *fixture) creation(convo string, c conversation.CreateConvo, e conversation.Env) persistence.CreateRequest {
+func (f *fixture) createRequest(convo string, c conversation.CreateConvo, e conversation.Env) persistence.CreateRequest {
 	f.t.Helper()
 	if c.CipherSuite == "" {
 		c.CipherSuite = cipherSuite
 	}
 	r := &conversation.Request{ID: newID(), Convo: convo, Caller: c.Creator, Digest: []byte("digest of " + convo)}
-	return f.creationOf(r, c, e)
+	return f.createRequestFor(r, c, e)
 }
 
-func (f *fixture) creationOf(r *conversation.Request, c conversation.CreateConvo, e conversation.Env) persistence.CreateRequest {
+func (f *fixture) createRequestFor(r *conversation.Request, c conversation.CreateConvo, e conversation.Env) persistence.CreateRequest {
 	f.t.Helper()
 	_, wb, err := c.Create(e, r)
-	f.ok(err, "decide on a creation")
-	return persistence.CreateRequest{Request: r, Convo: c, Batch: wb, Response: []byte("answer " + r.ID)}
+	f.ok(err, "build the first batch")
+	return persistence.CreateRequest{Request: r, Convo: c, Batch: wb, Response: []byte("response " + r.ID)}
 }
 
 const cipherSuite = "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"
@@ -159,7 +157,7 @@ func (f *fixture) convo(creator string, initial ...string) string {
 func (f *fixture) convoAt(at time.Time, creator string, initial ...string) string {
 	f.t.Helper()
 	id := newConvoID()
-	_, repeated, err := f.Store.Create(f.ctx, f.creation(id, conversation.CreateConvo{Creator: creator, Initial: initial}, envAt(at)))
+	_, repeated, err := f.Store.Create(f.ctx, f.createRequest(id, conversation.CreateConvo{Creator: creator, Initial: initial}, envAt(at)))
 	f.ok(err, "create a conversation")
 	equal(f, repeated, false, "creating for the first time: repeated")
 	return id
@@ -169,7 +167,7 @@ func (f *fixture) request(convo, caller string, c conversation.Command) *convers
 	return &conversation.Request{ID: newID(), Convo: convo, Caller: caller, Command: c, Digest: conversation.DigestOf(c)}
 }
 
-func (f *fixture) keyed(convo, caller, key string, c conversation.Command) *conversation.Request {
+func (f *fixture) keyedRequest(convo, caller, key string, c conversation.Command) *conversation.Request {
 	r := f.request(convo, caller, c)
 	r.Key = key
 	return r
@@ -223,7 +221,7 @@ func (f *fixture) claimOne(session, convo string) persistence.ClaimResult {
 	f.t.Helper()
 	got, err := f.Store.Claim(f.ctx, session, []string{convo})
 	f.ok(err, "claim")
-	equal(f, len(got), 1, "answers to a claim")
+	equal(f, len(got), 1, "results of a claim")
 	equal(f, got[0].Convo, convo, "claimed conversation")
 	return got[0]
 }
@@ -303,7 +301,7 @@ func (f *fixture) messages(q persistence.MessagesQuery) persistence.MessagesPage
 // log returns the part of the log that caller may read.
 func (f *fixture) log(convo, caller string) persistence.MessagesPage {
 	f.t.Helper()
-	return f.messages(persistence.MessagesQuery{Convo: convo, Caller: caller, SinceSeq: ptr[int64](0)})
+	return f.messages(persistence.MessagesQuery{Convo: convo, Caller: caller, SinceSeq: new(int64(0))})
 }
 
 func seqs(messages []persistence.Message) []int64 {
@@ -328,4 +326,11 @@ func (f *fixture) unread(convo, did string) int64 {
 	v, err := f.Store.Convo(f.ctx, convo, did)
 	f.ok(err, "read a conversation")
 	return v.Unread
+}
+
+func (f *fixture) viewOf(convo, did string) persistence.ConvoView {
+	f.t.Helper()
+	v, err := f.Store.Convo(f.ctx, convo, did)
+	f.ok(err, "read the conversation")
+	return v
 }

@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -19,7 +20,7 @@ var integrityTests = []test{
 
 func integrityWithoutDamage(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
-	f.expectNoDamage("with nothing")
+	f.expectNoDamage("in an empty database")
 	f.convo(alice)
 	h := f.newClaimedMLS(alice, bob)
 	h.append(f.request(h.convo, bob, send(1, "1")), f.request(h.convo, bob, conversation.Leave{}))
@@ -27,9 +28,9 @@ func integrityWithoutDamage(t *testing.T, f *fixture) {
 	f.expectNoDamage("with conversations")
 }
 
-// newForDamage creates a conversation with alternating messages and commits, up to seq 8
-// and epoch 4, which the test can damage.
-func (f *fixture) newForDamage(alice string) (convo string, ids []string) {
+// newAlternatingLog creates a conversation with alternating messages and commits, up to seq 8 and
+// epoch 4, which the test can damage.
+func (f *fixture) newAlternatingLog(alice string) (convo string, ids []string) {
 	f.t.Helper()
 	convo = f.convo(alice)
 	for i := range int64(4) {
@@ -60,13 +61,13 @@ func integrityFindsDamage(t *testing.T, f *fixture) {
 		want   want
 	}{
 		{"two commits at one epoch", func(convo string, _ []string) {
-			f.rawMessage(convo, alice, conversation.KindCommit, 2, ptr[int64](9))
+			f.rawMessage(convo, alice, conversation.KindCommit, 2, new(int64(9)))
 			f.ok(f.Raw.SetVersion(f.ctx, convo, 4, 9), "update the conversation")
 		}, want{duplicates: true}},
 		{"a commit is missing", func(_ string, ids []string) { f.rawDelete(ids[3]) }, want{missing: true, gaps: true}},
 		{"a message is missing", func(_ string, ids []string) { f.rawDelete(ids[4]) }, want{gaps: true}},
 		{"a duplicate seq", func(convo string, _ []string) {
-			f.rawMessage(convo, alice, conversation.KindApp, 2, ptr[int64](5))
+			f.rawMessage(convo, alice, conversation.KindApp, 2, new(int64(5)))
 		}, want{gaps: true}},
 		{"a row without seq", func(convo string, _ []string) {
 			f.rawMessage(convo, alice, conversation.KindApp, 2, nil)
@@ -81,7 +82,7 @@ func integrityFindsDamage(t *testing.T, f *fixture) {
 			f.ok(f.Raw.SetVersion(f.ctx, convo, 4, 9), "damage the conversation")
 		}, want{mismatches: true}},
 	} {
-		convo, ids := f.newForDamage(alice)
+		convo, ids := f.newAlternatingLog(alice)
 		before := f.integrity(time.Time{})
 		c.damage(convo, ids)
 		after := f.integrity(time.Time{})
@@ -97,18 +98,13 @@ func integrityFindsDamage(t *testing.T, f *fixture) {
 		} {
 			found := kind.after.Count > kind.before.Count
 			equal(f, found, kind.want, c.name+": "+kind.name)
-			equal(f, names(kind.after, convo), kind.want, c.name+": an example names the conversation of "+kind.name)
+			equal(f, hasExampleFor(kind.after, convo), kind.want, c.name+": the conversation is among the examples of "+kind.name)
 		}
 	}
 }
 
-func names(in persistence.Finding, convo string) bool {
-	for _, e := range in.Examples {
-		if e.Convo == convo && e.Detail != "" {
-			return true
-		}
-	}
-	return false
+func hasExampleFor(in persistence.Finding, convo string) bool {
+	return slices.ContainsFunc(in.Examples, func(e persistence.Example) bool { return e.Convo == convo && e.Detail != "" })
 }
 
 func integritySince(t *testing.T, f *fixture) {
@@ -123,7 +119,7 @@ func integritySince(t *testing.T, f *fixture) {
 	}
 	f.rawDelete(ids[3])
 	f.ok(f.Raw.InsertMessage(f.ctx, RawMessage{
-		ID: newID(), Convo: old, Sender: alice, Kind: conversation.KindCommit, Epoch: 3, Seq: ptr[int64](9), Ciphertext: []byte("raw"), At: at.Now,
+		ID: newID(), Convo: old, Sender: alice, Kind: conversation.KindCommit, Epoch: 3, Seq: new(int64(9)), Ciphertext: []byte("raw"), At: at.Now,
 	}), "insert a row")
 	f.ok(f.Raw.SetVersion(f.ctx, old, 4, 9), "update the conversation")
 	for _, c := range []struct {
@@ -138,11 +134,11 @@ func integritySince(t *testing.T, f *fixture) {
 	}
 }
 
-// Operators also delete rows by age, without recording it.
+// Operators may delete old rows by hand, which leaves no record. That is not damage.
 func integrityIgnoresExpiredMessages(t *testing.T, f *fixture) {
 	alice := f.did("alice")
-	convo, ids := f.newForDamage(alice)
-	for _, i := range []int{0, 2} { // messages that have expired, the commits stay
+	convo, ids := f.newAlternatingLog(alice)
+	for _, i := range []int{0, 2} { // only the expired messages, not the commits
 		f.rawDelete(ids[i])
 	}
 	f.expectNoDamage("after old messages were deleted")
@@ -157,10 +153,10 @@ func integrityIgnoresExpiredMessages(t *testing.T, f *fixture) {
 	forever := env()
 	forever.Policy.Retention = 0
 	h.appendAt(forever, f.request(h.convo, alice, send(0, "stays")))
-	h.appendAt(expired(), f.request(h.convo, alice, send(0, "goes")))
+	h.appendAt(expiredEnv(), f.request(h.convo, alice, send(0, "goes")))
 	h.execute(alice, send(0, "stays"))
 	f.updateUnread(h.convo)
-	equal(f, f.deleteExpired(deleteAllExpired, 100).Messages, 1, "messages deleted")
+	equal(f, f.deleteExpired(noRetention, 100).Messages, 1, "messages deleted")
 	f.expectNoDamage("after a message between others has expired")
 }
 
@@ -178,8 +174,8 @@ func integrityLimitsExamples(t *testing.T, f *fixture) {
 // Damaged logs can be read and continued, without further damage.
 func damagedLogsRemainUsable(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
-	convo, ids := f.newForDamage(alice)
-	f.rawMessage(convo, alice, conversation.KindCommit, 2, ptr[int64](9)) // a duplicate epoch, and a seq that is too low
+	convo, ids := f.newAlternatingLog(alice)
+	f.rawMessage(convo, alice, conversation.KindCommit, 2, new(int64(9))) // a duplicate epoch, and a seq that is too low
 	f.rawDelete(ids[4])
 	before := f.integrity(time.Time{})
 
@@ -195,4 +191,19 @@ func damagedLogsRemainUsable(t *testing.T, f *fixture) {
 	equal(f, after.DuplicateEpochs.Count, before.DuplicateEpochs.Count, "duplicate epochs")
 	equal(f, after.MissingEpochs.Count, before.MissingEpochs.Count, "missing epochs")
 	equal(f, after.SequenceGaps.Count, before.SequenceGaps.Count, "sequence gaps")
+}
+
+func (f *fixture) integrity(since time.Time) persistence.Integrity {
+	f.t.Helper()
+	got, err := f.Store.Integrity(f.ctx, since)
+	f.ok(err, "check integrity")
+	return got
+}
+
+// expectNoDamage fails the test if any conversation is damaged.
+func (f *fixture) expectNoDamage(when string) {
+	f.t.Helper()
+	if got := f.integrity(time.Time{}); !got.Clean() {
+		f.t.Fatalf("%s: got damage %+v, want none", when, got)
+	}
 }

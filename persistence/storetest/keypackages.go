@@ -52,12 +52,12 @@ func (f *fixture) tryPublish(k persistence.KeyPackage, limit int) error {
 	return err
 }
 
-func (f *fixture) find(dids ...string) []persistence.KeyPackage {
+func (f *fixture) findKeyPackages(dids ...string) []persistence.KeyPackage {
 	f.t.Helper()
-	return f.findBy(persistence.KeyPackagesQuery{DIDs: dids})
+	return f.findKeyPackagesBy(persistence.KeyPackagesQuery{DIDs: dids})
 }
 
-func (f *fixture) findBy(q persistence.KeyPackagesQuery) []persistence.KeyPackage {
+func (f *fixture) findKeyPackagesBy(q persistence.KeyPackagesQuery) []persistence.KeyPackage {
 	f.t.Helper()
 	if q.MaxBytes == 0 {
 		q.MaxBytes = conversation.MaxResponseBytes
@@ -75,7 +75,7 @@ func (f *fixture) expectKeyPackages(got []persistence.KeyPackage, want ...persis
 		f.sameBytes(got[i].Hash, want[i].Hash, "hash")
 		equal(f, got[i].DID, want[i].DID, "DID")
 		equal(f, got[i].CipherSuite, want[i].CipherSuite, "cipher suite")
-		f.sameTime(got[i].Expires, want[i].Expires, "end")
+		f.sameTime(got[i].Expires, want[i].Expires, "expiry")
 	}
 }
 
@@ -88,40 +88,40 @@ func keyPackagesFind(t *testing.T, f *fixture) {
 	other.CipherSuite = otherSuite
 	f.ok(f.tryPublish(other, 1), "publish for another suite")
 
-	f.expectKeyPackages(f.find(carol))
-	f.expectKeyPackages(f.find(alice, carol, bob), a1, other, b1)
-	f.expectKeyPackages(f.find(bob, alice), other, b1, a1)
-	f.expectKeyPackages(f.findBy(persistence.KeyPackagesQuery{DIDs: []string{bob, alice}, CipherSuite: otherSuite}), other)
-	f.expectKeyPackages(f.findBy(persistence.KeyPackagesQuery{DIDs: []string{bob}, CipherSuite: cipherSuite}), b1)
+	f.expectKeyPackages(f.findKeyPackages(carol))
+	f.expectKeyPackages(f.findKeyPackages(alice, carol, bob), a1, other, b1)
+	f.expectKeyPackages(f.findKeyPackages(bob, alice), other, b1, a1)
+	f.expectKeyPackages(f.findKeyPackagesBy(persistence.KeyPackagesQuery{DIDs: []string{bob, alice}, CipherSuite: otherSuite}), other)
+	f.expectKeyPackages(f.findKeyPackagesBy(persistence.KeyPackagesQuery{DIDs: []string{bob}, CipherSuite: cipherSuite}), b1)
 }
 
 func keyPackagesAreStoredOnce(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	k := f.publish(bob, "1")
 	f.ok(f.tryPublish(k, 1), "the same key package at the limit")
-	f.expectKeyPackages(f.find(bob), k)
+	f.expectKeyPackages(f.findKeyPackages(bob), k)
 
 	// An account cannot block the key package of another by publishing it first.
 	stolen := k
 	stolen.DID = alice
 	f.ok(f.tryPublish(stolen, 1), "the same key package by another DID")
-	f.expectKeyPackages(f.find(bob), k)
+	f.expectKeyPackages(f.findKeyPackages(bob), k)
 
 	convo := f.convo(alice)
 	f.executeDirect(convo, alice, conversation.AddMembers{
 		DIDs: []string{bob}, KeyPackages: []conversation.KeyPackageRef{{DID: bob, Hash: k.Hash}},
 	})
 	f.ok(f.tryPublish(k, 1), "the same key package after it was consumed")
-	f.expectKeyPackages(f.find(bob))
+	f.expectKeyPackages(f.findKeyPackages(bob))
 }
 
 func keyPackagesLimit(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	first := f.publish(bob, "1")
 	f.publishUntil(bob, "expired does not count", now().Add(-time.Second))
-	f.ok(f.tryPublish(keyPackage(bob, "2", now().Add(time.Hour)), 2), "the second of two")
+	f.ok(f.tryPublish(keyPackage(bob, "2", now().Add(time.Hour)), 2), "the second, with a limit of two")
 	third := keyPackage(bob, "3", now().Add(time.Hour))
-	f.failsWith(f.tryPublish(third, 2), conversation.TooManyKeyPackages, "the third of two")
+	f.failsWith(f.tryPublish(third, 2), conversation.TooManyKeyPackages, "the third, with a limit of two")
 	device := third
 	device.DID = bob + "#phone"
 	f.failsWith(f.tryPublish(device, 2), conversation.TooManyKeyPackages, "the third, of another device of the account")
@@ -145,13 +145,13 @@ func keyPackagesPublishByKey(t *testing.T, f *fixture) {
 	first, second := keyPackage(bob, "1", now().Add(time.Hour)), keyPackage(bob, "2", now().Add(time.Hour))
 	f.ok(publish("k", "d1", first), "publish")
 	f.ok(publish("k", "d1", first), "publish again")
-	f.expectKeyPackages(f.find(bob), first)
+	f.expectKeyPackages(f.findKeyPackages(bob), first)
 	f.failsWith(publish("k", "d2", second), conversation.IdempotencyConflict, "the key with another body")
 	f.ok(publish("l", "d2", second), "another key")
 	third := keyPackage(bob, "3", now().Add(time.Hour))
-	f.failsWith(publish("m", "d3", third), conversation.TooManyKeyPackages, "the third of two")
+	f.failsWith(publish("m", "d3", third), conversation.TooManyKeyPackages, "the third, with a limit of two")
 	f.ok(publish("l", "d2", second), "a repeat at the limit")
-	f.expectSupply(bob, "", first, second)
+	f.expectDeviceKeyPackages(bob, "", first, second)
 }
 
 func keyPackagesMaxBytes(t *testing.T, f *fixture) {
@@ -161,7 +161,7 @@ func keyPackagesMaxBytes(t *testing.T, f *fixture) {
 		k := persistence.KeyPackage{DID: did, CipherSuite: cipherSuite, Data: data, Hash: sum(data), Expires: now().Add(time.Hour)}
 		f.ok(f.tryPublish(k, 1), "publish")
 	}
-	equal(f, len(f.findBy(persistence.KeyPackagesQuery{DIDs: []string{alice, bob}, MaxBytes: 2000})), 2, "just enough")
+	equal(f, len(f.findKeyPackagesBy(persistence.KeyPackagesQuery{DIDs: []string{alice, bob}, MaxBytes: 2000})), 2, "just enough")
 	_, err := f.Store.FindKeyPackages(f.ctx, persistence.KeyPackagesQuery{DIDs: []string{alice, bob}, MaxBytes: 1999})
 	f.failsWith(err, conversation.TooManyDids, "more than fits")
 }
@@ -178,7 +178,7 @@ func (f *fixture) publishMany(did string, n int) []conversation.KeyPackageRef {
 
 // createWithKeyPackages creates a conversation of caller and did that uses refs.
 func (f *fixture) createWithKeyPackages(caller, did string, refs ...conversation.KeyPackageRef) error {
-	_, _, err := f.Store.Create(f.ctx, f.creation(newConvoID(), conversation.CreateConvo{
+	_, _, err := f.Store.Create(f.ctx, f.createRequest(newConvoID(), conversation.CreateConvo{
 		Creator: caller, Initial: []string{did}, KeyPackages: refs,
 	}, env()))
 	return err
@@ -191,12 +191,12 @@ func keyPackageUsesAreLimited(t *testing.T, f *fixture) {
 	adding := func(refs ...conversation.KeyPackageRef) conversation.AddMembers {
 		return conversation.AddMembers{DIDs: []string{bob}, KeyPackages: refs}
 	}
-	f.failsWith(f.createWithKeyPackages(alice, bob, refs[:limit+1]...), conversation.KeyPackageLimit, "too many at once")
+	f.failsWith(f.createWithKeyPackages(alice, bob, refs[:limit+1]...), conversation.KeyPackageLimit, "too many in one request")
 
 	// Use all but one: when creating, without a claim, and with a claim.
 	f.ok(f.createWithKeyPackages(alice, bob, refs[0], refs[1]), "create")
 	convo, h := f.convo(alice), f.newClaimed(alice+"#phone")
-	r := f.keyed(convo, alice, "key", adding(refs[2]))
+	r := f.keyedRequest(convo, alice, "key", adding(refs[2]))
 	_, err := f.Store.ExecuteDirect(f.ctx, r, env())
 	f.ok(err, "execute a request")
 	h.execute(alice+"#phone", adding(refs[3:limit-1]...))
@@ -215,10 +215,10 @@ func keyPackageUsesAreLimited(t *testing.T, f *fixture) {
 	_, err = f.Store.ExecuteDirect(f.ctx, r, env())
 	f.ok(err, "repeat a request at the limit")
 
-	// The limit concerns neither other callers nor own key packages.
+	// The limit applies neither to other callers nor to the caller's own key packages.
 	f.ok(f.createWithKeyPackages(carol, bob, two[1]), "create by another account")
 	own := f.publishMany(alice, limit+1)
-	f.ok(f.createWithKeyPackages(alice+"#phone", alice+"#tablet", own...), "use one's own key packages")
+	f.ok(f.createWithKeyPackages(alice+"#phone", alice+"#tablet", own...), "use the caller's own key packages")
 }
 
 func concurrentKeyPackageUsesAreLimited(t *testing.T, f *fixture) {
@@ -244,8 +244,8 @@ func concurrentKeyPackageUsesAreLimited(t *testing.T, f *fixture) {
 		return err
 	})
 	count := 0
-	for _, wb := range used {
-		if wb {
+	for _, ok := range used {
+		if ok {
 			count++
 		}
 	}

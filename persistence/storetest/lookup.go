@@ -19,11 +19,11 @@ func (f *fixture) lookup(convo string, ref persistence.RequestKey) *conversation
 	f.t.Helper()
 	got, err := f.Store.Lookup(f.ctx, []string{convo}, []persistence.RequestKey{ref})
 	f.ok(err, "look up")
-	equal(f, len(got), 1, "answers to a lookup")
+	equal(f, len(got), 1, "results of a lookup")
 	return got[0]
 }
 
-// expectFound ends the test unless the lookup returned want.
+// expectFound fails the test unless the lookup returned want.
 func (f *fixture) expectFound(e *conversation.PriorResult, want conversation.Result, what string) {
 	f.t.Helper()
 	if e == nil {
@@ -64,7 +64,7 @@ func lookupByID(t *testing.T, f *fixture) {
 func lookupByKey(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	h, other := f.newClaimed(alice, bob), f.newClaimed(alice, bob)
-	r := f.keyed(h.convo, alice, "k", send(0, "one"))
+	r := f.keyedRequest(h.convo, alice, "k", send(0, "one"))
 	wb := h.append(r)
 	h.execute(bob, send(0, "two"))
 	want := conversation.Result{ID: r.ID, Epoch: 0, Seq: 1, At: wb.At}
@@ -88,9 +88,8 @@ func lookupByKey(t *testing.T, f *fixture) {
 	f.expectNotFound(f.lookup(other.convo, ref), "another conversation")
 }
 
-// The ID of a message is derived from its idempotency key and the day. So the log shows
-// whether the message is stored, also if the first attempt was on the previous or the
-// next day.
+// The ID of a message is derived from its idempotency key and the day, so the log shows whether the
+// message is stored, even if the first attempt was on the previous or the next day.
 func keyedMessagesAreStoredOnce(t *testing.T, f *fixture) {
 	alice := f.did("alice")
 	h := f.newClaimed(alice)
@@ -121,7 +120,7 @@ func lookupManyInOrder(t *testing.T, f *fixture) {
 	alice := f.did("alice")
 	a, b := f.newClaimed(alice), f.newClaimed(alice)
 	inA, inB := a.execute(alice, send(0, "a")), b.execute(alice, send(0, "b"))
-	keyed := f.keyed(b.convo, alice, "k", send(0, "keyed"))
+	keyed := f.keyedRequest(b.convo, alice, "k", send(0, "keyed"))
 	b.append(keyed)
 	convos := []string{b.convo, a.convo, a.convo, b.convo, b.convo}
 	refs := []persistence.RequestKey{
@@ -133,7 +132,7 @@ func lookupManyInOrder(t *testing.T, f *fixture) {
 	}
 	got, err := f.Store.Lookup(f.ctx, convos, refs)
 	f.ok(err, "look up")
-	equal(f, len(got), len(refs), "answers")
+	equal(f, len(got), len(refs), "results")
 	f.expectFound(got[0], inB, "first")
 	f.expectNotFound(got[1], "second")
 	f.expectFound(got[2], inA, "third")
@@ -144,5 +143,5 @@ func lookupManyInOrder(t *testing.T, f *fixture) {
 
 	none, err := f.Store.Lookup(f.ctx, nil, nil)
 	f.ok(err, "look up nothing")
-	equal(f, len(none), 0, "answers")
+	equal(f, len(none), 0, "results")
 }

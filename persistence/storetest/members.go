@@ -144,8 +144,8 @@ func lastMemberLeaves(t *testing.T, f *fixture) {
 		f.expectSeqs(f.log(h.convo, bob), []int64{1}, name+": log of its last member")
 		closed := f.claim(f.session().ID, h.convo)
 		equal(f, closed.state.Members.Len(), 0, name+": members")
-		_, _, err = f.Store.Create(f.ctx, f.creation(h.convo, conversation.CreateConvo{Creator: alice}, env()))
-		f.failsWith(err, conversation.ConvoAlreadyExists, name+": another conversation of its id")
+		_, _, err = f.Store.Create(f.ctx, f.createRequest(h.convo, conversation.CreateConvo{Creator: alice}, env()))
+		f.failsWith(err, conversation.ConvoAlreadyExists, name+": a new conversation with the same ID")
 		o, err := f.Store.Overview(f.ctx, h.convo)
 		f.ok(err, "read the overview")
 		equal(f, len(o.Members), 2, name+": former members")
@@ -171,7 +171,7 @@ func newMembersReadFromJoining(t *testing.T, f *fixture) {
 	first := f.log(h.convo, alice).Messages[0].ID
 	for did, last := range map[string]int64{bob: 7, carol: 6} {
 		want := seqRange(4, last)
-		for _, q := range []persistence.MessagesQuery{{}, {SinceSeq: ptr[int64](0)}, {SinceSeq: ptr[int64](3)}, {SinceID: first}} {
+		for _, q := range []persistence.MessagesQuery{{}, {SinceSeq: new(int64(0))}, {SinceSeq: new(int64(3))}, {SinceID: first}} {
 			q.Convo, q.Caller = h.convo, did
 			f.expectSeqs(f.messages(q), want, "log of "+did)
 			q.Limit = 2
@@ -180,7 +180,7 @@ func newMembersReadFromJoining(t *testing.T, f *fixture) {
 			}
 		}
 		f.expectEpochs(f.commits(persistence.CommitsQuery{Convo: h.convo, Caller: did}), []int64{3, 4}, "commits of "+did)
-		f.expectEpochs(f.commits(persistence.CommitsQuery{Convo: h.convo, Caller: did, To: ptr[int64](2)}), []int64{}, "earlier commits of "+did)
+		f.expectEpochs(f.commits(persistence.CommitsQuery{Convo: h.convo, Caller: did, To: new(int64(2))}), []int64{}, "earlier commits of "+did)
 	}
 	h.execute(alice, add(carol))
 	f.expectSeqs(f.log(h.convo, carol), []int64{8}, "log of a member who was added again")

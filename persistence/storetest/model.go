@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"pgregory.net/rapid"
@@ -20,9 +21,9 @@ type model struct {
 	members map[string]*modelMember
 	dids    []string
 
-	sessions []string                 // that are alive
+	sessions []string                 // the live sessions
 	owner    string                   // the session that has claimed the conversation; it may have ended
-	holds    map[string]*claimedConvo // the state that each session has loaded; it may be outdated
+	claims   map[string]*claimedConvo // the state that each session has loaded; it may be outdated
 	current  *claimedConvo            // the one that is not outdated, if any
 	fence    int64                    // the lowest fence that the next claim may have
 
@@ -41,7 +42,7 @@ type priorRequest struct {
 
 func newModel(f *fixture) *model {
 	m := &model{
-		f: f, members: map[string]*modelMember{}, holds: map[string]*claimedConvo{}, done: map[persistence.RequestKey]priorRequest{}, fence: 1,
+		f: f, members: map[string]*modelMember{}, claims: map[string]*claimedConvo{}, done: map[persistence.RequestKey]priorRequest{}, fence: 1,
 	}
 	for i := range 5 {
 		m.dids = append(m.dids, f.did(fmt.Sprintf("%s-%d", randomHex(2), i)))
@@ -97,8 +98,8 @@ func keyOf(r *conversation.Request) persistence.RequestKey {
 	return persistence.RequestKey{Caller: r.Caller, Endpoint: r.Command.Op(), Key: r.Key}
 }
 
-// stored records a change that the store has accepted.
-func (m *model) stored(r *conversation.Request, c conversation.Change, next conversation.State) {
+// record records a change that the store has accepted.
+func (m *model) record(r *conversation.Request, c conversation.Change, next conversation.State) {
 	m.state = next
 	if c.Row != nil {
 		m.log = append(m.log, *c.Row)
@@ -116,7 +117,7 @@ func (m *model) stored(r *conversation.Request, c conversation.Change, next conv
 	}
 }
 
-func (m *model) live(session string) bool { return slices.Contains(m.sessions, session) }
+func (m *model) isLive(session string) bool { return slices.Contains(m.sessions, session) }
 
 // executeDirect executes a request without a claim and compares the result with the
 // model.
@@ -124,9 +125,9 @@ func (m *model) executeDirect(t *rapid.T) {
 	f := m.f.with(t)
 	r, e := m.request(t, m.state.Epoch), env()
 	got, err := f.Store.ExecuteDirect(f.ctx, r, e)
-	if m.live(m.owner) {
+	if m.isLive(m.owner) {
 		if _, ok := err.(*persistence.OwnedElsewhereError); !ok {
-			t.Fatalf("direct while claimed: got error %v", err)
+			t.Fatalf("ExecuteDirect while claimed: got error %v, want an OwnedElsewhereError", err)
 		}
 		return
 	}
@@ -136,7 +137,7 @@ func (m *model) executeDirect(t *rapid.T) {
 			return
 		}
 		f.ok(err, "a repeat")
-		equal(f, got, before.result, "answer to a repeat")
+		equal(f, got, before.result, "result of a retry")
 		return
 	}
 	change, next, refusal := conversation.Decide(e, m.state, r)
@@ -146,41 +147,37 @@ func (m *model) executeDirect(t *rapid.T) {
 	}
 	f.ok(err, "a direct change")
 	equal(f, got, change.Result, "result of a direct change")
-	m.stored(r, change, next)
+	m.record(r, change, next)
 	m.owner, m.current = "", nil
 	m.fence++
 }
 
 // append appends changes for a session, based on its possibly outdated state.
 func (m *model) append(t *rapid.T) {
-	var known []string
-	for session := range m.holds {
-		known = append(known, session)
-	}
+	known := slices.Sorted(maps.Keys(m.claims))
 	if len(known) == 0 {
 		return
 	}
-	slices.Sort(known)
-	f, h := m.f.with(t), m.holds[rapid.SampledFrom(known).Draw(t, "session")]
+	f, h := m.f.with(t), m.claims[rapid.SampledFrom(known).Draw(t, "session")]
 	e, s := env(), h.state
 	wb := conversation.NewWriteBatch(m.convo, s, h.fence)
-	type decided struct {
+	type decision struct {
 		r      *conversation.Request
 		change conversation.Change
 		next   conversation.State
 	}
-	var all []decided
+	var all []decision
 	for range rapid.IntRange(1, 4).Draw(t, "changes") {
 		r := m.request(t, s.Epoch)
-		if _, used := m.done[keyOf(r)]; used || slices.ContainsFunc(all, func(d decided) bool { return keyOf(d.r) == keyOf(r) }) {
-			r.Key = "" // actors look up the key before
+		if _, used := m.done[keyOf(r)]; used || slices.ContainsFunc(all, func(d decision) bool { return keyOf(d.r) == keyOf(r) }) {
+			r.Key = "" // an actor would have looked up the key first
 		}
 		change, next, err := conversation.Decide(e, s, r)
 		if err != nil {
 			continue
 		}
 		wb.Add(change, next)
-		all, s = append(all, decided{r, change, next}), next
+		all, s = append(all, decision{r, change, next}), next
 	}
 	if wb.Empty() {
 		return
@@ -191,7 +188,7 @@ func (m *model) append(t *rapid.T) {
 	}
 	equal(f, f.appendOne(wb), persistence.Appended, "append to the current base")
 	for _, d := range all {
-		m.stored(d.r, d.change, d.next)
+		m.record(d.r, d.change, d.next)
 	}
 	h.state = s
 }
@@ -200,14 +197,14 @@ func (m *model) claim(t *rapid.T) {
 	f := m.f.with(t)
 	session := rapid.SampledFrom(m.sessions).Draw(t, "session")
 	c := f.claimOne(session, m.convo)
-	if m.live(m.owner) && m.owner != session {
+	if m.isLive(m.owner) && m.owner != session {
 		equal(f, c.Outcome, persistence.ClaimHeld, "claim of an owned conversation")
 		equal(f, c.Owner.Session, m.owner, "owner")
 		return
 	}
 	equal(f, c.Outcome, persistence.ClaimGranted, "claim")
 	if c.Fence < m.fence {
-		t.Fatalf("fence %d, want %d at least", c.Fence, m.fence)
+		t.Fatalf("got fence %d, want at least %d", c.Fence, m.fence)
 	}
 	m.fence = c.Fence + 1
 	equal(f, c.State.Epoch, m.state.Epoch, "epoch")
@@ -218,13 +215,13 @@ func (m *model) claim(t *rapid.T) {
 		t.Fatalf("members: got %v, want %v", got, want)
 	}
 	h := &claimedConvo{f: m.f, convo: m.convo, session: session, state: c.State, fence: c.Fence}
-	m.owner, m.holds[session], m.current = session, h, h
+	m.owner, m.claims[session], m.current = session, h, h
 }
 
 func (m *model) release(t *rapid.T) {
 	f := m.f.with(t)
 	session := rapid.SampledFrom(m.sessions).Draw(t, "session")
-	h := m.holds[session]
+	h := m.claims[session]
 	if h == nil {
 		return
 	}
@@ -234,8 +231,8 @@ func (m *model) release(t *rapid.T) {
 	}
 }
 
-// end ends a session and starts another.
-func (m *model) end(t *rapid.T) {
+// endSession ends a session and starts another.
+func (m *model) endSession(t *rapid.T) {
 	f := m.f.with(t)
 	i := rapid.IntRange(0, len(m.sessions)-1).Draw(t, "session")
 	f.ok(f.Store.EndSession(f.ctx, m.sessions[i]), "end a session")

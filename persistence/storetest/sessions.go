@@ -36,14 +36,14 @@ func sessionCounterIncreases(t *testing.T, f *fixture) {
 		equal(f, got, s, "session")
 		f.ok(f.Store.RenewSession(f.ctx, s.ID), "renew")
 	}
-	f.is(f.Store.RenewSession(f.ctx, newID()), persistence.ErrSessionExpired, "renewing an unknown session")
+	f.errorIs(f.Store.RenewSession(f.ctx, newID()), persistence.ErrSessionExpired, "renewing an unknown session")
 }
 
 func sessionEndsPermanently(t *testing.T, f *fixture) {
 	s := f.session()
 	f.ok(f.Store.EndSession(f.ctx, s.ID), "end")
 	f.ok(f.Store.EndSession(f.ctx, s.ID), "end again")
-	f.is(f.Store.RenewSession(f.ctx, s.ID), persistence.ErrSessionExpired, "renewing an ended session")
+	f.errorIs(f.Store.RenewSession(f.ctx, s.ID), persistence.ErrSessionExpired, "renewing an ended session")
 	_, alive := f.liveSession(s.ID)
 	equal(f, alive, false, "the session is alive")
 	ended, err := f.Store.EndStalledSession(f.ctx, s.ID, 0)
@@ -71,7 +71,7 @@ func sessionEndsOnlyWhenStalled(t *testing.T, f *fixture) {
 	ended, err = f.Store.EndStalledSession(f.ctx, s.ID, 2)
 	f.ok(err, "end it again")
 	equal(f, ended, false, "ended again")
-	f.is(f.Store.RenewSession(f.ctx, s.ID), persistence.ErrSessionExpired, "renewing it")
+	f.errorIs(f.Store.RenewSession(f.ctx, s.ID), persistence.ErrSessionExpired, "renewing it")
 }
 
 func liveSessions(t *testing.T, f *fixture) {
@@ -79,9 +79,9 @@ func liveSessions(t *testing.T, f *fixture) {
 	f.ok(err, "list sessions")
 	equal(f, len(all), 0, "sessions at first")
 	f.session()
-	over := f.session()
+	ended := f.session()
 	f.session()
-	f.ok(f.Store.EndSession(f.ctx, over.ID), "end")
+	f.ok(f.Store.EndSession(f.ctx, ended.ID), "end")
 	all, err = f.Store.LiveSessions(f.ctx)
 	f.ok(err, "list sessions")
 	equal(f, len(all), 2, "live sessions")

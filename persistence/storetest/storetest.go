@@ -7,6 +7,7 @@ package storetest
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -38,15 +39,15 @@ type RawMessage struct {
 	ID, Convo, Sender string
 	Kind              conversation.Kind
 	Epoch             int64
-	Seq               *int64 // nil is NULL if the column allows it, else 0
+	Seq               *int64 // nil is stored as NULL if the column allows it, and otherwise as 0
 	Ciphertext        []byte
 	At                time.Time
 }
 
-// Open returns an empty store for a test, which ends with the test.
+// Open returns an empty store that is closed when the test ends.
 type Open func(t testing.TB) Harness
 
-// test is a test of a store.
+// test is one case of the suite.
 type test struct {
 	name string
 	// Tests with ownStore read, damage or close the whole database. The others use only
@@ -83,13 +84,10 @@ func Run(t *testing.T, open Open) {
 }
 
 func tests() []test {
-	var all []test
-	for _, group := range [][]test{
+	return slices.Concat(
 		appendTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
-		convosTests, keyPackagesTests, deviceTests, recoveryTests, accessTokensTests, sessionsTests, operationsTests, integrityTests,
+		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests,
+		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,
 		concurrencyTests, transcriptTests, propertyTests,
-	} {
-		all = append(all, group...)
-	}
-	return all
+	)
 }

@@ -38,8 +38,8 @@ func commandOf(t *testing.T, s transcripts.Step) conversation.Command {
 	}
 }
 
-// replay executes the steps of a recorded group, with or without a claim. The log, the
-// members, the welcomes and the key packages must be those of the clients.
+// replay executes the steps of a recorded group, with or without a claim. The log, the members, the
+// welcomes and the key packages must match what the clients recorded.
 func replay(t *testing.T, f *fixture, tr *transcripts.Transcript, claimed bool) {
 	published := 0
 	for _, p := range tr.People {
@@ -52,16 +52,16 @@ func replay(t *testing.T, f *fixture, tr *transcripts.Transcript, claimed bool) 
 		}
 	}
 	creator := tr.Steps[0].By
-	_, _, err := f.Store.Create(f.ctx, f.creation(tr.GroupID, conversation.CreateConvo{Creator: creator, CipherSuite: tr.CipherSuite}, env()))
+	_, _, err := f.Store.Create(f.ctx, f.createRequest(tr.GroupID, conversation.CreateConvo{Creator: creator, CipherSuite: tr.CipherSuite}, env()))
 	f.ok(err, "create")
 
-	play := f.player(tr.GroupID, claimed)
+	execute := f.commandRunner(tr.GroupID, claimed)
 	members, used, epoch := map[string]bool{creator: true}, 0, int64(0)
 	var payloads [][]byte
 	welcomes := map[string]persistence.WelcomeView{}
 	for i, s := range tr.Steps[1:] {
 		c := commandOf(t, s)
-		res := play(s.By, c)
+		res := execute(s.By, c)
 		if s.Op == transcripts.SendMessage {
 			payloads = append(payloads, s.Ciphertext)
 		} else {
@@ -80,15 +80,15 @@ func replay(t *testing.T, f *fixture, tr *transcripts.Transcript, claimed bool) 
 	f.expectGroup(tr.GroupID, creator, members, payloads, welcomes)
 	left := 0
 	for _, p := range tr.People {
-		left += len(f.supply(p.DID, ""))
+		left += len(f.listKeyPackages(p.DID, ""))
 	}
 	equal(f, left, published-used, "key packages left")
 	f.expectNoDamage("after the replay")
 }
 
-// player returns a function that executes a command. In the recorded groups, any member
+// commandRunner returns a function that executes a command. In the recorded groups, any member
 // can remove others.
-func (f *fixture) player(convo string, claimed bool) func(string, conversation.Command) conversation.Result {
+func (f *fixture) commandRunner(convo string, claimed bool) func(string, conversation.Command) conversation.Result {
 	mls := func() conversation.Env {
 		e := env()
 		e.Policy.AnyMemberRemoves = true
@@ -123,7 +123,7 @@ func (f *fixture) expectGroup(
 	}
 	var log []persistence.Message
 	for more := true; more; {
-		p := f.messages(persistence.MessagesQuery{Convo: convo, Caller: caller, Limit: 25, SinceSeq: ptr(int64(len(log)))})
+		p := f.messages(persistence.MessagesQuery{Convo: convo, Caller: caller, Limit: 25, SinceSeq: new(int64(len(log)))})
 		log, more = append(log, p.Messages...), p.More
 	}
 	equal(f, len(log), len(payloads), "rows of the log")

@@ -22,7 +22,7 @@ var unreadTests = []test{
 	{name: "MembersWithUnreadMessages", run: membersWithUnreadMessages},
 }
 
-// expectUnread ends the test unless the members have the given unread counts.
+// expectUnread fails the test unless the members have the given unread counts.
 func (f *fixture) expectUnread(convo string, want map[string]int64, when string) {
 	f.t.Helper()
 	for did, n := range want {

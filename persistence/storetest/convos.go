@@ -13,14 +13,11 @@ import (
 var convosTests = []test{
 	{name: "ConvosByLastActivity", run: convosByLastActivity},
 	{name: "ConvosWithoutMembers", run: convosWithoutMembers},
-	{name: "ConvosShowWhatIsNew", run: convosShowWhatIsNew},
+	{name: "ConvosShowLastSeqAndPendingWelcome", run: convosShowLastSeqAndPendingWelcome},
 	{name: "ConvosWithoutMemberships", run: convosWithoutMemberships},
 	{name: "ConvosPagesAreConsistent", run: convosPagesAreConsistent},
 	{name: "ConvosInvalidCursor", run: convosInvalidCursor},
 	{name: "Memberships", run: memberships},
-	{name: "WelcomeIsFetchedAndConfirmed", run: welcomeIsFetchedAndConfirmed},
-	{name: "WelcomeContainsPosition", run: welcomeContainsPosition},
-	{name: "WelcomeForEachRecipient", run: welcomeForEachRecipient},
 }
 
 func convosByLastActivity(t *testing.T, f *fixture) {
@@ -56,11 +53,11 @@ func (f *fixture) expectConvos(p persistence.ConvosPage, want []string) {
 	}
 }
 
-// Every stored write increases the revision by one, also if it has no row in the log.
+// Every stored write increases the revision by one, even if it has no row in the log.
 func memberships(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	other := f.convo(bob)
-	created := f.creation(newConvoID(), conversation.CreateConvo{Creator: alice, Initial: []string{bob}}, env())
+	created := f.createRequest(newConvoID(), conversation.CreateConvo{Creator: alice, Initial: []string{bob}}, env())
 	_, _, err := f.Store.Create(f.ctx, created)
 	f.ok(err, "create a conversation")
 	equal(f, created.Batch.Rev, 1, "revision of a new conversation")
@@ -126,7 +123,7 @@ func convosWithoutMembers(t *testing.T, f *fixture) {
 }
 
 // The list shows the end of each log and whether a welcome is pending.
-func convosShowWhatIsNew(t *testing.T, f *fixture) {
+func convosShowLastSeqAndPendingWelcome(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	convo, other := f.convo(alice), f.convo(alice, bob)
 	expect := func(did, convo string, lastSeq int64, pending bool, when string) {
@@ -172,7 +169,7 @@ func convosPagesAreConsistent(t *testing.T, f *fixture) {
 	base := now().Add(-time.Hour)
 	var want []string
 	for i := range 8 {
-		// Two at a time have the same last activity.
+		// Each pair has the same last activity.
 		id := f.convoAt(base, alice, bob)
 		f.executeDirectAt(envAt(base.Add(time.Duration(i/2)*time.Minute)), id, bob, send(0, "x"))
 		want = append(want, id)
@@ -190,7 +187,7 @@ func convosPagesAreConsistent(t *testing.T, f *fixture) {
 			break
 		}
 		if page > 8 {
-			t.Fatalf("there is no last page")
+			t.Fatalf("pagination does not terminate")
 		}
 		q.Cursor = p.Cursor
 		f.executeDirectAt(later(page), want[page], bob, send(0, "moves to the top"))
@@ -215,53 +212,4 @@ func convosInvalidCursor(t *testing.T, f *fixture) {
 		_, err := f.Store.Convos(f.ctx, persistence.ConvosQuery{Caller: alice, Limit: 1, Cursor: cursor})
 		f.failsWith(err, conversation.InvalidCursor, "cursor "+cursor)
 	}
-}
-
-func (f *fixture) welcome(convo, did string) persistence.WelcomeView {
-	f.t.Helper()
-	w, err := f.Store.Welcome(f.ctx, convo, did, "")
-	f.ok(err, "read a welcome")
-	return w
-}
-
-func (f *fixture) confirm(convo, did string, success bool) {
-	f.t.Helper()
-	f.ok(f.Store.ConfirmWelcome(f.ctx, convo, did, "", success), "confirm a welcome")
-}
-
-func welcomeIsFetchedAndConfirmed(t *testing.T, f *fixture) {
-	alice, bob := f.did("alice"), f.did("bob")
-	convo := f.convo(alice)
-	f.executeDirect(convo, alice, conversation.AddMembers{DIDs: []string{bob}, Welcome: []byte("welcome")})
-	f.sameBytes(f.welcome(convo, bob).Data, []byte("welcome"), "welcome")
-	f.sameBytes(f.welcome(convo, bob).Data, []byte("welcome"), "welcome fetched again")
-	f.confirm(convo, bob, false)
-	f.confirm(convo, bob, false)
-	f.sameBytes(f.welcome(convo, bob).Data, []byte("welcome"), "welcome after a failure")
-	f.confirm(convo, bob, true)
-	f.confirm(convo, bob, true)
-	_, err := f.Store.Welcome(f.ctx, convo, bob, "")
-	f.failsWith(err, conversation.WelcomeNotFound, "a consumed welcome")
-	f.failsWith(f.Store.ConfirmWelcome(f.ctx, convo, alice, "", true), conversation.WelcomeNotFound, "confirming none")
-}
-
-func welcomeContainsPosition(t *testing.T, f *fixture) {
-	alice, bob := f.did("alice"), f.did("bob")
-	h := f.newWithMessages(3, alice)
-	h.execute(alice, conversation.AddMembers{DIDs: []string{bob}, Welcome: []byte("w")})
-	h.execute(alice, send(1, "5"))
-	h.execute(alice, conversation.Commit{Commit: []byte("the epoch moves on")})
-	w := f.welcome(h.convo, bob)
-	equal(f, w.Epoch, 1, "epoch")
-	equal(f, w.Seq, 4, "seq")
-}
-
-func welcomeForEachRecipient(t *testing.T, f *fixture) {
-	alice, bob, carol := f.did("alice"), f.did("bob"), f.did("carol")
-	convo := f.convo(alice)
-	f.executeDirect(convo, alice, conversation.AddMembers{DIDs: []string{bob, carol}, Welcome: []byte("for both")})
-	f.confirm(convo, bob, true)
-	_, err := f.Store.Welcome(f.ctx, convo, bob, "")
-	f.failsWith(err, conversation.WelcomeNotFound, "bob's consumed welcome")
-	f.sameBytes(f.welcome(convo, carol).Data, []byte("for both"), "carol's welcome")
 }

@@ -101,7 +101,7 @@ func messagesSinceID(t *testing.T, f *fixture) {
 func messagesOmitExpired(t *testing.T, f *fixture) {
 	alice := f.did("alice")
 	h := f.newClaimed(alice)
-	old := func(c conversation.Command) { h.appendAt(expired(), f.request(h.convo, alice, c)) }
+	old := func(c conversation.Command) { h.appendAt(expiredEnv(), f.request(h.convo, alice, c)) }
 	old(send(0, "1"))
 	old(conversation.Commit{Commit: []byte("2")})
 	h.execute(alice, send(1, "3"))
@@ -110,10 +110,10 @@ func messagesOmitExpired(t *testing.T, f *fixture) {
 	f.expectSeqs(p, []int64{2, 3}, "all")
 	equal(f, p.LastSeq, 4, "last seq")
 	equal(f, p.More, false, "more")
-	p = f.messages(persistence.MessagesQuery{Convo: h.convo, Caller: alice, Limit: 1, SinceSeq: ptr[int64](0)})
+	p = f.messages(persistence.MessagesQuery{Convo: h.convo, Caller: alice, Limit: 1, SinceSeq: new(int64(0))})
 	f.expectSeqs(p, []int64{2}, "the first")
 	equal(f, p.More, true, "more after the first")
-	p = f.messages(persistence.MessagesQuery{Convo: h.convo, Caller: alice, Limit: 1, SinceSeq: ptr[int64](2)})
+	p = f.messages(persistence.MessagesQuery{Convo: h.convo, Caller: alice, Limit: 1, SinceSeq: new(int64(2))})
 	f.expectSeqs(p, []int64{3}, "the second")
 	equal(f, p.More, false, "more where the rest has expired")
 	f.expectSeqs(f.messages(persistence.MessagesQuery{Convo: h.convo, Caller: alice, Limit: 1}), []int64{3}, "the newest")
@@ -132,7 +132,7 @@ func messagesForFormerMembers(t *testing.T, f *fixture) {
 		equal(f, p.More, false, "more for "+did)
 		p = f.messages(persistence.MessagesQuery{Convo: h.convo, Caller: did, Limit: 1})
 		f.expectSeqs(p, []int64{last}, "newest message of "+did)
-		p = f.messages(persistence.MessagesQuery{Convo: h.convo, Caller: did, Limit: 1, SinceSeq: ptr(last - 1)})
+		p = f.messages(persistence.MessagesQuery{Convo: h.convo, Caller: did, Limit: 1, SinceSeq: new(last - 1)})
 		f.expectSeqs(p, []int64{last}, "last page of "+did)
 		equal(f, p.More, false, "more after the last page of "+did)
 	}
@@ -144,9 +144,9 @@ func readsRequireMembership(t *testing.T, f *fixture) {
 	h := f.newWithMessages(1, alice, bob)
 	h.execute(bob, conversation.Leave{})
 	reads := []struct {
-		name      string
-		formerToo bool // also for former members
-		read      func(convo, caller string) error
+		name                string
+		allowsFormerMembers bool
+		read                func(convo, caller string) error
 	}{
 		{"Epoch", false, func(convo, caller string) error {
 			_, err := f.Store.Epoch(f.ctx, convo, caller)
@@ -183,7 +183,7 @@ func readsRequireMembership(t *testing.T, f *fixture) {
 		f.ok(r.read(h.convo, alice), r.name+" for a member")
 		f.failsWith(r.read(h.convo, eve), conversation.NotMember, r.name+" for others")
 		f.failsWith(r.read(newConvoID(), alice), conversation.ConvoNotFound, r.name+" of a missing conversation")
-		if err := r.read(h.convo, bob); r.formerToo {
+		if err := r.read(h.convo, bob); r.allowsFormerMembers {
 			f.ok(err, r.name+" for a former member")
 		} else {
 			f.failsWith(err, conversation.NotMember, r.name+" for a former member")
@@ -241,20 +241,20 @@ func commitsByEpoch(t *testing.T, f *fixture) {
 	}{
 		{0, nil, seqRange(1, 5)},
 		{1, nil, seqRange(1, 5)},
-		{2, ptr[int64](4), []int64{2, 3, 4}},
-		{3, ptr[int64](3), []int64{3}},
-		{4, ptr[int64](99), []int64{4, 5}},
+		{2, new(int64(4)), []int64{2, 3, 4}},
+		{3, new(int64(3)), []int64{3}},
+		{4, new(int64(99)), []int64{4, 5}},
 		{5, nil, []int64{5}},
 		{6, nil, []int64{}},
-		{6, ptr[int64](7), []int64{}},
-		{0, ptr[int64](0), []int64{}},
+		{6, new(int64(7)), []int64{}},
+		{0, new(int64(0)), []int64{}},
 	} {
 		p := f.commits(persistence.CommitsQuery{Convo: h.convo, Caller: alice, From: c.from, To: c.to})
 		f.expectEpochs(p, c.want, "commits")
 		equal(f, p.More, false, "more")
 	}
 	_, err := f.Store.Commits(f.ctx, persistence.CommitsQuery{
-		Convo: h.convo, Caller: alice, From: 3, To: ptr[int64](2), Limit: 10, MaxBytes: 100,
+		Convo: h.convo, Caller: alice, From: 3, To: new(int64(2)), Limit: 10, MaxBytes: 100,
 	})
 	f.failsWith(err, conversation.InvalidEpochRange, "from after to")
 
@@ -284,7 +284,7 @@ func commitsLimits(t *testing.T, f *fixture) {
 		f.expectEpochs(p, c.want, "commits")
 		equal(f, p.More, c.more, "more")
 	}
-	p := f.commits(persistence.CommitsQuery{Convo: h.convo, Caller: alice, To: ptr[int64](2), Limit: 2})
+	p := f.commits(persistence.CommitsQuery{Convo: h.convo, Caller: alice, To: new(int64(2)), Limit: 2})
 	f.expectEpochs(p, []int64{1, 2}, "commits up to 2")
 	equal(f, p.More, false, "more within the range")
 }
