@@ -13,7 +13,7 @@ import (
 // Claim claims conversations for a session and loads them.
 func (s *Store) Claim(ctx context.Context, session string, ids []string) ([]persistence.ClaimResult, error) {
 	return exec(ctx, s, Call{Op: Claim, Session: session, Convos: ids}, func() ([]persistence.ClaimResult, error) {
-		if s.live(session) == nil {
+		if s.liveSession(session) == nil {
 			return nil, persistence.ErrSessionExpired
 		}
 		out := make([]persistence.ClaimResult, len(ids))
@@ -30,34 +30,34 @@ func (s *Store) claim(session, id string) persistence.ClaimResult {
 	if c == nil {
 		return out
 	}
-	if h, held := s.owner(c); held && h.Session != session {
-		out.Outcome, out.Owner = persistence.ClaimHeld, h
+	if owner, owned := s.owner(c); owned && owner.Session != session {
+		out.Outcome, out.Owner = persistence.ClaimHeld, owner
 		return out
 	}
 	c.fence++
 	c.session = session
-	out.Outcome, out.State, out.Fence = persistence.ClaimGranted, fresh(c.state), c.fence
+	out.Outcome, out.State, out.Fence = persistence.ClaimGranted, cloneState(c.state), c.fence
 	out.UnreadOutdated = c.unreadSeq < c.state.Seq
 	return out
 }
 
-// fresh returns a copy of s that shares no memory with it, like one from a real
+// cloneState returns a copy of s that shares no memory with it, like one from a real
 // database.
-func fresh(s conversation.State) conversation.State {
+func cloneState(s conversation.State) conversation.State {
 	s.Creator = strings.Clone(s.Creator)
 	s.Members = conversation.NewMembers(s.Members.All()...)
 	return s
 }
 
-// Release releases those claims that the session still has with the same fence.
+// Release releases each claim that the session still holds with the same fence.
 func (s *Store) Release(ctx context.Context, session string, claims []persistence.Claim) error {
 	call := Call{Op: Release, Session: session}
 	for _, c := range claims {
 		call.Convos = append(call.Convos, c.Convo)
 	}
 	_, err := exec(ctx, s, call, func() (struct{}, error) {
-		for _, one := range claims {
-			if c := s.convos[one.Convo]; c != nil && c.session == session && c.fence == one.Fence {
+		for _, claim := range claims {
+			if c := s.convos[claim.Convo]; c != nil && c.session == session && c.fence == claim.Fence {
 				c.session = ""
 			}
 		}
@@ -86,7 +86,7 @@ func (s *Store) append(wb *conversation.WriteBatch) persistence.AppendOutcome {
 	if c == nil || (conversation.Version{Epoch: c.state.Epoch, Seq: c.state.Seq, Fence: c.fence}) != wb.Base {
 		return persistence.Conflict
 	}
-	if c.used(wb) {
+	if c.containsChangeOf(wb) {
 		return persistence.Repeated
 	}
 	if outcome := s.checkKeyPackages(wb); outcome != persistence.Appended {
@@ -97,13 +97,13 @@ func (s *Store) append(wb *conversation.WriteBatch) persistence.AppendOutcome {
 			return persistence.Failed
 		}
 	}
-	s.apply(wb.Convo, c, wb, after(c.state, wb))
+	s.apply(wb.Convo, c, wb, stateAfter(c.state, wb))
 	return persistence.Appended
 }
 
-// after returns the state of a conversation after a batch. It uses only what the batch
+// stateAfter returns the state of a conversation after a batch. It uses only what the batch
 // contains.
-func after(s conversation.State, wb *conversation.WriteBatch) conversation.State {
+func stateAfter(s conversation.State, wb *conversation.WriteBatch) conversation.State {
 	s.Epoch, s.Seq, s.MLS = wb.Epoch, wb.Seq, wb.MLS
 	s.ReplacedBy = cmp.Or(s.ReplacedBy, wb.ReplacedBy)
 	if wb.Creator != "" {
@@ -177,8 +177,8 @@ func (s *Store) direct(r *conversation.Request, env conversation.Env) (conversat
 	if c == nil {
 		return conversation.Result{}, convoNotFound()
 	}
-	if h, held := s.owner(c); held {
-		return conversation.Result{}, &persistence.OwnedElsewhereError{Owner: h}
+	if owner, owned := s.owner(c); owned {
+		return conversation.Result{}, &persistence.OwnedElsewhereError{Owner: owner}
 	}
 	if e := c.lookup(persistence.RequestKeyOf(r)); e != nil {
 		return conversation.ReplayResult(r, *e)
@@ -201,25 +201,25 @@ func (s *Store) direct(r *conversation.Request, env conversation.Env) (conversat
 
 // Create stores a new conversation.
 func (s *Store) Create(ctx context.Context, q persistence.CreateRequest) (response []byte, repeated bool, err error) {
-	type answer struct {
+	type createResult struct {
 		response []byte
 		repeated bool
 	}
 	r := q.Request
-	a, err := exec(ctx, s, Call{Op: Create, Convos: []string{r.Convo}}, func() (answer, error) {
+	a, err := exec(ctx, s, Call{Op: Create, Convos: []string{r.Convo}}, func() (createResult, error) {
 		request := persistence.RequestKey{ID: r.ID, Caller: r.Caller, Endpoint: conversation.OpCreate, Key: r.Key}
 		if e := s.convos[r.Convo].lookup(request); e != nil {
 			_, err := conversation.ReplayResult(r, *e)
-			return answer{e.Response, true}, err
+			return createResult{e.Response, true}, err
 		}
 		if s.convos[r.Convo] != nil {
-			return answer{}, conversation.NewError(conversation.ConvoAlreadyExists, "there is a conversation with this groupId")
+			return createResult{}, conversation.NewError(conversation.ConvoAlreadyExists, "there is a conversation with this groupId")
 		}
 		if err := s.requireKeyPackages(q.Batch); err != nil {
-			return answer{}, err
+			return createResult{}, err
 		}
 		s.create(q)
-		return answer{q.Response, false}, nil
+		return createResult{q.Response, false}, nil
 	})
 	return a.response, a.repeated, err
 }
@@ -231,7 +231,7 @@ func (s *Store) create(q persistence.CreateRequest) {
 		Result: conversation.Result{ID: q.Request.ID, Epoch: wb.Epoch, Seq: wb.Seq, At: wb.At}, Response: q.Response,
 	}}
 	c := s.insert(wb.Convo, conversation.State{Creator: q.Convo.Creator})
-	s.apply(wb.Convo, c, &wb, after(c.state, &wb))
+	s.apply(wb.Convo, c, &wb, stateAfter(c.state, &wb))
 }
 
 // UpdateUnread includes new messages in the unread counts.

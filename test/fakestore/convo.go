@@ -11,7 +11,7 @@ import (
 // convo is a conversation with its log, its members and its idempotency records.
 type convo struct {
 	state     conversation.State
-	session   string // that has claimed it, "" for none
+	session   string // the session that has claimed it; "" for none
 	fence     int64
 	unreadSeq int64 // the seq up to which unread counts are complete
 
@@ -57,13 +57,13 @@ func (s *Store) AddKeyPackage(did string, hash []byte) {
 	s.packages[packageKey{did, string(hash)}] = true
 }
 
-// owner returns the owner of c. owned is false if no live session has claimed it.
+// owner returns the owner of c. The second result is false if no live session has claimed it.
 func (s *Store) owner(c *convo) (persistence.Owner, bool) {
-	one := s.live(c.session)
-	if one == nil {
+	session := s.liveSession(c.session)
+	if session == nil {
 		return persistence.Owner{}, false
 	}
-	return persistence.Owner{Session: one.ID, Node: one.Node, Address: one.Address, Fence: c.fence}, true
+	return persistence.Owner{Session: session.ID, Node: session.Node, Address: session.Address, Fence: c.fence}, true
 }
 
 // apply stores a batch that was checked.
@@ -149,8 +149,8 @@ func (c *convo) digestOf(id string, request persistence.RequestKey) []byte {
 	})
 }
 
-// used reports whether one of the changes in a batch is stored.
-func (c *convo) used(wb *conversation.WriteBatch) bool {
+// containsChangeOf reports whether any change in a batch is already stored.
+func (c *convo) containsChangeOf(wb *conversation.WriteBatch) bool {
 	for _, id := range wb.IDs {
 		for _, id := range conversation.KeyedIDs(id, wb.At) {
 			if _, ok := c.ids[id]; ok {
@@ -166,8 +166,8 @@ func (c *convo) used(wb *conversation.WriteBatch) bool {
 	return false
 }
 
-// appsByOthers returns the number of application messages by others than did with a seq
-// in (after, to].
+// appsByOthers returns the number of application messages not sent by did that have a seq in
+// (after, to].
 func (c *convo) appsByOthers(did string, after, to int64) (n int64) {
 	i, _ := slices.BinarySearchFunc(c.rows, after+1, func(r conversation.Row, seq int64) int { return int(r.Seq - seq) })
 	for _, r := range c.rows[i:] {

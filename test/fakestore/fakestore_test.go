@@ -30,25 +30,24 @@ type store interface {
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 }
 
-// The test runs the same random operations on this store and on package sqlite, and
-// compares all results.
+// The fake store and the SQLite store return the same results for the same random operations.
 func TestBehavesLikeSQLite(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			real, err := sqlite.Open(t.Context(), sqlite.Config{Dir: sqlitetest.Dir(t)})
+			db, err := sqlite.Open(t.Context(), sqlite.Config{Dir: sqlitetest.Dir(t)})
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() {
-				if err := real.Close(); err != nil {
+				if err := db.Close(); err != nil {
 					t.Error(err)
 				}
 			})
-			if err := real.Prepare(t.Context()); err != nil {
+			if err := db.Prepare(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			w := &stores{t: t, mem: fakestore.New(), real: real, rnd: rand.New(rand.NewPCG(seed, 0))}
+			w := &comparison{t: t, fake: fakestore.New(), db: db, rnd: rand.New(rand.NewPCG(seed, 0))}
 			w.create()
 			for range 400 {
 				w.step()
@@ -64,11 +63,11 @@ const convos = 3
 
 func convoID(n int) string { return fmt.Sprintf("%02x", n) }
 
-// stores are the two stores and the results so far.
-type stores struct {
+// comparison holds the two stores and the results so far.
+type comparison struct {
 	t    *testing.T
-	mem  *fakestore.Store
-	real *sqlite.Store
+	fake *fakestore.Store
+	db   *sqlite.Store
 	rnd  *rand.Rand
 
 	sessions []string
@@ -78,26 +77,26 @@ type stores struct {
 	n        int
 }
 
-func (w *stores) id() string {
+func (w *comparison) id() string {
 	w.n++
 	return fmt.Sprintf("id-%d", w.n)
 }
 
-// both runs an operation on both stores and compares the results.
-func both[T any](w *stores, what string, do func(s store) (T, error)) T {
+// onBoth runs an operation on both stores and compares the results.
+func onBoth[T any](w *comparison, what string, do func(s store) (T, error)) T {
 	w.t.Helper()
-	m, merr := do(w.mem)
-	r, rerr := do(w.real)
+	m, fakeErr := do(w.fake)
+	r, dbErr := do(w.db)
 	if !reflect.DeepEqual(m, r) {
-		w.t.Fatalf("%s: memory gave %+v, the database %+v", what, m, r)
+		w.t.Fatalf("%s: the fake store returned %+v, SQLite returned %+v", what, m, r)
 	}
-	if kind(merr) != kind(rerr) {
-		w.t.Fatalf("%s: memory gave error %v, the database %v", what, merr, rerr)
+	if errorKind(fakeErr) != errorKind(dbErr) {
+		w.t.Fatalf("%s: the fake store returned error %v, SQLite returned %v", what, fakeErr, dbErr)
 	}
 	return m
 }
 
-func kind(err error) string {
+func errorKind(err error) string {
 	var held *persistence.OwnedElsewhereError
 	switch {
 	case err == nil:
@@ -113,9 +112,9 @@ func kind(err error) string {
 	}
 }
 
-func nothing(err error) (struct{}, error) { return struct{}{}, err }
+func noResult(err error) (struct{}, error) { return struct{}{}, err }
 
-func (w *stores) create() {
+func (w *comparison) create() {
 	for i := range convos {
 		creation := conversation.CreateConvo{Creator: accounts[0], Initial: accounts[1:2], CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"}
 		r := &conversation.Request{ID: w.id(), Convo: convoID(i), Caller: accounts[0], Digest: []byte("d")}
@@ -123,8 +122,8 @@ func (w *stores) create() {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		for range 2 { // the second request is a repetition
-			both(w, "create", func(s store) (string, error) {
+		for range 2 { // the second request is a retry
+			onBoth(w, "create", func(s store) (string, error) {
 				response, repeated, err := s.Create(w.t.Context(), persistence.CreateRequest{Request: r, Convo: creation, Batch: wb, Response: []byte("response")})
 				if !repeated { // the fake store returns no other response
 					return "stored", err
@@ -135,11 +134,11 @@ func (w *stores) create() {
 	}
 }
 
-func (w *stores) env() conversation.Env {
+func (w *comparison) env() conversation.Env {
 	return conversation.Env{Now: time.Unix(int64(w.n), 0).UTC(), Policy: conversation.DefaultPolicy()}
 }
 
-func (w *stores) step() {
+func (w *comparison) step() {
 	ctx := w.t.Context()
 	i := w.rnd.IntN(convos)
 	id, who := convoID(i), accounts[w.rnd.IntN(len(accounts))]
@@ -147,73 +146,72 @@ func (w *stores) step() {
 	case 0:
 		s := persistence.Session{ID: w.id(), Node: "n", Address: "a", TTL: time.Second}
 		w.sessions = append(w.sessions, s.ID)
-		both(w, "start session", func(st store) (struct{}, error) { return nothing(st.StartSession(ctx, s)) })
+		onBoth(w, "start session", func(st store) (struct{}, error) { return noResult(st.StartSession(ctx, s)) })
 	case 1:
 		if session := w.session(); w.rnd.IntN(3) > 0 {
-			both(w, "renew", func(s store) (struct{}, error) { return nothing(s.RenewSession(ctx, session)) })
+			onBoth(w, "renew", func(s store) (struct{}, error) { return noResult(s.RenewSession(ctx, session)) })
 		} else if w.rnd.IntN(2) == 0 {
-			both(w, "end", func(s store) (struct{}, error) { return nothing(s.EndSession(ctx, session)) })
+			onBoth(w, "end", func(s store) (struct{}, error) { return noResult(s.EndSession(ctx, session)) })
 		} else {
 			seen := int64(w.rnd.IntN(2))
-			both(w, "end stalled", func(s store) (bool, error) { return s.EndStalledSession(ctx, session, seen) })
+			onBoth(w, "end stalled", func(s store) (bool, error) { return s.EndStalledSession(ctx, session, seen) })
 		}
-		both(w, "live sessions", func(s store) ([]persistence.Session, error) { return s.LiveSessions(ctx) })
+		onBoth(w, "live sessions", func(s store) ([]persistence.Session, error) { return s.LiveSessions(ctx) })
 	case 2, 3, 4:
 		w.claim(i, w.session())
 	case 5:
 		session := w.session()
 		if got := w.claims[i]; len(got) > 0 {
 			claims := []persistence.Claim{{Convo: id, Fence: got[w.rnd.IntN(len(got))].Fence}, {Convo: "none", Fence: 1}}
-			both(w, "release", func(s store) (struct{}, error) { return nothing(s.Release(ctx, session, claims)) })
+			onBoth(w, "release", func(s store) (struct{}, error) { return noResult(s.Release(ctx, session, claims)) })
 		}
 	case 6, 7, 8, 9:
 		w.append(i)
 	case 10, 11:
 		r := w.request(id, who)
-		both(w, "direct "+string(r.Command.Op()), func(s store) (conversation.Result, error) { return s.ExecuteDirect(ctx, r, w.env()) })
+		onBoth(w, "direct "+string(r.Command.Op()), func(s store) (conversation.Result, error) { return s.ExecuteDirect(ctx, r, w.env()) })
 	case 12:
 		if len(w.requests) > 0 {
 			r := w.requests[w.rnd.IntN(len(w.requests))]
-			got := both(w, "lookup", func(s store) ([]conversation.PriorResult, error) {
+			got := onBoth(w, "lookup", func(s store) ([]conversation.PriorResult, error) {
 				found, err := s.Lookup(ctx, []string{r.Convo, id}, []persistence.RequestKey{persistence.RequestKeyOf(r), {ID: "none", Caller: who, Endpoint: conversation.OpSend, Key: "k1"}})
-				return plain(found), err
+				return dereference(found), err
 			})
 			if len(got) != 2 {
-				w.t.Fatalf("%d answers", len(got))
+				w.t.Fatalf("got %d results, want 2", len(got))
 			}
 		}
 	case 13:
-		both(w, "epoch", func(s store) (int64, error) { return s.Epoch(ctx, id, who) })
-		both(w, "epoch of nothing", func(s store) (int64, error) { return s.Epoch(ctx, "none", who) })
+		onBoth(w, "epoch", func(s store) (int64, error) { return s.Epoch(ctx, id, who) })
+		onBoth(w, "epoch of nothing", func(s store) (int64, error) { return s.Epoch(ctx, "none", who) })
 	case 14:
 		if w.rnd.IntN(2) == 0 {
-			both(w, "update unread", func(s store) (struct{}, error) { return nothing(s.UpdateUnread(ctx, []string{id, "none"})) })
+			onBoth(w, "update unread", func(s store) (struct{}, error) { return noResult(s.UpdateUnread(ctx, []string{id, "none"})) })
 		} else {
 			seq := int64(w.rnd.IntN(20))
-			both(w, "reset", func(s store) (struct{}, error) { return nothing(s.ResetUnread(ctx, id, who, seq)) })
+			onBoth(w, "reset", func(s store) (struct{}, error) { return noResult(s.ResetUnread(ctx, id, who, seq)) })
 		}
 		w.compareUnread()
 	case 15:
 		session := w.session()
-		both(w, "request release", func(s store) (struct{}, error) { return nothing(s.RequestRelease(ctx, session, id)) })
+		onBoth(w, "request release", func(s store) (struct{}, error) { return noResult(s.RequestRelease(ctx, session, id)) })
 		if w.rnd.IntN(2) == 0 {
-			both(w, "release requests", func(s store) ([]string, error) { return s.ReleaseRequests(ctx, session) })
+			onBoth(w, "release requests", func(s store) ([]string, error) { return s.ReleaseRequests(ctx, session) })
 		}
 	}
 }
 
 // session returns one of the sessions, or an unknown one.
-func (w *stores) session() string {
+func (w *comparison) session() string {
 	if len(w.sessions) == 0 || w.rnd.IntN(10) == 0 {
 		return "none"
 	}
 	return w.sessions[max(0, len(w.sessions)-1-w.rnd.IntN(3))]
 }
 
-func (w *stores) claim(i int, session string) {
-	got := both(w, "claim", func(s store) ([]persistence.ClaimResult, error) {
-		got, err := s.Claim(w.t.Context(), session, []string{convoID(i), "none"})
-		return got, err
+func (w *comparison) claim(i int, session string) {
+	got := onBoth(w, "claim", func(s store) ([]persistence.ClaimResult, error) {
+		return s.Claim(w.t.Context(), session, []string{convoID(i), "none"})
 	})
 	if len(got) > 0 && got[0].Outcome == persistence.ClaimGranted {
 		w.claims[i] = append(w.claims[i], got[0])
@@ -221,7 +219,7 @@ func (w *stores) claim(i int, session string) {
 }
 
 // append appends a batch based on a claim, usually the newest.
-func (w *stores) append(i int) {
+func (w *comparison) append(i int) {
 	got := w.claims[i]
 	if len(got) == 0 {
 		return
@@ -243,10 +241,10 @@ func (w *stores) append(i int) {
 			break
 		}
 	}
-	if wb.Empty() || repeats(wb) {
+	if wb.Empty() || hasDuplicates(wb) {
 		return
 	}
-	out := both(w, fmt.Sprintf("append %+v", wb), func(s store) ([]persistence.AppendOutcome, error) {
+	out := onBoth(w, fmt.Sprintf("append %+v", wb), func(s store) ([]persistence.AppendOutcome, error) {
 		return s.Append(w.t.Context(), []*conversation.WriteBatch{wb})
 	})
 	if out[0] == persistence.Appended {
@@ -254,8 +252,8 @@ func (w *stores) append(i int) {
 	}
 }
 
-// repeats reports whether a batch contains an ID or a key twice, which actors prevent.
-func repeats(wb *conversation.WriteBatch) bool {
+// hasDuplicates reports whether a batch contains an ID or a key twice, which actors prevent.
+func hasDuplicates(wb *conversation.WriteBatch) bool {
 	seen := map[string]bool{}
 	for _, id := range wb.IDs {
 		if seen[id] {
@@ -274,14 +272,14 @@ func repeats(wb *conversation.WriteBatch) bool {
 }
 
 // request returns a new request, or sometimes an earlier one.
-func (w *stores) request(convo, caller string) *conversation.Request {
+func (w *comparison) request(convo, caller string) *conversation.Request {
 	if len(w.requests) > 0 && w.rnd.IntN(10) == 0 {
 		r := *w.requests[w.rnd.IntN(len(w.requests))]
 		if r.Convo == convo {
 			return &r
 		}
 	}
-	epoch := w.mem.State(convo).Epoch
+	epoch := w.fake.State(convo).Epoch
 	who := accounts[w.rnd.IntN(len(accounts))]
 	var c conversation.Command
 	switch w.rnd.IntN(6) {
@@ -302,9 +300,8 @@ func (w *stores) request(convo, caller string) *conversation.Request {
 	return r
 }
 
-// keyPackage returns nothing, a reference to an unknown key package, or one to a new key
-// package.
-func (w *stores) keyPackage(did string) []conversation.KeyPackageRef {
+// keyPackage returns nil, or a reference to either an unknown or a newly published key package.
+func (w *comparison) keyPackage(did string) []conversation.KeyPackageRef {
 	switch w.rnd.IntN(3) {
 	case 0:
 		return nil
@@ -318,33 +315,33 @@ func (w *stores) keyPackage(did string) []conversation.KeyPackageRef {
 		DID: did, CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519", Data: data, Hash: hash[:], Expires: time.Now().Add(time.Hour),
 	}
 	r := &conversation.Request{ID: w.id(), Caller: did}
-	if _, err := w.real.PublishKeyPackages(w.t.Context(), persistence.KeyPackageUpload{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 1000}); err != nil {
+	if _, err := w.db.PublishKeyPackages(w.t.Context(), persistence.KeyPackageUpload{Request: r, Packages: []persistence.KeyPackage{k}, Limit: 1000}); err != nil {
 		w.t.Fatal(err)
 	}
-	w.mem.AddKeyPackage(did, hash[:])
+	w.fake.AddKeyPackage(did, hash[:])
 	return []conversation.KeyPackageRef{{DID: did, Hash: hash[:]}}
 }
 
 // compareUnread compares the unread counts after an update.
-func (w *stores) compareUnread() {
+func (w *comparison) compareUnread() {
 	for i := range convos {
-		both(w, "update unread", func(s store) (struct{}, error) { return nothing(s.UpdateUnread(w.t.Context(), []string{convoID(i)})) })
-		for _, did := range w.mem.State(convoID(i)).Members.List() {
-			v, err := w.real.Convo(w.t.Context(), convoID(i), did)
+		onBoth(w, "update unread", func(s store) (struct{}, error) { return noResult(s.UpdateUnread(w.t.Context(), []string{convoID(i)})) })
+		for _, did := range w.fake.State(convoID(i)).Members.List() {
+			v, err := w.db.Convo(w.t.Context(), convoID(i), did)
 			if err != nil {
 				w.t.Fatal(err)
 			}
-			if got := w.mem.Unread(convoID(i), did); got != v.Unread {
-				w.t.Fatalf("%s in %s: memory has %d unread, the database %d", did, convoID(i), got, v.Unread)
+			if got := w.fake.Unread(convoID(i), did); got != v.Unread {
+				w.t.Fatalf("%s in %s: the fake store has %d unread, SQLite has %d", did, convoID(i), got, v.Unread)
 			}
 		}
-		if err := w.mem.Check(convoID(i)); err != nil {
+		if err := w.fake.Check(convoID(i)); err != nil {
 			w.t.Fatal(err)
 		}
 	}
 }
 
-func plain(found []*conversation.PriorResult) []conversation.PriorResult {
+func dereference(found []*conversation.PriorResult) []conversation.PriorResult {
 	out := make([]conversation.PriorResult, len(found))
 	for i, e := range found {
 		if e != nil {
@@ -354,15 +351,14 @@ func plain(found []*conversation.PriorResult) []conversation.PriorResult {
 	return out
 }
 
-// The test checks the effect of each kind of fault on a statement, and what the caller
-// learns.
+// Each kind of fault has the documented effect on a statement and returns the documented error.
 func TestFaults(t *testing.T) {
 	tests := []struct {
 		name    string
 		fault   fakestore.Fault
-		err     error // of a change
-		ran     bool  // when the caller knows
-		runs    bool  // in the end
+		err     error // returned by a write
+		ran     bool  // whether the statement has run when the call returns
+		runs    bool  // whether it runs eventually
 		took    time.Duration
 		panics  bool
 		readErr error
@@ -383,25 +379,25 @@ func TestFaults(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := fakestore.New()
 				s.Seed("01", accounts[0])
-				told := 0
+				commits := 0
 				s.OnCommit(func(id string, st conversation.State) {
 					if id != "01" || st.Epoch != 1 {
-						t.Errorf("OnCommit was called for %s, %+v", id, st)
+						t.Errorf("OnCommit: got %s, %+v; want 01 at epoch 1", id, st)
 					}
-					told++
+					commits++
 				})
 				s.SetFaults(func(fakestore.Call) fakestore.Fault { return tt.fault })
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 				defer cancel()
 				begin := time.Now()
-				err := catch(func() error {
+				err := catchPanic(func() error {
 					c := conversation.Commit{Commit: []byte("c")}
 					r := &conversation.Request{ID: "x", Convo: "01", Caller: accounts[0], Command: c}
 					_, err := s.ExecuteDirect(ctx, r, conversation.Env{Policy: conversation.DefaultPolicy()})
 					return err
 				})
 				if panicked := errors.Is(err, errPanic); panicked != tt.panics || !panicked && !errors.Is(err, tt.err) {
-					t.Errorf("error %v", err)
+					t.Errorf("got error %v; want error %v, panic %v", err, tt.err, tt.panics)
 				}
 				if took := time.Since(begin); took != tt.took {
 					t.Errorf("took %v, want %v", took, tt.took)
@@ -411,8 +407,8 @@ func TestFaults(t *testing.T) {
 					t.Errorf("ran %v, want %v", ran, tt.ran)
 				}
 				s.Wait()
-				if runs := s.State("01").Epoch == 1 && told == 1; runs != tt.runs {
-					t.Errorf("runs in the end %v, OnCommit was called %d times; want %v", runs, told, tt.runs)
+				if runs := s.State("01").Epoch == 1 && commits == 1; runs != tt.runs {
+					t.Errorf("ran eventually = %v (OnCommit was called %d times), want %v", runs, commits, tt.runs)
 				}
 				if tt.panics {
 					return
@@ -420,7 +416,7 @@ func TestFaults(t *testing.T) {
 				read, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 				defer cancel()
 				if _, err := s.Epoch(read, "01", accounts[0]); !errors.Is(err, tt.readErr) || errors.Is(err, persistence.ErrOutcomeUnknown) {
-					t.Errorf("a read gave %v", err)
+					t.Errorf("read: got error %v, want %v", err, tt.readErr)
 				}
 				s.Wait()
 			})
@@ -430,7 +426,7 @@ func TestFaults(t *testing.T) {
 
 var errPanic = errors.New("panicked")
 
-func catch(f func() error) (err error) {
+func catchPanic(f func() error) (err error) {
 	defer func() {
 		if recover() != nil {
 			err = errPanic

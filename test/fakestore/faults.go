@@ -9,7 +9,7 @@ import (
 	"catbird/persistence"
 )
 
-// Op is a method of the Store.
+// Op identifies a method of the Store.
 type Op string
 
 // The methods of the store.
@@ -32,11 +32,10 @@ const (
 	Epoch             Op = "epoch"
 )
 
-// reads are the methods that change nothing. After a lost reply their outcome is not in
-// doubt.
+// reads are the methods that change nothing. A lost reply does not leave their outcome unknown.
 var reads = map[Op]bool{LiveSessions: true, Lookup: true, Epoch: true}
 
-// Call is a statement before it is sent.
+// Call describes a statement that is about to be sent.
 type Call struct {
 	Op Op
 	// Session is the session that the statement concerns, "" if none.
@@ -50,20 +49,20 @@ type FaultKind uint8
 
 // The kinds of faults.
 const (
-	// NoFault: the statement runs and the caller receives the reply.
+	// NoFault means that the statement runs and the caller receives the reply.
 	NoFault FaultKind = iota
-	// ReplyLost: the statement runs, but its reply is lost.
+	// ReplyLost means that the statement runs, but its reply is lost.
 	ReplyLost
-	// RequestLost: the statement does not run, and there is no reply.
+	// RequestLost means that the statement does not run, and there is no reply.
 	RequestLost
-	// RunsLater: the connection breaks immediately. The statement still runs, after
-	// [Fault].Before and when [Fault].Hold is closed.
+	// RunsLater means that the connection breaks immediately. The statement still runs, once
+	// [Fault].Before has passed and [Fault].Hold is closed.
 	RunsLater
-	// Refused: the statement does not run, and the caller gets [Fault].Err.
+	// Refused means that the statement does not run, and the caller gets [Fault].Err.
 	Refused
-	// PanicsBefore: the call panics before the statement runs.
+	// PanicsBefore means that the call panics before the statement runs.
 	PanicsBefore
-	// PanicsAfter: the call panics after the statement has run.
+	// PanicsAfter means that the call panics after the statement has run.
 	PanicsAfter
 )
 
@@ -72,16 +71,16 @@ type Fault struct {
 	Kind FaultKind
 	Err  error // with Refused; nil means persistence.ErrUnavailable
 
-	// Before is the time until the statement reaches the database. There it waits until Hold
-	// is closed. After is the time until the reply arrives. If the context of the caller
-	// ends in between, the caller gives up, but the statement runs.
+	// Before is the time until the statement reaches the database. There it waits until Hold is
+	// closed. After is the time until the reply arrives. If the caller's context is done in the
+	// meantime, the call returns, but the statement still runs.
 	Before time.Duration
 	Hold   <-chan struct{}
 	After  time.Duration
 }
 
-// SetFaults sets the function that returns the fault of each further statement; nil ends
-// all faults. f must be safe for concurrent use.
+// SetFaults sets the function that chooses the fault for each subsequent statement; nil disables
+// faults. f must be safe for concurrent use.
 func (s *Store) SetFaults(f func(Call) Fault) {
 	if f == nil {
 		f = func(Call) Fault { return Fault{} }
@@ -89,8 +88,8 @@ func (s *Store) SetFaults(f func(Call) Fault) {
 	s.faults.Store(&f)
 }
 
-// Fail sets the faults of the next statements with the given Op. It replaces the
-// function of SetFaults.
+// Fail injects faults, in order, into the next statements with the given Op. It replaces any
+// function set with SetFaults.
 func (s *Store) Fail(op Op, faults ...Fault) {
 	var mu sync.Mutex
 	s.SetFaults(func(c Call) Fault {
@@ -105,8 +104,8 @@ func (s *Store) Fail(op Op, faults ...Fault) {
 	})
 }
 
-// FailAlways sets the fault of all statements with the given Op. It replaces the
-// function of SetFaults.
+// FailAlways injects fault into every statement with the given Op. It replaces any function set
+// with SetFaults.
 func (s *Store) FailAlways(op Op, fault Fault) {
 	s.SetFaults(func(c Call) Fault {
 		if c.Op == op {
@@ -119,15 +118,15 @@ func (s *Store) FailAlways(op Op, fault Fault) {
 // Wait waits until all statements have run, including those whose callers have given up.
 func (s *Store) Wait() { s.running.Wait() }
 
-// Calls returns the number of statements with the given Op.
+// Calls returns the number of calls with the given Op so far, including failed ones.
 func (s *Store) Calls(op Op) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.calls[op]
 }
 
-// lost returns the error for a statement without a reply.
-func lost(op Op) error {
+// noReplyError returns the error for a statement without a reply.
+func noReplyError(op Op) error {
 	if reads[op] {
 		return fmt.Errorf("%s: %w: no reply", op, persistence.ErrUnavailable)
 	}
@@ -163,19 +162,19 @@ func exec[T any](ctx context.Context, s *Store, c Call, do func() (T, error)) (T
 	reply := make(chan outcome[T], 1)
 	s.running.Go(func() { run(s, f, do, reply) })
 	if f.Kind == RunsLater {
-		return none, lost(c.Op)
+		return none, noReplyError(c.Op)
 	}
 	select {
 	case o := <-reply:
 		switch f.Kind {
 		case ReplyLost, RequestLost:
-			return none, lost(c.Op)
+			return none, noReplyError(c.Op)
 		case PanicsAfter:
 			panic("fakestore: " + string(c.Op) + " panics after it has run")
 		}
 		return o.value, o.err
 	case <-ctx.Done():
-		return none, fmt.Errorf("%w: %w", lost(c.Op), ctx.Err())
+		return none, fmt.Errorf("%w: %w", noReplyError(c.Op), ctx.Err())
 	}
 }
 

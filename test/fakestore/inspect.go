@@ -28,8 +28,8 @@ func (s *Store) Sessions() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var out []string
-	for id, one := range s.sessions {
-		if !one.ended {
+	for id, ses := range s.sessions {
+		if !ses.ended {
 			out = append(out, id)
 		}
 	}
@@ -44,12 +44,12 @@ func (s *Store) Log(convo string) []conversation.Row {
 	return slices.Clone(s.convos[convo].rows)
 }
 
-// Count returns how often the change with the given ID was stored.
+// Count returns how many times the change with the given ID was stored.
 func (s *Store) Count(convo, id string) (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, one := range s.convos[convo].order {
-		if one == id {
+	for _, stored := range s.convos[convo].order {
+		if stored == id {
 			n++
 		}
 	}
@@ -87,7 +87,7 @@ func (s *Store) Check(convo string) error {
 		}
 	}
 	if c.state.Epoch != epoch || c.state.Seq != seq {
-		return fmt.Errorf("%s: the row says epoch %d, seq %d, the log %d, %d", convo, c.state.Epoch, c.state.Seq, epoch, seq)
+		return fmt.Errorf("%s: the conversation is at epoch %d, seq %d, but its log is at epoch %d, seq %d", convo, c.state.Epoch, c.state.Seq, epoch, seq)
 	}
 	seen := map[string]bool{}
 	for _, id := range c.order {

@@ -12,6 +12,7 @@ import (
 // Leases behaves like [redis.Leases], in memory and without failures. Create it
 // with NewLeases.
 type Leases struct {
+	// Now is the clock by which sessions and entries expire.
 	Now func() time.Time
 
 	mu       sync.Mutex
@@ -48,8 +49,8 @@ func (l *Leases) EndSession(_ context.Context, session string) error {
 	return nil
 }
 
-// Acquire makes owner the owner of each conversation without an entry, or whose entry
-// names owner's session or the session expired.
+// Acquire assigns each of convos to owner if it has no entry, or if its entry belongs to owner's
+// session or to the session ID expired.
 func (l *Leases) Acquire(_ context.Context, convos []string, owner persistence.Owner, expired string) ([]persistence.Owner, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -89,7 +90,7 @@ func (l *Leases) Find(_ context.Context, convo string) (persistence.Owner, bool,
 	return owner, l.Now().Before(l.sessions[owner.Session]), nil
 }
 
-// Release deletes the entries of convos that name session.
+// Release deletes the entries of convos that belong to session.
 func (l *Leases) Release(_ context.Context, session string, convos []string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -101,7 +102,7 @@ func (l *Leases) Release(_ context.Context, session string, convos []string) err
 	return nil
 }
 
-// Touch renews the entries of convos that name session.
+// Touch renews the entries of convos that belong to session.
 func (l *Leases) Touch(_ context.Context, session string, convos []string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -113,8 +114,7 @@ func (l *Leases) Touch(_ context.Context, session string, convos []string) error
 	return nil
 }
 
-// entry returns the owner of convo, the zero Owner if there is none. The caller
-// holds l.mu.
+// entry returns the owner of convo, or the zero Owner if there is none. The caller holds l.mu.
 func (l *Leases) entry(convo string) persistence.Owner {
 	if e := l.entries[convo]; l.Now().Before(e.expires) {
 		return e.Owner

@@ -1,8 +1,10 @@
 package fakestore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -53,8 +55,8 @@ func New() *Store {
 	return s
 }
 
-// DiscardHistory makes the store keep no log, IDs and idempotency records from now on,
-// to save memory in benchmarks.
+// DiscardHistory stops the store from keeping log rows, IDs and idempotency records, to save memory
+// in benchmarks.
 func (s *Store) DiscardHistory() { s.discards = true }
 
 // RejectChange makes the store reject each batch that contains the change with the given
@@ -65,18 +67,18 @@ func (s *Store) RejectChange(id string) {
 	s.rejects[id] = true
 }
 
-// OnCommit sets a function that is called with each change of a conversation at the
-// moment when it is stored. f must not call the store.
+// OnCommit sets a function that is called for each change to a conversation, at the moment it is
+// stored. f must not call the store.
 func (s *Store) OnCommit(f func(convo string, s conversation.State)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.onCommit = f
 }
 
-// live returns a session that has not ended, or nil.
-func (s *Store) live(id string) *session {
-	if one := s.sessions[id]; one != nil && !one.ended {
-		return one
+// liveSession returns a session that has not ended, or nil.
+func (s *Store) liveSession(id string) *session {
+	if ses := s.sessions[id]; ses != nil && !ses.ended {
+		return ses
 	}
 	return nil
 }
@@ -97,43 +99,38 @@ func (s *Store) StartSession(ctx context.Context, n persistence.Session) error {
 // RenewSession increments the counter of a session that has not ended.
 func (s *Store) RenewSession(ctx context.Context, id string) error {
 	_, err := exec(ctx, s, Call{Op: RenewSession, Session: id}, func() (struct{}, error) {
-		one := s.live(id)
-		if one == nil {
+		ses := s.liveSession(id)
+		if ses == nil {
 			return struct{}{}, persistence.ErrSessionExpired
 		}
-		one.Counter++
+		ses.Counter++
 		return struct{}{}, nil
 	})
 	return err
 }
 
-// LiveSessions returns all sessions that have not ended, by ID.
+// LiveSessions returns all sessions that have not ended, ordered by ID.
 func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error) {
 	return exec(ctx, s, Call{Op: LiveSessions}, func() ([]persistence.Session, error) {
 		var out []persistence.Session
-		for _, one := range s.sessions {
-			if !one.ended {
-				out = append(out, one.Session)
+		for _, ses := range s.sessions {
+			if !ses.ended {
+				out = append(out, ses.Session)
 			}
 		}
-		slices.SortFunc(out, func(a, b persistence.Session) int {
-			if a.ID < b.ID {
-				return -1
-			}
-			return 1
-		})
+		slices.SortFunc(out, func(a, b persistence.Session) int { return cmp.Compare(a.ID, b.ID) })
 		return out, nil
 	})
 }
 
-// EndStalledSession ends a session if its counter is still seen.
+// EndStalledSession ends a session if its counter still equals seen.
 func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (ended bool, err error) {
 	return exec(ctx, s, Call{Op: EndStalledSession, Session: id}, func() (bool, error) {
-		one := s.live(id)
-		if one == nil || one.Counter != seen {
+		ses := s.liveSession(id)
+		if ses == nil || ses.Counter != seen {
 			return false, nil
 		}
-		one.ended = true
+		ses.ended = true
 		return true, nil
 	})
 }
@@ -141,8 +138,8 @@ func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (e
 // EndSession ends a session.
 func (s *Store) EndSession(ctx context.Context, id string) error {
 	_, err := exec(ctx, s, Call{Op: EndSession, Session: id}, func() (struct{}, error) {
-		if one := s.live(id); one != nil {
-			one.ended = true
+		if ses := s.liveSession(id); ses != nil {
+			ses.ended = true
 		}
 		return struct{}{}, nil
 	})
@@ -161,15 +158,11 @@ func (s *Store) RequestRelease(ctx context.Context, owner, convo string) error {
 	return err
 }
 
-// ReleaseRequests returns and deletes the requests to a session.
+// ReleaseRequests returns and deletes the release requests addressed to a session.
 func (s *Store) ReleaseRequests(ctx context.Context, session string) ([]string, error) {
 	return exec(ctx, s, Call{Op: ReleaseRequests, Session: session}, func() ([]string, error) {
-		var out []string
-		for convo := range s.releaseRequests[session] {
-			out = append(out, convo)
-		}
+		out := slices.Sorted(maps.Keys(s.releaseRequests[session]))
 		delete(s.releaseRequests, session)
-		slices.Sort(out)
 		return out, nil
 	})
 }

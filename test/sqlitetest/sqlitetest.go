@@ -1,7 +1,7 @@
 // Package sqlitetest gives tests an embedded database that already has its tables.
 //
-// With the race detector, the migrations take longer than most tests. So they run once in
-// each process, and every test receives a copy of the result.
+// With the race detector, the migrations take longer than most tests, so they run once per process,
+// and every test receives a copy of the result.
 package sqlitetest
 
 import (
@@ -20,7 +20,7 @@ const fileName = "catbird.db"
 // Dir returns a temporary data directory with a migrated, empty database.
 func Dir(t testing.TB) string {
 	t.Helper()
-	data, err := migrated()
+	data, err := migratedDatabase()
 	if err != nil {
 		t.Fatalf("create an embedded database: %v", err)
 	}
@@ -31,7 +31,7 @@ func Dir(t testing.TB) string {
 	return dir
 }
 
-var migrated = sync.OnceValues(func() ([]byte, error) {
+var migratedDatabase = sync.OnceValues(func() ([]byte, error) {
 	dir, err := os.MkdirTemp("", "catbird-sqlite-")
 	if err != nil {
 		return nil, err
