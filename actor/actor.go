@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// phase is the state of an actor, see the package comment.
+// phase is the state of an actor; see the package comment.
 type phase uint8
 
 const (
@@ -24,7 +24,7 @@ type actor struct {
 
 	mu       sync.Mutex
 	phase    phase
-	running  bool     // a goroutine processes the mailbox
+	running  bool     // a goroutine is processing the mailbox
 	loaded   bool     // the conversation was loaded at least once
 	mailbox  *mailbox // nil while empty, to keep idle actors small
 	released chan struct{}
@@ -76,9 +76,9 @@ func (a *actor) next(maxRows, maxBytes int) (messages []*message, released bool)
 	return nil, false
 }
 
-// release stops an idle actor at once and returns true. A busy actor stops after
-// its current batch: release returns the messages that still wait, which the
-// caller must reject, and awaitReleased waits for the end.
+// release stops an idle actor immediately and returns true. For a busy actor, it returns the queued
+// messages, which the caller must reject. That actor stops after its current batch; use
+// awaitReleased to wait for it.
 func (a *actor) release() (done bool, waiting []*message) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -107,8 +107,7 @@ func (a *actor) releaseIfIdle() bool {
 	return true
 }
 
-// stop marks the actor as gone, even if it is busy, and returns the messages that
-// still wait.
+// stop marks the actor as gone, even if it is busy, and returns the queued messages.
 func (a *actor) stop() []*message {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -142,7 +141,7 @@ func (a *actor) takeAll() []*message {
 	return waiting
 }
 
-// awaitReleased waits until an actor that was busy in release has stopped and
+// awaitReleased waits until an actor that was busy when release was called has stopped and
 // released its claim.
 func (a *actor) awaitReleased(ctx context.Context) error {
 	a.mu.Lock()
@@ -169,7 +168,7 @@ func (a *actor) signalReleased() {
 	}
 }
 
-// markLoaded returns true the first time.
+// markLoaded records that the conversation was loaded, and reports whether it was the first time.
 func (a *actor) markLoaded() (first bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -191,7 +190,7 @@ func (a *actor) idleSince() (since int64, ok bool) {
 	return a.lastUsed.Load(), a.isIdle()
 }
 
-func (a *actor) waiting() int {
+func (a *actor) mailboxLen() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.mailbox == nil {

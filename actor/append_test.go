@@ -17,10 +17,10 @@ func oneOfEachKind() []*conversation.Request {
 	return []*conversation.Request{
 		request(convo, alice, send(0, "one")),
 		request(convo, alice, add(carol)),
-		keyed(convo, bob, "key", send(1, "two")),
+		keyedRequest(convo, bob, "key", send(1, "two")),
 		request(convo, carol, commit()),
 		request(convo, alice, conversation.Leave{Target: bob}),
-		keyed(convo, alice, "key", add(bob)),
+		keyedRequest(convo, alice, "key", add(bob)),
 	}
 }
 
@@ -30,14 +30,14 @@ func TestConflictReloadsOneConversation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		h.store.Seed("beef", alice)
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		h.do(request("beef", alice, send(0, "x")))
-		// A claim of the same session, whose response was lost, raises the fence without
-		// the actor's knowledge.
+		// A claim of the same session, whose response was lost, raises the fence above the one in
+		// the actor's memory.
 		hold := make(chan struct{})
 		h.store.FailAlways(fakestore.Append, fakestore.Fault{Hold: hold})
-		blockers := h.start(request("beef", alice, send(0, "x")), sends(1, 0)[0])
-		if _, err := h.store.Claim(t.Context(), h.sessions.p.Load().id, []string{convo}); err != nil {
+		blockers := h.start(request("beef", alice, send(0, "x")), newSends(1, 0)[0])
+		if _, err := h.store.Claim(t.Context(), h.sessions.current.Load().id, []string{convo}); err != nil {
 			t.Fatal(err)
 		}
 		calls := h.start(append(oneOfEachKind(), request("beef", alice, commit()))...)
@@ -56,11 +56,11 @@ func TestConflictReloadsOneConversation(t *testing.T) {
 	})
 }
 
-// If a conversation conflicts again and again, its requests fail and are not stored.
+// If a conversation conflicts repeatedly, its requests fail and are not stored.
 func TestRepeatedConflictIsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		session := h.sessions.p.Load().id
+		session := h.sessions.current.Load().id
 		h.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
 			if c.Op == fakestore.Append {
 				if _, err := h.store.Claim(context.Background(), session, []string{convo}); err != nil {
@@ -69,7 +69,7 @@ func TestRepeatedConflictIsUnavailable(t *testing.T) {
 			}
 			return fakestore.Fault{}
 		})
-		calls := h.start(sends(1, 0)...)
+		calls := h.start(newSends(1, 0)...)
 		checkCode(t, calls[0].err, conversation.Unavailable)
 		if errors.Is(calls[0].err, persistence.ErrOutcomeUnknown) {
 			t.Error("unknown outcome, although nothing was stored")
@@ -79,7 +79,7 @@ func TestRepeatedConflictIsUnavailable(t *testing.T) {
 			t.Errorf("%d appends, want 2", n)
 		}
 		h.store.SetFaults(nil)
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 	})
 }
 
@@ -87,13 +87,13 @@ func TestRepeatedConflictIsUnavailable(t *testing.T) {
 func TestConflictWithAnotherOwnerNamesIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		h.do(sends(1, 0)[0])
-		if err := h.store.EndSession(t.Context(), h.sessions.p.Load().id); err != nil {
+		h.do(newSends(1, 0)[0])
+		if err := h.store.EndSession(t.Context(), h.sessions.current.Load().id); err != nil {
 			t.Fatal(err)
 		}
 		h.newSession() // the actor still has the state of the old one
 		other, _ := h.claimElsewhere(convo)
-		_, err := h.reg.Execute(t.Context(), sends(1, 0)[0])
+		_, err := h.reg.Execute(t.Context(), newSends(1, 0)[0])
 		var held *persistence.OwnedElsewhereError
 		if !errors.As(err, &held) || held.Owner.Session != other || held.Owner.Node != "there" {
 			t.Errorf("error %v, want held by %s", err, other)
@@ -126,8 +126,8 @@ func TestLostAppendResponseStoresEverythingOnce(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					h := newHarness(t, nil)
 					release := h.holdAppend()
-					calls := h.start(append(sends(1, 0), oneOfEachKind()...)...)
-					h.store.Fail(fakestore.Append, []fakestore.Fault{f, f}[:lost]...) // of the whole mixture
+					calls := h.start(append(newSends(1, 0), oneOfEachKind()...)...)
+					h.store.Fail(fakestore.Append, []fakestore.Fault{f, f}[:lost]...) // affects the batch of all kinds
 					release()
 					h.checkOK(calls)
 					h.store.Wait()
@@ -150,10 +150,10 @@ func TestLostAppendResponseStoresEverythingOnce(t *testing.T) {
 // An append may be executed long after the actor has given up waiting for it. It must
 // never store a change twice or fork the log.
 func TestDelayedAppendNeverForks(t *testing.T) {
-	happens := map[string]func(h *harness, hold chan struct{}){
+	scenarios := map[string]func(h *harness, hold chan struct{}){
 		"before the claim":     func(*harness, chan struct{}) {},
 		"after the new append": func(h *harness, hold chan struct{}) { h.do(request(convo, alice, commit())); close(hold) },
-		"after another's claim": func(h *harness, hold chan struct{}) {
+		"after a claim by another node": func(h *harness, hold chan struct{}) {
 			if err := h.reg.ReleaseClaim(context.Background(), convo); err != nil {
 				h.t.Error(err)
 			}
@@ -171,11 +171,11 @@ func TestDelayedAppendNeverForks(t *testing.T) {
 			close(hold)
 		},
 	}
-	for name, when := range happens {
+	for name, scenario := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHarness(t, nil)
-				h.do(sends(1, 0)[0])
+				h.do(newSends(1, 0)[0])
 				hold := make(chan struct{})
 				if name == "before the claim" {
 					close(hold)
@@ -184,7 +184,7 @@ func TestDelayedAppendNeverForks(t *testing.T) {
 				calls := h.start(request(convo, bob, send(0, "delayed")))
 				h.checkOK(calls)
 				h.checkStoredOnce(calls)
-				when(h, hold)
+				scenario(h, hold)
 				h.store.Wait()
 				h.checkStoredOnce(calls) // the harness checks the log at the end
 			})
@@ -199,22 +199,22 @@ func TestRepeatedlyLostResponsesAreUnknown(t *testing.T) {
 		h := newHarness(t, nil)
 		hold := make(chan struct{})
 		h.store.FailAlways(fakestore.Append, fakestore.Fault{Kind: fakestore.RequestLost, Hold: hold})
-		pending := h.start(sends(1, 0)...)
-		waits := h.start(sends(1, 0)...)
+		pending := h.start(newSends(1, 0)...)
+		queued := h.start(newSends(1, 0)...)
 		close(hold)
 		synctest.Wait()
 		if err := pending[0].err; !errors.Is(err, persistence.ErrOutcomeUnknown) {
 			t.Errorf("error %v, want an unknown outcome", err)
 		}
-		if err := waits[0].err; !errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrOutcomeUnknown) {
+		if err := queued[0].err; !errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrOutcomeUnknown) {
 			t.Errorf("error %v, want unavailable without an unknown outcome", err)
 		}
 		if n := h.store.Calls(fakestore.Append); n != 3 {
 			t.Errorf("%d appends, want 3", n)
 		}
 		h.store.SetFaults(nil)
-		h.do(sends(1, 0)[0])
-		h.checkNotStored(waits)
+		h.do(newSends(1, 0)[0])
+		h.checkNotStored(queued)
 	})
 }
 
@@ -223,11 +223,11 @@ func TestRepeatedlyLostResponsesAreUnknown(t *testing.T) {
 func TestLostResponseUnderAnUntrustedSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		h.store.FailAlways(fakestore.Append, fakestore.Fault{Kind: fakestore.RequestLost})
 		claims := h.store.Calls(fakestore.Claim)
-		h.sessions.p.Load().untrusted.Store(true)
-		pending := h.start(sends(1, 0)...)
+		h.sessions.current.Load().untrusted.Store(true)
+		pending := h.start(newSends(1, 0)...)
 		synctest.Wait()
 		if err := pending[0].err; !errors.Is(err, persistence.ErrOutcomeUnknown) {
 			t.Errorf("error %v, want an unknown outcome", err)
@@ -238,8 +238,8 @@ func TestLostResponseUnderAnUntrustedSession(t *testing.T) {
 	})
 }
 
-// If the claim after a lost response fails, the error says that the outcome is unknown
-// and also why the claim failed, so that the caller can continue elsewhere.
+// If the claim after a lost response fails, the error reports both the unknown outcome and why the
+// claim failed, so that the caller can continue elsewhere.
 func TestLostResponseThenFailedClaim(t *testing.T) {
 	var held *persistence.OwnedElsewhereError
 	tests := []struct {
@@ -248,7 +248,7 @@ func TestLostResponseThenFailedClaim(t *testing.T) {
 		check func(error) bool
 	}{
 		{
-			"database gone", func(*harness) fakestore.Fault { return fakestore.Fault{Kind: fakestore.Refused} },
+			"database unavailable", func(*harness) fakestore.Fault { return fakestore.Fault{Kind: fakestore.Refused} },
 			func(err error) bool { return errors.Is(err, persistence.ErrUnavailable) },
 		},
 		{
@@ -256,13 +256,13 @@ func TestLostResponseThenFailedClaim(t *testing.T) {
 			func(err error) bool { return errors.Is(err, persistence.ErrUnavailable) },
 		},
 		{"held elsewhere", func(h *harness) fakestore.Fault {
-			_ = h.store.EndSession(context.Background(), h.sessions.p.Load().id)
+			_ = h.store.EndSession(context.Background(), h.sessions.current.Load().id)
 			h.claimElsewhere(convo)
 			h.newSession()
 			return fakestore.Fault{}
 		}, func(err error) bool { return errors.As(err, &held) }},
-		{"session over", func(h *harness) fakestore.Fault {
-			_ = h.store.EndSession(context.Background(), h.sessions.p.Load().id)
+		{"session expired", func(h *harness) fakestore.Fault {
+			_ = h.store.EndSession(context.Background(), h.sessions.current.Load().id)
 			return fakestore.Fault{}
 		}, func(err error) bool { return errors.Is(err, ErrMoving) }},
 	}
@@ -270,11 +270,11 @@ func TestLostResponseThenFailedClaim(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHarness(t, nil)
-				h.do(sends(1, 0)[0])
+				h.do(newSends(1, 0)[0])
 				hold := make(chan struct{})
 				h.store.FailAlways(fakestore.Append, fakestore.Fault{Kind: fakestore.ReplyLost, Hold: hold})
-				pending := h.start(sends(1, 0)...)
-				waits := h.start(sends(1, 0)...)
+				pending := h.start(newSends(1, 0)...)
+				queued := h.start(newSends(1, 0)...)
 				f := tt.then(h)
 				h.store.FailAlways(fakestore.Claim, f)
 				close(hold)
@@ -282,14 +282,14 @@ func TestLostResponseThenFailedClaim(t *testing.T) {
 				if err := pending[0].err; !errors.Is(err, persistence.ErrOutcomeUnknown) || !tt.check(err) {
 					t.Errorf("sent to the database: error %v", err)
 				}
-				if err := waits[0].err; errors.Is(err, persistence.ErrOutcomeUnknown) || !tt.check(err) {
+				if err := queued[0].err; errors.Is(err, persistence.ErrOutcomeUnknown) || !tt.check(err) {
 					t.Errorf("waiting: error %v", err)
 				}
 				if h.reg.Has(convo) {
 					t.Error("the actor was not stopped")
 				}
 				h.store.SetFaults(nil)
-				if tt.name == "database gone" || tt.name == "reply lost" {
+				if tt.name == "database unavailable" || tt.name == "reply lost" {
 					retry := *pending[0].req
 					retry.Retry = true
 					if res := h.do(&retry); res.ID != pending[0].req.ID {
@@ -310,7 +310,7 @@ func TestUnavailableKeepsTheState(t *testing.T) {
 		h.store.Fail(fakestore.Append, fakestore.Fault{Kind: fakestore.Refused})
 		calls := h.start(request(convo, alice, commit()))
 		if err := calls[0].err; !errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrOutcomeUnknown) {
-			t.Errorf("error %v", err)
+			t.Errorf("error %v, want unavailable without an unknown outcome", err)
 		}
 		if e := h.epoch(); e != 1 {
 			t.Errorf("epoch %d in memory, want 1", e)
@@ -318,7 +318,7 @@ func TestUnavailableKeepsTheState(t *testing.T) {
 		claims := h.store.Calls(fakestore.Claim)
 		h.do(request(convo, alice, commit()))
 		if h.store.Calls(fakestore.Claim) != claims {
-			t.Error("claimed again without need")
+			t.Error("the actor claimed the conversation again, although its state was valid")
 		}
 		h.checkNotStored(calls)
 	})
@@ -366,7 +366,7 @@ func TestRejectedChangeFailsAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		rs := append(sends(1, 0), oneOfEachKind()...)
+		rs := append(newSends(1, 0), oneOfEachKind()...)
 		bad := request(convo, alice, conversation.Commit{Commit: []byte("bad")})
 		rs = append(rs, bad, request(convo, alice, conversation.Leave{Target: "did:plc:nobody"}), request(convo, alice, send(4, "last")))
 		h.store.RejectChange(bad.ID)
@@ -398,10 +398,9 @@ func TestKeyPackageChangesAreStoredAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		h.store.AddKeyPackage(carol, hash)
-		sizes := 0
 		release := h.holdAppend()
 		calls := h.start(
-			sends(1, 0)[0],
+			newSends(1, 0)[0],
 			request(convo, alice, send(0, "before")),
 			request(convo, alice, with("did:plc:without")), // has none
 			request(convo, alice, with(carol)),
@@ -421,9 +420,8 @@ func TestKeyPackageChangesAreStoredAlone(t *testing.T) {
 			h.checkOK([]*call{c})
 			h.checkStoredOnce([]*call{c})
 		}
-		sizes = h.store.Calls(fakestore.Append)
-		if sizes != 7 { // first, before, without, carol, after+leave, carol again, last
-			t.Errorf("%d appends, want 7", sizes)
+		if n := h.store.Calls(fakestore.Append); n != 7 { // first, before, without, carol, after+leave, carol again, last
+			t.Errorf("%d appends, want 7", n)
 		}
 		if h.store.Calls(fakestore.Claim) != 1 {
 			t.Error("claimed again because of a missing key package")
@@ -431,12 +429,12 @@ func TestKeyPackageChangesAreStoredAlone(t *testing.T) {
 	})
 }
 
-// Like every refusal, that of a missing key package is only sent under a trusted session.
-func TestKeyPackageGoneUnderAnUntrustedSessionIsDecidedAgain(t *testing.T) {
+// Like any other refusal, KeyPackageNotFound is sent only under a trusted session.
+func TestMissingKeyPackageReloadsUnderAnUntrustedSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		h.do(sends(1, 0)[0])
-		h.sessions.p.Load().untrusted.Store(true)
+		h.do(newSends(1, 0)[0])
+		h.sessions.current.Load().untrusted.Store(true)
 		r := request(convo, alice, conversation.AddMembers{
 			DIDs: []string{carol}, KeyPackages: []conversation.KeyPackageRef{{DID: carol, Hash: make([]byte, 32)}},
 		})

@@ -11,19 +11,20 @@ const (
 	firstBackoff = 100 * time.Millisecond
 	// After maxCrashes within crashWindow, a conversation is unavailable until the
 	// window has passed.
-	maxCrashes    = 5
-	crashWindow   = time.Minute
-	maxCrashedIDs = 10_000 // conversations remembered
+	maxCrashes        = 5
+	crashWindow       = time.Minute
+	maxCrashHistories = 10_000 // conversations remembered
 )
 
-// crashBackoff delays the restart of actors that have crashed, twice as long after
-// each crash of the same conversation.
+// crashBackoff delays the restart of actors that have crashed. The delay doubles with each crash of
+// the same conversation.
 type crashBackoff struct {
 	mu      sync.Mutex
-	crashes map[string]*crashes
+	crashes map[string]*crashHistory
 }
 
-type crashes struct {
+// crashHistory holds the recent crashes of one conversation.
+type crashHistory struct {
 	windowStart time.Time
 	count       int
 	retryAt     time.Time
@@ -36,7 +37,7 @@ func (b *crashBackoff) record(convo string, now time.Time) {
 	c := b.crashes[convo]
 	if c == nil || now.Sub(c.windowStart) > crashWindow {
 		b.shrink(now)
-		c = &crashes{windowStart: now}
+		c = &crashHistory{windowStart: now}
 		b.crashes[convo] = c
 	}
 	c.count++
@@ -46,10 +47,10 @@ func (b *crashBackoff) record(convo string, now time.Time) {
 	}
 }
 
-// shrink removes expired entries once there are maxCrashedIDs, and then any
-// others until an eighth is free.
+// shrink makes room if the map is full. It removes the expired entries, and then arbitrary ones
+// until an eighth of the capacity is free.
 func (b *crashBackoff) shrink(now time.Time) {
-	if len(b.crashes) < maxCrashedIDs {
+	if len(b.crashes) < maxCrashHistories {
 		return
 	}
 	for convo, c := range b.crashes {
@@ -58,7 +59,7 @@ func (b *crashBackoff) shrink(now time.Time) {
 		}
 	}
 	for convo := range b.crashes {
-		if len(b.crashes) < maxCrashedIDs*7/8 {
+		if len(b.crashes) < maxCrashHistories*7/8 {
 			return
 		}
 		delete(b.crashes, convo)

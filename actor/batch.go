@@ -16,24 +16,24 @@ import (
 // levelTrace is more detailed than debug.
 const levelTrace = slog.LevelDebug - 4
 
-// After more conflicts in a row, or more appends with an unknown outcome, the
-// batch fails.
+// A batch fails if it exceeds maxConflicts consecutive conflicts, or maxUnknownOutcomes appends
+// with an unknown outcome.
 const (
-	maxConflicts = 1
-	maxUnknowns  = 2
+	maxConflicts       = 1
+	maxUnknownOutcomes = 2
 )
 
-// batch processes the messages that an actor took from its mailbox at once.
+// batch processes the messages that an actor took from its mailbox together.
 type batch struct {
 	r *Registry
 	a *actor
 
-	messages  []*message // not answered yet, in order
-	appending []*message // whose changes are being stored
-	lookUpAll bool       // look up every request, not only likely retries
-	single    bool       // store one change at a time, to find the one that fails
-	conflicts int        // in a row
-	unknowns  int
+	messages        []*message // not answered yet, in order
+	appending       []*message // messages whose changes are being stored
+	lookUpAll       bool       // look up every request, not only likely retries
+	oneAtATime      bool       // store one change at a time, to find the one that fails
+	conflicts       int        // consecutive conflicts
+	unknownOutcomes int
 }
 
 // run processes a's mailbox, one batch after another, until it is empty or the actor has stopped.
@@ -59,7 +59,7 @@ func (r *Registry) run(a *actor) {
 		*b = batch{r: r, a: a, messages: slices.DeleteFunc(messages, func(m *message) bool { return !m.begin() })}
 		r.log.LogAttrs(context.Background(), levelTrace, "processing a batch", slog.String("convo", a.convo), slog.Int("messages", len(b.messages)))
 		if r.cfg.Traced {
-			traceTaken(b.messages)
+			traceDequeued(b.messages)
 		}
 		for len(b.messages) > 0 {
 			snap, justLoaded, ok := b.load()
@@ -76,7 +76,7 @@ func (r *Registry) run(a *actor) {
 func (b *batch) load() (s *snapshot, justLoaded, ok bool) {
 	session := b.r.cfg.Sessions.Current()
 	if session == nil {
-		b.stop(stopNoStore, fmt.Errorf("%w: this node has no session yet", persistence.ErrUnavailable))
+		b.stop(stopStoreUnavailable, fmt.Errorf("%w: this node has no session yet", persistence.ErrUnavailable))
 		return nil, false, false
 	}
 	if s := b.a.snap.Load(); s != nil && !s.invalid && s.session == session {
@@ -105,7 +105,7 @@ func (b *batch) load() (s *snapshot, justLoaded, ok bool) {
 func (b *batch) claimFailed(claim persistence.ClaimResult, err error) {
 	switch {
 	case errors.Is(err, persistence.ErrSessionExpired): // this node is about to start a new one
-		b.stop(stopSession, ErrMoving)
+		b.stop(stopSessionExpired, ErrMoving)
 	case err != nil:
 		if !b.a.wasLoaded() {
 			b.r.metrics.spawnFailures.Inc()
@@ -114,23 +114,23 @@ func (b *batch) claimFailed(claim persistence.ClaimResult, err error) {
 		b.storeFailed(err)
 	case claim.Outcome == persistence.ClaimHeld:
 		b.r.metrics.claims.WithLabelValues("held").Inc()
-		b.stop(stopHeld, &persistence.OwnedElsewhereError{Owner: claim.Owner})
+		b.stop(stopOwnedElsewhere, &persistence.OwnedElsewhereError{Owner: claim.Owner})
 	default:
 		b.r.metrics.claims.WithLabelValues("not_found").Inc()
 		b.stop(stopNotFound, conversation.NewError(conversation.ConvoNotFound, "there is no such conversation"))
 	}
 }
 
-// process decides the messages on snap, as many as fit into one append, stores
-// the changes and replies. Messages that remain in b.messages need another round.
-// It returns false if the actor has stopped.
+// process decides as many messages as fit into one append, starting from snap. It then stores the
+// changes and replies. Messages that remain in b.messages need another round. It returns false if
+// the actor has stopped.
 func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 	prior, err := b.lookUp()
 	if err != nil {
 		return b.storeFailed(err)
 	}
-	d := decideAll(b.r.cfg.Policy, snap, b.a.convo, b.messages, prior, b.single)
-	if !b.lookUpAll && b.refusesKeyed(d) {
+	d := decideAll(b.r.cfg.Policy, snap, b.a.convo, b.messages, prior, b.oneAtATime)
+	if !b.lookUpAll && b.refusesKeyedMessage(d) {
 		b.lookUpAll = true
 		return true
 	}
@@ -138,7 +138,7 @@ func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 		b.replyIfCurrent(snap, justLoaded, d)
 		return true
 	}
-	if d.write.ChangesEpochOrMembers() { // from here on, readers must ask the database
+	if d.write.ChangesEpochOrMembers() { // from here on, readers must query the database
 		pending := *snap
 		pending.pending = true
 		b.a.snap.Store(&pending)
@@ -147,7 +147,7 @@ func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 		slog.Int64("epoch", d.write.Epoch), slog.Int64("seq", d.write.Seq), slog.Int64("fence", snap.fence))
 	b.appending = b.messages[:len(d.outcomes)]
 	if b.r.cfg.Traced {
-		traceSent(b.appending, d.write)
+		traceAppendSent(b.appending, d.write)
 	}
 	appends := &b.r.journal.appends
 	if _, size := d.write.Size(); size >= largeWrite {
@@ -155,7 +155,7 @@ func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 	}
 	result, err := appends.submit(d.write)
 	if b.r.cfg.Traced {
-		traceAnswered(b.appending, result, err)
+		traceAppendResult(b.appending, result, err)
 	}
 	b.appending = nil
 	if err != nil {
@@ -164,9 +164,9 @@ func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 	return b.appended(snap, justLoaded, d, result)
 }
 
-// lookUp returns the results of earlier attempts, nil for each message without one. A
-// new request needs no lookup, unless it has an idempotency key that its id does not
-// contain.
+// lookUp returns the result of an earlier attempt for each message, or nil if it has none. A new
+// request needs no lookup, unless it has an idempotency key and its id is not derived from that
+// key.
 func (b *batch) lookUp() ([]*conversation.PriorResult, error) {
 	var keys []persistence.RequestKey
 	var indexes []int
@@ -190,10 +190,10 @@ func (b *batch) lookUp() ([]*conversation.PriorResult, error) {
 	return prior, nil
 }
 
-// refusesKeyed reports whether d refuses a message whose id is derived from its
+// refusesKeyedMessage reports whether d refuses a message whose id is derived from its
 // idempotency key. The append detects whether such a message is already stored,
 // but a refused message is not appended, so it must be looked up.
-func (b *batch) refusesKeyed(d decision) bool {
+func (b *batch) refusesKeyedMessage(d decision) bool {
 	for i, o := range d.outcomes {
 		if m := b.messages[i]; o.err != nil && m.req != nil && m.req.Keyed() {
 			return true
@@ -202,7 +202,7 @@ func (b *batch) refusesKeyed(d decision) bool {
 	return false
 }
 
-// appended handles the result of an append that the database has answered.
+// appended handles the database's response to an append.
 func (b *batch) appended(snap *snapshot, justLoaded bool, d decision, result persistence.AppendOutcome) (alive bool) {
 	b.r.metrics.appends.WithLabelValues(appendLabel(result)).Inc()
 	switch result {
@@ -238,7 +238,7 @@ func (b *batch) appended(snap *snapshot, justLoaded bool, d decision, result per
 		b.a.invalidate()
 		b.r.metrics.errors.WithLabelValues("append_failed").Inc()
 		if len(d.write.IDs) > 1 {
-			b.single = true
+			b.oneAtATime = true
 			break
 		}
 		i := d.find(d.write.IDs[0])
@@ -248,7 +248,7 @@ func (b *batch) appended(snap *snapshot, justLoaded bool, d decision, result per
 	return true
 }
 
-// appendFailed handles an append without an answer. If the changes may have been
+// appendFailed handles an append that returned an error. If the changes may have been
 // stored, the actor must claim the conversation again: after that they are either
 // visible or can never be stored.
 func (b *batch) appendFailed(snap *snapshot, d decision, err error) (alive bool) {
@@ -263,10 +263,10 @@ func (b *batch) appendFailed(snap *snapshot, d decision, err error) (alive bool)
 	for _, m := range b.messages[:len(d.outcomes)] {
 		m.unknown = true
 	}
-	b.unknowns++
-	// If the session is no longer trusted, this node has not reached the database for
-	// long. Another node can take over.
-	if b.unknowns > maxUnknowns || !snap.trusted() {
+	b.unknownOutcomes++
+	// If the session is no longer trusted, this node has been unable to reach the database for a
+	// long time. Stop, so that another node can take over.
+	if b.unknownOutcomes > maxUnknownOutcomes || !snap.trusted() {
 		return b.storeFailed(err)
 	}
 	b.r.log.Warn("outcome of an append unknown: claiming the conversation again", "convo", b.a.convo, "error", err)
@@ -274,7 +274,8 @@ func (b *batch) appendFailed(snap *snapshot, d decision, err error) (alive bool)
 }
 
 // replyIfCurrent replies if the state that the messages were decided on is still
-// valid. Otherwise they are decided again on a state that is loaded then.
+// valid. Otherwise it invalidates the state, so that the next round reloads it and decides them
+// again.
 func (b *batch) replyIfCurrent(snap *snapshot, justLoaded bool, d decision) {
 	if !justLoaded && !snap.trusted() {
 		b.a.invalidate()
@@ -309,21 +310,19 @@ func (b *batch) replyError(err error) {
 	b.messages = nil
 }
 
-// storeFailed stops the actor after a claim, a lookup or an append that the
-// database did not answer.
+// storeFailed stops the actor after a failed claim, lookup or append.
 func (b *batch) storeFailed(err error) (alive bool) {
 	var p *panicError
 	if errors.As(err, &p) {
 		b.r.log.Error("Actor crashed", "convo", b.a.convo, "error", err)
 		return b.crash()
 	}
-	return b.stop(stopNoStore, notStored(err))
+	return b.stop(stopStoreUnavailable, asUnavailable(err))
 }
 
-// notStored turns the error of a claim or a lookup into ErrUnavailable: these
-// calls change nothing that a client has requested, so that their own outcome
-// does not matter.
-func notStored(err error) error {
+// asUnavailable turns the error of a claim or a lookup into ErrUnavailable. These calls store no
+// client's change, so it does not matter whether they took effect.
+func asUnavailable(err error) error {
 	if errors.Is(err, persistence.ErrUnavailable) && !errors.Is(err, persistence.ErrOutcomeUnknown) {
 		return err
 	}
@@ -339,7 +338,7 @@ func (b *batch) crash() (alive bool) {
 	return b.stop(stopCrashed, conversation.NewError(conversation.Unavailable, "the conversation is being restarted; try again"))
 }
 
-// stop ends the actor and answers all its messages with err. It returns false.
+// stop stops the actor and answers all its messages with err. It returns false.
 func (b *batch) stop(reason string, err error) (alive bool) {
 	waiting := b.a.stop()
 	claim, claimed := b.r.detach(b.a, reason)

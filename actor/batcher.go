@@ -11,7 +11,7 @@ import (
 // everything that is queued during one call is sent with the next. While nothing
 // is queued, it has no goroutine.
 type batcher[Req, Resp any] struct {
-	// call answers a batch, in order. Up to workers calls run at once.
+	// call returns one response for each request, in order. Up to workers calls run concurrently.
 	call    func(batch []Req) ([]Resp, error)
 	measure func(Req) (rows, bytes int)
 	// maxRows and maxBytes bound a batch of more than one request.
@@ -38,8 +38,8 @@ type pendingCall[Req, Resp any] struct {
 	done chan struct{}
 }
 
-// submit queues req and waits for the response. It cannot be cancelled: call
-// limits its own time.
+// submit queues req and waits for the response. It cannot be canceled, so call must enforce its own
+// timeout.
 func (b *batcher[Req, Resp]) submit(req Req) (Resp, error) {
 	c := &pendingCall[Req, Resp]{req: req, done: make(chan struct{})}
 	rows, _ := b.measure(req)
@@ -107,12 +107,12 @@ func (b *batcher[Req, Resp]) next() []*pendingCall[Req, Resp] {
 	return batch
 }
 
-// waiting returns the number of queued requests.
-func (b *batcher[Req, Resp]) waiting() int {
+// queueLen returns the number of queued requests.
+func (b *batcher[Req, Resp]) queueLen() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.queue)
 }
 
-// wait waits until no call is in progress, or until ctx ends.
+// wait waits until no call is in progress, or until ctx is done.
 func (b *batcher[Req, Resp]) wait(ctx context.Context) error { return shutdown.Wait(ctx, &b.wg) }

@@ -13,7 +13,7 @@ import (
 	"catbird/test/fakestore"
 )
 
-// newQuietHarness is for measurements: it logs nothing, and its store keeps no messages.
+// newQuietHarness returns a harness for benchmarks: it logs nothing, and its store keeps no messages.
 func newQuietHarness(b testing.TB, change func(*Config)) *harness {
 	store := fakestore.New()
 	store.DiscardHistory()
@@ -25,13 +25,13 @@ func newQuietHarness(b testing.TB, change func(*Config)) *harness {
 	})
 }
 
-// did32 returns the n-th DID of 32 bytes, as those of did:plc are.
-func did32(n int) string { return fmt.Sprintf("did:plc:%024d", n) }
+// testDID returns the n-th test DID. It is 32 bytes long, like a real did:plc.
+func testDID(n int) string { return fmt.Sprintf("did:plc:%024d", n) }
 
 func tenMembers(first int) []string {
 	var out []string
 	for i := range 10 {
-		out = append(out, did32(first+i))
+		out = append(out, testDID(first+i))
 	}
 	return out
 }
@@ -43,7 +43,7 @@ func convoID(n int) string { return fmt.Sprintf("%032x", n*0x9E3779B9) }
 func BenchmarkEpoch(b *testing.B) {
 	h := newQuietHarness(b, nil)
 	members := tenMembers(0)
-	const convos = 1024 // a power of two, since a division would distort the result
+	const convos = 1024 // a power of two, because a division would distort the result
 	ids := make([]string, convos)
 	for i := range ids {
 		ids[i] = convoID(i)
@@ -79,13 +79,13 @@ func BenchmarkEpoch(b *testing.B) {
 	})
 }
 
-// BenchmarkDoHot sends 1 KB messages to one conversation from 64 goroutines.
-func BenchmarkDoHot(b *testing.B) { benchmarkDo(b, 1, 64) }
+// BenchmarkExecuteOneConversation sends 1 KB messages to one conversation from 64 goroutines.
+func BenchmarkExecuteOneConversation(b *testing.B) { benchmarkExecute(b, 1, 64) }
 
-// BenchmarkDoMany sends 1 KB messages to 1,000 conversations from 64 goroutines.
-func BenchmarkDoMany(b *testing.B) { benchmarkDo(b, 1000, 64) }
+// BenchmarkExecuteManyConversations sends 1 KB messages to 1,000 conversations from 64 goroutines.
+func BenchmarkExecuteManyConversations(b *testing.B) { benchmarkExecute(b, 1000, 64) }
 
-func benchmarkDo(b *testing.B, convos, senders int) {
+func benchmarkExecute(b *testing.B, convos, senders int) {
 	h := newQuietHarness(b, nil)
 	members := tenMembers(0)
 	ids := make([]string, convos)
@@ -111,17 +111,17 @@ func benchmarkDo(b *testing.B, convos, senders int) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "msgs/s")
 }
 
-// seedMany creates n conversations of 10 members.
-func seedMany(h *harness, n int) {
+// seedConversations creates n conversations of 10 members.
+func seedConversations(h *harness, n int) {
 	for i := range n {
 		members := tenMembers(i * 10)
 		h.store.Seed(convoID(i), members[0], members[1:]...)
 	}
 }
 
-// loadMany loads n conversations and returns the heap memory that each takes, in bytes.
-func loadMany(t testing.TB, h *harness, n int) float64 {
-	before := heap()
+// loadConversations loads n conversations and returns the heap memory that each takes, in bytes.
+func loadConversations(t testing.TB, h *harness, n int) float64 {
+	before := heapAlloc()
 	load := make(chan int)
 	done := make(chan struct{})
 	const loaders = 256
@@ -142,7 +142,7 @@ func loadMany(t testing.TB, h *harness, n int) float64 {
 	for range loaders {
 		<-done
 	}
-	after := heap()
+	after := heapAlloc()
 	runtime.KeepAlive(h)
 	if h.reg.Active() != n {
 		t.Fatalf("%d active, want %d", h.reg.Active(), n)
@@ -150,7 +150,7 @@ func loadMany(t testing.TB, h *harness, n int) float64 {
 	return float64(after-before) / float64(n)
 }
 
-func heap() uint64 {
+func heapAlloc() uint64 {
 	runtime.GC()
 	runtime.GC()
 	var m runtime.MemStats
@@ -165,20 +165,20 @@ func TestIdleActorsAreSmall(t *testing.T) {
 	}
 	const n = 10_000
 	h := newQuietHarness(t, nil)
-	seedMany(h, n)
-	each := loadMany(t, h, n)
+	seedConversations(h, n)
+	each := loadConversations(t, h, n)
 	t.Logf("%.0f bytes for each idle conversation of 10 members", each)
 	if each >= 1024 {
 		t.Errorf("%.0f bytes each, want less than 1,024", each)
 	}
 }
 
-// BenchmarkMillion loads a million conversations of 10 members.
-func BenchmarkMillion(b *testing.B) {
+// BenchmarkLoadMillionConversations loads a million conversations of 10 members.
+func BenchmarkLoadMillionConversations(b *testing.B) {
 	for b.Loop() {
 		h := newQuietHarness(b, func(c *Config) { c.MaxActors = 1_000_000 })
-		seedMany(h, 1_000_000)
-		b.ReportMetric(loadMany(b, h, 1_000_000), "bytes/actor")
+		seedConversations(h, 1_000_000)
+		b.ReportMetric(loadConversations(b, h, 1_000_000), "bytes/actor")
 		b.ReportMetric(float64(runtime.NumGoroutine()), "goroutines")
 	}
 }

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -30,20 +31,20 @@ type Session interface {
 	Trusted(now time.Time) bool
 }
 
-// Sessions returns the session for new claims, nil while there is none.
+// Sessions provides the session for new claims. Current returns nil while there is none.
 type Sessions interface {
 	Current() Session
 }
 
-// Lease keeps a copy of the claims where other nodes find them without asking the
-// database. It is only a hint: the claim in the database decides.
+// Lease keeps a copy of the claims where other nodes find them without querying the database. It is
+// only a hint: the claim in the database decides.
 type Lease interface {
 	// Acquire takes the leases of conversations that this node is about to claim. It
-	// returns the owners of those that other live nodes have.
+	// returns the owners of any that are leased to other live nodes.
 	Acquire(ctx context.Context, session string, convos []string) (held map[string]persistence.Owner, err error)
 	// Claimed stores the fences of granted claims in the leases. It must not block.
 	Claimed(session string, claims []persistence.Claim)
-	// Release gives leases back after their claims. It must not block.
+	// Release releases the leases of convos. It must not block.
 	Release(session string, convos []string)
 }
 
@@ -61,14 +62,14 @@ type Config struct {
 	Sessions Sessions
 	Policy   conversation.Policy
 	Logger   *slog.Logger
-	// Registerer registers the metrics; nil: they are not exported.
+	// Registerer registers the metrics. If nil, they are not exported.
 	Registerer prometheus.Registerer
 	// Traced adds events to the spans of requests.
 	Traced bool
 	// Lease is nil if there are no other nodes.
 	Lease Lease
-	// UsesActor reports whether a conversation stays in memory when its actor is
-	// idle; nil: always.
+	// UsesActor reports whether a conversation stays in memory when its actor is idle. If nil, all
+	// conversations do.
 	UsesActor func(convo string) bool
 
 	MaxActors    int           // default 100,000
@@ -77,7 +78,7 @@ type Config struct {
 	NodeMessages int           // requests in progress on the node, default 65,536
 	NodeBytes    int           // their size, default 256 MiB
 	IdleTimeout  time.Duration // default 1 h
-	// StoreTimeout limits each call of the store; default 5 s.
+	// StoreTimeout limits each store call; default 5 s.
 	StoreTimeout time.Duration
 	// UnreadInterval is how long the unread counts in the database may be behind;
 	// default 10 s. Readers always see exact counts.
@@ -85,27 +86,15 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	def := func(v *int, d int) {
-		if *v == 0 {
-			*v = d
-		}
-	}
-	def(&c.MaxActors, 100_000)
-	def(&c.MailboxSize, 1024)
-	def(&c.MailboxBytes, 64<<20)
-	def(&c.NodeMessages, 1<<16)
-	def(&c.NodeBytes, 256<<20)
-	defTime := func(v *time.Duration, d time.Duration) {
-		if *v == 0 {
-			*v = d
-		}
-	}
-	defTime(&c.IdleTimeout, time.Hour)
-	defTime(&c.StoreTimeout, 5*time.Second)
-	defTime(&c.UnreadInterval, 10*time.Second)
-	if c.Policy == (conversation.Policy{}) {
-		c.Policy = conversation.DefaultPolicy()
-	}
+	c.MaxActors = cmp.Or(c.MaxActors, 100_000)
+	c.MailboxSize = cmp.Or(c.MailboxSize, 1024)
+	c.MailboxBytes = cmp.Or(c.MailboxBytes, 64<<20)
+	c.NodeMessages = cmp.Or(c.NodeMessages, 1<<16)
+	c.NodeBytes = cmp.Or(c.NodeBytes, 256<<20)
+	c.IdleTimeout = cmp.Or(c.IdleTimeout, time.Hour)
+	c.StoreTimeout = cmp.Or(c.StoreTimeout, 5*time.Second)
+	c.UnreadInterval = cmp.Or(c.UnreadInterval, 10*time.Second)
+	c.Policy = cmp.Or(c.Policy, conversation.DefaultPolicy())
 	if c.Lease == nil {
 		c.Lease = noLease{}
 	}
@@ -115,14 +104,14 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Errors that callers handle, beside *conversation.Error, persistence.ErrUnavailable,
+// Errors that callers handle, in addition to *conversation.Error, persistence.ErrUnavailable,
 // persistence.ErrOutcomeUnknown and *persistence.OwnedElsewhereError. Each may be
 // joined with ErrOutcomeUnknown.
 var (
-	// ErrMoving: the conversation is being released, or this node's session has just
-	// ended. Try again in a moment.
+	// ErrMoving means that the conversation is being released, or that this node's session has just
+	// ended. The caller should retry shortly.
 	ErrMoving = errors.New("conversation is moving")
-	// ErrClosed: the registry has stopped.
+	// ErrClosed means that the registry has stopped.
 	ErrClosed = errors.New("actor registry has stopped")
 
 	errGone        = errors.New("actor is gone")

@@ -28,7 +28,7 @@ func TestPanicRestartsTheActor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		first := h.start(sends(1, 0)...)
+		first := h.start(newSends(1, 0)...)
 		batch := h.start(request(convo, alice, commit()), panickingRequest(), request(convo, alice, send(1, "x")))
 		release()
 		synctest.Wait()
@@ -46,10 +46,10 @@ func TestPanicRestartsTheActor(t *testing.T) {
 		if h.logs.count("Actor crashed") != 1 {
 			t.Error("the crash was not logged")
 		}
-		_, err := h.reg.Execute(t.Context(), sends(1, 0)[0])
+		_, err := h.reg.Execute(t.Context(), newSends(1, 0)[0])
 		checkCode(t, err, conversation.Unavailable) // not restarted yet
 		advance(firstBackoff)
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		if _, fence := h.store.Owner(convo); fence != 2 {
 			t.Errorf("fence %d, want 2: loaded again", fence)
 		}
@@ -61,13 +61,13 @@ func TestPanicRestartsTheActor(t *testing.T) {
 func TestPanicInASession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		h.do(sends(1, 0)[0])
-		h.sessions.p.Load().panics.Store(true)
-		_, err := h.reg.Execute(t.Context(), sends(1, 5)[0]) // the wrong epoch
+		h.do(newSends(1, 0)[0])
+		h.sessions.current.Load().panics.Store(true)
+		_, err := h.reg.Execute(t.Context(), newSends(1, 5)[0]) // the wrong epoch
 		checkCode(t, err, conversation.Unavailable)
-		h.sessions.p.Load().panics.Store(false)
+		h.sessions.current.Load().panics.Store(false)
 		advance(firstBackoff)
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 	})
 }
 
@@ -78,7 +78,7 @@ func TestRestartsAreLimited(t *testing.T) {
 		h := newHarness(t, nil)
 		begin := time.Now()
 		allowed := func() bool {
-			_, err := h.reg.Execute(t.Context(), sends(1, 0)[0])
+			_, err := h.reg.Execute(t.Context(), newSends(1, 0)[0])
 			if err != nil {
 				checkCode(t, err, conversation.Unavailable)
 			}
@@ -111,7 +111,7 @@ func TestRestartsAreLimited(t *testing.T) {
 	})
 }
 
-// If the store panics again and again, the actor stops. A change that may have been
+// If the store panics repeatedly, the actor stops. A change that may have been
 // stored has an unknown outcome. (TestLostAppendResponseStoresEverythingOnce
 // covers a single panic.)
 func TestPanicInTheStore(t *testing.T) {
@@ -123,8 +123,8 @@ func TestPanicInTheStore(t *testing.T) {
 		t.Run(string(tt.op), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHarness(t, nil)
-				h.store.FailAlways(tt.op, fakestore.Fault{Kind: fakestore.PanicsBefore, Hold: nil})
-				r := keyed(convo, alice, "k", send(0, "x"))
+				h.store.FailAlways(tt.op, fakestore.Fault{Kind: fakestore.PanicsBefore})
+				r := keyedRequest(convo, alice, "k", send(0, "x"))
 				calls := h.start(r)
 				if errors.Is(calls[0].err, persistence.ErrOutcomeUnknown) != tt.unknown {
 					t.Errorf("error %v, want unknown: %v", calls[0].err, tt.unknown)
@@ -134,10 +134,10 @@ func TestPanicInTheStore(t *testing.T) {
 					t.Error("the crash was not logged")
 				}
 				h.store.SetFaults(nil)
-				_, err := h.reg.Execute(t.Context(), keyed(convo, alice, "k", send(0, "x")))
+				_, err := h.reg.Execute(t.Context(), keyedRequest(convo, alice, "k", send(0, "x")))
 				checkCode(t, err, conversation.Unavailable) // not restarted yet
 				advance(firstBackoff)
-				h.do(keyed(convo, alice, "k", send(0, "x")))
+				h.do(keyedRequest(convo, alice, "k", send(0, "x")))
 			})
 		})
 	}
@@ -181,35 +181,35 @@ func TestPanicOfOneClaimDoesNotFailOthers(t *testing.T) {
 func TestPanicWhileReleasing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, func(c *Config) { c.IdleTimeout = time.Minute })
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		h.store.Fail(fakestore.Release, fakestore.Fault{Kind: fakestore.PanicsBefore})
 		advance(2 * time.Minute)
 		if h.reg.Has(convo) {
 			t.Fatal("not released")
 		}
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		h.store.Fail(fakestore.Release, fakestore.Fault{Kind: fakestore.PanicsAfter})
 		if err := h.reg.ReleaseWhere(context.Background(), func(string) bool { return true }); !errors.Is(err, persistence.ErrOutcomeUnknown) {
-			t.Errorf("error %v", err)
+			t.Errorf("error %v, want %v", err, persistence.ErrOutcomeUnknown)
 		}
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 	})
 }
 
 func TestBackoffForgetsOldCrashes(t *testing.T) {
-	s := crashBackoff{crashes: map[string]*crashes{}}
+	s := crashBackoff{crashes: map[string]*crashHistory{}}
 	now := time.Now()
-	for i := range maxCrashedIDs + 100 {
+	for i := range maxCrashHistories + 100 {
 		s.record(convoID(i), now)
 	}
-	if n := len(s.crashes); n > maxCrashedIDs {
-		t.Errorf("%d conversations remembered, want at most %d", n, maxCrashedIDs)
+	if n := len(s.crashes); n > maxCrashHistories {
+		t.Errorf("%d conversations remembered, want at most %d", n, maxCrashHistories)
 	}
-	for i := 0; len(s.crashes) < maxCrashedIDs; i++ {
-		s.record(convoID(2*maxCrashedIDs+i), now)
+	for i := 0; len(s.crashes) < maxCrashHistories; i++ {
+		s.record(convoID(2*maxCrashHistories+i), now)
 	}
 	s.record("beef", now.Add(2*crashWindow))
 	if n := len(s.crashes); n != 1 {
-		t.Errorf("%d conversations remembered after their window", n)
+		t.Errorf("%d conversations remembered after their window, want 1", n)
 	}
 }

@@ -7,20 +7,21 @@ import (
 	"catbird/conversation"
 )
 
-// decision is the result of deciding messages: one write, and an outcome for each
-// of the first messages. Messages beyond the outcomes did not fit.
+// decision is the result of deciding messages: one write, and an outcome for each message that fit
+// into it.
 type decision struct {
 	write    *conversation.WriteBatch
 	state    conversation.State // after the write
 	outcomes []outcome
 }
 
-// outcome is what a message is answered with once the write is stored.
+// outcome is the response that a message receives once the write is stored.
 type outcome struct {
 	result conversation.Result
 	err    error
 	// duplicateOf is the index of an earlier message with the same id or
-	// idempotency key, whose result this one gets; -1 for none.
+	// idempotency key, or -1 if there is none. A duplicate receives the result of the earlier
+	// message.
 	duplicateOf int
 }
 
@@ -33,15 +34,15 @@ func (d *decision) find(id string) int {
 // decideAll decides messages in order, each on the state after the previous one.
 // prior holds the results of earlier attempts, or is nil. decideAll stops when the
 // write is full. A change that uses key packages is written alone, because the
-// database can refuse it. With single, every change is written alone.
-func decideAll(policy conversation.Policy, snap *snapshot, convo string, messages []*message, prior []*conversation.PriorResult, single bool) decision {
+// database can refuse it. If oneAtATime is true, every change is written alone.
+func decideAll(policy conversation.Policy, snap *snapshot, convo string, messages []*message, prior []*conversation.PriorResult, oneAtATime bool) decision {
 	d := decision{
 		write:    conversation.NewWriteBatch(convo, snap.state, snap.fence),
 		state:    snap.state,
 		outcomes: make([]outcome, 0, len(messages)),
 	}
 	env := conversation.Env{Now: time.Now().UTC().Truncate(time.Microsecond), Policy: policy}
-	seen := duplicates{batchSize: len(messages)}
+	seen := duplicateFinder{batchSize: len(messages)}
 	for i, m := range messages {
 		o := outcome{duplicateOf: -1}
 		full := false
@@ -57,7 +58,7 @@ func decideAll(policy conversation.Policy, snap *snapshot, convo string, message
 				o.err = err
 				break
 			}
-			alone := single || len(change.KeyPackages) > 0
+			alone := oneAtATime || len(change.KeyPackages) > 0
 			if alone && !d.write.Empty() {
 				return d
 			}
@@ -75,9 +76,9 @@ func decideAll(policy conversation.Policy, snap *snapshot, convo string, message
 	return d
 }
 
-// duplicates finds requests that occur twice in one batch, by id or by
+// duplicateFinder finds requests that occur twice in one batch, by id or by
 // idempotency key.
-type duplicates struct {
+type duplicateFinder struct {
 	batchSize int
 	ids       map[string]int
 	keys      map[requestKey]int
@@ -90,7 +91,7 @@ type requestKey struct {
 }
 
 // find returns the index of the first request with r's id or key, or -1.
-func (d *duplicates) find(r *conversation.Request) int {
+func (d *duplicateFinder) find(r *conversation.Request) int {
 	if i, ok := d.ids[r.ID]; ok {
 		return i
 	}
@@ -102,7 +103,7 @@ func (d *duplicates) find(r *conversation.Request) int {
 	return -1
 }
 
-func (d *duplicates) add(r *conversation.Request, i int) {
+func (d *duplicateFinder) add(r *conversation.Request, i int) {
 	if d.batchSize == 1 {
 		return
 	}

@@ -1,6 +1,6 @@
 // Package actor serves active conversations from memory. A [Registry] holds one
 // actor for each of them. The actor handles the conversation's requests one
-// after another and writes everything that waits as one batch.
+// after another and writes all queued changes as one batch.
 //
 // # States of an actor
 //
@@ -21,8 +21,8 @@
 //     under a session that is still valid.
 //   - Each actor has at most one append in progress.
 //   - Responses are sent after the batch is stored, refusals included.
-//   - While a change of epoch or members is being stored, reads from memory
-//     report that they cannot answer, and the caller reads the database.
+//   - While a change of epoch or members is being stored, reads bypass memory and go
+//     to the database.
 //   - If the outcome of an append is unknown, the actor claims and loads the
 //     conversation again before it continues.
 //   - The state is dropped from memory before the claim is released.

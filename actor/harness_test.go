@@ -43,11 +43,11 @@ func (s *fakeSession) Trusted(time.Time) bool {
 	return !s.untrusted.Load()
 }
 
-type fakeSessions struct{ p atomic.Pointer[fakeSession] }
+type fakeSessions struct{ current atomic.Pointer[fakeSession] }
 
 func (s *fakeSessions) Current() Session {
-	if one := s.p.Load(); one != nil {
-		return one
+	if current := s.current.Load(); current != nil {
+		return current
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func (h *harness) newSession() *fakeSession {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	h.sessions.p.Store(s)
+	h.sessions.current.Store(s)
 	return s
 }
 
@@ -138,7 +138,7 @@ func request(convo, caller string, c conversation.Command) *conversation.Request
 	return &conversation.Request{ID: newID(), Convo: convo, Caller: caller, Command: c, Digest: conversation.DigestOf(c)}
 }
 
-func keyed(convo, caller, key string, c conversation.Command) *conversation.Request {
+func keyedRequest(convo, caller, key string, c conversation.Command) *conversation.Request {
 	r := request(convo, caller, c)
 	r.Key = key
 	return r
@@ -192,8 +192,8 @@ func (h *harness) startWith(ctx context.Context, rs ...*conversation.Request) []
 	return calls
 }
 
-// sends returns n messages from alice at an epoch.
-func sends(n int, epoch int64) []*conversation.Request {
+// newSends returns n messages from alice at an epoch.
+func newSends(n int, epoch int64) []*conversation.Request {
 	out := make([]*conversation.Request, n)
 	for i := range out {
 		out[i] = request(convo, alice, send(epoch, fmt.Sprint("message ", i)))
@@ -242,7 +242,7 @@ func checkCode(t testing.TB, err error, code conversation.Code) {
 	}
 }
 
-// advance lets time pass and waits until everything that was due has happened.
+// advance advances virtual time by d and waits until all goroutines are blocked.
 func advance(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
@@ -255,7 +255,7 @@ func (h *harness) holdAppend() (release func()) {
 	return func() { close(hold) }
 }
 
-// epoch reads the epoch from memory as alice; -1 if memory cannot answer.
+// epoch reads the epoch from memory as alice. It returns -1 if the read must go to the database.
 func (h *harness) epoch() int64 {
 	e, member, ok := h.reg.Epoch(convo, alice)
 	if !ok {
@@ -271,7 +271,7 @@ func (h *harness) epoch() int64 {
 // claimed the conversation.
 func (h *harness) hasClaim(convo string) bool {
 	session, _ := h.store.Owner(convo)
-	return session == h.sessions.p.Load().id
+	return session == h.sessions.current.Load().id
 }
 
 var errTest = errors.New("test error")

@@ -15,11 +15,11 @@ const (
 	// maxRows and maxBytes bound one append transaction.
 	maxRows  = 1024
 	maxBytes = 4 << 20
-	// largeWrite is the size from which a write uses the worker for large ones, so
-	// that small ones need not wait behind it.
+	// largeWrite is the size in bytes at which a write uses a separate worker, so that it does not
+	// delay small writes.
 	largeWrite = 1 << 20
-	// With more than appendBacklog waiting rows, a second transaction starts. It uses the
-	// processors while the first one waits for the disk.
+	// With more than appendBacklog waiting rows, a second transaction starts. It uses the CPU while
+	// the first one waits for the disk.
 	appendBacklog = 24
 
 	claimBatch   = 256
@@ -28,11 +28,11 @@ const (
 	unreadBatch  = 64
 )
 
-// journal sends the calls of all actors to the store, many in one transaction.
+// journal batches the store calls of all actors, so that many share one transaction.
 type journal struct {
 	cfg     Config
 	metrics *metrics
-	ctx     context.Context // ends when the registry has stopped
+	ctx     context.Context // canceled when the registry has stopped
 
 	claims       batcher[claimRequest, persistence.ClaimResult]
 	lookups      batcher[lookupRequest, []*conversation.PriorResult]
@@ -56,17 +56,17 @@ type ownClaim struct {
 
 func (j *journal) init(ctx context.Context, cfg Config, m *metrics) {
 	j.ctx, j.cfg, j.metrics = ctx, cfg, m
-	idempotent := func(err error) bool {
+	panicOrRejection := func(err error) bool {
 		var p *panicError
 		return errors.As(err, &p) || isRejection(err)
 	}
 	j.claims = batcher[claimRequest, persistence.ClaimResult]{
 		call: j.sendClaims, measure: func(claimRequest) (int, int) { return 1, 0 },
-		maxRows: claimBatch, workers: 2, retryAlone: idempotent,
+		maxRows: claimBatch, workers: 2, retryAlone: panicOrRejection,
 	}
 	j.lookups = batcher[lookupRequest, []*conversation.PriorResult]{
 		call: j.sendLookups, measure: func(l lookupRequest) (int, int) { return len(l.keys), 0 },
-		maxRows: lookupBatch, workers: 2, retryAlone: idempotent,
+		maxRows: lookupBatch, workers: 2, retryAlone: panicOrRejection,
 	}
 	j.appends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,
@@ -100,7 +100,7 @@ type panicError struct{ value any }
 func (e *panicError) Error() string { return fmt.Sprintf("the store panicked: %v", e.value) }
 func (*panicError) Unwrap() error   { return persistence.ErrOutcomeUnknown }
 
-// recoverPanic is deferred around calls of the store. It turns a panic into an
+// recoverPanic is deferred around store calls. It turns a panic into an
 // error, so that every waiting actor gets a response.
 func (j *journal) recoverPanic(err *error) {
 	if p := recover(); p != nil {
@@ -110,7 +110,7 @@ func (j *journal) recoverPanic(err *error) {
 	}
 }
 
-// wait waits until no call is in progress, or until ctx ends.
+// wait waits until no call is in progress, or until ctx is done.
 func (j *journal) wait(ctx context.Context) error {
 	return errors.Join(j.claims.wait(ctx), j.lookups.wait(ctx), j.appends.wait(ctx), j.largeAppends.wait(ctx), j.releases.wait(ctx))
 }
@@ -136,8 +136,8 @@ func (j *journal) sendClaims(batch []claimRequest) (claims []persistence.ClaimRe
 	return claims, nil
 }
 
-// claimAll takes the leases of convos, which spares the database those that other nodes
-// have, and then claims and loads the conversations.
+// claimAll acquires the leases of convos, and then claims and loads the conversations. It does not
+// query the database for conversations that another node has leased.
 func (j *journal) claimAll(session string, convos []string) ([]persistence.ClaimResult, error) {
 	ctx, cancel := j.withTimeout()
 	held, err := j.cfg.Lease.Acquire(ctx, session, convos)
@@ -205,7 +205,7 @@ func (j *journal) sendAppends(writes []*conversation.WriteBatch) (outcomes []per
 	defer j.recoverPanic(&err)
 	ctx, cancel := j.withTimeout()
 	defer cancel()
-	j.metrics.units.Observe(float64(len(writes)))
+	j.metrics.writes.Observe(float64(len(writes)))
 	outcomes, err = j.cfg.Store.Append(ctx, writes)
 	if err != nil {
 		return nil, err
@@ -247,7 +247,7 @@ func (j *journal) sendReleases(ctx context.Context, session string, claims []per
 	for i, c := range claims {
 		convos[i] = c.Convo
 	}
-	// Leases are deleted in the background. Start with them, so that they are gone when the
+	// Leases are deleted in the background. Release them first, so that they are gone when the
 	// next owner claims the conversations. Without a lease, the database decides.
 	j.cfg.Lease.Release(session, convos)
 	defer j.recoverPanic(&err)
@@ -263,10 +263,10 @@ func (j *journal) updateUnread(ctx context.Context, convos []string) (err error)
 	return j.cfg.Store.UpdateUnread(ctx, convos)
 }
 
-// checkLen panics if the store has not answered every request of a batch.
-func checkLen[T any](answers []T, want int) []T {
-	if len(answers) != want {
-		panic(fmt.Sprintf("%d answers to %d requests", len(answers), want))
+// checkLen panics unless the store returned one result for each request of a batch.
+func checkLen[T any](results []T, want int) []T {
+	if len(results) != want {
+		panic(fmt.Sprintf("%d answers to %d requests", len(results), want))
 	}
-	return answers
+	return results
 }

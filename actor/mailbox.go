@@ -16,13 +16,13 @@ import (
 // message is a request in a mailbox.
 type message struct {
 	ctx  context.Context
-	req  *conversation.Request // nil: only load the conversation
+	req  *conversation.Request // nil if the message only loads the conversation
 	size int
 	sent time.Time
-	// begun is set once: by the actor when it starts with the message, or by the
+	// begun is set once: by the actor when it starts processing the message, or by the
 	// sender when it gives up.
 	begun atomic.Bool
-	// unknown: the change was sent to the database and may have been stored.
+	// unknown is true if the change was sent to the database and may have been stored.
 	unknown  bool
 	response chan response // with a buffer of one
 	span     trace.Span    // nil if the request is not traced
@@ -42,7 +42,7 @@ func newMessage(ctx context.Context, r *conversation.Request) *message {
 	return m
 }
 
-// begin reports whether the actor may start with the message. It returns false if
+// begin reports whether the actor may process the message. It returns false if
 // the sender has given up, which is safe because nothing has happened yet.
 func (m *message) begin() bool {
 	if m.ctx.Err() == nil && m.begun.CompareAndSwap(false, true) {
@@ -52,7 +52,7 @@ func (m *message) begin() bool {
 	return false
 }
 
-// reply sends the response. Only the first one counts.
+// reply sends the response. Only the first call has an effect.
 func (m *message) reply(res conversation.Result, err error) {
 	select {
 	case m.response <- response{res, err}:
@@ -61,7 +61,7 @@ func (m *message) reply(res conversation.Result, err error) {
 	}
 }
 
-// replyError replies with err. If the change may have been stored, the error says so.
+// replyError replies with err. If the change may have been stored, the error wraps ErrOutcomeUnknown.
 func (m *message) replyError(err error) {
 	if m.unknown && !errors.Is(err, persistence.ErrOutcomeUnknown) {
 		err = errors.Join(persistence.ErrOutcomeUnknown, err)
@@ -69,7 +69,7 @@ func (m *message) replyError(err error) {
 	m.reply(conversation.Result{}, err)
 }
 
-// await waits for the response, or until ctx ends.
+// await waits for the response, or until ctx is done.
 func (m *message) await(ctx context.Context) (conversation.Result, error) {
 	select {
 	case r := <-m.response:
@@ -87,8 +87,7 @@ func (m *message) await(ctx context.Context) (conversation.Result, error) {
 	}
 }
 
-// inFlight bounds the messages of a whole node that are not answered yet, in
-// number and in bytes.
+// inFlight bounds the unanswered messages of the whole node, in number and in bytes.
 type inFlight struct {
 	messages, bytes       atomic.Int64
 	maxMessages, maxBytes int64

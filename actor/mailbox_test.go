@@ -13,21 +13,21 @@ import (
 	"catbird/test/fakestore"
 )
 
-func TestFullMailboxRejectsAtOnce(t *testing.T) {
+func TestFullMailboxRejectsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, func(c *Config) { c.MailboxSize = 4 })
 		release := h.holdAppend()
-		calls := h.start(sends(5, 0)...) // one at work, four in the mailbox
+		calls := h.start(newSends(5, 0)...) // one in progress, four in the mailbox
 		begin := time.Now()
-		_, err := h.reg.Execute(t.Context(), sends(1, 0)[0])
+		_, err := h.reg.Execute(t.Context(), newSends(1, 0)[0])
 		checkCode(t, err, conversation.MailboxFull)
 		if took := time.Since(begin); took != 0 {
-			t.Errorf("refusing took %v", took)
+			t.Errorf("refusing took %v, want 0", took)
 		}
 		release()
 		h.checkOK(calls)
 		h.checkStoredOnce(calls)
-		h.do(sends(1, 0)[0]) // there is room again
+		h.do(newSends(1, 0)[0]) // there is room again
 	})
 }
 
@@ -38,7 +38,7 @@ func TestMailboxIsBoundedInBytes(t *testing.T) {
 		h := newHarness(t, func(c *Config) { c.MailboxBytes = 10_000 })
 		release := h.holdAppend()
 		big := func() *conversation.Request { return request(convo, alice, send(0, strings.Repeat("x", 9_000))) }
-		calls := h.start(sends(1, 0)[0], big())
+		calls := h.start(newSends(1, 0)[0], big())
 		_, err := h.reg.Execute(t.Context(), big())
 		checkCode(t, err, conversation.MailboxFull)
 		release()
@@ -58,7 +58,7 @@ func TestNodeIsBounded(t *testing.T) {
 				h := newHarness(t, change)
 				h.store.Seed("beef", alice)
 				release := h.holdAppend()
-				calls := h.start(sends(3, 0)...)
+				calls := h.start(newSends(3, 0)...)
 				_, err := h.reg.Execute(t.Context(), request("beef", alice, send(0, "message 0")))
 				checkCode(t, err, conversation.Overloaded)
 				release()
@@ -69,19 +69,19 @@ func TestNodeIsBounded(t *testing.T) {
 	}
 }
 
-// However a request ends, it is no longer counted.
+// A request is no longer counted as in flight after it ends, whatever its outcome.
 func TestInFlightReturnsToZero(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, func(c *Config) { c.MailboxSize = 2 })
 		release := h.holdAppend()
-		calls := h.start(sends(2, 0)...)
+		calls := h.start(newSends(2, 0)...)
 		ctx, cancel := context.WithCancel(t.Context())
-		gaveUp := h.startWith(ctx, sends(1, 0)...)
-		full := h.start(sends(1, 0)...)
+		canceled := h.startWith(ctx, newSends(1, 0)...)
+		full := h.start(newSends(1, 0)...)
 		cancel()
 		synctest.Wait()
-		if !gaveUp[0].done.Load() || !full[0].done.Load() {
-			t.Fatal("a request still waits")
+		if !canceled[0].done.Load() || !full[0].done.Load() {
+			t.Fatal("a request is still waiting")
 		}
 		release()
 		h.checkOK(calls)
@@ -89,20 +89,20 @@ func TestInFlightReturnsToZero(t *testing.T) {
 		checkCode(t, err, conversation.ConvoNotFound)
 		synctest.Wait()
 		if n, b, q := h.reg.inFlight.messages.Load(), h.reg.inFlight.bytes.Load(), h.reg.queued.Load(); n != 0 || b != 0 || q != 0 {
-			t.Errorf("%d messages, %d bytes, %d queued are left", n, b, q)
+			t.Errorf("%d messages, %d bytes, %d queued; want 0 each", n, b, q)
 		}
 	})
 }
 
-// If a request is cancelled while it waits in the mailbox, nothing is stored.
+// If a request is canceled while it waits in the mailbox, nothing is stored.
 func TestCancelBeforeProcessingStoresNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		calls := h.start(sends(1, 0)...)
+		calls := h.start(newSends(1, 0)...)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		late := h.startWith(ctx, sends(3, 0)...)
+		late := h.startWith(ctx, newSends(3, 0)...)
 		advance(time.Second)
 		for _, c := range late {
 			if !c.done.Load() || !errors.Is(c.err, context.DeadlineExceeded) || errors.Is(c.err, persistence.ErrOutcomeUnknown) {
@@ -111,7 +111,7 @@ func TestCancelBeforeProcessingStoresNothing(t *testing.T) {
 		}
 		release()
 		h.checkOK(calls)
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		h.checkNotStored(late)
 	})
 }
@@ -122,7 +122,7 @@ func TestCancelWhileProcessingIsUnknown(t *testing.T) {
 		release := h.holdAppend()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		calls := h.startWith(ctx, sends(1, 0)...)
+		calls := h.startWith(ctx, newSends(1, 0)...)
 		advance(time.Second)
 		if err := calls[0].err; !errors.Is(err, persistence.ErrOutcomeUnknown) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error %v, want an unknown outcome and the deadline", err)
@@ -133,31 +133,31 @@ func TestCancelWhileProcessingIsUnknown(t *testing.T) {
 	})
 }
 
-func TestCancelledRequestIsNotProcessed(t *testing.T) {
+func TestCanceledRequestIsNotProcessed(t *testing.T) {
 	h := newHarness(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	r := sends(1, 0)[0]
+	r := newSends(1, 0)[0]
 	if _, err := h.reg.Execute(ctx, r); !errors.Is(err, context.Canceled) || errors.Is(err, persistence.ErrOutcomeUnknown) {
-		t.Errorf("error %v, want cancelled", err)
+		t.Errorf("error %v, want canceled", err)
 	}
-	h.do(sends(1, 0)[0])
+	h.do(newSends(1, 0)[0])
 	if n := h.store.Count(convo, r.ID); n != 0 {
-		t.Errorf("stored %d times", n)
+		t.Errorf("stored %d times, want 0", n)
 	}
 }
 
-// An actor does not begin with a message whose sender is about to return.
-func TestCancelledMessageDoesNotBegin(t *testing.T) {
+// An actor does not process a message whose sender is about to return.
+func TestCanceledMessageDoesNotBegin(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var n inFlight
-	l := newMessage(ctx, sends(1, 0)[0])
-	if !n.add(l) {
+	m := newMessage(ctx, newSends(1, 0)[0])
+	if !n.add(m) {
 		t.Fatal("no room on an idle node")
 	}
 	cancel()
-	if l.begin() || n.messages.Load() != 0 || n.bytes.Load() != 0 {
-		t.Errorf("begun, or %d messages are left", n.messages.Load())
+	if m.begin() || n.messages.Load() != 0 || n.bytes.Load() != 0 {
+		t.Errorf("the canceled message was begun or is still counted: %d in flight, want 0", n.messages.Load())
 	}
 }
 
@@ -166,7 +166,7 @@ func TestWaitingRequestsShareAnAppend(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		calls := h.start(sends(101, 0)...)
+		calls := h.start(newSends(101, 0)...)
 		release()
 		h.checkOK(calls)
 		h.checkStoredOnce(calls)
@@ -201,7 +201,7 @@ func TestManyActorsShareATransaction(t *testing.T) {
 			t.Errorf("%d transactions for 20 conversations, want 2", n)
 		}
 		if n := h.store.Calls(fakestore.Claim); n > 20 {
-			t.Errorf("%d claims", n)
+			t.Errorf("%d claims, want at most 20", n)
 		}
 	})
 }
@@ -253,12 +253,12 @@ func TestManyLoadsShareAClaim(t *testing.T) {
 func TestTransactionsAreBounded(t *testing.T) {
 	var fifty []string
 	for i := range 50 {
-		fifty = append(fifty, did32(i))
+		fifty = append(fifty, testDID(i))
 	}
 	tests := []struct {
-		name    string
-		command conversation.Command
-		most    int // writes in a transaction
+		name      string
+		command   conversation.Command
+		maxWrites int // writes in a transaction
 	}{
 		{"bytes", send(0, strings.Repeat("x", 900<<10)), 4},
 		{"rows", conversation.AddMembers{DIDs: fifty, Welcome: []byte("w")}, 10}, // 101 rows each
@@ -282,18 +282,18 @@ func TestTransactionsAreBounded(t *testing.T) {
 					sizes <- len(c.Convos)
 					return fakestore.Fault{Hold: hold}
 				})
-				calls := h.start(sends(1, 0)[0]) // keeps the worker busy
+				calls := h.start(newSends(1, 0)[0]) // keeps the worker busy
 				calls = append(calls, h.start(waiting...)...)
 				close(hold)
 				h.checkOK(calls)
 				h.checkStoredOnce(calls)
 				close(sizes)
-				most := 0
+				maxWrites := 0
 				for n := range sizes {
-					most = max(most, n)
+					maxWrites = max(maxWrites, n)
 				}
-				if most != tt.most {
-					t.Errorf("%d writes in the largest transaction, want %d", most, tt.most)
+				if maxWrites != tt.maxWrites {
+					t.Errorf("%d writes in the largest transaction, want %d", maxWrites, tt.maxWrites)
 				}
 			})
 		})
@@ -305,7 +305,7 @@ func TestBatchIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, func(c *Config) { c.MailboxSize = 5000 })
 		release := h.holdAppend()
-		calls := h.start(sends(2100, 0)...)
+		calls := h.start(newSends(2100, 0)...)
 		release()
 		h.checkOK(calls)
 		if n := h.store.Calls(fakestore.Append); n != 4 { // 1, 1,024, 1,024, 51
@@ -332,7 +332,7 @@ func TestLargeWritesDoNotDelaySmallOnes(t *testing.T) {
 		}
 		calls := h.start(large...)
 		for range 10 {
-			h.do(sends(1, 0)[0])
+			h.do(newSends(1, 0)[0])
 		}
 		for _, c := range calls {
 			if c.done.Load() {

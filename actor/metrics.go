@@ -17,7 +17,7 @@ type metrics struct {
 	errors        *prometheus.CounterVec
 	claims        *prometheus.CounterVec
 	appends       *prometheus.CounterVec
-	batch, units  prometheus.Histogram
+	batch, writes prometheus.Histogram
 	unreadUpdates prometheus.Counter
 
 	messages map[conversation.Op]prometheus.Counter
@@ -53,13 +53,13 @@ func newMetrics(reg prometheus.Registerer, r *Registry) *metrics {
 		spawns:        counter("actor_spawns_total", "Actors that loaded their conversation."),
 		spawnFailures: counter("actor_spawn_failures_total", "Actors that could not load their conversation."),
 		stops: vec("actor_stops_total", "Actors that ended, by reason.", "reason",
-			stopIdle, stopEvicted, stopReleased, stopHeld, stopNotFound, stopNoStore, stopSession, stopConflict, stopCrashed),
+			stopIdle, stopEvicted, stopReleased, stopOwnedElsewhere, stopNotFound, stopStoreUnavailable, stopSessionExpired, stopConflict, stopCrashed),
 		errors: vec("actor_errors_total", "Errors in actors, by type.", "error_type",
 			"mailbox_full", "overloaded", "conflict", "append_failed", "database_unavailable", "outcome_unknown", "panic"),
 		claims:        vec("actor_claims_total", "Claims by outcome.", "outcome", "granted", "held", "not_found"),
 		appends:       vec("actor_appends_total", "Writes that the database answered, by outcome.", "outcome", "appended", "conflict", "repeated", "key_package_gone", "key_package_limit", "failed"),
 		batch:         sizes("actor_batch_size", "Changes in one write of an actor."),
-		units:         sizes("journal_batch_units", "Writes of different actors in one database transaction."),
+		writes:        sizes("journal_batch_units", "Writes of different actors in one database transaction."),
 		unreadUpdates: counter("actor_unread_folds_total", "Conversations whose unread counts were updated."),
 
 		messages: map[conversation.Op]prometheus.Counter{},
@@ -82,7 +82,7 @@ func newMetrics(reg prometheus.Registerer, r *Registry) *metrics {
 	gauge("actor_letters", "Requests that are not answered yet.", func() float64 { return float64(r.inFlight.messages.Load()) })
 	gauge("actor_letter_bytes", "Size of the requests that are not answered yet.", func() float64 { return float64(r.inFlight.bytes.Load()) })
 	gauge("journal_queue_units", "Writes that wait for the database.", func() float64 {
-		return float64(r.journal.appends.waiting() + r.journal.largeAppends.waiting())
+		return float64(r.journal.appends.queueLen() + r.journal.largeAppends.queueLen())
 	})
 	return m
 }

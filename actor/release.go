@@ -13,23 +13,23 @@ import (
 	"catbird/persistence"
 )
 
-// Why an actor stopped, the label of actor_stops_total.
+// Reasons why an actor stopped, used as the label of actor_stops_total.
 const (
-	stopIdle        = "idle"
-	stopEvicted     = "evicted"
-	stopReleased    = "released"
-	stopHeld        = "held_elsewhere"
-	stopNotFound    = "not_found"
-	stopNoStore     = "database_unavailable"
-	stopSession     = "session_over"
-	stopConflict    = "conflict"
-	stopCrashed     = "crashed"
-	stopSessionLost = "session_lost"
+	stopIdle             = "idle"
+	stopEvicted          = "evicted"
+	stopReleased         = "released"
+	stopOwnedElsewhere   = "held_elsewhere"
+	stopNotFound         = "not_found"
+	stopStoreUnavailable = "database_unavailable"
+	stopSessionExpired   = "session_over"
+	stopConflict         = "conflict"
+	stopCrashed          = "crashed"
+	stopSessionLost      = "session_lost"
 )
 
-// Release releases conversations: each actor finishes its current batch, rejects
-// what still waits with ErrMoving, drops its state and gives its claim back.
-// Release returns when all of that is done, or ctx ends.
+// Release releases conversations: each actor finishes its current batch, rejects its queued
+// requests with ErrMoving, drops its state and gives its claim back. Release returns when that is
+// complete or ctx is done.
 func (r *Registry) Release(ctx context.Context, convos []string) error {
 	var actors []*actor
 	for _, convo := range convos {
@@ -54,7 +54,7 @@ func (r *Registry) ReleaseWhere(ctx context.Context, match func(convo string) bo
 
 // ReleaseClaim releases a conversation that, according to the database, this node
 // has claimed. If there is no actor for it, the claim is left over from a call
-// whose response was lost: then the conversation is loaded first, because only a
+// whose response was lost. ReleaseClaim then loads the conversation first, because only a
 // known claim can be released.
 func (r *Registry) ReleaseClaim(ctx context.Context, convo string) error {
 	if r.find(convo) == nil {
@@ -71,7 +71,7 @@ func (r *Registry) ReleaseClaim(ctx context.Context, convo string) error {
 }
 
 // DropSession drops the idle actors that were loaded under session, which has
-// ended. Their claims ended with it. Busy actors load again by themselves.
+// ended. Their claims ended with it. Busy actors reload their state themselves.
 func (r *Registry) DropSession(session Session) {
 	var untrusted []*actor
 	r.each(func(a *actor) {
@@ -129,7 +129,7 @@ func (r *Registry) detach(a *actor, reason string) (c ownClaim, ok bool) {
 	return ownClaim{s.session.ID(), persistence.Claim{Convo: a.convo, Fence: s.fence}}, true
 }
 
-// replyAll answers messages that no actor has begun with.
+// replyAll fails messages that no actor has started processing.
 func (r *Registry) replyAll(messages []*message, err error) {
 	r.queued.Add(-int64(len(messages)))
 	for _, m := range messages {
@@ -139,7 +139,7 @@ func (r *Registry) replyAll(messages []*message, err error) {
 	}
 }
 
-// reserveSlot counts one more actor. If there are MaxActors, it evicts some first.
+// reserveSlot reserves room for one more actor. At MaxActors, it evicts idle actors first.
 func (r *Registry) reserveSlot() error {
 	for {
 		n := r.count.Load()
@@ -153,7 +153,7 @@ func (r *Registry) reserveSlot() error {
 	}
 }
 
-// evict releases the idle actors that were unused for longest, a few at once.
+// evict releases the least recently used idle actors, several at a time.
 func (r *Registry) evict() error {
 	r.evicting.Lock()
 	excess := int(r.count.Load()) - r.cfg.MaxActors + 1

@@ -23,10 +23,10 @@ func TestIdleActorsAreReleased(t *testing.T) {
 		h := newHarness(t, func(c *Config) { c.IdleTimeout = 10 * time.Minute })
 		h.store.Seed("beef", alice)
 		h.do(request("beef", alice, send(0, "x")))
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		advance(6 * time.Minute)
 		if e := h.epoch(); e != 0 { // reading counts as use
-			t.Fatalf("epoch %d", e)
+			t.Fatalf("epoch %d, want 0", e)
 		}
 		advance(6 * time.Minute)
 		if h.reg.Has("beef") || h.hasClaim("beef") {
@@ -43,7 +43,7 @@ func TestIdleActorsAreReleased(t *testing.T) {
 func TestStateIsDroppedBeforeTheClaim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		released := 0
 		a := h.reg.find(convo) // like a slow reader
 		h.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
@@ -59,7 +59,7 @@ func TestStateIsDroppedBeforeTheClaim(t *testing.T) {
 			t.Fatal(err)
 		}
 		if released != 1 {
-			t.Errorf("%d releases", released)
+			t.Errorf("%d releases, want 1", released)
 		}
 	})
 }
@@ -87,17 +87,17 @@ func TestLeastRecentlyUsedAreEvicted(t *testing.T) {
 	})
 }
 
-// MaxActors is never exceeded, however many requests arrive at once.
+// MaxActors is never exceeded, however many requests arrive concurrently.
 func TestMaxActorsIsNeverExceeded(t *testing.T) {
-	const most, convos = 16, 200
-	h := newHarness(t, func(c *Config) { c.MaxActors = most })
+	const maxActors, convos = 16, 200
+	h := newHarness(t, func(c *Config) { c.MaxActors = maxActors })
 	for i := range convos {
 		h.store.Seed(convoID(i), alice)
 	}
-	var over atomic.Int64
+	var peak atomic.Int64
 	check := func() {
-		for n := int64(h.reg.Active()); n > over.Load(); {
-			over.Store(n)
+		for n := int64(h.reg.Active()); n > peak.Load(); {
+			peak.Store(n)
 		}
 	}
 	var wg sync.WaitGroup
@@ -120,8 +120,8 @@ func TestMaxActorsIsNeverExceeded(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if n := over.Load(); n > most {
-		t.Errorf("%d actors at once, want at most %d", n, most)
+	if n := peak.Load(); n > maxActors {
+		t.Errorf("%d actors at the same time, want at most %d", n, maxActors)
 	}
 	if ok.Load() < 16*100*9/10 {
 		t.Errorf("only %d of %d were served, %d overloaded", ok.Load(), 16*100, overloaded.Load())
@@ -158,13 +158,13 @@ func TestLastSlotIsReservedOnce(t *testing.T) {
 	h.reg.count.Store(0)
 }
 
-// If all actors are busy, a request for another conversation fails at once.
+// If all actors are busy, a request for another conversation fails immediately.
 func TestNoIdleActorToEvictIsOverloaded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, func(c *Config) { c.MaxActors = 1 })
 		h.store.Seed("beef", alice)
 		release := h.holdAppend()
-		calls := h.start(sends(1, 0)...)
+		calls := h.start(newSends(1, 0)...)
 		_, err := h.reg.Execute(t.Context(), request("beef", alice, send(0, "x")))
 		checkCode(t, err, conversation.Overloaded)
 		release()
@@ -177,22 +177,22 @@ func TestNoIdleActorToEvictIsOverloaded(t *testing.T) {
 	})
 }
 
-// An actor whose only request was cancelled before it was loaded can be evicted.
+// An actor whose only request was canceled before it was loaded can be evicted.
 func TestActorThatNeverLoadedIsReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, func(c *Config) { c.MaxActors = 1; c.IdleTimeout = time.Minute })
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		gaveUp := h.startWith(ctx, sends(1, 0)...)
-		if !gaveUp[0].done.Load() || !h.reg.Has(convo) {
-			t.Fatal("the test did not reach the state that it is about")
+		canceled := h.startWith(ctx, newSends(1, 0)...)
+		if !canceled[0].done.Load() || !h.reg.Has(convo) {
+			t.Fatal("the setup did not produce the expected state")
 		}
 		h.store.Seed("beef", alice)
 		h.do(request("beef", alice, send(0, "x"))) // evicts it
 		h.startWith(ctx, request("beef", alice, send(0, "x")))
 		advance(2 * time.Minute)
 		if n := h.reg.Active(); n != 0 {
-			t.Errorf("%d actors are left", n)
+			t.Errorf("%d actors are left, want 0", n)
 		}
 	})
 }
@@ -205,12 +205,12 @@ func TestIdleActorsHaveNoGoroutine(t *testing.T) {
 		h.store.Seed(convoID(i), alice)
 	}
 	before := runtime.NumGoroutine()
-	loadMany(t, h, n)
+	loadConversations(t, h, n)
 	for i := range n / 100 { // some have also processed a request
 		h.do(request(convoID(i*100), alice, send(0, "x")))
 	}
 	if h.reg.Active() != n {
-		t.Fatalf("%d actors", h.reg.Active())
+		t.Fatalf("%d actors, want %v", h.reg.Active(), n)
 	}
 	if now := runtime.NumGoroutine(); now > before+10 {
 		t.Errorf("%d goroutines with %d idle actors, %d without", now, n, before)
@@ -223,29 +223,29 @@ func TestReleaseFinishesTheBatchAndRejectsTheRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		atWork := h.start(sends(1, 0)...)
-		waiting := h.start(sends(3, 0)...)
-		let := make(chan error)
-		go func() { let <- h.reg.ReleaseWhere(context.Background(), func(string) bool { return true }) }()
+		inProgress := h.start(newSends(1, 0)...)
+		waiting := h.start(newSends(3, 0)...)
+		released := make(chan error)
+		go func() { released <- h.reg.ReleaseWhere(context.Background(), func(string) bool { return true }) }()
 		synctest.Wait()
-		late := h.start(sends(1, 0)...)
+		late := h.start(newSends(1, 0)...)
 		for _, c := range append(waiting, late...) {
 			if !c.done.Load() || !errors.Is(c.err, ErrMoving) || errors.Is(c.err, persistence.ErrOutcomeUnknown) {
 				t.Errorf("done %v, error %v; want %v", c.done.Load(), c.err, ErrMoving)
 			}
 		}
-		if atWork[0].done.Load() || !h.hasClaim(convo) {
+		if inProgress[0].done.Load() || !h.hasClaim(convo) {
 			t.Error("released in the middle of a batch")
 		}
 		release()
-		if err := <-let; err != nil {
+		if err := <-released; err != nil {
 			t.Error(err)
 		}
-		h.checkOK(atWork)
-		h.checkStoredOnce(atWork)
+		h.checkOK(inProgress)
+		h.checkStoredOnce(inProgress)
 		h.checkNotStored(append(waiting, late...))
 		if h.reg.Has(convo) || h.hasClaim(convo) {
-			t.Error("not released")
+			t.Error("the conversation was not released")
 		}
 	})
 }
@@ -254,24 +254,24 @@ func TestReleaseStopsWaitingWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		calls := h.start(sends(1, 0)...)
+		calls := h.start(newSends(1, 0)...)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := h.reg.ReleaseClaim(ctx, convo); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("error %v", err)
+			t.Errorf("error %v, want %v", err, context.DeadlineExceeded)
 		}
 		release()
 		h.checkOK(calls)
 		synctest.Wait()
 		if h.reg.Has(convo) || h.hasClaim(convo) {
-			t.Error("not released in the end")
+			t.Error("the conversation was not released after its batch")
 		}
 	})
 }
 
-// However a release and new requests coincide, every request gets a response, and is
-// stored exactly if it succeeded.
-func TestReleaseAgainstEnqueue(t *testing.T) {
+// When a release races with new requests, every request gets a response, and is
+// stored if and only if it succeeded.
+func TestReleaseRacesWithEnqueue(t *testing.T) {
 	h := newHarness(t, nil)
 	var wg sync.WaitGroup
 	stop := make(chan struct{})
@@ -318,20 +318,20 @@ func TestReleaseAgainstEnqueue(t *testing.T) {
 }
 
 // If UsesActor returns false, an actor is released as soon as it is idle.
-func TestWithoutActorsIdleIsReleasedAtOnce(t *testing.T) {
+func TestIdleActorIsReleasedIfActorsAreOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var keep atomic.Bool
 		h := newHarness(t, func(c *Config) { c.UsesActor = func(string) bool { return keep.Load() } })
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		synctest.Wait()
 		if h.reg.Has(convo) || h.hasClaim(convo) {
-			t.Error("not released")
+			t.Error("the conversation was not released")
 		}
 		keep.Store(true)
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		synctest.Wait()
 		if !h.reg.Has(convo) || !h.hasClaim(convo) {
-			t.Error("released")
+			t.Error("the actor was released, although UsesActor returns true")
 		}
 	})
 }
@@ -342,11 +342,11 @@ func TestReleaseClaimWithoutAnActor(t *testing.T) {
 		h := newHarness(t, nil)
 		h.store.Fail(fakestore.Claim, fakestore.Fault{Kind: fakestore.RunsLater})
 		if err := h.reg.Load(t.Context(), convo); !errors.Is(err, persistence.ErrUnavailable) {
-			t.Fatalf("error %v", err)
+			t.Fatalf("error %v, want %v", err, persistence.ErrUnavailable)
 		}
 		h.store.Wait()
 		if h.reg.Has(convo) || !h.hasClaim(convo) {
-			t.Fatal("the test did not reach the state that it is about")
+			t.Fatal("the setup did not produce the expected state")
 		}
 		if err := h.reg.ReleaseClaim(t.Context(), convo); err != nil {
 			t.Error(err)
@@ -368,12 +368,12 @@ func TestReleaseClaimWithoutAnActor(t *testing.T) {
 func TestClaimOfInvalidStateIsReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, func(c *Config) { c.IdleTimeout = time.Minute })
-		r := sends(1, 0)[0]
+		r := newSends(1, 0)[0]
 		h.store.RejectChange(r.ID)
 		_, err := h.reg.Execute(t.Context(), r)
 		checkCode(t, err, conversation.InternalServerError)
 		if !h.hasClaim(convo) {
-			t.Fatal("the test did not reach the state that it is about")
+			t.Fatal("the setup did not produce the expected state")
 		}
 		advance(2 * time.Minute)
 		if h.hasClaim(convo) || h.reg.Has(convo) {
@@ -391,7 +391,7 @@ func TestList(t *testing.T) {
 			h.do(request(id, alice, commit()))
 		}
 		release := h.holdAppend()
-		calls := h.start(request("02", alice, send(1, "at work")), request("02", alice, send(1, "waits")))
+		calls := h.start(request("02", alice, send(1, "in progress")), request("02", alice, send(1, "waits")))
 		const idle = 4 * time.Second
 		advance(idle)
 		var got []string
@@ -426,7 +426,7 @@ func TestList(t *testing.T) {
 func TestDropSessionDropsOnlyItsActors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		old := h.sessions.p.Load()
+		old := h.sessions.current.Load()
 		h.do(request(convo, alice, send(0, "one")))
 		if !h.reg.Has(convo) {
 			t.Fatal("not in memory")

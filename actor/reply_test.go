@@ -15,7 +15,7 @@ func TestRefusalsAreSentAfterTheAppend(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		first := h.start(sends(1, 0)...)
+		first := h.start(newSends(1, 0)...)
 		hold := make(chan struct{})
 		batch := h.start(
 			request(convo, alice, commit()),
@@ -44,8 +44,8 @@ func TestRefusalsAreSentAfterTheAppend(t *testing.T) {
 func TestStaleStateRefusesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		h.do(sends(1, 0)[0])
-		session := h.sessions.p.Load()
+		h.do(newSends(1, 0)[0])
+		session := h.sessions.current.Load()
 		if err := h.store.EndSession(t.Context(), session.id); err != nil {
 			t.Fatal(err)
 		}
@@ -68,14 +68,14 @@ func TestStaleStateRefusesNothing(t *testing.T) {
 // again before a request is refused.
 func TestRefusalUnderAnUntrustedSessionReloads(t *testing.T) {
 	h := newHarness(t, nil)
-	h.do(sends(1, 0)[0])
-	_, err := h.reg.Execute(t.Context(), sends(1, 5)[0])
+	h.do(newSends(1, 0)[0])
+	_, err := h.reg.Execute(t.Context(), newSends(1, 5)[0])
 	checkCode(t, err, conversation.EpochMismatch)
 	if n := h.store.Calls(fakestore.Claim); n != 1 {
 		t.Errorf("%d claims, want 1: the session is trusted", n)
 	}
-	h.sessions.p.Load().untrusted.Store(true)
-	_, err = h.reg.Execute(t.Context(), sends(1, 5)[0])
+	h.sessions.current.Load().untrusted.Store(true)
+	_, err = h.reg.Execute(t.Context(), newSends(1, 5)[0])
 	checkCode(t, err, conversation.EpochMismatch)
 	if n := h.store.Calls(fakestore.Claim); n != 2 {
 		t.Errorf("%d claims, want 2", n)
@@ -88,13 +88,13 @@ func TestSameKeyTwiceInOneBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		first := h.start(sends(1, 0)...)
+		first := h.start(newSends(1, 0)...)
 		batch := h.start(
-			keyed(convo, alice, "k", send(0, "body")),
-			keyed(convo, alice, "k", send(0, "body")),
-			keyed(convo, alice, "k", send(0, "another body")),
-			keyed(convo, bob, "k", send(0, "another caller's key is another key")),
-			keyed(convo, alice, "k", conversation.Commit{Commit: []byte("another operation's too")}),
+			keyedRequest(convo, alice, "k", send(0, "body")),
+			keyedRequest(convo, alice, "k", send(0, "body")),
+			keyedRequest(convo, alice, "k", send(0, "another body")),
+			keyedRequest(convo, bob, "k", send(0, "another caller's key is another key")),
+			keyedRequest(convo, alice, "k", conversation.Commit{Commit: []byte("so is the key of another operation")}),
 		)
 		release()
 		synctest.Wait()
@@ -116,7 +116,7 @@ func TestSameIDTwiceInOneBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		first := h.start(sends(1, 0)...)
+		first := h.start(newSends(1, 0)...)
 		r := request(convo, alice, send(0, "once"))
 		again := *r
 		again.Retry = true
@@ -135,11 +135,11 @@ func TestSameKeyAfterARefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		first := h.start(sends(1, 0)...)
+		first := h.start(newSends(1, 0)...)
 		batch := h.start(
-			keyed(convo, alice, "k", send(1, "too early")),
+			keyedRequest(convo, alice, "k", send(1, "too early")),
 			request(convo, alice, commit()),
-			keyed(convo, alice, "k", send(1, "too early")),
+			keyedRequest(convo, alice, "k", send(1, "too early")),
 		)
 		release()
 		synctest.Wait()
@@ -148,11 +148,11 @@ func TestSameKeyAfterARefusal(t *testing.T) {
 	})
 }
 
-// A repeated key returns the first result, whatever has changed since, even if the
+// A repeated key returns the first result, regardless of later changes, even if the
 // conversation was loaded again in between.
 func TestRepeatGetsTheFirstResult(t *testing.T) {
 	h := newHarness(t, nil)
-	r := keyed(convo, alice, "k", add(carol))
+	r := keyedRequest(convo, alice, "k", add(carol))
 	first := h.do(r)
 	h.do(request(convo, alice, commit()))
 	for _, reload := range []bool{false, true} {
@@ -161,11 +161,11 @@ func TestRepeatGetsTheFirstResult(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		again := keyed(convo, alice, "k", add(carol)) // carol is a member by now
+		again := keyedRequest(convo, alice, "k", add(carol)) // carol is a member by now
 		if res := h.do(again); res.ID != first.ID || res.Epoch != first.Epoch || res.Seq != first.Seq {
-			t.Errorf("got %+v, first %+v", res, first)
+			t.Errorf("got %+v, want the first result %+v", res, first)
 		}
-		_, err := h.reg.Execute(t.Context(), keyed(convo, alice, "k", add("did:plc:dave")))
+		_, err := h.reg.Execute(t.Context(), keyedRequest(convo, alice, "k", add("did:plc:dave")))
 		checkCode(t, err, conversation.IdempotencyConflict)
 	}
 }
@@ -179,7 +179,7 @@ func TestRetryIsLookedUpBeforeItIsRefused(t *testing.T) {
 	again := *r
 	again.Retry = true
 	if res := h.do(&again); res.ID != first.ID || res.Epoch != first.Epoch {
-		t.Errorf("got %+v, first %+v", res, first)
+		t.Errorf("got %+v, want the first result %+v", res, first)
 	}
 	if n := h.store.Calls(fakestore.Lookup); n != 1 {
 		t.Errorf("%d lookups, want 1: a new id needs none", n)
@@ -194,7 +194,7 @@ func TestStoredIDIsNotStoredAgain(t *testing.T) {
 	first := h.do(r)
 	again := *r
 	if res := h.do(&again); res.ID != first.ID || res.Seq != first.Seq {
-		t.Errorf("got %+v, first %+v", res, first)
+		t.Errorf("got %+v, want the first result %+v", res, first)
 	}
 	h.checkStoredOnce([]*call{{req: r}})
 }
@@ -219,7 +219,7 @@ func TestFailedLookupRefusesNothing(t *testing.T) {
 					t.Errorf("error %v, want unavailable", err)
 				}
 				if res := h.do(&again); res.ID != first.ID {
-					t.Errorf("got %+v, first %+v", res, first)
+					t.Errorf("got %+v, want the first result %+v", res, first)
 				}
 			})
 		})
@@ -231,7 +231,7 @@ func TestFailedLookupRefusesNothing(t *testing.T) {
 func TestLoadingAlwaysClaims(t *testing.T) {
 	h := newHarness(t, nil)
 	for i := range int64(3) {
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		if _, fence := h.store.Owner(convo); fence != i+1 || !h.hasClaim(convo) {
 			t.Errorf("fence %d, claimed %v; want %d", fence, h.hasClaim(convo), i+1)
 		}
@@ -250,17 +250,17 @@ func TestUnknownConversation(t *testing.T) {
 	checkCode(t, err, conversation.ConvoNotFound)
 	checkCode(t, h.reg.Load(t.Context(), "0000"), conversation.ConvoNotFound)
 	if h.reg.Active() != 0 {
-		t.Errorf("%d actors for unknown conversations", h.reg.Active())
+		t.Errorf("%d actors for unknown conversations, want 0", h.reg.Active())
 	}
 }
 
 func TestOwnedElsewhereNamesTheOwner(t *testing.T) {
 	h := newHarness(t, nil)
 	session, c := h.claimElsewhere(convo)
-	_, err := h.reg.Execute(t.Context(), sends(1, 0)[0])
+	_, err := h.reg.Execute(t.Context(), newSends(1, 0)[0])
 	var held *persistence.OwnedElsewhereError
 	if !errors.As(err, &held) || held.Owner != (persistence.Owner{Session: session, Node: "there", Fence: c.Fence}) {
-		t.Errorf("error %v", err)
+		t.Errorf("error %v, want an OwnedElsewhereError for session %s", err, session)
 	}
 	if h.reg.Active() != 0 {
 		t.Error("the actor was not stopped")
@@ -271,32 +271,32 @@ func TestOwnedElsewhereNamesTheOwner(t *testing.T) {
 // again under the new session.
 func TestNewSessionClaimsAgain(t *testing.T) {
 	h := newHarness(t, nil)
-	h.do(sends(1, 0)[0])
-	old := h.sessions.p.Load()
+	h.do(newSends(1, 0)[0])
+	old := h.sessions.current.Load()
 	if err := h.store.EndSession(t.Context(), old.id); err != nil {
 		t.Fatal(err)
 	}
 	old.untrusted.Store(true)
 	h.newSession()
 	if e := h.epoch(); e != -1 {
-		t.Errorf("epoch %d read under an ended session", e)
+		t.Errorf("epoch %d read under an ended session, want -1", e)
 	}
-	h.do(sends(1, 0)[0])
+	h.do(newSends(1, 0)[0])
 	if _, fence := h.store.Owner(convo); fence != 2 || !h.hasClaim(convo) {
 		t.Errorf("fence %d, claimed %v; want 2 under the new session", fence, h.hasClaim(convo))
 	}
 	if e := h.epoch(); e != 0 {
-		t.Errorf("epoch %d", e)
+		t.Errorf("epoch %d, want 0", e)
 	}
 }
 
 func TestWithoutASessionIsUnavailable(t *testing.T) {
 	h := newHarness(t, nil)
-	h.sessions.p.Store(nil)
-	_, err := h.reg.Execute(t.Context(), sends(1, 0)[0])
+	h.sessions.current.Store(nil)
+	_, err := h.reg.Execute(t.Context(), newSends(1, 0)[0])
 	if !errors.Is(err, persistence.ErrUnavailable) {
-		t.Errorf("error %v", err)
+		t.Errorf("error %v, want %v", err, persistence.ErrUnavailable)
 	}
 	h.newSession()
-	h.do(sends(1, 0)[0])
+	h.do(newSends(1, 0)[0])
 }

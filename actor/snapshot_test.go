@@ -15,9 +15,9 @@ import (
 // answered from memory. A message does not affect reads.
 func TestMemoryDoesNotAnswerWhileEpochOrMembersChange(t *testing.T) {
 	tests := []struct {
-		command conversation.Command
-		silent  bool
-		epoch   int64 // after
+		command    conversation.Command
+		unreadable bool
+		epoch      int64 // after
 	}{
 		{send(0, "x"), false, 0},
 		{commit(), true, 1},
@@ -28,11 +28,11 @@ func TestMemoryDoesNotAnswerWhileEpochOrMembersChange(t *testing.T) {
 		t.Run(string(tt.command.Op()), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHarness(t, nil)
-				h.do(sends(1, 0)[0])
+				h.do(newSends(1, 0)[0])
 				release := h.holdAppend()
 				calls := h.start(request(convo, alice, tt.command))
-				if silent := h.epoch() == -1; silent != tt.silent {
-					t.Errorf("memory cannot answer: %v, want %v", silent, tt.silent)
+				if unreadable := h.epoch() == -1; unreadable != tt.unreadable {
+					t.Errorf("read from memory failed = %v, want %v", unreadable, tt.unreadable)
 				}
 				begin := time.Now()
 				if err := h.reg.Load(t.Context(), convo); err != nil || time.Since(begin) != 0 {
@@ -58,7 +58,7 @@ func TestMemoryDoesNotAnswerWhileOnlyMembersChange(t *testing.T) {
 		release := h.holdAppend()
 		calls := h.start(request(convo, bob, conversation.Leave{}))
 		if e := h.epoch(); e != -1 {
-			t.Errorf("epoch %d while a member leaves", e)
+			t.Errorf("epoch %d while a member leaves, want -1", e)
 		}
 		release()
 		h.checkOK(calls)
@@ -79,7 +79,7 @@ func mlsCommit(group []byte, epoch byte) []byte {
 // must not return the old ones.
 func TestMemoryIsNeverBehindTheDatabase(t *testing.T) {
 	h := newHarness(t, nil)
-	h.do(sends(1, 0)[0])
+	h.do(newSends(1, 0)[0])
 	h.store.OnCommit(func(id string, s conversation.State) {
 		for _, did := range []string{alice, carol} {
 			epoch, member, ok := h.reg.Epoch(id, did)
@@ -133,18 +133,18 @@ func TestMemoryDoesNotAnswerUnderAnUntrustedSession(t *testing.T) {
 	h := newHarness(t, nil)
 	h.do(request(convo, alice, commit()))
 	if e := h.epoch(); e != 1 {
-		t.Errorf("epoch %d", e)
+		t.Errorf("epoch %d, want 1", e)
 	}
-	h.sessions.p.Load().untrusted.Store(true)
+	h.sessions.current.Load().untrusted.Store(true)
 	if e := h.epoch(); e != -1 {
-		t.Errorf("epoch %d from an untrusted session", e)
+		t.Errorf("epoch %d from an untrusted session, want -1", e)
 	}
 	if page, _ := h.reg.List(1, ""); len(page) != 1 || page[0].Trusted {
 		t.Errorf("listed as %+v under an untrusted session", page)
 	}
-	h.sessions.p.Load().untrusted.Store(false) // renewed late, before another node ended it
+	h.sessions.current.Load().untrusted.Store(false) // renewed late, before another node ended it
 	if e := h.epoch(); e != 1 {
-		t.Errorf("epoch %d", e)
+		t.Errorf("epoch %d, want 1", e)
 	}
 }
 
@@ -166,14 +166,14 @@ func TestEpochReportsMembership(t *testing.T) {
 
 func TestEpochDoesNotAllocate(t *testing.T) {
 	h := newHarness(t, nil)
-	h.do(sends(1, 0)[0])
+	h.do(newSends(1, 0)[0])
 	if n := testing.AllocsPerRun(1000, func() { h.reg.Epoch(convo, alice) }); n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("%v allocations, want 0", n)
 	}
 }
 
 // An actor's state becomes invalid at the instant at which the actor stops: the next
-// actor may start at once, and readers may still hold the old one.
+// actor may start immediately, and readers may still hold the old one.
 func TestStoppedActorHasNoState(t *testing.T) {
 	tests := map[string]func(a *actor) bool{
 		"released":      func(a *actor) bool { done, _ := a.release(); return done },

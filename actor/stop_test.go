@@ -12,8 +12,8 @@ import (
 	"catbird/test/fakestore"
 )
 
-// Stop under load: every request gets one response, is stored exactly if it succeeded,
-// and all claims are released.
+// If Stop is called under load, every request gets one response and is stored if and only if it
+// succeeded. All claims are released.
 func TestStopUnderLoad(t *testing.T) {
 	store := fakestore.New()
 	h := newHarnessWith(t, store, nil)
@@ -53,7 +53,7 @@ func TestStopUnderLoad(t *testing.T) {
 		}
 	}
 	if h.reg.Active() != 0 {
-		t.Errorf("%d actors are left", h.reg.Active())
+		t.Errorf("%d actors are left, want 0", h.reg.Active())
 	}
 	wg.Wait()
 	var rows int64
@@ -73,11 +73,11 @@ func TestStopProcessesWaitingRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		release := h.holdAppend()
-		calls := h.start(sends(5, 0)...)
+		calls := h.start(newSends(5, 0)...)
 		stopped := make(chan error)
 		go func() { stopped <- h.reg.Stop(context.Background()) }()
 		synctest.Wait()
-		if _, err := h.reg.Execute(t.Context(), sends(1, 0)[0]); !errors.Is(err, ErrClosed) {
+		if _, err := h.reg.Execute(t.Context(), newSends(1, 0)[0]); !errors.Is(err, ErrClosed) {
 			t.Errorf("error %v, want %v", err, ErrClosed)
 		}
 		release()
@@ -99,15 +99,15 @@ func TestStopIsBoundedByItsContext(t *testing.T) {
 		h.do(request("beef", alice, send(0, "x")))
 		hold := make(chan struct{})
 		h.store.SetFaults(func(fakestore.Call) fakestore.Fault { return fakestore.Fault{Hold: hold} })
-		calls := h.start(sends(1, 0)...)
+		calls := h.start(newSends(1, 0)...)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		begin := time.Now()
 		if err := h.reg.Stop(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("error %v", err)
+			t.Errorf("error %v, want %v", err, context.DeadlineExceeded)
 		}
 		if took := time.Since(begin); took > time.Second {
-			t.Errorf("took %v", took)
+			t.Errorf("took %v, want at most %v", took, time.Second)
 		}
 		close(hold)
 		synctest.Wait() // synctest and goleak also check that no goroutine is left
@@ -117,16 +117,16 @@ func TestStopIsBoundedByItsContext(t *testing.T) {
 	})
 }
 
-func TestAfterStop(t *testing.T) {
+func TestStoppedRegistryRejectsRequests(t *testing.T) {
 	h := newHarness(t, nil)
-	h.do(sends(1, 0)[0])
+	h.do(newSends(1, 0)[0])
 	h.stop()
 	h.stop()
-	if _, err := h.reg.Execute(t.Context(), sends(1, 0)[0]); !errors.Is(err, ErrClosed) {
-		t.Errorf("Execute: %v", err)
+	if _, err := h.reg.Execute(t.Context(), newSends(1, 0)[0]); !errors.Is(err, ErrClosed) {
+		t.Errorf("Execute: %v, want %v", err, ErrClosed)
 	}
 	if err := h.reg.Load(t.Context(), convo); !errors.Is(err, ErrClosed) {
-		t.Errorf("Load: %v", err)
+		t.Errorf("Load: %v, want %v", err, ErrClosed)
 	}
 	if _, _, ok := h.reg.Epoch(convo, alice); ok {
 		t.Error("an epoch can be read from memory after Stop")

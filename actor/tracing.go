@@ -14,9 +14,9 @@ import (
 // in the database. An append has no span of its own, because it serves many
 // requests.
 const (
-	eventTaken    = "taken from the mailbox"
-	eventSent     = "append sent"
-	eventAnswered = "append answered"
+	eventDequeued     = "taken from the mailbox"
+	eventAppendSent   = "append sent"
+	eventAppendResult = "append answered"
 )
 
 // addEvent adds an event with the same attributes to the spans of all messages.
@@ -28,10 +28,10 @@ func addEvent(messages []*message, event string, attributes ...attribute.KeyValu
 	}
 }
 
-func traceTaken(messages []*message) {
+func traceDequeued(messages []*message) {
 	for _, m := range messages {
 		if m.span != nil {
-			m.span.AddEvent(eventTaken, trace.WithAttributes(
+			m.span.AddEvent(eventDequeued, trace.WithAttributes(
 				attribute.Int("catbird.batch", len(messages)),
 				attribute.Float64("catbird.waited_seconds", time.Since(m.sent).Seconds()),
 			))
@@ -39,16 +39,16 @@ func traceTaken(messages []*message) {
 	}
 }
 
-func traceSent(messages []*message, w *conversation.WriteBatch) {
+func traceAppendSent(messages []*message, w *conversation.WriteBatch) {
 	rows, size := w.Size()
-	addEvent(messages, eventSent,
+	addEvent(messages, eventAppendSent,
 		attribute.Int("catbird.changes", len(w.IDs)), attribute.Int("catbird.rows", rows), attribute.Int("catbird.bytes", size))
 }
 
-func traceAnswered(messages []*message, result persistence.AppendOutcome, err error) {
+func traceAppendResult(messages []*message, result persistence.AppendOutcome, err error) {
 	label := appendLabel(result)
 	if err != nil {
 		label = "error"
 	}
-	addEvent(messages, eventAnswered, attribute.String("catbird.outcome", label))
+	addEvent(messages, eventAppendResult, attribute.String("catbird.outcome", label))
 }

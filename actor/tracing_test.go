@@ -37,11 +37,11 @@ func TestSpansShowBatches(t *testing.T) {
 		spans := tracetest.NewInMemoryExporter()
 		tracer := sdktrace.NewTracerProvider(sdktrace.WithSyncer(spans)).Tracer("test")
 		h := newHarness(t, func(c *Config) { c.Traced = true })
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 
 		release := h.holdAppend()
 		var calls []*call
-		ask := func(name string, c conversation.Command) {
+		startTraced := func(name string, c conversation.Command) {
 			ctx, span := tracer.Start(t.Context(), name)
 			one := h.startWith(ctx, request(convo, alice, c))
 			calls = append(calls, one...)
@@ -50,10 +50,10 @@ func TestSpansShowBatches(t *testing.T) {
 				span.End()
 			}()
 		}
-		ask("first", send(0, "x"))
-		ask("second", send(0, "x"))
-		ask("refused", send(7, "x"))
-		calls = append(calls, h.start(sends(1, 0)...)...) // not traced
+		startTraced("first", send(0, "x"))
+		startTraced("second", send(0, "x"))
+		startTraced("refused", send(7, "x"))
+		calls = append(calls, h.start(newSends(1, 0)...)...) // not traced
 		advance(time.Second)
 		release()
 		synctest.Wait()
@@ -86,7 +86,7 @@ func TestSpansShowBatches(t *testing.T) {
 	})
 }
 
-// If a request is cancelled, its span may end while the actor still processes it.
+// If a request is canceled, its span may end while the actor still processes it.
 func TestSpanThatEndsBeforeTheRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		spans := tracetest.NewInMemoryExporter()
@@ -96,7 +96,7 @@ func TestSpanThatEndsBeforeTheRequest(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
 		ctx, span := tracer.Start(ctx, "impatient")
-		c := h.startWith(ctx, sends(1, 0)...)[0]
+		c := h.startWith(ctx, newSends(1, 0)...)[0]
 		<-c.wait
 		span.End()
 		if !errors.Is(c.err, context.DeadlineExceeded) {
@@ -114,10 +114,10 @@ func TestSpanThatEndsBeforeTheRequest(t *testing.T) {
 func TestUntracedRequestsReadNoSpan(t *testing.T) {
 	h := newHarness(t, nil)
 	ctx := &recordingContext{Context: t.Context()}
-	if _, err := h.reg.Execute(ctx, sends(1, 0)[0]); err != nil {
+	if _, err := h.reg.Execute(ctx, newSends(1, 0)[0]); err != nil {
 		t.Fatal(err)
 	}
-	if ctx.asked {
+	if ctx.valueCalled {
 		t.Error("the request's context was searched")
 	}
 }
@@ -125,10 +125,10 @@ func TestUntracedRequestsReadNoSpan(t *testing.T) {
 // recordingContext records whether Value was called.
 type recordingContext struct {
 	context.Context
-	asked bool
+	valueCalled bool
 }
 
 func (c *recordingContext) Value(key any) any {
-	c.asked = true
+	c.valueCalled = true
 	return c.Context.Value(key)
 }

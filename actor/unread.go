@@ -9,23 +9,24 @@ import (
 )
 
 const (
-	// maxBehind bounds the memory of an unreadCounter. The cleaner updates the
+	// maxBacklogs bounds the memory of an unreadCounter. The cleaner updates the
 	// conversations that do not fit.
-	maxBehind = 1 << 20
-	// manyUncounted messages cause an update without waiting for UnreadInterval,
-	// because until then every reader counts them.
-	manyUncounted = 1000
+	maxBacklogs = 1 << 20
+	// uncountedThreshold is the number of uncounted messages that triggers an update before
+	// UnreadInterval has passed. Until the update, every reader has to count them.
+	uncountedThreshold = 1000
 )
 
-// unreadCounter remembers the conversations with messages that the unread counts
-// in the database do not include yet. Entries that a crash loses are found when
-// the conversation is loaded again, or by the cleaner.
+// unreadCounter tracks the conversations whose unread counts in the database are behind their
+// messages. Entries lost in a crash are found when the conversation is loaded again, or by the
+// cleaner.
 type unreadCounter struct {
-	mu     sync.Mutex
-	behind map[string]uncounted
+	mu       sync.Mutex
+	backlogs map[string]unreadBacklog
 }
 
-type uncounted struct {
+// unreadBacklog describes the uncounted messages of one conversation.
+type unreadBacklog struct {
 	messages int
 	since    time.Time
 }
@@ -33,15 +34,15 @@ type uncounted struct {
 func (u *unreadCounter) add(convo string, messages int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	c, known := u.behind[convo]
+	c, known := u.backlogs[convo]
 	if !known {
-		if len(u.behind) >= maxBehind {
+		if len(u.backlogs) >= maxBacklogs {
 			return
 		}
 		c.since = time.Now()
 	}
 	c.messages += messages
-	u.behind[convo] = c
+	u.backlogs[convo] = c
 }
 
 // take removes and returns the conversations that have waited for at least
@@ -50,10 +51,10 @@ func (u *unreadCounter) take(minWait time.Duration) []string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	var due []string
-	for convo, c := range u.behind {
-		if c.messages >= manyUncounted || time.Since(c.since) >= minWait {
+	for convo, c := range u.backlogs {
+		if c.messages >= uncountedThreshold || time.Since(c.since) >= minWait {
 			due = append(due, convo)
-			delete(u.behind, convo)
+			delete(u.backlogs, convo)
 		}
 	}
 	return due

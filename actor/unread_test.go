@@ -14,32 +14,33 @@ import (
 func TestUnreadCountsAreUpdatedInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		h.do(sends(1, 0)[0])
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		h.do(request(convo, bob, send(0, "x")))
 		advance(11 * time.Second)
 		if a, b := h.store.Unread(convo, alice), h.store.Unread(convo, bob); a != 1 || b != 2 {
 			t.Errorf("alice has %d unread, bob %d; want 1 and 2", a, b)
 		}
-		folds := h.store.Calls(fakestore.UpdateUnread)
+		updates := h.store.Calls(fakestore.UpdateUnread)
 		h.do(request(convo, alice, commit())) // not an application message
 		advance(time.Minute)
-		if n := h.store.Calls(fakestore.UpdateUnread); n != folds {
-			t.Errorf("%d updates without a new message", n-folds)
+		if n := h.store.Calls(fakestore.UpdateUnread); n != updates {
+			t.Errorf("%d updates without a new message", n-updates)
 		}
 	})
 }
 
-// Readers count what the database does not include yet, which must stay cheap.
+// Readers have to count the messages that the stored counts do not include, so a large backlog is
+// updated early.
 func TestManyMessagesAreCountedSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		for range manyUncounted {
-			h.do(sends(1, 0)[0])
+		for range uncountedThreshold {
+			h.do(newSends(1, 0)[0])
 		}
 		advance(time.Second)
-		if n := h.store.Unread(convo, bob); n != manyUncounted {
-			t.Errorf("bob has %d unread, want %d", n, manyUncounted)
+		if n := h.store.Unread(convo, bob); n != uncountedThreshold {
+			t.Errorf("bob has %d unread, want %d", n, uncountedThreshold)
 		}
 	})
 }
@@ -50,13 +51,13 @@ func TestLoadingFindsUncountedMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		session, c := h.claimElsewhere(convo)
-		u := conversation.NewWriteBatch(convo, c.State, c.Fence)
-		ch, next, err := conversation.Decide(env(), c.State, sends(1, 0)[0])
+		write := conversation.NewWriteBatch(convo, c.State, c.Fence)
+		ch, next, err := conversation.Decide(env(), c.State, newSends(1, 0)[0])
 		if err != nil {
 			t.Fatal(err)
 		}
-		u.Add(ch, next)
-		if _, err := h.store.Append(t.Context(), []*conversation.WriteBatch{u}); err != nil {
+		write.Add(ch, next)
+		if _, err := h.store.Append(t.Context(), []*conversation.WriteBatch{write}); err != nil {
 			t.Fatal(err)
 		}
 		if err := h.store.EndSession(t.Context(), session); err != nil {
@@ -72,7 +73,7 @@ func TestLoadingFindsUncountedMessages(t *testing.T) {
 	})
 }
 
-// However an update of unread counts fails, all of them are updated later.
+// A failed update of unread counts is retried for all conversations, whatever the failure.
 func TestFailedUnreadUpdatesAreRetried(t *testing.T) {
 	for name, f := range map[string]fakestore.Fault{
 		"unavailable": {Kind: fakestore.Refused},
@@ -100,7 +101,7 @@ func TestFailedUnreadUpdatesAreRetried(t *testing.T) {
 	}
 }
 
-// Stop updates all unread counts, also those of an update that is in progress.
+// Stop updates all unread counts, including those of an update that is in progress.
 func TestStopUpdatesUnreadCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
@@ -108,7 +109,7 @@ func TestStopUpdatesUnreadCounts(t *testing.T) {
 		h.do(request("beef", alice, send(0, "x")))
 		h.store.Fail(fakestore.UpdateUnread, fakestore.Fault{Before: time.Hour, Kind: fakestore.RequestLost})
 		advance(11 * time.Second) // the update hangs
-		h.do(sends(1, 0)[0])
+		h.do(newSends(1, 0)[0])
 		if err := h.reg.Stop(context.Background()); err != nil {
 			t.Error(err)
 		}
