@@ -20,7 +20,7 @@ const (
 	// The pause between two tries starts at firstPause and doubles up to maxPause.
 	firstPause = 2 * time.Millisecond
 	maxPause   = 100 * time.Millisecond
-	// unknownRetries is how often a change is sent again to find out its outcome.
+	// unknownRetries is how many times a change is resent to determine its outcome.
 	unknownRetries = 2
 	// unreachableAfter is how long a live owner must be unreachable before this node
 	// requests the release through the database. A node that has just restarted is
@@ -28,7 +28,7 @@ const (
 	unreachableAfter = 1500 * time.Millisecond
 )
 
-// errRedirected: the next try goes elsewhere, without a pause.
+// errRedirected means that the next try goes to another node, without a pause.
 var errRedirected = errors.New("redirected")
 
 // attempt executes one request of a client, with as many tries as it needs.
@@ -38,13 +38,13 @@ type attempt struct {
 	pause  time.Duration
 	logged loggedPaths
 
-	unknown  bool // the change may have been stored
-	unknowns int  // tries with an unknown outcome
-	moving   bool // the conversation was moving between nodes
+	unknown         bool // the change may have been stored
+	unknownOutcomes int  // tries with an unknown outcome
+	moving          bool // the conversation was moving between nodes
 
-	owner     *persistence.Owner // call this node next
-	here      bool               // run the next try on this node, even if the ring names another
-	redirects int                // from one node to another
+	owner      *persistence.Owner // call this node next
+	runLocally bool               // run the next try on this node, even if the ring names another
+	redirects  int                // from one node to another
 
 	// unreachable is the address of the node that could not be reached, or its session
 	// if it has no address.
@@ -54,25 +54,25 @@ type attempt struct {
 }
 
 // Execute executes r through the conversation's actor, on another node, or directly on
-// the database. It retries while the conversation is moving, until ctx ends.
+// the database. It retries while the conversation is moving, until ctx is done.
 //
-// The error is a *conversation.Error for the client, with the code OutcomeUnknown if
-// the change may have been stored; or the cause of ctx, if nothing was stored; or an
-// unexpected error.
+// Errors for the client are of type *conversation.Error, with the code OutcomeUnknown if the change
+// may have been stored. If ctx is done and nothing was stored, the error may be context.Cause(ctx).
+// Any other error is unexpected.
 func (d *Dispatcher) Execute(ctx context.Context, r *conversation.Request) (conversation.Result, error) {
 	a := attempt{d: d, r: *r, pause: firstPause}
 	for {
 		var res conversation.Result
 		var err error
 		if owner, claimed, remote := a.nextOwner(); remote {
-			res, err = a.remote(ctx, owner, claimed)
+			res, err = a.executeRemote(ctx, owner, claimed)
 		} else {
-			r := a.r // a copy, since an actor may still read it after the try was given up
-			res, err = d.local(ctx, &r, &a.logged)
+			r := a.r // a copy, because an actor may still read it after the try is abandoned
+			res, err = d.executeLocal(ctx, &r, &a.logged)
 		}
 		if err == nil {
 			if d.log.Enabled(ctx, slog.LevelDebug) {
-				d.logRequest(ctx, slog.LevelDebug, describe(r.Command.Op(), res),
+				d.logRequest(ctx, slog.LevelDebug, successMessage(r.Command.Op(), res),
 					slog.String("convo", r.Convo), slog.Int64("epoch", res.Epoch), slog.Int64("seq", res.Seq))
 			}
 			return res, nil
@@ -86,7 +86,7 @@ func (d *Dispatcher) Execute(ctx context.Context, r *conversation.Request) (conv
 			a.pause = min(2*a.pause, maxPause)
 		}
 		if ctx.Err() != nil {
-			return conversation.Result{}, a.expired(ctx)
+			return conversation.Result{}, a.contextError(ctx)
 		}
 	}
 }
@@ -94,19 +94,19 @@ func (d *Dispatcher) Execute(ctx context.Context, r *conversation.Request) (conv
 // nextOwner returns the node for the next try. remote is false for this node. claimed is true
 // if a claim or a lease names the owner, and false if it is only the likely one.
 func (a *attempt) nextOwner() (owner persistence.Owner, claimed, remote bool) {
-	named, here := a.owner, a.here
-	a.owner, a.here = nil, false
+	named, runLocally := a.owner, a.runLocally
+	a.owner, a.runLocally = nil, false
 	if named != nil {
 		return *named, true, true
 	}
-	if !here && a.d.UsesActor(a.r.Convo) && !a.d.actors.Has(a.r.Convo) {
+	if !runLocally && a.d.UsesActor(a.r.Convo) && !a.d.actors.Has(a.r.Convo) {
 		owner, remote = a.d.likelyOwner(a.r.Convo)
 	}
 	return owner, false, remote
 }
 
-// handleError decides what to do after a failed try. It returns the error for the
-// client, or nil if the request must be tried again, and then whether to wait before.
+// handleError decides what to do after a failed try. If final is not nil, it is the error for the
+// client. Otherwise the request is retried, after a pause if wait is true.
 func (a *attempt) handleError(ctx context.Context, err error) (wait bool, final error) {
 	if errors.Is(err, errRedirected) {
 		return false, nil
@@ -115,14 +115,14 @@ func (a *attempt) handleError(ctx context.Context, err error) (wait bool, final 
 	if unknown {
 		a.unknown, a.r.Retry = true, true
 		a.d.metrics.unknown.Inc()
-		if ctx.Err() != nil || a.unknowns >= unknownRetries && resp.Status == transport.Refused {
+		if ctx.Err() != nil || a.unknownOutcomes >= unknownRetries && resp.Status == transport.Refused {
 			return false, errOutcomeUnknown
 		}
-		a.unknowns++
+		a.unknownOutcomes++
 	}
 	switch {
 	case resp.Status == transport.NotOwner:
-		return a.follow(ctx, resp.Owner), nil
+		return a.followClaim(ctx, resp.Owner), nil
 	case resp.Status == transport.Moving:
 		a.moving = true
 		return true, nil
@@ -141,7 +141,8 @@ func (a *attempt) handleError(ctx context.Context, err error) (wait bool, final 
 }
 
 // safeError returns the error that the client may get. If an earlier try may have
-// stored the change, that is only a refusal that can never become a success.
+// stored the change, every error becomes OutcomeUnknown, except a refusal that can never become a
+// success.
 func (a *attempt) safeError(err error) error {
 	var refusal *conversation.Error
 	if !a.unknown || errors.As(err, &refusal) && refusal.Final() {
@@ -150,18 +151,18 @@ func (a *attempt) safeError(err error) error {
 	return errOutcomeUnknown
 }
 
-// expired returns the error for a request whose context has ended between two tries.
-func (a *attempt) expired(ctx context.Context) error {
+// contextError returns the error for a request whose context expired or was canceled between two tries.
+func (a *attempt) contextError(ctx context.Context) error {
 	if cause := context.Cause(ctx); errors.Is(cause, context.Canceled) {
 		return a.safeError(cause)
 	}
 	return a.safeError(conversation.NewError(conversation.Unavailable, "the conversation is moving between servers; try again"))
 }
 
-// remote sends the request to another node. If claimed is true, a claim or a lease names
+// executeRemote sends the request to another node. If claimed is true, a claim or a lease names
 // that node as the owner. It must then serve the request even if its own ring names
-// another node, unless the conversation has been claimed by another node since.
-func (a *attempt) remote(ctx context.Context, owner persistence.Owner, claimed bool) (conversation.Result, error) {
+// another node, unless another node has claimed the conversation in the meantime.
+func (a *attempt) executeRemote(ctx context.Context, owner persistence.Owner, claimed bool) (conversation.Result, error) {
 	start := time.Now()
 	r := a.r
 	resp, err := a.d.call(ctx, owner, r.Command.Op(), transport.Request{Change: &r, MustServe: claimed})
@@ -172,7 +173,7 @@ func (a *attempt) remote(ctx context.Context, owner persistence.Owner, claimed b
 		return conversation.Result{}, conversation.NewError(conversation.Overloaded, "the node that serves this conversation has too many requests waiting")
 	case err != nil: // the database decides whether that node owns the conversation
 		a.d.owners.remove(r.Convo)
-		a.here = true
+		a.runLocally = true
 		if a.unreachable != owner.Address {
 			a.unreachable, a.unreachableSince = owner.Address, start
 		}
@@ -196,7 +197,7 @@ func (a *attempt) remote(ctx context.Context, owner persistence.Owner, claimed b
 	}
 }
 
-// redirect continues at the owner that another node has named. If that node names
+// redirect sends the next try to the owner that another node has named. If that node names
 // none, the request runs here, so that two rings that disagree do not send it back and
 // forth.
 func (a *attempt) redirect(from, to persistence.Owner, claimed bool) error {
@@ -205,14 +206,14 @@ func (a *attempt) redirect(from, to persistence.Owner, claimed bool) error {
 		a.d.cfg.Cluster.Invalidate(a.r.Convo, from.Session)
 	}
 	if to.Node == "" || to.Session == from.Session {
-		a.here = true
+		a.runLocally = true
 		if claimed { // its claim is being released
 			return actor.ErrMoving
 		}
 		return errRedirected
 	}
 	if to.Session == a.d.cfg.Session() {
-		a.here = true
+		a.runLocally = true
 		return errRedirected
 	}
 	a.owner = &to
@@ -223,10 +224,10 @@ func (a *attempt) redirect(from, to persistence.Owner, claimed bool) error {
 	return errRedirected
 }
 
-// follow continues at the owner that the database has named. If it is alive but cannot
-// be reached, follow requests the release through the database. It returns whether to
+// followClaim sends the next try to the owner that the database has named. If the owner is alive but
+// cannot be reached, followClaim requests the release through the database. It returns whether to
 // wait before the next try.
-func (a *attempt) follow(ctx context.Context, owner persistence.Owner) (wait bool) {
+func (a *attempt) followClaim(ctx context.Context, owner persistence.Owner) (wait bool) {
 	callable := owner.Address != "" && a.d.cfg.Peers != nil
 	if callable && a.unreachable != owner.Address {
 		a.owner = &owner
@@ -238,12 +239,12 @@ func (a *attempt) follow(ctx context.Context, owner persistence.Owner) (wait boo
 	alive := a.d.cfg.Renewed(owner.Session, a.unreachableSince) // if not, its session expires soon
 	switch {
 	case alive && (!callable || time.Since(a.unreachableSince) >= unreachableAfter):
-		a.here = true
+		a.runLocally = true
 		a.requestRelease(ctx, owner)
 	case callable:
 		a.owner = &owner
 	default:
-		a.here = true
+		a.runLocally = true
 	}
 	return true
 }
@@ -262,13 +263,13 @@ func (a *attempt) requestRelease(ctx context.Context, owner persistence.Owner) {
 	}
 }
 
-// local runs r once on this node, through the conversation's actor or directly on the
+// executeLocal runs r once on this node, through the conversation's actor or directly on the
 // database.
-func (d *Dispatcher) local(ctx context.Context, r *conversation.Request, logged *loggedPaths) (conversation.Result, error) {
+func (d *Dispatcher) executeLocal(ctx context.Context, r *conversation.Request, logged *loggedPaths) (conversation.Result, error) {
 	// A node that is leaving loads no more conversations.
 	usesActor := d.UsesActor(r.Convo) && (!d.cfg.Cluster.Draining() || d.actors.Has(r.Convo))
 	if !usesActor {
-		if res, err := d.direct(ctx, r, logged); !errors.Is(err, errClaimedHere) {
+		if res, err := d.executeDirect(ctx, r, logged); !errors.Is(err, errClaimedHere) {
 			return res, err
 		}
 	} else if !logged.actor {
@@ -282,16 +283,17 @@ func (d *Dispatcher) local(ctx context.Context, r *conversation.Request, logged 
 	res, err := d.actors.Execute(spanCtx, r)
 	endSpan(span, err)
 	if usesActor && errors.Is(err, actor.ErrClosed) {
-		return d.direct(ctx, r, logged)
+		return d.executeDirect(ctx, r, logged)
 	}
 	return res, err
 }
 
-// errClaimedHere: a conversation that should be served directly is still claimed by this node.
+// errClaimedHere means that this node still has the claim of a conversation that should be served
+// directly.
 var errClaimedHere = fmt.Errorf("%w: this node still has its claim", actor.ErrMoving)
 
-// direct runs r in one transaction, without an actor.
-func (d *Dispatcher) direct(ctx context.Context, r *conversation.Request, logged *loggedPaths) (conversation.Result, error) {
+// executeDirect runs r in one transaction, without an actor.
+func (d *Dispatcher) executeDirect(ctx context.Context, r *conversation.Request, logged *loggedPaths) (conversation.Result, error) {
 	if !logged.direct {
 		logged.direct = true
 		d.countPath(ctx, r.Command.Op(), r.Convo, false)

@@ -17,15 +17,16 @@ import (
 	"catbird/test/fakestore"
 )
 
-// scripted are Actors that return the given errors in order, and the last one forever.
-type scripted struct {
+// scriptedActors implements dispatch.Actors. It returns the given errors in order, and then repeats
+// the last one.
+type scriptedActors struct {
 	mu   sync.Mutex
 	errs []error
 	seen []conversation.Request
 	at   []time.Time
 }
 
-func (a *scripted) Execute(_ context.Context, r *conversation.Request) (conversation.Result, error) {
+func (a *scriptedActors) Execute(_ context.Context, r *conversation.Request) (conversation.Result, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.seen = append(a.seen, *r)
@@ -40,25 +41,25 @@ func (a *scripted) Execute(_ context.Context, r *conversation.Request) (conversa
 	return conversation.Result{ID: r.ID, Epoch: 1, Seq: 1}, nil
 }
 
-func (a *scripted) Epoch(string, string) (int64, bool, bool)              { return 0, false, false }
-func (a *scripted) Load(context.Context, string) error                    { return nil }
-func (a *scripted) Has(string) bool                                       { return true }
-func (a *scripted) ReleaseClaim(context.Context, string) error            { return nil }
-func (a *scripted) ReleaseWhere(context.Context, func(string) bool) error { return nil }
-func (a *scripted) Release(context.Context, []string) error               { return nil }
-func (a *scripted) Each(func(string))                                     {}
+func (a *scriptedActors) Epoch(string, string) (int64, bool, bool)              { return 0, false, false }
+func (a *scriptedActors) Load(context.Context, string) error                    { return nil }
+func (a *scriptedActors) Has(string) bool                                       { return true }
+func (a *scriptedActors) ReleaseClaim(context.Context, string) error            { return nil }
+func (a *scriptedActors) ReleaseWhere(context.Context, func(string) bool) error { return nil }
+func (a *scriptedActors) Release(context.Context, []string) error               { return nil }
+func (a *scriptedActors) Each(func(string))                                     {}
 
-// newScripted returns a Dispatcher whose actors return errs.
-func newScripted(errs ...error) (*dispatch.Dispatcher, *scripted) {
-	actors := &scripted{errs: errs}
+// newScriptedDispatcher returns a Dispatcher whose actors return errs.
+func newScriptedDispatcher(errs ...error) (*dispatch.Dispatcher, *scriptedActors) {
+	actors := &scriptedActors{errs: errs}
 	store := fakestore.New()
 	store.Seed(convo, alice, bob)
-	s := dispatch.New(dispatch.Config{
-		Store: store, Policy: conversation.DefaultPolicy(), Flags: on, Logger: slog.New(slog.DiscardHandler),
+	d := dispatch.New(dispatch.Config{
+		Store: store, Policy: conversation.DefaultPolicy(), Flags: actorsOn, Logger: slog.New(slog.DiscardHandler),
 		Session: func() string { return "session" },
 	})
-	s.SetActors(actors)
-	return s, actors
+	d.SetActors(actors)
+	return d, actors
 }
 
 var (
@@ -66,7 +67,7 @@ var (
 	errUnavailable = fmt.Errorf("claim: %w", persistence.ErrUnavailable)
 )
 
-func behind(expected, current int64) error {
+func epochMismatch(expected, current int64) error {
 	e := conversation.NewError(conversation.EpochMismatch, "x")
 	e.Expected, e.Current = expected, current
 	return e
@@ -80,9 +81,9 @@ func TestAfterAnUnknownOutcomeOnlyFinalRefusals(t *testing.T) {
 		want conversation.Code // "" for success
 	}{
 		{nil, ""},
-		{behind(4, 5), conversation.EpochMismatch},
+		{epochMismatch(4, 5), conversation.EpochMismatch},
 		{conversation.NewError(conversation.IdempotencyConflict, "x"), conversation.IdempotencyConflict},
-		{behind(6, 5), conversation.OutcomeUnknown}, // the conversation may still reach that epoch
+		{epochMismatch(6, 5), conversation.OutcomeUnknown}, // the conversation may still reach that epoch
 		{conversation.NewError(conversation.NotMember, "x"), conversation.OutcomeUnknown},
 		{conversation.NewError(conversation.AlreadyMember, "x"), conversation.OutcomeUnknown},
 		{conversation.NewError(conversation.TargetNotMember, "x"), conversation.OutcomeUnknown},
@@ -97,9 +98,9 @@ func TestAfterAnUnknownOutcomeOnlyFinalRefusals(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(fmt.Sprint(tt.then), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, actors := newScripted(errUnknown, tt.then)
+				d, actors := newScriptedDispatcher(errUnknown, tt.then)
 				r := request(convo, alice, send(0))
-				_, err := s.Execute(t.Context(), r)
+				_, err := d.Execute(t.Context(), r)
 				checkCode(t, err, tt.want)
 				if r.Retry {
 					t.Error("the caller's request was altered")
@@ -109,8 +110,8 @@ func TestAfterAnUnknownOutcomeOnlyFinalRefusals(t *testing.T) {
 				}
 
 				// Without an unknown outcome, the client gets the error as it is.
-				s, _ = newScripted(tt.then)
-				_, err = s.Execute(t.Context(), request(convo, alice, send(0)))
+				d, _ = newScriptedDispatcher(tt.then)
+				_, err = d.Execute(t.Context(), request(convo, alice, send(0)))
 				var e *conversation.Error
 				if errors.As(tt.then, &e) {
 					checkCode(t, err, e.Code)
@@ -120,10 +121,10 @@ func TestAfterAnUnknownOutcomeOnlyFinalRefusals(t *testing.T) {
 	}
 }
 
-func TestOutcomeStaysUnknown(t *testing.T) {
+func TestUnknownOutcomeIsRetriedTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, actors := newScripted(errUnknown)
-		_, err := s.Execute(t.Context(), request(convo, alice, send(0)))
+		d, actors := newScriptedDispatcher(errUnknown)
+		_, err := d.Execute(t.Context(), request(convo, alice, send(0)))
 		checkCode(t, err, conversation.OutcomeUnknown)
 		if n := len(actors.seen); n != 3 {
 			t.Errorf("%d attempts, want 3", n)
@@ -132,12 +133,12 @@ func TestOutcomeStaysUnknown(t *testing.T) {
 }
 
 // If the outcome is unknown and the conversation is moving, the request is retried until
-// the deadline: the new owner can find out the outcome.
+// the deadline: the new owner can determine the outcome.
 func TestUnknownOutcomeWhileMoving(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		moving := errors.Join(persistence.ErrOutcomeUnknown, actor.ErrMoving)
-		s, actors := newScripted(moving, moving, moving, moving, moving, nil)
-		if _, err := s.Execute(t.Context(), request(convo, alice, send(0))); err != nil {
+		d, actors := newScriptedDispatcher(moving, moving, moving, moving, moving, nil)
+		if _, err := d.Execute(t.Context(), request(convo, alice, send(0))); err != nil {
 			t.Error(err)
 		}
 		if n := len(actors.seen); n != 6 {
@@ -150,16 +151,16 @@ func TestUnknownOutcomeWhileMoving(t *testing.T) {
 func TestMailboxFullAfterMoving(t *testing.T) {
 	full := conversation.NewError(conversation.MailboxFull, "x")
 	synctest.Test(t, func(t *testing.T) {
-		s, actors := newScripted(actor.ErrMoving, full, full, full, nil)
-		if _, err := s.Execute(t.Context(), request(convo, alice, send(0))); err != nil {
+		d, actors := newScriptedDispatcher(actor.ErrMoving, full, full, full, nil)
+		if _, err := d.Execute(t.Context(), request(convo, alice, send(0))); err != nil {
 			t.Error(err)
 		}
 		if n := len(actors.seen); n != 5 {
 			t.Errorf("%d attempts, want 5", n)
 		}
-		s, actors = newScripted(full, nil)
+		d, actors = newScriptedDispatcher(full, nil)
 		begin := time.Now()
-		_, err := s.Execute(t.Context(), request(convo, alice, send(0)))
+		_, err := d.Execute(t.Context(), request(convo, alice, send(0)))
 		checkCode(t, err, conversation.MailboxFull)
 		if len(actors.seen) != 1 || time.Since(begin) != 0 {
 			t.Errorf("%d tries in %v, want one", len(actors.seen), time.Since(begin))
@@ -169,7 +170,7 @@ func TestMailboxFullAfterMoving(t *testing.T) {
 
 // While a conversation is moving, the request is retried with growing pauses until its
 // deadline.
-func TestMovingUntilTheDeadline(t *testing.T) {
+func TestMovingIsRetriedUntilTheDeadline(t *testing.T) {
 	tests := []struct {
 		name  string
 		first error
@@ -191,77 +192,77 @@ func TestMovingUntilTheDeadline(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, actors := newScripted(tt.first, actor.ErrMoving)
+				d, actors := newScriptedDispatcher(tt.first, actor.ErrMoving)
 				ctx, cancel := tt.ctx()
 				defer cancel()
 				begin := time.Now()
-				_, err := s.Execute(ctx, request(convo, alice, send(0)))
+				_, err := d.Execute(ctx, request(convo, alice, send(0)))
 				if !tt.check(err) {
-					t.Errorf("error %v", err)
+					t.Errorf("unexpected error %v", err)
 				}
 				if took := time.Since(begin); took != 3*time.Second {
-					t.Errorf("gave up after %v", took)
+					t.Errorf("gave up after %v, want %v", took, 3*time.Second)
 				}
 				if n := len(actors.at); n < 30 || n > 40 {
 					t.Errorf("%d attempts in 3 s", n)
 				}
 				if first := actors.at[1].Sub(actors.at[0]); first > 5*time.Millisecond {
-					t.Errorf("the first pause is %v", first)
+					t.Errorf("the first pause is %v, want at most %v", first, 5*time.Millisecond)
 				}
 			})
 		})
 	}
 }
 
-// If the database is unavailable, requests fail at once.
-func TestUnavailableFailsAtOnce(t *testing.T) {
+// If the database is unavailable, requests fail immediately.
+func TestUnavailableDatabaseFailsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, f := range []dispatch.Flags{on, off} {
-			w := newCluster(t)
-			n := w.node("a", setup{flags: f, noNetwork: true})
-			w.store.SetFaults(func(fakestore.Call) fakestore.Fault { return fakestore.Fault{Kind: fakestore.Refused} })
+		for _, f := range []dispatch.Flags{actorsOn, actorsOff} {
+			tc := newCluster(t)
+			n := tc.startNode("a", nodeOptions{flags: f, noNetwork: true})
+			tc.store.SetFaults(func(fakestore.Call) fakestore.Fault { return fakestore.Fault{Kind: fakestore.Refused} })
 			begin := time.Now()
 			r := request(convo, alice, send(0))
 			_, err := n.try(r)
 			checkCode(t, err, conversation.Unavailable)
 			if took := time.Since(begin); took != 0 {
-				t.Errorf("took %v", took)
+				t.Errorf("took %v, want 0", took)
 			}
 			_, err = n.dispatcher.Epoch(t.Context(), convo, alice)
 			if !errors.Is(err, persistence.ErrUnavailable) {
-				t.Errorf("epoch: %v", err)
+				t.Errorf("epoch: %v, want %v", err, persistence.ErrUnavailable)
 			}
-			w.store.SetFaults(nil)
+			tc.store.SetFaults(nil)
 			n.do(request(convo, alice, send(0)))
-			w.checkNotStored(r)
+			tc.checkNotStored(r)
 			n.stop()
 		}
 	})
 }
 
-// A request that is cancelled while it waits changes nothing.
-func TestCancelledWhileWaiting(t *testing.T) {
+// A request that is canceled while it waits changes nothing.
+func TestCanceledRequestChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		n := w.node("a", setup{flags: on, noNetwork: true})
+		tc := newCluster(t)
+		n := tc.startNode("a", nodeOptions{flags: actorsOn, noNetwork: true})
 		hold := make(chan struct{})
-		w.store.Fail(fakestore.Append, fakestore.Fault{Hold: hold})
-		w.wg.Go(func() { _, _ = n.try(request(convo, alice, send(0))) })
+		tc.store.Fail(fakestore.Append, fakestore.Fault{Hold: hold})
+		tc.wg.Go(func() { _, _ = n.try(request(convo, alice, send(0))) })
 		synctest.Wait()
 		ctx, cancel := context.WithCancel(t.Context())
 		r := request(convo, alice, send(0))
-		w.wg.Go(func() {
+		tc.wg.Go(func() {
 			if _, err := n.dispatcher.Execute(ctx, r); !errors.Is(err, context.Canceled) {
-				t.Errorf("error %v", err)
+				t.Errorf("error %v, want %v", err, context.Canceled)
 			}
 		})
 		synctest.Wait()
 		cancel()
 		synctest.Wait()
 		close(hold)
-		w.wg.Wait()
+		tc.wg.Wait()
 		n.do(request(convo, alice, send(0)))
-		w.checkNotStored(r)
+		tc.checkNotStored(r)
 	})
 }
 
@@ -274,15 +275,15 @@ func TestDirectWriteIsRetriedAfterALostResponse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newCluster(t)
-				n := w.node("a", setup{flags: off, noNetwork: true})
-				w.store.Fail(fakestore.ExecuteDirect, f)
+				tc := newCluster(t)
+				n := tc.startNode("a", nodeOptions{flags: actorsOff, noNetwork: true})
+				tc.store.Fail(fakestore.ExecuteDirect, f)
 				r := request(convo, alice, add(carol))
 				if res := n.do(r); res.ID != r.ID || res.Epoch != 1 {
 					t.Errorf("got %+v", res)
 				}
-				w.store.Wait()
-				w.checkStoredOnce(r)
+				tc.store.Wait()
+				tc.checkStoredOnce(r)
 			})
 		})
 	}
@@ -292,16 +293,16 @@ func TestDirectWriteIsRetriedAfterALostResponse(t *testing.T) {
 // as refused.
 func TestDelayedDirectWriteIsNeverRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		n := w.node("a", setup{flags: off, noNetwork: true})
+		tc := newCluster(t)
+		n := tc.startNode("a", nodeOptions{flags: actorsOff, noNetwork: true})
 		// The message is for epoch 1, which is reached later.
-		w.store.Fail(fakestore.ExecuteDirect, fakestore.Fault{Kind: fakestore.RunsLater, Before: time.Second})
+		tc.store.Fail(fakestore.ExecuteDirect, fakestore.Fault{Kind: fakestore.RunsLater, Before: time.Second})
 		r := request(convo, alice, send(1))
 		_, err := n.try(r)
 		checkCode(t, err, conversation.OutcomeUnknown)
 		n.do(request(convo, alice, commit()))
-		w.store.Wait()
-		w.checkStoredOnce(r)
+		tc.store.Wait()
+		tc.checkStoredOnce(r)
 	})
 }
 
@@ -309,25 +310,25 @@ func TestDelayedDirectWriteIsNeverRefused(t *testing.T) {
 // database.
 func TestStoppingFailsNoRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		n := w.node("a", setup{flags: on, noNetwork: true})
+		tc := newCluster(t)
+		n := tc.startNode("a", nodeOptions{flags: actorsOn, noNetwork: true})
 		n.do(request(convo, alice, send(0)))
 		hold := make(chan struct{})
-		w.store.Fail(fakestore.Append, fakestore.Fault{Hold: hold})
+		tc.store.Fail(fakestore.Append, fakestore.Fault{Hold: hold})
 		r, late := request(convo, alice, send(0)), request(convo, alice, send(0))
-		w.wg.Go(func() { n.do(r) })
+		tc.wg.Go(func() { n.do(r) })
 		synctest.Wait()
-		w.wg.Go(func() {
+		tc.wg.Go(func() {
 			if err := n.reg.Stop(context.Background()); err != nil {
 				t.Error(err)
 			}
 		})
 		synctest.Wait()
-		w.wg.Go(func() { n.do(late) })
+		tc.wg.Go(func() { n.do(late) })
 		advance(time.Second)
-		w.checkNotStored(late)
+		tc.checkNotStored(late)
 		close(hold)
-		w.wg.Wait()
+		tc.wg.Wait()
 		n.do(request(convo, alice, send(0)))
 	})
 }
@@ -335,12 +336,12 @@ func TestStoppingFailsNoRequest(t *testing.T) {
 // Requests that arrive after a node's session has ended wait for its next session.
 func TestLostSessionFailsNoRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		n := w.node("a", setup{flags: on, noNetwork: true})
+		tc := newCluster(t)
+		n := tc.startNode("a", nodeOptions{flags: actorsOn, noNetwork: true})
 		n.do(request(convo, alice, commit()))
-		other := w.node("b", setup{flags: off, noNetwork: true})
+		other := tc.startNode("b", nodeOptions{flags: actorsOff, noNetwork: true})
 		frozen := n.sessions.Current().ID()
-		w.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
+		tc.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
 			if c.Op == fakestore.RenewSession && c.Session == frozen {
 				return fakestore.Fault{Kind: fakestore.RequestLost}
 			}
@@ -349,10 +350,10 @@ func TestLostSessionFailsNoRequest(t *testing.T) {
 		advance(ttl + time.Second)
 		other.do(request(convo, bob, commit())) // another node writes in the meantime
 		begin := time.Now()
-		time.AfterFunc(time.Second, func() { w.store.SetFaults(nil) })
+		time.AfterFunc(time.Second, func() { tc.store.SetFaults(nil) })
 		n.do(request(convo, alice, send(2)))
 		if took := time.Since(begin); took > time.Second+ttl/20+2*maxPause {
-			t.Errorf("took %v", took)
+			t.Errorf("took %v, want at most %v", took, time.Second+ttl/20+2*maxPause)
 		}
 	})
 }

@@ -10,8 +10,8 @@ import (
 
 // BenchmarkEpoch reads the epoch on the owner, as the router and other nodes do.
 func BenchmarkEpoch(b *testing.B) {
-	w := newCluster(b)
-	n := w.node("a", setup{flags: on, quiet: true})
+	tc := newCluster(b)
+	n := tc.startNode("a", nodeOptions{flags: actorsOn, quiet: true})
 	if _, err := n.try(request(convo, alice, send(0))); err != nil {
 		b.Fatal(err)
 	}
@@ -33,16 +33,16 @@ func BenchmarkEpoch(b *testing.B) {
 	})
 }
 
-// BenchmarkDo sends small messages to 100 conversations from 64 goroutines, through
+// BenchmarkExecute sends small messages to 100 conversations from 64 goroutines, through
 // actors and directly.
-func BenchmarkDo(b *testing.B) {
-	for name, s := range map[string]setup{"Actors": {flags: on, quiet: true}, "Direct": {flags: off, quiet: true}} {
+func BenchmarkExecute(b *testing.B) {
+	for name, s := range map[string]nodeOptions{"Actors": {flags: actorsOn, quiet: true}, "Direct": {flags: actorsOff, quiet: true}} {
 		b.Run(name, func(b *testing.B) {
-			w := newCluster(b)
-			w.store.DiscardHistory()
-			n := w.node("a", s)
+			tc := newCluster(b)
+			tc.store.DiscardHistory()
+			n := tc.startNode("a", s)
 			for i := range 100 {
-				w.store.Seed(convoID(i), alice)
+				tc.store.Seed(convoID(i), alice)
 			}
 			var next atomic.Int64
 			b.ReportAllocs()

@@ -8,15 +8,15 @@ import (
 
 const (
 	bypassDuration = time.Minute
-	// maxBypassed bounds a bypass. Entries beyond it are removed early, and their release is
-	// requested again if necessary.
+	// maxBypassed bounds the number of entries. When it is reached, arbitrary entries are removed
+	// early, and their release is requested again if necessary.
 	maxBypassed = 100_000
 )
 
 // bypass holds the conversations that are served directly on the database for a while,
 // because two nodes that cannot reach each other both need them.
 type bypass struct {
-	used      atomic.Bool // false if there are no entries, which is the usual case
+	nonEmpty  atomic.Bool // avoids taking mu in the usual case of no entries
 	mu        sync.Mutex
 	until     map[string]time.Time
 	nextSweep time.Time
@@ -37,11 +37,11 @@ func (b *bypass) add(convo string) {
 		delete(b.until, other)
 	}
 	b.until[convo] = now.Add(bypassDuration)
-	b.used.Store(true)
+	b.nonEmpty.Store(true)
 }
 
 func (b *bypass) has(convo string) bool {
-	if !b.used.Load() {
+	if !b.nonEmpty.Load() {
 		return false
 	}
 	b.mu.Lock()
@@ -51,7 +51,7 @@ func (b *bypass) has(convo string) bool {
 	return now.Before(b.until[convo])
 }
 
-// sweep removes expired entries, at most every tenth of bypassDuration.
+// sweep removes expired entries, at most ten times per bypassDuration.
 func (b *bypass) sweep(now time.Time) {
 	if now.Before(b.nextSweep) {
 		return
@@ -61,6 +61,6 @@ func (b *bypass) sweep(now time.Time) {
 			delete(b.until, convo)
 		}
 	}
-	b.used.Store(len(b.until) > 0)
+	b.nonEmpty.Store(len(b.until) > 0)
 	b.nextSweep = now.Add(bypassDuration / 10)
 }

@@ -14,7 +14,7 @@ import (
 	"catbird/persistence"
 )
 
-// Actors are the actors of this node, see actor.Registry.
+// Actors is the part of actor.Registry that a Dispatcher uses.
 type Actors interface {
 	Execute(ctx context.Context, r *conversation.Request) (conversation.Result, error)
 	Epoch(convo, caller string) (epoch int64, member, ok bool)
@@ -37,7 +37,7 @@ type Store interface {
 type Cluster interface {
 	// Owner returns the node that should own a conversation according to the ring, and
 	// whether that is this node. ok is false if the ring is empty, or if that node does
-	// not serve the conversation by an actor.
+	// not serve the conversation with an actor.
 	Owner(convo string) (owner persistence.Owner, self, ok bool)
 	// Draining reports whether this node is leaving the cluster.
 	Draining() bool
@@ -46,7 +46,7 @@ type Cluster interface {
 	Invalidate(convo, session string)
 }
 
-// Peers calls other nodes, see [transport.Client].
+// Peers calls other nodes. It is implemented by [transport.Client].
 type Peers interface {
 	Call(ctx context.Context, node, address string, r transport.Request) (transport.Response, error)
 }
@@ -56,23 +56,24 @@ type Config struct {
 	Store  Store
 	Policy conversation.Policy
 	Flags  Flags
-	// Session returns the id of this node's session, "" while there is none.
+	// Session returns the id of this node's session, or "" while there is none.
 	Session func() string
-	// Trusted reports whether state that was loaded under that session is still valid;
-	// nil: always.
+	// Trusted reports whether state that was loaded under that session is still valid. If nil, it
+	// always is.
 	Trusted func() bool
-	// Renewed reports whether another session was renewed after since; nil: always.
+	// Renewed reports whether another session was renewed after since. If nil, every session counts
+	// as renewed.
 	Renewed func(session string, since time.Time) bool
 	Logger  *slog.Logger
-	// Registerer registers the metrics; nil: they are not exported.
+	// Registerer registers the metrics. If nil, they are not exported.
 	Registerer prometheus.Registerer
 	// Cluster and Peers are nil if there are no other nodes.
 	Cluster Cluster
 	Peers   Peers
 	// RequestContext returns the id and the W3C traceparent of the client's request that
-	// ctx belongs to; nil if there are none.
+	// ctx belongs to. It may be nil.
 	RequestContext func(ctx context.Context) (requestID, traceparent string)
-	// TracerProvider records a span for each attempt; nil: none.
+	// TracerProvider records a span for each attempt. If nil, tracing is off.
 	TracerProvider trace.TracerProvider
 }
 
@@ -95,7 +96,7 @@ type Dispatcher struct {
 	bypass  bypass
 	owners  ownerCache
 	metrics *metrics
-	tracer  trace.Tracer // nil: no spans
+	tracer  trace.Tracer // nil if tracing is off
 }
 
 // New returns a Dispatcher. SetActors must be called before its first request.
@@ -131,7 +132,7 @@ func (d *Dispatcher) UsesActor(convo string) bool {
 // database because they cannot reach this one. For a minute, they are served directly
 // on the database.
 func (d *Dispatcher) ReleaseRequested(ctx context.Context, convos []string) {
-	for _, convo := range convos { // before the first release, which may take long
+	for _, convo := range convos { // before the first release, which may be slow
 		d.bypass.add(convo)
 		d.metrics.releaseRequests.WithLabelValues("granted").Inc()
 	}

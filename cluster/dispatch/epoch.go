@@ -58,7 +58,7 @@ func (d *Dispatcher) storedEpoch(ctx context.Context, convo, caller string) (int
 
 func epochFor(member bool, epoch int64) (int64, error) {
 	if !member {
-		return 0, notMember()
+		return 0, notMemberError()
 	}
 	return epoch, nil
 }

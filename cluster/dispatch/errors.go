@@ -13,7 +13,7 @@ import (
 // status decides whether and where the request is tried again.
 //
 // unknown reports whether the change may have been stored, independently of the status.
-// Refusal is nil for unexpected errors and for the error of a context.
+// Refusal is nil for unexpected errors and for context errors.
 func responseFor(err error) (r transport.Response, unknown bool) {
 	unknown = errors.Is(err, persistence.ErrOutcomeUnknown)
 	var elsewhere *persistence.OwnedElsewhereError
@@ -35,6 +35,6 @@ func responseFor(err error) (r transport.Response, unknown bool) {
 
 var errOutcomeUnknown = persistence.ClassifyError(persistence.ErrOutcomeUnknown, true)
 
-func notMember() *conversation.Error {
+func notMemberError() *conversation.Error {
 	return conversation.NewError(conversation.NotMember, "the caller is not a member of this conversation")
 }

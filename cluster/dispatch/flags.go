@@ -12,7 +12,7 @@ type Flags struct {
 	// ActorSystem turns actors on.
 	ActorSystem bool `json:"actorSystem"`
 	// RolloutPercent is the share of conversations that actors serve, 0 to 100. A hash of
-	// the id selects them, so that every node selects the same.
+	// the id selects them, so that every node selects the same ones.
 	RolloutPercent int `json:"rolloutPercent"`
 }
 
@@ -44,8 +44,8 @@ func (f Flags) Covers(convo string) bool {
 func (d *Dispatcher) Flags() Flags { return *d.flags.Load() }
 
 // SetFlags sets the flags for all further requests. It releases the conversations that
-// actors no longer serve and returns when that is done, or with an error if ctx ends
-// before. The flags are set in both cases.
+// actors no longer serve and returns when that is done, or with an error if ctx is done first. The
+// flags are set in both cases.
 func (d *Dispatcher) SetFlags(ctx context.Context, f Flags) error {
 	if err := f.Validate(); err != nil {
 		return err

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	handoffChunk = 256
-	offerTimeout = 2 * time.Second
-	// After the ring has changed, all conversations in memory are checked at once, again
+	handoffChunkSize = 256
+	offerTimeout     = 2 * time.Second
+	// After the ring has changed, all conversations in memory are checked immediately, again
 	// after firstHandoffPause, and then after pauses that double up to maxHandoffPause: the
 	// new owner may receive the change a little later and not accept yet.
 	firstHandoffPause = 50 * time.Millisecond
@@ -25,8 +25,8 @@ const (
 )
 
 // Handoff hands conversations over to the nodes that own them according to the ring,
-// until ctx ends: whenever changed receives a value, and from time to time. It sends
-// up to concurrency chunks at once.
+// until ctx is done. It runs whenever changed receives a value, and periodically. It sends up to
+// concurrency chunks in parallel.
 func (d *Dispatcher) Handoff(ctx context.Context, changed <-chan struct{}, concurrency int) {
 	t := time.NewTimer(0)
 	defer t.Stop()
@@ -39,7 +39,7 @@ func (d *Dispatcher) Handoff(ctx context.Context, changed <-chan struct{}, concu
 			pause = firstHandoffPause
 		case <-t.C:
 		}
-		moved, left := d.handOver(ctx, concurrency)
+		moved, left := d.handOffAll(ctx, concurrency)
 		if moved > 0 {
 			pause = firstHandoffPause
 		}
@@ -52,9 +52,9 @@ func (d *Dispatcher) Handoff(ctx context.Context, changed <-chan struct{}, concu
 	}
 }
 
-// handOver offers every conversation in memory that another node should own to that
+// handOffAll offers every conversation in memory that another node should own to that
 // node, once. It returns how many have moved and how many are left.
-func (d *Dispatcher) handOver(ctx context.Context, concurrency int) (moved, left int) {
+func (d *Dispatcher) handOffAll(ctx context.Context, concurrency int) (moved, left int) {
 	start := time.Now()
 	byOwner := map[persistence.Owner][]string{}
 	var withoutOwner []string
@@ -66,7 +66,7 @@ func (d *Dispatcher) handOver(ctx context.Context, concurrency int) (moved, left
 			withoutOwner = append(withoutOwner, convo)
 		}
 	})
-	ctx = context.WithoutCancel(ctx)                       // a handover that has begun must be completed; each step has a timeout
+	ctx = context.WithoutCancel(ctx)                       // a handoff that has begun must be completed; each step has a timeout
 	if d.cfg.Cluster.Draining() && len(withoutOwner) > 0 { // other nodes serve these directly on the database
 		if err := d.actors.Release(ctx, withoutOwner); err != nil {
 			d.log.Warn("not all conversations released", "error", err)
@@ -81,11 +81,11 @@ func (d *Dispatcher) handOver(ctx context.Context, concurrency int) (moved, left
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	for owner, convos := range byOwner {
-		for chunk := range slices.Chunk(convos, handoffChunk) {
+		for chunk := range slices.Chunk(convos, handoffChunkSize) {
 			slots <- struct{}{}
 			wg.Go(func() {
 				defer func() { <-slots }()
-				n := d.handOverChunk(ctx, owner, chunk)
+				n := d.handOffChunk(ctx, owner, chunk)
 				mu.Lock()
 				defer mu.Unlock()
 				moved += n
@@ -101,9 +101,9 @@ func (d *Dispatcher) handOver(ctx context.Context, concurrency int) (moved, left
 	return moved, left
 }
 
-// handOverChunk releases the conversations that the new owner accepts, and then requests
+// handOffChunk releases the conversations that the new owner accepts, and then requests
 // that it loads them. If that request fails, each is loaded with its next request.
-func (d *Dispatcher) handOverChunk(ctx context.Context, owner persistence.Owner, convos []string) (moved int) {
+func (d *Dispatcher) handOffChunk(ctx context.Context, owner persistence.Owner, convos []string) (moved int) {
 	accepted, err := d.offer(ctx, owner, convos)
 	if err != nil {
 		d.metrics.handoffs.WithLabelValues("unreachable").Inc()
@@ -127,7 +127,7 @@ func (d *Dispatcher) handOverChunk(ctx context.Context, owner persistence.Owner,
 	return len(accepted)
 }
 
-// offer returns those of convos that the new owner accepts. A conversation moves only if
+// offer returns the conversations that the new owner accepts. A conversation moves only if
 // the rings of both nodes agree; otherwise it could move back and forth.
 func (d *Dispatcher) offer(ctx context.Context, owner persistence.Owner, convos []string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, offerTimeout)
@@ -143,8 +143,8 @@ func (d *Dispatcher) offer(ctx context.Context, owner persistence.Owner, convos 
 	return slices.DeleteFunc(resp.Accepted, func(convo string) bool { return !offered[convo] }), nil
 }
 
-// FilterOffered returns those of convos that this node should own according to its own ring,
-// and serves by actors.
+// FilterOffered returns the offered conversations that this node accepts: those that its own ring
+// assigns to it and that it serves with actors.
 func (d *Dispatcher) FilterOffered(convos []string) []string {
 	if d.cfg.Cluster.Draining() || d.cfg.Session() == "" {
 		return nil
@@ -155,8 +155,8 @@ func (d *Dispatcher) FilterOffered(convos []string) []string {
 	})
 }
 
-// Preload loads conversations that another node has handed over. One that fails is
-// loaded with its next request.
+// Preload loads conversations that another node has handed over. A conversation that fails to load
+// is loaded on its next request.
 func (d *Dispatcher) Preload(ctx context.Context, convos []string) {
 	var wg sync.WaitGroup
 	for _, convo := range d.FilterOffered(convos) {

@@ -11,40 +11,40 @@ import (
 	"catbird/cluster/transport"
 )
 
-// offers records when conversations were offered.
-type offers struct {
+// offerRecorder records when conversations were offered.
+type offerRecorder struct {
 	dispatch.Peers
 	mu sync.Mutex
 	at []time.Time
 }
 
-func (o *offers) Call(ctx context.Context, node, address string, q transport.Request) (transport.Response, error) {
-	if len(q.Offer) > 0 {
+func (o *offerRecorder) Call(ctx context.Context, node, address string, req transport.Request) (transport.Response, error) {
+	if len(req.Offer) > 0 {
 		o.mu.Lock()
 		o.at = append(o.at, time.Now())
 		o.mu.Unlock()
 	}
-	return o.Peers.Call(ctx, node, address, q)
+	return o.Peers.Call(ctx, node, address, req)
 }
 
-// Conversations that are not accepted are offered again soon, since the ring of the new
+// Conversations that are not accepted are offered again soon, because the ring of the new
 // owner may change a moment later, and then less and less often, down to once a second.
-func TestRejectedOffersBecomeRarer(t *testing.T) {
+func TestRejectedOffersBackOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		var o offers
-		a := w.node("a", setup{flags: on, service: func(c *dispatch.Config) { o.Peers = c.Peers; c.Peers = &o }})
-		w.node("b", setup{flags: on})
+		tc := newCluster(t)
+		var o offerRecorder
+		a := tc.startNode("a", nodeOptions{flags: actorsOn, configure: func(c *dispatch.Config) { o.Peers = c.Peers; c.Peers = &o }})
+		tc.startNode("b", nodeOptions{flags: actorsOn})
 		if err := a.reg.Load(t.Context(), convo); err != nil {
 			t.Fatal(err)
 		}
-		w.setOwner(convo, "b")
-		w.setOwner("b>"+convo, "a")
+		tc.setOwner(convo, "b")
+		tc.setOwner("b>"+convo, "a")
 		ctx, cancel := context.WithCancel(t.Context())
-		w.wg.Go(func() { a.dispatcher.Handoff(ctx, make(chan struct{}), 1) })
+		tc.wg.Go(func() { a.dispatcher.Handoff(ctx, make(chan struct{}), 1) })
 		advance(10 * time.Second)
 		cancel()
-		w.wg.Wait()
+		tc.wg.Wait()
 		if len(o.at) < 10 || len(o.at) > 20 {
 			t.Fatalf("offered %d times in ten seconds", len(o.at))
 		}

@@ -40,8 +40,8 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 	for seed := range uint64(histories) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			var got linearizability.History
-			synctest.Test(t, func(t *testing.T) { got = newRun(t, seed).run() })
-			answered += check(t, got) // outside of the bubble, since it takes real time
+			synctest.Test(t, func(t *testing.T) { got = newSimulation(t, seed).run() })
+			answered += checkHistory(t, got) // outside of the bubble, because it takes real time
 		})
 	}
 	if all := histories * clients * opsPerClient; answered < all/2 {
@@ -49,10 +49,10 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 	}
 }
 
-// run is one run with random requests and faults.
-type run struct {
+// simulation is one run with random requests and faults.
+type simulation struct {
 	t     *testing.T
-	w     *testCluster
+	tc    *testCluster
 	nodes []*node
 	seed  uint64
 	clock atomic.Int64 // advances with every reading, unlike the clock of the bubble
@@ -61,87 +61,87 @@ type run struct {
 
 	mu       sync.Mutex // guards the fields below
 	rnd      *rand.Rand
-	out      bool   // the database is unreachable
+	outage   bool   // the database is unreachable
 	expiring string // the session whose renewals fail
 }
 
-func newRun(t *testing.T, seed uint64) *run {
-	h := &run{t: t, w: newCluster(t), seed: seed, stop: make(chan struct{}), rnd: rand.New(rand.NewPCG(seed, 0))}
-	h.rec = linearizability.NewRecorder(linearizability.RecorderConfig{Clock: func() time.Duration { return time.Duration(h.clock.Add(1)) }})
+func newSimulation(t *testing.T, seed uint64) *simulation {
+	sim := &simulation{t: t, tc: newCluster(t), seed: seed, stop: make(chan struct{}), rnd: rand.New(rand.NewPCG(seed, 0))}
+	sim.rec = linearizability.NewRecorder(linearizability.RecorderConfig{Clock: func() time.Duration { return time.Duration(sim.clock.Add(1)) }})
 	for i := range historyConvos {
-		h.w.store.Seed(convoID(i), alice, bob)
-		h.rec.Start(linearizability.Convo{ID: convoID(i), Creator: alice, Members: []string{alice, bob}})
+		sim.tc.store.Seed(convoID(i), alice, bob)
+		sim.rec.Start(linearizability.Convo{ID: convoID(i), Creator: alice, Members: []string{alice, bob}})
 	}
 	half := dispatch.Flags{ActorSystem: true, RolloutPercent: 50}
-	for i, f := range []dispatch.Flags{on, []dispatch.Flags{on, off, half}[seed%3]} {
+	for i, f := range []dispatch.Flags{actorsOn, []dispatch.Flags{actorsOn, actorsOff, half}[seed%3]} {
 		// In some runs the nodes cannot call each other.
-		h.nodes = append(h.nodes, h.w.node(string(rune('a'+i)), setup{flags: f, noNetwork: seed%4 == 3, quiet: true}))
+		sim.nodes = append(sim.nodes, sim.tc.startNode(string(rune('a'+i)), nodeOptions{flags: f, noNetwork: seed%4 == 3, quiet: true}))
 	}
-	return h
+	return sim
 }
 
 // run starts clients and faults, and returns the history.
-func (h *run) run() linearizability.History {
-	h.w.store.SetFaults(h.fault)
-	var troubled sync.WaitGroup
-	troubled.Go(h.injectFailures)
+func (sim *simulation) run() linearizability.History {
+	sim.tc.store.SetFaults(sim.fault)
+	var injector sync.WaitGroup
+	injector.Go(sim.injectFailures)
 	var wg sync.WaitGroup
 	for c := range clients {
-		wg.Go(func() { h.client(c) })
+		wg.Go(func() { sim.client(c) })
 	}
 	wg.Wait()
-	close(h.stop)
-	troubled.Wait()
-	h.w.store.SetFaults(nil)
-	for _, n := range h.nodes {
+	close(sim.stop)
+	injector.Wait()
+	sim.tc.store.SetFaults(nil)
+	for _, n := range sim.nodes {
 		n.stop()
 	}
-	h.w.wg.Wait()
-	h.w.store.Wait() // for delayed statements
+	sim.tc.wg.Wait()
+	sim.tc.store.Wait() // for delayed statements
 	for i := range historyConvos {
-		if err := h.w.store.Check(convoID(i)); err != nil {
-			h.t.Error(err)
+		if err := sim.tc.store.Check(convoID(i)); err != nil {
+			sim.t.Error(err)
 		}
-		h.readLog(convoID(i))
+		sim.readLog(convoID(i))
 	}
-	if err := h.rec.Close(); err != nil {
-		h.t.Error(err)
+	if err := sim.rec.Close(); err != nil {
+		sim.t.Error(err)
 	}
-	return h.rec.History()
+	return sim.rec.History()
 }
 
 // readLog records the final log of a conversation.
-func (h *run) readLog(convo string) {
-	p := h.rec.Invoke(linearizability.Op{Convo: convo, Client: clients, Kind: linearizability.ReadLog})
+func (sim *simulation) readLog(convo string) {
+	p := sim.rec.Invoke(linearizability.Op{Convo: convo, Client: clients, Kind: linearizability.ReadLog})
 	var rows []linearizability.Row
-	for _, r := range h.w.store.Log(convo) {
+	for _, r := range sim.tc.store.Log(convo) {
 		rows = append(rows, linearizability.Row{ID: r.ID, Kind: r.Kind, Sender: r.Sender, Epoch: r.Epoch, Seq: r.Seq, Payload: string(r.Ciphertext)})
 	}
 	p.Return(linearizability.Output{Outcome: linearizability.Succeeded, Seq: int64(len(rows)), Rows: rows})
 }
 
 // client sends one request after another to random nodes.
-func (h *run) client(id int) {
-	rnd := rand.New(rand.NewPCG(h.seed, uint64(id+1)))
+func (sim *simulation) client(id int) {
+	rnd := rand.New(rand.NewPCG(sim.seed, uint64(id+1)))
 	var epoch [historyConvos]int64 // the highest that the client has seen
 	for range opsPerClient {
 		i := rnd.IntN(historyConvos)
 		op := linearizability.Op{Client: id, Convo: convoID(i), Caller: users[[]int{0, 0, 0, 0, 1, 1, 2, 3}[rnd.IntN(8)]]}
-		out := h.try(rnd, op, randomCommand(rnd, epoch[i]))
+		out := sim.try(rnd, op, randomCommand(rnd, epoch[i]))
 		epoch[i] = max(epoch[i], out.Epoch)
-		h.recordOwners()
+		sim.recordOwners()
 		<-time.After(time.Duration(rnd.IntN(100)) * time.Millisecond)
 	}
 }
 
 // randomCommand returns a change with unique content, or nil for getEpoch.
 func randomCommand(rnd *rand.Rand, epoch int64) conversation.Command {
-	who, bytes := users[rnd.IntN(len(users))], []byte(newID())
+	member, bytes := users[rnd.IntN(len(users))], []byte(newID())
 	switch rnd.IntN(20) {
 	case 0, 1:
-		return conversation.AddMembers{DIDs: []string{who}, Commit: bytes}
+		return conversation.AddMembers{DIDs: []string{member}, Commit: bytes}
 	case 2:
-		return conversation.Leave{Target: who, Commit: bytes}
+		return conversation.Leave{Target: member, Commit: bytes}
 	case 3, 4, 5:
 		return conversation.Commit{Commit: bytes}
 	case 6, 7, 8, 9:
@@ -151,27 +151,27 @@ func randomCommand(rnd *rand.Rand, epoch int64) conversation.Command {
 	}
 }
 
-func (h *run) try(rnd *rand.Rand, op linearizability.Op, c conversation.Command) linearizability.Output {
+func (sim *simulation) try(rnd *rand.Rand, op linearizability.Op, c conversation.Command) linearizability.Output {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(50+rnd.IntN(8000))*time.Millisecond)
 	defer cancel()
-	n := h.nodes[rnd.IntN(len(h.nodes))]
+	n := sim.nodes[rnd.IntN(len(sim.nodes))]
 	op.Node = n.name
 	op.Kind, op.Input = operation(c)
 	var res conversation.Result
 	var err error
 	if c == nil {
-		p := h.rec.Invoke(op)
+		p := sim.rec.Invoke(op)
 		res.Epoch, err = n.dispatcher.Epoch(ctx, op.Convo, op.Caller)
-		return h.record(p, res, err)
+		return sim.record(p, res, err)
 	}
 	r := request(op.Convo, op.Caller, c)
 	if rnd.IntN(3) == 0 {
 		r.Key = newID()
 		op.Input.Key = r.Key
 	}
-	p := h.rec.Invoke(op)
+	p := sim.rec.Invoke(op)
 	res, err = n.dispatcher.Execute(ctx, r)
-	return h.record(p, res, err)
+	return sim.record(p, res, err)
 }
 
 func operation(c conversation.Command) (linearizability.Kind, linearizability.Input) {
@@ -189,57 +189,57 @@ func operation(c conversation.Command) (linearizability.Kind, linearizability.In
 }
 
 // record records a response.
-func (h *run) record(p *linearizability.Pending, res conversation.Result, err error) linearizability.Output {
+func (sim *simulation) record(p *linearizability.Pending, res conversation.Result, err error) linearizability.Output {
 	out := linearizability.Output{Outcome: linearizability.Succeeded, Epoch: res.Epoch, Seq: res.Seq}
 	var e *conversation.Error
 	switch {
 	case err == nil:
 	case errors.As(err, &e):
 		out = linearizability.Refusal(e.Code, e.Current)
-		if !expected[e.Code] {
-			h.t.Errorf("unexpected error %v", err)
+		if !expectedRefusals[e.Code] {
+			sim.t.Errorf("unexpected error %v", err)
 		}
-	default: // the deadline ended before anything was stored
+	default: // the deadline passed before anything was stored
 		out = linearizability.Refusal(conversation.Unavailable, 0)
 	}
 	p.Return(out)
 	return out
 }
 
-// expected are the refusals that clients may get in a run.
-var expected = map[conversation.Code]bool{
+// expectedRefusals are the refusals that clients may get in a run.
+var expectedRefusals = map[conversation.Code]bool{
 	conversation.NotMember: true, conversation.AlreadyMember: true, conversation.TargetNotMember: true, conversation.NotAuthorized: true,
 	conversation.EpochMismatch: true, conversation.OutcomeUnknown: true,
 	conversation.Unavailable: true, conversation.MailboxFull: true, conversation.Overloaded: true,
 }
 
-// look records which nodes would answer from memory.
-func (h *run) recordOwners() {
-	for _, n := range h.nodes {
-		before := h.rec.Now()
+// recordOwners records which nodes would answer from memory.
+func (sim *simulation) recordOwners() {
+	for _, n := range sim.nodes {
+		before := sim.rec.Now()
 		page, _ := n.reg.List(historyConvos, "")
-		after := h.rec.Now()
+		after := sim.rec.Now()
 		for _, i := range page {
 			if i.Trusted {
-				h.rec.Serving(linearizability.OwnershipInterval{Convo: i.Convo, Node: n.name, Fence: i.Fence, From: after, To: before})
+				sim.rec.Serving(linearizability.OwnershipInterval{Convo: i.Convo, Node: n.name, Fence: i.Fence, From: after, To: before})
 			}
 		}
 	}
 }
 
 // fault returns a random fault for a statement.
-func (h *run) fault(c fakestore.Call) fakestore.Fault {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.out || (c.Op == fakestore.RenewSession && c.Session == h.expiring) {
+func (sim *simulation) fault(c fakestore.Call) fakestore.Fault {
+	sim.mu.Lock()
+	defer sim.mu.Unlock()
+	if sim.outage || (c.Op == fakestore.RenewSession && c.Session == sim.expiring) {
 		return fakestore.Fault{Kind: fakestore.Refused}
 	}
-	ms := func(n int) time.Duration { return time.Duration(h.rnd.IntN(n)) * time.Millisecond }
+	ms := func(n int) time.Duration { return time.Duration(sim.rnd.IntN(n)) * time.Millisecond }
 	f := fakestore.Fault{Before: ms(10), After: ms(10)}
-	if h.rnd.IntN(4) == 0 { // long enough for others to see the effect before the response
+	if sim.rnd.IntN(4) == 0 { // long enough for others to see the effect before the response
 		f.After = ms(300)
 	}
-	switch h.rnd.IntN(60) {
+	switch sim.rnd.IntN(60) {
 	case 0:
 		f.Kind = fakestore.ReplyLost
 	case 1:
@@ -258,62 +258,62 @@ func (h *run) fault(c fakestore.Call) fakestore.Fault {
 	return f
 }
 
-// trouble causes one failure after another until the clients are done.
-func (h *run) injectFailures() {
+// injectFailures causes one failure after another until the clients are done.
+func (sim *simulation) injectFailures() {
 	for {
-		h.mu.Lock()
-		kind, pause := h.rnd.IntN(7), time.Duration(h.rnd.IntN(1500))*time.Millisecond
-		n, other := h.nodes[h.rnd.IntN(len(h.nodes))], h.nodes[h.rnd.IntN(len(h.nodes))]
-		id, l, flag := convoID(h.rnd.IntN(historyConvos)), link(h.rnd.IntN(5)), h.rnd.IntN(3)
-		h.mu.Unlock()
+		sim.mu.Lock()
+		kind, pause := sim.rnd.IntN(7), time.Duration(sim.rnd.IntN(1500))*time.Millisecond
+		n, other := sim.nodes[sim.rnd.IntN(len(sim.nodes))], sim.nodes[sim.rnd.IntN(len(sim.nodes))]
+		id, l, flag := convoID(sim.rnd.IntN(historyConvos)), link(sim.rnd.IntN(5)), sim.rnd.IntN(3)
+		sim.mu.Unlock()
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		switch kind {
 		case 0: // a short outage
-			h.set(func() { h.out = true })
-			h.wait(pause)
-			h.set(func() { h.out = false })
+			sim.set(func() { sim.outage = true })
+			sim.wait(pause)
+			sim.set(func() { sim.outage = false })
 		case 1: // a node cannot renew its session until it has ended
 			if s := n.sessions.Current(); s != nil {
-				h.set(func() { h.expiring = s.ID() })
-				h.wait(ttl + 2*time.Second)
-				h.set(func() { h.expiring = "" })
+				sim.set(func() { sim.expiring = s.ID() })
+				sim.wait(ttl + 2*time.Second)
+				sim.set(func() { sim.expiring = "" })
 			}
 		case 2:
 			_ = n.reg.ReleaseClaim(ctx, id)
 		case 3:
-			_ = n.dispatcher.SetFlags(ctx, []dispatch.Flags{on, off, {ActorSystem: true, RolloutPercent: 50}}[flag])
+			_ = n.dispatcher.SetFlags(ctx, []dispatch.Flags{actorsOn, actorsOff, {ActorSystem: true, RolloutPercent: 50}}[flag])
 		case 4:
-			h.w.setOwner(id, other.name)
+			sim.tc.setOwner(id, other.name)
 		case 5:
-			h.w.link(n.name, other.name, l)
+			sim.tc.setLink(n.name, other.name, l)
 		case 6:
-			h.w.link(n.name, other.name, up)
+			sim.tc.setLink(n.name, other.name, linkUp)
 		}
 		cancel()
-		if !h.wait(pause) {
+		if !sim.wait(pause) {
 			return
 		}
 	}
 }
 
-func (h *run) set(f func()) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (sim *simulation) set(f func()) {
+	sim.mu.Lock()
+	defer sim.mu.Unlock()
 	f()
 }
 
 // wait returns false if the run has ended.
-func (h *run) wait(d time.Duration) bool {
+func (sim *simulation) wait(d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true
-	case <-h.stop:
+	case <-sim.stop:
 		return false
 	}
 }
 
-// check returns how many requests had a known outcome.
-func check(t *testing.T, h linearizability.History) (answered int) {
+// checkHistory returns how many requests had a known outcome.
+func checkHistory(t *testing.T, h linearizability.History) (answered int) {
 	r, err := linearizability.Check(t.Context(), h, linearizability.CheckConfig{PerConvo: 20 * time.Second, Dir: t.ArtifactDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 // requestIDKey is the context key of the request id that another node has sent.
 type requestIDKey struct{}
 
-// requestID returns the id of the client's request that ctx belongs to, "" for none.
+// requestID returns the id of the client's request that ctx belongs to, or "" if there is none.
 func (d *Dispatcher) requestID(ctx context.Context) string {
 	if id, ok := ctx.Value(requestIDKey{}).(string); ok {
 		return id
@@ -74,8 +74,8 @@ func messageName(op conversation.Op) string {
 	}
 }
 
-// describe returns the log line for a successful change.
-func describe(op conversation.Op, res conversation.Result) string {
+// successMessage returns the log line for a successful change.
+func successMessage(op conversation.Op, res conversation.Result) string {
 	switch op {
 	case conversation.OpAddMembers:
 		return fmt.Sprintf("Members added, new epoch: %d", res.Epoch)

@@ -15,10 +15,10 @@ import (
 
 // The migration guide quotes these lines.
 func TestLogsThePathOfAnOperation(t *testing.T) {
-	for _, f := range []dispatch.Flags{on, off} {
+	for _, f := range []dispatch.Flags{actorsOn, actorsOff} {
 		synctest.Test(t, func(t *testing.T) {
-			w := newCluster(t)
-			n := w.node("a", setup{flags: f, noNetwork: true})
+			tc := newCluster(t)
+			n := tc.startNode("a", nodeOptions{flags: f, noNetwork: true})
 			n.do(request(convo, alice, add(carol)))
 			n.do(request(convo, alice, send(1)))
 			n.do(request(convo, alice, conversation.Leave{Target: carol}))
@@ -45,17 +45,17 @@ func TestLogsThePathOfAnOperation(t *testing.T) {
 func TestLogsAPathOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var logs bytes.Buffer
-		_, actors := newScripted(actor.ErrMoving, actor.ErrMoving, actor.ErrMoving, nil)
-		s := dispatch.New(dispatch.Config{
-			Policy: conversation.DefaultPolicy(), Flags: on, Logger: slog.New(slog.NewTextHandler(&logs, nil)),
+		_, actors := newScriptedDispatcher(actor.ErrMoving, actor.ErrMoving, actor.ErrMoving, nil)
+		d := dispatch.New(dispatch.Config{
+			Policy: conversation.DefaultPolicy(), Flags: actorsOn, Logger: slog.New(slog.NewTextHandler(&logs, nil)),
 			Session: func() string { return "" },
 		})
-		s.SetActors(actors)
-		if _, err := s.Execute(t.Context(), request(convo, alice, send(0))); err != nil {
+		d.SetActors(actors)
+		if _, err := d.Execute(t.Context(), request(convo, alice, send(0))); err != nil {
 			t.Fatal(err)
 		}
 		if n := strings.Count(logs.String(), "Using actor system for send_message"); n != 1 {
-			t.Errorf("logged %d times", n)
+			t.Errorf("logged %d times, want 1", n)
 		}
 	})
 }
@@ -64,19 +64,19 @@ func TestLogsAPathOnce(t *testing.T) {
 func TestLogsAPathOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var logs bytes.Buffer
-		_, actors := newScripted(nil)
-		s := dispatch.New(dispatch.Config{
-			Policy: conversation.DefaultPolicy(), Flags: on,
+		_, actors := newScriptedDispatcher(nil)
+		d := dispatch.New(dispatch.Config{
+			Policy: conversation.DefaultPolicy(), Flags: actorsOn,
 			Logger:  slog.New(slog.NewTextHandler(&logs, &slog.HandlerOptions{Level: slog.LevelDebug})),
 			Session: func() string { return "" },
 		})
-		s.SetActors(actors)
+		d.SetActors(actors)
 		for _, want := range []struct {
 			after       time.Duration
 			info, debug int
 		}{{0, 1, 0}, {0, 1, 1}, {time.Minute, 2, 1}, {time.Second, 2, 2}} {
 			time.Sleep(want.after)
-			if _, err := s.Execute(t.Context(), request(convo, alice, send(0))); err != nil {
+			if _, err := d.Execute(t.Context(), request(convo, alice, send(0))); err != nil {
 				t.Fatal(err)
 			}
 			line := ` msg="Using actor system for send_message"`
@@ -92,15 +92,15 @@ func TestLogsAPathOnceAMinute(t *testing.T) {
 func TestDebugLogs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var logs bytes.Buffer
-		_, actors := newScripted(nil)
-		s := dispatch.New(dispatch.Config{
-			Policy: conversation.DefaultPolicy(), Flags: on,
+		_, actors := newScriptedDispatcher(nil)
+		d := dispatch.New(dispatch.Config{
+			Policy: conversation.DefaultPolicy(), Flags: actorsOn,
 			Logger:  slog.New(slog.NewTextHandler(&logs, &slog.HandlerOptions{Level: slog.LevelDebug})),
 			Session: func() string { return "" },
 		})
-		s.SetActors(actors)
+		d.SetActors(actors)
 		for _, c := range []conversation.Command{add(carol), conversation.Leave{}, commit(), send(0)} {
-			if _, err := s.Execute(t.Context(), request(convo, alice, c)); err != nil {
+			if _, err := d.Execute(t.Context(), request(convo, alice, c)); err != nil {
 				t.Fatal(err)
 			}
 		}

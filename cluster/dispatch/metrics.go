@@ -29,14 +29,14 @@ type pathCounter struct {
 	logged     atomic.Int64 // Unix time of the last log line at level info
 }
 
-// logPathEvery is how often a path is logged at level info, for each operation.
-const logPathEvery = time.Minute
+// pathLogInterval is how often a path is logged at level info, for each operation.
+const pathLogInterval = time.Minute
 
 // count counts an operation and reports whether to log its path at level info.
 func (p *pathCounter) count() bool {
 	p.operations.Inc()
 	now, last := time.Now().Unix(), p.logged.Load()
-	return now-last >= int64(logPathEvery/time.Second) && p.logged.CompareAndSwap(last, now)
+	return now-last >= int64(pathLogInterval/time.Second) && p.logged.CompareAndSwap(last, now)
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {

@@ -14,51 +14,51 @@ import (
 // the other's conversation, and then both serve it directly for a minute.
 func TestTwoServersWithoutANetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		a, b := w.node("a", setup{flags: on, noNetwork: true}), w.node("b", setup{flags: on, noNetwork: true})
+		tc := newCluster(t)
+		a, b := tc.startNode("a", nodeOptions{flags: actorsOn, noNetwork: true}), tc.startNode("b", nodeOptions{flags: actorsOn, noNetwork: true})
 		a.do(request(convo, alice, send(0)))
-		if w.ownerOf(convo) != "a" {
-			t.Fatalf("held by %q", w.ownerOf(convo))
+		if tc.ownerOf(convo) != "a" {
+			t.Fatalf("owned by %q, want a", tc.ownerOf(convo))
 		}
 		begin := time.Now()
 		b.do(request(convo, bob, send(0)))
 		if took := time.Since(begin); took > ttl/3+time.Second+maxPause {
-			t.Errorf("took %v", took)
+			t.Errorf("took %v, want at most %v", took, ttl/3+time.Second+maxPause)
 		}
-		if n := w.store.Calls(fakestore.RequestRelease); n != 1 {
-			t.Errorf("release requested %d times", n)
+		if n := tc.store.Calls(fakestore.RequestRelease); n != 1 {
+			t.Errorf("release requested %d times, want 1", n)
 		}
-		claims := w.store.Calls(fakestore.Claim)
+		claims := tc.store.Calls(fakestore.Claim)
 		begin = time.Now()
 		for range 20 { // neither waits for the other
 			a.do(request(convo, alice, send(0)))
 			b.do(request(convo, bob, send(0)))
 		}
 		if took := time.Since(begin); took != 0 {
-			t.Errorf("took %v", took)
+			t.Errorf("took %v, want 0", took)
 		}
-		if w.store.Calls(fakestore.Claim) != claims || w.ownerOf(convo) != "" {
+		if tc.store.Calls(fakestore.Claim) != claims || tc.ownerOf(convo) != "" {
 			t.Error("one of them has claimed it in the meantime")
 		}
 		advance(time.Minute)
 		b.do(request(convo, bob, send(0)))
-		if w.ownerOf(convo) != "b" {
+		if tc.ownerOf(convo) != "b" {
 			t.Error("not served by an actor after the minute")
 		}
 	})
 }
 
-// The same with a network partition: the address of the owner is known, but it cannot be
-// reached.
+// The release is also requested during a network partition, when the owner has an address but
+// cannot be reached.
 func TestReleaseIsRequestedFromAnUnreachableOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		a, b := w.node("a", setup{flags: on}), w.node("b", setup{flags: on})
+		tc := newCluster(t)
+		a, b := tc.startNode("a", nodeOptions{flags: actorsOn}), tc.startNode("b", nodeOptions{flags: actorsOn})
 		a.do(request(convo, alice, send(0)))
-		w.link("b", "a", down)
-		w.link("a", "b", down)
+		tc.setLink("b", "a", linkDown)
+		tc.setLink("a", "b", linkDown)
 		b.do(request(convo, bob, send(0)))
-		if w.store.Calls(fakestore.RequestRelease) != 1 {
+		if tc.store.Calls(fakestore.RequestRelease) != 1 {
 			t.Error("the release was not requested")
 		}
 		a.do(request(convo, alice, commit()))
@@ -70,18 +70,18 @@ func TestReleaseIsRequestedFromAnUnreachableOwner(t *testing.T) {
 // conversation and gets the request as soon as it is reachable.
 func TestBrieflyUnreachableOwnerKeepsTheConversation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		a, b := w.node("a", setup{flags: on}), w.node("b", setup{flags: on})
+		tc := newCluster(t)
+		a, b := tc.startNode("a", nodeOptions{flags: actorsOn}), tc.startNode("b", nodeOptions{flags: actorsOn})
 		a.do(request(convo, alice, send(0)))
-		w.link("b", "a", down)
-		time.AfterFunc(time.Second, func() { w.link("b", "a", up) })
+		tc.setLink("b", "a", linkDown)
+		time.AfterFunc(time.Second, func() { tc.setLink("b", "a", linkUp) })
 		begin := time.Now()
 		b.do(request(convo, bob, send(0)))
 		if took := time.Since(begin); took > 1500*time.Millisecond {
 			t.Errorf("took %v, although the network was back after a second", took)
 		}
-		if w.store.Calls(fakestore.RequestRelease) != 0 || w.ownerOf(convo) != "a" {
-			t.Errorf("release requested %d times, owned by %q", w.store.Calls(fakestore.RequestRelease), w.ownerOf(convo))
+		if tc.store.Calls(fakestore.RequestRelease) != 0 || tc.ownerOf(convo) != "a" {
+			t.Errorf("release requested %d times, owned by %q; want 0 and a", tc.store.Calls(fakestore.RequestRelease), tc.ownerOf(convo))
 		}
 	})
 }
@@ -90,17 +90,17 @@ func TestBrieflyUnreachableOwnerKeepsTheConversation(t *testing.T) {
 // node claims the conversation.
 func TestReleaseIsNotRequestedFromADeadOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		a, b := w.node("a", setup{flags: on}), w.node("b", setup{flags: on})
+		tc := newCluster(t)
+		a, b := tc.startNode("a", nodeOptions{flags: actorsOn}), tc.startNode("b", nodeOptions{flags: actorsOn})
 		a.do(request(convo, alice, send(0)))
-		w.kill(a)
+		tc.kill(a)
 		begin := time.Now()
 		b.do(request(convo, bob, send(0)))
 		if took := time.Since(begin); took > ttl+time.Second {
 			t.Errorf("took %v, want at most the TTL and a second", took)
 		}
-		if w.store.Calls(fakestore.RequestRelease) != 0 || w.ownerOf(convo) != "b" {
-			t.Errorf("release requested %d times, owned by %q", w.store.Calls(fakestore.RequestRelease), w.ownerOf(convo))
+		if tc.store.Calls(fakestore.RequestRelease) != 0 || tc.ownerOf(convo) != "b" {
+			t.Errorf("release requested %d times, owned by %q; want 0 and b", tc.store.Calls(fakestore.RequestRelease), tc.ownerOf(convo))
 		}
 	})
 }
@@ -108,9 +108,9 @@ func TestReleaseIsNotRequestedFromADeadOwner(t *testing.T) {
 // The owner may have a claim without an actor, left over from a lost response.
 func TestRequestedReleaseOfAClaimWithoutAnActor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		a, b := w.node("a", setup{flags: on, noNetwork: true}), w.node("b", setup{flags: off, noNetwork: true})
-		if _, err := w.store.Claim(t.Context(), a.sessions.Current().ID(), []string{convo}); err != nil {
+		tc := newCluster(t)
+		a, b := tc.startNode("a", nodeOptions{flags: actorsOn, noNetwork: true}), tc.startNode("b", nodeOptions{flags: actorsOff, noNetwork: true})
+		if _, err := tc.store.Claim(t.Context(), a.sessions.Current().ID(), []string{convo}); err != nil {
 			t.Fatal(err)
 		}
 		b.do(request(convo, bob, send(0)))
@@ -122,10 +122,10 @@ func TestRequestedReleaseOfAClaimWithoutAnActor(t *testing.T) {
 // batch, and the other requests run directly on the database.
 func TestRequestedReleaseOfABusyConversation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		a, b := w.node("a", setup{flags: on, noNetwork: true}), w.node("b", setup{flags: on, noNetwork: true})
+		tc := newCluster(t)
+		a, b := tc.startNode("a", nodeOptions{flags: actorsOn, noNetwork: true}), tc.startNode("b", nodeOptions{flags: actorsOn, noNetwork: true})
 		a.do(request(convo, alice, send(0)))
-		w.store.SetFaults(func(c fakestore.Call) fakestore.Fault { // make writes slow
+		tc.store.SetFaults(func(c fakestore.Call) fakestore.Fault { // make writes slow
 			if c.Op == fakestore.Append || c.Op == fakestore.ExecuteDirect {
 				return fakestore.Fault{Before: 20 * time.Millisecond, After: 20 * time.Millisecond}
 			}
@@ -144,7 +144,7 @@ func TestRequestedReleaseOfABusyConversation(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		if got := w.store.State(convo).Seq; got != 301 {
+		if got := tc.store.State(convo).Seq; got != 301 {
 			t.Errorf("%d rows, want 301", got)
 		}
 	})
@@ -153,11 +153,11 @@ func TestRequestedReleaseOfABusyConversation(t *testing.T) {
 // Two servers request the release of each other's conversations at the same time.
 func TestMutualReleaseRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		a, b := w.node("a", setup{flags: on, noNetwork: true}), w.node("b", setup{flags: on, noNetwork: true})
+		tc := newCluster(t)
+		a, b := tc.startNode("a", nodeOptions{flags: actorsOn, noNetwork: true}), tc.startNode("b", nodeOptions{flags: actorsOn, noNetwork: true})
 		var wg sync.WaitGroup
 		for i := range 20 {
-			w.store.Seed(convoID(i), alice)
+			tc.store.Seed(convoID(i), alice)
 			for _, n := range []*node{a, b} {
 				wg.Go(func() {
 					for range 5 {
@@ -168,7 +168,7 @@ func TestMutualReleaseRequests(t *testing.T) {
 		}
 		wg.Wait()
 		for i := range 20 {
-			if err := w.store.Check(convoID(i)); err != nil {
+			if err := tc.store.Check(convoID(i)); err != nil {
 				t.Error(err)
 			}
 		}

@@ -11,14 +11,14 @@ import (
 	"catbird/persistence"
 )
 
-// Serve handles the request of another node. It responds without retries: it runs the
+// Serve handles a request from another node. It responds without retries: it runs the
 // request, or names the owner, or reports that the conversation is moving. It never
 // calls a third node. A node whose session is not trusted serves nothing: the caller
 // finds the owner in the database.
 func (d *Dispatcher) Serve(ctx context.Context, r transport.Request) transport.Response {
 	ctx, span := d.serveSpan(ctx, &r)
 	resp := d.serve(ctx, r)
-	endResponse(span, &resp)
+	endSpanWithResponse(span, &resp)
 	return resp
 }
 
@@ -45,7 +45,7 @@ func (d *Dispatcher) serve(ctx context.Context, r transport.Request) transport.R
 		epoch, err = d.localEpoch(ctx, r.Convo, r.Caller)
 	} else {
 		change := *r.Change
-		result, err = d.local(ctx, &change, &loggedPaths{})
+		result, err = d.executeLocal(ctx, &change, &loggedPaths{})
 	}
 	resp, unknown := responseFor(err)
 	resp.Result, resp.Epoch = result, epoch
@@ -54,7 +54,7 @@ func (d *Dispatcher) serve(ctx context.Context, r transport.Request) transport.R
 		return transport.Response{Status: transport.Refused, Refusal: errOutcomeUnknown}
 	case resp.Status != transport.Refused:
 		return resp
-	case resp.Refusal == nil && ctx.Err() != nil: // the caller no longer waits
+	case resp.Refusal == nil && ctx.Err() != nil: // the caller is no longer waiting
 		resp.Status = transport.Moving
 	case resp.Refusal == nil:
 		d.logRequest(ctx, slog.LevelError, "request of another node failed", slog.Any("error", err))
@@ -65,12 +65,12 @@ func (d *Dispatcher) serve(ctx context.Context, r transport.Request) transport.R
 	return resp
 }
 
-// TryEpoch returns the response to an epoch query if memory suffices. It does not
+// TryEpoch returns the response to an epoch query if it can be served from memory. It does not
 // block.
 func (d *Dispatcher) TryEpoch(convo, caller string) (r transport.Response, ok bool) {
 	epoch, member, ok := d.actors.Epoch(convo, caller)
 	if ok && !member {
-		return transport.Response{Status: transport.Refused, Refusal: notMember()}, true
+		return transport.Response{Status: transport.Refused, Refusal: notMemberError()}, true
 	}
 	return transport.Response{Status: transport.Served, Epoch: epoch}, ok
 }
@@ -83,6 +83,6 @@ func (d *Dispatcher) call(ctx context.Context, node persistence.Owner, op conver
 		r.RequestID, r.Traceparent = d.cfg.RequestContext(ctx)
 	}
 	resp, err := d.cfg.Peers.Call(ctx, node.Node, node.Address, r)
-	endCall(span, node.Node, &resp, err)
+	endCallSpan(span, node.Node, &resp, err)
 	return resp, err
 }

@@ -15,13 +15,13 @@ import (
 	"catbird/persistence"
 )
 
-// The names of the spans. Each try of a request has one, as has each request of
-// another node.
+// The names of the spans. Each try of a request has one, and so does each request from another
+// node.
 const (
 	spanActor  = "delivery.actor"  // through an actor on this node
 	spanDirect = "delivery.direct" // directly on the database
 	spanCall   = "delivery.ask"    // a call to another node
-	spanServe  = "delivery.serve"  // a request of another node
+	spanServe  = "delivery.serve"  // a request from another node
 )
 
 var noSpan trace.Span = noop.Span{}
@@ -36,13 +36,13 @@ func (d *Dispatcher) span(ctx context.Context, name string, kind trace.SpanKind,
 	))
 }
 
-// serveSpan starts the span for a request of another node, below that node's span, and
+// serveSpan starts the span for a request from another node, as a child of that node's span, and
 // stores the id of the client's request in the context.
 func (d *Dispatcher) serveSpan(ctx context.Context, r *transport.Request) (context.Context, trace.Span) {
 	if r.RequestID != "" {
 		ctx = context.WithValue(ctx, requestIDKey{}, r.RequestID)
 	}
-	if d.tracer == nil || len(r.Offer) > 0 || len(r.Take) > 0 { // handovers do not belong to a request
+	if d.tracer == nil || len(r.Offer) > 0 || len(r.Take) > 0 { // handoffs do not belong to a request
 		return ctx, noSpan
 	}
 	op := conversation.OpGetEpoch
@@ -69,42 +69,42 @@ func endSpan(span trace.Span, err error) {
 		resp = transport.Response{Status: transport.Refused, Refusal: errOutcomeUnknown}
 	case resp.Status == transport.Refused && resp.Refusal == nil:
 		if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-			endWith(span, "given_up", false)
+			endSpanWithOutcome(span, "given_up", false)
 			return
 		}
 		resp.Refusal = conversation.NewError(conversation.InternalServerError, "")
 	}
-	endResponse(span, &resp)
+	endSpanWithResponse(span, &resp)
 }
 
-// endCall ends the span of a call to another node.
-func endCall(span trace.Span, node string, r *transport.Response, err error) {
+// endCallSpan ends the span of a call to another node.
+func endCallSpan(span trace.Span, node string, r *transport.Response, err error) {
 	if span.IsRecording() {
 		span.SetAttributes(attribute.String("catbird.peer", node))
 	}
 	switch {
 	case err == nil:
-		endResponse(span, r)
+		endSpanWithResponse(span, r)
 	case errors.Is(err, transport.ErrBusy):
-		endWith(span, "busy", false)
+		endSpanWithOutcome(span, "busy", false)
 	case errors.Is(err, persistence.ErrOutcomeUnknown):
-		endWith(span, "lost", true)
+		endSpanWithOutcome(span, "lost", true)
 	default:
-		endWith(span, "unreachable", true)
+		endSpanWithOutcome(span, "unreachable", true)
 	}
 }
 
-// endResponse ends a span with the outcome of a response.
-func endResponse(span trace.Span, r *transport.Response) {
+// endSpanWithResponse ends a span with the outcome of a response.
+func endSpanWithResponse(span trace.Span, r *transport.Response) {
 	if r.Status != transport.Refused {
-		endWith(span, r.Status.String(), false)
+		endSpanWithOutcome(span, r.Status.String(), false)
 		return
 	}
 	code := r.Refusal.Code
-	endWith(span, string(code), code == conversation.OutcomeUnknown || code == conversation.Unavailable || code == conversation.InternalServerError)
+	endSpanWithOutcome(span, string(code), code == conversation.OutcomeUnknown || code == conversation.Unavailable || code == conversation.InternalServerError)
 }
 
-func endWith(span trace.Span, outcome string, failed bool) {
+func endSpanWithOutcome(span trace.Span, outcome string, failed bool) {
 	defer span.End()
 	if !span.IsRecording() {
 		return

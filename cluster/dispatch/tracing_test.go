@@ -23,37 +23,37 @@ import (
 
 type idKey struct{}
 
-// tracedNode starts a node with request ids, whose spans go to the returned exporter.
-func (w *testCluster) tracedNode(name string, s setup) (*node, *tracetest.InMemoryExporter) {
+// startTracedNode starts a node with request ids, whose spans go to the returned exporter.
+func (tc *testCluster) startTracedNode(name string, s nodeOptions) (*node, *tracetest.InMemoryExporter) {
 	spans := tracetest.NewInMemoryExporter()
 	provider := sdktrace.NewTracerProvider(sdktrace.WithSyncer(spans))
-	s.service = func(c *dispatch.Config) {
+	s.configure = func(c *dispatch.Config) {
 		c.TracerProvider = provider
 		c.RequestContext = func(ctx context.Context) (string, string) {
 			id, _ := ctx.Value(idKey{}).(string)
 			return id, telemetry.Traceparent(ctx)
 		}
 	}
-	return w.node(name, s), spans
+	return tc.startNode(name, s), spans
 }
 
-// root returns the context of a client's request with an id and a trace.
-func root(t testing.TB) (context.Context, trace.SpanContext) {
+// clientContext returns the context of a client's request with an id and a trace.
+func clientContext(t testing.TB) (context.Context, trace.SpanContext) {
 	t.Helper()
 	ctx := propagation.TraceContext{}.Extract(context.WithValue(t.Context(), idKey{}, "r-1"),
 		propagation.MapCarrier{"traceparent": "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"})
 	return ctx, trace.SpanContextFromContext(ctx)
 }
 
-// tried is the part of a span that the tests compare.
-type tried struct {
+// spanSummary is the part of a span that the tests compare.
+type spanSummary struct {
 	name, outcome, peer string
-	fault               bool
+	failed              bool
 }
 
-func triedIn(spans *tracetest.InMemoryExporter) (out []tried) {
+func summarizeSpans(spans *tracetest.InMemoryExporter) (out []spanSummary) {
 	for _, s := range spans.GetSpans() {
-		out = append(out, tried{s.Name, attributeOf(s, "catbird.outcome"), attributeOf(s, "catbird.peer"), s.Status.Code == codes.Error})
+		out = append(out, spanSummary{s.Name, attributeOf(s, "catbird.outcome"), attributeOf(s, "catbird.peer"), s.Status.Code == codes.Error})
 	}
 	return out
 }
@@ -71,11 +71,11 @@ func attributeOf(s tracetest.SpanStub, key string) string {
 // both nodes.
 func TestTraceCrossesNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		a, spansA := w.tracedNode("a", setup{flags: on})
-		b, spansB := w.tracedNode("b", setup{flags: on})
-		w.setOwner(convo, "b")
-		ctx, client := root(t)
+		tc := newCluster(t)
+		a, spansA := tc.startTracedNode("a", nodeOptions{flags: actorsOn})
+		b, spansB := tc.startTracedNode("b", nodeOptions{flags: actorsOn})
+		tc.setOwner(convo, "b")
+		ctx, client := clientContext(t)
 		if _, err := a.dispatcher.Execute(ctx, request(convo, alice, send(0))); err != nil {
 			t.Fatal(err)
 		}
@@ -113,64 +113,66 @@ func TestTraceCrossesNodes(t *testing.T) {
 			}
 		}
 		if got := attributeOf(here[0], "catbird.peer"); got != "b" {
-			t.Errorf("called %q", got)
+			t.Errorf("called %q, want b", got)
 		}
 		if n := b.logs.count(`msg="Using actor system for send_message" component=delivery convo=c0ffee request_id=r-1`); n != 1 {
-			t.Errorf("b has logged %d lines with the request id", n)
+			t.Errorf("b has logged %d lines with the request id, want 1", n)
 		}
 		if n := a.logs.count(`msg="Using actor system for get_epoch" component=delivery convo=c0ffee request_id=r-1`); n != 1 {
-			t.Errorf("a has logged %d lines with the request id", n)
+			t.Errorf("a has logged %d lines with the request id, want 1", n)
 		}
 	})
 }
 
 // Each try has a span with its outcome. Only failures have the status Error.
 func TestSpansOfAttempts(t *testing.T) {
-	operation := func(outcome string, fault bool) tried { return tried{"delivery.ask", outcome, "b", fault} }
-	served := tried{"delivery.actor", "served", "", false}
+	callSpan := func(outcome string, failed bool) spanSummary {
+		return spanSummary{"delivery.ask", outcome, "b", failed}
+	}
+	served := spanSummary{"delivery.actor", "served", "", false}
 	for _, tt := range []struct {
 		name    string
 		flags   dispatch.Flags
-		prepare func(w *testCluster, b *node)
+		prepare func(tc *testCluster, b *node)
 		command conversation.Command
-		want    []tried // the first spans
+		want    []spanSummary // the first spans
 	}{
-		{"here", on, func(w *testCluster, _ *node) { w.setOwner(convo, "a") }, send(0), []tried{served}},
-		{"direct", off, func(*testCluster, *node) {}, send(0), []tried{{"delivery.direct", "served", "", false}}},
-		{"not a member", off, func(w *testCluster, _ *node) { w.setOwner(convo, "a") }, conversation.Leave{Target: carol}, []tried{{"delivery.direct", "TargetNotMember", "", false}}},
-		{"not mine", on, func(_ *testCluster, b *node) { b.leaving.Store(true) }, send(0), []tried{operation("not_mine", false), served}},
-		{"unreachable", on, func(w *testCluster, _ *node) { w.link("a", "b", down) }, send(0), []tried{operation("unreachable", true), served}},
-		{"busy", on, func(w *testCluster, _ *node) { w.link("a", "b", busy) }, send(0), []tried{operation("busy", false)}},
-		{"lost", on, func(w *testCluster, _ *node) { w.link("a", "b", lost) }, send(0), []tried{operation("lost", true)}},
-		{"refused", on, func(*testCluster, *node) {}, send(3), []tried{operation("EpochMismatch", false)}},
+		{"here", actorsOn, func(tc *testCluster, _ *node) { tc.setOwner(convo, "a") }, send(0), []spanSummary{served}},
+		{"direct", actorsOff, func(*testCluster, *node) {}, send(0), []spanSummary{{"delivery.direct", "served", "", false}}},
+		{"not a member", actorsOff, func(tc *testCluster, _ *node) { tc.setOwner(convo, "a") }, conversation.Leave{Target: carol}, []spanSummary{{"delivery.direct", "TargetNotMember", "", false}}},
+		{"not the owner", actorsOn, func(_ *testCluster, b *node) { b.draining.Store(true) }, send(0), []spanSummary{callSpan("not_mine", false), served}},
+		{"unreachable", actorsOn, func(tc *testCluster, _ *node) { tc.setLink("a", "b", linkDown) }, send(0), []spanSummary{callSpan("unreachable", true), served}},
+		{"busy", actorsOn, func(tc *testCluster, _ *node) { tc.setLink("a", "b", linkBusy) }, send(0), []spanSummary{callSpan("busy", false)}},
+		{"lost", actorsOn, func(tc *testCluster, _ *node) { tc.setLink("a", "b", linkRequestLost) }, send(0), []spanSummary{callSpan("lost", true)}},
+		{"refused", actorsOn, func(*testCluster, *node) {}, send(3), []spanSummary{callSpan("EpochMismatch", false)}},
 		{
-			"held", off,
+			"held", actorsOff,
 			func(_ *testCluster, b *node) { b.do(request(convo, alice, send(0))) },
 			send(0),
-			[]tried{{"delivery.direct", "not_mine", "", false}, operation("served", false)},
+			[]spanSummary{{"delivery.direct", "not_mine", "", false}, callSpan("served", false)},
 		},
 		{
-			"no database", off,
-			func(w *testCluster, _ *node) {
-				w.store.FailAlways(fakestore.ExecuteDirect, fakestore.Fault{Kind: fakestore.Refused})
+			"no database", actorsOff,
+			func(tc *testCluster, _ *node) {
+				tc.store.FailAlways(fakestore.ExecuteDirect, fakestore.Fault{Kind: fakestore.Refused})
 			},
 			send(0),
-			[]tried{{"delivery.direct", "Unavailable", "", true}},
+			[]spanSummary{{"delivery.direct", "Unavailable", "", true}},
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newCluster(t)
-				a, spans := w.tracedNode("a", setup{flags: tt.flags})
-				b := w.node("b", setup{flags: on})
-				w.setOwner(convo, "b")
-				tt.prepare(w, b)
+				tc := newCluster(t)
+				a, spans := tc.startTracedNode("a", nodeOptions{flags: tt.flags})
+				b := tc.startNode("b", nodeOptions{flags: actorsOn})
+				tc.setOwner(convo, "b")
+				tt.prepare(tc, b)
 				_, err := a.try(request(convo, alice, tt.command))
-				got := triedIn(spans)
+				got := summarizeSpans(spans)
 				if len(got) < len(tt.want) || !slices.Equal(got[:len(tt.want)], tt.want) {
 					t.Errorf("attempts %+v (error %v), want %+v", got, err, tt.want)
 				}
-				w.store.SetFaults(nil)
+				tc.store.SetFaults(nil)
 			})
 		})
 	}
@@ -180,23 +182,23 @@ func TestSpansOfAttempts(t *testing.T) {
 // called node does not either.
 func TestServeWithoutATrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newCluster(t)
-		b, spans := w.tracedNode("b", setup{flags: on})
-		q := transport.Request{Convo: convo, Caller: alice}
-		if a := b.dispatcher.Serve(t.Context(), q); a.Status != transport.Served {
-			t.Fatalf("answer %+v", a)
+		tc := newCluster(t)
+		b, spans := tc.startTracedNode("b", nodeOptions{flags: actorsOn})
+		req := transport.Request{Convo: convo, Caller: alice}
+		if resp := b.dispatcher.Serve(t.Context(), req); resp.Status != transport.Served {
+			t.Fatalf("response %+v, want Served", resp)
 		}
 		got := spans.GetSpans()
 		if len(got) != 2 || got[1].Name != "delivery.serve" || got[1].Parent.IsValid() {
 			t.Errorf("spans %+v", got)
 		}
 		spans.Reset()
-		q.Traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"
-		if a := b.dispatcher.Serve(t.Context(), q); a.Status != transport.Served {
-			t.Fatalf("answer %+v", a)
+		req.Traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"
+		if resp := b.dispatcher.Serve(t.Context(), req); resp.Status != transport.Served {
+			t.Fatalf("response %+v, want Served", resp)
 		}
-		if a := b.dispatcher.Serve(t.Context(), transport.Request{Offer: []string{convo}}); a.Status != transport.Served {
-			t.Fatalf("answer %+v", a)
+		if resp := b.dispatcher.Serve(t.Context(), transport.Request{Offer: []string{convo}}); resp.Status != transport.Served {
+			t.Fatalf("response %+v, want Served", resp)
 		}
 		if n := len(spans.GetSpans()); n != 0 {
 			t.Errorf("%d spans, want none", n)
@@ -204,17 +206,17 @@ func TestServeWithoutATrace(t *testing.T) {
 	})
 }
 
-// A failed request of another node is logged with the request id.
+// A failed request from another node is logged with the request id.
 func TestFailureIsLoggedWithTheRequestID(t *testing.T) {
 	logs := &logBuffer{}
-	_, actors := newScripted(errors.New("odd"))
+	_, actors := newScriptedDispatcher(errors.New("odd"))
 	s := dispatch.New(dispatch.Config{
-		Policy: conversation.DefaultPolicy(), Flags: on, Logger: slog.New(slog.NewTextHandler(logs, nil)), Session: func() string { return "s" },
+		Policy: conversation.DefaultPolicy(), Flags: actorsOn, Logger: slog.New(slog.NewTextHandler(logs, nil)), Session: func() string { return "s" },
 	})
 	s.SetActors(actors)
-	a := s.Serve(t.Context(), transport.Request{Change: request(convo, alice, send(0)), MustServe: true, RequestID: "r-7"})
-	if a.Status != transport.Refused || a.Refusal.Code != conversation.InternalServerError {
-		t.Fatalf("answer %+v", a)
+	resp := s.Serve(t.Context(), transport.Request{Change: request(convo, alice, send(0)), MustServe: true, RequestID: "r-7"})
+	if resp.Status != transport.Refused || resp.Refusal.Code != conversation.InternalServerError {
+		t.Fatalf("response %+v, want InternalServerError", resp)
 	}
 	if logs.count(`msg="request of another node failed"`) != 1 || logs.count("request_id=r-7") != 2 {
 		t.Errorf("logged: %s", logs.b.String())
@@ -223,10 +225,10 @@ func TestFailureIsLoggedWithTheRequestID(t *testing.T) {
 
 // Reading the epoch from memory does not allocate, with and without tracing.
 func TestEpochFromMemoryDoesNotAllocate(t *testing.T) {
-	w := newCluster(t)
-	plain := w.node("a", setup{flags: on, noNetwork: true, quiet: true})
-	traced, spans := w.tracedNode("b", setup{flags: on, noNetwork: true, quiet: true})
-	ctx, _ := root(t)
+	tc := newCluster(t)
+	plain := tc.startNode("a", nodeOptions{flags: actorsOn, noNetwork: true, quiet: true})
+	traced, spans := tc.startTracedNode("b", nodeOptions{flags: actorsOn, noNetwork: true, quiet: true})
+	ctx, _ := clientContext(t)
 	for _, n := range []*node{plain, traced} {
 		if err := n.reg.ReleaseClaim(ctx, convo); err != nil {
 			t.Fatal(err)
@@ -236,7 +238,7 @@ func TestEpochFromMemoryDoesNotAllocate(t *testing.T) {
 		}
 		allocs := testing.AllocsPerRun(1000, func() {
 			if epoch, err := n.dispatcher.Epoch(ctx, convo, alice); err != nil || epoch != 0 {
-				t.Errorf("epoch %d, %v", epoch, err)
+				t.Errorf("Epoch = %d, %v; want 0", epoch, err)
 			}
 			if _, ok := n.dispatcher.TryEpoch(convo, alice); !ok {
 				t.Error("not answered from memory")

@@ -8,7 +8,7 @@ import (
 	"catbird/test/fakestore"
 )
 
-// A node without a connection to the database rejects requests at once, even if the
+// A node without a connection to the database rejects requests immediately, even if the
 // ring names it as the owner. Other nodes take over its conversations once its session
 // has ended.
 func TestOwnerWithoutDatabase(t *testing.T) {
@@ -18,13 +18,13 @@ func TestOwnerWithoutDatabase(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newCluster(t)
-				a, b := w.node("a", setup{flags: on}), w.node("b", setup{flags: on})
-				w.setOwner(convo, "b")
+				tc := newCluster(t)
+				a, b := tc.startNode("a", nodeOptions{flags: actorsOn}), tc.startNode("b", nodeOptions{flags: actorsOn})
+				tc.setOwner(convo, "b")
 				a.do(request(convo, alice, send(0)))
 				session := b.sessions.Current().ID()
-				w.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
-					if c.Session == session && c.Op != fakestore.EndStalledSession || c.Op == fakestore.Append && w.ownerOf(convo) != "a" {
+				tc.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
+					if c.Session == session && c.Op != fakestore.EndStalledSession || c.Op == fakestore.Append && tc.ownerOf(convo) != "a" {
 						return fault
 					}
 					return fakestore.Fault{}
@@ -33,13 +33,13 @@ func TestOwnerWithoutDatabase(t *testing.T) {
 				begin := time.Now()
 				a.do(request(convo, alice, send(0)))
 				if took := time.Since(begin); took > ttl/5+time.Second {
-					t.Errorf("took %v", took)
+					t.Errorf("took %v, want at most %v", took, ttl/5+time.Second)
 				}
-				if w.ownerOf(convo) != "a" {
-					t.Errorf("owned by %q", w.ownerOf(convo))
+				if tc.ownerOf(convo) != "a" {
+					t.Errorf("owned by %q, want a", tc.ownerOf(convo))
 				}
 				if epoch, err := a.dispatcher.Epoch(t.Context(), convo, alice); err != nil || epoch != 0 {
-					t.Errorf("epoch %d, %v", epoch, err)
+					t.Errorf("Epoch = %d, %v; want 0", epoch, err)
 				}
 			})
 		})

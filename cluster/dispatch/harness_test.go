@@ -36,8 +36,8 @@ const (
 )
 
 var (
-	on  = dispatch.Flags{ActorSystem: true, RolloutPercent: 100}
-	off = dispatch.Flags{RolloutPercent: 100}
+	actorsOn  = dispatch.Flags{ActorSystem: true, RolloutPercent: 100}
+	actorsOff = dispatch.Flags{RolloutPercent: 100}
 )
 
 // testCluster is a set of nodes on one database.
@@ -59,58 +59,57 @@ type testCluster struct {
 type link uint8
 
 const (
-	up           link = iota
-	down              // calls fail at once
-	lost              // the request does not arrive, but the caller cannot know
-	responseLost      // the request arrives, but not the response
-	busy
+	linkUp           link = iota
+	linkDown              // calls fail immediately
+	linkRequestLost       // the request does not arrive, but its outcome is unknown to the caller
+	linkResponseLost      // the request arrives, but not the response
+	linkBusy
 )
 
 // node is one server with its session, actors and dispatcher.
 type node struct {
-	w          *testCluster
+	tc         *testCluster
 	name       string
 	dispatcher *dispatch.Dispatcher
 	reg        *actor.Registry
 	sessions   *session.Manager
 	logs       *logBuffer
-	leaving    atomic.Bool
+	draining   atomic.Bool
 }
 
 // newCluster returns a cluster without nodes, with one conversation of alice and bob.
 func newCluster(t testing.TB) *testCluster {
-	w := &testCluster{t: t, store: fakestore.New(), nodes: map[string]*node{}, owner: map[string]string{}, links: map[string]link{}}
-	w.store.Seed(convo, alice, bob)
+	tc := &testCluster{t: t, store: fakestore.New(), nodes: map[string]*node{}, owner: map[string]string{}, links: map[string]link{}}
+	tc.store.Seed(convo, alice, bob)
 	t.Cleanup(func() {
-		w.wg.Wait()
-		w.store.Wait()
-		if err := w.store.Check(convo); err != nil {
+		tc.wg.Wait()
+		tc.store.Wait()
+		if err := tc.store.Check(convo); err != nil {
 			t.Error(err)
 		}
 	})
-	return w
+	return tc
 }
 
-// setup are the options of a node.
-type setup struct {
+// nodeOptions are the options of a node.
+type nodeOptions struct {
 	flags     dispatch.Flags
-	noNetwork bool // does not know other nodes
-	actors    func(*actor.Config)
-	service   func(*dispatch.Config)
+	noNetwork bool // the node cannot call other nodes
+	configure func(*dispatch.Config)
 	quiet     bool
 }
 
-// node starts a node.
-func (w *testCluster) node(name string, s setup) *node {
-	w.t.Helper()
-	n := &node{w: w, name: name, logs: &logBuffer{}}
+// startNode starts a node, which is stopped when the test ends.
+func (tc *testCluster) startNode(name string, s nodeOptions) *node {
+	tc.t.Helper()
+	n := &node{tc: tc, name: name, logs: &logBuffer{}}
 	logger := slog.New(slog.NewTextHandler(n.logs, nil))
 	if s.quiet {
 		logger = slog.New(slog.DiscardHandler)
 	}
-	n.sessions = session.NewManager(session.Config{Store: w.store, Node: name, Address: name, TTL: ttl, Logger: logger})
+	n.sessions = session.NewManager(session.Config{Store: tc.store, Node: name, Address: name, TTL: ttl, Logger: logger})
 	cfg := dispatch.Config{
-		Store: w.store, Policy: conversation.DefaultPolicy(), Flags: s.flags, Logger: logger, Renewed: n.sessions.RenewedSince,
+		Store: tc.store, Policy: conversation.DefaultPolicy(), Flags: s.flags, Logger: logger, Renewed: n.sessions.RenewedSince,
 		Trusted: func() bool {
 			s := n.sessions.Current()
 			return s != nil && s.Trusted(time.Now())
@@ -125,121 +124,117 @@ func (w *testCluster) node(name string, s setup) *node {
 	if !s.noNetwork {
 		cfg.Cluster, cfg.Peers = n, n
 	}
-	if s.service != nil {
-		s.service(&cfg)
+	if s.configure != nil {
+		s.configure(&cfg)
 	}
 	n.dispatcher = dispatch.New(cfg)
-	acfg := actor.Config{Store: w.store, Sessions: sessions{n.sessions}, Logger: logger, UsesActor: n.dispatcher.UsesActor}
-	if s.actors != nil {
-		s.actors(&acfg)
-	}
-	n.reg = actor.NewRegistry(acfg)
+	n.reg = actor.NewRegistry(actor.Config{Store: tc.store, Sessions: sessions{n.sessions}, Logger: logger, UsesActor: n.dispatcher.UsesActor})
 	n.dispatcher.SetActors(n.reg)
 	n.sessions.OnReleaseRequested(n.dispatcher.ReleaseRequested)
-	w.t.Cleanup(n.stop)
+	tc.t.Cleanup(n.stop)
 	if err := n.sessions.Start(context.Background()); err != nil {
-		w.t.Fatal(err)
+		tc.t.Fatal(err)
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.nodes[name] = n
+	tc.mu.Lock()
+	defer tc.mu.Unlock()
+	tc.nodes[name] = n
 	return n
 }
 
 func (n *node) stop() {
-	n.w.store.SetFaults(nil)
+	n.tc.store.SetFaults(nil)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := n.reg.Stop(ctx); err != nil {
-		n.w.t.Errorf("stopping actors of %s: %v", n.name, err)
+		n.tc.t.Errorf("stopping actors of %s: %v", n.name, err)
 	}
 	if err := n.sessions.Stop(ctx); err != nil {
-		n.w.t.Errorf("stop the session manager of %s: %v", n.name, err)
+		n.tc.t.Errorf("stopping the session manager of %s: %v", n.name, err)
 	}
 }
 
 // sessions adapts session.Manager to actor.Sessions.
-type sessions struct{ k *session.Manager }
+type sessions struct{ manager *session.Manager }
 
 func (s sessions) Current() actor.Session {
-	if one := s.k.Current(); one != nil {
-		return one
+	if current := s.manager.Current(); current != nil {
+		return current
 	}
 	return nil
 }
 
-func (w *testCluster) setOwner(convo, name string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.owner[convo] = name
+func (tc *testCluster) setOwner(convo, name string) {
+	tc.mu.Lock()
+	defer tc.mu.Unlock()
+	tc.owner[convo] = name
 }
 
-func (w *testCluster) link(from, to string, l link) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.links[from+">"+to] = l
+func (tc *testCluster) setLink(from, to string, l link) {
+	tc.mu.Lock()
+	defer tc.mu.Unlock()
+	tc.links[from+">"+to] = l
 }
 
 // Owner implements dispatch.Cluster.
 func (n *node) Owner(convo string) (persistence.Owner, bool, bool) {
-	n.w.mu.Lock()
-	defer n.w.mu.Unlock()
-	owner, differs := n.w.owner[n.name+">"+convo]
+	n.tc.mu.Lock()
+	defer n.tc.mu.Unlock()
+	owner, differs := n.tc.owner[n.name+">"+convo]
 	if !differs {
-		owner = n.w.owner[convo]
+		owner = n.tc.owner[convo]
 	}
 	switch owner {
 	case "":
 		return persistence.Owner{}, true, true
-	case nobody:
+	case nodeWithoutActors:
 		return persistence.Owner{}, false, false
 	}
 	return persistence.Owner{Node: owner, Address: owner}, owner == n.name, true
 }
 
-// nobody is a ring owner that does not use actors.
-const nobody = "nobody"
+// nodeWithoutActors is a ring owner that does not use actors.
+const nodeWithoutActors = "nobody"
 
 // Draining implements dispatch.Cluster.
-func (n *node) Draining() bool { return n.leaving.Load() }
+func (n *node) Draining() bool { return n.draining.Load() }
 
-// Invalidate does nothing, since there are no leases.
+// Invalidate does nothing, because there are no leases.
 func (n *node) Invalidate(string, string) {}
 
 // Call implements dispatch.Peers.
-func (n *node) Call(ctx context.Context, node, address string, q transport.Request) (transport.Response, error) {
-	n.w.mu.Lock()
-	l, target := n.w.links[n.name+">"+address], n.w.nodes[address]
-	n.w.mu.Unlock()
+func (n *node) Call(ctx context.Context, node, address string, req transport.Request) (transport.Response, error) {
+	n.tc.mu.Lock()
+	l, target := n.tc.links[n.name+">"+address], n.tc.nodes[address]
+	n.tc.mu.Unlock()
 	switch {
-	case target == nil || l == down:
+	case target == nil || l == linkDown:
 		return transport.Response{}, transport.ErrUnreachable
-	case l == busy:
+	case l == linkBusy:
 		return transport.Response{}, transport.ErrBusy
-	case l == lost:
+	case l == linkRequestLost:
 		return transport.Response{}, persistence.ErrOutcomeUnknown
 	}
-	if q.Change != nil {
-		r := *q.Change
-		q.Change = &r
+	if req.Change != nil {
+		r := *req.Change
+		req.Change = &r
 	}
-	answer := make(chan transport.Response, 1)
-	n.w.wg.Go(func() { answer <- target.dispatcher.Serve(wire{ctx}, q) })
+	response := make(chan transport.Response, 1)
+	n.tc.wg.Go(func() { response <- target.dispatcher.Serve(remoteContext{ctx}, req) })
 	select {
-	case a := <-answer:
-		if l == responseLost {
+	case resp := <-response:
+		if l == linkResponseLost {
 			return transport.Response{}, persistence.ErrOutcomeUnknown
 		}
-		return a, nil
+		return resp, nil
 	case <-ctx.Done():
 		return transport.Response{}, errors.Join(persistence.ErrOutcomeUnknown, ctx.Err())
 	}
 }
 
-// wire is a context as it arrives at another node: without values.
-type wire struct{ context.Context }
+// remoteContext is a context as it arrives at another node: without values.
+type remoteContext struct{ context.Context }
 
-func (wire) Value(any) any { return nil }
+func (remoteContext) Value(any) any { return nil }
 
 func newID() string { return uuid.Must(uuid.NewV7()).String() }
 
@@ -257,12 +252,12 @@ func commit() conversation.Commit { return conversation.Commit{Commit: []byte("o
 
 // do executes a request that must succeed within ten seconds.
 func (n *node) do(r *conversation.Request) conversation.Result {
-	n.w.t.Helper()
+	n.tc.t.Helper()
 	res, err := n.try(r)
 	if err != nil {
-		n.w.t.Fatalf("%s on %s: %v", r.Command.Op(), n.name, err)
+		n.tc.t.Fatalf("%s on %s: %v", r.Command.Op(), n.name, err)
 	}
-	n.w.checkStoredOnce(r)
+	n.tc.checkStoredOnce(r)
 	return res
 }
 
@@ -273,24 +268,24 @@ func (n *node) try(r *conversation.Request) (conversation.Result, error) {
 }
 
 // checkStoredOnce checks that a change is stored exactly once.
-func (w *testCluster) checkStoredOnce(r *conversation.Request) {
-	w.t.Helper()
-	if c := w.store.Count(r.Convo, r.ID); c != 1 {
-		w.t.Errorf("%s was stored %d times", r.Command.Op(), c)
+func (tc *testCluster) checkStoredOnce(r *conversation.Request) {
+	tc.t.Helper()
+	if c := tc.store.Count(r.Convo, r.ID); c != 1 {
+		tc.t.Errorf("%s was stored %d times", r.Command.Op(), c)
 	}
 }
 
-func (w *testCluster) checkNotStored(r *conversation.Request) {
-	w.t.Helper()
-	if c := w.store.Count(r.Convo, r.ID); c != 0 {
-		w.t.Errorf("%s was stored %d times", r.Command.Op(), c)
+func (tc *testCluster) checkNotStored(r *conversation.Request) {
+	tc.t.Helper()
+	if c := tc.store.Count(r.Convo, r.ID); c != 0 {
+		tc.t.Errorf("%s was stored %d times", r.Command.Op(), c)
 	}
 }
 
 // ownerOf returns the name of the node that has claimed a conversation.
-func (w *testCluster) ownerOf(convo string) string {
-	session, _ := w.store.Owner(convo)
-	for name, n := range w.nodes {
+func (tc *testCluster) ownerOf(convo string) string {
+	session, _ := tc.store.Owner(convo)
+	for name, n := range tc.nodes {
 		if s := n.sessions.Current(); s != nil && s.ID() == session {
 			return name
 		}
@@ -305,23 +300,23 @@ func checkCode(t testing.TB, err error, code conversation.Code) {
 	}
 }
 
-// advance lets time pass and waits until everything that was due has happened.
+// advance advances virtual time by d and waits until all goroutines are blocked.
 func advance(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
 }
 
-// kill simulates the death of a node: its statements and all calls to it fail.
-func (w *testCluster) kill(n *node) {
+// kill simulates a crash of a node: its statements and all calls to it fail.
+func (tc *testCluster) kill(n *node) {
 	session := n.sessions.Current().ID()
-	w.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
+	tc.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
 		if c.Session == session && c.Op != fakestore.EndStalledSession && c.Op != fakestore.RequestRelease { // sent by other nodes
 			return fakestore.Fault{Kind: fakestore.RequestLost}
 		}
 		return fakestore.Fault{}
 	})
-	for name := range w.nodes {
-		w.link(name, n.name, down)
+	for name := range tc.nodes {
+		tc.setLink(name, n.name, linkDown)
 	}
 }
 
