@@ -17,8 +17,8 @@ import (
 // suspicion (3 probeIntervals if a second node confirms it, otherwise twice that).
 //
 // A node is suspected if it does not respond for 0.3 s by UDP, through other nodes, and by
-// TCP. It has 0.9 s to refute that. A longer pause costs detours and two changes of the
-// ring, nothing else.
+// TCP. It has 0.9 s to refute that. A longer pause only costs extra calls and two changes of the
+// ring.
 const (
 	probeInterval = 300 * time.Millisecond
 	probeTimeout  = 150 * time.Millisecond
@@ -41,7 +41,7 @@ func gossipConfig() *memberlist.Config {
 	return c
 }
 
-// listen opens the ports and starts the library. Connection attempts end when run ends.
+// listen opens the ports and starts memberlist. Connection attempts are aborted when run is canceled.
 func (g *Gossip) listen(ctx, run context.Context) (*memberlist.Memberlist, error) {
 	c := gossipConfig()
 	c.Name = g.gossipName
@@ -87,7 +87,7 @@ func (g *Gossip) setGossipAddress(a netip.AddrPort) {
 	g.mu.Lock()
 	g.self.GossipAddress = a.String()
 	g.mu.Unlock()
-	g.rebuild()
+	g.rebuildView()
 }
 
 func (g *Gossip) bindAddress(ctx context.Context) (netip.Addr, error) {

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// delegate implements the library's callbacks. They run under the library's locks and in
+// delegate implements the callbacks of the memberlist library. They run under its locks and in
 // its receive loop: they must not block or call the library, and must copy the bytes that
 // they keep.
 type delegate struct{ g *Gossip }

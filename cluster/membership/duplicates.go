@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// NameTakenError reports that another node with this node's name responds.
+// NameTakenError reports that another running node uses this node's name.
 type NameTakenError struct {
 	Name            string
 	GossipAddress   string
@@ -24,8 +24,8 @@ func (e *NameTakenError) Error() string {
 }
 
 // defaultPingTimeout is how long another incarnation with this node's name may take to
-// respond before it counts as dead. If it has crashed, its port refuses connections, which
-// shows that at once.
+// respond before it counts as dead. If it has crashed, its port refuses connections, so there is no
+// need to wait.
 const defaultPingTimeout = 1500 * time.Millisecond
 
 // duplicate is another incarnation with this node's name.
@@ -51,7 +51,7 @@ func (g *Gossip) confirmName(ctx context.Context) error {
 	self := g.self
 	g.mu.Unlock()
 	for _, d := range duplicates {
-		later := d.unconfirmed && d.supersedes(d.gossipName, self, g.gossipName) // it will stop
+		later := d.unconfirmed && d.supersedes(d.gossipName, self, g.gossipName) // the duplicate will stop
 		if d.alive && !later {
 			return d.nameTaken()
 		}
@@ -68,7 +68,7 @@ func (g *Gossip) watchDuplicates(ctx context.Context) {
 			return
 		case <-g.checkName:
 		}
-		if g.left.Load() || g.others() == 0 {
+		if g.left.Load() || g.peerCount() == 0 {
 			continue
 		}
 		if err := g.checkDuplicates(ctx); err != nil && ctx.Err() == nil {
@@ -99,7 +99,7 @@ func (g *Gossip) checkDuplicates(ctx context.Context) error {
 
 // supersede confirms this node's name and makes this incarnation later than duplicates.
 func (g *Gossip) supersede(duplicates []duplicate) {
-	g.change(func(i *incarnation) {
+	g.updateSelf(func(i *incarnation) {
 		i.unconfirmed = false
 		for _, d := range duplicates {
 			if !i.Started.After(d.Started) {
@@ -118,10 +118,10 @@ func (g *Gossip) evict(err error) {
 	})
 }
 
-// pingDuplicates pings all duplicates that match, at the same time, and returns them.
+// pingDuplicates pings all matching duplicates concurrently and returns them.
 func (g *Gossip) pingDuplicates(ctx context.Context, match func(duplicate) bool) []duplicate {
 	g.mu.Lock()
-	own := g.self.GossipAddress
+	ownAddress := g.self.GossipAddress
 	var duplicates []duplicate
 	for gossipName, i := range g.incarnations {
 		if d := (duplicate{gossipName: gossipName, incarnation: i}); i.Name == g.self.Name && match(d) {
@@ -131,7 +131,7 @@ func (g *Gossip) pingDuplicates(ctx context.Context, match func(duplicate) bool)
 	g.mu.Unlock()
 	var wg sync.WaitGroup
 	for i := range duplicates {
-		if duplicates[i].GossipAddress == own {
+		if duplicates[i].GossipAddress == ownAddress {
 			continue // an earlier incarnation, whose port this node uses now
 		}
 		wg.Go(func() { g.pingDuplicate(ctx, &duplicates[i]) })
@@ -150,7 +150,7 @@ func (g *Gossip) pingDuplicate(ctx context.Context, d *duplicate) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {
-		if g.refuses(ctx, d.GossipAddress) {
+		if g.refusesConnections(ctx, d.GossipAddress) {
 			cancel()
 		}
 	})
@@ -170,9 +170,9 @@ func (g *Gossip) pingDuplicate(ctx context.Context, d *duplicate) {
 	}
 }
 
-// refuses reports whether address refuses connections, which a node that is alive never
+// refusesConnections reports whether address refuses connections, which a node that is alive never
 // does.
-func (g *Gossip) refuses(ctx context.Context, address string) bool {
+func (g *Gossip) refusesConnections(ctx context.Context, address string) bool {
 	conn, err := g.cfg.network.dial(ctx, address)
 	if err != nil {
 		return errors.Is(err, syscall.ECONNREFUSED)

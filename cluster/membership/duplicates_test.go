@@ -3,6 +3,7 @@ package membership
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -11,27 +12,27 @@ import (
 
 func TestDuplicateNameIsRefused(t *testing.T) {
 	t.Parallel()
-	all := group(t, "a", "b")
+	all := startGroup(t, "a", "b")
 	all[1].SetState(Ready)
-	await(t, all[0], "b ready", func(r *View) bool { return len(r.Ready()) == 1 })
+	awaitView(t, all[0], "b ready", func(v *View) bool { return len(v.Ready()) == 1 })
 	before, _ := all[0].View().Member("b")
 	changes, cancel := all[0].Subscribe()
 	defer cancel()
 
-	err := newMember(t, "b", joining(all[0])).Start(testContext(t))
+	err := newMember(t, "b", withSeeds(all[0])).Start(testContext(t))
 	var taken *NameTakenError
 	if !errors.As(err, &taken) {
 		t.Fatalf("the second b started: %v", err)
 	}
 	if taken.Name != "b" || taken.GossipAddress != gossipAddress(all[1]) || taken.InternalAddress != "10.0.0.1:8081" {
-		t.Errorf("error %v", err)
+		t.Errorf("error %+v, want the name and addresses of the first b", err)
 	}
 	if text := err.Error(); !strings.Contains(text, `"b"`) || !strings.Contains(text, gossipAddress(all[1])) {
-		t.Errorf("error %s", text)
+		t.Errorf("error %q, want it to contain the name and address of the first b", text)
 	}
 	// Metadata arrives in order: a would see the duplicate before d.
-	startMember(t, newMember(t, "d", joining(all[0])))
-	await(t, all[0], "d", sees("a", "b", "d"))
+	startMember(t, newMember(t, "d", withSeeds(all[0])))
+	awaitView(t, all[0], "d", sees("a", "b", "d"))
 	<-changes
 	if after, _ := all[0].View().Member("b"); after != before {
 		t.Errorf("b was %+v, is %+v", before, after)
@@ -41,12 +42,12 @@ func TestDuplicateNameIsRefused(t *testing.T) {
 	}
 }
 
-// Two nodes with one name that start at the same moment may not see each other at first. One of them
-// stays.
+// Two nodes with one name that start at the same moment may not see each other at first. One of
+// them keeps running.
 func TestDuplicateNamesStartedTogether(t *testing.T) {
 	t.Parallel()
 	seed := startMember(t, newMember(t, "a"))
-	both := []*Gossip{newMember(t, "b", joining(seed)), newMember(t, "b", joining(seed))}
+	both := []*Gossip{newMember(t, "b", withSeeds(seed)), newMember(t, "b", withSeeds(seed))}
 	var wg sync.WaitGroup
 	errs := make([]error, len(both))
 	for i, m := range both {
@@ -61,46 +62,46 @@ func TestDuplicateNamesStartedTogether(t *testing.T) {
 		case <-both[0].Evicted():
 		case <-both[1].Evicted():
 		case <-testContext(t).Done():
-			t.Fatal("both stayed")
+			t.Fatal("neither node was evicted")
 		}
 	}
-	stays := both[0]
+	survivor := both[0]
 	if errs[0] != nil || both[0].Err() != nil {
-		stays = both[1]
+		survivor = both[1]
 	}
-	await(t, seed, "the one that stays", seesAt("b", gossipAddress(stays)))
+	awaitView(t, seed, "the surviving b", seesAt("b", gossipAddress(survivor)))
 }
 
 // A node that was replaced during a network partition stops when the partition heals.
 func TestReplacedIncarnationIsEvicted(t *testing.T) {
 	t.Parallel()
-	var w faults
-	a := startMember(t, newMember(t, "a", w.install))
-	old := startMember(t, newMember(t, "b", w.install, joining(a)))
-	await(t, a, "b", sees("a", "b"))
-	w.split([]*Gossip{old})
-	await(t, old, "isolation", sees("b"))
+	var partitions partitioner
+	a := startMember(t, newMember(t, "a", partitions.install))
+	old := startMember(t, newMember(t, "b", partitions.install, withSeeds(a)))
+	awaitView(t, a, "b", sees("a", "b"))
+	partitions.split([]*Gossip{old})
+	awaitView(t, old, "isolation", sees("b"))
 
-	young := newMember(t, "b", w.install, joining(a))
-	young.pingTimeout = 500 * time.Millisecond // there will be no response
-	startMember(t, young)
-	await(t, a, "the young b", seesAt("b", gossipAddress(young)))
+	replacement := newMember(t, "b", partitions.install, withSeeds(a))
+	replacement.pingTimeout = 500 * time.Millisecond // there will be no response
+	startMember(t, replacement)
+	awaitView(t, a, "the new b", seesAt("b", gossipAddress(replacement)))
 	if err := old.Err(); err != nil {
 		t.Fatalf("evicted during the partition: %v", err)
 	}
-	w.split()
+	partitions.split()
 	select {
 	case <-old.Evicted():
 	case <-testContext(t).Done():
 		t.Fatal("the old b was not evicted")
 	}
 	var taken *NameTakenError
-	if !errors.As(old.Err(), &taken) || taken.GossipAddress != gossipAddress(young) {
-		t.Errorf("error %v", old.Err())
+	if !errors.As(old.Err(), &taken) || taken.GossipAddress != gossipAddress(replacement) {
+		t.Errorf("error %v, want a NameTakenError with the address of the new b", old.Err())
 	}
-	await(t, a, "only the young b", seesAt("b", gossipAddress(young))) // a may see both for a moment
-	if young.Err() != nil {
-		t.Errorf("the young b: %v", young.Err())
+	awaitView(t, a, "only the new b", seesAt("b", gossipAddress(replacement))) // a may see both for a moment
+	if replacement.Err() != nil {
+		t.Errorf("the new b: %v", replacement.Err())
 	}
 }
 
@@ -108,17 +109,17 @@ func TestReplacedIncarnationIsEvicted(t *testing.T) {
 // it is older.
 func TestDuplicateThatJoinsLaterIsEvicted(t *testing.T) {
 	t.Parallel()
-	var w faults
-	all := []*Gossip{startMember(t, newMember(t, "a", w.install))}
-	all = append(all, startMember(t, newMember(t, "b", w.install, joining(all[0]))))
-	await(t, all[0], "b", sees("a", "b"))
-	w.split(all)
-	second := startMember(t, newMember(t, "b", w.install, joining(all[0])))
-	second.change(func(l *incarnation) { l.Started = l.Started.Add(-time.Hour) })
+	var partitions partitioner
+	all := []*Gossip{startMember(t, newMember(t, "a", partitions.install))}
+	all = append(all, startMember(t, newMember(t, "b", partitions.install, withSeeds(all[0]))))
+	awaitView(t, all[0], "b", sees("a", "b"))
+	partitions.split(all)
+	second := startMember(t, newMember(t, "b", partitions.install, withSeeds(all[0])))
+	second.updateSelf(func(i *incarnation) { i.Started = i.Started.Add(-time.Hour) })
 	if !sees("b")(second.View()) {
 		t.Fatalf("the duplicate sees %+v", second.View().Members())
 	}
-	w.split()
+	partitions.split()
 	select {
 	case <-second.Evicted():
 	case <-testContext(t).Done():
@@ -133,43 +134,43 @@ func TestDuplicateThatJoinsLaterIsEvicted(t *testing.T) {
 func TestInvalidMessagesAreIgnored(t *testing.T) {
 	t.Parallel()
 	m := newMember(t, "a")
-	e, forget := m.expectPong()
+	pending, forget := m.expectPong()
 	defer forget()
-	good := append([]byte{metadataMarker, kindPing}, e.nonce[:]...)
+	good := append([]byte{metadataMarker, kindPing}, pending.nonce[:]...)
 	good = append(append(good, 11), "127.0.0.1:9"...)
 	for name, message := range map[string][]byte{
 		"nothing":               nil,
-		"another mark":          append([]byte{0}, good[1:]...),
+		"another marker":        append([]byte{0}, good[1:]...),
 		"another kind":          append([]byte{metadataMarker, 9}, good[2:]...),
 		"short":                 good[:9],
 		"no address":            good[:10],
 		"long address":          append(append(good[:10:10], 255), good[11:]...),
 		"bad address":           append(append(good[:11:11], "127.0.0.1:x"...), m.gossipName...),
-		"another incarnation":   append(good[:len(good):len(good)], "a~another"...),
+		"another incarnation":   append(slices.Clip(good), "a~another"...),
 		"unexpected pong":       append([]byte{metadataMarker, kindPong, 1, 2, 3, 4, 5, 6, 7, 8}, *m.metadata.Load()...),
-		"pong without metadata": append([]byte{metadataMarker, kindPong}, e.nonce[:]...),
-		"truncated pong":        {metadataMarker, kindPong, e.nonce[0]},
+		"pong without metadata": append([]byte{metadataMarker, kindPong}, pending.nonce[:]...),
+		"truncated pong":        {metadataMarker, kindPong, pending.nonce[0]},
 	} {
 		m.handleMessage(message)
 		select {
-		case q := <-m.received:
-			t.Errorf("%s: accepted ping %+v", name, q)
-		case <-e.pong:
+		case received := <-m.received:
+			t.Errorf("%s: accepted ping %+v", name, received)
+		case <-pending.pong:
 			t.Errorf("%s: accepted a pong", name)
 		default:
 		}
 	}
-	for range 2 * maxReceived {
-		m.handleMessage(append(good[:len(good):len(good)], m.gossipName...))
+	for range 2 * maxQueuedPings {
+		m.handleMessage(append(slices.Clip(good), m.gossipName...))
 	}
-	if q := <-m.received; q.nonce != e.nonce || q.from.String() != "127.0.0.1:9" {
-		t.Errorf("received %+v", q)
+	if received := <-m.received; received.nonce != pending.nonce || received.from.String() != "127.0.0.1:9" {
+		t.Errorf("received %+v", received)
 	}
 	for range 2 {
-		m.handleMessage(append(append([]byte{metadataMarker, kindPong}, e.nonce[:]...), *m.metadata.Load()...))
+		m.handleMessage(append(append([]byte{metadataMarker, kindPong}, pending.nonce[:]...), *m.metadata.Load()...))
 	}
-	if l := <-e.pong; l.Name != "a" || !l.unconfirmed {
-		t.Errorf("pong %+v", l)
+	if pong := <-pending.pong; pong.Name != "a" || !pong.unconfirmed {
+		t.Errorf("pong %+v", pong)
 	}
 }
 
@@ -177,22 +178,22 @@ func TestInvalidMessagesAreIgnored(t *testing.T) {
 // have a valid address, and pongs for its own pings.
 func FuzzHandleMessage(f *testing.F) {
 	m := newMember(f, "a")
-	question := append([]byte{metadataMarker, kindPing, 1, 2, 3, 4, 5, 6, 7, 8, 11}, "127.0.0.1:9"...)
-	f.Add(question)
-	f.Add(append(question[:len(question):len(question)], m.gossipName...))
+	seed := append([]byte{metadataMarker, kindPing, 1, 2, 3, 4, 5, 6, 7, 8, 11}, "127.0.0.1:9"...)
+	f.Add(seed)
+	f.Add(append(slices.Clip(seed), m.gossipName...))
 	f.Add(append([]byte{metadataMarker, kindPong, 1, 2, 3, 4, 5, 6, 7, 8}, *m.metadata.Load()...))
 	f.Add([]byte{metadataMarker, kindPing, 1, 2, 3, 4, 5, 6, 7, 8, 255})
 	f.Fuzz(func(t *testing.T, message []byte) {
-		e, forget := m.expectPong()
+		pending, forget := m.expectPong()
 		defer forget()
 		m.handleMessage(message)
 		select {
-		case q := <-m.received:
-			if !q.from.IsValid() || !bytes.HasSuffix(message, []byte(m.gossipName)) {
-				t.Fatalf("%q was accepted as ping %+v", message, q)
+		case received := <-m.received:
+			if !received.from.IsValid() || !bytes.HasSuffix(message, []byte(m.gossipName)) {
+				t.Fatalf("%q was accepted as ping %+v", message, received)
 			}
-		case l := <-e.pong:
-			t.Fatalf("%q was accepted as a pong: %+v", message, l)
+		case pong := <-pending.pong:
+			t.Fatalf("%q was accepted as a pong: %+v", message, pong)
 		default:
 		}
 	})

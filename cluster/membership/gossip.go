@@ -22,7 +22,7 @@ type Config struct {
 	// Name is the node's name: unique in the cluster, and the same after a restart.
 	Name string
 	// BindHost is the address to listen on, an IP address or a host name; "" means
-	// all addresses. BindPort is used for UDP and TCP; 0 takes a free port.
+	// all addresses. BindPort is used for UDP and TCP; 0 selects a free port.
 	BindHost string
 	BindPort int
 	// Advertise is the host or host:port at which others reach this node. "" means
@@ -50,7 +50,7 @@ type Config struct {
 	RejoinInterval time.Duration
 
 	Logger     *slog.Logger
-	Registerer prometheus.Registerer // nil: the metrics are not exported
+	Registerer prometheus.Registerer // if nil, the metrics are not exported
 
 	// network replaces the system's network in tests.
 	network network
@@ -66,8 +66,7 @@ const (
 	leaveTimeout  = 2 * time.Second
 )
 
-// Gossip is this node's membership in the cluster. Its methods may be called from any
-// goroutine.
+// Gossip is this node's membership in the cluster. Its methods are safe for concurrent use.
 //
 // In the gossip protocol, a node uses its name with a random suffix, a new one for
 // each incarnation. Without the suffix, the library would refuse a node that restarts
@@ -93,7 +92,7 @@ type Gossip struct {
 	self         incarnation
 	incarnations map[string]incarnation     // of other nodes, by gossip name
 	lost         map[string]time.Time       // gossip addresses of nodes that vanished without leaving
-	pings        map[nonce]chan incarnation // pings that wait for a response
+	pings        map[nonce]chan incarnation // pings awaiting a response
 
 	metadata        atomic.Pointer[[]byte] // self, encoded
 	view            atomic.Pointer[View]
@@ -139,7 +138,7 @@ func New(cfg Config) (*Gossip, error) {
 		changed:         make(chan struct{}, 1),
 		metadataChanged: make(chan struct{}, 1),
 		checkName:       make(chan struct{}, 1),
-		received:        make(chan ping, maxReceived),
+		received:        make(chan ping, maxQueuedPings),
 		evicted:         make(chan struct{}),
 
 		pingTimeout: defaultPingTimeout,
@@ -152,7 +151,7 @@ func New(cfg Config) (*Gossip, error) {
 	g.gossipName = cfg.Name + "~" + hex.EncodeToString(suffix[:])
 	g.metrics = newMetrics(cfg.Registerer, g.health)
 	g.encodeLocked()
-	g.rebuild()
+	g.rebuildView()
 	return g, nil
 }
 
@@ -215,7 +214,7 @@ func (g *Gossip) joinFirst(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("joining: %w", context.Cause(ctx))
 	}
-	if g.others() == 0 {
+	if g.peerCount() == 0 {
 		if len(g.cfg.Join) > 0 {
 			g.log.Info("no seed node has responded yet; starting alone")
 		}
@@ -233,23 +232,23 @@ func (g *Gossip) SetInternalAddress(address string) error {
 	if err := checkAddress(address); err != nil {
 		return err
 	}
-	g.change(func(i *incarnation) { i.InternalAddress = address })
+	g.updateSelf(func(i *incarnation) { i.InternalAddress = address })
 	return nil
 }
 
-// SetState publishes the node's state. It returns at once. The view of this node
-// changes before it returns, those of the others within about half a second.
+// SetState publishes the node's state. It does not block. This node's view changes before SetState
+// returns, and other nodes' views within about half a second.
 func (g *Gossip) SetState(s State) {
-	g.change(func(i *incarnation) { i.State = s })
+	g.updateSelf(func(i *incarnation) { i.State = s })
 }
 
 // SetActors publishes the node's feature flags, as SetState does.
 func (g *Gossip) SetActors(enabled bool, rolloutPercent int) {
-	g.change(func(i *incarnation) { i.ActorsEnabled, i.RolloutPercent = enabled, min(max(rolloutPercent, 0), 100) })
+	g.updateSelf(func(i *incarnation) { i.ActorsEnabled, i.RolloutPercent = enabled, min(max(rolloutPercent, 0), 100) })
 }
 
-// Evicted is closed when this node must stop, because a later incarnation with its
-// name responds. Either this node was frozen or cut off until it was replaced, or two
+// Evicted returns a channel that is closed when this node must stop, because a later incarnation
+// with its name responds. Either this node was frozen or cut off until it was replaced, or two
 // nodes were given one name while they could not reach each other.
 func (g *Gossip) Evicted() <-chan struct{} { return g.evicted }
 
@@ -263,9 +262,9 @@ func (g *Gossip) Err() error {
 	}
 }
 
-// Leave notifies the other nodes that this node leaves, and waits until some have
-// received that, for at most 2 s. The others detect it by themselves. The node
-// responds to gossip until Stop. Leave does not fail.
+// Leave notifies the other nodes that this node is leaving. It waits up to 2 s for some of them to
+// receive the message; the others detect the departure themselves. The node responds to gossip
+// until Stop is called. Leave always returns nil.
 func (g *Gossip) Leave(ctx context.Context) error {
 	g.lifecycle.Lock()
 	defer g.lifecycle.Unlock()
@@ -280,15 +279,15 @@ func (g *Gossip) leaveLocked(ctx context.Context) {
 	}
 	timeout := leaveTimeout
 	if end, ok := ctx.Deadline(); ok {
-		timeout = min(timeout, max(time.Until(end), time.Millisecond)) // the library takes 0 for no timeout
+		timeout = min(timeout, max(time.Until(end), time.Millisecond)) // the library treats 0 as no timeout
 	}
 	err := list.Leave(timeout) // fails only by timeout
 	g.log.Info("left gossip", "others_notified", err == nil)
 }
 
-// Stop closes the listeners and waits for all goroutines, until ctx ends. Without Leave
-// before, the other nodes see a crash. Stop may be called twice, and without Start. The
-// library's own goroutines end about 2 s later.
+// Stop closes the listeners and waits for all goroutines, until ctx is done. Unless Leave was called
+// first, the other nodes see a crash. Stop may be called twice, and without Start. The library's
+// own goroutines exit about 2 s later.
 func (g *Gossip) Stop(ctx context.Context) error {
 	g.lifecycle.Lock()
 	defer g.lifecycle.Unlock()
@@ -312,13 +311,13 @@ func (g *Gossip) stopLocked(ctx context.Context) error {
 	return nil
 }
 
-// change changes what this node publishes.
-func (g *Gossip) change(f func(*incarnation)) {
+// updateSelf applies f to this node's metadata and publishes the result.
+func (g *Gossip) updateSelf(f func(*incarnation)) {
 	g.mu.Lock()
 	f(&g.self)
 	g.encodeLocked()
 	g.mu.Unlock()
-	g.rebuild()
+	g.rebuildView()
 	wake(g.metadataChanged)
 }
 
@@ -327,8 +326,8 @@ func (g *Gossip) encodeLocked() {
 	g.metadata.Store(&b)
 }
 
-// rebuild replaces the view if the members have changed.
-func (g *Gossip) rebuild() {
+// rebuildView replaces the view if the members have changed.
+func (g *Gossip) rebuildView() {
 	g.mu.Lock()
 	next := newView(g.self.Name, g.currentLocked())
 	old := g.view.Load()
@@ -361,7 +360,7 @@ func (g *Gossip) currentLocked() []Member {
 }
 
 // supersedes reports whether i wins over o, another incarnation with the same name. All
-// nodes that see both agree, because the gossip names decide between equal starts.
+// nodes that see both agree, because the gossip names break ties between equal start times.
 func (i incarnation) supersedes(gossipName string, o incarnation, oGossipName string) bool {
 	if i.unconfirmed != o.unconfirmed {
 		return !i.unconfirmed
@@ -372,7 +371,7 @@ func (i incarnation) supersedes(gossipName string, o incarnation, oGossipName st
 	return gossipName > oGossipName
 }
 
-func (g *Gossip) others() int {
+func (g *Gossip) peerCount() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return len(g.incarnations)
@@ -392,7 +391,7 @@ func (g *Gossip) processEvents(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-g.changed:
-			g.rebuild()
+			g.rebuildView()
 			wake(g.checkName)
 		case p := <-g.received:
 			g.sendPong(p)

@@ -16,13 +16,13 @@ func TestMembersSeeEachOther(t *testing.T) {
 	t.Parallel()
 	reg := prometheus.NewRegistry()
 	a := startMember(t, newMember(t, "a", func(c *Config) { c.Registerer = reg }))
-	b := startMember(t, newMember(t, "b", joining(a), func(c *Config) {
+	b := startMember(t, newMember(t, "b", withSeeds(a), func(c *Config) {
 		c.InternalAddress, c.Version, c.ActorsEnabled, c.RolloutPercent = "10.1.2.3:8081", "v2", true, 40
 	}))
-	c := startMember(t, newMember(t, "c", joining(a)))
+	c := startMember(t, newMember(t, "c", withSeeds(a)))
 
-	await(t, c, "all members", sees("a", "b", "c"))
-	await(t, a, "all members", sees("a", "b", "c"))
+	awaitView(t, c, "all members", sees("a", "b", "c"))
+	awaitView(t, a, "all members", sees("a", "b", "c"))
 	got, _ := a.View().Member("b")
 	want := b.View().Self()
 	if got != want {
@@ -37,10 +37,10 @@ func TestMembersSeeEachOther(t *testing.T) {
 	if b.View().Self().State != Ready {
 		t.Error("b's own view does not show its state")
 	}
-	await(t, c, "b ready", func(r *View) bool { return len(r.Ready()) == 1 && r.Ready()[0] == "b" })
+	awaitView(t, c, "b ready", func(v *View) bool { return len(v.Ready()) == 1 && v.Ready()[0] == "b" })
 	b.SetActors(false, 7)
-	await(t, c, "b's flag", func(r *View) bool {
-		m, _ := r.Member("b")
+	awaitView(t, c, "b's flag", func(v *View) bool {
+		m, _ := v.Member("b")
 		return !m.ActorsEnabled && m.RolloutPercent == 7 && m.State == Ready
 	})
 	if n := testutil.CollectAndCount(a.metrics.members); n != 3 {
@@ -48,12 +48,12 @@ func TestMembersSeeEachOther(t *testing.T) {
 	}
 
 	b.SetState(Leaving)
-	await(t, a, "b leaving", func(r *View) bool { m, _ := r.Member("b"); return m.State == Leaving })
+	awaitView(t, a, "b leaving", func(v *View) bool { m, _ := v.Member("b"); return m.State == Leaving })
 	if err := b.Leave(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
-	await(t, a, "b gone", sees("a", "c"))
-	await(t, c, "b gone", sees("a", "c"))
+	awaitView(t, a, "b gone", sees("a", "c"))
+	awaitView(t, c, "b gone", sees("a", "c"))
 	awaitCondition(t, "two members to be counted", func() bool {
 		return testutil.GatherAndCompare(reg, strings.NewReader(`
 			# HELP cluster_members Members that this node sees, itself included, by state.
@@ -67,29 +67,29 @@ func TestMembersSeeEachOther(t *testing.T) {
 
 func TestCrashIsDetected(t *testing.T) {
 	t.Parallel()
-	all := group(t, "a", "b", "c", "d")
+	all := startGroup(t, "a", "b", "c", "d")
 	killed := time.Now()
 	stopMember(t, all[3])
 	for _, m := range all[:3] {
-		await(t, m, "d gone", sees("a", "b", "c"))
+		awaitView(t, m, "d gone", sees("a", "b", "c"))
 	}
 	t.Logf("all members detected the crash after %v", time.Since(killed))
 }
 
 func TestRestartAtAnotherAddress(t *testing.T) {
 	t.Parallel()
-	all := group(t, "a", "b", "c")
+	all := startGroup(t, "a", "b", "c")
 	before := all[2].View().Self()
 	stopMember(t, all[2])
 
-	again := newMember(t, "c", joining(all[0]))
-	again.pingTimeout = time.Hour // only a refused connection shows earlier that the old incarnation is dead
-	startMember(t, again)
+	restarted := newMember(t, "c", withSeeds(all[0]))
+	restarted.pingTimeout = time.Hour // only a refused connection shows earlier that the old incarnation is dead
+	startMember(t, restarted)
 	for _, m := range all[:2] {
-		await(t, m, "the new c", seesAt("c", gossipAddress(again)))
-		await(t, m, "three members", sees("a", "b", "c"))
+		awaitView(t, m, "the new c", seesAt("c", gossipAddress(restarted)))
+		awaitView(t, m, "three members", sees("a", "b", "c"))
 	}
-	if after := again.View().Self(); !after.Started.After(before.Started) || after.GossipAddress == before.GossipAddress {
+	if after := restarted.View().Self(); !after.Started.After(before.Started) || after.GossipAddress == before.GossipAddress {
 		t.Errorf("the new incarnation %+v is not later than the old one %+v", after, before)
 	}
 }
@@ -97,32 +97,32 @@ func TestRestartAtAnotherAddress(t *testing.T) {
 // A clock that was set back between two incarnations does not make the older one win.
 func TestRestartWithClockBehind(t *testing.T) {
 	t.Parallel()
-	all := group(t, "a", "b")
-	ahead := newMember(t, "c", joining(all[0]))
-	ahead.change(func(l *incarnation) { l.Started = l.Started.Add(time.Hour) })
+	all := startGroup(t, "a", "b")
+	ahead := newMember(t, "c", withSeeds(all[0]))
+	ahead.updateSelf(func(i *incarnation) { i.Started = i.Started.Add(time.Hour) })
 	startMember(t, ahead)
-	await(t, all[1], "c", seesAt("c", gossipAddress(ahead)))
+	awaitView(t, all[1], "c", seesAt("c", gossipAddress(ahead)))
 	stopMember(t, ahead)
 
-	again := startMember(t, newMember(t, "c", joining(all[0])))
+	restarted := startMember(t, newMember(t, "c", withSeeds(all[0])))
 	for _, m := range all {
-		await(t, m, "the new c", seesAt("c", gossipAddress(again)))
+		awaitView(t, m, "the new c", seesAt("c", gossipAddress(restarted)))
 	}
-	await(t, again, "everybody", sees("a", "b", "c"))
+	awaitView(t, restarted, "all members", sees("a", "b", "c"))
 }
 
 func TestRestartOnTheSamePort(t *testing.T) {
 	t.Parallel()
-	all := group(t, "a", "b")
+	all := startGroup(t, "a", "b")
 	stopMember(t, all[1])
 	_, port, err := splitAddress(gossipAddress(all[1]), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again := startMember(t, newMember(t, "b", joining(all[0]), func(c *Config) { c.BindPort = port }))
-	await(t, all[0], "the new b", func(r *View) bool {
-		m, _ := r.Member("b")
-		return m.Started.Equal(again.View().Self().Started)
+	restarted := startMember(t, newMember(t, "b", withSeeds(all[0]), func(c *Config) { c.BindPort = port }))
+	awaitView(t, all[0], "the new b", func(v *View) bool {
+		m, _ := v.Member("b")
+		return m.Started.Equal(restarted.View().Self().Started)
 	})
 }
 
@@ -131,9 +131,9 @@ func TestForeignMetadataIsIgnored(t *testing.T) {
 	a := startMember(t, newMember(t, "a"))
 	ahead := incarnation{Member: Member{Name: "x", Started: time.Now(), State: Ready}}.encode()
 	for i, meta := range [][]byte{nil, []byte("hello"), {metadataMarker}, ahead[:len(ahead)-1]} {
-		stranger := joinForeignNode(t, a, meta)
+		foreign := joinForeignNode(t, a, meta)
 		awaitCondition(t, "metadata to be counted", func() bool { return testutil.ToFloat64(a.metrics.ignoredMetadata) == float64(i+1) })
-		if err := stranger.Shutdown(); err != nil {
+		if err := foreign.Shutdown(); err != nil {
 			t.Error(err)
 		}
 	}
@@ -174,7 +174,7 @@ func awaitCondition(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	limit := time.After(patience)
+	limit := time.After(waitTimeout)
 	for !ok() {
 		select {
 		case <-tick.C:
@@ -217,21 +217,21 @@ func TestStartErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	over, cancel := context.WithCancel(context.Background())
+	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
 	nowhere := resolver(func(string) []string { return nil })
 	for name, test := range map[string]struct {
-		ctx   context.Context
-		alter func(*Config)
+		ctx    context.Context
+		modify func(*Config)
 	}{
 		"port in use":         {testContext(t), func(c *Config) { c.BindPort = port }},
-		"ctx over":            {over, joining(a)},
+		"context canceled":    {canceled, withSeeds(a)},
 		"bind host unknown":   {testContext(t), func(c *Config) { c.BindHost, c.Resolver = "nowhere.test", nowhere }},
 		"advertise unknown":   {testContext(t), func(c *Config) { c.Advertise, c.Resolver = "nowhere.test", nowhere }},
 		"advertise malformed": {testContext(t), func(c *Config) { c.Advertise = "a:b:c" }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if err := newMember(t, "b", test.alter).Start(test.ctx); err == nil {
+			if err := newMember(t, "b", test.modify).Start(test.ctx); err == nil {
 				t.Error("Start succeeded")
 			}
 		})
@@ -240,7 +240,7 @@ func TestStartErrors(t *testing.T) {
 
 func TestInvalidConfig(t *testing.T) {
 	t.Parallel()
-	for name, alter := range map[string]func(*Config){
+	for name, modify := range map[string]func(*Config){
 		"no name":          func(c *Config) { c.Name = "" },
 		"name with space":  func(c *Config) { c.Name = "a b" },
 		"long name":        func(c *Config) { c.Name = strings.Repeat("n", 129) },
@@ -253,7 +253,7 @@ func TestInvalidConfig(t *testing.T) {
 		"version":          func(c *Config) { c.Version = "v\n1" },
 	} {
 		cfg := Config{Name: "a", Logger: discardLog}
-		alter(&cfg)
+		modify(&cfg)
 		if _, err := New(cfg); err == nil {
 			t.Errorf("%s: accepted", name)
 		}
@@ -294,8 +294,8 @@ func TestIPv6(t *testing.T) {
 	_ = l.Close()
 	six := func(c *Config) { c.BindHost = "::1" }
 	a := startMember(t, newMember(t, "a", six))
-	b := startMember(t, newMember(t, "b", six, joining(a)))
-	await(t, a, "b", seesAt("b", gossipAddress(b)))
+	b := startMember(t, newMember(t, "b", six, withSeeds(a)))
+	awaitView(t, a, "b", seesAt("b", gossipAddress(b)))
 	if !strings.HasPrefix(gossipAddress(b), "[::1]:") {
 		t.Errorf("b is at %s", gossipAddress(b))
 	}

@@ -15,25 +15,25 @@ import (
 
 var discardLog = slog.New(slog.DiscardHandler)
 
-// patience is how long tests wait for an event that must happen. Tests may run slowly on a busy
+// waitTimeout is how long tests wait for an event that must happen. Tests may run slowly on a busy
 // machine with the race detector.
-const patience = 30 * time.Second
+const waitTimeout = 30 * time.Second
 
 func testContext(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
 // newMember returns a member that listens on a free loopback port once it is started.
-func newMember(t testing.TB, name string, alter ...func(*Config)) *Gossip {
+func newMember(t testing.TB, name string, modify ...func(*Config)) *Gossip {
 	t.Helper()
 	cfg := Config{
 		Name: name, BindHost: "127.0.0.1", InternalAddress: "10.0.0.1:8081",
 		Label: "test", Version: "v1", Logger: discardLog, RejoinInterval: 300 * time.Millisecond,
 	}
-	for _, f := range alter {
+	for _, f := range modify {
 		f(&cfg)
 	}
 	m, err := New(cfg)
@@ -56,14 +56,14 @@ func startMember(t testing.TB, m *Gossip) *Gossip {
 // stopMember stops m without notifying the others, as a crash would.
 func stopMember(t testing.TB, m *Gossip) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	if err := m.Stop(ctx); err != nil {
 		t.Error(err)
 	}
 }
 
-func joining(others ...*Gossip) func(*Config) {
+func withSeeds(others ...*Gossip) func(*Config) {
 	return func(c *Config) {
 		for _, o := range others {
 			c.Join = append(c.Join, gossipAddress(o))
@@ -73,32 +73,32 @@ func joining(others ...*Gossip) func(*Config) {
 
 func gossipAddress(m *Gossip) string { return m.View().Self().GossipAddress }
 
-// group starts members. All of them join the first one.
-func group(t testing.TB, names ...string) []*Gossip {
+// startGroup starts members. All of them join the first one.
+func startGroup(t testing.TB, names ...string) []*Gossip {
 	t.Helper()
 	all := []*Gossip{startMember(t, newMember(t, names[0]))}
 	for _, name := range names[1:] {
-		all = append(all, startMember(t, newMember(t, name, joining(all[0]))))
+		all = append(all, startMember(t, newMember(t, name, withSeeds(all[0]))))
 	}
 	for _, m := range all {
-		await(t, m, "all members", sees(names...))
+		awaitView(t, m, "all members", sees(names...))
 	}
 	return all
 }
 
-// source provides views.
-type source interface {
+// viewSource provides views.
+type viewSource interface {
 	View() *View
 	Subscribe() (<-chan struct{}, func())
 }
 
-// await waits until the view of s satisfies ok.
-func await(t testing.TB, s source, what string, ok func(*View) bool) {
+// awaitView waits until the view of s satisfies ok.
+func awaitView(t testing.TB, s viewSource, what string, ok func(*View) bool) {
 	t.Helper()
-	awaitFor(t, s, patience, what, ok)
+	awaitViewWithin(t, s, waitTimeout, what, ok)
 }
 
-func awaitFor(t testing.TB, s source, atMost time.Duration, what string, ok func(*View) bool) {
+func awaitViewWithin(t testing.TB, s viewSource, atMost time.Duration, what string, ok func(*View) bool) {
 	t.Helper()
 	changes, cancel := s.Subscribe()
 	defer cancel()
@@ -112,99 +112,99 @@ func awaitFor(t testing.TB, s source, atMost time.Duration, what string, ok func
 	}
 }
 
-// sees is satisfied by a view of exactly these members.
+// sees returns a condition that holds if a view has exactly these members.
 func sees(names ...string) func(*View) bool {
-	return func(r *View) bool {
+	return func(v *View) bool {
 		for _, name := range names {
-			if _, ok := r.Member(name); !ok {
+			if _, ok := v.Member(name); !ok {
 				return false
 			}
 		}
-		return len(r.Members()) == len(names)
+		return len(v.Members()) == len(names)
 	}
 }
 
 func seesAt(name, address string) func(*View) bool {
-	return func(r *View) bool {
-		m, ok := r.Member(name)
+	return func(v *View) bool {
+		m, ok := v.Member(name)
 		return ok && m.GossipAddress == address
 	}
 }
 
-// faults injects network partitions between members.
-type faults struct {
+// partitioner creates network partitions between members.
+type partitioner struct {
 	mu    sync.Mutex
 	sides map[string]int // by gossip address; 0 for members in no group
 }
 
 // split separates the groups from each other and from all other members. Without groups, it heals
 // all partitions.
-func (w *faults) split(groups ...[]*Gossip) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.sides = map[string]int{}
+func (p *partitioner) split(groups ...[]*Gossip) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.sides = map[string]int{}
 	for i, g := range groups {
 		for _, m := range g {
-			w.sides[gossipAddress(m)] = i + 1
+			p.sides[gossipAddress(m)] = i + 1
 		}
 	}
 }
 
-func (w *faults) cut(from, to string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.sides[from] != w.sides[to]
+func (p *partitioner) cut(from, to string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.sides[from] != p.sides[to]
 }
 
-// install makes a member subject to the faults.
-func (w *faults) install(c *Config) {
+// install makes a member subject to the partitions.
+func (p *partitioner) install(c *Config) {
 	c.transport = func(t memberlist.NodeAwareTransport) memberlist.NodeAwareTransport {
-		return &faultyTransport{NodeAwareTransport: t, faults: w}
+		return &faultyTransport{NodeAwareTransport: t, partitioner: p}
 	}
 }
 
 // faultyTransport drops what a member sends to the other side of a partition.
 type faultyTransport struct {
 	memberlist.NodeAwareTransport
-	faults *faults
-	mu     sync.Mutex
-	own    string
+	partitioner *partitioner
+	mu          sync.Mutex
+	own         string
 }
 
-func (e *faultyTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
-	a, p, err := e.NodeAwareTransport.FinalAdvertiseAddr(ip, port)
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.own = (&net.TCPAddr{IP: a, Port: p}).String()
+func (f *faultyTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
+	a, p, err := f.NodeAwareTransport.FinalAdvertiseAddr(ip, port)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.own = (&net.TCPAddr{IP: a, Port: p}).String()
 	return a, p, err
 }
 
-func (e *faultyTransport) lost(to string) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.faults.cut(e.own, to)
+func (f *faultyTransport) lost(to string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.partitioner.cut(f.own, to)
 }
 
-func (e *faultyTransport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
-	if e.lost(a.Addr) {
+func (f *faultyTransport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
+	if f.lost(a.Addr) {
 		return time.Now(), nil
 	}
-	return e.NodeAwareTransport.WriteToAddress(b, a)
+	return f.NodeAwareTransport.WriteToAddress(b, a)
 }
 
-func (e *faultyTransport) WriteTo(b []byte, addr string) (time.Time, error) {
-	return e.WriteToAddress(b, memberlist.Address{Addr: addr})
+func (f *faultyTransport) WriteTo(b []byte, addr string) (time.Time, error) {
+	return f.WriteToAddress(b, memberlist.Address{Addr: addr})
 }
 
-func (e *faultyTransport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	if e.lost(a.Addr) {
+func (f *faultyTransport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	if f.lost(a.Addr) {
 		return nil, errors.New("cut off")
 	}
-	return e.NodeAwareTransport.DialAddressTimeout(a, timeout)
+	return f.NodeAwareTransport.DialAddressTimeout(a, timeout)
 }
 
-func (e *faultyTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	return e.DialAddressTimeout(memberlist.Address{Addr: addr}, timeout)
+func (f *faultyTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	return f.DialAddressTimeout(memberlist.Address{Addr: addr}, timeout)
 }
 
 // advance advances virtual time by d.

@@ -18,13 +18,13 @@ type Resolver interface {
 var systemResolver Resolver = net.DefaultResolver
 
 const (
-	firstRetry = 250 * time.Millisecond
-	lastRetry  = 5 * time.Second
+	minRetryDelay = 250 * time.Millisecond
+	maxRetryDelay = 5 * time.Second
 )
 
-// joinBatches are how many addresses joinUnknown contacts at the same time, one batch
-// after another until a node responds with its list of members.
-var joinBatches = [...]int{4, 8, 16}
+// joinBatchSizes are the numbers of addresses that joinUnknown contacts concurrently. It tries one
+// batch after another until a node responds with its list of members.
+var joinBatchSizes = [...]int{4, 8, 16}
 
 // rejoin contacts nodes that this one should see but does not. A node that is alone
 // retries with backoff. Others retry every RejoinInterval, because the two sides of a
@@ -32,7 +32,7 @@ var joinBatches = [...]int{4, 8, 16}
 func (g *Gossip) rejoin(ctx context.Context) {
 	changes, cancel := g.Subscribe()
 	defer cancel()
-	alone, retry := g.others() == 0, firstRetry
+	alone, retry := g.peerCount() == 0, minRetryDelay
 	timer := time.NewTimer(g.pause(alone, retry))
 	defer timer.Stop()
 	for {
@@ -40,11 +40,11 @@ func (g *Gossip) rejoin(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-changes:
-			if was := alone; g.others() > 0 || was {
-				alone = g.others() == 0
+			if was := alone; g.peerCount() > 0 || was {
+				alone = g.peerCount() == 0
 				continue
 			}
-			alone, retry = true, firstRetry
+			alone, retry = true, minRetryDelay
 			g.log.Warn("lost contact with all other nodes")
 		case <-timer.C:
 		}
@@ -52,10 +52,10 @@ func (g *Gossip) rejoin(ctx context.Context) {
 			return
 		}
 		g.joinUnknown(ctx)
-		if alone = g.others() == 0; alone {
-			retry = min(retry*2, lastRetry)
+		if alone = g.peerCount() == 0; alone {
+			retry = min(retry*2, maxRetryDelay)
 		} else {
-			retry = firstRetry
+			retry = minRetryDelay
 		}
 		timer.Reset(g.pause(alone, retry))
 	}
@@ -75,17 +75,17 @@ func (g *Gossip) pause(alone bool, retry time.Duration) time.Duration {
 func (g *Gossip) joinUnknown(ctx context.Context) {
 	targets := g.targets(ctx)
 	began := time.Now()
-	for _, n := range joinBatches {
+	for _, n := range joinBatchSizes {
 		n = min(n, len(targets))
 		g.join(targets[:n])
 		targets = targets[n:]
-		if len(targets) == 0 || g.others() > 0 || time.Since(began) > streamTimeout/2 || ctx.Err() != nil {
+		if len(targets) == 0 || g.peerCount() > 0 || time.Since(began) > streamTimeout/2 || ctx.Err() != nil {
 			return
 		}
 	}
 }
 
-// join contacts all addresses at the same time.
+// join contacts all addresses concurrently.
 func (g *Gossip) join(addresses []string) {
 	list := g.list.Load()
 	var wg sync.WaitGroup
@@ -145,7 +145,7 @@ func (g *Gossip) lookup(ctx context.Context) map[string]bool {
 	return found
 }
 
-// defaultPort returns the port of addresses without one: the port of this node.
+// defaultPort returns this node's gossip port, which is the default for addresses without a port.
 func (g *Gossip) defaultPort() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()

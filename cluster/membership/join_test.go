@@ -28,32 +28,32 @@ func (r resolver) LookupHost(_ context.Context, host string) ([]string, error) {
 
 func TestPartitionAndMerge(t *testing.T) {
 	t.Parallel()
-	var w faults
-	all := []*Gossip{startMember(t, newMember(t, "a", w.install))}
+	var partitions partitioner
+	all := []*Gossip{startMember(t, newMember(t, "a", partitions.install))}
 	for _, name := range []string{"b", "c", "d"} {
-		all = append(all, startMember(t, newMember(t, name, w.install, joining(all[0]))))
+		all = append(all, startMember(t, newMember(t, name, partitions.install, withSeeds(all[0]))))
 	}
-	everybody := func() {
+	awaitAllMembers := func() {
 		t.Helper()
 		for _, m := range all {
-			await(t, m, "everybody", sees("a", "b", "c", "d"))
+			awaitView(t, m, "all members", sees("a", "b", "c", "d"))
 		}
 	}
-	everybody()
+	awaitAllMembers()
 
-	w.split(all[:2], all[2:])
-	await(t, all[0], "its half", sees("a", "b"))
-	await(t, all[1], "its half", sees("a", "b"))
-	await(t, all[2], "its half", sees("c", "d"))
-	await(t, all[3], "its half", sees("c", "d"))
-	w.split()
-	everybody()
+	partitions.split(all[:2], all[2:])
+	awaitView(t, all[0], "its half", sees("a", "b"))
+	awaitView(t, all[1], "its half", sees("a", "b"))
+	awaitView(t, all[2], "its half", sees("c", "d"))
+	awaitView(t, all[3], "its half", sees("c", "d"))
+	partitions.split()
+	awaitAllMembers()
 
-	w.split(all[3:])
-	await(t, all[3], "nobody else", sees("d"))
-	await(t, all[0], "the others", sees("a", "b", "c"))
-	w.split()
-	everybody()
+	partitions.split(all[3:])
+	awaitView(t, all[3], "only itself", sees("d"))
+	awaitView(t, all[0], "the others", sees("a", "b", "c"))
+	partitions.split()
+	awaitAllMembers()
 }
 
 // When several nodes start at the same time, DNS does not return all of them yet. They start as
@@ -89,7 +89,7 @@ func TestSimultaneousStartWithDNS(t *testing.T) {
 	}
 	known.Store(&hosts)
 	for _, m := range all {
-		await(t, m, "everybody", sees("n0", "n1", "n2"))
+		awaitView(t, m, "all members", sees("n0", "n1", "n2"))
 	}
 	if testutil.ToFloat64(all[0].metrics.joins.WithLabelValues("lookup")) == 0 {
 		t.Error("failed lookups are not counted")
@@ -110,7 +110,7 @@ func freePort(t *testing.T) int {
 func TestJoinTargets(t *testing.T) {
 	t.Parallel()
 	a := startMember(t, newMember(t, "a"))
-	b := startMember(t, newMember(t, "b", joining(a), func(c *Config) {
+	b := startMember(t, newMember(t, "b", withSeeds(a), func(c *Config) {
 		c.RejoinInterval = time.Hour
 		c.Join = append(c.Join, "many.test:7", "127.0.0.1")
 		c.Resolver = resolver(func(string) []string {
@@ -121,23 +121,23 @@ func TestJoinTargets(t *testing.T) {
 			return addrs
 		})
 	}))
-	await(t, b, "a", sees("a", "b"))
+	awaitView(t, b, "a", sees("a", "b"))
 	targets := b.targets(testContext(t))
 	slices.Sort(targets)
 	if len(slices.Compact(targets)) != 20 || slices.Contains(targets, gossipAddress(a)) || slices.Contains(targets, gossipAddress(b)) {
 		t.Errorf("the next addresses to join are %v", targets)
 	}
-	asked := testutil.ToFloat64(b.metrics.joins.WithLabelValues("error"))
+	failedJoins := testutil.ToFloat64(b.metrics.joins.WithLabelValues("error"))
 	b.joinUnknown(testContext(t))
-	if n := testutil.ToFloat64(b.metrics.joins.WithLabelValues("error")) - asked; n != float64(joinBatches[0]) {
-		t.Errorf("a node that sees others joined %v addresses at a time", n)
+	if n := testutil.ToFloat64(b.metrics.joins.WithLabelValues("error")) - failedJoins; n != float64(joinBatchSizes[0]) {
+		t.Errorf("a node that sees others joined %v addresses at a time, want %v", n, float64(joinBatchSizes[0]))
 	}
 }
 
 func TestJoinIsRefusedWithAnotherKeyOrLabel(t *testing.T) {
 	t.Parallel()
 	key := bytes.Repeat([]byte{1}, 32)
-	for name, alter := range map[string]func(*Config){
+	for name, modify := range map[string]func(*Config){
 		"label":     func(c *Config) { c.Label, c.Keys = "other", [][]byte{key} },
 		"key":       func(c *Config) { c.Keys = [][]byte{bytes.Repeat([]byte{2}, 32)} },
 		"plaintext": func(c *Config) { c.Keys = nil },
@@ -145,7 +145,7 @@ func TestJoinIsRefusedWithAnotherKeyOrLabel(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a := startMember(t, newMember(t, "a", func(c *Config) { c.Keys = [][]byte{key} }))
-			b := startMember(t, newMember(t, "b", joining(a), alter)) // Start makes one attempt
+			b := startMember(t, newMember(t, "b", withSeeds(a), modify)) // Start makes one attempt
 			if testutil.ToFloat64(b.metrics.joins.WithLabelValues("error")) == 0 {
 				t.Error("joining was not refused")
 			}
@@ -160,20 +160,20 @@ func TestJoinIsRefusedWithAnotherKeyOrLabel(t *testing.T) {
 // alone.
 func TestKeyRotation(t *testing.T) {
 	t.Parallel()
-	old, young := bytes.Repeat([]byte{1}, 16), bytes.Repeat([]byte{2}, 32)
-	rounds := [][][]byte{{old}, {old, young}, {young, old}, {young}}
-	keyed := func(keys [][]byte) func(*Config) {
+	oldKey, newKey := bytes.Repeat([]byte{1}, 16), bytes.Repeat([]byte{2}, 32)
+	rounds := [][][]byte{{oldKey}, {oldKey, newKey}, {newKey, oldKey}, {newKey}}
+	withKeys := func(keys [][]byte) func(*Config) {
 		return func(c *Config) { c.Keys = keys }
 	}
 	for i, keys := range rounds[1:] {
-		a := startMember(t, newMember(t, "a", keyed(rounds[i])))
-		b := startMember(t, newMember(t, "b", keyed(keys), joining(a)))
-		await(t, a, "b", sees("a", "b"))
-		await(t, b, "a", sees("a", "b"))
+		a := startMember(t, newMember(t, "a", withKeys(rounds[i])))
+		b := startMember(t, newMember(t, "b", withKeys(keys), withSeeds(a)))
+		awaitView(t, a, "b", sees("a", "b"))
+		awaitView(t, b, "a", sees("a", "b"))
 		b.SetState(Ready) // sent by UDP
-		await(t, a, "b ready", func(r *View) bool { return len(r.Ready()) == 1 })
+		awaitView(t, a, "b ready", func(v *View) bool { return len(v.Ready()) == 1 })
 		a.SetState(Ready)
-		await(t, b, "a ready", func(r *View) bool { return len(r.Ready()) == 2 })
+		awaitView(t, b, "a ready", func(v *View) bool { return len(v.Ready()) == 2 })
 	}
 }
 
@@ -205,7 +205,7 @@ func TestLostAddressesAreForgotten(t *testing.T) {
 		m.removeNode(n)
 	}
 	if n := len(m.lostAddresses(now)); n != maxLost {
-		t.Errorf("%d lost addresses are kept", n)
+		t.Errorf("%d lost addresses are kept, want %v", n, maxLost)
 	}
 	if lost := m.lostAddresses(now.Add(lostTTL + time.Minute)); len(lost) != 0 || len(m.lost) != 0 {
 		t.Errorf("lost addresses after their TTL: %v", lost)

@@ -144,14 +144,14 @@ func (i incarnation) check() error {
 	if i.RolloutPercent < 0 || i.RolloutPercent > 100 {
 		return fmt.Errorf("rollout percentage %d is not between 0 and 100", i.RolloutPercent)
 	}
-	if !plainText(i.Version) {
+	if !isPrintable(i.Version) {
 		return errors.New("version is not printable ASCII")
 	}
 	return nil
 }
 
 func checkName(name string) error {
-	if name == "" || len(name) > maxName || !plainText(name) {
+	if name == "" || len(name) > maxName || !isPrintable(name) {
 		return fmt.Errorf("node name must be 1 to %d characters of printable ASCII without spaces", maxName)
 	}
 	return nil
@@ -159,7 +159,7 @@ func checkName(name string) error {
 
 func checkAddress(address string) error {
 	host, port, err := net.SplitHostPort(address)
-	if err != nil || host == "" || len(address) > maxAddress || !plainText(address) {
+	if err != nil || host == "" || len(address) > maxAddress || !isPrintable(address) {
 		return errors.New("internal address is not host:port")
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
@@ -168,8 +168,8 @@ func checkAddress(address string) error {
 	return nil
 }
 
-// plainText reports whether s is printable ASCII without spaces.
-func plainText(s string) bool {
+// isPrintable reports whether s is printable ASCII without spaces.
+func isPrintable(s string) bool {
 	for i := range len(s) {
 		if s[i] <= ' ' || s[i] >= 0x7f {
 			return false

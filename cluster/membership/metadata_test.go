@@ -12,14 +12,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-var printable = &unicode.RangeTable{R16: []unicode.Range16{{Lo: '!', Hi: '~', Stride: 1}}, LatinOffset: 1}
+var printableASCII = &unicode.RangeTable{R16: []unicode.Range16{{Lo: '!', Hi: '~', Stride: 1}}, LatinOffset: 1}
 
 var anyIncarnation = rapid.Custom(func(t *rapid.T) incarnation {
 	text := func(label string, lo, hi int) string {
-		return rapid.StringOfN(rapid.RuneFrom(nil, printable), lo, hi, hi).Draw(t, label)
+		return rapid.StringOfN(rapid.RuneFrom(nil, printableASCII), lo, hi, hi).Draw(t, label)
 	}
 	return incarnation{
-		unconfirmed: rapid.Bool().Draw(t, "unsure"),
+		unconfirmed: rapid.Bool().Draw(t, "unconfirmed"),
 		Member: Member{
 			Name:            text("name", 1, maxName),
 			Started:         incarnationStart(time.UnixMicro(rapid.Int64Range(0, 1<<52).Draw(t, "started"))),
@@ -35,36 +35,36 @@ var anyIncarnation = rapid.Custom(func(t *rapid.T) incarnation {
 func TestMetadataRoundTrip(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		l := anyIncarnation.Filter(func(l incarnation) bool { return l.check() == nil }).Draw(t, "incarnation")
-		meta := l.encode()
+		inc := anyIncarnation.Filter(func(inc incarnation) bool { return inc.check() == nil }).Draw(t, "incarnation")
+		meta := inc.encode()
 		if len(meta) > maxMetadata {
-			t.Fatalf("%d bytes", len(meta))
+			t.Fatalf("%d bytes, want at most %v", len(meta), maxMetadata)
 		}
 		got, err := decodeIncarnation(meta)
-		if err != nil || got != l {
+		if err != nil || got != inc {
 			t.Fatalf("decoded %+v, %v", got, err)
 		}
 		// a newer version may add fields
 		meta = append(meta, 200, 3, 1, 2, 3)
 		if len(meta) <= maxMetadata {
-			if got, err = decodeIncarnation(meta); err != nil || got != l {
+			if got, err = decodeIncarnation(meta); err != nil || got != inc {
 				t.Fatalf("with an unknown field decoded %+v, %v", got, err)
 			}
 		}
 	})
 }
 
-func TestMetadataFitsAtItsLongest(t *testing.T) {
+func TestLongestMetadataFits(t *testing.T) {
 	t.Parallel()
-	l := incarnation{Member: Member{
+	inc := incarnation{Member: Member{
 		Name: strings.Repeat("n", maxName), InternalAddress: strings.Repeat("h", maxAddress-5) + ":8081",
 		Version: strings.Repeat("v", 200), Started: incarnationStart(time.Now()), State: Ready, RolloutPercent: 100,
 	}}
-	if err := l.check(); err != nil {
+	if err := inc.check(); err != nil {
 		t.Fatal(err)
 	}
-	if n := len(l.encode()); n > maxMetadata {
-		t.Errorf("%d bytes", n)
+	if n := len(inc.encode()); n > maxMetadata {
+		t.Errorf("%d bytes, want at most %v", n, maxMetadata)
 	}
 }
 
@@ -73,17 +73,17 @@ func FuzzDecodeIncarnation(f *testing.F) {
 	f.Add([]byte{metadataMarker, tagStarted, 8, 255, 255, 255, 255, 255, 255, 255, 255, tagName, 1, 'a', tagState, 1, 9})
 	f.Add([]byte{metadataMarker, tagName, 255})
 	f.Fuzz(func(t *testing.T, meta []byte) {
-		l, err := decodeIncarnation(meta)
+		inc, err := decodeIncarnation(meta)
 		if err != nil {
 			return
 		}
-		if err := l.check(); err != nil {
+		if err := inc.check(); err != nil {
 			t.Fatalf("decoded an invalid incarnation: %v", err)
 		}
-		l.Version = l.Version[:min(len(l.Version), maxVersion)]
-		again, err := decodeIncarnation(l.encode())
-		if err != nil || again != l {
-			t.Fatalf("%+v was decoded as %+v, %v", l, again, err)
+		inc.Version = inc.Version[:min(len(inc.Version), maxVersion)]
+		restarted, err := decodeIncarnation(inc.encode())
+		if err != nil || restarted != inc {
+			t.Fatalf("%+v was decoded as %+v, %v", inc, restarted, err)
 		}
 	})
 }
@@ -91,35 +91,35 @@ func FuzzDecodeIncarnation(f *testing.F) {
 func TestDecodeIncarnationErrors(t *testing.T) {
 	t.Parallel()
 	good := incarnation{Member: Member{Name: "a", Started: time.Now(), State: Ready, InternalAddress: "h:1"}}
-	alter := func(f func(*incarnation)) []byte { l := good; f(&l); return l.encode() }
+	modify := func(f func(*incarnation)) []byte { inc := good; f(&inc); return inc.encode() }
 	for name, meta := range map[string][]byte{
 		"empty":              nil,
-		"another mark":       append([]byte{1}, good.encode()[1:]...),
+		"another marker":     append([]byte{1}, good.encode()[1:]...),
 		"too long":           append(good.encode(), bytes.Repeat([]byte{200, 0}, 300)...),
 		"truncated":          good.encode()[:len(good.encode())-1],
-		"no name":            alter(func(l *incarnation) { l.Name = "" }),
-		"control in name":    alter(func(l *incarnation) { l.Name = "a\x1b[2J" }),
+		"no name":            modify(func(inc *incarnation) { inc.Name = "" }),
+		"control in name":    modify(func(inc *incarnation) { inc.Name = "a\x1b[2J" }),
 		"no start":           {metadataMarker, tagName, 1, 'a', tagState, 1, 2},
 		"no state":           {metadataMarker, tagName, 1, 'a', tagStarted, 8, 0, 0, 1, 0, 0, 0, 0, 0},
 		"short start":        {metadataMarker, tagStarted, 2, 0, 0},
 		"empty state":        {metadataMarker, tagState, 0},
-		"start in year 3000": alter(func(l *incarnation) { l.Started = time.Date(3000, 1, 1, 0, 0, 0, 0, time.UTC) }),
-		"address":            alter(func(l *incarnation) { l.InternalAddress = "h:1/../x" }),
+		"start in year 3000": modify(func(inc *incarnation) { inc.Started = time.Date(3000, 1, 1, 0, 0, 0, 0, time.UTC) }),
+		"address":            modify(func(inc *incarnation) { inc.InternalAddress = "h:1/../x" }),
 	} {
-		if l, err := decodeIncarnation(meta); err == nil {
-			t.Errorf("%s: decoded %+v", name, l)
+		if inc, err := decodeIncarnation(meta); err == nil {
+			t.Errorf("%s: decoded %+v", name, inc)
 		}
 	}
-	l, err := decodeIncarnation(alter(func(l *incarnation) { l.State = 77; l.RolloutPercent = 200 }))
-	if err != nil || l.State != Joining || l.RolloutPercent != 100 {
-		t.Errorf("a newer node's state: %+v, %v", l, err)
+	inc, err := decodeIncarnation(modify(func(inc *incarnation) { inc.State = 77; inc.RolloutPercent = 200 }))
+	if err != nil || inc.State != Joining || inc.RolloutPercent != 100 {
+		t.Errorf("a newer node's state: %+v, %v", inc, err)
 	}
 }
 
 func TestSupersedes(t *testing.T) {
 	t.Parallel()
-	at := func(s int, unsure bool) incarnation {
-		return incarnation{Member: Member{Started: time.Unix(int64(s), 0)}, unconfirmed: unsure}
+	at := func(s int, unconfirmed bool) incarnation {
+		return incarnation{Member: Member{Started: time.Unix(int64(s), 0)}, unconfirmed: unconfirmed}
 	}
 	for _, test := range []struct {
 		a, b incarnation
@@ -198,12 +198,12 @@ func TestMostReachableAddress(t *testing.T) {
 func TestLibraryLogLevels(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	l := newLibraryLog(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo})))
-	l.Printf("[DEBUG] memberlist: not shown")
-	l.Printf("[INFO] memberlist: one")
-	l.Printf("[WARN] memberlist: two %d", 2)
-	l.Printf("[ERR] memberlist: three")
-	l.Printf("four")
+	logger := newLibraryLog(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo})))
+	logger.Printf("[DEBUG] memberlist: not shown")
+	logger.Printf("[INFO] memberlist: one")
+	logger.Printf("[WARN] memberlist: two %d", 2)
+	logger.Printf("[ERR] memberlist: three")
+	logger.Printf("four")
 	for _, want := range []string{"level=INFO msg=one", `level=WARN msg="two 2"`, "level=WARN msg=three", "level=WARN msg=four"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is missing in\n%s", want, out.String())

@@ -10,16 +10,16 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// network is the network under gossip. Tests replace it to run in virtual time.
+// network is the network that gossip uses. Tests replace it to run in virtual time.
 type network interface {
-	// listen opens UDP and TCP on one port of bind; 0 takes a free one.
+	// listen opens UDP and TCP on one port of bind; 0 selects a free one.
 	listen(bind netip.Addr, port int, logger *log.Logger) (transport, error)
 	// dial opens a TCP connection to ip:port. The error is syscall.ECONNREFUSED if the
 	// host is reachable but does not listen there.
 	dial(ctx context.Context, address string) (net.Conn, error)
 }
 
-// transport is the port of one node.
+// transport sends and receives the gossip of one node.
 type transport interface {
 	memberlist.NodeAwareTransport
 	GetAutoBindPort() int
@@ -31,7 +31,7 @@ type systemNetwork struct{}
 // listen opens the ports. If port is 0, the free TCP port that the system chooses may be
 // in use for UDP; then listen tries another one.
 func (systemNetwork) listen(bind netip.Addr, port int, logger *log.Logger) (transport, error) {
-	var errs error
+	var lastErr error
 	for range 10 {
 		t, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{
 			BindAddrs: []string{bind.String()}, BindPort: port, Logger: logger,
@@ -39,19 +39,19 @@ func (systemNetwork) listen(bind netip.Addr, port int, logger *log.Logger) (tran
 		if err == nil {
 			return t, nil
 		}
-		errs = err
+		lastErr = err
 		if port != 0 {
 			break
 		}
 	}
-	return nil, errs
+	return nil, lastErr
 }
 
 func (systemNetwork) dial(ctx context.Context, address string) (net.Conn, error) {
 	return (&net.Dialer{}).DialContext(ctx, "tcp", address)
 }
 
-// contextTransport is a transport whose connection attempts end when run ends.
+// contextTransport is a transport whose connection attempts are aborted when run is canceled.
 type contextTransport struct {
 	transport
 	network network

@@ -15,42 +15,42 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// delay is the latency of packets in a memoryNetwork.
-const delay = time.Millisecond
+// packetLatency is the latency of packets in a memoryNetwork.
+const packetLatency = time.Millisecond
 
 // memoryNetwork is a network without sockets. It blocks only on channels and timers, so that gossip
 // runs in virtual time. All hosts are reachable, and refuse connections to ports that are not open.
 type memoryNetwork struct {
-	mu   sync.Mutex
-	ends map[string]*memoryTransport // by ip:port
+	mu         sync.Mutex
+	transports map[string]*memoryTransport // by ip:port
 }
 
 func newMemoryNetwork() *memoryNetwork {
-	return &memoryNetwork{ends: map[string]*memoryTransport{}}
+	return &memoryNetwork{transports: map[string]*memoryTransport{}}
 }
 
-func (n *memoryNetwork) end(address string) *memoryTransport {
+func (n *memoryNetwork) transportAt(address string) *memoryTransport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.ends[address]
+	return n.transports[address]
 }
 
 func (n *memoryNetwork) listen(bind netip.Addr, port int, _ *log.Logger) (transport, error) {
 	e := &memoryTransport{
-		network: n, at: netip.AddrPortFrom(bind, uint16(port)), gone: make(chan struct{}),
+		network: n, at: netip.AddrPortFrom(bind, uint16(port)), closed: make(chan struct{}),
 		packets: make(chan *memberlist.Packet, 1024), streams: make(chan net.Conn),
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if port == 0 || n.ends[e.at.String()] != nil {
+	if port == 0 || n.transports[e.at.String()] != nil {
 		return nil, fmt.Errorf("listening on %v: %w", e.at, syscall.EADDRINUSE)
 	}
-	n.ends[e.at.String()] = e
+	n.transports[e.at.String()] = e
 	return e, nil
 }
 
 func (n *memoryNetwork) dial(ctx context.Context, address string) (net.Conn, error) {
-	e := n.end(address)
+	e := n.transportAt(address)
 	if e == nil {
 		return nil, syscall.ECONNREFUSED
 	}
@@ -58,7 +58,7 @@ func (n *memoryNetwork) dial(ctx context.Context, address string) (net.Conn, err
 	select {
 	case e.streams <- theirs:
 		return ours, nil
-	case <-e.gone:
+	case <-e.closed:
 		return nil, syscall.ECONNREFUSED
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -72,7 +72,7 @@ type memoryTransport struct {
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	once    sync.Once
-	gone    chan struct{}
+	closed  chan struct{}
 }
 
 func (e *memoryTransport) GetAutoBindPort() int                { return int(e.at.Port()) }
@@ -83,12 +83,12 @@ func (e *memoryTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, 
 	return net.ParseIP(ip), port, nil
 }
 
-// WriteTo delivers b after delay, if a node listens then. Like a socket, it drops the packet if the
-// queue is full.
+// WriteTo delivers b after packetLatency, if a node is listening then. Like a socket, it drops the
+// packet if the queue is full.
 func (e *memoryTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	p := &memberlist.Packet{Buf: append([]byte(nil), b...), From: net.UDPAddrFromAddrPort(e.at)}
-	time.AfterFunc(delay, func() {
-		to := e.network.end(addr)
+	time.AfterFunc(packetLatency, func() {
+		to := e.network.transportAt(addr)
 		if to == nil {
 			return
 		}
@@ -118,22 +118,22 @@ func (e *memoryTransport) DialAddressTimeout(a memberlist.Address, timeout time.
 func (e *memoryTransport) Shutdown() error {
 	e.once.Do(func() {
 		e.network.mu.Lock()
-		delete(e.network.ends, e.at.String())
+		delete(e.network.transports, e.at.String())
 		e.network.mu.Unlock()
-		close(e.gone)
+		close(e.closed)
 	})
 	return nil
 }
 
 // virtualCluster holds nodes on a memoryNetwork that can be partitioned.
 type virtualCluster struct {
-	t      *testing.T
-	net    *memoryNetwork
-	faults faults
+	t           *testing.T
+	net         *memoryNetwork
+	partitioner partitioner
 }
 
 // inVirtualTime runs f in virtual time, and then waits for the goroutines of the library.
-func inVirtualTime(t *testing.T, f func(t *testing.T, g *virtualCluster)) {
+func inVirtualTime(t *testing.T, f func(t *testing.T, vc *virtualCluster)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -148,29 +148,29 @@ func host(n int) string { return fmt.Sprintf("10.0.0.%d", n) }
 func gossipAt(n int) string { return host(n) + ":7946" }
 
 // node returns a member on host n with production settings. It is not started.
-func (g *virtualCluster) node(name string, n int, alter ...func(*Config)) *Gossip {
-	g.t.Helper()
-	m := newMember(g.t, name, append([]func(*Config){g.faults.install, func(c *Config) {
-		c.network, c.RejoinInterval = g.net, 0
+func (vc *virtualCluster) node(name string, n int, modify ...func(*Config)) *Gossip {
+	vc.t.Helper()
+	m := newMember(vc.t, name, append([]func(*Config){vc.partitioner.install, func(c *Config) {
+		c.network, c.RejoinInterval = vc.net, 0
 		c.BindHost, c.BindPort = host(n), 7946
-	}}, alter...)...)
+	}}, modify...)...)
 	m.pingTimeout = defaultPingTimeout
 	return m
 }
 
 // cluster starts nodes with these names on hosts 1, 2, …. They join the first one.
-func (g *virtualCluster) cluster(names ...string) []*Gossip {
-	g.t.Helper()
+func (vc *virtualCluster) cluster(names ...string) []*Gossip {
+	vc.t.Helper()
 	var all []*Gossip
 	for i, name := range names {
-		all = append(all, startMember(g.t, g.node(name, i+1, joins(gossipAt(1)))))
+		all = append(all, startMember(vc.t, vc.node(name, i+1, withSeedAddresses(gossipAt(1)))))
 	}
 	for _, m := range all {
-		await(g.t, m, "all members", sees(names...))
+		awaitView(vc.t, m, "all members", sees(names...))
 	}
 	return all
 }
 
-func joins(addresses ...string) func(*Config) {
+func withSeedAddresses(addresses ...string) func(*Config) {
 	return func(c *Config) { c.Join = addresses }
 }

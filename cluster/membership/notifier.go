@@ -2,7 +2,7 @@ package membership
 
 import "sync"
 
-// Notifier wakes subscribers after a change. Several changes may wake them once.
+// Notifier wakes subscribers after a change. Several changes may be coalesced into one wakeup.
 // The zero value is ready for use.
 type Notifier struct {
 	mu          sync.Mutex
@@ -16,7 +16,7 @@ func (n *Notifier) Subscribe() (changes <-chan struct{}, cancel func()) {
 	return ch, n.SubscribeTo(ch)
 }
 
-// SubscribeTo is Subscribe with a channel of the caller's, which must have a buffer
+// SubscribeTo is like Subscribe, but uses the caller's channel, which must have a buffer
 // of 1 and may be subscribed to several notifiers.
 func (n *Notifier) SubscribeTo(ch chan struct{}) (cancel func()) {
 	n.mu.Lock()

@@ -22,9 +22,9 @@ const (
 	kindPong = 2
 
 	pingInterval = 200 * time.Millisecond
-	// maxReceived is how many pings may wait for a response. Others are dropped, and
+	// maxQueuedPings is how many pings may wait for a response. Others are dropped, and
 	// sent again.
-	maxReceived = 16
+	maxQueuedPings = 16
 )
 
 type nonce [8]byte

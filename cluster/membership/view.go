@@ -12,7 +12,7 @@ type State uint8
 // The states of a member. A node that has stopped is not a member.
 const (
 	Joining State = iota + 1 // responds, but owns nothing yet
-	Ready                    // may own conversations: is in the ring
+	Ready                    // is in the ring and may own conversations
 	Leaving                  // hands its conversations over
 )
 
@@ -51,8 +51,8 @@ type Member struct {
 // View is an immutable list of the members, this node included.
 type View struct {
 	self    string
-	members []Member // by name
-	ready   []string // by name
+	members []Member // sorted by name
+	ready   []string // sorted by name
 }
 
 // newView takes ownership of members, which have distinct names.
