@@ -2,12 +2,12 @@ package transport
 
 import "testing"
 
-// BenchmarkCall measures calls by 64 callers at once on 2 cores, both nodes in
-// this process. docs/performance.md lists the figures.
+// BenchmarkCall measures calls from 64 concurrent callers on 2 cores, with both nodes in this
+// process. docs/performance.md lists the results.
 func BenchmarkCall(b *testing.B) {
 	owner := startNode(b, &fakeHandler{}, nil)
 	client := newTestClient(b, nil)
-	for name, r := range map[string]Request{"epoch": epochOf("00aa"), "send1KiB": sendOf("x", 1024)} {
+	for name, r := range map[string]Request{"epoch": newEpochRequest("00aa"), "send1KiB": newSendRequest("x", 1024)} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			b.SetParallelism(32)

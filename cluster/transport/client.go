@@ -20,7 +20,7 @@ import (
 const Protocol = "catbird/1"
 
 const (
-	// largeRequest is the size from which requests use the second connection.
+	// largeRequest is the size in bytes above which requests use the second connection.
 	largeRequest = 64 << 10
 	// maxPeers bounds the connections that a client remembers.
 	maxPeers = 4096
@@ -30,21 +30,21 @@ const (
 type ClientConfig struct {
 	Credentials *Credentials
 	Logger      *slog.Logger
-	Registerer  prometheus.Registerer // nil: the metrics are not exported
+	Registerer  prometheus.Registerer // if nil, the metrics are not exported
 	// Dial connects to host:port; nil uses TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// Client calls other nodes. Its methods may be called from any goroutine.
+// Client calls other nodes. Its methods are safe for concurrent use.
 type Client struct {
 	cfg     ClientConfig
 	log     *slog.Logger
 	metrics *clientMetrics
 
-	// The bounds of the calls in progress over one connection.
+	// maxCalls and maxBytes limit the calls in progress on one connection.
 	maxCalls, maxBytes int64
 
-	ctx        context.Context // ends when Close aborts the calls in progress
+	ctx        context.Context // canceled when Close aborts the calls in progress
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
 	calls      sync.WaitGroup
@@ -75,7 +75,7 @@ func NewClient(cfg ClientConfig) *Client {
 }
 
 // Call sends r to the named node, whose internal port is at address (host:port),
-// and waits for the response until ctx ends. See the package documentation for
+// and waits for the response until ctx is done. See the package documentation for
 // its errors.
 func (c *Client) Call(ctx context.Context, node, address string, r Request) (Response, error) {
 	start := time.Now()
@@ -127,9 +127,9 @@ func (c *Client) acquire(t target, m *peerMetrics) (*peer, error) {
 	return p, nil
 }
 
-// Close refuses new calls, waits for those in progress until ctx ends, and fails
-// the rest. It returns when all goroutines have ended, and may be called twice.
-// The error is that of ctx if a call was aborted.
+// Close refuses new calls, waits for those in progress until ctx is done, and fails
+// the rest. It returns when all goroutines have exited, and may be called twice. If it aborts a
+// call, it returns the error of ctx.
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
 	c.closed = true
@@ -154,5 +154,5 @@ func outcomeUnknown(cause error) error {
 	return fmt.Errorf("%w: %w", persistence.ErrOutcomeUnknown, cause)
 }
 
-// errNotSent: the connection ended before the request was written to it.
+// errNotSent means that the connection was closed before the request was written to it.
 var errNotSent = errors.New("not sent")

@@ -17,7 +17,7 @@ import (
 
 func TestResponsesArriveUnchanged(t *testing.T) {
 	responses := map[string]Response{
-		"served":    served(sendOf("served", 1)),
+		"served":    served(newSendRequest("served", 1)),
 		"refused":   {Status: Refused, Refusal: &conversation.Error{Code: conversation.EpochMismatch, Message: "m", Expected: 3, Current: 5}},
 		"not owner": {Status: NotOwner, Owner: persistence.Owner{Node: "c", Address: "10.0.0.3:8081", Session: "s", Fence: 9}},
 		"no owner":  {Status: NotOwner},
@@ -29,9 +29,9 @@ func TestResponsesArriveUnchanged(t *testing.T) {
 	}, nil)
 	c := newTestClient(t, nil)
 	for name, want := range responses {
-		change := sendOf(name, 10)
+		change := newSendRequest(name, 10)
 		change.Change.Convo = name
-		for _, r := range []Request{change, epochOf(name)} {
+		for _, r := range []Request{change, newEpochRequest(name)} {
 			got, err := c.Call(testContext(t), "b", n.address, r)
 			if err != nil || !reflect.DeepEqual(got, want) {
 				t.Errorf("%s: got %+v, %v; want %+v", name, got, err, want)
@@ -75,7 +75,7 @@ func TestRequestsArriveUnchanged(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if g := <-got; !reflect.DeepEqual(g, r) {
-			t.Errorf("%s: arrived differently", name)
+			t.Errorf("%s: the received request differs from the one sent", name)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestRecordedEpochQueryIsServed(t *testing.T) {
 	for traceparent, want := range map[string]int64{
 		"": 7, trace + "00": 7, trace + "02": 7, trace + "01": 8, trace + "03": 8, trace + "ff": 8, trace + "1": 7, "1": 7,
 	} {
-		r := epochOf("00aa")
+		r := newEpochRequest("00aa")
 		r.Traceparent = traceparent
 		if got, err := c.Call(testContext(t), "b", n.address, r); err != nil || got.Epoch != want {
 			t.Errorf("traceparent %q: got %+v, %v, want epoch %d", traceparent, got, err, want)
@@ -96,7 +96,7 @@ func TestRecordedEpochQueryIsServed(t *testing.T) {
 	}
 }
 
-func TestThousandsOfCallsAtOnce(t *testing.T) {
+func TestThousandsOfConcurrentCalls(t *testing.T) {
 	n := startNode(t, &fakeHandler{
 		serve: func(_ context.Context, r Request) Response {
 			resp := served(r)
@@ -110,14 +110,14 @@ func TestThousandsOfCallsAtOnce(t *testing.T) {
 	}, nil)
 	c := newTestClient(t, nil)
 	for _, size := range []int{1, 2 * largeRequest} { // connect first: this must not take longer than dialTimeout
-		if _, err := c.Call(testContext(t), "b", n.address, sendOf("first", size)); err != nil {
+		if _, err := c.Call(testContext(t), "b", n.address, newSendRequest("first", size)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	var wg sync.WaitGroup
 	for i := range 3000 {
 		wg.Go(func() {
-			r, err := c.Call(testContext(t), "b", n.address, epochOf(strconv.Itoa(i)))
+			r, err := c.Call(testContext(t), "b", n.address, newEpochRequest(strconv.Itoa(i)))
 			if err != nil || r.Epoch != int64(i) {
 				t.Errorf("epoch query %d: got %+v, %v", i, r, err)
 			}
@@ -125,7 +125,7 @@ func TestThousandsOfCallsAtOnce(t *testing.T) {
 			if i%100 == 0 {
 				size = 100 * i // some over the other connection
 			}
-			r, err = c.Call(testContext(t), "b", n.address, sendOf(strconv.Itoa(i), size))
+			r, err = c.Call(testContext(t), "b", n.address, newSendRequest(strconv.Itoa(i), size))
 			if err != nil || r.Result.ID != strconv.Itoa(i) || r.Result.Seq != int64(size) {
 				t.Errorf("change %d: got %+v, %v", i, r, err)
 			}
@@ -134,7 +134,7 @@ func TestThousandsOfCallsAtOnce(t *testing.T) {
 	wg.Wait()
 }
 
-func TestCallerGivesUp(t *testing.T) {
+func TestCancellationReachesTheHandler(t *testing.T) {
 	begun, ended := make(chan struct{}), make(chan struct{})
 	n := startNode(t, &fakeHandler{serve: func(ctx context.Context, r Request) Response {
 		close(begun)
@@ -146,21 +146,21 @@ func TestCallerGivesUp(t *testing.T) {
 	ctx, cancel := context.WithCancel(testContext(t))
 	result := make(chan error, 1)
 	go func() {
-		_, err := c.Call(ctx, "b", n.address, sendOf("slow", 1))
+		_, err := c.Call(ctx, "b", n.address, newSendRequest("slow", 1))
 		result <- err
 	}()
 	<-begun
 	cancel()
 	if err := <-result; !errors.Is(err, persistence.ErrOutcomeUnknown) || !errors.Is(err, context.Canceled) {
-		t.Errorf("cancelled in progress: %v", err)
+		t.Errorf("canceled in progress: %v", err)
 	}
 	<-ended // the cancellation has reached the node
-	if _, err := c.Call(ctx, "b", n.address, sendOf("late", 1)); !errors.Is(err, ErrUnreachable) || !errors.Is(err, context.Canceled) {
-		t.Errorf("cancelled before the call: %v", err)
+	if _, err := c.Call(ctx, "b", n.address, newSendRequest("late", 1)); !errors.Is(err, ErrUnreachable) || !errors.Is(err, context.Canceled) {
+		t.Errorf("canceled before the call: %v", err)
 	}
 }
 
-func TestDeadlineIsPassedOn(t *testing.T) {
+func TestDeadlinePropagates(t *testing.T) {
 	left := make(chan time.Duration, 1)
 	n := startNode(t, &fakeHandler{serve: func(ctx context.Context, _ Request) Response {
 		deadline, _ := ctx.Deadline()
@@ -177,7 +177,7 @@ func TestDeadlineIsPassedOn(t *testing.T) {
 		"10 s":        {ctx, 0, 10 * time.Second},
 		"no deadline": {context.Background(), 10 * time.Second, maxDuration},
 	} {
-		if _, err := c.Call(tt.ctx, "b", n.address, sendOf("1", 1)); err != nil {
+		if _, err := c.Call(tt.ctx, "b", n.address, newSendRequest("1", 1)); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		if l := <-left; l <= tt.least || l > tt.most {
@@ -208,19 +208,19 @@ func TestCallsAreBounded(t *testing.T) {
 			results := make(chan error, tried)
 			for i := range tried {
 				go func() {
-					_, err := c.Call(testContext(t), "b", "10.0.0.1:1", sendOf(strconv.Itoa(i), tt.size))
+					_, err := c.Call(testContext(t), "b", "10.0.0.1:1", newSendRequest(strconv.Itoa(i), tt.size))
 					results <- err
 				}()
 			}
 			for range tried - tt.fit {
 				if err := <-results; !errors.Is(err, ErrBusy) {
-					t.Errorf("above the bound: %v", err)
+					t.Errorf("above the limit: %v, want %v", err, ErrBusy)
 				}
 			}
 			close(release)
 			for range tt.fit {
 				if err := <-results; !errors.Is(err, ErrUnreachable) {
-					t.Errorf("within the bound: %v", err)
+					t.Errorf("within the limit: %v, want %v", err, ErrUnreachable)
 				}
 			}
 		})
@@ -240,29 +240,29 @@ func TestPeersAreBounded(t *testing.T) {
 		}
 	}
 	fill(1)
-	if _, err := c.Call(testContext(t), "b", n.address, epochOf("1")); !errors.Is(err, ErrBusy) {
-		t.Errorf("with too many peers in use: %v", err)
+	if _, err := c.Call(testContext(t), "b", n.address, newEpochRequest("1")); !errors.Is(err, ErrBusy) {
+		t.Errorf("with too many peers in use: %v, want %v", err, ErrBusy)
 	}
 	fill(0)
-	if _, err := c.Call(testContext(t), "b", n.address, epochOf("1")); err != nil {
+	if _, err := c.Call(testContext(t), "b", n.address, newEpochRequest("1")); err != nil {
 		t.Errorf("with as many unused peers: %v", err)
 	}
 	if len(c.peers) != 1 {
-		t.Errorf("%d peers are remembered", len(c.peers))
+		t.Errorf("%d peers are remembered, want 1", len(c.peers))
 	}
 }
 
 func TestRequestsThatCannotBeSent(t *testing.T) {
 	n := startNode(t, &fakeHandler{}, nil)
 	c := newTestClient(t, nil)
-	unknown := sendOf("unknown", 1) // as if the other node did not know the command
+	unknown := newSendRequest("unknown", 1) // as if the other node did not support the command
 	unknown.Change.Command = nil
-	for name, r := range map[string]Request{"too large": sendOf("huge", maxFrame), "unknown command": unknown} {
+	for name, r := range map[string]Request{"too large": newSendRequest("huge", maxFrame), "unknown command": unknown} {
 		if _, err := c.Call(testContext(t), "b", n.address, r); !errors.Is(err, ErrUnreachable) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v, want %v", name, err, ErrUnreachable)
 		}
 	}
-	if _, err := c.Call(testContext(t), "b", n.address, sendOf("fine", largeRequest)); err != nil {
+	if _, err := c.Call(testContext(t), "b", n.address, newSendRequest("fine", largeRequest)); err != nil {
 		t.Errorf("the next request: %v", err)
 	}
 }
@@ -280,7 +280,7 @@ func TestClose(t *testing.T) {
 	start := func(c *Client) chan error {
 		result := make(chan error, 1)
 		go func() {
-			_, err := c.Call(testContext(t), "b", n.address, sendOf("1", 1))
+			_, err := c.Call(testContext(t), "b", n.address, newSendRequest("1", 1))
 			result <- err
 		}()
 		<-begun
@@ -292,7 +292,7 @@ func TestClose(t *testing.T) {
 		closed := make(chan error, 1)
 		go func() { closed <- c.Close(testContext(t)) }()
 		for { // until the client has begun to close
-			_, err := c.Call(testContext(t), "b", n.address, epochOf("1"))
+			_, err := c.Call(testContext(t), "b", n.address, newEpochRequest("1"))
 			if errors.Is(err, ErrClosed) && errors.Is(err, ErrUnreachable) {
 				break
 			}
@@ -305,13 +305,13 @@ func TestClose(t *testing.T) {
 			t.Errorf("closing: %v", err)
 		}
 	})
-	t.Run("cuts them off when its time is up", func(t *testing.T) {
+	t.Run("aborts calls when the context is done", func(t *testing.T) {
 		c := newTestClient(t, nil)
 		result := start(c)
 		ctx, cancel := context.WithCancel(testContext(t))
 		cancel()
 		if err := c.Close(ctx); !errors.Is(err, context.Canceled) {
-			t.Errorf("closing: %v", err)
+			t.Errorf("closing: %v, want %v", err, context.Canceled)
 		}
 		if err := <-result; !errors.Is(err, persistence.ErrOutcomeUnknown) || !errors.Is(err, ErrClosed) {
 			t.Errorf("call in progress: %v", err)

@@ -12,14 +12,13 @@ import (
 	"catbird/persistence"
 )
 
-// The types below number the fields of a message. Never give a number that was
-// released a new meaning. Where a type mirrors one of another package, Go
-// converts between them only while their fields are the same: a new field in one
-// does not compile until it is added to the other.
+// The types below number the fields of a message. Never reuse a number that has appeared in a
+// release. Some types mirror a type of another package and are converted to it, so adding a field
+// to only one of them is a compile error.
 
 type requestMessage struct {
 	Request
-	Timeout time.Duration  `cbor:"8,keyasint,omitempty"` // to the deadline; 0: none
+	Timeout time.Duration  `cbor:"8,keyasint,omitempty"` // time left until the deadline; 0 if there is none
 	Change  *changeMessage `cbor:"9,keyasint,omitempty"`
 }
 
@@ -46,7 +45,7 @@ type addMembersMessage struct {
 	DIDs        []string                     `cbor:"1,keyasint"`
 	Commit      []byte                       `cbor:"2,keyasint"`
 	Welcome     []byte                       `cbor:"3,keyasint"`
-	KeyPackages []conversation.KeyPackageRef `cbor:"4,keyasint"` // with its fields' names
+	KeyPackages []conversation.KeyPackageRef `cbor:"4,keyasint"` // encoded with field names
 	Expected    *int64                       `cbor:"5,keyasint"`
 	GroupInfo   []byte                       `cbor:"6,keyasint"`
 }
@@ -114,8 +113,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// newRequestMessage returns r as it is sent. timeout is the time to the
-// deadline, 0 for none.
+// newRequestMessage returns r as it is sent. timeout is the time to the deadline, or 0 if there is
+// none.
 func newRequestMessage(r *Request, timeout time.Duration) *requestMessage {
 	m := &requestMessage{Request: *r, Timeout: timeout}
 	if r.Change == nil {

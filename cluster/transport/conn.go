@@ -20,10 +20,10 @@ const (
 	idleTimeout = 90 * time.Second
 )
 
-// Reasons for the end of a connection.
+// Reasons for closing a connection.
 var (
-	errSilent = errors.New("node does not respond")
-	errDone   = errors.New("connection not needed any more")
+	errUnresponsive = errors.New("node does not respond")
+	errUnneeded     = errors.New("connection not needed any more")
 )
 
 // conn is the client's end of a connection.
@@ -31,19 +31,19 @@ type conn struct {
 	frameWriter
 	peer   *peer
 	frames *frameReader
-	done   chan struct{} // closed by end
+	done   chan struct{} // closed by closeWithError
 	active atomic.Bool   // a frame has arrived since the last check
 
 	// Guarded by the frameWriter's mu.
-	calls   map[uint64]*call
-	lastID  uint64
-	leaving bool  // takes no more calls, and ends after the last response
-	err     error // why it has ended
+	calls    map[uint64]*call
+	lastID   uint64
+	draining bool  // accepts no more calls, and closes after the last response
+	err      error // why the connection was closed
 }
 
-// call is a request that waits for its response.
+// call is a request awaiting its response.
 type call struct {
-	batch  uint64 // of the frameWriter
+	batch  uint64 // the frameWriter's batch that contains the request
 	result chan result
 }
 
@@ -56,16 +56,16 @@ func newConn(p *peer, t *tls.Conn, frames *frameReader) *conn {
 	return &conn{frameWriter: newFrameWriter(t, 0), peer: p, frames: frames, done: make(chan struct{}), calls: map[uint64]*call{}}
 }
 
-// run serves the connection until it ends.
+// run serves the connection until it is closed.
 func (c *conn) run() {
 	var loops sync.WaitGroup
 	loops.Go(func() {
 		if err := c.frameWriter.run(c.done); err != nil {
-			c.end(err)
+			c.closeWithError(err)
 		}
 	})
-	loops.Go(func() { c.end(c.read()) })
-	c.watch()
+	loops.Go(func() { c.closeWithError(c.read()) })
+	c.monitor()
 	loops.Wait()
 }
 
@@ -79,7 +79,7 @@ func (c *conn) call(ctx context.Context, r *Request) (Response, error) {
 	message := newRequestMessage(r, timeout)
 	call := &call{result: make(chan result, 1)}
 	c.mu.Lock()
-	if c.leaving || c.err != nil {
+	if c.draining || c.err != nil {
 		c.mu.Unlock()
 		return Response{}, notReceived(errNotSent)
 	}
@@ -106,16 +106,16 @@ func (c *conn) call(ctx context.Context, r *Request) (Response, error) {
 	return Response{}, outcomeUnknown(context.Cause(ctx))
 }
 
-// remove returns the call with that id, nil if it has ended, and ends the
-// connection after its last call.
+// remove removes and returns the call with that id, or nil if the call has finished. It closes a
+// draining connection after its last call.
 func (c *conn) remove(id uint64) *call {
 	c.mu.Lock()
 	call := c.calls[id]
 	delete(c.calls, id)
-	last := c.leaving && len(c.calls) == 0
+	last := c.draining && len(c.calls) == 0
 	c.mu.Unlock()
 	if last {
-		c.end(errDone)
+		c.closeWithError(errUnneeded)
 	}
 	return call
 }
@@ -142,7 +142,7 @@ func (c *conn) read() error {
 				call.result <- newResult(r)
 			}
 		case frameGoAway:
-			c.leave()
+			c.drain()
 		}
 	}
 }
@@ -158,22 +158,22 @@ func newResult(r Response) result {
 	}
 }
 
-// leave makes the connection end after its last response.
-func (c *conn) leave() {
+// drain stops new calls on the connection and closes it after the last response.
+func (c *conn) drain() {
 	c.peer.drop(c)
 	c.mu.Lock()
-	c.leaving = true
+	c.draining = true
 	unused := len(c.calls) == 0
 	c.mu.Unlock()
 	if unused {
-		c.end(errDone)
+		c.closeWithError(errUnneeded)
 	}
 }
 
-// watch checks at every pingInterval whether the node still responds and whether
+// monitor checks at every pingInterval whether the node still responds and whether
 // the connection is still used. It counts intervals instead of reading the clock:
 // after a process was suspended, the clock would suggest that its peers did not respond.
-func (c *conn) watch() {
+func (c *conn) monitor() {
 	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
 	var silent, idle int
@@ -183,7 +183,7 @@ func (c *conn) watch() {
 		select {
 		case <-ticker.C:
 		case <-c.peer.client.ctx.Done():
-			c.end(ErrClosed)
+			c.closeWithError(ErrClosed)
 			continue
 		case <-c.done:
 			c.peer.metrics.queued.Sub(float64(unsent))
@@ -198,7 +198,7 @@ func (c *conn) watch() {
 		c.peer.metrics.queued.Add(float64(n - unsent))
 		total := c.written.Load()
 		c.peer.metrics.sent.Add(float64(total - written))
-		// A large request may take long to transmit, and there is no response meanwhile.
+		// A large request may take a long time to transmit, and there is no response meanwhile.
 		alive := c.active.Swap(false) || c.peer.large && total != written
 		unsent, written = n, total
 
@@ -214,14 +214,14 @@ func (c *conn) watch() {
 		case silent == 1:
 			c.send(framePing, 0)
 		case silent > 1+int(pingTimeout/pingInterval):
-			c.end(errSilent)
+			c.closeWithError(errUnresponsive)
 		case idle > int(idleTimeout/pingInterval):
-			c.leave()
+			c.drain()
 		}
 	}
 }
 
-// unsentLocked returns how many requests wait to be written.
+// unsentLocked returns how many requests are waiting to be written.
 func (c *conn) unsentLocked() (n int64) {
 	for _, call := range c.calls {
 		if call.batch == c.batch {
@@ -231,9 +231,9 @@ func (c *conn) unsentLocked() (n int64) {
 	return n
 }
 
-// end closes the connection. Calls that were sent have an unknown outcome; the
+// closeWithError closes the connection. Calls that were sent have an unknown outcome; the
 // others may try another connection.
-func (c *conn) end(err error) {
+func (c *conn) closeWithError(err error) {
 	c.peer.drop(c)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -243,7 +243,7 @@ func (c *conn) end(err error) {
 	c.err = err
 	close(c.done)
 	_ = c.conn.(*tls.Conn).NetConn().Close() // without a last message, which could block
-	if !errors.Is(err, errDone) && !errors.Is(err, ErrClosed) {
+	if !errors.Is(err, errUnneeded) && !errors.Is(err, ErrClosed) {
 		c.peer.client.log.Info("lost connection to node", "peer", c.peer.node, "address", c.peer.address, "calls", len(c.calls), "error", err)
 	}
 	for id, call := range c.calls {

@@ -21,10 +21,9 @@ const serverName = "node.catbird.internal"
 
 // Credentials authenticate one node or operator to the nodes of its cluster.
 //
-// The key of the certificate authority is derived from the cluster's secret. So every
-// node and operator that has the secret issues its own certificate, and accepts those
-// of the others. The certificates do not expire, because a wrong clock must not stop a
-// cluster.
+// The key of the certificate authority is derived from the cluster's secret, so every node and
+// operator that has the secret issues its own certificate, and accepts those of the others. The
+// certificates do not expire, because a wrong clock must not stop a cluster.
 type Credentials struct {
 	certificate tls.Certificate
 	authorities *x509.CertPool

@@ -18,11 +18,11 @@ import (
 func callWith(t *testing.T, n *testNode, c *Credentials, node string) error {
 	t.Helper()
 	client := newTestClient(t, func(cfg *ClientConfig) { cfg.Credentials = c })
-	_, err := client.Call(testContext(t), node, n.address, epochOf("1"))
+	_, err := client.Call(testContext(t), node, n.address, newEpochRequest("1"))
 	return err
 }
 
-func TestWhoMayConnect(t *testing.T) {
+func TestConnectingRequiresSecretAndNodeName(t *testing.T) {
 	n := startNode(t, &fakeHandler{}, nil)
 	ours, theirs := testSecrets[0], []byte("the secret of another cluster")
 	for name, tt := range map[string]struct {
@@ -44,9 +44,9 @@ func TestWhoMayConnect(t *testing.T) {
 	}
 }
 
-// A secret is replaced by three rolling restarts. Nodes understand each other
-// before, during and after each of them.
-func TestSecretIsReplacedWithoutInterruption(t *testing.T) {
+// A secret is replaced by three rolling restarts. Nodes can connect to each other before, during
+// and after each of them.
+func TestSecretRotation(t *testing.T) {
 	before, after := []byte("before"), []byte("after")
 	steps := [][][]byte{{before}, {before, after}, {after, before}, {after}}
 	for i := range len(steps) - 1 {
@@ -105,7 +105,7 @@ func TestCertificatesDoNotDependOnTheClock(t *testing.T) {
 	}
 }
 
-// The port serves HTTP to operators and nodes of the cluster, and to nobody else.
+// The port serves HTTP to operators and nodes of the cluster, and refuses all other clients.
 func TestHTTPOnTheSamePort(t *testing.T) {
 	n := startNode(t, &fakeHandler{}, nil)
 	operator := func(secrets [][]byte) *Credentials {
@@ -129,7 +129,7 @@ func TestHTTPOnTheSamePort(t *testing.T) {
 		}
 		_ = resp.Body.Close()
 		if resp.StatusCode != http.StatusTeapot {
-			t.Errorf("got status %d", resp.StatusCode)
+			t.Errorf("got status %d, want %v", resp.StatusCode, http.StatusTeapot)
 		}
 		return nil
 	}
@@ -140,7 +140,7 @@ func TestHTTPOnTheSamePort(t *testing.T) {
 	}
 	refused := n.server.metrics.refused[refusedUnauthorized]
 	if got := testutil.ToFloat64(refused); got != 0 {
-		t.Errorf("%v connections were refused", got)
+		t.Errorf("%v connections were refused, want 0", got)
 	}
 	if err := get(operator([][]byte{[]byte("wrong")})); err == nil {
 		t.Error("an operator with the wrong secret is served")
@@ -151,7 +151,7 @@ func TestHTTPOnTheSamePort(t *testing.T) {
 	}
 	_ = resp.Body.Close()
 	if resp.StatusCode != http.StatusBadRequest {
-		t.Errorf("plain HTTP: got status %d", resp.StatusCode)
+		t.Errorf("plain HTTP: got status %d, want %v", resp.StatusCode, http.StatusBadRequest)
 	}
 	for ctx := testContext(t); testutil.ToFloat64(refused) < 2 && ctx.Err() == nil; { // counted after they are closed
 		runtime.Gosched()

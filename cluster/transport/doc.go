@@ -20,5 +20,5 @@
 // the admin API.
 //
 // Messages are CBOR (RFC 8949) with numbered fields. Nodes ignore fields that
-// they do not support, so neighbouring versions are compatible.
+// they do not support, so adjacent versions are compatible.
 package transport

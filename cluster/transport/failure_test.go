@@ -55,7 +55,7 @@ func TestUnreachableMeansNotReceived(t *testing.T) {
 					size = 2 * largeRequest
 				}
 				attempt, cancel := context.WithTimeout(context.Background(), time.Duration(1+rand.IntN(100))*time.Millisecond)
-				_, err := c.Call(attempt, "b", p.Addr(), sendOf(id, size))
+				_, err := c.Call(attempt, "b", p.Addr(), newSendRequest(id, size))
 				if err != nil {
 					<-attempt.Done() // rather than call in a tight loop
 				}
@@ -82,7 +82,7 @@ func TestUnreachableMeansNotReceived(t *testing.T) {
 		})
 	}
 	callers.Wait()
-	n.kill() // and with it, all handlers have ended
+	n.kill() // waits for all handlers
 	refused.Range(func(id, err any) bool {
 		if l.has(id.(string)) {
 			t.Errorf("change %v was served, but its caller received %v", id, err)
@@ -104,22 +104,22 @@ func TestNodeKilledWhileItServes(t *testing.T) {
 	c := newTestClient(t, nil)
 	result := make(chan error, 1)
 	go func() {
-		_, err := c.Call(testContext(t), "b", n.address, sendOf("1", 1))
+		_, err := c.Call(testContext(t), "b", n.address, newSendRequest("1", 1))
 		result <- err
 	}()
 	<-begun
 	n.kill()
 	if err := <-result; !errors.Is(err, persistence.ErrOutcomeUnknown) {
-		t.Errorf("the change in progress: %v", err)
+		t.Errorf("the change in progress: %v, want %v", err, persistence.ErrOutcomeUnknown)
 	}
-	for range 3 { // the first finds out, the others fail at once
-		if _, err := c.Call(testContext(t), "b", n.address, sendOf("2", 1)); !errors.Is(err, ErrUnreachable) {
-			t.Errorf("the next change: %v", err)
+	for range 3 { // the first detects the failure, and the others fail immediately
+		if _, err := c.Call(testContext(t), "b", n.address, newSendRequest("2", 1)); !errors.Is(err, ErrUnreachable) {
+			t.Errorf("the next change: %v, want %v", err, ErrUnreachable)
 		}
 	}
 }
 
-// gatedConn blocks writes from a number of bytes on until its gate is closed.
+// gatedConn blocks writes beyond a given number of bytes until gate is closed.
 type gatedConn struct {
 	net.Conn
 	after   int
@@ -153,7 +153,7 @@ func TestUnsentRequestsUseTheNextConnection(t *testing.T) {
 	call := func(id string, size int) chan error {
 		result := make(chan error, 1)
 		go func() {
-			_, err := c.Call(testContext(t), "b", n.address, sendOf(id, size))
+			_, err := c.Call(testContext(t), "b", n.address, newSendRequest(id, size))
 			result <- err
 		}()
 		return result
@@ -170,7 +170,7 @@ func TestUnsentRequestsUseTheNextConnection(t *testing.T) {
 	_ = first.Conn.Close()
 	close(first.gate)
 	if err := <-sent; !errors.Is(err, persistence.ErrOutcomeUnknown) {
-		t.Errorf("the request being written: %v", err)
+		t.Errorf("the request being written: %v, want %v", err, persistence.ErrOutcomeUnknown)
 	}
 	if err := <-waiting; err != nil || !l.has("waiting") {
 		t.Errorf("the request that waited: %v", err)
@@ -182,24 +182,24 @@ func TestFrozenNode(t *testing.T) {
 	n := startNode(t, l.handler(), nil)
 	p := network.NewProxy(t, n.address)
 	c := newTestClient(t, nil)
-	if _, err := c.Call(testContext(t), "b", p.Addr(), sendOf("before", 1)); err != nil {
+	if _, err := c.Call(testContext(t), "b", p.Addr(), newSendRequest("before", 1)); err != nil {
 		t.Fatal(err)
 	}
 	p.Stall()
-	if _, err := c.Call(testContext(t), "b", p.Addr(), sendOf("frozen", 1)); !errors.Is(err, persistence.ErrOutcomeUnknown) || !errors.Is(err, errSilent) {
+	if _, err := c.Call(testContext(t), "b", p.Addr(), newSendRequest("frozen", 1)); !errors.Is(err, persistence.ErrOutcomeUnknown) || !errors.Is(err, errUnresponsive) {
 		t.Errorf("over a connection that froze: %v", err)
 	}
-	if _, err := c.Call(testContext(t), "b", p.Addr(), sendOf("never", 1)); !errors.Is(err, ErrUnreachable) {
-		t.Errorf("to a node that does not react: %v", err)
+	if _, err := c.Call(testContext(t), "b", p.Addr(), newSendRequest("never", 1)); !errors.Is(err, ErrUnreachable) {
+		t.Errorf("to an unresponsive node: %v, want %v", err, ErrUnreachable)
 	}
 	p.Restore()
 	for { // until the client tries again
-		_, err := c.Call(testContext(t), "b", p.Addr(), sendOf("after", 1))
+		_, err := c.Call(testContext(t), "b", p.Addr(), newSendRequest("after", 1))
 		if err == nil {
 			break
 		}
 		if !errors.Is(err, ErrUnreachable) {
-			t.Fatalf("after the node has thawed: %v", err)
+			t.Fatalf("after the node has thawed: %v, want %v", err, ErrUnreachable)
 		}
 	}
 	if l.has("never") {
@@ -218,12 +218,12 @@ func TestLargeRequestsDoNotBlockSmallOnes(t *testing.T) {
 	})
 	result := make(chan error, 1)
 	go func() {
-		_, err := c.Call(testContext(t), "b", n.address, sendOf("large", conversation.MaxMessage))
+		_, err := c.Call(testContext(t), "b", n.address, newSendRequest("large", conversation.MaxMessage))
 		result <- err
 	}()
 	<-blocked
 	for i := range 100 {
-		if _, err := c.Call(testContext(t), "b", n.address, sendOf(strconv.Itoa(i), 100)); err != nil {
+		if _, err := c.Call(testContext(t), "b", n.address, newSendRequest(strconv.Itoa(i), 100)); err != nil {
 			t.Fatalf("small request %d: %v", i, err)
 		}
 	}
@@ -242,12 +242,12 @@ func TestRefusedConnectionFailsFast(t *testing.T) {
 	start := time.Now()
 	const tried = 1000
 	for i := range tried {
-		if _, err := c.Call(testContext(t), "b", "10.0.0.1:1", sendOf(strconv.Itoa(i), 1)); !errors.Is(err, ErrUnreachable) {
-			t.Fatalf("got %v", err)
+		if _, err := c.Call(testContext(t), "b", "10.0.0.1:1", newSendRequest(strconv.Itoa(i), 1)); !errors.Is(err, ErrUnreachable) {
+			t.Fatalf("got %v, want %v", err, ErrUnreachable)
 		}
 	}
-	// One attempt at once, and then at most one in each half of the shortest pause.
+	// One attempt immediately, and then at most one in each half of the shortest pause.
 	if most := 2 + int64(time.Since(start)/(minBackoff/2)); dials.Load() > most {
-		t.Errorf("%d attempts to connect for %d calls, at most %d expected", dials.Load(), tried, most)
+		t.Errorf("%d attempts to connect for %d calls, want at most %d", dials.Load(), tried, most)
 	}
 }

@@ -19,15 +19,15 @@ type frameKind uint8
 
 const (
 	// frameReady is the first frame of the server. It confirms to the client
-	// that the server has accepted its certificate and takes requests.
+	// that the server has accepted its certificate and is ready for requests.
 	frameReady frameKind = iota + 1
 	frameRequest
 	frameResponse
-	// frameCancel: the caller of the request with this id has given up.
+	// frameCancel means that the caller of the request with this id has given up.
 	frameCancel
 	framePing // is answered with framePong
 	framePong
-	// frameGoAway: the server is stopping. The client sends no more requests and
+	// frameGoAway means that the server is stopping. The client sends no more requests and
 	// closes the connection after the last response.
 	frameGoAway
 )
@@ -41,8 +41,8 @@ const (
 	maxFrame = 13 << 20
 	// recordSize is the payload of a full TLS record.
 	recordSize = 16 << 10
-	// keptBuffer is the largest buffer that is kept for reuse.
-	keptBuffer = 256 << 10
+	// maxReusedBuffer is the largest buffer that is kept for reuse.
+	maxReusedBuffer = 256 << 10
 )
 
 // frameReader reads the frames of a connection.
@@ -72,7 +72,7 @@ func (f *frameReader) header() (kind frameKind, id uint64, size int, err error) 
 
 // read returns a body. It is valid until the next call.
 func (f *frameReader) read(size int) ([]byte, error) {
-	if cap(f.body) < size || cap(f.body) > keptBuffer {
+	if cap(f.body) < size || cap(f.body) > maxReusedBuffer {
 		f.body = make([]byte, size)
 	}
 	f.body = f.body[:size]
@@ -89,9 +89,9 @@ func (f *frameReader) skip(size int) error {
 // during one write is sent with the next.
 type frameWriter struct {
 	conn    net.Conn
-	timeout time.Duration // of each record; 0: none
-	wake    chan struct{} // of size 1: there is something to write
-	space   chan struct{} // of size 1: out was taken
+	timeout time.Duration // for writing each record; 0 means none
+	wake    chan struct{} // signaled when there is something to write
+	space   chan struct{} // signaled when out has been emptied
 	written atomic.Int64  // bytes
 
 	// mu also guards the state of the connection that the writer belongs to.
@@ -161,10 +161,10 @@ func (w *frameWriter) run(done <-chan struct{}) error {
 	}
 }
 
-// take moves what is to be written to batch.
+// take moves the pending frames to batch, and reports whether there were any.
 func (w *frameWriter) take(batch *bytes.Buffer) bool {
 	batch.Reset()
-	if batch.Cap() > keptBuffer {
+	if batch.Cap() > maxReusedBuffer {
 		*batch = bytes.Buffer{}
 	}
 	w.mu.Lock()

@@ -19,18 +19,17 @@ type Request struct {
 	// Convo and Caller, the caller's verified identity, belong to an epoch query.
 	Convo  string `cbor:"1,keyasint,omitempty"`
 	Caller string `cbor:"2,keyasint,omitempty"`
-	// MustServe: the receiver must serve the conversation even if its ring assigns it
+	// If MustServe is true, the receiver must serve the conversation even if its ring assigns it
 	// to another node, because a claim or a lease names the receiver as the owner.
 	MustServe bool `cbor:"3,keyasint,omitempty"`
 	// Offer and Take hand conversations over, without the fields above. The response to
 	// Offer lists those that the receiver accepts, because its own ring assigns them to
-	// it. Take lists conversations that have been released since, for the receiver to
-	// load.
+	// it. Take lists conversations that the sender has released and the receiver should load.
 	Offer []string `cbor:"4,keyasint,omitempty"`
 	Take  []string `cbor:"5,keyasint,omitempty"`
-	// RequestID is the id of the client's request, for logs; "" for none.
+	// RequestID is the id of the client's request, for logs. It may be empty.
 	RequestID string `cbor:"6,keyasint,omitempty"`
-	// Traceparent is the W3C trace context's header, "" for none.
+	// Traceparent is the W3C traceparent header. It may be empty.
 	Traceparent string `cbor:"7,keyasint,omitempty"`
 }
 
@@ -45,14 +44,15 @@ func (r *Request) ConvoID() string {
 // Response is the result of a Request.
 type Response struct {
 	Status Status
-	// With Served, Result is the result of a change, and Epoch that of an epoch query.
+	// If Status is Served, Result holds the result of a change, or Epoch the result of an epoch
+	// query.
 	Result conversation.Result
 	Epoch  int64
-	// Refusal is set with Refused.
+	// Refusal is set if Status is Refused.
 	Refusal *conversation.Error
 	// Accepted lists the conversations of an Offer that the node accepts.
 	Accepted []string
-	// Owner is set with NotOwner, if the owner is known.
+	// Owner is set if Status is NotOwner and the owner is known.
 	Owner persistence.Owner
 }
 
@@ -61,14 +61,14 @@ type Status uint8
 
 // The outcomes of a request.
 const (
-	// Served: the request was carried out.
+	// Served means that the request succeeded.
 	Served Status = iota + 1
-	// Refused: the request was refused, for the reason in Refusal.
+	// Refused means that the request was refused, for the reason in Refusal.
 	Refused
-	// NotOwner: the node does not own the conversation.
+	// NotOwner means that the node does not own the conversation.
 	NotOwner
-	// Moving: the conversation is moving to or from this node; try again in a
-	// moment.
+	// Moving means that the conversation is moving to or from the node. The caller should retry
+	// shortly.
 	Moving
 
 	// Call returns errors for these.
@@ -87,26 +87,26 @@ func (s Status) String() string {
 // Errors of Call, besides [persistence.ErrOutcomeUnknown]. They are wrapped together
 // with their cause, such as the error of the context.
 var (
-	// ErrUnreachable: the node has certainly not acted on the request.
+	// ErrUnreachable means that the request was not delivered, so the node has certainly not acted
+	// on it.
 	ErrUnreachable = errors.New("node unreachable")
-	// ErrBusy: too many requests are in progress, here or at the other node. It has
-	// certainly not acted on this one.
+	// ErrBusy means that too many requests are in progress, here or at the other node. The other
+	// node has certainly not acted on this one.
 	ErrBusy = errors.New("node busy")
-	// ErrClosed: the client was closed.
+	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("client closed")
 
 	errUnsupported = errors.New("the version of the node does not support this request")
 )
 
-// Handler serves the requests of other nodes. Its methods are called from many
-// goroutines at once.
+// Handler serves the requests of other nodes. Its methods are called concurrently.
 type Handler interface {
-	// Serve carries out a request. ctx ends with the caller's deadline, when the
+	// Serve executes a request. ctx is canceled at the caller's deadline, when the
 	// caller gives up, and when its connection is lost; Serve must return soon
 	// after that.
 	Serve(ctx context.Context, r Request) Response
-	// TryEpoch answers an epoch query from memory. If ok is false, Serve is called for
-	// the query, and also if the query belongs to a trace that is recorded. TryEpoch must
-	// not block, because the next request of the connection is read after it returns.
+	// TryEpoch answers an epoch query from memory. If ok is false, Serve handles the query. Queries
+	// that belong to a sampled trace always go to Serve. TryEpoch must not block, because the next
+	// request of the connection is read after it returns.
 	TryEpoch(convo, caller string) (r Response, ok bool)
 }

@@ -63,7 +63,7 @@ type clientMetrics struct {
 	peers map[string]*peerMetrics
 }
 
-// peerMetrics are those of one node.
+// peerMetrics are the client's metrics for one other node.
 type peerMetrics struct {
 	calls          [len(kindNames)][len(outcomeNames)]prometheus.Counter
 	duration       [len(kindNames)]prometheus.Observer

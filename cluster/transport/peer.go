@@ -14,13 +14,13 @@ const (
 	dialTimeout = time.Second // includes the handshake
 	minBackoff  = 50 * time.Millisecond
 	maxBackoff  = time.Second
-	// maxAttempts is how many connections a request tries that is never written to
-	// any of them.
+	// maxAttempts is how many connections a request may try. It moves on to the next one only if it
+	// was never written.
 	maxAttempts = 3
 )
 
-// peer is another node as a client sees it: a connection that is opened when it
-// is needed, and a pause after each failure to do so.
+// peer is another node as a client sees it: a connection that is opened on demand, with backoff
+// after failed attempts.
 type peer struct {
 	client *Client
 	target
@@ -29,8 +29,8 @@ type peer struct {
 	bytes   atomic.Int64 // of their requests
 
 	mu      sync.Mutex
-	conn    *conn // takes new calls; nil: none
-	dialing *dial // nil: none in progress
+	conn    *conn // for new calls; may be nil
+	dialing *dial // the attempt in progress, or nil
 	backoff time.Duration
 	retryAt time.Time
 	failure error // of the last dial, until retryAt
@@ -68,8 +68,8 @@ func (p *peer) call(ctx context.Context, r *Request, size int64) (Response, erro
 	return Response{}, err
 }
 
-// connect returns the connection, opening it if there is none. It fails at once
-// while the last failure is recent.
+// connect returns the connection, opening it if there is none. It fails immediately during the
+// backoff after a failed attempt.
 func (p *peer) connect(ctx context.Context) (*conn, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -130,7 +130,7 @@ func (p *peer) open(ctx context.Context) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // ends the read below
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // interrupts the read below
 	frames := newFrameReader(t)
 	kind, _, size, err := frames.header()
 	if err == nil {
@@ -148,7 +148,7 @@ func (p *peer) open(ctx context.Context) (*conn, error) {
 	return nil, fmt.Errorf("connection refused by the node: %w", err)
 }
 
-// drop makes new calls use another connection than c.
+// drop makes new calls use a connection other than c.
 func (p *peer) drop(c *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

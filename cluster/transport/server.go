@@ -28,11 +28,10 @@ const maxDuration = time.Minute
 type ServerConfig struct {
 	Handler    Handler
 	Logger     *slog.Logger
-	Registerer prometheus.Registerer // nil: the metrics are not exported
+	Registerer prometheus.Registerer // if nil, the metrics are not exported
 }
 
-// Server serves the requests of other nodes. Its methods may be called from any
-// goroutine.
+// Server serves the requests of other nodes. Its methods are safe for concurrent use.
 type Server struct {
 	cfg     ServerConfig
 	log     *slog.Logger
@@ -42,7 +41,7 @@ type Server struct {
 	maxBytes int64 // of the requests in progress of all clients together
 	bytes    atomic.Int64
 
-	ctx     context.Context // ends when Stop aborts the requests in progress
+	ctx     context.Context // canceled when Stop aborts the requests in progress
 	cancel  context.CancelCauseFunc
 	serving sync.WaitGroup // connections
 
@@ -63,9 +62,8 @@ func NewServer(cfg ServerConfig) *Server {
 	return s
 }
 
-// Attach makes h, which must serve TLS with the configuration of
-// [Credentials.ServerConfig], pass the connections of other nodes to s. It must be called
-// before h serves.
+// Attach configures h to pass connections from other nodes to s. h must use the TLS configuration
+// from [Credentials.ServerConfig]. Call Attach before h starts serving.
 func (s *Server) Attach(h *http.Server) {
 	h.TLSConfig.NextProtos = []string{Protocol, "http/1.1"}
 	h.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){
@@ -127,10 +125,10 @@ func (s *Server) admit(c *serverConn) (refused string) {
 	return ""
 }
 
-// Stop refuses new connections and makes clients close the existing ones. Requests that
-// were sent before are served until ctx ends; then the rest is aborted. Stop returns when
-// all goroutines have ended, and may be called twice. The error is that of ctx if a request
-// was aborted.
+// Stop refuses new connections and makes clients close the existing ones. Requests that were
+// already sent are served until ctx is done, and aborted after that. Stop returns when all
+// goroutines have exited, and may be called twice. If it aborts a request, it returns the error of
+// ctx.
 func (s *Server) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopping = true
@@ -147,7 +145,7 @@ func (s *Server) Stop(ctx context.Context) error {
 	return nil
 }
 
-// reserve counts n bytes towards maxBytes until release. It returns false if that would
+// reserve counts n bytes toward maxBytes until release. It returns false if that would
 // exceed the limit.
 func (s *Server) reserve(n int) bool {
 	if s.bytes.Add(int64(n)) > s.maxBytes {
@@ -159,7 +157,7 @@ func (s *Server) reserve(n int) bool {
 
 func (s *Server) release(n int) { s.bytes.Add(-int64(n)) }
 
-// handle calls the handler. A panic of the handler fails the request only.
+// handle calls the handler. If the handler panics, only this request fails.
 func (s *Server) handle(ctx context.Context, r *Request) (resp Response) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -20,8 +20,8 @@ import (
 	"catbird/persistence"
 )
 
-// A planned restart under load: whatever the node has received is answered, and
-// callers know that the rest was not received.
+// During a graceful shutdown under load, the node responds to every request that it has received.
+// All other calls fail with ErrUnreachable.
 func TestStopUnderLoadLosesNothing(t *testing.T) {
 	const workers = 50
 	for range 3 {
@@ -38,7 +38,7 @@ func TestStopUnderLoadLosesNothing(t *testing.T) {
 					if i%20 == 10 {
 						size = 2 * largeRequest
 					}
-					_, err := c.Call(testContext(t), "b", n.address, sendOf(id, size))
+					_, err := c.Call(testContext(t), "b", n.address, newSendRequest(id, size))
 					switch {
 					case err == nil:
 						answered.Add(1)
@@ -54,7 +54,7 @@ func TestStopUnderLoadLosesNothing(t *testing.T) {
 			})
 		}
 		for answered.Load() < 500 {
-			if _, err := c.Call(testContext(t), "b", n.address, epochOf("1")); err != nil {
+			if _, err := c.Call(testContext(t), "b", n.address, newEpochRequest("1")); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -80,7 +80,7 @@ func TestStopDeliversResponsesInProgress(t *testing.T) {
 	results := make(chan error, calls)
 	for i := range calls {
 		go func() {
-			_, err := c.Call(testContext(t), "b", n.address, sendOf(strconv.Itoa(i), 1))
+			_, err := c.Call(testContext(t), "b", n.address, newSendRequest(strconv.Itoa(i), 1))
 			results <- err
 		}()
 	}
@@ -90,7 +90,7 @@ func TestStopDeliversResponsesInProgress(t *testing.T) {
 	stopped := make(chan error, 1)
 	go func() { stopped <- n.server.Stop(testContext(t)) }()
 	for { // until the node accepts no more
-		_, err := c.Call(testContext(t), "b", n.address, epochOf("1"))
+		_, err := c.Call(testContext(t), "b", n.address, newEpochRequest("1"))
 		if errors.Is(err, ErrUnreachable) {
 			break
 		}
@@ -117,7 +117,7 @@ func TestStopDeliversResponsesInProgress(t *testing.T) {
 	}
 }
 
-func TestStopCutsOffWhenItsTimeIsUp(t *testing.T) {
+func TestStopAbortsRequestsAtItsDeadline(t *testing.T) {
 	begun, ended := make(chan struct{}), make(chan error, 1)
 	n := startNode(t, &fakeHandler{serve: func(ctx context.Context, r Request) Response {
 		close(begun)
@@ -128,20 +128,20 @@ func TestStopCutsOffWhenItsTimeIsUp(t *testing.T) {
 	c := newTestClient(t, nil)
 	result := make(chan error, 1)
 	go func() {
-		_, err := c.Call(testContext(t), "b", n.address, sendOf("1", 1))
+		_, err := c.Call(testContext(t), "b", n.address, newSendRequest("1", 1))
 		result <- err
 	}()
 	<-begun
 	ctx, cancel := context.WithTimeout(testContext(t), 20*time.Millisecond)
 	defer cancel()
 	if err := n.server.Stop(ctx); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("stopping: %v", err)
+		t.Errorf("stopping: %v, want %v", err, context.DeadlineExceeded)
 	}
 	if err := <-ended; !errors.Is(err, errStopping) {
-		t.Errorf("the handler's context ended with %v", err)
+		t.Errorf("the handler's context ended with %v, want %v", err, errStopping)
 	}
 	if err := <-result; !errors.Is(err, persistence.ErrOutcomeUnknown) {
-		t.Errorf("request in progress: %v", err)
+		t.Errorf("request in progress: %v, want %v", err, persistence.ErrOutcomeUnknown)
 	}
 }
 
@@ -155,8 +155,8 @@ func TestPanicFailsOneRequest(t *testing.T) {
 		r    Request
 		want conversation.Code
 	}{
-		{sendOf("1", 1), conversation.OutcomeUnknown}, // it may have been stored
-		{epochOf("1"), conversation.InternalServerError},
+		{newSendRequest("1", 1), conversation.OutcomeUnknown}, // it may have been stored
+		{newEpochRequest("1"), conversation.InternalServerError},
 	} {
 		r, err := c.Call(testContext(t), "b", n.address, tt.r)
 		if err != nil || r.Status != Refused || r.Refusal.Code != tt.want {
@@ -175,13 +175,13 @@ func TestRequestsInProgressAreBoundedInBytes(t *testing.T) {
 	c := newTestClient(t, nil)
 	results := make(chan error, 1)
 	go func() {
-		_, err := c.Call(testContext(t), "b", n.address, sendOf("first", 290_000))
+		_, err := c.Call(testContext(t), "b", n.address, newSendRequest("first", 290_000))
 		results <- err
 	}()
 	<-begun
 	for _, size := range []int{12_000, 50_000, 200_000} {
-		if _, err := c.Call(testContext(t), "b", n.address, sendOf("second", size)); !errors.Is(err, ErrBusy) {
-			t.Errorf("%d bytes more: %v", size, err)
+		if _, err := c.Call(testContext(t), "b", n.address, newSendRequest("second", size)); !errors.Is(err, ErrBusy) {
+			t.Errorf("%d bytes more: %v, want %v", size, err, ErrBusy)
 		}
 	}
 	close(release)
@@ -189,25 +189,25 @@ func TestRequestsInProgressAreBoundedInBytes(t *testing.T) {
 		t.Errorf("the first: %v", err)
 	}
 	for range 3 { // nothing stays reserved
-		if _, err := c.Call(testContext(t), "b", n.address, sendOf("third", 290_000)); err != nil {
+		if _, err := c.Call(testContext(t), "b", n.address, newSendRequest("third", 290_000)); err != nil {
 			t.Errorf("when there is room again: %v", err)
 		}
 	}
 	if left := n.server.bytes.Load(); left != 0 {
-		t.Errorf("%d bytes stay reserved", left)
+		t.Errorf("%d bytes stay reserved, want 0", left)
 	}
 }
 
 func TestConnectionsAreBounded(t *testing.T) {
 	n := startNode(t, &fakeHandler{}, func(s *Server) { s.maxConns = 1 })
 	first, second := newTestClient(t, nil), newTestClient(t, nil)
-	if _, err := first.Call(testContext(t), "b", n.address, epochOf("1")); err != nil {
+	if _, err := first.Call(testContext(t), "b", n.address, newEpochRequest("1")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := second.Call(testContext(t), "b", n.address, epochOf("1")); !errors.Is(err, ErrUnreachable) {
-		t.Errorf("a second connection: %v", err)
+	if _, err := second.Call(testContext(t), "b", n.address, newEpochRequest("1")); !errors.Is(err, ErrUnreachable) {
+		t.Errorf("a second connection: %v, want %v", err, ErrUnreachable)
 	}
-	if _, err := first.Call(testContext(t), "b", n.address, epochOf("1")); err != nil {
+	if _, err := first.Call(testContext(t), "b", n.address, newEpochRequest("1")); err != nil {
 		t.Errorf("the first one again: %v", err)
 	}
 }
@@ -253,8 +253,8 @@ func (c rawConn) next() (frameKind, uint64, []byte, error) {
 	return kind, id, body, err
 }
 
-// A later version may send frames, fields and commands that this one does not know.
-func TestLaterVersionsAreUnderstood(t *testing.T) {
+// A later version may send frames, fields and commands that this one does not support.
+func TestUnknownFramesFieldsAndCommands(t *testing.T) {
 	n := startNode(t, &fakeHandler{}, nil)
 	c := openConn(t, n)
 	type fields map[int]any
@@ -273,7 +273,7 @@ func TestLaterVersionsAreUnderstood(t *testing.T) {
 		}
 	}
 	if left := n.server.bytes.Load(); left != 0 {
-		t.Errorf("%d bytes stay reserved", left)
+		t.Errorf("%d bytes stay reserved, want 0", left)
 	}
 }
 
@@ -299,14 +299,14 @@ func TestMalformedFramesEndTheConnection(t *testing.T) {
 	}
 	n.kill()
 	if left := n.server.bytes.Load(); left != 0 {
-		t.Errorf("%d bytes stay reserved", left)
+		t.Errorf("%d bytes stay reserved, want 0", left)
 	}
 }
 
 func TestLargeRequestThatNeverArrives(t *testing.T) {
 	n := startNode(t, &fakeHandler{}, nil)
 	c := openConn(t, n)
-	if err := c.appendLocked(frameRequest, 1, newRequestMessage(new(sendOf("1", 1<<20)), 0)); err != nil {
+	if err := c.appendLocked(frameRequest, 1, newRequestMessage(new(newSendRequest("1", 1<<20)), 0)); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.frameWriter.write(c.out.Bytes()[:1<<19]); err != nil {
@@ -318,7 +318,7 @@ func TestLargeRequestThatNeverArrives(t *testing.T) {
 	_ = c.conn.conn.Close()
 	n.kill() // waits for the connection's end
 	if left := n.server.bytes.Load(); left != 0 {
-		t.Errorf("%d bytes stay reserved", left)
+		t.Errorf("%d bytes stay reserved, want 0", left)
 	}
 }
 
@@ -332,7 +332,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	c := openConn(t, n)
 	go func() {
 		for range 1000 {
-			_ = c.appendLocked(frameRequest, 1, newRequestMessage(new(epochOf("1")), 0)) // encodes, as elsewhere
+			_ = c.appendLocked(frameRequest, 1, newRequestMessage(new(newEpochRequest("1")), 0)) // this message always encodes
 		}
 		_ = c.frameWriter.write(c.out.Bytes()) // fails when the test ends
 	}()
@@ -345,7 +345,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	for s := range n.server.conns {
 		s.mu.Lock()
 		if size := s.out.Len(); size > maxUnread+200_000 {
-			t.Errorf("%d bytes of unread responses are kept", size)
+			t.Errorf("%d bytes of unread responses are kept, want at most %v", size, maxUnread+200_000)
 		}
 		s.mu.Unlock()
 	}
@@ -355,7 +355,7 @@ func TestMetrics(t *testing.T) {
 	reg := prometheus.NewPedanticRegistry()
 	n := startNode(t, &fakeHandler{}, func(s *Server) { s.metrics = newServerMetrics(reg) })
 	c := newTestClient(t, func(cfg *ClientConfig) { cfg.Registerer = reg })
-	for _, r := range []Request{epochOf("1"), epochOf("1"), sendOf("1", 1)} {
+	for _, r := range []Request{newEpochRequest("1"), newEpochRequest("1"), newSendRequest("1", 1)} {
 		if _, err := c.Call(testContext(t), "b", n.address, r); err != nil {
 			t.Fatal(err)
 		}
@@ -386,18 +386,18 @@ func TestPeerLabelsAreBounded(t *testing.T) {
 		m.of(strconv.Itoa(i))
 	}
 	if n := testutil.CollectAndCount(m.queued); n > maxPeerLabels+1 {
-		t.Errorf("%d series", n)
+		t.Errorf("%d series, want at most %v", n, maxPeerLabels+1)
 	}
 	if m.of("one more") != m.of("and another") {
 		t.Error("nodes beyond the limit have separate labels")
 	}
 }
 
-// Whatever another node sends is decoded or refused.
+// FuzzDecode checks that arbitrary input is decoded or rejected without a panic.
 func FuzzDecode(f *testing.F) {
 	for _, message := range []any{
-		newRequestMessage(new(sendOf("1", 10)), time.Second), newRequestMessage(new(epochOf("1")), 0),
-		newResponseMessage(new(served(sendOf("1", 10)))), newResponseMessage(&Response{Status: NotOwner, Owner: persistence.Owner{Node: "c"}}),
+		newRequestMessage(new(newSendRequest("1", 10)), time.Second), newRequestMessage(new(newEpochRequest("1")), 0),
+		newResponseMessage(new(served(newSendRequest("1", 10)))), newResponseMessage(&Response{Status: NotOwner, Owner: persistence.Owner{Node: "c"}}),
 	} {
 		var b bytes.Buffer
 		if err := encoding.MarshalToBuffer(message, &b); err != nil {

@@ -9,9 +9,8 @@ import (
 )
 
 const (
-	// maxRunning bounds the requests in progress of one connection. It is twice what
-	// a client has in progress, because a client does not count the requests that it
-	// has cancelled.
+	// maxRunning bounds the requests in progress of one connection. It is twice the client's limit,
+	// because a client does not count the requests that it has canceled.
 	maxRunning = 8192
 	// maxUnread is the size in bytes of the unsent responses above which no more
 	// requests are read.
@@ -30,7 +29,7 @@ type serverConn struct {
 	node   string // the client's name
 	frames *frameReader
 
-	ctx      context.Context // ends with the connection
+	ctx      context.Context // canceled when the connection closes
 	cancel   context.CancelCauseFunc
 	handlers sync.WaitGroup
 
@@ -49,7 +48,7 @@ func newServerConn(s *Server, t *tls.Conn) *serverConn {
 // run serves the connection until it ends.
 func (c *serverConn) run() {
 	c.send(frameReady, 0)
-	stop := context.AfterFunc(c.ctx, func() { _ = c.conn.(*tls.Conn).NetConn().Close() }) // ends reads and writes
+	stop := context.AfterFunc(c.ctx, func() { _ = c.conn.(*tls.Conn).NetConn().Close() }) // interrupts reads and writes
 	defer stop()
 	c.handlers.Go(func() {
 		if err := c.frameWriter.run(c.ctx.Done()); err != nil {
@@ -175,7 +174,7 @@ func (c *serverConn) respondNow(m *requestMessage, r *Request) (resp Response, o
 	}
 }
 
-// respond ends a request.
+// respond queues the response to a request.
 func (c *serverConn) respond(id uint64, change bool, r *Response) {
 	c.server.metrics.served(change, r.Status)
 	message := newResponseMessage(r)
@@ -184,7 +183,7 @@ func (c *serverConn) respond(id uint64, change bool, r *Response) {
 	err := c.appendLocked(frameResponse, id, message)
 	c.mu.Unlock()
 	if err != nil {
-		c.cancel(err) // ends the connection, so that the client does not wait for the response
+		c.cancel(err) // closes the connection, so that the client does not wait for the response
 		return
 	}
 	notify(c.wake)

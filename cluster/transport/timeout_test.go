@@ -103,8 +103,8 @@ func (c *pipeConn) Close() error {
 	return c.Conn.Close()
 }
 
-// bubble runs f in virtual time with a node and a client that calls it.
-func bubble(t *testing.T, h Handler, f func(t *testing.T, call func(Request) error, network *pipeNetwork, s *Server)) {
+// inVirtualTime runs f in virtual time with a node and a client that calls it.
+func inVirtualTime(t *testing.T, h Handler, f func(t *testing.T, call func(Request) error, network *pipeNetwork, s *Server)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		network := newPipeNetwork()
@@ -119,15 +119,15 @@ func bubble(t *testing.T, h Handler, f func(t *testing.T, call func(Request) err
 	})
 }
 
-func TestDeadNodeIsNoticedInTime(t *testing.T) {
-	bubble(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
-		if err := call(epochOf("1")); err != nil {
+func TestDeadNodeIsDetectedInTime(t *testing.T) {
+	inVirtualTime(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
+		if err := call(newEpochRequest("1")); err != nil {
 			t.Fatal(err)
 		}
 		network.set(func(n *pipeNetwork) { n.frozen = true })
 		start := time.Now()
-		if err := call(sendOf("1", 1)); !errors.Is(err, persistence.ErrOutcomeUnknown) || !errors.Is(err, errSilent) {
-			t.Errorf("got %v", err)
+		if err := call(newSendRequest("1", 1)); !errors.Is(err, persistence.ErrOutcomeUnknown) || !errors.Is(err, errUnresponsive) {
+			t.Errorf("got %v, want an unknown outcome caused by errUnresponsive", err)
 		}
 		if took := time.Since(start); took < pingTimeout || took > pingTimeout+3*pingInterval {
 			t.Errorf("noticed after %v", took)
@@ -140,50 +140,50 @@ func TestSlowResponseKeepsTheConnection(t *testing.T) {
 		time.Sleep(30 * time.Second) // virtual time: the node works on the request
 		return served(r)
 	}}
-	bubble(t, slow, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
-		if err := call(sendOf("1", 1)); err != nil {
-			t.Errorf("got %v", err)
+	inVirtualTime(t, slow, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
+		if err := call(newSendRequest("1", 1)); err != nil {
+			t.Errorf("got %v, want no error", err)
 		}
 		if dials, _ := network.state(); dials != 1 {
-			t.Errorf("%d connections", dials)
+			t.Errorf("%d connections, want 1", dials)
 		}
 	})
 }
 
-// A large request takes long on a slow network, and nothing arrives meanwhile.
+// A large request takes a long time on a slow network, and nothing arrives meanwhile.
 func TestSlowNetworkKeepsTheConnection(t *testing.T) {
-	bubble(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
-		if err := call(sendOf("1", 2*largeRequest)); err != nil {
+	inVirtualTime(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
+		if err := call(newSendRequest("1", 2*largeRequest)); err != nil {
 			t.Fatal(err)
 		}
 		network.set(func(n *pipeNetwork) { n.pause = 500 * time.Millisecond })
-		if err := call(sendOf("2", 1<<20)); err != nil {
-			t.Errorf("got %v", err)
+		if err := call(newSendRequest("2", 1<<20)); err != nil {
+			t.Errorf("got %v, want no error", err)
 		}
 		if dials, _ := network.state(); dials != 1 {
-			t.Errorf("%d connections", dials)
+			t.Errorf("%d connections, want 1", dials)
 		}
 	})
 }
 
 func TestIdleConnectionIsClosed(t *testing.T) {
-	bubble(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, s *Server) {
+	inVirtualTime(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, s *Server) {
 		for range 2 { // the second time, both connections are opened again
-			if err := errors.Join(call(sendOf("1", 1)), call(sendOf("2", 2*largeRequest))); err != nil {
+			if err := errors.Join(call(newSendRequest("1", 1)), call(newSendRequest("2", 2*largeRequest))); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(idleTimeout - time.Second)
 			if _, open := network.state(); open != 2 {
-				t.Errorf("%d connections before the timeout", open)
+				t.Errorf("%d connections before the timeout, want 2", open)
 			}
 			time.Sleep(3 * time.Second)
 			synctest.Wait()
 			if _, open := network.state(); open != 0 {
-				t.Errorf("%d connections after the timeout", open)
+				t.Errorf("%d connections after the timeout, want 0", open)
 			}
 			s.mu.Lock()
 			if len(s.conns) != 0 {
-				t.Errorf("%d connections at the node", len(s.conns))
+				t.Errorf("%d connections at the node, want 0", len(s.conns))
 			}
 			s.mu.Unlock()
 		}
@@ -191,25 +191,25 @@ func TestIdleConnectionIsClosed(t *testing.T) {
 }
 
 func TestUsedConnectionIsKept(t *testing.T) {
-	bubble(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
+	inVirtualTime(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
 		for range 10 {
-			if err := call(epochOf("1")); err != nil {
+			if err := call(newEpochRequest("1")); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(idleTimeout / 2)
 		}
 		if dials, _ := network.state(); dials != 1 {
-			t.Errorf("%d connections", dials)
+			t.Errorf("%d connections, want 1", dials)
 		}
 	})
 }
 
-func TestBackoffGrowsAndEnds(t *testing.T) {
-	bubble(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
+func TestDialBackoff(t *testing.T) {
+	inVirtualTime(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
 		network.set(func(n *pipeNetwork) { n.down = true })
 		for range 60 * 100 { // a call every 10 ms for a minute
-			if err := call(epochOf("1")); !errors.Is(err, ErrUnreachable) {
-				t.Fatalf("got %v", err)
+			if err := call(newEpochRequest("1")); !errors.Is(err, ErrUnreachable) {
+				t.Fatalf("got %v, want %v", err, ErrUnreachable)
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
@@ -218,14 +218,14 @@ func TestBackoffGrowsAndEnds(t *testing.T) {
 		}
 		network.set(func(n *pipeNetwork) { n.down = false })
 		time.Sleep(maxBackoff)
-		if err := call(epochOf("1")); err != nil {
+		if err := call(newEpochRequest("1")); err != nil {
 			t.Errorf("when the node is back: %v", err)
 		}
 	})
 }
 
-func TestVanishedClientIsCutOff(t *testing.T) {
-	bubble(t, &fakeHandler{}, func(t *testing.T, _ func(Request) error, network *pipeNetwork, _ *Server) {
+func TestSilentClientIsDisconnected(t *testing.T) {
+	inVirtualTime(t, &fakeHandler{}, func(t *testing.T, _ func(Request) error, network *pipeNetwork, _ *Server) {
 		c := NewClient(ClientConfig{Credentials: nodeCredentials(t, testSecrets, "a"), Logger: slog.New(slog.DiscardHandler), Dial: network.dial})
 		conn, err := (&peer{client: c, target: target{node: "b"}}).open(context.Background())
 		if err != nil {
@@ -236,7 +236,7 @@ func TestVanishedClientIsCutOff(t *testing.T) {
 			t.Error("got a frame")
 		}
 		if took := time.Since(start); took != readTimeout {
-			t.Errorf("cut off after %v", took)
+			t.Errorf("cut off after %v, want %v", took, readTimeout)
 		}
 		_ = conn.conn.Close()
 	})

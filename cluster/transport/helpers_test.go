@@ -13,8 +13,7 @@ import (
 
 var testSecrets = [][]byte{[]byte("a secret that the nodes of one cluster share")}
 
-// fakeHandler is a Handler made of functions; those that are nil serve
-// everything.
+// fakeHandler is a Handler made of functions. If one is nil, its requests succeed.
 type fakeHandler struct {
 	serve    func(ctx context.Context, r Request) Response
 	tryEpoch func(convo, caller string) (Response, bool)
@@ -96,7 +95,7 @@ func serveNode(t testing.TB, l net.Listener, h Handler, edit func(*Server)) *tes
 	return n
 }
 
-// kill ends the node at once, whatever is in progress.
+// kill stops the node immediately and aborts the requests in progress.
 func (n *testNode) kill() {
 	_ = n.http.Close()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -129,8 +128,8 @@ func testContext(t testing.TB) context.Context {
 	return ctx
 }
 
-// sendOf is a sendMessage of size bytes.
-func sendOf(id string, size int) Request {
+// newSendRequest returns a sendMessage request with size bytes of ciphertext.
+func newSendRequest(id string, size int) Request {
 	return Request{
 		RequestID: "req-" + id, Traceparent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00",
 		Change: &conversation.Request{
@@ -140,4 +139,4 @@ func sendOf(id string, size int) Request {
 	}
 }
 
-func epochOf(convo string) Request { return Request{Convo: convo, Caller: "did:plc:alice"} }
+func newEpochRequest(convo string) Request { return Request{Convo: convo, Caller: "did:plc:alice"} }
