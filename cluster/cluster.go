@@ -28,10 +28,10 @@ import (
 const (
 	// maxStoreTimeout bounds each call that an actor makes to the database.
 	maxStoreTimeout = 5 * time.Second
-	// handoffPoll is how often a node that drains checks whether all its
+	// handoffPollInterval is how often a draining node checks whether all its
 	// conversations have moved.
-	handoffPoll = 10 * time.Millisecond
-	// killTimeout bounds the end of gossip in Kill.
+	handoffPollInterval = 10 * time.Millisecond
+	// killTimeout is how long Kill waits for gossip to stop.
 	killTimeout = time.Second
 )
 
@@ -48,10 +48,10 @@ type Config struct {
 	// SessionTTL is how long a node that has stopped keeps its conversations.
 	SessionTTL time.Duration
 
-	// Redis connects the nodes of a cluster. nil: this node is the only one, and
+	// Redis connects the nodes of a cluster. If nil, this node is the only one, and
 	// the next four fields are not used.
 	Redis       *redis.Client
-	Label       string                 // keeps clusters apart that share Redis or a network
+	Label       string                 // separates clusters that share Redis or a network
 	Credentials *transport.Credentials // authenticate this node, and verify others
 	// Gossip holds the addresses and keys of gossip. New sets the other fields.
 	Gossip membership.Config
@@ -62,13 +62,12 @@ type Config struct {
 	// RequestContext returns the request id and the W3C traceparent to send along
 	// when a request continues on another node.
 	RequestContext func(ctx context.Context) (requestID, traceparent string)
-	TracerProvider trace.TracerProvider // nil: no spans
+	TracerProvider trace.TracerProvider // nil if tracing is off
 	Logger         *slog.Logger
-	Registerer     prometheus.Registerer // nil: the metrics are not exported
+	Registerer     prometheus.Registerer // if nil, the metrics are not exported
 }
 
-// Cluster is this node's part of the cluster. Its methods may be called from any
-// goroutine.
+// Cluster is this node's part of the cluster. Its methods are safe for concurrent use.
 type Cluster struct {
 	Dispatcher *dispatch.Dispatcher // runs requests here, on other nodes or on the database
 	Actors     *actor.Registry      // the conversations that this node serves
@@ -89,13 +88,13 @@ type Cluster struct {
 	draining atomic.Bool
 	killed   atomic.Bool
 
-	hooks      *shutdown.Hooks
-	run        context.Context // ends when background is to end
-	background sync.WaitGroup
+	hooks         *shutdown.Hooks
+	backgroundCtx context.Context // canceled to stop the background goroutines
+	background    sync.WaitGroup
 }
 
 // New returns a node that does not take part in the cluster yet. Call SetAddress
-// and Start next. Stop releases its resources, also if it was never started.
+// and Start next. Stop releases its resources, even if it was never started.
 func New(cfg Config) (*Cluster, error) {
 	c := &Cluster{cfg: cfg, log: cfg.Logger.With("component", "cluster"), hooks: shutdown.New(cfg.Logger)}
 	if err := c.build(); err != nil {
@@ -111,27 +110,27 @@ func (c *Cluster) build() error {
 	})
 	c.hooks.Add("session", 0, c.endSession)
 
-	dispatching := dispatch.Config{
+	dispatchConfig := dispatch.Config{
 		Store: cfg.Store, Policy: cfg.Policy, Flags: cfg.Flags, Cluster: c,
 		Session: c.sessionID, Trusted: c.trusted, Renewed: c.Session.RenewedSince,
 		RequestContext: cfg.RequestContext, TracerProvider: cfg.TracerProvider, Logger: cfg.Logger, Registerer: cfg.Registerer,
 	}
-	acting := cfg.Actors
-	acting.Store, acting.Sessions, acting.Policy = cfg.Store, sessions{c.Session}, cfg.Policy
+	actorConfig := cfg.Actors
+	actorConfig.Store, actorConfig.Sessions, actorConfig.Policy = cfg.Store, sessionAdapter{c.Session}, cfg.Policy
 	// An actor that waits longer than the session's TTL has lost its conversation.
-	acting.StoreTimeout = min(maxStoreTimeout, cfg.SessionTTL)
-	acting.Traced, acting.Logger, acting.Registerer = cfg.TracerProvider != nil, cfg.Logger, cfg.Registerer
+	actorConfig.StoreTimeout = min(maxStoreTimeout, cfg.SessionTTL)
+	actorConfig.Traced, actorConfig.Logger, actorConfig.Registerer = cfg.TracerProvider != nil, cfg.Logger, cfg.Registerer
 
 	if err := c.buildRing(); err != nil {
 		return err
 	}
 	if cfg.Redis != nil {
 		c.connect()
-		dispatching.Peers, acting.Lease = c.client, c.leases
+		dispatchConfig.Peers, actorConfig.Lease = c.client, c.leases
 	}
-	c.Dispatcher = dispatch.New(dispatching)
-	acting.UsesActor = c.Dispatcher.UsesActor
-	c.Actors = actor.NewRegistry(acting)
+	c.Dispatcher = dispatch.New(dispatchConfig)
+	actorConfig.UsesActor = c.Dispatcher.UsesActor
+	c.Actors = actor.NewRegistry(actorConfig)
 	c.hooks.Add("actors", 0, c.Actors.Stop)
 	c.Dispatcher.SetActors(c.Actors)
 	c.Session.OnReleaseRequested(c.Dispatcher.ReleaseRequested)
@@ -140,7 +139,7 @@ func (c *Cluster) build() error {
 		c.Server = transport.NewServer(transport.ServerConfig{Handler: c.Dispatcher, Logger: cfg.Logger, Registerer: cfg.Registerer})
 	}
 	run, cancel := context.WithCancelCause(context.Background())
-	c.run = run
+	c.backgroundCtx = run
 	c.hooks.Add("handoff", 0, func(ctx context.Context) error {
 		cancel(errors.New("node is stopping"))
 		return shutdown.Wait(ctx, &c.background)
@@ -191,8 +190,7 @@ func (c *Cluster) SetAddress(address string) error {
 }
 
 // Start begins a session, joins the other nodes and waits until this node may own
-// conversations. ctx only bounds Start. The node takes part
-// until Stop.
+// conversations. ctx only bounds Start. The node remains in the cluster until Stop is called.
 func (c *Cluster) Start(ctx context.Context) error {
 	if err := c.Session.Start(ctx); err != nil {
 		return fmt.Errorf("starting the session: %w", err)
@@ -211,7 +209,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 		return fmt.Errorf("building the ring: %w", err)
 	}
 	if c.cfg.Redis != nil {
-		c.background.Go(func() { _ = c.Ring.Follow(c.run, c.Members) }) // ends with c.run only
+		c.background.Go(func() { _ = c.Ring.Follow(c.backgroundCtx, c.Members) }) // returns only when canceled
 		c.background.Go(c.handOff)
 	}
 	return nil
@@ -224,21 +222,21 @@ func (c *Cluster) handOff() {
 	changed := make(chan struct{}, 1)
 	defer c.Ring.SubscribeTo(changed)()
 	defer c.Members.SubscribeTo(changed)()
-	c.Dispatcher.Handoff(c.run, changed, c.cfg.HandoffConcurrency)
+	c.Dispatcher.Handoff(c.backgroundCtx, changed, c.cfg.HandoffConcurrency)
 }
 
-// Drain asks the other nodes to take over this node's conversations. It returns at
-// once; AwaitHandoff waits until they have. Until Stop, the node serves all
-// requests, but loads no more conversations.
+// Drain asks the other nodes to take over this node's conversations. It does not wait; use
+// AwaitHandoff for that. Until Stop is called, the node keeps serving requests but loads no more
+// conversations.
 func (c *Cluster) Drain() {
 	c.draining.Store(true)
 	c.Members.SetState(membership.Leaving)
 }
 
 // AwaitHandoff waits until other nodes have taken over this node's conversations,
-// no other node is ready, or ctx ends. Stop releases the rest.
+// no other node is ready, or ctx is done. Stop releases the rest.
 func (c *Cluster) AwaitHandoff(ctx context.Context) {
-	t := time.NewTicker(handoffPoll)
+	t := time.NewTicker(handoffPollInterval)
 	defer t.Stop()
 	for c.Actors.Active() > 0 && c.othersReady() {
 		select {
@@ -258,9 +256,9 @@ func (c *Cluster) othersReady() bool {
 	return false
 }
 
-// Stop ends, in this order: the handoff, the actors, which store what they hold and
-// release their conversations, the connections to other nodes, gossip, the leases,
-// and the session. No request may arrive any more.
+// Stop shuts down the handoff, the actors, the connections to other nodes, gossip, the leases and
+// the session, in that order. The actors finish their queued requests and release their
+// conversations. The caller must stop sending requests first.
 func (c *Cluster) Stop(ctx context.Context) error { return c.hooks.Run(ctx) }
 
 func (c *Cluster) leaveGossip(ctx context.Context) error {
@@ -280,17 +278,17 @@ func (c *Cluster) endSession(ctx context.Context) error {
 	return c.Session.Stop(ctx)
 }
 
-// Kill stops the node as SIGKILL would: connections break, and no other node, Redis
-// or the database is notified. It is for tests and demonstrations. Call Stop
-// afterwards to release resources.
+// Kill stops the node as SIGKILL would: connections break, and the other nodes, Redis and the
+// database are not notified. It is for tests and demonstrations. Call Stop afterwards to release
+// resources.
 func (c *Cluster) Kill() {
 	c.killed.Store(true)
 	c.draining.Store(true)
-	ended, cancel := context.WithCancelCause(context.Background())
+	canceled, cancel := context.WithCancelCause(context.Background())
 	cancel(errors.New("node was killed"))
 	if c.cfg.Redis != nil {
-		_ = c.Server.Stop(ended)  // its connections are broken already
-		_ = c.client.Close(ended) // breaks its connections, because the context has ended
+		_ = c.Server.Stop(canceled)  // its connections are broken already
+		_ = c.client.Close(canceled) // breaks its connections, because the context is canceled
 		_ = c.cfg.Redis.Close()
 		ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
 		defer cancel()
@@ -299,7 +297,7 @@ func (c *Cluster) Kill() {
 	c.Actors.Kill()
 }
 
-// FindLease returns the owner of a conversation that Redis names, and whether its
+// FindLease returns the owner of a conversation according to Redis, and whether its
 // session is alive.
 func (c *Cluster) FindLease(ctx context.Context, convo string) (owner persistence.Owner, live bool, err error) {
 	if c.owners == nil {
@@ -308,7 +306,7 @@ func (c *Cluster) FindLease(ctx context.Context, convo string) (owner persistenc
 	return c.owners.Find(ctx, convo)
 }
 
-// SetFlags changes which conversations this node serves by actors. The other nodes
+// SetFlags changes which conversations this node serves with actors. The other nodes
 // are notified first, so that they stop sending requests that it would refuse.
 func (c *Cluster) SetFlags(ctx context.Context, f dispatch.Flags) error {
 	c.Members.SetActors(f.ActorSystem, f.RolloutPercent)
@@ -348,11 +346,11 @@ func (c *Cluster) sessionID() string {
 	return ""
 }
 
-// sessions adapts the manager to [actor.Sessions], whose sessions are an interface.
-type sessions struct{ *session.Manager }
+// sessionAdapter adapts the manager to [actor.Sessions], whose sessions are an interface.
+type sessionAdapter struct{ *session.Manager }
 
-// Current returns the node's session, nil while there is none.
-func (s sessions) Current() actor.Session {
+// Current returns the node's session, or nil while there is none.
+func (s sessionAdapter) Current() actor.Session {
 	if c := s.Manager.Current(); c != nil {
 		return c
 	}

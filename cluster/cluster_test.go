@@ -89,7 +89,7 @@ func TestClusterOfOne(t *testing.T) {
 	}
 
 	c.Drain()
-	c.AwaitHandoff(t.Context()) // returns at once, because there is no other node
+	c.AwaitHandoff(t.Context()) // returns immediately, because there is no other node
 	if _, err := c.Dispatcher.Execute(t.Context(), newRequest(conversation.Send{Ciphertext: []byte("y")})); err != nil {
 		t.Errorf("a request while the node drains: %v", err)
 	}
@@ -131,7 +131,7 @@ func TestStartWithoutDatabase(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	if err := c.Start(ctx); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("Start returned %v, want the end of its context", err)
+		t.Errorf("Start returned %v, want context.DeadlineExceeded", err)
 	}
 	_ = c.Stop(t.Context()) // its session cannot be ended
 }

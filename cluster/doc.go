@@ -1,5 +1,4 @@
-// Package cluster runs the parts of a node that decide where a conversation is
-// served, and serve it.
+// Package cluster runs the parts of a node that assign conversations to nodes and serve them.
 //
 // Conversations are spread over the nodes that are ready:
 //
@@ -10,10 +9,11 @@
 //   - lease records in Redis which node serves a conversation, so that other nodes
 //     need not query the database;
 //   - dispatch runs a request in an actor of this node, directly on the database, or
-//     on another node, which transport calls.
+//     on another node;
+//   - transport carries the calls between nodes.
 //
-// Only the claim in the database decides which node owns a conversation. The rest
-// saves detours and may be wrong or out of reach.
+// Only the claim in the database decides which node owns a conversation. The ring and the leases
+// only save extra calls, and may be wrong or unavailable.
 //
 // Without Redis, a node is a cluster of one: it owns every conversation and looks
 // for no other node.

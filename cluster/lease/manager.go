@@ -39,7 +39,7 @@ type ManagerConfig struct {
 	Address func() string
 	// TTL is the time to live of a session.
 	TTL time.Duration
-	// Session returns the ID of the node's session, "" while there is none.
+	// Session returns the ID of the node's session, or "" while there is none.
 	Session func() string
 	// SinceRenewal returns the time since the database last accepted a renewal of
 	// the session. The session expires in Redis no later than in the database, so
@@ -48,7 +48,7 @@ type ManagerConfig struct {
 	// Claims yields every claim in memory, in any order, until yield returns false.
 	Claims func(yield func(convo, session string, fence int64) bool)
 	Logger *slog.Logger
-	// Registerer receives the metrics; nil keeps them private.
+	// Registerer registers the metrics. If nil, they are not exported.
 	Registerer prometheus.Registerer
 }
 
@@ -57,7 +57,7 @@ type ManagerConfig struct {
 // releases in the background. It renews the session every third of its TTL,
 // however many conversations there are.
 //
-// All methods may be called from any goroutine.
+// All methods are safe for concurrent use.
 type Manager struct {
 	cfg       ManagerConfig
 	log       *slog.Logger
@@ -79,11 +79,11 @@ type update struct {
 }
 
 const (
-	maxUpdates = 4096 // that wait to be written
+	maxUpdates = 4096 // updates waiting to be written
 	maxBatch   = 256  // claims written together
-	// touchBatch entries are renewed at once, with a pause in between, so that an
+	// touchBatchSize entries are renewed together, with a pause between batches, so that an
 	// idle node sends only a few commands per second.
-	touchBatch = 8
+	touchBatchSize = 8
 )
 
 // NewManager returns a Manager that has not started.
@@ -105,7 +105,7 @@ func NewManager(cfg ManagerConfig) *Manager {
 	return m
 }
 
-// Start starts the background work. Stop ends it.
+// Start starts the background work. Stop stops it.
 func (m *Manager) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
@@ -139,9 +139,9 @@ func (m *Manager) owner(session string) persistence.Owner {
 	return persistence.Owner{Session: session, Node: m.cfg.Node, Address: m.cfg.Address()}
 }
 
-// Acquire acquires the leases of convos for session. It returns the owners of those that
-// another live session owns; the caller may claim the others in the database. An error
-// means that Redis did not respond.
+// Acquire acquires the leases of convos for session. It returns the owners of any that belong to
+// another live session; the caller may claim the others in the database. An error means that Redis
+// did not respond.
 func (m *Manager) Acquire(ctx context.Context, session string, convos []string) (held map[string]persistence.Owner, err error) {
 	current, err := m.cfg.Store.Acquire(ctx, convos, m.owner(session), "")
 	for i := 0; err == nil && i < len(current); i++ {
@@ -164,8 +164,8 @@ func (m *Manager) Acquire(ctx context.Context, session string, convos []string) 
 	return held, nil
 }
 
-// takeOver acquires a lease that names another session, unless that session is alive.
-// Then it returns the owner.
+// takeOver acquires a lease that names another session, unless that session is alive, in which case
+// it returns the owner.
 func (m *Manager) takeOver(ctx context.Context, session, convo string) (*persistence.Owner, error) {
 	for range 2 { // the entry may change in between
 		current, alive, err := m.cfg.Store.Find(ctx, convo)
@@ -230,7 +230,7 @@ func (m *Manager) next(ctx context.Context) (u update, ok bool) {
 	}
 }
 
-// batch adds the claims that wait directly behind u. It keeps the order of updates:
+// batch merges u with the claims that are queued directly behind it. It keeps the order of updates:
 // a claim must not overtake the release before it.
 func (m *Manager) batch(u update) update {
 	for len(u.claims) > 0 && len(u.claims) < maxBatch && len(m.updates) > 0 {
@@ -294,7 +294,7 @@ func (m *Manager) entriesLost(ctx context.Context) bool {
 }
 
 // restore writes the entries of all conversations in memory and reports whether it
-// succeeded. Entries that other nodes have written in between stay, since their
+// succeeded. Entries that other nodes have written in the meantime are kept, because their
 // fences are higher.
 func (m *Manager) restore(ctx context.Context) bool {
 	bySession := map[string][]persistence.Claim{}
@@ -327,8 +327,8 @@ func (m *Manager) touchEntries(ctx context.Context) {
 			convos = append(convos, convo)
 			return true
 		})
-		batches := (len(convos) + touchBatch - 1) / touchBatch
-		for batch := range slices.Chunk(convos, touchBatch) {
+		batches := (len(convos) + touchBatchSize - 1) / touchBatchSize
+		for batch := range slices.Chunk(convos, touchBatchSize) {
 			if err := m.cfg.Store.Touch(ctx, m.cfg.Session(), batch); err != nil {
 				m.log.Debug("leases not renewed", "error", err)
 			}

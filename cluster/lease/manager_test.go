@@ -163,7 +163,7 @@ func TestSessionExpiresWithDatabase(t *testing.T) {
 }
 
 // After Redis was flushed, replaced or unreachable, the manager restores the
-// entries of all conversations in memory with their fences. It stops without Redis.
+// entries of all conversations in memory with their fences. Stop succeeds without Redis.
 func TestEntriesAreRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newStore()
@@ -234,7 +234,7 @@ func TestUpdatesKeepTheirOrder(t *testing.T) {
 		m.Start()
 		synctest.Wait()
 		if owner, _, _ := store.Find(t.Context(), "x"); owner != (persistence.Owner{}) {
-			t.Errorf("a released conversation has the owner %+v", owner)
+			t.Errorf("a released conversation has the owner %+v, want none", owner)
 		}
 		if owner, _, _ := store.Find(t.Context(), "y"); owner.Session != "s" || owner.Fence != 10 {
 			t.Errorf("a claimed conversation has the owner %+v", owner)

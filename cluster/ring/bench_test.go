@@ -7,7 +7,7 @@ import (
 
 func BenchmarkRingOwner(b *testing.B) {
 	r := New(Config{Logger: slog.New(slog.DiscardHandler)})
-	if _, err := r.Set(names("catbird-", 10)); err != nil {
+	if _, err := r.Set(memberNames("catbird-", 10)); err != nil {
 		b.Fatal(err)
 	}
 	const convo = "8a3f0c6e5b7d41929c4e1f2a3b4c5d6e"

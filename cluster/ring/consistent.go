@@ -19,11 +19,11 @@ type memberName string
 func (n memberName) String() string { return string(n) }
 
 // pointKey returns what is hashed for a point of a member. Without the "#", point 25 of
-// catbird-1 and point 5 of catbird-12 would be the same. Another form would move most
+// catbird-1 and point 5 of catbird-12 would be the same. Changing the format would move most
 // conversations during an upgrade.
 func pointKey(member string, point int) []byte { return fmt.Appendf(nil, "%s#%d", member, point) }
 
-// build builds the consistent hashing from scratch.
+// build builds the library's ring from scratch.
 func (p parameters) build(members []string) *consistent.Consistent {
 	list := make([]consistent.Member, len(members))
 	for i, m := range members {
@@ -57,9 +57,9 @@ func rebuildIsCheaper(changes, n int) bool {
 	return changes*(assign+sortEach*n) > assign+sortEach*n*n/2
 }
 
-// read copies the assignment to members, which are sorted.
-func (p parameters) read(c *consistent.Consistent, members []string) (*Table, error) {
-	t := p.empty(members)
+// readTable copies the library's assignment into a Table. members must be sorted.
+func (p parameters) readTable(c *consistent.Consistent, members []string) (*Table, error) {
+	t := p.emptyTable(members)
 	t.owners = make([]uint16, p.partitions)
 	t.counts = make([]int, len(members))
 	index := make(map[memberName]int, len(members))

@@ -37,10 +37,10 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 }
 
-func (m *metrics) update(v *Table, node string) {
-	m.version.Set(float64(v.version))
-	m.members.Set(float64(len(v.members)))
-	m.partitions.Set(float64(v.Partitions(node)))
+func (m *metrics) update(t *Table, node string) {
+	m.version.Set(float64(t.version))
+	m.members.Set(float64(len(t.members)))
+	m.partitions.Set(float64(t.Partitions(node)))
 }
 
 func (m *metrics) changed(took time.Duration) {

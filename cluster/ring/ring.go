@@ -26,21 +26,22 @@ import (
 // partitions, a join moves 1.8 to 2.5 times the ideal number. With more than 39,989,
 // changing the ring takes too long.
 const (
+	// Partitions is the number of partitions that conversations are hashed into.
 	Partitions = 39989
-	// MaxRingMembers is the largest number of members. Building a ring of 1,000 takes about
-	// 6 s, and the time grows with the square.
-	MaxRingMembers = 4096
+	// MaxMembers is the largest number of members. Building a ring of 1,000 takes about 6 s,
+	// and the time grows quadratically.
+	MaxMembers = 4096
 )
 
 var defaultParameters = parameters{partitions: Partitions, pointsPerMember: 100, load: 1.2}
 
-// parameters of the consistent hashing.
+// parameters configures the consistent hashing.
 type parameters struct {
 	partitions, pointsPerMember int
 	load                        float64 // maximum number of partitions of a member, divided by the mean
 }
 
-// ErrTooManyMembers reports that a ring would have more than MaxRingMembers.
+// ErrTooManyMembers reports that a ring would have more than MaxMembers.
 var ErrTooManyMembers = errors.New("too many members for the ring")
 
 // Table is an immutable assignment of the partitions to the members. Nodes that see the
@@ -48,7 +49,7 @@ var ErrTooManyMembers = errors.New("too many members for the ring")
 type Table struct {
 	version uint64
 	modulus uint64   // number of partitions
-	members []string // by name
+	members []string // sorted by name
 	owners  []uint16 // of each partition, an index into members; nil if the ring is empty
 	counts  []int    // of partitions, by member
 }
@@ -75,7 +76,7 @@ func (t *Table) Version() uint64 { return t.version }
 // Members returns the members, ordered by name. The caller must not change the slice.
 func (t *Table) Members() []string { return t.members }
 
-// Partitions returns the number of partitions of node, 0 if it is not in the ring.
+// Partitions returns the number of partitions of node, or 0 if it is not in the ring.
 func (t *Table) Partitions(node string) int {
 	i, ok := slices.BinarySearch(t.members, node)
 	if !ok {
@@ -88,14 +89,14 @@ func (t *Table) Partitions(node string) int {
 type Config struct {
 	Node       string // this node's name, for metrics
 	Logger     *slog.Logger
-	Registerer prometheus.Registerer // nil: the metrics are not exported
+	Registerer prometheus.Registerer // if nil, the metrics are not exported
 }
 
-// Ring holds the current [Table]. Its methods may be called from any goroutine.
+// Ring holds the current [Table]. Its methods are safe for concurrent use.
 //
 // The table depends only on the set of members, not on the order in which they joined:
 // the library places each member's points by hash and assigns all partitions again after
-// each change. Therefore the ring can be changed member by member, which takes some 30 ms
+// each change. Therefore the ring can be changed member by member, which takes about 30 ms
 // with 1,000 members, and still equals one that is built from scratch, which takes seconds.
 type Ring struct {
 	membership.Notifier
@@ -119,7 +120,7 @@ func newRing(cfg Config, p parameters) *Ring {
 		log: cfg.Logger.With("component", "cluster"), node: cfg.Node,
 		parameters: p, metrics: newMetrics(cfg.Registerer),
 	}
-	r.publish(p.empty(nil))
+	r.publish(p.emptyTable(nil))
 	return r
 }
 
@@ -132,8 +133,8 @@ type Source interface {
 	Subscribe() (changes <-chan struct{}, cancel func())
 }
 
-// Follow sets the ring to the ready members of s after each change, until ctx ends. It
-// returns the cause of that.
+// Follow sets the ring to the ready members of s after each change, until ctx is done. It returns
+// context.Cause(ctx).
 func (r *Ring) Follow(ctx context.Context, s Source) error {
 	changes, cancel := s.Subscribe()
 	defer cancel()
@@ -161,8 +162,8 @@ func (r *Ring) Set(members []string) (*Table, error) {
 	if slices.Equal(next, old.members) {
 		return old, nil
 	}
-	if len(next) > MaxRingMembers {
-		return old, fmt.Errorf("%w: %d, at most %d", ErrTooManyMembers, len(next), MaxRingMembers)
+	if len(next) > MaxMembers {
+		return old, fmt.Errorf("%w: %d, at most %d", ErrTooManyMembers, len(next), MaxMembers)
 	}
 	began := time.Now()
 	table, err := r.assignLocked(old.members, next)
@@ -183,19 +184,19 @@ func (r *Ring) publish(t *Table) {
 	r.WakeAll()
 }
 
-// assignLocked assigns the partitions to the members next; old were the members before.
-// Both are sorted. If changing the ring fails, it is built from scratch.
+// assignLocked assigns the partitions to the members in next. old holds the previous members. Both
+// must be sorted. If changing the ring fails, it is built from scratch.
 func (r *Ring) assignLocked(old, next []string) (*Table, error) {
 	if len(next) < 2 {
 		r.hashing = nil
-		return r.parameters.trivial(next), nil
+		return r.parameters.trivialTable(next), nil
 	}
 	if r.hashing != nil {
 		left, joined := difference(old, next), difference(next, old)
 		if !rebuildIsCheaper(len(left)+len(joined), len(next)) {
 			t, err := recoverPanic(func() (*Table, error) {
 				changeMembers(r.hashing, left, joined)
-				return r.parameters.read(r.hashing, next)
+				return r.parameters.readTable(r.hashing, next)
 			})
 			if err == nil {
 				return t, nil
@@ -206,7 +207,7 @@ func (r *Ring) assignLocked(old, next []string) (*Table, error) {
 	r.hashing = nil
 	return recoverPanic(func() (*Table, error) {
 		hashing := r.parameters.build(next)
-		t, err := r.parameters.read(hashing, next)
+		t, err := r.parameters.readTable(hashing, next)
 		if err == nil {
 			r.hashing = hashing
 		}
@@ -226,14 +227,14 @@ func (p parameters) version(members []string) uint64 {
 	return h.Sum64() >> 11
 }
 
-// empty returns a table of sorted members that own nothing.
-func (p parameters) empty(members []string) *Table {
+// emptyTable returns a table of sorted members that own nothing.
+func (p parameters) emptyTable(members []string) *Table {
 	return &Table{version: p.version(members), modulus: uint64(p.partitions), members: members}
 }
 
-// trivial returns the table of at most one member, which owns everything.
-func (p parameters) trivial(members []string) *Table {
-	t := p.empty(members)
+// trivialTable returns the table of at most one member, which owns everything.
+func (p parameters) trivialTable(members []string) *Table {
+	t := p.emptyTable(members)
 	if len(members) == 1 {
 		t.owners = make([]uint16, p.partitions)
 		t.counts = []int{p.partitions}

@@ -22,7 +22,7 @@ var smallParameters = parameters{partitions: 211, pointsPerMember: 20, load: 1.2
 
 func newTestRing(s parameters) *Ring { return newRing(Config{Node: "n-0", Logger: discardLog}, s) }
 
-func names(prefix string, n int) []string {
+func memberNames(prefix string, n int) []string {
 	out := make([]string, n)
 	for i := range out {
 		out[i] = fmt.Sprintf("%s%d", prefix, i)
@@ -30,27 +30,27 @@ func names(prefix string, n int) []string {
 	return out
 }
 
-func set(t interface{ Fatal(...any) }, r *Ring, members []string) *Table {
-	v, err := r.Set(members)
+func mustSet(t interface{ Fatal(...any) }, r *Ring, members []string) *Table {
+	table, err := r.Set(members)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return v
+	return table
 }
 
 // Some of the names are prefixes of others, as in a StatefulSet.
-func TestRingDependsOnMembersOnly(t *testing.T) {
+func TestRingDependsOnlyOnMembers(t *testing.T) {
 	t.Parallel()
-	pool := names("n-", 40)
+	pool := memberNames("n-", 40)
 	rapid.Check(t, func(t *rapid.T) {
 		r := newTestRing(smallParameters)
 		sets := rapid.SliceOfN(rapid.SliceOfN(rapid.SampledFrom(pool), 1, 30), 1, 8).Draw(t, "history")
 		for _, members := range sets {
-			v := set(t, r, members)
+			table := mustSet(t, r, members)
 			other := slices.Clone(members)
 			rand.Shuffle(len(other), func(i, j int) { other[i], other[j] = other[j], other[i] })
-			requireEqual(t, v, set(t, newTestRing(smallParameters), other))
-			requireLibraryResult(t, v, other)
+			requireEqual(t, table, mustSet(t, newTestRing(smallParameters), other))
+			requireLibraryResult(t, table, other)
 		}
 	})
 }
@@ -74,7 +74,7 @@ func requireEqual(t fataler, a, b *Table) {
 
 // requireLibraryResult compares v with the assignment that the library makes for members in this
 // order.
-func requireLibraryResult(t fataler, v *Table, members []string) {
+func requireLibraryResult(t fataler, table *Table, members []string) {
 	t.Helper()
 	lib := consistent.New(nil, consistent.Config{
 		Hasher: hasher{}, PartitionCount: smallParameters.partitions, ReplicationFactor: smallParameters.pointsPerMember, Load: smallParameters.load,
@@ -85,12 +85,12 @@ func requireLibraryResult(t fataler, v *Table, members []string) {
 	}
 	for i := range 50 {
 		convo := fmt.Sprintf("convo %d", i)
-		owner, ok := v.Owner(convo)
-		if want := lib.LocateKey([]byte(convo)).String(); !ok || owner != want || v.Partition(convo) != lib.FindPartitionID([]byte(convo)) {
+		owner, ok := table.Owner(convo)
+		if want := lib.LocateKey([]byte(convo)).String(); !ok || owner != want || table.Partition(convo) != lib.FindPartitionID([]byte(convo)) {
 			t.Fatalf("%s belongs to %s, the library assigns it to %s", convo, owner, want)
 		}
 	}
-	if got, want := slices.Max(v.counts), int(lib.AverageLoad()); got > want {
+	if got, want := slices.Max(table.counts), int(lib.AverageLoad()); got > want {
 		t.Fatalf("a member has %d partitions, at most %d are allowed", got, want)
 	}
 }
@@ -99,12 +99,12 @@ func requireLibraryResult(t fataler, v *Table, members []string) {
 func TestNamesThatArePrefixesOfOthers(t *testing.T) {
 	t.Parallel()
 	r := newTestRing(defaultParameters)
-	all := names("catbird-", 13)
-	whole := set(t, r, all)
-	set(t, r, all[:12]) // catbird-12 leaves, catbird-1 stays
-	requireEqual(t, set(t, r, all), whole)
-	set(t, r, all[2:])
-	requireEqual(t, set(t, r, all), whole)
+	all := memberNames("catbird-", 13)
+	whole := mustSet(t, r, all)
+	mustSet(t, r, all[:12]) // catbird-12 leaves, catbird-1 stays
+	requireEqual(t, mustSet(t, r, all), whole)
+	mustSet(t, r, all[2:])
+	requireEqual(t, mustSet(t, r, all), whole)
 }
 
 func TestRingVersions(t *testing.T) {
@@ -112,13 +112,13 @@ func TestRingVersions(t *testing.T) {
 	r := newTestRing(smallParameters)
 	versions := map[uint64][]string{}
 	for _, members := range [][]string{nil, {"a"}, {"b"}, {"a", "b"}, {"ab"}, {"a", "b", "c"}, {"a", "bc"}, {"ab", "c"}} {
-		v := set(t, r, members)
-		if other, seen := versions[v.Version()]; seen {
+		table := mustSet(t, r, members)
+		if other, seen := versions[table.Version()]; seen {
 			t.Errorf("%v and %v have the same version", members, other)
 		}
-		versions[v.Version()] = members
-		if uint64(float64(v.Version())) != v.Version() {
-			t.Errorf("a float64 does not represent version %d", v.Version())
+		versions[table.Version()] = members
+		if uint64(float64(table.Version())) != table.Version() {
+			t.Errorf("a float64 does not represent version %d", table.Version())
 		}
 	}
 	if smallParameters.version([]string{"a"}) == defaultParameters.version([]string{"a"}) {
@@ -133,15 +133,15 @@ func TestEmptyRing(t *testing.T) {
 		t.Errorf("an empty ring has an owner, %q", owner)
 	}
 	p := r.Table().Partition("x")
-	full := set(t, r, names("n-", 3))
+	full := mustSet(t, r, memberNames("n-", 3))
 	if full.Partition("x") != p {
 		t.Error("the partition of a conversation depends on the members")
 	}
-	set(t, r, nil)
+	mustSet(t, r, nil)
 	if _, ok := r.Table().Owner("x"); ok {
 		t.Error("a ring without members has an owner")
 	}
-	requireEqual(t, set(t, r, []string{"n-2", "n-0", "n-1", "n-1"}), full)
+	requireEqual(t, mustSet(t, r, []string{"n-2", "n-0", "n-1", "n-1"}), full)
 	if full.Partitions("n-1") == 0 || full.Partitions("nobody") != 0 {
 		t.Errorf("partitions: %d, %d", full.Partitions("n-1"), full.Partitions("nobody"))
 	}
@@ -150,26 +150,26 @@ func TestEmptyRing(t *testing.T) {
 func TestErrorsKeepTheRing(t *testing.T) {
 	t.Parallel()
 	r := newTestRing(smallParameters)
-	before := set(t, r, names("n-", 2))
-	if v, err := r.Set(names("n-", MaxRingMembers+1)); !errors.Is(err, ErrTooManyMembers) || v != before {
+	before := mustSet(t, r, memberNames("n-", 2))
+	if table, err := r.Set(memberNames("n-", MaxMembers+1)); !errors.Is(err, ErrTooManyMembers) || table != before {
 		t.Errorf("too many members: %v", err)
 	}
 	r.parameters.load = 0.5 // the library panics
-	if v, err := r.Set(names("n-", 30)); err == nil || v != before || r.Table() != before {
+	if table, err := r.Set(memberNames("n-", 30)); err == nil || table != before || r.Table() != before {
 		t.Errorf("no room for all partitions: %v", err)
 	}
 	r.parameters = smallParameters
-	requireEqual(t, set(t, r, names("n-", 4)), set(t, newTestRing(smallParameters), names("n-", 4)))
+	requireEqual(t, mustSet(t, r, memberNames("n-", 4)), mustSet(t, newTestRing(smallParameters), memberNames("n-", 4)))
 }
 
 // If the state of the library is inconsistent with the members, the ring is built from scratch.
 func TestInconsistentLibraryStateIsRebuilt(t *testing.T) {
 	t.Parallel()
 	r := newTestRing(smallParameters)
-	set(t, r, names("n-", 10))
-	r.hashing = smallParameters.build(names("x-", 10))
-	want := set(t, newTestRing(smallParameters), names("n-", 11))
-	requireEqual(t, set(t, r, names("n-", 11)), want)
+	mustSet(t, r, memberNames("n-", 10))
+	r.hashing = smallParameters.build(memberNames("x-", 10))
+	want := mustSet(t, newTestRing(smallParameters), memberNames("n-", 11))
+	requireEqual(t, mustSet(t, r, memberNames("n-", 11)), want)
 	if rebuildIsCheaper(1, 11) {
 		t.Error("this test must change the ring, not build one")
 	}
@@ -197,7 +197,7 @@ func TestRingFollowsMembers(t *testing.T) {
 	}
 	changes, cancel := r.Subscribe()
 	defer cancel()
-	ctx, end := context.WithCancelCause(testContext(t))
+	ctx, stop := context.WithCancelCause(testContext(t))
 	done := make(chan error)
 	go func() { done <- r.Follow(ctx, a) }()
 
@@ -210,23 +210,23 @@ func TestRingFollowsMembers(t *testing.T) {
 		t.Errorf("%d metrics, %v", n, err)
 	}
 	if got := testutil.ToFloat64(r.metrics.partitions); got != Partitions {
-		t.Errorf("the metric shows %v partitions", got)
+		t.Errorf("the metric shows %v partitions, want %v", got, Partitions)
 	}
 	a.SetState(membership.Leaving)
 	<-changes
 	if _, ok := r.Table().Owner("x"); ok {
 		t.Error("a leaving node is in the ring")
 	}
-	over := errors.New("over")
-	end(over)
-	if err := <-done; !errors.Is(err, over) {
-		t.Errorf("Follow returned %v", err)
+	errStopped := errors.New("over")
+	stop(errStopped)
+	if err := <-done; !errors.Is(err, errStopped) {
+		t.Errorf("Follow returned %v, want %v", err, errStopped)
 	}
 }
 
 func TestOwnerDoesNotAllocate(t *testing.T) {
 	r := newTestRing(smallParameters)
-	set(t, r, names("n-", 3))
+	mustSet(t, r, memberNames("n-", 3))
 	if n := testing.AllocsPerRun(1000, func() {
 		if _, ok := r.Table().Owner("8a3f0c6e5b7d41929c4e1f2a3b4c5d6e"); !ok {
 			t.Fatal("no owner")
@@ -238,9 +238,9 @@ func TestOwnerDoesNotAllocate(t *testing.T) {
 
 func TestPartitionIsTheHash(t *testing.T) {
 	t.Parallel()
-	v := newTestRing(defaultParameters).Table()
+	table := newTestRing(defaultParameters).Table()
 	for _, convo := range []string{"", "a", "8a3f0c6e"} {
-		if got, want := v.Partition(convo), int(xxhash.Sum64String(convo)%Partitions); got != want {
+		if got, want := table.Partition(convo), int(xxhash.Sum64String(convo)%Partitions); got != want {
 			t.Errorf("%q is in %d, not %d", convo, got, want)
 		}
 	}

@@ -16,21 +16,21 @@ type failureDetector struct {
 	sent time.Time            // when its request was sent
 }
 
-// heartbeat is what the responses have shown of one session.
+// heartbeat is the last observed state of one session.
 type heartbeat struct {
-	counter int64
-	since   time.Time // arrival of the first response with this counter
-	renewed time.Time // the session was renewed after this time; zero: never observed
-	waived  bool      // since was moved forward once
+	counter  int64
+	since    time.Time // arrival of the first response with this counter
+	renewed  time.Time // the session was renewed after this time; zero: never observed
+	extended bool      // since has been reset once after a gap in the responses
 }
 
-// observe records the live sessions of a response. It returns the sessions other than own
-// that have not been renewed for their TTL, and whether others are overdue.
+// observe records the live sessions of a response. It returns the sessions other than ownID that
+// have not been renewed for their TTL, and whether any has not been renewed for half its TTL.
 //
-// If this node got no response for long, the other nodes may have been unable to renew, too.
+// If this node got no response for a long time, the other nodes may have been unable to renew, too.
 // Then each session gets its TTL once more, so that an outage of the database does not end
 // every session.
-func (d *failureDetector) observe(sent, arrived time.Time, live []persistence.Session, own string) (stalled []persistence.Session, overdue bool) {
+func (d *failureDetector) observe(sent, arrived time.Time, live []persistence.Session, ownID string) (stalled []persistence.Session, overdue bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	seen := make(map[string]heartbeat, len(live)) // without the sessions that have ended
@@ -42,11 +42,11 @@ func (d *failureDetector) observe(sent, arrived time.Time, live []persistence.Se
 			h = heartbeat{counter: s.Counter, since: arrived}
 		case h.counter != s.Counter:
 			h = heartbeat{counter: s.Counter, since: arrived, renewed: d.sent}
-		case !h.waived && gap > max(s.TTL/2, 2*pollInterval):
-			h.since, h.waived = arrived, true
+		case !h.extended && gap > max(s.TTL/2, 2*pollInterval):
+			h.since, h.extended = arrived, true
 		}
 		seen[s.ID] = h
-		if s.ID == own {
+		if s.ID == ownID {
 			continue
 		}
 		age := arrived.Sub(h.since)

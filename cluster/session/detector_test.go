@@ -34,7 +34,7 @@ func TestExpiredSessionIsEnded(t *testing.T) {
 				}
 				advance(2*pollInterval + 1)
 				if live := store.Sessions(); !slices.Equal(live, []string{m.Current().ID()}) {
-					t.Errorf("live sessions %v, want only the own one", live)
+					t.Errorf("live sessions %v, want only this node's", live)
 				}
 			})
 		})
@@ -65,7 +65,7 @@ func TestExpiryCountsFromTheResponse(t *testing.T) {
 }
 
 // A session that is renewed just before another node ends it stays alive.
-func TestRenewalInTheLastMoment(t *testing.T) {
+func TestLastMomentRenewalKeepsTheSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newStore(t)
 		startManager(t, store, "a")
@@ -114,7 +114,7 @@ func TestOwnSessionIsEndedByOthersOnly(t *testing.T) {
 		store.SetFaults(nil)
 		advance(ttl)
 		if s := m.Current(); s == nil || s == own || !s.Trusted(time.Now()) {
-			t.Error("no new session after that")
+			t.Error("the node did not start a new session")
 		}
 	})
 }
@@ -156,7 +156,7 @@ func TestOutageEndsNoLiveSession(t *testing.T) {
 			t.Error("trusted without renewals")
 		}
 		// Reads succeed before renewals.
-		store.SetFaults(faultsOf(fakestore.RenewSession, fakestore.Fault{Before: time.Second}))
+		store.SetFaults(faultFor(fakestore.RenewSession, fakestore.Fault{Before: time.Second}))
 		advance(2 * time.Second)
 		if a.Current() != sa || b.Current() != sb || !sa.Trusted(time.Now()) || !sb.Trusted(time.Now()) {
 			t.Error("a session did not survive")

@@ -30,23 +30,23 @@ type Store interface {
 type Config struct {
 	Store      Store
 	Node       string
-	Address    string // host:port of the node's internal port; "": none
+	Address    string // host:port of the node's internal port, or "" if it has none
 	TTL        time.Duration
 	Logger     *slog.Logger
-	Registerer prometheus.Registerer // nil: the metrics are not exported
+	Registerer prometheus.Registerer // if nil, the metrics are not exported
 }
 
 const (
-	// pollInterval is how often the sessions of other nodes are read, and slowPollInterval how
-	// often if there are more than manySessions and none is overdue: the total cost grows with
-	// the square of their number.
+	// pollInterval is how often the sessions of other nodes are read. slowPollInterval applies if
+	// there are more than manySessions and none is overdue, because the total cost grows
+	// quadratically with the number of nodes.
 	pollInterval     = 250 * time.Millisecond
 	slowPollInterval = time.Second
 	manySessions     = 100
 	// releaseRequestInterval is how often release requests are read.
 	releaseRequestInterval = 500 * time.Millisecond
-	// trustShare of the TTL is how long a session is trusted after a renewal was sent. Other
-	// nodes may end it only after the whole TTL.
+	// trustShare is the fraction of the TTL for which a session is trusted after a renewal was
+	// sent. Other nodes may end it only after the whole TTL.
 	trustShare = 0.8
 )
 
@@ -54,7 +54,7 @@ const (
 // nodes that are no longer renewed. No node ends its own session because it cannot renew it:
 // the others decide that.
 //
-// Register callbacks before Start. The other methods may be called from any goroutine.
+// Register callbacks before Start. The other methods are safe for concurrent use.
 type Manager struct {
 	cfg              Config
 	log              *slog.Logger
@@ -94,7 +94,7 @@ func (m *Manager) OnReleaseRequested(f func(ctx context.Context, convos []string
 }
 
 // Start begins a session, and renews it until Stop. It returns when there is a session. If the
-// database is unreachable, it retries until ctx ends.
+// database is unreachable, it retries until ctx is done.
 func (m *Manager) Start(ctx context.Context) error {
 	run, cancel := context.WithCancelCause(context.Background())
 	m.cancel = cancel
@@ -111,10 +111,10 @@ func (m *Manager) Start(ctx context.Context) error {
 	}
 }
 
-// Current returns the node's session, nil while there is none.
+// Current returns the node's session, or nil while there is none.
 func (m *Manager) Current() *Session { return m.current.Load() }
 
-// SinceRenewal returns the time since the last successful renewal, 0 before the first.
+// SinceRenewal returns the time since the last successful renewal, or 0 before the first.
 func (m *Manager) SinceRenewal() time.Duration {
 	at := m.lastRenewal.Load()
 	if at == 0 {
@@ -130,7 +130,7 @@ func (m *Manager) RenewedSince(session string, since time.Time) bool {
 }
 
 // Stop stops renewing and ends the session, which releases all its claims. The caller must
-// have dropped what was loaded under it. Stop may be called twice, and without Start.
+// have dropped all state that was loaded under it. Stop may be called twice, and without Start.
 func (m *Manager) Stop(ctx context.Context) error {
 	s := m.stop(errors.New("session manager stopped"))
 	if s == nil {
@@ -147,7 +147,7 @@ func (m *Manager) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Kill stops as if the process had ended: the session stays in the database until it expires.
+// Kill stops as if the process had been killed: the session stays in the database until it expires.
 // Stop does nothing afterwards.
 func (m *Manager) Kill() { m.stop(errors.New("session manager killed")) }
 
@@ -179,7 +179,7 @@ func (m *Manager) renewLoop(ctx context.Context) {
 	}
 }
 
-// withTimeout bounds a call of the database. Two calls fit into the time for which a session
+// withTimeout bounds a database call. Two calls fit into the time for which a session
 // is trusted, so that one lost response has no effect.
 func (m *Manager) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, m.cfg.TTL/3)
@@ -191,18 +191,18 @@ func (m *Manager) renew(ctx context.Context) bool {
 	if s == nil {
 		return m.begin(ctx)
 	}
-	call, cancel := m.withTimeout(ctx)
+	callCtx, cancel := m.withTimeout(ctx)
 	defer cancel()
 	sent := time.Now()
-	err := m.cfg.Store.RenewSession(call, s.id)
+	err := m.cfg.Store.RenewSession(callCtx, s.id)
 	switch {
 	case err == nil:
-		s.extend(sent, m.trust())
+		s.extend(sent, m.trustPeriod())
 		m.lastRenewal.Store(sent.UnixNano())
 		m.metrics.renewals.WithLabelValues("ok").Inc()
 		return true
 	case errors.Is(err, persistence.ErrSessionExpired):
-		m.lose(s)
+		m.handleLoss(s)
 		return m.begin(ctx)
 	case ctx.Err() != nil:
 		return false
@@ -216,19 +216,19 @@ func (m *Manager) renew(ctx context.Context) bool {
 func (m *Manager) begin(ctx context.Context) bool {
 	sent := time.Now()
 	s := &Session{id: uuid.NewString(), began: sent}
-	call, cancel := m.withTimeout(ctx)
+	callCtx, cancel := m.withTimeout(ctx)
 	defer cancel()
-	err := m.cfg.Store.StartSession(call, persistence.Session{
+	err := m.cfg.Store.StartSession(callCtx, persistence.Session{
 		ID: s.id, Node: m.cfg.Node, Address: m.cfg.Address, TTL: m.cfg.TTL,
 	})
-	if err != nil { // if it was stored nevertheless, it expires
+	if err != nil { // if the session was stored anyway, it will expire
 		if ctx.Err() == nil {
 			m.metrics.renewals.WithLabelValues("error").Inc()
 			m.log.Warn("session not started", "error", err)
 		}
 		return false
 	}
-	s.extend(sent, m.trust())
+	s.extend(sent, m.trustPeriod())
 	m.lastRenewal.Store(sent.UnixNano())
 	m.current.Store(s)
 	m.once.Do(func() { close(m.established) })
@@ -236,7 +236,7 @@ func (m *Manager) begin(ctx context.Context) bool {
 	return true
 }
 
-func (m *Manager) lose(s *Session) {
+func (m *Manager) handleLoss(s *Session) {
 	s.end()
 	m.current.Store(nil)
 	m.metrics.lost.Inc()
@@ -246,7 +246,7 @@ func (m *Manager) lose(s *Session) {
 	}
 }
 
-func (m *Manager) trust() time.Duration {
+func (m *Manager) trustPeriod() time.Duration {
 	return time.Duration(trustShare * float64(m.cfg.TTL))
 }
 
@@ -259,10 +259,10 @@ func (m *Manager) detectLoop(ctx context.Context) {
 // endStalled ends the sessions of other nodes that are no longer renewed, and returns the
 // time until the next call.
 func (m *Manager) endStalled(ctx context.Context) (pause time.Duration) {
-	call, cancel := m.withTimeout(ctx)
+	callCtx, cancel := m.withTimeout(ctx)
 	defer cancel()
 	sent := time.Now()
-	live, err := m.cfg.Store.LiveSessions(call)
+	live, err := m.cfg.Store.LiveSessions(callCtx)
 	if err != nil {
 		m.log.Debug("could not read the sessions", "error", err)
 		return pollInterval
@@ -274,7 +274,7 @@ func (m *Manager) endStalled(ctx context.Context) (pause time.Duration) {
 	stalled, overdue := m.detector.observe(sent, time.Now(), live, own)
 	for _, s := range stalled {
 		// This has no effect if the session was renewed in the meantime.
-		ended, err := m.cfg.Store.EndStalledSession(call, s.ID, s.Counter)
+		ended, err := m.cfg.Store.EndStalledSession(callCtx, s.ID, s.Counter)
 		if err != nil {
 			m.log.Debug("could not end an expired session", "session", s.ID, "error", err)
 			continue
@@ -299,9 +299,9 @@ func (m *Manager) releaseRequestLoop(ctx context.Context) {
 }
 
 func (m *Manager) handleReleaseRequests(ctx context.Context, s *Session) {
-	call, cancel := m.withTimeout(ctx)
+	callCtx, cancel := m.withTimeout(ctx)
 	defer cancel()
-	convos, err := m.cfg.Store.ReleaseRequests(call, s.id)
+	convos, err := m.cfg.Store.ReleaseRequests(callCtx, s.id)
 	if err != nil {
 		m.log.Debug("could not read the release requests", "error", err)
 		return

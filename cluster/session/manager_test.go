@@ -16,14 +16,14 @@ import (
 
 const ttl = 5 * time.Second
 
-// newStore returns a store. The test waits for its delayed statements in the end.
+// newStore returns a store. Cleanup waits for its delayed statements.
 func newStore(t *testing.T) *fakestore.Store {
 	store := fakestore.New()
 	t.Cleanup(store.Wait)
 	return store
 }
 
-// pass advances virtual time by d.
+// advance advances virtual time by d.
 func advance(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
@@ -54,8 +54,8 @@ func start(t *testing.T, m *Manager) {
 	}
 }
 
-// faultsOf injects a fault into the statements of one kind.
-func faultsOf(op fakestore.Op, f fakestore.Fault) func(fakestore.Call) fakestore.Fault {
+// faultFor injects a fault into the statements of one kind.
+func faultFor(op fakestore.Op, f fakestore.Fault) func(fakestore.Call) fakestore.Fault {
 	return func(c fakestore.Call) fakestore.Fault {
 		if c.Op == op {
 			return f
@@ -67,8 +67,8 @@ func faultsOf(op fakestore.Op, f fakestore.Fault) func(fakestore.Call) fakestore
 // outage makes all statements fail: the database is unreachable.
 func outage(fakestore.Call) fakestore.Fault { return fakestore.Fault{Kind: fakestore.Refused} }
 
-// alwaysTrusted checks for d that the session stays trusted and the same.
-func alwaysTrusted(t *testing.T, m *Manager, d time.Duration) {
+// checkStaysTrusted checks that the session stays current and trusted for the duration d.
+func checkStaysTrusted(t *testing.T, m *Manager, d time.Duration) {
 	t.Helper()
 	s := m.Current()
 	for range d / (10 * time.Millisecond) {
@@ -83,12 +83,12 @@ func alwaysTrusted(t *testing.T, m *Manager, d time.Duration) {
 func TestTrustCountsFromTheRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newStore(t)
-		store.SetFaults(faultsOf(fakestore.StartSession, fakestore.Fault{After: time.Second}))
+		store.SetFaults(faultFor(fakestore.StartSession, fakestore.Fault{After: time.Second}))
 		sent := time.Now()
 		m := startManager(t, store, "a")
-		store.SetFaults(faultsOf(fakestore.RenewSession, fakestore.Fault{Kind: fakestore.RequestLost}))
+		store.SetFaults(faultFor(fakestore.RenewSession, fakestore.Fault{Kind: fakestore.RequestLost}))
 		if since := time.Since(sent); since != time.Second {
-			t.Fatalf("the response took %v", since)
+			t.Fatalf("the response took %v, want %v", since, time.Second)
 		}
 		s := m.Current()
 		advance(3*time.Second - 1)
@@ -139,8 +139,8 @@ func TestRenewalInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newStore(t)
 		m := startManager(t, store, "a")
-		store.SetFaults(faultsOf(fakestore.RenewSession, fakestore.Fault{After: 500 * time.Millisecond}))
-		alwaysTrusted(t, m, 9*time.Second)
+		store.SetFaults(faultFor(fakestore.RenewSession, fakestore.Fault{After: 500 * time.Millisecond}))
+		checkStaysTrusted(t, m, 9*time.Second)
 		if n := store.Calls(fakestore.RenewSession); n != 5 {
 			t.Errorf("%d renewals in 9 s, want 5 (after 1.7, 3.3, 5, 6.7 and 8.3 s)", n)
 		}
@@ -167,7 +167,7 @@ func TestOneFailedRenewalHasNoEffect(t *testing.T) {
 					}
 					return fakestore.Fault{}
 				})
-				alwaysTrusted(t, m, 10*time.Second)
+				checkStaysTrusted(t, m, 10*time.Second)
 				if n.Load() < 5 {
 					t.Errorf("only %d renewals", n.Load())
 				}
@@ -222,13 +222,13 @@ func TestStartWaitsForTheDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newStore(t)
 		store.SetFaults(outage)
-		impatient := newTestManager(store, "b")
+		timedOut := newTestManager(store, "b")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := impatient.Start(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatalf("Start without a database: %v", err)
+		if err := timedOut.Start(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("Start without a database: %v, want %v", err, context.DeadlineExceeded)
 		}
-		if err := impatient.Stop(t.Context()); err != nil {
+		if err := timedOut.Stop(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		m := newTestManager(store, "a")
@@ -288,7 +288,7 @@ func TestReleaseRequests(t *testing.T) {
 func TestStopEndsTheSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newStore(t)
-		if err := newTestManager(store, "never startManager").Stop(t.Context()); err != nil {
+		if err := newTestManager(store, "never started").Stop(t.Context()); err != nil {
 			t.Error(err)
 		}
 		m := startManager(t, store, "a")
@@ -314,14 +314,14 @@ func TestStopDuringARenewal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newStore(t)
 		m := startManager(t, store, "a")
-		store.SetFaults(faultsOf(fakestore.RenewSession, fakestore.Fault{Before: time.Second}))
+		store.SetFaults(faultFor(fakestore.RenewSession, fakestore.Fault{Before: time.Second}))
 		advance(ttl/3 + time.Millisecond)
 		begin := time.Now()
 		if err := m.Stop(t.Context()); err != nil {
 			t.Error(err)
 		}
 		if took := time.Since(begin); took != 0 {
-			t.Errorf("Stop took %v", took)
+			t.Errorf("Stop took %v, want 0", took)
 		}
 		store.Wait()
 		if len(store.Sessions()) != 0 {

@@ -27,7 +27,7 @@ func gauge(t *testing.T, reg *prometheus.Registry, name string) float64 {
 	return 0
 }
 
-// The age of a session shows that one was lost, and the age of its last renewal that one is about to be.
+// A low session age shows that a session was lost. A high renewal age shows that one is about to be.
 func TestSessionAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, reg := newStore(t), prometheus.NewRegistry()
@@ -45,7 +45,7 @@ func TestSessionAge(t *testing.T) {
 		start(t, m)
 		advance(10500 * time.Millisecond)
 		check("with renewals", 10.5, .5)
-		store.SetFaults(faultsOf(fakestore.RenewSession, fakestore.Fault{Kind: fakestore.Refused}))
+		store.SetFaults(faultFor(fakestore.RenewSession, fakestore.Fault{Kind: fakestore.Refused}))
 		advance(2 * time.Second)
 		check("without renewals", 12.5, 2.5)
 		store.SetFaults(nil)
@@ -54,7 +54,7 @@ func TestSessionAge(t *testing.T) {
 		}
 		advance(3 * time.Second)
 		if age := gauge(t, reg, "session_age_seconds"); age > 3 {
-			t.Errorf("the next session is %v s old", age)
+			t.Errorf("the next session is %v s old, want at most 3", age)
 		}
 	})
 }

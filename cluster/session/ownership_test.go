@@ -25,11 +25,11 @@ import (
 func TestOwnershipModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
-		for life := range uint64(20) {
-			steps := newSteps(seed, life)
+		for round := range uint64(20) {
+			steps := newSteps(seed, round)
 			if err := runSteps(steps); err != nil {
 				short := minimize(steps)
-				t.Fatalf("%v\nit takes %d of %d steps: %s", runSteps(short), len(short), len(steps), actionNames(short))
+				t.Fatalf("%v\nminimized to %d of %d steps: %s", runSteps(short), len(short), len(steps), actionNames(short))
 			}
 		}
 	})
@@ -38,7 +38,7 @@ func TestOwnershipModel(t *testing.T) {
 // The same seed gives the same run, so that failures can be reproduced.
 func TestOwnershipModelIsReproducible(t *testing.T) {
 	trace := func(seed uint64) string {
-		m := newOwnership()
+		m := newOwnershipModel()
 		var b strings.Builder
 		for _, s := range newSteps(seed, 0) {
 			if err := m.do(s); err != nil {
@@ -68,14 +68,14 @@ type step struct {
 var actions = func() []string {
 	all := []string{"release", "crash", "flush", "restore", "freeze"}
 	for range 8 {
-		all = append(all, "tick", "look", "look", "look", "serve", "renew")
+		all = append(all, "tick", "detect", "detect", "detect", "serve", "renew")
 	}
 	return append(all, "append", "append", "append", "append",
-		"late", "late", "late", "late", "late", "late", "late", "late", "late")
+		"runDelayed", "runDelayed", "runDelayed", "runDelayed", "runDelayed", "runDelayed", "runDelayed", "runDelayed", "runDelayed")
 }()
 
-func newSteps(seed, life uint64) []step {
-	random := rand.New(rand.NewPCG(seed, life))
+func newSteps(seed, round uint64) []step {
+	random := rand.New(rand.NewPCG(seed, round))
 	steps := make([]step, 600)
 	for i := range steps {
 		steps[i] = step{actions[random.IntN(len(actions))], random.Uint64()}
@@ -85,7 +85,7 @@ func newSteps(seed, life uint64) []step {
 
 // runSteps runs the steps and returns the first violation.
 func runSteps(steps []step) error {
-	m := newOwnership()
+	m := newOwnershipModel()
 	for i, s := range steps {
 		if err := m.do(s); err != nil {
 			return fmt.Errorf("step %d, %s: %w", i, s.action, err)
@@ -128,8 +128,8 @@ type claimRow struct {
 	seq     int64
 }
 
-// loaded is a conversation in the memory of a node.
-type loaded struct {
+// loadedState is a conversation in the memory of a node.
+type loadedState struct {
 	session *Session
 	fence   int64
 	seq     int64
@@ -138,36 +138,37 @@ type loaded struct {
 type node struct {
 	name    string
 	session *Session
-	memory  map[string]loaded
-	// asked counts claims, appends and releases. Only the response to the newest one is used.
-	asked    int
-	detector failureDetector
-	frozen   bool // does nothing, and keeps its memory
+	memory  map[string]loadedState
+	// requestID identifies the newest claim, append or release. Responses to earlier ones are
+	// ignored.
+	requestID int
+	detector  failureDetector
+	frozen    bool // does nothing, and keeps its memory
 }
 
-// ownership models the database, Redis and the nodes.
-type ownership struct {
-	rand       *rand.Rand
-	began, now time.Time
-	sessions   map[string]*sessionRow
-	rows       map[string]*claimRow
-	lease      *fakestore.Leases
-	nodes      []*node
-	made       int
-	pending    []func() error // delayed statements and responses
+// ownershipModel models the database, Redis and the nodes.
+type ownershipModel struct {
+	rand         *rand.Rand
+	began, now   time.Time
+	sessions     map[string]*sessionRow
+	rows         map[string]*claimRow
+	lease        *fakestore.Leases
+	nodes        []*node
+	sessionCount int
+	pending      []func() error // delayed statements and responses
 
 	claimed map[string]claimRow          // the newest claim in the row
-	served  map[string]loaded            // what was last served from memory
+	served  map[string]loadedState       // what was last served from memory
 	entry   map[string]persistence.Owner // of the lease
 }
 
 const convo = "x"
 
-func newOwnership() *ownership {
-	m := &ownership{
+func newOwnershipModel() *ownershipModel {
+	m := &ownershipModel{
 		began: time.Now(), sessions: map[string]*sessionRow{}, rows: map[string]*claimRow{convo: {}},
 		nodes:   []*node{{name: "a"}, {name: "b"}},
-		claimed: map[string]claimRow{}, served: map[string]loaded{}, entry: map[string]persistence.Owner{},
+		claimed: map[string]claimRow{}, served: map[string]loadedState{}, entry: map[string]persistence.Owner{},
 	}
 	m.now = m.began
 	_ = m.flush()
@@ -178,31 +179,31 @@ func newOwnership() *ownership {
 }
 
 // do runs one step and returns a violation.
-func (m *ownership) do(s step) error {
+func (m *ownershipModel) do(s step) error {
 	m.rand = rand.New(rand.NewPCG(s.seed, 0))
 	err := map[string]func() error{
-		"tick": m.tick, "renew": m.renew, "look": m.look, "serve": m.serve, "append": m.append, "release": m.release,
-		"crash": m.crash, "late": m.late, "flush": m.flush, "restore": m.restore, "freeze": m.freeze,
+		"tick": m.tick, "renew": m.renew, "detect": m.detect, "serve": m.serve, "append": m.append, "release": m.release,
+		"crash": m.crash, "runDelayed": m.runDelayed, "flush": m.flush, "restore": m.restore, "freeze": m.freeze,
 	}[s.action]()
 	return errors.Join(err, m.check())
 }
 
 // node returns a random node, nil if it is frozen.
-func (m *ownership) node() *node {
+func (m *ownershipModel) node() *node {
 	if n := m.nodes[m.rand.IntN(len(m.nodes))]; !n.frozen {
 		return n
 	}
 	return nil
 }
 
-func (m *ownership) over(session string) bool {
+func (m *ownershipModel) isEnded(session string) bool {
 	s := m.sessions[session]
 	return s == nil || s.ended
 }
 
 // check checks that only the node named in the row serves the conversation from memory, that it shows the
 // state in the row, and that each owner has a higher fence than the one before.
-func (m *ownership) check() error {
+func (m *ownershipModel) check() error {
 	row, last := *m.rows[convo], m.claimed[convo]
 	if row.fence < last.fence {
 		return fmt.Errorf("the fence fell from %d to %d", last.fence, row.fence)
@@ -230,16 +231,16 @@ func (m *ownership) check() error {
 	return m.checkLease()
 }
 
-func (m *ownership) checkServed(h loaded, row claimRow) error {
+func (m *ownershipModel) checkServed(h loadedState, row claimRow) error {
 	last, before := m.served[convo]
 	m.served[convo] = h
 	switch {
 	case h.session.ID() != row.session:
 		return fmt.Errorf("under %s, and claimed by %q", h.session.ID(), row.session)
 	case h.fence > row.fence:
-		return fmt.Errorf("with fence %d, which is in no row: %d is", h.fence, row.fence)
+		return fmt.Errorf("with fence %d, but the row has fence %d", h.fence, row.fence)
 	case h.seq != row.seq:
-		return fmt.Errorf("up to %d of %d", h.seq, row.seq)
+		return fmt.Errorf("with seq %d, but the row has seq %d", h.seq, row.seq)
 	case before && (h.fence < last.fence || h.fence == last.fence && h.session != last.session):
 		return fmt.Errorf("under %s with fence %d, after %s with %d", h.session.ID(), h.fence, last.session.ID(), last.fence)
 	}
@@ -247,7 +248,7 @@ func (m *ownership) checkServed(h loaded, row claimRow) error {
 }
 
 // checkLease checks that the fence of the lease never decreases and never exceeds that of the claim.
-func (m *ownership) checkLease() error {
+func (m *ownershipModel) checkLease() error {
 	e, _, _ := m.lease.Find(context.Background(), convo)
 	last := m.entry[convo]
 	m.entry[convo] = e
@@ -260,23 +261,23 @@ func (m *ownership) checkLease() error {
 	return nil
 }
 
-func (m *ownership) tick() error {
+func (m *ownershipModel) tick() error {
 	m.now = m.now.Add(time.Duration(1 + m.rand.Int64N(int64(ttl/2))))
 	return nil
 }
 
 // start starts a node with a new session and nothing in memory.
-func (m *ownership) start(n *node) {
-	m.made++
-	n.session = &Session{id: fmt.Sprintf("%s%d", n.name, m.made)}
-	n.memory = map[string]loaded{}
+func (m *ownershipModel) start(n *node) {
+	m.sessionCount++
+	n.session = &Session{id: fmt.Sprintf("%s%d", n.name, m.sessionCount)}
+	n.memory = map[string]loadedState{}
 	n.detector.seen = map[string]heartbeat{}
 	m.sessions[n.session.id] = &sessionRow{}
 	n.session.extend(m.now, time.Duration(trustShare*float64(ttl)))
 }
 
 // crash restarts a node. Its old session stays.
-func (m *ownership) crash() error {
+func (m *ownershipModel) crash() error {
 	if n := m.node(); n != nil {
 		m.start(n)
 	}
@@ -284,16 +285,16 @@ func (m *ownership) crash() error {
 }
 
 // freeze freezes a node, or resumes it.
-func (m *ownership) freeze() error {
+func (m *ownershipModel) freeze() error {
 	n := m.nodes[m.rand.IntN(len(m.nodes))]
 	n.frozen = !n.frozen
 	return nil
 }
 
 // run runs a statement and passes its response on. Both may be lost or delayed until any later step.
-func (m *ownership) run(statement, reply func() error) error {
-	fates := []string{"ok", "ok", "ok", "ok", "response delayed", "response lost", "request delayed", "request lost"}
-	switch fates[m.rand.IntN(len(fates))] {
+func (m *ownershipModel) run(statement, reply func() error) error {
+	outcomes := []string{"ok", "ok", "ok", "ok", "response delayed", "response lost", "request delayed", "request lost"}
+	switch outcomes[m.rand.IntN(len(outcomes))] {
 	case "ok":
 		return errors.Join(statement(), reply())
 	case "response delayed":
@@ -307,9 +308,9 @@ func (m *ownership) run(statement, reply func() error) error {
 	return nil
 }
 
-func nothing() error { return nil }
+func noReply() error { return nil }
 
-func (m *ownership) late() error {
+func (m *ownershipModel) runDelayed() error {
 	if len(m.pending) == 0 {
 		return nil
 	}
@@ -323,14 +324,14 @@ func (m *ownership) late() error {
 }
 
 // renew renews a session, in the database and in Redis. Trust counts from the request.
-func (m *ownership) renew() error {
+func (m *ownershipModel) renew() error {
 	n := m.node()
 	if n == nil {
 		return nil
 	}
-	s, sent, over := n.session, m.now, false
+	s, sent, ended := n.session, m.now, false
 	return m.run(func() error {
-		if over = m.over(s.id); !over {
+		if ended = m.isEnded(s.id); !ended {
 			m.sessions[s.id].counter++
 		}
 		return nil
@@ -338,7 +339,7 @@ func (m *ownership) renew() error {
 		switch {
 		case n.session != s: // the node has restarted
 			return nil
-		case over:
+		case ended:
 			s.end()
 			m.start(n)
 			return nil
@@ -348,8 +349,8 @@ func (m *ownership) renew() error {
 	})
 }
 
-// look ends the sessions that were not renewed for their TTL, unless they are renewed in the meantime.
-func (m *ownership) look() error {
+// detect ends the sessions that were not renewed for their TTL, unless they are renewed in the meantime.
+func (m *ownershipModel) detect() error {
 	n := m.node()
 	if n == nil {
 		return nil
@@ -369,44 +370,44 @@ func (m *ownership) look() error {
 				row.ended = true
 			}
 			return nil
-		}, nothing))
+		}, noReply))
 	}
 	return errors.Join(errs...)
 }
 
 // serve takes the lease of a conversation, and then claims it. If another node has the lease, it usually stops
-// there, and sometimes claims nevertheless.
-func (m *ownership) serve() error {
+// there, and sometimes claims anyway.
+func (m *ownershipModel) serve() error {
 	n := m.node()
 	if n == nil {
 		return nil
 	}
-	free, err := m.take(n)
+	free, err := m.acquireLease(n)
 	if err != nil || !free && m.rand.IntN(4) > 0 {
 		return err
 	}
 	delete(n.memory, convo) // loading drops what was in memory
-	n.asked++
-	s, asked, got := n.session, n.asked, claimRow{}
+	n.requestID++
+	s, requestID, got := n.session, n.requestID, claimRow{}
 	return m.run(func() error {
 		row := m.rows[convo]
-		if m.over(s.id) || row.session != "" && row.session != s.id && !m.over(row.session) {
+		if m.isEnded(s.id) || row.session != "" && row.session != s.id && !m.isEnded(row.session) {
 			return nil
 		}
 		row.session, row.fence = s.id, row.fence+1
 		got = *row
 		return nil
 	}, func() error {
-		if got.fence == 0 || n.session != s || n.asked != asked {
+		if got.fence == 0 || n.session != s || n.requestID != requestID {
 			return nil
 		}
-		n.memory[convo] = loaded{s, got.fence, got.seq}
+		n.memory[convo] = loadedState{s, got.fence, got.seq}
 		return m.setFence(n)
 	})
 }
 
-// take takes the lease and reports whether no live session of another node has it.
-func (m *ownership) take(n *node) (free bool, err error) {
+// acquireLease takes the lease and reports whether no live session of another node has it.
+func (m *ownershipModel) acquireLease(n *node) (free bool, err error) {
 	ctx, mine := context.Background(), persistence.Owner{Session: n.session.id, Node: n.name}
 	before, live, _ := m.lease.Find(ctx, convo)
 	current, _ := m.lease.Acquire(ctx, []string{convo}, mine, "")
@@ -418,13 +419,13 @@ func (m *ownership) take(n *node) (free bool, err error) {
 		return false, fmt.Errorf("%s took the lease from %s, which is alive", mine.Session, before.Session)
 	}
 	if !acquired && !live {
-		return false, fmt.Errorf("%s is not given the lease of %s, which is gone", mine.Session, before.Session)
+		return false, fmt.Errorf("%s could not acquire the lease of %s, which has expired", mine.Session, before.Session)
 	}
 	return acquired, nil
 }
 
 // setFence writes the fence of the claim into the lease.
-func (m *ownership) setFence(n *node) error {
+func (m *ownershipModel) setFence(n *node) error {
 	h := n.memory[convo]
 	err := m.lease.SetFences(context.Background(), persistence.Owner{Session: h.session.id, Node: n.name}, []persistence.Claim{{Convo: convo, Fence: h.fence}})
 	if e, _, _ := m.lease.Find(context.Background(), convo); err == nil && e.Fence < h.fence {
@@ -435,7 +436,7 @@ func (m *ownership) setFence(n *node) error {
 
 // append stores a message. Until the response arrives, the node does not serve the conversation. The database
 // stores the message only if session, fence and sequence number are unchanged.
-func (m *ownership) append() error {
+func (m *ownershipModel) append() error {
 	n := m.node()
 	if n == nil {
 		return nil
@@ -445,8 +446,8 @@ func (m *ownership) append() error {
 		return nil
 	}
 	delete(n.memory, convo)
-	n.asked++
-	asked, stored := n.asked, false
+	n.requestID++
+	requestID, stored := n.requestID, false
 	return m.run(func() error {
 		if row := m.rows[convo]; row.session == h.session.id && row.fence == h.fence && row.seq == h.seq {
 			row.seq++
@@ -454,8 +455,8 @@ func (m *ownership) append() error {
 		}
 		return nil
 	}, func() error {
-		if stored && n.session == h.session && n.asked == asked {
-			n.memory[convo] = loaded{h.session, h.fence, h.seq + 1}
+		if stored && n.session == h.session && n.requestID == requestID {
+			n.memory[convo] = loadedState{h.session, h.fence, h.seq + 1}
 		}
 		return nil
 	})
@@ -463,7 +464,7 @@ func (m *ownership) append() error {
 
 // release drops a conversation from memory, then releases the claim, then the lease, each only if it still
 // belongs to the session.
-func (m *ownership) release() error {
+func (m *ownershipModel) release() error {
 	n := m.node()
 	if n == nil {
 		return nil
@@ -473,25 +474,25 @@ func (m *ownership) release() error {
 		return nil
 	}
 	delete(n.memory, convo)
-	n.asked++
+	n.requestID++
 	return errors.Join(m.run(func() error {
 		if row := m.rows[convo]; row.session == h.session.id && row.fence == h.fence {
 			row.session = ""
 		}
 		return nil
-	}, nothing), m.run(func() error {
+	}, noReply), m.run(func() error {
 		before, _, _ := m.lease.Find(context.Background(), convo)
 		err := m.lease.Release(context.Background(), h.session.id, []string{convo})
 		if after, _, _ := m.lease.Find(context.Background(), convo); before.Session != h.session.id && after != before {
 			return fmt.Errorf("%s released the lease of %s", h.session.id, before.Session)
 		}
 		return err
-	}, nothing))
+	}, noReply))
 }
 
 // restore writes the lease of a conversation in memory again, as after an outage of Redis, even if another node
 // owns the conversation by now.
-func (m *ownership) restore() error {
+func (m *ownershipModel) restore() error {
 	n := m.node()
 	if n == nil {
 		return nil
@@ -503,7 +504,7 @@ func (m *ownership) restore() error {
 }
 
 // flush deletes all data in Redis.
-func (m *ownership) flush() error {
+func (m *ownershipModel) flush() error {
 	m.lease = fakestore.NewLeases()
 	m.lease.Now = func() time.Time { return m.now }
 	m.entry = map[string]persistence.Owner{}

@@ -6,8 +6,8 @@ import (
 )
 
 // Session is one run of this node in the database. Conversations that were loaded under a
-// session may be served from memory only while the session is trusted. Its methods may be
-// called from any goroutine.
+// session may be served from memory only while the session is trusted. Its methods are safe for
+// concurrent use.
 type Session struct {
 	id    string
 	began time.Time
@@ -28,7 +28,7 @@ func (s *Session) Trusted(now time.Time) bool {
 	return now.UnixNano() < s.wall.Load() && int64(now.Sub(monoStart)) < s.mono.Load()
 }
 
-// extend sets the deadline to trust after sent. On the wall clock, the new deadline may be
+// extend sets the deadline to sent plus trust. On the wall clock, the new deadline may be
 // before the old one, if the clock was set back. Keeping the old one would hide that the
 // machine was suspended.
 func (s *Session) extend(sent time.Time, trust time.Duration) {
@@ -38,7 +38,7 @@ func (s *Session) extend(sent time.Time, trust time.Duration) {
 }
 
 // end makes the session untrusted permanently. Only the goroutine that renews the session
-// calls extend and end, and Stop after that goroutine has ended.
+// calls extend and end, except that Stop calls end after that goroutine has exited.
 func (s *Session) end() {
 	s.wall.Store(0)
 	s.mono.Store(0)

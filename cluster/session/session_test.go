@@ -61,6 +61,6 @@ func TestTrustedDoesNotAllocate(t *testing.T) {
 	s := &Session{id: "one"}
 	s.extend(time.Now(), time.Hour)
 	if n := testing.AllocsPerRun(100, func() { s.Trusted(time.Now()) }); n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("%v allocations, want 0", n)
 	}
 }
