@@ -1,5 +1,5 @@
-// Package shutdown stops the parts of a program in the reverse order of their
-// start. It also has waits that end early when a context ends.
+// Package shutdown stops the components of a process in the reverse order of their startup. It also
+// provides ways to wait that return early when a context is done.
 package shutdown
 
 import (
@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 )
@@ -21,14 +22,14 @@ type hook struct {
 	stop    func(ctx context.Context) error
 }
 
-// Hooks stop what was started. They may be used from any goroutine.
+// Hooks is a list of functions to run at shutdown. It is safe for concurrent use.
 type Hooks struct {
 	log *slog.Logger
 
 	mu      sync.Mutex
 	hooks   []hook
 	started bool
-	done    chan struct{} // closed when the first Run has ended
+	done    chan struct{} // closed when the first Run has finished
 	err     error
 }
 
@@ -37,17 +38,17 @@ func New(log *slog.Logger) *Hooks {
 	return &Hooks{log: log, done: make(chan struct{})}
 }
 
-// Add adds a hook. Call it right after starting what stop stops. timeout bounds
-// the hook in addition to the context of Run; 0 means no bound of its own.
+// Add adds a hook. Call it right after starting the component that the hook stops. timeout limits
+// the hook in addition to the context of Run; 0 means no additional limit.
 func (h *Hooks) Add(name string, timeout time.Duration, stop func(ctx context.Context) error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.hooks = append(h.hooks, hook{name, timeout, stop})
 }
 
-// Run runs all hooks, the last one first, and joins their errors. A hook that
-// fails does not keep the others from running. Further calls wait for the first
-// one, or until ctx ends, and return its error.
+// Run runs all hooks in reverse order and joins their errors. A hook that
+// fails does not keep the others from running. Later calls wait for the first one and return its
+// error, unless ctx is done first.
 func (h *Hooks) Run(ctx context.Context) error {
 	h.mu.Lock()
 	if h.started {
@@ -64,8 +65,8 @@ func (h *Hooks) Run(ctx context.Context) error {
 	h.mu.Unlock()
 
 	var errs []error
-	for i := len(hooks) - 1; i >= 0; i-- {
-		if err := h.run(ctx, hooks[i]); err != nil {
+	for _, hook := range slices.Backward(hooks) {
+		if err := h.run(ctx, hook); err != nil {
 			errs = append(errs, err)
 		}
 	}
@@ -74,24 +75,24 @@ func (h *Hooks) Run(ctx context.Context) error {
 	return h.err
 }
 
-func (h *Hooks) run(ctx context.Context, k hook) error {
+func (h *Hooks) run(ctx context.Context, hook hook) error {
 	if ctx.Err() != nil {
-		ctx, k.timeout = context.WithoutCancel(ctx), GracePeriod
+		ctx, hook.timeout = context.WithoutCancel(ctx), GracePeriod
 	}
-	if k.timeout > 0 {
+	if hook.timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, k.timeout)
+		ctx, cancel = context.WithTimeout(ctx, hook.timeout)
 		defer cancel()
 	}
 	began := time.Now()
-	if err := k.stop(ctx); err != nil {
-		return fmt.Errorf("stopping %s: %w", k.name, err)
+	if err := hook.stop(ctx); err != nil {
+		return fmt.Errorf("stopping %s: %w", hook.name, err)
 	}
-	h.log.Debug("stopped", "part", k.name, "took", time.Since(began))
+	h.log.Debug("stopped", "part", hook.name, "took", time.Since(began))
 	return nil
 }
 
-// Wait waits for wg, or until ctx ends.
+// Wait waits for wg, or until ctx is done.
 func Wait(ctx context.Context, wg *sync.WaitGroup) error {
 	return Call(ctx, func() error {
 		wg.Wait()
@@ -99,7 +100,7 @@ func Wait(ctx context.Context, wg *sync.WaitGroup) error {
 	})
 }
 
-// Sleep waits for d. It returns false if ctx ends before.
+// Sleep waits for d. It returns false if ctx is done first.
 func Sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -111,7 +112,7 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Call calls f, which takes no context, and stops waiting for it when ctx ends.
+// Call calls f, which takes no context, and stops waiting for it when ctx is done.
 func Call(ctx context.Context, f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()

@@ -17,7 +17,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func newHooks() *Hooks { return New(slog.New(slog.DiscardHandler)) }
 
-func TestHooksRunLastFirst(t *testing.T) {
+func TestHooksRunInReverseOrder(t *testing.T) {
 	h := newHooks()
 	var order []string
 	for _, name := range []string{"store", "session", "actors"} {
@@ -69,7 +69,7 @@ func TestHookTimeouts(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		if err := h.Run(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("error %v", err)
+			t.Errorf("error %v, want %v", err, context.DeadlineExceeded)
 		}
 		if want := 5*time.Second + GracePeriod; ended != want {
 			t.Errorf("the last hook ended after %v, want %v", ended, want)
@@ -88,7 +88,7 @@ func TestSecondRunWaitsForTheFirst(t *testing.T) {
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := h.Run(canceled); !errors.Is(err, context.Canceled) {
-			t.Errorf("with a canceled context: %v", err)
+			t.Errorf("with a canceled context: %v, want %v", err, context.Canceled)
 		}
 		go func() { second <- h.Run(t.Context()) }()
 		synctest.Wait()
