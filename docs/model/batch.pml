@@ -6,7 +6,7 @@
    the batch arrives or before the reply. If the database refuses a statement, it rolls the transaction back, and each unit is sent alone.
 
    Properties: at most one change for each version of a conversation; a unit is stored even if the other unit of its batch conflicts; replies are
-   true; no process waits for ever (an invalid end state). M_... removes a safeguard. */
+   correct; no process waits forever (an invalid end state). Each M_* macro removes a safeguard. */
 #define NC 2
 byte ver[NC];                           /* version in the row; each change increases it */
 byte lock[NC];                          /* owner of the row lock; 0: none */
@@ -59,13 +59,13 @@ inline flight(j, first, last, res, fit) {
              :: k>last -> break od; k=0 };
         if :: res=1 :: res=3; fit=0 fi  /* the reply arrives or is lost */
      fi
-  :: res=3; fit=0                       /* lost before it arrived; the sender cannot know */
+  :: res=3; fit=0                       /* lost before it arrived; the outcome is unknown to the sender */
   :: res=4; fit=0                       /* not sent */
   fi
 }
 
 /* The replies to the actors: 1 stored, 2 not stored, 3 unknown. Reply 1 includes refusals that were decided on the state after the unit. They
-   are only true once the unit is stored. */
+   are correct only once the unit is stored. */
 inline tell(j, i, what) {
   d_step {
     if

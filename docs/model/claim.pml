@@ -1,13 +1,13 @@
 /* Which node may serve a conversation from memory: sessions, the claim and its fence, appends and direct writes.
 
    There are two nodes with actors. Node 0 can fail at every instruction; node 1 does the same in larger steps. Direct writes and reads of the
-   database can happen at any time. Redis and the ring are not modelled: any node can try to claim at any time, which covers all their behaviour.
+   database can happen at any time. Redis and the ring are not modeled: any node can try to claim at any time, which covers all their behavior.
 
-   Tick can run while another process does not, which models a frozen process. Time is modelled as countdowns, so runs can be infinite. Statements
+   Tick can run while another process does not, which models a frozen process. Time is modeled as countdowns, so runs can be infinite. Statements
    whose sender has given up (zA, zR, zC) run at any later time, or never.
 
    Bounds: EMAX commits, MMAX changes of members that change neither epoch nor seq, FMAX fences. With LAPSE, the session of node 1 can also end,
-   after which node 1 stops. With PROMPT, statements whose sender has given up never run. M_... removes a safeguard. */
+   after which node 1 stops. With PROMPT, statements whose sender has given up never run. Each M_* macro removes a safeguard. */
 #ifndef T
 #define T 1      /* memory is trusted for T after a renewal was sent */
 #endif

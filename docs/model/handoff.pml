@@ -1,10 +1,10 @@
-/* Forwarding requests and handing conversations over while the rings of the nodes may disagree for ever.
+/* Forwarding requests and handing conversations over while the rings of the nodes may disagree forever.
 
    Node 0 has a request. Any node or none may own the conversation, and each ring may name any node. A node that is called serves the request or
-   refuses it at once; only node 0 retries. Meanwhile nodes hand the conversation over, and claims may remain without an actor.
+   refuses it immediately; only node 0 retries. Meanwhile nodes hand the conversation over, and claims may remain without an actor.
 
-   Properties: the request is served in the end; hand-offs end (MOVES). With LAPSED, node 1 owns the conversation and has lost the database for
-   good: the request is still served, and never gets an error. M_... removes a safeguard. */
+   Properties: the request is eventually served; hand-offs end (MOVES). With LAPSED, node 1 owns the conversation and has permanently lost the
+   database: the request is still served, and never gets an error. Each M_* macro removes a safeguard. */
 byte own=2;                             /* owner of the claim; 2: none */
 byte w0, w1;                            /* the node that the rings of node 0 and node 1 name */
 bit served, told;                       /* told: the client got 503 although node 0 can reach the database */
@@ -32,7 +32,7 @@ move: if
   od
 }
 
-/* The session of a node that does not renew it ends at some time. */
+/* The session of a node that does not renew it eventually ends. */
 proctype Watcher() {
 end:
 #ifdef LAPSED
@@ -53,7 +53,7 @@ proctype Entry() {
      :: else
      fi;
      if
-     :: ask==1 ->                       /* node 1 responds at once */
+     :: ask==1 ->                       /* node 1 responds immediately */
         if
 #ifdef LAPSED
 #ifdef M_LAPSED_REFUSES
@@ -63,7 +63,7 @@ proctype Entry() {
 #endif
 #else
         :: atomic { own==1 -> served=1 }
-        :: atomic { own==2 && (named || w1==1) -> own=1; served=1 }      /* it loads the conversation; a node that was named as owner must */
+        :: atomic { own==2 && (named || w1==1) -> own=1; served=1 }      /* it loads the conversation; a node that was named as the owner has to */
         :: atomic { own==2 && !named && w1!=1 -> ask=2;
 #ifndef M_RING_STRICT
                     here=1              /* no owner is known, so node 0 must serve */

@@ -1,11 +1,11 @@
 /* Actors of one node for one conversation: start, mailbox, eviction and release.
 
-   Two senders each send a request through the registry. Meanwhile idle actors are evicted, busy ones are told to release, and another node claims
+   Two senders each send a request through the registry. Meanwhile idle actors are evicted, busy ones are released, and another node claims
    the conversation whenever it has no claim. The session never expires; claim.pml covers that. A reader may have found any earlier actor, and reads
    its snapshot now.
 
-   Properties: every request is answered (a sender that waits for ever is an invalid end state), and no valid snapshot differs from the database.
-   M_... removes a safeguard. */
+   Properties: every request is answered (a sender that waits forever is an invalid end state), and no valid snapshot differs from the database.
+   Each M_* macro removes a safeguard. */
 #ifndef NA
 #define NA 3     /* number of actors, one after another */
 #endif
@@ -39,7 +39,7 @@ byte answered, moved;                   /* senders, as bits */
 #define MINE(f_) (claim==1 && fence==f_)
 #endif
 
-/* Ends an actor that is marked as gone: first its snapshot, then its entry in the registry, then its claim. */
+/* Cleans up an actor that is marked as gone: drops its snapshot, then its entry in the registry, then its claim. */
 inline finish(i, f_) {
   d_step { f_=(holds[i] -> snapFence[i] : 0); holds[i]=0; seen[i]=0 };
   d_step { FORGET(i) };

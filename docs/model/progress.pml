@@ -1,7 +1,7 @@
 /* Another node takes over after a crash.
 
-   A node dies or freezes for ever at any instruction, perhaps inside a transaction that locks the conversation's row. Renewals that it has sent may
-   still run. Property: another node gets the claim in the end. M_... removes a safeguard. */
+   A node dies or freezes forever at any instruction, perhaps inside a transaction that locks the conversation's row. Renewals that it has sent may
+   still run. Property: another node eventually gets the claim. Each M_* macro removes a safeguard. */
 #ifndef TTL
 #define TTL 2
 #endif

@@ -2,11 +2,11 @@
 
    It must only do so if the owner is alive, because the session of a dead owner ends soon, and if the owner has been unreachable for DELAY ticks.
 
-   A node cannot know directly whether the owner is alive. It only observes the counter of the owner's session, perhaps long after it changed.
+   A node cannot determine directly whether the owner is alive. It only observes the counter of the owner's session, perhaps long after it changed.
    A renewal therefore counts only if an observation that began after the owner became unreachable still showed the previous counter.
 
    Properties (assertions): when the release is requested, the owner has renewed its session since it became unreachable, and DELAY ticks have
-   passed. M_... removes a safeguard. */
+   passed. Each M_* macro removes a safeguard. */
 #ifndef MANY
 #define MANY 4   /* renewals, and observations */
 #endif

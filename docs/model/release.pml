@@ -1,9 +1,9 @@
 /* Two nodes that can only reach each other through the database.
 
    Node 1 owns the conversation, and both nodes have requests for it all the time. Node 0 requests the release through the database (table
-   catbird_wants). claim.pml covers that they never serve the conversation from memory at once.
+   catbird_wants). claim.pml covers that they never serve the conversation from memory at the same time.
 
-   Property: requests to both nodes are served again and again. M_... removes a safeguard.
+   Property: requests to both nodes are served infinitely often. Each M_* macro removes a safeguard.
 
    The reply to a query for release requests can be lost once, and the request with it. The minute for which both nodes serve the conversation
    directly can end at any time, once for each node. */

@@ -1,11 +1,11 @@
 /* A change that is sent several times, because a connection broke.
 
    The first node sends the change to the owner of the conversation. If the connection breaks, it sends it again, there or to another node. Each copy
-   is decided at any later time, also after the client got a response. Meanwhile other members change the epoch, the caller leaves and joins again,
+   is decided at any later time, even after the client got a response. Meanwhile other members change the epoch, the caller leaves and joins again,
    and the mailbox becomes full and empty. claim.pml covers who owns the conversation.
 
    With KIND 1, the change requires an epoch and starts the next one. With KIND 2, it only requires that the caller is a member.
-   Properties: a refused change has not happened and never will; an acknowledged one has; it happens once. M_... removes a safeguard. */
+   Properties: a refused change has not happened and never will; an acknowledged one has; it happens once. Each M_* macro removes a safeguard. */
 #ifndef KIND
 #define KIND 1
 #endif

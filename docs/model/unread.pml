@@ -6,7 +6,7 @@
    leaves and joins again, and old rows are deleted.
 
    Property: at any time, the counts plus the messages after that seq give the number of messages that others have sent since the member joined or
-   marked the conversation as read. M_... removes a safeguard. */
+   marked the conversation as read. Each M_* macro removes a safeguard. */
 #ifndef SEQ
 #define SEQ 4
 #endif

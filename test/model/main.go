@@ -1,10 +1,11 @@
 // Command model checks the models of docs/model with the model checker spin. Each complete model must hold, and each
-// must fail when one safeguard is removed. The command prints a line for each run. It exits with 1 if a run has an
-// unexpected result, and with 2 if it cannot run the models. As root on Debian it installs spin and a C compiler if
-// they are missing.
+// must fail when one safeguard is removed. The command prints a line for each run. It exits with
+// status 1 if a run has an unexpected result, and with status 2 if it cannot run the models. As
+// root on Debian it installs spin and a C compiler if they are missing.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -14,6 +15,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path"
+	"strings"
 	"syscall"
 	"time"
 
@@ -36,7 +38,7 @@ func command(args []string) int {
 	if err := flags.Parse(args); err != nil {
 		return 2
 	}
-	chosen, err := choose(flags.Args(), *long)
+	selected, err := selectRuns(flags.Args(), *long)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "model:", err)
 		return 2
@@ -51,14 +53,14 @@ func command(args []string) int {
 	if *trail {
 		c.trail = os.Stdout
 	}
-	return c.all(ctx, os.Stdout, chosen)
+	return c.checkAll(ctx, os.Stdout, selected)
 }
 
-// choose returns the runs whose names match a pattern. Without patterns it returns all short runs, and with long also
-// the long ones.
-func choose(patterns []string, long bool) ([]run, error) {
+// selectRuns returns the runs whose names match a pattern. Without patterns it returns all short
+// runs, plus the long ones if long is true.
+func selectRuns(patterns []string, long bool) ([]run, error) {
 	var out []run
-	for _, r := range runs() {
+	for _, r := range allRuns() {
 		if len(patterns) == 0 && r.long && !long {
 			continue
 		}
@@ -80,12 +82,7 @@ func choose(patterns []string, long bool) ([]run, error) {
 	return out, nil
 }
 
-func compiler() string {
-	if cc := os.Getenv("CC"); cc != "" {
-		return cc
-	}
-	return "gcc"
-}
+func compiler() string { return cmp.Or(os.Getenv("CC"), "gcc") }
 
 // installTools installs spin and a C compiler if they are missing.
 func installTools(ctx context.Context) error {
@@ -99,10 +96,10 @@ func installTools(ctx context.Context) error {
 	return servers.InstallPackages(ctx, os.Stderr, missing, errors.New("spin and a C compiler are needed (apt-get install spin gcc libc6-dev)"))
 }
 
-// all runs the chosen runs, one after another, and returns the exit code.
-func (c *checker) all(ctx context.Context, out io.Writer, chosen []run) int {
-	wrong := 0
-	for _, r := range chosen {
+// checkAll checks the selected runs one after another and returns the exit code.
+func (c *checker) checkAll(ctx context.Context, out io.Writer, selected []run) int {
+	unexpectedRuns := 0
+	for _, r := range selected {
 		began := time.Now()
 		res, err := c.check(ctx, r)
 		if ctx.Err() != nil {
@@ -110,20 +107,20 @@ func (c *checker) all(ctx context.Context, out io.Writer, chosen []run) int {
 		}
 		if err != nil {
 			fmt.Fprintf(out, "%-6s %-28s %v\n", "WRONG", r.name, err)
-			wrong++
+			unexpectedRuns++
 			continue
 		}
-		verdict := "ok"
+		status := "ok"
 		if why := r.unexpected(res); why != "" {
-			verdict = "WRONG"
-			wrong++
+			status = "WRONG"
+			unexpectedRuns++
 			res.found += " (" + why + ")"
 		}
 		fmt.Fprintf(out, "%-6s %-28s %-20s %11d states %6.1fs %6d MB  %s\n",
-			verdict, r.name, res.found, res.states, time.Since(began).Seconds(), res.megabytes, r.defines())
+			status, r.name, res.found, res.states, time.Since(began).Seconds(), res.megabytes, strings.Join(r.flags(), " "))
 	}
-	if wrong > 0 {
-		fmt.Fprintf(out, "%d of %d runs have an unexpected result\n", wrong, len(chosen))
+	if unexpectedRuns > 0 {
+		fmt.Fprintf(out, "%d of %d runs have an unexpected result\n", unexpectedRuns, len(selected))
 		return 1
 	}
 	return 0

@@ -15,7 +15,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const models = "../../docs/model"
 
-var switches = regexp.MustCompile(`\bM_([A-Z_]+)\b`)
+var safeguardMacro = regexp.MustCompile(`\bM_([A-Z_]+)\b`)
 
 // Each safeguard of a model is removed in a run, and runs only remove existing safeguards.
 func TestEverySafeguardIsRemoved(t *testing.T) {
@@ -31,31 +31,31 @@ func TestEverySafeguardIsRemoved(t *testing.T) {
 		}
 		model := strings.TrimSuffix(filepath.Base(f), ".pml")
 		known[model+"/"] = true
-		for _, m := range switches.FindAllStringSubmatch(string(text), -1) {
+		for _, m := range safeguardMacro.FindAllStringSubmatch(string(text), -1) {
 			known[model+"/"+m[1]] = true
 		}
 	}
 	ran := map[string]bool{}
 	names := map[string]bool{}
-	for _, r := range runs() {
+	for _, r := range allRuns() {
 		if names[r.name] {
 			t.Errorf("two runs are called %s", r.name)
 		}
 		names[r.name] = true
-		what := r.model + "/" + r.without
+		what := r.model + "/" + r.removed
 		if !known[what] {
-			t.Errorf("%s runs %s, which is not there", r.name, what)
+			t.Errorf("run %s uses %s, which does not exist", r.name, what)
 		}
 		ran[what] = true
 	}
 	for what := range known {
 		if !ran[what] {
-			t.Errorf("nothing runs %s", what)
+			t.Errorf("no run covers %s", what)
 		}
 	}
 }
 
-const held = `
+const outputHolds = `
 	invalid end states	+
 
 State-vector 228 byte, depth reached 448, errors: 0
@@ -65,7 +65,7 @@ State-vector 228 byte, depth reached 448, errors: 0
   170.713	total actual memory usage
 `
 
-const broken = `pan:1: assertion violated 0 (at depth 31)
+const outputViolated = `pan:1: assertion violated 0 (at depth 31)
 pan: wrote model.pml.trail
 
 State-vector 228 byte, depth reached 506, errors: 1
@@ -74,50 +74,50 @@ State-vector 228 byte, depth reached 506, errors: 1
 `
 
 func TestParse(t *testing.T) {
-	cycle := strings.Replace(broken, "assertion violated 0", "acceptance cycle", 1)
-	small := "error: max search depth too small\n" + held
+	cycle := strings.Replace(outputViolated, "assertion violated 0", "acceptance cycle", 1)
+	small := "error: max search depth too small\n" + outputHolds
 	tests := []struct {
-		name, out string
-		want      result
-		holds     string // unexpected in a run that must hold
-		breaks    string // unexpected in a run that must fail
+		name, out  string
+		want       result
+		ifMustHold string // result of unexpected for a run that must hold
+		ifMustFail string // result of unexpected for a run that must fail
 	}{
-		{"it holds", held, result{found: "holds", states: 12_345_000, megabytes: 170}, "", "expected to fail"},
-		{"an assertion", broken, result{errors: 1, found: "assertion violated", states: 2_514_934, megabytes: 259}, "expected to hold", ""},
-		{"a cycle", cycle, result{errors: 1, found: "acceptance cycle", states: 2_514_934, megabytes: 259}, "expected to hold", ""},
-		{"in part", small, result{found: "holds", states: 12_345_000, megabytes: 170, partial: "max search depth too small"}, "max search depth too small", "expected to fail"},
+		{"holds", outputHolds, result{found: "holds", states: 12_345_000, megabytes: 170}, "", "expected to fail"},
+		{"assertion violated", outputViolated, result{errors: 1, found: "assertion violated", states: 2_514_934, megabytes: 259}, "expected to hold", ""},
+		{"acceptance cycle", cycle, result{errors: 1, found: "acceptance cycle", states: 2_514_934, megabytes: 259}, "expected to hold", ""},
+		{"partial search", small, result{found: "holds", states: 12_345_000, megabytes: 170, partial: "max search depth too small"}, "max search depth too small", "expected to fail"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			got, err := parse([]byte(tt.out))
 			if err != nil || got != tt.want {
-				t.Fatalf("%+v, %v, want %+v", got, err, tt.want)
+				t.Fatalf("got %+v, %v, want %+v", got, err, tt.want)
 			}
-			if why := (run{}).unexpected(got); why != tt.holds {
-				t.Errorf("in a run that must hold: %q, want %q", why, tt.holds)
+			if why := (run{}).unexpected(got); why != tt.ifMustHold {
+				t.Errorf("in a run that must hold: %q, want %q", why, tt.ifMustHold)
 			}
-			if why := (run{unsafe: true}).unexpected(got); why != tt.breaks {
-				t.Errorf("in a run that must fail: %q, want %q", why, tt.breaks)
+			if why := (run{expectFailure: true}).unexpected(got); why != tt.ifMustFail {
+				t.Errorf("in a run that must fail: %q, want %q", why, tt.ifMustFail)
 			}
 		})
 	}
 }
 
 func TestParseInvalidOutput(t *testing.T) {
-	for _, out := range []string{"", "pan: out of memory", strings.Replace(broken, "assertion violated", "something else", 1)} {
+	for _, out := range []string{"", "pan: out of memory", strings.Replace(outputViolated, "assertion violated", "something else", 1)} {
 		if got, err := parse([]byte(out)); err == nil {
 			t.Errorf("%q was read as %+v", out, got)
 		}
 	}
 }
 
-func TestChoose(t *testing.T) {
+func TestSelectRuns(t *testing.T) {
 	names := func(patterns []string, long bool) (out []string) {
-		chosen, err := choose(patterns, long)
+		selected, err := selectRuns(patterns, long)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, r := range chosen {
+		for _, r := range selected {
 			out = append(out, r.name)
 		}
 		return out
@@ -129,7 +129,7 @@ func TestChoose(t *testing.T) {
 	if got := names([]string{"reach/*", "*/NO_PENDING"}, false); !slices.Equal(got, []string{"claim/NO_PENDING", "reach/built", "reach/ANY_RENEWAL", "reach/AT_ONCE"}) {
 		t.Errorf("chosen runs: %v", got)
 	}
-	if _, err := choose([]string{"nothing"}, false); err == nil {
+	if _, err := selectRuns([]string{"nothing"}, false); err == nil {
 		t.Error("no error without a matching run")
 	}
 }

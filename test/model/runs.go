@@ -2,200 +2,198 @@ package main
 
 import (
 	"fmt"
-	"strings"
 	"time"
 )
 
 // run is one check of a model.
 type run struct {
-	name  string // model/what, unique
+	name  string // model/variant, unique
 	model string
-	// sizes are definitions for the model, NAME or NAME=value.
-	sizes []string
-	// without is the name of the removed safeguard, "" for none.
-	without string
-	// unsafe is true if the run must fail.
-	unsafe bool
-	// live is true for liveness properties, which are checked under weak fairness, and false for safety properties.
-	live bool
-	// stuck is true if processes may wait forever.
-	stuck bool
-	long  bool
+	// defines are preprocessor definitions, each NAME or NAME=value.
+	defines []string
+	// removed is the name of the removed safeguard, or "" if there is none.
+	removed string
+	// expectFailure is true if the run must fail.
+	expectFailure bool
+	// liveness selects a check of liveness properties under weak fairness, instead of safety
+	// properties.
+	liveness bool
+	// mayBlock is true if processes may wait forever.
+	mayBlock bool
+	long     bool
 }
 
-// family is a model with its safeguards.
-type family struct {
-	model string
-	live  bool
-	stuck bool
-	// holds are runs with all safeguards, which must hold.
-	holds []sized
-	// missed are safeguards. Each is removed in a run with sizes, which must fail.
-	missed []string
-	sizes  []string
-	// more are other runs that must fail.
-	more []sized
+// modelSpec lists the runs of one model.
+type modelSpec struct {
+	model    string
+	liveness bool
+	mayBlock bool
+	// mustHold lists the runs with all safeguards in place.
+	mustHold []variant
+	// safeguards are removed one at a time, each in a run that uses defines and must fail.
+	safeguards []string
+	defines    []string
+	// mustFail lists further runs that must fail.
+	mustFail []variant
 }
 
-type sized struct {
+// variant is one configuration of a model.
+type variant struct {
 	name    string
-	sizes   []string
-	without string
+	defines []string
+	removed string
 	long    bool
 }
 
-var families = []family{
+var modelSpecs = []modelSpec{
 	{
 		model: "claim",
-		holds: []sized{
-			{name: "small", sizes: []string{"EMAX=1", "FMAX=2"}},
-			{name: "slow", sizes: []string{"EMAX=1", "FMAX=2", "T=2", "TTL=2"}},
-			{name: "both-lapse", sizes: []string{"EMAX=1", "FMAX=2", "LAPSE", "PROMPT"}},
-			{name: "more-fences", sizes: []string{"EMAX=1", "FMAX=3"}},
-			{name: "both-lapse-late", sizes: []string{"EMAX=1", "FMAX=2", "LAPSE"}, long: true},
-			{name: "large", sizes: []string{"EMAX=2", "FMAX=3"}, long: true},
+		mustHold: []variant{
+			{name: "small", defines: []string{"EMAX=1", "FMAX=2"}},
+			{name: "slow", defines: []string{"EMAX=1", "FMAX=2", "T=2", "TTL=2"}},
+			{name: "both-lapse", defines: []string{"EMAX=1", "FMAX=2", "LAPSE", "PROMPT"}},
+			{name: "more-fences", defines: []string{"EMAX=1", "FMAX=3"}},
+			{name: "both-lapse-late", defines: []string{"EMAX=1", "FMAX=2", "LAPSE"}, long: true},
+			{name: "large", defines: []string{"EMAX=2", "FMAX=3"}, long: true},
 		},
-		missed: []string{
+		safeguards: []string{
 			"RENEW_IGNORES_END", "MARK_UNCOND", "DEADLINE_FROM_RECEIPT", "CHECK_FIRST", "CUR_SESSION", "END_FIRST",
 			"RELEASE_BEFORE_DROP", "DIRECT_IGNORES_CLAIM", "DIRECT_KEEPS_FENCE", "APPEND_NOFENCE",
 			"NO_PENDING", "RELOAD_NOBUMP", "UNKNOWN_GOES_ON",
 		},
-		sizes: []string{"EMAX=1", "FMAX=2"},
-		more: []sized{
-			{name: "RELEASE_NOFENCE", sizes: []string{"EMAX=2", "FMAX=3"}, without: "RELEASE_NOFENCE"}, // needs three fences
-			{name: "trust-outlasts-ttl", sizes: []string{"EMAX=1", "FMAX=2", "T=2", "TTL=1"}},
+		defines: []string{"EMAX=1", "FMAX=2"},
+		mustFail: []variant{
+			{name: "RELEASE_NOFENCE", defines: []string{"EMAX=2", "FMAX=3"}, removed: "RELEASE_NOFENCE"}, // needs three fences
+			{name: "trust-outlasts-ttl", defines: []string{"EMAX=1", "FMAX=2", "T=2", "TTL=1"}},
 		},
 	},
 	{
-		model:  "mailbox",
-		holds:  []sized{{name: "built"}},
-		missed: []string{"CHECK_THEN_MARK", "GONE_ACCEPTS", "FORGET_ANY", "KEEP_SNAPSHOT", "RELEASE_NOFENCE", "NO_SECOND_LOOK", "MAIL_LEFT"},
+		model:      "mailbox",
+		mustHold:   []variant{{name: "built"}},
+		safeguards: []string{"CHECK_THEN_MARK", "GONE_ACCEPTS", "FORGET_ANY", "KEEP_SNAPSHOT", "RELEASE_NOFENCE", "NO_SECOND_LOOK", "MAIL_LEFT"},
 	},
 	{
-		model:  "batch",
-		holds:  []sized{{name: "built"}},
-		missed: []string{"UNORDERED", "READ_BEFORE_LOCK", "ALL_OR_NOTHING", "PART_IS_NOTHING", "NO_IDLE_TIMEOUT", "ANSWER_FIRST"},
+		model:      "batch",
+		mustHold:   []variant{{name: "built"}},
+		safeguards: []string{"UNORDERED", "READ_BEFORE_LOCK", "ALL_OR_NOTHING", "PART_IS_NOTHING", "NO_IDLE_TIMEOUT", "ANSWER_FIRST"},
 	},
 	{
-		model:  "unread",
-		holds:  []sized{{name: "built"}},
-		missed: []string{"READ_BEFORE_LOCK", "OWN_AFTER_WAIT", "SET_READ", "JOIN_AT_ZERO", "PURGE_UNCOUNTED"},
+		model:      "unread",
+		mustHold:   []variant{{name: "built"}},
+		safeguards: []string{"READ_BEFORE_LOCK", "OWN_AFTER_WAIT", "SET_READ", "JOIN_AT_ZERO", "PURGE_UNCOUNTED"},
 	},
 	{
-		model:  "progress",
-		live:   true,
-		holds:  []sized{{name: "built"}},
-		missed: []string{"NO_IDLE_TIMEOUT", "NOBODY_ENDS"},
+		model:      "progress",
+		liveness:   true,
+		mustHold:   []variant{{name: "built"}},
+		safeguards: []string{"NO_IDLE_TIMEOUT", "NOBODY_ENDS"},
 	},
 	{
-		model: "handoff",
-		live:  true,
-		holds: []sized{
+		model:    "handoff",
+		liveness: true,
+		mustHold: []variant{
 			{name: "served"},
-			{name: "ends", sizes: []string{"MOVES"}},
-			{name: "lapsed", sizes: []string{"LAPSED"}},
+			{name: "ends", defines: []string{"MOVES"}},
+			{name: "lapsed", defines: []string{"LAPSED"}},
 		},
-		missed: []string{"RING_STRICT", "NO_AGREE"},
-		more: []sized{
-			{name: "LAPSED_REFUSES", sizes: []string{"LAPSED"}, without: "LAPSED_REFUSES"},
-			{name: "ends-NO_AGREE", sizes: []string{"MOVES"}, without: "NO_AGREE"},
+		safeguards: []string{"RING_STRICT", "NO_AGREE"},
+		mustFail: []variant{
+			{name: "LAPSED_REFUSES", defines: []string{"LAPSED"}, removed: "LAPSED_REFUSES"},
+			{name: "ends-NO_AGREE", defines: []string{"MOVES"}, removed: "NO_AGREE"},
 		},
 	},
 	{
-		model:  "release",
-		live:   true,
-		holds:  []sized{{name: "built"}},
-		missed: []string{"ASK_ONCE", "OWNER_STAYS"},
+		model:      "release",
+		liveness:   true,
+		mustHold:   []variant{{name: "built"}},
+		safeguards: []string{"ASK_ONCE", "OWNER_STAYS"},
 	},
 	{
-		model:  "reach",
-		holds:  []sized{{name: "built"}},
-		missed: []string{"ANY_RENEWAL", "AT_ONCE"},
+		model:      "reach",
+		mustHold:   []variant{{name: "built"}},
+		safeguards: []string{"ANY_RENEWAL", "AT_ONCE"},
 	},
 	{
-		model:  "retry",
-		stuck:  true,
-		holds:  []sized{{name: "epoch"}, {name: "no-epoch", sizes: []string{"KIND=2"}}},
-		missed: []string{"NO_LOOKUP", "PASS_REFUSAL"},
-		more: []sized{
-			{name: "no-epoch-NO_LOOKUP", sizes: []string{"KIND=2"}, without: "NO_LOOKUP"},
-			{name: "no-epoch-PASS_REFUSAL", sizes: []string{"KIND=2"}, without: "PASS_REFUSAL"},
+		model:      "retry",
+		mayBlock:   true,
+		mustHold:   []variant{{name: "epoch"}, {name: "no-epoch", defines: []string{"KIND=2"}}},
+		safeguards: []string{"NO_LOOKUP", "PASS_REFUSAL"},
+		mustFail: []variant{
+			{name: "no-epoch-NO_LOOKUP", defines: []string{"KIND=2"}, removed: "NO_LOOKUP"},
+			{name: "no-epoch-PASS_REFUSAL", defines: []string{"KIND=2"}, removed: "PASS_REFUSAL"},
 		},
 	},
 }
 
-// runs returns every run, in order.
-func runs() []run {
+// allRuns returns every run, in order.
+func allRuns() []run {
 	var out []run
-	for _, f := range families {
-		base := run{model: f.model, live: f.live, stuck: f.stuck}
-		add := func(s sized, unsafe bool) {
+	for _, f := range modelSpecs {
+		base := run{model: f.model, liveness: f.liveness, mayBlock: f.mayBlock}
+		add := func(v variant, expectFailure bool) {
 			r := base
-			r.name, r.sizes, r.without, r.long, r.unsafe = f.model+"/"+s.name, s.sizes, s.without, s.long, unsafe
+			r.name, r.defines, r.removed, r.long, r.expectFailure = f.model+"/"+v.name, v.defines, v.removed, v.long, expectFailure
 			out = append(out, r)
 		}
-		for _, s := range f.holds {
-			add(s, false)
+		for _, v := range f.mustHold {
+			add(v, false)
 		}
-		for _, m := range f.missed {
-			add(sized{name: m, sizes: f.sizes, without: m}, true)
+		for _, m := range f.safeguards {
+			add(variant{name: m, defines: f.defines, removed: m}, true)
 		}
-		for _, s := range f.more {
-			add(s, true)
+		for _, v := range f.mustFail {
+			add(v, true)
 		}
 	}
 	return out
 }
 
-// flags returns the definitions for the model.
+// flags returns the preprocessor flags for spin.
 func (r run) flags() []string {
 	var out []string
-	for _, s := range r.sizes {
-		out = append(out, "-D"+s)
+	for _, v := range r.defines {
+		out = append(out, "-D"+v)
 	}
-	if r.without != "" {
-		out = append(out, "-DM_"+r.without)
+	if r.removed != "" {
+		out = append(out, "-DM_"+r.removed)
 	}
 	return out
 }
-
-func (r run) defines() string { return strings.Join(r.flags(), " ") }
 
 const (
 	shortMemory, longMemory = 3000, 9000 // MB
 	// Time limits, much longer than necessary on an idle machine.
-	shortLimit, longLimit = 15 * time.Minute, time.Hour
-	depth                 = 400_000 // steps
+	shortTimeout, longTimeout = 15 * time.Minute, time.Hour
+	maxDepth                  = 400_000 // steps
 )
 
-// limit returns the time limit.
-func (r run) limit() time.Duration {
+func (r run) timeout() time.Duration {
 	if r.long {
-		return longLimit
+		return longTimeout
 	}
-	return shortLimit
+	return shortTimeout
 }
 
-// build returns the flags for the C compiler.
-func (r run) build() []string {
+// compilerFlags returns the flags for the C compiler.
+func (r run) compilerFlags() []string {
 	memory := shortMemory
 	if r.long {
 		memory = longMemory
 	}
 	out := []string{"-O1", "-w", fmt.Sprintf("-DMEMLIM=%d", memory)}
-	if r.live {
+	if r.liveness {
 		return append(out, "-DNFAIR=4")
 	}
 	return append(out, "-DSAFETY", "-DCOLLAPSE")
 }
 
-// search returns the arguments for pan, the program that spin generates.
-func (r run) search() []string {
-	out := []string{fmt.Sprintf("-m%d", depth)}
-	if r.live {
+// panFlags returns the arguments for pan, the program that spin generates.
+func (r run) panFlags() []string {
+	out := []string{fmt.Sprintf("-m%d", maxDepth)}
+	if r.liveness {
 		out = append(out, "-a", "-f")
 	}
-	if r.stuck {
+	if r.mayBlock {
 		out = append(out, "-E")
 	}
 	return out
@@ -204,11 +202,11 @@ func (r run) search() []string {
 // unexpected describes an unexpected result. It returns "" if the result is as expected.
 func (r run) unexpected(res result) string {
 	switch {
-	case r.unsafe && res.errors == 0:
+	case r.expectFailure && res.errors == 0:
 		return "expected to fail"
-	case !r.unsafe && res.errors > 0:
+	case !r.expectFailure && res.errors > 0:
 		return "expected to hold"
-	case !r.unsafe && res.partial != "":
+	case !r.expectFailure && res.partial != "":
 		return res.partial
 	default:
 		return ""

@@ -29,7 +29,7 @@ type result struct {
 	found     string // "holds", or the kind of failure
 	states    int64
 	megabytes int64
-	partial   string // why the search was not exhaustive, "" if it was
+	partial   string // why the search was not exhaustive, or "" if it was
 }
 
 // check runs r. It returns an error if that is not possible; a failure of the model is not an error.
@@ -43,20 +43,20 @@ func (c *checker) check(ctx context.Context, r run) (result, error) {
 	if err != nil {
 		return result{}, fmt.Errorf("read the model: %w", err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, file), text, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, modelFile), text, 0o600); err != nil {
 		return result{}, fmt.Errorf("copy the model: %w", err)
 	}
-	if _, err := call(ctx, dir, "spin", append(r.flags(), "-a", file)...); err != nil {
+	if _, err := runCommand(ctx, dir, "spin", append(r.flags(), "-a", modelFile)...); err != nil {
 		return result{}, err
 	}
-	if _, err := call(ctx, dir, c.compiler, append(r.build(), "-o", "pan", "pan.c")...); err != nil {
+	if _, err := runCommand(ctx, dir, c.compiler, append(r.compilerFlags(), "-o", "pan", "pan.c")...); err != nil {
 		return result{}, err
 	}
-	limited, cancel := context.WithTimeout(ctx, r.limit())
+	limited, cancel := context.WithTimeout(ctx, r.timeout())
 	defer cancel()
-	out, err := call(limited, dir, "./pan", r.search()...)
+	out, err := runCommand(limited, dir, "./pan", r.panFlags()...)
 	if limited.Err() != nil {
-		return result{}, fmt.Errorf("not complete after %v", r.limit())
+		return result{}, fmt.Errorf("not complete after %v", r.timeout())
 	}
 	if err != nil && len(out) == 0 {
 		return result{}, err
@@ -66,7 +66,7 @@ func (c *checker) check(ctx context.Context, r run) (result, error) {
 		return result{}, err
 	}
 	if c.trail != nil && res.errors > 0 {
-		steps, err := call(ctx, dir, "spin", append(r.flags(), "-t", "-p", "-g", "-l", file)...)
+		steps, err := runCommand(ctx, dir, "spin", append(r.flags(), "-t", "-p", "-g", "-l", modelFile)...)
 		if err != nil {
 			return result{}, err
 		}
@@ -77,11 +77,11 @@ func (c *checker) check(ctx context.Context, r run) (result, error) {
 	return res, nil
 }
 
-// file is the name of the model in the directory of a run.
-const file = "model.pml"
+// modelFile is the name of the model in the directory of a run.
+const modelFile = "model.pml"
 
-// call runs a program in dir and returns its output, also with an error.
-func call(ctx context.Context, dir, name string, args ...string) ([]byte, error) {
+// runCommand runs a program in dir and returns its output, even if it fails.
+func runCommand(ctx context.Context, dir, name string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = dir
 	cmd.WaitDelay = 5 * time.Second
