@@ -52,10 +52,10 @@ type Request struct {
 	// Key is the client's idempotency key, "" for none. It is unique for each caller,
 	// operation and conversation.
 	Key string
-	// Digest detects that a key is used again with another body; see [Request.BodyDigest].
+	// Digest detects the reuse of a key with a different body; see [Request.BodyDigest].
 	Digest []byte
-	// Retry: an earlier attempt may have been stored. Its id must be looked up before the
-	// request may be refused.
+	// Retry reports that an earlier attempt may have been stored, so ID must be looked up before
+	// the request is refused.
 	Retry   bool
 	Command Command
 }
@@ -69,7 +69,7 @@ func (r *Request) BodyDigest() []byte {
 }
 
 // DigestOf returns the digest of a decoded request: a command or a [CreateConvo]. It does
-// not depend on how the client has formatted the JSON. Fields of type []byte, which may be
+// not depend on how the client formatted the JSON. Fields of type []byte, which may be
 // large, are hashed without encoding them. Fields that are added later have the tag
 // digest:"omitempty", so that a retry still has the same digest after an upgrade.
 func DigestOf(v any) []byte {
@@ -96,28 +96,28 @@ func DigestOf(v any) []byte {
 // AddMembers adds members to a conversation. An MLS group requires a commit.
 type AddMembers struct {
 	DIDs        []string
-	Commit      []byte // nil: none
-	Welcome     []byte // nil: none
+	Commit      []byte // optional
+	Welcome     []byte // optional
 	KeyPackages []KeyPackageRef
-	Expected    *int64 // the epoch that the client expects; nil: any
-	GroupInfo   []byte `digest:"omitempty"` // of the new epoch; nil: none
+	Expected    *int64 // the epoch that the client expects; nil skips the check
+	GroupInfo   []byte `digest:"omitempty"` // for the new epoch; optional
 }
 
 // Leave removes Target from a conversation: the caller or another member. When the last
 // member leaves, the conversation is closed: every later command is refused with
 // NotMember, and its id cannot be used again.
 type Leave struct {
-	Target    string // "": the caller
+	Target    string // "" means the caller
 	Commit    []byte
 	Expected  *int64
-	GroupInfo []byte `digest:"omitempty"` // of the new epoch; nil: none
+	GroupInfo []byte `digest:"omitempty"` // for the new epoch; optional
 }
 
-// Commit is any other MLS commit.
+// Commit appends an MLS commit that does not change the list of members.
 type Commit struct {
 	Commit    []byte
 	Expected  *int64
-	GroupInfo []byte `digest:"omitempty"` // of the new epoch; nil: none
+	GroupInfo []byte `digest:"omitempty"` // for the new epoch; optional
 }
 
 // Send appends an application message or a proposal to the log.
@@ -216,7 +216,7 @@ func (c Send) Validate() error {
 type CreateConvo struct {
 	Creator     string
 	CipherSuite string
-	// Initial are the members besides the creator.
+	// Initial lists the members other than the creator.
 	Initial     []string
 	Welcome     []byte
 	KeyPackages []KeyPackageRef
@@ -225,7 +225,7 @@ type CreateConvo struct {
 	Epoch       int64
 	Name        string
 	Description string
-	GroupInfo   []byte `digest:"omitempty"` // of the first epoch; nil: none
+	GroupInfo   []byte `digest:"omitempty"` // for the first epoch; optional
 }
 
 // Op returns OpCreate.
@@ -293,15 +293,15 @@ func (c CreateConvo) Create(env Env, r *Request) (State, *WriteBatch, error) {
 	for _, did := range append([]string{c.Creator}, c.Initial...) {
 		ch.Members = append(ch.Members, MemberChange{DID: did, Joined: true, AddedBy: c.Creator, JoinedSeq: s.Seq, At: env.Now})
 	}
-	ch.Welcomes = welcomes(c.Welcome, c.Creator, c.Initial, c.KeyPackages, s, env.Now)
+	ch.Welcomes = newWelcomes(c.Welcome, c.Creator, c.Initial, c.KeyPackages, s, env.Now)
 	ch.KeyPackages = c.KeyPackages
 	ch.finish(env, r, s, OpCreate)
-	u := NewWriteBatch(r.Convo, State{Creator: c.Creator}, 0)
-	u.Add(ch, s)
-	return s, u, nil
+	batch := NewWriteBatch(r.Convo, State{Creator: c.Creator}, 0)
+	batch.Add(ch, s)
+	return s, batch, nil
 }
 
-// CheckText checks a text of a client: it must have at most limit characters, and none that
+// CheckText validates client-supplied text: it must have at most limit characters, and none that
 // PostgreSQL cannot store (NUL, invalid UTF-8). It returns an *Error with the code
 // InvalidRequest that names field.
 func CheckText(field, s string, limit int) error {
@@ -384,7 +384,7 @@ func checkGroupInfo(info []byte, startsEpoch bool) error {
 	return nil
 }
 
-// checkGroup refuses an MLS message of another group.
+// checkGroup refuses an MLS message that belongs to another group.
 func checkGroup(convo string, b []byte, code Code, field string) error {
 	h, ok := ParseHeader(b)
 	if !ok {
@@ -396,9 +396,9 @@ func checkGroup(convo string, b []byte, code Code, field string) error {
 	return nil
 }
 
-// welcomes addresses a welcome to each key package of the added members and of the caller's
+// newWelcomes addresses a welcome to each key package of the added members and of the caller's
 // other devices, and to added members for whom no key package is named.
-func welcomes(data []byte, caller string, added []string, refs []KeyPackageRef, s State, now time.Time) []Welcome {
+func newWelcomes(data []byte, caller string, added []string, refs []KeyPackageRef, s State, now time.Time) []Welcome {
 	var recipients []Recipient
 	for i, did := range append(slices.Clip(added), caller) {
 		before := len(recipients)

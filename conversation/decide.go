@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// Env is the input of Decide besides the state and the request.
+// Env holds the inputs of Decide other than the state and the request.
 type Env struct {
-	// Now is the time of the change, in UTC, with microseconds.
+	// Now is the time of the change, in UTC, with microsecond precision.
 	Now    time.Time
 	Policy Policy
-	// Stored is called with the batch after a store that runs Decide itself has stored it. It
-	// may be nil. Decide does not use it.
+	// Stored, if not nil, is called with the batch after a direct write has been stored. Decide
+	// does not use it.
 	Stored func(*WriteBatch)
 }
 
@@ -20,7 +20,8 @@ type Env struct {
 // arguments give the same result. The caller has validated the command and, for a retry,
 // has checked that it is not stored yet.
 //
-// If several checks fail, the API promises this order: membership, replacement, epoch, the rest.
+// If several checks fail, the API reports the first in this order: membership, replacement, epoch,
+// all others.
 func Decide(env Env, s State, r *Request) (Change, State, error) {
 	if !s.Members.Has(r.Caller) {
 		return Change{}, s, NewError(NotMember, "the caller is not a member of this conversation")
@@ -28,9 +29,9 @@ func Decide(env Env, s State, r *Request) (Change, State, error) {
 	if err := checkWritable(s, r); err != nil {
 		return Change{}, s, err
 	}
-	now := s
-	now.Creator = s.currentCreator()
-	c, next, err := r.Command.decide(env, r.Convo, now, r)
+	current := s
+	current.Creator = s.currentCreator()
+	c, next, err := r.Command.decide(env, r.Convo, current, r)
 	if err != nil {
 		return Change{}, s, err
 	}
@@ -64,12 +65,12 @@ func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, 
 	if s.Members.Len()+len(c.DIDs) > env.Policy.MaxMembers {
 		return Change{}, s, NewError(TooManyMembers, "a conversation has at most %d members", env.Policy.MaxMembers)
 	}
-	ch, next := commitRow(env, s, r, c.Commit, c.GroupInfo)
+	ch, next := startEpoch(env, s, r, c.Commit, c.GroupInfo)
 	next.Members = s.Members.With(env.Now, c.DIDs...)
 	for _, did := range c.DIDs {
 		ch.Members = append(ch.Members, MemberChange{DID: did, Joined: true, AddedBy: r.Caller, JoinedSeq: next.Seq, At: env.Now})
 	}
-	ch.Welcomes = welcomes(c.Welcome, r.Caller, c.DIDs, c.KeyPackages, next, env.Now)
+	ch.Welcomes = newWelcomes(c.Welcome, r.Caller, c.DIDs, c.KeyPackages, next, env.Now)
 	ch.KeyPackages = c.KeyPackages
 	ch.finish(env, r, next, OpAddMembers)
 	return ch, next, nil
@@ -92,7 +93,7 @@ func (c Leave) decide(env Env, convo string, s State, r *Request) (Change, State
 	if target != r.Caller && s.Creator != r.Caller && !env.Policy.AnyMemberRemoves {
 		return Change{}, s, NewError(NotAuthorized, "only the creator can remove other members")
 	}
-	ch, next := commitRow(env, s, r, c.Commit, c.GroupInfo)
+	ch, next := startEpoch(env, s, r, c.Commit, c.GroupInfo)
 	next.Members = s.Members.Without(target)
 	next.Creator = next.currentCreator()
 	ch.Members = []MemberChange{{DID: target, Left: true, LeftSeq: next.Seq, At: env.Now}}
@@ -104,7 +105,7 @@ func (c Commit) decide(env Env, convo string, s State, r *Request) (Change, Stat
 	if err := checkEpoch(convo, s, c.Commit, c.Expected); err != nil {
 		return Change{}, s, err
 	}
-	ch, next := commitRow(env, s, r, c.Commit, c.GroupInfo)
+	ch, next := startEpoch(env, s, r, c.Commit, c.GroupInfo)
 	ch.finish(env, r, next, OpCommit)
 	return ch, next, nil
 }
@@ -136,7 +137,7 @@ func (c Send) decide(env Env, convo string, s State, r *Request) (Change, State,
 	return ch, next, nil
 }
 
-// checkEpoch refuses a commit that cannot be the next one of the conversation. Validate has
+// checkEpoch refuses a commit that does not apply to the current epoch. Validate has
 // already checked the commit itself.
 func checkEpoch(convo string, s State, commit []byte, expected *int64) error {
 	_, hasHeader := ParseHeader(commit)
@@ -152,7 +153,7 @@ func checkEpoch(convo string, s State, commit []byte, expected *int64) error {
 	return checkGroup(convo, commit, InvalidCommit, "commit")
 }
 
-// checkHeaderEpoch refuses an MLS message of another epoch.
+// checkHeaderEpoch refuses an MLS message from another epoch.
 func checkHeaderEpoch(s State, b []byte) error {
 	h, ok := ParseHeader(b)
 	if !ok || h.Epoch == uint64(s.Epoch) {
@@ -161,9 +162,9 @@ func checkHeaderEpoch(s State, b []byte) error {
 	return epochMismatch(int64(min(h.Epoch, math.MaxInt64)), s.Epoch)
 }
 
-// commitRow starts a change of the epoch. A change without a commit also starts a new
-// epoch, with an empty commit row, except in an MLS group, where only MLS commits do.
-func commitRow(env Env, s State, r *Request, commit, groupInfo []byte) (Change, State) {
+// startEpoch returns the change and the state for a new epoch. Without a commit, it writes an empty
+// commit row, except in an MLS group, whose epoch only an MLS commit can advance.
+func startEpoch(env Env, s State, r *Request, commit, groupInfo []byte) (Change, State) {
 	next := s
 	if s.MLS && len(commit) == 0 {
 		return Change{}, next
@@ -197,7 +198,7 @@ type PriorResult struct {
 }
 
 // ReplayResult returns the result of an earlier request with the same id or key, or
-// IdempotencyConflict if that request had another body.
+// IdempotencyConflict if that request had a different body.
 func ReplayResult(r *Request, e PriorResult) (Result, error) {
 	if r.Key != "" && e.Digest != nil && string(e.Digest) != string(r.BodyDigest()) {
 		return Result{}, NewError(IdempotencyConflict, "the idempotencyKey was used with another body")

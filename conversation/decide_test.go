@@ -15,17 +15,17 @@ func stateOf(epoch, seq int64, members ...string) conversation.State {
 	return conversation.State{Epoch: epoch, Seq: seq, Creator: alice, Members: conversation.Members{}.With(time.Time{}, members...)}
 }
 
-func mls(s conversation.State) conversation.State {
+func asMLS(s conversation.State) conversation.State {
 	s.MLS = true
 	return s
 }
 
-// The API promises the order of the checks: membership, epoch, the rest.
+// The API promises the order of the checks: membership, then the epoch, then all others.
 func TestDecideRefusals(t *testing.T) {
 	full := testEnv()
 	full.Policy.MaxMembers = 3
 	three := stateOf(4, 9, alice, bob, carol)
-	foreign := private("other", 4, conversation.ContentCommit)
+	foreign := privateMessage("other", 4, conversation.ContentCommit)
 
 	tests := []struct {
 		name    string
@@ -35,23 +35,23 @@ func TestDecideRefusals(t *testing.T) {
 		command conversation.Command
 		want    conversation.Code
 	}{
-		{"stranger adds, epoch wrong too", testEnv(), three, dave, conversation.AddMembers{DIDs: []string{dave}, Expected: epoch(1)}, conversation.NotMember},
-		{"stranger sends", testEnv(), three, dave, conversation.Send{Ciphertext: []byte("x"), Epoch: 1}, conversation.NotMember},
-		{"stranger commits", testEnv(), three, dave, conversation.Commit{Commit: []byte("x")}, conversation.NotMember},
-		{"stranger leaves", testEnv(), three, dave, conversation.Leave{}, conversation.NotMember},
-		{"stranger in an MLS group, no MLS commit", testEnv(), mls(three), dave, conversation.Commit{Commit: []byte("x")}, conversation.NotMember},
+		{"non-member adds, epoch wrong too", testEnv(), three, dave, conversation.AddMembers{DIDs: []string{dave}, Expected: epoch(1)}, conversation.NotMember},
+		{"non-member sends", testEnv(), three, dave, conversation.Send{Ciphertext: []byte("x"), Epoch: 1}, conversation.NotMember},
+		{"non-member commits", testEnv(), three, dave, conversation.Commit{Commit: []byte("x")}, conversation.NotMember},
+		{"non-member leaves", testEnv(), three, dave, conversation.Leave{}, conversation.NotMember},
+		{"non-member in an MLS group, no MLS commit", testEnv(), asMLS(three), dave, conversation.Commit{Commit: []byte("x")}, conversation.NotMember},
 
 		{"add: epoch before AlreadyMember", testEnv(), three, bob, conversation.AddMembers{DIDs: []string{carol}, Expected: epoch(3)}, conversation.EpochMismatch},
 		{"add: epoch of the header before AlreadyMember", testEnv(), three, bob, conversation.AddMembers{DIDs: []string{carol}, Commit: commitAt(3)}, conversation.EpochMismatch},
 		{"add: AlreadyMember before TooManyMembers", full, three, bob, conversation.AddMembers{DIDs: []string{dave, carol}}, conversation.AlreadyMember},
-		{"add: oneself", testEnv(), three, bob, conversation.AddMembers{DIDs: []string{bob}}, conversation.AlreadyMember},
+		{"add: the caller", testEnv(), three, bob, conversation.AddMembers{DIDs: []string{bob}}, conversation.AlreadyMember},
 		{"add: one too many", full, three, bob, conversation.AddMembers{DIDs: []string{dave}}, conversation.TooManyMembers},
 
 		{"leave: epoch before TargetNotMember", testEnv(), three, bob, conversation.Leave{Target: dave, Expected: epoch(5)}, conversation.EpochMismatch},
 		{"leave: TargetNotMember before NotAuthorized", testEnv(), three, bob, conversation.Leave{Target: dave}, conversation.TargetNotMember},
 		{"leave: others, not by the creator", testEnv(), three, bob, conversation.Leave{Target: carol}, conversation.NotAuthorized},
 		{"leave: the creator, not by the creator", testEnv(), three, bob, conversation.Leave{Target: alice}, conversation.NotAuthorized},
-		{"leave: the last one is behind", testEnv(), stateOf(4, 9, bob), bob, conversation.Leave{Expected: epoch(3)}, conversation.EpochMismatch},
+		{"leave: the last member has a stale epoch", testEnv(), stateOf(4, 9, bob), bob, conversation.Leave{Expected: epoch(3)}, conversation.EpochMismatch},
 
 		{"commit: behind", testEnv(), three, bob, conversation.Commit{Commit: []byte("x"), Expected: epoch(3)}, conversation.EpochMismatch},
 		{"commit: ahead", testEnv(), three, bob, conversation.Commit{Commit: []byte("x"), Expected: epoch(5)}, conversation.EpochMismatch},
@@ -59,21 +59,21 @@ func TestDecideRefusals(t *testing.T) {
 		{"commit: the header is ahead", testEnv(), three, bob, conversation.Commit{Commit: commitAt(5)}, conversation.EpochMismatch},
 		{"commit: an epoch beyond int64", testEnv(), three, bob, conversation.Commit{Commit: commitAt(1 << 63)}, conversation.EpochMismatch},
 		{"commit: of another group", testEnv(), three, bob, conversation.Commit{Commit: foreign}, conversation.InvalidCommit},
-		{"commit: of another group, MLS", testEnv(), mls(three), bob, conversation.Commit{Commit: foreign}, conversation.InvalidCommit},
-		{"commit: of another group and behind", testEnv(), mls(three), bob, conversation.Commit{Commit: private("other", 3, conversation.ContentCommit)}, conversation.EpochMismatch},
-		{"commit: opaque in an MLS group", testEnv(), mls(three), bob, conversation.Commit{Commit: []byte("x")}, conversation.InvalidCommit},
-		{"commit: opaque in an MLS group is form, so before the epoch", testEnv(), mls(three), bob, conversation.Commit{Commit: []byte("x"), Expected: epoch(3)}, conversation.InvalidCommit},
-		{"add: opaque commit in an MLS group", testEnv(), mls(three), bob, conversation.AddMembers{DIDs: []string{carol}, Commit: []byte("x")}, conversation.InvalidCommit},
-		{"add: no commit in an MLS group", testEnv(), mls(three), bob, conversation.AddMembers{DIDs: []string{dave}}, conversation.InvalidCommit},
-		{"add: an empty commit in an MLS group", testEnv(), mls(three), bob, conversation.AddMembers{DIDs: []string{dave}, Commit: []byte{}}, conversation.InvalidCommit},
-		{"leave: opaque commit in an MLS group", testEnv(), mls(three), bob, conversation.Leave{Target: dave, Commit: []byte("x")}, conversation.InvalidCommit},
+		{"commit: of another group, MLS", testEnv(), asMLS(three), bob, conversation.Commit{Commit: foreign}, conversation.InvalidCommit},
+		{"commit: of another group and behind", testEnv(), asMLS(three), bob, conversation.Commit{Commit: privateMessage("other", 3, conversation.ContentCommit)}, conversation.EpochMismatch},
+		{"commit: opaque in an MLS group", testEnv(), asMLS(three), bob, conversation.Commit{Commit: []byte("x")}, conversation.InvalidCommit},
+		{"commit: InvalidCommit before the epoch in an MLS group", testEnv(), asMLS(three), bob, conversation.Commit{Commit: []byte("x"), Expected: epoch(3)}, conversation.InvalidCommit},
+		{"add: opaque commit in an MLS group", testEnv(), asMLS(three), bob, conversation.AddMembers{DIDs: []string{carol}, Commit: []byte("x")}, conversation.InvalidCommit},
+		{"add: no commit in an MLS group", testEnv(), asMLS(three), bob, conversation.AddMembers{DIDs: []string{dave}}, conversation.InvalidCommit},
+		{"add: an empty commit in an MLS group", testEnv(), asMLS(three), bob, conversation.AddMembers{DIDs: []string{dave}, Commit: []byte{}}, conversation.InvalidCommit},
+		{"leave: opaque commit in an MLS group", testEnv(), asMLS(three), bob, conversation.Leave{Target: dave, Commit: []byte("x")}, conversation.InvalidCommit},
 
 		{"send: behind", testEnv(), three, bob, conversation.Send{Ciphertext: []byte("x"), Epoch: 3}, conversation.EpochMismatch},
 		{"send: ahead", testEnv(), three, bob, conversation.Send{Ciphertext: []byte("x"), Epoch: 5}, conversation.EpochMismatch},
-		{"send: the header is behind", testEnv(), three, bob, conversation.Send{Ciphertext: private("group", 3, conversation.ContentApplication), Epoch: 4}, conversation.EpochMismatch},
-		{"send: the header of a proposal is ahead", testEnv(), three, bob, conversation.Send{Ciphertext: private("group", 5, conversation.ContentProposal), Epoch: 4}, conversation.EpochMismatch},
-		{"send: of another group", testEnv(), three, bob, conversation.Send{Ciphertext: private("other", 4, conversation.ContentApplication), Epoch: 4}, conversation.InvalidRequest},
-		{"send: of another group and behind", testEnv(), three, bob, conversation.Send{Ciphertext: private("other", 3, conversation.ContentApplication), Epoch: 3}, conversation.EpochMismatch},
+		{"send: the header is behind", testEnv(), three, bob, conversation.Send{Ciphertext: privateMessage("group", 3, conversation.ContentApplication), Epoch: 4}, conversation.EpochMismatch},
+		{"send: the header of a proposal is ahead", testEnv(), three, bob, conversation.Send{Ciphertext: privateMessage("group", 5, conversation.ContentProposal), Epoch: 4}, conversation.EpochMismatch},
+		{"send: of another group", testEnv(), three, bob, conversation.Send{Ciphertext: privateMessage("other", 4, conversation.ContentApplication), Epoch: 4}, conversation.InvalidRequest},
+		{"send: of another group and behind", testEnv(), three, bob, conversation.Send{Ciphertext: privateMessage("other", 3, conversation.ContentApplication), Epoch: 3}, conversation.EpochMismatch},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -120,16 +120,16 @@ func TestDecideLog(t *testing.T) {
 		{name: "leave without a commit", state: two, command: conversation.Leave{}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10},
 		{name: "leave with an MLS commit", state: two, command: conversation.Leave{Target: bob, Commit: commitAt(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
 		{name: "opaque commit", state: two, command: conversation.Commit{Commit: opaque}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: opaque},
-		{name: "public MLS commit", state: two, command: conversation.Commit{Commit: public("group", 4, senderMember, nil, conversation.ContentCommit)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: public("group", 4, senderMember, nil, conversation.ContentCommit), mls: true},
+		{name: "public MLS commit", state: two, command: conversation.Commit{Commit: publicMessage("group", 4, senderMember, nil, conversation.ContentCommit)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: publicMessage("group", 4, senderMember, nil, conversation.ContentCommit), mls: true},
 		{name: "opaque message", state: two, command: conversation.Send{Ciphertext: opaque, Epoch: 4}, kind: conversation.KindApp, epoch: 4, wantSeq: 10, bytes: opaque},
-		{name: "MLS message", state: two, command: conversation.Send{Ciphertext: private("group", 4, conversation.ContentApplication), Epoch: 4}, kind: conversation.KindApp, epoch: 4, wantSeq: 10, bytes: private("group", 4, conversation.ContentApplication), mls: true},
+		{name: "MLS message", state: two, command: conversation.Send{Ciphertext: privateMessage("group", 4, conversation.ContentApplication), Epoch: 4}, kind: conversation.KindApp, epoch: 4, wantSeq: 10, bytes: privateMessage("group", 4, conversation.ContentApplication), mls: true},
 
-		{name: "MLS: add with a commit", state: mls(two), command: conversation.AddMembers{DIDs: []string{carol}, Commit: commitAt(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
-		{name: "MLS: leave without a commit", state: mls(two), command: conversation.Leave{Expected: epoch(4)}, epoch: 4, wantSeq: 9, mls: true},
-		{name: "MLS: leave with a commit", state: mls(two), command: conversation.Leave{Target: bob, Commit: commitAt(4), Expected: epoch(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
-		{name: "MLS: commit", state: mls(two), command: conversation.Commit{Commit: commitAt(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
-		{name: "MLS: opaque message", state: mls(two), command: conversation.Send{Ciphertext: opaque, Epoch: 4}, kind: conversation.KindApp, epoch: 4, wantSeq: 10, bytes: opaque, mls: true},
-		{name: "MLS: proposal", state: mls(two), command: conversation.Send{Ciphertext: private("group", 4, conversation.ContentProposal), Epoch: 4}, kind: conversation.KindApp, epoch: 4, wantSeq: 10, bytes: private("group", 4, conversation.ContentProposal), mls: true},
+		{name: "MLS: add with a commit", state: asMLS(two), command: conversation.AddMembers{DIDs: []string{carol}, Commit: commitAt(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
+		{name: "MLS: leave without a commit", state: asMLS(two), command: conversation.Leave{Expected: epoch(4)}, epoch: 4, wantSeq: 9, mls: true},
+		{name: "MLS: leave with a commit", state: asMLS(two), command: conversation.Leave{Target: bob, Commit: commitAt(4), Expected: epoch(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
+		{name: "MLS: commit", state: asMLS(two), command: conversation.Commit{Commit: commitAt(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
+		{name: "MLS: opaque message", state: asMLS(two), command: conversation.Send{Ciphertext: opaque, Epoch: 4}, kind: conversation.KindApp, epoch: 4, wantSeq: 10, bytes: opaque, mls: true},
+		{name: "MLS: proposal", state: asMLS(two), command: conversation.Send{Ciphertext: privateMessage("group", 4, conversation.ContentProposal), Epoch: 4}, kind: conversation.KindApp, epoch: 4, wantSeq: 10, bytes: privateMessage("group", 4, conversation.ContentProposal), mls: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -147,7 +147,7 @@ func TestDecideLog(t *testing.T) {
 					t.Fatalf("row %+v, want none", ch.Row)
 				}
 				if ch.Record == nil || ch.Record.ID != "id-1" || ch.Record.Result != wantResult {
-					t.Fatalf("record %+v, want one, since there is no row", ch.Record)
+					t.Fatalf("record %+v, want one, because there is no row", ch.Record)
 				}
 				return
 			}
@@ -223,8 +223,8 @@ func TestDecideAddMembersUpToTheLimit(t *testing.T) {
 }
 
 func TestDecideLeave(t *testing.T) {
-	open := testEnv()
-	open.Policy.AnyMemberRemoves = true
+	anyMemberRemoves := testEnv()
+	anyMemberRemoves.Policy.AnyMemberRemoves = true
 	withCommit := conversation.MemberChange{Left: true, LeftSeq: 10, At: now}
 	tests := []struct {
 		name   string
@@ -235,14 +235,14 @@ func TestDecideLeave(t *testing.T) {
 		mls    bool
 		seq    int64
 	}{
-		{"oneself", testEnv(), bob, conversation.Leave{}, bob, false, 10},
-		{"oneself by name", testEnv(), bob, conversation.Leave{Target: bob}, bob, false, 10},
+		{"the caller", testEnv(), bob, conversation.Leave{}, bob, false, 10},
+		{"the caller as the target", testEnv(), bob, conversation.Leave{Target: bob}, bob, false, 10},
 		{"the creator leaves", testEnv(), alice, conversation.Leave{}, alice, false, 10},
 		{"by the creator", testEnv(), alice, conversation.Leave{Target: carol}, carol, false, 10},
-		{"by any member, where the policy lets them", open, bob, conversation.Leave{Target: carol}, carol, false, 10},
-		{"even the creator, where the policy lets them", open, bob, conversation.Leave{Target: alice}, alice, false, 10},
+		{"by any member, if the policy allows it", anyMemberRemoves, bob, conversation.Leave{Target: carol}, carol, false, 10},
+		{"even the creator, if the policy allows it", anyMemberRemoves, bob, conversation.Leave{Target: alice}, alice, false, 10},
 		{"MLS, with a commit", testEnv(), alice, conversation.Leave{Target: carol, Commit: commitAt(4)}, carol, true, 10},
-		{"MLS, without a commit: up to the seq of that moment", testEnv(), bob, conversation.Leave{}, bob, true, 9},
+		{"MLS, without a commit: readable up to the current seq", testEnv(), bob, conversation.Leave{}, bob, true, 9},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -256,7 +256,7 @@ func TestDecideLeave(t *testing.T) {
 				t.Errorf("members changed %+v, want %+v", ch.Members, want)
 			}
 			if next.Members.Has(tt.out) || next.Members.Len() != 2 {
-				t.Errorf("members after: %v", next.Members.List())
+				t.Errorf("members %v, want two without %s", next.Members.List(), tt.out)
 			}
 			if !ch.ChangesEpochOrMembers() {
 				t.Error("ChangesEpochOrMembers() = false for a member who left")
@@ -268,12 +268,12 @@ func TestDecideLeave(t *testing.T) {
 // The last member can leave, even an MLS group without a commit. After that, every request
 // is refused.
 func TestDecideLastMemberLeaves(t *testing.T) {
-	for _, s := range []conversation.State{stateOf(4, 9, bob), mls(stateOf(4, 9, bob)), stateOf(4, 9, alice)} {
+	for _, s := range []conversation.State{stateOf(4, 9, bob), asMLS(stateOf(4, 9, bob)), stateOf(4, 9, alice)} {
 		last := s.Members.First()
 		ch, next, err := conversation.Decide(testEnv(), s, request(last, conversation.Leave{}))
 		wantCode(t, err, "")
 		if next.Members.Len() != 0 || len(ch.Members) != 1 || !ch.Members[0].Left || next.Creator != last {
-			t.Errorf("change %+v, state %+v", ch, next)
+			t.Errorf("change %+v, state %+v; want no members and creator %s", ch, next, last)
 		}
 		for _, c := range []conversation.Command{
 			conversation.Leave{}, conversation.AddMembers{DIDs: []string{last}}, conversation.Commit{Commit: []byte("x")}, conversation.Send{Epoch: next.Epoch},
@@ -286,26 +286,26 @@ func TestDecideLastMemberLeaves(t *testing.T) {
 
 // When the creator leaves or is removed, the member who joined first becomes the creator.
 func TestDecideCreatorLeaves(t *testing.T) {
-	open := testEnv()
-	open.Policy.AnyMemberRemoves = true
+	anyMemberRemoves := testEnv()
+	anyMemberRemoves.Policy.AnyMemberRemoves = true
 	s := stateOf(4, 9, alice)
 	for i, did := range []string{dave, bob, carol} {
-		s.Members = s.Members.With(now.Add(time.Duration(i/2)*time.Microsecond), did) // dave and bob at once
+		s.Members = s.Members.With(now.Add(time.Duration(i/2)*time.Microsecond), did) // dave and bob join at the same time
 	}
 	for _, r := range []*conversation.Request{request(alice, conversation.Leave{}), request(carol, conversation.Leave{Target: alice})} {
-		ch, next, err := conversation.Decide(open, s, r)
+		ch, next, err := conversation.Decide(anyMemberRemoves, s, r)
 		wantCode(t, err, "")
-		u := conversation.NewWriteBatch("c", s, 1)
-		if u.Add(ch, next); next.Creator != bob || u.Creator != bob {
-			t.Errorf("the creator is %s, stored as %q; want bob", next.Creator, u.Creator)
+		batch := conversation.NewWriteBatch("c", s, 1)
+		if batch.Add(ch, next); next.Creator != bob || batch.Creator != bob {
+			t.Errorf("the creator is %s, stored as %q; want bob", next.Creator, batch.Creator)
 		}
 		_, _, err = conversation.Decide(testEnv(), next, request(dave, conversation.Leave{Target: carol}))
 		wantCode(t, err, conversation.NotAuthorized)
 		ch, after, err := conversation.Decide(testEnv(), next, request(bob, conversation.Leave{Target: carol}))
 		wantCode(t, err, "")
-		u = conversation.NewWriteBatch("c", next, 1)
-		if u.Add(ch, after); after.Creator != bob || u.Creator != "" {
-			t.Errorf("new creator %q, want none", u.Creator)
+		batch = conversation.NewWriteBatch("c", next, 1)
+		if batch.Add(ch, after); after.Creator != bob || batch.Creator != "" {
+			t.Errorf("new creator %q, want none", batch.Creator)
 		}
 	}
 	// The legacy server does not reassign the role when the creator leaves.
@@ -313,7 +313,7 @@ func TestDecideCreatorLeaves(t *testing.T) {
 	_, next, err := conversation.Decide(testEnv(), s, request(bob, conversation.AddMembers{DIDs: []string{alice}}))
 	wantCode(t, err, "")
 	if next.Creator != bob {
-		t.Errorf("the creator is %s, want bob, since alice had left", next.Creator)
+		t.Errorf("the creator is %s, want bob, because alice had left", next.Creator)
 	}
 }
 
@@ -366,7 +366,7 @@ func TestDecideRecordsKeyedRequests(t *testing.T) {
 
 // Decide is a pure function: equal arguments give equal results, and it does not modify them.
 func TestDecideIsPure(t *testing.T) {
-	s := mls(stateOf(4, 9, alice, bob))
+	s := asMLS(stateOf(4, 9, alice, bob))
 	r := request(alice, conversation.AddMembers{DIDs: []string{carol}, Commit: commitAt(4), Welcome: []byte("w")})
 	before := fmt.Sprintf("%+v %+v", s, r)
 	ch1, next1, err1 := conversation.Decide(testEnv(), s, r)
@@ -387,17 +387,17 @@ func TestKeyPackagesOfOthers(t *testing.T) {
 	ref := func(did string, n byte) conversation.KeyPackageRef {
 		return conversation.KeyPackageRef{DID: did, Hash: slices.Repeat([]byte{n}, 32)}
 	}
-	adding := func(refs ...conversation.KeyPackageRef) *conversation.Request {
+	addCarol := func(refs ...conversation.KeyPackageRef) *conversation.Request {
 		return request(alice+"#phone", conversation.AddMembers{DIDs: []string{carol + "#phone"}, KeyPackages: refs})
 	}
 	s := stateOf(4, 9, alice+"#phone", bob)
-	ch, _, err := conversation.Decide(testEnv(), s, adding(ref(carol, 1), ref(alice+"#tablet", 2), ref(carol+"#phone", 3)))
+	ch, _, err := conversation.Decide(testEnv(), s, addCarol(ref(carol, 1), ref(alice+"#tablet", 2), ref(carol+"#phone", 3)))
 	wantCode(t, err, "")
 	if want := []conversation.KeyPackageUse{{Caller: alice, Owner: carol, Count: 2}}; !reflect.DeepEqual(ch.KeyPackageUses, want) {
 		t.Errorf("uses %+v, want %+v", ch.KeyPackageUses, want)
 	}
 	for _, did := range []string{bob, dave} { // a member and a non-member
-		_, _, err := conversation.Decide(testEnv(), s, adding(ref(carol, 1), ref(did, 2)))
+		_, _, err := conversation.Decide(testEnv(), s, addCarol(ref(carol, 1), ref(did, 2)))
 		wantCode(t, err, conversation.InvalidRequest)
 	}
 }

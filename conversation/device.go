@@ -2,10 +2,10 @@ package conversation
 
 import "regexp"
 
-// An account is a DID, and is what conversations have as members. A device is one MLS client of
-// an account. Its id is chosen by the client, and is "" for clients that do not send one.
+// The members of a conversation are accounts, identified by DIDs. A device is one MLS client of an
+// account. The client chooses the device id, which is "" for clients that do not send one.
 const (
-	MaxDevices  = 10 // of one account
+	MaxDevices  = 10 // per account
 	MaxDeviceID = 64 // characters
 )
 
@@ -19,7 +19,7 @@ func CheckDeviceID(id string) error {
 	return nil
 }
 
-// Errors of stores when a device publishes key packages.
+// Errors that stores return when a device publishes key packages.
 var (
 	ErrTooManyDevices     = NewError(TooManyDevices, "an account has at most %d devices; remove one first", MaxDevices)
 	ErrTooManyKeyPackages = NewError(TooManyKeyPackages, "a device has at most %d unused key packages of each cipher suite", MaxKeyPackages)

@@ -70,7 +70,7 @@ func (e *Error) Is(target error) bool {
 }
 
 // Final reports whether the same request can never succeed later. After an attempt with an
-// unknown outcome, the client may only get such a refusal: otherwise the change could still
+// unknown outcome, the client may receive only final refusals. Otherwise the change could still
 // be stored after the client received the refusal.
 func (e *Error) Final() bool {
 	switch e.Code {

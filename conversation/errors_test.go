@@ -49,7 +49,7 @@ func TestErrorIsComparesCodes(t *testing.T) {
 		t.Error("errors.Is = true for another code")
 	}
 	if got := conversation.CodeOf(err); got != conversation.NotMember {
-		t.Errorf("CodeOf = %q", got)
+		t.Errorf("CodeOf = %q, want NotMember", got)
 	}
 	if got := conversation.CodeOf(errors.New("x")); got != "" {
 		t.Errorf("CodeOf of another error = %q, want none", got)

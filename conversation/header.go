@@ -26,7 +26,7 @@ const (
 )
 
 // ParseHeader reads the header of an MLSMessage with a PublicMessage or a PrivateMessage
-// (RFC 9420 section 6). ok is false if b is something else or malformed. The server treats
+// (RFC 9420 section 6). ok is false if b is malformed or any other kind of data. The server treats
 // such bytes as opaque.
 func ParseHeader(b []byte) (h Header, ok bool) {
 	version, b, ok := readUint16(b)

@@ -58,8 +58,8 @@ func vector(b []byte) []byte {
 	}
 }
 
-// private returns the header of a PrivateMessage and some ciphertext.
-func private(groupID string, epoch uint64, content conversation.ContentType) []byte {
+// privateMessage returns the header of a PrivateMessage and some ciphertext.
+func privateMessage(groupID string, epoch uint64, content conversation.ContentType) []byte {
 	b := []byte{0, 1, 0, wirePrivate}
 	b = append(b, vector([]byte(groupID))...)
 	b = binary.BigEndian.AppendUint64(b, epoch)
@@ -68,8 +68,8 @@ func private(groupID string, epoch uint64, content conversation.ContentType) []b
 	return append(b, "sender data and ciphertext"...)
 }
 
-// public returns the header of a PublicMessage.
-func public(groupID string, epoch uint64, sender byte, aad []byte, content conversation.ContentType) []byte {
+// publicMessage returns the header of a PublicMessage.
+func publicMessage(groupID string, epoch uint64, sender byte, aad []byte, content conversation.ContentType) []byte {
 	b := []byte{0, 1, 0, wirePublic}
 	b = append(b, vector([]byte(groupID))...)
 	b = binary.BigEndian.AppendUint64(b, epoch)
@@ -82,7 +82,7 @@ func public(groupID string, epoch uint64, sender byte, aad []byte, content conve
 	return append(b, "content and signature"...)
 }
 
-func commitAt(epoch uint64) []byte { return private("group", epoch, conversation.ContentCommit) }
+func commitAt(epoch uint64) []byte { return privateMessage("group", epoch, conversation.ContentCommit) }
 
 func wantCode(t *testing.T, err error, want conversation.Code) {
 	t.Helper()

@@ -18,7 +18,7 @@ func ParseGroupID(s string) (string, error) {
 }
 
 // ParseConvoID checks the id of an existing conversation. It returns hexadecimal ids in
-// lower case, and others, which the legacy server has created, unchanged.
+// lower case, and returns other ids, which the legacy server created, unchanged.
 func ParseConvoID(s string) (string, error) {
 	if s == "" || len(s) > 2*MaxGroupID {
 		return "", NewError(InvalidRequest, "convoId: must be 1 to %d characters", 2*MaxGroupID)
@@ -55,7 +55,7 @@ func CheckDID(s string) bool {
 		return false
 	}
 	did, fragment, hasFragment := strings.Cut(s, "#")
-	if hasFragment && !didText(fragment) {
+	if hasFragment && !hasOnlyDIDChars(fragment) {
 		return false
 	}
 	rest, ok := strings.CutPrefix(did, "did:")
@@ -63,7 +63,7 @@ func CheckDID(s string) bool {
 		return false
 	}
 	method, id, ok := strings.Cut(rest, ":")
-	if !ok || method == "" || !didText(id) {
+	if !ok || method == "" || !hasOnlyDIDChars(id) {
 		return false
 	}
 	for _, c := range []byte(method) {
@@ -75,7 +75,7 @@ func CheckDID(s string) bool {
 	return last != ':' && last != '%'
 }
 
-func didText(s string) bool {
+func hasOnlyDIDChars(s string) bool {
 	for _, c := range []byte(s) {
 		switch {
 		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':

@@ -38,7 +38,7 @@ func TestParseConvoID(t *testing.T) {
 		code     conversation.Code
 	}{
 		{"ABcd", "abcd", ""},
-		{"abc", "abc", ""}, // not hexadecimal, since its length is odd
+		{"abc", "abc", ""}, // not hexadecimal, because its length is odd
 		{"ABC", "ABC", ""}, // so it remains in upper case
 		{"Convo-1", "Convo-1", ""},
 		{"7c9e6679-7425-40de-944b-e07fc1f90ae7", "7c9e6679-7425-40de-944b-e07fc1f90ae7", ""},

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// IdempotencyWindow is how long an idempotency key is remembered at least.
+// IdempotencyWindow is the minimum time for which an idempotency key is remembered.
 const IdempotencyWindow = 24 * time.Hour
 
 // keyedVersion is the UUID version of ids that are derived from an idempotency key (RFC
@@ -54,15 +54,15 @@ func KeyedIDs(id string, now time.Time) []string {
 	}
 	ms := int64(binary.BigEndian.Uint64(append([]byte{0, 0}, day...)))
 	window := IdempotencyWindow.Milliseconds()
-	ids := []string{id, atDay(ms-window, id)}
+	ids := []string{id, withDay(ms-window, id)}
 	if now.Add(maxClockSkew).UnixMilli() >= ms+window {
-		ids = append(ids, atDay(ms+window, id))
+		ids = append(ids, withDay(ms+window, id))
 	}
 	return ids
 }
 
-// atDay returns id with another day, in milliseconds since 1970.
-func atDay(ms int64, id string) string {
+// withDay returns id with its day replaced by ms, a Unix time in milliseconds.
+func withDay(ms int64, id string) string {
 	var day [8]byte
 	binary.BigEndian.PutUint64(day[:], uint64(ms)<<16)
 	var text [36]byte

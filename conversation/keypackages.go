@@ -32,9 +32,9 @@ func keyPackageUses(caller string, refs []KeyPackageRef) []KeyPackageUse {
 	return uses
 }
 
-// checkKeyPackageOwners refuses key packages of accounts other than those being
-// added and the caller's own, which may add further devices. Otherwise any
-// account could consume the key packages of all others.
+// checkKeyPackageOwners refuses key packages of accounts other than those being added and the
+// caller, who may add more devices. Otherwise any account could consume everyone else's key
+// packages.
 func checkKeyPackageOwners(caller string, added []string, refs []KeyPackageRef) error {
 	if len(refs) == 0 {
 		return nil

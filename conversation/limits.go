@@ -23,7 +23,7 @@ const (
 	MaxKeyPackageDIDs   = 100                                  // in one query
 	MaxKeyPackageHashes = (MaxInitialMembers + 1) * MaxDevices // in one change
 	MaxKeyPackageLife   = 90 * 24 * time.Hour
-	MaxKeyPackageUses   = 10 // of one account by another, for each of its devices, within KeyPackageWindow
+	MaxKeyPackageUses   = 10 // see KeyPackageUse
 	KeyPackageWindow    = 24 * time.Hour
 	MaxClientID         = 64   // characters of a msgId
 	MaxIdempotencyKey   = 256  // characters
@@ -43,15 +43,15 @@ const (
 type Policy struct {
 	// MaxMembers is the maximum number of active members of a conversation.
 	MaxMembers int
-	// AnyMemberRemoves allows every member to remove others, as MLS does; false: only the
+	// AnyMemberRemoves allows every member to remove others, as MLS does. If it is false, only the
 	// creator may.
 	AnyMemberRemoves bool
-	// Retention is how long application messages are kept; 0: forever.
+	// Retention is how long application messages are kept. Zero means forever.
 	Retention time.Duration
 }
 
-// RetentionCoversIdempotency reports whether messages are kept at least as long as idempotency keys. Only
-// then does the log show whether a message with a key is stored.
+// RetentionCoversIdempotency reports whether messages are kept at least as long as idempotency
+// keys. Only then does the log show whether a message with a key is stored.
 func (p Policy) RetentionCoversIdempotency() bool {
 	return p.Retention == 0 || p.Retention >= IdempotencyWindow
 }

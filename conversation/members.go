@@ -13,15 +13,16 @@ type Member struct {
 	JoinedAt time.Time // in UTC, to the microsecond
 }
 
-// Members is an immutable set of members that takes little memory: all DIDs in order in one
-// string, the end of each, and when each joined. The zero value is the empty set.
+// Members is a compact, immutable set of members. It stores the sorted DIDs in one string, with the
+// end offset and the join time of each. The zero value is the empty set.
 type Members struct {
 	packed string
 	ends   []uint32
 	joined []int64 // in microseconds since 1970
 }
 
-// NewMembers returns a set of members, which may be unsorted and contain duplicates.
+// NewMembers returns a set of the given members. The arguments may be unsorted and contain
+// duplicates.
 func NewMembers(members ...Member) Members {
 	sorted := slices.Clone(members)
 	slices.SortFunc(sorted, func(a, b Member) int {
@@ -30,14 +31,14 @@ func NewMembers(members ...Member) Members {
 	sorted = slices.CompactFunc(sorted, func(a, b Member) bool { return a.DID == b.DID })
 	var b strings.Builder
 	size := 0
-	for _, one := range sorted {
-		size += len(one.DID)
+	for _, member := range sorted {
+		size += len(member.DID)
 	}
 	b.Grow(size)
 	m := Members{ends: make([]uint32, 0, len(sorted)), joined: make([]int64, 0, len(sorted))}
-	for _, one := range sorted {
-		b.WriteString(one.DID)
-		m.ends, m.joined = append(m.ends, uint32(b.Len())), append(m.joined, one.JoinedAt.UnixMicro())
+	for _, member := range sorted {
+		b.WriteString(member.DID)
+		m.ends, m.joined = append(m.ends, uint32(b.Len())), append(m.joined, member.JoinedAt.UnixMicro())
 	}
 	m.packed = b.String()
 	return m
@@ -54,7 +55,7 @@ func (m Members) at(i int) string {
 	return m.packed[start:m.ends[i]]
 }
 
-// maxScan is up to how many members a linear search is faster than a binary search.
+// maxScan is the largest set for which a linear search is faster than a binary search.
 const maxScan = 16
 
 // Has reports whether did is in the set. It does not allocate.
@@ -89,8 +90,7 @@ func (m Members) scan(did string) bool {
 	return false
 }
 
-// First returns the member who joined first, and the first in order of their DIDs if several
-// joined at the same time. It returns "" for the empty set.
+// First returns the member who joined first, breaking ties by DID. It returns "" for the empty set.
 func (m Members) First() string {
 	if m.Len() == 0 {
 		return ""
@@ -133,5 +133,5 @@ func (m Members) With(at time.Time, dids ...string) Members {
 
 // Without returns the set without did.
 func (m Members) Without(did string) Members {
-	return NewMembers(slices.DeleteFunc(m.All(), func(one Member) bool { return one.DID == did })...)
+	return NewMembers(slices.DeleteFunc(m.All(), func(member Member) bool { return member.DID == did })...)
 }

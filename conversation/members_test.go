@@ -58,14 +58,14 @@ func TestMembersZeroValueIsEmpty(t *testing.T) {
 		t.Error("the zero value is not an empty set")
 	}
 	if !m.With(time.Time{}, alice).Has(alice) {
-		t.Error("nothing can be added to the zero value")
+		t.Error("With on the zero value did not add the member")
 	}
 }
 
 func TestMembersHasDoesNotAllocate(t *testing.T) {
 	m := conversation.Members{}.With(time.Time{}, dids(1000)...)
 	if n := testing.AllocsPerRun(100, func() { m.Has("did:plc:p500"); m.Has("did:plc:absent") }); n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("%v allocations, want 0", n)
 	}
 }
 
@@ -86,6 +86,6 @@ func TestMembersFirst(t *testing.T) {
 		t.Errorf("in the order of joining %v, then %q; want %v", got, m.First(), want)
 	}
 	if m = m.With(at(5), bob); !slices.Equal(m.All(), []conversation.Member{{DID: bob, JoinedAt: at(5)}}) {
-		t.Errorf("members %v", m.All())
+		t.Errorf("members %v, want only bob", m.All())
 	}
 }

@@ -31,7 +31,7 @@ func (c Replace) decide(env Env, convo string, s State, r *Request) (Change, Sta
 	return ch, s, nil
 }
 
-// checkWritable refuses every change of a replaced conversation, except that the caller leaves.
+// checkWritable refuses every change to a replaced conversation, but allows the caller to leave.
 func checkWritable(s State, r *Request) error {
 	if leave, ok := r.Command.(Leave); s.ReplacedBy == "" || ok && (leave.Target == "" || leave.Target == r.Caller) {
 		return nil

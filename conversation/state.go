@@ -6,10 +6,10 @@ import "time"
 // returns a new one.
 type State struct {
 	// Epoch is the current MLS epoch, and Seq the number of the newest row of the log. Both
-	// start at 0 and never fall.
+	// start at 0 and never decrease.
 	Epoch, Seq int64
-	// MLS: the conversation is an MLS group, because a commit, a message or the welcome was an
-	// MLS message. From then on, only MLS commits change the epoch.
+	// MLS reports that the conversation is an MLS group, because a commit, a message or the welcome
+	// was an MLS message. From then on, only MLS commits change the epoch.
 	MLS bool
 	// Creator may remove other members. When the creator leaves, another member becomes the
 	// creator.
@@ -37,22 +37,23 @@ type Row struct {
 	Epoch, Seq int64
 	Ciphertext []byte
 	At         time.Time
-	Expires    time.Time // zero: never
+	Expires    time.Time // zero if the row never expires
 	EmbedType  string
 	EmbedURI   string
 	// ClientID is the client's msgId, "" for none.
 	ClientID string
 }
 
-// MemberChange is the change of one member.
+// MemberChange records that one member joined, left, or both.
 type MemberChange struct {
 	DID string
-	// Joined: the member may read the log from JoinedSeq on. Later messages count as unread.
+	// If Joined is set, the member may read the log from JoinedSeq on. Later messages count as
+	// unread.
 	Joined    bool
 	JoinedSeq int64
 	AddedBy   string
-	// Left: the member is no longer active and may read the log up to LeftSeq. If Joined is
-	// also set, the member joined and left again.
+	// If Left is set, the member is no longer active and may read the log up to LeftSeq. If Joined
+	// is also set, the member joined and left again.
 	Left    bool
 	LeftSeq int64
 	At      time.Time
@@ -73,10 +74,11 @@ type Welcome struct {
 	At         time.Time
 }
 
-// Recipient is the device that has published a key package, or the device "".
+// Recipient is the addressee of a welcome: the device that published the key package or, if no key
+// package is named, the account's default device (id "").
 type Recipient struct {
 	DID            string
-	KeyPackageHash []byte // nil: unknown
+	KeyPackageHash []byte // nil if no key package is named
 }
 
 // KeyPackageRef identifies a key package that a change consumes.

@@ -7,7 +7,7 @@ import (
 )
 
 // Version is the state that a conversation must have for a WriteBatch to be stored.
-// Fence is the number of the claim, see package actor.
+// Fence is the fencing token of the owner's claim; see package actor.
 type Version struct {
 	Epoch, Seq, Fence int64
 }
@@ -17,7 +17,7 @@ type Version struct {
 type WriteBatch struct {
 	Convo string
 	Base  Version
-	// Epoch, Seq and MLS after the changes, see State.
+	// Epoch, Seq and MLS are the fields of [State] after the changes.
 	Epoch, Seq int64
 	MLS        bool
 	// Creator is the new creator, "" if it does not change.
@@ -38,8 +38,8 @@ type WriteBatch struct {
 	// when it stores the batch.
 	Rev int64
 
-	At          time.Time // of the newest change
-	LastMessage time.Time // of the newest application message; zero: none
+	At          time.Time // time of the newest change
+	LastMessage time.Time // time of the newest application message, if any
 
 	creator    string // after the changes
 	rows, size int    // see Size
@@ -55,7 +55,7 @@ func NewWriteBatch(convo string, s State, fence int64) *WriteBatch {
 	}
 }
 
-// Add appends c, which led to the state next.
+// Add appends c. next is the state after c.
 func (b *WriteBatch) Add(c Change, next State) {
 	if next.Epoch != b.Epoch || len(c.GroupInfo) > 0 {
 		b.GroupInfo = c.GroupInfo
@@ -120,11 +120,11 @@ func (b *WriteBatch) ChangesEpochOrMembers() bool {
 	return b.Epoch != b.Base.Epoch || len(b.Members) > 0
 }
 
-// Size returns about how many rows and bytes the batch writes, by which transactions are
-// bounded.
+// Size returns the approximate number of rows and bytes that the batch writes. It is used to limit
+// the size of transactions.
 func (b *WriteBatch) Size() (rows, bytes int) { return b.rows, b.size }
 
-// rowOverhead is about the size of a row without its payload, in bytes.
+// rowOverhead is the approximate size of a row without its payload, in bytes.
 const rowOverhead = 256
 
 func (b *WriteBatch) addSize(c *Change) {

@@ -9,20 +9,20 @@ import (
 	"catbird/conversation"
 )
 
-// run decides commands one after another, each a second later, and adds them to one batch.
-func run(t *testing.T, s conversation.State, fence int64, commands ...conversation.Command) (*conversation.WriteBatch, conversation.State) {
+// decideAll decides commands one after another, each a second later, and adds them to one batch.
+func decideAll(t *testing.T, s conversation.State, fence int64, commands ...conversation.Command) (*conversation.WriteBatch, conversation.State) {
 	t.Helper()
-	u := conversation.NewWriteBatch(group, s, fence)
+	batch := conversation.NewWriteBatch(group, s, fence)
 	env := testEnv()
 	for i, c := range commands {
 		r := request(alice, c)
 		r.ID = fmt.Sprintf("id-%d", i+1)
 		ch, next, err := conversation.Decide(env, s, r)
 		wantCode(t, err, "")
-		u.Add(ch, next)
+		batch.Add(ch, next)
 		s, env.Now = next, env.Now.Add(time.Second)
 	}
-	return u, s
+	return batch, s
 }
 
 func add(welcome string, members ...string) conversation.Command {
@@ -87,14 +87,14 @@ func TestWriteBatchMergesMembers(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			u, s := run(t, stateOf(5, 10, tt.members...), 1, tt.commands...)
-			if !reflect.DeepEqual(u.Members, []conversation.MemberChange{tt.want}) {
-				t.Errorf("members %+v, want %+v", u.Members, tt.want)
+			batch, s := decideAll(t, stateOf(5, 10, tt.members...), 1, tt.commands...)
+			if !reflect.DeepEqual(batch.Members, []conversation.MemberChange{tt.want}) {
+				t.Errorf("members %+v, want %+v", batch.Members, tt.want)
 			}
 			if s.Members.Has(bob) != tt.active {
 				t.Errorf("active = %v, want %v", s.Members.Has(bob), tt.active)
 			}
-			if !u.ChangesEpochOrMembers() {
+			if !batch.ChangesEpochOrMembers() {
 				t.Error("ChangesEpochOrMembers() = false")
 			}
 		})
@@ -102,9 +102,9 @@ func TestWriteBatchMergesMembers(t *testing.T) {
 }
 
 func TestWriteBatchKeepsTheNewestWelcome(t *testing.T) {
-	u, _ := run(t, stateOf(5, 10, alice), 1, add("first", bob, carol), remove(bob), add("second", bob))
+	batch, _ := decideAll(t, stateOf(5, 10, alice), 1, add("first", bob, carol), remove(bob), add("second", bob))
 	got := make(map[string]string)
-	for _, w := range u.Welcomes {
+	for _, w := range batch.Welcomes {
 		for _, r := range w.Recipients {
 			if _, ok := got[r.DID]; ok {
 				t.Errorf("%s has two welcomes", r.DID)
@@ -119,77 +119,77 @@ func TestWriteBatchKeepsTheNewestWelcome(t *testing.T) {
 }
 
 func TestWriteBatchDropsWelcomesWithoutRecipients(t *testing.T) {
-	u, _ := run(t, stateOf(5, 10, alice), 1, add("first", bob), remove(bob), add("second", bob))
-	if len(u.Welcomes) != 1 || string(u.Welcomes[0].Data) != "second" {
-		t.Errorf("welcomes %+v, want only the second", u.Welcomes)
+	batch, _ := decideAll(t, stateOf(5, 10, alice), 1, add("first", bob), remove(bob), add("second", bob))
+	if len(batch.Welcomes) != 1 || string(batch.Welcomes[0].Data) != "second" {
+		t.Errorf("welcomes %+v, want only the second", batch.Welcomes)
 	}
 }
 
 // A former member needs no welcome.
 func TestWriteBatchDropsTheWelcomeOfAFormerMember(t *testing.T) {
-	u, _ := run(t, stateOf(5, 10, alice), 1, add("welcome", bob, carol), remove(bob))
-	if len(u.Welcomes) != 1 || len(u.Welcomes[0].Recipients) != 1 || u.Welcomes[0].Recipients[0].DID != carol {
-		t.Errorf("welcomes %+v, want carol's alone", u.Welcomes)
+	batch, _ := decideAll(t, stateOf(5, 10, alice), 1, add("welcome", bob, carol), remove(bob))
+	if len(batch.Welcomes) != 1 || len(batch.Welcomes[0].Recipients) != 1 || batch.Welcomes[0].Recipients[0].DID != carol {
+		t.Errorf("welcomes %+v, want only carol's", batch.Welcomes)
 	}
 }
 
-func TestWriteBatchAddsUp(t *testing.T) {
+func TestWriteBatchAccumulatesChanges(t *testing.T) {
 	start := stateOf(5, 10, alice, bob)
-	u, s := run(t, start, 7,
+	batch, s := decideAll(t, start, 7,
 		conversation.Send{Ciphertext: []byte("one"), Epoch: 5},
 		conversation.Commit{Commit: commitAt(5)},
 		conversation.Send{Ciphertext: []byte("two"), Epoch: 6},
 		conversation.Leave{Target: bob}, // no row, because it is an MLS group by now
 	)
-	if want := (conversation.Version{Epoch: 5, Seq: 10, Fence: 7}); u.Base != want {
-		t.Errorf("base %+v, want %+v", u.Base, want)
+	if want := (conversation.Version{Epoch: 5, Seq: 10, Fence: 7}); batch.Base != want {
+		t.Errorf("base %+v, want %+v", batch.Base, want)
 	}
-	if u.Epoch != 6 || u.Seq != 13 || !u.MLS || s.Epoch != 6 || s.Seq != 13 {
-		t.Errorf("ends at epoch %d, seq %d, MLS %v", u.Epoch, u.Seq, u.MLS)
+	if batch.Epoch != 6 || batch.Seq != 13 || !batch.MLS || s.Epoch != 6 || s.Seq != 13 {
+		t.Errorf("ends at epoch %d, seq %d, MLS %v; want 6, 13, true", batch.Epoch, batch.Seq, batch.MLS)
 	}
-	if want := []string{"id-1", "id-2", "id-3", "id-4"}; !reflect.DeepEqual(u.IDs, want) {
-		t.Errorf("ids %v, want %v", u.IDs, want)
+	if want := []string{"id-1", "id-2", "id-3", "id-4"}; !reflect.DeepEqual(batch.IDs, want) {
+		t.Errorf("ids %v, want %v", batch.IDs, want)
 	}
 	var seqs, epochs []int64
-	for _, r := range u.Rows {
+	for _, r := range batch.Rows {
 		seqs, epochs = append(seqs, r.Seq), append(epochs, r.Epoch)
 	}
 	if !reflect.DeepEqual(seqs, []int64{11, 12, 13}) || !reflect.DeepEqual(epochs, []int64{5, 6, 6}) {
-		t.Errorf("rows have seqs %v and epochs %v", seqs, epochs)
+		t.Errorf("rows have seqs %v and epochs %v, want [11 12 13] and [5 6 6]", seqs, epochs)
 	}
-	if len(u.Records) != 1 || u.Records[0].ID != "id-4" {
-		t.Errorf("records %+v, want one for the change without a row", u.Records)
+	if len(batch.Records) != 1 || batch.Records[0].ID != "id-4" {
+		t.Errorf("records %+v, want one for the change without a row", batch.Records)
 	}
-	if !u.At.Equal(now.Add(3*time.Second)) || !u.LastMessage.Equal(now.Add(2*time.Second)) {
-		t.Errorf("at %v, last message %v", u.At, u.LastMessage)
+	if !batch.At.Equal(now.Add(3*time.Second)) || !batch.LastMessage.Equal(now.Add(2*time.Second)) {
+		t.Errorf("at %v, last message %v", batch.At, batch.LastMessage)
 	}
-	rows, size := u.Size()
+	rows, size := batch.Size()
 	if rows != 5 || size < len("onetwo")+len(commitAt(5)) { // 3 rows, a member, a record
-		t.Errorf("size %d rows, %d bytes", rows, size)
+		t.Errorf("size %d rows, %d bytes; want 5 rows and at least the payload", rows, size)
 	}
 }
 
-func TestWriteBatchOfMessagesAltersNothing(t *testing.T) {
-	u := conversation.NewWriteBatch(group, stateOf(5, 10, alice), 1)
-	if !u.Empty() || u.ChangesEpochOrMembers() {
+func TestWriteBatchChangesEpochOrMembers(t *testing.T) {
+	batch := conversation.NewWriteBatch(group, stateOf(5, 10, alice), 1)
+	if !batch.Empty() || batch.ChangesEpochOrMembers() {
 		t.Error("a new batch is not empty")
 	}
-	u, _ = run(t, stateOf(5, 10, alice), 1, conversation.Send{Ciphertext: []byte("x"), Epoch: 5})
-	if u.Empty() || u.ChangesEpochOrMembers() {
-		t.Errorf("empty %v, alters %v; want neither", u.Empty(), u.ChangesEpochOrMembers())
+	batch, _ = decideAll(t, stateOf(5, 10, alice), 1, conversation.Send{Ciphertext: []byte("x"), Epoch: 5})
+	if batch.Empty() || batch.ChangesEpochOrMembers() {
+		t.Errorf("a message: Empty() = %v, ChangesEpochOrMembers() = %v; want false, false", batch.Empty(), batch.ChangesEpochOrMembers())
 	}
-	u, _ = run(t, stateOf(5, 10, alice), 1, conversation.Commit{Commit: []byte("x")})
-	if u.Empty() || !u.ChangesEpochOrMembers() {
-		t.Errorf("a commit: empty %v, alters %v; want only the latter", u.Empty(), u.ChangesEpochOrMembers())
+	batch, _ = decideAll(t, stateOf(5, 10, alice), 1, conversation.Commit{Commit: []byte("x")})
+	if batch.Empty() || !batch.ChangesEpochOrMembers() {
+		t.Errorf("a commit: Empty() = %v, ChangesEpochOrMembers() = %v; want false, true", batch.Empty(), batch.ChangesEpochOrMembers())
 	}
 }
 
 func TestWriteBatchSize(t *testing.T) {
 	big := make([]byte, 1<<20)
-	u, _ := run(t, stateOf(5, 10, alice), 1,
+	batch, _ := decideAll(t, stateOf(5, 10, alice), 1,
 		conversation.AddMembers{DIDs: []string{bob, carol}, Welcome: big, Commit: big},
 		conversation.Send{Ciphertext: big, Epoch: 6})
-	rows, size := u.Size()
+	rows, size := batch.Size()
 	if rows != 7 { // commit, message, two members, the welcome, its two recipients
 		t.Errorf("%d rows, want 7", rows)
 	}
