@@ -1,8 +1,8 @@
-// Package events sends what the database has stored to the accounts that are connected.
+// Package events delivers stored changes to connected clients.
 //
-// [Store] wraps the node's store and publishes each stored write: to this process if the
-// node is alone, and otherwise through Redis, where each conversation and each account has
-// a channel. A [Hub] receives the channels that its [Subscription]s need.
+// [Store] wraps the node's store and publishes each stored write: within the process on a single
+// node, and otherwise through Redis, where each conversation and each account has a channel. A
+// [Hub] subscribes to the channels that its [Subscription]s need.
 //
 //	write -> Store -> queue -> Redis -> Hub of each node -> queue of each Subscription -> client
 //
@@ -13,7 +13,8 @@
 //     notifications in this order. If one is missing, it reads the revision and the members
 //     again and sends [Changed].
 //   - A Hub compares all its subscriptions with the database when its connection to Redis
-//     was interrupted, when the session of a node ends, when a node reports a loss, and every few minutes.
+//     was interrupted, when the session of a node ends, when a node reports a loss, and
+//     every few minutes.
 //   - If a client reads slowly, [Changed] replaces the messages that do not fit its queue.
 //
 // A former member receives nothing after the commit that removed it: each revision names the

@@ -11,17 +11,17 @@ type Kind string
 
 // The kinds of events.
 const (
-	Ready     Kind = "ready"     // everything that is stored from now on is sent
+	Ready     Kind = "ready"     // all changes stored from now on will be sent
 	Message   Kind = "message"   // a new row of the log
-	Changed   Kind = "changed"   // the log has more than was sent, up to Seq
+	Changed   Kind = "changed"   // the log has rows up to Seq that were not sent
 	Convo     Kind = "convo"     // members or other properties of a conversation have changed
 	Welcome   Kind = "welcome"   // the account was added and has a welcome
 	Read      Kind = "read"      // another device has read up to Seq
-	Ephemeral Kind = "ephemeral" // a payload of a member that is not stored
-	Reconnect Kind = "reconnect" // the connection ends; connect again after After
+	Ephemeral Kind = "ephemeral" // a member sent a payload that is not stored
+	Reconnect Kind = "reconnect" // the connection is closing; reconnect after Event.After
 )
 
-// MaxCiphertext is the size up to which events contain the ciphertext of a message.
+// MaxCiphertext is the size of the largest ciphertext that an event includes, in bytes.
 const MaxCiphertext = 64 << 10
 
 // Event is what a subscriber receives.
@@ -30,9 +30,9 @@ type Event struct {
 	Convo      string
 	Epoch, Seq int64
 
-	Row     *conversation.Row // of Message; without its ciphertext if Large
+	Row     *conversation.Row // for Message; has no ciphertext if Large is set
 	Large   bool              // the ciphertext has more than MaxCiphertext bytes
-	Sender  string            // of Ephemeral
-	Payload []byte            // of Ephemeral
-	After   time.Duration     // of Reconnect
+	Sender  string            // for Ephemeral
+	Payload []byte            // for Ephemeral
+	After   time.Duration     // for Reconnect
 }

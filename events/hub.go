@@ -17,7 +17,7 @@ import (
 	"catbird/persistence"
 )
 
-// Memberships reads who is a member of what, see [persistence.Reads].
+// Memberships reads which conversations accounts belong to; see [persistence.Reads].
 type Memberships interface {
 	Memberships(ctx context.Context, dids, convos []string) ([]persistence.Membership, error)
 }
@@ -27,18 +27,18 @@ type Config struct {
 	Store Memberships
 	// Encode returns the bytes that clients receive for an event. All subscribers share them.
 	Encode func(Event) []byte
-	// MaxSubscriptions limits the subscriptions of all accounts together; 0: no limit.
+	// MaxSubscriptions limits the subscriptions of all accounts together. Zero means no limit.
 	MaxSubscriptions int
-	// Channels connect the nodes of a cluster; nil: this node is alone.
+	// Channels connect the nodes of a cluster. It is nil on a single node.
 	Channels   Channels
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // nil: the metrics are not exported
 }
 
 const (
-	// maxEarly is how many notifications of one conversation wait for an earlier one.
+	// maxEarly is the number of out-of-order notifications that are buffered per conversation.
 	maxEarly = 64
-	// gapTimeout is how long they wait.
+	// gapTimeout is how long to wait for a missing notification before reading the database.
 	gapTimeout = 100 * time.Millisecond
 	// maxSubscriptions is how many subscriptions an account may have on one node.
 	maxSubscriptions = 32
@@ -54,12 +54,12 @@ type Hub struct {
 	ready      func() *encodedEvent // encoded once, because encoding would grow the stack of each connection
 	mu         sync.Mutex
 	accounts   map[string][]*Subscription // by DID
-	convos     map[string]*convo          // those with subscriptions
+	convos     map[string]*convo          // conversations with subscriptions
 	total      int                        // subscriptions
-	perAccount map[string]int             // subscriptions, of all #fragments together
+	perAccount map[string]int             // number of subscriptions, across all #fragments
 	tasks      tasks
 	closed     bool
-	wake       chan struct{} // for follow; has a buffer of 1
+	wake       chan struct{} // wakes reconcileLoop; has a buffer of 1
 
 	stopped    <-chan struct{}
 	stop       context.CancelFunc
@@ -67,20 +67,20 @@ type Hub struct {
 	open       sync.WaitGroup // subscriptions
 }
 
-// convo is a conversation with subscriptions on this node. The lock of the hub guards it.
+// convo is a conversation with subscriptions on this node. Hub.mu guards it.
 type convo struct {
 	id string
 	// rev and seq are those of the last write that the subscribers have received. rev is -1 until
-	// the conversation was read.
+	// the conversation has been read from the database.
 	rev, seq, epoch int64
-	leftRev         int64 // of the last write that removed a member
+	leftRev         int64 // rev of the last write that removed a member
 	members         []membership
-	early           []*notification // whose predecessors have not arrived, by rev
+	early           []*notification // arrived out of order; sorted by rev
 
 	// The highest rev and seq seen in the database before their notifications arrived.
 	wantRev, wantSeq int64
-	missesMember     bool      // the database did not list a subscriber as a member
-	due              time.Time // when to read it again; zero: never
+	memberMissing    bool      // the database did not list a subscriber as a member
+	due              time.Time // when to read the conversation again; zero if not scheduled
 }
 
 func (c *convo) advance(rev, seq, epoch int64) {
@@ -93,8 +93,8 @@ func (c *convo) isNext(n *notification) bool {
 	return c.rev >= 0 && n.Rev == c.rev+1 && n.BaseEpoch <= c.epoch && n.BaseSeq <= c.seq
 }
 
-// membership is a subscription to a conversation. It receives what was written after rev, at
-// which the account was a member.
+// membership is a subscription to a conversation. The account was a member at rev, and receives all
+// later writes.
 type membership struct {
 	s          *Subscription
 	rev        int64
@@ -114,12 +114,12 @@ func New(cfg Config) *Hub {
 	return h
 }
 
-// Start begins to publish and to receive.
+// Start starts publishing and receiving notifications.
 func (h *Hub) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	h.stopped, h.stop = ctx.Done(), cancel
 	h.background.Go(func() { h.publisher.run(ctx) })
-	h.background.Go(func() { h.follow(ctx) })
+	h.background.Go(func() { h.reconcileLoop(ctx) })
 	if h.cfg.Channels != nil {
 		h.background.Go(func() {
 			if h.join(ctx, []string{allChannel}) == nil { // fails only if the hub stops
@@ -147,8 +147,8 @@ func (h *Hub) Stop(ctx context.Context) error {
 	return errors.Join(shutdown.Wait(ctx, &h.background), shutdown.Wait(ctx, &h.open))
 }
 
-// Drain asks all subscribers to connect again, spread over the given time, and refuses new
-// ones. It returns at once.
+// Drain asks all subscribers to reconnect, spread over the given time, and refuses new
+// subscriptions. It returns immediately.
 func (h *Hub) Drain(over time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -162,7 +162,7 @@ func (h *Hub) Drain(over time.Duration) {
 
 var errDraining = conversation.NewError(conversation.Draining, "this node is shutting down; connect again")
 
-// Subscribe registers a subscription to everything that concerns an account. The caller
+// Subscribe registers a subscription to all events for an account. The caller
 // starts it with [Subscription.Start], and must close it. It returns an error if the
 // database is unavailable. session is the hash of the access token whose deletion ends the
 // subscription.
@@ -202,7 +202,7 @@ func (h *Hub) Subscribe(ctx context.Context, did string, session []byte) (*Subsc
 	return s, nil
 }
 
-// SendEphemeral sends a payload of a member to the subscribers of a conversation. It is not
+// SendEphemeral sends a member's payload to the subscribers of a conversation. The payload is not
 // stored, and may be lost. It returns an error if the database is unavailable.
 func (h *Hub) SendEphemeral(ctx context.Context, convo, sender string, payload []byte) error {
 	found, err := h.cfg.Store.Memberships(ctx, []string{sender}, []string{convo})
@@ -215,7 +215,7 @@ func (h *Hub) SendEphemeral(ctx context.Context, convo, sender string, payload [
 	return nil
 }
 
-// signal wakes follow.
+// signal wakes reconcileLoop.
 func (h *Hub) signal() {
 	select {
 	case h.wake <- struct{}{}:
@@ -223,7 +223,7 @@ func (h *Hub) signal() {
 	}
 }
 
-// receiveMessage receives a message of a channel.
+// receiveMessage decodes and handles a message from a channel.
 func (h *Hub) receiveMessage(message []byte) {
 	n, err := decode(message)
 	if err != nil { // sent by a newer version
@@ -244,7 +244,7 @@ func (h *Hub) receive(n *notification) {
 	case n.Compare && n.Convo == "":
 		h.tasks.compareAll = true
 		h.signal()
-	case c == nil: // nobody here needs it
+	case c == nil: // no subscribers on this node
 	case n.Compare:
 		h.tasks.compare(c)
 		h.signal()
@@ -257,7 +257,7 @@ func (h *Hub) receive(n *notification) {
 		h.deliver(c, n)
 		h.deliverEarly(c)
 	default:
-		h.keepEarly(c, n)
+		h.bufferEarly(c, n)
 	}
 }
 
@@ -282,14 +282,14 @@ func (h *Hub) receiveForAccount(n *notification) {
 				h.accept(c, s, c.epoch, c.seq)
 			}
 		}
-		h.tasks.joined = append(h.tasks.joined, joined{n.DID, n.Convo, n.Kind})
+		h.tasks.joins = append(h.tasks.joins, joinEvent{n.DID, n.Convo, n.Kind})
 		h.signal()
 	}
 }
 
-// keepEarly keeps a notification until its predecessors arrive, or until follow has read the
-// conversation because they do not.
-func (h *Hub) keepEarly(c *convo, n *notification) {
+// bufferEarly buffers a notification until its predecessors arrive, or until reconcileLoop gives up
+// on them and reads the conversation.
+func (h *Hub) bufferEarly(c *convo, n *notification) {
 	if len(c.early) >= maxEarly {
 		c.early = slices.Delete(c.early, 0, 1) // its seq is announced with the others
 	}
@@ -325,8 +325,8 @@ func (h *Hub) deliverEarly(c *convo) {
 	h.expect(c, last.Rev, last.Seq)
 }
 
-// deliver passes the next write of a conversation to its subscribers. Members who have left
-// with it receive the rows up to the commit that removed them, and nothing after it.
+// deliver passes the next write of a conversation to its subscribers. Members whom the write
+// removes receive the rows up to the commit that removed them, and nothing after it.
 func (h *Hub) deliver(c *convo, n *notification) {
 	c.advance(n.Rev, n.Seq, n.Epoch)
 	if len(n.Members) > 0 || n.Updated {
@@ -342,7 +342,7 @@ func (h *Hub) deliver(c *convo, n *notification) {
 	for _, m := range slices.Clone(c.members) {
 		if n.Rev > m.rev && n.member(m.s.did) != nil {
 			h.remove(c, m.s)
-			h.tasks.joined = append(h.tasks.joined, joined{did: m.s.did, convo: c.id}) // it may have joined again
+			h.tasks.joins = append(h.tasks.joins, joinEvent{did: m.s.did, convo: c.id}) // the account may have rejoined
 			h.signal()
 		}
 	}
@@ -387,7 +387,7 @@ func (h *Hub) accept(c *convo, s *Subscription, epoch, seq int64) {
 	}
 }
 
-// member returns the change of a member, nil if there is none.
+// member returns the membership change for did, or nil if there is none.
 func (n *notification) member(did string) *member {
 	if i := slices.IndexFunc(n.Members, func(m member) bool { return m.DID == did }); i >= 0 {
 		return &n.Members[i]
@@ -426,7 +426,7 @@ func (h *Hub) subscriptions() float64 {
 	return float64(h.total)
 }
 
-// count counts subscriptions that begin or end. The caller holds the lock.
+// count adds change to the subscription counts. h.mu must be held.
 func (h *Hub) count(did string, change int) {
 	account := conversation.Account(did)
 	h.total += change

@@ -29,8 +29,8 @@ const (
 	group = "c1"
 )
 
-// database holds one conversation.
-type database struct {
+// fakeDatabase implements Memberships for one conversation.
+type fakeDatabase struct {
 	mu      sync.Mutex
 	members map[string]bool
 	left    map[string]int64 // the last seq of former members
@@ -42,7 +42,7 @@ type database struct {
 	err     error
 }
 
-func (d *database) Memberships(_ context.Context, dids, convos []string) ([]persistence.Membership, error) {
+func (d *fakeDatabase) Memberships(_ context.Context, dids, convos []string) ([]persistence.Membership, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.reads++
@@ -58,7 +58,7 @@ func (d *database) Memberships(_ context.Context, dids, convos []string) ([]pers
 }
 
 // write stores a message, after the members in left have left, and returns its batch.
-func (d *database) write(left ...string) *conversation.WriteBatch {
+func (d *fakeDatabase) write(left ...string) *conversation.WriteBatch {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.rev++
@@ -73,15 +73,15 @@ func (d *database) write(left ...string) *conversation.WriteBatch {
 	return wb
 }
 
-// client is a connection that records its events.
-type client struct {
+// fakeConn is a connection that records its events.
+type fakeConn struct {
 	mu     sync.Mutex
 	events []string
-	block  chan struct{} // Write waits for it; nil: never
+	block  chan struct{} // if not nil, Write blocks until it is closed
 	closed bool
 }
 
-func (c *client) Write(events [][]byte) error {
+func (c *fakeConn) Write(events [][]byte) error {
 	if c.block != nil {
 		<-c.block
 	}
@@ -93,14 +93,14 @@ func (c *client) Write(events [][]byte) error {
 	return nil
 }
 
-func (c *client) Close() {
+func (c *fakeConn) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
 }
 
 // received returns what has arrived since the last call.
-func (c *client) received() string {
+func (c *fakeConn) received() string {
 	synctest.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -118,7 +118,7 @@ func encodeText(e Event) []byte {
 
 type env struct {
 	t   *testing.T
-	db  *database
+	db  *fakeDatabase
 	hub *Hub
 	s   *Store
 }
@@ -126,7 +126,7 @@ type env struct {
 func newEnv(t *testing.T) *env { return newEnvWith(t, nil) }
 
 func newEnvWith(t *testing.T, channels Channels) *env {
-	db := &database{members: map[string]bool{alice: true, bob: true}, left: map[string]int64{}, rev: 10, seq: 5}
+	db := &fakeDatabase{members: map[string]bool{alice: true, bob: true}, left: map[string]int64{}, rev: 10, seq: 5}
 	h := New(Config{Store: db, Encode: encodeText, Channels: channels, Logger: slog.New(slog.DiscardHandler)})
 	h.Start()
 	return &env{t, db, h, NewStore(nil, h)}
@@ -138,7 +138,7 @@ func (e *env) stop() {
 	}
 }
 
-func (e *env) subscribe(did string, c *client) *Subscription {
+func (e *env) subscribe(did string, c *fakeConn) *Subscription {
 	e.t.Helper()
 	s, err := e.hub.Subscribe(e.t.Context(), did, nil)
 	if err != nil {
@@ -148,7 +148,7 @@ func (e *env) subscribe(did string, c *client) *Subscription {
 	return s
 }
 
-func expect(t *testing.T, c *client, want string) {
+func wantEvents(t *testing.T, c *fakeConn, want string) {
 	t.Helper()
 	if got := c.received(); got != want {
 		t.Errorf("received %q, want %q", got, want)
@@ -157,91 +157,91 @@ func expect(t *testing.T, c *client, want string) {
 
 func TestMessagesArriveInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, a, b := newEnv(t), &client{}, &client{}
+		e, a, b := newEnv(t), &fakeConn{}, &fakeConn{}
 		defer e.stop()
 		defer e.subscribe(alice, a).Close()
 		defer e.subscribe(bob, b).Close()
 		first, second, third := e.db.write(), e.db.write(), e.db.write()
 		e.s.publish(second) // overtakes the first
-		expect(t, a, "ready")
+		wantEvents(t, a, "ready")
 		e.s.publish(third)
 		e.s.publish(first)
 		e.s.publish(second)
-		expect(t, a, "message:6 message:7 message:8")
-		expect(t, b, "ready message:6 message:7 message:8")
+		wantEvents(t, a, "message:6 message:7 message:8")
+		wantEvents(t, b, "ready message:6 message:7 message:8")
 		time.Sleep(time.Minute)
-		expect(t, a, "")
+		wantEvents(t, a, "")
 	})
 }
 
 func TestLostNotificationIsAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, a := newEnv(t), &client{}
+		e, a := newEnv(t), &fakeConn{}
 		defer e.stop()
 		defer e.subscribe(alice, a).Close()
 		e.db.write()
 		e.s.publish(e.db.write())
-		expect(t, a, "ready")
+		wantEvents(t, a, "ready")
 		time.Sleep(gapTimeout)
-		expect(t, a, "convo changed:7")
+		wantEvents(t, a, "convo changed:7")
 		e.s.publish(e.db.write())
-		expect(t, a, "message:8")
+		wantEvents(t, a, "message:8")
 
 		// Without a later notification, the periodic comparison finds it.
 		e.db.write()
 		time.Sleep(compareInterval + time.Second)
-		expect(t, a, "convo changed:9")
+		wantEvents(t, a, "convo changed:9")
 	})
 }
 
-// endingSessions is a store in which the previous session has ended at each call.
-type endingSessions struct{ persistence.Store }
+// sessionChurnStore reports a different live session on each call.
+type sessionChurnStore struct{ persistence.Store }
 
-func (endingSessions) LiveSessions(context.Context) ([]persistence.Session, error) {
+func (sessionChurnStore) LiveSessions(context.Context) ([]persistence.Session, error) {
 	return []persistence.Session{{ID: rand.Text()}}, nil
 }
 
 func TestLossesOfACrashedNodeAreAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, a := newEnv(t), &client{}
+		e, a := newEnv(t), &fakeConn{}
 		defer e.stop()
 		defer e.subscribe(alice, a).Close()
 		e.db.write()
-		store := NewStore(endingSessions{}, e.hub)
+		store := NewStore(sessionChurnStore{}, e.hub)
 		for range 2 {
 			if _, err := store.LiveSessions(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(time.Second)
-		expect(t, a, "ready convo changed:6")
+		wantEvents(t, a, "ready convo changed:6")
 	})
 }
 
-// retries is a store in which every request was executed before.
-type retries struct{ persistence.Store }
+// replayingStore reports every request as already executed.
+type replayingStore struct{ persistence.Store }
 
-func (retries) Lookup(_ context.Context, convos []string, _ []persistence.RequestKey) ([]*conversation.PriorResult, error) {
+func (replayingStore) Lookup(_ context.Context, convos []string, _ []persistence.RequestKey) ([]*conversation.PriorResult, error) {
 	return []*conversation.PriorResult{{}}, nil
 }
 
 func TestRetryAnnouncesWhatWasStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, a := newEnv(t), &client{}
+		e, a := newEnv(t), &fakeConn{}
 		defer e.stop()
 		defer e.subscribe(alice, a).Close()
 		e.db.write() // by a node that crashed before it published the write
-		if _, err := NewStore(retries{}, e.hub).Lookup(t.Context(), []string{group}, make([]persistence.RequestKey, 1)); err != nil {
+		if _, err := NewStore(replayingStore{}, e.hub).Lookup(t.Context(), []string{group}, make([]persistence.RequestKey, 1)); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
-		expect(t, a, "ready convo changed:6")
+		wantEvents(t, a, "ready convo changed:6")
 	})
 }
 
 func TestEphemeralDoesNotOvertakeRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, a, b := newEnv(t), &client{}, &client{}
+		e, a, b := newEnv(t), &fakeConn{}, &fakeConn{}
 		defer e.stop()
 		defer e.subscribe(alice, a).Close()
 		defer e.subscribe(bob, b).Close()
@@ -252,19 +252,19 @@ func TestEphemeralDoesNotOvertakeRemoval(t *testing.T) {
 			}
 		}
 		send(alice)
-		expect(t, b, "ready ephemeral")
+		wantEvents(t, b, "ready ephemeral")
 		removal := e.db.write(bob)
 		send(alice)
-		expect(t, b, "")
+		wantEvents(t, b, "")
 		e.s.publish(removal)
 		send(alice)
 		send(bob)
-		expect(t, b, "convo message:6")
-		expect(t, a, "ready ephemeral convo message:6 ephemeral")
+		wantEvents(t, b, "convo message:6")
+		wantEvents(t, a, "ready ephemeral convo message:6 ephemeral")
 	})
 }
 
-// brokenChannels lose everything.
+// brokenChannels fails to publish any message.
 type brokenChannels struct{}
 
 func (brokenChannels) Publish(context.Context, []string, [][]byte) (bool, error) {
@@ -277,16 +277,16 @@ func (brokenChannels) Run(ctx context.Context, _ func([]byte), _ func()) { <-ctx
 
 func TestSubscribersOfThisNodeNeedNoChannels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, a := newEnvWith(t, brokenChannels{}), &client{}
+		e, a := newEnvWith(t, brokenChannels{}), &fakeConn{}
 		defer e.stop()
 		defer e.subscribe(alice, a).Close()
 		reads := e.db.reads
 		e.s.publish(e.db.write())
-		expect(t, a, "ready message:6")
+		wantEvents(t, a, "ready message:6")
 		time.Sleep(time.Minute)
-		expect(t, a, "")
+		wantEvents(t, a, "")
 		if n := e.db.reads - reads; n > 0 {
-			t.Errorf("%d comparisons with the database while nothing can be published", n)
+			t.Errorf("%d comparisons with the database while nothing can be published, want 0", n)
 		}
 	})
 }
@@ -295,7 +295,7 @@ func TestFormerMemberReceivesNothing(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		t.Run(fmt.Sprintf("lost=%v", lost), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				e, a, b := newEnv(t), &client{}, &client{}
+				e, a, b := newEnv(t), &fakeConn{}, &fakeConn{}
 				defer e.stop()
 				defer e.subscribe(alice, a).Close()
 				defer e.subscribe(bob, b).Close()
@@ -307,15 +307,15 @@ func TestFormerMemberReceivesNothing(t *testing.T) {
 				synctest.Wait()
 				time.Sleep(time.Second)
 				if lost {
-					expect(t, b, "ready convo changed:6")
-					expect(t, a, "ready convo changed:7")
+					wantEvents(t, b, "ready convo changed:6")
+					wantEvents(t, a, "ready convo changed:7")
 				} else {
-					expect(t, b, "ready convo message:6")
-					expect(t, a, "ready convo message:6 message:7")
+					wantEvents(t, b, "ready convo message:6")
+					wantEvents(t, a, "ready convo message:6 message:7")
 				}
 				e.s.publish(e.db.write())
-				expect(t, b, "")
-				expect(t, a, "message:8")
+				wantEvents(t, b, "")
+				wantEvents(t, a, "message:8")
 			})
 		})
 	}
@@ -323,27 +323,27 @@ func TestFormerMemberReceivesNothing(t *testing.T) {
 
 func TestNewMemberIsAdded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, c := newEnv(t), &client{}
+		e, c := newEnv(t), &fakeConn{}
 		defer e.stop()
 		const carol = "did:plc:carol"
 		s := e.subscribe(carol, c)
 		defer s.Close()
 		e.s.publish(e.db.write())
-		expect(t, c, "ready")
+		wantEvents(t, c, "ready")
 		wb := e.db.write()
 		e.db.members[carol] = true
 		wb.Members = []conversation.MemberChange{{DID: carol, Joined: true, JoinedSeq: wb.Seq}}
 		wb.Welcomes = []conversation.Welcome{{Recipients: []conversation.Recipient{{DID: carol}}}}
 		e.s.publish(wb)
-		expect(t, c, "welcome changed:7")
+		wantEvents(t, c, "welcome changed:7")
 		e.s.publish(e.db.write())
-		expect(t, c, "message:8")
+		wantEvents(t, c, "message:8")
 	})
 }
 
 func TestSlowSubscriberReceivesSummary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, slow, fast := newEnv(t), &client{block: make(chan struct{})}, &client{}
+		e, slow, fast := newEnv(t), &fakeConn{block: make(chan struct{})}, &fakeConn{}
 		defer e.stop()
 		defer e.subscribe(alice, slow).Close()
 		defer e.subscribe(bob, fast).Close()
@@ -354,12 +354,12 @@ func TestSlowSubscriberReceivesSummary(t *testing.T) {
 			synctest.Wait()
 		}
 		close(slow.block)
-		expect(t, slow, fmt.Sprintf("ready changed:%d", 5+n))
+		wantEvents(t, slow, fmt.Sprintf("ready changed:%d", 5+n))
 		if got := strings.Count(fast.received(), "message"); got != n {
 			t.Errorf("the other subscriber received %d of %d messages", got, n)
 		}
 		e.s.publish(e.db.write())
-		expect(t, slow, fmt.Sprintf("message:%d", 6+n))
+		wantEvents(t, slow, fmt.Sprintf("message:%d", 6+n))
 	})
 }
 
@@ -382,7 +382,7 @@ func TestUnusedConversationsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEnv(t)
 		defer e.stop()
-		s := e.subscribe(alice, &client{})
+		s := e.subscribe(alice, &fakeConn{})
 		s.Close()
 		s.Close()
 		synctest.Wait()
@@ -394,7 +394,7 @@ func TestUnusedConversationsAreForgotten(t *testing.T) {
 
 func TestStopEndsSubscriptions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, c := newEnv(t), &client{}
+		e, c := newEnv(t), &fakeConn{}
 		s := e.subscribe(alice, c)
 		synctest.Wait()
 		go func() { // the reader of the connection
@@ -405,12 +405,12 @@ func TestStopEndsSubscriptions(t *testing.T) {
 		}()
 		e.stop()
 		if _, err := e.hub.Subscribe(t.Context(), alice, nil); conversation.CodeOf(err) != conversation.Draining {
-			t.Errorf("subscribing to a stopped hub: %v", err)
+			t.Errorf("subscribing to a stopped hub: got %v, want Draining", err)
 		}
 	})
 }
 
-func (c *client) isClosed() bool {
+func (c *fakeConn) isClosed() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.closed
@@ -436,7 +436,7 @@ func TestNotificationEncoding(t *testing.T) {
 		t.Errorf("decoded %+v", got)
 	}
 	if !second.Large || second.Row.Ciphertext != nil {
-		t.Error("a large ciphertext is sent along")
+		t.Error("the event includes a large ciphertext")
 	}
 }
 
@@ -447,55 +447,55 @@ func TestSubscriptionsAreLimited(t *testing.T) {
 		e.hub.cfg.MaxSubscriptions = maxSubscriptions + 1
 		expectRefusal := func(did string) {
 			if _, err := e.hub.Subscribe(t.Context(), did, nil); conversation.CodeOf(err) != conversation.Overloaded {
-				t.Fatalf("subscribing as %s: %v", did, err)
+				t.Fatalf("subscribing as %s: got %v, want Overloaded", did, err)
 			}
 		}
 		for i := range maxSubscriptions {
-			defer e.subscribe(fmt.Sprint(alice, "#", i), &client{}).Close()
+			defer e.subscribe(fmt.Sprint(alice, "#", i), &fakeConn{}).Close()
 		}
 		expectRefusal(alice)
-		last := e.subscribe(bob, &client{})
+		last := e.subscribe(bob, &fakeConn{})
 		expectRefusal(bob)
 		last.Close()
-		e.subscribe(bob, &client{}).Close()
+		e.subscribe(bob, &fakeConn{}).Close()
 	})
 }
 
 // A comparison sees the removal in the database before its notification arrives.
 func TestComparisonDoesNotOvertakeTheRemovingCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, b := newEnv(t), &client{}
+		e, b := newEnv(t), &fakeConn{}
 		defer e.stop()
 		defer e.subscribe(bob, b).Close()
 		removal := e.db.write(bob)
 		e.hub.compareAll()
-		expect(t, b, "ready")
+		wantEvents(t, b, "ready")
 		e.s.publish(removal)
 		e.s.publish(e.db.write())
-		expect(t, b, "convo message:6")
+		wantEvents(t, b, "convo message:6")
 	})
 }
 
-// countedChannels count checks for receivers, and published messages.
-type countedChannels struct {
+// countingChannels counts the checks for receivers and the published messages.
+type countingChannels struct {
 	brokenChannels
 	checks, published atomic.Int64
 	received          atomic.Bool
 }
 
-func (c *countedChannels) Unused(context.Context, []string) bool {
+func (c *countingChannels) Unused(context.Context, []string) bool {
 	c.checks.Add(1)
 	return !c.received.Load()
 }
 
-func (c *countedChannels) Publish(_ context.Context, _ []string, messages [][]byte) (bool, error) {
+func (c *countingChannels) Publish(_ context.Context, _ []string, messages [][]byte) (bool, error) {
 	c.published.Add(int64(len(messages)))
 	return c.received.Load(), nil
 }
 
 func TestPublisherPausesOnlyWithoutReceivers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		channels := &countedChannels{}
+		channels := &countingChannels{}
 		e := newEnvWith(t, channels)
 		defer e.stop()
 		for _, want := range []struct {

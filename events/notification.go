@@ -20,28 +20,29 @@ type notification struct {
 	Epoch   int64    `cbor:"3,keyasint,omitempty"`
 	Seq     int64    `cbor:"4,keyasint,omitempty"`
 	Rows    []row    `cbor:"5,keyasint,omitempty"`
-	Members []member `cbor:"6,keyasint,omitempty"`  // whose membership has changed
+	Members []member `cbor:"6,keyasint,omitempty"`  // members who joined or left
 	Updated bool     `cbor:"13,keyasint,omitempty"` // devices or other properties have changed
 	// The epoch and seq before the write.
 	BaseEpoch int64 `cbor:"15,keyasint,omitempty"`
 	BaseSeq   int64 `cbor:"16,keyasint,omitempty"`
 
-	// An event for the subscribers of one account: Convo or Welcome if it has joined, or Read
-	// up to Seq.
+	// An event for the subscribers of one account. Kind is Convo or Welcome if the account has
+	// joined, or Read if it has read up to Seq.
 	DID  string `cbor:"7,keyasint,omitempty"`
 	Kind Kind   `cbor:"8,keyasint,omitempty"`
 
-	// With DID: the hash of an access token that was deleted.
+	// Session is set with DID. It is the hash of an access token that was deleted.
 	Session []byte `cbor:"12,keyasint,omitempty"`
 
-	// With DID: the account has accepted Convo.
+	// Accepted is set with DID. It reports that the account has accepted Convo.
 	Accepted bool `cbor:"14,keyasint,omitempty"`
 
-	// A payload of a member that is not stored. It was sent when the conversation had Rev.
+	// An ephemeral payload, which a member sent while the conversation was at Rev.
 	Sender  string `cbor:"10,keyasint,omitempty"`
 	Payload []byte `cbor:"11,keyasint,omitempty"`
 
-	// Compare: a notification may have been lost. Without Convo, of any conversation.
+	// Compare reports that a notification for Convo may have been lost. If Convo is empty, any
+	// conversation may be affected.
 	Compare bool `cbor:"9,keyasint,omitempty"`
 }
 
@@ -63,7 +64,7 @@ type row struct {
 type member struct {
 	DID     string `cbor:"1,keyasint"`
 	Joined  bool   `cbor:"2,keyasint,omitempty"`
-	LeftSeq int64  `cbor:"3,keyasint,omitempty"` // unless Joined: the last seq that it may read
+	LeftSeq int64  `cbor:"3,keyasint,omitempty"` // the last seq that a former member may read
 }
 
 var (
@@ -108,7 +109,7 @@ func (r *row) event(convo string) Event {
 	}}
 }
 
-// size returns about how much memory n needs.
+// size returns the approximate size of n in memory, in bytes.
 func (n *notification) size() int {
 	size := 256 + 64*len(n.Members) + len(n.Payload)
 	for i := range n.Rows {

@@ -19,13 +19,14 @@ const (
 	publishBatch = 200
 	// reportInterval is the pause between attempts to report a loss.
 	reportInterval = time.Second
-	// If no notification had a receiver for unusedAfter, the publisher checks for receivers before it
-	// encodes anything, and pauses for unusedPause between checks. The first receiver ends that.
+	// If no notification had a receiver for unusedAfter, the publisher checks for receivers before
+	// it encodes anything, and pauses for unusedPause between checks. It resumes normal operation
+	// as soon as there is a receiver.
 	unusedAfter = time.Minute
 	unusedPause = 25 * time.Millisecond
 )
 
-// Channels connect the hubs of a cluster, see redis.Channels.
+// Channels connect the hubs of a cluster; see redis.Channels.
 type Channels interface {
 	Publish(ctx context.Context, channels []string, messages [][]byte) (received bool, err error)
 	Unused(ctx context.Context, channels []string) bool
@@ -38,19 +39,20 @@ type Channels interface {
 // publishing fails, notifications are lost. It reports losses as soon as it can publish
 // again.
 type publisher struct {
-	channels Channels            // nil on a single node
-	receive  func(*notification) // passes notifications to this node without channels
-	log      *slog.Logger
-	metrics  *metrics
-	received time.Time // when a notification last had a receiver
-	mu       sync.Mutex
-	queue    []notification
-	bytes    int
-	lost     bool          // since the last report
-	wake     chan struct{} // has a buffer of 1
+	channels     Channels            // nil on a single node
+	receive      func(*notification) // delivers to this node's hub, bypassing the channels
+	log          *slog.Logger
+	metrics      *metrics
+	lastReceiver time.Time // when a notification last had a receiver
+	mu           sync.Mutex
+	queue        []notification
+	bytes        int
+	lost         bool          // a notification was lost after the last report
+	wake         chan struct{} // has a buffer of 1
 }
 
-// add never blocks. Notifications that are added together are sent together.
+// add queues notifications and never blocks. Notifications that are added together are sent
+// together.
 func (p *publisher) add(all ...notification) {
 	size := 0
 	for i := range all {
@@ -84,7 +86,7 @@ func (p *publisher) take() (queue []notification, lost bool) {
 	return queue, lost
 }
 
-// run publishes until ctx ends, and then what is still queued.
+// run publishes until ctx is canceled, and then flushes the queue.
 func (p *publisher) run(ctx context.Context) {
 	for {
 		var retry <-chan time.Time
@@ -94,7 +96,7 @@ func (p *publisher) run(ctx context.Context) {
 		select {
 		case <-p.wake:
 			p.publish(ctx)
-			if p.channels != nil && !p.hasLost() && time.Since(p.received) > unusedAfter {
+			if p.channels != nil && !p.hasLost() && time.Since(p.lastReceiver) > unusedAfter {
 				shutdown.Sleep(ctx, unusedPause)
 			}
 		case <-retry:
@@ -115,7 +117,7 @@ func (p *publisher) hasLost() bool {
 func (p *publisher) publish(ctx context.Context) {
 	ctx = context.WithoutCancel(ctx) // a node that stops still publishes; each call has a timeout
 	queue, lost := p.take()
-	if lost { // first, so that the others find what follows
+	if lost { // report the loss before the notifications that follow it
 		queue = slices.Insert(queue, 0, notification{Compare: true})
 	}
 	if p.channels == nil {
@@ -147,12 +149,12 @@ func (p *publisher) send(ctx context.Context, batch []notification) error {
 	for i := range batch {
 		names[i] = batch[i].channel()
 	}
-	if time.Since(p.received) > unusedAfter {
+	if time.Since(p.lastReceiver) > unusedAfter {
 		// A hub that joins a channel after this check then reads the writes from the database.
 		if p.channels.Unused(ctx, names) {
 			return nil
 		}
-		p.received = time.Now()
+		p.lastReceiver = time.Now()
 	}
 	buffer := buffers.Get().(*bytes.Buffer)
 	defer buffers.Put(buffer)
@@ -167,7 +169,7 @@ func (p *publisher) send(ctx context.Context, batch []notification) error {
 	}
 	received, err := p.channels.Publish(ctx, names, messages)
 	if received {
-		p.received = time.Now()
+		p.lastReceiver = time.Now()
 	}
 	return err
 }

@@ -12,8 +12,8 @@ import (
 const (
 	// readBatch is how many accounts one query reads.
 	readBatch = 200
-	// compareInterval is the time between two comparisons with the database. They find what
-	// the legacy server has written, and losses that nobody has reported.
+	// compareInterval is the time between two comparisons with the database. Comparisons detect
+	// writes by the legacy server and unreported losses.
 	compareInterval = 5 * time.Minute
 	// minCompareInterval limits comparisons after losses.
 	minCompareInterval = time.Second
@@ -21,13 +21,13 @@ const (
 	readTimeout = 5 * time.Second
 )
 
-// tasks is the pending work of the follow goroutine. The lock of the hub guards it.
+// tasks is the pending work of reconcileLoop. Hub.mu guards it.
 type tasks struct {
 	subscribing []pendingSubscription
-	joined      []joined
+	joins       []joinEvent
 	behind      []*convo        // with a scheduled check
-	unused      []string        // conversations that may have no subscribers any more
-	left        []string        // accounts that may have no subscriptions any more
+	unused      []string        // conversations that may no longer have subscribers
+	left        []string        // accounts that may no longer have subscriptions
 	convos      map[string]bool // to compare with the database
 	compareAll  bool
 }
@@ -37,10 +37,10 @@ type pendingSubscription struct {
 	registered chan error // has a buffer of 1
 }
 
-// joined is an account that was added to a conversation.
-type joined struct {
+// joinEvent records that an account was added to a conversation.
+type joinEvent struct {
 	did, convo string
-	kind       Kind // Convo or Welcome; "": it may have joined
+	kind       Kind // Convo or Welcome; "" if the join is unconfirmed
 }
 
 func (t *tasks) compare(c *convo) {
@@ -50,9 +50,9 @@ func (t *tasks) compare(c *convo) {
 	t.convos[c.id] = true
 }
 
-// follow joins and leaves channels, and reads memberships. A single goroutine does this, so
+// reconcileLoop joins and leaves channels, and reads memberships. A single goroutine does this, so
 // that memberships are applied in the order in which they were read.
-func (h *Hub) follow(ctx context.Context) {
+func (h *Hub) reconcileLoop(ctx context.Context) {
 	periodic := time.NewTicker(compareInterval)
 	defer periodic.Stop()
 	var compared time.Time // when all subscriptions were last compared
@@ -60,7 +60,7 @@ func (h *Hub) follow(ctx context.Context) {
 		t, wait := h.takeTasks(time.Since(compared) >= minCompareInterval)
 		h.register(ctx, t.subscribing)
 		h.leaveUnused(ctx, t.left, t.unused) // after register, because a new subscription may already be closed
-		h.addJoined(ctx, t.joined)
+		h.applyJoins(ctx, t.joins)
 		h.compareConvos(ctx, slices.Collect(maps.Keys(t.convos)), false)
 		if t.compareAll {
 			compared = time.Now()
@@ -100,7 +100,7 @@ func (h *Hub) takeTasks(compareAll bool) (t tasks, wait time.Duration) {
 	now := time.Now()
 	t.behind = slices.DeleteFunc(t.behind, func(c *convo) bool {
 		switch {
-		case c.rev >= c.wantRev && c.seq >= c.wantSeq && !c.missesMember: // the notifications have arrived
+		case c.rev >= c.wantRev && c.seq >= c.wantSeq && !c.memberMissing: // the notifications have arrived
 			c.due = time.Time{}
 			return true
 		case c.due.After(now):
@@ -108,14 +108,14 @@ func (h *Hub) takeTasks(compareAll bool) (t tasks, wait time.Duration) {
 			wait = min(wait, c.due.Sub(now))
 			return true
 		default:
-			c.due, c.missesMember = time.Time{}, false
+			c.due, c.memberMissing = time.Time{}, false
 			return false
 		}
 	})
 	return t, wait
 }
 
-// leaveUnused leaves the channels that no subscription needs any more.
+// leaveUnused leaves the channels that no subscription needs anymore.
 func (h *Hub) leaveUnused(ctx context.Context, accounts, convos []string) {
 	var channels []string
 	h.mu.Lock()
@@ -137,7 +137,7 @@ func (h *Hub) leaveUnused(ctx context.Context, accounts, convos []string) {
 	}
 }
 
-// join joins channels. What is published from then on is received.
+// join joins channels. The hub receives everything that is published afterward.
 func (h *Hub) join(ctx context.Context, channels []string) error {
 	if h.cfg.Channels == nil {
 		return nil
@@ -154,7 +154,7 @@ func (h *Hub) register(ctx context.Context, all []pendingSubscription) {
 		}
 		err := h.join(ctx, channels)
 		if err == nil {
-			err = h.read(ctx, reconciliation{dids: dids})
+			err = h.reconcile(ctx, reconciliation{dids: dids})
 		}
 		h.mu.Lock()
 		for _, one := range batch {
@@ -165,20 +165,20 @@ func (h *Hub) register(ctx context.Context, all []pendingSubscription) {
 	}
 }
 
-// addJoined adds the subscriptions of accounts to the conversations that they have joined.
-func (h *Hub) addJoined(ctx context.Context, all []joined) {
+// applyJoins adds the subscriptions of accounts to the conversations that they have joined.
+func (h *Hub) applyJoins(ctx context.Context, all []joinEvent) {
 	for batch := range slices.Chunk(all, readBatch) {
-		r := reconciliation{convos: []string{}, added: map[joined]bool{}}
+		r := reconciliation{convos: []string{}, added: map[joinEvent]bool{}}
 		for _, j := range batch {
 			r.dids, r.convos = append(r.dids, j.did), append(r.convos, j.convo)
 			r.added[j] = true
 		}
-		h.compareLater(h.read(ctx, r))
+		h.compareAllOnError(h.reconcile(ctx, r))
 	}
 }
 
-// compareConvos compares the subscriptions to some conversations with the database. final:
-// notifications that have not arrived by now are lost.
+// compareConvos compares the subscriptions to some conversations with the database. If final is
+// set, notifications that have not arrived yet count as lost.
 func (h *Hub) compareConvos(ctx context.Context, convos []string, final bool) {
 	for batch := range slices.Chunk(convos, readBatch) {
 		dids := map[string]bool{}
@@ -192,7 +192,7 @@ func (h *Hub) compareConvos(ctx context.Context, convos []string, final bool) {
 		}
 		h.mu.Unlock()
 		if len(dids) > 0 {
-			h.compareLater(h.read(ctx, reconciliation{dids: slices.Collect(maps.Keys(dids)), convos: batch, final: final}))
+			h.compareAllOnError(h.reconcile(ctx, reconciliation{dids: slices.Collect(maps.Keys(dids)), convos: batch, final: final}))
 		}
 	}
 }
@@ -204,15 +204,15 @@ func (h *Hub) compareAccounts(ctx context.Context) {
 	h.mu.Unlock()
 	h.metrics.comparisons.Inc()
 	for batch := range slices.Chunk(dids, readBatch) {
-		if err := h.read(ctx, reconciliation{dids: batch}); err != nil {
-			h.compareLater(err)
+		if err := h.reconcile(ctx, reconciliation{dids: batch}); err != nil {
+			h.compareAllOnError(err)
 			return
 		}
 	}
 }
 
-// compareLater schedules a full comparison after one has failed.
-func (h *Hub) compareLater(err error) {
+// compareAllOnError schedules a full comparison if err is not nil.
+func (h *Hub) compareAllOnError(err error) {
 	if err != nil {
 		h.log.Warn("subscriptions not compared with the database", "error", err)
 		h.compareAll()
@@ -222,14 +222,14 @@ func (h *Hub) compareLater(err error) {
 // reconciliation is one comparison of subscriptions with the database.
 type reconciliation struct {
 	dids   []string
-	convos []string // nil: all
+	convos []string // nil means all conversations
 	final  bool     // notifications that have not arrived by now are lost
-	added  map[joined]bool
+	added  map[joinEvent]bool
 }
 
-// read reads memberships and corrects the subscriptions. Before it adds a subscription to a
-// conversation that nobody here was subscribed to, it joins the channel and reads again.
-func (h *Hub) read(ctx context.Context, r reconciliation) error {
+// reconcile reads memberships and corrects the subscriptions. Before it adds a subscription to a
+// conversation that has no subscribers on this node, it joins the channel and reads again.
+func (h *Hub) reconcile(ctx context.Context, r reconciliation) error {
 	var created []string
 	for {
 		limited, cancel := context.WithTimeout(ctx, readTimeout)
@@ -251,12 +251,12 @@ func (h *Hub) read(ctx context.Context, r reconciliation) error {
 		}
 		if len(channels) == 0 {
 			h.apply(r, found)
-			h.tasks.unused = append(h.tasks.unused, created...) // where the account has left meanwhile
+			h.tasks.unused = append(h.tasks.unused, created...) // the account may have left in the meantime
 			h.mu.Unlock()
 			return nil
 		}
 		h.mu.Unlock()
-		if err := h.join(ctx, channels); err != nil { // the hub stops
+		if err := h.join(ctx, channels); err != nil { // the hub is stopping
 			return err
 		}
 	}
@@ -290,10 +290,10 @@ func (h *Hub) apply(r reconciliation, found []persistence.Membership) {
 	}
 }
 
-// removeFormer handles a subscriber who is not a member any more. m may be nil.
+// removeFormer handles a subscriber who is no longer a member. m may be nil.
 func (h *Hub) removeFormer(r reconciliation, c *convo, s *Subscription, m *persistence.Membership) {
 	if !r.final { // the notification with the removing commit may be on its way
-		c.missesMember = true
+		c.memberMissing = true
 		h.expect(c, 0, 0)
 		return
 	}
@@ -304,8 +304,8 @@ func (h *Hub) removeFormer(r reconciliation, c *convo, s *Subscription, m *persi
 	}
 }
 
-// announce sends an event to the subscribers of a conversation. Those who have not accepted it
-// receive only Convo.
+// announce sends an event to the subscribers of a conversation. Subscribers who have not accepted
+// the conversation receive only Convo events.
 func (h *Hub) announce(c *convo, e Event) {
 	if len(c.members) == 0 {
 		return
@@ -323,16 +323,16 @@ func (h *Hub) announce(c *convo, e Event) {
 func (h *Hub) add(r reconciliation, m *persistence.Membership) {
 	c := h.convos[m.Convo]
 	kind := Convo
-	if r.added[joined{m.DID, m.Convo, Welcome}] {
+	if r.added[joinEvent{m.DID, m.Convo, Welcome}] {
 		kind = Welcome
 	}
-	notified := r.added[joined{m.DID, m.Convo, kind}]
+	notified := r.added[joinEvent{m.DID, m.Convo, kind}]
 	for _, s := range h.accounts[m.DID] {
 		if s.convos[c] == invited && !m.Invited && !m.Ended {
 			h.accept(c, s, c.epoch, c.seq)
 		}
 		stored := Event{Kind: Changed, Convo: m.Convo, Epoch: m.Epoch, Seq: m.Seq}
-		if s.convos[c] == accepted && m.Invited && r.final && m.Rev > c.rev { // it may have left and been added again
+		if s.convos[c] == accepted && m.Invited && r.final && m.Rev > c.rev { // the account may have left and been added again
 			s.convos[c] = invited
 		}
 		switch subscribed := s.convos[c] != 0; {
@@ -341,8 +341,8 @@ func (h *Hub) add(r reconciliation, m *persistence.Membership) {
 		case subscribed, m.Ended && !notified:
 			continue
 		case m.Ended: // added and removed in quick succession
-		case c.leftRev > m.Rev: // the account may have left since
-			h.tasks.joined = append(h.tasks.joined, joined{m.DID, m.Convo, kind})
+		case c.leftRev > m.Rev: // the account may have left after the read
+			h.tasks.joins = append(h.tasks.joins, joinEvent{m.DID, m.Convo, kind})
 			h.signal()
 			return
 		default:
@@ -350,8 +350,8 @@ func (h *Hub) add(r reconciliation, m *persistence.Membership) {
 			if s.convos[c] = accepted; m.Invited {
 				s.convos[c] = invited
 			}
-			if m.Invited && c.rev > m.Rev { // it may have sent a message since
-				h.tasks.joined = append(h.tasks.joined, joined{did: m.DID, convo: m.Convo})
+			if m.Invited && c.rev > m.Rev { // the account may have sent a message after the read
+				h.tasks.joins = append(h.tasks.joins, joinEvent{did: m.DID, convo: m.Convo})
 				h.signal()
 			}
 			stored.Epoch, stored.Seq = max(m.Epoch, c.epoch), max(m.Seq, c.seq)
@@ -370,7 +370,7 @@ func (h *Hub) add(r reconciliation, m *persistence.Membership) {
 func (h *Hub) catchUp(r reconciliation, m *persistence.Membership) {
 	c := h.convos[m.Convo]
 	switch {
-	case c.rev < 0: // nobody was subscribed before
+	case c.rev < 0: // the first read of this conversation
 		c.advance(m.Rev, m.Seq, m.Epoch)
 	case m.Rev <= c.rev && m.Seq <= c.seq:
 		return

@@ -13,7 +13,7 @@ import (
 
 func TestMemberRemovedByTheLegacyServerReceivesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, a, b := newEnv(t), &client{}, &client{}
+		e, a, b := newEnv(t), &fakeConn{}, &fakeConn{}
 		defer e.stop()
 		defer e.subscribe(alice, a).Close()
 		defer e.subscribe(bob, b).Close()
@@ -22,51 +22,51 @@ func TestMemberRemovedByTheLegacyServerReceivesNothing(t *testing.T) {
 		e.s.publish(e.db.write())
 		time.Sleep(2 * gapTimeout)
 		e.s.publish(e.db.write())
-		expect(t, a, "ready convo changed:6 message:7")
-		expect(t, b, "ready convo")
+		wantEvents(t, a, "ready convo changed:6 message:7")
+		wantEvents(t, b, "ready convo")
 	})
 }
 
 func TestAcceptanceOvertakesAMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, b := newEnv(t), &client{}
+		e, b := newEnv(t), &fakeConn{}
 		defer e.stop()
 		e.db.invited = bob
-		defer e.subscribe(alice, &client{}).Close()
+		defer e.subscribe(alice, &fakeConn{}).Close()
 		late := e.db.write()
 		defer e.subscribe(bob, b).Close()
 		e.db.invited = ""
 		e.hub.publisher.add(notification{Convo: group, DID: bob, Accepted: true})
 		e.s.publish(late)
-		expect(t, b, "ready convo changed:6")
+		wantEvents(t, b, "ready convo changed:6")
 	})
 }
 
-// lostResponses is a store whose callers give up during the commit.
-type lostResponses struct{ persistence.Store }
+// lostResponseStore is a store whose callers give up during the commit.
+type lostResponseStore struct{ persistence.Store }
 
 var errLost = errors.Join(persistence.ErrOutcomeUnknown, context.Canceled)
 
-func (lostResponses) Append(context.Context, []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
+func (lostResponseStore) Append(context.Context, []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	return nil, errLost
 }
 
-func (lostResponses) ExecuteDirect(context.Context, *conversation.Request, conversation.Env) (conversation.Result, error) {
+func (lostResponseStore) ExecuteDirect(context.Context, *conversation.Request, conversation.Env) (conversation.Result, error) {
 	return conversation.Result{}, errLost
 }
 
 func TestWriteWithAnUnknownOutcomeIsAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, a := newEnv(t), &client{}
+		e, a := newEnv(t), &fakeConn{}
 		defer e.stop()
 		defer e.subscribe(alice, a).Close()
-		store := NewStore(lostResponses{}, e.hub)
+		store := NewStore(lostResponseStore{}, e.hub)
 		_, _ = store.Append(t.Context(), []*conversation.WriteBatch{e.db.write()})
 		time.Sleep(time.Second)
-		expect(t, a, "ready convo changed:6")
+		wantEvents(t, a, "ready convo changed:6")
 		e.db.write()
 		_, _ = store.ExecuteDirect(t.Context(), &conversation.Request{Convo: group}, conversation.Env{})
 		time.Sleep(time.Second)
-		expect(t, a, "convo changed:7")
+		wantEvents(t, a, "convo changed:7")
 	})
 }

@@ -9,8 +9,8 @@ import (
 	"catbird/persistence"
 )
 
-// Store is a store that publishes what it has stored. A node writes through it alone, so
-// that actors and direct writes publish in the same way.
+// Store wraps a [persistence.Store] and publishes every stored write. A node sends all its writes
+// through it, so that actors and direct writes publish in the same way.
 type Store struct {
 	persistence.Store
 	hub *Hub
@@ -63,7 +63,7 @@ func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env 
 		s.publish(wb)
 	}
 	result, err := s.Store.ExecuteDirect(ctx, r, env)
-	if err == nil && !stored { // by an earlier attempt, which may not have published it
+	if err == nil && !stored { // an earlier attempt stored the write, but may not have published it
 		s.republish(ctx, r.Convo, r.Caller, r.Command.Op(), result.Seq)
 	}
 	if errors.Is(err, persistence.ErrOutcomeUnknown) { // even if the client has disconnected
@@ -123,7 +123,8 @@ func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error)
 	return sessions, nil
 }
 
-// DeleteAccessTokens implements [persistence.AccessTokens]. It ends their subscriptions.
+// DeleteAccessTokens implements [persistence.AccessTokens]. It also ends the subscriptions that use
+// the tokens.
 func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []byte) ([]persistence.AccessToken, error) {
 	deleted, err := s.Store.DeleteAccessTokens(ctx, account, hash)
 	if err == nil {
@@ -190,7 +191,8 @@ func (s *Store) publish(batches ...*conversation.WriteBatch) {
 	}
 }
 
-// notifyOthers reports a write to those who do not receive the channel of its conversation.
+// notifyOthers reports a write to recipients outside its conversation's channel: the Sent callback,
+// the successor's subscribers, and new members.
 func (s *Store) notifyOthers(wb *conversation.WriteBatch) {
 	for i := range wb.Rows {
 		if r := &wb.Rows[i]; s.Sent != nil && r.Kind == conversation.KindApp {
@@ -235,8 +237,8 @@ func (s *Store) republish(ctx context.Context, convo, caller string, op conversa
 	}
 }
 
-// compareIfUnknown makes all hubs look for a write whose response was lost. A client that
-// disconnects is not reason enough: it could keep all nodes comparing.
+// compareIfUnknown makes all hubs look for a write whose response was lost. Canceled requests are
+// ignored, because a client could otherwise trigger comparisons on all nodes by disconnecting.
 func (s *Store) compareIfUnknown(err error) {
 	if errors.Is(err, persistence.ErrOutcomeUnknown) && !errors.Is(err, context.Canceled) {
 		s.hub.publisher.add(notification{Compare: true})

@@ -23,12 +23,12 @@ type Conn interface {
 	Close()
 }
 
-// Subscription receives everything that concerns one account.
+// Subscription receives all events for one account.
 type Subscription struct {
 	hub     *Hub
 	did     string
 	session []byte
-	// The lock of the hub guards these.
+	// Hub.mu guards these.
 	convos     map[*convo]consent
 	registered bool
 
@@ -37,7 +37,7 @@ type Subscription struct {
 	queue     []*encodedEvent
 	bytes     int
 	behind    map[string]*summary // by conversation; nil unless the queue has overflowed
-	writing   bool                // write runs
+	writing   bool                // the write goroutine is running
 	finishing bool                // the connection ends when the queue is empty
 	ended     bool
 	writer    sync.WaitGroup
@@ -55,7 +55,7 @@ type summary struct {
 	convo, welcome   bool
 }
 
-// consent says whether an account has accepted a conversation. The zero value means that the
+// consent records whether an account has accepted a conversation. The zero value means that the
 // subscription does not include it.
 type consent uint8
 
@@ -64,7 +64,7 @@ const (
 	accepted
 )
 
-// Start sends [Ready], then all events since Subscribe, and then new ones.
+// Start sends [Ready], then the events queued since Subscribe, and then new ones.
 func (s *Subscription) Start(conn Conn) {
 	s.hub.metrics.events[Ready].Inc()
 	ready := s.hub.ready()
@@ -74,7 +74,7 @@ func (s *Subscription) Start(conn Conn) {
 	s.startWriter()
 	ended := s.ended
 	s.mu.Unlock()
-	if ended { // meanwhile
+	if ended { // the subscription ended before Start
 		conn.Close()
 	}
 }
@@ -87,7 +87,7 @@ func (s *Subscription) Close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	i := slices.Index(h.accounts[s.did], s)
-	if i < 0 { // closed before
+	if i < 0 { // already closed
 		return
 	}
 	h.accounts[s.did] = slices.Delete(h.accounts[s.did], i, i+1)
@@ -116,8 +116,8 @@ func (s *Subscription) end() {
 	}
 }
 
-// Reconnect asks the client to connect again, and closes the connection after a random time of
-// at most within.
+// Reconnect asks the client to reconnect, and closes the connection after a random delay no longer
+// than within.
 func (s *Subscription) Reconnect(within time.Duration) {
 	after := rand.N(within + 1)
 	s.put(s.hub.encode(Event{Kind: Reconnect, After: after}))
@@ -151,7 +151,7 @@ func (s *Subscription) put(e *encodedEvent) {
 	s.startWriter()
 }
 
-// summarize replaces the queued events of conversations by summaries.
+// summarize replaces the queued events of conversations with summaries.
 func (s *Subscription) summarize() {
 	s.hub.metrics.overflows.Inc()
 	s.behind = map[string]*summary{}
@@ -200,7 +200,7 @@ func (b *summary) events(convo string) (out []Event) {
 	return out
 }
 
-// startWriter starts write unless it runs. The caller holds the lock.
+// startWriter starts the write goroutine unless it is running. s.mu must be held.
 func (s *Subscription) startWriter() {
 	if s.conn != nil && !s.writing && !s.ended {
 		s.writing = true
@@ -208,7 +208,8 @@ func (s *Subscription) startWriter() {
 	}
 }
 
-// write writes until nothing is queued: an idle subscription has no goroutine and no buffer.
+// write sends events until the queue is empty, so an idle subscription has no goroutine and no
+// buffer.
 func (s *Subscription) write() {
 	for {
 		events, last := s.take()
@@ -221,7 +222,7 @@ func (s *Subscription) write() {
 	}
 }
 
-// take returns what is queued. nil: the writer ends.
+// take empties the queue. If it returns no events, the write goroutine must exit.
 func (s *Subscription) take() (events [][]byte, last bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

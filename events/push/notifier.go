@@ -5,9 +5,9 @@
 // reads which members have not read it. It reads a busy conversation at most once in five
 // seconds, however many messages arrive.
 //
-// Each account has at most one waiting notification for each conversation: a newer one replaces
-// it. Throttling and a failing webhook therefore delay notifications but do not drop them.
-// They are kept in memory. A node that stops sends them at once, and a killed node loses them.
+// Each account has at most one waiting notification for each conversation: a newer one replaces it.
+// Throttling and a failing webhook therefore delay notifications but do not drop them. They are
+// kept in memory. A node sends them immediately when it shuts down, and loses them if it is killed.
 package push
 
 import (
@@ -38,8 +38,8 @@ const (
 	readBatch = 100 // conversations in one query
 	sendBatch = 500 // notifications in one request
 
-	// With maxWaiting notifications, no more conversations are read. With maxConvos waiting
-	// conversations, messages of further ones are not reported.
+	// While maxWaiting notifications are waiting, no more conversations are read. While maxConvos
+	// conversations are waiting, messages in other conversations are not reported.
 	maxWaiting = 1 << 18
 	maxConvos  = 1 << 18
 )
@@ -53,7 +53,7 @@ type Notification struct {
 	Unread  int64  `json:"unread"`
 }
 
-// Store reads unread counts, see [persistence.Reads].
+// Store reads unread counts; see [persistence.Reads].
 type Store interface {
 	Unread(ctx context.Context, convos []string, seqs []int64) ([]persistence.UnreadCount, error)
 }
@@ -76,33 +76,34 @@ type Notifier struct {
 	mu     sync.Mutex
 	convos map[string]*convo
 
-	// Only run uses these, and Stop after it.
+	// These fields are used only by run, and by Stop after run has returned.
 	waiting   map[recipient]Notification
-	throttled map[string]time.Time // until when, by DID
+	throttled map[string]time.Time // end of the throttling period, by DID
 }
 
 type recipient struct{ did, convo string }
 
 // convo is a conversation with new messages.
 type convo struct {
-	recent []period // oldest first
-	due    latest   // messages that are older than readDelay
-	read   time.Time
+	recent   []period       // oldest first
+	due      newestMessages // messages that are older than readDelay
+	lastRead time.Time
 }
 
 // period contains the messages of one tick.
 type period struct {
 	end time.Time
-	latest
+	newestMessages
 }
 
-// latest is the newest of some messages, and the newest one by another sender.
-type latest struct {
+// newestMessages identifies the newest message in a set, and the newest message by a different
+// sender.
+type newestMessages struct {
 	sender        string
 	seq, otherSeq int64
 }
 
-func (l *latest) merge(other latest) {
+func (l *newestMessages) merge(other newestMessages) {
 	if other.seq > l.seq {
 		*l, other = other, *l
 	}
@@ -110,7 +111,7 @@ func (l *latest) merge(other latest) {
 }
 
 // lastSeqFromOthers returns the seq of the newest message that did has not sent, 0 if there is none.
-func (l *latest) lastSeqFromOthers(did string) int64 {
+func (l *newestMessages) lastSeqFromOthers(did string) int64 {
 	if did == l.sender {
 		return l.otherSeq
 	}
@@ -120,7 +121,7 @@ func (l *latest) lastSeqFromOthers(did string) int64 {
 // age moves the messages that are older than readDelay to c.due.
 func (c *convo) age(now time.Time) {
 	for len(c.recent) > 0 && now.Sub(c.recent[0].end) >= readDelay {
-		c.due.merge(c.recent[0].latest)
+		c.due.merge(c.recent[0].newestMessages)
 		c.recent = c.recent[1:]
 	}
 }
@@ -167,7 +168,7 @@ func (n *Notifier) Add(convoID, sender string, seq int64) {
 	if len(c.recent) == 0 || now.After(c.recent[len(c.recent)-1].end) {
 		c.recent = append(c.recent, period{end: now.Add(tick)})
 	}
-	c.recent[len(c.recent)-1].merge(latest{sender: sender, seq: seq})
+	c.recent[len(c.recent)-1].merge(newestMessages{sender: sender, seq: seq})
 }
 
 func (n *Notifier) run(ctx context.Context) {
@@ -200,15 +201,15 @@ func (n *Notifier) report(ctx context.Context, now time.Time) error {
 }
 
 // dueConvos returns the conversations to read, and forgets those without new messages.
-func (n *Notifier) dueConvos(now time.Time) map[string]latest {
+func (n *Notifier) dueConvos(now time.Time) map[string]newestMessages {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	due := map[string]latest{}
+	due := map[string]newestMessages{}
 	for id, c := range n.convos {
 		c.age(now)
 		if c.due.seq == 0 && len(c.recent) == 0 {
 			delete(n.convos, id)
-		} else if c.due.seq > 0 && now.Sub(c.read) >= readDelay {
+		} else if c.due.seq > 0 && now.Sub(c.lastRead) >= readDelay {
 			due[id] = c.due
 		}
 	}
@@ -216,7 +217,7 @@ func (n *Notifier) dueConvos(now time.Time) map[string]latest {
 }
 
 // read turns the due messages of some conversations into waiting notifications.
-func (n *Notifier) read(ctx context.Context, ids []string, due map[string]latest, now time.Time) error {
+func (n *Notifier) read(ctx context.Context, ids []string, due map[string]newestMessages, now time.Time) error {
 	seqs := make([]int64, len(ids))
 	for i, id := range ids {
 		seqs[i] = due[id].seq
@@ -238,8 +239,8 @@ func (n *Notifier) read(ctx context.Context, ids []string, due map[string]latest
 	defer n.mu.Unlock()
 	for _, id := range ids {
 		c := n.convos[id]
-		if c.read = now; c.due == due[id] { // otherwise more became due meanwhile
-			c.due = latest{}
+		if c.lastRead = now; c.due == due[id] { // otherwise more messages became due during the read
+			c.due = newestMessages{}
 		}
 	}
 	return nil

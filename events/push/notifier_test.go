@@ -18,15 +18,15 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// backend is a database in which alice and bob never read, and a webhook.
-type backend struct {
+// fakeBackend acts as the webhook, and as a database in which alice and bob read no messages.
+type fakeBackend struct {
 	mu               sync.Mutex
 	reads, calls     int
 	readErr, sendErr error
 	received         []string
 }
 
-func (b *backend) Unread(_ context.Context, convos []string, seqs []int64) (out []persistence.UnreadCount, err error) {
+func (b *fakeBackend) Unread(_ context.Context, convos []string, seqs []int64) (out []persistence.UnreadCount, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.reads++
@@ -38,7 +38,7 @@ func (b *backend) Unread(_ context.Context, convos []string, seqs []int64) (out 
 	return out, b.readErr
 }
 
-func (b *backend) send(_ context.Context, batch []Notification) error {
+func (b *fakeBackend) send(_ context.Context, batch []Notification) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.calls++; b.sendErr != nil {
@@ -50,14 +50,14 @@ func (b *backend) send(_ context.Context, batch []Notification) error {
 	return nil
 }
 
-func (b *backend) fail(read, send error) {
+func (b *fakeBackend) fail(read, send error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.readErr, b.sendErr = read, send
 }
 
 // expect lets virtual time pass and compares what the webhook has received since the last call.
-func (b *backend) expect(t *testing.T, after time.Duration, want ...string) {
+func (b *fakeBackend) expect(t *testing.T, after time.Duration, want ...string) {
 	t.Helper()
 	<-time.After(after)
 	synctest.Wait()
@@ -69,9 +69,9 @@ func (b *backend) expect(t *testing.T, after time.Duration, want ...string) {
 	b.received = nil
 }
 
-func withNotifier(t *testing.T, f func(*testing.T, *Notifier, *backend)) {
+func withNotifier(t *testing.T, f func(*testing.T, *Notifier, *fakeBackend)) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &backend{}
+		b := &fakeBackend{}
 		n := Start(Config{Store: b, Send: b.send, Logger: slog.New(slog.DiscardHandler)})
 		defer n.Stop(t.Context())
 		f(t, n, b)
@@ -79,7 +79,7 @@ func withNotifier(t *testing.T, f func(*testing.T, *Notifier, *backend)) {
 }
 
 func TestMessagesOfOthersAreReportedAfterFiveSeconds(t *testing.T) {
-	withNotifier(t, func(t *testing.T, n *Notifier, b *backend) {
+	withNotifier(t, func(t *testing.T, n *Notifier, b *fakeBackend) {
 		n.Add("a", "alice", 1)
 		n.Add("b", "alice", 1)
 		n.Add("b", "bob", 2)
@@ -91,7 +91,7 @@ func TestMessagesOfOthersAreReportedAfterFiveSeconds(t *testing.T) {
 }
 
 func TestThrottlingDelaysTheLatestNotification(t *testing.T) {
-	withNotifier(t, func(t *testing.T, n *Notifier, b *backend) {
+	withNotifier(t, func(t *testing.T, n *Notifier, b *fakeBackend) {
 		n.Add("a", "alice", 1)
 		b.expect(t, 2*time.Second)
 		n.Add("a", "alice", 2)
@@ -104,7 +104,7 @@ func TestThrottlingDelaysTheLatestNotification(t *testing.T) {
 }
 
 func TestFailuresDelayNotifications(t *testing.T) {
-	withNotifier(t, func(t *testing.T, n *Notifier, b *backend) {
+	withNotifier(t, func(t *testing.T, n *Notifier, b *fakeBackend) {
 		b.fail(persistence.ErrUnavailable, nil)
 		n.Add("a", "alice", 1)
 		b.expect(t, time.Minute)
@@ -113,13 +113,13 @@ func TestFailuresDelayNotifications(t *testing.T) {
 		b.fail(nil, nil)
 		b.expect(t, 2*time.Minute, "bob:a:1")
 		if b.calls > 30 {
-			t.Errorf("%d calls in ten minutes: no backoff", b.calls)
+			t.Errorf("%d calls in ten minutes, want at most 30 with backoff", b.calls)
 		}
 	})
 }
 
 func TestBusyConversationIsReadRarely(t *testing.T) {
-	withNotifier(t, func(t *testing.T, n *Notifier, b *backend) {
+	withNotifier(t, func(t *testing.T, n *Notifier, b *fakeBackend) {
 		for seq := range int64(6000) {
 			n.Add("a", "alice", seq+1)
 			<-time.After(10 * time.Millisecond)
