@@ -22,7 +22,7 @@ type Config struct {
 	Actors  Actors
 	Store   Store
 	Cluster Cluster
-	// Drain makes the node leave the cluster without stopping it. It returns at once
+	// Drain makes the node leave the cluster without stopping it. It returns immediately
 	// and may be called any number of times.
 	Drain  func()
 	Logger *slog.Logger
@@ -43,18 +43,18 @@ type API struct {
 	cfg Config
 	log *slog.Logger
 	mux *http.ServeMux
-	// statuses shares the requests to other nodes among concurrent GET /cluster.
+	// statuses lets concurrent GET /cluster requests share their calls to other nodes.
 	statuses singleflight.Group
-	// checking is full while an integrity check runs. Only one may run at a time,
+	// integritySlot is full while an integrity check runs. Only one may run at a time,
 	// because it puts load on the database.
-	checking chan struct{}
+	integritySlot chan struct{}
 }
 
 // New returns an API.
 func New(cfg Config) *API {
 	a := &API{
 		cfg: cfg, log: cfg.Logger.With("component", "operator"), mux: http.NewServeMux(),
-		checking: make(chan struct{}, 1),
+		integritySlot: make(chan struct{}, 1),
 	}
 	a.handle("GET /node", a.getNode)
 	a.handle("GET /cluster", a.getCluster)
@@ -147,8 +147,8 @@ func (a *API) getIntegrity(r *http.Request) (int, any, error) {
 		return 0, nil, invalid("since: %v", err)
 	}
 	select {
-	case a.checking <- struct{}{}:
-		defer func() { <-a.checking }()
+	case a.integritySlot <- struct{}{}:
+		defer func() { <-a.integritySlot }()
 	default:
 		return 0, nil, &apiError{http.StatusServiceUnavailable, conversation.Overloaded, "another integrity check is running"}
 	}

@@ -29,7 +29,7 @@ type fakeNode struct {
 	limit   int
 	cursor  string
 	check   func(ctx context.Context)
-	held    persistence.Owner
+	owner   persistence.Owner
 }
 
 func (f *fakeNode) Flags() Flags { return f.flags }
@@ -64,12 +64,12 @@ func (f *fakeNode) Integrity(ctx context.Context, since time.Time) (persistence.
 
 func (f *fakeNode) Owner(_ context.Context, convo string) (persistence.Owner, bool, error) {
 	f.convo = convo
-	return f.held, f.held.Session != "", f.err
+	return f.owner, f.owner.Session != "", f.err
 }
 
-func newAPI(f *fakeNode) *API { return newAPIOf(f, &fakeCluster{}) }
+func newAPI(f *fakeNode) *API { return newAPIWithCluster(f, &fakeCluster{}) }
 
-func newAPIOf(f *fakeNode, c Cluster) *API {
+func newAPIWithCluster(f *fakeNode, c Cluster) *API {
 	return New(Config{
 		Flags: f, Actors: f, Store: f, Cluster: c, Drain: func() { f.drained++ },
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
@@ -130,7 +130,7 @@ func TestRoutes(t *testing.T) {
 				t.Fatalf("status %d, want %d: %s", w.Code, c.status, w.Body)
 			}
 			if ct := w.Header().Get("Content-Type"); ct != "application/json" {
-				t.Errorf("content type %q", ct)
+				t.Errorf("content type %q, want application/json", ct)
 			}
 			if got := w.Header().Get("Retry-After"); (got != "") != (c.status == 503) {
 				t.Errorf("Retry-After = %q with status %d", got, c.status)
@@ -152,7 +152,7 @@ func TestRoutes(t *testing.T) {
 	}
 }
 
-func TestDrainAndPages(t *testing.T) {
+func TestRequestsReachTheNode(t *testing.T) {
 	f := &fakeNode{}
 	a := newAPI(f)
 	request(a, "POST", "/drain", "")
@@ -181,11 +181,11 @@ func TestOneIntegrityCheckAtATime(t *testing.T) {
 	}
 	close(release)
 	if code := <-done; code != http.StatusOK {
-		t.Errorf("the first check: %d", code)
+		t.Errorf("the first check: status %d, want 200", code)
 	}
 	f.check = nil
 	if w := request(a, "GET", "/integrity", ""); w.Code != 200 {
-		t.Errorf("a check after the first: %d", w.Code)
+		t.Errorf("a check after the first: status %d, want 200", w.Code)
 	}
 }
 

@@ -18,13 +18,13 @@ import (
 	"catbird/persistence"
 )
 
-// Maximum sizes of responses; maxStatus is for the status of a node.
+// Maximum response sizes in bytes. maxStatus applies to GET /node.
 const (
 	maxResponse = 64 << 20
 	maxStatus   = 64 << 10
 )
 
-// dialTimeout bounds the connection to a node.
+// dialTimeout limits the time to connect to a node.
 const dialTimeout = 5 * time.Second
 
 // Credentials authenticate a client and a node to each other; *transport.Credentials implements it.
@@ -37,9 +37,9 @@ type Credentials interface {
 // ClientConfig configures clients of the admin API. Credentials are required.
 type ClientConfig struct {
 	Credentials Credentials
-	Timeout     time.Duration // of a request; 0: none
-	// KeepAlive is how long an idle connection stays open; 0: it is closed at once. A node
-	// that stops waits up to a second for open connections.
+	Timeout     time.Duration // per request; 0 means no timeout
+	// KeepAlive is how long an idle connection stays open. Zero closes it immediately. A node that
+	// is stopping waits up to a second for open connections.
 	KeepAlive time.Duration
 	// Dial connects to host:port; nil uses TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -82,7 +82,7 @@ func NewClient(cfg ClientConfig, node, base string) (*Client, error) {
 	return &Client{cfg: cfg, base: strings.TrimRight(base, "/"), http: h}, nil
 }
 
-// BaseURL returns the address that the client was made with.
+// BaseURL returns the address that the client was created with.
 func (c *Client) BaseURL() string { return c.base }
 
 // ForNode returns a client of the named node, whose internal port is at address,
@@ -168,7 +168,7 @@ func (c *Client) do(ctx context.Context, method, path string, request, response 
 }
 
 // Request sends a request of any method to any path of the admin API and returns
-// the response's body. An unsuccessful status is an *[Error].
+// the response's body. It returns an *[Error] if the status is not 2xx.
 func (c *Client) Request(ctx context.Context, method, path string, body io.Reader) ([]byte, error) {
 	limit := int64(maxResponse)
 	if path == "/node" {
@@ -189,7 +189,7 @@ func (c *Client) Request(ctx context.Context, method, path string, body io.Reade
 	}
 	if resp.StatusCode/100 != 2 {
 		e := &Error{Status: resp.StatusCode}
-		_ = json.Unmarshal(data, e) // fails if another program has responded
+		_ = json.Unmarshal(data, e) // fails if the server is not a Catbird node
 		return nil, e
 	}
 	return data, nil

@@ -26,7 +26,7 @@ func (e *Error) Error() string {
 	return e.Code + ": " + e.Message
 }
 
-// UnreachableError reports that a node did not respond. It may have executed the request nevertheless.
+// UnreachableError reports that a node did not respond. It may still have executed the request.
 type UnreachableError struct {
 	Base string // URL of the node
 	Err  error
@@ -51,21 +51,21 @@ func (c *Client) unreachable(ctx context.Context, err error) error {
 	if errors.As(err, &u) {
 		err = u.Err
 	}
-	var slow net.Error
-	var dial *net.OpError
-	var call *os.SyscallError
-	var certificate *tls.CertificateVerificationError
+	var netErr net.Error
+	var opErr *net.OpError
+	var syscallErr *os.SyscallError
+	var certErr *tls.CertificateVerificationError
 	switch {
 	case ctx.Err() != nil:
 		err = context.Cause(ctx)
-	case errors.As(err, &certificate):
+	case errors.As(err, &certErr):
 		err = errSecret
-	case errors.As(err, &slow) && slow.Timeout():
+	case errors.As(err, &netErr) && netErr.Timeout():
 		err = errTimeout
-	case errors.As(err, &call): // such as: connection refused
-		err = call.Err
-	case errors.As(err, &dial):
-		err = dial.Err
+	case errors.As(err, &syscallErr): // for example, connection refused
+		err = syscallErr.Err
+	case errors.As(err, &opErr):
+		err = opErr.Err
 	}
 	return &UnreachableError{Base: c.base, Err: err}
 }

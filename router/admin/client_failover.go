@@ -10,8 +10,9 @@ import (
 // failoverTimeout is how long one of several nodes may take to respond.
 const failoverTimeout = 3 * time.Second
 
-// FirstReachable returns a client of the first node in bases that responds. It does not contact a single node,
-// because the next request shows whether it responds. It takes at most failoverTimeout per node.
+// FirstReachable returns a client of the first node in bases that responds. If bases has only one
+// node, FirstReachable returns its client without contacting it. It takes at most failoverTimeout
+// per node.
 func FirstReachable(ctx context.Context, cfg ClientConfig, bases []string) (*Client, error) {
 	var clients []*Client
 	for _, base := range bases {
@@ -30,21 +31,21 @@ func FirstReachable(ctx context.Context, cfg ClientConfig, bases []string) (*Cli
 	case 1:
 		return clients[0], nil
 	}
-	var none unreachableErrors
+	var errs unreachableErrors
 	for _, c := range clients {
-		err := c.reachable(ctx)
+		err := c.ping(ctx)
 		if err == nil {
 			return c, nil
 		}
-		none = append(none, err)
+		errs = append(errs, err)
 		if ctx.Err() != nil {
 			break
 		}
 	}
-	return nil, none
+	return nil, errs
 }
 
-// unreachableErrors are the errors of several nodes, in one line.
+// unreachableErrors combines the errors of several nodes into one line.
 type unreachableErrors []error
 
 // Error lists the errors.
@@ -59,14 +60,14 @@ func (n unreachableErrors) Error() string {
 // Unwrap returns the errors.
 func (n unreachableErrors) Unwrap() []error { return n }
 
-// reachable returns an error if the node does not respond. Any response counts, also an error.
-func (c *Client) reachable(ctx context.Context) error {
+// ping returns an error if the node does not respond. An error response counts as a response.
+func (c *Client) ping(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, failoverTimeout, errTimeout)
 	defer cancel()
 	_, err := c.Node(ctx)
-	var none *UnreachableError
-	if errors.As(err, &none) {
-		return none
+	var unreachable *UnreachableError
+	if errors.As(err, &unreachable) {
+		return unreachable
 	}
 	return nil
 }

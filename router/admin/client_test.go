@@ -111,11 +111,11 @@ func TestClientErrors(t *testing.T) {
 	_, err := c.Conversation(ctx, "ab")
 	var e *Error
 	if !errors.As(err, &e) || e.Status != 404 || e.Code != "ConvoNotFound" || e.Error() != "ConvoNotFound: there is none" {
-		t.Errorf("err = %v", err)
+		t.Errorf("err = %v, want ConvoNotFound with status 404", err)
 	}
 	c = serve(t, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "<html>", http.StatusBadGateway) })
 	if _, err = c.Flags(ctx); err == nil || !strings.Contains(err.Error(), "502") {
-		t.Errorf("response of another program: %v", err)
+		t.Errorf("response from a proxy: got %v, want status 502", err)
 	}
 	c = serve(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("nonsense")) })
 	if _, err = c.Flags(ctx); err == nil {
@@ -125,7 +125,7 @@ func TestClientErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err = c.Flags(ctx); err == nil || !strings.Contains(err.Error(), "cannot be reached") {
-		t.Errorf("a stopped node: %v", err)
+		t.Errorf("a stopped node: got %v, want an UnreachableError", err)
 	}
 	for _, base := range []string{"", "127.0.0.1:8081", "http://h:8081", "https://"} {
 		if _, err := NewClient(operatorConfig(t), "", base); err == nil {
@@ -135,24 +135,24 @@ func TestClientErrors(t *testing.T) {
 }
 
 func TestFirstReachable(t *testing.T) {
-	answers := func(status int) string {
+	nodeWithStatus := func(status int) string {
 		return startNode(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })).URL
 	}
-	const gone = "https://127.0.0.1:1"
-	well, refuses := answers(http.StatusOK), answers(http.StatusUnauthorized)
+	const stopped = "https://127.0.0.1:1"
+	healthy, unauthorized := nodeWithStatus(http.StatusOK), nodeWithStatus(http.StatusUnauthorized)
 	for _, test := range []struct {
 		name   string
 		bases  []string
 		want   string
 		reason string
 	}{
-		{"a single node is not contacted", []string{gone}, gone, ""},
-		{"the first", []string{well, refuses}, well, ""},
-		{"the first that responds", []string{gone, " " + well + " ", refuses}, well, ""},
-		{"an error is a response", []string{gone, refuses, well}, refuses, ""},
-		{"none", []string{gone, gone}, "", "no node responds: the node at " + gone + " cannot be reached: connection refused; the node at"},
+		{"a single node is not contacted", []string{stopped}, stopped, ""},
+		{"the first", []string{healthy, unauthorized}, healthy, ""},
+		{"the first that responds", []string{stopped, " " + healthy + " ", unauthorized}, healthy, ""},
+		{"an error is a response", []string{stopped, unauthorized, healthy}, unauthorized, ""},
+		{"none", []string{stopped, stopped}, "", "no node responds: the node at " + stopped + " cannot be reached: connection refused; the node at"},
 		{"nothing", []string{"", " "}, "", "no node was given"},
-		{"an invalid URL is an error", []string{well, "nonsense"}, "", "https://host:8081"},
+		{"an invalid URL is an error", []string{healthy, "nonsense"}, "", "https://host:8081"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c, err := FirstReachable(t.Context(), operatorConfig(t), test.bases)
@@ -168,13 +168,13 @@ func TestFirstReachable(t *testing.T) {
 
 func TestUnreachable(t *testing.T) {
 	release := make(chan struct{})
-	hangs := startNode(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-release }))
+	hanging := startNode(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-release }))
 	defer close(release)
-	breaks := startNode(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	truncating := startNode(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "100")
 		_, _ = w.Write([]byte("{"))
 	}))
-	quit, cancel := context.WithCancelCause(t.Context())
+	canceled, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("interrupted"))
 	for _, test := range []struct {
 		name, base string
@@ -182,11 +182,11 @@ func TestUnreachable(t *testing.T) {
 		limit      time.Duration
 		want       string
 	}{
-		{"hangs", hangs.URL, t.Context(), 20 * time.Millisecond, "no response in time"},
-		{"breaks off", breaks.URL, t.Context(), 0, "unexpected EOF"},
-		{"nobody there", "https://127.0.0.1:1", t.Context(), 0, "connection refused"},
+		{"hangs", hanging.URL, t.Context(), 20 * time.Millisecond, "no response in time"},
+		{"truncated response", truncating.URL, t.Context(), 0, "unexpected EOF"},
+		{"nothing listening", "https://127.0.0.1:1", t.Context(), 0, "connection refused"},
 		{"no such host", "https://nowhere.invalid:1", t.Context(), 0, "nowhere.invalid"},
-		{"given up", hangs.URL, quit, 0, "interrupted"},
+		{"canceled", hanging.URL, canceled, 0, "interrupted"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			cfg := operatorConfig(t)
@@ -196,22 +196,22 @@ func TestUnreachable(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err = c.Node(test.ctx)
-			var none *UnreachableError
-			if !errors.As(err, &none) || none.Base != test.base || !strings.Contains(err.Error(), test.want) || strings.Count(err.Error(), test.base) != 1 {
+			var unreachable *UnreachableError
+			if !errors.As(err, &unreachable) || unreachable.Base != test.base || !strings.Contains(err.Error(), test.want) || strings.Count(err.Error(), test.base) != 1 {
 				t.Errorf("err = %v, want %q", err, test.want)
 			}
 		})
 	}
 }
 
-func TestAt(t *testing.T) {
+func TestForNodeVerifiesTheNodeName(t *testing.T) {
 	s := startNode(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"name":"a"}`)) }))
-	asked, err := NewClient(operatorConfig(t), "", "https://b:8081")
+	first, err := NewClient(operatorConfig(t), "", "https://b:8081")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{"a": "", "c": `reached node "a" instead of "c"`} {
-		c, err := asked.ForNode(name, strings.TrimPrefix(s.URL, "https://"))
+		c, err := first.ForNode(name, strings.TrimPrefix(s.URL, "https://"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -219,7 +219,7 @@ func TestAt(t *testing.T) {
 			t.Errorf("node %s: %v, want %q", name, err, want)
 		}
 	}
-	if _, err := asked.ForNode("a", ""); err == nil {
+	if _, err := first.ForNode("a", ""); err == nil {
 		t.Error("an empty address was accepted")
 	}
 }

@@ -10,7 +10,7 @@ import (
 const (
 	// collectTimeout bounds the requests to all other nodes together.
 	collectTimeout = time.Second
-	// maxStatusRequests is how many nodes are requested at the same time.
+	// maxStatusRequests limits the number of concurrent requests to other nodes.
 	maxStatusRequests = 64
 )
 
@@ -36,7 +36,7 @@ func (a *API) requestStatuses(ctx context.Context) ClusterView {
 	for i := range v.Members {
 		m := &v.Members[i]
 		if m.Name == v.Node {
-			requests.Go(func() { m.add(a.cfg.Cluster.Status(ctx)) })
+			requests.Go(func() { m.setStatus(a.cfg.Cluster.Status(ctx)) })
 			continue
 		}
 		requests.Go(func() {
@@ -51,15 +51,15 @@ func (a *API) requestStatuses(ctx context.Context) ClusterView {
 				a.log.Debug("status of a node not received", "node", m.Name, "address", m.Address, "error", err)
 				return
 			}
-			m.add(s)
+			m.setStatus(s)
 		})
 	}
 	requests.Wait()
 	return v
 }
 
-// add adds the fields that only the node itself can provide.
-func (m *Member) add(s Status) {
+// setStatus sets the fields that only the node itself can provide.
+func (m *Member) setStatus(s Status) {
 	m.ActiveActors, m.RingVersion, m.Checks = &s.ActiveActors, &s.RingVersion, &s.Checks
 }
 

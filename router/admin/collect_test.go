@@ -21,10 +21,10 @@ import (
 type fakeCluster struct {
 	view    ClusterView
 	lease   *Owner
-	err     error // of Lease
+	err     error // returned by Lease
 	request func(ctx context.Context, address string) (Status, error)
 
-	requests, most, now atomic.Int64 // calls of RequestStatus: all, most at once, and at the moment
+	requests, peak, active atomic.Int64 // calls to RequestStatus
 }
 
 var statusOfA = Status{
@@ -46,10 +46,10 @@ func (f *fakeCluster) Lease(context.Context, string) (*Owner, error) { return f.
 
 func (f *fakeCluster) RequestStatus(ctx context.Context, _, address string) (Status, error) {
 	f.requests.Add(1)
-	now := f.now.Add(1)
-	for most := f.most.Load(); now > most && !f.most.CompareAndSwap(most, now); most = f.most.Load() {
+	active := f.active.Add(1)
+	for peak := f.peak.Load(); active > peak && !f.peak.CompareAndSwap(peak, active); peak = f.peak.Load() {
 	}
-	defer f.now.Add(-1)
+	defer f.active.Add(-1)
 	return f.request(ctx, address)
 }
 
@@ -83,14 +83,14 @@ func TestClusterIncludesTheStatusOfOtherNodes(t *testing.T) {
 			}
 		},
 	}
-	v := viewOf(t, newAPIOf(&fakeNode{}, c))
+	v := viewOf(t, newAPIWithCluster(&fakeNode{}, c))
 	want := ClusterView{Node: "a", Members: membersOf("a", "b", "c", "d"), Ring: c.view.Ring}
-	want.Members[0].add(statusOfA)
-	want.Members[1].add(Status{ActiveActors: 3, RingVersion: 8, Checks: Checks{Redis: "unreachable"}})
+	want.Members[0].setStatus(statusOfA)
+	want.Members[1].setStatus(Status{ActiveActors: 3, RingVersion: 8, Checks: Checks{Redis: "unreachable"}})
 	if !reflect.DeepEqual(v, want) {
 		t.Errorf("/cluster = %+v, want %+v", v, want)
 	}
-	if body := request(newAPIOf(&fakeNode{}, c), "GET", "/cluster", "").Body.String(); strings.Count(body, `"activeActors":null,"ringVersion":null,"checks":null`) != 2 {
+	if body := request(newAPIWithCluster(&fakeNode{}, c), "GET", "/cluster", "").Body.String(); strings.Count(body, `"activeActors":null,"ringVersion":null,"checks":null`) != 2 {
 		t.Errorf("the unknown fields of c and d are not null: %s", body)
 	}
 }
@@ -107,23 +107,23 @@ func TestHangingNodeDelaysOnce(t *testing.T) {
 			<-ctx.Done()
 			return Status{}, ctx.Err()
 		}
-		a := newAPIOf(&fakeNode{}, c)
-		began := time.Now()
+		a := newAPIWithCluster(&fakeNode{}, c)
+		start := time.Now()
 		var callers sync.WaitGroup
 		for range 20 {
 			callers.Go(func() {
 				v := viewOf(t, a)
 				if v.Members[1].ActiveActors != nil || v.Members[2].ActiveActors == nil {
-					t.Errorf("members %+v", v.Members)
+					t.Errorf("members %+v, want a status for c but not for b", v.Members)
 				}
 			})
 		}
 		callers.Wait()
-		if took := time.Since(began); took != collectTimeout {
+		if took := time.Since(start); took != collectTimeout {
 			t.Errorf("20 calls took %v, want %v", took, collectTimeout)
 		}
 		if n := c.requests.Load(); n != 2 {
-			t.Errorf("20 concurrent calls sent %d requests to two nodes", n)
+			t.Errorf("20 concurrent calls sent %d requests to two nodes, want 2", n)
 		}
 	})
 }
@@ -138,43 +138,43 @@ func TestStatusRequestsAreLimited(t *testing.T) {
 			<-time.After(time.Millisecond)
 			return Status{Name: address}, nil
 		}
-		for _, m := range viewOf(t, newAPIOf(&fakeNode{}, c)).Members {
+		for _, m := range viewOf(t, newAPIWithCluster(&fakeNode{}, c)).Members {
 			if m.ActiveActors == nil {
 				t.Errorf("the status of %s is missing", m.Name)
 			}
 		}
-		if most := c.most.Load(); most != maxStatusRequests {
-			t.Errorf("%d requests at once, want %d", most, maxStatusRequests)
+		if peak := c.peak.Load(); peak != maxStatusRequests {
+			t.Errorf("%d concurrent requests, want %d", peak, maxStatusRequests)
 		}
 	})
 }
 
-// The end of one caller's context does not affect the others, who share the result.
+// Canceling one caller's context does not affect the other callers that share the result.
 func TestCanceledCallerDoesNotAffectOthers(t *testing.T) {
 	c := &fakeCluster{view: ClusterView{Members: membersOf("a", "b")}}
 	c.request = func(ctx context.Context, _ string) (Status, error) { return Status{Name: "b"}, ctx.Err() }
-	gone, cancel := context.WithCancel(t.Context())
+	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if v := newAPIOf(&fakeNode{}, c).collectStatus(gone); v.Members[1].ActiveActors == nil {
+	if v := newAPIWithCluster(&fakeNode{}, c).collectStatus(canceled); v.Members[1].ActiveActors == nil {
 		t.Error("the status of b was not requested")
 	}
 }
 
 func TestOwner(t *testing.T) {
-	held := persistence.Owner{Node: "c", Session: "s", Address: "c:8081", Fence: 4}
+	owner := persistence.Owner{Node: "c", Session: "s", Address: "c:8081", Fence: 4}
 	for _, test := range []struct {
 		name  string
-		held  persistence.Owner
+		owner persistence.Owner
 		lease *Owner
 		err   error
 		want  string
 	}{
-		{"all agree", held, &Owner{"c", "s", 4}, nil, `"lease":{"node":"c","session":"s","fence":4},"claim":{"node":"c","session":"s","fence":4}}`},
+		{"all agree", owner, &Owner{"c", "s", 4}, nil, `"lease":{"node":"c","session":"s","fence":4},"claim":{"node":"c","session":"s","fence":4}}`},
 		{"no claim", persistence.Owner{}, &Owner{"c", "s", 4}, nil, `"lease":{"node":"c","session":"s","fence":4},"claim":null}`},
-		{"no Redis", held, nil, errors.New("down"), `"lease":null,"leaseUnknown":true,"claim":{"node":"c","session":"s","fence":4}}`},
+		{"no Redis", owner, nil, errors.New("down"), `"lease":null,"leaseUnknown":true,"claim":{"node":"c","session":"s","fence":4}}`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			w := request(newAPIOf(&fakeNode{held: test.held}, &fakeCluster{lease: test.lease, err: test.err}), "GET", "/cluster/owner?convoId=ab", "")
+			w := request(newAPIWithCluster(&fakeNode{owner: test.owner}, &fakeCluster{lease: test.lease, err: test.err}), "GET", "/cluster/owner?convoId=ab", "")
 			if want := `{"convoId":"ab","partition":5,"shouldOwn":"b",` + test.want; w.Code != 200 || strings.TrimSpace(w.Body.String()) != want {
 				t.Errorf("got %d\n%s, want\n%s", w.Code, w.Body, want)
 			}

@@ -33,10 +33,10 @@ type Actor struct {
 	Epoch       int64   `json:"epoch"`
 	Seq         int64   `json:"seq"`
 	Fence       int64   `json:"fence"`
-	Mailbox     int     `json:"mailbox"` // requests that wait
+	Mailbox     int     `json:"mailbox"` // number of queued requests
 	IdleSeconds float64 `json:"idleSeconds"`
-	// Trusted reports whether the actor answers reads from memory at this moment. At
-	// most one actor of a conversation does, on all nodes together.
+	// Trusted reports whether the actor answers reads from memory at this moment. Across the
+	// cluster, at most one actor per conversation is trusted.
 	Trusted bool `json:"trusted"`
 }
 
@@ -74,7 +74,7 @@ type Store interface {
 
 var errSince = errors.New("must be a duration such as 48h or 7d")
 
-// ParseSince returns the time that lies s before now. s is a duration such as 48h, or a
+// ParseSince returns now minus the duration s. s is a duration such as 48h, or a
 // number of days such as 7d. The result is the zero time, which stands for all data, if
 // s is empty or 0.
 func ParseSince(s string, now time.Time) (time.Time, error) {

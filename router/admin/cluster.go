@@ -78,7 +78,7 @@ type Ownership struct {
 	Lease *Owner `json:"lease"`
 	// LeaseUnknown reports that Redis did not respond.
 	LeaseUnknown bool `json:"leaseUnknown,omitempty"`
-	// Claim is the owner according to the database, which decides; nil if there is none.
+	// Claim is the owner according to the database, which is authoritative; nil if there is none.
 	Claim *Owner `json:"claim"`
 }
 
