@@ -27,7 +27,7 @@ const (
 	accessTokensPerOwner = 100 // including those of all devices
 	// accessTokenCacheTTL is how long a node accepts a token without looking in the store.
 	accessTokenCacheTTL = time.Minute
-	// maxAccessTokenLookups limits concurrent lookups, so that invented tokens cannot use
+	// maxAccessTokenLookups limits concurrent lookups, so that bogus tokens cannot use
 	// all connections to the database.
 	maxAccessTokenLookups = 16
 )
@@ -36,8 +36,8 @@ const (
 // always longer.
 func IsAccessToken(token string) bool { return len(token) == accessTokenLength }
 
-// CreateAccessToken returns a new access token, with which caller can call every method at
-// every node until it expires. If the account has too many tokens, the oldest one ends.
+// CreateAccessToken returns a new access token, with which caller can call every method on every
+// node until it expires. If the account has too many tokens, the oldest one is revoked.
 func (v *Verifier) CreateAccessToken(ctx context.Context, caller, device string) (token string, expires time.Time, err error) {
 	var random [accessTokenBytes]byte
 	rand.Read(random[:]) // never fails
@@ -50,8 +50,8 @@ func (v *Verifier) CreateAccessToken(ctx context.Context, caller, device string)
 	return token, expires, nil
 }
 
-// DeleteAccessTokens ends the access token with which caller has authenticated. If token is
-// a service token, it ends all access tokens of the caller's account. Other nodes that have a
+// DeleteAccessTokens revokes the access token with which caller has authenticated. If token is
+// a service token, it revokes all access tokens of the caller's account. Other nodes that have a
 // token in their cache accept it for up to another minute.
 func (v *Verifier) DeleteAccessTokens(ctx context.Context, caller, token string) error {
 	var hash []byte // nil: all

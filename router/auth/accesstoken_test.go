@@ -13,14 +13,14 @@ import (
 	"catbird/persistence"
 )
 
-// tokenRecords is an AccessTokenStore in memory.
-type tokenRecords struct {
+// fakeAccessTokenStore is an in-memory AccessTokenStore.
+type fakeAccessTokenStore struct {
 	clock func() time.Time
 
 	mu      sync.Mutex
 	records map[string]tokenRecord // by hash
 	lookups int
-	err     error                     // of the next calls
+	err     error                     // returned by every method
 	wait    func(ctx context.Context) // called by lookups
 }
 
@@ -29,7 +29,7 @@ type tokenRecord struct {
 	expires time.Time
 }
 
-func (r *tokenRecords) AddAccessToken(_ context.Context, hash []byte, did, _ string, lifetime time.Duration, _ int) (time.Time, error) {
+func (r *fakeAccessTokenStore) AddAccessToken(_ context.Context, hash []byte, did, _ string, lifetime time.Duration, _ int) (time.Time, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.records == nil {
@@ -40,7 +40,7 @@ func (r *tokenRecords) AddAccessToken(_ context.Context, hash []byte, did, _ str
 	return expires, r.err
 }
 
-func (r *tokenRecords) FindAccessToken(ctx context.Context, hash []byte) (string, time.Duration, error) {
+func (r *fakeAccessTokenStore) FindAccessToken(ctx context.Context, hash []byte) (string, time.Duration, error) {
 	if r.wait != nil {
 		r.wait(ctx)
 	}
@@ -54,7 +54,7 @@ func (r *tokenRecords) FindAccessToken(ctx context.Context, hash []byte) (string
 	return found.did, found.expires.Sub(r.clock()), r.err
 }
 
-func (r *tokenRecords) DeleteAccessTokens(_ context.Context, account string, hash []byte) (deleted []persistence.AccessToken, err error) {
+func (r *fakeAccessTokenStore) DeleteAccessTokens(_ context.Context, account string, hash []byte) (deleted []persistence.AccessToken, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for h, record := range r.records {
@@ -67,10 +67,10 @@ func (r *tokenRecords) DeleteAccessTokens(_ context.Context, account string, has
 }
 
 // newTokenNodes returns the verifiers of two nodes with one store.
-func newTokenNodes(t testing.TB) (a, b *Verifier, store *tokenRecords, now *clock) {
+func newTokenNodes(t testing.TB) (a, b *Verifier, store *fakeAccessTokenStore, now *fakeClock) {
 	t.Helper()
 	now = newClock()
-	store = &tokenRecords{clock: now.Now}
+	store = &fakeAccessTokenStore{clock: now.Now}
 	c := Config{JWTSecret: []byte(secret), EnforceLXM: true, EnforceJTI: true, AccessTokens: store, Clock: now.Now}
 	return newVerifier(t, c), newVerifier(t, c), store, now
 }
@@ -148,8 +148,8 @@ func TestDeletedAccessTokensEndWithinAMinute(t *testing.T) {
 	wantCaller(t, b, others, bob)
 }
 
-// Invented tokens wait for each other, not for all connections to the database. Tokens in the
-// cache do not wait, and an address that sends too many invented tokens causes no lookups.
+// Bogus tokens cannot use up the database connections. Tokens in the cache do not wait, and an
+// address that sends too many bogus tokens causes no lookups.
 func TestLookupsOfAccessTokensAreLimited(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -171,7 +171,7 @@ func TestLookupsOfAccessTokensAreLimited(t *testing.T) {
 		}
 		synctest.Wait()
 		if waiting != maxAccessTokenLookups {
-			t.Errorf("%d lookups at once, want %d", waiting, maxAccessTokenLookups)
+			t.Errorf("%d concurrent lookups, want %d", waiting, maxAccessTokenLookups)
 		}
 		wantCaller(t, v, known, alice)
 		_, err := v.Verify(CachedKeysOnly(t.Context()), unknown, nsid, nil)
@@ -187,13 +187,13 @@ func TestAccessTokensWithoutTheirStore(t *testing.T) {
 	token := createToken(t, v, alice)
 	store.err = errors.New("no route to host")
 	if _, err := v.Verify(t.Context(), token, nsid, nil); !errors.Is(err, store.err) {
-		t.Errorf("error %v", err)
+		t.Errorf("got error %v, want the store's error", err)
 	}
 	if _, _, err := v.CreateAccessToken(t.Context(), alice, ""); !errors.Is(err, store.err) {
-		t.Errorf("error %v", err)
+		t.Errorf("got error %v, want the store's error", err)
 	}
 	if err := v.DeleteAccessTokens(t.Context(), alice, token); !errors.Is(err, store.err) {
-		t.Errorf("error %v", err)
+		t.Errorf("got error %v, want the store's error", err)
 	}
 }
 

@@ -22,7 +22,7 @@ type tokenCache struct {
 
 type verifiedToken struct {
 	claims  *claims
-	expires time.Time // of the cache entry, not of the token
+	expires time.Time // when the cache entry expires, not the token
 }
 
 func newTokenCache(size int) *tokenCache {

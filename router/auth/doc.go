@@ -16,7 +16,7 @@
 // one request.
 //
 // An access token is a random string that a Verifier has created for a caller. It is valid
-// for an hour, for all methods and at all nodes. An [AccessTokenStore] contains its hash.
+// for an hour, for all methods and on all nodes. An [AccessTokenStore] contains its hash.
 //
 // Claims are checked before a DID document is fetched, and the signature before the token
 // is recorded as used. So forged tokens cause few fetches, and cannot invalidate the

@@ -29,21 +29,21 @@ const (
 	secret  = "a secret of at least thirty-two bytes"
 )
 
-// clock is a clock that only Add advances.
-type clock struct {
+// fakeClock advances only when Add is called.
+type fakeClock struct {
 	mu  sync.Mutex
 	now time.Time
 }
 
-func newClock() *clock { return &clock{now: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)} }
+func newClock() *fakeClock { return &fakeClock{now: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)} }
 
-func (c *clock) Now() time.Time {
+func (c *fakeClock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.now
 }
 
-func (c *clock) Add(d time.Duration) {
+func (c *fakeClock) Add(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(d)
@@ -52,7 +52,7 @@ func (c *clock) Add(d time.Duration) {
 type object map[string]any
 
 // validClaims returns valid claims with some of them changed, or removed if nil.
-func validClaims(c *clock, changed object) object {
+func validClaims(c *fakeClock, changed object) object {
 	out := object{"iss": alice, "aud": service, "exp": c.Now().Add(time.Minute).Unix(), "iat": c.Now().Unix(), "jti": "one"}
 	for k, v := range changed {
 		if v == nil {
@@ -125,7 +125,7 @@ func newK256(t testing.TB) *atcrypto.PrivateKeyK256 {
 	return k
 }
 
-func public(t testing.TB, k atcrypto.PrivateKey) atcrypto.PublicKey {
+func publicKey(t testing.TB, k atcrypto.PrivateKey) atcrypto.PublicKey {
 	t.Helper()
 	p, err := k.PublicKey()
 	if err != nil {
@@ -176,7 +176,7 @@ func newVerifier(t testing.TB, c Config) *Verifier {
 		c.ServiceDID = service
 	}
 	if c.AccessTokens == nil {
-		c.AccessTokens = &tokenRecords{clock: c.Clock}
+		c.AccessTokens = &fakeAccessTokenStore{clock: c.Clock}
 	}
 	c.Logger = slog.New(slog.DiscardHandler)
 	v, err := New(c)

@@ -20,9 +20,8 @@ var (
 	errTooLarge  = fmt.Errorf("the DID document has more than %d bytes", maxDocumentSize)
 )
 
-// reservedNetworks are the networks that are not public although the methods of netip.Addr
-// do not say so: IANA's special-purpose registries and IPv6 networks that embed IPv4
-// addresses.
+// reservedNetworks are the networks that are not public although netip.Addr classifies them as
+// global: IANA's special-purpose registries and IPv6 networks that embed IPv4 addresses.
 var reservedNetworks = prefixes(
 	"0.0.0.0/8", "100.64.0.0/10", "192.0.0.0/24", "192.0.2.0/24", "192.88.99.0/24", "198.18.0.0/15",
 	"198.51.100.0/24", "203.0.113.0/24", "240.0.0.0/4",
@@ -84,9 +83,9 @@ func publicTransport() *http.Transport {
 	}
 }
 
-// documentTransport fetches DID documents: only over HTTPS, and up to maxDocumentSize. It
-// replaces the status of permanent failures (redirects and all 4xx except 408 and 429) by
-// 404, because identity.BaseDirectory treats all others as temporary.
+// documentTransport fetches DID documents: only over HTTPS, and up to maxDocumentSize. It replaces
+// the status of permanent failures (redirects and all 4xx except 408 and 429) with 404, because
+// identity.BaseDirectory treats all others as temporary.
 type documentTransport struct{ next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.

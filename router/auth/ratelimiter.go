@@ -11,9 +11,9 @@ import (
 
 const defaultLimiterSize = 1 << 17
 
-// RateLimiter limits the request rate of each caller with a token bucket. K identifies
-// callers. It keeps the buckets of the callers that sent requests last: a bucket that it
-// removes has been refilling for the longest time. It is safe for concurrent use.
+// RateLimiter limits the request rate of each caller with a token bucket. K identifies callers. It
+// keeps a limited number of buckets and evicts the least recently used, which has had the longest
+// time to refill. It is safe for concurrent use.
 type RateLimiter[K comparable] struct {
 	rate   float64 // requests per second
 	burst  float64
@@ -33,15 +33,15 @@ type bucket struct {
 // Quota is the result of [RateLimiter.Take].
 type Quota struct {
 	OK        bool          // the request is within the limit
-	Limit     int           // size of the bucket: requests that may come at once
-	Remaining int           // requests that may follow at once
+	Limit     int           // size of the bucket, which is the largest burst
+	Remaining int           // requests that may follow immediately
 	Reset     time.Duration // until the bucket is full again
 	Retry     time.Duration // until the next request is within the limit; 0 if OK
 }
 
-// NewRateLimiter returns a RateLimiter for rate requests per second and up to burst
-// requests at once. burst 0 means four times the rate, at least 1. If rate is not positive,
-// it returns nil, which means no limit. A nil clock means time.Now.
+// NewRateLimiter returns a RateLimiter for rate requests per second with bursts of up to burst
+// requests. A burst of 0 means four times the rate, at least 1. If rate is not positive, it returns
+// nil, which means no limit. A nil clock means time.Now.
 func NewRateLimiter[K comparable](rate float64, burst int, clock func() time.Time) *RateLimiter[K] {
 	return newRateLimiter[K](rate, burst, defaultLimiterSize, clock)
 }

@@ -22,8 +22,7 @@ const (
 	defaultReplayCacheSize = 1 << 21
 	// replayStep is the precision with which tokens expire from the cache.
 	replayStep = 8 * time.Second
-	// replayShare limits an account to this fraction of an empty cache, as a
-	// divisor.
+	// An account may use at most 1/replayShare of an empty cache.
 	replayShare = 8
 )
 
@@ -31,9 +30,9 @@ const (
 // TokenStore; while it is unavailable, and on a single node, a token can be used
 // once per node.
 //
-// The node's own memory takes about 60 bytes per token. Its size is limited, and
-// it never forgets a token before its TTL has passed. The fuller it is, the smaller
-// the part that one account can use, so that there is always room for others.
+// The in-memory record takes about 60 bytes per token. Its size is limited, and it never forgets a
+// token before its TTL has passed. The fuller it is, the smaller the part that one account can use,
+// so that there is always room for others.
 type replayCache struct {
 	shared  TokenStore // nil on a single node
 	clock   func() time.Time
@@ -110,7 +109,7 @@ func (r *replayCache) use(ctx context.Context, key string, ttl time.Duration) (f
 func (s *replayShard) add(id replayID, account accountID, now time.Time, ttl time.Duration) (known, stored bool) {
 	s.Lock()
 	defer s.Unlock()
-	s.sweep(step(now))
+	s.sweep(stepOf(now))
 	if _, ok := s.used[id]; ok {
 		return true, true
 	}
@@ -120,12 +119,12 @@ func (s *replayShard) add(id replayID, account accountID, now time.Time, ttl tim
 	}
 	s.used[id] = account
 	s.accounts[account]++
-	end := step(now.Add(ttl)) + 1
+	end := stepOf(now.Add(ttl)) + 1
 	s.expiring[end] = append(s.expiring[end], id)
 	return false, true
 }
 
-func step(t time.Time) int64 { return t.Unix() / int64(replayStep/time.Second) }
+func stepOf(t time.Time) int64 { return t.Unix() / int64(replayStep/time.Second) }
 
 // sweep deletes the tokens that expired before the step now.
 func (s *replayShard) sweep(now int64) {

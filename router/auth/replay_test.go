@@ -103,7 +103,7 @@ func TestReplayCacheCallerCancels(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if fresh, err := a.use(ctx, "one", time.Minute); fresh || !errors.Is(err, context.Canceled) {
-		t.Errorf("fresh %v, %v", fresh, err)
+		t.Errorf("got %v, %v; want false, context.Canceled", fresh, err)
 	}
 	useToken(t, a, "one", false) // it may have been stored
 }
@@ -124,7 +124,7 @@ func TestReplayCacheConcurrentUse(t *testing.T) {
 	}
 	wg.Wait()
 	if fresh.Load() != 1 {
-		t.Errorf("the token was used %d times", fresh.Load())
+		t.Errorf("the token was used %d times, want once", fresh.Load())
 	}
 }
 

@@ -43,19 +43,19 @@ type ResolverConfig struct {
 	Transport http.RoundTripper
 
 	// CacheSize is the number of cached keys; 0 means 50,000. DIDs without a key have a
-	// separate cache of a quarter of that size, so that invented DIDs cannot evict keys.
+	// separate cache of a quarter of that size, so that bogus DIDs cannot evict keys.
 	CacheSize int
 	// TTL is how long a key is used before its document is fetched again; 0 means 10
 	// minutes. While that happens, or fails, the key stays in use for up to 6 × TTL.
 	TTL time.Duration
-	// NegativeTTL is how long it is cached that a DID has no key; 0 means 30 s.
+	// NegativeTTL is how long the absence of a key is cached; 0 means 30 s.
 	NegativeTTL time.Duration
 	// RefreshInterval is the minimum time between two fetches of the same document that
 	// are caused by signatures that do not match; 0 means 30 s.
 	RefreshInterval time.Duration
 	// Timeout limits one fetch; 0 means 5 s.
 	Timeout time.Duration
-	// Concurrency is the number of documents fetched at once; 0 means 32. The limit
+	// Concurrency limits the number of concurrent fetches; 0 means 32. The limit
 	// applies separately to unknown DIDs of each method and to DIDs with a cached key. All
 	// hosts of one registered domain together may use an eighth of it.
 	Concurrency int
@@ -80,8 +80,8 @@ const (
 	refreshBurst = 50
 )
 
-// DIDResolver finds signing keys in DID documents and caches them. It fetches each document
-// only once at a time. It is safe for concurrent use, and must be closed.
+// DIDResolver finds signing keys in DID documents and caches them. Concurrent lookups of one DID
+// share a fetch. It is safe for concurrent use, and must be closed.
 type DIDResolver struct {
 	config         ResolverConfig
 	directory      identity.BaseDirectory
@@ -89,9 +89,9 @@ type DIDResolver struct {
 	metrics        *resolverMetrics
 	log            *slog.Logger
 
-	ctx    context.Context // of all fetches; ends with Close
+	ctx    context.Context // parent of all fetches; canceled by Close
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // of the fetches
+	wg     sync.WaitGroup // fetches in progress
 
 	mu       sync.Mutex
 	closed   bool
@@ -107,7 +107,7 @@ var _ Resolver = (*DIDResolver)(nil)
 type lookupResult struct {
 	key     atcrypto.PublicKey
 	err     error     // set if key is nil
-	fetched time.Time // of the fetch that found the key, or failed
+	fetched time.Time // when the fetch found the key or failed
 	refresh time.Time // when to fetch the document again
 }
 
@@ -181,7 +181,7 @@ func (r *DIDResolver) Close() {
 	r.directory.HTTPClient.CloseIdleConnections()
 }
 
-// Key implements [Resolver]. If a cached key is due for a refresh, Key returns it at once and
+// Key implements [Resolver]. If a cached key is due for a refresh, Key returns it immediately and
 // fetches the document in the background. So callers with a cached key depend neither on the
 // host of their document nor on the number of other fetches. Besides ErrNoKey, Key returns
 // Overloaded if too many fetches are in progress or too many requests wait for this one.
@@ -210,12 +210,12 @@ func (r *DIDResolver) lookUp(ctx context.Context, did string, refresh bool) (atc
 		r.metrics.cacheHits.Inc()
 		return cached.key, cached.err
 	}
-	if ctx.Value(cachedKeysOnly{}) != nil && !r.usable(cached, now) {
+	if ctx.Value(cachedKeysOnly{}) != nil && !r.isUsable(cached, now) {
 		r.mu.Unlock()
 		return nil, errCachedKeysOnly
 	}
 	f, err := r.startFetchLocked(parsed, cached)
-	if !refresh && r.usable(cached, now) {
+	if !refresh && r.isUsable(cached, now) {
 		r.mu.Unlock()
 		r.metrics.cacheHits.Inc()
 		return cached.key, nil // if err is set, a later request starts the fetch
@@ -240,7 +240,7 @@ func (r *DIDResolver) lookUp(ctx context.Context, did string, refresh bool) (atc
 	}
 }
 
-// mustFetchLocked reports whether the document must be fetched although its last result is
+// mustFetchLocked reports whether the document must be fetched even though its last result is
 // cached. r.mu must be held.
 func (r *DIDResolver) mustFetchLocked(ctx context.Context, did string, cached lookupResult, now time.Time, refresh bool) bool {
 	switch {
@@ -255,9 +255,9 @@ func (r *DIDResolver) mustFetchLocked(ctx context.Context, did string, cached lo
 	}
 }
 
-// usable reports whether the cached key may be used while its document is fetched again or
+// isUsable reports whether the cached key may be used while its document is fetched again or
 // cannot be fetched.
-func (r *DIDResolver) usable(cached lookupResult, now time.Time) bool {
+func (r *DIDResolver) isUsable(cached lookupResult, now time.Time) bool {
 	return cached.key != nil && now.Sub(cached.fetched) < staleTTLs*r.config.TTL
 }
 
@@ -275,7 +275,7 @@ func CachedKeysOnly(ctx context.Context) context.Context {
 const plcLength = 24
 
 // isResolvable reports whether did has a supported method and a valid identifier. Checking
-// the identifier avoids requests to the directory for invented DIDs.
+// the identifier avoids requests to the directory for bogus DIDs.
 func isResolvable(did syntax.DID) bool {
 	switch did.Method() {
 	case methodWeb:
@@ -300,7 +300,7 @@ func (r *DIDResolver) cacheLocked(did string, result lookupResult) {
 }
 
 // startFetchLocked returns the fetch of did's document that is in progress, or starts one. A
-// fetch continues when its callers have disconnected, since others may wait for it too.
+// fetch continues when its callers have disconnected, because others may be waiting for it.
 // r.mu must be held.
 func (r *DIDResolver) startFetchLocked(did syntax.DID, cached lookupResult) (*fetch, error) {
 	if f, ok := r.fetches[string(did)]; ok {
@@ -374,7 +374,7 @@ func (r *DIDResolver) fetchKey(did syntax.DID, cached lookupResult) lookupResult
 		return lookupResult{key: key, fetched: now, refresh: now.Add(r.config.TTL)}
 	case errors.Is(err, ErrNoKey):
 		return lookupResult{err: err, fetched: now, refresh: now.Add(r.config.NegativeTTL)}
-	case r.usable(cached, now):
+	case r.isUsable(cached, now):
 		r.log.Warn("cannot fetch a DID document; the cached key stays in use", "did", did, "error", err)
 		cached.refresh = now.Add(failureTTL)
 		return cached

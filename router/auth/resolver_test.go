@@ -23,7 +23,7 @@ import (
 // fakeInternet is a server that responds for all hosts.
 type fakeInternet struct {
 	t   testing.TB
-	now *clock
+	now *fakeClock
 
 	mu       sync.Mutex
 	docs     map[string]any // by host and path: a JSON value, an int for a status or a string for a body
@@ -91,8 +91,8 @@ const (
 
 func document(t testing.TB, did string, k atcrypto.PrivateKey) map[string]any {
 	return map[string]any{"id": did, "verificationMethod": []any{
-		map[string]any{"id": did + "#other", "type": "Multikey", "controller": did, "publicKeyMultibase": public(t, newP256(t)).Multibase()},
-		map[string]any{"id": did + "#atproto", "type": "Multikey", "controller": did, "publicKeyMultibase": public(t, k).Multibase()},
+		map[string]any{"id": did + "#other", "type": "Multikey", "controller": did, "publicKeyMultibase": publicKey(t, newP256(t)).Multibase()},
+		map[string]any{"id": did + "#atproto", "type": "Multikey", "controller": did, "publicKeyMultibase": publicKey(t, k).Multibase()},
 	}}
 }
 
@@ -104,7 +104,7 @@ func TestResolve(t *testing.T) {
 	w.set(webDoc, document(t, web, k))
 	for did, want := range map[string]atcrypto.PrivateKey{alice: p, web: k} {
 		got, err := r.Key(t.Context(), did)
-		if err != nil || !got.Equal(public(t, want)) {
+		if err != nil || !got.Equal(publicKey(t, want)) {
 			t.Errorf("%s: got %v, %v", did, got, err)
 		}
 	}
@@ -146,28 +146,28 @@ func TestResolveFails(t *testing.T) {
 		doc       any
 		permanent bool
 	}{
-		"not found":               {web, nil, true},
-		"gone":                    {web, http.StatusGone, true},
-		"redirect":                {web, http.StatusFound, true},
-		"server error":            {web, http.StatusInternalServerError, false},
-		"too many requests":       {web, http.StatusTooManyRequests, false},
-		"document of another DID": {web, document(t, alice, key), true},
-		"no key":                  {web, noKey, true},
-		"key of another DID":      {web, foreign, true},
-		"broken key":              {web, broken, true},
-		"not JSON":                {web, "<html>", true},
-		"other JSON":              {web, "[1]", true},
-		"empty":                   {web, "", true},
-		"too large":               {web, `{"id":"` + web + `","x":"` + strings.Repeat("x", maxDocumentSize) + `"}`, true},
-		"another method":          {"did:key:zQ3shXjHeiBuRCKmM36cuYnm7YEMzhGnCmCyW92sRJ9pribSF", nil, true},
-		"not a DID":               {"alice", nil, true},
-		"a short did:plc":         {"did:plc:alice", nil, true},
-		"a did:plc of other text": {"did:plc:alice%2e%2e2222222222222", nil, true},
-		"port":                    {"did:web:chat.example.com%3A8443", nil, true},
-		"path":                    {"did:web:chat.example.com:u:alice", nil, true},
-		"localhost":               {"did:web:localhost", nil, true},
-		"address":                 {"did:web:127.0.0.1", nil, true},
-		"local name":              {"did:web:db.internal", nil, true},
+		"not found":                  {web, nil, true},
+		"gone":                       {web, http.StatusGone, true},
+		"redirect":                   {web, http.StatusFound, true},
+		"server error":               {web, http.StatusInternalServerError, false},
+		"too many requests":          {web, http.StatusTooManyRequests, false},
+		"document of another DID":    {web, document(t, alice, key), true},
+		"no key":                     {web, noKey, true},
+		"key of another DID":         {web, foreign, true},
+		"broken key":                 {web, broken, true},
+		"not JSON":                   {web, "<html>", true},
+		"other JSON":                 {web, "[1]", true},
+		"empty":                      {web, "", true},
+		"too large":                  {web, `{"id":"` + web + `","x":"` + strings.Repeat("x", maxDocumentSize) + `"}`, true},
+		"another method":             {"did:key:zQ3shXjHeiBuRCKmM36cuYnm7YEMzhGnCmCyW92sRJ9pribSF", nil, true},
+		"not a DID":                  {"alice", nil, true},
+		"a short did:plc":            {"did:plc:alice", nil, true},
+		"invalid did:plc characters": {"did:plc:alice%2e%2e2222222222222", nil, true},
+		"port":                       {"did:web:chat.example.com%3A8443", nil, true},
+		"path":                       {"did:web:chat.example.com:u:alice", nil, true},
+		"localhost":                  {"did:web:localhost", nil, true},
+		"address":                    {"did:web:127.0.0.1", nil, true},
+		"local name":                 {"did:web:db.internal", nil, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -218,7 +218,7 @@ func TestResolverCaches(t *testing.T) {
 	lookUp(alice, true, plcAlice, 4)
 }
 
-// Anyone can send tokens with invented DIDs. They must not evict keys from the cache.
+// Anyone can send tokens with bogus DIDs. They must not evict keys from the cache.
 func TestInventedDIDsDoNotEvictKeys(t *testing.T) {
 	t.Parallel()
 	doc, err := json.Marshal(document(t, web, newP256(t)))
@@ -238,7 +238,7 @@ func TestInventedDIDsDoNotEvictKeys(t *testing.T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.keys.Contains(web) || r.noKeys.Len() > 2 {
-		t.Errorf("key cached: %v; %d invented DIDs cached, want at most 2", r.keys.Contains(web), r.noKeys.Len())
+		t.Errorf("key cached: %v; %d bogus DIDs cached, want at most 2", r.keys.Contains(web), r.noKeys.Len())
 	}
 }
 
@@ -323,7 +323,7 @@ func TestCachedKeysDoNotWaitForFetches(t *testing.T) {
 	for range 2 * maxWaiters {
 		for _, did := range []string{alice, web} {
 			key, err := r.Key(t.Context(), did)
-			if err != nil || !key.Equal(public(t, older)) {
+			if err != nil || !key.Equal(publicKey(t, older)) {
 				t.Fatalf("%s: got %v, %v", did, key, err)
 			}
 		}
@@ -331,7 +331,7 @@ func TestCachedKeysDoNotWaitForFetches(t *testing.T) {
 	close(w.block)
 	wg.Wait()
 	r.wg.Wait()
-	if key, err := r.Key(t.Context(), alice); err != nil || !key.Equal(public(t, newer)) {
+	if key, err := r.Key(t.Context(), alice); err != nil || !key.Equal(publicKey(t, newer)) {
 		t.Errorf("after the refresh: got %v, %v", key, err)
 	}
 }
@@ -357,7 +357,7 @@ func TestWaitersForOneDocumentAreLimited(t *testing.T) {
 	}
 }
 
-// The owner of a domain has any number of hosts. Together they get a part of the capacity.
+// The owner of a domain can create any number of hosts, so all of them share one limit.
 func TestFetchesOfOneDomainAreLimited(t *testing.T) {
 	t.Parallel()
 	w, r := newFakeInternet(t)
@@ -419,7 +419,7 @@ func TestResolverClose(t *testing.T) {
 	}
 	r.Close()
 	if _, err := r.Key(t.Context(), web); !errors.Is(err, errClosed) {
-		t.Errorf("got %v after Close", err)
+		t.Errorf("got %v after Close, want errClosed", err)
 	}
 }
 

@@ -98,9 +98,9 @@ func parseToken(s string) (*token, error) {
 }
 
 // decodePart decodes the header or the claims of a token. It rejects JSON that other
-// implementations may read differently (RFC 7519, sections 4 and 7.3): duplicate names,
-// which package json detects, and names that differ only in case. Most tokens have only
-// members of into, and for those the first, faster attempt succeeds.
+// implementations may read differently (RFC 7519, sections 4 and 7.3): duplicate names, which
+// package json detects, and names that differ only in case. Most tokens have no unknown members,
+// and take the faster first path.
 func decodePart(part string, into any) error {
 	raw, err := strictBase64.DecodeString(part)
 	if err != nil {
@@ -109,7 +109,7 @@ func decodePart(part string, into any) error {
 	if json.Unmarshal(raw, into, json.RejectUnknownMembers(true)) == nil {
 		return nil
 	}
-	if !unambiguous(raw) || json.Unmarshal(raw, into) != nil {
+	if !hasUnambiguousNames(raw) || json.Unmarshal(raw, into) != nil {
 		return invalid("the token is not a JWT")
 	}
 	return nil
@@ -118,9 +118,9 @@ func decodePart(part string, into any) error {
 // memberNames are the names of all members of header and claims.
 var memberNames = []string{"alg", "typ", "crit", "iss", "aud", "exp", "nbf", "iat", "jti", "lxm"}
 
-// unambiguous reports whether no name in object differs only in case from one of
+// hasUnambiguousNames reports whether no name in object differs only in case from one of
 // memberNames.
-func unambiguous(object []byte) bool {
+func hasUnambiguousNames(object []byte) bool {
 	var members map[string]jsontext.Value
 	if json.Unmarshal(object, &members) != nil {
 		return false

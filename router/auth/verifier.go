@@ -32,8 +32,8 @@ const (
 
 	defaultJTITTL    = 2 * time.Minute
 	defaultCacheSize = 1 << 16
-	// cacheTTL is how long the signature of a cached token is not verified again. It is not
-	// longer than a replaced key may stay in use anyway.
+	// cacheTTL is how long a cached token is accepted without verifying its signature again. It
+	// does not exceed the time for which the resolver may use a replaced key.
 	cacheTTL = 10 * time.Minute
 )
 
@@ -59,8 +59,8 @@ type Config struct {
 	// is required with a Resolver, because callers sign tokens for other services, too.
 	// With a JWTSecret, "" means that the audience is not checked.
 	ServiceDID string
-	// EnforceLXM rejects tokens that do not name a method (lxm). Tokens that name another
-	// method than the one called are always rejected.
+	// EnforceLXM rejects tokens that do not name a method (lxm). Tokens that name a different
+	// method are always rejected.
 	EnforceLXM bool
 	// EnforceJTI requires that tokens have an id (jti), and rejects tokens that were used
 	// before. Used tokens are recorded for JTITTL (0 means 2 minutes) or until the token
@@ -136,7 +136,7 @@ func New(c Config) (*Verifier, error) {
 // Errors are of type *[conversation.Error], with code AuthenticationRequired, InvalidToken,
 // ExpiredToken or ReplayDetected, or with Unavailable or Overloaded if the token cannot be
 // verified at the moment. Verify may wait for a DID document or the store of access tokens,
-// whose errors it returns. If ctx ends, it returns ctx's error.
+// whose errors it returns. If ctx is done, it returns ctx's error.
 func (v *Verifier) Verify(ctx context.Context, token, nsid string, admit func(caller string) error) (caller string, err error) {
 	if IsAccessToken(token) {
 		caller, err := v.verifyAccessToken(ctx, token)
@@ -251,7 +251,7 @@ func (v *Verifier) checkSignature(ctx context.Context, t *token) error {
 	return nil
 }
 
-// keyError converts an error of the resolver into one for the client.
+// keyError converts a resolver error into one for the client.
 func (v *Verifier) keyError(ctx context.Context, did string, err error) error {
 	v.log.DebugContext(ctx, "cannot get the key of a token's issuer", "did", did, "error", err)
 	var apiError *conversation.Error

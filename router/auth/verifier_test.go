@@ -38,7 +38,7 @@ func TestVerifyHS256(t *testing.T) {
 		"very long":           {hs256Token(validClaims(now, object{"x": strings.Repeat("x", MaxTokenSize)})), conversation.InvalidToken},
 		"other secret":        {signHS256("another secret of more than thirty-two", jwt, validClaims(now, nil)), conversation.InvalidToken},
 		"empty secret":        {signHS256("", jwt, validClaims(now, nil)), conversation.InvalidToken},
-		"signature cut":       {strings.TrimRight(hs256Token(validClaims(now, nil)), "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"), conversation.InvalidToken},
+		"signature removed":   {strings.TrimRight(hs256Token(validClaims(now, nil)), "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"), conversation.InvalidToken},
 		"alg none":            {encodePart(object{"alg": "none"}) + "." + encodePart(validClaims(now, nil)) + ".", conversation.InvalidToken},
 		"alg None":            {encodePart(object{"alg": "None"}) + "." + encodePart(validClaims(now, nil)) + ".", conversation.InvalidToken},
 		"no alg":              {signHS256(secret, object{"typ": "JWT"}, validClaims(now, nil)), conversation.InvalidToken},
@@ -56,7 +56,7 @@ func TestVerifyHS256(t *testing.T) {
 		"not yet":             {hs256Token(validClaims(now, object{"nbf": now.Now().Unix() + 60})), conversation.InvalidToken},
 		"issued later":        {hs256Token(validClaims(now, object{"iat": now.Now().Unix() + 60})), conversation.InvalidToken},
 		"no iss":              {hs256Token(validClaims(now, object{"iss": nil})), conversation.InvalidToken},
-		"iss is no DID":       {hs256Token(validClaims(now, object{"iss": "alice"})), conversation.InvalidToken},
+		"iss is not a DID":    {hs256Token(validClaims(now, object{"iss": "alice"})), conversation.InvalidToken},
 		"iss with SQL":        {hs256Token(validClaims(now, object{"iss": "did:plc:a'; DROP TABLE members"})), conversation.InvalidToken},
 		"iss in another case": {hs256Token(validClaims(now, object{"iss": nil, "ISS": alice})), conversation.InvalidToken},
 		"iss in two cases":    {hs256Token(validClaims(now, object{"Iss": bob})), conversation.InvalidToken},
@@ -68,14 +68,14 @@ func TestVerifyHS256(t *testing.T) {
 		"exp is quoted":       {hs256Token(validClaims(now, object{"exp": "99999999999"})), conversation.InvalidToken},
 		"exp in the year 1e9": {hs256Token(validClaims(now, object{"exp": 1e300})), conversation.InvalidToken},
 		"nbf in the year 1e9": {hs256Token(validClaims(now, object{"nbf": 1e300})), conversation.InvalidToken},
-		"iat before all time": {hs256Token(validClaims(now, object{"iat": -1e300})), conversation.InvalidToken},
-		"exp in a fraction":   {hs256Token(validClaims(now, object{"exp": float64(now.Now().Unix()) + 60.5})), ""},
-		"iss with line end":   {hs256Token(validClaims(now, object{"iss": alice + "\n"})), conversation.InvalidToken},
+		"iat far in the past": {hs256Token(validClaims(now, object{"iat": -1e300})), conversation.InvalidToken},
+		"fractional exp":      {hs256Token(validClaims(now, object{"exp": float64(now.Now().Unix()) + 60.5})), ""},
+		"iss with a newline":  {hs256Token(validClaims(now, object{"iss": alice + "\n"})), conversation.InvalidToken},
 		"iss is a list":       {hs256Token(validClaims(now, object{"iss": []string{alice}})), conversation.InvalidToken},
 		"other audience":      {hs256Token(validClaims(now, object{"aud": "did:web:other"})), conversation.InvalidToken},
 		"longer audience":     {hs256Token(validClaims(now, object{"aud": "did:web:us.example"})), conversation.InvalidToken},
 		"no audience":         {hs256Token(validClaims(now, object{"aud": nil})), conversation.InvalidToken},
-		"audience of number":  {hs256Token(validClaims(now, object{"aud": 5})), conversation.InvalidToken},
+		"numeric audience":    {hs256Token(validClaims(now, object{"aud": 5})), conversation.InvalidToken},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -112,7 +112,7 @@ func TestNewRejectsInsecureConfigurations(t *testing.T) {
 		"no access tokens":          {JWTSecret: []byte(secret)},
 	} {
 		if name != "no access tokens" {
-			c.AccessTokens = &tokenRecords{}
+			c.AccessTokens = &fakeAccessTokenStore{}
 		}
 		if _, err := New(c); err == nil {
 			t.Errorf("%s: accepted", name)
@@ -147,7 +147,7 @@ func TestVerifyTokensOfOtherServices(t *testing.T) {
 		for _, once := range []bool{false, true} {
 			for enforce, want := range map[bool]conversation.Code{true: tt.required, false: tt.optional} {
 				v := newVerifier(t, Config{
-					Resolver:   &fakeResolver{keys: map[string]atcrypto.PublicKey{alice: public(t, key)}},
+					Resolver:   &fakeResolver{keys: map[string]atcrypto.PublicKey{alice: publicKey(t, key)}},
 					EnforceLXM: enforce, EnforceJTI: once, Clock: now.Now,
 				})
 				_, err := v.Verify(t.Context(), signWith(t, key, "ES256", validClaims(now, tt.changed)), nsid, nil)
@@ -208,7 +208,7 @@ func TestVerifySignaturesOfDIDs(t *testing.T) {
 	now := newClock()
 	p, k, other := newP256(t), newK256(t), newP256(t)
 	resolver := func() *fakeResolver {
-		return &fakeResolver{keys: map[string]atcrypto.PublicKey{alice: public(t, p), bob: public(t, k)}}
+		return &fakeResolver{keys: map[string]atcrypto.PublicKey{alice: publicKey(t, p), bob: publicKey(t, k)}}
 	}
 	es256 := signWith(t, p, "ES256", validClaims(now, nil))
 	for name, tt := range map[string]struct {
@@ -221,10 +221,10 @@ func TestVerifySignaturesOfDIDs(t *testing.T) {
 		"ES256K":               {signWith(t, k, "ES256K", validClaims(now, object{"iss": bob})), bob, ""},
 		"a device":             {signWith(t, p, "ES256", validClaims(now, object{"iss": alice + "#phone"})), alice + "#phone", ""},
 		"a key of another DID": {signWith(t, k, "ES256K", validClaims(now, nil)), "", conversation.InvalidToken},
-		"a key of nobody":      {signWith(t, other, "ES256", validClaims(now, nil)), "", conversation.InvalidToken},
+		"an unknown key":       {signWith(t, other, "ES256", validClaims(now, nil)), "", conversation.InvalidToken},
 		"curve and alg differ": {signWith(t, p, "ES256K", validClaims(now, nil)), "", conversation.InvalidToken},
 		"alg and curve differ": {signWith(t, k, "ES256", validClaims(now, object{"iss": bob})), "", conversation.InvalidToken},
-		"HS256 by public key":  {signHS256(string(public(t, p).Bytes()), object{"alg": "HS256"}, validClaims(now, nil)), "", conversation.InvalidToken},
+		"HS256 by public key":  {signHS256(string(publicKey(t, p).Bytes()), object{"alg": "HS256"}, validClaims(now, nil)), "", conversation.InvalidToken},
 		"zero signature":       {es256[:strings.LastIndexByte(es256, '.')+1] + base64.RawURLEncoding.EncodeToString(make([]byte, 64)), "", conversation.InvalidToken},
 		"no signature":         {es256[:strings.LastIndexByte(es256, '.')+1], "", conversation.InvalidToken},
 		"DER signature":        {es256[:strings.LastIndexByte(es256, '.')+1] + base64.RawURLEncoding.EncodeToString(make([]byte, 70)), "", conversation.InvalidToken},
@@ -246,8 +246,8 @@ func TestVerifyAfterAKeyChange(t *testing.T) {
 	now := newClock()
 	older, newer := newP256(t), newK256(t)
 	r := &fakeResolver{
-		keys:      map[string]atcrypto.PublicKey{alice: public(t, older)},
-		refreshed: map[string]atcrypto.PublicKey{alice: public(t, newer)},
+		keys:      map[string]atcrypto.PublicKey{alice: publicKey(t, older)},
+		refreshed: map[string]atcrypto.PublicKey{alice: publicKey(t, newer)},
 	}
 	v := newVerifier(t, Config{Resolver: r, Clock: now.Now})
 	_, err := v.Verify(t.Context(), signWith(t, older, "ES256", validClaims(now, nil)), nsid, nil)
@@ -317,7 +317,7 @@ func TestVerifyCachesTokens(t *testing.T) {
 	t.Parallel()
 	now := newClock()
 	key := newP256(t)
-	r := &fakeResolver{keys: map[string]atcrypto.PublicKey{alice: public(t, key)}}
+	r := &fakeResolver{keys: map[string]atcrypto.PublicKey{alice: publicKey(t, key)}}
 	v := newVerifier(t, Config{Resolver: r, EnforceLXM: true, Clock: now.Now, Registerer: prometheus.NewRegistry()})
 	token := signWith(t, key, "ES256", validClaims(now, object{"lxm": nsid, "exp": now.Now().Add(time.Hour).Unix()}))
 	verify := func(token, method string, want conversation.Code, lookups int) {
@@ -333,7 +333,7 @@ func TestVerifyCachesTokens(t *testing.T) {
 	verify(token, "blue.catbird.mls.commit", conversation.InvalidToken, 1)
 	verify(token[:len(token)-4]+"AAAA", nsid, conversation.InvalidToken, 2)
 	now.Add(cacheTTL)
-	verify(token, nsid, "", 3) // the key may have changed since
+	verify(token, nsid, "", 3) // the key may have changed in the meantime
 	now.Add(time.Hour)
 	verify(token, nsid, conversation.ExpiredToken, 3)
 	if n := testutil.ToFloat64(v.metrics.cacheHits); n != 2 {
