@@ -16,8 +16,8 @@ func (s discardResponse) Header() http.Header         { return s.h }
 func (s discardResponse) Write(p []byte) (int, error) { return len(p), nil }
 func (s discardResponse) WriteHeader(int)             {}
 
-// measure serves r again and again, without a network.
-func measure(b *testing.B, h http.Handler, r *http.Request, body string) {
+// benchmarkRequest serves r repeatedly, without a network.
+func benchmarkRequest(b *testing.B, h http.Handler, r *http.Request, body string) {
 	b.ReportAllocs()
 	w := discardResponse{http.Header{}}
 	for b.Loop() {
@@ -33,7 +33,7 @@ func BenchmarkGetEpoch(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			e := newBareEnv(b, func(c *Config) { c.Verifier, c.Logger = newVerifier(b, noAccessTokens{}), log })
-			measure(b, e.rt, as(alice, httptest.NewRequest("GET", epochPath, nil)), "")
+			benchmarkRequest(b, e.rt, withServiceToken(alice, httptest.NewRequest("GET", epochPath, nil)), "")
 		})
 	}
 }
@@ -43,6 +43,6 @@ func BenchmarkSendMessage(b *testing.B) {
 		c.Verifier, c.Logger = newVerifier(b, noAccessTokens{}), slog.New(slog.DiscardHandler)
 	})
 	body := sendBody(1368)
-	r := as(alice, httptest.NewRequest("POST", "/xrpc/"+Prefix+"sendMessage", strings.NewReader(body)))
-	measure(b, e.rt, r, body)
+	r := withServiceToken(alice, httptest.NewRequest("POST", "/xrpc/"+Prefix+"sendMessage", strings.NewReader(body)))
+	benchmarkRequest(b, e.rt, r, body)
 }

@@ -15,11 +15,10 @@ import (
 const (
 	// firstChunk is how many bytes of a body are read first.
 	firstChunk = 16 << 10
-	// slowBody is the time from which receiving a body does not count towards the
-	// request's timeout.
+	// If receiving a body takes longer than slowBody, the request's timeout restarts.
 	slowBody = time.Second
-	// unreadBodyTimeout is how long the rest of a body may take that no endpoint
-	// reads. net/http receives it before it sends the response, to reuse the connection.
+	// unreadBodyTimeout limits the wait for a body that no endpoint reads. net/http drains the body
+	// before it sends the response, to reuse the connection.
 	unreadBodyTimeout = time.Second
 )
 
@@ -47,7 +46,7 @@ func (rt *Router) readBody(r *request) (*bytes.Buffer, error) {
 
 // receiveBody reads the body into b and reserves the memory that it allocates. Memory
 // grows with the data received, not with the Content-Length that a client claims: a
-// full buffer is replaced by one of up to four times its size.
+// full buffer is replaced with one of up to four times its size.
 func (rt *Router) receiveBody(r *request, b *bytes.Buffer) error {
 	limit, length := r.endpoint.maxBody, r.http.ContentLength
 	if length > limit {

@@ -12,7 +12,7 @@ import (
 	"catbird/persistence"
 )
 
-// change validates a command and executes it where the conversation is processed.
+// change validates a command and passes it to the dispatcher.
 func (rt *Router) change(r *request, convoID, key string, command conversation.Command) (conversation.Result, error) {
 	convo, err := r.setConvo(convoID)
 	if err != nil {
@@ -48,14 +48,14 @@ type changeResult struct {
 	NewEpoch int64 `json:"newEpoch"`
 }
 
-// changeGroup is change for endpoints that return the new epoch.
+// changeGroup calls change and returns the new epoch.
 func (rt *Router) changeGroup(r *request, convoID, key string, command conversation.Command) (changeResult, error) {
 	result, err := rt.change(r, convoID, key, command)
 	return changeResult{Success: err == nil, NewEpoch: result.Epoch}, err
 }
 
 // newChange returns a change by the caller with a new id. With an idempotency key it
-// also carries a digest of input, to detect that the key is reused for another input.
+// also carries a digest of input, to detect that the key is reused for a different input.
 func (r *request) newChange(convo, key string, input any) (*conversation.Request, error) {
 	if err := checkKey(key); err != nil {
 		return nil, err

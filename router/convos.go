@@ -89,8 +89,8 @@ func viewCreation(convo string, creation conversation.CreateConvo, s conversatio
 type getConvosInput struct {
 	Limit    *int64 `json:"limit"`
 	Cursor   string `json:"cursor"`
-	Members  *bool  `json:"members"`  // nil: true
-	Accepted *bool  `json:"accepted"` // nil: both
+	Members  *bool  `json:"members"`  // defaults to true
+	Accepted *bool  `json:"accepted"` // nil lists accepted and pending conversations
 }
 
 type getConvosOutput struct {
@@ -150,7 +150,7 @@ type replaceConvoInput struct {
 
 type replaceConvoOutput struct{}
 
-// replaceConvo makes a conversation read-only and links it with a new one.
+// replaceConvo makes a conversation read-only and links it to a new one.
 func (rt *Router) replaceConvo(r *request, in *replaceConvoInput) (replaceConvoOutput, error) {
 	convo, err := r.setConvo(in.ConvoID)
 	if err != nil {
@@ -172,8 +172,8 @@ func (rt *Router) replaceConvo(r *request, in *replaceConvoInput) (replaceConvoO
 	return replaceConvoOutput{}, err
 }
 
-// checkSuccessor checks that the caller has created successor, and that it is not linked with
-// another conversation than convo.
+// checkSuccessor checks that the caller has created successor, and that it is not linked to any
+// conversation other than convo.
 func (rt *Router) checkSuccessor(r *request, convo, successor string) error {
 	// As for every change, NotMember and ConvoReplaced come before other errors. A replacement
 	// is permanent, so the command itself returns ConvoReplaced.

@@ -10,9 +10,9 @@ import (
 func TestMembersOnly(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo(bob)
+	e.createConvo(bob)
 	e.post(alice, "leaveConvo", obj{"convoId": group, "targetDid": bob, "commit": base64Of("c"), "groupInfo": base64Of("i")}).want(t, "")
-	for _, did := range []string{bob, carol} { // a former member and a stranger
+	for _, did := range []string{bob, carol} { // a former member and a non-member
 		for convo, want := range map[string]conversation.Code{group: conversation.NotMember, "ff": conversation.ConvoNotFound} {
 			e.get(did, "getMembers", "convoId", convo).want(t, want)
 			e.get(did, "getGroupInfo", "convoId", convo).want(t, want)
@@ -43,18 +43,18 @@ func TestGroupInfo(t *testing.T) {
 // The largest commit, welcome and GroupInfo fit into one body, and into one account's memory.
 func TestLargestAddMembers(t *testing.T) {
 	t.Parallel()
-	e := newBareEnv(t, func(c *Config) { c.MaxInFlightBytes = minInFlightSize })
+	e := newBareEnv(t, func(c *Config) { c.MaxInFlightBytes = minInFlightBytes })
 	field := func(name string, size int) string {
 		return `,"` + name + `":"` + strings.Repeat("A", (size*4+2)/3) + `"`
 	}
-	e.with(alice, "POST", "addMembers", `{"convoId":"aa","didList":["`+bob+`"]`+field("commit", conversation.MaxCommit)+
+	e.callWithToken(alice, "POST", "addMembers", `{"convoId":"aa","didList":["`+bob+`"]`+field("commit", conversation.MaxCommit)+
 		field("welcomeMessage", conversation.MaxWelcome)+field("groupInfo", conversation.MaxGroupInfo)+"}").want(t, "")
 }
 
 func TestConsent(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo(bob, carol)
+	e.createConvo(bob, carol)
 	e.send(alice, 0, "hello").want(t, "")
 	e.get(bob, "getMembers", "convoId", group).wantEach(t, "members", "addedBy", alice, alice, alice)
 	for _, did := range []string{bob, carol} {
@@ -75,7 +75,7 @@ func TestConsent(t *testing.T) {
 func TestReplaceConvo(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo(bob)
+	e.createConvo(bob)
 	for convo, members := range map[string][]string{"a1": {alice, dave}, "a2": {alice}, "b1": {bob, alice}, "b2": {bob, alice}, "c1": {carol}} {
 		e.post(members[0], "createConvo", obj{"groupId": convo, "cipherSuite": suite, "initialMembers": members}).want(t, "")
 	}
@@ -84,12 +84,12 @@ func TestReplaceConvo(t *testing.T) {
 		name, caller, convo, successor, key string
 		want                                conversation.Code
 	}{
-		{"by a stranger", carol, group, "c1", "", conversation.NotMember},
+		{"by a non-member", carol, group, "c1", "", conversation.NotMember},
 		{"membership before the successor", carol, group, "ff", "", conversation.NotMember},
 		{"by a member who cannot remove others", bob, group, "b1", "", conversation.NotAuthorized},
 		{"unknown conversation", alice, "ff", "a1", "", conversation.ConvoNotFound},
 		{"unknown successor", alice, group, "ff", "", conversation.ConvoNotFound},
-		{"successor of a stranger", alice, group, "c1", "", conversation.NotAuthorized},
+		{"successor of a non-member", alice, group, "c1", "", conversation.NotAuthorized},
 		{"successor of another member", alice, group, "b1", "k", conversation.NotAuthorized},
 		{"successor whose creator left", alice, group, "b2", "", conversation.NotAuthorized},
 		{"with itself", alice, group, strings.ToUpper(group), "", conversation.InvalidRequest},

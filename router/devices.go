@@ -45,8 +45,8 @@ type removeDeviceInput struct {
 
 type removeDeviceOutput struct{}
 
-// removalRate limits removals per second, and with them how often an account can add devices.
-// Both make the members of all its conversations do work.
+// removalRate limits removals per second, and therefore how often an account can add devices. Each
+// such change causes work for the members of all the account's conversations.
 const removalRate = 0.1
 
 // removeDevice deletes one of the caller's devices. It succeeds if there is no such device.
@@ -54,7 +54,7 @@ func (rt *Router) removeDevice(r *request, in *removeDeviceInput) (removeDeviceO
 	if err := cmp.Or(conversation.CheckDeviceID(in.DeviceID), rt.recheckSession(r)); err != nil {
 		return removeDeviceOutput{}, err
 	}
-	if quota := rt.removals.Take(conversation.Account(r.caller)); rt.accountLimiter != nil && !quota.OK {
+	if quota := rt.removalLimiter.Take(conversation.Account(r.caller)); rt.accountLimiter != nil && !quota.OK {
 		return removeDeviceOutput{}, rateLimitError(r, quota)
 	}
 	change, err := rt.config.Store.RemoveDevice(r.ctx, r.caller, in.DeviceID)

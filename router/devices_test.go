@@ -25,7 +25,7 @@ func (e *env) publish(did, device string, contents ...string) response {
 	return e.post(did, "publishKeyPackages", obj{"deviceId": device, "keyPackages": keyPackages(contents...)})
 }
 
-// invite lets alice create a conversation with bob that uses his key packages.
+// invite creates a conversation as alice and adds bob with the given key packages.
 func (e *env) invite(convo, welcome string, contents ...string) response {
 	e.t.Helper()
 	var refs []obj
@@ -37,7 +37,7 @@ func (e *env) invite(convo, welcome string, contents ...string) response {
 	})
 }
 
-func numbered(n int) (out []string) {
+func numberStrings(n int) (out []string) {
 	for i := range n {
 		out = append(out, fmt.Sprint(i))
 	}
@@ -60,12 +60,12 @@ func (a response) wantEach(t testing.TB, list, field string, want ...any) respon
 func TestKeyPackageSupply(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.publish(bob, "phone", numbered(101)...).want(t, conversation.TooManyKeyPackages)
+	e.publish(bob, "phone", numberStrings(101)...).want(t, conversation.TooManyKeyPackages)
 	e.publish(bob, "phone", "valid", "").want(t, conversation.InvalidKeyPackage)
 	e.publish(bob, "phone", strings.Repeat("x", conversation.MaxKeyPackage+1)).want(t, conversation.InvalidKeyPackage)
 	e.get(bob, "getDevices").wantEach(t, "devices", "deviceId")
 
-	e.publish(bob, "phone", numbered(100)...).wantEach(t, "supply", "lastResort", false)
+	e.publish(bob, "phone", numberStrings(100)...).wantEach(t, "supply", "lastResort", false)
 	e.publish(bob, "phone", "last").wantEach(t, "supply", "available", 100.0).wantEach(t, "supply", "lastResort", true)
 	e.publish(bob, "laptop", "laptop").wantEach(t, "supply", "available", 1.0)
 
@@ -88,7 +88,8 @@ func (unlistableStore) ListKeyPackages(context.Context, string, string) ([]persi
 	return nil, persistence.ErrUnavailable
 }
 
-// Unavailable would claim that nothing was stored.
+// A failure after the upload is OutcomeUnknown, because Unavailable would imply that nothing was
+// stored.
 func TestFailureAfterPublishing(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, func(c *Config) { c.Store = unlistableStore{c.Store} })
@@ -110,7 +111,7 @@ func TestLastResort(t *testing.T) {
 func TestKeyPackageLimitGrowsWithDevices(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	all := numbered(2*conversation.MaxKeyPackageUses + 1)
+	all := numberStrings(2*conversation.MaxKeyPackageUses + 1)
 	e.publish(bob, "phone", all...).want(t, "")
 	e.invite("aa", "w", all[1:]...).want(t, conversation.KeyPackageLimit)
 	e.publish(bob, "laptop").want(t, "")
@@ -127,19 +128,19 @@ func TestRemoveDevice(t *testing.T) {
 	}
 	phone, laptop := session("phone"), session("laptop")
 	e.invite(group, "w", "last phone", "last laptop").want(t, "")
-	e.post(alice, "removeDevice", obj{"deviceId": "phone"}).want(t, "") // not the phone of bob
-	e.with(phone, "GET", "getDevices", "").wantEach(t, "devices", "deviceId", "laptop", "phone")
+	e.post(alice, "removeDevice", obj{"deviceId": "phone"}).want(t, "") // does not affect bob's phone
+	e.callWithToken(phone, "GET", "getDevices", "").wantEach(t, "devices", "deviceId", "laptop", "phone")
 
 	for range 2 {
-		e.with(laptop, "POST", "removeDevice", `{"deviceId":"phone"}`).want(t, "")
+		e.callWithToken(laptop, "POST", "removeDevice", `{"deviceId":"phone"}`).want(t, "")
 	}
-	e.with(phone, "GET", "getDevices", "").want(t, conversation.ExpiredToken)
+	e.callWithToken(phone, "GET", "getDevices", "").want(t, conversation.ExpiredToken)
 	e.get(bob, "getWelcome", "convoId", group, "deviceId", "phone").want(t, conversation.WelcomeNotFound)
 	e.get(bob, "getWelcome", "convoId", group, "deviceId", "laptop").want(t, "")
 	e.get(alice, "getKeyPackages", "dids", bob).wantEach(t, "keyPackages", "deviceId", "laptop")
 	members := e.get(alice, "getMembers", "convoId", group).wantEach(t, "members", "did", alice, bob).list("members")
 	if got := fmt.Sprint(members[0]["devices"], members[1]["devices"]); got != "[] [map[deviceId:laptop]]" {
-		t.Errorf("devices %s", got)
+		t.Errorf("devices %s, want none for alice and the laptop for bob", got)
 	}
 }
 
@@ -149,11 +150,11 @@ func TestRemovedDeviceCannotChangeDevices(t *testing.T) {
 	e := newEnv(t, nil)
 	for _, method := range []string{"publishKeyPackages", "removeDevice"} {
 		phone := e.post(bob, "createSession", obj{"deviceId": "phone"}).want(t, "").body["accessToken"].(string)
-		e.with(phone, "GET", "getDevices", "").want(t, "")
+		e.callWithToken(phone, "GET", "getDevices", "").want(t, "")
 		if _, err := e.store.RemoveDevice(t.Context(), bob, "phone"); err != nil {
 			t.Fatal(err)
 		}
-		e.with(phone, "POST", method, `{"deviceId":"laptop","keyPackages":[]}`).want(t, conversation.ExpiredToken)
+		e.callWithToken(phone, "POST", method, `{"deviceId":"laptop","keyPackages":[]}`).want(t, conversation.ExpiredToken)
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package router serves the client API: AT Protocol XRPC methods below
+// Package router serves the client API: AT Protocol XRPC methods under
 // blue.catbird.mls, described in docs/api.md and docs/openapi.yaml.
 //
 // # How a request is served

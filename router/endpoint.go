@@ -61,11 +61,11 @@ type endpoint struct {
 // opUnknown is the operation of requests that match no endpoint.
 const opUnknown conversation.Op = "unknown"
 
-var capital = regexp.MustCompile(`[A-Z]`)
+var upperCaseLetter = regexp.MustCompile(`[A-Z]`)
 
 // opOf returns the name of a method in logs and metrics: get_epoch for getEpoch.
 func opOf(name string) conversation.Op {
-	return conversation.Op(strings.ToLower(capital.ReplaceAllString(name, "_$0")))
+	return conversation.Op(strings.ToLower(upperCaseLetter.ReplaceAllString(name, "_$0")))
 }
 
 // Maximum body sizes: the largest MLS objects of an endpoint in base64, plus room
@@ -123,7 +123,7 @@ func procedure[In, Out any](name string, maxBody int64, f func(*Router, *request
 			if err != nil {
 				return nil, err
 			}
-			r.changing = true
+			r.mayHaveWritten = true
 			return f(rt, r, in)
 		},
 	}

@@ -86,7 +86,7 @@ type missedCommits struct {
 // respondError responds with err, counts it and logs internal errors. It is the only
 // place that writes error responses.
 func (rt *Router) respondError(r *request, err error) {
-	e := hideInternal(persistence.ClassifyError(err, r.changing))
+	e := hideInternal(persistence.ClassifyError(err, r.mayHaveWritten))
 	status := statusOf[e.Code]
 	r.err, r.code, r.status = err, e.Code, status
 	if r.http.Context().Err() != nil && !errors.Is(err, errPanic) {

@@ -30,28 +30,28 @@ func dispatcherError(err error) func(*Config) {
 	return func(c *Config) { c.Dispatcher = failingDispatcher(err) }
 }
 
-func gettingEpoch(did, convo string) func(*env) response {
+func getEpochCall(did, convo string) func(*env) response {
 	return func(e *env) response { return e.get(did, "getEpoch", "convoId", convo) }
 }
 
-func posting(did, name string, body obj) func(*env) response {
+func postCall(did, name string, body obj) func(*env) response {
 	return func(e *env) response { return e.post(did, name, body) }
 }
 
-func twoMembers(e *env) { e.convo(bob) }
+func createTwoMemberConvo(e *env) { e.createConvo(bob) }
 
 // errorTests provoke every error of the API.
 var errorTests = map[conversation.Code]errorTest{
-	conversation.InvalidRequest: {call: gettingEpoch(alice, "")},
-	conversation.InvalidCursor: {setUp: twoMembers, call: func(e *env) response {
+	conversation.InvalidRequest: {call: getEpochCall(alice, "")},
+	conversation.InvalidCursor: {setUp: createTwoMemberConvo, call: func(e *env) response {
 		return e.get(alice, "getMessages", "convoId", group, "sinceMessage", "0198c0de-0000-7000-8000-000000000000")
 	}},
-	conversation.InvalidEpochRange: {setUp: twoMembers, call: func(e *env) response {
+	conversation.InvalidEpochRange: {setUp: createTwoMemberConvo, call: func(e *env) response {
 		return e.get(alice, "getCommits", "convoId", group, "fromEpoch", "3", "toEpoch", "2")
 	}},
-	conversation.InvalidCipherSuite: {call: posting(alice, "createConvo", obj{"groupId": group, "cipherSuite": "ROT13"})},
-	conversation.InvalidKeyPackage:  {call: posting(alice, "publishKeyPackage", obj{"keyPackage": "", "cipherSuite": suite})},
-	conversation.InvalidCommit: {setUp: twoMembers, call: func(e *env) response { // an application message
+	conversation.InvalidCipherSuite: {call: postCall(alice, "createConvo", obj{"groupId": group, "cipherSuite": "ROT13"})},
+	conversation.InvalidKeyPackage:  {call: postCall(alice, "publishKeyPackage", obj{"keyPackage": "", "cipherSuite": suite})},
+	conversation.InvalidCommit: {setUp: createTwoMemberConvo, call: func(e *env) response { // an application message
 		return e.post(alice, "commit", obj{"convoId": group, "commit": transcripts.Small().Steps[2].Ciphertext})
 	}},
 	conversation.ExpirationTooFar: {call: func(e *env) response {
@@ -59,7 +59,7 @@ var errorTests = map[conversation.Code]errorTest{
 	}},
 	conversation.TooManyMembers: {
 		configure: func(c *Config) { c.Policy = conversation.Policy{MaxMembers: 1} },
-		call:      posting(alice, "createConvo", obj{"groupId": group, "cipherSuite": suite, "initialMembers": []string{bob}}),
+		call:      postCall(alice, "createConvo", obj{"groupId": group, "cipherSuite": suite, "initialMembers": []string{bob}}),
 	},
 	conversation.TooManyDids: {call: func(e *env) response {
 		var q []string
@@ -74,60 +74,60 @@ var errorTests = map[conversation.Code]errorTest{
 				e.post(bob, "publishKeyPackage", obj{"keyPackage": base64Of(fmt.Sprint(i)), "cipherSuite": suite}).want(e.t, "")
 			}
 		},
-		call: posting(bob, "publishKeyPackage", obj{"keyPackage": base64Of("one more"), "cipherSuite": suite}),
+		call: postCall(bob, "publishKeyPackage", obj{"keyPackage": base64Of("one more"), "cipherSuite": suite}),
 	},
 	conversation.TooManyDevices: {call: func(e *env) response {
-		for _, device := range numbered(conversation.MaxDevices) {
+		for _, device := range numberStrings(conversation.MaxDevices) {
 			e.publish(bob, device).want(e.t, "")
 		}
 		return e.publish(bob, "another")
 	}},
 
-	conversation.AuthenticationRequired: {call: gettingEpoch("", group)},
+	conversation.AuthenticationRequired: {call: getEpochCall("", group)},
 	conversation.InvalidToken: {call: func(e *env) response {
 		return e.serve(withToken(token(alice)+"x", newRequest("GET", "/xrpc/"+Prefix+"getEpoch?convoId=a", "")))
 	}},
 	conversation.ExpiredToken: {
-		configure: func(c *Config) { c.Verifier = newVerifierAt(time.Now().Add(time.Hour)) }, call: gettingEpoch(alice, group),
+		configure: func(c *Config) { c.Verifier = newVerifierAt(time.Now().Add(time.Hour)) }, call: getEpochCall(alice, group),
 	},
 	conversation.ReplayDetected: {
 		configure: func(c *Config) {
 			c.Verifier = fakeVerifier{err: conversation.NewError(conversation.ReplayDetected, "used")}
 		},
-		call: gettingEpoch(alice, group),
+		call: getEpochCall(alice, group),
 	},
 
-	conversation.NotMember:          {setUp: twoMembers, call: gettingEpoch(carol, group)},
-	conversation.NotAuthorized:      {setUp: twoMembers, call: posting(bob, "leaveConvo", obj{"convoId": group, "targetDid": alice})},
-	conversation.ConvoNotFound:      {call: gettingEpoch(alice, group)},
-	conversation.WelcomeNotFound:    {setUp: twoMembers, call: func(e *env) response { return e.get(bob, "getWelcome", "convoId", group) }},
-	conversation.KeyPackageNotFound: {setUp: twoMembers, call: posting(alice, "addMembers", obj{"convoId": group, "didList": []string{carol}, "keyPackageHashes": []obj{{"did": carol, "hash": hashOf("x")}}})},
-	conversation.GroupInfoNotFound:  {setUp: twoMembers, call: func(e *env) response { return e.get(bob, "getGroupInfo", "convoId", group) }},
-	conversation.MethodNotFound:     {call: posting(alice, "deleteEverything", obj{})},
+	conversation.NotMember:          {setUp: createTwoMemberConvo, call: getEpochCall(carol, group)},
+	conversation.NotAuthorized:      {setUp: createTwoMemberConvo, call: postCall(bob, "leaveConvo", obj{"convoId": group, "targetDid": alice})},
+	conversation.ConvoNotFound:      {call: getEpochCall(alice, group)},
+	conversation.WelcomeNotFound:    {setUp: createTwoMemberConvo, call: func(e *env) response { return e.get(bob, "getWelcome", "convoId", group) }},
+	conversation.KeyPackageNotFound: {setUp: createTwoMemberConvo, call: postCall(alice, "addMembers", obj{"convoId": group, "didList": []string{carol}, "keyPackageHashes": []obj{{"did": carol, "hash": hashOf("x")}}})},
+	conversation.GroupInfoNotFound:  {setUp: createTwoMemberConvo, call: func(e *env) response { return e.get(bob, "getGroupInfo", "convoId", group) }},
+	conversation.MethodNotFound:     {call: postCall(alice, "deleteEverything", obj{})},
 
-	conversation.EpochMismatch:      {setUp: twoMembers, call: func(e *env) response { return e.send(alice, 1, "x") }},
-	conversation.AlreadyMember:      {setUp: twoMembers, call: posting(alice, "addMembers", obj{"convoId": group, "didList": []string{bob}})},
-	conversation.TargetNotMember:    {setUp: twoMembers, call: posting(alice, "leaveConvo", obj{"convoId": group, "targetDid": carol})},
-	conversation.ConvoAlreadyExists: {setUp: twoMembers, call: posting(carol, "createConvo", obj{"groupId": strings.ToUpper(group), "cipherSuite": suite})},
-	conversation.ConvoReplaced: {setUp: twoMembers, call: func(e *env) response {
+	conversation.EpochMismatch:      {setUp: createTwoMemberConvo, call: func(e *env) response { return e.send(alice, 1, "x") }},
+	conversation.AlreadyMember:      {setUp: createTwoMemberConvo, call: postCall(alice, "addMembers", obj{"convoId": group, "didList": []string{bob}})},
+	conversation.TargetNotMember:    {setUp: createTwoMemberConvo, call: postCall(alice, "leaveConvo", obj{"convoId": group, "targetDid": carol})},
+	conversation.ConvoAlreadyExists: {setUp: createTwoMemberConvo, call: postCall(carol, "createConvo", obj{"groupId": strings.ToUpper(group), "cipherSuite": suite})},
+	conversation.ConvoReplaced: {setUp: createTwoMemberConvo, call: func(e *env) response {
 		e.invite("aa", "w").want(e.t, "")
 		e.post(alice, "replaceConvo", obj{"convoId": group, "newConvoId": "aa"}).want(e.t, "")
 		return e.send(bob, 0, "x")
 	}},
 	conversation.IdempotencyConflict: {
 		setUp: func(e *env) {
-			e.convo(bob)
+			e.createConvo(bob)
 			e.post(alice, "commit", obj{"convoId": group, "commit": base64Of("one"), "idempotencyKey": "k"}).want(e.t, "")
 		},
-		call: posting(alice, "commit", obj{"convoId": group, "commit": base64Of("two"), "idempotencyKey": "k"}),
+		call: postCall(alice, "commit", obj{"convoId": group, "commit": base64Of("two"), "idempotencyKey": "k"}),
 	},
 
-	conversation.MessageTooLarge: {setUp: twoMembers, call: func(e *env) response {
+	conversation.MessageTooLarge: {setUp: createTwoMemberConvo, call: func(e *env) response {
 		return e.send(alice, 0, strings.Repeat("x", conversation.MaxMessage+1))
 	}},
 	conversation.RateLimitExceeded: {
 		configure: func(c *Config) { c.RateLimit, c.RateBurst = 0.001, 1 },
-		setUp:     func(e *env) { gettingEpoch(alice, group)(e).want(e.t, conversation.ConvoNotFound) }, call: gettingEpoch(alice, group),
+		setUp:     func(e *env) { getEpochCall(alice, group)(e).want(e.t, conversation.ConvoNotFound) }, call: getEpochCall(alice, group),
 	},
 	conversation.KeyPackageLimit: {call: func(e *env) response {
 		var refs []obj
@@ -136,12 +136,12 @@ var errorTests = map[conversation.Code]errorTest{
 		}
 		return e.post(alice, "createConvo", obj{"groupId": group, "cipherSuite": suite, "initialMembers": []string{bob}, "keyPackageHashes": refs})
 	}},
-	conversation.MailboxFull:         {configure: dispatcherError(conversation.NewError(conversation.MailboxFull, "x")), call: gettingEpoch(alice, group)},
-	conversation.Overloaded:          {configure: dispatcherError(conversation.NewError(conversation.Overloaded, "x")), call: gettingEpoch(alice, group)},
-	conversation.Unavailable:         {configure: dispatcherError(fmt.Errorf("read: %w", persistence.ErrUnavailable)), call: gettingEpoch(alice, group)},
-	conversation.Draining:            {configure: dispatcherError(conversation.NewError(conversation.Draining, "x")), call: gettingEpoch(alice, group)},
+	conversation.MailboxFull:         {configure: dispatcherError(conversation.NewError(conversation.MailboxFull, "x")), call: getEpochCall(alice, group)},
+	conversation.Overloaded:          {configure: dispatcherError(conversation.NewError(conversation.Overloaded, "x")), call: getEpochCall(alice, group)},
+	conversation.Unavailable:         {configure: dispatcherError(fmt.Errorf("read: %w", persistence.ErrUnavailable)), call: getEpochCall(alice, group)},
+	conversation.Draining:            {configure: dispatcherError(conversation.NewError(conversation.Draining, "x")), call: getEpochCall(alice, group)},
 	conversation.OutcomeUnknown:      {configure: dispatcherError(fmt.Errorf("append: %w", persistence.ErrOutcomeUnknown)), call: func(e *env) response { return e.send(alice, 0, "x") }},
-	conversation.InternalServerError: {configure: dispatcherError(errors.New("SELECT secret FROM tokens")), call: gettingEpoch(alice, group)},
+	conversation.InternalServerError: {configure: dispatcherError(errors.New("SELECT secret FROM tokens")), call: getEpochCall(alice, group)},
 }
 
 func withToken(token string, r *http.Request) *http.Request {
@@ -184,10 +184,10 @@ func TestEveryError(t *testing.T) {
 func checkErrorResponse(t *testing.T, e *env, a response) {
 	t.Helper()
 	if message, _ := a.body["message"].(string); message == "" || strings.Contains(message, "SELECT") {
-		t.Errorf("message %q", message)
+		t.Errorf("message %q is empty or reveals SQL", message)
 	}
 	if got, want := a.header.Get("Content-Type"), "application/json"; got != want {
-		t.Errorf("content type %q", got)
+		t.Errorf("content type %q, want %q", got, want)
 	}
 	needs := a.status == http.StatusServiceUnavailable || a.status == http.StatusTooManyRequests
 	if got := a.header.Get("Retry-After"); (got != "") != needs || got == "0" {
@@ -335,7 +335,7 @@ func TestInvalidInputErrorsNameTheField(t *testing.T) {
 func TestOrderOfChecks(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo(bob)
+	e.createConvo(bob)
 	e.post(alice, "commit", obj{"convoId": group, "commit": base64Of("one"), "idempotencyKey": "k"}).want(t, "")
 	for name, tt := range map[string]struct {
 		a    response
@@ -364,9 +364,9 @@ func TestOrderOfChecks(t *testing.T) {
 func TestClassifyError(t *testing.T) {
 	t.Parallel()
 	for i, tt := range []struct {
-		err      error
-		changing bool
-		want     conversation.Code
+		err            error
+		mayHaveWritten bool
+		want           conversation.Code
 	}{
 		{fmt.Errorf("x: %w", conversation.NewError(conversation.NotMember, "x")), true, conversation.NotMember},
 		{conversation.NewError("NewCode", "x"), false, conversation.InternalServerError},
@@ -382,7 +382,7 @@ func TestClassifyError(t *testing.T) {
 		{&persistence.OwnedElsewhereError{}, true, conversation.InternalServerError},
 		{errors.New("x"), true, conversation.InternalServerError},
 	} {
-		got := hideInternal(persistence.ClassifyError(tt.err, tt.changing))
+		got := hideInternal(persistence.ClassifyError(tt.err, tt.mayHaveWritten))
 		if got.Code != tt.want || strings.Contains(got.Message, "SELECT") {
 			t.Errorf("%d: %v: got %v, want %s", i, tt.err, got, tt.want)
 		}
@@ -407,7 +407,7 @@ func TestWrongMethodAndUnknownPath(t *testing.T) {
 		{"GET", "/xrpc/../etc/passwd", conversation.MethodNotFound, ""},
 		{"GET", "/%0aforged", conversation.MethodNotFound, ""},
 	} {
-		a := e.serve(as(alice, newRequest(tt.method, tt.path, ""))).want(t, tt.want)
+		a := e.serve(withServiceToken(alice, newRequest(tt.method, tt.path, ""))).want(t, tt.want)
 		if a.header.Get("Allow") != tt.allow || a.header.Get("X-Request-Id") == "" {
 			t.Errorf("%s %s: header %v", tt.method, tt.path, a.header)
 		}

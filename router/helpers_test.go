@@ -193,8 +193,8 @@ func readResponse(t testing.TB, resp *http.Response) response {
 	return a
 }
 
-// as adds a token of did to r, unless did is "".
-func as(did string, r *http.Request) *http.Request {
+// withServiceToken adds a token of did to r, unless did is "".
+func withServiceToken(did string, r *http.Request) *http.Request {
 	if did != "" {
 		r.Header.Set("Authorization", "Bearer "+token(did))
 	}
@@ -216,7 +216,7 @@ func (e *env) post(did, name string, body any) response {
 		}
 		text = string(raw)
 	}
-	return e.serve(as(did, newRequest("POST", "/xrpc/"+Prefix+name, text)))
+	return e.serve(withServiceToken(did, newRequest("POST", "/xrpc/"+Prefix+name, text)))
 }
 
 // get calls a query. parameters alternate between names and values.
@@ -226,7 +226,7 @@ func (e *env) get(did, name string, parameters ...string) response {
 	for i := 0; i < len(parameters); i += 2 {
 		q.Add(parameters[i], parameters[i+1])
 	}
-	return e.serve(as(did, newRequest("GET", "/xrpc/"+Prefix+name+"?"+q.Encode(), "")))
+	return e.serve(withServiceToken(did, newRequest("GET", "/xrpc/"+Prefix+name+"?"+q.Encode(), "")))
 }
 
 // want fails the test unless the response is an error with that code, or a success if
@@ -243,8 +243,8 @@ func (a response) want(t testing.TB, code conversation.Code) response {
 	return a
 }
 
-// convo lets alice create the conversation group with members.
-func (e *env) convo(members ...string) {
+// createConvo creates the test conversation as alice, with the given members.
+func (e *env) createConvo(members ...string) {
 	e.t.Helper()
 	e.post(alice, "createConvo", obj{"groupId": group, "cipherSuite": suite, "initialMembers": members}).want(e.t, "")
 }

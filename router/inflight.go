@@ -8,9 +8,9 @@ import (
 	"catbird/conversation"
 )
 
-// inFlight limits how many requests are processed at once and how much memory their
+// inFlight limits how many requests are processed concurrently and how much memory their
 // bodies and responses use, for the whole node and for each account. Requests beyond a
-// limit fail at once; they never wait.
+// limit fail immediately; they never wait.
 type inFlight struct {
 	maxRequests, maxBytes int64
 	requests, bytes       atomic.Int64
@@ -32,9 +32,8 @@ func newInFlight(maxRequests, maxBytes int64) *inFlight {
 	return f
 }
 
-// maxAccountShare is the fraction (as a divisor) of the node's limits that one account
-// may use while no other account has requests in flight. The largest request fits into
-// that share; see TestReservedBytesMatchAllocatedBytes.
+// One account may use 1/maxAccountShare of the node's limits while no other account has requests in
+// flight. The largest request fits into that share; see TestReservedBytesMatchAllocatedBytes.
 const maxAccountShare = 4
 
 // accountLimit returns how much of limit one account may use while all accounts
@@ -45,7 +44,7 @@ func accountLimit(limit, total int64) int64 {
 	return int64(free * free / float64(limit) / maxAccountShare)
 }
 
-// acquire counts the request towards the limits until release.
+// acquire counts the request toward the limits until release.
 func (f *inFlight) acquire(r *request, account string) error {
 	if !f.add(account, usage{requests: 1}) {
 		return conversation.NewError(conversation.Overloaded, "too many requests of this account are in progress")

@@ -47,8 +47,8 @@ func TestReservedBytesMatchAllocatedBytes(t *testing.T) {
 	}
 }
 
-// blockingVerifier waits on tokens of mallory until the request ends, as if a DID document
-// did not arrive.
+// blockingVerifier waits on tokens of mallory until the request is canceled, as if a DID document
+// never arrived.
 type blockingVerifier struct {
 	fakeVerifier
 	started chan struct{}
@@ -99,7 +99,7 @@ func TestOneAccountLeavesRoomForOthers(t *testing.T) {
 // Even if many accounts use as much as they can, others can still send requests.
 func TestManyAccountsLeaveRoomForOthers(t *testing.T) {
 	t.Parallel()
-	f := newInFlight(defaultInFlight, defaultInFlightSize)
+	f := newInFlight(defaultInFlight, defaultInFlightBytes)
 	for i := range 100 {
 		did := fmt.Sprintf("did:plc:busy%d", i)
 		for {
@@ -139,7 +139,7 @@ func TestRateLimitOfAddresses(t *testing.T) {
 	call("", epochPath, public, "").want(t, conversation.AuthenticationRequired)
 	call(mallory, "/nowhere", public, "").want(t, conversation.MethodNotFound)
 	if a := call("", epochPath, public, "").want(t, conversation.RateLimitExceeded); a.header.Get("Retry-After") != "1" {
-		t.Errorf("Retry-After %q", a.header.Get("Retry-After"))
+		t.Errorf("Retry-After %q, want 1", a.header.Get("Retry-After"))
 	}
 	call("", epochPath, proxy, "203.0.113.1, 198.51.100.7").want(t, conversation.RateLimitExceeded)
 	call("", epochPath, "198.51.100.8:1", "203.0.113.1").want(t, conversation.AuthenticationRequired) // not a trusted proxy

@@ -22,7 +22,7 @@ type publishKeyPackageInput struct {
 
 type publishKeyPackageOutput struct{}
 
-// publishKeyPackage stores one key package of the device "".
+// publishKeyPackage stores one key package for the default device (id "").
 func (rt *Router) publishKeyPackage(r *request, in *publishKeyPackageInput) (publishKeyPackageOutput, error) {
 	one := keyPackageInput{KeyPackage: in.KeyPackage, CipherSuite: in.CipherSuite, Expires: in.Expires}
 	return publishKeyPackageOutput{}, rt.publish(r, &publishKeyPackagesInput{KeyPackages: []keyPackageInput{one}, IdempotencyKey: in.IdempotencyKey}, *in)
@@ -59,7 +59,7 @@ func (rt *Router) publishKeyPackages(r *request, in *publishKeyPackagesInput) (p
 		return publishKeyPackagesOutput{}, err
 	}
 	stored, err := rt.config.Store.ListKeyPackages(r.ctx, r.caller, in.DeviceID)
-	if err != nil { // other errors would claim that nothing was stored
+	if err != nil { // any other error code would imply that nothing was stored
 		return publishKeyPackagesOutput{}, fmt.Errorf("%w: %v", persistence.ErrOutcomeUnknown, err)
 	}
 	supply := []supplyView{}
@@ -174,7 +174,7 @@ func (rt *Router) getKeyPackages(r *request, in *getKeyPackagesInput) (getKeyPac
 		hasKeyPackage[k.DID] = true
 		size += int64(len(k.Data)) * responseCopies
 		out.KeyPackages[i] = keyPackageView{
-			DID: k.DID, KeyPackage: notNil(k.Data), CipherSuite: k.CipherSuite, KeyPackageHash: hex.EncodeToString(k.Hash),
+			DID: k.DID, KeyPackage: emptyIfNil(k.Data), CipherSuite: k.CipherSuite, KeyPackageHash: hex.EncodeToString(k.Hash),
 			DeviceID: k.Device, LastResort: k.LastResort,
 		}
 	}
@@ -231,7 +231,7 @@ func (rt *Router) listKeyPackages(r *request, in *listKeyPackagesInput) (listKey
 	stored, err := rt.config.Store.ListKeyPackages(r.ctx, r.caller, in.DeviceID)
 	views := make([]ownKeyPackageView, len(stored))
 	for i, k := range stored {
-		views[i] = ownKeyPackageView{hex.EncodeToString(k.Hash), k.CipherSuite, timeOf(k.Expires), k.LastResort}
+		views[i] = ownKeyPackageView{hex.EncodeToString(k.Hash), k.CipherSuite, viewTime(k.Expires), k.LastResort}
 	}
 	return listKeyPackagesOutput{views}, err
 }

@@ -57,7 +57,7 @@ type getMembersOutput struct {
 }
 
 // getMembers returns the accounts and devices that belong in the MLS group. It reads the devices
-// last, so that none is missing that had joined by the returned epoch.
+// last, so that the list includes every device that had joined by the returned epoch.
 func (rt *Router) getMembers(r *request, in *getMembersInput) (getMembersOutput, error) {
 	convo, err := r.setConvo(in.ConvoID)
 	if err != nil {
@@ -74,7 +74,7 @@ func (rt *Router) getMembers(r *request, in *getMembersInput) (getMembersOutput,
 	devices, err := rt.devicesOf(r, dids...)
 	out := getMembersOutput{Epoch: v.Epoch}
 	for _, m := range v.Members {
-		out.Members = append(out.Members, memberDevicesView{DID: m.DID, JoinedAt: timeOf(m.JoinedAt), AddedBy: m.AddedBy, Devices: devices[m.DID]})
+		out.Members = append(out.Members, memberDevicesView{DID: m.DID, JoinedAt: viewTime(m.JoinedAt), AddedBy: m.AddedBy, Devices: devices[m.DID]})
 	}
 	return out, err
 }

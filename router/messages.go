@@ -40,7 +40,7 @@ func (rt *Router) sendMessage(r *request, in *sendMessageInput) (sendMessageOutp
 		Ciphertext: in.Ciphertext, Epoch: in.Epoch, ClientID: in.MsgID, EmbedType: in.EmbedType, EmbedURI: in.EmbedURI,
 	})
 	return sendMessageOutput{
-		MessageID: result.ID, ReceivedAt: timeOf(result.At), Seq: result.Seq, Epoch: result.Epoch,
+		MessageID: result.ID, ReceivedAt: viewTime(result.At), Seq: result.Seq, Epoch: result.Epoch,
 	}, err
 }
 
@@ -49,8 +49,8 @@ type getMessagesInput struct {
 	Limit        *int64 `json:"limit"`
 	SinceSeq     *int64 `json:"sinceSeq"`
 	SinceMessage string `json:"sinceMessage"`
-	Cursor       string `json:"cursor"`   // of the previous page; the same as SinceMessage
-	MarkRead     *bool  `json:"markRead"` // nil: true
+	Cursor       string `json:"cursor"`   // from the previous page; equivalent to SinceMessage
+	MarkRead     *bool  `json:"markRead"` // defaults to true
 }
 
 type getMessagesOutput struct {
@@ -59,8 +59,8 @@ type getMessagesOutput struct {
 	Cursor   string        `json:"cursor,omitempty"`
 }
 
-// getMessages returns a page of the log and marks the conversation as read, unless
-// markRead is false. If marking fails, the whole request fails, so that the client retries and the unread count
+// getMessages returns a page of the log and marks the conversation as read, unless markRead is
+// false. If marking fails, the whole request fails, so that the client retries and the unread count
 // becomes correct.
 func (rt *Router) getMessages(r *request, in *getMessagesInput) (getMessagesOutput, error) {
 	q, err := in.query(r)
@@ -131,7 +131,7 @@ func (rt *Router) updateRead(r *request, in *updateReadInput) (updateReadOutput,
 	if in.Seq < 0 {
 		return updateReadOutput{}, conversation.NewError(conversation.InvalidRequest, "seq: must not be negative")
 	}
-	if _, err := rt.config.Store.Epoch(r.ctx, convo, r.caller); err != nil { // the caller is not a member
+	if _, err := rt.config.Store.Epoch(r.ctx, convo, r.caller); err != nil { // checks membership
 		return updateReadOutput{}, err
 	}
 	end := int64(math.MaxInt64) // reads the position without messages

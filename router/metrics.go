@@ -16,8 +16,8 @@ type metrics struct {
 	errors    map[conversation.Code]prometheus.Counter
 }
 
-// endpointMetrics are the metrics of one operation. The counters are looked up once, at
-// the start, because a lookup by labels would cost more than counting.
+// endpointMetrics are the metrics of one operation. The counters are looked up once, at startup,
+// because a lookup by labels would cost more than counting.
 type endpointMetrics struct {
 	op       conversation.Op
 	requests *prometheus.CounterVec

@@ -11,7 +11,7 @@ import (
 	"catbird/router/auth"
 )
 
-// limitAccount counts the request towards the account's rate limit and reports the
+// limitAccount counts the request toward the account's rate limit and reports the
 // remaining quota in the RateLimit headers.
 func (rt *Router) limitAccount(r *request, account string) error {
 	if rt.accountLimiter == nil {
@@ -27,7 +27,7 @@ func (rt *Router) limitAccount(r *request, account string) error {
 	return rateLimitError(r, quota)
 }
 
-// limitAddress counts a request without a valid token towards the rate limit of its
+// limitAddress counts a request without a valid token toward the rate limit of its
 // address. It returns err, or RateLimitExceeded if the limit is reached.
 func (rt *Router) limitAddress(r *request, err error) error {
 	key, limited := rt.addressKey(r.http)
@@ -45,10 +45,9 @@ func rateLimitError(r *request, quota auth.Quota) error {
 	return conversation.NewError(conversation.RateLimitExceeded, "too many requests; try again in %s s", seconds(quota.Retry))
 }
 
-// addressKey returns what the rate limit for requests without a valid token counts
-// by: the client's IPv4 address, or the /64 network of its IPv6 address, since a
-// customer gets at least a /64. Loopback and private addresses are not limited,
-// because proxies and internal services share them.
+// addressKey returns the rate limit key for requests without a valid token: the client's IPv4
+// address, or the /64 network of its IPv6 address, because a customer gets at least a /64. Loopback
+// and private addresses are not limited, because proxies and internal services share them.
 func (rt *Router) addressKey(hr *http.Request) (key [16]byte, limited bool) {
 	if rt.addressLimiter == nil {
 		return key, false

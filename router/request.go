@@ -15,7 +15,7 @@ import (
 // request is the state of one request while it is served. Only the goroutine that
 // serves the request uses it.
 type request struct {
-	ctx      context.Context // derived from tracing; ends at the deadline or when the client disconnects
+	ctx      context.Context // derived from tracing; canceled at the deadline or when the client disconnects
 	cancel   context.CancelFunc
 	endpoint *endpoint
 	http     *http.Request
@@ -23,15 +23,15 @@ type request struct {
 	tracing  requestContext // the request's id and span
 	start    time.Time
 
-	token    string // the bearer token
-	caller   string // the DID that the token authenticates; "" before that
-	account  string // the account that the inFlight limits count the request for; "" if none
-	convo    string // the conversation, once it is known
-	bodyRead bool   // the body was received, or failed to arrive
-	changing bool   // the endpoint may have changed something
-	reserved int64  // bytes reserved in inFlight
+	token          string // the bearer token
+	caller         string // the DID that the token authenticates; "" before that
+	account        string // the account that the inFlight limits count the request for; "" if none
+	convo          string // the conversation, once it is known
+	bodyRead       bool   // the body was received, or failed to arrive
+	mayHaveWritten bool   // the endpoint may have changed something
+	reserved       int64  // bytes reserved in inFlight
 
-	status  int               // of the response; statusClientGone if the client disconnected
+	status  int               // HTTP status; statusClientGone if the client disconnected
 	written bool              // the response has been written
 	err     error             // the error that the response reports
 	code    conversation.Code // the error's code in the response
@@ -84,7 +84,7 @@ func (r *request) setTimeout(timeout time.Duration) {
 }
 
 // admit authenticates the caller, then applies the account's rate limit and the limits on
-// requests in flight. Requests without a valid token count towards the rate limit of their
+// requests in flight. Requests without a valid token count toward the rate limit of their
 // address instead, and do not count as in flight.
 func (rt *Router) admit(r *request) error {
 	if r.endpoint.name == "" {
@@ -172,9 +172,9 @@ func (rt *Router) finish(r *request) {
 
 const (
 	maxLoggedPath = 256
-	// slowRequest is the duration from which successful requests are logged at level
-	// info. Faster ones are logged at level debug, because at thousands of requests
-	// per second logging would cost more than serving them.
+	// Successful requests that take at least slowRequest are logged at level info. Faster ones are
+	// logged at level debug, because at thousands of requests per second logging would cost more
+	// than serving them.
 	slowRequest = time.Second
 )
 

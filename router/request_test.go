@@ -77,7 +77,7 @@ func TestBearerToken(t *testing.T) {
 		r := newRequest("GET", epochPath, "")
 		r.Header["Authorization"] = tt.values
 		if a := e.serve(r); a.code() != tt.want {
-			t.Errorf("%s: got %d %s", name, a.status, a.raw)
+			t.Errorf("%s: got %d %s, want %q", name, a.status, a.raw, tt.want)
 		}
 	}
 }
@@ -168,7 +168,7 @@ func TestLoggedPathIsEscaped(t *testing.T) {
 	}
 }
 
-func TestPanic(t *testing.T) {
+func TestPanicBecomesInternalError(t *testing.T) {
 	t.Parallel()
 	e := newBareEnv(t, func(c *Config) { c.Dispatcher = fakeDispatcher{} }) // nil functions
 	a := e.serve(withToken(alice, newRequest("GET", epochPath, ""))).want(t, conversation.InternalServerError)
@@ -223,7 +223,7 @@ func TestRateLimitHeaders(t *testing.T) {
 		}
 	}
 	if a := call(alice).want(t, conversation.RateLimitExceeded); a.header.Get("Retry-After") != "2" {
-		t.Errorf("Retry-After %q", a.header.Get("Retry-After"))
+		t.Errorf("Retry-After %q, want 2", a.header.Get("Retry-After"))
 	}
 	call(alice+"#phone").want(t, conversation.RateLimitExceeded) // of the same account
 	call(bob).want(t, "")
@@ -273,7 +273,7 @@ func TestMaxInFlight(t *testing.T) {
 	}
 	a := e.serve(withToken(carol, newRequest("GET", epochPath, ""))).want(t, conversation.Overloaded)
 	if a.header.Get("Retry-After") != "1" {
-		t.Errorf("Retry-After %q", a.header.Get("Retry-After"))
+		t.Errorf("Retry-After %q, want 1", a.header.Get("Retry-After"))
 	}
 	close(s.proceed)
 	wg.Wait()
@@ -338,15 +338,15 @@ func TestMaxInFlightBytes(t *testing.T) {
 
 func TestMaxInFlightBytesOfResponses(t *testing.T) {
 	t.Parallel()
-	large := persistence.MessagesPage{Messages: []persistence.Message{{Ciphertext: make([]byte, minInFlightSize/maxAccountShare/responseCopies+1)}}}
+	large := persistence.MessagesPage{Messages: []persistence.Message{{Ciphertext: make([]byte, minInFlightBytes/maxAccountShare/responseCopies+1)}}}
 	e := newBareEnv(t, func(c *Config) {
-		c.MaxInFlightBytes = minInFlightSize // one such response needs more than an account's share
+		c.MaxInFlightBytes = minInFlightBytes // one such response needs more than an account's share
 		c.Store = fakeStore{messages: func(persistence.MessagesQuery) (persistence.MessagesPage, error) { return large, nil }}
 	})
 	e.serve(withToken(alice, newRequest("GET", "/xrpc/"+Prefix+"getMessages?convoId=a", ""))).want(t, conversation.Overloaded)
 }
 
-func TestBodies(t *testing.T) {
+func TestBodySizeLimits(t *testing.T) {
 	t.Parallel()
 	e := newBareEnv(t, nil)
 	s := httptest.NewServer(e.rt)
@@ -431,7 +431,7 @@ func TestSlowBodyDoesNotReduceTheTimeout(t *testing.T) {
 	})
 }
 
-func TestTimeout(t *testing.T) {
+func TestRequestTimeout(t *testing.T) {
 	t.Parallel()
 	s := newBlockingDispatcher()
 	e := newBareEnv(t, func(c *Config) { c.Dispatcher, c.RequestTimeout = s, 10*time.Millisecond })
@@ -460,7 +460,7 @@ func TestClientDisconnects(t *testing.T) {
 	disconnect()
 	<-done
 	if n := testutil.ToFloat64(e.rt.metrics.requests.WithLabelValues("get_epoch", "499")); n != 1 {
-		t.Errorf("counted %v times", n)
+		t.Errorf("counted %v times, want once", n)
 	}
 	if line := e.logs.lines(t, "request")[0]; line["status"] != 499.0 {
 		t.Errorf("logged %v", line)
@@ -473,7 +473,7 @@ func TestClientDisconnects(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo()
+	e.createConvo()
 	e.get(alice, "getEpoch", "convoId", group).want(t, "")
 	e.get(bob, "getEpoch", "convoId", group).want(t, conversation.NotMember)
 	for labels, n := range map[[2]string]float64{
@@ -508,10 +508,10 @@ func TestGetMessagesCountsItsPath(t *testing.T) {
 		recorder.Dispatcher = c.Dispatcher
 		c.Dispatcher = &recorder
 	})
-	e.convo()
+	e.createConvo()
 	e.get(alice, "getMessages", "convoId", strings.ToUpper(group)).want(t, "")
 	e.get(alice, "getMessages", "convoId", group, "limit", "0").want(t, conversation.InvalidRequest)
 	if got := recorder.paths; len(got) != 1 || got[0] != "get_messages "+group {
-		t.Errorf("counted %v", got)
+		t.Errorf("counted %v, want one get_messages call", got)
 	}
 }

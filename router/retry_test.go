@@ -32,7 +32,7 @@ func TestIdempotency(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := newEnv(t, nil)
-			e.convo(bob)
+			e.createConvo(bob)
 			endpoint := name
 			if name == "sendMessage msgId" {
 				endpoint = "sendMessage"
@@ -55,7 +55,7 @@ func TestIdempotency(t *testing.T) {
 func TestScopeOfIdempotencyKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo(bob)
+	e.createConvo(bob)
 	const raw = "\xfb\xff\xbe\x01"
 	send := func(did string, ciphertext any) response {
 		t.Helper()
@@ -76,7 +76,7 @@ func TestScopeOfIdempotencyKeys(t *testing.T) {
 func TestConcurrentRetries(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo(bob)
+	e.createConvo(bob)
 	responses := make([]response, 8)
 	var wg sync.WaitGroup
 	for i := range responses {
@@ -138,7 +138,7 @@ func TestChangesHaveIDKeyAndDigest(t *testing.T) {
 func TestEpochMismatchIncludesMissedCommits(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo(bob)
+	e.createConvo(bob)
 	for i := range 3 {
 		e.post(alice, "commit", obj{"convoId": group, "commit": base64Of(fmt.Sprint("commit ", i+1))}).want(t, "")
 		e.send(alice, int64(i+1), "between").want(t, "")
@@ -154,7 +154,7 @@ func TestEpochMismatchIncludesMissedCommits(t *testing.T) {
 		if a.num("currentEpoch") != 3 || fmt.Sprint(a.body["commits"]) != fmt.Sprint(want.body["commits"]) || len(a.list("commits")) != 2 {
 			t.Errorf("%s: got %s", name, a.raw)
 		}
-		if _, there := a.body["more"]; there {
+		if _, present := a.body["more"]; present {
 			t.Errorf("%s: has more", name)
 		}
 	}
@@ -187,12 +187,12 @@ func TestEpochMismatchIsConsistent(t *testing.T) {
 	t.Parallel()
 	var o interruptedDispatcher
 	e := newEnv(t, func(c *Config) { o.Dispatcher = c.Dispatcher; c.Dispatcher = &o })
-	e.convo(bob)
+	e.createConvo(bob)
 	e.post(alice, "commit", obj{"convoId": group, "commit": base64Of("one")}).want(t, "")
 	o.afterError = func() { e.post(bob, "leaveConvo", obj{"convoId": group, "commit": base64Of("two")}).want(t, "") }
 	a := e.send(bob, 0, "x").want(t, conversation.EpochMismatch)
 	if a.num("currentEpoch") != 1 || len(a.list("commits")) != 1 || a.body["more"] != nil {
-		t.Errorf("got %s", a.raw)
+		t.Errorf("got %s, want epoch 1 and one commit", a.raw)
 	}
 	e.send(bob, 0, "x").want(t, conversation.NotMember)
 }

@@ -24,7 +24,7 @@ import (
 type Dispatcher interface {
 	// Execute carries out a change.
 	Execute(ctx context.Context, r *conversation.Request) (conversation.Result, error)
-	// Epoch returns the current epoch of convo to a member.
+	// Epoch returns the current epoch of convo if caller is a member.
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 	// CountPath records in logs and metrics that op reads convo from the store,
 	// without Execute or Epoch.
@@ -73,15 +73,15 @@ type Config struct {
 	// RequestTimeout limits the time for receiving a request's body and, separately,
 	// the time for processing it. 0 means 30 s.
 	RequestTimeout time.Duration
-	// MaxInFlight is how many authenticated requests are processed at once; 0 means
+	// MaxInFlight is how many authenticated requests are processed concurrently; 0 means
 	// 2,048. MaxInFlightBytes is how much memory their bodies and responses may use
 	// together; 0 means 512 MiB, and 384 MiB is the minimum. One account may use a
 	// quarter of each. Requests beyond a limit fail with Overloaded.
 	MaxInFlight      int
 	MaxInFlightBytes int64
-	// RateLimit is the number of requests per second for each account, and for each
-	// address that sends requests without a valid token. 0 means no limit. RateBurst
-	// is how many of them may come at once; 0 means four times the rate.
+	// RateLimit is the number of requests per second for each account, and for each address that
+	// sends requests without a valid token. 0 means no limit. RateBurst is the largest burst; 0
+	// means four times the rate.
 	RateLimit float64
 	RateBurst int
 	// TrustedProxies are the networks whose X-Forwarded-For headers are used to
@@ -99,25 +99,25 @@ type Config struct {
 }
 
 const (
-	defaultTimeout      = 30 * time.Second
-	defaultInFlight     = 2048
-	defaultInFlightSize = 512 << 20
-	minInFlightSize     = 384 << 20
+	defaultTimeout       = 30 * time.Second
+	defaultInFlight      = 2048
+	defaultInFlightBytes = 512 << 20
+	minInFlightBytes     = 384 << 20
 )
 
 // Router is the http.Handler of the client API. It is safe for concurrent use.
 type Router struct {
-	config         Config
-	endpoints      map[string]*endpoint // by path
-	inFlight       *inFlight
-	accountLimiter *auth.RateLimiter[string]   // nil: no limit
-	addressLimiter *auth.RateLimiter[[16]byte] // for requests without a valid token; nil: no limit
-	ephemeral      *auth.RateLimiter[string]
-	removals       *auth.RateLimiter[string] // of devices
-	metrics        *metrics
-	requestIDs     requestIDs
-	tracer         trace.Tracer // nil: no tracing
-	log            *slog.Logger
+	config           Config
+	endpoints        map[string]*endpoint // by path
+	inFlight         *inFlight
+	accountLimiter   *auth.RateLimiter[string]   // nil: no limit
+	addressLimiter   *auth.RateLimiter[[16]byte] // for requests without a valid token; nil: no limit
+	ephemeralLimiter *auth.RateLimiter[string]
+	removalLimiter   *auth.RateLimiter[string] // for removeDevice
+	metrics          *metrics
+	requestIDs       requestIDs
+	tracer           trace.Tracer // nil: no tracing
+	log              *slog.Logger
 }
 
 // New returns a Router. It fails if c is incomplete or a limit is too low.
@@ -125,20 +125,20 @@ func New(c Config) (*Router, error) {
 	if c.Dispatcher == nil || c.Store == nil || c.Verifier == nil || c.Events == nil {
 		return nil, errors.New("the API needs a Dispatcher, a Store, a Verifier and Events")
 	}
-	if c.MaxInFlightBytes != 0 && c.MaxInFlightBytes < minInFlightSize {
-		return nil, fmt.Errorf("MaxInFlightBytes is %d, less than %d: the largest request would not fit into one account's share", c.MaxInFlightBytes, minInFlightSize)
+	if c.MaxInFlightBytes != 0 && c.MaxInFlightBytes < minInFlightBytes {
+		return nil, fmt.Errorf("MaxInFlightBytes is %d, less than %d: the largest request would not fit into one account's share", c.MaxInFlightBytes, minInFlightBytes)
 	}
 	c.setDefaults()
 	rt := &Router{
-		config:         c,
-		endpoints:      map[string]*endpoint{},
-		inFlight:       newInFlight(int64(c.MaxInFlight), c.MaxInFlightBytes),
-		accountLimiter: auth.NewRateLimiter[string](c.RateLimit, c.RateBurst, c.Clock),
-		addressLimiter: auth.NewRateLimiter[[16]byte](c.RateLimit, c.RateBurst, c.Clock),
-		ephemeral:      auth.NewRateLimiter[string](ephemeralRate, ephemeralBurst, c.Clock),
-		removals:       auth.NewRateLimiter[string](removalRate, 2*conversation.MaxDevices, c.Clock),
-		requestIDs:     newRequestIDs(),
-		log:            c.Logger.With("component", "router"),
+		config:           c,
+		endpoints:        map[string]*endpoint{},
+		inFlight:         newInFlight(int64(c.MaxInFlight), c.MaxInFlightBytes),
+		accountLimiter:   auth.NewRateLimiter[string](c.RateLimit, c.RateBurst, c.Clock),
+		addressLimiter:   auth.NewRateLimiter[[16]byte](c.RateLimit, c.RateBurst, c.Clock),
+		ephemeralLimiter: auth.NewRateLimiter[string](ephemeralRate, ephemeralBurst, c.Clock),
+		removalLimiter:   auth.NewRateLimiter[string](removalRate, 2*conversation.MaxDevices, c.Clock),
+		requestIDs:       newRequestIDs(),
+		log:              c.Logger.With("component", "router"),
 	}
 	if c.TracerProvider != nil {
 		rt.tracer = c.TracerProvider.Tracer("catbird/router")
@@ -162,7 +162,7 @@ func (c *Config) setDefaults() {
 		c.MaxInFlight = defaultInFlight
 	}
 	if c.MaxInFlightBytes == 0 {
-		c.MaxInFlightBytes = defaultInFlightSize
+		c.MaxInFlightBytes = defaultInFlightBytes
 	}
 	if c.Draining == nil {
 		c.Draining = func() bool { return false }

@@ -19,8 +19,8 @@ func (e *env) createSession(did string) string {
 	return a.body["accessToken"].(string)
 }
 
-// with sends a request with a given token.
-func (e *env) with(token, method, name, body string) response {
+// callWithToken sends a request with a given token.
+func (e *env) callWithToken(token, method, name, body string) response {
 	e.t.Helper()
 	return e.serve(withToken(token, newRequest(method, "/xrpc/"+Prefix+name, body)))
 }
@@ -28,24 +28,24 @@ func (e *env) with(token, method, name, body string) response {
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo(bob)
+	e.createConvo(bob)
 	first, second := e.createSession(alice), e.createSession(alice)
 	for range 2 {
-		if a := e.with(first, "GET", "getEpoch?convoId="+group, "").want(t, ""); a.num("currentEpoch") != 0 {
-			t.Errorf("got %v", a.body)
+		if a := e.callWithToken(first, "GET", "getEpoch?convoId="+group, "").want(t, ""); a.num("currentEpoch") != 0 {
+			t.Errorf("got %v, want epoch 0", a.body)
 		}
 	}
-	e.with(first, "POST", "leaveConvo", `{"convoId":"`+group+`"}`).want(t, "")
-	e.with(second, "GET", "getEpoch?convoId="+group, "").want(t, conversation.NotMember) // alice has left
+	e.callWithToken(first, "POST", "leaveConvo", `{"convoId":"`+group+`"}`).want(t, "")
+	e.callWithToken(second, "GET", "getEpoch?convoId="+group, "").want(t, conversation.NotMember) // alice has left
 
-	e.with(first, "POST", "createSession", "{}").want(t, conversation.InvalidToken)
-	e.with(first, "POST", "deleteSession", "{}").want(t, "")
-	e.with(first, "POST", "deleteSession", "{}").want(t, conversation.ExpiredToken)
-	e.with(second, "GET", "getConvos", "").want(t, "")
+	e.callWithToken(first, "POST", "createSession", "{}").want(t, conversation.InvalidToken)
+	e.callWithToken(first, "POST", "deleteSession", "{}").want(t, "")
+	e.callWithToken(first, "POST", "deleteSession", "{}").want(t, conversation.ExpiredToken)
+	e.callWithToken(second, "GET", "getConvos", "").want(t, "")
 
 	third := e.createSession(alice + "#phone")
 	e.post(alice, "deleteSession", "").want(t, "") // with a service token: all sessions of the account
-	e.with(third, "GET", "getConvos", "").want(t, conversation.ExpiredToken)
+	e.callWithToken(third, "GET", "getConvos", "").want(t, conversation.ExpiredToken)
 
 	e.logs.mu.Lock()
 	defer e.logs.mu.Unlock()
@@ -56,13 +56,13 @@ func TestSessions(t *testing.T) {
 	}
 }
 
-// Requests with an access token count towards the rate limit of the account.
+// Requests with an access token count toward the rate limit of the account.
 func TestSessionsHaveTheRateLimitOfTheAccount(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, func(c *Config) { c.RateLimit, c.RateBurst = 0.001, 3 })
 	token := e.createSession(alice)
-	e.with(token, "GET", "getConvos", "").want(t, "")
+	e.callWithToken(token, "GET", "getConvos", "").want(t, "")
 	e.get(alice, "getConvos").want(t, "")
-	e.with(token, "GET", "getConvos", "").want(t, conversation.RateLimitExceeded)
+	e.callWithToken(token, "GET", "getConvos", "").want(t, conversation.RateLimitExceeded)
 	e.get(bob, "getConvos").want(t, "")
 }

@@ -28,13 +28,13 @@ const (
 	// cannot set the Authorization header of a WebSocket.
 	bearerProtocol = "bearer."
 
-	// pingInterval is shorter than the idle time-outs of common proxies, 30 to 60 s.
+	// pingInterval is shorter than the idle timeouts of common proxies, 30 to 60 s.
 	pingInterval = 25 * time.Second
 	pongTimeout  = 2*pingInterval + 10*time.Second
 	// eventTimeout is how long a client may take to receive queued events.
 	eventTimeout = 10 * time.Second
 	closeTimeout = time.Second
-	// maxConnectionAge is how long a connection lasts. Its client then connects again, with a
+	// maxConnectionAge is how long a connection lasts. The client then reconnects, with a
 	// new token and perhaps to another node.
 	maxConnectionAge = time.Hour
 	// maxClientFrame limits what clients send, which is ignored.
@@ -47,9 +47,9 @@ var upgrader = websocket.Upgrader{
 	Subprotocols:    []string{eventProtocol},
 	ReadBufferSize:  512,
 	WriteBufferPool: &sync.Pool{}, // events are written without this buffer
-	// Tokens are not sent by browsers on their own, so any website may connect.
+	// Browsers do not send tokens automatically, so any website may connect.
 	CheckOrigin: func(*http.Request) bool { return true },
-	Error:       func(http.ResponseWriter, *http.Request, int, error) {}, // respondError responds
+	Error:       func(http.ResponseWriter, *http.Request, int, error) {}, // respondError writes the response
 }
 
 // subscribeEvents turns the request into a WebSocket that receives the events of the caller.
@@ -73,7 +73,7 @@ func (rt *Router) subscribeEvents(r *request, _ *subscribeEventsInput) error {
 		return conversation.NewError(conversation.InvalidRequest, "%s", err.Error())
 	}
 	r.status, r.written = http.StatusSwitchingProtocols, true
-	go rt.serveSubscription(ws, s, r.token) // not here: net/http would keep the buffers of the request
+	go rt.serveSubscription(ws, s, r.token) // return, so that net/http frees the request's buffers
 	return nil
 }
 
@@ -99,7 +99,7 @@ func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, 
 			ping.Reset(pingInterval)
 		}
 	})
-	ping.Reset(pingInterval) // only now, because the function uses ping
+	ping.Reset(pingInterval) // armed after the assignment, because the callback uses ping
 	defer ping.Stop()
 	s.Start(eventConn{ws})
 	for {
@@ -119,7 +119,7 @@ func (rt *Router) checkSession(ctx context.Context, token string) error {
 }
 
 // eventConn is the [events.Conn] of a WebSocket. It writes frames that are encoded once for
-// all subscribers directly to the network connection. This is safe beside the control frames
+// all subscribers directly to the network connection. This is safe alongside the control frames
 // of package websocket, because both write whole frames with one call.
 type eventConn struct{ ws *websocket.Conn }
 
@@ -144,7 +144,7 @@ func (c eventConn) Write(frames [][]byte) error {
 	return nil
 }
 
-// Close implements [events.Conn]. It asks the client to connect again, to another node.
+// Close implements [events.Conn]. It asks the client to reconnect to another node.
 func (c eventConn) Close() {
 	_ = c.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseServiceRestart, ""), time.Now().Add(closeTimeout))
 	_ = c.ws.Close() // the client may have closed it
@@ -160,7 +160,7 @@ type sendEphemeralOutput struct{}
 const (
 	// MaxEphemeral is the maximum size of a payload of sendEphemeral, in bytes.
 	MaxEphemeral = 4 << 10
-	// An account may send ephemeralRate payloads a second, and ephemeralBurst at once.
+	// An account may send ephemeralRate payloads per second, in bursts of ephemeralBurst.
 	ephemeralRate  = 5
 	ephemeralBurst = 20
 )
@@ -175,10 +175,10 @@ func (rt *Router) sendEphemeral(r *request, in *sendEphemeralInput) (sendEphemer
 	if len(in.Payload) > MaxEphemeral {
 		return sendEphemeralOutput{}, conversation.NewError(conversation.MessageTooLarge, "payload: more than %d bytes", MaxEphemeral)
 	}
-	if quota := rt.ephemeral.Take(conversation.Account(r.caller)); !quota.OK {
+	if quota := rt.ephemeralLimiter.Take(conversation.Account(r.caller)); !quota.OK {
 		return sendEphemeralOutput{}, rateLimitError(r, quota)
 	}
-	if _, err := rt.config.Dispatcher.Epoch(r.ctx, convo, r.caller); err != nil { // the caller is not a member
+	if _, err := rt.config.Dispatcher.Epoch(r.ctx, convo, r.caller); err != nil { // checks membership
 		return sendEphemeralOutput{}, err
 	}
 	return sendEphemeralOutput{}, rt.config.Events.SendEphemeral(r.ctx, convo, r.caller, in.Payload)
@@ -258,13 +258,13 @@ type eventMessage struct {
 func EncodeEvent(e events.Event) []byte {
 	b := buffers.Get().(*bytes.Buffer)
 	defer putBuffer(b)
-	if err := encode(b, frame{"message", payload(e)}); err != nil {
+	if err := encode(b, frame{"message", eventPayload(e)}); err != nil {
 		panic("router: cannot encode an event: " + err.Error()) // impossible: the structs have only plain fields
 	}
 	return textFrame(b.Bytes())
 }
 
-func payload(e events.Event) any {
+func eventPayload(e events.Event) any {
 	name := eventType(Prefix + "subscribeEvents#" + string(e.Kind))
 	switch e.Kind {
 	case events.Message:
@@ -288,7 +288,7 @@ func viewEventMessage(e events.Event) eventMessage {
 	r := e.Row
 	m := eventMessage{
 		ID: r.ID, ConvoID: e.Convo, Sender: r.Sender, Epoch: r.Epoch, Seq: r.Seq,
-		MessageType: cmp.Or(r.Kind, conversation.KindApp), CreatedAt: timeOf(r.At), EmbedType: r.EmbedType, EmbedURI: r.EmbedURI,
+		MessageType: cmp.Or(r.Kind, conversation.KindApp), CreatedAt: viewTime(r.At), EmbedType: r.EmbedType, EmbedURI: r.EmbedURI,
 	}
 	if !e.Large {
 		ciphertext := xrpc.NewBytesObject(r.Ciphertext)

@@ -50,7 +50,7 @@ func TestSubscribeEvents(t *testing.T) {
 				t.Fatalf("responded %s", resp.Status)
 			}
 			if name == "subprotocol" && ws.Subprotocol() != eventProtocol {
-				t.Errorf("subprotocol %q", ws.Subprotocol())
+				t.Errorf("subprotocol %q, want %q", ws.Subprotocol(), eventProtocol)
 			}
 			_, text, err := ws.ReadMessage()
 			if want := `{"$type":"message","payload":{"$type":"` + Prefix + `subscribeEvents#ready"}}`; err != nil || string(text) != want {

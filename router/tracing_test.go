@@ -100,7 +100,7 @@ func TestSpanOfARequest(t *testing.T) {
 	t.Parallel()
 	const secretText = "eyJhbGciOi" // tokens start like this
 	e, spans := newTracedEnv(t, func(c *Config) { c.Verifier = newVerifier(t, noAccessTokens{}) })
-	r := as(alice, newRequest("POST", "/xrpc/"+Prefix+"sendMessage", sendBody(64)))
+	r := withServiceToken(alice, newRequest("POST", "/xrpc/"+Prefix+"sendMessage", sendBody(64)))
 	r.Header.Set("Traceparent", parentHeader)
 	r.Header.Set("X-Request-Id", "r-1")
 	e.serve(r).want(t, "")
@@ -199,12 +199,12 @@ func TestUnsampledTraces(t *testing.T) {
 	r.Header.Set("Traceparent", strings.TrimSuffix(parentHeader, "1")+"0")
 	e.serve(r).want(t, "")
 	if n := len(spans.GetSpans()); n != 0 {
-		t.Errorf("%d spans were recorded", n)
+		t.Errorf("%d spans were recorded, want 0", n)
 	}
 	if passedOn.TraceID().String() != "0af7651916cd43dd8448eb211c80319c" || passedOn.IsSampled() {
 		t.Errorf("the dispatcher got trace %v, sampled: %v", passedOn.TraceID(), passedOn.IsSampled())
 	}
-	if _, there := e.logs.lines(t, "request")[0]["trace_id"]; there {
+	if _, present := e.logs.lines(t, "request")[0]["trace_id"]; present {
 		t.Error("the log contains the id of a trace that is not recorded")
 	}
 }

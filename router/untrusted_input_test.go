@@ -18,7 +18,7 @@ func TestTextIsNotInterpreted(t *testing.T) {
 	const text = `'; DROP TABLE messages; -- "\ ../../etc/passwd <script>` + "\u2028\u202e😀"
 	a := e.post(alice, "createConvo", obj{"groupId": group, "cipherSuite": suite, "metadata": obj{"name": text}, "idempotencyKey": text}).want(t, "")
 	if name := a.body["metadata"].(map[string]any)["name"]; name != text {
-		t.Errorf("name is %q", name)
+		t.Errorf("name is %q, want %q", name, text)
 	}
 	e.post(alice, "sendMessage", obj{"convoId": group, "epoch": 0, "ciphertext": base64Of("x"), "embedType": "' OR 1=1", "embedUri": text, "msgId": "' OR '1'='1"}).want(t, "")
 	e.get(alice, "getEpoch", "convoId", "'||(SELECT'1')||'").want(t, conversation.ConvoNotFound)
@@ -26,14 +26,14 @@ func TestTextIsNotInterpreted(t *testing.T) {
 	e.get(alice, "getConvos", "cursor", "' OR '1'='1").want(t, conversation.InvalidCursor)
 	e.get(alice, "getKeyPackages", "dids", "did:plc:x' OR '1'='1").want(t, conversation.InvalidRequest)
 	if m := e.get(alice, "getMessages", "convoId", group).want(t, "").list("messages")[0]; m["embedUri"] != text {
-		t.Errorf("embedUri is %q", m["embedUri"])
+		t.Errorf("embedUri is %q, want %q", m["embedUri"], text)
 	}
 }
 
 func TestMalformedBodies(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo()
+	e.createConvo()
 	noise := make([]byte, 1<<12)
 	rand.Read(noise)
 	for name, body := range map[string]string{
@@ -41,10 +41,10 @@ func TestMalformedBodies(t *testing.T) {
 		"two objects": `{"convoId":"a"}{"convoId":"b"}`, "zeros": string(make([]byte, 100)), "long list": `{"convoId":"a","didList":[` + strings.Repeat(`"",`, 10_000) + `""]`,
 		"huge number": `{"x":1e999999e}`, "xml": `<?xml version="1.0"?><!DOCTYPE a [<!ENTITY b "c">]>`,
 	} {
-		for _, e2 := range endpoints() {
-			if e2.method == "POST" {
-				if a := e.post(alice, e2.name, body); a.code() != conversation.InvalidRequest {
-					t.Errorf("%s sent to %s: got %d %.200s", name, e2.name, a.status, a.raw)
+		for _, ep := range endpoints() {
+			if ep.method == "POST" {
+				if a := e.post(alice, ep.name, body); a.code() != conversation.InvalidRequest {
+					t.Errorf("%s sent to %s: got %d %.200s", name, ep.name, a.status, a.raw)
 				}
 			}
 		}
@@ -61,7 +61,7 @@ func FuzzAPI(f *testing.F) {
 	f.Add("getKeyPackages", "", "dids=did:plc:a&dids=did:plc:b")
 	f.Add("getCommits", "", "convoId=abcdef012345&fromEpoch=0&toEpoch=9223372036854775807")
 	e := newEnv(f, func(c *Config) { c.Logger = slog.New(slog.DiscardHandler) })
-	e.convo(bob)
+	e.createConvo(bob)
 	methods := map[string]string{}
 	for _, ep := range endpoints() {
 		methods[ep.name] = ep.method
@@ -71,7 +71,7 @@ func FuzzAPI(f *testing.F) {
 		if !known {
 			return
 		}
-		r := as(alice, httptest.NewRequest(method, "/xrpc/"+Prefix+name, bytes.NewReader([]byte(body))))
+		r := withServiceToken(alice, httptest.NewRequest(method, "/xrpc/"+Prefix+name, bytes.NewReader([]byte(body))))
 		r.URL.RawQuery = query
 		rec := httptest.NewRecorder()
 		e.rt.ServeHTTP(rec, r)

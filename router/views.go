@@ -65,12 +65,12 @@ type commitView struct {
 func viewConvo(v persistence.ConvoView) convoView {
 	out := convoView{
 		ID: v.ID, GroupID: v.GroupID, Creator: v.Creator, Members: make([]memberView, len(v.Members)),
-		Epoch: v.Epoch, CipherSuite: v.CipherSuite, CreatedAt: timeOf(v.CreatedAt),
+		Epoch: v.Epoch, CipherSuite: v.CipherSuite, CreatedAt: viewTime(v.CreatedAt),
 		LastSeq: v.LastSeq, UnreadCount: v.Unread, WelcomePending: v.WelcomePending, Metadata: viewMetadata(v.Name, v.Description),
 		Accepted: !v.Invited, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
 	}
 	for i, m := range v.Members {
-		out.Members[i] = memberView{DID: m.DID, JoinedAt: timeOf(m.JoinedAt), AddedBy: m.AddedBy}
+		out.Members[i] = memberView{DID: m.DID, JoinedAt: viewTime(m.JoinedAt), AddedBy: m.AddedBy}
 	}
 	if !v.LastMessageAt.IsZero() {
 		out.LastMessageAt = &xrpc.Time{Time: v.LastMessageAt}
@@ -90,7 +90,7 @@ func viewMessages(convo string, messages []persistence.Message) []messageView {
 	for i, m := range messages {
 		out[i] = messageView{
 			ID: m.ID, ConvoID: convo, Sender: m.Sender, Ciphertext: xrpc.NewBytesObject(m.Ciphertext), Epoch: m.Epoch, Seq: m.Seq,
-			MessageType: cmp.Or(m.Kind, conversation.KindApp), CreatedAt: timeOf(m.CreatedAt), EmbedType: m.EmbedType, EmbedURI: m.EmbedURI,
+			MessageType: cmp.Or(m.Kind, conversation.KindApp), CreatedAt: viewTime(m.CreatedAt), EmbedType: m.EmbedType, EmbedURI: m.EmbedURI,
 		}
 	}
 	return out
@@ -101,7 +101,7 @@ func viewCommits(commits []persistence.Message) []commitView {
 	for i, m := range commits {
 		out[i] = commitView{
 			Epoch: m.Epoch, Seq: m.Seq, Sender: m.Sender, CommitData: xrpc.NewBytesObject(m.Ciphertext),
-			CreatedAt: timeOf(m.CreatedAt),
+			CreatedAt: viewTime(m.CreatedAt),
 		}
 	}
 	return out
@@ -152,9 +152,9 @@ func pageLimit(limit *int64) (int, error) {
 	}
 }
 
-// timeOf converts a time for a response. Rows of the legacy server may have no time,
+// viewTime converts a time for a response. Rows of the legacy server may have no time,
 // which becomes the start of 1970.
-func timeOf(t time.Time) xrpc.Time {
+func viewTime(t time.Time) xrpc.Time {
 	if t.IsZero() {
 		t = time.Unix(0, 0)
 	}

@@ -34,7 +34,7 @@ func (rt *Router) getWelcome(r *request, in *getWelcomeInput) (welcomeView, erro
 	if err := rt.inFlight.reserve(r, int64(len(w.Data))*responseCopies); err != nil {
 		return welcomeView{}, err
 	}
-	return welcomeView{ConvoID: convo, Welcome: notNil(w.Data), Epoch: w.Epoch, Seq: w.Seq}, nil
+	return welcomeView{ConvoID: convo, Welcome: emptyIfNil(w.Data), Epoch: w.Epoch, Seq: w.Seq}, nil
 }
 
 type getWelcomesInput struct {
@@ -69,7 +69,7 @@ func (rt *Router) getWelcomes(r *request, in *getWelcomesInput) (getWelcomesOutp
 		}
 		w, err := rt.getWelcome(r, &getWelcomeInput{ConvoID: convo, DeviceID: in.DeviceID})
 		if code := conversation.CodeOf(err); code == conversation.WelcomeNotFound || code == conversation.NotMember {
-			continue // confirmed or removed meanwhile
+			continue // confirmed or removed in the meantime
 		}
 		if err != nil {
 			return getWelcomesOutput{}, err
@@ -79,7 +79,7 @@ func (rt *Router) getWelcomes(r *request, in *getWelcomesInput) (getWelcomesOutp
 	return out, nil
 }
 
-func notNil(b []byte) []byte {
+func emptyIfNil(b []byte) []byte {
 	if b == nil {
 		return []byte{} // encoding/json writes nil as null
 	}

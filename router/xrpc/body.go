@@ -14,7 +14,7 @@ const MaxListLength = 1024
 type BodyDecoder[T any] struct{ info *structInfo }
 
 // NewBodyDecoder returns the decoder for T. It panics if T has fields of unsupported
-// types, so call it when the program starts.
+// types, so call it at startup.
 func NewBodyDecoder[T any]() BodyDecoder[T] {
 	return BodyDecoder[T]{newStructInfo(reflect.TypeFor[T]())}
 }
@@ -204,8 +204,8 @@ func (r *valueReader) time(to **Time) *FieldError {
 	return nil
 }
 
-// base64 does not use text, because checking megabytes for control characters is
-// unnecessary: DecodeBase64 rejects them.
+// base64 reads a base64 string. It does not call text, because checking megabytes for control
+// characters is unnecessary: DecodeBase64 rejects them.
 func (r *valueReader) base64(to *[]byte, problem string) *FieldError {
 	raw, escaped, ok := r.quoted()
 	if !ok {

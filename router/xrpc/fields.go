@@ -48,7 +48,7 @@ type fieldInfo struct {
 const maxFields = 64
 
 // newStructInfo describes t. It panics if t has a field without a JSON name or of an
-// unsupported type, so such mistakes are found when the program starts.
+// unsupported type, so such mistakes are found at startup.
 func newStructInfo(t reflect.Type) *structInfo {
 	if t.Kind() != reflect.Struct || t.NumField() > maxFields {
 		panic(fmt.Sprintf("xrpc: %s is not a struct with at most %d fields", t, maxFields))

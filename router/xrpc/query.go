@@ -12,7 +12,7 @@ import (
 type QueryDecoder[T any] struct{ info *structInfo }
 
 // NewQueryDecoder returns the decoder for T. It panics if T has fields of unsupported
-// types, so call it when the program starts.
+// types, so call it at startup.
 func NewQueryDecoder[T any]() QueryDecoder[T] {
 	t := reflect.TypeFor[T]()
 	info := newStructInfo(t)

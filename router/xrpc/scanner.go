@@ -255,7 +255,7 @@ func hasControlCharacter(b []byte) bool {
 	return false
 }
 
-// checkText returns what prevents a text from being stored, or "".
+// checkText returns the reason why s cannot be stored, or "" if it can.
 func checkText[T string | []byte](s T) (problem string) {
 	ascii := true
 	for i := range len(s) {
@@ -270,9 +270,8 @@ func checkText[T string | []byte](s T) (problem string) {
 	return ""
 }
 
-// unescape resolves the escape sequences of RFC 8259, section 7. It overwrites raw, since
-// the result is never longer. Half of a surrogate pair becomes invalid UTF-8, which
-// checkText rejects.
+// unescape resolves the escape sequences of RFC 8259, section 7. It overwrites raw, because the
+// result is never longer. Half of a surrogate pair becomes invalid UTF-8, which checkText rejects.
 func unescape(raw []byte) ([]byte, bool) {
 	out := raw[:0]
 	for i := 0; i < len(raw); {

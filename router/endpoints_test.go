@@ -179,7 +179,7 @@ func TestCreateConvo(t *testing.T) {
 		delete(m, "joinedAt")
 	}
 	if !slices.Equal(dids, []string{alice, bob}) {
-		t.Errorf("members %v", dids)
+		t.Errorf("members %v, want alice and bob", dids)
 	}
 	for field, want := range map[string]any{
 		"id": "abcdef", "groupId": "abcdef", "creator": alice, "epoch": 1.0, "unreadCount": 0.0,
@@ -192,7 +192,7 @@ func TestCreateConvo(t *testing.T) {
 	if m := a.body["metadata"].(map[string]any); m["name"] != "<b>" || m["description"] != "d" {
 		t.Errorf("metadata %v", m)
 	}
-	if _, there := a.body["lastMessageAt"]; there {
+	if _, present := a.body["lastMessageAt"]; present {
 		t.Error("a new conversation has lastMessageAt")
 	}
 	w := e.get(bob, "getWelcome", "convoId", "ABCDEF").want(t, "")
@@ -208,7 +208,7 @@ func TestCreateConvo(t *testing.T) {
 		t.Errorf("getConvos returns %s, want %s", listed.raw, want)
 	}
 	view := e.get(alice, "getConvos", "members", "false").want(t, "").list("conversations")[0]
-	if _, there := view["members"]; there || view["id"] != "abcdef" {
+	if _, present := view["members"]; present || view["id"] != "abcdef" {
 		t.Errorf("getConvos with members=false returns %v", view)
 	}
 }
@@ -216,7 +216,7 @@ func TestCreateConvo(t *testing.T) {
 func TestUnreadCounts(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo(bob)
+	e.createConvo(bob)
 	for i := range 3 {
 		e.send(alice, 0, fmt.Sprint(i)).want(t, "")
 	}
@@ -258,7 +258,7 @@ func TestUnreadCounts(t *testing.T) {
 func TestReadingAfterLeaving(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo(bob, carol)
+	e.createConvo(bob, carol)
 	e.send(alice, 0, "before").want(t, "")
 	e.post(alice, "leaveConvo", obj{"convoId": group, "targetDid": bob, "commit": base64Of("remove bob")}).want(t, "")
 	e.send(alice, 1, "after").want(t, "")
@@ -309,7 +309,7 @@ func TestGetConvosPages(t *testing.T) {
 func TestWelcomeStaysAvailableAfterFailure(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo()
+	e.createConvo()
 	e.post(alice, "addMembers", obj{"convoId": group, "didList": []string{bob}, "welcomeMessage": base64Of("w")}).want(t, "")
 	e.get(bob, "getWelcome", "convoId", group).want(t, "")
 	e.post(bob, "confirmWelcome", obj{"convoId": group, "success": false, "errorDetails": "secret text"}).want(t, "")
@@ -326,7 +326,7 @@ func TestKeyPackages(t *testing.T) {
 	e := newEnv(t, nil)
 	for _, k := range []string{"k1", "k2", "k1"} { // publishing twice has no effect
 		if a := e.post(bob, "publishKeyPackage", obj{"keyPackage": base64Of(k), "cipherSuite": suite}).want(t, ""); string(a.raw) != "{}" {
-			t.Errorf("response %s", a.raw)
+			t.Errorf("response %s, want {}", a.raw)
 		}
 	}
 	find := func(oneOf ...string) {
@@ -346,7 +346,7 @@ func TestKeyPackages(t *testing.T) {
 	}
 	e.get(bob, "listKeyPackages").wantEach(t, "keyPackages", "keyPackageHash", hashOf("k1"), hashOf("k2"))
 	find("k1", "k2")
-	e.convo()
+	e.createConvo()
 	add := obj{"convoId": group, "didList": []string{bob}, "keyPackageHashes": []obj{{"did": bob, "hash": hashOf("k1")}}}
 	e.post(alice, "addMembers", add).want(t, "")
 	find("k2")
@@ -415,7 +415,7 @@ func TestPublishKeyPackageInput(t *testing.T) {
 func TestBase64Variants(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)
-	e.convo()
+	e.createConvo()
 	const raw = "\xfb\xff\xbe\x01" // has + and / in standard base64
 	for i, variant := range []any{
 		obj{"$bytes": "+/++AQ=="}, obj{"$bytes": "+/++AQ"}, "+/++AQ==", "+/++AQ", "-_--AQ==", "-_--AQ", obj{"$bytes": "-_--AQ"},
