@@ -13,38 +13,47 @@ import (
 
 const carol, dave = "did:plc:carol", "did:plc:dave"
 
-// fixture is a node with a conversation of alice and bob, whose former member is carol, and one of mallory and dave.
+// fixture is a node and a client for all its methods. newFixture adds two conversations: one
+// between alice and bob, from which carol was removed, and one between mallory and dave.
 type fixture struct {
 	*injector
-	t           *testing.T
-	theirs, own string
-	message     string // an id in theirs
-	hash        string // of a key package of bob
-	methods     map[string]method
+	t                          *testing.T
+	victimConvo, attackerConvo string
+	message                    string // id of a message in victimConvo
+	hash                       string // hash of one of bob's key packages
+	methods                    map[string]method
 }
 
-func newFixture(t *testing.T, where harness.Option) *fixture {
+// newEmptyFixture returns a fixture without conversations.
+func newEmptyFixture(t *testing.T, database harness.Option) *fixture {
 	t.Helper()
-	e := &fixture{injector: newInjector(t, harness.Start(t, where, harness.Actors(true))), t: t, methods: map[string]method{}}
+	e := &fixture{t: t, message: "no such message", methods: map[string]method{}}
+	e.injector = newInjector(t, harness.Start(t, database, harness.Actors(true)))
 	for _, m := range methods(t) {
 		e.methods[m.name] = m
 	}
-	e.theirs = e.fresh()
-	e.own = hex.EncodeToString([]byte("the own one of mallory"))
-	e.must(mallory, "createConvo", map[string]any{"groupId": e.own, "cipherSuite": suite, "initialMembers": []string{dave}, "welcomeMessage": b64("w")})
-	e.must(alice, "addMembers", map[string]any{"convoId": e.theirs, "didList": []string{carol}, "welcomeMessage": b64("welcome carol")})
-	e.message = e.send1(alice, e.theirs, "while carol is there", 1, "alice's key")
-	e.must(alice, "leaveConvo", map[string]any{"convoId": e.theirs, "targetDid": carol})
-	e.send1(alice, e.theirs, "after carol has left", 2, "")
-	e.send1(mallory, e.own, "from mallory", 0, "")
-	sum := sha256.Sum256([]byte("a key package of bob"))
-	e.hash = hex.EncodeToString(sum[:])
-	e.must(bob, "publishKeyPackage", map[string]any{"keyPackage": b64("a key package of bob"), "cipherSuite": suite})
 	return e
 }
 
-// must calls a method that must succeed.
-func (e *fixture) must(did, name string, in map[string]any) map[string]any {
+func newFixture(t *testing.T, database harness.Option) *fixture {
+	t.Helper()
+	e := newEmptyFixture(t, database)
+	e.victimConvo = e.createConvo()
+	e.attackerConvo = hex.EncodeToString([]byte("mallory's conversation"))
+	e.mustSucceed(mallory, "createConvo", map[string]any{"groupId": e.attackerConvo, "cipherSuite": suite, "initialMembers": []string{dave}, "welcomeMessage": b64("w")})
+	e.mustSucceed(alice, "addMembers", map[string]any{"convoId": e.victimConvo, "didList": []string{carol}, "welcomeMessage": b64("welcome carol")})
+	e.message = e.sendMessage(alice, e.victimConvo, "while carol is there", 1, "alice's key")
+	e.mustSucceed(alice, "leaveConvo", map[string]any{"convoId": e.victimConvo, "targetDid": carol})
+	e.sendMessage(alice, e.victimConvo, "after carol has left", 2, "")
+	e.sendMessage(mallory, e.attackerConvo, "from mallory", 0, "")
+	sum := sha256.Sum256([]byte("a key package of bob"))
+	e.hash = hex.EncodeToString(sum[:])
+	e.mustSucceed(bob, "publishKeyPackage", map[string]any{"keyPackage": b64("a key package of bob"), "cipherSuite": suite})
+	return e
+}
+
+// mustSucceed calls a method that must succeed.
+func (e *fixture) mustSucceed(did, name string, in map[string]any) map[string]any {
 	e.t.Helper()
 	status, out := e.call(did, e.methods[name], in)
 	if status != 200 {
@@ -53,8 +62,8 @@ func (e *fixture) must(did, name string, in map[string]any) map[string]any {
 	return out
 }
 
-// refused calls a method that must fail with one of these errors and reveal no data of others.
-func (e *fixture) refused(did, name string, in map[string]any, want ...string) {
+// mustFail calls a method that must fail with one of these errors and reveal no data of others.
+func (e *fixture) mustFail(did, name string, in map[string]any, want ...string) {
 	e.t.Helper()
 	status, out := e.call(did, e.methods[name], in)
 	got, _ := out["error"].(string)
@@ -72,41 +81,42 @@ func (e *fixture) refused(did, name string, in map[string]any, want ...string) {
 	}
 }
 
-func (e *fixture) send1(did, convo, text string, epoch int, key string) (id string) {
+func (e *fixture) sendMessage(did, convo, text string, epoch int, key string) (id string) {
 	e.t.Helper()
 	in := map[string]any{"convoId": convo, "epoch": epoch, "ciphertext": b64(text)}
 	if key != "" {
 		in["idempotencyKey"] = key
 	}
-	return e.must(did, "sendMessage", in)["messageId"].(string)
+	return e.mustSucceed(did, "sendMessage", in)["messageId"].(string)
 }
 
-// A stranger and a former member try to access a conversation on every endpoint, by its id and by the ids of its content.
+// A non-member and a former member try to access a conversation on every endpoint, by its id and by
+// the ids of its content.
 func TestAccessToOtherConversations(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, where harness.Option) {
-		e := newFixture(t, where)
-		e.strangerByEveryMethod()
-		e.formerMember()
-		e.borrowedIDs()
-		e.othersAsTarget()
+	harness.Databases(t, func(t *testing.T, database harness.Option) {
+		e := newFixture(t, database)
+		e.checkNonMember()
+		e.checkFormerMember()
+		e.checkForeignIDs()
+		e.checkImpersonation()
 		// These requests have changed nothing.
-		log := e.must(bob, "getMessages", map[string]any{"convoId": e.theirs, "limit": 100})
+		log := e.mustSucceed(bob, "getMessages", map[string]any{"convoId": e.victimConvo, "limit": 100})
 		if n := len(log["messages"].([]any)); n != 4 || log["lastSeq"] != 4.0 {
 			t.Errorf("the log has %d messages up to %v, want 4", n, log["lastSeq"])
 		}
-		if epoch := e.must(bob, "getEpoch", map[string]any{"convoId": e.theirs})["currentEpoch"]; epoch != 2.0 {
+		if epoch := e.mustSucceed(bob, "getEpoch", map[string]any{"convoId": e.victimConvo})["currentEpoch"]; epoch != 2.0 {
 			t.Errorf("the epoch is %v, want 2", epoch)
 		}
-		if w := e.must(bob, "getWelcome", map[string]any{"convoId": e.theirs})["welcome"]; w != b64("welcome") {
+		if w := e.mustSucceed(bob, "getWelcome", map[string]any{"convoId": e.victimConvo})["welcome"]; w != b64("welcome") {
 			t.Errorf("the welcome is %v", w)
 		}
-		if p := e.must(alice, "getKeyPackages", map[string]any{"dids": []any{bob}})["keyPackages"].([]any); len(p) != 1 {
+		if p := e.mustSucceed(alice, "getKeyPackages", map[string]any{"dids": []any{bob}})["keyPackages"].([]any); len(p) != 1 {
 			t.Errorf("bob has %d key packages left, want 1", len(p))
 		}
 	})
 }
 
-func (e *fixture) strangerByEveryMethod() {
+func (e *fixture) checkNonMember() {
 	e.t.Helper()
 	tried := 0
 	for name, m := range e.methods {
@@ -114,33 +124,34 @@ func (e *fixture) strangerByEveryMethod() {
 			continue
 		}
 		tried++
-		for _, id := range []string{e.theirs, strings.ToUpper(e.theirs)} {
-			in := m.input.value(nil, "", "", good(id)).(map[string]any)
-			e.refused(mallory, name, in, "NotMember")
+		for _, id := range []string{e.victimConvo, strings.ToUpper(e.victimConvo)} {
+			in := m.input.value(nil, "", "", validValues(id)).(map[string]any)
+			e.mustFail(mallory, name, in, "NotMember")
 			in["expectedEpoch"], in["idempotencyKey"] = 0, "alice's key" // must not reveal that the epoch has changed
-			e.refused(mallory, name, in, "NotMember")
+			e.mustFail(mallory, name, in, "NotMember")
 		}
-		in := m.input.value(nil, "", "", good("00ff00ff")).(map[string]any)
-		e.refused(mallory, name, in, "ConvoNotFound")
+		in := m.input.value(nil, "", "", validValues("00ff00ff")).(map[string]any)
+		e.mustFail(mallory, name, in, "ConvoNotFound")
 	}
 	if tried < 9 {
 		e.t.Errorf("only %d methods take the id of a conversation", tried)
 	}
 }
 
-// formerMember checks that a former member can only read the log up to the commit that removed her.
-func (e *fixture) formerMember() {
+// checkFormerMember checks that a former member can only read the log up to the commit that removed
+// her.
+func (e *fixture) checkFormerMember() {
 	e.t.Helper()
 	for name, m := range e.methods {
 		switch {
 		case m.input.Properties["convoId"] == nil, name == "getMessages", name == "getCommits":
 		default:
-			e.refused(carol, name, m.input.value(nil, "", "", good(e.theirs)).(map[string]any), "NotMember")
+			e.mustFail(carol, name, m.input.value(nil, "", "", validValues(e.victimConvo)).(map[string]any), "NotMember")
 		}
 	}
 	for _, since := range []map[string]any{{}, {"sinceSeq": 0}, {"sinceSeq": 3}, {"sinceMessage": e.message}} {
-		since["convoId"] = e.theirs
-		out := e.must(carol, "getMessages", since)
+		since["convoId"] = e.victimConvo
+		out := e.mustSucceed(carol, "getMessages", since)
 		if out["lastSeq"] != 3.0 {
 			e.t.Errorf("a member who left at 3 gets lastSeq %v", out["lastSeq"])
 		}
@@ -150,50 +161,50 @@ func (e *fixture) formerMember() {
 			}
 		}
 	}
-	out := e.must(carol, "getCommits", map[string]any{"convoId": e.theirs, "fromEpoch": 0})
+	out := e.mustSucceed(carol, "getCommits", map[string]any{"convoId": e.victimConvo, "fromEpoch": 0})
 	if n := len(out["commits"].([]any)); n != 2 {
 		e.t.Errorf("a member who was removed by the second commit gets %d commits", n)
 	}
-	if l := e.must(carol, "getConvos", map[string]any{})["conversations"].([]any); len(l) != 0 {
+	if l := e.mustSucceed(carol, "getConvos", map[string]any{})["conversations"].([]any); len(l) != 0 {
 		e.t.Errorf("a former member gets the conversation %v", l)
 	}
 }
 
-// borrowedIDs uses ids of other conversations in the caller's own conversation.
-func (e *fixture) borrowedIDs() {
+// checkForeignIDs uses ids of other conversations in the caller's own conversation.
+func (e *fixture) checkForeignIDs() {
 	e.t.Helper()
 	for _, name := range []string{"sinceMessage", "cursor"} {
-		e.refused(mallory, "getMessages", map[string]any{"convoId": e.own, name: e.message}, "InvalidCursor")
+		e.mustFail(mallory, "getMessages", map[string]any{"convoId": e.attackerConvo, name: e.message}, "InvalidCursor")
 	}
 	// A cursor of another account is valid, but the page only has the caller's own conversations.
-	e.fresh()
-	e.fresh()
-	cursor, _ := e.must(alice, "getConvos", map[string]any{"limit": 1})["cursor"].(string)
+	e.createConvo()
+	e.createConvo()
+	cursor, _ := e.mustSucceed(alice, "getConvos", map[string]any{"limit": 1})["cursor"].(string)
 	if cursor == "" {
 		e.t.Fatal("there is no cursor")
 	}
-	page := e.must(mallory, "getConvos", map[string]any{"cursor": cursor})
+	page := e.mustSucceed(mallory, "getConvos", map[string]any{"cursor": cursor})
 	for _, c := range page["conversations"].([]any) {
-		if id := c.(map[string]any)["id"]; id != e.own {
+		if id := c.(map[string]any)["id"]; id != e.attackerConvo {
 			e.t.Errorf("a cursor of another account returns %v", id)
 		}
 	}
 	for _, owner := range []string{carol, mallory, "did:plc:eve"} {
-		e.refused(mallory, "addMembers", map[string]any{
-			"convoId": e.own, "didList": []string{"did:plc:eve"},
+		e.mustFail(mallory, "addMembers", map[string]any{
+			"convoId": e.attackerConvo, "didList": []string{"did:plc:eve"},
 			"keyPackageHashes": []any{map[string]any{"did": owner, "hash": e.hash}},
 		}, "KeyPackageNotFound", "InvalidRequest")
 	}
-	e.refused(mallory, "createConvo", map[string]any{"groupId": e.theirs, "cipherSuite": suite, "idempotencyKey": "create"}, "ConvoAlreadyExists")
-	e.refused(mallory, "createConvo", map[string]any{"groupId": strings.ToUpper(e.theirs), "cipherSuite": suite}, "ConvoAlreadyExists")
-	e.refused(dave, "getWelcome", map[string]any{"convoId": e.theirs}, "NotMember")
-	e.refused(alice, "getWelcome", map[string]any{"convoId": e.theirs}, "WelcomeNotFound") // only for added members
+	e.mustFail(mallory, "createConvo", map[string]any{"groupId": e.victimConvo, "cipherSuite": suite, "idempotencyKey": "create"}, "ConvoAlreadyExists")
+	e.mustFail(mallory, "createConvo", map[string]any{"groupId": strings.ToUpper(e.victimConvo), "cipherSuite": suite}, "ConvoAlreadyExists")
+	e.mustFail(dave, "getWelcome", map[string]any{"convoId": e.victimConvo}, "NotMember")
+	e.mustFail(alice, "getWelcome", map[string]any{"convoId": e.victimConvo}, "WelcomeNotFound") // only for added members
 }
 
-// othersAsTarget tries to act for other accounts.
-func (e *fixture) othersAsTarget() {
+// checkImpersonation tries to act for other accounts.
+func (e *fixture) checkImpersonation() {
 	e.t.Helper()
-	e.refused(mallory, "sendMessage", map[string]any{"convoId": e.own, "epoch": 0, "ciphertext": b64("x"), "senderDid": dave}, "InvalidRequest")
-	e.refused(dave, "leaveConvo", map[string]any{"convoId": e.own, "targetDid": mallory}, "NotAuthorized")
-	e.refused(dave, "leaveConvo", map[string]any{"convoId": e.own, "targetDid": "did:plc:eve"}, "TargetNotMember", "NotAuthorized")
+	e.mustFail(mallory, "sendMessage", map[string]any{"convoId": e.attackerConvo, "epoch": 0, "ciphertext": b64("x"), "senderDid": dave}, "InvalidRequest")
+	e.mustFail(dave, "leaveConvo", map[string]any{"convoId": e.attackerConvo, "targetDid": mallory}, "NotAuthorized")
+	e.mustFail(dave, "leaveConvo", map[string]any{"convoId": e.attackerConvo, "targetDid": "did:plc:eve"}, "TargetNotMember", "NotAuthorized")
 }

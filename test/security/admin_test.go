@@ -22,13 +22,14 @@ import (
 	"catbird/test/servers"
 )
 
-// injectionPoint is a place for text in the admin API.
+// injectionPoint is a part of an admin API request that can carry arbitrary text.
 type injectionPoint struct {
 	endpoint string // as docs/operations.md names it
-	// ask returns a path with query and a body that contain text.
-	ask func(text string) (target, body string)
-	// wrong checks a successful response; nil: the request must fail.
-	wrong func(text string, answer map[string]any) string
+	// request returns a path with query and a body that contain text.
+	request func(text string) (target, body string)
+	// check describes what is wrong with a successful response, or returns "". If check is nil, the
+	// request must fail.
+	check func(text string, response map[string]any) string
 }
 
 func inPath(format string) func(string) (string, string) {
@@ -46,68 +47,70 @@ func inJSON(target, format string) func(string) (string, string) {
 	}
 }
 
-func ignored(string, map[string]any) string { return "" }
+func acceptAny(string, map[string]any) string { return "" }
 
-// unowned checks the response for a valid id without a conversation: it has the requested id and no owner.
-func unowned(text string, answer map[string]any) string {
-	if answer["convoId"] != text || answer["claim"] != nil || answer["lease"] != nil {
-		return fmt.Sprintf("comes back as %v", answer)
+// checkUnowned checks the response for a valid id without a conversation: it has the requested id
+// and no owner.
+func checkUnowned(text string, response map[string]any) string {
+	if response["convoId"] != text || response["claim"] != nil || response["lease"] != nil {
+		return fmt.Sprintf("was returned as %v", response)
 	}
 	return ""
 }
 
-// injectionPoints are all places in docs/operations.md, and unexpected ones.
+// injectionPoints covers every input in docs/operations.md, and some undocumented ones.
 var injectionPoints = []injectionPoint{
 	{"GET /conversations/{convoId}", inPath("/conversations/%s"), nil},
-	{"GET /cluster/owner", inQuery("/cluster/owner?convoId=%s"), unowned},
+	{"GET /cluster/owner", inQuery("/cluster/owner?convoId=%s"), checkUnowned},
 	{"GET /actors", inQuery("/actors?limit=%s"), nil},
-	{"GET /actors", inQuery("/actors?cursor=%s"), ignored}, // any text is a valid cursor
+	{"GET /actors", inQuery("/actors?cursor=%s"), acceptAny}, // any text is a valid cursor
 	{"GET /integrity", inQuery("/integrity?since=%s"), nil},
 	{"PUT /flags", inJSON("/flags", `{"actorSystem":%s}`), nil},
 	{"PUT /flags", inJSON("/flags", `{"rolloutPercent":%s}`), nil},
 	{"PUT /flags", inJSON("/flags", `{%s:0}`), nil},
 	{"PUT /flags", func(text string) (string, string) { return "/flags", text }, nil},
-	{"GET /flags", inQuery("/flags?%s=x"), ignored},
-	{"GET /node", inQuery("/node?x=%s"), ignored},
-	{"GET /cluster", inQuery("/cluster?%s"), ignored},
+	{"GET /flags", inQuery("/flags?%s=x"), acceptAny},
+	{"GET /node", inQuery("/node?x=%s"), acceptAny},
+	{"GET /cluster", inQuery("/cluster?%s"), acceptAny},
 	{"GET /", inPath("/%s"), nil},
 	{"PUT /", inPath("/flags/%s"), nil},
 }
 
-// drains is separate, because it changes the node.
-var drains = injectionPoint{"POST /drain", func(text string) (string, string) { return "/drain?" + url.QueryEscape(text) + "=x", text }, ignored}
+// drainInjectionPoint is separate, because it changes the node.
+var drainInjectionPoint = injectionPoint{"POST /drain", func(text string) (string, string) { return "/drain?" + url.QueryEscape(text) + "=x", text }, acceptAny}
 
-// put sends text in one injectionPoint, with the secret. It returns a description of what went wrong, or "".
-func (i *injector) put(g injectionPoint, text string) string {
+// injectAdmin sends text at one injection point, with valid credentials. It returns a description
+// of what went wrong, or "".
+func (i *injector) injectAdmin(point injectionPoint, text string) string {
 	i.t.Helper()
-	verb, _, _ := strings.Cut(g.endpoint, " ")
-	target, said := g.ask(text)
+	verb, _, _ := strings.Cut(point.endpoint, " ")
+	target, content := point.request(text)
 	var body io.Reader
-	if said != "" {
-		body = strings.NewReader(said)
+	if content != "" {
+		body = strings.NewReader(content)
 	}
-	plain := onOneLine(text)
-	status, answer := i.send(verb, "https://"+i.node.Internal()+target, body, http.Header{
+	plain := headerSafe(text)
+	status, response := i.send(verb, "https://"+i.node.Internal()+target, body, http.Header{
 		"X-Request-Id": {plain}, "Traceparent": {plain}, "User-Agent": {plain},
 	})
-	name, _ := answer["error"].(string)
+	name, _ := response["error"].(string)
 	switch {
-	case (status == http.StatusOK || status == http.StatusAccepted) && g.wrong != nil:
-		return g.wrong(text, answer)
+	case (status == http.StatusOK || status == http.StatusAccepted) && point.check != nil:
+		return point.check(text, response)
 	case status == http.StatusBadRequest && name != "", status == http.StatusNotFound && name != "":
 		return ""
 	default:
-		return fmt.Sprintf("answered %d %v", status, answer)
+		return fmt.Sprintf("got %d %v", status, response)
 	}
 }
 
-// fill sends each of texts in a injectionPoint.
-func (i *injector) fill(g injectionPoint, texts []string) {
+// injectAll sends each of texts at one injection point.
+func (i *injector) injectAll(point injectionPoint, texts []string) {
 	i.t.Helper()
 	for _, text := range texts {
-		if wrong := i.put(g, text); wrong != "" {
-			target, body := g.ask(text)
-			i.t.Errorf("%s as %.80q %.60q: %s", g.endpoint, target, body, wrong)
+		if problem := i.injectAdmin(point, text); problem != "" {
+			target, body := point.request(text)
+			i.t.Errorf("%s as %.80q %.60q: %s", point.endpoint, target, body, problem)
 		}
 	}
 }
@@ -126,13 +129,13 @@ func (i *injector) adminState(convo string) (s adminState) {
 	defer cancel()
 	o := i.node.Admin(i.t)
 	var page admin.ActorsPage
-	for _, look := range []func() error{
+	for _, read := range []func() error{
 		func() (err error) { s.flags, err = o.Flags(ctx); return err },
 		func() (err error) { s.overview, err = o.Conversation(ctx, convo); return err },
 		func() (err error) { s.found, err = o.Integrity(ctx, ""); return err },
 		func() (err error) { page, err = o.Actors(ctx, 1000, ""); return err },
 	} {
-		if err := look(); err != nil {
+		if err := read(); err != nil {
 			i.t.Fatal(err)
 		}
 	}
@@ -142,30 +145,30 @@ func (i *injector) adminState(convo string) (s adminState) {
 	return s
 }
 
-// Text in requests to the admin API is only data: it causes no internal error, changes nothing, and cannot add lines to the
-// log.
+// Text in requests to the admin API is only data: it causes no internal error, changes nothing, and
+// cannot add lines to the log.
 func TestInjectionThroughTheAdminAPI(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, where harness.Option) {
+	harness.Databases(t, func(t *testing.T, database harness.Option) {
 		format, clustered := telemetry.FormatJSON, func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret }
 		if strings.HasSuffix(t.Name(), "postgres") {
 			format, clustered = telemetry.FormatText, harness.InCluster("a", servers.Redis(t)) // leases are looked up, too
 		}
-		var log journal
-		n := harness.StartLogging(t, log.logger(t, format), where, harness.Actors(true), clustered)
+		var log syncBuffer
+		n := harness.StartLogging(t, log.logger(t, format), database, harness.Actors(true), clustered)
 		clients, operators := newInjector(t, n), newInjector(t, n)
-		canary := clients.fresh()
+		canary := clients.createConvo()
 		before := clients.adminState(canary)
 		// The last texts have no spaces, so they could be ids of conversations.
-		texts := append(slices.Clone(evil), `'/**/OR/**/'1'='1`, `';DROP/**/TABLE/**/messages;--`, "{convo}*?[a-z]")
-		for _, g := range injectionPoints {
-			operators.fill(g, texts)
+		texts := append(slices.Clone(hostileInputs), `'/**/OR/**/'1'='1`, `';DROP/**/TABLE/**/messages;--`, "{convo}*?[a-z]")
+		for _, point := range injectionPoints {
+			operators.injectAll(point, texts)
 		}
 		if after := clients.adminState(canary); !reflect.DeepEqual(before, after) {
-			t.Errorf("before %+v, afterwards %+v", before, after)
+			t.Errorf("the state changed from %+v to %+v", before, after)
 		}
 		clients.checkUnchanged(canary)
-		operators.fill(drains, texts)
-		log.check(t, format, clients.sent)
+		operators.injectAll(drainInjectionPoint, texts)
+		log.checkLog(t, format, clients.sent)
 		if strings.Contains(log.String(), harness.ClusterSecret) {
 			t.Error("the secret is in the log")
 		}
@@ -184,7 +187,7 @@ func TestAdminEndpointsAreCovered(t *testing.T) {
 	for _, row := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /[^`?]*)").FindAllStringSubmatch(described, -1) {
 		name := row[1]
 		found++
-		if name != drains.endpoint && !slices.ContainsFunc(injectionPoints, func(g injectionPoint) bool { return g.endpoint == name }) {
+		if name != drainInjectionPoint.endpoint && !slices.ContainsFunc(injectionPoints, func(point injectionPoint) bool { return point.endpoint == name }) {
 			t.Errorf("%s is not tested", name)
 		}
 	}

@@ -21,16 +21,17 @@ import (
 	"catbird/test/harness"
 )
 
-// childVariable makes the test binary run a node with the data in the directory that the variable names.
-const childVariable = "CATBIRD_HOSTILE_DATA"
+// childDataDirEnv makes the test binary run a node with the data in the directory that the variable
+// names.
+const childDataDirEnv = "CATBIRD_HOSTILE_DATA"
 
-// childConnections is the maximum number of connections of the child.
+// childConnections is the maximum number of connections of the child process.
 const childConnections = 2000
 
 func runChild() int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	cfg := harness.Settings(harness.DataDir(os.Getenv(childVariable)), harness.Actors(true), func(c *config.Config) {
+	cfg := harness.Settings(harness.DataDir(os.Getenv(childDataDirEnv)), harness.Actors(true), func(c *config.Config) {
 		c.Limits.MaxConnections = childConnections
 	})
 	a, err := server.New(ctx, server.Options{Config: cfg, Logger: slog.New(slog.DiscardHandler)})
@@ -55,7 +56,7 @@ func runChild() int {
 func startChild(t *testing.T) (address string) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), childVariable+"="+t.TempDir())
+	cmd.Env = append(os.Environ(), childDataDirEnv+"="+t.TempDir())
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -67,11 +68,11 @@ func startChild(t *testing.T) (address string) {
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		if err := cmd.Wait(); err != nil {
-			t.Errorf("the node ended with %v", err)
+			t.Errorf("the node exited with %v", err)
 		}
 	})
 	if _, err := fmt.Fscanln(out, &address); err != nil {
-		t.Fatalf("the node does not print its address: %v", err)
+		t.Fatalf("the node did not print its address: %v", err)
 	}
 	return address
 }
@@ -91,8 +92,8 @@ func gauge(t *testing.T, address, name string) float64 {
 	return v
 }
 
-// Ten thousand connections send nothing, half a header, or one request and then nothing. The node still serves other
-// clients and keeps its limit on open connections.
+// Ten thousand connections send nothing, half a header, or one request and then nothing. The node
+// still serves other clients and keeps its limit on open connections.
 func TestTenThousandIdleConnections(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the number of open files is not available on this system")
@@ -111,7 +112,7 @@ func TestTenThousandIdleConnections(t *testing.T) {
 	}
 	address := startChild(t)
 	first := "GET /health/live HTTP/1.1\r\nHost: x\r\n\r\n"
-	says := []string{"", "G", "POST /xrpc/blue.catbird.mls.commit HTTP/1.1\r\nHost: x\r\nX-Never-En", first}
+	openings := []string{"", "G", "POST /xrpc/blue.catbird.mls.commit HTTP/1.1\r\nHost: x\r\nX-Never-En", first}
 	memory := gauge(t, address, "process_resident_memory_bytes")
 	files := gauge(t, address, "process_open_fds")
 	var conns []net.Conn
@@ -126,13 +127,13 @@ func TestTenThousandIdleConnections(t *testing.T) {
 			t.Fatalf("connection %d: %v", i, err)
 		}
 		conns = append(conns, c)
-		_, _ = io.WriteString(c, says[i%len(says)]) // the node may have closed the connection
+		_, _ = io.WriteString(c, openings[i%len(openings)]) // the node may have closed the connection
 		if i%2000 == 1999 {
 			begin := time.Now()
 			if status, _, body := harness.Get(t, "http://"+address+"/health/ready"); status != 200 {
 				t.Fatalf("with %d idle connections, another request gets %d %s", i+1, status, body)
 			}
-			t.Logf("with %d connections, another was answered after %v", i+1, time.Since(begin))
+			t.Logf("with %d connections, another request took %v", i+1, time.Since(begin))
 		}
 	}
 	c := harness.Client(t, nil, "http://"+address)

@@ -20,12 +20,12 @@ import (
 	"catbird/test/harness"
 )
 
-// issuers serves the DID documents of accounts. Hosts below evil.org never respond.
-type issuers struct {
-	keys map[string]atcrypto.PrivateKey
-} // by DID
+// didDirectory serves the DID documents of accounts. Hosts below evil.org never respond.
+type didDirectory struct {
+	keys map[string]atcrypto.PrivateKey // by DID
+}
 
-func (i issuers) RoundTrip(r *http.Request) (*http.Response, error) {
+func (i didDirectory) RoundTrip(r *http.Request) (*http.Response, error) {
 	if strings.HasSuffix(r.URL.Host, ".evil.org") {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
@@ -66,11 +66,11 @@ func newKey(t *testing.T) atcrypto.PrivateKey {
 	return key
 }
 
-// startIssuers starts a node that has the DID documents of three accounts. It returns a client that signs with their
-// keys, and its token source.
-func startIssuers(t *testing.T, change ...harness.Option) (c *catbird.Client, sign catbird.TokenSource, url string) {
+// startWithDIDs starts a node that has the DID documents of three accounts. It returns a client
+// that signs with their keys, and its token source.
+func startWithDIDs(t *testing.T, change ...harness.Option) (c *catbird.Client, sign catbird.TokenSource, url string) {
 	t.Helper()
-	i := issuers{map[string]atcrypto.PrivateKey{known: newKey(t), newcomer: newKey(t), otherHost: newKey(t)}}
+	i := didDirectory{map[string]atcrypto.PrivateKey{known: newKey(t), newcomer: newKey(t), otherHost: newKey(t)}}
 	change = append([]harness.Option{harness.SQLite(t), harness.Actors(true), func(c *config.Config) {
 		c.Auth.DevTokens, c.Auth.JWTSecret, c.Auth.ServiceDID = false, "", service
 	}}, change...)
@@ -79,8 +79,8 @@ func startIssuers(t *testing.T, change ...harness.Option) (c *catbird.Client, si
 	return harness.Client(t, func(c *catbird.Config) { c.Token = sign }, n.URL), sign, n.URL
 }
 
-// flood sends a request with a forged signature for each of dids concurrently, and returns when all were sent. The
-// requests are canceled when the test ends.
+// flood sends a request with a forged signature for each of dids concurrently, and returns when all
+// were sent. The requests are canceled when the test ends.
 func flood(t *testing.T, url string, dids []string) {
 	t.Helper()
 	forged := map[string]atcrypto.PrivateKey{}
@@ -124,19 +124,19 @@ func flood(t *testing.T, url string, dids []string) {
 	sent.Wait()
 }
 
-// Requests with forged signatures, whose DID documents never arrive, do not affect other accounts, even if their keys
-// are not cached.
+// Requests with forged signatures, whose DID documents never arrive, do not affect other accounts,
+// even if their keys are not cached.
 func TestForgedTokensDoNotExhaustANode(t *testing.T) {
 	t.Parallel()
 	const maxInFlight = 64
 	for name, issuer := range map[string]func(i int) string{
-		"one slow host":                  func(int) string { return "did:web:x.evil.org" },
-		"many names of one slow host":    func(i int) string { return fmt.Sprintf("did:web:x%d.evil.org", i) },
-		"the account that is served too": func(int) string { return known },
+		"one slow host":               func(int) string { return "did:web:x.evil.org" },
+		"many names of one slow host": func(i int) string { return fmt.Sprintf("did:web:x%d.evil.org", i) },
+		"a legitimate account":        func(int) string { return known },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, _, url := startIssuers(t, func(c *config.Config) { c.Limits.MaxInFlight = maxInFlight })
+			c, _, url := startWithDIDs(t, func(c *config.Config) { c.Limits.MaxInFlight = maxInFlight })
 			if _, err := c.As(known).GetConvos(t.Context(), 0, ""); err != nil {
 				t.Fatal(err)
 			}
@@ -163,16 +163,16 @@ func TestContentLengthIsNotCharged(t *testing.T) {
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)
 	const connections, inFlightBytes = 48, 512 << 20
-	promise := fmt.Sprintf("Content-Length: %d\r\nExpect: 100-continue\r\n", inFlightBytes/connections)
+	headers := fmt.Sprintf("Content-Length: %d\r\nExpect: 100-continue\r\n", inFlightBytes/connections)
 	for range connections {
 		conn := dial(t, n.Clients())
-		if _, err := io.WriteString(conn, post(t, "createConvo", promise)); err != nil {
+		if _, err := io.WriteString(conn, postHeader(t, "createConvo", headers)); err != nil {
 			t.Fatal(err)
 		}
 		const reading = "HTTP/1.1 100 Continue\r\n\r\n"
 		got := make([]byte, len(reading))
 		if _, err := io.ReadFull(conn, got); err != nil || string(got) != reading {
-			t.Fatalf("the node does not read the body: %q, %v", got, err)
+			t.Fatalf("the node did not read the body: %q, %v", got, err)
 		}
 		if _, err := io.WriteString(conn, `{"groupId":"`+strings.Repeat("a", 256)); err != nil {
 			t.Fatal(err)
@@ -183,10 +183,11 @@ func TestContentLengthIsNotCharged(t *testing.T) {
 	}
 }
 
-// Too many requests without a valid token are refused. Clients with a valid token at the same address are not affected.
+// Too many requests without a valid token are refused. Clients with a valid token at the same
+// address are not affected.
 func TestRateLimitOfAddresses(t *testing.T) {
 	t.Parallel()
-	c, sign, url := startIssuers(t, func(c *config.Config) {
+	c, sign, url := startWithDIDs(t, func(c *config.Config) {
 		c.Limits.RateRPS, c.Limits.TrustedProxies = config.Default().Limits.RateRPS, []string{"127.0.0.1"}
 	})
 	if _, err := c.As(known).GetConvos(t.Context(), 0, ""); err != nil {
@@ -224,7 +225,7 @@ func TestRateLimitOfAddresses(t *testing.T) {
 		}
 	}
 	if tries < 200 {
-		t.Errorf("requests are refused after %d requests", tries)
+		t.Errorf("requests are refused after %d requests, want at least 200", tries)
 	}
 	for _, tt := range []struct {
 		address, did string

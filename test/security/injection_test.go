@@ -21,8 +21,9 @@ import (
 	"catbird/test/harness"
 )
 
-// evil are texts that cause damage if they are interpreted as SQL, log lines, terminal commands or paths.
-var evil = []string{
+// hostileInputs are strings that cause damage if they are interpreted as SQL, log lines, terminal
+// commands or paths.
+var hostileInputs = []string{
 	`'; DROP TABLE messages; --`,
 	`' OR '1'='1`,
 	`"; DELETE FROM members; --`,
@@ -42,9 +43,9 @@ type injector struct {
 	node *harness.Node
 	http *http.Client
 	sent int
-	// convo is an unused conversation; "": none.
-	convo string
-	taken int // texts that were not refused
+	// convo is an unused conversation, or "" if there is none.
+	convo    string
+	accepted int // number of inputs that were not refused
 }
 
 func newInjector(t *testing.T, n *harness.Node) *injector {
@@ -109,8 +110,8 @@ func query(in map[string]any) url.Values {
 
 const alice, bob = "did:plc:alice", "did:plc:bob"
 
-// fresh creates a conversation of alice and bob.
-func (i *injector) fresh() string {
+// createConvo creates a conversation of alice and bob.
+func (i *injector) createConvo() string {
 	i.t.Helper()
 	var id [16]byte
 	_, _ = rand.Read(id[:]) // never fails
@@ -124,8 +125,8 @@ func (i *injector) fresh() string {
 	return convo
 }
 
-// good returns a valid value for a field.
-func good(convo string) func(name string, s *schema) any {
+// validValues returns a function that supplies a valid value for a field.
+func validValues(convo string) func(name string, s *schema) any {
 	return func(name string, s *schema) any {
 		switch {
 		case name == "convoId":
@@ -156,10 +157,10 @@ func good(convo string) func(name string, s *schema) any {
 func (i *injector) inject(m method, at []string, text string) string {
 	i.t.Helper()
 	if i.convo == "" {
-		i.convo = i.fresh()
+		i.convo = i.createConvo()
 	}
 	convo := i.convo
-	in := m.input.value(at, text, "", good(convo))
+	in := m.input.value(at, text, "", validValues(convo))
 	status, out := i.call(alice, m, in)
 	name, _ := out["error"].(string)
 	switch {
@@ -167,13 +168,13 @@ func (i *injector) inject(m method, at []string, text string) string {
 	case status >= 400 && status < 500 && name != "":
 		return "" // refused with a proper error
 	default:
-		return fmt.Sprintf("answered %d %v", status, out)
+		return fmt.Sprintf("got %d %v", status, out)
 	}
 	// The field must have exactly the sent value.
-	i.taken++
+	i.accepted++
 	i.convo = ""
 	field := at[len(at)-1]
-	if !isText(field) {
+	if !isReturnedVerbatim(field) {
 		return ""
 	}
 	views := []any{out}
@@ -184,29 +185,29 @@ func (i *injector) inject(m method, at []string, text string) string {
 		}
 		status, out := i.call(bob, method{name: read, verb: "GET"}, in)
 		if status != http.StatusOK {
-			return fmt.Sprintf("afterwards %s answers %d %v", read, status, out)
+			return fmt.Sprintf("the next %s returned %d %v", read, status, out)
 		}
-		views = append(views, firstOf(out))
+		views = append(views, firstEntry(out))
 	}
 	seen := 0
 	for _, v := range views {
-		got, there := find(v, field)
-		if there && got != text {
-			return fmt.Sprintf("comes back as %q", got)
+		got, found := find(v, field)
+		if found && got != text {
+			return fmt.Sprintf("was returned as %q", got)
 		}
-		if there {
+		if found {
 			seen++
 		}
 	}
 	if seen == 0 {
-		return "is not seen again"
+		return "is missing from later responses"
 	}
 	return ""
 }
 
-// isText reports whether responses contain the field as it was sent. Ids are converted to lower case, and the base64 of MLS
-// objects is normalized.
-func isText(field string) bool {
+// isReturnedVerbatim reports whether responses contain the field as it was sent. Ids are converted
+// to lower case, and the base64 of MLS objects is normalized.
+func isReturnedVerbatim(field string) bool {
 	switch field {
 	case "name", "description", "embedUri", "embedType":
 		return true
@@ -215,8 +216,8 @@ func isText(field string) bool {
 	}
 }
 
-// firstOf returns the newest conversation or message of a page.
-func firstOf(page map[string]any) any {
+// firstEntry returns the newest conversation or message of a page.
+func firstEntry(page map[string]any) any {
 	for _, list := range []string{"conversations", "messages"} {
 		if l, ok := page[list].([]any); ok && len(l) > 0 {
 			return l[0]
@@ -242,49 +243,49 @@ func find(v any, field string) (string, bool) {
 	return "", false
 }
 
-// Text in any field of any method is only data: it is stored unchanged or refused, it damages no table, and it cannot add
-// lines to the log.
+// Text in any field of any method is only data: it is stored unchanged or refused, it damages no
+// table, and it cannot add lines to the log.
 func TestInjectionThroughEveryField(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, where harness.Option) {
+	harness.Databases(t, func(t *testing.T, database harness.Option) {
 		format := telemetry.FormatJSON
 		if strings.HasSuffix(t.Name(), "postgres") {
 			format = telemetry.FormatText
 		}
-		var log journal
-		n := harness.StartLogging(t, log.logger(t, format), where, harness.Actors(true))
+		var log syncBuffer
+		n := harness.StartLogging(t, log.logger(t, format), database, harness.Actors(true))
 		i := newInjector(t, n)
-		canary := i.fresh()
+		canary := i.createConvo()
 		fields := 0
 		for _, m := range methods(t) {
-			for _, at := range m.input.texts([]string{}) {
+			for _, at := range m.input.stringPaths([]string{}) {
 				fields++
-				for _, text := range evil {
-					if wrong := i.inject(m, at, text); wrong != "" {
-						t.Errorf("%s %s = %.60q: %s", m.name, strings.Join(at, "."), text, wrong)
+				for _, text := range hostileInputs {
+					if problem := i.inject(m, at, text); problem != "" {
+						t.Errorf("%s %s = %.60q: %s", m.name, strings.Join(at, "."), text, problem)
 					}
 				}
 			}
 		}
-		if fields < 40 || i.taken < 30 {
-			t.Errorf("only %d fields were tested, and %d texts accepted", fields, i.taken)
+		if fields < 40 || i.accepted < 30 {
+			t.Errorf("only %d fields were tested, and %d texts accepted", fields, i.accepted)
 		}
-		i.injectElsewhere()
+		i.injectOutsideFields()
 		i.checkUnchanged(canary)
-		log.check(t, format, i.sent)
-		t.Logf("%d requests through %d fields, %d texts taken", i.sent, fields, i.taken)
+		log.checkLog(t, format, i.sent)
+		t.Logf("%d requests through %d fields, %d texts accepted", i.sent, fields, i.accepted)
 	})
 }
 
-// injectElsewhere tests paths, queries, headers and claims.
-func (i *injector) injectElsewhere() {
+// injectOutsideFields tests paths, queries, headers and claims.
+func (i *injector) injectOutsideFields() {
 	i.t.Helper()
-	for _, text := range evil {
+	for _, text := range hostileInputs {
 		for _, target := range []string{"/xrpc/" + url.PathEscape(text), "/xrpc/" + catbird.Prefix + "getConvos?" + url.QueryEscape(text) + "=x", "/" + url.PathEscape(text)} {
 			if status, out := i.send("GET", i.node.URL+target, nil, http.Header{}); status < 400 || status >= 500 {
 				i.t.Errorf("%s: %d %v", target, status, out)
 			}
 		}
-		plain := onOneLine(text)
+		plain := headerSafe(text)
 		h := http.Header{"X-Request-Id": {plain}, "Traceparent": {plain}, "User-Agent": {plain}, "Authorization": {"Bearer " + plain}, "X-Forwarded-For": {plain}}
 		if status, out := i.send("GET", i.node.URL+"/xrpc/"+catbird.Prefix+"getConvos", nil, h); status != 401 {
 			i.t.Errorf("headers of %.40q: %d %v", plain, status, out)
@@ -295,8 +296,8 @@ func (i *injector) injectElsewhere() {
 	}
 }
 
-// onOneLine returns the characters of text that a header can contain.
-func onOneLine(text string) string {
+// headerSafe returns the characters of text that a header can contain.
+func headerSafe(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
 			return ' '
@@ -328,11 +329,11 @@ var (
 	control  = regexp.MustCompile(`[\x00-\x09\x0b-\x1f\x7f]|\x{0085}|\x{2028}|\x{202e}`)
 )
 
-// check checks that the node wrote all lines of its log, and one for each request.
-func (j *journal) check(t *testing.T, format string, requests int) {
+// checkLog checks that the log has no forged lines, and one line for each request.
+func (s *syncBuffer) checkLog(t *testing.T, format string, requests int) {
 	t.Helper()
 	found := 0
-	for line := range strings.Lines(j.String()) {
+	for line := range strings.Lines(s.String()) {
 		line = strings.TrimSuffix(line, "\n")
 		if format == telemetry.FormatText {
 			if !textLine.MatchString(line) || control.MatchString(line) {

@@ -52,8 +52,8 @@ func TestInternalPortRequiresACertificate(t *testing.T) {
 				InsecureSkipVerify: true, Certificates: certificates, NextProtos: []string{protocol},
 			})
 			_, _ = io.WriteString(c, "PUT /flags HTTP/1.1\r\nHost: x\r\nContent-Length: 21\r\n\r\n"+`{"actorSystem":false}`) // the connection may be closed
-			if answer, err := io.ReadAll(c); err == nil || len(answer) > 0 {
-				t.Errorf("%s, %s: got %q, %v", name, protocol, answer, err)
+			if response, err := io.ReadAll(c); err == nil || len(response) > 0 {
+				t.Errorf("%s, %s: got %q, %v", name, protocol, response, err)
 			}
 		}
 	}
@@ -68,8 +68,8 @@ func TestInternalPortRequiresACertificate(t *testing.T) {
 	}
 }
 
-// call queries an epoch like another node with this secret.
-func call(t *testing.T, n *harness.Node, secret config.Secret, dial func(ctx context.Context, network, address string) (net.Conn, error)) (transport.Response, error) {
+// queryEpochAsNode queries an epoch as another node would, using the given secret.
+func queryEpochAsNode(t *testing.T, n *harness.Node, secret config.Secret, dial func(ctx context.Context, network, address string) (net.Conn, error)) (transport.Response, error) {
 	t.Helper()
 	c := transport.NewClient(transport.ClientConfig{Credentials: nodeCredentials(t, secret), Logger: slog.New(slog.DiscardHandler), Dial: dial})
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), harness.DefaultTimeout)
@@ -82,48 +82,49 @@ func call(t *testing.T, n *harness.Node, secret config.Secret, dial func(ctx con
 	return c.Call(ctx, "a", n.Internal(), transport.Request{Convo: "00ff", Caller: alice, MustServe: true})
 }
 
-// Nodes of another cluster are refused. A recorded connection between nodes reveals no secrets and cannot be replayed.
+// Nodes of another cluster are refused. A recorded connection between nodes reveals no secrets and
+// cannot be replayed.
 func TestForgedNodesAreRefused(t *testing.T) {
 	n := harness.Start(t, harness.Postgres(servers.Postgres(t)), harness.Actors(true), harness.InCluster("a", servers.Redis(t)))
-	if _, err := call(t, n, otherSecret, nil); !errors.Is(err, transport.ErrUnreachable) {
+	if _, err := queryEpochAsNode(t, n, otherSecret, nil); !errors.Is(err, transport.ErrUnreachable) {
 		t.Errorf("a node of another cluster: %v", err)
 	}
-	var tape journal
-	r, err := call(t, n, harness.ClusterSecret, func(ctx context.Context, network, address string) (net.Conn, error) {
+	var recording syncBuffer
+	r, err := queryEpochAsNode(t, n, harness.ClusterSecret, func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := (&net.Dialer{}).DialContext(ctx, network, address)
-		return taped{c, &tape}, err
+		return recordingConn{c, &recording}, err
 	})
 	if err != nil || r.Status != transport.Refused || r.Refusal.Code != conversation.ConvoNotFound {
 		t.Fatalf("a node of this cluster: %+v, %v", r, err)
 	}
 	c := dial(t, n.Internal())
-	if _, err := io.WriteString(c, tape.String()); err != nil {
+	if _, err := io.WriteString(c, recording.String()); err != nil {
 		t.Fatal(err)
 	}
-	before := queries(t, n)
+	before := refusedEpochQueries(t, n)
 	_ = readAll(t, c) // until the node closes the connection
-	if after := queries(t, n); after != before || after == "" {
+	if after := refusedEpochQueries(t, n); after != before || after == "" {
 		t.Errorf("a repeated connection was served: %q, then %q", before, after)
 	}
-	if strings.Contains(tape.String(), harness.ClusterSecret) || strings.Contains(tape.String(), alice) {
+	if strings.Contains(recording.String(), harness.ClusterSecret) || strings.Contains(recording.String(), alice) {
 		t.Error("the connection contains a secret or a caller in clear text")
 	}
 }
 
-// queries returns the number of refused epoch queries of other nodes.
-func queries(t *testing.T, n *harness.Node) string {
+// refusedEpochQueries returns the metrics line that counts refused epoch queries from other nodes.
+func refusedEpochQueries(t *testing.T, n *harness.Node) string {
 	t.Helper()
 	_, _, body := harness.Get(t, n.URL+"/metrics")
 	return regexp.MustCompile(`peer_questions_total{kind="epoch",outcome="refused"} .*`).FindString(body)
 }
 
-// taped records written data.
-type taped struct {
+// recordingConn records all data written to it.
+type recordingConn struct {
 	net.Conn
-	tape *journal
+	recording *syncBuffer
 }
 
-func (c taped) Write(b []byte) (int, error) {
-	_, _ = c.tape.Write(b) // never fails
+func (c recordingConn) Write(b []byte) (int, error) {
+	_, _ = c.recording.Write(b) // never fails
 	return c.Conn.Write(b)
 }

@@ -10,8 +10,9 @@ import (
 	"catbird/test/harness"
 )
 
-// If an attacker uses up the key packages of an account, nobody can add it to new conversations. Mallory tries this with
-// accounts that she does not add, and with an account that she adds repeatedly.
+// If an attacker uses up the key packages of an account, nobody can add it to new conversations.
+// Mallory tries this with accounts that she does not add, and with an account that she adds
+// repeatedly.
 func TestExhaustingKeyPackagesOfOthers(t *testing.T) {
 	harness.Combinations(t, drainKeyPackages)
 }
@@ -29,14 +30,14 @@ func drainKeyPackages(t *testing.T, node harness.Option) {
 		strangers = append(strangers, did)
 		for k := range supply {
 			text := fmt.Sprint("key package ", k, " of ", did)
-			e.must(did, "publishKeyPackage", map[string]any{"keyPackage": b64(text), "cipherSuite": suite})
+			e.mustSucceed(did, "publishKeyPackage", map[string]any{"keyPackage": b64(text), "cipherSuite": suite})
 			sum := sha256.Sum256([]byte(text))
 			refs = append(refs, map[string]any{"did": did, "hash": hex.EncodeToString(sum[:])})
 		}
 	}
 	group := func(i int) string { return hex.EncodeToString(fmt.Append(nil, "drain ", i)) }
 	left := func(did any) int {
-		return len(e.must(did.(string), "listKeyPackages", map[string]any{})["keyPackages"].([]any))
+		return len(e.mustSucceed(did.(string), "listKeyPackages", map[string]any{})["keyPackages"].([]any))
 	}
 
 	// One call names all key packages of accounts that it does not add.
@@ -44,7 +45,7 @@ func drainKeyPackages(t *testing.T, node harness.Option) {
 	if status != 400 || out["error"] != "InvalidRequest" {
 		t.Errorf("createConvo with key packages of strangers: %d %v, want InvalidRequest", status, out)
 	}
-	e.must(attacker, "createConvo", map[string]any{"groupId": group(1), "cipherSuite": suite})
+	e.mustSucceed(attacker, "createConvo", map[string]any{"groupId": group(1), "cipherSuite": suite})
 	status, out = e.call(attacker, e.methods["addMembers"], map[string]any{"convoId": group(1), "didList": []any{strangers[0]}, "keyPackageHashes": refs[supply:]})
 	if status != 400 || out["error"] != "InvalidRequest" {
 		t.Errorf("addMembers with key packages of strangers: %d %v, want InvalidRequest", status, out)
@@ -55,7 +56,8 @@ func drainKeyPackages(t *testing.T, node harness.Option) {
 		}
 	}
 
-	// Calls that add the account can use ten, on both endpoints together and with all devices.
+	// Calls that add the account can use MaxKeyPackageUses key packages in total, across both
+	// endpoints and all of the attacker's devices.
 	for k := range supply {
 		convo, caller := group(2+k), fmt.Sprint(attacker, "#device", k)
 		in := map[string]any{"keyPackageHashes": refs[k : k+1]}
@@ -63,7 +65,7 @@ func drainKeyPackages(t *testing.T, node harness.Option) {
 		if k%2 == 0 {
 			in["groupId"], in["cipherSuite"], in["initialMembers"] = convo, suite, strangers[:1]
 		} else {
-			e.must(caller, "createConvo", map[string]any{"groupId": convo, "cipherSuite": suite})
+			e.mustSucceed(caller, "createConvo", map[string]any{"groupId": convo, "cipherSuite": suite})
 			name, in["convoId"], in["didList"] = "addMembers", convo, strangers[:1]
 		}
 		status, out := e.call(caller, e.methods[name], in)

@@ -19,20 +19,20 @@ import (
 
 const mallory = "did:plc:mallory"
 
-// startShort starts a node with short timeouts for bodies.
-func startShort(t *testing.T) *harness.Node {
+// startWithShortTimeout starts a node with short timeouts for bodies.
+func startWithShortTimeout(t *testing.T) *harness.Node {
 	t.Helper()
 	return harness.Start(t, harness.SQLite(t), harness.Actors(true),
 		func(c *config.Config) { c.Limits.RequestTimeout = 2 * time.Second })
 }
 
-// post returns the headers of a call by mallory. more are additional lines.
-func post(t *testing.T, name, more string) string {
+// postHeader returns the header of a POST request by mallory. more holds additional header lines.
+func postHeader(t *testing.T, name, more string) string {
 	return fmt.Sprintf("POST /xrpc/%s%s HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\n%s\r\n", catbird.Prefix, name, token(t, mallory, name), more)
 }
 
-// endless writes chunk repeatedly until the other side closes the connection.
-func endless(w io.Writer, chunk string) (written int) {
+// writeUntilClosed writes chunk repeatedly until the other side closes the connection.
+func writeUntilClosed(w io.Writer, chunk string) (written int) {
 	for written < 1<<30 {
 		n, err := io.WriteString(w, chunk)
 		written += n
@@ -51,47 +51,48 @@ func socketBuffers(t *testing.T) (n int) {
 		if errors.Is(err, fs.ErrNotExist) {
 			return 16 << 20 // not Linux
 		}
-		var least, normal, most int
-		if _, scanErr := fmt.Sscan(string(raw), &least, &normal, &most); err != nil || scanErr != nil {
+		var minSize, defaultSize, maxSize int
+		if _, scanErr := fmt.Sscan(string(raw), &minSize, &defaultSize, &maxSize); err != nil || scanErr != nil {
 			t.Fatalf("%s: %q, %v", name, raw, errors.Join(err, scanErr))
 		}
-		n += most
+		n += maxSize
 	}
 	return n
 }
 
-// Bodies that are too long, endless, too slow or missing: the node responds or closes the connection, and never reads more
-// than the endpoint allows.
+// If a body is too long, endless, too slow or missing, the node responds or closes the connection,
+// and never reads more than the endpoint allows.
 func TestHostileBodies(t *testing.T) {
 	t.Parallel()
-	n := startShort(t)
-	// The timeouts of this node are longer than those of the test: it must not wait for data that it does not read.
-	patient := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Limits.RequestTimeout = harness.DefaultTimeout })
+	n := startWithShortTimeout(t)
+	// The timeouts of this node are longer than those of the test: it must not wait for data that
+	// it does not read.
+	longTimeoutNode := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Limits.RequestTimeout = harness.DefaultTimeout })
 	chunk := strings.Repeat("a", 1<<16)
 	for name, tt := range map[string]struct {
-		head   string
-		chunk  string // repeated; "": nothing more is sent
-		most   int    // bytes that the node may read, without socket buffers
-		status int
+		head    string
+		chunk   string // sent repeatedly after head, unless it is ""
+		maxRead int    // bytes that the node may read, without socket buffers
+		status  int
 	}{
-		"a length beyond all bounds":       {post(t, "sendMessage", "Content-Length: 99999999999\r\n"), chunk, 0, 413},
-		"a body that never ends":           {post(t, "sendMessage", "Transfer-Encoding: chunked\r\n"), "10000\r\n" + chunk + "\r\n", 16 << 20, 413},
-		"a small endpoint's, never ending": {post(t, "confirmWelcome", "Transfer-Encoding: chunked\r\n"), "10000\r\n" + chunk + "\r\n", 1 << 20, 413},
-		"a chunk's header never ending":    {post(t, "sendMessage", "Transfer-Encoding: chunked\r\n"), "1;" + strings.Repeat("x", 1<<14), 1 << 20, 400},
-		"one byte and no more":             {post(t, "sendMessage", "Content-Length: 1000\r\n") + "{", "", 0, 400},
-		"nothing, and no token": {
+		"huge Content-Length":       {postHeader(t, "sendMessage", "Content-Length: 99999999999\r\n"), chunk, 0, 413},
+		"endless body":              {postHeader(t, "sendMessage", "Transfer-Encoding: chunked\r\n"), "10000\r\n" + chunk + "\r\n", 16 << 20, 413},
+		"endless body, small limit": {postHeader(t, "confirmWelcome", "Transfer-Encoding: chunked\r\n"), "10000\r\n" + chunk + "\r\n", 1 << 20, 413},
+		"endless chunk header":      {postHeader(t, "sendMessage", "Transfer-Encoding: chunked\r\n"), "1;" + strings.Repeat("x", 1<<14), 1 << 20, 400},
+		"body stops after one byte": {postHeader(t, "sendMessage", "Content-Length: 1000\r\n") + "{", "", 0, 400},
+		"missing body without a token": {
 			"POST /xrpc/" + catbird.Prefix + "sendMessage HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n", "", 0, 401,
 		},
-		"a query's body":         {"GET /xrpc/" + catbird.Prefix + "getConvos HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n", "", 0, 401},
-		"to health":              {"GET /health HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n", "", 0, 200},
-		"to what there is not":   {"POST /nothing HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n", "", 0, 404},
-		"a promise to be called": {post(t, "sendMessage", "Content-Length: 1000\r\nExpect: 100-continue\r\n"), "", 0, 400},
+		"missing body of a query":      {"GET /xrpc/" + catbird.Prefix + "getConvos HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n", "", 0, 401},
+		"missing body at /health":      {"GET /health HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n", "", 0, 200},
+		"missing body at unknown path": {"POST /nothing HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n", "", 0, 404},
+		"Expect: 100-continue":         {postHeader(t, "sendMessage", "Content-Length: 1000\r\nExpect: 100-continue\r\n"), "", 0, 400},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			address := n.Clients()
 			if tt.status == http.StatusUnauthorized || tt.status == http.StatusOK || tt.status == http.StatusNotFound {
-				address = patient.Clients()
+				address = longTimeoutNode.Clients()
 			}
 			c := dial(t, address)
 			if _, err := io.WriteString(c, tt.head); err != nil {
@@ -99,8 +100,8 @@ func TestHostileBodies(t *testing.T) {
 			}
 			if tt.chunk != "" {
 				sockets := socketBuffers(t)
-				if taken := endless(c, tt.chunk); taken > tt.most+sockets {
-					t.Errorf("the node read %d bytes, at most %d are allowed", taken, tt.most)
+				if written := writeUntilClosed(c, tt.chunk); written > tt.maxRead+sockets {
+					t.Errorf("the node read %d bytes, at most %d are allowed", written, tt.maxRead)
 				}
 			}
 			resp, err := http.ReadResponse(bufio.NewReader(c), nil)
@@ -122,7 +123,7 @@ func TestHostileBodies(t *testing.T) {
 	}
 }
 
-// Headers that are too many, too large or endless.
+// The node rejects headers that are too numerous, too large, malformed or endless.
 func TestHostileHeaders(t *testing.T) {
 	t.Parallel()
 	n := harness.Start(t, harness.SQLite(t))
@@ -138,11 +139,11 @@ func TestHostileHeaders(t *testing.T) {
 		raw    string
 		status int
 	}{
-		"a hundred":          {get + many(100) + "\r\n", 200},
-		"ten thousand":       {get + many(10_000) + "\r\n", 431},
-		"one of a megabyte":  {get + "X: " + strings.Repeat("y", 1<<20) + "\r\n\r\n", 431},
-		"a name of megabyte": {get + strings.Repeat("X", 1<<20) + ": y\r\n\r\n", 431},
-		"a path of megabyte": {"GET /" + strings.Repeat("p", 1<<20) + " HTTP/1.1\r\nHost: x\r\n\r\n", 431},
+		"100 headers":      {get + many(100) + "\r\n", 200},
+		"10,000 headers":   {get + many(10_000) + "\r\n", 431},
+		"a value of 1 MiB": {get + "X: " + strings.Repeat("y", 1<<20) + "\r\n\r\n", 431},
+		"a name of 1 MiB":  {get + strings.Repeat("X", 1<<20) + ": y\r\n\r\n", 431},
+		"a path of 1 MiB":  {"GET /" + strings.Repeat("p", 1<<20) + " HTTP/1.1\r\nHost: x\r\n\r\n", 431},
 		"a token of 20 KB": {
 			"GET /xrpc/" + catbird.Prefix + "getConvos HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + strings.Repeat("e", 20<<10) + "\r\n\r\n", 401,
 		},
@@ -169,11 +170,11 @@ func TestHostileHeaders(t *testing.T) {
 			}
 		})
 	}
-	t.Run("never ending", func(t *testing.T) {
+	t.Run("endless headers", func(t *testing.T) {
 		t.Parallel()
 		c := dial(t, n.Clients())
-		if taken := endless(c, "X: y\r\n"+strings.Repeat("Y: zzzzzzzz\r\n", 1000)); taken > 32<<20 {
-			t.Errorf("the node read %d bytes of headers", taken)
+		if written := writeUntilClosed(c, "X: y\r\n"+strings.Repeat("Y: zzzzzzzz\r\n", 1000)); written > 32<<20 {
+			t.Errorf("the node read %d bytes of headers", written)
 		}
 	})
 }
@@ -206,11 +207,11 @@ func TestSlowHeader(t *testing.T) {
 	<-ended
 }
 
-// Request smuggling: ambiguous requests are refused, or the connection is closed after them. A request that is hidden in
-// another one is never served.
+// Request smuggling: ambiguous requests are refused, or the connection is closed after them. A
+// request that is hidden in another one is never served.
 func TestSmuggledRequests(t *testing.T) {
 	t.Parallel()
-	n := startShort(t)
+	n := startWithShortTimeout(t)
 	hidden := "GET /health/live HTTP/1.1\r\nHost: x\r\nX-Request-Id: smuggled\r\n\r\n"
 	target := "POST /xrpc/" + catbird.Prefix + "sendMessage HTTP/1.1\r\nHost: x\r\n"
 	size := fmt.Sprintf("Content-Length: %d\r\n", len(hidden))
@@ -218,21 +219,21 @@ func TestSmuggledRequests(t *testing.T) {
 		raw    string
 		status int // of the only response
 	}{
-		"two lengths":                 {target + "Content-Length: 0\r\n" + size + "\r\n" + hidden, 400},
-		"two lengths in one":          {target + "Content-Length: 0, 5\r\n\r\n" + hidden, 400},
-		"a length below zero":         {target + "Content-Length: -1\r\n\r\n" + hidden, 400},
-		"a length with a plus":        {target + "Content-Length: +0\r\n\r\n" + hidden, 400},
-		"a length in hexadecimal":     {target + "Content-Length: 0x0\r\n\r\n" + hidden, 400},
-		"length and chunks":           {target + size + "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n" + hidden, 401},
-		"chunked, twice":              {target + "Transfer-Encoding: chunked\r\nTransfer-Encoding: identity\r\n\r\n0\r\n\r\n" + hidden, 501},
-		"another encoding":            {target + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n" + hidden, 501},
-		"an encoding misspelt":        {target + size + "Transfer-Encoding: xchunked\r\n\r\n" + hidden, 501},
-		"a space before the colon":    {target + size + "Transfer-Encoding : chunked\r\n\r\n" + hidden, 400},
-		"a folded line":               {target + "X: y\r\n Transfer-Encoding: chunked\r\n" + size + "\r\n" + hidden, 401},
-		"a chunk with a wrong end":    {target + "Transfer-Encoding: chunked\r\n\r\n1\r\nab\r\n0\r\n\r\n" + hidden, 401},
-		"a chunk's size with a space": {target + "Transfer-Encoding: chunked\r\n\r\n0 x\r\n\r\n" + hidden, 401},
-		"a whole URL as its target":   {"POST http://elsewhere/xrpc/" + catbird.Prefix + "sendMessage HTTP/1.1\r\nHost: x\r\n" + size + "\r\n" + hidden, 401},
-		"a body where there is none":  {"GET /xrpc/" + catbird.Prefix + "getConvos HTTP/1.1\r\nHost: x\r\n" + size + "\r\n" + hidden, 401},
+		"two lengths":                   {target + "Content-Length: 0\r\n" + size + "\r\n" + hidden, 400},
+		"two lengths in one":            {target + "Content-Length: 0, 5\r\n\r\n" + hidden, 400},
+		"a negative length":             {target + "Content-Length: -1\r\n\r\n" + hidden, 400},
+		"a length with a plus":          {target + "Content-Length: +0\r\n\r\n" + hidden, 400},
+		"a length in hexadecimal":       {target + "Content-Length: 0x0\r\n\r\n" + hidden, 400},
+		"length and chunks":             {target + size + "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n" + hidden, 401},
+		"chunked, twice":                {target + "Transfer-Encoding: chunked\r\nTransfer-Encoding: identity\r\n\r\n0\r\n\r\n" + hidden, 501},
+		"another encoding":              {target + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n" + hidden, 501},
+		"a misspelled encoding":         {target + size + "Transfer-Encoding: xchunked\r\n\r\n" + hidden, 501},
+		"a space before the colon":      {target + size + "Transfer-Encoding : chunked\r\n\r\n" + hidden, 400},
+		"a folded line":                 {target + "X: y\r\n Transfer-Encoding: chunked\r\n" + size + "\r\n" + hidden, 401},
+		"a chunk with a wrong end":      {target + "Transfer-Encoding: chunked\r\n\r\n1\r\nab\r\n0\r\n\r\n" + hidden, 401},
+		"a chunk's size with a space":   {target + "Transfer-Encoding: chunked\r\n\r\n0 x\r\n\r\n" + hidden, 401},
+		"an absolute URL as the target": {"POST http://elsewhere/xrpc/" + catbird.Prefix + "sendMessage HTTP/1.1\r\nHost: x\r\n" + size + "\r\n" + hidden, 401},
+		"a body in a GET request":       {"GET /xrpc/" + catbird.Prefix + "getConvos HTTP/1.1\r\nHost: x\r\n" + size + "\r\n" + hidden, 401},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -10,10 +10,11 @@ import (
 	"catbird/test/harness"
 )
 
-// The largest welcome for the maximum number of members takes a few times its size in memory, not a copy for each member.
+// The largest welcome for the maximum number of members takes a few times its size in memory, not a
+// copy for each member.
 func TestLargeWelcomeForManyMembers(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, where harness.Option) {
-		e := newFixture(t, where)
+	harness.Databases(t, func(t *testing.T, database harness.Option) {
+		e := newFixture(t, database)
 		members := make([]string, conversation.MaxInitialMembers)
 		for i := range members {
 			members[i] = harness.DID("victim", i)
@@ -40,7 +41,7 @@ func TestLargeWelcomeForManyMembers(t *testing.T) {
 		if allocated > 40*conversation.MaxWelcome {
 			t.Errorf("%d MiB were allocated for a welcome of %d MiB", allocated>>20, conversation.MaxWelcome>>20)
 		}
-		got := e.must(members[99], "getWelcome", map[string]any{"convoId": "aa02"})["welcome"].(string)
+		got := e.mustSucceed(members[99], "getWelcome", map[string]any{"convoId": "aa02"})["welcome"].(string)
 		if base64.StdEncoding.DecodedLen(len(got)) < conversation.MaxWelcome {
 			t.Errorf("the last member gets %d characters", len(got))
 		}

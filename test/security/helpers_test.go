@@ -24,7 +24,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv(childVariable) != "" {
+	if os.Getenv(childDataDirEnv) != "" {
 		os.Exit(runChild())
 	}
 	goleak.VerifyTestMain(m)
@@ -70,13 +70,13 @@ func readAll(t testing.TB, c net.Conn) string {
 }
 
 // exchange writes raw bytes on a new connection and returns all responses.
-func exchange(t testing.TB, address, raw string) []reply {
+func exchange(t testing.TB, address, raw string) []rawResponse {
 	t.Helper()
 	c := dial(t, address)
 	_, _ = io.WriteString(c, raw) // the node may close the connection early
 	_ = c.(*net.TCPConn).CloseWrite()
 	r := bufio.NewReader(strings.NewReader(readAll(t, c)))
-	var out []reply
+	var out []rawResponse
 	for {
 		resp, err := http.ReadResponse(r, nil)
 		if err != nil {
@@ -86,43 +86,43 @@ func exchange(t testing.TB, address, raw string) []reply {
 		if err != nil {
 			t.Fatalf("incomplete response: %v", err)
 		}
-		out = append(out, reply{resp.StatusCode, resp.Header, string(body)})
+		out = append(out, rawResponse{resp.StatusCode, resp.Header, string(body)})
 	}
 }
 
-// reply is a response.
-type reply struct {
+// rawResponse is an HTTP response read from a raw connection.
+type rawResponse struct {
 	status int
 	header http.Header
 	body   string
 }
 
-func (r reply) String() string { return fmt.Sprintf("%d %.200s", r.status, r.body) }
+func (r rawResponse) String() string { return fmt.Sprintf("%d %.200s", r.status, r.body) }
 
-// journal is the log of a node.
-type journal struct {
+// syncBuffer is a buffer that is safe for concurrent use. It collects a node's log or traffic.
+type syncBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
 }
 
-func (j *journal) Write(p []byte) (int, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.b.Write(p)
+func (s *syncBuffer) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.b.Write(p)
 }
 
-func (j *journal) String() string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.b.String()
+func (s *syncBuffer) String() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.b.String()
 }
 
 // logger returns a logger that writes all levels to j.
-func (j *journal) logger(t testing.TB, format string) *slog.Logger {
+func (s *syncBuffer) logger(t testing.TB, format string) *slog.Logger {
 	t.Helper()
 	levels, err := telemetry.ParseLevels("trace")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return telemetry.NewLogger(j, levels, format)
+	return telemetry.NewLogger(s, levels, format)
 }

@@ -109,15 +109,16 @@ func (s *schema) resolve(t *testing.T, named map[string]*schema) *schema {
 	return &out
 }
 
-// texts returns the paths of all strings in a value of s: names of fields, and "*" for the elements of a list.
-func (s *schema) texts(at []string) [][]string {
-	below := func(name string, p *schema) [][]string { return p.texts(append(slices.Clone(at), name)) }
+// stringPaths returns the paths of all strings in a value of s: names of fields, and "*" for the
+// elements of a list.
+func (s *schema) stringPaths(at []string) [][]string {
+	below := func(name string, p *schema) [][]string { return p.stringPaths(append(slices.Clone(at), name)) }
 	var out [][]string
 	if s.Type == "string" {
 		out = append(out, at)
 	}
 	for _, o := range s.OneOf {
-		out = append(out, o.texts(at)...)
+		out = append(out, o.stringPaths(at)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 		out = append(out, below(name, s.Properties[name])...)
@@ -128,9 +129,9 @@ func (s *schema) texts(at []string) [][]string {
 	return out
 }
 
-// value returns a value of s with the required fields and the string at the path at, which is text. good returns valid
-// values for other fields.
-func (s *schema) value(at []string, text string, name string, good func(name string, s *schema) any) any {
+// value returns a value of s that has the required fields, and text at the path at. validValues
+// supplies the other fields.
+func (s *schema) value(at []string, text string, name string, validValues func(name string, s *schema) any) any {
 	if at != nil && len(at) == 0 && (s.Type == "string" || s.has("string")) {
 		return text
 	}
@@ -142,7 +143,7 @@ func (s *schema) value(at []string, text string, name string, good func(name str
 		if inner == nil && at != nil {
 			inner = at[1:]
 		}
-		return []any{s.Items.value(inner, text, name, good)}
+		return []any{s.Items.value(inner, text, name, validValues)}
 	}
 	object := s
 	for _, o := range s.OneOf {
@@ -151,14 +152,14 @@ func (s *schema) value(at []string, text string, name string, good func(name str
 		}
 	}
 	if object.Type != "object" {
-		return good(name, s)
+		return validValues(name, s)
 	}
 	out := map[string]any{}
 	for field, p := range object.Properties {
 		if len(at) > 0 && at[0] == field {
-			out[field] = p.value(at[1:], text, field, good)
+			out[field] = p.value(at[1:], text, field, validValues)
 		} else if slices.Contains(object.Required, field) {
-			out[field] = p.value(nil, "", field, good)
+			out[field] = p.value(nil, "", field, validValues)
 		}
 	}
 	return out
