@@ -7,9 +7,9 @@ import (
 	"catbird/server/config"
 )
 
-// advertised returns the host:port at which other nodes reach the internal port: the
-// host of GOSSIP_ADVERTISE, or else the one that the port is bound to.
-func advertised(gossip string, s config.Server, internal net.Addr) string {
+// advertisedAddress returns the host:port at which other nodes reach the internal port. The host
+// comes from GOSSIP_ADVERTISE or, if that is empty, from the address the port is bound to.
+func advertisedAddress(gossip string, s config.Server, internal net.Addr) string {
 	_, port, err := net.SplitHostPort(internal.String())
 	if err != nil {
 		return internal.String()
@@ -22,14 +22,14 @@ func advertised(gossip string, s config.Server, internal net.Addr) string {
 		host = s.InternalHost
 	}
 	if ip := net.ParseIP(host); host == "" || (ip != nil && ip.IsUnspecified()) {
-		host = ownAddress()
+		host = localIP()
 	}
 	return net.JoinHostPort(strings.Trim(host, "[]"), port)
 }
 
-// ownAddress returns an address of this machine that other machines may reach, or
-// the loopback address if there is none.
-func ownAddress() string {
+// localIP returns an IP address of this machine that other machines may be able to reach, or the
+// loopback address if there is none.
+func localIP() string {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
 		return "127.0.0.1"

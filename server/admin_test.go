@@ -3,6 +3,7 @@ package server_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -16,7 +17,7 @@ import (
 	"catbird/test/servers"
 )
 
-func view(t *testing.T, n *harness.Node) admin.ClusterView {
+func getClusterView(t *testing.T, n *harness.Node) admin.ClusterView {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.DefaultTimeout)
 	defer cancel()
@@ -27,7 +28,7 @@ func view(t *testing.T, n *harness.Node) admin.ClusterView {
 	return v
 }
 
-func owner(t *testing.T, n *harness.Node, convo string) admin.Ownership {
+func getOwnership(t *testing.T, n *harness.Node, convo string) admin.Ownership {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.DefaultTimeout)
 	defer cancel()
@@ -38,15 +39,15 @@ func owner(t *testing.T, n *harness.Node, convo string) admin.Ownership {
 	return o
 }
 
-// checksOf returns the checks in /health.
-func checksOf(t *testing.T, n *harness.Node) (status int, redis, clusterText string) {
+// getHealthChecks returns the status of /health and the results of its Redis and cluster checks.
+func getHealthChecks(t *testing.T, n *harness.Node) (status int, redis, clusterText string) {
 	t.Helper()
 	status, _, body := harness.Get(t, n.URL+"/health")
 	var h struct {
 		Checks struct{ Redis, Cluster string }
 	}
 	if err := json.Unmarshal([]byte(body), &h); err != nil {
-		t.Fatalf("/health responds %d %s", status, body)
+		t.Fatalf("/health returned %d %s", status, body)
 	}
 	return status, h.Checks.Redis, h.Checks.Cluster
 }
@@ -63,9 +64,9 @@ func TestClusterInAdminAPI(t *testing.T) {
 
 	t.Run("members", func(t *testing.T) {
 		for i, n := range nodes {
-			v := view(t, n)
+			v := getClusterView(t, n)
 			if want := string("abc"[i]); v.Node != want {
-				t.Errorf("node %q responds, want %q", v.Node, want)
+				t.Errorf("node = %q, want %q", v.Node, want)
 			}
 			partitions, actors := 0, 0
 			for j, m := range v.Members {
@@ -90,26 +91,26 @@ func TestClusterInAdminAPI(t *testing.T) {
 	t.Run("owner", func(t *testing.T) {
 		byNode := map[string]int{}
 		for _, g := range groups {
-			first := owner(t, nodes[0], g.ID)
+			first := getOwnership(t, nodes[0], g.ID)
 			byNode[first.ShouldOwn]++
 			if first.Claim == nil || first.Claim.Node != first.ShouldOwn || first.Lease == nil || *first.Lease != *first.Claim || first.Claim.Session == "" {
 				t.Errorf("owner of an idle conversation: %+v, lease %+v, claim %+v", first, first.Lease, first.Claim)
 			}
-			if other := owner(t, nodes[2], strings.ToUpper(g.ID)); other.ShouldOwn != first.ShouldOwn || *other.Claim != *first.Claim || other.Convo != g.ID {
-				t.Errorf("another node returns %+v, the first %+v", other, first)
+			if other := getOwnership(t, nodes[2], strings.ToUpper(g.ID)); other.ShouldOwn != first.ShouldOwn || *other.Claim != *first.Claim || other.Convo != g.ID {
+				t.Errorf("the second node returned %+v, want %+v like the first", other, first)
 			}
 		}
 		if len(byNode) < 2 {
-			t.Errorf("12 conversations belong only to %v", byNode)
+			t.Errorf("conversations by node = %v, want at least 2 nodes", byNode)
 		}
 		_, err := nodes[1].Admin(t).Owner(t.Context(), "00ff")
 		var refused *admin.Error
-		if !asError(err, &refused) || refused.Status != http.StatusNotFound || refused.Code != "ConvoNotFound" {
-			t.Errorf("owner of an unknown conversation: %v", err)
+		if !errors.As(err, &refused) || refused.Status != http.StatusNotFound || refused.Code != "ConvoNotFound" {
+			t.Errorf("owner of an unknown conversation: %v, want 404 ConvoNotFound", err)
 		}
 	})
 
-	t.Run("strangers", func(t *testing.T) {
+	t.Run("without a certificate", func(t *testing.T) {
 		for _, path := range []string{"/node", "/cluster", "/cluster/owner?convoId=" + groups[0].ID} {
 			if status, _, body := harness.Get(t, "http://"+nodes[0].Internal()+path); status != http.StatusBadRequest {
 				t.Errorf("%s returns data without a certificate: %d %s", path, status, body)
@@ -117,13 +118,13 @@ func TestClusterInAdminAPI(t *testing.T) {
 		}
 	})
 
-	t.Run("flags and leaving", func(t *testing.T) {
+	t.Run("flags and drain", func(t *testing.T) {
 		on, off := true, false
 		if _, err := nodes[1].Admin(t).SetFlags(t.Context(), &off, nil); err != nil {
 			t.Fatal(err)
 		}
 		harness.Await(t, "a to see that b's actors are off", func() bool {
-			m := view(t, nodes[0]).Members[1]
+			m := getClusterView(t, nodes[0]).Members[1]
 			return !m.ActorsEnabled && m.ActiveActors != nil && *m.ActiveActors == 0
 		})
 		if _, err := nodes[1].Admin(t).SetFlags(t.Context(), &on, nil); err != nil {
@@ -133,24 +134,24 @@ func TestClusterInAdminAPI(t *testing.T) {
 			t.Fatal(err)
 		}
 		harness.Await(t, "c to have left the ring", func() bool {
-			v := view(t, nodes[0])
+			v := getClusterView(t, nodes[0])
 			m := v.Members[2]
 			return m.State == "leaving" && m.Partitions == 0 && m.ActiveActors != nil && *m.ActiveActors == 0
 		})
 	})
 
-	t.Run("a node that is gone", func(t *testing.T) {
+	t.Run("stopped node", func(t *testing.T) {
 		if err := nodes[2].Server.Stop(context.WithoutCancel(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 		harness.Await(t, "a to see two members", func() bool {
-			status, _, members := checksOf(t, nodes[0])
-			return status == http.StatusOK && members == "2 members" && len(view(t, nodes[0]).Members) == 2
+			status, _, members := getHealthChecks(t, nodes[0])
+			return status == http.StatusOK && members == "2 members" && len(getClusterView(t, nodes[0]).Members) == 2
 		})
 	})
 }
 
-// A node without Redis stays ready, because requests only take a detour.
+// A node without Redis stays ready, because requests need at most one extra hop.
 func TestRedisOutageInAdminAPI(t *testing.T) {
 	proxy, redis := network.ProxyURL(t, servers.Redis(t))
 	n := harness.StartCluster(t, redis, harness.Postgres(servers.Postgres(t)), "a", "b")[0]
@@ -160,51 +161,51 @@ func TestRedisOutageInAdminAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	proxy.Cut()
-	harness.Await(t, "the outage of Redis to be detected", func() bool {
-		_, redis, _ := checksOf(t, n)
+	harness.Await(t, "the Redis outage to be detected", func() bool {
+		_, redis, _ := getHealthChecks(t, n)
 		return redis == "unreachable"
 	})
-	if status, _, members := checksOf(t, n); status != http.StatusOK || members != "2 members" {
-		t.Errorf("/health responds %d with %q during the outage of Redis", status, members)
+	if status, _, members := getHealthChecks(t, n); status != http.StatusOK || members != "2 members" {
+		t.Errorf("/health returned %d with %q during the Redis outage", status, members)
 	}
 	if status, _, body := harness.Get(t, n.URL+"/health/ready"); status != http.StatusOK {
-		t.Errorf("/health/ready responds %d during the outage of Redis: %s", status, body)
+		t.Errorf("/health/ready returned %d during the Redis outage: %s", status, body)
 	}
-	if o := owner(t, n, g.ID); o.Claim == nil || o.Lease != nil || !o.LeaseUnknown {
-		t.Errorf("the owner during the outage of Redis: %+v", o)
+	if o := getOwnership(t, n, g.ID); o.Claim == nil || o.Lease != nil || !o.LeaseUnknown {
+		t.Errorf("the owner during the Redis outage: %+v", o)
 	}
-	if m := view(t, n).Members[0]; m.Checks == nil || m.Checks.Redis != "unreachable" {
+	if m := getClusterView(t, n).Members[0]; m.Checks == nil || m.Checks.Redis != "unreachable" {
 		t.Errorf("member %+v", m)
 	}
 	proxy.Restore()
 	harness.Await(t, "Redis to recover", func() bool {
-		_, redis, _ := checksOf(t, n)
+		_, redis, _ := getHealthChecks(t, n)
 		return redis == "healthy"
 	})
 }
 
-func TestClusterOfOneInAdminAPI(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, where harness.Option) {
-		n := harness.Start(t, where, harness.Actors(true), func(c *config.Config) { c.Cluster.NodeName = "solo" })
+func TestSingleNodeInAdminAPI(t *testing.T) {
+	harness.Databases(t, func(t *testing.T, database harness.Option) {
+		n := harness.Start(t, database, harness.Actors(true), func(c *config.Config) { c.Cluster.NodeName = "solo" })
 		c := harness.Client(t, nil, n.URL)
 		g := harness.NewGroup(t, c, 2)
 		if _, err := c.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte("x")}); err != nil {
 			t.Fatal(err)
 		}
-		v := view(t, n)
+		v := getClusterView(t, n)
 		if v.Node != "solo" || len(v.Members) != 1 || v.Ring.Partitions != ring.Partitions {
-			t.Fatalf("the cluster of one: %+v", v)
+			t.Fatalf("view of a single-node cluster: %+v", v)
 		}
 		m := v.Members[0]
 		if m.Name != "solo" || m.State != "ready" || m.Address != n.Internal() || m.Partitions != v.Ring.Partitions || *m.ActiveActors != 1 || *m.RingVersion != v.Ring.Version {
 			t.Errorf("the only member: %+v", m)
 		}
-		o := owner(t, n, g.ID)
+		o := getOwnership(t, n, g.ID)
 		if o.ShouldOwn != "solo" || o.Lease != nil || o.LeaseUnknown || o.Claim == nil || o.Claim.Node != "solo" || o.Claim.Fence < 1 {
 			t.Errorf("owner %+v, claim %+v", o, o.Claim)
 		}
-		if status, redis, members := checksOf(t, n); status != http.StatusOK || redis != "not configured" || members != "alone" {
-			t.Errorf("/health responds %d, redis %q, cluster %q", status, redis, members)
+		if status, redis, members := getHealthChecks(t, n); status != http.StatusOK || redis != "not configured" || members != "alone" {
+			t.Errorf("/health returned %d, redis %q, cluster %q", status, redis, members)
 		}
 	})
 }

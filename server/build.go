@@ -22,7 +22,7 @@ import (
 	"catbird/server/telemetry"
 )
 
-// build builds the parts, each after those that it uses.
+// build creates the node's components in dependency order.
 func (s *Server) build(ctx context.Context, o Options) error {
 	log := o.Logger
 	var err error
@@ -45,7 +45,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err := s.openStores(ctx, log); err != nil {
 		return err
 	}
-	if err := registerPool(s.registry, s.store.Stats); err != nil {
+	if err := registerPoolMetrics(s.registry, s.store.Stats); err != nil {
 		return err
 	}
 	s.buildEvents(log)
@@ -58,7 +58,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if s.cleaner, err = newCleaner(s.store, s.cfg.Policy.CommitRetention, log, s.registry); err != nil {
 		return err
 	}
-	s.probe = &probe{ping: s.store.Ping, sinceRenewal: s.cluster.Session.SinceRenewal, maxAge: s.cfg.Cluster.LeaseTTL}
+	s.probe = &dbProbe{ping: s.store.Ping, sinceRenewal: s.cluster.Session.SinceRenewal, maxAge: s.cfg.Cluster.LeaseTTL}
 	store, err := newIntegrityMetrics(s.store, s.registry)
 	if err != nil {
 		return err
@@ -70,8 +70,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	return s.buildAPI(log, o.Documents)
 }
 
-// openStores opens the database, unless several nodes share it, and Redis if it is
-// configured.
+// openStores opens the database, unless Options.Store provides one, and Redis if it is configured.
 func (s *Server) openStores(ctx context.Context, log *slog.Logger) (err error) {
 	if s.store == nil {
 		if s.store, err = OpenStore(ctx, &s.cfg, log); err != nil {
@@ -88,8 +87,8 @@ func (s *Server) openStores(ctx context.Context, log *slog.Logger) (err error) {
 	return nil
 }
 
-// buildEvents builds the hub of subscribers. It runs until the cluster has stopped, so that it
-// publishes everything that was stored.
+// buildEvents starts the event hub. The hub stops after the cluster, so it publishes every stored
+// change.
 func (s *Server) buildEvents(log *slog.Logger) {
 	cfg := events.Config{Store: s.store, Encode: router.EncodeEvent, Logger: log, Registerer: s.registry}
 	cfg.MaxSubscriptions = max(1, s.cfg.Limits.MaxConnections*9/10) // leaves room for requests and health checks
@@ -97,7 +96,7 @@ func (s *Server) buildEvents(log *slog.Logger) {
 		cfg.Channels = redis.NewChannels(s.redis, s.cfg.Cluster.Label)
 	}
 	s.events = events.New(cfg)
-	s.published = events.NewStore(s.store, s.events)
+	s.eventStore = events.NewStore(s.store, s.events)
 	s.events.Start()
 	s.hooks.Add("events", 0, s.events.Stop)
 }
@@ -112,7 +111,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 		return fmt.Errorf("PUSH_WEBHOOK_SECRET: %w", err)
 	}
 	notifier := push.Start(push.Config{Store: s.store, Send: webhook.Send, Logger: log.With("component", "events"), Registerer: s.registry})
-	s.published.Sent = notifier.Add
+	s.eventStore.Sent = notifier.Add
 	s.hooks.Add("push notifications", s.cfg.Drain.Timeout/3, func(ctx context.Context) error {
 		notifier.Stop(ctx)
 		webhook.Close()
@@ -128,7 +127,7 @@ func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) er
 		return err
 	}
 	s.cluster, err = cluster.New(cluster.Config{
-		Node: c.NodeName, Version: s.version, Store: s.published, Policy: s.cfg.ConversationPolicy(), SessionTTL: c.LeaseTTL,
+		Node: c.NodeName, Version: s.version, Store: s.eventStore, Policy: s.cfg.ConversationPolicy(), SessionTTL: c.LeaseTTL,
 		Flags:  dispatch.Flags{ActorSystem: bool(s.cfg.Actors.Enable), RolloutPercent: s.cfg.Actors.RolloutPercent},
 		Actors: actor.Config{MaxActors: s.cfg.Actors.Max, MailboxSize: s.cfg.Actors.MailboxSize, IdleTimeout: s.cfg.Actors.IdleTimeout, UnreadInterval: unreadInterval},
 		Redis:  s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency,

@@ -19,8 +19,7 @@ const (
 	keepRequests = 25 * time.Hour // clients may repeat a request for 24 hours
 	keepWelcomes = 7 * 24 * time.Hour
 	keepSessions = 24 * time.Hour
-	// A welcome can be opened only with the key package that it was made for, and none is
-	// valid for longer.
+	// A welcome is useless once its key package has expired.
 	keepPendingWelcomes = conversation.MaxKeyPackageLife
 )
 
@@ -33,22 +32,22 @@ const (
 	cleanupTimeout  = 30 * time.Second
 )
 
-// expiredStore deletes expired rows.
-type expiredStore interface {
+// cleanupStore deletes expired rows.
+type cleanupStore interface {
 	DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (persistence.CleanupCounts, error)
 }
 
-// cleaner deletes expired rows in small batches. Every node runs one, but the database lets
-// only one work at a time.
+// cleaner deletes expired rows in small batches. Every node runs a cleaner, but the database allows
+// only one of them to work at a time.
 type cleaner struct {
-	store     expiredStore
+	store     cleanupStore
 	retention persistence.Retention
 	log       *slog.Logger
 	runs      *prometheus.CounterVec
 	removed   *prometheus.CounterVec
 }
 
-func newCleaner(store expiredStore, commits time.Duration, log *slog.Logger, reg prometheus.Registerer) (*cleaner, error) {
+func newCleaner(store cleanupStore, commits time.Duration, log *slog.Logger, reg prometheus.Registerer) (*cleaner, error) {
 	c := &cleaner{
 		store: store, log: log.With("component", "housekeeping"),
 		retention: persistence.Retention{
@@ -73,9 +72,9 @@ func newCleaner(store expiredStore, commits time.Duration, log *slog.Logger, reg
 	return c, nil
 }
 
-// run deletes expired rows until ctx ends.
+// run deletes expired rows until ctx is done.
 func (c *cleaner) run(ctx context.Context) {
-	wait := rand.N(cleanupInterval) // nodes that start together do not begin together
+	wait := rand.N(cleanupInterval) // jitter, for nodes that start at the same time
 	for {
 		t := time.NewTimer(wait)
 		select {

@@ -13,13 +13,13 @@ import (
 	"catbird/persistence"
 )
 
-type fakeExpiredStore struct {
+type fakeCleanupStore struct {
 	calls     []time.Time
 	retention persistence.Retention
 	respond   func(call int) (persistence.CleanupCounts, error)
 }
 
-func (f *fakeExpiredStore) DeleteExpired(_ context.Context, r persistence.Retention, batch int) (persistence.CleanupCounts, error) {
+func (f *fakeCleanupStore) DeleteExpired(_ context.Context, r persistence.Retention, batch int) (persistence.CleanupCounts, error) {
 	if batch != cleanupBatch {
 		panic("unexpected batch size")
 	}
@@ -27,20 +27,20 @@ func (f *fakeExpiredStore) DeleteExpired(_ context.Context, r persistence.Retent
 	return f.respond(len(f.calls))
 }
 
-func newTestCleaner(t *testing.T, f *fakeExpiredStore) *cleaner {
+func newTestCleaner(t *testing.T, f *fakeCleanupStore) *cleaner {
 	t.Helper()
-	h, err := newCleaner(f, time.Hour, quiet(), prometheus.NewRegistry())
+	c, err := newCleaner(f, time.Hour, discardLogger(), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return h
+	return c
 }
 
-// The cleaner pauses shortly while there is more to delete, and for the whole interval otherwise, also
-// after errors.
+// The cleaner pauses briefly while there is more to delete. Otherwise, and after errors, it waits
+// for the full interval.
 func TestCleanupPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fakeExpiredStore{respond: func(call int) (persistence.CleanupCounts, error) {
+		f := &fakeCleanupStore{respond: func(call int) (persistence.CleanupCounts, error) {
 			switch call {
 			case 1, 2:
 				return persistence.CleanupCounts{Messages: 500, More: true}, nil
@@ -54,13 +54,13 @@ func TestCleanupPauses(t *testing.T) {
 				return persistence.CleanupCounts{}, errors.New("boom")
 			}
 		}}
-		h := newTestCleaner(t, f)
+		c := newTestCleaner(t, f)
 		ctx, cancel := context.WithTimeout(t.Context(), 6*cleanupInterval)
 		defer cancel()
-		began := time.Now()
-		h.run(ctx)
-		if first := f.calls[0].Sub(began); first >= cleanupInterval {
-			t.Errorf("the first batch was deleted after %v", first)
+		start := time.Now()
+		c.run(ctx)
+		if first := f.calls[0].Sub(start); first >= cleanupInterval {
+			t.Errorf("the first batch was deleted after %v, want less than %v", first, cleanupInterval)
 		}
 		want := []time.Duration{cleanupPause, cleanupPause, cleanupInterval, cleanupInterval, cleanupInterval}
 		for i, d := range want {
@@ -69,31 +69,31 @@ func TestCleanupPauses(t *testing.T) {
 			}
 		}
 		for outcome, n := range map[string]float64{"ok": 3, "busy": 1} {
-			if got := testutil.ToFloat64(h.runs.WithLabelValues(outcome)); got != n {
+			if got := testutil.ToFloat64(c.runs.WithLabelValues(outcome)); got != n {
 				t.Errorf("%v batches with outcome %s, want %v", got, outcome, n)
 			}
 		}
-		if got := testutil.ToFloat64(h.removed.WithLabelValues("messages")); got != 1007 {
+		if got := testutil.ToFloat64(c.removed.WithLabelValues("messages")); got != 1007 {
 			t.Errorf("%v messages counted, want 1007", got)
 		}
 	})
 }
 
 func TestCleanupRetention(t *testing.T) {
-	f := &fakeExpiredStore{respond: func(int) (persistence.CleanupCounts, error) { return persistence.CleanupCounts{}, nil }}
+	f := &fakeCleanupStore{respond: func(int) (persistence.CleanupCounts, error) { return persistence.CleanupCounts{}, nil }}
 	newTestCleaner(t, f).deleteBatch(t.Context())
 	if f.retention.Commits != time.Hour || f.retention.Requests < 24*time.Hour || f.retention.Welcomes == 0 || f.retention.PendingWelcomes == 0 || f.retention.Sessions == 0 {
 		t.Errorf("retention = %+v", f.retention)
 	}
 }
 
-func TestCleanupEndsWithItsContext(t *testing.T) {
+func TestCleanupStopsWhenCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fakeExpiredStore{respond: func(int) (persistence.CleanupCounts, error) { return persistence.CleanupCounts{More: true}, nil }}
+		f := &fakeCleanupStore{respond: func(int) (persistence.CleanupCounts, error) { return persistence.CleanupCounts{More: true}, nil }}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		h := newTestCleaner(t, f)
-		go func() { h.run(ctx); close(done) }()
+		c := newTestCleaner(t, f)
+		go func() { c.run(ctx); close(done) }()
 		cancel()
 		<-done
 	})

@@ -8,20 +8,19 @@ import (
 	"sync"
 )
 
-// connLimiter is a listener with a maximum number of open connections. When it is reached, a new connection
-// replaces the one that has been without a request for longest: connections on which nothing is sent, or
-// never a complete header, take no room from clients with requests. If all connections have requests, the
-// new one waits.
+// connLimiter is a listener that limits the number of open connections. At the limit, a new
+// connection replaces the one that has been idle the longest, so clients that never send a complete
+// request cannot lock others out. If no connection is idle, the new one waits.
 type connLimiter struct {
 	net.Listener
 	max int
 
-	mu      sync.Mutex
-	open    int
-	waiting list.List     // of *limitedConn without a request, the oldest first
-	room    chan struct{} // wakes Accept; has a buffer of 1
-	closed  chan struct{}
-	once    sync.Once
+	mu        sync.Mutex
+	open      int
+	idleConns list.List     // of *limitedConn, oldest first
+	room      chan struct{} // wakes Accept; has a buffer of 1
+	closed    chan struct{}
+	once      sync.Once
 }
 
 func newConnLimiter(ln net.Listener, limit int) *connLimiter {
@@ -36,7 +35,7 @@ func (l *connLimiter) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	for {
-		admitted, victim := l.enter(c)
+		admitted, victim := l.admit(c)
 		switch {
 		case admitted != nil:
 			return admitted, nil
@@ -53,21 +52,21 @@ func (l *connLimiter) Accept() (net.Conn, error) {
 	}
 }
 
-// enter admits c if there is room. Otherwise it returns the connection to close, if there is one.
-func (l *connLimiter) enter(c net.Conn) (admitted, victim *limitedConn) {
+// admit accepts c if there is room. Otherwise it returns the idle connection to close, if any.
+func (l *connLimiter) admit(c net.Conn) (admitted, victim *limitedConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.open >= l.max {
-		if longest := l.waiting.Front(); longest != nil {
-			victim = longest.Value.(*limitedConn)
-			victim.stopWaiting()
+		if oldest := l.idleConns.Front(); oldest != nil {
+			victim = oldest.Value.(*limitedConn)
+			victim.removeFromIdle()
 			victim.evicted = true
 		}
 		return nil, victim
 	}
 	l.open++
 	admitted = &limitedConn{Conn: c, limiter: l}
-	admitted.place = l.waiting.PushBack(admitted)
+	admitted.idleElem = l.idleConns.PushBack(admitted)
 	return admitted, nil
 }
 
@@ -88,43 +87,43 @@ func (l *connLimiter) wake() {
 // limitedConn is an open connection. The limiter's lock guards its fields.
 type limitedConn struct {
 	net.Conn
-	limiter *connLimiter
-	place   *list.Element // in waiting; nil: it has a request
-	evicted bool
-	gone    bool
-	closed  func() // called by Close; nil: nothing
+	limiter    *connLimiter
+	idleElem   *list.Element // in idleConns; nil while a request is active
+	evicted    bool
+	closed     bool
+	afterClose func() // called by Close, if not nil
 }
 
 // onClose calls f when the connection is closed.
 func (c *limitedConn) onClose(f func()) {
 	c.limiter.mu.Lock()
 	defer c.limiter.mu.Unlock()
-	c.closed = f
+	c.afterClose = f
 }
 
-// stopWaiting removes the connection from waiting. The caller holds the lock.
-func (c *limitedConn) stopWaiting() {
-	if c.place != nil {
-		c.limiter.waiting.Remove(c.place)
-		c.place = nil
+// removeFromIdle removes the connection from idleConns. The caller holds the lock.
+func (c *limitedConn) removeFromIdle() {
+	if c.idleElem != nil {
+		c.limiter.idleConns.Remove(c.idleElem)
+		c.idleElem = nil
 	}
 }
 
-// serving records that the connection has a request. It returns false if the limiter has closed the
-// connection.
-func (c *limitedConn) serving() bool {
+// markActive records that the connection has a request. It returns false if the limiter has closed
+// the connection.
+func (c *limitedConn) markActive() bool {
 	c.limiter.mu.Lock()
 	defer c.limiter.mu.Unlock()
-	c.stopWaiting()
+	c.removeFromIdle()
 	return !c.evicted
 }
 
-// idle records that the connection has no request any more.
-func (c *limitedConn) idle() {
+// markIdle records that the connection has no active request.
+func (c *limitedConn) markIdle() {
 	c.limiter.mu.Lock()
 	defer c.limiter.mu.Unlock()
-	if c.place == nil && !c.gone && !c.evicted {
-		c.place = c.limiter.waiting.PushBack(c)
+	if c.idleElem == nil && !c.closed && !c.evicted {
+		c.idleElem = c.limiter.idleConns.PushBack(c)
 		c.limiter.wake()
 	}
 }
@@ -132,13 +131,13 @@ func (c *limitedConn) idle() {
 // Close closes the connection and makes room for another.
 func (c *limitedConn) Close() error {
 	c.limiter.mu.Lock()
-	if !c.gone {
-		c.gone = true
+	if !c.closed {
+		c.closed = true
 		c.limiter.open--
-		c.stopWaiting()
+		c.removeFromIdle()
 		c.limiter.wake()
-		if c.closed != nil {
-			defer c.closed()
+		if c.afterClose != nil {
+			defer c.afterClose()
 		}
 	}
 	c.limiter.mu.Unlock()

@@ -20,27 +20,27 @@ func sendRequest(t *testing.T, c net.Conn, path string) {
 }
 
 // requireResponse fails the test unless c receives a response.
-func requireResponse(t *testing.T, c net.Conn, who string) {
+func requireResponse(t *testing.T, c net.Conn, name string) {
 	t.Helper()
 	resp, err := http.ReadResponse(bufio.NewReader(c), nil)
 	if err != nil {
-		t.Fatalf("%s: %v", who, err)
+		t.Fatalf("%s: %v", name, err)
 	}
 	resp.Body.Close()
 }
 
 // requireClosed fails the test unless the server closes c.
-func requireClosed(t *testing.T, c net.Conn, who string) {
+func requireClosed(t *testing.T, c net.Conn, name string) {
 	t.Helper()
 	if err := c.SetReadDeadline(time.Now().Add(30 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
 	if b, err := io.ReadAll(c); isTimeout(err) || len(b) > 0 {
-		t.Errorf("%s was not closed: %q, %v", who, b, err)
+		t.Errorf("%s was not closed: %q, %v", name, b, err)
 	}
 }
 
-// busyServer blocks requests for /busy until release is closed, and serves others at once.
+// busyServer blocks requests for /busy until release is closed, and serves others immediately.
 func busyServer(t *testing.T, connections int) (s *listener, entered chan struct{}, release chan struct{}) {
 	t.Helper()
 	entered, release = make(chan struct{}, 16), make(chan struct{})
@@ -80,29 +80,29 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 	sendRequest(t, busy, "/busy")
 	<-entered
 	silent := dial(t, s) // never sends anything
-	kept := dial(t, s)   // idle after a request
-	get(t, kept)
-	awaitWaiting(s, 2) // the server has recorded that it is idle
-	half := dial(t, s)
-	if _, err := io.WriteString(half, "GET / HTTP/1.1\r\nHost: x\r\nX-Never-En"); err != nil {
+	idle := dial(t, s)   // idle after a request
+	get(t, idle)
+	awaitIdle(s, 2) // the server has recorded that it is idle
+	partial := dial(t, s)
+	if _, err := io.WriteString(partial, "GET / HTTP/1.1\r\nHost: x\r\nX-Never-En"); err != nil {
 		t.Fatal(err)
 	}
 	requireClosed(t, silent, "the silent connection")
 	get(t, dial(t, s))
-	requireClosed(t, kept, "the idle connection")
+	requireClosed(t, idle, "the idle connection")
 	get(t, dial(t, s))
-	requireClosed(t, half, "the connection with half a header")
+	requireClosed(t, partial, "the connection with half a header")
 	close(release)
 	requireResponse(t, busy, "the busy connection")
 	busy.Close()
-	shutdownNow(t, s)
+	mustShutdown(t, s)
 }
 
-// awaitWaiting waits until n connections have no request.
-func awaitWaiting(s *listener, n int) {
+// awaitIdle waits until n connections are idle.
+func awaitIdle(s *listener, n int) {
 	for {
 		s.ln.mu.Lock()
-		l := s.ln.waiting.Len()
+		l := s.ln.idleConns.Len()
 		s.ln.mu.Unlock()
 		if l == n {
 			return
@@ -111,8 +111,7 @@ func awaitWaiting(s *listener, n int) {
 	}
 }
 
-// shutdownNow stops s.
-func shutdownNow(t *testing.T, s *listener) {
+func mustShutdown(t *testing.T, s *listener) {
 	t.Helper()
 	if err := s.shutdown(t.Context()); err != nil {
 		t.Error(err)
@@ -122,30 +121,30 @@ func shutdownNow(t *testing.T, s *listener) {
 // A request on a connection that was closed to make room is not executed, because its client could not
 // receive the response.
 func TestNoRequestIsServedOnAClosedConnection(t *testing.T) {
-	g := newConnLimiter(listen(t), 1)
-	defer g.Close()
+	limiter := newConnLimiter(listen(t), 1)
+	defer limiter.Close()
 	a, b := net.Pipe()
 	defer b.Close()
-	c, victim := g.enter(a)
+	c, victim := limiter.admit(a)
 	if c == nil || victim != nil {
 		t.Fatalf("got %v, %v", c, victim)
 	}
 	other, _ := net.Pipe()
 	defer other.Close()
-	if admitted, victim := g.enter(other); admitted != nil || victim != c {
+	if admitted, victim := limiter.admit(other); admitted != nil || victim != c {
 		t.Fatalf("got %v, %v, want the first connection to be closed", admitted, victim)
 	}
-	if c.serving() {
+	if c.markActive() {
 		t.Error("a closed connection is served")
 	}
-	c.idle()
-	if admitted, victim := g.enter(other); admitted != nil || victim != nil {
+	c.markIdle()
+	if admitted, victim := limiter.admit(other); admitted != nil || victim != nil {
 		t.Errorf("got %v, %v before the first connection was closed", admitted, victim)
 	}
 	c.Close()
 	c.Close() // makes room only once
-	if admitted, _ := g.enter(other); admitted == nil || g.open != 1 {
-		t.Errorf("%d connections are open after one was closed and one was admitted", g.open)
+	if admitted, _ := limiter.admit(other); admitted == nil || limiter.open != 1 {
+		t.Errorf("%d connections are open after one was closed and one was admitted, want 1", limiter.open)
 	}
 }
 
@@ -164,5 +163,5 @@ func TestLimiterClosesWhileFull(t *testing.T) {
 	close(release)
 	requireResponse(t, first, "the busy connection")
 	first.Close()
-	shutdownNow(t, s)
+	mustShutdown(t, s)
 }

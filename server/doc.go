@@ -14,5 +14,5 @@
 // A node that cannot reach its database keeps trying. Until it succeeds, the node is alive but
 // not ready, and refuses requests with an error that clients may retry.
 //
-// Several nodes can run in one process, on ports that the system chooses. Tests use that.
+// Several nodes can run in one process, on ports that the system chooses. Tests rely on this.
 package server

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Drain makes the node leave the cluster without stopping it: it is no longer ready,
-// asks clients to reconnect elsewhere, and hands its conversations over to other
-// nodes. It returns at once and may be called any number of times.
+// Drain makes the node leave the cluster without stopping it. The node reports that it is not
+// ready, asks clients to reconnect elsewhere, and hands its conversations over to other nodes.
+// Drain returns immediately and may be called more than once.
 func (s *Server) Drain() {
 	s.drain.Do(func() {
 		s.state.Store(int32(Leaving))
@@ -17,9 +17,8 @@ func (s *Server) Drain() {
 	})
 }
 
-// drainAndWait drains the node. It waits for DRAIN_DELAY, because load balancers
-// still send clients here, and then until other nodes have taken over, for at most
-// a third of DRAIN_TIMEOUT.
+// drainAndWait drains the node and waits for DRAIN_DELAY, while load balancers still send it
+// requests. It then waits up to a third of DRAIN_TIMEOUT for the handoff to finish.
 func (s *Server) drainAndWait(ctx context.Context) error {
 	if s.killed.Load() {
 		return nil
@@ -29,7 +28,7 @@ func (s *Server) drainAndWait(ctx context.Context) error {
 	defer t.Stop()
 	select {
 	case <-t.C:
-	case <-ctx.Done(): // the next steps of Stop matter more
+	case <-ctx.Done(): // continue with the remaining steps of Stop
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Drain.Timeout/3)
 	defer cancel()

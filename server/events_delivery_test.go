@@ -57,9 +57,9 @@ func TestEventsInACluster(t *testing.T) {
 		api := client()
 		g := harness.NewGroup(t, api, 3)
 		accepts, replies := harness.Subscribe(t, api, g.Members[1]), harness.Subscribe(t, api, g.Members[2])
-		witnesses := []*harness.Subscriber{harness.Subscribe(t, api, g.Members[0]), harness.Subscribe(t, api, g.Members[0])}
+		observers := []*harness.Subscriber{harness.Subscribe(t, api, g.Members[0]), harness.Subscribe(t, api, g.Members[0])}
 		send(t, api, g, "unwanted")
-		for _, s := range witnesses { // both nodes have handled it
+		for _, s := range observers { // both nodes have handled it
 			s.Await(catbird.EventMessage)
 		}
 		if err := api.As(g.Members[1]).AcceptConvo(t.Context(), g.ID); err != nil {
@@ -93,7 +93,7 @@ func TestEventsInACluster(t *testing.T) {
 	})
 
 	for _, recorded := range []*transcripts.Transcript{transcripts.Small(), transcripts.Large()} {
-		t.Run("members of "+recorded.Name+" need only events", func(t *testing.T) { replayWithEvents(t, client(), recorded.Unique()) })
+		t.Run("members of "+recorded.Name+" receive every message as an event", func(t *testing.T) { replayWithEvents(t, client(), recorded.Unique()) })
 	}
 }
 
@@ -145,7 +145,7 @@ func replayWithEvents(t *testing.T, api *catbird.Client, group *transcripts.Tran
 }
 
 // The subscriber's node keeps its connection to Redis, so only the writer can notice the loss.
-func TestLossesOfAnotherNodeAreAnnounced(t *testing.T) {
+func TestEventsLostByAnotherNodeAreAnnounced(t *testing.T) {
 	t.Parallel()
 	redis, err := url.Parse(servers.Redis(t))
 	if err != nil {
@@ -195,12 +195,12 @@ func TestPushWebhook(t *testing.T) {
 	t.Cleanup(webhook.Close)
 	api := harness.Client(t, nil, harness.Start(t, harness.Postgres(servers.Postgres(t)), harness.Actors(true), pushTo(webhook.URL)).URL)
 	g := harness.NewAcceptedGroup(t, api, 3)
-	reader, sleeper := g.Members[1], g.Members[2]
-	harness.Subscribe(t, api, sleeper) // a connection does not count as reading
+	reader, nonReader := g.Members[1], g.Members[2]
+	harness.Subscribe(t, api, nonReader) // a connection does not count as reading
 	sent := send(t, api, g, "hello")
 	harness.ReadLog(t, api, g.ID, reader)
 	harness.Await(t, "the webhook", func() bool { return batch.Load() != nil })
-	if got, want := *batch.Load(), []push.Notification{{DID: sleeper, ConvoID: g.ID, Seq: sent.Seq, Unread: 1}}; !slices.Equal(got, want) {
+	if got, want := *batch.Load(), []push.Notification{{DID: nonReader, ConvoID: g.ID, Seq: sent.Seq, Unread: 1}}; !slices.Equal(got, want) {
 		t.Errorf("reported %+v, want %+v", got, want)
 	}
 }

@@ -26,7 +26,8 @@ func send(t *testing.T, c *catbird.Client, g *harness.Group, text string) catbir
 	return sent
 }
 
-// Each kind of event, on one node with each database, with and without actors.
+// TestEvents checks each kind of event on a single node, with each database, with and without
+// actors.
 func TestEvents(t *testing.T) {
 	harness.Combinations(t, func(t *testing.T, node harness.Option) {
 		n := harness.Start(t, node)
@@ -50,7 +51,7 @@ func TestEvents(t *testing.T) {
 			}
 		}
 		if e := bob.Await(catbird.EventRead); e.ConvoID != g.ID || e.Seq != last.Seq {
-			t.Errorf("event %+v after reading beyond the end, %d", e, last.Seq)
+			t.Errorf("after reading past the end: event = %+v, want seq %d", e, last.Seq)
 		}
 		send(t, c, g, "unread")
 		since := int64(0)
@@ -66,13 +67,13 @@ func TestEvents(t *testing.T) {
 			t.Fatal(err)
 		}
 		if e := bob.Await(catbird.EventConvo); e.ConvoID != g.ID {
-			t.Errorf("event %+v", e)
+			t.Errorf("event = %+v, want conversation %s", e, g.ID)
 		}
 		if e := bob.Await(catbird.EventMessage); e.Message.MessageType != "commit" {
-			t.Errorf("event %+v", e)
+			t.Errorf("event = %+v, want a commit", e)
 		}
 		if e := carol.Await(catbird.EventWelcome); e.ConvoID != g.ID {
-			t.Errorf("event %+v", e)
+			t.Errorf("event = %+v, want conversation %s", e, g.ID)
 		}
 		if err := c.As("did:plc:carol"+g.ID[:8]).AcceptConvo(t.Context(), g.ID); err != nil {
 			t.Fatal(err)
@@ -81,13 +82,13 @@ func TestEvents(t *testing.T) {
 			t.Fatal(err)
 		}
 		if e := carol.Await(catbird.EventEphemeral); e.Sender != g.Members[0] || string(e.Payload) != "typing" {
-			t.Errorf("event %+v", e)
+			t.Errorf("event = %+v, want \"typing\" from %s", e, g.Members[0])
 		}
 	})
 }
 
-// A member receives what is sent on other nodes, each message once and in order. Another member
-// is removed meanwhile and receives nothing after the commit that removes it.
+// A member receives messages sent through other nodes exactly once and in order. A member who is
+// removed in the meantime receives nothing after the removal commit.
 func TestEventsAcrossNodes(t *testing.T) {
 	nodes := harness.StartCluster(t, servers.Redis(t), harness.Postgres(servers.Postgres(t)), "a", "b", "c")
 	var clients []*catbird.Client
@@ -102,18 +103,18 @@ func TestEventsAcrossNodes(t *testing.T) {
 		g := harness.NewAcceptedGroup(t, clients[0], 4)
 		stays, removed := harness.Subscribe(t, clients[1], g.Members[1]), harness.Subscribe(t, clients[2], g.Members[2])
 		var writers sync.WaitGroup
-		const each = 50
+		const perWriter = 50
 		started := make(chan struct{})
 		for i, c := range clients {
 			writers.Go(func() {
-				for n := range each {
+				for n := range perWriter {
 					epoch := int64(0)
 					for {
 						_, err := c.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{
 							ConvoID: g.ID, Ciphertext: []byte("x"), Epoch: epoch, IdempotencyKey: fmt.Sprintf("%d-%d", i, n),
 						})
 						var e *catbird.Error
-						if asError(err, &e) && e.Name == "EpochMismatch" {
+						if errors.As(err, &e) && e.Name == "EpochMismatch" {
 							epoch = e.CurrentEpoch
 							continue
 						}
@@ -155,8 +156,8 @@ func expectMessages(t *testing.T, s *harness.Subscriber, log []catbird.Message) 
 	}
 }
 
-// What was stored while Redis was unreachable is announced when it is back. Only subscribers on
-// the node that stored it receive it before.
+// Messages stored during a Redis outage are announced when Redis recovers. Until then, only
+// subscribers on the node that stored them receive them.
 func TestEventsAfterRedisOutage(t *testing.T) {
 	redis, err := url.Parse(servers.Redis(t))
 	if err != nil {
@@ -194,7 +195,7 @@ func TestEventsAfterRedisOutage(t *testing.T) {
 	}
 }
 
-// A node that stops asks its subscribers to connect again, and then closes their connections.
+// A draining node asks its subscribers to reconnect, then closes their connections.
 func TestDrainingEndsSubscriptions(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Drain.Delay = 200 * time.Millisecond })
 	c := harness.Client(t, nil, n.URL)
@@ -202,7 +203,7 @@ func TestDrainingEndsSubscriptions(t *testing.T) {
 	s := harness.Subscribe(t, c, g.Members[0])
 	n.Server.Drain()
 	if e := s.Await(catbird.EventReconnect); e.AfterMs > 200 {
-		t.Errorf("event %+v", e)
+		t.Errorf("AfterMs = %d, want at most 200", e.AfterMs)
 	}
 	if _, ok := s.Next(); ok {
 		t.Error("the connection stays open")
@@ -212,9 +213,8 @@ func TestDrainingEndsSubscriptions(t *testing.T) {
 	}
 }
 
-// The Go client receives each message once and in order while the node that it is connected to
-// leaves.
-func TestClientSubscribesAgain(t *testing.T) {
+// The Go client receives each message once and in order while its node drains.
+func TestClientResubscribes(t *testing.T) {
 	nodes := harness.StartCluster(t, servers.Redis(t), harness.Postgres(servers.Postgres(t)), "a", "b")
 	writer := harness.Client(t, nil, nodes[1].URL)
 	reader := harness.Client(t, func(c *catbird.Config) { c.Attempts = 0 }, nodes[0].URL, nodes[1].URL)
@@ -258,7 +258,7 @@ func TestClientSubscribesAgain(t *testing.T) {
 	}
 }
 
-func TestClientRemovedWhileDisconnectedReceivesTheRest(t *testing.T) {
+func TestRemovedMemberCatchesUpAfterReconnect(t *testing.T) {
 	c := harness.Client(t, nil, harness.Start(t, harness.Postgres(servers.Postgres(t))).URL)
 	g := harness.NewAcceptedGroup(t, c, 2)
 	send(t, c, g, "before")

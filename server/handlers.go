@@ -42,7 +42,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	verifier, err := auth.New(auth.Config{
 		JWTSecret: []byte(s.cfg.Auth.JWTSecret), Resolver: resolver, ServiceDID: s.cfg.Auth.ServiceDID,
 		EnforceLXM: bool(s.cfg.Auth.EnforceLXM), EnforceJTI: bool(s.cfg.Auth.EnforceJTI),
-		JTITTL: time.Duration(s.cfg.Auth.JTITTL) * time.Second, UsedTokens: usedTokens, AccessTokens: s.published,
+		JTITTL: time.Duration(s.cfg.Auth.JTITTL) * time.Second, UsedTokens: usedTokens, AccessTokens: s.eventStore,
 		Logger: log, Registerer: s.registry,
 	})
 	if err != nil {
@@ -53,7 +53,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		return err
 	}
 	api, err := router.New(router.Config{
-		Dispatcher: s.cluster.Dispatcher, Store: s.published, Events: s.events, Verifier: verifier, Policy: s.cfg.ConversationPolicy(),
+		Dispatcher: s.cluster.Dispatcher, Store: s.eventStore, Events: s.events, Verifier: verifier, Policy: s.cfg.ConversationPolicy(),
 		RequestTimeout: s.cfg.Limits.RequestTimeout, MaxInFlight: s.cfg.Limits.MaxInFlight,
 		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies,
 		Draining:       func() bool { return s.State() >= Leaving },

@@ -55,7 +55,7 @@ func TestCORS(t *testing.T) {
 					t.Fatal(err)
 				}
 				req.Header.Set("Origin", test.origin)
-				if method == http.MethodOptions { // as a browser asks before it sends the request
+				if method == http.MethodOptions { // a preflight request
 					req.Header.Set("Access-Control-Request-Method", http.MethodPost)
 					req.Header.Set("Access-Control-Request-Headers", "authorization,content-type")
 				}

@@ -16,26 +16,25 @@ const (
 	probeInterval = 500 * time.Millisecond
 )
 
-// probe reports whether the database responds. It pings at most once per probeInterval and
-// never twice at the same time, so that health checks do not pile up while the database hangs.
-type probe struct {
+// dbProbe checks whether the database responds. It pings at most once per probeInterval and never
+// concurrently, so that health checks do not pile up while the database hangs.
+type dbProbe struct {
 	ping func(ctx context.Context) error
-	// sinceRenewal returns the time since the last renewal of this node's session, 0 if there
-	// was none. A recent renewal shows that the database responds, even if no connection is
-	// free for a ping.
+	// sinceRenewal returns the time since this node last renewed its session, or 0 if it never has.
+	// A recent renewal shows that the database responds, even if no connection is free for a ping.
 	sinceRenewal func() time.Duration
-	maxAge       time.Duration // of a recent renewal
+	maxAge       time.Duration // up to this age, a renewal counts as recent
 
-	mu  sync.Mutex
-	at  time.Time
-	err error
+	mu        sync.Mutex
+	checkedAt time.Time
+	err       error
 }
 
 // check returns an error if the database cannot be used. It takes at most probeTimeout.
-func (p *probe) check(ctx context.Context) error {
+func (p *dbProbe) check(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.at.IsZero() && time.Since(p.at) < probeInterval {
+	if !p.checkedAt.IsZero() && time.Since(p.checkedAt) < probeInterval {
 		return p.err
 	}
 	// Other callers share the result, so it must not depend on the context of this one.
@@ -47,7 +46,7 @@ func (p *probe) check(ctx context.Context) error {
 			err = nil
 		}
 	}
-	p.err, p.at = err, time.Now()
+	p.err, p.checkedAt = err, time.Now()
 	return err
 }
 
@@ -103,7 +102,7 @@ const (
 	unreachable = "unreachable"
 )
 
-// checks checks what this node depends on. It takes at most probeTimeout.
+// checks returns the health of this node's dependencies. It takes at most probeTimeout.
 func (s *Server) checks(ctx context.Context) healthChecks {
 	flags := s.cluster.Dispatcher.Flags()
 	c := healthChecks{
@@ -115,7 +114,7 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 	}
 	if s.redis != nil {
 		c.Redis = healthy
-		if !s.redis.Up() { // the node stays ready: without Redis, requests take a detour
+		if !s.redis.Up() { // the node stays ready, because requests work without Redis
 			c.Redis = unreachable
 		}
 	}
@@ -164,5 +163,5 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 		w.Header().Set("Retry-After", "1")
 	}
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // fails only if the client has gone
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client has disconnected
 }

@@ -13,7 +13,7 @@ import (
 func TestProbeSharesItsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var pings atomic.Int64
-		p := &probe{
+		p := &dbProbe{
 			ping:         func(context.Context) error { pings.Add(1); return nil },
 			sinceRenewal: func() time.Duration { return 0 }, maxAge: time.Second,
 		}
@@ -31,13 +31,13 @@ func TestProbeSharesItsResult(t *testing.T) {
 		}
 		<-time.After(probeInterval)
 		if err := p.check(t.Context()); err != nil || pings.Load() != 2 {
-			t.Errorf("after the interval: %v, %d pings", err, pings.Load())
+			t.Errorf("after the interval: %v, %d pings, want nil and 2", err, pings.Load())
 		}
 	})
 }
 
-// A ping that times out does not make a node unhealthy while its session is being renewed: probably no
-// connection was free. A refused ping does.
+// A ping that times out does not make the node unhealthy while its session is being renewed,
+// because the likely cause is an exhausted pool. A refused ping does.
 func TestProbeWithoutFreeConnection(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -52,13 +52,13 @@ func TestProbeWithoutFreeConnection(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := &probe{ping: c.ping, sinceRenewal: func() time.Duration { return c.renewed }, maxAge: 5 * time.Second}
+				p := &dbProbe{ping: c.ping, sinceRenewal: func() time.Duration { return c.renewed }, maxAge: 5 * time.Second}
 				began := time.Now()
 				if err := p.check(t.Context()); (err == nil) != c.healthy {
-					t.Errorf("check = %v", err)
+					t.Errorf("check = %v, want healthy = %v", err, c.healthy)
 				}
 				if took := time.Since(began); took > probeTimeout {
-					t.Errorf("the check took %v", took)
+					t.Errorf("the check took %v, want at most %v", took, probeTimeout)
 				}
 			})
 		})
@@ -69,13 +69,13 @@ func hang(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 
 // The result is shared, so it must not depend on the context of the caller that pinged.
 func TestProbeIgnoresTheCallersContext(t *testing.T) {
-	p := &probe{
+	p := &dbProbe{
 		ping:         func(ctx context.Context) error { return ctx.Err() },
 		sinceRenewal: func() time.Duration { return 0 }, maxAge: time.Second,
 	}
-	gone, cancel := context.WithCancel(t.Context())
+	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := p.check(gone); err != nil {
+	if err := p.check(canceled); err != nil {
 		t.Errorf("a canceled caller made the database unhealthy: %v", err)
 	}
 }

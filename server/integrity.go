@@ -11,8 +11,8 @@ import (
 	"catbird/router/admin"
 )
 
-// integrityMetrics is the store of the admin API. It exports the results of integrity checks as
-// metrics, so that a check run by a timer can raise an alert.
+// integrityMetrics wraps the admin API's store and exports the results of integrity checks as
+// metrics, so that a scheduled check can trigger an alert.
 type integrityMetrics struct {
 	admin.Store
 	findings *prometheus.GaugeVec

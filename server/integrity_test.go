@@ -13,22 +13,22 @@ import (
 	"catbird/router/admin"
 )
 
-// fakeIntegrity is a store whose integrity check returns what, or an error.
+// fakeIntegrity is a store whose integrity check returns result and err.
 type fakeIntegrity struct {
 	admin.Store
-	what persistence.Integrity
-	err  error
+	result persistence.Integrity
+	err    error
 }
 
 func (f *fakeIntegrity) Integrity(context.Context, time.Time) (persistence.Integrity, error) {
-	return f.what, f.err
+	return f.result, f.err
 }
 
 // The result of an integrity check stays in the metrics until the next check succeeds.
 func TestIntegrityMetrics(t *testing.T) {
 	db := &fakeIntegrity{}
-	db.what.DuplicateEpochs.Count, db.what.MissingEpochs.Count = 1, 2
-	db.what.SequenceGaps.Count, db.what.EpochMismatches.Count = 3, 4
+	db.result.DuplicateEpochs.Count, db.result.MissingEpochs.Count = 1, 2
+	db.result.SequenceGaps.Count, db.result.EpochMismatches.Count = 3, 4
 	s, err := newIntegrityMetrics(db, prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func TestIntegrityMetrics(t *testing.T) {
 			t.Errorf("after %s the metrics are %v, want %v", check.name, got, check.want)
 		}
 	}
-	db.what, db.err = persistence.Integrity{}, nil
+	db.result, db.err = persistence.Integrity{}, nil
 	if _, err := s.Integrity(t.Context(), time.Time{}); err != nil || values() != [5]float64{4: 1} {
 		t.Errorf("after a check without findings the metrics are %v: %v", values(), err)
 	}

@@ -13,8 +13,8 @@ import (
 	"catbird/test/harness"
 )
 
-// onStore starts a node on a store that it shares with others.
-func onStore(t *testing.T, store server.Store, name string) *server.Server {
+// startOnSharedStore starts a node on store and waits until it is ready.
+func startOnSharedStore(t *testing.T, store server.Store, name string) *server.Server {
 	t.Helper()
 	n, err := server.New(t.Context(), server.Options{
 		Config: harness.Settings(harness.Actors(true), func(c *config.Config) { c.Cluster.NodeName = name }),
@@ -41,8 +41,8 @@ func onStore(t *testing.T, store server.Store, name string) *server.Server {
 
 // A killed node leaves its session behind. Other nodes end it when its TTL has passed, and not before.
 func TestKilledNodeKeepsItsSession(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, where harness.Option) {
-		cfg := harness.Settings(where)
+	harness.Databases(t, func(t *testing.T, database harness.Option) {
+		cfg := harness.Settings(database)
 		store, err := server.OpenStore(t.Context(), &cfg, harness.Logger(t))
 		if err != nil {
 			t.Fatal(err)
@@ -52,7 +52,7 @@ func TestKilledNodeKeepsItsSession(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		dead, other := onStore(t, store, "dead"), onStore(t, store, "other")
+		dead, other := startOnSharedStore(t, store, "dead"), startOnSharedStore(t, store, "other")
 		c := harness.Client(t, nil, "http://"+dead.Addr())
 		group := harness.NewGroup(t, c, 2)
 		send := catbird.SendMessage{ConvoID: group.ID, Ciphertext: []byte("x")}
@@ -64,38 +64,37 @@ func TestKilledNodeKeepsItsSession(t *testing.T) {
 		began := time.Now()
 		dead.Kill()
 		if took := time.Since(began); took > 5*time.Second {
-			t.Errorf("Kill took %v", took)
+			t.Errorf("Kill took %v, want at most 5s", took)
 		}
 		var lost *catbird.ConnectionError
 		if _, err := c.As(group.Members[0]).SendMessage(t.Context(), send); !errors.As(err, &lost) {
-			t.Errorf("a killed node responds: %v", err)
+			t.Errorf("request to a killed node: err = %v, want a ConnectionError", err)
 		}
 		if live, err := store.LiveSessions(t.Context()); err != nil || len(live) != 2 {
 			t.Errorf("sessions after Kill: %v, %v; want both", live, err)
 		}
-		if h := ownerOf(t, store, group.ID); h != before {
-			t.Errorf("the owner after Kill is %+v, and was %+v", h, before)
+		if owner := ownerOf(t, store, group.ID); owner != before {
+			t.Errorf("the owner after Kill is %+v, want %+v", owner, before)
 		}
-
-		others := harness.Client(t, nil, "http://"+other.Addr())
+		otherClient := harness.Client(t, nil, "http://"+other.Addr())
 		harness.Await(t, "the other node to serve the conversation", func() bool {
-			_, err := others.As(group.Members[0]).SendMessage(t.Context(), send)
+			_, err := otherClient.As(group.Members[0]).SendMessage(t.Context(), send)
 			return err == nil
 		})
 		if took := time.Since(began); took < cfg.Cluster.LeaseTTL/2 {
 			t.Errorf("taken over after %v, before the session had expired", took)
 		}
-		if h := ownerOf(t, store, group.ID); h.Session == before.Session || h.Fence <= before.Fence {
-			t.Errorf("the owner is %+v, and was %+v", h, before)
+		if owner := ownerOf(t, store, group.ID); owner.Session == before.Session || owner.Fence <= before.Fence {
+			t.Errorf("owner = %+v, want a new session and a higher fence than %+v", owner, before)
 		}
 	})
 }
 
 func ownerOf(t *testing.T, store persistence.Store, convo string) persistence.Owner {
 	t.Helper()
-	h, held, err := store.Owner(t.Context(), convo)
-	if err != nil || !held {
-		t.Fatalf("owner of %s: %v, %v", convo, held, err)
+	owner, owned, err := store.Owner(t.Context(), convo)
+	if err != nil || !owned {
+		t.Fatalf("owner of %s: %v, %v", convo, owned, err)
 	}
-	return h
+	return owner
 }

@@ -14,10 +14,10 @@ const (
 	backlogPoll         = time.Millisecond
 )
 
-// drainBacklog stops listening on ln at a moment when no connection waits to be accepted, if there is one
-// within drainBacklogTimeout. The caller closes ln afterwards. Closing a port resets connections that the
-// kernel has accepted and the server has not, together with requests that clients may have sent already.
-// Connections that the kernel has not accepted are retried by clients, and reach another node.
+// drainBacklog stops listening on ln as soon as its accept queue is empty, and gives up after
+// drainBacklogTimeout. The caller closes ln afterwards. Closing a port resets the connections in
+// the queue, and clients may already have sent requests on them. In contrast, clients safely retry
+// connections that the kernel has not accepted, and reach another node.
 func drainBacklog(ctx context.Context, ln net.Listener) {
 	sc, ok := ln.(syscall.Conn)
 	if !ok {
@@ -27,8 +27,8 @@ func drainBacklog(ctx context.Context, ln net.Listener) {
 	if err != nil {
 		return
 	}
-	// From here on, the kernel accepts one connection at a time. The others are retried after a second,
-	// when the port is closed.
+	// Shrink the backlog, so that the kernel queues one connection at a time. Other clients retry
+	// after a second, by which time the port is closed.
 	if err := raw.Control(func(fd uintptr) { _ = unix.Listen(int(fd), 0) }); err != nil {
 		return
 	}
@@ -45,8 +45,8 @@ func drainBacklog(ctx context.Context, ln net.Listener) {
 	}
 }
 
-// closeIfEmpty stops listening if no connection waits, and reports whether it did. There is only an instant
-// between the check and the end.
+// closeIfEmpty stops listening if the accept queue is empty, and reports whether it did. A
+// connection can still arrive in the brief window between the check and the shutdown.
 func closeIfEmpty(raw syscall.RawConn) (done bool) {
 	err := raw.Control(func(fd uintptr) {
 		fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}

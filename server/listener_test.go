@@ -15,9 +15,9 @@ import (
 	"time"
 )
 
-func startServer(t *testing.T, h http.HandlerFunc, b connLimits) *listener {
+func startServer(t *testing.T, h http.HandlerFunc, limits connLimits) *listener {
 	t.Helper()
-	return startServerOn(t, listen(t), h, b)
+	return startServerOn(t, listen(t), h, limits)
 }
 
 func listen(t *testing.T) net.Listener {
@@ -42,9 +42,9 @@ func (a *closeNotifier) Close() error {
 	return err
 }
 
-func startServerOn(t *testing.T, ln net.Listener, h http.HandlerFunc, b connLimits) *listener {
+func startServerOn(t *testing.T, ln net.Listener, h http.HandlerFunc, limits connLimits) *listener {
 	t.Helper()
-	s := newListener("test", ln, h, b, quiet())
+	s := newListener("test", ln, h, limits, discardLogger())
 	s.serve(func(err error) { t.Errorf("serving failed: %v", err) })
 	return s
 }
@@ -85,16 +85,16 @@ func TestShutdownCompletesOpenRequests(t *testing.T) {
 		<-release
 		_, _ = io.WriteString(w, "done")
 	}, generousLimits)
-	answer := make(chan *http.Response, 1)
+	response := make(chan *http.Response, 1)
 	c := dial(t, s)
-	go func() { answer <- get(t, c) }()
+	go func() { response <- get(t, c) }()
 	<-entered
 	stopped := make(chan error, 1)
 	go func() { stopped <- s.shutdown(t.Context()) }()
-	<-ln.closed // the port closes at once
+	<-ln.closed // the port closes immediately
 	close(release)
-	if resp := <-answer; resp.StatusCode != 200 {
-		t.Errorf("an open request got status %d", resp.StatusCode)
+	if resp := <-response; resp.StatusCode != 200 {
+		t.Errorf("a request in progress got status %d, want 200", resp.StatusCode)
 	}
 	c.Close()
 	if err := <-stopped; err != nil {
@@ -105,17 +105,17 @@ func TestShutdownCompletesOpenRequests(t *testing.T) {
 func TestShutdownServesIdleConnections(t *testing.T) {
 	ln := &closeNotifier{Listener: listen(t), closed: make(chan struct{})}
 	s := startServerOn(t, ln, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }, generousLimits)
-	kept := dial(t, s)
-	if resp := get(t, kept); resp.StatusCode != http.StatusNoContent {
-		t.Fatalf("status %d", resp.StatusCode)
+	idle := dial(t, s)
+	if resp := get(t, idle); resp.StatusCode != http.StatusNoContent {
+		t.Fatalf("status = %d, want 204", resp.StatusCode)
 	}
 	stopped := make(chan error, 1)
 	go func() { stopped <- s.shutdown(t.Context()) }()
 	<-ln.closed
-	if resp := get(t, kept); resp.StatusCode != http.StatusNoContent {
-		t.Errorf("a request on an idle connection got status %d", resp.StatusCode)
+	if resp := get(t, idle); resp.StatusCode != http.StatusNoContent {
+		t.Errorf("a request on an idle connection got status %d, want 204", resp.StatusCode)
 	}
-	kept.Close()
+	idle.Close()
 	if err := <-stopped; err != nil {
 		t.Error(err)
 	}
@@ -142,8 +142,8 @@ func TestShutdownAbortsHangingRequests(t *testing.T) {
 	}
 }
 
-// A body that does not arrive in time ends the connection, whether the handler reads it or not.
-func TestSlowBodyEndsTheConnection(t *testing.T) {
+// A body that does not arrive in time closes the connection, whether the handler reads it or not.
+func TestSlowBodyClosesTheConnection(t *testing.T) {
 	s := startServer(t, func(http.ResponseWriter, *http.Request) {}, connLimits{connections: 10, read: 100 * time.Millisecond, write: time.Minute})
 	c := dial(t, s)
 	if _, err := io.WriteString(c, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\nabc"); err != nil {
@@ -165,8 +165,8 @@ func isTimeout(err error) bool {
 	return errors.As(err, &ne) && ne.Timeout()
 }
 
-// Clients that keep opening connections during a shutdown get a response or are refused. At most one
-// connection is reset, in the instant between the check of the backlog and its end.
+// Clients that keep opening connections during a shutdown get a response or are refused. At most
+// one connection is reset, between the last check of the backlog and the closing of the port.
 func TestShutdownResetsAlmostNoConnection(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the backlog is drained on Linux only")
@@ -178,7 +178,7 @@ func TestShutdownResetsAlmostNoConnection(t *testing.T) {
 			w.Header().Set("Connection", "close")
 		}, generousLimits)
 		var wg sync.WaitGroup
-		var answered atomic.Int64
+		var served atomic.Int64
 		for range 8 {
 			wg.Go(func() {
 				for {
@@ -195,11 +195,11 @@ func TestShutdownResetsAlmostNoConnection(t *testing.T) {
 						lost.Add(1)
 						return
 					}
-					answered.Add(1)
+					served.Add(1)
 				}
 			})
 		}
-		for answered.Load() < 200 {
+		for served.Load() < 200 {
 			runtime.Gosched()
 		}
 		if err := s.shutdown(t.Context()); err != nil {

@@ -14,7 +14,7 @@ type poolCollector struct {
 	active, idle, max, waits *prometheus.Desc
 }
 
-func registerPool(reg prometheus.Registerer, stats func() persistence.PoolStats) error {
+func registerPoolMetrics(reg prometheus.Registerer, stats func() persistence.PoolStats) error {
 	desc := func(name, help string) *prometheus.Desc { return prometheus.NewDesc(name, help, nil, nil) }
 	err := reg.Register(&poolCollector{
 		stats:  stats,
@@ -48,8 +48,8 @@ func (c *poolCollector) Collect(ch chan<- prometheus.Metric) {
 	ch <- prometheus.MustNewConstMetric(c.waits, prometheus.CounterValue, float64(s.Waits))
 }
 
-// registerNode registers the metrics of the node itself.
-func (s *Server) registerNode() error {
+// registerNodeMetrics registers the metrics of the node itself.
+func (s *Server) registerNodeMetrics() error {
 	for _, c := range []prometheus.Collector{
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "http_connections_open", Help: "Open connections on the client port.",

@@ -19,16 +19,16 @@ import (
 	"catbird/test/servers"
 )
 
-const manual = "../docs/operations.md"
+const operationsDoc = "../docs/operations.md"
 
-// series is a metric with its labels, such as http_requests_total{op,status}.
-var series = regexp.MustCompile("`([a-z_]+)(?:\\{([a-z_,]+)\\})?`")
+// seriesPattern matches a metric with its labels, such as http_requests_total{op,status}.
+var seriesPattern = regexp.MustCompile("`([a-z_]+)(?:\\{([a-z_,]+)\\})?`")
 
-// described returns the type and labels of every metric in the documentation, by section, such as
-// "counter op, status".
-func described(t *testing.T) map[string]map[string]string {
+// documentedMetrics returns the type and labels of every metric in the documentation, by section,
+// such as "counter op, status".
+func documentedMetrics(t *testing.T) map[string]map[string]string {
 	t.Helper()
-	text, err := os.ReadFile(manual)
+	text, err := os.ReadFile(operationsDoc)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,11 +46,11 @@ func described(t *testing.T) map[string]map[string]string {
 			if len(cells) != 3 || strings.TrimSpace(cells[2]) == "" {
 				t.Fatalf("not a row of three cells: %s", line)
 			}
-			for _, m := range series.FindAllStringSubmatch(cells[0], -1) {
+			for _, m := range seriesPattern.FindAllStringSubmatch(cells[0], -1) {
 				if documented[m[1]] != "" {
 					t.Errorf("%s is documented twice", m[1])
 				}
-				documented[m[1]] = strings.TrimSpace(strings.TrimSpace(cells[1]) + " " + sorted(strings.Split(m[2], ",")))
+				documented[m[1]] = strings.TrimSpace(strings.TrimSpace(cells[1]) + " " + joinSorted(strings.Split(m[2], ",")))
 			}
 		}
 		if len(documented) > 0 {
@@ -60,7 +60,7 @@ func described(t *testing.T) map[string]map[string]string {
 	return out
 }
 
-func sorted(labels []string) string {
+func joinSorted(labels []string) string {
 	for i := range labels {
 		labels[i] = strings.TrimSpace(labels[i])
 	}
@@ -68,12 +68,12 @@ func sorted(labels []string) string {
 	return strings.Join(labels, ", ")
 }
 
-// scraped returns the metrics of a node.
-func scraped(t *testing.T, n *harness.Node) map[string]*dto.MetricFamily {
+// scrapeMetrics returns the metrics of a node.
+func scrapeMetrics(t *testing.T, n *harness.Node) map[string]*dto.MetricFamily {
 	t.Helper()
 	status, _, body := harness.Get(t, n.URL+"/metrics")
 	if status != 200 {
-		t.Fatalf("/metrics answers %d: %s", status, body)
+		t.Fatalf("/metrics returned %d: %s", status, body)
 	}
 	parser := expfmt.NewTextParser(model.LegacyValidation)
 	families, err := parser.TextToMetricFamilies(strings.NewReader(body))
@@ -83,15 +83,16 @@ func scraped(t *testing.T, n *harness.Node) map[string]*dto.MetricFamily {
 	return families
 }
 
-// exposed returns the type and labels of the metrics of a node, without those of the Go runtime.
-func exposed(t *testing.T, n *harness.Node) map[string]string {
+// exposedMetrics returns the type and labels of the metrics of a node, without those of the Go
+// runtime.
+func exposedMetrics(t *testing.T, n *harness.Node) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	for name, f := range scraped(t, n) {
+	for name, f := range scrapeMetrics(t, n) {
 		if strings.HasPrefix(name, "go_") || strings.HasPrefix(name, "process_") {
 			continue
 		}
-		out[name] = strings.TrimSpace(strings.ToLower(f.GetType().String()) + " " + sorted(labelsOf(f)))
+		out[name] = strings.TrimSpace(strings.ToLower(f.GetType().String()) + " " + joinSorted(labelsOf(f)))
 		if f.GetHelp() == "" {
 			t.Errorf("%s has no help", name)
 		}
@@ -107,19 +108,19 @@ func labelsOf(f *dto.MetricFamily) []string {
 	return out
 }
 
-// compare reports metrics that are exposed but not documented, and the other way round.
-func compare(t *testing.T, exposed map[string]string, described ...map[string]string) {
+// checkDocumented reports metrics that are exposed but not documented, and vice versa.
+func checkDocumented(t *testing.T, exposed map[string]string, described ...map[string]string) {
 	t.Helper()
 	want := map[string]string{}
 	for _, d := range described {
 		maps.Copy(want, d)
 	}
-	for name, what := range exposed {
+	for name, got := range exposed {
 		switch d := want[name]; {
 		case d == "":
-			t.Errorf("%s, a %s, is not in %s", name, what, manual)
-		case d != what:
-			t.Errorf("%s is a %s, but documented as a %s", name, what, d)
+			t.Errorf("%s, a %s, is not in %s", name, got, operationsDoc)
+		case d != got:
+			t.Errorf("%s is a %s, but documented as a %s", name, got, d)
 		}
 	}
 	for name := range want {
@@ -131,7 +132,7 @@ func compare(t *testing.T, exposed map[string]string, described ...map[string]st
 
 // The documentation lists exactly the metrics that nodes expose.
 func TestMetricsAreDocumented(t *testing.T) {
-	sections := described(t)
+	sections := documentedMetrics(t)
 	var always []map[string]string
 	for name, s := range sections {
 		if !strings.HasPrefix(name, "Only ") {
@@ -142,27 +143,27 @@ func TestMetricsAreDocumented(t *testing.T) {
 	if min(len(always), len(clustered), len(traced), len(signed)) == 0 {
 		t.Fatalf("sections are missing: %v", slices.Collect(maps.Keys(sections)))
 	}
-	alone := harness.Start(t, harness.SQLite(t), harness.Actors(true), didTokens)
+	alone := harness.Start(t, harness.SQLite(t), harness.Actors(true), withDIDTokens)
 	t.Run("alone", func(t *testing.T) {
-		compare(t, exposed(t, alone), append(always, signed)...)
+		checkDocumented(t, exposedMetrics(t, alone), append(always, signed)...)
 	})
 	t.Run("clustered", func(t *testing.T) {
-		where, traces := harness.Postgres(servers.Postgres(t)), tracesTo(otlp.Start(t))
-		nodes := harness.StartCluster(t, servers.Redis(t), func(c *config.Config) { where(c); traces(c); pushTo("http://127.0.0.1:1")(c) }, "a", "b")
+		database, traces := harness.Postgres(servers.Postgres(t)), tracesTo(otlp.Start(t))
+		nodes := harness.StartCluster(t, servers.Redis(t), func(c *config.Config) { database(c); traces(c); pushTo("http://127.0.0.1:1")(c) }, "a", "b")
 		c := harness.Client(t, nil, nodes[0].URL)
-		g := ownedBy(t, nodes[0], c, "b") // metrics about another node exist after the first call
+		g := newGroupOwnedBy(t, nodes[0], c, "b") // metrics about another node exist after the first call
 		if _, err := c.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte{1}}); err != nil {
 			t.Fatal(err)
 		}
-		compare(t, exposed(t, nodes[0]), append(always, clustered, traced)...)
-		all := scraped(t, alone)
-		maps.Copy(all, scraped(t, nodes[0]))
-		recorded(t, all)
+		checkDocumented(t, exposedMetrics(t, nodes[0]), append(always, clustered, traced)...)
+		all := scrapeMetrics(t, alone)
+		maps.Copy(all, scrapeMetrics(t, nodes[0]))
+		checkMetricsList(t, all)
 	})
 }
 
-// didTokens makes a node accept tokens signed by DIDs, as in production.
-func didTokens(c *config.Config) {
+// withDIDTokens makes a node accept tokens signed by DIDs, as in production.
+func withDIDTokens(c *config.Config) {
 	c.Auth = config.Default().Auth
 	c.Auth.ServiceDID = "did:web:chat.example.org"
 }

@@ -14,38 +14,38 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// list is a file with the metrics of a node in a cluster: one per line, with its type and the values of its
-// labels. Tests compare the alerts and the dashboard with it, so that they need not start a node.
-const list = "testdata/exposed.txt"
+// metricsListFile lists the metrics of a clustered node, one per line, with their types and label
+// values. The tests of the alerts and the dashboard use it instead of starting a node.
+const metricsListFile = "testdata/exposed.txt"
 
-var update = flag.Bool("update", false, "write "+list+" in TestMetricsAreDocumented")
+var update = flag.Bool("update", false, "write "+metricsListFile+" in TestMetricsAreDocumented")
 
-const listHead = `# The metrics of a node in a cluster on Linux, with traces, after a call to another node: one metric per line,
+const metricsListHeader = `# The metrics of a node in a cluster on Linux, with traces, after a call to another node: one metric per line,
 # with its type and its labels. A label has the values that exist from the start; * stands for any. Written by
 #   go test ./server -run TestMetricsAreDocumented -update
 `
 
-// openLabels are labels whose values are not known in advance.
-var openLabels = []string{"peer", "version", "go_version"}
+// dynamicLabels are labels whose values are not known in advance.
+var dynamicLabels = []string{"peer", "version", "go_version"}
 
-// recorded reports differences between the list and what a node exposes.
-func recorded(t *testing.T, families map[string]*dto.MetricFamily) {
+// checkMetricsList reports differences between the list and what a node exposes.
+func checkMetricsList(t *testing.T, families map[string]*dto.MetricFamily) {
 	t.Helper()
 	want := map[string]string{}
 	for name, f := range families {
-		want[name] = line(f)
+		want[name] = formatMetric(f)
 	}
 	if *update {
-		text := listHead
+		text := metricsListHeader
 		for _, name := range slices.Sorted(maps.Keys(want)) {
 			text += want[name] + "\n"
 		}
-		if err := os.WriteFile(list, []byte(text), 0o644); err != nil {
+		if err := os.WriteFile(metricsListFile, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
-	text, err := os.ReadFile(list)
+	text, err := os.ReadFile(metricsListFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,37 +55,37 @@ func recorded(t *testing.T, families map[string]*dto.MetricFamily) {
 			got[name] = strings.TrimSuffix(l, "\n")
 		}
 	}
-	maps.DeleteFunc(got, func(name, _ string) bool { return ofThisSystem(name) })
-	maps.DeleteFunc(want, func(name, _ string) bool { return ofThisSystem(name) })
+	maps.DeleteFunc(got, func(name, _ string) bool { return skipOnThisOS(name) })
+	maps.DeleteFunc(want, func(name, _ string) bool { return skipOnThisOS(name) })
 	for name := range want {
 		if got[name] != want[name] {
-			t.Errorf("%s has\n %q\nbut a node exposes\n %q\n(update the file with -update)", list, got[name], want[name])
+			t.Errorf("%s has\n %q\nbut a node exposes\n %q\n(update the file with -update)", metricsListFile, got[name], want[name])
 		}
 	}
 	for name := range got {
 		if want[name] == "" {
-			t.Errorf("%s has %s, which the node does not expose", list, name)
+			t.Errorf("%s has %s, which the node does not expose", metricsListFile, name)
 		}
 	}
 }
 
-// ofThisSystem reports whether a metric depends on the operating system, and this is not Linux.
-func ofThisSystem(name string) bool {
+// skipOnThisOS reports whether a metric is OS-specific and the test is not running on Linux.
+func skipOnThisOS(name string) bool {
 	return runtime.GOOS != "linux" && strings.HasPrefix(name, "process_")
 }
 
-// line describes a metric.
-func line(f *dto.MetricFamily) string {
+// formatMetric returns a metric's line in metricsListFile.
+func formatMetric(f *dto.MetricFamily) string {
 	values := map[string][]string{}
 	for _, m := range f.GetMetric() {
 		for _, l := range m.GetLabel() {
 			values[l.GetName()] = append(values[l.GetName()], l.GetValue())
 		}
 		for _, b := range m.GetHistogram().GetBucket() {
-			values["le"] = append(values["le"], number(b.GetUpperBound()))
+			values["le"] = append(values["le"], formatFloat(b.GetUpperBound()))
 		}
 		for _, q := range m.GetSummary().GetQuantile() {
-			values["quantile"] = append(values["quantile"], number(q.GetQuantile()))
+			values["quantile"] = append(values["quantile"], formatFloat(q.GetQuantile()))
 		}
 	}
 	out := f.GetName() + " " + strings.ToLower(f.GetType().String())
@@ -93,7 +93,7 @@ func line(f *dto.MetricFamily) string {
 		v := values[label]
 		slices.Sort(v)
 		text := strings.Join(slices.Compact(v), ",")
-		if slices.Contains(openLabels, label) {
+		if slices.Contains(dynamicLabels, label) {
 			text = "*"
 		}
 		out += fmt.Sprintf(" %s=%s", label, text)
@@ -101,5 +101,5 @@ func line(f *dto.MetricFamily) string {
 	return out
 }
 
-// number formats a bound as Prometheus does.
-func number(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) }
+// formatFloat formats a bound as Prometheus does.
+func formatFloat(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) }

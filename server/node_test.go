@@ -19,12 +19,9 @@ import (
 	"catbird/test/servers"
 )
 
-// asError is errors.As for nil too.
-func asError[T any](err error, target *T) bool { return err != nil && errors.As(err, target) }
-
 func TestHealth(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, where harness.Option) {
-		n := harness.Start(t, where, harness.Actors(true), func(c *config.Config) { c.Actors.RolloutPercent = 50 })
+	harness.Databases(t, func(t *testing.T, database harness.Option) {
+		n := harness.Start(t, database, harness.Actors(true), func(c *config.Config) { c.Actors.RolloutPercent = 50 })
 		status, _, body := harness.Get(t, n.URL+"/health")
 		var h struct {
 			Status, Database, Version string
@@ -38,14 +35,14 @@ func TestHealth(t *testing.T) {
 			}
 		}
 		if err := json.Unmarshal([]byte(body), &h); err != nil || status != 200 {
-			t.Fatalf("/health responds %d %s", status, body)
+			t.Fatalf("/health returned %d %s", status, body)
 		}
 		if h.Status != "healthy" || h.Database != "connected" || h.Version == "" || h.Checks.Database != "healthy" ||
 			h.Checks.Redis == "" || h.Checks.Cluster == "" || !h.Checks.Actors.Enabled || h.Checks.Actors.RolloutPercent != 50 {
 			t.Errorf("/health = %s", body)
 		}
 		if status, _, body := harness.Get(t, n.URL+"/health/live"); status != 200 {
-			t.Errorf("/health/live responds %d %s", status, body)
+			t.Errorf("/health/live returned %d %s", status, body)
 		}
 		var ready struct {
 			Ready  bool
@@ -53,10 +50,10 @@ func TestHealth(t *testing.T) {
 		}
 		status, _, body = harness.Get(t, n.URL+"/health/ready")
 		if err := json.Unmarshal([]byte(body), &ready); err != nil || status != 200 || !ready.Ready || !ready.Checks["database"] {
-			t.Errorf("/health/ready responds %d %s", status, body)
+			t.Errorf("/health/ready returned %d %s", status, body)
 		}
 		if status, _, body := harness.Get(t, n.URL+"/nothing/here"); status != 404 || !strings.Contains(body, "MethodNotFound") {
-			t.Errorf("an unknown path responds %d %s", status, body)
+			t.Errorf("an unknown path returned %d %s", status, body)
 		}
 	})
 }
@@ -71,7 +68,7 @@ func TestMetrics(t *testing.T) {
 	}
 	status, _, body := harness.Get(t, n.URL+"/metrics")
 	if status != 200 {
-		t.Fatalf("/metrics responds %d", status)
+		t.Fatalf("/metrics returned %d", status)
 	}
 	for _, name := range []string{
 		"actor_registry_active_actors 1", "actor_message_duration_seconds_bucket{message_type=", "actor_messages_total",
@@ -88,31 +85,31 @@ func TestMetrics(t *testing.T) {
 
 func TestAdminAPI(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
-	c, op := harness.Client(t, nil, n.URL), n.Admin(t)
+	c, admin := harness.Client(t, nil, n.URL), n.Admin(t)
 	g := harness.NewGroup(t, c, 2)
 	ctx := t.Context()
 	if _, err := c.As(g.Members[0]).SendMessage(ctx, catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte{1}}); err != nil {
 		t.Fatal(err)
 	}
-	page, err := op.Actors(ctx, 10, "")
+	page, err := admin.Actors(ctx, 10, "")
 	if err != nil || len(page.Actors) != 1 || page.Actors[0].Convo != g.ID || page.Actors[0].Seq != 1 || page.Actors[0].Fence < 1 {
 		t.Errorf("actors = %+v, %v", page, err)
 	}
-	o, err := op.Conversation(ctx, strings.ToUpper(g.ID))
+	o, err := admin.Conversation(ctx, strings.ToUpper(g.ID))
 	if err != nil || o.ID != g.ID || o.Seq != 1 || len(o.Members) != 2 {
 		t.Errorf("overview = %+v, %v", o, err)
 	}
 	off, percent := false, 30
-	f, err := op.SetFlags(ctx, &off, &percent)
+	f, err := admin.SetFlags(ctx, &off, &percent)
 	if err != nil || f.ActorSystem || f.RolloutPercent != 30 {
 		t.Errorf("flags = %+v, %v", f, err)
 	}
-	if page, err := op.Actors(ctx, 10, ""); err != nil || len(page.Actors) != 0 {
-		t.Errorf("with actors off there are %+v, %v", page, err)
+	if page, err := admin.Actors(ctx, 10, ""); err != nil || len(page.Actors) != 0 {
+		t.Errorf("with actors off: actors = %+v, %v, want none", page, err)
 	}
 	for _, want := range []string{"\nactor_flag_changes_total 1\n", "\nactor_rollout_percent 0\n"} {
 		if _, _, body := harness.Get(t, n.URL+"/metrics"); !strings.Contains(body, want) {
-			t.Errorf("after the flags were changed, %q is missing in the metrics", want)
+			t.Errorf("after the flags were changed, %q is missing from the metrics", want)
 		}
 	}
 	checkIntegrity(t, n)
@@ -149,12 +146,12 @@ func TestDrainWithoutStop(t *testing.T) {
 			t.Fatal(err)
 		}
 		if resp.StatusCode != want || !resp.Close {
-			t.Errorf("%s answers %d and keeps the connection %v, want %d and a closed connection", path, resp.StatusCode, !resp.Close, want)
+			t.Errorf("%s returned %d and keeps the connection %v, want %d and a closed connection", path, resp.StatusCode, !resp.Close, want)
 		}
 		resp.Body.Close()
 	}
 	if status, _, _ := harness.Get(t, n.URL+"/health/live"); status != 200 {
-		t.Errorf("/health/live responds %d", status)
+		t.Errorf("/health/live returned %d", status)
 	}
 	ledger := harness.NewLedger()
 	for range 5 {
@@ -164,7 +161,7 @@ func TestDrainWithoutStop(t *testing.T) {
 	}
 	ledger.Verify(t, c)
 	if n.Server.State() != server.Leaving {
-		t.Errorf("the node is %v", n.Server.State())
+		t.Errorf("state = %v, want leaving", n.Server.State())
 	}
 }
 
@@ -179,22 +176,22 @@ func TestStopUnderLoad(t *testing.T) {
 			t.Errorf("stopping: %v", err)
 		}
 		load.Stop()
-		again := harness.Start(t, node)
+		restarted := harness.Start(t, node)
 		load.CheckErrors(t, harness.Unreachable, conversation.Draining)
-		load.Verify(t, harness.Client(t, nil, again.URL))
-		checkIntegrity(t, again)
+		load.Verify(t, harness.Client(t, nil, restarted.URL))
+		checkIntegrity(t, restarted)
 	})
 }
 
 func TestFlagsChangeUnderLoad(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, where harness.Option) {
-		n := harness.Start(t, where, harness.Actors(false))
+	harness.Databases(t, func(t *testing.T, database harness.Option) {
+		n := harness.Start(t, database, harness.Actors(false))
 		c := harness.Client(t, nil, n.URL)
 		load := harness.StartLoad(t, workload.Config{BaseURLs: []string{n.URL}, Conversations: 6, Members: 3})
-		op := n.Admin(t)
+		admin := n.Admin(t)
 		for i := range 12 {
 			on, percent := i%2 == 0, []int{100, 40, 100}[i%3]
-			if _, err := op.SetFlags(t.Context(), &on, &percent); err != nil {
+			if _, err := admin.SetFlags(t.Context(), &on, &percent); err != nil {
 				t.Errorf("setting flags: %v", err)
 			}
 			load.AwaitMore(t, 20)
@@ -210,12 +207,12 @@ func TestFlagsChangeUnderLoad(t *testing.T) {
 func TestTwoServersOnOneDatabase(t *testing.T) {
 	for _, flags := range [][2]bool{{true, true}, {true, false}, {false, false}} {
 		t.Run(map[bool]string{true: "on", false: "off"}[flags[0]]+" and "+map[bool]string{true: "on", false: "off"}[flags[1]], func(t *testing.T) {
-			where := harness.Postgres(servers.Postgres(t))
+			database := harness.Postgres(servers.Postgres(t))
 			named := func(name string) harness.Option {
 				return func(c *config.Config) { c.Cluster.NodeName = name }
 			}
-			a := harness.Start(t, where, harness.Actors(flags[0]), named("a"))
-			b := harness.Start(t, where, harness.Actors(flags[1]), named("b"))
+			a := harness.Start(t, database, harness.Actors(flags[0]), named("a"))
+			b := harness.Start(t, database, harness.Actors(flags[1]), named("b"))
 			load := harness.StartLoad(t, workload.Config{BaseURLs: []string{a.URL, b.URL}, Conversations: 4, Members: 3, Clients: 8})
 			load.AwaitMore(t, 200)
 			load.Stop()
@@ -263,12 +260,12 @@ func TestFailedStartReleasesEverything(t *testing.T) {
 		t.Errorf("err = %v, want one that names SERVER_PORT", err)
 	}
 	if a.State() != server.Gone {
-		t.Errorf("the node is %v", a.State())
+		t.Errorf("state = %v, want gone", a.State())
 	}
 	harness.Start(t, harness.DataDir(dir))
 }
 
-func TestRunEndsWithItsContext(t *testing.T) {
+func TestRunReturnsWhenCanceled(t *testing.T) {
 	a, err := server.New(t.Context(), server.Options{Config: harness.Settings(harness.SQLite(t)), Logger: harness.Logger(t)})
 	if err != nil {
 		t.Fatal(err)

@@ -12,13 +12,13 @@ import (
 	"catbird/test/harness"
 )
 
-// everywhere runs f on a node with and without actors, and on a node whose flags keep changing, with each
-// database.
-func everywhere(t *testing.T, f func(t *testing.T, n *harness.Node)) {
+// forEachMode runs f on a node with and without actors, and on a node whose flags keep changing,
+// with each database.
+func forEachMode(t *testing.T, f func(t *testing.T, n *harness.Node)) {
 	harness.Combinations(t, func(t *testing.T, node harness.Option) { f(t, harness.Start(t, node)) })
-	t.Run("the flag changing", func(t *testing.T) {
-		harness.Databases(t, func(t *testing.T, where harness.Option) {
-			n := harness.Start(t, where, harness.Actors(false))
+	t.Run("changing flags", func(t *testing.T) {
+		harness.Databases(t, func(t *testing.T, database harness.Option) {
+			n := harness.Start(t, database, harness.Actors(false))
 			ctx, cancel := context.WithCancel(t.Context())
 			var wg sync.WaitGroup
 			wg.Go(func() { flipFlags(ctx, t, n) })
@@ -31,7 +31,7 @@ func everywhere(t *testing.T, f func(t *testing.T, n *harness.Node)) {
 
 // flipFlags keeps changing the flags.
 func flipFlags(ctx context.Context, t *testing.T, n *harness.Node) {
-	op := n.Admin(t)
+	admin := n.Admin(t)
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for i := 0; ; i++ {
@@ -41,55 +41,55 @@ func flipFlags(ctx context.Context, t *testing.T, n *harness.Node) {
 		case <-tick.C:
 		}
 		on, percent := i%3 != 0, []int{100, 50, 0, 100}[i%4]
-		if _, err := op.SetFlags(ctx, &on, &percent); err != nil && ctx.Err() == nil {
+		if _, err := admin.SetFlags(ctx, &on, &percent); err != nil && ctx.Err() == nil {
 			t.Errorf("setting flags: %v", err)
 			return
 		}
 	}
 }
 
-const many = 60
+const concurrency = 60
 
 // Concurrent changes get consecutive epochs, and concurrent messages consecutive sequence numbers.
-func TestConcurrentChangesAreNumbered(t *testing.T) {
-	everywhere(t, func(t *testing.T, n *harness.Node) {
+func TestConcurrentChangesAreNumberedConsecutively(t *testing.T) {
+	forEachMode(t, func(t *testing.T, n *harness.Node) {
 		c := harness.Client(t, nil, n.URL)
 		g := harness.NewGroup(t, c, 3)
 		ledger := harness.NewLedger()
-		epochs := together(many, func(i int) int64 {
+		epochs := runConcurrently(concurrency, func(i int) int64 {
 			epoch, err := ledger.Commit(t.Context(), c, g, g.Members[i%3], harness.DID("x"+g.ID[:6], i))
 			if err != nil {
 				t.Errorf("adding a member: %v", err)
 			}
 			return epoch
 		})
-		if want := upTo(many); !slices.Equal(epochs, want) {
-			t.Errorf("epochs of %d concurrent addMembers: %v", many, epochs)
+		if want := oneTo(concurrency); !slices.Equal(epochs, want) {
+			t.Errorf("epochs of concurrent addMembers = %v, want %v", epochs, want)
 		}
-		seqs := together(many, func(i int) int64 {
-			out, err := ledger.SendMessage(t.Context(), c, g, g.Members[i%3], many)
+		seqs := runConcurrently(concurrency, func(i int) int64 {
+			out, err := ledger.SendMessage(t.Context(), c, g, g.Members[i%3], concurrency)
 			if err != nil {
 				t.Errorf("sending a message: %v", err)
 			}
-			return out.Seq - many
+			return out.Seq - concurrency
 		})
-		if want := upTo(many); !slices.Equal(seqs, want) {
-			t.Errorf("seqs of %d concurrent sendMessage beyond %d: %v", many, many, seqs)
+		if want := oneTo(concurrency); !slices.Equal(seqs, want) {
+			t.Errorf("seqs of concurrent sendMessage, minus %d = %v, want %v", concurrency, seqs, want)
 		}
 		ledger.Verify(t, c)
-		if epoch, err := c.As(g.Members[2]).GetEpoch(t.Context(), g.ID); err != nil || epoch != many {
-			t.Errorf("epoch %d (%v), want %d", epoch, err, many)
+		if epoch, err := c.As(g.Members[2]).GetEpoch(t.Context(), g.ID); err != nil || epoch != concurrency {
+			t.Errorf("epoch %d (%v), want %d", epoch, err, concurrency)
 		}
 	})
 }
 
 // Of many concurrent changes for one epoch, exactly one succeeds. The others get EpochMismatch.
 func TestConcurrentChangesOnOneEpoch(t *testing.T) {
-	everywhere(t, func(t *testing.T, n *harness.Node) {
+	forEachMode(t, func(t *testing.T, n *harness.Node) {
 		c := harness.Client(t, nil, n.URL)
 		g := harness.NewGroup(t, c, 2)
 		zero := int64(0)
-		codes := together(20, func(i int) conversation.Code {
+		codes := runConcurrently(20, func(i int) conversation.Code {
 			_, err := c.As(g.Members[i%2]).Commit(t.Context(), catbird.SubmitCommit{
 				ConvoID: g.ID, Commit: []byte{1, byte(i)}, ExpectedEpoch: &zero,
 			})
@@ -100,7 +100,7 @@ func TestConcurrentChangesOnOneEpoch(t *testing.T) {
 		})
 		want := append([]conversation.Code{""}, slices.Repeat([]conversation.Code{conversation.EpochMismatch}, 19)...)
 		if !slices.Equal(codes, want) {
-			t.Errorf("20 commits for epoch 0 returned %v", codes)
+			t.Errorf("20 commits for epoch 0 returned %v, want %v", codes, want)
 		}
 		if log := harness.ReadLog(t, c, g.ID, g.Members[0]); len(log) != 1 {
 			t.Errorf("%d rows are stored, want 1", len(log))
@@ -108,12 +108,12 @@ func TestConcurrentChangesOnOneEpoch(t *testing.T) {
 	})
 }
 
-// Every message counts once for each member except its sender, also with concurrent reads.
+// Every message counts once for each member except its sender, even with concurrent reads.
 func TestUnreadCountsAreExact(t *testing.T) {
-	everywhere(t, func(t *testing.T, n *harness.Node) {
+	forEachMode(t, func(t *testing.T, n *harness.Node) {
 		c := harness.Client(t, nil, n.URL)
 		g := harness.NewGroup(t, c, 4)
-		reader, never := g.Members[2], g.Members[3]
+		reader, nonReader := g.Members[2], g.Members[3]
 		ctx, stop := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		var read int64 // the newest message that the reader received
@@ -127,7 +127,7 @@ func TestUnreadCountsAreExact(t *testing.T) {
 				read = max(read, page.LastSeq)
 			}
 		})
-		together(many, func(i int) int64 {
+		runConcurrently(concurrency, func(i int) int64 {
 			out, err := c.As(g.Members[i%3]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte{1}})
 			if err != nil {
 				t.Errorf("sending a message: %v", err)
@@ -145,19 +145,19 @@ func TestUnreadCountsAreExact(t *testing.T) {
 			}
 			return n
 		}
-		for did, want := range map[string]int64{reader: unread(reader, read), never: many, g.Members[1]: unread(g.Members[1], 0)} {
+		for did, want := range map[string]int64{reader: unread(reader, read), nonReader: concurrency, g.Members[1]: unread(g.Members[1], 0)} {
 			harness.Await(t, "the unread count of "+did, func() bool { return harness.Unread(t, c, g.ID, did) == want })
 		}
 		// No counts were still pending: one more message raises the count by one.
 		if _, err := c.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte{1}}); err != nil {
 			t.Fatal(err)
 		}
-		harness.Await(t, "one more unread message", func() bool { return harness.Unread(t, c, g.ID, never) == many+1 })
+		harness.Await(t, "one more unread message", func() bool { return harness.Unread(t, c, g.ID, nonReader) == concurrency+1 })
 	})
 }
 
-// together runs f n times concurrently and returns the sorted results.
-func together[T int64 | conversation.Code](n int, f func(i int) T) []T {
+// runConcurrently runs f n times concurrently and returns the sorted results.
+func runConcurrently[T int64 | conversation.Code](n int, f func(i int) T) []T {
 	out := make([]T, n)
 	var wg sync.WaitGroup
 	for i := range n {
@@ -168,7 +168,7 @@ func together[T int64 | conversation.Code](n int, f func(i int) T) []T {
 	return out
 }
 
-func upTo(n int) []int64 {
+func oneTo(n int) []int64 {
 	out := make([]int64, n)
 	for i := range out {
 		out[i] = int64(i + 1)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -26,8 +27,8 @@ import (
 	"catbird/test/servers"
 )
 
-// soon is how long a node may take to refuse a request.
-const soon = 15 * time.Second
+// maxLatency is a generous limit for operations that must not hang.
+const maxLatency = 15 * time.Second
 
 func TestStartWithoutDatabase(t *testing.T) {
 	proxy, url := network.ProxyURL(t, servers.Postgres(t))
@@ -36,8 +37,8 @@ func TestStartWithoutDatabase(t *testing.T) {
 
 	for path, want := range map[string]int{"/health/live": 200, "/health/ready": 503, "/health": 503, "/xrpc/_health": 503, "/metrics": 200} {
 		began := time.Now()
-		if status, _, body := harness.Get(t, n.URL+path); status != want || time.Since(began) > soon {
-			t.Errorf("%s responds %d after %v, want %d: %s", path, status, time.Since(began), want, body)
+		if status, _, body := harness.Get(t, n.URL+path); status != want || time.Since(began) > maxLatency {
+			t.Errorf("%s returned %d after %v, want %d: %s", path, status, time.Since(began), want, body)
 		}
 	}
 	_, err := harness.Client(t, nil, n.URL).As("did:plc:a").GetConvos(t.Context(), 0, "")
@@ -60,7 +61,7 @@ func TestStopWhileWaitingForTheDatabase(t *testing.T) {
 	if err := n.Server.Stop(t.Context()); err != nil {
 		t.Errorf("stopping: %v", err)
 	}
-	if took := time.Since(began); took > soon {
+	if took := time.Since(began); took > maxLatency {
 		t.Errorf("stopping took %v", took)
 	}
 }
@@ -69,7 +70,7 @@ func TestStopWhileWaitingForTheDatabase(t *testing.T) {
 func checkUnavailable(t *testing.T, err error) {
 	t.Helper()
 	var refusal *catbird.Error
-	if !asError(err, &refusal) || refusal.Status != http.StatusServiceUnavailable || refusal.RetryAfter <= 0 {
+	if !errors.As(err, &refusal) || refusal.Status != http.StatusServiceUnavailable || refusal.RetryAfter <= 0 {
 		t.Errorf("err = %v, want 503 with Retry-After", err)
 	}
 }
@@ -88,15 +89,15 @@ func TestDatabaseOutage(t *testing.T) {
 			began := time.Now()
 			_, err := c.As(load.Groups()[0].Members[0]).GetConvos(t.Context(), 0, "")
 			checkUnavailable(t, err)
-			if took := time.Since(began); took > soon {
+			if took := time.Since(began); took > maxLatency {
 				t.Errorf("the refusal took %v", took)
 			}
 			status, _, body := harness.Get(t, n.URL+"/health")
 			if status != 503 || !strings.Contains(body, `"database":"disconnected"`) || !strings.Contains(body, `"status":"unhealthy"`) {
-				t.Errorf("/health responds %d %s", status, body)
+				t.Errorf("/health returned %d %s", status, body)
 			}
 			if status, _, _ := harness.Get(t, n.URL+"/health/live"); status != 200 {
-				t.Errorf("/health/live responds %d", status)
+				t.Errorf("/health/live returned %d", status)
 			}
 
 			proxy.Restore()
@@ -139,7 +140,7 @@ func TestStalledDatabaseAndLostResponses(t *testing.T) {
 			load.CheckErrors(t, conversation.Unavailable, conversation.OutcomeUnknown, conversation.Overloaded)
 			load.Verify(t, c)
 			if log := harness.ReadLog(t, c, other.ID, other.Members[0]); len(log) == 0 {
-				t.Error("no message is stored whose response was lost")
+				t.Error("none of the messages with a lost response was stored")
 			}
 			checkIntegrity(t, n)
 		})
@@ -156,8 +157,8 @@ func checkIntegrity(t *testing.T, n *harness.Node) {
 	}
 }
 
-// While another client of the database holds row locks, requests wait or fail. The node stays healthy, and
-// recovers afterwards.
+// While another client of the database holds row locks, requests wait or fail. The node stays
+// healthy, and recovers afterwards.
 func TestPoolExhausted(t *testing.T) {
 	url := servers.Postgres(t)
 	n := harness.Start(t, harness.Postgres(url), harness.Actors(false), func(c *config.Config) { c.Database.MaxConnections = 4 })
@@ -184,7 +185,7 @@ func TestPoolExhausted(t *testing.T) {
 	}
 	harness.Await(t, "a refusal", func() bool { return ledger.Count(conversation.Unavailable) > 0 })
 	if status, _, body := harness.Get(t, n.URL+"/health"); status != 200 {
-		t.Errorf("/health responds %d while the pool is in use: %s", status, body)
+		t.Errorf("/health returned %d while the pool is in use: %s", status, body)
 	}
 	if err := tx.Rollback(ctx); err != nil {
 		t.Fatal(err)
@@ -214,7 +215,7 @@ func TestMailboxFull(t *testing.T) {
 		wg.Go(func() {
 			_, err := ledger.SendMessage(t.Context(), c, g, g.Members[0], 0)
 			var refusal *catbird.Error
-			if asError(err, &refusal) && refusal.Name == conversation.MailboxFull {
+			if errors.As(err, &refusal) && refusal.Name == conversation.MailboxFull {
 				mu.Lock()
 				defer mu.Unlock()
 				full = refusal
@@ -251,7 +252,7 @@ func TestBodyTooLarge(t *testing.T) {
 }
 
 // Clients that send slowly, stop sending or disconnect do not affect others.
-func TestSlowAndVanishedClients(t *testing.T) {
+func TestSlowAndDisconnectedClients(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t), harness.Actors(true),
 		func(c *config.Config) { c.Limits.RequestTimeout = 500 * time.Millisecond })
 	c := harness.Client(t, nil, n.URL)
@@ -269,9 +270,9 @@ func TestSlowAndVanishedClients(t *testing.T) {
 
 	slow := dialNode(t, n)
 	write(t, slow, head+string(body[:10]))
-	vanished := dialNode(t, n)
-	write(t, vanished, head+string(body[:10]))
-	vanished.Close()
+	disconnected := dialNode(t, n)
+	write(t, disconnected, head+string(body[:10]))
+	disconnected.Close()
 	silent := dialNode(t, n)
 	write(t, silent, "GET /heal")
 
@@ -279,17 +280,17 @@ func TestSlowAndVanishedClients(t *testing.T) {
 		t.Errorf("another client is not served: %v", err)
 	}
 	// The slow client gets an error, or its connection is closed, after the timeout.
-	if err := slow.SetReadDeadline(time.Now().Add(soon)); err != nil {
+	if err := slow.SetReadDeadline(time.Now().Add(maxLatency)); err != nil {
 		t.Fatal(err)
 	}
 	resp, err := http.ReadResponse(bufio.NewReader(slow), nil)
 	var timeout net.Error
-	if asError(err, &timeout) && timeout.Timeout() {
-		t.Errorf("a slow client still has its connection after %v", soon)
+	if errors.As(err, &timeout) && timeout.Timeout() {
+		t.Errorf("a slow client still has its connection after %v", maxLatency)
 	}
 	if err == nil {
 		if resp.StatusCode < 400 {
-			t.Errorf("half a request got status %d", resp.StatusCode)
+			t.Errorf("an incomplete request got status %d, want an error", resp.StatusCode)
 		}
 		resp.Body.Close()
 	}

@@ -26,16 +26,16 @@ import (
 type Options struct {
 	Config config.Config
 	Logger *slog.Logger
-	// Version is shown to operators; "" is the version of the build.
+	// Version is shown to operators. It defaults to the version of the build.
 	Version string
-	// Store is an open store that several nodes of this process share. Stop does not
-	// close it. nil: the node opens the store that Config names.
+	// Store is an open store shared by several nodes in this process. Stop does not close it. If
+	// nil, the node opens the database in Config.
 	Store Store
-	// Listen opens the two ports; nil uses net.ListenConfig.
+	// Listen opens the client and internal ports. It defaults to net.ListenConfig.Listen.
 	Listen func(ctx context.Context, network, address string) (net.Listener, error)
-	// Documents fetches DID documents; nil connects to public addresses only.
+	// Documents fetches DID documents. The default connects only to public addresses.
 	Documents http.RoundTripper
-	// UnreadInterval is how often stored unread counts are updated; 0 is the default of package actor.
+	// UnreadInterval is how often stored unread counts are updated. 0 selects the default.
 	UnreadInterval time.Duration
 }
 
@@ -52,10 +52,10 @@ type Server struct {
 	store       Store
 	redis       *redis.Client // nil without REDIS_URL
 	events      *events.Hub
-	published   *events.Store // store, for everything that clients change or read
+	eventStore  *events.Store // wraps store and publishes each change
 	cluster     *cluster.Cluster
 	cleaner     *cleaner
-	probe       *probe
+	probe       *dbProbe
 	api         http.Handler // for clients
 	admin       http.Handler // for operators
 	metrics     http.Handler
@@ -65,17 +65,17 @@ type Server struct {
 
 	hooks         *shutdown.Hooks
 	state         atomic.Int32
-	databaseReady atomic.Bool   // the schema is the one that this version needs
+	databaseReady atomic.Bool   // the schema has been migrated
 	ready         chan struct{} // closed when the node is ready for the first time
 	drain         sync.Once
 	killed        atomic.Bool
-	failed        chan error // errors that end Run; one from each listener and one from start
+	failed        chan error // fatal errors for Run: at most one per listener and one from start
 }
 
 // State is a phase in the life of a node; see the package comment.
 type State int32
 
-// The states of a node, in their order.
+// The states of a node, in order.
 const (
 	Joining State = iota
 	Ready
@@ -97,9 +97,9 @@ func (s State) String() string {
 	}
 }
 
-// New builds a node. It opens the store, but does not need a database that
-// responds; the embedded database is locked for this process. Stop releases
-// everything, also without Start.
+// New builds a node and opens its store. PostgreSQL does not have to be reachable yet. An embedded
+// database is locked for this process. Call Stop to release all resources, even if Start was never
+// called.
 func New(ctx context.Context, opts Options) (*Server, error) {
 	cfg := opts.Config
 	if err := cfg.Complete(); err != nil {
@@ -129,7 +129,7 @@ func New(ctx context.Context, opts Options) (*Server, error) {
 	return s, nil
 }
 
-// Run starts the node, serves until ctx ends or the node fails, and stops it.
+// Run starts the node, serves until ctx is done or the node fails, and stops it.
 func (s *Server) Run(ctx context.Context) error {
 	if err := s.Start(ctx); err != nil {
 		return err
@@ -147,13 +147,13 @@ func (s *Server) Run(ctx context.Context) error {
 	return errors.Join(failure, s.Stop(context.WithoutCancel(ctx)))
 }
 
-// Addr returns the address of the client port, "" before Start.
+// Addr returns the address of the client port, or "" before Start.
 func (s *Server) Addr() string { return s.clients.addr() }
 
-// InternalAddr returns the address of the internal port, "" before Start.
+// InternalAddr returns the address of the internal port, or "" before Start.
 func (s *Server) InternalAddr() string { return s.internal.addr() }
 
-// Ready is closed when the node is ready for the first time.
+// Ready returns a channel that is closed when the node first becomes ready.
 func (s *Server) Ready() <-chan struct{} { return s.ready }
 
 // State returns the current state.

@@ -16,13 +16,12 @@ import (
 )
 
 const (
-	firstRetry = 250 * time.Millisecond
-	maxRetry   = 5 * time.Second
+	minBackoff = 250 * time.Millisecond
+	maxBackoff = 5 * time.Second
 )
 
-// Start opens both ports and returns. In the background, the node then migrates the
-// database and joins the cluster, for as long as that takes; Ready is closed when it
-// has. After an error, nothing runs.
+// Start opens both ports and returns. The node then migrates the database and joins the cluster in
+// the background, without a time limit; see [Server.Ready]. If Start fails, it stops the node.
 func (s *Server) Start(ctx context.Context) error {
 	if err := s.start(ctx); err != nil {
 		return errors.Join(err, s.Stop(ctx))
@@ -42,11 +41,11 @@ func (s *Server) start(ctx context.Context) error {
 	})
 
 	var err error
-	if s.internal, err = s.open(ctx, "internal", "INTERNAL_PORT", s.cfg.Server.InternalHost, s.cfg.Server.InternalPort, s.adminLimits(), s.admin); err != nil {
+	if s.internal, err = s.openPort(ctx, "internal", "INTERNAL_PORT", s.cfg.Server.InternalHost, s.cfg.Server.InternalPort, s.adminLimits(), s.admin); err != nil {
 		return err
 	}
 	s.internal.http.TLSConfig = s.credentials.ServerConfig()
-	if err := s.cluster.SetAddress(advertised(s.cfg.Cluster.GossipAdvertise, s.cfg.Server, s.internal.ln.Addr())); err != nil {
+	if err := s.cluster.SetAddress(advertisedAddress(s.cfg.Cluster.GossipAdvertise, s.cfg.Server, s.internal.ln.Addr())); err != nil {
 		return err
 	}
 	if s.cluster.Server != nil {
@@ -55,11 +54,11 @@ func (s *Server) start(ctx context.Context) error {
 	}
 	s.internal.serve(func(err error) { s.failed <- err })
 
-	if s.clients, err = s.open(ctx, "client", "SERVER_PORT", s.cfg.Server.Host, s.cfg.Server.Port, s.clientLimits(), http.HandlerFunc(s.serveClient)); err != nil {
+	if s.clients, err = s.openPort(ctx, "client", "SERVER_PORT", s.cfg.Server.Host, s.cfg.Server.Port, s.clientLimits(), http.HandlerFunc(s.serveClient)); err != nil {
 		return err
 	}
 	s.clients.serve(func(err error) { s.failed <- err })
-	if err := s.registerNode(); err != nil {
+	if err := s.registerNodeMetrics(); err != nil {
 		return err
 	}
 	s.hooks.Add("draining", 0, s.drainAndWait)
@@ -78,35 +77,35 @@ func (s *Server) start(ctx context.Context) error {
 
 // join migrates the database, joins the cluster and makes the node ready.
 func (s *Server) join(ctx context.Context) error {
-	if err := prepare(ctx, s.store, s.log); err != nil {
+	if err := migrateWithRetry(ctx, s.store, s.log); err != nil {
 		return err
 	}
 	s.databaseReady.Store(true)
 	if err := s.cluster.Start(ctx); err != nil {
 		return err
 	}
-	if s.state.CompareAndSwap(int32(Joining), int32(Ready)) { // unless it drains already
+	if s.state.CompareAndSwap(int32(Joining), int32(Ready)) { // unless it is already draining
 		s.log.Info("node ready")
 	}
 	close(s.ready)
 	return nil
 }
 
-// open opens a port.
-func (s *Server) open(ctx context.Context, name, variable, host string, port int, b connLimits, h http.Handler) (*listener, error) {
+// openPort listens on host and port. variable is the setting that its error names.
+func (s *Server) openPort(ctx context.Context, name, variable, host string, port int, limits connLimits, h http.Handler) (*listener, error) {
 	ln, err := s.listen(ctx, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
 		return nil, fmt.Errorf("%s: listening on the %s port: %w", variable, name, err)
 	}
-	l := newListener(name, ln, h, b, s.log)
+	l := newListener(name, ln, h, limits, s.log)
 	s.hooks.Add(name+" port", s.cfg.Drain.Timeout*2/3, l.shutdown)
 	return l, nil
 }
 
-// prepare migrates the database. It retries while the database is unreachable, and
-// fails only when ctx ends.
-func prepare(ctx context.Context, store Store, log *slog.Logger) error {
-	wait := firstRetry
+// migrateWithRetry migrates the database. It retries while the database is unreachable, and
+// fails only when ctx is done.
+func migrateWithRetry(ctx context.Context, store Store, log *slog.Logger) error {
+	wait := minBackoff
 	for attempt := 1; ; attempt++ {
 		err := store.Prepare(ctx)
 		if err == nil {
@@ -118,7 +117,7 @@ func prepare(ctx context.Context, store Store, log *slog.Logger) error {
 		}
 		pause := wait/2 + rand.N(wait/2) // so that nodes do not retry at the same time
 		log.Warn("database not ready: trying again", "attempt", attempt, "wait", pause, "error", err)
-		wait = min(2*wait, maxRetry)
+		wait = min(2*wait, maxBackoff)
 		t := time.NewTimer(pause)
 		select {
 		case <-t.C:

@@ -24,10 +24,10 @@ func (s *unreadyStore) Prepare(context.Context) error {
 	return nil
 }
 
-func TestPrepareRetries(t *testing.T) {
+func TestMigrationRetriesWithBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &unreadyStore{failures: 20}
-		if err := prepare(t.Context(), s, quiet()); err != nil {
+		if err := migrateWithRetry(t.Context(), s, discardLogger()); err != nil {
 			t.Fatal(err)
 		}
 		if len(s.attempts) != 21 {
@@ -35,21 +35,21 @@ func TestPrepareRetries(t *testing.T) {
 		}
 		for i := range s.attempts[1:] {
 			pause := s.attempts[i+1].Sub(s.attempts[i])
-			if pause < firstRetry/2 || pause > maxRetry {
-				t.Errorf("pause %d was %v", i+1, pause)
+			if pause < minBackoff/2 || pause > maxBackoff {
+				t.Errorf("pause %d was %v, want %v to %v", i+1, pause, minBackoff/2, maxBackoff)
 			}
 		}
-		if pause := s.attempts[20].Sub(s.attempts[19]); pause < maxRetry/2 {
-			t.Errorf("the last pause was %v, but pauses must grow", pause)
+		if pause := s.attempts[20].Sub(s.attempts[19]); pause < maxBackoff/2 {
+			t.Errorf("the last pause was %v, want at least %v", pause, maxBackoff/2)
 		}
 	})
 }
 
-func TestPrepareEndsWithItsContext(t *testing.T) {
+func TestMigrationStopsAtDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		err := prepare(ctx, &unreadyStore{failures: 1 << 30}, quiet())
+		err := migrateWithRetry(ctx, &unreadyStore{failures: 1 << 30}, discardLogger())
 		if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, persistence.ErrUnavailable) {
 			t.Errorf("err = %v, want the cause of the context and the last error", err)
 		}

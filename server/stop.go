@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// Stop drains the node and then stops its parts in the reverse order of their start:
-// the client port, the internal port, background work, the cluster, the stores, and
-// traces. No acknowledged change can be lost on the way, because requests end before
-// the actors, the actors before the session, and the session before the store.
+// Stop drains the node, then stops its components in reverse order: the client port, the internal
+// port, background work, the cluster, the stores, and traces. No acknowledged change is lost,
+// because requests finish before the actors stop, the actors stop before the session ends, and the
+// store closes last.
 //
-// DRAIN_DELAY plus DRAIN_TIMEOUT bounds Stop, and so does ctx. A second call waits
+// Stop takes at most DRAIN_DELAY plus DRAIN_TIMEOUT, or less if ctx is done. A second call waits
 // for the first.
 func (s *Server) Stop(ctx context.Context) error {
 	began := time.Now()
@@ -27,7 +27,7 @@ func (s *Server) Stop(ctx context.Context) error {
 }
 
 // Kill stops the node as SIGKILL would, for tests and demonstrations: connections
-// break, and no other node, Redis or the database is notified. Statements already
+// break, and other nodes, Redis and the database are not notified. Statements already
 // sent to the database may still commit.
 //
 // Kill returns within about a second. Stop does nothing afterwards. Do not call it
@@ -38,7 +38,7 @@ func (s *Server) Kill() {
 	s.clients.closeAll()
 	s.internal.closeAll()
 	s.cluster.Kill()
-	ended, cancel := context.WithCancelCause(context.Background())
+	canceled, cancel := context.WithCancelCause(context.Background())
 	cancel(errors.New("node was killed"))
-	_ = s.hooks.Run(ended) // failures are expected
+	_ = s.hooks.Run(canceled) // failures are expected
 }

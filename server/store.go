@@ -29,9 +29,9 @@ var (
 // embeddedFile is the file of the embedded database in DATA_DIR.
 const embeddedFile = "catbird.db"
 
-// OpenStore opens the database that cfg names, for several nodes of this process to share. A
-// PostgreSQL server need not respond yet; the embedded database is locked for this process. The
-// caller closes the store after stopping the nodes.
+// OpenStore opens the database configured in cfg. Several nodes in this process can share it.
+// PostgreSQL does not have to be reachable yet. An embedded database is locked for this process.
+// The caller closes the store after stopping the nodes.
 func OpenStore(ctx context.Context, cfg *config.Config, log *slog.Logger) (Store, error) {
 	if cfg.Embedded() {
 		s, err := sqlite.Open(ctx, sqlite.Config{Dir: cfg.Database.DataDir, Logger: log})
@@ -50,19 +50,19 @@ func OpenStore(ctx context.Context, cfg *config.Config, log *slog.Logger) (Store
 	return s, nil
 }
 
-// Migrate migrates the database that cfg names. It retries while the database is unreachable,
-// until ctx ends.
+// Migrate migrates the database configured in cfg. It retries while the database is unreachable,
+// until ctx is done.
 func Migrate(ctx context.Context, cfg *config.Config, log *slog.Logger) (err error) {
 	s, err := OpenStore(ctx, cfg, log)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	return prepare(ctx, s, log.With("component", "app"))
+	return migrateWithRetry(ctx, s, log.With("component", "app"))
 }
 
-// OpenExisting opens the database that cfg names without creating or migrating anything. The
-// caller closes it.
+// OpenExisting opens the database configured in cfg without creating or migrating it. The caller
+// closes it.
 func OpenExisting(ctx context.Context, cfg *config.Config, log *slog.Logger) (persistence.Store, error) {
 	if cfg.Embedded() {
 		if _, err := os.Stat(filepath.Join(cfg.Database.DataDir, embeddedFile)); err != nil {

@@ -13,7 +13,8 @@ import (
 // the shutdown.
 const flushTimeout = 5 * time.Second
 
-// buildTraces builds the exporter of traces. It is the first part to start and the last to stop.
+// buildTraces builds the trace exporter, which is the first component to start and the last to
+// stop.
 func (s *Server) buildTraces(ctx context.Context, log *slog.Logger) error {
 	t := s.cfg.Traces
 	c := telemetry.TracesConfig{
@@ -35,8 +36,8 @@ func (s *Server) buildTraces(ctx context.Context, log *slog.Logger) error {
 	return nil
 }
 
-// requestContext returns what is sent along when a request continues on another node: the
-// request's id and the current span.
+// requestContext returns the request id and the current span, to be sent with a request that is
+// forwarded to another node.
 func (s *Server) requestContext(ctx context.Context) (requestID, traceparent string) {
 	if s.traces.Provider() != nil {
 		traceparent = telemetry.Traceparent(ctx)

@@ -19,13 +19,13 @@ func tracesTo(c *otlp.Collector) harness.Option {
 	return func(cfg *config.Config) { cfg.Traces.Endpoint = c.URL() }
 }
 
-// headers adds headers to every request.
-type headers struct {
+// headerTransport adds headers to every request.
+type headerTransport struct {
 	http.RoundTripper
 	add map[string]string
 }
 
-func (h headers) RoundTrip(r *http.Request) (*http.Response, error) {
+func (h headerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	for k, v := range h.add {
 		r.Header.Set(k, v)
@@ -33,19 +33,20 @@ func (h headers) RoundTrip(r *http.Request) (*http.Response, error) {
 	return h.RoundTripper.RoundTrip(r)
 }
 
-// tracing returns a client that sends the trace with each request, and its id as the request id.
-func tracing(t *testing.T, n *harness.Node, trace string) *catbird.Client {
+// tracedClient returns a client that sends trace as the trace id and the request id of each
+// request.
+func tracedClient(t *testing.T, n *harness.Node, trace string) *catbird.Client {
 	transport := catbird.NewTransport()
 	t.Cleanup(transport.CloseIdleConnections)
 	return harness.Client(t, func(c *catbird.Config) {
 		c.ServiceTokens = true // the trace has no span for the creation of a session
-		c.HTTP = &http.Client{Transport: headers{transport, map[string]string{
+		c.HTTP = &http.Client{Transport: headerTransport{transport, map[string]string{
 			"Traceparent": "00-" + trace + "-b7ad6b7169203331-01", "X-Request-Id": trace,
 		}}}
 	}, n.URL)
 }
 
-// traceOf returns the spans of a trace by name. The names must be different.
+// traceOf returns the spans of a trace by name. The names must be unique.
 func traceOf(t *testing.T, c *otlp.Collector, trace string) map[string]otlp.Span {
 	t.Helper()
 	out := map[string]otlp.Span{}
@@ -61,11 +62,11 @@ func traceOf(t *testing.T, c *otlp.Collector, trace string) map[string]otlp.Span
 	return out
 }
 
-// ownedBy returns a conversation that the ring assigns to a node.
-func ownedBy(t *testing.T, n *harness.Node, c *catbird.Client, name string) *harness.Group {
+// newGroupOwnedBy creates a conversation that the ring assigns to the named node.
+func newGroupOwnedBy(t *testing.T, n *harness.Node, c *catbird.Client, name string) *harness.Group {
 	t.Helper()
 	for range 100 {
-		if g := harness.NewGroup(t, c, 2); owner(t, n, g.ID).ShouldOwn == name {
+		if g := harness.NewGroup(t, c, 2); getOwnership(t, n, g.ID).ShouldOwn == name {
 			return g
 		}
 	}
@@ -77,20 +78,20 @@ func ownedBy(t *testing.T, n *harness.Node, c *catbird.Client, name string) *har
 // to the actor's.
 func TestTraceAcrossNodes(t *testing.T) {
 	collector := otlp.Start(t)
-	where, traces := harness.Postgres(servers.Postgres(t)), tracesTo(collector)
-	nodes := harness.StartCluster(t, servers.Redis(t), func(c *config.Config) { where(c); traces(c) }, "a", "b")
+	database, traces := harness.Postgres(servers.Postgres(t)), tracesTo(collector)
+	nodes := harness.StartCluster(t, servers.Redis(t), func(c *config.Config) { database(c); traces(c) }, "a", "b")
 	a := nodes[0]
-	g := ownedBy(t, a, harness.Client(t, nil, a.URL), "b")
+	g := newGroupOwnedBy(t, a, harness.Client(t, nil, a.URL), "b")
 
-	const sending, asking, here = "0af7651916cd43dd8448eb211c803101", "0af7651916cd43dd8448eb211c803102", "0af7651916cd43dd8448eb211c803103"
-	message := catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte("nobody's business")}
-	if _, err := tracing(t, a, sending).As(g.Members[0]).SendMessage(t.Context(), message); err != nil {
+	const sendTrace, forwardedTrace, localTrace = "0af7651916cd43dd8448eb211c803101", "0af7651916cd43dd8448eb211c803102", "0af7651916cd43dd8448eb211c803103"
+	message := catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte("private message")}
+	if _, err := tracedClient(t, a, sendTrace).As(g.Members[0]).SendMessage(t.Context(), message); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := tracing(t, a, asking).As(g.Members[0]).GetEpoch(t.Context(), g.ID); err != nil {
+	if _, err := tracedClient(t, a, forwardedTrace).As(g.Members[0]).GetEpoch(t.Context(), g.ID); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := tracing(t, nodes[1], here).As(g.Members[0]).GetEpoch(t.Context(), g.ID); err != nil {
+	if _, err := tracedClient(t, nodes[1], localTrace).As(g.Members[0]).GetEpoch(t.Context(), g.ID); err != nil {
 		t.Fatal(err)
 	}
 	for _, n := range nodes {
@@ -101,19 +102,19 @@ func TestTraceAcrossNodes(t *testing.T) {
 
 	type want struct{ name, kind, node, parent string }
 	for trace, wants := range map[string][]want{
-		sending: {
+		sendTrace: {
 			{catbird.Prefix + "sendMessage", "server", "a", ""},
 			{"delivery.ask", "client", "a", catbird.Prefix + "sendMessage"},
 			{"delivery.serve", "server", "b", "delivery.ask"},
 			{"delivery.actor", "internal", "b", "delivery.serve"},
 		},
-		asking: {
+		forwardedTrace: {
 			{catbird.Prefix + "getEpoch", "server", "a", ""},
 			{"delivery.ask", "client", "a", catbird.Prefix + "getEpoch"},
 			{"delivery.serve", "server", "b", "delivery.ask"},
 			{"delivery.actor", "internal", "b", "delivery.serve"},
 		},
-		here: {{catbird.Prefix + "getEpoch", "server", "b", ""}}, // served from memory
+		localTrace: {{catbird.Prefix + "getEpoch", "server", "b", ""}}, // served from memory
 	} {
 		spans := traceOf(t, collector, trace)
 		if len(spans) != len(wants) {
@@ -136,18 +137,19 @@ func TestTraceAcrossNodes(t *testing.T) {
 			}
 		}
 	}
-	if events := traceOf(t, collector, sending)["delivery.actor"].Events; len(events) != 3 {
-		t.Errorf("the actor's span has the events %q", events)
+	if events := traceOf(t, collector, sendTrace)["delivery.actor"].Events; len(events) != 3 {
+		t.Errorf("the actor's span has the events %q, want 3", events)
 	}
 	all := fmt.Sprintf("%+v", collector.Spans())
-	for _, secret := range []string{"eyJ", "Bearer", "nobody's business", harness.Secret, harness.ClusterSecret, g.Members[0]} {
+	for _, secret := range []string{"eyJ", "Bearer", "private message", harness.Secret, harness.ClusterSecret, g.Members[0]} {
 		if strings.Contains(all, secret) {
 			t.Errorf("%q is in a span", secret)
 		}
 	}
 }
 
-// A collector that never responds delays no request, and the shutdown by no more than its share.
+// A collector that never responds delays no request, and does not delay the shutdown beyond
+// DRAIN_TIMEOUT.
 func TestHangingCollector(t *testing.T) {
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "1") // ms
 	t.Setenv("OTEL_BSP_MAX_QUEUE_SIZE", "16")
@@ -166,7 +168,7 @@ func TestHangingCollector(t *testing.T) {
 		if _, err := ledger.SendMessage(t.Context(), c, g, g.Members[0], 0); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(began); took > soon {
+		if took := time.Since(began); took > maxLatency {
 			t.Fatalf("a request took %v", took)
 		}
 	}
@@ -186,7 +188,7 @@ func TestHangingCollector(t *testing.T) {
 // Without a collector, the trace headers of clients have no effect.
 func TestTracesDisabled(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
-	c := tracing(t, n, "0af7651916cd43dd8448eb211c803104")
+	c := tracedClient(t, n, "0af7651916cd43dd8448eb211c803104")
 	g := harness.NewGroup(t, c, 2)
 	if _, err := c.As(g.Members[0]).GetEpoch(t.Context(), g.ID); err != nil {
 		t.Error(err)

@@ -7,8 +7,8 @@ import (
 	"catbird/router/admin"
 )
 
-// AdminClient returns the configuration of a client of the admin API. secret is the value of CLUSTER_SECRET, ""
-// for a node without one; timeout bounds each request, 0 does not.
+// AdminClient returns the configuration for an admin API client. secret is the value of
+// CLUSTER_SECRET, or "" if the node has none. timeout limits each request; 0 means no limit.
 func AdminClient(secret string, timeout time.Duration) (admin.ClientConfig, error) {
 	secrets, err := Cluster{Secret: Secret(secret)}.Secrets()
 	if err != nil {

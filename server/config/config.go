@@ -113,7 +113,7 @@ type Log struct {
 	Format string `name:"log-format" env:"LOG_FORMAT" default:"json" help:"json or text."`
 }
 
-// ConversationPolicy returns the policy as package conversation defines it.
+// ConversationPolicy converts the Policy settings to a [conversation.Policy].
 func (c *Config) ConversationPolicy() conversation.Policy {
 	return conversation.Policy{
 		MaxMembers:       c.Policy.MaxMembers,
@@ -125,7 +125,7 @@ func (c *Config) ConversationPolicy() conversation.Policy {
 // Embedded reports whether conversations are stored in the embedded database.
 func (c *Config) Embedded() bool { return c.Database.URL == "" }
 
-// Clustered reports whether the settings are for more than one node.
+// Clustered reports whether the node is configured to join a cluster.
 func (c *Config) Clustered() bool {
 	return c.Cluster.RedisURL != "" || len(c.Cluster.GossipJoin) > 0
 }

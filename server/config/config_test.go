@@ -13,15 +13,15 @@ import (
 	"go.uber.org/goleak"
 )
 
-// strong is a cluster secret that is accepted.
-const strong = "YSBzZWNyZXQgZm9yIHRlc3RzIGFsb25lLCAzMiBieXRlcyBhbmQgbW9yZQ=="
+// validSecret is a valid CLUSTER_SECRET.
+const validSecret = "YSBzZWNyZXQgZm9yIHRlc3RzIGFsb25lLCAzMiBieXRlcyBhbmQgbW9yZQ=="
 
 func TestMain(m *testing.M) {
 	os.Setenv("SERVICE_DID", "did:web:chat.test") // required
 	goleak.VerifyTestMain(m)
 }
 
-// load parses, completes and checks the settings, as programs do.
+// load parses, completes and checks the settings, as catbird-server does.
 func load(t *testing.T, args ...string) (Config, error) {
 	t.Helper()
 	if err := UnsetEmpty(); err != nil {
@@ -108,10 +108,10 @@ func TestDefaultsRequireOnlyAServiceDID(t *testing.T) {
 		t.Fatalf("the defaults are not valid: %v", err)
 	}
 	if c.Actors.Max != 100000 || bool(c.Actors.Enable) || !bool(c.Auth.EnforceJTI) || !bool(c.Auth.EnforceLXM) || c.Cluster.LeaseTTL != 5*time.Second {
-		t.Errorf("not the defaults: %+v", c)
+		t.Errorf("got %+v, want the defaults", c)
 	}
 	if c.Cluster.NodeName == "" || c.Server.InternalHost != "127.0.0.1" {
-		t.Errorf("not completed: node %q, internal host %q", c.Cluster.NodeName, c.Server.InternalHost)
+		t.Errorf("after Complete: node %q, internal host %q, want the host name and 127.0.0.1", c.Cluster.NodeName, c.Server.InternalHost)
 	}
 }
 
@@ -125,7 +125,7 @@ func TestValuesFromVariablesAndFlags(t *testing.T) {
 	t.Setenv("GOSSIP_JOIN", "a:1, b.example:7946")
 	t.Setenv("REDIS_URL", "redis://localhost/0")
 	t.Setenv("DATABASE_URL", "postgresql://localhost/catbird")
-	t.Setenv("CLUSTER_SECRET", strong)
+	t.Setenv("CLUSTER_SECRET", validSecret)
 	t.Setenv("TRUSTED_PROXIES", "10.0.0.0/8, 2001:db8::1,")
 	c, err := load(t, "--actor-max=6", "--enforce-lxm", "--remove-policy=member", "--rate-limit-rps=2.5")
 	if err != nil {
@@ -178,7 +178,7 @@ func TestInvalidValues(t *testing.T) {
 		"CORS_ORIGINS":             {"app.example.org", "https://app.example.org/", "https://a.example,b", "null"},
 		"GOSSIP_HOST":              {"x/y"},
 		"GOSSIP_KEY":               {"short", key31},
-		"CLUSTER_SECRET":           {"a secret in words, but with more than 32 bytes", key31, strings.Repeat("A", 44), strong + ",weak", ",", " ", "\n"},
+		"CLUSTER_SECRET":           {"a secret in words, but with more than 32 bytes", key31, strings.Repeat("A", 44), validSecret + ",weak", ",", " ", "\n"},
 		"HANDOFF_CONCURRENCY":      {"0", "65", "all"},
 		"LEASE_TTL":                {"100ms", "1h", "5"},
 		"MAX_MEMBERS":              {"0"},
@@ -204,12 +204,12 @@ func TestInvalidValues(t *testing.T) {
 		for _, v := range values {
 			t.Run(env+"="+v, func(t *testing.T) {
 				if env == "REDIS_URL" {
-					t.Setenv("CLUSTER_SECRET", strong)
+					t.Setenv("CLUSTER_SECRET", validSecret)
 				}
 				t.Setenv(env, v)
 				_, err := load(t)
 				if err == nil {
-					t.Fatal("accepted")
+					t.Fatal("got no error, want one")
 				}
 				if !strings.Contains(err.Error(), env) {
 					t.Errorf("the error does not name the variable: %v", err)
@@ -230,18 +230,18 @@ func TestInvalidCombinations(t *testing.T) {
 	}{
 		{"redis without secret", map[string]string{"REDIS_URL": "redis://h"}, "CLUSTER_SECRET"},
 		{"join without secret", map[string]string{"GOSSIP_JOIN": "h:1"}, "CLUSTER_SECRET"},
-		{"join without redis", map[string]string{"GOSSIP_JOIN": "h:1", "CLUSTER_SECRET": strong}, "GOSSIP_JOIN"},
+		{"join without redis", map[string]string{"GOSSIP_JOIN": "h:1", "CLUSTER_SECRET": validSecret}, "GOSSIP_JOIN"},
 		{"join on the embedded database", map[string]string{
-			"GOSSIP_JOIN": "h:1", "CLUSTER_SECRET": strong, "REDIS_URL": "redis://h",
+			"GOSSIP_JOIN": "h:1", "CLUSTER_SECRET": validSecret, "REDIS_URL": "redis://h",
 		}, "GOSSIP_JOIN"},
 		{"join without port", map[string]string{
-			"GOSSIP_JOIN": "h", "CLUSTER_SECRET": strong, "REDIS_URL": "redis://h", "DATABASE_URL": "postgres://h/d",
+			"GOSSIP_JOIN": "h", "CLUSTER_SECRET": validSecret, "REDIS_URL": "redis://h", "DATABASE_URL": "postgres://h/d",
 		}, "GOSSIP_JOIN"},
 		{"a webhook without a scheme", map[string]string{"PUSH_WEBHOOK_URL": "push.example.org"}, "PUSH_WEBHOOK_URL"},
 		{"a webhook without a secret", map[string]string{"PUSH_WEBHOOK_URL": "https://push.example.org"}, "PUSH_WEBHOOK_SECRET"},
 		{"a secret without development tokens", map[string]string{"JWT_SECRET": strings.Repeat("s", 32)}, "JWT_SECRET"},
 		{"a cluster with development tokens and without a secret", map[string]string{
-			"DEV_TOKENS": "true", "CLUSTER_SECRET": strong, "REDIS_URL": "redis://h",
+			"DEV_TOKENS": "true", "CLUSTER_SECRET": validSecret, "REDIS_URL": "redis://h",
 		}, "JWT_SECRET"},
 		{"development tokens with a short secret", map[string]string{"DEV_TOKENS": "true", "JWT_SECRET": strings.Repeat("s", 31)}, "JWT_SECRET"},
 		{"an open admin API", map[string]string{"INTERNAL_HOST": "0.0.0.0"}, "CLUSTER_SECRET"},
@@ -252,7 +252,7 @@ func TestInvalidCombinations(t *testing.T) {
 				t.Setenv(k, v)
 			}
 			if _, err := load(t); err == nil || !strings.HasPrefix(err.Error(), c.want+":") {
-				t.Errorf("err = %v, want one of %s", err, c.want)
+				t.Errorf("err = %v, want an error about %s", err, c.want)
 			}
 		})
 	}
@@ -271,7 +271,7 @@ func TestDevelopmentTokensRequireNoServiceDID(t *testing.T) {
 func TestCheckShared(t *testing.T) {
 	c := Default()
 	c.Auth.ServiceDID = "did:web:chat.test"
-	c.Cluster.GossipJoin, c.Cluster.RedisURL, c.Cluster.Secret = []string{"h:1"}, "redis://h", strong
+	c.Cluster.GossipJoin, c.Cluster.RedisURL, c.Cluster.Secret = []string{"h:1"}, "redis://h", validSecret
 	if err := c.Complete(); err != nil {
 		t.Fatal(err)
 	}
@@ -295,11 +295,11 @@ func TestGossipKeys(t *testing.T) {
 	}
 }
 
-// Without GOSSIP_KEY, gossip is encrypted with a key from each cluster secret, in
-// the same order, so that it can be changed in rolling restarts too.
-func TestGossipKeysFollowTheClusterSecret(t *testing.T) {
+// Without GOSSIP_KEY, one gossip key is derived from each cluster secret, in the same order. A
+// rolling restart that rotates the secret therefore also rotates the key.
+func TestGossipKeysAreDerivedFromClusterSecret(t *testing.T) {
 	other := "dGhlIHNlY3JldCBvZiBhbm90aGVyIGNsdXN0ZXIsIDMyIGJ5dGVzIGFuZCBtb3Jl"
-	both, err := Cluster{Secret: Secret(strong + ", " + other)}.GossipKeys()
+	both, err := Cluster{Secret: Secret(validSecret + ", " + other)}.GossipKeys()
 	if err != nil || len(both) != 2 || len(both[0]) != 32 {
 		t.Fatalf("keys = %x, %v", both, err)
 	}
@@ -308,7 +308,7 @@ func TestGossipKeysFollowTheClusterSecret(t *testing.T) {
 		t.Errorf("keys = %x, %v, and together %x", second, err, both)
 	}
 	if keys, err := (Cluster{}).GossipKeys(); err != nil || len(keys) != 0 {
-		t.Errorf("a node alone has the keys %x, %v", keys, err)
+		t.Errorf("keys without a secret = %x, %v, want none", keys, err)
 	}
 }
 

@@ -20,7 +20,7 @@ func Help(v *kong.Value) string {
 	return text
 }
 
-// Default returns the default settings. It reads no variables.
+// Default returns the default settings. It ignores the environment.
 func Default() Config {
 	var c Config
 	k, err := kong.New(&c, kong.Exit(func(int) {}))
@@ -50,9 +50,9 @@ func Vars() []string {
 	return vars
 }
 
-// UnsetEmpty unsets variables that are set to an empty value, because templates often write "not set" like
-// that. It leaves ENABLE_ACTOR_SYSTEM, whose empty value is an error. Call it before parsing, while no other
-// goroutine uses the environment.
+// UnsetEmpty unsets variables with an empty value, which deployment templates often use to mean
+// "not set". The exception is ENABLE_ACTOR_SYSTEM, whose empty value is an error. Call UnsetEmpty
+// before parsing, while no other goroutine uses the environment.
 func UnsetEmpty() error {
 	for _, name := range Vars() {
 		if v, ok := os.LookupEnv(name); ok && v == "" && name != "ENABLE_ACTOR_SYSTEM" {

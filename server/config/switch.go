@@ -6,7 +6,7 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// Switch is a boolean setting. Only true, 1, false and 0 are valid, so that a typing error cannot turn a
+// Switch is a boolean setting. Only true, 1, false and 0 are valid, so that a typo cannot turn a
 // feature on or off.
 type Switch bool
 

@@ -1,14 +1,15 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 
 	"catbird/server/telemetry"
 )
 
-// Traces configures the export of traces, with the variable names of OpenTelemetry. Its SDK reads other
-// variables itself, such as OTEL_EXPORTER_OTLP_HEADERS.
+// Traces configures trace export, using the standard OpenTelemetry variables. The OpenTelemetry SDK
+// reads other variables itself, such as OTEL_EXPORTER_OTLP_HEADERS.
 type Traces struct {
 	Endpoint       string `name:"otel-exporter-otlp-endpoint" env:"OTEL_EXPORTER_OTLP_ENDPOINT" help:"URL of an OpenTelemetry collector that accepts OTLP over HTTP, usually on port 4318. If empty, traces are off."`
 	TracesEndpoint string `name:"otel-exporter-otlp-traces-endpoint" env:"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT" help:"URL for traces including the path. If empty, OTEL_EXPORTER_OTLP_ENDPOINT with /v1/traces."`
@@ -17,7 +18,7 @@ type Traces struct {
 	SamplerArg     string `name:"otel-traces-sampler-arg" env:"OTEL_TRACES_SAMPLER_ARG" help:"Share of requests for traceidratio, 0 to 1. If empty, 1."`
 }
 
-// URL returns the URL that receives the traces, "" if traces are disabled.
+// URL returns the URL that receives the traces, or "" if traces are disabled.
 func (t Traces) URL() string {
 	if t.TracesEndpoint != "" {
 		return t.TracesEndpoint
@@ -32,7 +33,8 @@ func (t Traces) URL() string {
 	return u
 }
 
-// validateTraces checks the settings only if traces are enabled, because other programs use the same variables.
+// validateTraces checks the settings only if traces are enabled, because other programs use the
+// same variables.
 func (c *Config) validateTraces() error {
 	t := c.Traces
 	if t.URL() == "" {
@@ -41,14 +43,15 @@ func (c *Config) validateTraces() error {
 	if _, err := telemetry.ParseSampler(t.Sampler, t.SamplerArg); err != nil {
 		return err
 	}
-	return first(
-		httpURL("OTEL_EXPORTER_OTLP_ENDPOINT", t.Endpoint),
-		httpURL("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", t.TracesEndpoint),
+	return cmp.Or(
+		checkHTTPURL("OTEL_EXPORTER_OTLP_ENDPOINT", t.Endpoint),
+		checkHTTPURL("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", t.TracesEndpoint),
 	)
 }
 
-// httpURL checks a URL. The error does not contain it, because it may include a password.
-func httpURL(name, v string) error {
+// checkHTTPURL checks that v is empty or an HTTP URL. The error omits v, which may include a
+// password.
+func checkHTTPURL(name, v string) error {
 	if v == "" {
 		return nil
 	}

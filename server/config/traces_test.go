@@ -14,7 +14,7 @@ func TestTracesURL(t *testing.T) {
 		{"", "http://other/here", "http://other/here"},
 	} {
 		if got := (Traces{Endpoint: c.endpoint, TracesEndpoint: c.traces}).URL(); got != c.want {
-			t.Errorf("%q and %q result in %q, want %q", c.endpoint, c.traces, got, c.want)
+			t.Errorf("URL() with endpoints %q and %q = %q, want %q", c.endpoint, c.traces, got, c.want)
 		}
 	}
 }
@@ -25,7 +25,7 @@ func TestSamplerIsCheckedOnlyWithTraces(t *testing.T) {
 			t.Setenv("OTEL_TRACES_SAMPLER", "traceidratio")
 			t.Setenv(env, v)
 			if _, err := load(t); err != nil {
-				t.Errorf("error although traces are disabled: %v", err)
+				t.Errorf("with traces disabled: err = %v, want nil", err)
 			}
 			if _, err := load(t, "--otel-exporter-otlp-endpoint=http://h:4318"); err == nil || !strings.HasPrefix(err.Error(), env+":") {
 				t.Errorf("err = %v, want one that names %s", err, env)

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/netip"
 	"net/url"
@@ -20,7 +21,7 @@ import (
 	"catbird/server/telemetry"
 )
 
-// Complete sets the settings that are empty and depend on the machine or on other settings.
+// Complete fills in defaults that depend on the machine or on other settings.
 func (c *Config) Complete() error {
 	if c.Cluster.NodeName == "" {
 		host, err := os.Hostname()
@@ -36,13 +37,13 @@ func (c *Config) Complete() error {
 	if c.Limits.RateBurst == 0 {
 		c.Limits.RateBurst = max(1, int(4*c.Limits.RateRPS))
 	}
-	c.Cluster.GossipJoin = trim(c.Cluster.GossipJoin)
-	c.Server.CORSOrigins = trim(c.Server.CORSOrigins)
+	c.Cluster.GossipJoin = trimList(c.Cluster.GossipJoin)
+	c.Server.CORSOrigins = trimList(c.Server.CORSOrigins)
 	return nil
 }
 
-// trim returns list without spaces around its values and without empty ones.
-func trim(list []string) []string {
+// trimList trims the spaces around each value and drops empty values.
+func trimList(list []string) []string {
 	var out []string
 	for _, s := range list {
 		if s = strings.TrimSpace(s); s != "" {
@@ -52,7 +53,7 @@ func trim(list []string) []string {
 	return out
 }
 
-// Check returns an error for the first invalid setting. It has one line and names the variable.
+// Check returns a one-line error that names the first invalid setting, or nil.
 func (c *Config) Check() error {
 	if err := c.CheckShared(); err != nil {
 		return err
@@ -63,13 +64,13 @@ func (c *Config) Check() error {
 	return nil
 }
 
-// CheckDatabase is Check for commands that only use the database.
+// CheckDatabase is like Check, for commands that only use the database.
 func (c *Config) CheckDatabase() error {
-	return first(c.validateDatabase(), c.validateLog())
+	return cmp.Or(c.validateDatabase(), c.validateLog())
 }
 
-// CheckShared is Check for nodes that share an open store in one process. They may form a cluster with the
-// embedded database.
+// CheckShared is like Check, for nodes that share an open store in one process. Such nodes may form
+// a cluster on the embedded database.
 func (c *Config) CheckShared() error {
 	for _, check := range []func() error{
 		c.validateServer, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush,
@@ -100,7 +101,7 @@ func (c *Config) validateServer() error {
 			return fmt.Errorf("CORS_ORIGINS: %q is neither * nor an origin such as https://app.example.org", origin)
 		}
 	}
-	return first(
+	return cmp.Or(
 		checkPort("SERVER_PORT", s.Port),
 		checkPort("INTERNAL_PORT", s.InternalPort),
 		checkHost("SERVER_HOST", s.Host),
@@ -113,7 +114,7 @@ func (c *Config) validateDatabase() error {
 	if d.URL == "" && d.DataDir == "" {
 		return errors.New("DATA_DIR: must be set when DATABASE_URL is not")
 	}
-	return first(
+	return cmp.Or(
 		checkScheme("DATABASE_URL", d.URL, "postgres", "postgresql"),
 		checkRange("DATABASE_MAX_CONNECTIONS", d.MaxConnections, 3, 10_000),
 	)
@@ -121,7 +122,7 @@ func (c *Config) validateDatabase() error {
 
 func (c *Config) validateActors() error {
 	a := c.Actors
-	return first(
+	return cmp.Or(
 		checkRange("ACTOR_ROLLOUT_PERCENT", a.RolloutPercent, 0, 100),
 		checkDuration("ACTOR_IDLE_TIMEOUT", a.IdleTimeout, time.Millisecond, 0),
 		checkRange("ACTOR_MAX", a.Max, 1, 100_000_000),
@@ -137,7 +138,7 @@ func (c *Config) validateCluster() error {
 	if _, err := k.Secrets(); err != nil {
 		return err
 	}
-	if k.Secret == "" && !loopback(c.Server.InternalHost) {
+	if k.Secret == "" && !isLoopback(c.Server.InternalHost) {
 		return errors.New("CLUSTER_SECRET: is required unless INTERNAL_HOST is a loopback address")
 	}
 	if len(k.GossipJoin) > 0 && k.RedisURL == "" {
@@ -153,7 +154,7 @@ func (c *Config) validateCluster() error {
 	if _, err := k.GossipKeys(); err != nil {
 		return err
 	}
-	return first(
+	return cmp.Or(
 		checkScheme("REDIS_URL", k.RedisURL, "redis", "rediss", "redis-sentinel", "rediss-sentinel", "redis+cluster", "rediss+cluster", "unix"),
 		checkRange("HANDOFF_CONCURRENCY", k.HandoffConcurrency, 1, 64),
 		checkName("NODE_NAME", k.NodeName, 63),
@@ -165,19 +166,19 @@ func (c *Config) validateCluster() error {
 	)
 }
 
-// loopback reports whether host is reachable only from this machine.
-func loopback(host string) bool {
+// isLoopback reports whether host is reachable only from this machine.
+func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
-// minSecret is the minimum length of a cluster secret in bytes.
-const minSecret = 32
+// minSecretBytes is the minimum length of a cluster secret in bytes.
+const minSecretBytes = 32
 
-var errWeakSecret = fmt.Errorf("CLUSTER_SECRET: must be at least %d random bytes in base64, several separated by commas; catbirdctl secret prints one", minSecret)
+var errWeakSecret = fmt.Errorf("CLUSTER_SECRET: must be at least %d random bytes in base64, several separated by commas; catbirdctl secret prints one", minSecretBytes)
 
-// Secrets returns the values of CLUSTER_SECRET; none if it is not set. The first one is used,
-// and all are accepted.
+// Secrets returns the decoded values of CLUSTER_SECRET, or nil if it is not set. A node
+// authenticates with the first secret and accepts all of them.
 func (c Cluster) Secrets() ([][]byte, error) {
 	var secrets [][]byte
 	for text := range strings.SplitSeq(string(c.Secret), ",") {
@@ -190,7 +191,7 @@ func (c Cluster) Secrets() ([][]byte, error) {
 			distinct[b] = true
 		}
 		// 32 random bytes practically never have fewer than 16 distinct values.
-		if err != nil || len(secret) < minSecret || len(distinct) < minSecret/2 {
+		if err != nil || len(secret) < minSecretBytes || len(distinct) < minSecretBytes/2 {
 			return nil, errWeakSecret
 		}
 		secrets = append(secrets, secret)
@@ -201,8 +202,8 @@ func (c Cluster) Secrets() ([][]byte, error) {
 	return secrets, nil
 }
 
-// GossipKeys returns the keys of GOSSIP_KEY, the one that encrypts first. If it is not set, the
-// keys are derived from CLUSTER_SECRET.
+// GossipKeys returns the decoded values of GOSSIP_KEY. The first key encrypts. If GOSSIP_KEY is not
+// set, the keys are derived from CLUSTER_SECRET.
 func (c Cluster) GossipKeys() ([][]byte, error) {
 	var keys [][]byte
 	for text := range strings.SplitSeq(string(c.GossipKey), ",") {
@@ -237,15 +238,15 @@ func (c *Config) validatePolicy() error {
 	if p.RemovePolicy != RemoveCreator && p.RemovePolicy != RemoveMember {
 		return fmt.Errorf("REMOVE_POLICY: %q is neither %s nor %s", p.RemovePolicy, RemoveCreator, RemoveMember)
 	}
-	return first(
+	return cmp.Or(
 		checkRange("MAX_MEMBERS", p.MaxMembers, 1, 100_000),
 		checkRetention("MESSAGE_RETENTION", p.MessageRetention),
 		checkRetention("COMMIT_RETENTION", p.CommitRetention),
 	)
 }
 
-// minJWTSecret is the minimum length in bytes of a secret for HS256 (RFC 7518 section 3.2).
-const minJWTSecret = 32
+// minJWTSecretBytes is the minimum length in bytes of a secret for HS256 (RFC 7518 section 3.2).
+const minJWTSecretBytes = 32
 
 func (c *Config) validateAuth() error {
 	a := c.Auth
@@ -254,8 +255,8 @@ func (c *Config) validateAuth() error {
 		return fmt.Errorf("SERVICE_DID: %q is not a DID", a.ServiceDID)
 	case bool(a.DevTokens) && a.JWTSecret == "" && c.Clustered():
 		return errors.New("JWT_SECRET: set the same secret on all nodes, which DEV_TOKENS=true needs in a cluster")
-	case a.JWTSecret != "" && bool(a.DevTokens) && len(a.JWTSecret) < minJWTSecret:
-		return fmt.Errorf("JWT_SECRET: must have at least %d bytes", minJWTSecret)
+	case a.JWTSecret != "" && bool(a.DevTokens) && len(a.JWTSecret) < minJWTSecretBytes:
+		return fmt.Errorf("JWT_SECRET: must have at least %d bytes", minJWTSecretBytes)
 	case !bool(a.DevTokens) && a.JWTSecret != "":
 		return errors.New("JWT_SECRET: remove it, or set DEV_TOKENS=true for development and tests")
 	case !bool(a.DevTokens) && a.ServiceDID == "":
@@ -266,13 +267,13 @@ func (c *Config) validateAuth() error {
 
 func (c *Config) validateLimits() error {
 	l := c.Limits
-	if l.RateRPS < 0 || l.RateRPS > 1e9 || l.RateRPS != l.RateRPS {
+	if l.RateRPS < 0 || l.RateRPS > 1e9 || math.IsNaN(l.RateRPS) {
 		return fmt.Errorf("RATE_LIMIT_RPS: %v is not a rate", l.RateRPS)
 	}
 	if _, err := l.Proxies(); err != nil {
 		return err
 	}
-	return first(
+	return cmp.Or(
 		checkRange("MAX_CONNECTIONS", l.MaxConnections, 1, 10_000_000),
 		checkRange("MAX_IN_FLIGHT", l.MaxInFlight, 1, 1_000_000),
 		checkDuration("REQUEST_TIMEOUT", l.RequestTimeout, 100*time.Millisecond, time.Hour),
@@ -290,7 +291,7 @@ func (l Limits) Proxies() ([]netip.Prefix, error) {
 			continue
 		}
 		network, err := netip.ParsePrefix(text)
-		if address, alone := netip.ParseAddr(text); alone == nil {
+		if address, addrErr := netip.ParseAddr(text); addrErr == nil {
 			network, err = address.Prefix(address.BitLen())
 		}
 		if err != nil {
@@ -307,15 +308,6 @@ func (c *Config) validateLog() error {
 	}
 	if f := c.Log.Format; f != telemetry.FormatJSON && f != telemetry.FormatText {
 		return fmt.Errorf("LOG_FORMAT: %q is neither %s nor %s", f, telemetry.FormatJSON, telemetry.FormatText)
-	}
-	return nil
-}
-
-func first(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
 	}
 	return nil
 }
@@ -359,9 +351,9 @@ func checkRetention(name string, v time.Duration) error {
 	return nil
 }
 
-func checkName(variable, v string, longest int) error {
-	if v == "" || len(v) > longest {
-		return fmt.Errorf("%s: must have 1 to %d characters", variable, longest)
+func checkName(variable, v string, maxLen int) error {
+	if v == "" || len(v) > maxLen {
+		return fmt.Errorf("%s: must have 1 to %d characters", variable, maxLen)
 	}
 	for _, c := range []byte(v) {
 		if c <= ' ' || c >= 0x7f {
@@ -371,13 +363,14 @@ func checkName(variable, v string, longest int) error {
 	return nil
 }
 
-// checkScheme checks the scheme of a URL. The error does not contain the URL, because it may include a password.
+// checkScheme checks the scheme of a URL. The error does not contain the URL, because it may
+// include a password.
 func checkScheme(name string, v Secret, allowed ...string) error {
 	if v == "" {
 		return nil
 	}
-	// Nothing else is checked here: the standard library rejects URLs with several hosts, which are valid for
-	// PostgreSQL and Redis.
+	// Nothing else is checked here: the standard library rejects URLs with several hosts, which are
+	// valid for PostgreSQL and Redis.
 	got, rest, ok := strings.Cut(string(v), "://")
 	if !ok || rest == "" {
 		return fmt.Errorf("%s: is not a URL", name)

@@ -1,7 +1,6 @@
-// Package telemetry provides what is needed to observe a node: a logger with a level for each
-// component, a metrics registry with the metrics of the process, the export of traces, and the
-// version of the build.
+// Package telemetry provides a node's logs, metrics and traces: a logger with per-component levels,
+// a registry with process metrics, a trace exporter, and the build version.
 //
-// Nothing here is global except the version, which the linker sets: several nodes can run in one
+// The only global state is the version, which the linker sets, so several nodes can run in one
 // process.
 package telemetry

@@ -17,7 +17,7 @@ type spanExporter struct {
 	exporter sdktrace.SpanExporter
 	log      *slog.Logger
 
-	run   context.Context // ends after abort
+	run   context.Context // canceled by abort
 	abort context.CancelCauseFunc
 	done  chan struct{} // closed after Shutdown
 

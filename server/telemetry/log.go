@@ -28,8 +28,8 @@ type Levels struct {
 	component map[string]slog.Level
 }
 
-// ParseLevels parses a list such as "info" or "info,actor=debug,router=warn". The level of a
-// component also applies to its parts: that of actor to actor.journal. An empty list means info.
+// ParseLevels parses a list such as "info" or "info,actor=debug,router=warn". A component's level
+// also applies to its subcomponents: actor includes actor.journal. An empty list means info.
 func ParseLevels(spec string) (Levels, error) {
 	l := Levels{component: map[string]slog.Level{}}
 	if strings.TrimSpace(spec) == "" {

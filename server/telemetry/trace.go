@@ -19,16 +19,16 @@ import (
 
 // TracesConfig configures Traces. Logger is required.
 type TracesConfig struct {
-	// URL receives the spans by OTLP over HTTP; it includes the path. "" disables traces.
+	// URL is the OTLP/HTTP endpoint, including the path. If empty, traces are disabled.
 	URL string
-	// Service is the service name; "" means the one in OTEL_RESOURCE_ATTRIBUTES, or else catbird.
-	// Version and Node are attributes of all spans.
+	// Service, Version and Node are attributes of every span. Service defaults to the name in
+	// OTEL_RESOURCE_ATTRIBUTES, or to "catbird".
 	Service, Version, Node string
-	// Sampler selects the traces to record; nil follows the caller's decision, and records all
-	// traces that begin here.
+	// Sampler selects the traces to record. The default follows the caller's decision and records
+	// all traces that start on this node.
 	Sampler    sdktrace.Sampler
 	Logger     *slog.Logger
-	Registerer prometheus.Registerer // nil: the metrics are not exported
+	Registerer prometheus.Registerer // optional
 }
 
 // Traces sends spans to a collector, in batches and in the background. It never delays a request:
@@ -43,7 +43,7 @@ type Traces struct {
 	exporter  *spanExporter
 }
 
-// NewTraces returns Traces. It does not connect to the collector yet. Call Stop in the end.
+// NewTraces creates the exporter without connecting to the collector. The caller must call Stop.
 func NewTraces(ctx context.Context, c TracesConfig) (*Traces, error) {
 	if c.URL == "" {
 		return &Traces{}, nil
@@ -71,15 +71,15 @@ func NewTraces(ctx context.Context, c TracesConfig) (*Traces, error) {
 // newResource returns the attributes of all spans. Those of c take precedence over the environment,
 // and the environment over the default service name.
 func newResource(ctx context.Context, c TracesConfig) (*resource.Resource, error) {
-	own := []attribute.KeyValue{
+	configured := []attribute.KeyValue{
 		attribute.String("service.version", c.Version), attribute.String("service.instance.id", c.Node),
 	}
 	if c.Service != "" {
-		own = append(own, attribute.String("service.name", c.Service))
+		configured = append(configured, attribute.String("service.name", c.Service))
 	}
 	res, err := resource.New(ctx,
 		resource.WithTelemetrySDK(), resource.WithAttributes(attribute.String("service.name", "catbird")),
-		resource.WithFromEnv(), resource.WithAttributes(own...),
+		resource.WithFromEnv(), resource.WithAttributes(configured...),
 	)
 	if err != nil {
 		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
@@ -87,7 +87,7 @@ func newResource(ctx context.Context, c TracesConfig) (*resource.Resource, error
 	return res, nil
 }
 
-// Provider returns the tracer provider, nil if traces are disabled.
+// Provider returns the tracer provider, or nil if traces are disabled.
 func (t *Traces) Provider() trace.TracerProvider {
 	if t.provider == nil {
 		return nil // not an interface that holds a nil pointer
@@ -95,8 +95,8 @@ func (t *Traces) Provider() trace.TracerProvider {
 	return t.provider
 }
 
-// Stop exports the queued spans, until ctx ends. It logs how many could not be delivered. Spans that
-// end later are dropped. Stop may be called twice.
+// Stop exports the queued spans, until ctx is done. It logs how many could not be delivered. Spans
+// that end later are dropped. Stop may be called twice.
 func (t *Traces) Stop(ctx context.Context) {
 	if t.provider == nil {
 		return
@@ -153,7 +153,7 @@ func parseRatio(arg string) (float64, error) {
 	return ratio, nil
 }
 
-// Traceparent returns the current span of ctx as a W3C traceparent header, "" if there is none.
+// Traceparent returns the current span of ctx as a W3C traceparent header, or "" if there is none.
 func Traceparent(ctx context.Context) string {
 	if !trace.SpanContextFromContext(ctx).IsValid() {
 		return ""

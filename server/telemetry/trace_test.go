@@ -41,7 +41,7 @@ func TestTracesDisabled(t *testing.T) {
 		t.Fatal(err)
 	}
 	if tr.Provider() != nil {
-		t.Error("there is a provider although traces are disabled")
+		t.Error("Provider() is not nil with traces disabled")
 	}
 	tr.Stop(t.Context())
 }
@@ -113,7 +113,7 @@ func TestServiceName(t *testing.T) {
 	})
 }
 
-// Stop returns when its context ends, even if the collector hangs.
+// Stop returns when its context is canceled, even if the collector hangs.
 func TestStopWithHangingCollector(t *testing.T) {
 	c := otlp.StartHanging(t)
 	var log bytes.Buffer
@@ -149,7 +149,7 @@ func TestStopWithHangingCollector(t *testing.T) {
 	}
 }
 
-func TestStopWithEndedContext(t *testing.T) {
+func TestStopWithCanceledContext(t *testing.T) {
 	tr := testTraces(t, otlp.StartHanging(t), nil)
 	_, span := tr.Provider().Tracer("test").Start(t.Context(), "x")
 	span.End()
@@ -191,7 +191,7 @@ func TestParseSampler(t *testing.T) {
 	} {
 		s, err := ParseSampler(c.name, c.arg)
 		if err != nil || !strings.HasPrefix(s.Description(), c.want) {
-			t.Errorf("%q with %q is %v, %v, want %s", c.name, c.arg, s, err, c.want)
+			t.Errorf("ParseSampler(%q, %q) = %v, %v, want %s", c.name, c.arg, s, err, c.want)
 		}
 	}
 	for _, c := range []struct{ name, arg, variable string }{
@@ -203,7 +203,7 @@ func TestParseSampler(t *testing.T) {
 		{"parentbased_traceidratio", "half", "OTEL_TRACES_SAMPLER_ARG:"},
 	} {
 		if s, err := ParseSampler(c.name, c.arg); err == nil || !strings.HasPrefix(err.Error(), c.variable) {
-			t.Errorf("%q with %q is %v, %v, want an error that names %s", c.name, c.arg, s, err, c.variable)
+			t.Errorf("ParseSampler(%q, %q) = %v, %v, want an error that names %s", c.name, c.arg, s, err, c.variable)
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 // version is set by the linker: -X catbird/server/telemetry.version=1.2.3.
 var version string
 
-// Version returns the version of this build, without a leading v: the one that the linker set, or
-// the one that go build took from git, or "dev".
+// Version returns the version of this build without a leading "v". It uses the version set by the
+// linker, then the VCS information recorded by go build, and falls back to "dev".
 func Version() string {
 	if version != "" {
 		return version
