@@ -10,19 +10,19 @@ import (
 	"catbird/server/config"
 )
 
-// accountFlags name the nodes that simulated clients use, and the accounts of these clients.
+// accountFlags select the nodes and the accounts that simulated clients use.
 type accountFlags struct {
 	URL       []string      `name:"url" required:"" placeholder:"URL" help:"URL of the client port of a node or a load balancer; repeat it, or separate several with commas, to use them in turn."`
 	JWTSecret config.Secret `name:"jwt-secret" env:"JWT_SECRET" help:"The JWT_SECRET of servers with DEV_TOKENS=true; signs the tokens of test accounts."`
 	Audience  string        `name:"audience" env:"SERVICE_DID" help:"The servers' SERVICE_DID, the audience of the tokens."`
 	Keys      string        `name:"keys" xor:"accounts" placeholder:"FILE" help:"Instead of --jwt-secret: a file with accounts, one per line: the DID and its private key in multibase."`
-	Token     string        `name:"token" xor:"accounts" placeholder:"FILE" help:"Instead of --jwt-secret: a file with service tokens, one per line. Servers with ENFORCE_JTI need one token per request, those with ENFORCE_LXM tokens for each endpoint."`
+	Token     string        `name:"token" xor:"accounts" placeholder:"FILE" help:"Instead of --jwt-secret: a file with service tokens, one per line. With ENFORCE_JTI, each request needs its own token. With ENFORCE_LXM, each endpoint does."`
 }
 
 var errNoAccounts = errors.New("one of --jwt-secret (JWT_SECRET), --keys and --token is required")
 
-// accounts returns the accounts of --keys or --token, which take precedence over JWT_SECRET in the
-// environment; nil if neither is given.
+// accounts returns the accounts from --keys or --token, or nil if neither is set. Both take
+// precedence over JWT_SECRET in the environment.
 func (c *accountFlags) accounts() (*workload.Identities, error) {
 	flag, name := "--token", c.Token
 	read := workload.ReadTokens
@@ -37,7 +37,7 @@ func (c *accountFlags) accounts() (*workload.Identities, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
-	defer f.Close() // only read
+	defer f.Close() // read-only
 	accounts, err := read(f)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flag, err)

@@ -10,7 +10,7 @@ const maxActorsPage = 1000
 
 type actorsCmd struct {
 	Limit  int    `name:"limit" default:"100" help:"Maximum number of actors to list, up to 1000. 0 lists all."`
-	Cursor string `name:"cursor" help:"Start after this cursor, which the previous page has printed."`
+	Cursor string `name:"cursor" help:"Start after this cursor, as printed with the previous page."`
 }
 
 // Run lists actors.

@@ -15,12 +15,13 @@ import (
 	"catbird/server/config"
 )
 
-// errFound makes the exit code exitFound. The command has already printed the reason.
-var errFound = errors.New("a check failed")
+// errCheckFailed results in the exit code exitCheckFailed. The command has already printed the
+// reason.
+var errCheckFailed = errors.New("a check failed")
 
 type checkCmd struct {
-	Database config.Secret `name:"database" env:"DATABASE_URL" help:"Check this database directly: postgresql://… or the directory of an embedded database whose node is stopped. If empty, the node checks its own."`
-	Since    string        `name:"since" help:"Check only data of the last hours or days, such as 48h or 7d. If not given, check all data."`
+	Database config.Secret `name:"database" env:"DATABASE_URL" help:"Check this database directly: postgresql://… or the directory of an embedded database whose node is stopped. If empty, a running node does the check."`
+	Since    string        `name:"since" help:"Check only data newer than this, such as 48h or 7d. By default, check all data."`
 }
 
 // Run checks the data.
@@ -48,7 +49,7 @@ func (c *checkCmd) Run(ctx context.Context, t *tool) error {
 		return err
 	}
 	if !found.Clean() {
-		return errFound
+		return errCheckFailed
 	}
 	return nil
 }
@@ -59,16 +60,16 @@ type database interface {
 	Integrity(ctx context.Context, since time.Time) (persistence.Integrity, error)
 }
 
-// withDatabase opens a database without migrating it, and calls f. where is a URL or a
-// directory; timeout bounds the call.
-func withDatabase(ctx context.Context, timeout time.Duration, where config.Secret, f func(context.Context, database) error) (err error) {
+// withDatabase opens a database without migrating it, and calls f. location is a URL or a
+// directory. timeout limits the whole call.
+func withDatabase(ctx context.Context, timeout time.Duration, location config.Secret, f func(context.Context, database) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cfg := config.Default()
-	if strings.Contains(where.Reveal(), "://") {
-		cfg.Database.URL, cfg.Database.MaxConnections = where, 4
+	if strings.Contains(location.Reveal(), "://") {
+		cfg.Database.URL, cfg.Database.MaxConnections = location, 4
 	} else {
-		cfg.Database.DataDir = where.Reveal()
+		cfg.Database.DataDir = location.Reveal()
 	}
 	if err := cfg.CheckDatabase(); err != nil {
 		return err

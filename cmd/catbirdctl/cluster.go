@@ -12,12 +12,12 @@ import (
 	"catbird/router/admin"
 )
 
-// clientOf returns a client that reaches only member m. v was fetched through known.
-func clientOf(m admin.Member, v admin.ClusterView, known *admin.Client) (*admin.Client, error) {
-	if m.Name == v.Node { // its own address may be unreachable, for example behind a tunnel
-		m.Address = strings.TrimPrefix(known.BaseURL(), "https://")
+// memberClient returns a client that connects only to member m. entry is the client that fetched v.
+func memberClient(m admin.Member, v admin.ClusterView, entry *admin.Client) (*admin.Client, error) {
+	if m.Name == v.Node { // its advertised address may be unreachable, for example behind a tunnel
+		m.Address = strings.TrimPrefix(entry.BaseURL(), "https://")
 	}
-	c, err := known.ForNode(m.Name, m.Address)
+	c, err := entry.ForNode(m.Name, m.Address)
 	if err != nil {
 		return nil, fmt.Errorf("node %s has no usable address: %w", m.Name, err)
 	}

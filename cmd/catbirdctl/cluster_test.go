@@ -76,7 +76,7 @@ func TestClusterCommands(t *testing.T) {
 func TestSetAllStopsAtTheFirstFailure(t *testing.T) {
 	var set []string
 	serve := func(name string, fails bool) string {
-		return startNode(t, name, func(w http.ResponseWriter, r *http.Request) {
+		return startFakeNode(t, name, func(w http.ResponseWriter, r *http.Request) {
 			set = append(set, name)
 			if fails {
 				w.WriteHeader(http.StatusServiceUnavailable)
@@ -88,7 +88,7 @@ func TestSetAllStopsAtTheFirstFailure(t *testing.T) {
 	}
 	b, c, d := serve("b", false), serve("c", true), serve("d", false)
 	address := func(url string) string { return strings.TrimPrefix(url, "https://") }
-	a := startNode(t, "a", func(w http.ResponseWriter, r *http.Request) {
+	a := startFakeNode(t, "a", func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/flags" {
 			set = append(set, "a")
 			_ = json.NewEncoder(w).Encode(admin.Flags{ActorSystem: true, RolloutPercent: 7})
@@ -109,15 +109,15 @@ func TestSetAllStopsAtTheFirstFailure(t *testing.T) {
 		t.Errorf("printed %+v (%v)", done, err)
 	}
 	if !slices.Equal(set, []string{"a", "b", "c"}) {
-		t.Errorf("set on %v", set)
+		t.Errorf("flags were set on %v, want [a b c]", set)
 	}
 }
 
 // The address of --node may lead to another node with each connection.
-func TestClientOfReachesOnlyTheMember(t *testing.T) {
+func TestMemberClientVerifiesNodeName(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t))
 	for _, name := range []string{n.Name, "another"} {
-		c, err := clientOf(admin.Member{Name: name}, admin.ClusterView{Node: name}, n.Admin(t))
+		c, err := memberClient(admin.Member{Name: name}, admin.ClusterView{Node: name}, n.Admin(t))
 		if err != nil {
 			t.Fatal(err)
 		}

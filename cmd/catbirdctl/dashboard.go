@@ -15,36 +15,37 @@ import (
 // snapshot is the state of a cluster at one time.
 type snapshot struct {
 	At time.Time
-	// View is the newest response, from the node at Base. Seen is when it arrived, the zero time if there is none.
+	// View is the latest successful response, from the node at Base. Seen is when it arrived, or
+	// zero if there was none.
 	View admin.ClusterView
 	Base string
 	Seen time.Time
 	Err  error // of the last request
 }
 
-// totals sums up the members.
+// totals are counts over all members.
 type totals struct {
 	ready, joining, leaving int
-	agree, silent           int // nodes with the same ring; nodes that did not respond
+	agree, unresponsive     int // nodes with the same ring; nodes that did not respond
 	actors                  int
 }
 
-func sum(v admin.ClusterView) (t totals) {
+func countMembers(v admin.ClusterView) (t totals) {
 	for _, m := range v.Members {
 		switch m.State {
 		case "ready":
 			t.ready++
 		case "joining":
 			t.joining++
-		default: // leaving, or gone in a cluster of one
+		default: // leaving, or gone in a single-node cluster
 			t.leaving++
 		}
 		if m.ActiveActors == nil {
-			t.silent++
+			t.unresponsive++
 		} else {
 			t.actors += *m.ActiveActors
 		}
-		if sameRing(v, m) == "same" {
+		if ringAgreement(v, m) == "same" {
 			t.agree++
 		}
 	}
@@ -57,14 +58,14 @@ func (s snapshot) line() string {
 	if s.Err != nil {
 		return at + " error=" + strconv.Quote(s.Err.Error())
 	}
-	t := sum(s.View)
+	t := countMembers(s.View)
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s asked=%s members=%d ready=%d joining=%d leaving=%d silent=%d actors=%d ring=%s agree=%d",
-		at, s.View.Node, len(s.View.Members), t.ready, t.joining, t.leaving, t.silent, t.actors, ringVersion(s.View.Ring.Version), t.agree)
+	fmt.Fprintf(&b, "%s from=%s members=%d ready=%d joining=%d leaving=%d unresponsive=%d actors=%d ring=%s agree=%d",
+		at, s.View.Node, len(s.View.Members), t.ready, t.joining, t.leaving, t.unresponsive, t.actors, formatRingVersion(s.View.Ring.Version), t.agree)
 	for _, m := range s.View.Members {
-		fmt.Fprintf(&b, " %s=%s/%s/%s/%d", m.Name, m.State, strings.ReplaceAll(health(m), " ", "-"), active(m), m.Partitions)
+		fmt.Fprintf(&b, " %s=%s/%s/%s/%d", m.Name, m.State, strings.ReplaceAll(health(m), " ", "-"), formatActiveActors(m), m.Partitions)
 	}
-	return clean(b.String())
+	return sanitize(b.String())
 }
 
 // writeJSON writes the snapshot as one line of JSON.
@@ -85,20 +86,20 @@ func (s snapshot) writeJSON(w io.Writer) error {
 // barWidth is the width of the longest bar, in characters.
 const barWidth = 12
 
-// frame returns the snapshot as lines for a screen of the given size. If not all members fit, those with problems
-// come first.
-func (s snapshot) frame(width, height int, colours bool) []string {
-	p := page{width: width, colours: colours}
-	t := sum(s.View)
-	p.line(bold("catbird  "), plain(fmt.Sprintf("%s: ", count(len(s.View.Members), "member"))), plain(states(t)))
-	p.line(plain(fmt.Sprintf("ring %s of %d partitions, agreed by %d of %d; %s", ringVersion(s.View.Ring.Version),
-		s.View.Ring.Partitions, t.agree, len(s.View.Members), count(t.actors, "active actor"))))
+// frame returns the snapshot as lines for a screen of the given size. If not all members fit, those
+// with problems come first.
+func (s snapshot) frame(width, height int, colors bool) []string {
+	p := page{width: width, colors: colors}
+	t := countMembers(s.View)
+	p.line(bold("catbird  "), plain(fmt.Sprintf("%s: ", pluralize(len(s.View.Members), "member"))), plain(formatStates(t)))
+	p.line(plain(fmt.Sprintf("ring %s of %d partitions, agreed by %d of %d; %s", formatRingVersion(s.View.Ring.Version),
+		s.View.Ring.Partitions, t.agree, len(s.View.Members), pluralize(t.actors, "active actor"))))
 	p.line()
-	below := 2
+	footerLines := 2
 	if s.Err != nil {
-		below++
+		footerLines++
 	}
-	rows := s.rows(height - len(p.lines) - below)
+	rows := s.rows(height - len(p.lines) - footerLines)
 	for _, row := range grid(rows) {
 		p.line(row...)
 	}
@@ -113,12 +114,12 @@ func (s snapshot) frame(width, height int, colours bool) []string {
 	return p.lines[:min(len(p.lines), height)]
 }
 
-func states(t totals) string {
+func formatStates(t totals) string {
 	parts := []string{fmt.Sprintf("%d ready", t.ready)}
 	for _, s := range []struct {
 		n    int
 		name string
-	}{{t.joining, "joining"}, {t.leaving, "leaving"}, {t.silent, "not responding"}} {
+	}{{t.joining, "joining"}, {t.leaving, "leaving"}, {t.unresponsive, "not responding"}} {
 		if s.n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", s.n, s.name))
 		}
@@ -126,22 +127,23 @@ func states(t totals) string {
 	return strings.Join(parts, ", ")
 }
 
-func count(n int, what string) string {
+func pluralize(n int, what string) string {
 	if n == 1 {
 		return "1 " + what
 	}
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// rows returns a header and as many members as fit into limit lines, together with the line that counts the rest.
+// rows returns a header and as many members as fit into limit lines, together with the line that
+// counts the rest.
 func (s snapshot) rows(limit int) [][]span {
 	members := slices.Clone(s.View.Members)
-	most := 1
+	largest := 1
 	for _, m := range members {
-		most = max(most, m.Partitions)
+		largest = max(largest, m.Partitions)
 	}
 	if len(members)+1 > limit {
-		slices.SortStableFunc(members, func(a, b admin.Member) int { return problems(b) - problems(a) })
+		slices.SortStableFunc(members, func(a, b admin.Member) int { return severity(b) - severity(a) })
 		members = members[:min(len(members), max(0, limit-2))]
 	}
 	var header []span
@@ -155,16 +157,16 @@ func (s snapshot) rows(limit int) [][]span {
 			name += " *"
 		}
 		rows = append(rows, []span{
-			plain(name), stateOf(m), healthOf(m), plain(active(m)), plain(strconv.Itoa(m.Partitions)), faint(bar(m.Partitions, most)),
-			plain(flag(m)), plain(m.Version), plain(m.Address),
+			plain(name), stateSpan(m), healthSpan(m), plain(formatActiveActors(m)), plain(strconv.Itoa(m.Partitions)), faint(bar(m.Partitions, largest)),
+			plain(formatRollout(m)), plain(m.Version), plain(m.Address),
 		})
 	}
 	return rows
 }
 
-// bar returns a bar of length n/most, with a resolution of an eighth of a character.
-func bar(n, most int) string {
-	eighths := (8*barWidth*n + most/2) / most
+// bar returns a bar of length n/largest, with a resolution of an eighth of a character.
+func bar(n, largest int) string {
+	eighths := (8*barWidth*n + largest/2) / largest
 	b := strings.Repeat("█", eighths/8)
 	if rest := eighths % 8; rest > 0 {
 		b += string([]rune("▏▎▍▌▋▊▉")[rest-1])
@@ -172,8 +174,8 @@ func bar(n, most int) string {
 	return b
 }
 
-// problems rates how urgently an operator needs to see a node.
-func problems(m admin.Member) int {
+// severity rates how urgently an operator needs to see a node.
+func severity(m admin.Member) int {
 	n := 0
 	if health(m) != healthy {
 		n += 2
@@ -184,14 +186,14 @@ func problems(m admin.Member) int {
 	return n
 }
 
-func stateOf(m admin.Member) span {
+func stateSpan(m admin.Member) span {
 	if m.State == "ready" {
 		return green(m.State)
 	}
 	return yellow(m.State)
 }
 
-func healthOf(m admin.Member) span {
+func healthSpan(m admin.Member) span {
 	if h := health(m); h != healthy {
 		return red(h)
 	}

@@ -11,8 +11,6 @@ import (
 	"catbird/router/admin"
 )
 
-func pointer[T any](v T) *T { return &v }
-
 // threeMembers is a cluster in which b is leaving and c does not respond.
 func threeMembers() admin.ClusterView {
 	return admin.ClusterView{
@@ -20,11 +18,11 @@ func threeMembers() admin.ClusterView {
 		Members: []admin.Member{
 			{
 				Name: "a", Address: "10.0.0.1:8081", State: "ready", ActorsEnabled: true, RolloutPercent: 50, Version: "v1", Partitions: 120,
-				ActiveActors: pointer(7), RingVersion: pointer[uint64](0xabc), Checks: &admin.Checks{Database: "healthy", Redis: "healthy", Cluster: "3 members"},
+				ActiveActors: new(7), RingVersion: new(uint64(0xabc)), Checks: &admin.Checks{Database: "healthy", Redis: "healthy", Cluster: "3 members"},
 			},
 			{
 				Name: "b", Address: "10.0.0.2:8081", State: "leaving", Version: "v1",
-				ActiveActors: pointer(2), RingVersion: pointer[uint64](0xdef), Checks: &admin.Checks{Database: "healthy", Redis: "unreachable"},
+				ActiveActors: new(2), RingVersion: new(uint64(0xdef)), Checks: &admin.Checks{Database: "healthy", Redis: "unreachable"},
 			},
 			{Name: "c", Address: "10.0.0.3:8081", State: "ready", ActorsEnabled: true, RolloutPercent: 100, Version: "v2", Partitions: 80},
 		},
@@ -32,17 +30,17 @@ func threeMembers() admin.ClusterView {
 }
 
 func TestClusterTables(t *testing.T) {
-	held := &admin.Owner{Node: "b", Session: "s", Fence: 3}
+	owner := &admin.Owner{Node: "b", Session: "s", Fence: 3}
 	for _, test := range []struct {
 		name  string
 		write func(w *bytes.Buffer) error
 		want  string
 	}{
 		{"nodes", func(w *bytes.Buffer) error { return writeNodes(w, threeMembers()) }, `
-NODE  STATE    HEALTH     FLAG     ACTORS  PARTITIONS  RING   VERSION  ADDRESS
-a *   ready    healthy    on 50%   7       120         same   v1       10.0.0.1:8081
-b     leaving  no redis   off      2       0           other  v1       10.0.0.2:8081
-c     ready    no answer  on 100%  -       80          -      v2       10.0.0.3:8081
+NODE  STATE    HEALTH       FLAG     ACTORS  PARTITIONS  RING   VERSION  ADDRESS
+a *   ready    healthy      on 50%   7       120         same   v1       10.0.0.1:8081
+b     leaving  no redis     off      2       0           other  v1       10.0.0.2:8081
+c     ready    no response  on 100%  -       80          -      v2       10.0.0.3:8081
 `},
 		{"ring", func(w *bytes.Buffer) error { return writeRing(w, newRingView(threeMembers())) }, `
 partitions  200
@@ -62,7 +60,7 @@ agreed by   0 of 0 nodes
 NODE  STATE  PARTITIONS  SHARE  OF MEAN  RING
 `},
 		{"owner", func(w *bytes.Buffer) error {
-			return writeOwner(w, admin.Ownership{Convo: "ab", Partition: 5, ShouldOwn: "b", Lease: held, Claim: held})
+			return writeOwner(w, admin.Ownership{Convo: "ab", Partition: 5, ShouldOwn: "b", Lease: owner, Claim: owner})
 		}, `
 conversation  ab
 partition     5
@@ -93,8 +91,8 @@ b     off           0%
 		{"control characters", func(w *bytes.Buffer) error {
 			return writeNodes(w, admin.ClusterView{Members: []admin.Member{{Name: "a\x1b[2J\nb\u009b", State: "ready"}}})
 		}, `
-NODE      STATE  HEALTH     FLAG  ACTORS  PARTITIONS  RING  VERSION  ADDRESS
-a�[2J�b�  ready  no answer  off   -       0           -              
+NODE      STATE  HEALTH       FLAG  ACTORS  PARTITIONS  RING  VERSION  ADDRESS
+a�[2J�b�  ready  no response  off   -       0           -              
 `},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -119,7 +117,7 @@ func TestSummarizeOwner(t *testing.T) {
 		{admin.Ownership{ShouldOwn: "a", Lease: b}, "No node owns the conversation. The next request loads it on a."},
 		{admin.Ownership{ShouldOwn: "b", Claim: b}, "b owns the conversation, as the ring assigns it."},
 		{admin.Ownership{ShouldOwn: "a", Claim: b, Lease: b}, "b owns the conversation, but the ring assigns it to a. Either it is being handed over, or actors are off on a."},
-		{admin.Ownership{ShouldOwn: "b", Claim: b, Lease: other}, "b owns the conversation. The lease is outdated, so other nodes may take a detour."},
+		{admin.Ownership{ShouldOwn: "b", Claim: b, Lease: other}, "b owns the conversation. The lease is outdated, so requests may need an extra hop."},
 		{admin.Ownership{Claim: b}, "b owns the conversation. The ring is empty."},
 	} {
 		if got := summarizeOwner(test.o); got != test.want {
@@ -130,7 +128,7 @@ func TestSummarizeOwner(t *testing.T) {
 
 func TestFrame(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	l := snapshot{At: at, Seen: at, Base: "http://a:8081", View: threeMembers()}
+	snap := snapshot{At: at, Seen: at, Base: "http://a:8081", View: threeMembers()}
 	for _, test := range []struct {
 		name          string
 		width, height int
@@ -141,10 +139,10 @@ func TestFrame(t *testing.T) {
 catbird  3 members: 2 ready, 1 leaving, 1 not responding
 ring abc of 200 partitions, agreed by 1 of 3; 9 active actors
 
-NODE  STATE    HEALTH     ACTORS  PARTITIONS                FLAG     VERSION  ADDRESS
-a *   ready    healthy    7       120         ████████████  on 50%   v1       10.0.0.1:8081
-b     leaving  no redis   2       0                         off      v1       10.0.0.2:8081
-c     ready    no answer  -       80          ████████      on 100%  v2       10.0.0.3:8081
+NODE  STATE    HEALTH       ACTORS  PARTITIONS                FLAG     VERSION  ADDRESS
+a *   ready    healthy      7       120         ████████████  on 50%   v1       10.0.0.1:8081
+b     leaving  no redis     2       0                         off      v1       10.0.0.2:8081
+c     ready    no response  -       80          ████████      on 100%  v2       10.0.0.3:8081
 
 from a at http://a:8081, 03:04:05    q: quit
 `},
@@ -152,10 +150,10 @@ from a at http://a:8081, 03:04:05    q: quit
 catbird  3 members: 2 ready, 1
 ring abc of 200 partitions, ag
 
-NODE  STATE    HEALTH     ACTO
-a *   ready    healthy    7   
-b     leaving  no redis   2   
-c     ready    no answer  -   
+NODE  STATE    HEALTH       AC
+a *   ready    healthy      7 
+b     leaving  no redis     2 
+c     ready    no response  - 
 
 from a at http://a:8081, 03:04
 `},
@@ -176,38 +174,38 @@ ring abc o
 `},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			l := l
-			l.Err = test.err
-			if got := "\n" + strings.Join(l.frame(test.width, test.height, false), "\n") + "\n"; got != test.want {
+			snap := snap
+			snap.Err = test.err
+			if got := "\n" + strings.Join(snap.frame(test.width, test.height, false), "\n") + "\n"; got != test.want {
 				t.Errorf("got%s\nwant%s", got, test.want)
 			}
 		})
 	}
 }
 
-// A frame fits into a screen of any size, with and without colours.
+// A frame fits into a screen of any size, with and without colors.
 func TestFrameFits(t *testing.T) {
-	l := snapshot{View: threeMembers(), Err: errors.New("gone")}
+	snap := snapshot{View: threeMembers(), Err: errors.New("gone")}
 	for width := range 100 {
 		for height := range 15 {
-			plainLines, coloured := l.frame(width, height, false), l.frame(width, height, true)
-			if len(plainLines) > height || len(coloured) != len(plainLines) {
-				t.Fatalf("%d and %d lines on a screen of %d", len(plainLines), len(coloured), height)
+			plainLines, colored := snap.frame(width, height, false), snap.frame(width, height, true)
+			if len(plainLines) > height || len(colored) != len(plainLines) {
+				t.Fatalf("%d and %d lines on a screen of %d", len(plainLines), len(colored), height)
 			}
 			for i, line := range plainLines {
 				if n := utf8.RuneCountInString(line); n > width || strings.Contains(line, "\x1b") {
 					t.Fatalf("a line of %d characters on a screen of %d: %q", n, width, line)
 				}
-				if strip(coloured[i]) != line {
-					t.Fatalf("coloured %q, plainLines %q", coloured[i], line)
+				if stripColors(colored[i]) != line {
+					t.Fatalf("colored line = %q, want %q apart from the colors", colored[i], line)
 				}
 			}
 		}
 	}
 }
 
-// strip removes the colours.
-func strip(s string) string {
+// stripColors removes the colors.
+func stripColors(s string) string {
 	for {
 		before, rest, ok := strings.Cut(s, "\x1b[")
 		if !ok {

@@ -15,27 +15,27 @@ var documents = []string{
 }
 
 var (
-	// quoted matches code within a line. Indented lines are code, too.
-	quoted = regexp.MustCompile("`([^`\n]+)`")
-	// command matches a call of catbirdctl with its arguments.
-	command = regexp.MustCompile(`(?:^|[\s/(])catbirdctl((?: +(?:"[^"]*"|'[^']*'|[^\s|;&>#"')]+))+)`)
-	word    = regexp.MustCompile(`"[^"]*"|'[^']*'|\S+`)
+	// inlineCodePattern matches code within a line. Indented lines are code, too.
+	inlineCodePattern = regexp.MustCompile("`([^`\n]+)`")
+	// commandPattern matches a call of catbirdctl with its arguments.
+	commandPattern = regexp.MustCompile(`(?:^|[\s/(])catbirdctl((?: +(?:"[^"]*"|'[^']*'|[^\s|;&>#"')]+))+)`)
+	argPattern     = regexp.MustCompile(`"[^"]*"|'[^']*'|\S+`)
 )
 
-// commands returns the arguments of every call of the tool in a text.
-func commands(text string) (all [][]string) {
+// findCommands returns the arguments of every call of the tool in a text.
+func findCommands(text string) (all [][]string) {
 	for line := range strings.Lines(text) {
 		pieces := []string{line}
 		if !strings.HasPrefix(line, "    ") {
 			pieces = nil
-			for _, m := range quoted.FindAllStringSubmatch(line, -1) {
+			for _, m := range inlineCodePattern.FindAllStringSubmatch(line, -1) {
 				pieces = append(pieces, m[1])
 			}
 		}
 		for _, piece := range pieces {
-			for _, m := range command.FindAllStringSubmatch(piece, -1) {
+			for _, m := range commandPattern.FindAllStringSubmatch(piece, -1) {
 				var args []string
-				for _, w := range word.FindAllString(m[1], -1) {
+				for _, w := range argPattern.FindAllString(m[1], -1) {
 					args = append(args, strings.Trim(w, `"'`))
 				}
 				all = append(all, args)
@@ -54,7 +54,7 @@ func TestDocumentedCommands(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, args := range commands(string(text)) {
+		for _, args := range findCommands(string(text)) {
 			if args[0] == "COMMAND" || args[0] == "$@" || strings.HasPrefix(args[0], "/") { // a placeholder, or the path of the file
 				continue
 			}
@@ -64,7 +64,7 @@ func TestDocumentedCommands(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := parser.Parse(args); err != nil && !isGroup(args) {
+			if _, err := parser.Parse(args); err != nil && !isBareCommand(args) {
 				t.Errorf("%s: catbirdctl %s: %v", name, strings.Join(args, " "), err)
 			}
 		}
@@ -74,9 +74,9 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
-// isGroup reports whether args are the name of a command without its required arguments, as
-// texts mention them.
-func isGroup(args []string) bool {
+// isBareCommand reports whether args is a command name without its required arguments, as used in
+// prose.
+func isBareCommand(args []string) bool {
 	switch strings.Join(args, " ") {
 	case "api", "flags", "drain", "convo", "load", "owner", "smoke":
 		return true

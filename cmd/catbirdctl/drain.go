@@ -10,19 +10,19 @@ import (
 )
 
 type drainCmd struct {
-	Name string `arg:"" name:"node-name" predictor:"node" help:"Name of the node, as listed by: catbirdctl nodes."`
+	Name string `arg:"" name:"node-name" predictor:"node" help:"Name of the node, as shown by catbirdctl nodes."`
 }
 
-// drained is the result of drain.
-type drained struct {
+// drainResult is the output of the drain command.
+type drainResult struct {
 	Node string `json:"node"`
 	admin.Drained
 }
 
 // Run drains a node.
 func (c *drainCmd) Run(ctx context.Context, t *tool) error {
-	return query(ctx, t, func(known *admin.Client) (out drained, err error) {
-		v, err := known.Cluster(ctx)
+	return query(ctx, t, func(entry *admin.Client) (out drainResult, err error) {
+		v, err := entry.Cluster(ctx)
 		if err != nil {
 			return out, err
 		}
@@ -30,13 +30,13 @@ func (c *drainCmd) Run(ctx context.Context, t *tool) error {
 		if err != nil {
 			return out, err
 		}
-		node, err := clientOf(m, v, known)
+		node, err := memberClient(m, v, entry)
 		if err != nil {
 			return out, err
 		}
 		d, err := node.Drain(ctx)
-		return drained{m.Name, d}, err
-	}, func(w io.Writer, d drained) error {
+		return drainResult{m.Name, d}, err
+	}, func(w io.Writer, d drainResult) error {
 		_, err := fmt.Fprintf(w, "%s is leaving\n", d.Node)
 		return err
 	})

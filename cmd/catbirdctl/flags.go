@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"catbird/router/admin"
 	"catbird/server/config"
@@ -45,18 +46,18 @@ func (c *setFlagsCmd) set(ctx context.Context, node *admin.Client) (admin.Flags,
 // setAll changes the flags of all nodes. If one fails, it still shows the nodes that were
 // changed.
 func (c *setFlagsCmd) setAll(ctx context.Context, t *tool) error {
-	known, err := t.connect(ctx, t.timeoutOr(requestTimeout))
+	entry, err := t.connect(ctx, t.timeoutOr(requestTimeout))
 	if err != nil {
 		return err
 	}
-	v, err := known.Cluster(ctx)
+	v, err := entry.Cluster(ctx)
 	if err != nil {
 		return err
 	}
 	done := []nodeFlags{}
 	var failure error
 	for i, m := range v.Members {
-		f, err := c.setOn(ctx, m, v, known)
+		f, err := c.setOn(ctx, m, v, entry)
 		if err != nil {
 			failure = fmt.Errorf("flags changed on %d of %d nodes: node %s: %w", i, len(v.Members), m.Name, err)
 			break
@@ -69,10 +70,26 @@ func (c *setFlagsCmd) setAll(ctx context.Context, t *tool) error {
 	return failure
 }
 
-func (c *setFlagsCmd) setOn(ctx context.Context, m admin.Member, v admin.ClusterView, known *admin.Client) (admin.Flags, error) {
-	node, err := clientOf(m, v, known)
+func (c *setFlagsCmd) setOn(ctx context.Context, m admin.Member, v admin.ClusterView, entry *admin.Client) (admin.Flags, error) {
+	node, err := memberClient(m, v, entry)
 	if err != nil {
 		return admin.Flags{}, err
 	}
 	return c.set(ctx, node)
+}
+
+// nodeFlags holds the flags of one node.
+type nodeFlags struct {
+	Node string `json:"node"`
+	admin.Flags
+}
+
+// writeNodeFlags writes the flags of several nodes.
+func writeNodeFlags(w io.Writer, all []nodeFlags) error {
+	t := newTable(w)
+	t.row("NODE", "ACTOR SYSTEM", "ROLLOUT")
+	for _, f := range all {
+		t.row(f.Node, onOff(f.ActorSystem), fmt.Sprintf("%d%%", f.RolloutPercent))
+	}
+	return t.Flush()
 }

@@ -20,27 +20,27 @@ type loadCmd struct {
 	accountFlags
 
 	Duration time.Duration `name:"duration" short:"d" required:"" help:"How long to start new operations."`
-	Rate     float64       `name:"rate" placeholder:"N" help:"Operations per second, evenly spaced (open loop); latency then counts from when an operation was due. Without it, each client starts an operation when its last one has ended (closed loop)."`
-	Clients  int           `name:"clients" placeholder:"N" help:"Maximum number of concurrent operations; 16 in a closed loop and 256 in an open one if not given."`
+	Rate     float64       `name:"rate" placeholder:"N" help:"Operations per second, evenly spaced (open loop); latency is then measured from each operation's scheduled time. Without it, each client starts an operation when its previous one finishes (closed loop)."`
+	Clients  int           `name:"clients" placeholder:"N" help:"Maximum number of concurrent operations. The default is 16 in a closed loop and 256 in an open loop."`
 
 	Conversations int              `name:"conversations" default:"100" help:"Conversations to create."`
 	Members       int              `name:"members" default:"5" help:"Members of each conversation. Membership changes keep a conversation between half and twice that size."`
-	Mix           string           `name:"mix" placeholder:"OPERATION=WEIGHT,…" help:"How often to run sendMessage, commit, addMembers, leaveConvo, getEpoch, getMessages, getCommits and getConvos. If not given, mostly sendMessage and getMessages."`
+	Mix           string           `name:"mix" placeholder:"OPERATION=WEIGHT,…" help:"How often to run sendMessage, commit, addMembers, leaveConvo, getEpoch, getMessages, getCommits and getConvos. The default is mostly sendMessage and getMessages."`
 	Payload       workload.Payload `name:"payload" default:"random" help:"Messages and commits: random bytes, or mls for recorded ones."`
-	Size          int              `name:"size" placeholder:"BYTES" help:"Size of random messages and commits; 1024 if not given."`
+	Size          int              `name:"size" placeholder:"BYTES" help:"Size of random messages and commits. The default is 1024."`
 	Seed          uint64           `name:"seed" default:"1" help:"Determines the sequence of operations."`
 
-	AttemptTimeout time.Duration `name:"attempt-timeout" default:"10s" help:"Timeout of one request. --timeout limits an operation with all its retries; 30s if not given."`
-	Attempts       int           `name:"attempts" default:"6" help:"Maximum number of attempts of a request, all with the same idempotency key; 1: no retries."`
+	AttemptTimeout time.Duration `name:"attempt-timeout" default:"10s" help:"Timeout of one request. --timeout limits an operation with all its retries, to 30s by default."`
+	Attempts       int           `name:"attempts" default:"6" help:"Maximum number of attempts of a request, all with the same idempotency key. 1 disables retries."`
 	VerifyTimeout  time.Duration `name:"verify-timeout" default:"2m" help:"Timeout of the verification at the end."`
 
-	MaxFailed *int64 `name:"max-failed" placeholder:"N" help:"Exit with 1 if more operations failed. If not given, failed operations do not change the exit code."`
-	HTML      string `name:"html" placeholder:"FILE" help:"Also write the report as a page with plots."`
+	MaxFailed *int64 `name:"max-failed" placeholder:"N" help:"Exit with 1 if more than N operations fail. By default, failed operations do not change the exit code."`
+	HTML      string `name:"html" placeholder:"FILE" help:"Also write the report as an HTML page with plots."`
 	Events    string `name:"events" placeholder:"FILE" help:"Events to mark in the plots: JSON lines {\"time\":…,\"text\":…}. The file may grow during the load."`
-	Quiet     bool   `name:"quiet" short:"q" help:"Show no progress."`
+	Quiet     bool   `name:"quiet" short:"q" help:"Do not show progress."`
 }
 
-// loadFlags are the flags for the fields of workload.Config.
+// loadFlags maps the fields of workload.Config to their flags.
 var loadFlags = map[string]string{
 	"Duration": "--duration", "Rate": "--rate", "Clients": "--clients", "Conversations": "--conversations", "Members": "--members",
 	"Mix": "--mix", "Payload": "--payload", "MessageBytes": "--size", "Timeout": "--timeout", "VerifyTimeout": "--verify-timeout",
@@ -65,7 +65,7 @@ func (c *loadCmd) Run(ctx context.Context, t *tool) (err error) {
 		defer func() { err = errors.Join(err, page.Close()) }()
 	}
 	stop := context.AfterFunc(ctx, func() {
-		progress.printLine("interrupted: the load ends and is verified; interrupt again to quit immediately")
+		progress.printLine("interrupted: stopping the load and verifying it; interrupt again to quit immediately")
 		engine.Stop()
 	})
 	defer stop()
@@ -89,19 +89,19 @@ func (c *loadCmd) Run(ctx context.Context, t *tool) (err error) {
 	}
 	if c.MaxFailed != nil && report.Total.Failed > *c.MaxFailed {
 		progress.printLine("%d operations failed, more than --max-failed=%d", report.Total.Failed, *c.MaxFailed)
-		return errFound
+		return errCheckFailed
 	}
 	if !report.OK() {
-		return errFound
+		return errCheckFailed
 	}
 	return nil
 }
 
-// maxAccounts limits the accounts of large runs. Each is then a member of many conversations,
-// as people are, and has a session before the load begins.
+// maxAccounts limits the number of accounts in large runs. Like a real user, each account is then a
+// member of many conversations, and has a session before the load starts.
 const maxAccounts = 2000
 
-// simulatedAccounts returns enough new accounts for conversations that grow.
+// simulatedAccounts returns new DIDs, enough for conversations to double in size.
 func simulatedAccounts(conversations, members int) []string {
 	run := strings.ToLower(rand.Text()[:16])
 	dids := make([]string, max(2*members+2, min(conversations*members, maxAccounts)))
@@ -113,7 +113,7 @@ func simulatedAccounts(conversations, members int) []string {
 
 // engine returns the engine for the flags. Its errors name the invalid flag.
 func (c *loadCmd) engine(t *tool, progress func(workload.Progress)) (*workload.Engine, error) {
-	var mix workload.Mix // nil: the default
+	var mix workload.Mix // nil selects the default
 	if c.Mix != "" {
 		var err error
 		if mix, err = workload.ParseMix(c.Mix); err != nil {

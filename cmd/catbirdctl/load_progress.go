@@ -16,17 +16,17 @@ import (
 // progressInterval is how often a line is written if the output is not a terminal.
 const progressInterval = 5 * time.Second
 
-// loadProgress shows the state of a load: one line that is redrawn in a terminal, otherwise a new line
-// from time to time. It is safe for concurrent use.
+// loadProgress shows the progress of a load test. In a terminal it redraws one line; otherwise it
+// prints a line periodically. It is safe for concurrent use.
 type loadProgress struct {
 	out   io.Writer
 	quiet bool
-	width func() int // of the terminal; 0: not a terminal
+	width func() int // terminal width, or 0 if out is not a terminal
 
 	mu    sync.Mutex
 	drawn bool // the line is on the terminal
 	phase workload.Phase
-	last  time.Time // of the last line without a terminal
+	last  time.Time // when the last line was printed, if out is not a terminal
 }
 
 func newLoadProgress(out io.Writer, quiet bool) *loadProgress {
@@ -43,7 +43,7 @@ func newLoadProgress(out io.Writer, quiet bool) *loadProgress {
 	return p
 }
 
-// show shows the state. Write errors are ignored.
+// show prints or redraws the progress line. It ignores write errors.
 func (p *loadProgress) show(s workload.Progress) {
 	if p.quiet || s.Phase == workload.Done {
 		return
@@ -65,7 +65,7 @@ func (p *loadProgress) show(s workload.Progress) {
 	}
 }
 
-// printLine writes a line that stays.
+// printLine prints a line that the progress line does not overwrite.
 func (p *loadProgress) printLine(format string, args ...any) {
 	p.clear()
 	p.mu.Lock()

@@ -91,7 +91,7 @@ func TestLoadFindsViolations(t *testing.T) {
 		_, _ = w.Write([]byte(`{"error":"NotMember"}`))
 	})
 	code, out, _ := runTool(t, "load", "-q", "--jwt-secret="+harness.Secret, "-d1s", "--conversations=1", "--mix=sendMessage=1", "--url="+url)
-	if code != exitFound || !strings.Contains(out, "refused-but-stored, conversation") {
+	if code != exitCheckFailed || !strings.Contains(out, "refused-but-stored, conversation") {
 		t.Errorf("exit code %d, printed %s", code, out)
 	}
 }
@@ -105,8 +105,8 @@ func TestLoadMaxFailed(t *testing.T) {
 	args := []string{
 		"load", "-q", "--jwt-secret=" + harness.Secret, "-d200ms", "--attempts=1", "--clients=1", "--conversations=1", "--mix=sendMessage=1", "--url=" + url,
 	}
-	for flag, want := range map[string]int{"--max-failed=0": exitFound, "--max-failed=1000000": exitOK, "--quiet": exitOK} {
-		if code, out, stderr := runTool(t, append(args, flag)...); code != want || (code == exitFound) != strings.Contains(stderr, "more than --max-failed=0") {
+	for flag, want := range map[string]int{"--max-failed=0": exitCheckFailed, "--max-failed=1000000": exitOK, "--quiet": exitOK} {
+		if code, out, stderr := runTool(t, append(args, flag)...); code != want || (code == exitCheckFailed) != strings.Contains(stderr, "more than --max-failed=0") {
 			t.Errorf("%s: exit code %d, printed %s%s", flag, code, out, stderr)
 		}
 	}
@@ -142,13 +142,13 @@ func TestLoadWithoutServer(t *testing.T) {
 	}
 }
 
-// interrupting interrupts the process when the load has started.
-type interrupting struct {
+// interruptingWriter interrupts the process when the load has started.
+type interruptingWriter struct {
 	bytes.Buffer
 	once sync.Once
 }
 
-func (i *interrupting) Write(b []byte) (int, error) {
+func (i *interruptingWriter) Write(b []byte) (int, error) {
 	if bytes.Contains(b, []byte("loading")) {
 		i.once.Do(func() { _ = syscall.Kill(syscall.Getpid(), syscall.SIGINT) })
 	}
@@ -159,9 +159,9 @@ func (i *interrupting) Write(b []byte) (int, error) {
 func TestLoadInterrupted(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	var out bytes.Buffer
-	var errs interrupting
+	var errs interruptingWriter
 	args := []string{"load", "--jwt-secret=" + harness.Secret, "-d1h", "--conversations=1", "--rate=50", "--url=" + n.URL}
-	code := run(args, streams{out: &out, err: &errs}, func(int) { t.Error("the process ended") })
+	code := run(args, streams{out: &out, err: &errs}, func(int) { t.Error("run called exit") })
 	if code != exitOK || !strings.Contains(out.String(), "ended early") || !strings.Contains(out.String(), "Every acknowledged") {
 		t.Errorf("exit code %d, printed %s", code, &out)
 	}

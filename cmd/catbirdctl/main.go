@@ -27,7 +27,7 @@ import (
 
 const (
 	exitOK          = 0
-	exitFound       = 1 // a check or test failed
+	exitCheckFailed = 1 // a check or test failed
 	exitFailure     = 2
 	exitUnreachable = 3
 )
@@ -74,7 +74,7 @@ type streams struct {
 type tool struct {
 	streams
 	json    bool
-	timeout time.Duration // 0: the default of the command
+	timeout time.Duration // 0 selects the command's default
 	// connect returns a client of the first node that responds. timeout bounds each
 	// request.
 	connect func(ctx context.Context, timeout time.Duration) (*admin.Client, error)
@@ -84,8 +84,7 @@ func main() {
 	os.Exit(run(os.Args[1:], streams{out: os.Stdout, err: os.Stderr, tty: "/dev/tty"}, os.Exit))
 }
 
-// run runs the command in args and returns the exit code. exit ends the process after
-// --help.
+// run runs the command in args and returns the exit code. It calls exit after --help.
 func run(args []string, s streams, exit func(int)) int {
 	var c cli
 	parser, err := kong.New(&c,
@@ -101,7 +100,7 @@ func run(args []string, s streams, exit func(int)) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second signal ends the process immediately
+	context.AfterFunc(ctx, stop) // a second signal terminates the process immediately
 	t := &tool{streams: s}
 	t.connect = func(ctx context.Context, timeout time.Duration) (*admin.Client, error) {
 		cfg, err := config.AdminClient(c.Cluster.Reveal(), timeout)
@@ -119,8 +118,8 @@ func run(args []string, s streams, exit func(int)) int {
 	command.BindTo(ctx, (*context.Context)(nil))
 	command.Bind(t, parser)
 	err = command.Run()
-	if errors.Is(err, errFound) {
-		return exitFound
+	if errors.Is(err, errCheckFailed) {
+		return exitCheckFailed
 	}
 	if err != nil {
 		return fail(s.err, err)
@@ -128,18 +127,18 @@ func run(args []string, s streams, exit func(int)) int {
 	return exitOK
 }
 
-// timeoutOr returns the value of --timeout, or byDefault if it is not given.
-func (t *tool) timeoutOr(byDefault time.Duration) time.Duration {
+// timeoutOr returns the value of --timeout, or fallback if it is not set.
+func (t *tool) timeoutOr(fallback time.Duration) time.Duration {
 	if t.timeout > 0 {
 		return t.timeout
 	}
-	return byDefault
+	return fallback
 }
 
 func fail(w io.Writer, err error) int {
 	fmt.Fprintln(w, "catbirdctl: error:", strings.ReplaceAll(err.Error(), "\n", "; "))
-	var none *admin.UnreachableError
-	if errors.As(err, &none) {
+	var unreachable *admin.UnreachableError
+	if errors.As(err, &unreachable) {
 		return exitUnreachable
 	}
 	return exitFailure

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"database/sql"
 	"encoding/json"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"go.uber.org/goleak"
 
 	_ "modernc.org/sqlite"
@@ -32,7 +34,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(actAsTool) != "" {
 		main()
 	}
-	// The cleaners of fasthttp end by themselves, seconds after the last connection.
+	// fasthttp's cleanup goroutines exit on their own, a few seconds after the last connection.
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*Client).mCleaner"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*HostClient).connsCleaner"))
@@ -54,14 +56,15 @@ func TestCompletion(t *testing.T) {
 func runTool(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	code = run(args, streams{out: &out, err: &errs}, func(int) { t.Errorf("%v ended the process", args) })
+	code = run(args, streams{out: &out, err: &errs}, func(int) { t.Errorf("%v called exit", args) })
 	return code, out.String(), errs.String()
 }
 
-// node starts a node with a secret and a conversation, and sets the environment of the tool.
-func node(t *testing.T, where harness.Option) *harness.Group {
+// startNodeWithConvo starts a node with a secret and a conversation, and sets the environment of
+// the tool.
+func startNodeWithConvo(t *testing.T, database harness.Option) *harness.Group {
 	t.Helper()
-	n := harness.Start(t, where, harness.Actors(true), func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret })
+	n := harness.Start(t, database, harness.Actors(true), func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret })
 	t.Setenv("CATBIRD_NODE", "https://"+n.Internal())
 	t.Setenv("CLUSTER_SECRET", harness.ClusterSecret)
 	c := harness.Client(t, nil, n.URL)
@@ -74,8 +77,8 @@ func node(t *testing.T, where harness.Option) *harness.Group {
 	return g
 }
 
-// startNode serves h on the internal port of a node without CLUSTER_SECRET.
-func startNode(t *testing.T, name string, h http.HandlerFunc) (url string) {
+// startFakeNode serves h on the internal port of a node without CLUSTER_SECRET.
+func startFakeNode(t *testing.T, name string, h http.HandlerFunc) (url string) {
 	t.Helper()
 	credentials, err := transport.NodeCredentials(nil, name)
 	if err != nil {
@@ -102,7 +105,7 @@ func TestSecret(t *testing.T) {
 }
 
 func TestNodeCommands(t *testing.T) {
-	g := node(t, harness.SQLite(t))
+	g := startNodeWithConvo(t, harness.SQLite(t))
 	for _, test := range []struct {
 		args []string
 		want []string
@@ -137,7 +140,7 @@ func TestNodeCommands(t *testing.T) {
 }
 
 func TestJSONOutput(t *testing.T) {
-	g := node(t, harness.SQLite(t))
+	g := startNodeWithConvo(t, harness.SQLite(t))
 	for _, test := range []struct {
 		args []string
 		into any
@@ -151,7 +154,7 @@ func TestJSONOutput(t *testing.T) {
 		{[]string{"nodes"}, new(admin.ClusterView)},
 		{[]string{"ring"}, new(ringView)},
 		{[]string{"owner", g.ID}, new(admin.Ownership)},
-		{[]string{"drain", "test"}, new(drained)},
+		{[]string{"drain", "test"}, new(drainResult)},
 	} {
 		code, out, stderr := runTool(t, append(test.args, "--json")...)
 		d := json.NewDecoder(strings.NewReader(out))
@@ -163,7 +166,7 @@ func TestJSONOutput(t *testing.T) {
 }
 
 func TestErrors(t *testing.T) {
-	node(t, harness.SQLite(t))
+	startNodeWithConvo(t, harness.SQLite(t))
 	for _, test := range []struct {
 		args []string
 		want string
@@ -205,10 +208,10 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// A request to a node that does not respond ends after --timeout.
+// A request to a node that does not respond fails after --timeout.
 func TestHangingNode(t *testing.T) {
 	release := make(chan struct{})
-	hangs := startNode(t, "a", func(http.ResponseWriter, *http.Request) { <-release })
+	hangs := startFakeNode(t, "a", func(http.ResponseWriter, *http.Request) { <-release })
 	defer close(release)
 	code, _, stderr := runTool(t, "nodes", "--node="+hangs, "--timeout=50ms")
 	if code != exitUnreachable || !strings.Contains(stderr, "no response in time") {
@@ -220,7 +223,7 @@ func TestCheckDatabase(t *testing.T) {
 	t.Run("sqlite", func(t *testing.T) {
 		dir := t.TempDir()
 		g := stoppedNode(t, harness.DataDir(dir))
-		checkTwice(t, dir, g, func() {
+		checkDetectsDamage(t, dir, g, func() {
 			db, err := sql.Open("sqlite", filepath.Join(dir, "catbird.db"))
 			if err != nil {
 				t.Fatal(err)
@@ -237,22 +240,22 @@ func TestCheckDatabase(t *testing.T) {
 			t.Errorf("check of an empty database: exit code %d, stderr %s", code, stderr)
 		}
 		g := stoppedNode(t, harness.Postgres(url))
-		checkTwice(t, url, g, func() { execPostgres(t, url, "DELETE FROM messages WHERE seq = 2") })
+		checkDetectsDamage(t, url, g, func() { execPostgres(t, url, "DELETE FROM messages WHERE seq = 2") })
 	})
 }
 
 // stoppedNode starts and stops a node, and returns a conversation in its database.
-func stoppedNode(t *testing.T, where harness.Option) (g *harness.Group) {
+func stoppedNode(t *testing.T, database harness.Option) (g *harness.Group) {
 	t.Helper()
-	t.Run("node", func(t *testing.T) { g = node(t, where) })
+	t.Run("node", func(t *testing.T) { g = startNodeWithConvo(t, database) })
 	if g == nil {
 		t.FailNow()
 	}
 	return g
 }
 
-// checkTwice checks a database, damages it, and checks it again.
-func checkTwice(t *testing.T, database string, g *harness.Group, damage func()) {
+// checkDetectsDamage checks a database, damages it, and checks it again.
+func checkDetectsDamage(t *testing.T, database string, g *harness.Group, damage func()) {
 	t.Helper()
 	t.Setenv("DATABASE_URL", database)
 	if code, out, stderr := runTool(t, "check"); code != exitOK {
@@ -263,12 +266,24 @@ func checkTwice(t *testing.T, database string, g *harness.Group, damage func()) 
 	}
 	damage()
 	code, out, stderr := runTool(t, "check", "--since=48h")
-	if code != exitFound || !strings.Contains(out, "sequence gaps     1") || !strings.Contains(out, g.ID) {
+	if code != exitCheckFailed || !strings.Contains(out, "sequence gaps     1") || !strings.Contains(out, g.ID) {
 		t.Errorf("check of damaged data: exit code %d, printed %s%s", code, out, stderr)
 	}
 	code, out, _ = runTool(t, "check", "--json")
 	var found persistence.Integrity
-	if err := json.Unmarshal([]byte(out), &found); err != nil || code != exitFound || found.SequenceGaps.Count != 1 {
+	if err := json.Unmarshal([]byte(out), &found); err != nil || code != exitCheckFailed || found.SequenceGaps.Count != 1 {
 		t.Errorf("check --json of damaged data: exit code %d, %v, printed %s", code, err, out)
+	}
+}
+
+func execPostgres(t *testing.T, url, statement string) {
+	t.Helper()
+	conn, err := pgx.Connect(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(context.WithoutCancel(t.Context()))
+	if _, err := conn.Exec(t.Context(), statement); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -24,22 +24,22 @@ func writeNodes(w io.Writer, v admin.ClusterView) error {
 		if m.Name == v.Node {
 			name += " *"
 		}
-		t.row(name, m.State, health(m), flag(m), active(m), m.Partitions, sameRing(v, m), m.Version, m.Address)
+		t.row(name, m.State, health(m), formatRollout(m), formatActiveActors(m), m.Partitions, ringAgreement(v, m), m.Version, m.Address)
 	}
 	return t.Flush()
 }
 
 // Results of health.
 const (
-	healthy  = "healthy"
-	noAnswer = "no answer"
+	healthy    = "healthy"
+	noResponse = "no response"
 )
 
 // health summarizes the checks of a node.
 func health(m admin.Member) string {
 	switch c := m.Checks; {
 	case c == nil:
-		return noAnswer
+		return noResponse
 	case c.Database != healthy:
 		return "no database"
 	case c.Redis == "unreachable":
@@ -49,22 +49,22 @@ func health(m admin.Member) string {
 	}
 }
 
-func flag(m admin.Member) string {
+func formatRollout(m admin.Member) string {
 	if !m.ActorsEnabled {
 		return "off"
 	}
 	return fmt.Sprintf("on %d%%", m.RolloutPercent)
 }
 
-func active(m admin.Member) string {
+func formatActiveActors(m admin.Member) string {
 	if m.ActiveActors == nil {
 		return "-"
 	}
 	return fmt.Sprint(*m.ActiveActors)
 }
 
-// sameRing reports whether a node has the same ring as the one that sent the response.
-func sameRing(v admin.ClusterView, m admin.Member) string {
+// ringAgreement compares a member's ring with the ring of the responding node.
+func ringAgreement(v admin.ClusterView, m admin.Member) string {
 	switch {
 	case m.RingVersion == nil:
 		return "-"

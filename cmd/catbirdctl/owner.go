@@ -33,6 +33,35 @@ func writeOwner(w io.Writer, o admin.Ownership) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\n%s\n", clean(summarizeOwner(o)))
+	_, err := fmt.Fprintf(w, "\n%s\n", sanitize(summarizeOwner(o)))
 	return err
+}
+
+// none is printed if there is no owner.
+const none = "none"
+
+func formatOwner(o *admin.Owner) string {
+	if o == nil {
+		return none
+	}
+	return fmt.Sprintf("%s, fence %d, session %s", o.Node, o.Fence, o.Session)
+}
+
+// summarizeOwner describes the ownership in one or two sentences.
+func summarizeOwner(o admin.Ownership) string {
+	switch {
+	case o.Claim == nil && o.ShouldOwn == "":
+		return "No node owns the conversation, and the ring is empty."
+	case o.Claim == nil:
+		return fmt.Sprintf("No node owns the conversation. The next request loads it on %s.", o.ShouldOwn)
+	case o.Lease != nil && o.Lease.Session != o.Claim.Session:
+		return fmt.Sprintf("%s owns the conversation. The lease is outdated, so requests may need an extra hop.", o.Claim.Node)
+	case o.Claim.Node == o.ShouldOwn:
+		return fmt.Sprintf("%s owns the conversation, as the ring assigns it.", o.Claim.Node)
+	case o.ShouldOwn == "":
+		return fmt.Sprintf("%s owns the conversation. The ring is empty.", o.Claim.Node)
+	default:
+		return fmt.Sprintf("%s owns the conversation, but the ring assigns it to %s. Either it is being handed over, or actors are off on %s.",
+			o.Claim.Node, o.ShouldOwn, o.ShouldOwn)
+	}
 }

@@ -5,8 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// span is text of one colour.
-type span struct{ text, colour string }
+// span is text of one color.
+type span struct{ text, color string }
 
 func plain(s string) span  { return span{text: s} }
 func bold(s string) span   { return span{s, "1"} }
@@ -17,9 +17,9 @@ func yellow(s string) span { return span{s, "33"} }
 
 // page collects lines of a limited width.
 type page struct {
-	width   int
-	colours bool
-	lines   []string
+	width  int
+	colors bool
+	lines  []string
 }
 
 // line adds a line, truncated to the page's width.
@@ -27,14 +27,14 @@ func (p *page) line(spans ...span) {
 	var b strings.Builder
 	left := p.width
 	for _, s := range spans {
-		text := []rune(clean(s.text))
+		text := []rune(sanitize(s.text))
 		text = text[:min(len(text), left)]
 		left -= len(text)
-		if !p.colours || s.colour == "" || len(text) == 0 {
+		if !p.colors || s.color == "" || len(text) == 0 {
 			b.WriteString(string(text))
 			continue
 		}
-		b.WriteString("\x1b[" + s.colour + "m" + string(text) + "\x1b[0m")
+		b.WriteString("\x1b[" + s.color + "m" + string(text) + "\x1b[0m")
 	}
 	p.lines = append(p.lines, b.String())
 }

@@ -33,7 +33,7 @@ type ringShare struct {
 	State       string  `json:"state"`
 	Partitions  int     `json:"partitions"`
 	Share       float64 `json:"share"`       // of all partitions, 0 to 1
-	OfMean      float64 `json:"ofMean"`      // of the mean
+	OfMean      float64 `json:"ofMean"`      // partitions relative to the mean
 	RingVersion *uint64 `json:"ringVersion"` // of the member; nil if unknown
 }
 
@@ -64,7 +64,7 @@ func newRingView(v admin.ClusterView) ringView {
 func writeRing(w io.Writer, r ringView) error {
 	t := newTable(w)
 	t.row("partitions", r.Partitions)
-	t.row("version", ringVersion(r.Version))
+	t.row("version", formatRingVersion(r.Version))
 	t.row("agreed by", fmt.Sprintf("%d of %d nodes", r.Agree, len(r.Members)))
 	if err := t.Flush(); err != nil {
 		return err
@@ -75,57 +75,12 @@ func writeRing(w io.Writer, r ringView) error {
 	for _, m := range r.Members {
 		version := "-"
 		if m.RingVersion != nil {
-			version = ringVersion(*m.RingVersion)
+			version = formatRingVersion(*m.RingVersion)
 		}
 		t.row(m.Name, m.State, m.Partitions, fmt.Sprintf("%.1f%%", 100*m.Share), fmt.Sprintf("%.2f", m.OfMean), version)
 	}
 	return t.Flush()
 }
 
-// ringVersion formats a version as nodes log it.
-func ringVersion(v uint64) string { return fmt.Sprintf("%x", v) }
-
-// none stands for a missing owner.
-const none = "none"
-
-func formatOwner(o *admin.Owner) string {
-	if o == nil {
-		return none
-	}
-	return fmt.Sprintf("%s, fence %d, session %s", o.Node, o.Fence, o.Session)
-}
-
-// summarizeOwner describes the ownership in one or two sentences.
-func summarizeOwner(o admin.Ownership) string {
-	switch {
-	case o.Claim == nil && o.ShouldOwn == "":
-		return "No node owns the conversation, and the ring is empty."
-	case o.Claim == nil:
-		return fmt.Sprintf("No node owns the conversation. The next request loads it on %s.", o.ShouldOwn)
-	case o.Lease != nil && o.Lease.Session != o.Claim.Session:
-		return fmt.Sprintf("%s owns the conversation. The lease is outdated, so other nodes may take a detour.", o.Claim.Node)
-	case o.Claim.Node == o.ShouldOwn:
-		return fmt.Sprintf("%s owns the conversation, as the ring assigns it.", o.Claim.Node)
-	case o.ShouldOwn == "":
-		return fmt.Sprintf("%s owns the conversation. The ring is empty.", o.Claim.Node)
-	default:
-		return fmt.Sprintf("%s owns the conversation, but the ring assigns it to %s. Either it is being handed over, or actors are off on %s.",
-			o.Claim.Node, o.ShouldOwn, o.ShouldOwn)
-	}
-}
-
-// nodeFlags holds the flags of one node.
-type nodeFlags struct {
-	Node string `json:"node"`
-	admin.Flags
-}
-
-// writeNodeFlags writes the flags of several nodes.
-func writeNodeFlags(w io.Writer, all []nodeFlags) error {
-	t := newTable(w)
-	t.row("NODE", "ACTOR SYSTEM", "ROLLOUT")
-	for _, f := range all {
-		t.row(f.Node, onOff(f.ActorSystem), fmt.Sprintf("%d%%", f.RolloutPercent))
-	}
-	return t.Flush()
-}
+// formatRingVersion formats a version as nodes log it.
+func formatRingVersion(v uint64) string { return fmt.Sprintf("%x", v) }

@@ -25,11 +25,11 @@ const defaultWidth, defaultHeight = 80, 24
 
 // screen is a terminal that shows snapshots until a key is pressed. close restores it.
 type screen struct {
-	out     io.Writer
-	size    func() (width, height int)
-	colours bool
+	out    io.Writer
+	size   func() (width, height int)
+	colors bool
 
-	tty      *os.File      // reads keys; nil: none
+	tty      *os.File      // keyboard input, or nil
 	original *term.State   // restored by close
 	keys     chan struct{} // closed when no more keys are read
 }
@@ -40,17 +40,17 @@ func openScreen(s streams) (_ *screen, ok bool) {
 	if !ok || !isTerminal(f) {
 		return nil, false
 	}
-	sc := &screen{out: f, colours: os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb", size: func() (width, height int) {
-		_ = control(f, func(fd int) (err error) { width, height, err = term.GetSize(fd); return err })
+	sc := &screen{out: f, colors: os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb", size: func() (width, height int) {
+		_ = withFD(f, func(fd int) (err error) { width, height, err = term.GetSize(fd); return err })
 		if width < 1 || height < 1 {
 			return defaultWidth, defaultHeight
 		}
 		return width, height
 	}}
-	// A separate file descriptor, whose reads close can interrupt.
+	// Use a separate file descriptor, so that close can interrupt a pending read.
 	if tty, err := os.OpenFile(s.tty, os.O_RDWR|syscall.O_NOCTTY, 0); err == nil {
 		sc.tty = tty
-		if control(tty, func(fd int) (err error) { sc.original, err = term.MakeRaw(fd); return err }) != nil {
+		if withFD(tty, func(fd int) (err error) { sc.original, err = term.MakeRaw(fd); return err }) != nil {
 			sc.original = nil
 		}
 	}
@@ -59,13 +59,13 @@ func openScreen(s streams) (_ *screen, ok bool) {
 }
 
 func isTerminal(f *os.File) (is bool) {
-	_ = control(f, func(fd int) error { is = term.IsTerminal(fd); return nil })
+	_ = withFD(f, func(fd int) error { is = term.IsTerminal(fd); return nil })
 	return is
 }
 
-// control calls do with the file descriptor of f. Unlike File.Fd, it does not make the
+// withFD calls do with the file descriptor of f. Unlike File.Fd, it does not make the
 // file blocking.
-func control(f *os.File, do func(fd int) error) error {
+func withFD(f *os.File, do func(fd int) error) error {
 	c, err := f.SyscallConn()
 	if err != nil {
 		return err
@@ -77,8 +77,7 @@ func control(f *os.File, do func(fd int) error) error {
 	return inner
 }
 
-// untilQuit returns a context that ends with ctx, or when q, Ctrl-C or Ctrl-D is
-// pressed.
+// untilQuit returns a copy of ctx that is canceled when the user presses q, Ctrl-C or Ctrl-D.
 func (s *screen) untilQuit(ctx context.Context) context.Context {
 	if s.tty == nil {
 		return ctx
@@ -104,7 +103,7 @@ func (s *screen) show(current snapshot) error {
 	var b strings.Builder
 	b.WriteString(home)
 	width, height := s.size()
-	for i, line := range current.frame(width, height, s.colours) {
+	for i, line := range current.frame(width, height, s.colors) {
 		if i > 0 {
 			b.WriteString("\r\n")
 		}
@@ -122,7 +121,7 @@ func (s *screen) close() {
 		return
 	}
 	if s.original != nil {
-		_ = control(s.tty, func(fd int) error { return term.Restore(fd, s.original) })
+		_ = withFD(s.tty, func(fd int) error { return term.Restore(fd, s.original) })
 	}
 	// If the read cannot be interrupted, it ends with the process.
 	if s.tty.SetReadDeadline(time.Now()) == nil && s.keys != nil {

@@ -38,7 +38,7 @@ func (c *smokeCmd) Run(ctx context.Context, t *tool) error {
 		return err
 	}
 	if !report.Passed {
-		return errFound
+		return errCheckFailed
 	}
 	return nil
 }

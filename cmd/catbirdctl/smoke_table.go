@@ -21,7 +21,7 @@ func writeSmokeReport(w io.Writer, r workload.SmokeReport) error {
 		if s.Attempts > 1 {
 			note = strings.TrimSpace(fmt.Sprintf("%d attempts; %s", s.Attempts, note))
 		}
-		t.row(s.Name, s.Endpoint, s.Result, took(s.Seconds), note)
+		t.row(s.Name, s.Endpoint, s.Result, roundSeconds(s.Seconds), note)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -30,26 +30,26 @@ func writeSmokeReport(w io.Writer, r workload.SmokeReport) error {
 	if !r.Passed {
 		result = "FAILED"
 	}
-	where := "no conversation without tokens"
+	convoNote := "no conversation without tokens"
 	if r.Convo != "" {
-		where = "conversation " + r.Convo
+		convoNote = "conversation " + r.Convo
 		switch {
-		case passed(r, "leaveConvo"):
-			where += " is closed: both members have left"
-		case passed(r, "createConvo"):
-			where += " remains open: not every member has left"
+		case endpointPassed(r, "leaveConvo"):
+			convoNote += " is closed: both members have left"
+		case endpointPassed(r, "createConvo"):
+			convoNote += " remains open: not every member has left"
 		}
 	}
 	_, err := fmt.Fprintf(w, "\n%s: %d of %d steps passed in %s; %s\n",
-		result, results[workload.Passed], len(r.Steps), took(r.Seconds), where)
+		result, results[workload.Passed], len(r.Steps), roundSeconds(r.Seconds), convoNote)
 	return err
 }
 
-// passed reports whether all steps that call an endpoint have passed.
-func passed(r workload.SmokeReport, endpoint string) bool {
+// endpointPassed reports whether all steps that call an endpoint have passed.
+func endpointPassed(r workload.SmokeReport, endpoint string) bool {
 	return !slices.ContainsFunc(r.Steps, func(s workload.SmokeStep) bool { return s.Endpoint == endpoint && s.Result != workload.Passed })
 }
 
-func took(seconds float64) time.Duration {
+func roundSeconds(seconds float64) time.Duration {
 	return time.Duration(seconds * float64(time.Second)).Round(100 * time.Microsecond)
 }

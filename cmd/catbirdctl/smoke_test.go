@@ -31,7 +31,7 @@ func TestSmoke(t *testing.T) {
 		t.Errorf("without accounts: exit code %d, printed %s%s", code, out, stderr)
 	}
 	code, out, stderr = runTool(t, "smoke", "--url="+n.URL, "--jwt-secret=another one")
-	if code != exitFound || !strings.Contains(out, "\nFAILED: ") || !strings.Contains(out, "InvalidToken") || stderr != "" {
+	if code != exitCheckFailed || !strings.Contains(out, "\nFAILED: ") || !strings.Contains(out, "InvalidToken") || stderr != "" {
 		t.Errorf("with a wrong secret: exit code %d, printed %s%s", code, out, stderr)
 	}
 }

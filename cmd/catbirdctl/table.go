@@ -28,13 +28,13 @@ func newTable(w io.Writer) table { return table{tabwriter.NewWriter(w, 0, 0, 2, 
 func (t table) row(cells ...any) {
 	texts := make([]string, len(cells))
 	for i, c := range cells {
-		texts[i] = clean(fmt.Sprint(c))
+		texts[i] = sanitize(fmt.Sprint(c))
 	}
 	fmt.Fprintln(t, strings.Join(texts, "\t"))
 }
 
-// clean replaces control characters, which could be commands to the terminal.
-func clean(s string) string {
+// sanitize replaces control characters, which could be commands to the terminal.
+func sanitize(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return '\ufffd'
@@ -67,13 +67,13 @@ func writeIntegrity(w io.Writer, i persistence.Integrity) error {
 	t.row("KIND", "CONVERSATION", "EPOCH", "SEQ", "DETAIL")
 	for _, k := range kinds {
 		for _, e := range k.f.Examples {
-			t.row(k.name, e.Convo, number(e.Epoch), number(e.Seq), e.Detail)
+			t.row(k.name, e.Convo, formatOptional(e.Epoch), formatOptional(e.Seq), e.Detail)
 		}
 	}
 	return t.Flush()
 }
 
-func number(n *int64) string {
+func formatOptional(n *int64) string {
 	if n == nil {
 		return "-"
 	}
@@ -85,7 +85,7 @@ func writeOverview(w io.Writer, o persistence.Overview) error {
 	t := newTable(w)
 	t.row("conversation", o.ID)
 	t.row("creator", o.Creator)
-	t.row("created", stamp(o.CreatedAt))
+	t.row("created", formatTime(o.CreatedAt))
 	t.row("epoch", o.Epoch)
 	t.row("seq", o.Seq)
 	if err := t.Flush(); err != nil {
@@ -97,9 +97,9 @@ func writeOverview(w io.Writer, o persistence.Overview) error {
 	for _, m := range o.Members {
 		left := "-"
 		if m.LeftAt != nil {
-			left = stamp(*m.LeftAt)
+			left = formatTime(*m.LeftAt)
 		}
-		t.row(m.DID, stamp(m.JoinedAt), left, m.Unread)
+		t.row(m.DID, formatTime(m.JoinedAt), left, m.Unread)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -108,12 +108,12 @@ func writeOverview(w io.Writer, o persistence.Overview) error {
 	t = newTable(w)
 	t.row("EPOCH", "COMMITS", "MESSAGES", "FIRST", "LAST")
 	for _, e := range o.ByEpoch {
-		t.row(e.Epoch, e.Commits, e.Messages, stamp(e.First), stamp(e.Last))
+		t.row(e.Epoch, e.Commits, e.Messages, formatTime(e.First), formatTime(e.Last))
 	}
 	return t.Flush()
 }
 
-func stamp(t time.Time) string {
+func formatTime(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}

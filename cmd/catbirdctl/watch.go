@@ -17,7 +17,7 @@ type watchCmd struct {
 	Every time.Duration `name:"every" default:"1s" help:"Interval between updates, at least 100ms."`
 }
 
-// Run shows the cluster until ctx ends or a key is pressed. It fails if no node responds
+// Run shows the cluster until ctx is done or a key is pressed. It fails if no node responds
 // at the start. If nodes stop responding later, it keeps trying.
 func (c *watchCmd) Run(ctx context.Context, t *tool) error {
 	if c.Every < minWatchInterval {
@@ -59,7 +59,7 @@ func (c *watchCmd) Run(ctx context.Context, t *tool) error {
 // watcher requests the state of the cluster and keeps the last response.
 type watcher struct {
 	*tool
-	client *admin.Client // nil: connect to a node first
+	client *admin.Client // nil while not connected
 	last   snapshot
 }
 

@@ -16,7 +16,7 @@ import (
 // terminal is a pseudo terminal. It collects the output of the tool, and can press keys.
 type terminal struct {
 	t     *testing.T
-	outer *os.File // the side of the user
+	outer *os.File // the user's side
 	tty   *os.File // the tool's side
 	seen  bytes.Buffer
 }
@@ -29,7 +29,7 @@ func newTerminal(t *testing.T, width, height uint16) *terminal {
 	}
 	t.Cleanup(func() { _ = outer.Close() })
 	var n int
-	err = control(outer, func(fd int) error {
+	err = withFD(outer, func(fd int) error {
 		if err := unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0); err != nil {
 			return err
 		}
@@ -50,7 +50,7 @@ func newTerminal(t *testing.T, width, height uint16) *terminal {
 // mode returns the terminal's settings.
 func (p *terminal) mode() (m unix.Termios) {
 	p.t.Helper()
-	err := control(p.tty, func(fd int) error {
+	err := withFD(p.tty, func(fd int) error {
 		got, err := unix.IoctlGetTermios(fd, unix.TCGETS)
 		if err == nil {
 			m = *got
@@ -128,7 +128,7 @@ func TestWatchOnATerminal(t *testing.T) {
 			test.quit(p)
 			p.await(leaveScreen)
 			if c := <-code; c != exitOK {
-				t.Errorf("exit code %d", c)
+				t.Errorf("exit code = %d, want %d", c, exitOK)
 			}
 			if after := p.mode(); after != before {
 				t.Errorf("the terminal mode is not restored:\n%+v, was\n%+v", after, before)
@@ -137,14 +137,14 @@ func TestWatchOnATerminal(t *testing.T) {
 	}
 }
 
-func TestWatchWithoutColours(t *testing.T) {
+func TestWatchWithoutColors(t *testing.T) {
 	t.Setenv("NO_COLOR", "1")
 	url, _ := fakeCluster(t)
 	p := newTerminal(t, 60, 20)
 	code := p.watch("--node=" + url)
 	p.await(enterScreen)
 	if frame := p.await(endOfScreen); strings.Contains(frame, "\x1b[3") || strings.Contains(frame, "\x1b[1m") {
-		t.Errorf("colours: %q", frame)
+		t.Errorf("frame = %q, want no colors", frame)
 	}
 	p.press("q")
 	p.await(leaveScreen)
@@ -156,9 +156,9 @@ func TestWatchWithoutANode(t *testing.T) {
 	p := newTerminal(t, 60, 20)
 	code := p.watch("--node=https://127.0.0.1:1")
 	if output := p.await("refused"); strings.Contains(output, "\x1b") {
-		t.Errorf("got %q", output)
+		t.Errorf("output = %q, want no escape sequences", output)
 	}
 	if c := <-code; c != exitUnreachable {
-		t.Errorf("exit code %d", c)
+		t.Errorf("exit code = %d, want %d", c, exitUnreachable)
 	}
 }

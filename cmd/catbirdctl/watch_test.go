@@ -20,7 +20,7 @@ func fakeCluster(t *testing.T) (url string, fails *atomic.Bool) {
 	t.Helper()
 	fails = new(atomic.Bool)
 	ring, actors := uint64(0xabc), 7
-	return startNode(t, "a", func(w http.ResponseWriter, r *http.Request) {
+	return startFakeNode(t, "a", func(w http.ResponseWriter, r *http.Request) {
 		if fails.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			_, _ = io.WriteString(w, `{"error":"Unavailable","message":"gone for now"}`)
@@ -49,7 +49,7 @@ func startWatch(t *testing.T, args ...string) (lines *bufio.Scanner, code <-chan
 	return bufio.NewScanner(r), done, stderr
 }
 
-// interrupt sends SIGINT to this process, and keeps it from ending the test.
+// interrupt sends SIGINT to this process, and keeps it from terminating the test.
 func interrupt(t *testing.T) {
 	t.Helper()
 	ignored := make(chan os.Signal, 1)
@@ -60,11 +60,11 @@ func interrupt(t *testing.T) {
 	}
 }
 
-func TestWatchInLines(t *testing.T) {
+func TestWatchPrintsLines(t *testing.T) {
 	url, fails := fakeCluster(t)
 	lines, code, _ := startWatch(t, "--node="+url)
 	for range 2 {
-		if lines.Scan(); !strings.Contains(lines.Text(), "Z asked=a members=2 ready=1 joining=0 leaving=1 silent=1 actors=7 ring=abc agree=1 a=ready/healthy/7/100 b=leaving/no-answer/-/0") {
+		if lines.Scan(); !strings.Contains(lines.Text(), "Z from=a members=2 ready=1 joining=0 leaving=1 unresponsive=1 actors=7 ring=abc agree=1 a=ready/healthy/7/100 b=leaving/no-response/-/0") {
 			t.Errorf("line %q", lines.Text())
 		}
 	}
@@ -78,11 +78,11 @@ func TestWatchInLines(t *testing.T) {
 	for lines.Scan() {
 	}
 	if c := <-code; c != exitOK {
-		t.Errorf("exit code %d after an interrupt", c)
+		t.Errorf("exit code %d after an interrupt, want 0", c)
 	}
 }
 
-func TestWatchInJSON(t *testing.T) {
+func TestWatchPrintsJSON(t *testing.T) {
 	url, fails := fakeCluster(t)
 	lines, code, _ := startWatch(t, "--node="+url, "--json")
 	var one struct {
@@ -99,36 +99,36 @@ func TestWatchInJSON(t *testing.T) {
 	for lines.Scan() {
 	}
 	if c := <-code; c != exitOK {
-		t.Errorf("exit code %d after an interrupt", c)
+		t.Errorf("exit code %d after an interrupt, want 0", c)
 	}
 }
 
 // When a node stops responding, watch continues with another one.
 func TestWatchFailsOver(t *testing.T) {
 	var fails atomic.Bool
-	serve := func(name string, ends bool) string {
-		return startNode(t, name, func(w http.ResponseWriter, _ *http.Request) {
-			if ends && fails.Load() {
+	serve := func(name string, canFail bool) string {
+		return startFakeNode(t, name, func(w http.ResponseWriter, _ *http.Request) {
+			if canFail && fails.Load() {
 				panic(http.ErrAbortHandler)
 			}
 			_ = json.NewEncoder(w).Encode(admin.ClusterView{Node: name})
 		})
 	}
 	lines, code, _ := startWatch(t, "--node="+serve("first", true)+","+serve("second", false))
-	for lines.Scan() && !strings.Contains(lines.Text(), "asked=first") {
+	for lines.Scan() && !strings.Contains(lines.Text(), "from=first") {
 	}
 	fails.Store(true)
-	for lines.Scan() && !strings.Contains(lines.Text(), "asked=second") {
+	for lines.Scan() && !strings.Contains(lines.Text(), "from=second") {
 	}
 	interrupt(t)
 	for lines.Scan() {
 	}
 	if c := <-code; c != exitOK {
-		t.Errorf("exit code %d after an interrupt", c)
+		t.Errorf("exit code %d after an interrupt, want 0", c)
 	}
 }
 
-func TestWatchEndsWithItsReader(t *testing.T) {
+func TestWatchFailsWhenOutputIsClosed(t *testing.T) {
 	url, _ := fakeCluster(t)
 	r, w := io.Pipe()
 	_ = r.Close()
