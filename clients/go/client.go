@@ -32,8 +32,7 @@ type Config struct {
 	// Token returns the service tokens with which the client creates a session for each
 	// caller.
 	Token TokenSource
-	// ServiceTokens authenticates every attempt of a request with a service token, without
-	// sessions.
+	// ServiceTokens disables sessions. Each attempt is then authenticated with a new service token.
 	ServiceTokens bool
 	// DeviceID names the device to which sessions, key packages and welcomes belong. It may be "".
 	DeviceID string
@@ -47,7 +46,7 @@ type Config struct {
 	// doubles with each retry, up to MaxWait. 0 means DefaultWait.
 	Wait time.Duration
 	// MaxWait is the maximum time before a retry. If Retry-After is longer, the error is
-	// returned at once. 0 means DefaultMaxWait.
+	// returned immediately. 0 means DefaultMaxWait.
 	MaxWait time.Duration
 	// AttemptTimeout limits each attempt, so that a node that does not respond is skipped.
 	// 0 means DefaultAttemptTimeout; a negative value means no limit besides the context.
@@ -75,10 +74,10 @@ type Observation struct {
 // Client sends requests to the nodes of one cluster. It is safe for concurrent use. It starts
 // no goroutines.
 type Client struct {
-	cfg  Config
-	http *http.Client
-	own  *http.Transport // nil if Config.HTTP was set
-	next atomic.Uint32   // counts requests, to use the nodes in turn
+	cfg            Config
+	http           *http.Client
+	ownedTransport *http.Transport // nil if Config.HTTP was set
+	next           atomic.Uint32   // counts requests, to use the nodes in turn
 
 	mu       sync.Mutex
 	sessions map[string]*session // by DID
@@ -111,8 +110,8 @@ func New(cfg Config) (*Client, error) {
 	if cfg.HTTP != nil {
 		base = *cfg.HTTP
 	} else {
-		c.own = NewTransport()
-		base.Transport = c.own
+		c.ownedTransport = NewTransport()
+		base.Transport = c.ownedTransport
 	}
 	// Following a redirect could send the token to another server.
 	base.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
@@ -138,8 +137,8 @@ func NewTransport() *http.Transport {
 
 // Close closes idle connections, unless Config.HTTP was set. The Client stays usable.
 func (c *Client) Close() {
-	if c.own != nil {
-		c.own.CloseIdleConnections()
+	if c.ownedTransport != nil {
+		c.ownedTransport.CloseIdleConnections()
 	}
 }
 
@@ -151,8 +150,8 @@ func (c *Client) As(did string) *Caller { return &Caller{c: c, did: did} }
 //
 // The methods block until they have a result, all attempts have failed, or ctx is done. They
 // return an *[Error] if the API rejected the request, and a *[ConnectionError] if there was
-// no response. Both are wrapped in an *[UncertainError] if the change may have been stored
-// nevertheless.
+// no response. Both are wrapped in an *[UncertainError] if the change may still have been
+// stored.
 type Caller struct {
 	c   *Client
 	did string

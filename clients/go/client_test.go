@@ -45,7 +45,7 @@ func (s *fakeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 type response = func(*http.Request) (*http.Response, error)
 
-func responds(status int, body string, headers ...string) response {
+func respondWith(status int, body string, headers ...string) response {
 	return func(*http.Request) (*http.Response, error) {
 		h := http.Header{}
 		for i := 0; i < len(headers); i += 2 {
@@ -55,26 +55,26 @@ func responds(status int, body string, headers ...string) response {
 	}
 }
 
-func fails(status int, name conversation.Code, headers ...string) response {
-	return responds(status, fmt.Sprintf(`{"error":%q,"message":"no"}`, name), headers...)
+func apiError(status int, name conversation.Code, headers ...string) response {
+	return respondWith(status, fmt.Sprintf(`{"error":%q,"message":"no"}`, name), headers...)
 }
 
-func breaks(err error) response {
+func transportError(err error) response {
 	return func(*http.Request) (*http.Response, error) { return nil, err }
 }
 
-func hangs(r *http.Request) (*http.Response, error) {
+func hang(r *http.Request) (*http.Response, error) {
 	<-r.Context().Done()
 	return nil, r.Context().Err()
 }
 
 var (
-	ok      = responds(200, `{"success":true,"newEpoch":1,"currentEpoch":1,"confirmed":true}`)
-	lost    = breaks(io.ErrUnexpectedEOF)
-	noRoute = breaks(&net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")})
+	success        = respondWith(200, `{"success":true,"newEpoch":1,"currentEpoch":1,"confirmed":true}`)
+	connectionLost = transportError(io.ErrUnexpectedEOF)
+	dialRefused    = transportError(&net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")})
 )
 
-// newTestCaller returns a caller whose requests to nodes A and B get responses.
+// newTestCaller returns a caller for nodes A and B that receives the given responses in order.
 func newTestCaller(t *testing.T, configure func(*Config), responses ...response) (*Caller, *fakeTransport) {
 	t.Helper()
 	s := &fakeTransport{responses: responses}
@@ -108,17 +108,17 @@ func leaveWithoutKey(ctx context.Context, a *Caller) error {
 	return err
 }
 
-func query(ctx context.Context, a *Caller) error {
+func getEpoch(ctx context.Context, a *Caller) error {
 	_, err := a.GetEpoch(ctx, "c")
 	return err
 }
 
-func confirm(ctx context.Context, a *Caller) error {
+func confirmWelcome(ctx context.Context, a *Caller) error {
 	_, err := a.ConfirmWelcome(ctx, ConfirmWelcome{ConvoID: "c", Success: true})
 	return err
 }
 
-func withMsgID(ctx context.Context, a *Caller) error {
+func sendWithMsgID(ctx context.Context, a *Caller) error {
 	_, err := a.SendMessage(ctx, SendMessage{ConvoID: "c", MsgID: "m"})
 	return err
 }
@@ -127,7 +127,7 @@ func withMsgID(ctx context.Context, a *Caller) error {
 // of a change is reported as unknown.
 func TestRetries(t *testing.T) {
 	mismatch := func(current int) response {
-		return responds(409, fmt.Sprintf(`{"error":"EpochMismatch","message":"no","currentEpoch":%d}`, current))
+		return respondWith(409, fmt.Sprintf(`{"error":"EpochMismatch","message":"no","currentEpoch":%d}`, current))
 	}
 	tests := []struct {
 		name      string
@@ -138,40 +138,40 @@ func TestRetries(t *testing.T) {
 		wantErr   bool
 		unknown   bool
 	}{
-		{"success", leaveWithoutKey, []response{ok}, 1, "", false, false},
-		{"503", leaveWithoutKey, []response{fails(503, "Draining"), ok}, 2, "", false, false},
-		{"429", leaveWithoutKey, []response{fails(429, "RateLimitExceeded"), ok}, 2, "", false, false},
-		{"a proxy's 503", leaveWithoutKey, []response{responds(503, "<html>"), ok}, 2, "", false, false},
-		{"503 for all attempts", leaveWithoutKey, []response{fails(503, "MailboxFull"), fails(503, "MailboxFull"), fails(503, "MailboxFull"), fails(503, "MailboxFull")}, 4, conversation.MailboxFull, true, false},
-		{"400", leaveWithKey, []response{fails(400, "InvalidRequest")}, 1, conversation.InvalidRequest, true, false},
-		{"500 is not retried", leaveWithKey, []response{fails(500, "InternalServerError")}, 1, conversation.InternalServerError, true, false},
+		{"success", leaveWithoutKey, []response{success}, 1, "", false, false},
+		{"503", leaveWithoutKey, []response{apiError(503, "Draining"), success}, 2, "", false, false},
+		{"429", leaveWithoutKey, []response{apiError(429, "RateLimitExceeded"), success}, 2, "", false, false},
+		{"a proxy's 503", leaveWithoutKey, []response{respondWith(503, "<html>"), success}, 2, "", false, false},
+		{"503 for all attempts", leaveWithoutKey, []response{apiError(503, "MailboxFull"), apiError(503, "MailboxFull"), apiError(503, "MailboxFull"), apiError(503, "MailboxFull")}, 4, conversation.MailboxFull, true, false},
+		{"400", leaveWithKey, []response{apiError(400, "InvalidRequest")}, 1, conversation.InvalidRequest, true, false},
+		{"500 is not retried", leaveWithKey, []response{apiError(500, "InternalServerError")}, 1, conversation.InternalServerError, true, false},
 
-		{"504 without a key", leaveWithoutKey, []response{fails(504, "OutcomeUnknown")}, 1, conversation.OutcomeUnknown, true, true},
-		{"504 with a key", leaveWithKey, []response{fails(504, "OutcomeUnknown"), ok}, 2, "", false, false},
-		{"504 with a msgId", withMsgID, []response{fails(504, "OutcomeUnknown"), ok}, 2, "", false, false},
-		{"504 of confirmWelcome", confirm, []response{fails(504, "OutcomeUnknown"), ok}, 2, "", false, false},
-		{"504 of a query", query, []response{fails(504, "OutcomeUnknown"), ok}, 2, "", false, false},
-		{"a proxy's 502 without a key", leaveWithoutKey, []response{responds(502, "<html>")}, 1, "", true, true},
-		{"a proxy's 500 with a key", leaveWithKey, []response{responds(500, "<html>"), ok}, 2, "", false, false},
-		{"connection lost, without a key", leaveWithoutKey, []response{lost}, 1, "", true, true},
-		{"connection lost, with a key", leaveWithKey, []response{lost, ok}, 2, "", false, false},
-		{"connection lost, query", query, []response{lost, lost, ok}, 3, "", false, false},
-		{"connection lost for all attempts, query", query, []response{lost, lost, lost, lost}, 4, "", true, false},
-		{"no connection, without a key", leaveWithoutKey, []response{noRoute, ok}, 2, "", false, false},
-		{"no connection for all attempts", leaveWithoutKey, []response{noRoute, noRoute, noRoute, noRoute}, 4, "", true, false},
-		{"incomplete response, without a key", leaveWithoutKey, []response{responds(200, `{"succ`)}, 1, "", true, true},
-		{"incomplete response, with a key", leaveWithKey, []response{responds(200, `{"succ`), ok}, 2, "", false, false},
+		{"504 without a key", leaveWithoutKey, []response{apiError(504, "OutcomeUnknown")}, 1, conversation.OutcomeUnknown, true, true},
+		{"504 with a key", leaveWithKey, []response{apiError(504, "OutcomeUnknown"), success}, 2, "", false, false},
+		{"504 with a msgId", sendWithMsgID, []response{apiError(504, "OutcomeUnknown"), success}, 2, "", false, false},
+		{"504 of confirmWelcome", confirmWelcome, []response{apiError(504, "OutcomeUnknown"), success}, 2, "", false, false},
+		{"504 of a query", getEpoch, []response{apiError(504, "OutcomeUnknown"), success}, 2, "", false, false},
+		{"a proxy's 502 without a key", leaveWithoutKey, []response{respondWith(502, "<html>")}, 1, "", true, true},
+		{"a proxy's 500 with a key", leaveWithKey, []response{respondWith(500, "<html>"), success}, 2, "", false, false},
+		{"connection lost, without a key", leaveWithoutKey, []response{connectionLost}, 1, "", true, true},
+		{"connection lost, with a key", leaveWithKey, []response{connectionLost, success}, 2, "", false, false},
+		{"connection lost, query", getEpoch, []response{connectionLost, connectionLost, success}, 3, "", false, false},
+		{"connection lost for all attempts, query", getEpoch, []response{connectionLost, connectionLost, connectionLost, connectionLost}, 4, "", true, false},
+		{"no connection, without a key", leaveWithoutKey, []response{dialRefused, success}, 2, "", false, false},
+		{"no connection for all attempts", leaveWithoutKey, []response{dialRefused, dialRefused, dialRefused, dialRefused}, 4, "", true, false},
+		{"incomplete response, without a key", leaveWithoutKey, []response{respondWith(200, `{"succ`)}, 1, "", true, true},
+		{"incomplete response, with a key", leaveWithKey, []response{respondWith(200, `{"succ`), success}, 2, "", false, false},
 
-		{"connection lost, then rejected", leaveWithKey, []response{lost, fails(403, "NotMember")}, 2, conversation.NotMember, true, true},
-		{"connection lost, then 503 for all attempts", leaveWithKey, []response{lost, fails(503, "Unavailable"), fails(503, "Unavailable"), fails(503, "Unavailable")}, 4, conversation.Unavailable, true, true},
-		{"connection lost, then no connection", leaveWithKey, []response{lost, noRoute, noRoute, noRoute}, 4, "", true, true},
-		{"connection lost, then a later epoch: not stored", leaveWithKey, []response{lost, mismatch(6)}, 2, conversation.EpochMismatch, true, false},
-		{"connection lost, then an earlier epoch: maybe stored", leaveWithKey, []response{lost, mismatch(4)}, 2, conversation.EpochMismatch, true, true},
-		{"connection lost, then the key belongs to another body: not stored", leaveWithKey, []response{lost, fails(409, "IdempotencyConflict")}, 2, conversation.IdempotencyConflict, true, false},
+		{"connection lost, then rejected", leaveWithKey, []response{connectionLost, apiError(403, "NotMember")}, 2, conversation.NotMember, true, true},
+		{"connection lost, then 503 for all attempts", leaveWithKey, []response{connectionLost, apiError(503, "Unavailable"), apiError(503, "Unavailable"), apiError(503, "Unavailable")}, 4, conversation.Unavailable, true, true},
+		{"connection lost, then no connection", leaveWithKey, []response{connectionLost, dialRefused, dialRefused, dialRefused}, 4, "", true, true},
+		{"connection lost, then a later epoch: not stored", leaveWithKey, []response{connectionLost, mismatch(6)}, 2, conversation.EpochMismatch, true, false},
+		{"connection lost, then an earlier epoch: maybe stored", leaveWithKey, []response{connectionLost, mismatch(4)}, 2, conversation.EpochMismatch, true, true},
+		{"connection lost, then the key belongs to another body: not stored", leaveWithKey, []response{connectionLost, apiError(409, "IdempotencyConflict")}, 2, conversation.IdempotencyConflict, true, false},
 
-		{"token already used, query", query, []response{fails(401, "ReplayDetected"), ok}, 2, "", false, false},
-		{"token already used, change", leaveWithKey, []response{fails(401, "ReplayDetected")}, 1, conversation.ReplayDetected, true, false},
-		{"a redirect is not followed", query, []response{responds(302, "", "Location", "http://evil.test/")}, 1, "", true, false},
+		{"token already used, query", getEpoch, []response{apiError(401, "ReplayDetected"), success}, 2, "", false, false},
+		{"token already used, change", leaveWithKey, []response{apiError(401, "ReplayDetected")}, 1, conversation.ReplayDetected, true, false},
+		{"a redirect is not followed", getEpoch, []response{respondWith(302, "", "Location", "http://evil.test/")}, 1, "", true, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -205,7 +205,7 @@ func TestRetries(t *testing.T) {
 func TestBackoff(t *testing.T) {
 	t.Run("waits for Retry-After", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			a, s := newTestCaller(t, nil, fails(503, "Overloaded", "Retry-After", "2"), ok)
+			a, s := newTestCaller(t, nil, apiError(503, "Overloaded", "Retry-After", "2"), success)
 			if err := leaveWithoutKey(t.Context(), a); err != nil {
 				t.Fatal(err)
 			}
@@ -218,7 +218,7 @@ func TestBackoff(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			responses := make([]response, 12)
 			for i := range responses {
-				responses[i] = fails(503, "Overloaded")
+				responses[i] = apiError(503, "Overloaded")
 			}
 			a, s := newTestCaller(t, func(c *Config) { c.Attempts, c.MaxWait = 12, time.Second }, responses...)
 			if err := leaveWithoutKey(t.Context(), a); NameOf(err) != conversation.Overloaded {
@@ -234,7 +234,7 @@ func TestBackoff(t *testing.T) {
 	})
 	t.Run("does not wait longer than MaxWait", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			a, s := newTestCaller(t, nil, fails(503, "Overloaded", "Retry-After", "3600"))
+			a, s := newTestCaller(t, nil, apiError(503, "Overloaded", "Retry-After", "3600"))
 			err := leaveWithKey(t.Context(), a)
 			var e *Error
 			if !errors.As(err, &e) || e.RetryAfter != time.Hour || len(s.requests) != 1 {
@@ -242,9 +242,9 @@ func TestBackoff(t *testing.T) {
 			}
 		})
 	})
-	t.Run("ends with the context", func(t *testing.T) {
+	t.Run("stops at the context's deadline", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			a, _ := newTestCaller(t, nil, fails(503, "Overloaded", "Retry-After", "9"))
+			a, _ := newTestCaller(t, nil, apiError(503, "Overloaded", "Retry-After", "9"))
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			start := time.Now()
@@ -253,25 +253,25 @@ func TestBackoff(t *testing.T) {
 				t.Errorf("error %v, want Overloaded and the deadline, with a known outcome", err)
 			}
 			if d := time.Since(start); d != time.Second {
-				t.Errorf("took %v", d)
+				t.Errorf("took %v, want 1s", d)
 			}
 		})
 	})
 	t.Run("a node that does not respond costs one attempt", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			a, s := newTestCaller(t, func(c *Config) { c.AttemptTimeout = 3 * time.Second }, hangs, ok)
+			a, s := newTestCaller(t, func(c *Config) { c.AttemptTimeout = 3 * time.Second }, hang, success)
 			start := time.Now()
 			if err := leaveWithKey(t.Context(), a); err != nil {
 				t.Fatal(err)
 			}
 			if d := time.Since(start); len(s.requests) != 2 || d < 3*time.Second || d > 4*time.Second {
-				t.Errorf("%d attempts in %v", len(s.requests), d)
+				t.Errorf("%d attempts in %v, want 2 in 3 to 4 s", len(s.requests), d)
 			}
 		})
 	})
-	t.Run("the context ends an attempt with an unknown outcome", func(t *testing.T) {
+	t.Run("a deadline during an attempt leaves the outcome unknown", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			a, s := newTestCaller(t, nil, hangs)
+			a, s := newTestCaller(t, nil, hang)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			err := leaveWithKey(ctx, a)
@@ -283,7 +283,7 @@ func TestBackoff(t *testing.T) {
 }
 
 func TestEpochMismatchContainsMissedCommits(t *testing.T) {
-	a, _ := newTestCaller(t, nil, responds(409, `{"error":"EpochMismatch","message":"at 7","currentEpoch":7,"more":true,
+	a, _ := newTestCaller(t, nil, respondWith(409, `{"error":"EpochMismatch","message":"at 7","currentEpoch":7,"more":true,
 		"commits":[{"epoch":6,"seq":8,"sender":"did:plc:bob","commitData":{"$bytes":"AQI"},"createdAt":"2026-01-02T03:04:05Z"}]}`))
 	err := leaveWithKey(t.Context(), a)
 	var e *Error
@@ -304,7 +304,7 @@ func TestEpochMismatchContainsMissedCommits(t *testing.T) {
 
 // Errors are often logged, so they must not contain tokens or the ids of other users.
 func TestErrorsContainNoSecrets(t *testing.T) {
-	for _, last := range []response{lost, noRoute, responds(502, "<html>"), fails(401, "InvalidToken"), responds(200, "{")} {
+	for _, last := range []response{connectionLost, dialRefused, respondWith(502, "<html>"), apiError(401, "InvalidToken"), respondWith(200, "{")} {
 		a, _ := newTestCaller(t, func(c *Config) { c.Attempts = 1 }, last)
 		_, err := a.GetKeyPackages(t.Context(), []string{"did:plc:secretfriend"}, "")
 		if err == nil {
@@ -318,7 +318,7 @@ func TestErrorsContainNoSecrets(t *testing.T) {
 	}
 	_, err := New(Config{BaseURLs: []string{"http://user:hunter2@host"}, Token: HS256(nil, "")})
 	if err == nil || strings.Contains(err.Error(), "hunter2") {
-		t.Errorf("got %v", err)
+		t.Errorf("err = %v, want an error without the password", err)
 	}
 }
 
@@ -341,16 +341,16 @@ func TestNewChecksItsConfig(t *testing.T) {
 
 func TestTokenErrorsAreNotRetried(t *testing.T) {
 	broken := errors.New("no key")
-	a, s := newTestCaller(t, func(c *Config) { c.Token = func(string, string) (string, error) { return "", broken } }, ok)
+	a, s := newTestCaller(t, func(c *Config) { c.Token = func(string, string) (string, error) { return "", broken } }, success)
 	if err := leaveWithKey(t.Context(), a); !errors.Is(err, broken) || OutcomeUnknown(err) || len(s.requests) != 0 {
 		t.Errorf("error %v after %d requests", err, len(s.requests))
 	}
 }
 
 func TestRequestsUseNodesInTurn(t *testing.T) {
-	a, s := newTestCaller(t, nil, ok, ok, ok)
+	a, s := newTestCaller(t, nil, success, success, success)
 	for range 3 {
-		if err := query(t.Context(), a); err != nil {
+		if err := getEpoch(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -363,7 +363,7 @@ func TestRequestsUseNodesInTurn(t *testing.T) {
 
 func TestObserve(t *testing.T) {
 	var seen []Observation
-	a, _ := newTestCaller(t, func(c *Config) { c.Observe = func(o Observation) { seen = append(seen, o) } }, lost, fails(503, "Draining"), ok)
+	a, _ := newTestCaller(t, func(c *Config) { c.Observe = func(o Observation) { seen = append(seen, o) } }, connectionLost, apiError(503, "Draining"), success)
 	if err := leaveWithKey(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Device is one MLS client of an account, see Config.DeviceID.
+// Device is one MLS client of an account; see Config.DeviceID.
 type Device struct {
 	DeviceID string `json:"deviceId,omitempty"`
 }
@@ -21,8 +21,8 @@ func (a *Caller) withDevice(q url.Values) url.Values {
 	return q
 }
 
-// NewKeyPackage is a key package to publish. A last resort is used when no other one is left,
-// and is never used up.
+// NewKeyPackage is a key package to publish. A last-resort key package is used when no other is
+// left, and can be used more than once.
 type NewKeyPackage struct {
 	KeyPackage  []byte    `json:"keyPackage"`
 	CipherSuite string    `json:"cipherSuite"`
@@ -33,7 +33,7 @@ type NewKeyPackage struct {
 // Supply counts the unused key packages of a device.
 type Supply struct {
 	CipherSuite string `json:"cipherSuite"`
-	Available   int    `json:"available"` // without the last resort
+	Available   int    `json:"available"` // excluding the last-resort key package
 	LastResort  bool   `json:"lastResort"`
 }
 

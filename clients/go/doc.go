@@ -8,7 +8,7 @@
 //
 // The client retries a request if that cannot store a change twice:
 //
-//   - The server rejected the request for now (503 or 429). The client waits for as long as
+//   - The server rejected the request temporarily (503 or 429). The client waits for as long as
 //     the Retry-After header specifies.
 //   - The outcome is unknown, because the request timed out or the connection broke, and
 //     the request is a query or a change with an idempotency key.
@@ -18,10 +18,10 @@
 //
 // # Authentication
 //
-// A [TokenSource] returns the service tokens that authenticate a caller. [DIDKeys] signs them
-// with the signing keys of the callers' DIDs. [HS256] is for development. With its first request
-// for a caller the client exchanges a service token for a session, which all further requests
-// use, and which it renews before it expires.
+// A [TokenSource] returns the service tokens that authenticate a caller. [DIDKeys] signs them with
+// the signing keys of the callers' DIDs. [HS256] is for development. On a caller's first request,
+// the client exchanges a service token for a session. Later requests use the session, and the
+// client renews it before it expires.
 //
 // # Devices and events
 //
@@ -34,8 +34,8 @@
 //
 // # Import
 //
-// The module's name is not a download address. Other modules need a copy of the repository
-// and a replace directive:
+// The module path cannot be fetched with go get. To use the client in another module, clone the
+// repository and add a replace directive:
 //
 //	go mod edit -require=catbird@v0.0.0 -replace=catbird=../catbird
 //

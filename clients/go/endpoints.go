@@ -41,14 +41,14 @@ func (a *Caller) Commit(ctx context.Context, in SubmitCommit) (out ChangeResult,
 	return out, err
 }
 
-// AcceptConvo consents to a conversation that another account added the caller to. Until then,
-// or until the caller's first message, it causes no message events and no push notifications.
+// AcceptConvo accepts an invitation to a conversation. The caller receives no message events or
+// push notifications for a conversation until it accepts or sends a message there.
 func (a *Caller) AcceptConvo(ctx context.Context, convoID string) error {
 	return a.c.do(ctx, request{endpoint: "acceptConvo", did: a.did, body: map[string]string{"convoId": convoID}, idempotent: true}, nil)
 }
 
-// ReplaceConvo makes a conversation read-only, and links it with a new one that the caller has
-// created. If another one came first, the error is ConvoReplaced.
+// ReplaceConvo makes a conversation read-only and links it to a successor that the caller has
+// created. If the conversation already has another successor, the error is ConvoReplaced.
 func (a *Caller) ReplaceConvo(ctx context.Context, convoID, newConvoID string) error {
 	in := map[string]string{"convoId": convoID, "newConvoId": newConvoID, "idempotencyKey": newConvoID}
 	return a.change(ctx, "replaceConvo", in, newConvoID, nil, nil)
@@ -128,8 +128,8 @@ func (a *Caller) GetCommits(ctx context.Context, convoID string, from int64, to 
 	return out, err
 }
 
-// GetConvos returns a page of the caller's conversations, last active first. limit 0 means the
-// server's default. cursor "" means the first page.
+// GetConvos returns a page of the caller's conversations, most recently active first. A limit of 0
+// selects the server's default, and an empty cursor the first page.
 func (a *Caller) GetConvos(ctx context.Context, limit int, cursor string) (out Convos, err error) {
 	return a.getConvos(ctx, url.Values{}, limit, cursor)
 }
@@ -174,14 +174,14 @@ func (a *Caller) ConfirmWelcome(ctx context.Context, in ConfirmWelcome) (confirm
 	return out.Confirmed, err
 }
 
-// PublishKeyPackage publishes a key package of the device "". Retries are safe without an
-// idempotency key.
+// PublishKeyPackage publishes a key package for the default device, whose id is "". Retries are
+// safe without an idempotency key.
 func (a *Caller) PublishKeyPackage(ctx context.Context, in PublishKeyPackage) error {
 	return a.c.do(ctx, request{endpoint: "publishKeyPackage", did: a.did, body: in, idempotent: true}, nil)
 }
 
-// GetKeyPackages returns one key package for each device of dids, of one cipher suite or, if
-// suite is "", of each.
+// GetKeyPackages returns one key package for each device of the accounts in dids. If suite is "",
+// it returns one per device and cipher suite.
 func (a *Caller) GetKeyPackages(ctx context.Context, dids []string, suite string) (out KeyPackages, err error) {
 	q := url.Values{"dids": dids}
 	if suite != "" {

@@ -14,14 +14,13 @@ import (
 type Error struct {
 	Endpoint string // without Prefix
 	Status   int    // HTTP status
-	// Name is the error's name in the API, such as EpochMismatch. It is "" if the response is
-	// not from a Catbird node, but for example from a load balancer.
+	// Name is the error's name in the API, such as EpochMismatch. It is "" if the response did not
+	// come from a Catbird node, such as an error page of a load balancer.
 	Name    conversation.Code
 	Message string
 
-	// CurrentEpoch, Commits and More are set for EpochMismatch: the conversation's epoch, the
-	// commits that the caller has missed, and whether there are more of them, which
-	// GetCommits returns.
+	// These fields are set for EpochMismatch. CurrentEpoch is the conversation's epoch, and Commits
+	// are the commits that the caller missed. If More is true, call GetCommits for the rest.
 	CurrentEpoch int64
 	Commits      []Commit
 	More         bool

@@ -21,11 +21,11 @@ const (
 	EventConvo     = "convo"     // members or other properties have changed, see GetConvos
 	EventWelcome   = "welcome"   // the caller was added to a conversation, see GetWelcome
 	EventRead      = "read"      // another device has read up to Seq
-	EventEphemeral = "ephemeral" // a Payload of Sender that is not stored
-	EventReconnect = "reconnect" // the connection ends after AfterMs
+	EventEphemeral = "ephemeral" // a Payload from Sender that is not stored
+	EventReconnect = "reconnect" // the connection closes after AfterMs
 )
 
-// Event is an event of [Events]. Which fields it has depends on Kind.
+// Event is an event received from [Events]. Kind determines which fields are set.
 type Event struct {
 	Kind    string      `json:"-"`
 	ConvoID string      `json:"convoId"`
@@ -38,8 +38,8 @@ type Event struct {
 	AfterMs int64       `json:"afterMs"`
 }
 
-// EventEntry is a [Message] whose Ciphertext is nil if it has more than 64 KiB. Get it with
-// GetMessages then.
+// EventEntry is a [Message] in an event. Ciphertext is nil if it exceeds 64 KiB; fetch it with
+// GetMessages.
 type EventEntry struct {
 	Message
 	Ciphertext *Bytes `json:"ciphertext"`
@@ -61,14 +61,14 @@ type Events struct{ ws *websocket.Conn }
 func (a *Caller) OpenEvents(ctx context.Context) (*Events, error) {
 	const endpoint = "subscribeEvents"
 	node := a.c.cfg.BaseURLs[int(a.c.next.Add(1)-1)%len(a.c.cfg.BaseURLs)]
-	var created *session // nil: a service token authenticates the connection
+	var sess *session // nil if a service token authenticates the connection
 	token := ""
 	if !a.c.cfg.ServiceTokens {
 		var err error
-		if created, err = a.c.session(ctx, a.did, node, 1); err != nil {
+		if sess, err = a.c.session(ctx, a.did, node, 1); err != nil {
 			return nil, err
 		}
-		token = created.token
+		token = sess.token
 	}
 	req, err := a.c.newHTTPRequest(ctx, &request{endpoint: endpoint, did: a.did}, node, token)
 	if err != nil {
@@ -83,8 +83,8 @@ func (a *Caller) OpenEvents(ctx context.Context) (*Events, error) {
 	case errors.Is(err, websocket.ErrBadHandshake) && resp != nil:
 		body, _ := io.ReadAll(resp.Body) // package websocket has read at most 1 KiB
 		err := decodeError(endpoint, resp, body)
-		if created != nil && isUnauthorized(err) {
-			a.c.forget(a.did, created)
+		if sess != nil && isUnauthorized(err) {
+			a.c.forget(a.did, sess)
 		}
 		return nil, err
 	case err != nil:
@@ -98,7 +98,7 @@ func (a *Caller) OpenEvents(ctx context.Context) (*Events, error) {
 	return &Events{ws}, nil
 }
 
-// Next returns the next event. After an error, the connection has ended.
+// Next returns the next event. After an error, the connection is unusable.
 func (e *Events) Next() (Event, error) {
 	var frame struct {
 		Payload struct {
@@ -121,5 +121,5 @@ func (e *Events) Next() (Event, error) {
 	return event, nil
 }
 
-// Close ends the connection, and with it a call of Next.
-func (e *Events) Close() { _ = e.ws.Close() } // it may have ended already
+// Close closes the connection and unblocks a pending call to Next.
+func (e *Events) Close() { _ = e.ws.Close() } // it may already be closed

@@ -52,7 +52,7 @@ func Example() {
 	}
 }
 
-// Handle the errors of a commit. If others were faster, the error contains their commits.
+// Handle the errors of a commit. If other members committed first, the error contains their commits.
 func ExampleError() {
 	var caller *catbird.Caller // from Client.As
 	var commit []byte          // from the MLS library, created at this epoch:
@@ -74,7 +74,7 @@ func ExampleError() {
 	}
 }
 
-// Receive every message once and in order, also after a restart of the program.
+// Receive every message once and in order, even across restarts.
 func ExampleCaller_Subscribe() {
 	var caller *catbird.Caller              // from Client.As
 	known := map[string]int64{"0a1b2c": 41} // the last seq that the program has stored

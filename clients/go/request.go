@@ -32,14 +32,14 @@ type request struct {
 	endpoint string
 	did      string     // the caller
 	query    url.Values // parameters of a query
-	body     any        // input of a change; nil: the request is a query
+	body     any        // input of a change; nil for a query
 	// idempotent means that executing the request twice has the same effect as once.
 	idempotent bool
 	// expectedEpoch is the epoch that a change is based on; nil if it does not name one.
 	expectedEpoch *int64
 
 	payload []byte   // body as JSON
-	session *session // to use instead of the current one of did; nil: the current one
+	session *session // if not nil, overrides the caller's current session
 }
 
 func (r *request) isChange() bool { return r.body != nil }
@@ -80,7 +80,7 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 type failure struct {
 	retry       bool          // another attempt is safe and may succeed
 	maybeStored bool          // the change may have been stored
-	retryAfter  time.Duration // as the server requested; 0: no request
+	retryAfter  time.Duration // from the Retry-After header, or 0
 }
 
 func classifyError(r *request, err error) failure {

@@ -11,17 +11,17 @@ import (
 const (
 	// maxSessions is the maximum number of sessions that a Client keeps.
 	maxSessions = 1 << 16
-	// renewBefore is how long before its end a session is replaced. minSessionUse is the
-	// minimum time until then, because the local clock may be wrong.
+	// A session is replaced renewBefore its expiry, but is used for at least minSessionUse in case
+	// the local clock is wrong.
 	renewBefore   = 5 * time.Minute
 	minSessionUse = time.Minute
 )
 
-// session is the session of one DID, which may still be being created.
+// session is the session of one DID. Its creation may still be in progress.
 type session struct {
 	created chan struct{} // closed when the fields below are set
 	token   string
-	renew   time.Time // when to replace it
+	renewAt time.Time // when to replace it
 	err     error
 }
 
@@ -29,7 +29,7 @@ type session struct {
 func (s *session) usable() bool {
 	select {
 	case <-s.created:
-		return s.err == nil && time.Now().Before(s.renew)
+		return s.err == nil && time.Now().Before(s.renewAt)
 	default:
 		return true
 	}
@@ -44,7 +44,7 @@ func (c *Client) session(ctx context.Context, did, node string, attempt int) (*s
 	if create {
 		s = &session{created: make(chan struct{})}
 		if len(c.sessions) >= maxSessions {
-			for other := range c.sessions { // any one: its requests create a new one
+			for other := range c.sessions { // evict an arbitrary session; its next request recreates it
 				delete(c.sessions, other)
 				break
 			}
@@ -53,7 +53,7 @@ func (c *Client) session(ctx context.Context, did, node string, attempt int) (*s
 	}
 	c.mu.Unlock()
 	if create {
-		s.token, s.renew, s.err = c.createSession(ctx, did, node, attempt)
+		s.token, s.renewAt, s.err = c.createSession(ctx, did, node, attempt)
 		close(s.created)
 	}
 	select {
@@ -64,7 +64,7 @@ func (c *Client) session(ctx context.Context, did, node string, attempt int) (*s
 	}
 }
 
-func (c *Client) createSession(ctx context.Context, did, node string, attempt int) (token string, renew time.Time, err error) {
+func (c *Client) createSession(ctx context.Context, did, node string, attempt int) (token string, renewAt time.Time, err error) {
 	var out struct {
 		AccessToken string    `json:"accessToken"`
 		ExpiresAt   time.Time `json:"expiresAt"`

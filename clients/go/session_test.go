@@ -24,7 +24,7 @@ type sessionServer struct {
 	created  int
 	valid    map[string]bool // access tokens
 	requests []string        // endpoints with their tokens
-	refuse   []response      // to the next requests for a session
+	refuse   []response      // responses to the next createSession requests
 }
 
 func (s *sessionServer) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -47,13 +47,13 @@ func (s *sessionServer) RoundTrip(r *http.Request) (*http.Response, error) {
 		s.created++
 		access := "access-" + strconv.Itoa(s.created)
 		s.valid[access] = true
-		return responds(200, fmt.Sprintf(`{"accessToken":%q,"expiresAt":%q}`, access, time.Now().Add(time.Hour).Format(time.RFC3339)))(r)
+		return respondWith(200, fmt.Sprintf(`{"accessToken":%q,"expiresAt":%q}`, access, time.Now().Add(time.Hour).Format(time.RFC3339)))(r)
 	case !s.valid[token]:
-		return fails(401, conversation.ExpiredToken)(r)
+		return apiError(401, conversation.ExpiredToken)(r)
 	case endpoint == "deleteSession":
 		delete(s.valid, token)
 	}
-	return ok(r)
+	return success(r)
 }
 
 func newSessionCaller(t *testing.T) (*Caller, *sessionServer) {
@@ -79,9 +79,9 @@ func (s *sessionServer) want(t *testing.T, requests ...string) {
 	s.requests = nil
 }
 
-func mustQuery(t *testing.T, a *Caller) {
+func mustGetEpoch(t *testing.T, a *Caller) {
 	t.Helper()
-	if err := query(t.Context(), a); err != nil {
+	if err := getEpoch(t.Context(), a); err != nil {
 		t.Error(err)
 	}
 }
@@ -89,19 +89,19 @@ func mustQuery(t *testing.T, a *Caller) {
 func TestConcurrentRequestsShareOneSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, s := newSessionCaller(t)
-		gone, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		shortCtx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
-		if err := query(gone, a); !errors.Is(err, context.DeadlineExceeded) { // gives up while it creates the session
-			t.Errorf("error %v", err)
+		if err := getEpoch(shortCtx, a); !errors.Is(err, context.DeadlineExceeded) { // times out while creating the session
+			t.Errorf("err = %v, want DeadlineExceeded", err)
 		}
 		var wg sync.WaitGroup
 		for range 20 {
-			wg.Go(func() { mustQuery(t, a) })
+			wg.Go(func() { mustGetEpoch(t, a) })
 		}
 		wg.Wait()
-		mustQuery(t, a.c.As("did:plc:bob"))
+		mustGetEpoch(t, a.c.As("did:plc:bob"))
 		if s.created != 2 {
-			t.Errorf("%d sessions for 2 callers", s.created)
+			t.Errorf("%d sessions for 2 callers, want 2", s.created)
 		}
 	})
 }
@@ -109,12 +109,12 @@ func TestConcurrentRequestsShareOneSession(t *testing.T) {
 func TestSessionsAreRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, s := newSessionCaller(t)
-		mustQuery(t, a)
+		mustGetEpoch(t, a)
 		time.Sleep(54 * time.Minute)
-		mustQuery(t, a)
+		mustGetEpoch(t, a)
 		s.want(t, "createSession service", "getEpoch access-1", "getEpoch access-1")
 		time.Sleep(time.Minute) // 5 minutes before the session expires
-		mustQuery(t, a)
+		mustGetEpoch(t, a)
 		s.want(t, "createSession service", "getEpoch access-2")
 
 		s.valid = map[string]bool{}
@@ -128,16 +128,16 @@ func TestSessionsAreRenewed(t *testing.T) {
 func TestSessionsThatCannotBeCreated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, s := newSessionCaller(t)
-		s.refuse = []response{fails(503, conversation.Draining), lost, fails(504, conversation.OutcomeUnknown)}
+		s.refuse = []response{apiError(503, conversation.Draining), connectionLost, apiError(504, conversation.OutcomeUnknown)}
 		if err := leaveWithoutKey(t.Context(), a); err != nil {
 			t.Error(err)
 		}
 		s.want(t, "createSession service", "createSession service", "createSession service", "createSession service", "leaveConvo access-1")
 
 		b := a.c.As("did:plc:bob")
-		s.refuse = []response{fails(401, conversation.InvalidToken), lost}
+		s.refuse = []response{apiError(401, conversation.InvalidToken), connectionLost}
 		if err := leaveWithoutKey(t.Context(), b); NameOf(err) != conversation.InvalidToken || OutcomeUnknown(err) {
-			t.Errorf("error %v", err)
+			t.Errorf("err = %v, want InvalidToken and a known outcome", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 11*time.Millisecond)
 		defer cancel()
@@ -157,10 +157,10 @@ func TestDeleteSession(t *testing.T) {
 			}
 		}
 		end() // there is none
-		mustQuery(t, a)
+		mustGetEpoch(t, a)
 		end()
 		s.want(t, "createSession service", "getEpoch access-1", "deleteSession access-1")
-		mustQuery(t, a)
+		mustGetEpoch(t, a)
 		s.valid = map[string]bool{}
 		end() // the server has ended it already
 		s.want(t, "createSession service", "getEpoch access-2", "deleteSession access-2")
@@ -173,7 +173,7 @@ func TestSessionsAreBounded(t *testing.T) {
 		for i := range maxSessions {
 			a.c.sessions[strconv.Itoa(i)] = &session{}
 		}
-		mustQuery(t, a)
+		mustGetEpoch(t, a)
 		if n := len(a.c.sessions); n != maxSessions {
 			t.Errorf("%d sessions, want %d", n, maxSessions)
 		}
@@ -184,10 +184,10 @@ func TestSessionsAreBounded(t *testing.T) {
 func TestSubscribeReturnsRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, s := newSessionCaller(t)
-		s.refuse = []response{fails(401, conversation.InvalidToken), fails(503, conversation.Draining), fails(401, conversation.InvalidToken), fails(401, conversation.InvalidToken)}
+		s.refuse = []response{apiError(401, conversation.InvalidToken), apiError(503, conversation.Draining), apiError(401, conversation.InvalidToken), apiError(401, conversation.InvalidToken)}
 		err := a.Subscribe(t.Context(), nil, func(Event) error { return nil })
 		if !isUnauthorized(err) || len(s.refuse) > 0 {
-			t.Errorf("error %v after all but %d refusals", err, len(s.refuse))
+			t.Errorf("err = %v with %d refusals left, want 401 with none left", err, len(s.refuse))
 		}
 	})
 }

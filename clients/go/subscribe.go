@@ -13,48 +13,50 @@ import (
 )
 
 const (
-	firstReconnect = time.Second
-	maxReconnect   = 30 * time.Second
+	minReconnectWait = time.Second
+	maxReconnectWait = 30 * time.Second
 )
 
-// Subscribe calls handle for everything that happens in the caller's conversations, until ctx
-// ends or handle returns an error, which it returns. It connects again whenever the connection
-// ends, unless servers refuse the caller twice in a row.
+// Subscribe calls handle for each event in the caller's conversations. It returns when ctx is done
+// or handle returns an error. It reconnects whenever the connection closes, and gives up if servers
+// refuse the caller twice in a row.
 //
-// Every new entry of an accepted conversation arrives as an [EventMessage] with its ciphertext, exactly once and
-// in order for each conversation, also if events were lost meanwhile. known is the seq of the
-// last entry that the caller has, by conversation; for other conversations it is the current
-// one. handle may read known to store it; Subscribe updates it after each call. Conversations in
-// known that the caller has left are read to their end and reported by [EventConvo] after each connect.
+// Every new entry of an accepted conversation arrives as an [EventMessage] with its ciphertext,
+// exactly once and in order, even if events are lost in transit.
+//
+// known maps each conversation to the seq of the last entry that the caller has. Conversations that
+// are not in known start at their newest entry. Subscribe updates known after each call to handle,
+// and handle may read it to save its position. If the caller has left a conversation in known,
+// Subscribe delivers the remaining entries and an [EventConvo] after each connect.
 func (a *Caller) Subscribe(ctx context.Context, known map[string]int64, handle func(Event) error) error {
 	s := subscription{a: a, known: known, handle: handle}
 	if known == nil {
 		s.known = map[string]int64{}
 	}
 	refused := false // by the last attempt
-	for wait := firstReconnect; ; {
+	for wait := minReconnectWait; ; {
 		ready, err := s.run(ctx)
-		again := refused
+		refusedBefore := refused
 		refused = !ready && isRefusal(err)
-		var handled *handlerError
+		var handlerErr *handlerError
 		switch {
-		case errors.As(err, &handled):
-			return handled.err
+		case errors.As(err, &handlerErr):
+			return handlerErr.err
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case refused && again: // once may mean that the session has ended
+		case refused && refusedBefore: // a single refusal may only mean that the session has expired
 			return err
 		case ready:
-			wait = firstReconnect
+			wait = minReconnectWait
 		}
-		if s.moving { // the server has already spread the reconnects of its clients
-			s.moving = false
+		if s.reconnectRequested { // the server has already spread the reconnects of its clients
+			s.reconnectRequested = false
 			continue
 		}
 		if err := sleep(ctx, rand.N(wait)); err != nil {
 			return err
 		}
-		wait = min(2*wait, maxReconnect)
+		wait = min(2*wait, maxReconnectWait)
 	}
 }
 
@@ -65,11 +67,11 @@ func isRefusal(err error) bool {
 }
 
 type subscription struct {
-	a      *Caller
-	known  map[string]int64
-	listed bool // known has all conversations of the first connection
-	moving bool // the server has requested a reconnect
-	handle func(Event) error
+	a                  *Caller
+	known              map[string]int64
+	listed             bool // the conversations have been listed once
+	reconnectRequested bool // the server has requested a reconnect
+	handle             func(Event) error
 }
 
 // handlerError is an error of the handler, which ends the subscription.
@@ -101,30 +103,30 @@ func (s *subscription) receive(ctx context.Context, e Event) error {
 	last, known := s.known[e.ConvoID]
 	switch e.Kind {
 	case EventReady:
-		if err := s.pass(e); err != nil {
+		if err := s.deliver(e); err != nil {
 			return err
 		}
-		return s.compare(ctx)
+		return s.catchUp(ctx)
 	case EventMessage:
 		switch {
 		case e.Message.Seq <= last:
 			return nil
 		case known && e.Message.Seq == last+1 && e.Message.Ciphertext != nil:
-			return s.pass(e)
+			return s.deliver(e)
 		}
 		return s.fetch(ctx, e.ConvoID, e.Message.Seq)
 	case EventReconnect:
-		s.moving = true
-		return s.pass(e)
+		s.reconnectRequested = true
+		return s.deliver(e)
 	case EventChanged:
 		return s.fetch(ctx, e.ConvoID, e.LastSeq)
 	default:
-		return s.pass(e)
+		return s.deliver(e)
 	}
 }
 
-// compare fetches what is missing of each conversation.
-func (s *subscription) compare(ctx context.Context) error {
+// catchUp fetches the missing entries of every conversation.
+func (s *subscription) catchUp(ctx context.Context) error {
 	unlisted := maps.Clone(s.known)
 	for cursor := ""; ; {
 		page, err := s.a.GetConvosWithoutMembers(ctx, 100, cursor)
@@ -153,14 +155,14 @@ func (s *subscription) compare(ctx context.Context) error {
 		if name := NameOf(err); err != nil && name != conversation.NotMember && name != conversation.ConvoNotFound {
 			return err
 		}
-		if err := s.pass(Event{Kind: EventConvo, ConvoID: convo}); err != nil {
+		if err := s.deliver(Event{Kind: EventConvo, ConvoID: convo}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// fetch passes the entries of a conversation after the known ones, up to at least last.
+// fetch delivers the entries of a conversation after the known ones, up to at least last.
 func (s *subscription) fetch(ctx context.Context, convo string, last int64) error {
 	for s.known[convo] < last {
 		since := s.known[convo]
@@ -170,7 +172,7 @@ func (s *subscription) fetch(ctx context.Context, convo string, last int64) erro
 		}
 		for _, m := range page.Messages {
 			entry := &EventEntry{Message: m, Ciphertext: &m.Ciphertext}
-			if err := s.pass(Event{Kind: EventMessage, ConvoID: convo, Message: entry}); err != nil {
+			if err := s.deliver(Event{Kind: EventMessage, ConvoID: convo, Message: entry}); err != nil {
 				return err
 			}
 		}
@@ -182,8 +184,8 @@ func (s *subscription) fetch(ctx context.Context, convo string, last int64) erro
 	return nil
 }
 
-// pass calls the handler.
-func (s *subscription) pass(e Event) error {
+// deliver calls the handler, and records the seq of a message.
+func (s *subscription) deliver(e Event) error {
 	if err := s.handle(e); err != nil {
 		return &handlerError{err}
 	}

@@ -131,7 +131,7 @@ type SendResult struct {
 }
 
 // Convo is a conversation. LastSeq is the sequence number of the newest entry in its log.
-// UnreadCount is the caller's, and WelcomePending reports whether there is a Welcome message
+// UnreadCount is the caller's count, and WelcomePending reports whether there is a Welcome message
 // that the caller has not confirmed.
 type Convo struct {
 	ID             string     `json:"id"`
@@ -183,7 +183,7 @@ type Message struct {
 // message with the id SinceMessage. Without either, it is the newest page.
 type GetMessages struct {
 	ConvoID      string
-	Limit        int // 0: the server's default
+	Limit        int // 0 selects the server's default
 	SinceSeq     *int64
 	SinceMessage string
 	// KeepUnread leaves the unread count as it is, for example when an app synchronizes in the
