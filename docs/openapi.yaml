@@ -621,7 +621,7 @@ paths:
         - Draining
   /xrpc/blue.catbird.mls.getConvos:
     get:
-      description: Lists your conversations, last active first. `members=false` is several times faster.
+      description: Lists your conversations, most recently active first. `members=false` is several times faster.
       operationId: getConvos
       parameters:
         - in: query
@@ -1626,7 +1626,7 @@ paths:
         - OutcomeUnknown
   /xrpc/blue.catbird.mls.sendEphemeral:
     post:
-      description: Sends an encrypted payload to connected members without storing it. An account can send 5 a second, 20 at once.
+      description: Sends an encrypted payload to connected members without storing it. An account can send 5 per second, in bursts of 20.
       operationId: sendEphemeral
       requestBody:
         content:
@@ -1957,7 +1957,7 @@ components:
         - InvalidKeyPackage: Empty or oversized key package.
         - InvalidRequest: The message names a missing or invalid field.
         - TooManyDevices: More than 10 per account.
-        - TooManyDids: Request fewer DIDs at once.
+        - TooManyDids: Too many DIDs in one request.
         - TooManyKeyPackages: More than 100 per device and cipher suite.
         - TooManyMembers: More than 1000 members, by default.
       headers:
@@ -2263,7 +2263,7 @@ components:
     convoView:
       properties:
         accepted:
-          description: False from being added by another account until acceptConvo or your first message.
+          description: False if another account added you, until you call acceptConvo or send a message.
           type: boolean
         cipherSuite:
           enum:
@@ -2310,7 +2310,7 @@ components:
           description: The id of the predecessor.
           type: string
         unreadCount:
-          description: Unread messages of others, also before the conversation is accepted.
+          description: Unread messages from other members, counted even before you accept the conversation.
           format: int64
           type: integer
         welcomePending:
@@ -2550,7 +2550,7 @@ components:
           description: An MLS key package. Base64. At most 64 KiB before encoding.
           type: string
         lastResort:
-          description: A last resort is offered when no other key package is left, and is never used up.
+          description: A last-resort key package is offered when no other is left, and is never used up.
           type: boolean
       required:
         - keyPackage
@@ -2596,7 +2596,7 @@ components:
           description: SHA-256 of the key package, in hexadecimal.
           type: string
         lastResort:
-          description: A last resort is offered when no other key package is left, and is never used up.
+          description: A last-resort key package is offered when no other is left, and is never used up.
           type: boolean
       required:
         - did
@@ -2749,7 +2749,7 @@ components:
           description: SHA-256 of the key package, in hexadecimal.
           type: string
         lastResort:
-          description: A last resort is offered when no other key package is left, and is never used up.
+          description: A last-resort key package is offered when no other is left, and is never used up.
           type: boolean
       required:
         - keyPackageHash
@@ -2760,7 +2760,7 @@ components:
     supplyView:
       properties:
         available:
-          description: Unused key packages, without the last resort.
+          description: Unused key packages, excluding the last-resort one.
           format: int64
           type: integer
         cipherSuite:
@@ -2775,7 +2775,7 @@ components:
             - MLS_256_XWING_CHACHA20POLY1305_SHA256_Ed25519
           type: string
         lastResort:
-          description: Whether the device has a last resort.
+          description: Whether the device has a last-resort key package.
           type: boolean
       required:
         - cipherSuite

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints the version of the source, without a v. Programs, images, archives and the chart use it.
+# Prints the version of the source, without a v. Binaries, images, archives and the chart use it.
 #
 #   1.2.3                                     the commit has the tag v1.2.3
 #   1.2.4-next.20260131120000.g0123456789ab   other commits: next version, time and hash of the commit
@@ -21,13 +21,13 @@ if [ "$chart" = "$released" ]; then
 	next=${chart%.*}.$((${chart##*.} + 1))
 fi
 
-# Ignore a repository in a parent folder, and allow files of another owner.
+# Ignore a repository in a parent directory, and allow files owned by another user.
 GIT_CEILING_DIRECTORIES=$(dirname "$(pwd -P)")
 GIT_OPTIONAL_LOCKS=0
 export GIT_CEILING_DIRECTORIES GIT_OPTIONAL_LOCKS
-ours() { git -c safe.directory='*' -c core.fileMode=false -c versionsort.suffix=- "$@"; }
+run_git() { git -c safe.directory='*' -c core.fileMode=false -c versionsort.suffix=- "$@"; }
 
-if ! commit=$(ours rev-parse --verify --quiet HEAD 2>/dev/null); then
+if ! commit=$(run_git rev-parse --verify --quiet HEAD 2>/dev/null); then
 	# In the archive of a release, the changelog has no unreleased changes.
 	if [ "$chart" = "$released" ] && ! sed -n '/^## \[*Unreleased/,/^## \[*[0-9]/p' CHANGELOG.md | grep -qv -e '^## ' -e '^[[:space:]]*$'; then
 		echo "$chart"
@@ -37,16 +37,16 @@ if ! commit=$(ours rev-parse --verify --quiet HEAD 2>/dev/null); then
 	exit
 fi
 
-changes=$(ours status --porcelain --untracked-files=all)
+changes=$(run_git status --porcelain --untracked-files=all)
 if [ "${1-}" = partial ]; then
 	changes=$(printf '%s\n' "$changes" | grep -v '^ D' || true)
 fi
-tag=$(ours tag --points-at HEAD --sort=-version:refname |
+tag=$(run_git tag --points-at HEAD --sort=-version:refname |
 	grep -E '^v(0|[1-9][0-9]*)(\.(0|[1-9][0-9]*)){2}(-[0-9A-Za-z.-]+)?$' | head -n 1 || true)
 
 if [ -n "$tag" ] && [ -z "$changes" ]; then
 	echo "${tag#v}"
 else
-	at=$(TZ=UTC ours log -1 --no-show-signature --date=format-local:%Y%m%d%H%M%S --format=%cd HEAD)
+	at=$(TZ=UTC run_git log -1 --no-show-signature --date=format-local:%Y%m%d%H%M%S --format=%cd HEAD)
 	echo "$next-next.$at.g$(printf %.12s "$commit")${changes:+.dirty}"
 fi

@@ -45,11 +45,11 @@ type value struct {
 	ref      string  // a key of api.defs
 }
 
-// field is what a Go type does not express. Limits apply only to inputs, because data of the legacy
-// server may exceed them.
+// field holds the texts and limits that a Go type cannot express. Limits apply only to inputs,
+// because data from the legacy server may exceed them.
 type field struct {
 	text     string
-	min, max int    // of an integer, or of the characters, bytes or entries; max 0: no limit
+	min, max int    // range of an integer, or length of anything else; a max of 0 means no limit
 	pattern  string // matches only ASCII
 	values   []string
 	fallback any // the default value
@@ -89,7 +89,7 @@ func newAPI(source router.API) (*api, error) {
 		describe(a, errorTexts, string(code))
 	}
 	a.value(source.MissedCommits, false)
-	for _, key := range slices.Concat(keys(methods), keys(events), keys(errorTexts), keys(fields)) {
+	for _, key := range slices.Concat(sortedKeys(methods), sortedKeys(events), sortedKeys(errorTexts), sortedKeys(fields)) {
 		if !a.used[key] {
 			a.problems = append(a.problems, fmt.Errorf("%s is described, but is not part of the API", key))
 		}
@@ -153,7 +153,7 @@ func (a *api) value(t reflect.Type, input bool) value {
 	return value{kind: "ref", ref: t.Name()}
 }
 
-// description adds what schemas cannot express about binary data to the text.
+// description returns the text of v, plus the encoding and size limit of binary data.
 func (v value) description() string {
 	text := v.text
 	if v.kind == "base64" {
@@ -180,4 +180,4 @@ func (v value) limit() string {
 	return fmt.Sprint(v.max, " entries")
 }
 
-func keys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

@@ -39,7 +39,7 @@ var methods = map[string]struct{ text, errors string }{
 	"updateRead":         {"Marks messages up to `seq` as read.", memberErrors},
 	"getEpoch":           {"Returns the current epoch.", actorErrors},
 	"getCommits":         {fmt.Sprintf("Returns the commits that started these epochs, at most %d.", conversation.MaxCommits), memberErrors + " InvalidEpochRange"},
-	"getConvos":          {"Lists your conversations, last active first. `members=false` is several times faster.", "InvalidCursor"},
+	"getConvos":          {"Lists your conversations, most recently active first. `members=false` is several times faster.", "InvalidCursor"},
 	"getWelcome":         {"Returns a device's newest unconfirmed welcome.", memberErrors + " WelcomeNotFound"},
 	"getWelcomes":        {"Lists a device's unconfirmed welcomes.", "InvalidCursor"},
 	"confirmWelcome":     {"Reports whether joining succeeded. If not, the welcome stays available.", memberErrors + " WelcomeNotFound"},
@@ -53,7 +53,7 @@ var methods = map[string]struct{ text, errors string }{
 	"getGroupInfo":       {"Returns the current epoch's GroupInfo.", memberErrors + " GroupInfoNotFound"},
 	"acceptConvo":        {"Accepts an invitation.", memberErrors},
 	"replaceConvo":       {"Makes a conversation read-only and names its successor.", changeErrors + " NotAuthorized"},
-	"sendEphemeral":      {"Sends an encrypted payload to connected members without storing it. An account can send 5 a second, 20 at once.", actorErrors},
+	"sendEphemeral":      {"Sends an encrypted payload to connected members without storing it. An account can send 5 per second, in bursts of 20.", actorErrors},
 	"subscribeEvents":    {"Streams the events of your conversations over a WebSocket with the subprotocol xrpc.v1.json.", ""},
 }
 
@@ -79,7 +79,7 @@ var errorTexts = map[string]string{
 	"InvalidCommit":          "Not an MLS commit of this group.",
 	"ExpirationTooFar":       fmt.Sprintf("More than %.0f days from now.", conversation.MaxKeyPackageLife.Hours()/24),
 	"TooManyMembers":         fmt.Sprintf("More than %d members, by default.", conversation.DefaultPolicy().MaxMembers),
-	"TooManyDids":            "Request fewer DIDs at once.",
+	"TooManyDids":            "Too many DIDs in one request.",
 	"TooManyKeyPackages":     fmt.Sprintf("More than %d per device and cipher suite.", conversation.MaxKeyPackages),
 	"TooManyDevices":         fmt.Sprintf("More than %d per account.", conversation.MaxDevices),
 	"AuthenticationRequired": "The token is missing.",
@@ -110,17 +110,18 @@ var errorTexts = map[string]string{
 	"OutcomeUnknown":         "The change may have been stored.",
 }
 
-// DIDs are plain strings, because the Lexicon format did rejects members such as did:plc:abc#phone.
+// DIDs are plain strings, because the Lexicon format "did" rejects members such as
+// did:plc:abc#phone.
 const didPattern = "^did:[!-~]+$"
 
 // fields describes fields by "owner.name", where the owner is a method, an event or a Go type, or
 // by ".name" for all other owners.
 var fields = map[string]field{
-	".accepted":         {text: "False from being added by another account until acceptConvo or your first message."},
+	".accepted":         {text: "False if another account added you, until you call acceptConvo or send a message."},
 	".accessToken":      {text: "A bearer token for all methods."},
 	".addedBy":          {text: "The DID that added this member, if known."},
-	".available":        {text: "Unused key packages, without the last resort."},
-	".cipherSuite":      {values: keys(conversation.CipherSuites)},
+	".available":        {text: "Unused key packages, excluding the last-resort one."},
+	".cipherSuite":      {values: sortedKeys(conversation.CipherSuites)},
 	".ciphertext":       {text: "An MLS message.", max: conversation.MaxMessage},
 	".commit":           {text: "An MLS commit, created at the current epoch.", max: conversation.MaxCommit},
 	".convoId":          {text: "The MLS group id in lower-case hexadecimal.", max: 2 * conversation.MaxGroupID, pattern: "^[!-~]+$"},
@@ -143,7 +144,7 @@ var fields = map[string]field{
 	".keyPackage":       {text: "An MLS key package.", max: conversation.MaxKeyPackage},
 	".keyPackageHash":   {text: "SHA-256 of the key package, in hexadecimal."},
 	".keyPackageHashes": {text: "The key packages that the commit uses, of added accounts and of the caller. Their devices receive the welcome.", max: conversation.MaxKeyPackageHashes},
-	".lastResort":       {text: "A last resort is offered when no other key package is left, and is never used up."},
+	".lastResort":       {text: "A last-resort key package is offered when no other is left, and is never used up."},
 	".lastSeq":          {text: "The seq of the newest entry that you can read."},
 	".limit":            {min: 1, max: conversation.MaxPage, fallback: conversation.DefaultPage},
 	".markRead":         {text: "False leaves the unread count as it is; see updateRead.", fallback: true},
@@ -163,7 +164,7 @@ var fields = map[string]field{
 	".sinceSeq":         {text: "Starts after this seq. Use at most one of sinceSeq, sinceMessage and cursor."},
 	".targetDid":        {text: "By default, the caller.", max: conversation.MaxDID, pattern: didPattern},
 	".toEpoch":          {text: "By default, the current epoch."},
-	".unreadCount":      {text: "Unread messages of others, also before the conversation is accepted."},
+	".unreadCount":      {text: "Unread messages from other members, counted even before you accept the conversation."},
 	".welcomeMessage":   {text: "The MLS Welcome for the added devices.", max: conversation.MaxWelcome},
 	".welcomePending":   {text: "Whether any of your devices has an unconfirmed welcome."},
 
@@ -176,7 +177,7 @@ var fields = map[string]field{
 	"missedCommits.commits":    {text: fmt.Sprintf("With EpochMismatch: the missed commits, at most %d and %d MiB.", conversation.MaxMissedCommits, conversation.MaxMissedBytes>>20)},
 	"missedCommits.more":       {text: "With EpochMismatch: getCommits returns further commits."},
 	"sendMessage.epoch":        {text: "The epoch in which the message was encrypted. It must be the current one."},
-	"supplyView.lastResort":    {text: "Whether the device has a last resort."},
+	"supplyView.lastResort":    {text: "Whether the device has a last-resort key package."},
 	"updateRead.seq":           {text: "A lower value than before has no effect. A value beyond the log means its end."},
 	"welcomeView.epoch":        {text: "The epoch at which the device joins."},
 	"welcomeView.seq":          {text: "The seq of the commit that added the device."},

@@ -51,12 +51,12 @@ func (a *api) tables() map[string][][]string {
 	for _, e := range a.events {
 		t["events"] = append(t["events"], []string{"`#" + e.name + "`", e.summary(), e.text})
 	}
-	for _, name := range keys(a.defs) {
+	for _, name := range sortedKeys(a.defs) {
 		t["objects"] = append(t["objects"], []string{"*" + name + "*", a.defs[name].summary()})
 		all = append(all, a.defs[name].fields...)
 	}
 	codes := a.errorsByStatus()
-	for _, status := range keys(codes) {
+	for _, status := range sortedKeys(codes) {
 		for _, code := range codes[status] {
 			t["errors"] = append(t["errors"], []string{fmt.Sprintf("%d `%s`", status, code), errorTexts[code]})
 		}

@@ -105,7 +105,7 @@ func (a *api) errorResponses() object {
 
 func (a *api) errorsByStatus() map[int][]string {
 	codes := map[int][]string{}
-	for _, code := range keys(a.statuses) {
+	for _, code := range sortedKeys(a.statuses) {
 		codes[a.statuses[code]] = append(codes[a.statuses[code]], string(code))
 	}
 	return codes

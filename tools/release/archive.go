@@ -65,7 +65,7 @@ func (e entry) write(t *tar.Writer, at time.Time) error {
 func writeSums(target string, files []string) error {
 	var lines []string
 	for _, name := range files {
-		sum, err := sumOf(name)
+		sum, err := sha256File(name)
 		if err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func writeSums(target string, files []string) error {
 	return os.WriteFile(target, []byte(strings.Join(lines, "")), 0o644)
 }
 
-func sumOf(name string) ([]byte, error) {
+func sha256File(name string) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err

@@ -54,7 +54,7 @@ type dependency struct {
 	DependsOn []string `json:"dependsOn"`
 }
 
-// writeBOM writes the SBOM of the programs. It contains the modules that the linker recorded in
+// writeBOM writes the SBOM of the binaries. It contains the modules that the linker recorded in
 // them, so dependencies of tests are not included.
 func writeBOM(target, version string, binaries []string, at time.Time) error {
 	root := component{Type: "application", Ref: "catbird", Name: "catbird", Version: version}
@@ -69,7 +69,7 @@ func writeBOM(target, version string, binaries []string, at time.Time) error {
 		if err != nil {
 			return fmt.Errorf("reading the build information of %s: %w", filepath.Base(file), err)
 		}
-		program, err := programOf(file, version)
+		program, err := binaryComponent(file, version)
 		if err != nil {
 			return err
 		}
@@ -95,8 +95,8 @@ func writeBOM(target, version string, binaries []string, at time.Time) error {
 	return os.WriteFile(target, append(data, '\n'), 0o644)
 }
 
-func programOf(file, version string) (component, error) {
-	sum, err := sumOf(file)
+func binaryComponent(file, version string) (component, error) {
+	sum, err := sha256File(file)
 	if err != nil {
 		return component{}, err
 	}

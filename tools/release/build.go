@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// programs are the published programs.
-var programs = []string{"catbird-server", "catbirdctl"}
+// commands are the binaries in a release.
+var commands = []string{"catbird-server", "catbirdctl"}
 
-// build compiles the programs for a platform, such as linux/arm64, into dir and returns the
+// build compiles the binaries for a platform, such as linux/arm64, into dir and returns the
 // files. The result does not depend on the machine that builds it.
 func build(ctx context.Context, root, dir, platform, version string) ([]string, error) {
 	goos, goarch, ok := strings.Cut(platform, "/")
@@ -24,7 +24,7 @@ func build(ctx context.Context, root, dir, platform, version string) ([]string, 
 		"-ldflags", "-s -w -buildid= -X catbird/server/telemetry.version=" + version, "-o", dir + string(filepath.Separator),
 	}
 	var files []string
-	for _, p := range programs {
+	for _, p := range commands {
 		args = append(args, "./cmd/"+p)
 		files = append(files, filepath.Join(dir, p))
 	}
@@ -41,7 +41,8 @@ func archiveName(version, platform string) string {
 	return "catbird_" + version + "_" + strings.ReplaceAll(platform, "/", "_")
 }
 
-// archiveEntries returns the entries of an archive: the programs and the documents, in one directory.
+// archiveEntries returns the entries of an archive: the binaries and the documents, in one
+// directory.
 func archiveEntries(directory, root, version string, binaries []string) ([]entry, error) {
 	var all []entry
 	for _, b := range binaries {

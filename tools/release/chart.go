@@ -13,7 +13,7 @@ import (
 // packChart packages the chart in directory like `helm package --version --app-version`. Unlike
 // Helm, it always creates the same file from the same chart.
 func packChart(target, directory, version string, at time.Time) error {
-	ignored, err := ignoreRules(filepath.Join(directory, ".helmignore"))
+	ignored, err := readIgnoreList(filepath.Join(directory, ".helmignore"))
 	if err != nil {
 		return err
 	}
@@ -31,27 +31,27 @@ func packChart(target, directory, version string, at time.Time) error {
 	}
 	// Chart.yaml comes first, as in packages that Helm creates.
 	slices.SortStableFunc(entries, func(a, b entry) int {
-		return rank(a.name) - rank(b.name)
+		return chartFileOrder(a.name) - chartFileOrder(b.name)
 	})
 	return writeArchive(target, entries, at)
 }
 
-func rank(name string) int {
+func chartFileOrder(name string) int {
 	if name == "catbird/Chart.yaml" {
 		return 0
 	}
 	return 1
 }
 
-// ignore contains the rules of a .helmignore file. Only patterns for names are supported.
-type ignore []string
+// ignoreList contains the rules of a .helmignore file. Only patterns for names are supported.
+type ignoreList []string
 
-func ignoreRules(file string) (ignore, error) {
+func readIgnoreList(file string) (ignoreList, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("reading ignore rules: %w", err)
 	}
-	var rules ignore
+	var rules ignoreList
 	for line := range strings.Lines(string(text)) {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
@@ -68,7 +68,7 @@ func ignoreRules(file string) (ignore, error) {
 	return rules, nil
 }
 
-func (r ignore) match(name string, directory bool) bool {
+func (r ignoreList) match(name string, directory bool) bool {
 	return slices.ContainsFunc(r, func(rule string) bool {
 		pattern, onlyDirs := strings.CutSuffix(rule, "/")
 		ok, err := path.Match(pattern, name)

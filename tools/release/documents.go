@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// documentPaths contains the files and directories that are published with the programs, for
+// documentPaths contains the files and directories that are published with the binaries, for
 // operators without a checkout.
 var documentPaths = []string{
 	"LICENSE", "README.md", changelogFile, "CONTRIBUTING.md", "docker-compose.yml", chartDir, "deploy", "docs", "k8s",
@@ -19,7 +19,7 @@ var documentPaths = []string{
 
 // documents returns the paths of all files in documentPaths, relative to root.
 func documents(root string) ([]string, error) {
-	ignored, err := ignoreRules(filepath.Join(root, chartDir, ".helmignore"))
+	ignored, err := readIgnoreList(filepath.Join(root, chartDir, ".helmignore"))
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func documents(root string) ([]string, error) {
 
 // filesIn returns the paths of the files in a directory, sorted and with slashes, without ignored
 // files. If directory is a file, it returns ".".
-func filesIn(directory string, ignored ignore) ([]string, error) {
+func filesIn(directory string, ignored ignoreList) ([]string, error) {
 	var files []string
 	err := filepath.WalkDir(directory, func(p string, d fs.DirEntry, err error) error {
 		switch {
@@ -60,8 +60,8 @@ func filesIn(directory string, ignored ignore) ([]string, error) {
 	return files, err
 }
 
-// stamped matches versions of the image in published files.
-var stamped = []struct{ file, version *regexp.Regexp }{
+// versionStamps matches versions of the image in published files.
+var versionStamps = []struct{ file, version *regexp.Regexp }{
 	{regexp.MustCompile(`(^|/)Chart\.yaml$`), regexp.MustCompile(`(?m)^((?:version|appVersion): "?)\d+\.\d+\.\d+`)},
 	{regexp.MustCompile(`^docker-compose\.yml$`), regexp.MustCompile(`(image: \S+:\$\{VERSION:-)dev`)},
 	{regexp.MustCompile(`^k8s/.*\.yaml$`), regexp.MustCompile(`(?m)^(\s+app\.kubernetes\.io/version: |\s+image: \S*catbird:)\d+\.\d+\.\d+`)},
@@ -74,7 +74,7 @@ func readStamped(file, name, version string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range stamped {
+	for _, s := range versionStamps {
 		if s.file.MatchString(name) {
 			text = s.version.ReplaceAll(text, []byte("${1}"+version))
 		}

@@ -12,12 +12,12 @@ import (
 
 // Archives contain every file that their documentation links to.
 func TestLinkedFilesAreInTheArchive(t *testing.T) {
-	all, n := published(t), 0
+	all, n := publishedDocuments(t), 0
 	for _, name := range all {
 		if path.Ext(name) != ".md" {
 			continue
 		}
-		for _, m := range regexp.MustCompile(`\]\(([^)\s#]+)(?:#[^)\s]*)?\)`).FindAllStringSubmatch(fileOf(t, name), -1) {
+		for _, m := range regexp.MustCompile(`\]\(([^)\s#]+)(?:#[^)\s]*)?\)`).FindAllStringSubmatch(readRepoFile(t, name), -1) {
 			if strings.Contains(m[1], "://") {
 				continue
 			}
@@ -36,9 +36,9 @@ func TestLinkedFilesAreInTheArchive(t *testing.T) {
 
 // Archives contain every file that the documentation for operators mentions.
 func TestMentionedFilesAreInTheArchive(t *testing.T) {
-	all, n := published(t), 0
+	all, n := publishedDocuments(t), 0
 	for _, name := range []string{"docs/operations.md", "docs/migration.md", "docs/runbooks.md", "k8s/README.md", "charts/catbird/README.md"} {
-		for _, m := range regexp.MustCompile("(?m)(?:^|[ `])((?:deploy|charts|k8s|docs)/[a-z0-9/_.-]*[a-z])").FindAllStringSubmatch(fileOf(t, name), -1) {
+		for _, m := range regexp.MustCompile("(?m)(?:^|[ `])((?:deploy|charts|k8s|docs)/[a-z0-9/_.-]*[a-z])").FindAllStringSubmatch(readRepoFile(t, name), -1) {
 			n++
 			file := m[1]
 			if !slices.ContainsFunc(all, func(f string) bool { return f == file || strings.HasPrefix(f, file+"/") }) {
@@ -53,11 +53,11 @@ func TestMentionedFilesAreInTheArchive(t *testing.T) {
 
 func TestTemporaryFilesAreNotInTheArchive(t *testing.T) {
 	root := smallModule(t)
-	h := repository{t, root}
-	h.write("docs/manual.md.orig", "a backup of an editor")
-	h.write("deploy/.DS_Store", "a file of macOS")
+	repo := repository{t, root}
+	repo.write("docs/manual.md.orig", "an editor's backup file")
+	repo.write("deploy/.DS_Store", "macOS metadata")
 	out, version := releaseTo(t, root), versionIn(t, root)
-	names, _ := contents(t, filepath.Join(out, archiveName(version, runtime.GOOS+"/"+runtime.GOARCH)+".tar.gz"))
+	names, _ := readArchive(t, filepath.Join(out, archiveName(version, runtime.GOOS+"/"+runtime.GOARCH)+".tar.gz"))
 	for _, name := range names {
 		if strings.HasSuffix(name, ".orig") || strings.HasSuffix(name, ".DS_Store") {
 			t.Errorf("the archive contains %s", name)

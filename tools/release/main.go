@@ -1,6 +1,6 @@
-// Command release builds the files of a release: for each platform an archive with the programs,
-// the documentation and the deployment files, and its SBOM (CycloneDX); the Helm chart; and
-// checksums. Builds are reproducible: the same commit and version of Go result in the same files.
+// Command release builds the files of a release: the Helm chart, checksums, and an archive and a
+// CycloneDX SBOM for each platform. An archive contains the binaries, the documentation and the
+// deployment files. Builds are reproducible: the same commit and Go version produce the same files.
 //
 // It fails if the versions in the tag, the chart, the changelog and the documentation differ. It
 // does not create tags and does not upload anything.
@@ -57,23 +57,23 @@ func (c *cli) release(ctx context.Context) error {
 		return fmt.Errorf("creating the output directory: %w", err)
 	}
 	at := time.Unix(c.Epoch, 0).UTC()
-	var made []string
+	var artifacts []string
 	for _, platform := range c.On {
 		files, err := c.buildPlatform(ctx, version, platform, at)
 		if err != nil {
 			return fmt.Errorf("%s: %w", platform, err)
 		}
-		made = append(made, files...)
+		artifacts = append(artifacts, files...)
 	}
 	chart := filepath.Join(c.Out, "catbird-"+version+".tgz")
 	if err := packChart(chart, filepath.Join(c.Root, filepath.FromSlash(chartDir)), version, at); err != nil {
 		return fmt.Errorf("packing the chart: %w", err)
 	}
-	made = append(made, chart)
-	if err := writeSums(filepath.Join(c.Out, "SHA256SUMS"), made); err != nil {
+	artifacts = append(artifacts, chart)
+	if err := writeSums(filepath.Join(c.Out, "SHA256SUMS"), artifacts); err != nil {
 		return fmt.Errorf("writing the checksums: %w", err)
 	}
-	for _, name := range append(made, filepath.Join(c.Out, "SHA256SUMS")) {
+	for _, name := range append(artifacts, filepath.Join(c.Out, "SHA256SUMS")) {
 		fmt.Println(name)
 	}
 	return nil

@@ -24,10 +24,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const module = "../.." // the root of this module
+const moduleRoot = "../.." // the root of this module
 
 // smallModule creates a module with the documents and the chart of this one, but with small
-// programs, which build quickly.
+// binaries, which build quickly.
 func smallModule(t *testing.T) string {
 	t.Helper()
 	root := t.TempDir()
@@ -40,34 +40,34 @@ func smallModule(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	write(versionScript, fileOf(t, versionScript))
+	write(versionScript, readRepoFile(t, versionScript))
 	write("go.mod", "module catbird\n\ngo 1.26\n")
 	write("server/telemetry/version.go", "package telemetry\n\nvar version string\n\nfunc Version() string { return version }\n")
-	for _, p := range programs {
+	for _, p := range commands {
 		write("cmd/"+p+"/main.go", "package main\n\nimport \"catbird/server/telemetry\"\n\nfunc main() { println(telemetry.Version()) }\n")
 	}
-	write(chartDir+"/.helmignore", fileOf(t, chartDir+"/.helmignore"))
-	for _, d := range published(t) {
-		write(d, fileOf(t, d))
+	write(chartDir+"/.helmignore", readRepoFile(t, chartDir+"/.helmignore"))
+	for _, d := range publishedDocuments(t) {
+		write(d, readRepoFile(t, d))
 	}
-	write(chartDir+"/values.yaml.orig", "a backup of an editor")
+	write(chartDir+"/values.yaml.orig", "an editor's backup file")
 	return root
 }
 
-// fileOf returns a file of this module.
-func fileOf(t *testing.T, name string) string {
+// readRepoFile returns a file of this module.
+func readRepoFile(t *testing.T, name string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(module, filepath.FromSlash(name)))
+	text, err := os.ReadFile(filepath.Join(moduleRoot, filepath.FromSlash(name)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(text)
 }
 
-// published returns the documents of this module that archives contain.
-func published(t *testing.T) []string {
+// publishedDocuments returns the documents of this module that archives contain.
+func publishedDocuments(t *testing.T) []string {
 	t.Helper()
-	files, err := documents(module)
+	files, err := documents(moduleRoot)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func versionIn(t *testing.T, root string) string {
 func releaseTo(t *testing.T, root string) (out string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("part of make test-long: it compiles programs")
+		t.Skip("part of make test-long: it compiles binaries")
 	}
 	out = filepath.Join(t.TempDir(), "dist")
 	c := cli{Root: root, Out: out, Epoch: 1_700_000_000, On: []string{runtime.GOOS + "/" + runtime.GOARCH}}
@@ -97,8 +97,8 @@ func releaseTo(t *testing.T, root string) (out string) {
 	return out
 }
 
-// all returns the files of a directory.
-func all(t *testing.T, dir string) map[string][]byte {
+// readDir returns the files of a directory.
+func readDir(t *testing.T, dir string) map[string][]byte {
 	t.Helper()
 	files := map[string][]byte{}
 	names, err := os.ReadDir(dir)
@@ -115,9 +115,9 @@ func all(t *testing.T, dir string) map[string][]byte {
 
 // Builds of the same source in different directories result in the same files.
 func TestReleaseIsReproducible(t *testing.T) {
-	one, other := all(t, releaseTo(t, smallModule(t))), all(t, releaseTo(t, smallModule(t)))
+	one, other := readDir(t, releaseTo(t, smallModule(t))), readDir(t, releaseTo(t, smallModule(t)))
 	if len(one) != 4 { // an archive, its SBOM, the chart, the checksums
-		t.Errorf("%d files", len(one))
+		t.Errorf("got %d files, want 4", len(one))
 	}
 	for name, data := range one {
 		if !bytes.Equal(data, other[name]) {
@@ -132,8 +132,9 @@ func TestReleaseIsReproducible(t *testing.T) {
 	}
 }
 
-// contents returns the files of an archive and their modes, in their order.
-func contents(t *testing.T, file string) (names []string, data map[string][]byte) {
+// readArchive returns the names of an archive's files in order, and their contents. It checks their
+// modes.
+func readArchive(t *testing.T, file string) (names []string, data map[string][]byte) {
 	t.Helper()
 	f, err := os.Open(file)
 	if err != nil {
@@ -153,7 +154,7 @@ func contents(t *testing.T, file string) (names []string, data map[string][]byte
 		if err != nil {
 			t.Fatal(err)
 		}
-		if program := slices.Contains(programs, filepath.Base(h.Name)); program != (h.Mode&0o111 != 0) || h.Mode&0o444 != 0o444 {
+		if program := slices.Contains(commands, filepath.Base(h.Name)); program != (h.Mode&0o111 != 0) || h.Mode&0o444 != 0o444 {
 			t.Errorf("%s has mode %o", h.Name, h.Mode)
 		}
 		if data[h.Name], err = io.ReadAll(r); err != nil {
@@ -167,14 +168,14 @@ func TestArchiveContents(t *testing.T) {
 	root := smallModule(t)
 	out, version := releaseTo(t, root), versionIn(t, root)
 	directory := archiveName(version, runtime.GOOS+"/"+runtime.GOARCH)
-	_, data := contents(t, filepath.Join(out, directory+".tar.gz"))
-	for _, name := range append(slices.Clone(programs), published(t)...) {
+	_, data := readArchive(t, filepath.Join(out, directory+".tar.gz"))
+	for _, name := range append(slices.Clone(commands), publishedDocuments(t)...) {
 		if len(data[directory+"/"+name]) == 0 {
 			t.Errorf("the archive does not contain %s", name)
 		}
 	}
 	if !bytes.Contains(data[directory+"/catbirdctl"], []byte(version)) {
-		t.Error("the programs do not contain their version")
+		t.Error("the binaries do not contain their version")
 	}
 	if text := data[directory+"/k8s/base/statefulset-catbird.yaml"]; !bytes.Contains(text, []byte("image: catbird:"+version+"\n")) {
 		t.Error("the manifests use an image of another version")
@@ -187,7 +188,7 @@ func TestArchiveContents(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := json.Unmarshal(text, &list); err != nil || list.Format != "CycloneDX" || len(list.Components) != len(programs)+1 {
+	if err := json.Unmarshal(text, &list); err != nil || list.Format != "CycloneDX" || len(list.Components) != len(commands)+1 {
 		t.Errorf("SBOM: %v, %+v", err, list)
 	}
 	for _, c := range list.Components {
@@ -197,7 +198,7 @@ func TestArchiveContents(t *testing.T) {
 	}
 }
 
-// The SBOM contains the modules of a program. The test uses its own executable.
+// The SBOM contains the modules of a binary. The test uses its own executable.
 func TestBOMContainsModules(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
@@ -242,11 +243,11 @@ func TestBOMContainsModules(t *testing.T) {
 func TestPackagedChart(t *testing.T) {
 	root := smallModule(t)
 	out, version := releaseTo(t, root), versionIn(t, root)
-	names, data := contents(t, filepath.Join(out, "catbird-"+version+".tgz"))
+	names, data := readArchive(t, filepath.Join(out, "catbird-"+version+".tgz"))
 	if len(names) == 0 || names[0] != "catbird/Chart.yaml" {
 		t.Errorf("the package starts with %q", names)
 	}
-	chart := os.DirFS(filepath.Join(module, chartDir))
+	chart := os.DirFS(filepath.Join(moduleRoot, chartDir))
 	err := fs.WalkDir(chart, ".", func(p string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -276,7 +277,7 @@ func TestIgnoreRules(t *testing.T) {
 		}
 	}
 	set("# a comment\n\n*.tgz\n.git/\n")
-	rules, err := ignoreRules(file)
+	rules, err := readIgnoreList(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -287,7 +288,7 @@ func TestIgnoreRules(t *testing.T) {
 	}
 	for _, bad := range []string{"!keep", "a/b", "[", "**/c"} {
 		set(bad)
-		if _, err := ignoreRules(file); err == nil {
+		if _, err := readIgnoreList(file); err == nil {
 			t.Errorf("the unsupported rule %q is accepted", bad)
 		}
 	}
@@ -312,7 +313,7 @@ func TestBuildErrors(t *testing.T) {
 		t.Errorf("a chart with an old version: %v", err)
 	}
 	if _, err := os.Stat(c.Out); err == nil {
-		t.Error("files were built in spite of the error")
+		t.Error("files were built despite the error")
 	}
 	if code := run([]string{"--root", root}); code == 0 {
 		t.Error("no error without --epoch")

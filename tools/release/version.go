@@ -28,15 +28,15 @@ const (
 
 // versionOf returns the version of the source in root.
 func versionOf(ctx context.Context, root string) (string, error) {
-	out, err := output(ctx, root, "sh", versionScript)
+	out, err := runCommand(ctx, root, "sh", versionScript)
 	if err != nil {
 		return "", fmt.Errorf("running %s: %w", versionScript, err)
 	}
 	return out, nil
 }
 
-// output runs a program and returns its standard output.
-func output(ctx context.Context, dir, program string, args ...string) (string, error) {
+// runCommand runs a program and returns its standard output.
+func runCommand(ctx context.Context, dir, program string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = dir
 	out, err := cmd.Output()
@@ -57,18 +57,18 @@ func checkVersions(ctx context.Context, root, version string) error {
 	if err != nil {
 		return fmt.Errorf("reading the changelog: %w", err)
 	}
-	own, err := checkChart(chart, changes, version)
+	chartVersion, err := checkChart(chart, changes, version)
 	if err != nil {
 		return err
 	}
-	return errors.Join(checkDocuments(root, own), checkTags(ctx, root))
+	return errors.Join(checkDocuments(root, chartVersion), checkTags(ctx, root))
 }
 
 var (
-	// section matches the heading of a version in the changelog.
-	section = regexp.MustCompile(`(?m)^## \[?(\d+\.\d+\.\d+[^\]\s]*)\]?`)
-	// unreleased matches the section of unreleased changes.
-	unreleased = regexp.MustCompile(`(?ms)^## \[?Unreleased\]?[^\n]*\n(.*?)(?:^## |\z)`)
+	// versionHeading matches the heading of a version in the changelog.
+	versionHeading = regexp.MustCompile(`(?m)^## \[?(\d+\.\d+\.\d+[^\]\s]*)\]?`)
+	// unreleasedSection matches the section of unreleased changes.
+	unreleasedSection = regexp.MustCompile(`(?ms)^## \[?Unreleased\]?[^\n]*\n(.*?)(?:^## |\z)`)
 )
 
 // checkChart returns the chart's version. It returns an error, which says what to change, if:
@@ -83,7 +83,7 @@ func checkChart(chart, changes []byte, version string) (string, error) {
 	if err := yaml.Unmarshal(chart, &c); err != nil {
 		return "", fmt.Errorf("reading %s: %w", chartFile, err)
 	}
-	own, err := parseVersion(c.Version)
+	chartVersion, err := parseVersion(c.Version)
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("version in %s: %w", chartFile, err)
@@ -91,13 +91,13 @@ func checkChart(chart, changes []byte, version string) (string, error) {
 		return "", fmt.Errorf("%s has version %s and appVersion %s: set both to the same version", chartFile, c.Version, c.AppVersion)
 	}
 	newest := ""
-	if m := section.FindSubmatch(changes); m != nil {
+	if m := versionHeading.FindSubmatch(changes); m != nil {
 		newest = string(m[1])
 		released, err := parseVersion(newest)
 		if err != nil {
 			return "", fmt.Errorf("newest version in %s: %w", changelogFile, err)
 		}
-		if own.before(released) {
+		if chartVersion.before(released) {
 			return "", fmt.Errorf("%s has a section for %s, but %s has version %s: set its version and appVersion to %[2]s, and run `make chart`",
 				changelogFile, newest, chartFile, c.Version)
 		}
@@ -106,7 +106,7 @@ func checkChart(chart, changes []byte, version string) (string, error) {
 		return c.Version, nil
 	}
 	core, _, isCandidate := strings.Cut(version, "-")
-	left := unreleased.FindSubmatch(changes)
+	pending := unreleasedSection.FindSubmatch(changes)
 	switch {
 	case core != c.Version:
 		return "", fmt.Errorf("the tag is v%s, but %s has version %s: set its version and appVersion to %s, run `make chart`, commit, and tag that commit",
@@ -116,24 +116,24 @@ func checkChart(chart, changes []byte, version string) (string, error) {
 	case !isCandidate && newest != core:
 		return "", fmt.Errorf("the tag is v%s, but the latest version in %s is %q: move the unreleased changes to a section \"## %[1]s (DATE)\", commit, and tag that commit",
 			version, changelogFile, newest)
-	case !isCandidate && left != nil && len(bytes.TrimSpace(left[1])) > 0:
+	case !isCandidate && pending != nil && len(bytes.TrimSpace(pending[1])) > 0:
 		return "", fmt.Errorf("the tag is v%s, but %s has unreleased changes: move them to the section \"## %[1]s\", commit, and tag that commit",
 			version, changelogFile)
 	}
 	return c.Version, nil
 }
 
-// mention matches the version of an image or an archive.
-var mention = regexp.MustCompile(`\bcatbird[:_-](v?\d+\.\d+\.\d+)\b`)
+// versionMention matches the version of an image or an archive.
+var versionMention = regexp.MustCompile(`\bcatbird[:_-](v?\d+\.\d+\.\d+)\b`)
 
 // checkDocuments returns an error if the published documents mention an image or archive whose
-// version differs from own.
-func checkDocuments(root, own string) error {
+// version differs from chartVersion.
+func checkDocuments(root, chartVersion string) error {
 	files, err := documents(root)
 	if err != nil {
 		return err
 	}
-	var wrong []error
+	var errs []error
 	for _, name := range files {
 		text, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(name)))
 		if err != nil {
@@ -142,36 +142,36 @@ func checkDocuments(root, own string) error {
 		if name == changelogFile || !utf8.Valid(text) { // the changelog mentions all versions; images mention none
 			continue
 		}
-		for _, m := range mention.FindAllSubmatchIndex(text, -1) {
-			if said := string(text[m[2]:m[3]]); said != own {
-				todo := "write " + own
+		for _, m := range versionMention.FindAllSubmatchIndex(text, -1) {
+			if mentioned := string(text[m[2]:m[3]]); mentioned != chartVersion {
+				fix := "write " + chartVersion
 				if strings.HasPrefix(name, "k8s/") {
-					todo = "run `make chart`"
+					fix = "run `make chart`"
 				}
 				line := 1 + bytes.Count(text[:m[0]], []byte("\n"))
-				wrong = append(wrong, fmt.Errorf("%s:%d mentions %s, but %s has version %s: %s", name, line, text[m[0]:m[1]], chartFile, own, todo))
+				errs = append(errs, fmt.Errorf("%s:%d mentions %s, but %s has version %s: %s", name, line, text[m[0]:m[1]], chartFile, chartVersion, fix))
 			}
 		}
 	}
-	return errors.Join(wrong...)
+	return errors.Join(errs...)
 }
 
 var (
-	versionTag    = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
-	similarToATag = regexp.MustCompile(`^v?\d+\.\d`)
+	versionTag     = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
+	versionLikeTag = regexp.MustCompile(`^v?\d+\.\d`)
 )
 
-// checkTags returns an error if the commit has a misspelt version tag, such as 1.2.3.
+// checkTags returns an error if the commit has a misspelled version tag, such as 1.2.3.
 func checkTags(ctx context.Context, root string) error {
 	if _, err := os.Stat(filepath.Join(root, ".git")); err != nil {
 		return nil // not a checkout
 	}
-	out, err := output(ctx, root, "git", "tag", "--points-at", "HEAD")
+	out, err := runCommand(ctx, root, "git", "tag", "--points-at", "HEAD")
 	if err != nil {
 		return fmt.Errorf("listing tags: %w", err)
 	}
 	for tag := range strings.FieldsSeq(out) {
-		if similarToATag.MatchString(tag) && !versionTag.MatchString(tag) {
+		if versionLikeTag.MatchString(tag) && !versionTag.MatchString(tag) {
 			return fmt.Errorf("the tag %s is not a valid version: use vMAJOR.MINOR.PATCH", tag)
 		}
 	}
