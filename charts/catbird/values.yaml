@@ -6,7 +6,7 @@
 nameOverride: ""
 # Prefix of the names of all objects. Default: the release's and the chart's name.
 fullnameOverride: ""
-# Default: the release's namespace.
+# Namespace of all objects. Default: the release's namespace.
 namespaceOverride: ""
 # Labels of all objects.
 commonLabels: {}
@@ -14,13 +14,13 @@ commonLabels: {}
 commonAnnotations: {}
 
 image:
-  # Such as registry.example.com.
+  # Image registry, such as registry.example.com.
   registry: ""
   # Name of the image.
   repository: catbird
-  # Default: the chart's appVersion.
+  # Image tag. Default: the chart's appVersion.
   tag: ""
-  # Replaces the tag: sha256:….
+  # Image digest (sha256:…). Overrides the tag.
   digest: ""
   pullPolicy: IfNotPresent
   # Names of Secrets for the registry.
@@ -44,20 +44,20 @@ actors:
   rolloutPercent: 100
 
 canary:
-  # Add nodes with another image, other flags or other settings to the cluster.
+  # Add canary nodes with a different image, flags or settings.
   enabled: false
-  # Number of these nodes.
+  # Number of canary nodes.
   replicas: 1
-  # As updateStrategy.partition. With canary.replicas, none is updated.
+  # Like updateStrategy.partition. Set it to canary.replicas to pause updates.
   partition: 0
-  # Default: the image of the other nodes.
+  # Canary image tag. Default: the image of the other nodes.
   tag: ""
-  # Replaces the tag.
+  # Canary image digest. Overrides the tag.
   digest: ""
   actors:
-    # ENABLE_ACTOR_SYSTEM of these nodes.
+    # ENABLE_ACTOR_SYSTEM of the canary nodes.
     enabled: true
-    # ACTOR_ROLLOUT_PERCENT of these nodes.
+    # ACTOR_ROLLOUT_PERCENT of the canary nodes.
     rolloutPercent: 100
   # Settings that differ from `config`.
   config: {}
@@ -65,7 +65,7 @@ canary:
 autoscaling:
   # Create a HorizontalPodAutoscaler. It ignores the canary.
   enabled: false
-  # Replaces `replicas`.
+  # Minimum number of nodes. Overrides `replicas`.
   minReplicas: 3
   # Maximum number of nodes.
   maxReplicas: 10
@@ -73,7 +73,7 @@ autoscaling:
   cpuUtilization: 70
   # Target number of active conversations per node. 0: ignore them. Requires prometheus-adapter.
   activeActors: 0
-  # More `metrics` for the autoscaler.
+  # Additional `metrics` for the autoscaler.
   extraMetrics: []
   # How fast the number of nodes may change.
   behavior:
@@ -90,7 +90,7 @@ podDisruptionBudget:
   # Create a PodDisruptionBudget if there are several nodes.
   enabled: true
   maxUnavailable: 1
-  # Instead of maxUnavailable.
+  # Alternative to maxUnavailable.
   minAvailable: ""
   unhealthyPodEvictionPolicy: AlwaysAllow
 
@@ -110,7 +110,7 @@ database:
     storageClass: ""
 
 redis:
-  # Required for several nodes.
+  # Use Redis. Required for more than one node.
   enabled: true
   # Secret with the URL of Redis.
   existingSecret: catbird-redis
@@ -163,7 +163,7 @@ shutdown:
   drainTimeoutSeconds: 30
   # Additional time before SIGKILL.
   marginSeconds: 10
-  # Default: the sum of the values above.
+  # Time until SIGKILL. Default: the sum of the values above.
   terminationGracePeriodSeconds: 0
 
 probes:
@@ -174,20 +174,20 @@ probes:
     periodSeconds: 1
     timeoutSeconds: 2
     failureThreshold: 60
-  # The path cannot be changed.
+  # Liveness probe. The path cannot be changed.
   liveness:
     path: /health/live
     periodSeconds: 10
     timeoutSeconds: 5
     failureThreshold: 3
-  # The path cannot be changed, and the timeout must be longer than a second.
+  # Readiness probe. The path cannot be changed, and the timeout must be longer than a second.
   readiness:
     path: /health/ready
     periodSeconds: 2
     timeoutSeconds: 2
     failureThreshold: 2
 
-# GOMEMLIMIT and GOMAXPROCS follow the limits.
+# Resources of a node. GOMEMLIMIT and GOMAXPROCS are derived from the limits.
 resources:
   requests:
     cpu: 500m
@@ -211,14 +211,14 @@ service:
   labels: {}
   trafficDistribution: ""
   externalTrafficPolicy: ""
-  # For all services.
+  # IP family policy of all Services.
   ipFamilyPolicy: ""
 
 ingress:
   # Create an Ingress.
   enabled: false
   className: ""
-  # Allow request bodies of 18 MiB.
+  # Configure your controller here to allow request bodies of 18 MiB.
   annotations: {}
   # Host names. An empty string matches all.
   hosts: []
@@ -230,12 +230,12 @@ httpRoute:
   # Create an HTTPRoute of the Gateway API.
   enabled: false
   annotations: {}
-  # At least one gateway.
+  # Gateways to attach to. At least one is required.
   parentRefs: []
   hostnames: []
   # Path prefixes.
   paths: [/xrpc, /.well-known/did.json]
-  # Such as 60s. Must be longer than REQUEST_TIMEOUT.
+  # Request timeout, such as 60s. Must be longer than REQUEST_TIMEOUT.
   requestTimeout: ""
 
 networkPolicy:
@@ -243,22 +243,22 @@ networkPolicy:
   enabled: true
   # Peers that may connect to the client port, which also serves /metrics. Default: all.
   clients: []
-  # More peers for the internal port, such as operators.
+  # Additional peers for the internal port, such as operators.
   internal: []
-  # More peers for the gossip port.
+  # Additional peers for the gossip port.
   gossip: []
 
 migration:
   job:
     # Migrate the database in a Job before each install and upgrade.
     enabled: false
-    # Timeout of all attempts together.
+    # Total timeout for all attempts.
     timeoutSeconds: 240
     backoffLimit: 2
     annotations: {}
     podLabels: {}
     podAnnotations: {}
-    # Must exist before the release.
+    # ServiceAccount of the Job. Must exist before the release.
     serviceAccountName: ""
     resources:
       requests:
@@ -272,7 +272,7 @@ check:
   enabled: true
   schedule: 17 3 * * *
   timeZone: ""
-  # Check only rows that are younger than this. Empty: all rows.
+  # Check only rows that are newer than this. Empty: all rows.
   since: 48h
   # Timeout of a check.
   timeoutSeconds: 3600
@@ -348,7 +348,7 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
-# Of the containers. Must meet the same standard.
+# Security context of the containers. Must meet the same standard.
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
@@ -376,18 +376,18 @@ dnsPolicy: ""
 dnsConfig: {}
 hostAliases: []
 
-# More environment variables for the server.
+# Additional environment variables for the server.
 extraEnv: []
-# More sources of variables. Variables that the chart sets take precedence.
+# Additional sources of variables. Variables that the chart sets take precedence.
 extraEnvFrom: []
-# More arguments for the server.
+# Additional arguments for the server.
 extraArgs: []
-# More volumes for the pods.
+# Additional volumes for the pods.
 extraVolumes: []
 # Mounts of these volumes in the server's container.
 extraVolumeMounts: []
 initContainers: []
-# More containers for the pods.
+# Additional containers for the pods.
 sidecars: []
-# More objects for the release. Strings can contain templates.
+# Additional objects for the release. Strings can contain templates.
 extraObjects: []

@@ -25,7 +25,7 @@ func adapterRules(t *testing.T) []config.DiscoveryRule {
 			Custom []config.DiscoveryRule `json:"custom"`
 		} `json:"rules"`
 	}
-	if err := yaml.UnmarshalStrict([]byte(read(t, repository+"/deploy/prometheus/adapter-values.yaml")), &file); err != nil {
+	if err := yaml.UnmarshalStrict([]byte(readFile(t, repository+"/deploy/prometheus/adapter-values.yaml")), &file); err != nil {
 		t.Fatal(err)
 	}
 	return file.Rules.Custom
@@ -41,7 +41,7 @@ func TestAdapterProvidesTheMetricsOfTheAutoscaler(t *testing.T) {
 			used[m.Pods.Metric.Name] = true
 		}
 	}
-	known, rules := queries(t), adapterRules(t)
+	known, rules := knownMetrics(t), adapterRules(t)
 	if len(used) == 0 || len(used) != len(rules) {
 		t.Errorf("the autoscaler uses %v, but there are %d rules", used, len(rules))
 	}
@@ -53,14 +53,14 @@ func TestAdapterProvidesTheMetricsOfTheAutoscaler(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		name := series[slices.IndexFunc(series, named(model.MetricNameLabel))].Value
+		name := series[slices.IndexFunc(series, hasName(model.MetricNameLabel))].Value
 		if !used[name] || rule.Name.Matches+rule.Name.As != "" {
 			t.Errorf("the autoscaler does not use %s", name)
 		}
 		of := map[string]string{} // labels by the kind of object that they name
 		for label, r := range rule.Resources.Overrides {
 			of[strings.TrimSuffix(r.Resource, "s")] = label
-			if !slices.Contains(exposed.Given, label) || !slices.ContainsFunc(series, named(label)) {
+			if !slices.Contains(exposed.TargetLabels, label) || !slices.ContainsFunc(series, hasName(label)) {
 				t.Errorf("series of %s may not have the label %s", name, label)
 			}
 		}
@@ -75,13 +75,13 @@ func TestAdapterProvidesTheMetricsOfTheAutoscaler(t *testing.T) {
 		} {
 			p.load(t, name+s, time.Minute)
 		}
-		if got, want := strings.Join(format(p.query(t, query, time.Minute)), "; "), `{pod="catbird-0"} 7; {pod="catbird-1"} 8`; got != want {
+		if got, want := strings.Join(formatVector(p.query(t, query, time.Minute)), "; "), `{pod="catbird-0"} 7; {pod="catbird-1"} 8`; got != want {
 			t.Errorf("%s returns %s, want %s", query, got, want)
 		}
 	}
 }
 
-func named(label string) func(*labels.Matcher) bool {
+func hasName(label string) func(*labels.Matcher) bool {
 	return func(m *labels.Matcher) bool { return m.Name == label }
 }
 

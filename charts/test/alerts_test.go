@@ -43,13 +43,13 @@ type sample struct {
 // Each alert fires in the tests that expect it, and in no others.
 func TestAlerts(t *testing.T) {
 	var file ruleTests
-	if err := yaml.UnmarshalStrict([]byte(read(t, repository+"/deploy/alerts/rules_test.yaml")), &file); err != nil {
+	if err := yaml.UnmarshalStrict([]byte(readFile(t, repository+"/deploy/alerts/rules_test.yaml")), &file); err != nil {
 		t.Fatal(err)
 	}
 	if want := []string{"../../charts/catbird/files/rules.yaml"}; !slices.Equal(file.RuleFiles, want) {
 		t.Fatalf("rule_files is %q, want %q", file.RuleFiles, want)
 	}
-	known := queries(t)
+	known := knownMetrics(t)
 	var fired strings.Builder
 	for _, s := range file.Tests {
 		for _, in := range s.Series {
@@ -68,7 +68,7 @@ func TestAlerts(t *testing.T) {
 		}
 		t.Run(s.Name, func(t *testing.T) { s.run(t, time.Duration(file.Every)) })
 	}
-	for _, g := range rules(t).Groups {
+	for _, g := range loadRules(t).Groups {
 		for _, r := range g.Rules {
 			if r.Alert != "" && !strings.Contains(fired.String(), fmt.Sprintf("alertname=%q", r.Alert)) {
 				t.Errorf("no test makes %s fire", r.Alert)
@@ -91,21 +91,21 @@ func (s ruleTest) run(t *testing.T, every time.Duration) {
 	if end == 0 {
 		t.Fatal("the test has no queries")
 	}
-	file := rules(t)
+	file := loadRules(t)
 	for at := time.Duration(0); at <= end; at += every {
 		p.evaluate(t, file, at)
 		for _, q := range s.Queries {
 			if time.Duration(q.At) != at {
 				continue
 			}
-			if got, want := format(p.query(t, q.Expr, at)), expected(t, q.Samples); !slices.Equal(got, want) {
+			if got, want := formatVector(p.query(t, q.Expr, at)), formatSamples(t, q.Samples); !slices.Equal(got, want) {
 				t.Errorf("%s after %s:\n got %s\nwant %s", q.Expr, at, strings.Join(got, "\n     "), strings.Join(want, "\n     "))
 			}
 		}
 	}
 }
 
-func format(got promql.Vector) []string {
+func formatVector(got promql.Vector) []string {
 	var out []string
 	for _, s := range got {
 		out = append(out, fmt.Sprintf("%s %g", s.Metric, s.F))
@@ -114,7 +114,7 @@ func format(got promql.Vector) []string {
 	return out
 }
 
-func expected(t *testing.T, want []sample) []string {
+func formatSamples(t *testing.T, want []sample) []string {
 	t.Helper()
 	var out []string
 	for _, s := range want {

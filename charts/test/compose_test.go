@@ -12,8 +12,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 )
 
-// composed returns docker-compose.yml as Docker Compose reads it, without any variables set.
-func composed(t *testing.T) *types.Project {
+// loadCompose returns docker-compose.yml as Docker Compose reads it, without any variables set.
+func loadCompose(t *testing.T) *types.Project {
 	t.Helper()
 	dir, err := filepath.Abs(repository)
 	if err != nil {
@@ -28,8 +28,8 @@ func composed(t *testing.T) *types.Project {
 	return project
 }
 
-// nodes returns the services that run the server.
-func nodes(p *types.Project) types.Services {
+// nodeServices returns the services that run the server.
+func nodeServices(p *types.Project) types.Services {
 	out := types.Services{}
 	for name, s := range p.Services {
 		if s.Build != nil {
@@ -40,12 +40,12 @@ func nodes(p *types.Project) types.Services {
 }
 
 func TestComposeStartsACluster(t *testing.T) {
-	p := composed(t)
-	all := nodes(p)
+	p := loadCompose(t)
+	all := nodeServices(p)
 	if len(all) != 3 {
-		t.Fatalf("%d nodes", len(all))
+		t.Fatalf("got %d nodes, want 3", len(all))
 	}
-	known := settings(t)
+	known := serverSettings(t)
 	for name, s := range all {
 		if got := *s.Environment["NODE_NAME"]; got != name || !strings.Contains(*s.Environment["GOSSIP_JOIN"], name+":7946") {
 			t.Errorf("%s has NODE_NAME %s and GOSSIP_JOIN %s", name, got, *s.Environment["GOSSIP_JOIN"])
@@ -55,7 +55,7 @@ func TestComposeStartsACluster(t *testing.T) {
 				t.Errorf("%s has the variable %s, which is not a setting", name, variable)
 			}
 		}
-		grace := seconds(t, *s.Environment["DRAIN_DELAY"]) + seconds(t, *s.Environment["DRAIN_TIMEOUT"])
+		grace := parseDuration(t, *s.Environment["DRAIN_DELAY"]) + parseDuration(t, *s.Environment["DRAIN_TIMEOUT"])
 		if s.StopGracePeriod == nil || time.Duration(*s.StopGracePeriod) <= grace {
 			t.Errorf("%s would be killed during its shutdown, which can take %v", name, grace)
 		}
@@ -72,7 +72,7 @@ func TestComposeStartsACluster(t *testing.T) {
 	}
 }
 
-func seconds(t *testing.T, text string) time.Duration {
+func parseDuration(t *testing.T, text string) time.Duration {
 	t.Helper()
 	d, err := time.ParseDuration(text)
 	if err != nil {
@@ -84,11 +84,11 @@ func seconds(t *testing.T, text string) time.Duration {
 // The load balancer has all nodes as backends, checks their readiness, and removes a node that
 // shuts down before the node stops accepting connections.
 func TestBalancerMatchesTheNodes(t *testing.T) {
-	config := read(t, repository+"/deploy/compose/haproxy.cfg")
-	all := nodes(composed(t))
+	config := readFile(t, repository+"/deploy/compose/haproxy.cfg")
+	all := nodeServices(loadCompose(t))
 	servers := regexp.MustCompile(`(?m)^    server (\S+) (\S+):8080$`).FindAllStringSubmatch(config, -1)
 	if len(servers) != len(all) {
-		t.Errorf("%d servers, %d nodes", len(servers), len(all))
+		t.Errorf("the load balancer has %d servers, want %d", len(servers), len(all))
 	}
 	for _, s := range servers {
 		if _, ok := all[s[2]]; !ok {
@@ -99,10 +99,10 @@ func TestBalancerMatchesTheNodes(t *testing.T) {
 	if check == nil || !strings.Contains(config, "uri /health/ready") {
 		t.Fatal("the load balancer does not poll /health/ready")
 	}
-	notices := seconds(t, check[1]) * time.Duration(check[2][0]-'0')
+	removalTime := parseDuration(t, check[1]) * time.Duration(check[2][0]-'0')
 	for name, s := range all {
-		if delay := seconds(t, *s.Environment["DRAIN_DELAY"]); delay <= notices {
-			t.Errorf("%s closes its port after %v, but the load balancer removes it after %v", name, delay, notices)
+		if delay := parseDuration(t, *s.Environment["DRAIN_DELAY"]); delay <= removalTime {
+			t.Errorf("%s closes its port after %v, but the load balancer removes it after %v", name, delay, removalTime)
 		}
 	}
 	for _, mode := range regexp.MustCompile(`(?m)^\s+retry-on (.*)$`).FindAllStringSubmatch(config, -1) {

@@ -17,20 +17,20 @@ import (
 	"catbird/charts/test/readme"
 )
 
-const stale = "run `make chart`"
+const regenerateHint = "run `make chart`"
 
 func TestReadmeListsAllValues(t *testing.T) {
-	all, err := readme.Values([]byte(read(t, chart.Dir+"/values.yaml")))
+	all, err := readme.Values([]byte(readFile(t, chart.Dir+"/values.yaml")))
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := read(t, chart.Dir+"/README.md")
+	text := readFile(t, chart.Dir+"/README.md")
 	want, err := readme.Insert(text, readme.Table(all))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if text != want {
-		t.Errorf("the table in the README is outdated: %s", stale)
+		t.Errorf("the table in the README is outdated: %s", regenerateHint)
 	}
 	if len(all) < 100 {
 		t.Errorf("only %d values are listed", len(all))
@@ -38,31 +38,31 @@ func TestReadmeListsAllValues(t *testing.T) {
 }
 
 func TestValuesNeedAComment(t *testing.T) {
-	_, err := readme.Values([]byte("# Said.\na: 1\nb: {c: 2}\nd:\n  # Said.\n  e: 1\n  f: 2\n"))
+	_, err := readme.Values([]byte("# A comment.\na: 1\nb: {c: 2}\nd:\n  # A comment.\n  e: 1\n  f: 2\n"))
 	if err == nil || !strings.Contains(err.Error(), "b has no comment") || !strings.Contains(err.Error(), "d.f has no comment") {
-		t.Errorf("finds %v", err)
+		t.Errorf("err = %v, want missing comments for b and d.f", err)
 	}
 }
 
 func TestManifestsAreGenerated(t *testing.T) {
-	want, err := manifests.Generate(open(t), plainDir)
+	want, err := manifests.Generate(openChart(t), plainDir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, text := range want {
-		if there, err := os.ReadFile(filepath.Join(plainDir, name)); err != nil || string(there) != text {
-			t.Errorf("k8s/%s is outdated (%v): %s", name, err, stale)
+		if got, err := os.ReadFile(filepath.Join(plainDir, name)); err != nil || string(got) != text {
+			t.Errorf("k8s/%s is outdated (%v): %s", name, err, regenerateHint)
 		}
 	}
-	byHand := []string{"README.md"}
+	handwritten := []string{"README.md"}
 	for _, layer := range append([]manifests.Layer{manifests.Base}, manifests.Overlays...) {
-		byHand = append(byHand, layer.Values)
+		handwritten = append(handwritten, layer.Values)
 	}
 	err = filepath.WalkDir(plainDir, func(p string, d fs.DirEntry, err error) error {
 		name, _ := filepath.Rel(plainDir, p)
 		_, generated := want[name]
-		if err == nil && !d.IsDir() && !generated && !slices.Contains(byHand, name) {
-			t.Errorf("k8s/%s is not generated: %s", name, stale)
+		if err == nil && !d.IsDir() && !generated && !slices.Contains(handwritten, name) {
+			t.Errorf("k8s/%s is not generated: %s", name, regenerateHint)
 		}
 		return err
 	})
@@ -87,24 +87,24 @@ func TestKustomizeMatchesTheChart(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			want, err := manifests.Expected(open(t), plainDir, layer)
+			want, err := manifests.Expected(openChart(t), plainDir, layer)
 			if err != nil {
 				t.Fatal(err)
 			}
-			compare(t, want, got)
+			compareObjects(t, want, got)
 			checkReferences(t, got)
 		})
 	}
 }
 
-func compare(t *testing.T, want, got []chart.Object) {
+func compareObjects(t *testing.T, want, got []chart.Object) {
 	t.Helper()
 	built := map[string]string{}
 	for _, o := range got {
-		built[o.ID()] = normal(t, o)
+		built[o.ID()] = normalizedJSON(t, o)
 	}
 	for _, o := range want {
-		if text := normal(t, o); built[o.ID()] != text {
+		if text := normalizedJSON(t, o); built[o.ID()] != text {
 			t.Errorf("%s is built as\n%s\nand rendered as\n%s", o.ID(), built[o.ID()], text)
 		}
 		delete(built, o.ID())
@@ -114,9 +114,9 @@ func compare(t *testing.T, want, got []chart.Object) {
 	}
 }
 
-// normal returns an object as JSON. Variables and constraints are sorted, because kustomize puts
-// additions of a patch first.
-func normal(t *testing.T, o chart.Object) string {
+// normalizedJSON returns an object as JSON. Variables and constraints are sorted, because kustomize
+// puts additions of a patch first.
+func normalizedJSON(t *testing.T, o chart.Object) string {
 	t.Helper()
 	if pod := o.Pod(); pod != nil {
 		slices.SortFunc(pod.Spec.TopologySpreadConstraints, func(a, b corev1.TopologySpreadConstraint) int {

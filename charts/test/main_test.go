@@ -35,7 +35,7 @@ const (
 	plainDir   = "../../k8s"
 )
 
-func open(t *testing.T) *chart.Chart {
+func openChart(t *testing.T) *chart.Chart {
 	t.Helper()
 	c, err := chart.Open(chart.Dir)
 	if err != nil {
@@ -44,8 +44,8 @@ func open(t *testing.T) *chart.Chart {
 	return c
 }
 
-// values parses values as a user writes them, and adds the ones that the chart requires.
-func values(t *testing.T, text string) chart.Values {
+// parseValues parses values as a user writes them, and adds the ones that the chart requires.
+func parseValues(t *testing.T, text string) chart.Values {
 	t.Helper()
 	var v chart.Values
 	if err := yaml.UnmarshalStrict([]byte(text), &v); err != nil {
@@ -56,7 +56,7 @@ func values(t *testing.T, text string) chart.Values {
 
 func render(t *testing.T, text string) *chart.Release {
 	t.Helper()
-	r, err := open(t).Render(values(t, text), chart.Options{})
+	r, err := openChart(t).Render(parseValues(t, text), chart.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func find[T any](t *testing.T, objects []chart.Object, name string) *T {
 	return o
 }
 
-func read(t *testing.T, file string) string {
+func readFile(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -90,7 +90,7 @@ replicas: 1
 redis: {enabled: false}
 database: {embedded: {enabled: true, storageClass: fast}}
 shutdown: {drainDelaySeconds: 0}`,
-	"alone on PostgreSQL": `
+	"single on PostgreSQL": `
 replicas: 1
 redis: {enabled: false}`,
 	"inline": `
@@ -165,7 +165,7 @@ extraVolumes: [{name: ca, secret: {secretName: mine}}]
 extraVolumeMounts: [{name: ca, mountPath: /ca}]
 initContainers: [{name: proxy, image: sql-proxy, restartPolicy: Always}]`,
 	"pod monitor":    `{podMonitor: {enabled: true}, fullnameOverride: x, namespaceOverride: elsewhere}`,
-	"little":         `{serviceAccount: {create: false}, probes: {enabled: false}, podDisruptionBudget: {enabled: false}, networkPolicy: {enabled: false}, tests: {enabled: false}, spread: {zone: none, host: none}, podAntiAffinity: none, gossipKey: {enabled: false}, resources: {}}`,
+	"minimal":        `{serviceAccount: {create: false}, probes: {enabled: false}, podDisruptionBudget: {enabled: false}, networkPolicy: {enabled: false}, tests: {enabled: false}, spread: {zone: none, host: none}, podAntiAffinity: none, gossipKey: {enabled: false}, resources: {}}`,
 	"other affinity": `{affinity: {nodeAffinity: {}}, updateStrategy: {type: OnDelete}, podManagementPolicy: OrderedReady, runtime: {memoryLimitPercent: 0, maxProcs: 3}}`,
 }
 
@@ -178,11 +178,11 @@ func eachRelease(t *testing.T, f func(t *testing.T, r *chart.Release)) {
 	}
 	all := map[string]chart.Values{"production": production}
 	for name, text := range matrix {
-		all[name] = values(t, text)
+		all[name] = parseValues(t, text)
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		t.Run(strings.ReplaceAll(name, " ", "_"), func(t *testing.T) {
-			r, err := open(t).Render(all[name], chart.Options{})
+			r, err := openChart(t).Render(all[name], chart.Options{})
 			if err != nil {
 				t.Fatal(err)
 			}

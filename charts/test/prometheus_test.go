@@ -72,7 +72,7 @@ func (p *prometheus) add(l labels.Labels, at time.Duration, v float64) (uint64, 
 		s = &series{labels: l}
 		p.series[key] = s
 	}
-	s.samples = append(s.samples, number{at.Milliseconds(), v})
+	s.samples = append(s.samples, floatSample{at.Milliseconds(), v})
 	return key, s
 }
 
@@ -97,7 +97,7 @@ func (p *prometheus) evaluate(t *testing.T, file monitoringv1.PrometheusRuleSpec
 			rule := [2]int{i, j}
 			found := p.query(t, r.Expr.String(), at)
 			if r.Alert != "" {
-				p.since[rule] = alerts(t, r, found, p.since[rule], at)
+				p.since[rule] = toAlertSamples(t, r, found, p.since[rule], at)
 			}
 			results := map[uint64]*series{}
 			for _, f := range found {
@@ -113,7 +113,7 @@ func (p *prometheus) evaluate(t *testing.T, file monitoringv1.PrometheusRuleSpec
 			}
 			for key, s := range p.results[rule] {
 				if results[key] == nil { // a series ends when the rule no longer returns it
-					s.samples = append(s.samples, number{at.Milliseconds(), math.Float64frombits(value.StaleNaN)})
+					s.samples = append(s.samples, floatSample{at.Milliseconds(), math.Float64frombits(value.StaleNaN)})
 				}
 			}
 			p.results[rule] = results
@@ -121,10 +121,10 @@ func (p *prometheus) evaluate(t *testing.T, file monitoringv1.PrometheusRuleSpec
 	}
 }
 
-// alerts converts the result of an alert's expression into samples of ALERTS. since contains
+// toAlertSamples converts the result of an alert's expression into samples of ALERTS. since contains
 // the times at which the previous alerts became active; the returned map contains those of the
 // current ones.
-func alerts(t *testing.T, r monitoringv1.Rule, found promql.Vector, since map[uint64]time.Duration, at time.Duration) map[uint64]time.Duration {
+func toAlertSamples(t *testing.T, r monitoringv1.Rule, found promql.Vector, since map[uint64]time.Duration, at time.Duration) map[uint64]time.Duration {
 	t.Helper()
 	if r.KeepFiringFor != nil {
 		t.Fatalf("%s: keep_firing_for is not supported", r.Alert)
@@ -168,7 +168,7 @@ func (q querier) Select(_ context.Context, _ bool, hints *storage.SelectHints, m
 	if hints != nil {
 		from, to = hints.Start, hints.End
 	}
-	set := &found{}
+	set := &seriesSet{}
 	for _, s := range q.series {
 		if slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(s.labels.Get(m.Name)) }) {
 			continue
@@ -199,27 +199,27 @@ func (q querier) LabelNames(context.Context, *storage.LabelHints, ...*labels.Mat
 
 func (q querier) Close() error { return nil }
 
-// found is the result of a Select.
-type found struct {
+// seriesSet is the result of a Select.
+type seriesSet struct {
 	series []storage.Series
 	at     int
 }
 
-func (f *found) Next() bool                        { f.at++; return f.at <= len(f.series) }
-func (f *found) At() storage.Series                { return f.series[f.at-1] }
-func (f *found) Err() error                        { return nil }
-func (f *found) Warnings() annotations.Annotations { return nil }
+func (f *seriesSet) Next() bool                        { f.at++; return f.at <= len(f.series) }
+func (f *seriesSet) At() storage.Series                { return f.series[f.at-1] }
+func (f *seriesSet) Err() error                        { return nil }
+func (f *seriesSet) Warnings() annotations.Annotations { return nil }
 
-// number is a sample.
-type number struct {
+// floatSample implements chunks.Sample.
+type floatSample struct {
 	t int64
 	v float64
 }
 
-func (n number) T() int64                      { return n.t }
-func (n number) ST() int64                     { return 0 }
-func (n number) F() float64                    { return n.v }
-func (n number) H() *histogram.Histogram       { return nil }
-func (n number) FH() *histogram.FloatHistogram { return nil }
-func (n number) Type() chunkenc.ValueType      { return chunkenc.ValFloat }
-func (n number) Copy() chunks.Sample           { return n }
+func (n floatSample) T() int64                      { return n.t }
+func (n floatSample) ST() int64                     { return 0 }
+func (n floatSample) F() float64                    { return n.v }
+func (n floatSample) H() *histogram.Histogram       { return nil }
+func (n floatSample) FH() *histogram.FloatHistogram { return nil }
+func (n floatSample) Type() chunkenc.ValueType      { return chunkenc.ValFloat }
+func (n floatSample) Copy() chunks.Sample           { return n }

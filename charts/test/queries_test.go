@@ -23,14 +23,14 @@ import (
 	"catbird/charts/test/exposed"
 )
 
-// queries returns a checker that knows all series that nodes expose and that rules record.
-func queries(t *testing.T) *exposed.Metrics {
+// knownMetrics returns a checker that knows all series that nodes expose and that rules record.
+func knownMetrics(t *testing.T) *exposed.Metrics {
 	t.Helper()
-	m, err := exposed.Read(read(t, repository+"/server/testdata/exposed.txt"))
+	m, err := exposed.Read(readFile(t, repository+"/server/testdata/exposed.txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := checkRules(m, rules(t)); err != nil {
+	if err := checkRules(m, loadRules(t)); err != nil {
 		t.Fatal(err)
 	}
 	return m
@@ -66,10 +66,10 @@ func checkRule(m *exposed.Metrics, r monitoringv1.Rule) error {
 	return err
 }
 
-func rules(t *testing.T) monitoringv1.PrometheusRuleSpec {
+func loadRules(t *testing.T) monitoringv1.PrometheusRuleSpec {
 	t.Helper()
 	var file monitoringv1.PrometheusRuleSpec
-	if err := yaml.UnmarshalStrict([]byte(read(t, chart.Dir+"/files/rules.yaml")), &file); err != nil {
+	if err := yaml.UnmarshalStrict([]byte(readFile(t, chart.Dir+"/files/rules.yaml")), &file); err != nil {
 		t.Fatal(err)
 	}
 	if len(file.Groups) == 0 {
@@ -79,12 +79,12 @@ func rules(t *testing.T) monitoringv1.PrometheusRuleSpec {
 }
 
 func TestAlertsUseExistingMetrics(t *testing.T) {
-	queries(t)
+	knownMetrics(t)
 }
 
 // Prometheus accepts the file as a rule file.
 func TestPrometheusAcceptsTheRules(t *testing.T) {
-	_, errs := rulefmt.Parse([]byte(read(t, chart.Dir+"/files/rules.yaml")), false, model.LegacyValidation, parser.NewParser(parser.Options{}), slog.New(slog.DiscardHandler))
+	_, errs := rulefmt.Parse([]byte(readFile(t, chart.Dir+"/files/rules.yaml")), false, model.LegacyValidation, parser.NewParser(parser.Options{}), slog.New(slog.DiscardHandler))
 	for _, err := range errs {
 		t.Error(err)
 	}
@@ -92,7 +92,7 @@ func TestPrometheusAcceptsTheRules(t *testing.T) {
 
 // Mistakes in rules are detected.
 func TestMistakesInRulesAreDetected(t *testing.T) {
-	text := read(t, chart.Dir+"/files/rules.yaml")
+	text := readFile(t, chart.Dir+"/files/rules.yaml")
 	for _, mistake := range [][2]string{
 		{`status=~"5.."`, `statuz=~"5.."`},
 		{`status=~"5.."`, `status=~"6.."`},
@@ -117,7 +117,7 @@ func TestMistakesInRulesAreDetected(t *testing.T) {
 		if err := yaml.UnmarshalStrict([]byte(strings.Replace(text, mistake[0], mistake[1], 1)), &file); err != nil {
 			t.Fatal(err)
 		}
-		if err := checkRules(queries(t), file); err == nil {
+		if err := checkRules(knownMetrics(t), file); err == nil {
 			t.Errorf("%s instead of %s is not detected", mistake[1], mistake[0])
 		}
 	}
@@ -126,7 +126,7 @@ func TestMistakesInRulesAreDetected(t *testing.T) {
 // The PrometheusRule contains exactly the rules of the file, including the braces of templates.
 func TestPrometheusRuleMatchesTheFile(t *testing.T) {
 	rendered := find[monitoringv1.PrometheusRule](t, render(t, `prometheusRule: {enabled: true, labels: {release: p}}`).Objects, "catbird")
-	want, got := asJSON(t, rules(t)), asJSON(t, rendered.Spec)
+	want, got := asJSON(t, loadRules(t)), asJSON(t, rendered.Spec)
 	if want != got {
 		t.Errorf("the rules are\n%s\nwant\n%s", got, want)
 	}
@@ -134,7 +134,7 @@ func TestPrometheusRuleMatchesTheFile(t *testing.T) {
 		t.Error("no rule contains a template, so this test is incomplete")
 	}
 	if rendered.Labels["release"] != "p" {
-		t.Error("Prometheus would not find it")
+		t.Error("the label release is missing, so Prometheus would not select the rule")
 	}
 }
 
@@ -173,7 +173,7 @@ func checkDashboard(m *exposed.Metrics, text string) (count int, err error) {
 		return 0, err
 	}
 	var errs []error
-	each(dashboard, func(o map[string]any) {
+	walkJSON(dashboard, func(o map[string]any) {
 		for key, legend := range map[string]string{"expr": "legendFormat", "definition": "", "query": ""} {
 			query, _ := o[key].(string)
 			if query == "" || o["type"] == "datasource" {
@@ -206,24 +206,24 @@ func checkVariable(m *exposed.Metrics, query string) error {
 	return err
 }
 
-// each calls f for every object in a JSON value.
-func each(v any, f func(map[string]any)) {
+// walkJSON calls f for every object in a JSON value.
+func walkJSON(v any, f func(map[string]any)) {
 	switch v := v.(type) {
 	case map[string]any:
 		f(v)
 		for _, inner := range v {
-			each(inner, f)
+			walkJSON(inner, f)
 		}
 	case []any:
 		for _, inner := range v {
-			each(inner, f)
+			walkJSON(inner, f)
 		}
 	}
 }
 
 func TestDashboardUsesExistingMetrics(t *testing.T) {
-	text := read(t, chart.Dir+"/files/dashboard.json")
-	count, err := checkDashboard(queries(t), text)
+	text := readFile(t, chart.Dir+"/files/dashboard.json")
+	count, err := checkDashboard(knownMetrics(t), text)
 	if err != nil {
 		t.Error(err)
 	}
@@ -232,13 +232,13 @@ func TestDashboardUsesExistingMetrics(t *testing.T) {
 	}
 	rendered := find[corev1.ConfigMap](t, render(t, `dashboard: {enabled: true}`).Objects, "catbird-dashboard")
 	if strings.TrimSpace(rendered.Data["catbird.json"]) != strings.TrimSpace(text) || rendered.Labels["grafana_dashboard"] != "1" {
-		t.Error("the ConfigMap does not carry the dashboard as it is")
+		t.Error("the ConfigMap does not contain the unchanged dashboard, or lacks its label")
 	}
 }
 
 // Mistakes in dashboards are detected.
 func TestMistakesInDashboardsAreDetected(t *testing.T) {
-	text := read(t, chart.Dir+"/files/dashboard.json")
+	text := readFile(t, chart.Dir+"/files/dashboard.json")
 	for _, mistake := range [][2]string{
 		{`sum by (status)`, `sum by (statuz)`},
 		{`status=~\"5..\"`, `statuz=~\"5..\"`},
@@ -255,7 +255,7 @@ func TestMistakesInDashboardsAreDetected(t *testing.T) {
 		if !strings.Contains(text, mistake[0]) {
 			t.Fatalf("the dashboard does not contain %s", mistake[0])
 		}
-		if _, err := checkDashboard(queries(t), strings.Replace(text, mistake[0], mistake[1], 1)); err == nil {
+		if _, err := checkDashboard(knownMetrics(t), strings.Replace(text, mistake[0], mistake[1], 1)); err == nil {
 			t.Errorf("%s instead of %s is not detected", mistake[1], mistake[0])
 		}
 	}
@@ -266,13 +266,13 @@ var documentedQuery = regexp.MustCompile("(?m)(?:`|^    )([^`\n]*\\{job=~[^`\n]*
 
 // The Prometheus queries in the documentation use series that exist.
 func TestDocumentedQueriesUseExistingMetrics(t *testing.T) {
-	m, found := queries(t), 0
+	m, found := knownMetrics(t), 0
 	files, err := filepath.Glob(repository + "/docs/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, file := range files {
-		for _, q := range documentedQuery.FindAllStringSubmatch(read(t, file), -1) {
+		for _, q := range documentedQuery.FindAllStringSubmatch(readFile(t, file), -1) {
 			found++
 			if _, err := m.Check(q[1]); err != nil {
 				t.Errorf("%s: %v", filepath.Base(file), err)
@@ -287,7 +287,7 @@ func TestDocumentedQueriesUseExistingMetrics(t *testing.T) {
 // The rules select the job catbird. The chart sets this job name for every release name.
 func TestJobNameMatchesTheRules(t *testing.T) {
 	for _, text := range []string{"{nameOverride: chat, serviceMonitor: {enabled: true}}", "{nameOverride: chat, podMonitor: {enabled: true}}"} {
-		label, carries := "", false
+		label, labeled := "", false
 		objects := render(t, text).Objects
 		for _, o := range objects {
 			switch m := o.Typed.(type) {
@@ -299,10 +299,10 @@ func TestJobNameMatchesTheRules(t *testing.T) {
 		}
 		for _, o := range objects {
 			if pod := o.Pod(); pod != nil && pod.Labels["app.kubernetes.io/component"] == "node" {
-				carries = pod.Labels[label] == "catbird"
+				labeled = pod.Labels[label] == "catbird"
 			}
 		}
-		if !carries || find[corev1.Service](t, objects, "catbird-chat-nodes").Labels[label] != "catbird" && strings.Contains(text, "service") {
+		if !labeled || find[corev1.Service](t, objects, "catbird-chat-nodes").Labels[label] != "catbird" && strings.Contains(text, "service") {
 			t.Errorf("%s: the name of the job is not catbird (label %s)", text, label)
 		}
 	}

@@ -29,34 +29,34 @@ var external = map[string]bool{
 	"ServiceAccount default": true, "ServiceAccount mine": true,
 }
 
-// All references between objects are valid. Kubernetes itself accepts a Service that selects no
-// pod, a port without that name, and a missing Secret.
+// All references between objects are valid. Kubernetes does not check this: it accepts a Service
+// that selects no pod, an unknown port name, and a missing Secret.
 func TestReferencesAreValid(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *chart.Release) { checkReferences(t, r.Objects) })
 }
 
 func checkReferences(t *testing.T, objects []chart.Object) {
 	t.Helper()
-	for _, problem := range problems(t, objects) {
+	for _, problem := range findInvalidReferences(t, objects) {
 		t.Error(problem)
 	}
 }
 
-// problems returns the invalid references.
-func problems(t *testing.T, objects []chart.Object) []string {
+// findInvalidReferences returns the invalid references.
+func findInvalidReferences(t *testing.T, objects []chart.Object) []string {
 	t.Helper()
-	w := &release{t: t, objects: objects, there: maps.Clone(external)}
+	rc := &referenceChecker{t: t, objects: objects, exists: maps.Clone(external)}
 	for _, o := range objects {
-		if w.at = o.ID(); w.there[o.ID()] {
-			w.fail("is a duplicate, or has the name of an external object")
+		if rc.current = o.ID(); rc.exists[o.ID()] {
+			rc.fail("is a duplicate, or has the name of an external object")
 		}
-		w.there[o.ID()] = true
+		rc.exists[o.ID()] = true
 	}
 	for _, o := range objects {
-		w.at = o.ID()
-		w.check(o)
+		rc.current = o.ID()
+		rc.check(o)
 	}
-	return w.found
+	return rc.found
 }
 
 // Each entry is one mistake in an object that is otherwise valid.
@@ -88,235 +88,235 @@ func TestInvalidReferencesAreDetected(t *testing.T) {
 			t.Errorf("%q: %v", mistake.new, err)
 			continue
 		}
-		if got := strings.Join(problems(t, objects), "\n"); !strings.Contains(got, mistake.problem) {
+		if got := strings.Join(findInvalidReferences(t, objects), "\n"); !strings.Contains(got, mistake.problem) {
 			t.Errorf("%q: found %q, want %q", mistake.new, got, mistake.problem)
 		}
 	}
 }
 
-// release contains the objects of a release.
-type release struct {
+// referenceChecker finds invalid references between the objects of a release.
+type referenceChecker struct {
 	t       *testing.T
 	objects []chart.Object
-	there   map[string]bool
-	at      string
+	exists  map[string]bool
+	current string
 	found   []string
 }
 
-func (w *release) fail(format string, args ...any) {
-	w.found = append(w.found, fmt.Sprintf("%s: %s", w.at, fmt.Sprintf(format, args...)))
+func (rc *referenceChecker) fail(format string, args ...any) {
+	rc.found = append(rc.found, fmt.Sprintf("%s: %s", rc.current, fmt.Sprintf(format, args...)))
 }
 
-func (w *release) needs(kind, name string) {
-	w.t.Helper()
-	if !w.there[kind+" "+name] {
-		w.fail("names %s %s, which does not exist", kind, name)
+func (rc *referenceChecker) requireObject(kind, name string) {
+	rc.t.Helper()
+	if !rc.exists[kind+" "+name] {
+		rc.fail("names %s %s, which does not exist", kind, name)
 	}
 }
 
-func (w *release) check(o chart.Object) {
-	w.t.Helper()
+func (rc *referenceChecker) check(o chart.Object) {
+	rc.t.Helper()
 	if pod := o.Pod(); pod != nil {
-		w.pod(pod)
+		rc.checkPod(pod)
 	}
 	switch typed := o.Typed.(type) {
 	case *appsv1.StatefulSet:
-		w.set(typed)
+		rc.checkStatefulSet(typed)
 	case *corev1.Service:
-		w.service(typed)
+		rc.checkService(typed)
 	case *policyv1.PodDisruptionBudget:
-		w.selects(typed.Spec.Selector, "node")
+		rc.selectPods(typed.Spec.Selector, "node")
 	case *networkingv1.NetworkPolicy:
-		w.policy(typed)
+		rc.checkNetworkPolicy(typed)
 	case *autoscalingv2.HorizontalPodAutoscaler:
-		w.needs(typed.Spec.ScaleTargetRef.Kind, typed.Spec.ScaleTargetRef.Name)
+		rc.requireObject(typed.Spec.ScaleTargetRef.Kind, typed.Spec.ScaleTargetRef.Name)
 	case *networkingv1.Ingress:
 		for _, tls := range typed.Spec.TLS {
-			w.needs("Secret", tls.SecretName)
+			rc.requireObject("Secret", tls.SecretName)
 		}
 		for _, rule := range typed.Spec.Rules {
 			for _, p := range rule.HTTP.Paths {
-				w.servicePort(p.Backend.Service.Name, p.Backend.Service.Port.Name, p.Backend.Service.Port.Number)
+				rc.servicePort(p.Backend.Service.Name, p.Backend.Service.Port.Name, p.Backend.Service.Port.Number)
 			}
 		}
 	case *gatewayv1.HTTPRoute:
 		for _, rule := range typed.Spec.Rules {
 			for _, b := range rule.BackendRefs {
-				w.servicePort(string(b.Name), "", *b.Port)
+				rc.servicePort(string(b.Name), "", *b.Port)
 			}
 		}
 	case *monitoringv1.ServiceMonitor:
-		w.scrape(typed)
+		rc.checkServiceMonitor(typed)
 	case *monitoringv1.PodMonitor:
-		for _, pod := range w.selects(&typed.Spec.Selector, "node") {
+		for _, pod := range rc.selectPods(&typed.Spec.Selector, "node") {
 			for _, e := range typed.Spec.PodMetricsEndpoints {
-				w.portOf(pod, intstr.FromString(*e.Port), corev1.ProtocolTCP)
+				rc.portOf(pod, intstr.FromString(*e.Port), corev1.ProtocolTCP)
 			}
 		}
 	}
 }
 
-// pod checks the references of a pod to other objects.
-func (w *release) pod(pod *corev1.PodTemplateSpec) {
-	w.t.Helper()
-	w.needs("ServiceAccount", pod.Spec.ServiceAccountName)
+// checkPod checks the references of a pod to other objects.
+func (rc *referenceChecker) checkPod(pod *corev1.PodTemplateSpec) {
+	rc.t.Helper()
+	rc.requireObject("ServiceAccount", pod.Spec.ServiceAccountName)
 	for _, s := range pod.Spec.ImagePullSecrets {
-		w.needs("Secret", s.Name)
+		rc.requireObject("Secret", s.Name)
 	}
 	volumes := map[string]bool{}
 	for _, v := range pod.Spec.Volumes {
 		volumes[v.Name] = true
 		if v.Secret != nil {
-			w.needs("Secret", v.Secret.SecretName)
+			rc.requireObject("Secret", v.Secret.SecretName)
 		}
 		if v.ConfigMap != nil {
-			w.needs("ConfigMap", v.ConfigMap.Name)
+			rc.requireObject("ConfigMap", v.ConfigMap.Name)
 		}
 	}
 	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		for _, from := range c.EnvFrom {
 			if from.ConfigMapRef != nil {
-				w.needs("ConfigMap", from.ConfigMapRef.Name)
+				rc.requireObject("ConfigMap", from.ConfigMapRef.Name)
 			}
 			if from.SecretRef != nil {
-				w.needs("Secret", from.SecretRef.Name)
+				rc.requireObject("Secret", from.SecretRef.Name)
 			}
 		}
 		seen := map[string]bool{}
 		for _, e := range c.Env {
 			if seen[e.Name] {
-				w.fail("sets %s twice", e.Name)
+				rc.fail("sets %s twice", e.Name)
 			}
 			seen[e.Name] = true
 			if e.ValueFrom != nil && e.ValueFrom.SecretKeyRef != nil {
-				w.key(e.ValueFrom.SecretKeyRef)
+				rc.checkSecretKey(e.ValueFrom.SecretKeyRef)
 			}
 			if e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
-				w.needs("ConfigMap", e.ValueFrom.ConfigMapKeyRef.Name)
+				rc.requireObject("ConfigMap", e.ValueFrom.ConfigMapKeyRef.Name)
 			}
 		}
 		for _, m := range c.VolumeMounts {
 			if !volumes[m.Name] && m.Name != "data" {
-				w.fail("mounts %s, which is not a volume", m.Name)
+				rc.fail("mounts %s, which is not a volume", m.Name)
 			}
 		}
 	}
 }
 
-// key checks that a Secret of the release has the key.
-func (w *release) key(ref *corev1.SecretKeySelector) {
-	w.t.Helper()
-	w.needs("Secret", ref.Name)
-	secret, err := chart.Find[corev1.Secret](w.objects, ref.Name)
+// checkSecretKey checks that a Secret of the release has the key.
+func (rc *referenceChecker) checkSecretKey(ref *corev1.SecretKeySelector) {
+	rc.t.Helper()
+	rc.requireObject("Secret", ref.Name)
+	secret, err := chart.Find[corev1.Secret](rc.objects, ref.Name)
 	if err == nil && len(secret.Data[ref.Key]) == 0 {
-		w.fail("Secret %s has no key %s", ref.Name, ref.Key)
+		rc.fail("Secret %s has no key %s", ref.Name, ref.Key)
 	}
 }
 
-func (w *release) set(s *appsv1.StatefulSet) {
-	w.t.Helper()
-	w.needs("Service", s.Spec.ServiceName)
-	if pods := w.selects(s.Spec.Selector, "node"); len(pods) != 1 {
-		w.fail("selects the pods of %d sets", len(pods))
+func (rc *referenceChecker) checkStatefulSet(s *appsv1.StatefulSet) {
+	rc.t.Helper()
+	rc.requireObject("Service", s.Spec.ServiceName)
+	if pods := rc.selectPods(s.Spec.Selector, "node"); len(pods) != 1 {
+		rc.fail("selects the pods of %d sets", len(pods))
 	}
-	headless, err := chart.Find[corev1.Service](w.objects, s.Spec.ServiceName)
+	headless, err := chart.Find[corev1.Service](rc.objects, s.Spec.ServiceName)
 	if err == nil && (headless.Spec.ClusterIP != corev1.ClusterIPNone || !headless.Spec.PublishNotReadyAddresses) {
-		w.fail("%s is not headless, or hides pods that are not ready", s.Spec.ServiceName)
+		rc.fail("%s is not headless, or hides pods that are not ready", s.Spec.ServiceName)
 	}
 }
 
-// service checks that a port of a Service refers to the named port of its pods. A headless
+// checkService checks that a port of a Service refers to the named port of its pods. A headless
 // Service resolves to the pods themselves, so both must have the same number.
-func (w *release) service(s *corev1.Service) {
-	w.t.Helper()
+func (rc *referenceChecker) checkService(s *corev1.Service) {
+	rc.t.Helper()
 	headless := s.Spec.ClusterIP == corev1.ClusterIPNone
 	if s.Spec.PublishNotReadyAddresses && !headless {
-		w.fail("sends clients to pods that are not ready")
+		rc.fail("sends clients to pods that are not ready")
 	}
-	for _, pod := range w.selects(&metav1.LabelSelector{MatchLabels: s.Spec.Selector}, "node") {
+	for _, pod := range rc.selectPods(&metav1.LabelSelector{MatchLabels: s.Spec.Selector}, "node") {
 		for _, p := range s.Spec.Ports {
 			if p.TargetPort.StrVal != p.Name {
-				w.fail("port %s has the target %s", p.Name, p.TargetPort.String())
+				rc.fail("port %s has the target %s", p.Name, p.TargetPort.String())
 			}
-			if number := w.portOf(pod, p.TargetPort, p.Protocol); headless && number != p.Port {
-				w.fail("port %s is %d, and that of the pods %d", p.Name, p.Port, number)
+			if number := rc.portOf(pod, p.TargetPort, p.Protocol); headless && number != p.Port {
+				rc.fail("port %s is %d, and that of the pods %d", p.Name, p.Port, number)
 			}
 		}
 	}
 }
 
-func (w *release) policy(p *networkingv1.NetworkPolicy) {
-	w.t.Helper()
-	for _, pod := range w.selects(&p.Spec.PodSelector, "node") {
+func (rc *referenceChecker) checkNetworkPolicy(p *networkingv1.NetworkPolicy) {
+	rc.t.Helper()
+	for _, pod := range rc.selectPods(&p.Spec.PodSelector, "node") {
 		for _, rule := range p.Spec.Ingress {
 			for _, port := range rule.Ports {
-				w.portOf(pod, *port.Port, *port.Protocol)
+				rc.portOf(pod, *port.Port, *port.Protocol)
 			}
 		}
 	}
 }
 
-func (w *release) scrape(m *monitoringv1.ServiceMonitor) {
-	w.t.Helper()
+func (rc *referenceChecker) checkServiceMonitor(m *monitoringv1.ServiceMonitor) {
+	rc.t.Helper()
 	selector, err := metav1.LabelSelectorAsSelector(&m.Spec.Selector)
 	if err != nil {
-		w.t.Fatal(err)
+		rc.t.Fatal(err)
 	}
 	found := 0
-	for _, o := range w.objects {
+	for _, o := range rc.objects {
 		if s, ok := o.Typed.(*corev1.Service); ok && selector.Matches(labels.Set(s.Labels)) {
 			found++
 			for _, e := range m.Spec.Endpoints {
-				w.servicePort(s.Name, e.Port, 0)
+				rc.servicePort(s.Name, e.Port, 0)
 			}
 		}
 	}
 	if found != 1 {
-		w.fail("selects %d services, so that nodes are scraped several times", found)
+		rc.fail("selects %d services, so that nodes are scraped several times", found)
 	}
 }
 
-// selects returns the pods that a selector matches. There must be at least one, and all must be
+// selectPods returns the pods that a selector matches. There must be at least one, and all must be
 // of one component: clients must not reach the pod of a test.
-func (w *release) selects(s *metav1.LabelSelector, component string) []*corev1.PodTemplateSpec {
-	w.t.Helper()
+func (rc *referenceChecker) selectPods(s *metav1.LabelSelector, component string) []*corev1.PodTemplateSpec {
+	rc.t.Helper()
 	selector, err := metav1.LabelSelectorAsSelector(s)
 	if err != nil {
-		w.t.Fatal(err)
+		rc.t.Fatal(err)
 	}
 	var out []*corev1.PodTemplateSpec
-	for _, o := range w.objects {
+	for _, o := range rc.objects {
 		pod := o.Pod()
 		if pod == nil || selector.Empty() || !selector.Matches(labels.Set(pod.Labels)) {
 			continue
 		}
 		if pod.Labels["app.kubernetes.io/component"] != component {
-			w.fail("selects the pods of %s", o.ID())
+			rc.fail("selects the pods of %s", o.ID())
 		}
 		out = append(out, pod)
 	}
 	if len(out) == 0 {
-		w.fail("selects no pod")
+		rc.fail("selects no pod")
 	}
 	return out
 }
 
 // portOf returns the number of the pod's port, 0 if there is none.
-func (w *release) portOf(pod *corev1.PodTemplateSpec, port intstr.IntOrString, protocol corev1.Protocol) int32 {
-	w.t.Helper()
+func (rc *referenceChecker) portOf(pod *corev1.PodTemplateSpec, port intstr.IntOrString, protocol corev1.Protocol) int32 {
+	rc.t.Helper()
 	for _, p := range pod.Spec.Containers[0].Ports {
 		if p.Protocol == protocol && (p.Name == port.StrVal || p.ContainerPort == port.IntVal) {
 			return p.ContainerPort
 		}
 	}
-	w.fail("no port %s of %s", port.String(), protocol)
+	rc.fail("no port %s of %s", port.String(), protocol)
 	return 0
 }
 
-func (w *release) servicePort(service, name string, number int32) {
-	w.t.Helper()
-	w.needs("Service", service)
-	s, err := chart.Find[corev1.Service](w.objects, service)
+func (rc *referenceChecker) servicePort(service, name string, number int32) {
+	rc.t.Helper()
+	rc.requireObject("Service", service)
+	s, err := chart.Find[corev1.Service](rc.objects, service)
 	if err != nil {
 		return
 	}
@@ -325,5 +325,5 @@ func (w *release) servicePort(service, name string, number int32) {
 			return
 		}
 	}
-	w.fail("service %s has no port %s%d", service, name, number)
+	rc.fail("service %s has no port %s%d", service, name, number)
 }

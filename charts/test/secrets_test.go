@@ -25,7 +25,7 @@ func TestGeneratedSecretsSurviveAnUpgrade(t *testing.T) {
 			t.Errorf("%s has %d bytes (%v)", name, len(key), err)
 		}
 	}
-	upgraded, err := open(t).Render(values(t, ""), chart.Options{Cluster: chart.With(secret)})
+	upgraded, err := openChart(t).Render(parseValues(t, ""), chart.Options{Cluster: chart.ClusterWith(secret)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestPodsAreReplacedWhenSettingsChange(t *testing.T) {
 		return set.Spec.Template.Annotations["checksum/settings"]
 	}
 	if a, b := sum(""), sum("config: {LEASE_TTL: 6s}"); a == b || a == "" {
-		t.Errorf("checksums %q and %q", a, b)
+		t.Errorf("checksums = %q and %q, want two different ones", a, b)
 	}
 }
 

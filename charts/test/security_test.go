@@ -10,8 +10,8 @@ import (
 	"catbird/charts/test/chart"
 )
 
-// Every pod meets the Pod Security Standard "restricted", has a read-only root file system,
-// does not access the Kubernetes API, and has resource requests.
+// Every pod meets the Pod Security Standard "restricted", has a read-only root file system, and has
+// no access to the Kubernetes API.
 func TestPodsAreRestricted(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *chart.Release) {
 		for _, o := range r.Objects {
@@ -33,7 +33,7 @@ func checkPod(t *testing.T, at string, p *corev1.PodSpec) {
 		t.Errorf("%s has no seccomp profile", at)
 	}
 	if p.HostNetwork || p.HostPID || p.HostIPC {
-		t.Errorf("%s shares the machine's namespaces", at)
+		t.Errorf("%s shares the host's namespaces", at)
 	}
 	if !isFalse(p.AutomountServiceAccountToken) {
 		t.Errorf("%s mounts a token", at)
@@ -43,7 +43,7 @@ func checkPod(t *testing.T, at string, p *corev1.PodSpec) {
 	}
 	for _, v := range p.Volumes {
 		if v.HostPath != nil {
-			t.Errorf("%s mounts the machine's %s", at, v.HostPath.Path)
+			t.Errorf("%s mounts the host's %s", at, v.HostPath.Path)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func TestNetworkPolicy(t *testing.T) {
 		}
 		for _, from := range rule.From {
 			if from.PodSelector == nil || from.NamespaceSelector != nil || from.PodSelector.MatchLabels["app.kubernetes.io/instance"] != "catbird" {
-				t.Errorf("lets in %+v", from)
+				t.Errorf("the policy allows %+v, want only pods of this release", from)
 			}
 		}
 	}
@@ -82,13 +82,13 @@ func TestNetworkPolicy(t *testing.T) {
 		}
 	}
 	if len(open) != len(want) || !slices.Equal(policy.Spec.PolicyTypes, []networkingv1.PolicyType{networkingv1.PolicyTypeIngress}) {
-		t.Errorf("open are %v, policy %v", open, policy.Spec.PolicyTypes)
+		t.Errorf("open ports = %v with policy types %v, want %v with Ingress", open, policy.Spec.PolicyTypes, want)
 	}
 	named := find[networkingv1.NetworkPolicy](t, render(t, `{networkPolicy: {clients: [{namespaceSelector: {}}], internal: [{namespaceSelector: {}}]}}`).Objects, "catbird")
 	if n := len(named.Spec.Ingress[0].From); n != 2 {
-		t.Errorf("with one that is named, %d may reach the clients' port, want it and the chart's tests", n)
+		t.Errorf("with one configured peer, the client port allows %d peers, want 2 (including the chart's tests)", n)
 	}
 	if n := len(named.Spec.Ingress[1].From); n != 4 {
-		t.Errorf("with one that is named, %d may reach the internal port, want 4", n)
+		t.Errorf("with one configured peer, the internal port allows %d peers, want 4", n)
 	}
 }

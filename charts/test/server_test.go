@@ -41,7 +41,7 @@ var build = sync.OnceValues(func() (string, error) {
 	return file, err
 })
 
-func server(t *testing.T) string {
+func serverBinary(t *testing.T) string {
 	t.Helper()
 	file, err := build()
 	if err != nil {
@@ -50,10 +50,10 @@ func server(t *testing.T) string {
 	return file
 }
 
-// settings returns the environment variables in the help text of the server.
-func settings(t *testing.T) []string {
+// serverSettings returns the environment variables in the help text of the server.
+func serverSettings(t *testing.T) []string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), server(t), "serve", "--help")
+	cmd := exec.CommandContext(t.Context(), serverBinary(t), "serve", "--help")
 	help, err := cmd.Output()
 	if err != nil {
 		t.Fatal(err)
@@ -66,8 +66,8 @@ func settings(t *testing.T) []string {
 	return slices.Compact(out)
 }
 
-// own contains the settings that the chart derives from other values.
-var own = []string{
+// chartSettings contains the settings that the chart derives from other values.
+var chartSettings = []string{
 	"SERVER_HOST", "SERVER_PORT", "INTERNAL_HOST", "INTERNAL_PORT", "DATABASE_URL", "DATA_DIR", "REDIS_URL", "NODE_NAME",
 	"GOSSIP_HOST", "GOSSIP_PORT", "GOSSIP_ADVERTISE", "GOSSIP_JOIN", "GOSSIP_KEY", "CLUSTER_LABEL", "CLUSTER_SECRET",
 	"ENABLE_ACTOR_SYSTEM", "ACTOR_ROLLOUT_PERCENT", "DRAIN_DELAY", "DRAIN_TIMEOUT", "DEV_TOKENS", "JWT_SECRET",
@@ -83,17 +83,17 @@ func TestSchemaHasAllSettings(t *testing.T) {
 			} `json:"settings"`
 		} `json:"$defs"`
 	}
-	if err := json.Unmarshal([]byte(read(t, chart.Dir+"/values.schema.json")), &schema); err != nil {
+	if err := json.Unmarshal([]byte(readFile(t, chart.Dir+"/values.schema.json")), &schema); err != nil {
 		t.Fatal(err)
 	}
-	known := settings(t)
+	known := serverSettings(t)
 	for name := range schema.Defs.Settings.Properties {
-		if !slices.Contains(known, name) || slices.Contains(own, name) {
+		if !slices.Contains(known, name) || slices.Contains(chartSettings, name) {
 			t.Errorf("config accepts %s, which is not a setting or is set by the chart", name)
 		}
 	}
 	for _, name := range known {
-		if _, ok := schema.Defs.Settings.Properties[name]; !ok && !slices.Contains(own, name) {
+		if _, ok := schema.Defs.Settings.Properties[name]; !ok && !slices.Contains(chartSettings, name) {
 			t.Errorf("config does not accept %s", name)
 		}
 	}
@@ -104,18 +104,18 @@ func TestSchemaHasAllSettings(t *testing.T) {
 	}
 }
 
-// free contains the settings in own that may also come from elsewhere: the addresses of
-// servers, and the secrets that nodes share.
-var free = []string{"DATABASE_URL", "REDIS_URL", "GOSSIP_ADVERTISE", "GOSSIP_KEY", "CLUSTER_SECRET", "PUSH_WEBHOOK_SECRET"}
+// overridableSettings contains the settings in chartSettings that may also come from elsewhere: the
+// addresses of servers, and the secrets that nodes share.
+var overridableSettings = []string{"DATABASE_URL", "REDIS_URL", "GOSSIP_ADVERTISE", "GOSSIP_KEY", "CLUSTER_SECRET", "PUSH_WEBHOOK_SECRET"}
 
 // A setting that has its own value cannot be overridden in another way. Otherwise the chart
 // could compute the grace period from a wrong value.
 func TestSettingsCannotBeOverridden(t *testing.T) {
-	for _, name := range own {
+	for _, name := range chartSettings {
 		flag := "--" + strings.ToLower(strings.ReplaceAll(name, "_", "-"))
 		for _, text := range []string{fmt.Sprintf(`extraEnv: [{name: %s, value: a}]`, name), fmt.Sprintf(`extraArgs: ["%s=a"]`, flag)} {
-			_, err := open(t).Render(values(t, text), chart.Options{})
-			if refused := err != nil; refused == slices.Contains(free, name) {
+			_, err := openChart(t).Render(parseValues(t, text), chart.Options{})
+			if refused := err != nil; refused == slices.Contains(overridableSettings, name) {
 				t.Errorf("%s: %v", text, err)
 			}
 		}
@@ -134,7 +134,7 @@ func TestSchemaHasTheLimitsOfTheServer(t *testing.T) {
 			} `json:"settings"`
 		} `json:"$defs"`
 	}
-	if err := json.Unmarshal([]byte(read(t, chart.Dir+"/values.schema.json")), &schema); err != nil {
+	if err := json.Unmarshal([]byte(readFile(t, chart.Dir+"/values.schema.json")), &schema); err != nil {
 		t.Fatal(err)
 	}
 	tried := 0
@@ -143,16 +143,16 @@ func TestSchemaHasTheLimitsOfTheServer(t *testing.T) {
 			continue
 		}
 		tried++
-		for value, taken := range map[int]bool{s.Minimum - 1: false, s.Minimum: true, s.Maximum: true, s.Maximum + 1: false} {
-			cmd := exec.CommandContext(t.Context(), server(t), "serve")
+		for value, valid := range map[int]bool{s.Minimum - 1: false, s.Minimum: true, s.Maximum: true, s.Maximum + 1: false} {
+			cmd := exec.CommandContext(t.Context(), serverBinary(t), "serve")
 			// The server checks LOG_FORMAT after the numbers, and exits because it is invalid.
 			cmd.Env = []string{"SERVICE_DID=did:web:a", name + "=" + strconv.Itoa(value), "LOG_FORMAT=none", "NODE_NAME=a"}
 			out, err := cmd.CombinedOutput()
 			if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 2 {
 				t.Fatalf("%s=%d: %v: %s", name, value, err, out)
 			}
-			if strings.Contains(string(out), name) == taken {
-				t.Errorf("%s=%d: accepted by the schema: %v, output of the server: %s", name, value, taken, out)
+			if strings.Contains(string(out), name) == valid {
+				t.Errorf("%s=%d: accepted by the schema: %v, output of the server: %s", name, value, valid, out)
 			}
 		}
 	}
@@ -170,8 +170,8 @@ type node struct {
 	done chan error
 }
 
-// start runs the server like a pod of the StatefulSet, except for its addresses.
-func start(t *testing.T, set *nodeSet) *node {
+// startNode runs the server like a pod of the StatefulSet, except for its addresses.
+func startNode(t *testing.T, set *nodeSet) *node {
 	t.Helper()
 	env := maps.Clone(set.variables)
 	for name, from := range set.from {
@@ -183,7 +183,7 @@ func start(t *testing.T, set *nodeSet) *node {
 	if env["DATA_DIR"] != "" {
 		env["DATA_DIR"] = t.TempDir()
 	}
-	n := &node{set: set, cmd: exec.Command(server(t), set.container.Args...), done: make(chan error, 1)}
+	n := &node{set: set, cmd: exec.Command(serverBinary(t), set.container.Args...), done: make(chan error, 1)}
 	for name, value := range env {
 		n.cmd.Env = append(n.cmd.Env, name+"="+value)
 	}
@@ -199,7 +199,7 @@ func start(t *testing.T, set *nodeSet) *node {
 	address := make(chan string, 1)
 	go func() {
 		defer close(n.done)
-		follow(t, stderr, address)
+		followLog(t, stderr, address)
 		n.done <- n.cmd.Wait()
 	}()
 	select {
@@ -213,8 +213,8 @@ func start(t *testing.T, set *nodeSet) *node {
 	return n
 }
 
-// follow prints the log, and sends the address of the client port.
-func follow(t *testing.T, log io.Reader, address chan<- string) {
+// followLog prints the log, and sends the address of the client port.
+func followLog(t *testing.T, log io.Reader, address chan<- string) {
 	for lines := bufio.NewScanner(log); lines.Scan(); {
 		t.Log(lines.Text())
 		var line struct {
@@ -272,7 +272,7 @@ func (n *node) probe(ctx context.Context, p *corev1.Probe) int {
 // so that it is not restarted, but not ready.
 func TestServerAcceptsTheSettingsOfTheChart(t *testing.T) {
 	for _, text := range []string{"", matrix["canary"]} {
-		n := start(t, renderNodes(t, text, "catbird"))
+		n := startNode(t, renderNodes(t, text, "catbird"))
 		if got := n.probe(t.Context(), n.set.container.StartupProbe); got != http.StatusOK {
 			t.Errorf("the startup probe gets %d", got)
 		}
@@ -288,7 +288,7 @@ func TestServerAcceptsTheSettingsOfTheChart(t *testing.T) {
 // A node with the embedded database becomes ready, reports its version, and exits with 0 after
 // SIGTERM before the kubelet would kill it.
 func TestSingleNodeStartsAndStops(t *testing.T) {
-	n := start(t, renderNodes(t, matrix["single"], "catbird"))
+	n := startNode(t, renderNodes(t, matrix["single"], "catbird"))
 	ready := time.NewTicker(20 * time.Millisecond)
 	defer ready.Stop()
 	for deadline := time.After(time.Minute); n.probe(t.Context(), n.set.container.ReadinessProbe) != http.StatusOK; {

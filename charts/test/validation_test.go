@@ -139,10 +139,10 @@ var invalidValues = []struct{ values, text string }{
 }
 
 func TestInvalidValuesAreRejected(t *testing.T) {
-	c := open(t)
+	c := openChart(t)
 	for _, test := range invalidValues {
 		t.Run(test.values, func(t *testing.T) {
-			_, err := c.Render(values(t, test.values), chart.Options{})
+			_, err := c.Render(parseValues(t, test.values), chart.Options{})
 			if err == nil || !strings.Contains(err.Error(), test.text) {
 				t.Errorf("error %v, want one with %q", err, test.text)
 			}
@@ -153,7 +153,7 @@ func TestInvalidValuesAreRejected(t *testing.T) {
 // The schedule of the daily check can be any valid cron expression.
 func TestSchedules(t *testing.T) {
 	for _, schedule := range []string{"17 3 * * *", "@daily", "*/15 0-6 1,15 * MON-FRI", "0 0 1 JAN,JUL 0", "5,35 * * * 7"} {
-		if _, err := open(t).Render(values(t, fmt.Sprintf("check: {schedule: %q}", schedule)), chart.Options{}); err != nil {
+		if _, err := openChart(t).Render(parseValues(t, fmt.Sprintf("check: {schedule: %q}", schedule)), chart.Options{}); err != nil {
 			t.Errorf("%s: %v", schedule, err)
 		}
 	}
@@ -162,11 +162,11 @@ func TestSchedules(t *testing.T) {
 // A release can have a name that is not valid for a Service.
 func TestReleaseNames(t *testing.T) {
 	for _, release := range []string{"my.chat", "1chat"} {
-		_, err := open(t).Render(values(t, ""), chart.Options{Release: release})
+		_, err := openChart(t).Render(parseValues(t, ""), chart.Options{Release: release})
 		if err == nil || !strings.Contains(err.Error(), "set fullnameOverride") {
 			t.Errorf("%s: %v", release, err)
 		}
-		if _, err := open(t).Render(values(t, "fullnameOverride: chat"), chart.Options{Release: release}); err != nil {
+		if _, err := openChart(t).Render(parseValues(t, "fullnameOverride: chat"), chart.Options{Release: release}); err != nil {
 			t.Errorf("%s: %v", release, err)
 		}
 	}
@@ -176,15 +176,15 @@ func TestReleaseNames(t *testing.T) {
 // it; if not, the chart renders without it.
 func TestNullValues(t *testing.T) {
 	var defaults chart.Values
-	if err := yaml.Unmarshal([]byte(read(t, chart.Dir+"/values.yaml")), &defaults); err != nil {
+	if err := yaml.Unmarshal([]byte(readFile(t, chart.Dir+"/values.yaml")), &defaults); err != nil {
 		t.Fatal(err)
 	}
-	// Fields that a Kubernetes type omits are omitted.
-	free := []string{
+	// These values are optional in the Kubernetes API, so they can be null.
+	nullable := []string{
 		"podDisruptionBudget.maxUnavailable", "podDisruptionBudget.minAvailable", "autoscaling.behavior.", "dashboard.labels.", ".resources.", "resources.",
 		"podSecurityContext.runAsUser", "podSecurityContext.runAsGroup", "podSecurityContext.fsGroup", "podSecurityContext.fsGroupChangePolicy",
 	}
-	c := open(t)
+	c := openChart(t)
 	n := 0
 	for path := range leaves("", defaults) {
 		n++
@@ -195,10 +195,10 @@ func TestNullValues(t *testing.T) {
 		if path == "podDisruptionBudget.maxUnavailable" {
 			text = "{podDisruptionBudget: {maxUnavailable: null, minAvailable: 1}}"
 		}
-		_, err := c.Render(values(t, text), chart.Options{})
+		_, err := c.Render(parseValues(t, text), chart.Options{})
 		name := path[strings.LastIndex(path, ".")+1:]
 		switch {
-		case slices.ContainsFunc(free, func(s string) bool {
+		case slices.ContainsFunc(nullable, func(s string) bool {
 			return strings.HasPrefix(path, s) || strings.HasPrefix(s, ".") && strings.Contains(path, s)
 		}):
 			if err != nil {
@@ -239,7 +239,7 @@ func TestMissingFilesAreDetected(t *testing.T) {
 		{`prometheusRule: {enabled: true}`, "files/rules.yaml"},
 		{`dashboard: {enabled: true}`, "files/dashboard.json"},
 	} {
-		_, err := open(t).Render(values(t, test.values), chart.Options{Files: map[string]string{test.file: ""}})
+		_, err := openChart(t).Render(parseValues(t, test.values), chart.Options{Files: map[string]string{test.file: ""}})
 		if err == nil || !strings.Contains(err.Error(), test.file) {
 			t.Errorf("without %s: %v", test.file, err)
 		}
@@ -252,7 +252,7 @@ func TestLint(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, text := range []string{"", matrix["everything"]} {
-		for _, m := range lint.RunAll(chart.Dir, values(t, text), "chat", lint.WithKubeVersion(version)).Messages {
+		for _, m := range lint.RunAll(chart.Dir, parseValues(t, text), "chat", lint.WithKubeVersion(version)).Messages {
 			if !strings.Contains(m.Err.Error(), "icon is recommended") {
 				t.Errorf("%v: %v", m.Path, m.Err)
 			}

@@ -48,32 +48,32 @@ func TestPartition(t *testing.T) {
 	p := renderNodes(t, "replicas: 4", "catbird")
 	if p.UpdateStrategy.Type != appsv1.RollingUpdateStatefulSetStrategyType || p.PodManagementPolicy != appsv1.ParallelPodManagement ||
 		*p.Replicas != 4 || *p.UpdateStrategy.RollingUpdate.Partition != 0 || p.MinReadySeconds != 5 {
-		t.Errorf("%+v", p.StatefulSetSpec)
+		t.Errorf("unexpected StatefulSet spec: %+v", p.StatefulSetSpec)
 	}
 	if p := renderNodes(t, "{replicas: 4, updateStrategy: {partition: 3}}", "catbird"); *p.UpdateStrategy.RollingUpdate.Partition != 3 {
-		t.Errorf("a partition of 3 is %d", *p.UpdateStrategy.RollingUpdate.Partition)
+		t.Errorf("partition = %d, want 3", *p.UpdateStrategy.RollingUpdate.Partition)
 	}
 }
 
 // The revision of the pods changes when their configuration changes, and only then.
 func TestRevisions(t *testing.T) {
 	named := "{clusterSecret: {value: YSBzZWNyZXQgZm9yIHRlc3RzIGFsb25lLCAzMiBieXRlcyBhbmQgbW9yZQ==}, gossipKey: {value: MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=}, canary: {enabled: true}, "
-	was := renderNodes(t, named+"replicas: 3}", "catbird")
+	before := renderNodes(t, named+"replicas: 3}", "catbird")
 	for text, same := range map[string]bool{
 		"replicas: 5}": true, "updateStrategy: {partition: 2}}": true, "podDisruptionBudget: {maxUnavailable: 2}}": true,
 		"image: {tag: v9}}": false, "actors: {rolloutPercent: 5}}": false, "config: {LEASE_TTL: 3s}}": false,
 		"shutdown: {drainDelaySeconds: 6}}": false, "podLabels: {a: b}}": false,
 	} {
-		if is := renderNodes(t, named+text, "catbird"); (is.revision == was.revision) != same {
-			t.Errorf("%s: revisions %s and %s", text, was.revision, is.revision)
+		if after := renderNodes(t, named+text, "catbird"); (after.revision == before.revision) != same {
+			t.Errorf("%s: revisions %s and %s", text, before.revision, after.revision)
 		}
 	}
 	// The flags of the canary do not affect the other nodes, and the common settings apply to
 	// all.
-	was = renderNodes(t, named+"replicas: 3}", "catbird-canary")
+	before = renderNodes(t, named+"replicas: 3}", "catbird-canary")
 	for text, same := range map[string]bool{"actors: {enabled: false}}": true, "config: {LEASE_TTL: 3s}}": false} {
-		if is := renderNodes(t, named+text, "catbird-canary"); (is.revision == was.revision) != same {
-			t.Errorf("canary, %s: revisions %s and %s", text, was.revision, is.revision)
+		if after := renderNodes(t, named+text, "catbird-canary"); (after.revision == before.revision) != same {
+			t.Errorf("canary, %s: revisions %s and %s", text, before.revision, after.revision)
 		}
 	}
 }
@@ -122,7 +122,7 @@ func TestProbes(t *testing.T) {
 	if !slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.Name == "http" && p.ContainerPort == 8080 }) {
 		t.Errorf("port http is not 8080: %+v", c.Ports)
 	}
-	if c := renderNodes(t, matrix["little"], "catbird").container; c.StartupProbe != nil || c.LivenessProbe != nil || c.ReadinessProbe != nil {
+	if c := renderNodes(t, matrix["minimal"], "catbird").container; c.StartupProbe != nil || c.LivenessProbe != nil || c.ReadinessProbe != nil {
 		t.Errorf("disabled probes: %+v", c)
 	}
 }
@@ -164,11 +164,11 @@ func TestCanaryDiffersOnlyInItsFlags(t *testing.T) {
 		t.Errorf("secrets: %v and %v", stable.from, canary.from)
 	}
 	if n := canary.variables["ACTOR_MAX"]; n != "10000000" {
-		t.Errorf("a large number becomes %q", n)
+		t.Errorf("ACTOR_MAX = %q, want 10000000", n)
 	}
 	set := find[appsv1.StatefulSet](t, render(t, matrix["canary"]).Objects, "catbird-canary")
 	if image := set.Spec.Template.Spec.Containers[0].Image; image != "catbird:v9" || *set.Spec.Replicas != 2 {
-		t.Errorf("%d of %s", *set.Spec.Replicas, image)
+		t.Errorf("the canary has %d replicas of %s, want 2 of catbird:v9", *set.Spec.Replicas, image)
 	}
 }
 
@@ -193,7 +193,7 @@ func TestNoDuplicateVariables(t *testing.T) {
 		}
 	}
 	if p := renderNodes(t, `extraEnv: [{name: GOMAXPROCS, value: "1"}]`, "catbird"); p.variables["GOMAXPROCS"] != "1" {
-		t.Errorf("GOMAXPROCS is %q", p.variables["GOMAXPROCS"])
+		t.Errorf("GOMAXPROCS = %q, want 1", p.variables["GOMAXPROCS"])
 	}
 }
 
@@ -207,7 +207,7 @@ func TestFlagBelongsToTheRevision(t *testing.T) {
 		}
 		set := find[appsv1.StatefulSet](t, objects, name)
 		if i := slices.IndexFunc(set.Spec.Template.Spec.Containers[0].Env, func(e corev1.EnvVar) bool { return e.Name == "ENABLE_ACTOR_SYSTEM" && e.Value == want }); i < 0 {
-			t.Errorf("%s does not turn actors %s", name, want)
+			t.Errorf("%s does not set ENABLE_ACTOR_SYSTEM=%s", name, want)
 		}
 	}
 }
@@ -215,9 +215,9 @@ func TestFlagBelongsToTheRevision(t *testing.T) {
 func TestNodeNamesAndAddresses(t *testing.T) {
 	p := renderNodes(t, "", "catbird")
 	if p.from["NODE_NAME"] != "field metadata.name" || p.from["GOSSIP_ADVERTISE"] != "field status.podIP" || p.variables["GOSSIP_JOIN"] != "catbird-nodes:7946" {
-		t.Errorf("%v %v", p.from, p.variables)
+		t.Errorf("unexpected node name or gossip addresses: %v %v", p.from, p.variables)
 	}
-	alone := renderNodes(t, matrix["alone on PostgreSQL"], "catbird")
+	alone := renderNodes(t, matrix["single on PostgreSQL"], "catbird")
 	for _, name := range []string{"GOSSIP_JOIN", "GOSSIP_KEY", "REDIS_URL"} {
 		if alone.variables[name]+alone.from[name] != "" {
 			t.Errorf("a single node has %s", name)
@@ -252,7 +252,7 @@ func TestEnablingTheAutoscalerKeepsTheReplicas(t *testing.T) {
 	set.Namespace = "chat"
 	replicas := func() *int32 {
 		t.Helper()
-		r, err := open(t).Render(values(t, matrix["autoscaled"]), chart.Options{Cluster: chart.With(set)})
+		r, err := openChart(t).Render(parseValues(t, matrix["autoscaled"]), chart.Options{Cluster: chart.ClusterWith(set)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -274,24 +274,24 @@ func TestEnablingTheAutoscalerKeepsTheReplicas(t *testing.T) {
 func TestBudgetLimitRemovedWithNull(t *testing.T) {
 	budget := find[policyv1.PodDisruptionBudget](t, render(t, `podDisruptionBudget: {maxUnavailable: null, minAvailable: 2}`).Objects, "catbird")
 	if budget.Spec.MaxUnavailable != nil || budget.Spec.MinAvailable.IntValue() != 2 {
-		t.Errorf("%+v", budget.Spec)
+		t.Errorf("unexpected budget: %+v", budget.Spec)
 	}
 }
 
 func TestBudgetNeedsSeveralNodes(t *testing.T) {
 	budget := find[policyv1.PodDisruptionBudget](t, render(t, "").Objects, "catbird")
 	if budget.Spec.MaxUnavailable.IntValue() != 1 || budget.Spec.MinAvailable != nil || *budget.Spec.UnhealthyPodEvictionPolicy != policyv1.AlwaysAllow {
-		t.Errorf("%+v", budget.Spec)
+		t.Errorf("unexpected budget: %+v", budget.Spec)
 	}
 	if _, err := chart.Find[policyv1.PodDisruptionBudget](render(t, "replicas: 1").Objects, "catbird"); err == nil {
-		t.Error("one node alone could never be evicted")
+		t.Error("a single node has a disruption budget, so it could never be evicted")
 	}
-	if _, err := chart.Find[policyv1.PodDisruptionBudget](render(t, matrix["little"]).Objects, "catbird"); err == nil {
-		t.Error("there is a budget although it is off")
+	if _, err := chart.Find[policyv1.PodDisruptionBudget](render(t, matrix["minimal"]).Objects, "catbird"); err == nil {
+		t.Error("the budget exists although it is disabled")
 	}
 	budget = find[policyv1.PodDisruptionBudget](t, render(t, matrix["autoscaled"]).Objects, "catbird")
 	if budget.Spec.MinAvailable.String() != "66%" || budget.Spec.MaxUnavailable != nil {
-		t.Errorf("%+v", budget.Spec)
+		t.Errorf("unexpected budget: %+v", budget.Spec)
 	}
 }
 
@@ -313,7 +313,7 @@ func TestMigrationIsIndependentOfTheRelease(t *testing.T) {
 }
 
 // The migration has everything that nodes need to reach the database: the certificate of a
-// private authority, a password from another Secret, a proxy as a sidecar.
+// private CA, a password from another Secret, a proxy as a sidecar.
 func TestMigrationReachesTheDatabase(t *testing.T) {
 	r := render(t, `
 database: {existingSecret: ""}
@@ -332,7 +332,7 @@ initContainers: [{name: proxy, image: sql-proxy, restartPolicy: Always}]`)
 	}
 	if !reflect.DeepEqual(c.VolumeMounts, node.Containers[0].VolumeMounts) || !reflect.DeepEqual(pod.Volumes, node.Volumes) ||
 		!reflect.DeepEqual(pod.InitContainers, node.InitContainers) || len(pod.Volumes) != 1 || len(pod.InitContainers) != 1 {
-		t.Errorf("mounts %v, volumes %v, before it %v", c.VolumeMounts, pod.Volumes, pod.InitContainers)
+		t.Errorf("mounts %v, volumes %v, init containers %v", c.VolumeMounts, pod.Volumes, pod.InitContainers)
 	}
 	if *job.Spec.ActiveDeadlineSeconds != 900 || pod.ServiceAccountName != "vault" ||
 		job.Spec.Template.Labels["egress"] != "database" || job.Spec.Template.Annotations["inject"] != "false" {
@@ -350,7 +350,7 @@ initContainers: [{name: proxy, image: sql-proxy, restartPolicy: Always}]`)
 func TestHelmWaitsForTheMigration(t *testing.T) {
 	job := find[batchv1.Job](t, render(t, "migration: {job: {enabled: true}}").Objects, "catbird-migrate")
 	if got := *job.Spec.ActiveDeadlineSeconds; got >= 300 {
-		t.Errorf("the Job may take %d s", got)
+		t.Errorf("the Job's deadline is %d s, want less than 300", got)
 	}
 }
 

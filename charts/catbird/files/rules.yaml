@@ -1,11 +1,11 @@
-# Alerts for Catbird. Add this file to rule_files in the configuration of Prometheus.
+# Alerts for Catbird. Add this file to rule_files in your Prometheus configuration.
 #
 # - The name of the scrape job must contain "catbird", or change job=~".*catbird.*".
 # - runbook_url is a section of docs/runbooks.md. Add the URL of your copy in front of it. The chart
 #   does this with prometheusRule.runbooks.
 #
-# The service level objective is that 99.9 % of requests in 30 days have a status below 500.
-# Error rates of 14.4 and 6 times the allowed 0.1 % use up this error budget in two and five days.
+# The service level objective is that 99.9% of requests in 30 days have a status below 500.
+# Error rates of 14.4 and 6 times the allowed 0.1% use up this error budget in two and five days.
 groups:
 - name: catbird-recorded
   rules:
@@ -55,7 +55,7 @@ groups:
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: More than 1.4 % of the requests to Catbird fail
+      summary: More than 1.4% of requests to Catbird are failing
       description: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail, and have failed over the last hour. At this rate, the monthly error budget is used up in two days.'
       runbook_url: docs/runbooks.md#catbirderrorbudgetburnsfast
   - alert: CatbirdErrorBudgetBurnsSlowly
@@ -65,7 +65,7 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: More than 0.6 % of the requests to Catbird have failed for hours
+      summary: More than 0.6% of the requests to Catbird have failed for hours
       description: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail, and have failed over the last 6 hours. At this rate, the monthly error budget is used up in five days.'
       runbook_url: docs/runbooks.md#catbirderrorbudgetburnsslowly
   - alert: CatbirdErrors
@@ -73,7 +73,7 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: More than 0.01 % of the requests to Catbird fail
+      summary: More than 0.01% of requests to Catbird are failing
       description: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} have failed for 5 minutes.'
       runbook_url: docs/runbooks.md#catbirderrors
   - alert: CatbirdSlow
@@ -145,7 +145,7 @@ groups:
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: Requests wait for a database connection
+      summary: Requests are waiting for a database connection
       description: On {{ $labels.instance }}, {{ $value | humanize }} requests per second wait for a free database connection. DATABASE_MAX_CONNECTIONS limits them.
       runbook_url: docs/runbooks.md#catbirddatabasepoolexhausted
   - alert: CatbirdHousekeepingFails
@@ -155,8 +155,8 @@ groups:
     for: 1h
     labels: {severity: warning}
     annotations:
-      summary: Old rows are not deleted
-      description: No node of {{ $labels.job }} has deleted expired rows for two hours. The database grows.
+      summary: Expired rows are not being deleted
+      description: No node of {{ $labels.job }} has deleted expired rows for two hours. The database is growing.
       runbook_url: docs/runbooks.md#catbirdhousekeepingfails
 
 - name: catbird-nodes
@@ -174,7 +174,7 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: A Catbird node does not finish starting or stopping
+      summary: A Catbird node is stuck starting or stopping
       description: '{{ $labels.instance }} has been in state joining or leaving for 5 minutes.'
       runbook_url: docs/runbooks.md#catbirdnodenotready
   - alert: CatbirdRenewalLate
@@ -254,7 +254,7 @@ groups:
     for: 2m
     labels: {severity: warning}
     annotations:
-      summary: Catbird's nodes see different members
+      summary: Catbird nodes disagree on cluster membership
       description: Nodes of {{ $labels.job }} have had different hash rings for 2 minutes. Responses are correct, but some are slow.
       runbook_url: docs/runbooks.md#catbirdgossipsplit
   - alert: CatbirdRingUnstable
@@ -316,6 +316,6 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: The push webhook of Catbird fails
+      summary: Catbird's push webhook is failing
       description: '{{ $labels.instance }} cannot report unread messages, so phones receive no notifications.'
       runbook_url: docs/runbooks.md#catbirdpushfails

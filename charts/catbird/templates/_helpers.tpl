@@ -88,7 +88,7 @@ annotations:
 {{- end }}
 
 {{/*
-The field replicas of the StatefulSet. The autoscaler sets it if it is enabled. Before the
+The replicas field of the StatefulSet. The autoscaler sets it if it is enabled. Before the
 autoscaler has done so, the current number is kept: without the field, the API server would set it to 1.
 */}}
 {{- define "catbird.setReplicas" -}}
@@ -96,23 +96,23 @@ autoscaler has done so, the current number is kept: without the field, the API s
 replicas: {{ .Values.replicas }}
 {{- else }}
 {{- $set := lookup "apps/v1" "StatefulSet" (include "catbird.namespace" .) (include "catbird.fullname" .) | default dict }}
-{{- $others := false }}
+{{- $scaled := false }}
 {{- range dig "metadata" "managedFields" list $set }}
-{{- if and (eq (get . "subresource" | toString) "scale") (hasKey (dig "fieldsV1" "f:spec" dict .) "f:replicas") }}{{ $others = true }}{{ end }}
+{{- if and (eq (get . "subresource" | toString) "scale") (hasKey (dig "fieldsV1" "f:spec" dict .) "f:replicas") }}{{ $scaled = true }}{{ end }}
 {{- end }}
-{{- if and $set (not $others) }}
+{{- if and $set (not $scaled) }}
 replicas: {{ $set.spec.replicas }}
 {{- end }}
 {{- end }}
 {{- end }}
 
 {{/* "true" if there can be more than one node. */}}
-{{- define "catbird.several" -}}
+{{- define "catbird.multiNode" -}}
 {{- if or (gt (int (include "catbird.replicas" .)) 1) .Values.canary.enabled (and .Values.autoscaling.enabled (gt (int .Values.autoscaling.maxReplicas) 1)) }}true{{ end }}
 {{- end }}
 
 {{/* Fields that the pods of nodes, jobs and tests have in common. */}}
-{{- define "catbird.podBasics" -}}
+{{- define "catbird.commonPodSpec" -}}
 serviceAccountName: {{ .serviceAccount }}
 automountServiceAccountToken: false
 enableServiceLinks: false

@@ -60,7 +60,7 @@ spec:
 {{- define "catbird.podSpec" -}}
 {{- $root := .root }}
 {{- $v := .root.Values }}
-{{- include "catbird.podBasics" (dict "root" $root "serviceAccount" (include "catbird.serviceAccountName" $root)) }}
+{{- include "catbird.commonPodSpec" (dict "root" $root "serviceAccount" (include "catbird.serviceAccountName" $root)) }}
 terminationGracePeriodSeconds: {{ include "catbird.gracePeriod" $root }}
 {{- with $v.affinity }}
 affinity:

@@ -3,7 +3,7 @@ Data of the chart's Secret, by variable. It is computed once per render, so that
 template gets the same random values. Values of an existing Secret are kept.
 */}}
 {{- define "catbird.secretData" -}}
-{{- if not (hasKey .Values "madeSecret") }}
+{{- if not (hasKey .Values "renderedSecret") }}
 {{- $found := (lookup "v1" "Secret" (include "catbird.namespace" .) (include "catbird.fullname" .)).data | default dict }}
 {{- $data := dict }}
 {{- if not .Values.database.embedded.enabled }}{{ with .Values.database.url }}{{ $_ := set $data "DATABASE_URL" (b64enc .) }}{{ end }}{{ end }}
@@ -17,15 +17,15 @@ template gets the same random values. Values of an existing Secret are kept.
 {{- $_ := set $data "GOSSIP_KEY" (ternary (b64enc .Values.gossipKey.value) $kept (ne .Values.gossipKey.value "")) }}
 {{- end }}
 {{- if not .Values.jwtSecret.existingSecret }}{{ with .Values.jwtSecret.value }}{{ $_ := set $data "JWT_SECRET" (b64enc .) }}{{ end }}{{ end }}
-{{- $_ := set .Values "madeSecret" $data }}
+{{- $_ := set .Values "renderedSecret" $data }}
 {{- end }}
-{{- toYaml .Values.madeSecret }}
+{{- toYaml .Values.renderedSecret }}
 {{- end }}
 
 {{/* A variable from a Secret, or nothing if there is none: (dict "root" $ "name" "…" "from" .Values.…). */}}
 {{- define "catbird.secretEnv" -}}
-{{- $made := include "catbird.secretData" .root | fromYaml }}
-{{- if hasKey $made .name }}
+{{- $data := include "catbird.secretData" .root | fromYaml }}
+{{- if hasKey $data .name }}
 - name: {{ .name }}
   valueFrom:
     secretKeyRef:

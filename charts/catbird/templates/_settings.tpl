@@ -107,7 +107,7 @@ updateStrategy.partition excludes from an update therefore keeps its flags when 
 {{- end }}
 {{- end }}
 
-{{/* Variables of catbirdctl: the addresses of the nodes, and CLUSTER_SECRET, also if it is in extraEnv. */}}
+{{/* Variables of catbirdctl: the addresses of the nodes, and CLUSTER_SECRET, even if it is in extraEnv. */}}
 {{- define "catbird.operatorEnv" -}}
 {{- $nodes := list }}
 {{- range until (int (include "catbird.replicas" .)) }}

@@ -18,11 +18,11 @@ Rejects values that contradict each other. The schema has already checked each v
 {{/* PostgreSQL, Redis and secrets. */}}
 {{- define "catbird.validateServers" -}}
 {{- $v := .Values }}
-{{- $several := include "catbird.several" . }}
-{{- if and $v.database.embedded.enabled (or $several $v.redis.enabled) }}
+{{- $multiNode := include "catbird.multiNode" . }}
+{{- if and $v.database.embedded.enabled (or $multiNode $v.redis.enabled) }}
 {{- fail "database.embedded: supports only one node: set replicas to 1 and redis.enabled, canary.enabled and autoscaling.enabled to false, or use PostgreSQL" }}
 {{- end }}
-{{- if and $several (not $v.redis.enabled) }}
+{{- if and $multiNode (not $v.redis.enabled) }}
 {{- fail "redis.enabled: several nodes need Redis: enable it, or set replicas to 1 and canary.enabled and autoscaling.enabled to false" }}
 {{- end }}
 {{- if not (or $v.database.embedded.enabled $v.database.url $v.database.existingSecret (include "catbird.inExtraEnv" (list . "DATABASE_URL"))) }}
@@ -61,10 +61,10 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- if lt (int (include "catbird.gracePeriod" .)) $needed }}
 {{- fail (printf "shutdown.terminationGracePeriodSeconds: %d is less than %d, the sum of preStopSleepSeconds, drainDelaySeconds, drainTimeoutSeconds and marginSeconds" (int $s.terminationGracePeriodSeconds) $needed) }}
 {{- end }}
-{{- $notices := mul (int $r.periodSeconds) (int $r.failureThreshold) | int }}
-{{- $accepts := add (int $s.preStopSleepSeconds) (int $s.drainDelaySeconds) | int }}
-{{- if and (include "catbird.several" .) (lt $accepts $notices) }}
-{{- fail (printf "shutdown.drainDelaySeconds: a stopping node would close its port after %d s, but readiness probes need %d s to fail: raise drainDelaySeconds, or lower probes.readiness.periodSeconds or failureThreshold" $accepts $notices) }}
+{{- $probeSeconds := mul (int $r.periodSeconds) (int $r.failureThreshold) | int }}
+{{- $openSeconds := add (int $s.preStopSleepSeconds) (int $s.drainDelaySeconds) | int }}
+{{- if and (include "catbird.multiNode" .) (lt $openSeconds $probeSeconds) }}
+{{- fail (printf "shutdown.drainDelaySeconds: a stopping node would close its port after %d s, but readiness probes need %d s to fail: raise drainDelaySeconds, or lower probes.readiness.periodSeconds or failureThreshold" $openSeconds $probeSeconds) }}
 {{- end }}
 {{- end }}
 
@@ -85,28 +85,28 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- end }}
 {{- $b := $v.podDisruptionBudget }}
 {{- if $b.enabled }}
-{{- $away := include "catbird.given" $b.maxUnavailable }}
-{{- $stay := include "catbird.given" $b.minAvailable }}
-{{- if eq (empty $away) (empty $stay) }}
+{{- $maxUnavailable := include "catbird.textOrEmpty" $b.maxUnavailable }}
+{{- $minAvailable := include "catbird.textOrEmpty" $b.minAvailable }}
+{{- if eq (empty $maxUnavailable) (empty $minAvailable) }}
 {{- fail "podDisruptionBudget: set either maxUnavailable or minAvailable, and the other one to \"\"" }}
 {{- end }}
 {{- $nodes := include "catbird.replicas" . | int }}
 {{- if $v.canary.enabled }}{{ $nodes = add $nodes (int $v.canary.replicas) | int }}{{ end }}
-{{- $share := trimSuffix "%" $stay | default "0" | int }}
-{{- if hasSuffix "%" $stay }}{{ $share = divf (mulf $share $nodes) 100 | ceil | int }}{{ end }}
-{{- $gone := trimSuffix "%" $away | default "0" | int }}
-{{- if hasSuffix "%" $away }}{{ $gone = divf (mulf $gone $nodes) 100 | ceil | int }}{{ end }}
-{{- if and (include "catbird.several" .) (or (ge $gone $nodes) (regexMatch "^0+%?$" $stay)) }}
+{{- $minAvailablePods := trimSuffix "%" $minAvailable | default "0" | int }}
+{{- if hasSuffix "%" $minAvailable }}{{ $minAvailablePods = divf (mulf $minAvailablePods $nodes) 100 | ceil | int }}{{ end }}
+{{- $maxUnavailablePods := trimSuffix "%" $maxUnavailable | default "0" | int }}
+{{- if hasSuffix "%" $maxUnavailable }}{{ $maxUnavailablePods = divf (mulf $maxUnavailablePods $nodes) 100 | ceil | int }}{{ end }}
+{{- if and (include "catbird.multiNode" .) (or (ge $maxUnavailablePods $nodes) (regexMatch "^0+%?$" $minAvailable)) }}
 {{- fail (printf "podDisruptionBudget: all of the %d nodes could be evicted at once: lower maxUnavailable or raise minAvailable" $nodes) }}
 {{- end }}
-{{- if and (include "catbird.several" .) (or (regexMatch "^0+%?$" $away) (ge $share $nodes)) }}
+{{- if and (include "catbird.multiNode" .) (or (regexMatch "^0+%?$" $maxUnavailable) (ge $minAvailablePods $nodes)) }}
 {{- fail (printf "podDisruptionBudget: none of the %d nodes could be evicted, which blocks draining machines: raise maxUnavailable or lower minAvailable" $nodes) }}
 {{- end }}
 {{- end }}
 {{- end }}
 
 {{/* A value as text; "" if it is null. */}}
-{{- define "catbird.given" -}}
+{{- define "catbird.textOrEmpty" -}}
 {{- if not (kindIs "invalid" .) }}{{ include "catbird.text" . }}{{ end }}
 {{- end }}
 
@@ -132,17 +132,17 @@ Rejects values that contradict each other. The schema has already checked each v
 {{/* Additional variables, arguments, volumes and containers must not conflict with those of the chart. */}}
 {{- define "catbird.validateExtras" -}}
 {{- $v := .Values }}
-{{- $by := include "catbird.reserved" . | fromYaml }}
+{{- $reserved := include "catbird.reserved" . | fromYaml }}
 {{- range $v.extraEnv }}
-{{- if hasKey $by .name }}
-{{- fail (printf "extraEnv: %s is set by %s" .name (get $by .name)) }}
+{{- if hasKey $reserved .name }}
+{{- fail (printf "extraEnv: %s is set by %s" .name (get $reserved .name)) }}
 {{- end }}
 {{- end }}
 {{- range $argument := $v.extraArgs }}
 {{- $flag := regexFind "^--[-a-z]+" $argument }}
 {{- $name := trimPrefix "--" $flag | trimPrefix "no-" | upper | replace "-" "_" }}
-{{- if and $flag (hasKey $by $name) }}
-{{- fail (printf "extraArgs: %s is set by %s" $flag (get $by $name)) }}
+{{- if and $flag (hasKey $reserved $name) }}
+{{- fail (printf "extraArgs: %s is set by %s" $flag (get $reserved $name)) }}
 {{- end }}
 {{- end }}
 {{- $embedded := $v.database.embedded.enabled }}
@@ -220,12 +220,12 @@ JWT_SECRET: jwtSecret
 {{- end }}
 {{- end }}
 {{- range $kind, $parse := dict "cpu" "catbird.millicores" "memory" "catbird.mebibytes" }}
-{{- $ask := get $requests $kind }}
+{{- $request := get $requests $kind }}
 {{- $limit := get $limits $kind }}
-{{- if and $ask $limit }}
-{{- $a := include $parse (list (printf "resources.requests.%s" $kind) $ask) | int64 }}
+{{- if and $request $limit }}
+{{- $a := include $parse (list (printf "resources.requests.%s" $kind) $request) | int64 }}
 {{- if gt $a (include $parse (list (printf "resources.limits.%s" $kind) $limit) | int64) }}
-{{- fail (printf "resources.requests.%s: %v is above the limit of %v" $kind $ask $limit) }}
+{{- fail (printf "resources.requests.%s: %v is above the limit of %v" $kind $request $limit) }}
 {{- end }}
 {{- end }}
 {{- end }}

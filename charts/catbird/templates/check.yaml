@@ -35,7 +35,7 @@ spec:
           {{- end }}
         spec:
           restartPolicy: Never
-          {{- include "catbird.podBasics" (dict "root" $ "serviceAccount" (include "catbird.serviceAccountName" $)) | nindent 10 }}
+          {{- include "catbird.commonPodSpec" (dict "root" $ "serviceAccount" (include "catbird.serviceAccountName" $)) | nindent 10 }}
           containers:
             - name: check
               image: {{ include "catbird.image" (dict "root" $) }}

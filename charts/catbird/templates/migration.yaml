@@ -38,7 +38,7 @@ spec:
       {{- end }}
     spec:
       restartPolicy: Never
-      {{- include "catbird.podBasics" (dict "root" $ "serviceAccount" (default "default" .serviceAccountName)) | nindent 6 }}
+      {{- include "catbird.commonPodSpec" (dict "root" $ "serviceAccount" (default "default" .serviceAccountName)) | nindent 6 }}
       {{- with $.Values.initContainers }}
       initContainers:
         {{- toYaml . | nindent 8 }}

@@ -1,11 +1,11 @@
-{{- if and .Values.podDisruptionBudget.enabled (include "catbird.several" .) }}
+{{- if and .Values.podDisruptionBudget.enabled (include "catbird.multiNode" .) }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   {{- include "catbird.metadata" (dict "root" $ "name" (include "catbird.fullname" .) "component" "node") | nindent 2 }}
 spec:
   {{- range $key := list "maxUnavailable" "minAvailable" }}
-  {{- with include "catbird.given" (index $.Values.podDisruptionBudget $key) }}
+  {{- with include "catbird.textOrEmpty" (index $.Values.podDisruptionBudget $key) }}
   {{ $key }}: {{ . }}
   {{- end }}
   {{- end }}

@@ -13,9 +13,9 @@ import (
 	"k8s.io/client-go/dynamic"
 )
 
-// With returns a cluster in which `lookup` finds only these objects, as during an upgrade. Each
-// is a pointer to its API type.
-func With(objects ...metav1.Object) engine.ClientProvider { return cluster(objects) }
+// ClusterWith returns a cluster in which `lookup` finds only these objects, as during an upgrade.
+// Each is a pointer to its API type.
+func ClusterWith(objects ...metav1.Object) engine.ClientProvider { return cluster(objects) }
 
 type cluster []metav1.Object
 

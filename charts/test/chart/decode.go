@@ -55,7 +55,7 @@ type Object struct {
 // ID identifies an object within its namespace.
 func (o Object) ID() string { return o.Kind + " " + o.Name }
 
-// Hook returns the Helm hook that creates the object, "" if it is part of the release.
+// Hook returns the Helm hook that creates the object, or "" if it is part of the release.
 func (o Object) Hook() string { return o.Typed.GetAnnotations()["helm.sh/hook"] }
 
 // Decode parses the documents of a YAML file into their API types. Unknown and duplicate
@@ -71,8 +71,8 @@ func Decode(text []byte) ([]Object, error) {
 		if err != nil {
 			return nil, err
 		}
-		var some any
-		if err := yaml.Unmarshal(doc, &some); err == nil && some == nil {
+		var content any
+		if err := yaml.Unmarshal(doc, &content); err == nil && content == nil {
 			continue // only comments
 		}
 		o, err := decode(doc)
@@ -90,11 +90,11 @@ func decode(doc []byte) (Object, error) {
 	if err := yaml.Unmarshal(doc, &head); err != nil {
 		return Object{}, err
 	}
-	known := types[head.APIVersion+" "+head.Kind]
-	if known == nil {
+	newObject := types[head.APIVersion+" "+head.Kind]
+	if newObject == nil {
 		return Object{}, fmt.Errorf("kind %q of %q is not supported", head.Kind, head.APIVersion)
 	}
-	typed := known()
+	typed := newObject()
 	if err := yaml.UnmarshalStrict(doc, typed); err != nil {
 		return Object{}, err
 	}

@@ -1,17 +1,17 @@
 package chart
 
+import "maps"
+
 // Merge returns a overridden by b, as Helm merges files of values: maps are merged, everything
-// else is replaced. It changes neither.
+// else is replaced. It modifies neither argument.
 func Merge(a, b Values) Values {
 	out := make(Values, len(a)+len(b))
-	for key, value := range a {
-		out[key] = value
-	}
+	maps.Copy(out, a)
 	for key, value := range b {
-		below, isMap := out[key].(Values)
-		above, wantsMap := value.(Values)
-		if isMap && wantsMap {
-			value = Merge(below, above)
+		base, baseIsMap := out[key].(Values)
+		override, overrideIsMap := value.(Values)
+		if baseIsMap && overrideIsMap {
+			value = Merge(base, override)
 		}
 		out[key] = value
 	}

@@ -1,7 +1,9 @@
 package chart
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -33,18 +35,19 @@ func Open(dir string) (*Chart, error) {
 
 // load loads the chart again, because rendering changes it.
 func (c *Chart) load() (*v2.Chart, error) {
-	read, err := loader.Load(c.dir)
+	loaded, err := loader.Load(c.dir)
 	if err != nil {
 		return nil, fmt.Errorf("reading the chart: %w", err)
 	}
-	return read, nil
+	return loaded, nil
 }
 
 // Options configure how a chart is rendered. The zero value is the first installation of
 // release catbird in namespace chat.
 type Options struct {
 	Release, Namespace string
-	// Cluster contains the objects that `lookup` finds; nil: none, as with `helm template`.
+	// Cluster contains the objects that `lookup` finds. If nil, there are none, as with `helm
+	// template`.
 	Cluster engine.ClientProvider
 	// Files are added to the files of the chart, or replace them.
 	Files map[string]string
@@ -59,21 +62,21 @@ type Release struct {
 // Render renders the chart with values in addition to its defaults. It returns the errors of
 // the schema and of the chart for invalid values.
 func (c *Chart) Render(values Values, o Options) (*Release, error) {
-	read, err := c.load()
+	loaded, err := c.load()
 	if err != nil {
 		return nil, err
 	}
-	addFiles(read, o.Files)
-	release := common.ReleaseOptions{Name: or(o.Release, "catbird"), Namespace: or(o.Namespace, "chat"), Revision: 1, IsInstall: true}
-	all, err := util.ToRenderValues(read, values, release, nil)
+	addFiles(loaded, o.Files)
+	release := common.ReleaseOptions{Name: cmp.Or(o.Release, "catbird"), Namespace: cmp.Or(o.Namespace, "chat"), Revision: 1, IsInstall: true}
+	all, err := util.ToRenderValues(loaded, values, release, nil)
 	if err != nil {
 		return nil, fmt.Errorf("values: %w", err)
 	}
 	var texts map[string]string
 	if o.Cluster != nil {
-		texts, err = engine.RenderWithClientProvider(read, all, o.Cluster)
+		texts, err = engine.RenderWithClientProvider(loaded, all, o.Cluster)
 	} else {
-		texts, err = engine.Render(read, all)
+		texts, err = engine.Render(loaded, all)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("rendering: %w", err)
@@ -91,12 +94,7 @@ func addFiles(c *v2.Chart, files map[string]string) {
 // collect decodes the rendered files, sorted by name.
 func collect(texts map[string]string) (*Release, error) {
 	r := &Release{}
-	var names []string
-	for name := range texts {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		switch base := path.Base(name); {
 		case base == "NOTES.txt":
 			r.Notes = texts[name]
@@ -109,11 +107,4 @@ func collect(texts map[string]string) (*Release, error) {
 		}
 	}
 	return r, nil
-}
-
-func or(s, fallback string) string {
-	if s == "" {
-		return fallback
-	}
-	return s
 }

@@ -24,11 +24,11 @@ func (d *Rules) Check(object any) error {
 func nameOf(t reflect.Type) string { return t.PkgPath() + "." + t.Name() }
 
 // walk checks a value and everything in it, by the rules for its field and its type.
-func (d *Rules) walk(v reflect.Value, where string, place []rule, errs *[]error) {
+func (d *Rules) walk(v reflect.Value, path string, fieldRules []rule, errs *[]error) {
 	for v.Kind() == reflect.Pointer {
 		v = v.Elem()
 	}
-	rules := slices.Concat(d.types[nameOf(v.Type())].own, place)
+	rules := slices.Concat(d.types[nameOf(v.Type())].own, fieldRules)
 	text, length := fmt.Sprint(v.Interface()), 0
 	switch v.Kind() {
 	case reflect.String:
@@ -38,20 +38,20 @@ func (d *Rules) walk(v reflect.Value, where string, place []rule, errs *[]error)
 	}
 	for _, m := range rules {
 		if err := m.check(text, length); err != nil {
-			*errs = append(*errs, fmt.Errorf("%s: %w", where, err))
+			*errs = append(*errs, fmt.Errorf("%s: %w", path, err))
 		}
 	}
 	switch v.Kind() {
 	case reflect.Struct:
-		d.fields(v, where, errs)
+		d.fields(v, path, errs)
 	case reflect.Slice:
 		for i := range v.Len() {
-			d.walk(v.Index(i), fmt.Sprintf("%s[%d]", where, i), ofItems(place), errs)
+			d.walk(v.Index(i), fmt.Sprintf("%s[%d]", path, i), itemRules(fieldRules), errs)
 		}
 	}
 }
 
-func (d *Rules) fields(v reflect.Value, where string, errs *[]error) {
+func (d *Rules) fields(v reflect.Value, path string, errs *[]error) {
 	known := d.types[nameOf(v.Type())].fields
 	for i := range v.NumField() {
 		f, value := v.Type().Field(i), v.Field(i)
@@ -59,9 +59,9 @@ func (d *Rules) fields(v reflect.Value, where string, errs *[]error) {
 			continue
 		}
 		name, rest, _ := strings.Cut(f.Tag.Get("json"), ",")
-		inside := where + "." + name
+		fieldPath := path + "." + name
 		if name == "" {
-			inside = where // its fields are in this place
+			fieldPath = path // an inlined struct
 		}
 		required := false
 		for _, m := range known[f.Name] {
@@ -69,17 +69,17 @@ func (d *Rules) fields(v reflect.Value, where string, errs *[]error) {
 		}
 		switch {
 		case value.IsZero() && required && value.Kind() != reflect.Struct:
-			*errs = append(*errs, fmt.Errorf("%s is missing", inside))
+			*errs = append(*errs, fmt.Errorf("%s is missing", fieldPath))
 		case value.IsZero() && (strings.Contains(rest, "omit") || value.Kind() == reflect.Pointer):
 		default:
-			d.walk(value, inside, known[f.Name], errs)
+			d.walk(value, fieldPath, known[f.Name], errs)
 		}
 	}
 }
 
-// ofItems returns the rules for the items of a list.
-func ofItems(place []rule) (out []rule) {
-	for _, m := range place {
+// itemRules returns the rules for the items of a list.
+func itemRules(fieldRules []rule) (out []rule) {
+	for _, m := range fieldRules {
 		if kind, ok := strings.CutPrefix(m.kind, "items:"); ok {
 			out = append(out, rule{kind, m.value})
 		}

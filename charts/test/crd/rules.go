@@ -91,13 +91,12 @@ func unquote(s string) string {
 	return s
 }
 
-// check returns how a value violates the rule, "" if it does not. length is the length of a
-// text or a list.
+// check returns an error if a value violates the rule. length is the length of a string or a list.
 func (d rule) check(text string, length int) error {
 	bound, err := strconv.Atoi(d.value)
-	number := err == nil
+	hasBound := err == nil
 	value, err := strconv.Atoi(text)
-	counted := err == nil
+	isNumber := err == nil
 	switch {
 	case d.kind == "Pattern":
 		pattern, err := regexp.Compile(d.value)
@@ -114,10 +113,10 @@ func (d rule) check(text string, length int) error {
 			}
 		}
 		return fmt.Errorf("%q is none of %s", text, d.value)
-	case number && (d.kind == "MinLength" || d.kind == "MinItems") && length < bound,
-		number && (d.kind == "MaxLength" || d.kind == "MaxItems") && length > bound,
-		number && counted && d.kind == "Minimum" && value < bound,
-		number && counted && d.kind == "Maximum" && value > bound:
+	case hasBound && (d.kind == "MinLength" || d.kind == "MinItems") && length < bound,
+		hasBound && (d.kind == "MaxLength" || d.kind == "MaxItems") && length > bound,
+		hasBound && isNumber && d.kind == "Minimum" && value < bound,
+		hasBound && isNumber && d.kind == "Maximum" && value > bound:
 		return fmt.Errorf("%q: %s is %d", text, d.kind, bound)
 	}
 	return nil

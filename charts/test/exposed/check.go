@@ -46,12 +46,12 @@ func (m *Metrics) Check(query string) (labelSet, error) {
 func (m *Metrics) Series(l labels.Labels) error {
 	c := &checker{m: m}
 	name := l.Get(model.MetricNameLabel)
-	d, own := c.lookup(name)
+	d, labelNames := c.lookup(name)
 	l.Range(func(l labels.Label) {
 		known := d.values[l.Name]
 		switch {
 		case l.Name == model.MetricNameLabel:
-		case !own.has(l.Name):
+		case !labelNames.has(l.Name):
 			c.fail("%s has no label %s", name, l.Name)
 		case known != nil && !slices.Contains(known, l.Value):
 			c.fail("%s of %s is never %q", l.Name, name, l.Value)
@@ -94,21 +94,21 @@ func (c *checker) fail(format string, args ...any) {
 
 // lookup returns a known series and all of its labels.
 func (c *checker) lookup(name string) (metric, labelSet) {
-	if name == "up" { // Prometheus' own, of each target
-		return metric{kind: "gauge"}, setOf(Given...)
+	if name == "up" { // Prometheus adds it for each target
+		return metric{kind: "gauge"}, setOf(TargetLabels...)
 	}
-	if own, ok := c.m.recorded[name]; ok {
-		return metric{kind: "gauge"}, own
+	if labelNames, ok := c.m.recorded[name]; ok {
+		return metric{kind: "gauge"}, labelNames
 	}
 	d, err := c.m.series(name)
 	if err != nil {
 		c.fail("%w", err)
 	}
-	own := setOf(Given...)
+	labelNames := setOf(TargetLabels...)
 	for label := range d.values {
-		own = own.with(label)
+		labelNames = labelNames.with(label)
 	}
-	return d, own
+	return d, labelNames
 }
 
 // result checks an expression and returns the labels of its result.
@@ -133,7 +133,7 @@ func (c *checker) result(e parser.Expr) labelSet {
 	case *parser.Call:
 		return c.call(e)
 	default:
-		return nil // a number or a text
+		return nil // a number or a string
 	}
 }
 
@@ -144,20 +144,20 @@ func (c *checker) selector(v *parser.VectorSelector) labelSet {
 		return nil
 	}
 	known := len(c.errs)
-	d, own := c.lookup(v.Name)
+	d, labelNames := c.lookup(v.Name)
 	if len(c.errs) > known {
-		return own // the labels of unknown metrics are not checked
+		return labelNames // the labels of unknown metrics are not checked
 	}
 	for _, m := range v.LabelMatchers {
 		switch {
 		case m.Name == model.MetricNameLabel:
-		case !own.has(m.Name):
+		case !labelNames.has(m.Name):
 			c.fail("%s has no label %s", v.Name, m.Name)
 		case d.values[m.Name] != nil:
 			c.matcher(v.Name, m, d.values[m.Name])
 		}
 	}
-	return own
+	return labelNames
 }
 
 // matcher checks that each value in a matcher is possible.
@@ -231,7 +231,7 @@ func (c *checker) binary(e *parser.BinaryExpr) labelSet {
 	}
 	for _, label := range by.Include {
 		if !one.has(label) {
-			c.fail("there is no label %s to take over from the side of one in %s", label, e)
+			c.fail("there is no label %s to copy from the \"one\" side of %s", label, e)
 		}
 	}
 	switch {
@@ -246,8 +246,8 @@ func (c *checker) binary(e *parser.BinaryExpr) labelSet {
 	}
 }
 
-// counted lists the functions that are only valid for counters.
-var counted = []string{"rate", "irate", "increase", "resets"}
+// counterFunctions lists the functions that are only valid for counters.
+var counterFunctions = []string{"rate", "irate", "increase", "resets"}
 
 func (c *checker) call(e *parser.Call) labelSet {
 	var inner labelSet
@@ -265,7 +265,7 @@ func (c *checker) call(e *parser.Call) labelSet {
 	}
 	name := e.Func.Name
 	switch {
-	case slices.Contains(counted, name):
+	case slices.Contains(counterFunctions, name):
 		c.counter(name, e.Args[0])
 	case name == "histogram_quantile":
 		if !inner.has("le") {
@@ -273,7 +273,7 @@ func (c *checker) call(e *parser.Call) labelSet {
 		}
 		return inner.without("le")
 	case name == "absent" || name == "absent_over_time":
-		return equals(e.Args[0])
+		return equalityLabels(e.Args[0])
 	case name == "label_replace":
 		c.source(text(3), inner, e)
 		return inner.with(text(1))
@@ -309,8 +309,8 @@ func (c *checker) counter(function string, arg parser.Expr) {
 	}
 }
 
-// equals returns the labels of absent(): those with an equality matcher.
-func equals(arg parser.Expr) labelSet {
+// equalityLabels returns the labels of absent(): those with an equality matcher.
+func equalityLabels(arg parser.Expr) labelSet {
 	if m, ok := arg.(*parser.MatrixSelector); ok {
 		arg = m.VectorSelector
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// Given contains the labels that Prometheus adds to all scraped series. job and instance always
-// exist, the others if the targets come from a ServiceMonitor or PodMonitor.
-var Given = []string{"job", "instance", "namespace", "pod", "service", "container", "endpoint"}
+// TargetLabels contains the labels that Prometheus adds to all scraped series. job and instance
+// always exist, the others if the targets come from a ServiceMonitor or PodMonitor.
+var TargetLabels = []string{"job", "instance", "namespace", "pod", "service", "container", "endpoint"}
 
 // Metrics contains the metrics of a node, by name.
 type Metrics struct {
@@ -20,7 +20,7 @@ type Metrics struct {
 
 type metric struct {
 	kind string // counter, gauge, histogram or summary
-	// values contains the possible values of each label; nil: any.
+	// values contains the possible values of each label, or nil if any value is possible.
 	values map[string][]string
 }
 

@@ -74,7 +74,7 @@ func Expected(c *chart.Chart, root string, l Layer) ([]chart.Object, error) {
 		if o.Hook() != "" {
 			continue
 		}
-		plain, err := plain(o)
+		plain, err := stripHelmMetadata(o)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.ID(), err)
 		}
@@ -96,8 +96,8 @@ func ReadValues(file string) (chart.Values, error) {
 	return values, nil
 }
 
-// plain removes the labels of Helm, and the namespace, which is an argument of kubectl.
-func plain(o chart.Object) (chart.Object, error) {
+// stripHelmMetadata removes the labels of Helm, and the namespace, which is an argument of kubectl.
+func stripHelmMetadata(o chart.Object) (chart.Object, error) {
 	var tree map[string]any
 	if err := yaml.Unmarshal(o.Text, &tree); err != nil {
 		return o, err
@@ -117,7 +117,7 @@ func plain(o chart.Object) (chart.Object, error) {
 	return objects[0], nil
 }
 
-// dropLabels removes labels everywhere in a tree, also from the pods.
+// dropLabels removes Helm's labels everywhere in a tree, including pod templates.
 func dropLabels(v any) {
 	switch v := v.(type) {
 	case map[string]any:
@@ -166,7 +166,7 @@ func writeOverlay(out map[string]string, dir string, base, wanted []chart.Object
 func writeLayer(out map[string]string, dir string, resources []string, objects []chart.Object, patches map[string]string) error {
 	for _, o := range objects {
 		name := fileName(o)
-		if _, there := out[path.Join(dir, name)]; there {
+		if _, exists := out[path.Join(dir, name)]; exists {
 			return fmt.Errorf("two objects would be written to %s", name)
 		}
 		out[path.Join(dir, name)] = Header + string(o.Text)

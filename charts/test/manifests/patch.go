@@ -35,8 +35,8 @@ func patch(before, after chart.Object) (string, error) {
 	if err := json.Unmarshal(diff, &tree); err != nil {
 		return "", err
 	}
-	dropOrders(tree)
-	spread(tree, before.Pod(), after.Pod())
+	dropOrderDirectives(tree)
+	fixSpreadConstraints(tree, before.Pod(), after.Pod())
 	tree["apiVersion"], tree["kind"] = after.APIVersion, after.Kind
 	meta, ok := tree["metadata"].(map[string]any)
 	if !ok {
@@ -48,9 +48,9 @@ func patch(before, after chart.Object) (string, error) {
 	return string(text), err
 }
 
-// dropOrders removes directives about the order of lists, which kustomize does not support: it
-// keeps the order of the base and appends new items.
-func dropOrders(v any) {
+// dropOrderDirectives removes directives about the order of lists, which kustomize does not
+// support: it keeps the order of the base and appends new items.
+func dropOrderDirectives(v any) {
 	switch v := v.(type) {
 	case map[string]any:
 		for key, value := range v {
@@ -58,19 +58,19 @@ func dropOrders(v any) {
 				delete(v, key)
 				continue
 			}
-			dropOrders(value)
+			dropOrderDirectives(value)
 		}
 	case []any:
 		for _, value := range v {
-			dropOrders(value)
+			dropOrderDirectives(value)
 		}
 	}
 }
 
-// spread corrects changes of topology spread constraints. The library identifies a constraint
-// by topologyKey alone, but kustomize uses the schema of Kubernetes, in which whenUnsatisfiable
-// is part of the key.
-func spread(tree map[string]any, before, after *corev1.PodTemplateSpec) {
+// fixSpreadConstraints corrects changes of topology spread constraints. The library identifies a
+// constraint by topologyKey alone, but kustomize uses the schema of Kubernetes, in which
+// whenUnsatisfiable is part of the key.
+func fixSpreadConstraints(tree map[string]any, before, after *corev1.PodTemplateSpec) {
 	if before == nil || after == nil {
 		return
 	}

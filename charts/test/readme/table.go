@@ -40,12 +40,12 @@ func walk(prefix string, m *yaml.Node) ([]Value, error) {
 	for i := 0; i < len(m.Content); i += 2 {
 		key, value := m.Content[i], m.Content[i+1]
 		at := prefix + key.Value
-		if value.Kind == yaml.MappingNode && commented(value) {
+		if value.Kind == yaml.MappingNode && hasComments(value) {
 			inner, err := walk(at+".", value)
 			out, errs = append(out, inner...), append(errs, err)
 			continue
 		}
-		comment := sentence(key.HeadComment)
+		comment := joinComment(key.HeadComment)
 		if comment == "" && !slices.Contains(kubernetesFields, key.Value) {
 			errs = append(errs, fmt.Errorf("%s has no comment", at))
 		}
@@ -69,19 +69,19 @@ var kubernetesFields = strings.Fields(`
 	topologySpreadConstraints nodeSelector tolerations priorityClassName runtimeClassName schedulerName
 	dnsPolicy dnsConfig hostAliases initContainers`)
 
-// commented reports whether anything inside has its own comment.
-func commented(m *yaml.Node) bool {
+// hasComments reports whether anything inside has its own comment.
+func hasComments(m *yaml.Node) bool {
 	for i := 0; i < len(m.Content); i += 2 {
-		if m.Content[i].HeadComment != "" || (m.Content[i+1].Kind == yaml.MappingNode && commented(m.Content[i+1])) {
+		if m.Content[i].HeadComment != "" || (m.Content[i+1].Kind == yaml.MappingNode && hasComments(m.Content[i+1])) {
 			return true
 		}
 	}
 	return false
 }
 
-// sentence joins the lines of a comment. Lines before an empty line belong to the file, not to
+// joinComment joins the lines of a comment. Lines before an empty line belong to the file, not to
 // the value.
-func sentence(comment string) string {
+func joinComment(comment string) string {
 	blocks := strings.Split(comment, "\n\n")
 	var words []string
 	for line := range strings.Lines(blocks[len(blocks)-1]) {
@@ -93,12 +93,12 @@ func sentence(comment string) string {
 // inline formats a value on one line.
 func inline(n *yaml.Node) (string, error) {
 	plain := *n
-	flow(&plain)
+	setFlowStyle(&plain)
 	text, err := yaml.Marshal(&plain)
 	return strings.Join(strings.Fields(string(text)), " "), err
 }
 
-func flow(n *yaml.Node) {
+func setFlowStyle(n *yaml.Node) {
 	n.HeadComment, n.LineComment, n.FootComment = "", "", ""
 	if n.Kind == yaml.MappingNode || n.Kind == yaml.SequenceNode {
 		n.Style = yaml.FlowStyle
@@ -106,7 +106,7 @@ func flow(n *yaml.Node) {
 	children := make([]*yaml.Node, len(n.Content))
 	for i, child := range n.Content {
 		copied := *child
-		flow(&copied)
+		setFlowStyle(&copied)
 		children[i] = &copied
 	}
 	n.Content = children

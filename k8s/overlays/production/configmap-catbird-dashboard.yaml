@@ -342,7 +342,7 @@ data:
        "type": "stat",
        "id": 5,
        "title": "95th percentile",
-       "description": "95 of 100 requests get a response within this time.",
+       "description": "95% of requests get a response within this time.",
        "datasource": {
         "type": "prometheus",
         "uid": "${datasource}"
@@ -598,7 +598,7 @@ data:
        "type": "timeseries",
        "id": 9,
        "title": "Failed requests",
-       "description": "Share of requests with a status of 500 or higher. The first objective is 0.01 %.",
+       "description": "Share of requests with a status of 500 or higher. The first objective is 0.01%.",
        "datasource": {
         "type": "prometheus",
         "uid": "${datasource}"
@@ -3932,7 +3932,7 @@ data:
        "type": "timeseries",
        "id": 64,
        "title": "Batches by outcome",
-       "description": "Batches per second that the database has answered.",
+       "description": "Batches per second that the database has processed.",
        "datasource": {
         "type": "prometheus",
         "uid": "${datasource}"
@@ -4432,7 +4432,7 @@ data:
       {
        "type": "timeseries",
        "id": 73,
-       "title": "Requests of other nodes",
+       "title": "Requests from other nodes",
        "description": "Requests per second, by outcome; and requests in progress.",
        "datasource": {
         "type": "prometheus",
@@ -5540,7 +5540,7 @@ data:
        "type": "timeseries",
        "id": 92,
        "title": "Events",
-       "description": "Events a second, by kind. An event counts once, however many clients receive it.",
+       "description": "Events per second, by kind. An event counts once, however many clients receive it.",
        "datasource": {
         "type": "prometheus",
         "uid": "${datasource}"
@@ -5600,8 +5600,8 @@ data:
       {
        "type": "timeseries",
        "id": 93,
-       "title": "Losses and their repair",
-       "description": "Notifications that were not published, conversations whose subscribers were told to fetch messages, and clients that read too slowly, a second.",
+       "title": "Lost events and recovery",
+       "description": "Per second: notifications that were not published, conversations whose subscribers had to fetch messages, and clients that read too slowly.",
        "datasource": {
         "type": "prometheus",
         "uid": "${datasource}"
@@ -5695,7 +5695,7 @@ data:
        "type": "timeseries",
        "id": 94,
        "title": "Push notifications",
-       "description": "Notifications for the push webhook a second, by outcome.",
+       "description": "Notifications for the push webhook per second, by outcome.",
        "datasource": {
         "type": "prometheus",
         "uid": "${datasource}"

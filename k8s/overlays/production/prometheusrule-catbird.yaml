@@ -60,7 +60,7 @@ spec:
           }} fail, and have failed over the last hour. At this rate, the monthly error
           budget is used up in two days.'
         runbook_url: docs/runbooks.md#catbirderrorbudgetburnsfast
-        summary: More than 1.4 % of the requests to Catbird fail
+        summary: More than 1.4% of requests to Catbird are failing
       expr: |-
         catbird:http_errors:ratio_rate5m > 14.4 * 0.001
         and catbird:http_errors:ratio_rate1h > 14.4 * 0.001
@@ -73,7 +73,7 @@ spec:
           }} fail, and have failed over the last 6 hours. At this rate, the monthly
           error budget is used up in five days.'
         runbook_url: docs/runbooks.md#catbirderrorbudgetburnsslowly
-        summary: More than 0.6 % of the requests to Catbird have failed for hours
+        summary: More than 0.6% of the requests to Catbird have failed for hours
       expr: |-
         catbird:http_errors:ratio_rate30m > 6 * 0.001
         and catbird:http_errors:ratio_rate6h > 6 * 0.001
@@ -85,7 +85,7 @@ spec:
         description: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job
           }} have failed for 5 minutes.'
         runbook_url: docs/runbooks.md#catbirderrors
-        summary: More than 0.01 % of the requests to Catbird fail
+        summary: More than 0.01% of requests to Catbird are failing
       expr: catbird:http_errors:ratio_rate5m > 0.0001
       for: 5m
       labels:
@@ -182,7 +182,7 @@ spec:
           second wait for a free database connection. DATABASE_MAX_CONNECTIONS limits
           them.
         runbook_url: docs/runbooks.md#catbirddatabasepoolexhausted
-        summary: Requests wait for a database connection
+        summary: Requests are waiting for a database connection
       expr: sum by (namespace, job, instance) (rate(db_pool_waits_total{job=~".*catbird.*"}[5m]))
         > 1
       for: 10m
@@ -191,9 +191,9 @@ spec:
     - alert: CatbirdHousekeepingFails
       annotations:
         description: No node of {{ $labels.job }} has deleted expired rows for two
-          hours. The database grows.
+          hours. The database is growing.
         runbook_url: docs/runbooks.md#catbirdhousekeepingfails
-        summary: Old rows are not deleted
+        summary: Expired rows are not being deleted
       expr: |-
         sum by (namespace, job) (increase(housekeeping_runs_total{job=~".*catbird.*", outcome="error"}[1h])) > 0
         unless sum by (namespace, job) (increase(housekeeping_runs_total{job=~".*catbird.*", outcome="ok"}[1h])) > 0
@@ -217,7 +217,7 @@ spec:
         description: '{{ $labels.instance }} has been in state joining or leaving
           for 5 minutes.'
         runbook_url: docs/runbooks.md#catbirdnodenotready
-        summary: A Catbird node does not finish starting or stopping
+        summary: A Catbird node is stuck starting or stopping
       expr: node_ready{job=~".*catbird.*"} == 0
       for: 5m
       labels:
@@ -311,7 +311,7 @@ spec:
         description: Nodes of {{ $labels.job }} have had different hash rings for
           2 minutes. Responses are correct, but some are slow.
         runbook_url: docs/runbooks.md#catbirdgossipsplit
-        summary: Catbird's nodes see different members
+        summary: Catbird nodes disagree on cluster membership
       expr: |-
         max by (namespace, job) (sum by (namespace, job, instance) (cluster_members{job=~".*catbird.*"}))
           != min by (namespace, job) (sum by (namespace, job, instance) (cluster_members{job=~".*catbird.*"}))
@@ -397,7 +397,7 @@ spec:
         description: '{{ $labels.instance }} cannot report unread messages, so phones
           receive no notifications.'
         runbook_url: docs/runbooks.md#catbirdpushfails
-        summary: The push webhook of Catbird fails
+        summary: Catbird's push webhook is failing
       expr: rate(push_notifications_total{job=~".*catbird.*", outcome!="sent"}[3m])
         > 0
       for: 5m

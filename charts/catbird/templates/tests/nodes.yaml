@@ -6,7 +6,7 @@ metadata:
   {{- include "catbird.testMetadata" (dict "root" $ "name" "nodes") | nindent 2 }}
 spec:
   restartPolicy: Never
-  {{- include "catbird.podBasics" (dict "root" $ "serviceAccount" (include "catbird.serviceAccountName" .)) | nindent 2 }}
+  {{- include "catbird.commonPodSpec" (dict "root" $ "serviceAccount" (include "catbird.serviceAccountName" .)) | nindent 2 }}
   containers:
     - name: nodes
       image: {{ include "catbird.image" (dict "root" $) }}

@@ -11,7 +11,7 @@ metadata:
   {{- include "catbird.testMetadata" (dict "root" $ "name" "smoke") | nindent 2 }}
 spec:
   restartPolicy: Never
-  {{- include "catbird.podBasics" (dict "root" $ "serviceAccount" (include "catbird.serviceAccountName" .)) | nindent 2 }}
+  {{- include "catbird.commonPodSpec" (dict "root" $ "serviceAccount" (include "catbird.serviceAccountName" .)) | nindent 2 }}
   containers:
     - name: smoke
       image: {{ include "catbird.image" (dict "root" $) }}
