@@ -1,4 +1,4 @@
-# An image with two static programs and without a shell. To build it with tags and labels, use
+# An image with two static binaries and no shell. To build it with tags and labels, use
 # `make image`. Without VERSION, the version comes from git, or from the changelog if there is no .git.
 
 # The compiler runs on the platform of the builder and cross-compiles.
@@ -20,7 +20,7 @@ RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache
     -ldflags "-s -w -X catbird/server/telemetry.version=$version" \
     -o /rootfs/usr/local/bin/ ./cmd/catbird-server ./cmd/catbirdctl
 
-# The programs need CA certificates, a user, and DATA_DIR for the embedded database.
+# The binaries need CA certificates, a user, and DATA_DIR for the embedded database.
 RUN mkdir -p /rootfs/etc/ssl/certs /rootfs/data \
     && cp /etc/ssl/certs/ca-certificates.crt /rootfs/etc/ssl/certs/ \
     && echo 'catbird:x:65532:65532:catbird:/nonexistent:/sbin/nologin' > /rootfs/etc/passwd \

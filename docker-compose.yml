@@ -10,7 +10,7 @@
 #
 #   IMAGE=registry.example.com/catbird docker compose up --no-build
 #
-# The secrets below are public. For anything but development, set others in .env.
+# The secrets below are public. For anything but development, override them in .env.
 name: catbird
 
 x-node: &node
@@ -86,7 +86,7 @@ services:
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-catbird}
     volumes: ["postgres:/var/lib/postgresql/data"]
     healthcheck:
-      # Through TCP, because PostgreSQL accepts connections to its socket before it is initialised.
+      # Through TCP, because PostgreSQL accepts connections to its socket before it is initialized.
       test: [CMD, pg_isready, --host=127.0.0.1, --username=catbird, --dbname=catbird]
       interval: 1s
       timeout: 3s

@@ -99,7 +99,7 @@ tests:
     eval_time: 3m
     exp_samples:
     - {labels: '{alertname="CatbirdNoReadyNode"}', value: 1}
-- name: 'a node is not ready for long'
+- name: 'a node stays unready'
   interval: 30s
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'
@@ -123,7 +123,7 @@ tests:
     eval_time: 3m
     exp_samples:
     - {labels: '{alertname="CatbirdNodeDown"}', value: 1}
-- name: '2 % of requests fail'
+- name: '2% of requests fail'
   interval: 30s
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'
@@ -139,7 +139,7 @@ tests:
     - {labels: '{alertname="CatbirdErrorBudgetBurnsFast"}', value: 1}
     - {labels: '{alertname="CatbirdErrorBudgetBurnsSlowly"}', value: 1}
     - {labels: '{alertname="CatbirdErrors"}', value: 1}
-- name: '0.8 % of requests fail'
+- name: '0.8% of requests fail'
   interval: 30s
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'
@@ -154,7 +154,7 @@ tests:
     exp_samples:
     - {labels: '{alertname="CatbirdErrorBudgetBurnsSlowly"}', value: 1}
     - {labels: '{alertname="CatbirdErrors"}', value: 1}
-- name: '0.02 % of requests fail'
+- name: '0.02% of requests fail'
   interval: 30s
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'
@@ -168,7 +168,7 @@ tests:
     eval_time: 6h
     exp_samples:
     - {labels: '{alertname="CatbirdErrors"}', value: 1}
-- name: '0.009 % of requests fail'
+- name: '0.009% of requests fail'
   interval: 30s
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'
@@ -196,7 +196,7 @@ tests:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 15m
     exp_samples: []
-- name: '6 % of requests take more than 50 ms'
+- name: '6% of requests take more than 50 ms'
   interval: 30s
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'
@@ -212,7 +212,7 @@ tests:
     eval_time: 12m
     exp_samples:
     - {labels: '{alertname="CatbirdSlow"}', value: 1}
-- name: '4 % of requests take more than 50 ms'
+- name: '4% of requests take more than 50 ms'
   interval: 30s
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'
