@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -24,11 +25,11 @@ const (
 	MaxConversations = 100_000
 	MaxMembers       = 1000
 	MaxClients       = 10_000
-	MaxRate          = 1_000_000 // operations a second
+	MaxRate          = 1_000_000 // operations per second
 	MaxDuration      = 31 * 24 * time.Hour
 	// MinMessageBytes leaves room for the identity of a message.
 	MinMessageBytes = identityBytes + 1
-	// MaxOperations bounds an open loop: Rate times Duration.
+	// MaxOperations limits Rate times Duration in an open loop.
 	MaxOperations = 1_000_000_000
 )
 
@@ -45,25 +46,23 @@ const (
 	MLS Payload = "mls"
 )
 
-// Config configures a load. Zero values mean the default, where there is one. [New] validates
-// it.
+// Config configures an [Engine]. Zero values select the defaults. [New] validates it.
 type Config struct {
-	// BaseURLs are the nodes, or load balancers in front of them; requests go to them in turn.
-	// At least one.
+	// BaseURLs are the nodes, or load balancers in front of them; requests go to them in turn. At
+	// least one is required.
 	BaseURLs []string
 	// Token returns the service tokens of the accounts. Required.
 	Token catbird.TokenSource
 	// ServiceTokens authenticates each request with a service token, without sessions.
 	ServiceTokens bool
-	// HTTP makes the requests; nil: an HTTP client that keeps as many idle connections as there
-	// are Clients.
+	// HTTP sends the requests. The default keeps an idle connection for each of the Clients.
 	HTTP *http.Client
-	// DIDs are the accounts to use; none: new accounts for each conversation. Conversations can
-	// only grow if there are more than Members.
+	// DIDs are the accounts to use. If empty, each conversation gets new accounts. Conversations
+	// can grow only if there are more DIDs than Members.
 	DIDs []string
 
-	// Conversations are created for the run, with Members members each. Membership changes keep
-	// a conversation between half and twice its initial size: where addMembers would exceed it,
+	// Conversations are created for the run, with Members members each. Membership changes keep a
+	// conversation between half and twice its initial size: if addMembers would exceed that range,
 	// the engine calls leaveConvo, and vice versa.
 	Conversations int
 	Members       int
@@ -75,21 +74,22 @@ type Config struct {
 	MessageBytes int
 
 	// Choose, if set, replaces the random choice from Mix. It returns the next operation of a
-	// client, and the index of its conversation in [Engine.Groups]. If op is "", the client
-	// skips its turn. Choose is called concurrently for different clients.
+	// client, and the index of its conversation in [Engine.Groups]. If op is "", the client skips
+	// its turn. Choose is called concurrently for different clients.
 	Choose func(client int) (op Op, convo int)
 
-	// Uncoordinated clients do not track membership or each other's requests. They act
-	// for former members, build on old epochs, omit idempotency keys and send the same change
-	// twice at once. For tests of races; many requests are refused.
+	// Uncoordinated clients do not track membership or each other's requests. They act for former
+	// members, build on old epochs, omit idempotency keys and send the same change twice
+	// concurrently. Use them to test races; many of their requests are refused.
 	Uncoordinated bool
 
-	// Clients limits the number of concurrent operations. 0: DefaultClosedClients or
-	// DefaultOpenClients.
+	// Clients limits the number of concurrent operations. The default is DefaultOpenClients if Rate
+	// is set, and DefaultClosedClients otherwise.
 	Clients int
-	// Rate is the number of operations per second of an open loop, evenly spaced. An operation
-	// that is due while all Clients are busy starts late, and its latency includes the delay.
-	// 0: a closed loop, in which each client starts an operation when its last one ended.
+	// Rate is the number of operations per second of an open loop, evenly spaced. An operation that
+	// is due while all Clients are busy starts late, and its latency includes the delay. Zero
+	// selects a closed loop, in which each client starts an operation when its previous one
+	// completes.
 	Rate float64
 	// ThinkTime is the average pause of a client between two operations in a closed loop.
 	ThinkTime time.Duration
@@ -98,18 +98,17 @@ type Config struct {
 	// Seed determines the sequence of operations, their conversations and their clients.
 	Seed uint64
 
-	// Timeout limits an operation with all its retries, AttemptTimeout each attempt; 0:
-	// DefaultTimeout, and the default of package client. Attempts is the maximum number of
-	// attempts of a request, all with the same idempotency key; 0: the default of package
-	// client, 1: no retries.
+	// Timeout limits an operation with all its retries, and AttemptTimeout limits each attempt.
+	// Attempts is the maximum number of attempts of a request, all with the same idempotency key; 1
+	// disables retries. AttemptTimeout and Attempts default to those of [catbird.Config].
 	Timeout        time.Duration
 	AttemptTimeout time.Duration
 	Attempts       int
 	// VerifyTimeout limits the verification.
 	VerifyTimeout time.Duration
 
-	// EventsFile, if set, is a file that is read for events during the run, see
-	// [FollowEvents]. Older events are ignored.
+	// EventsFile, if set, is a file that is read for events during the run; see [FollowEvents].
+	// Events from before the run are ignored.
 	EventsFile string
 
 	// Observe, if set, is called after every operation of the load, ObserveAttempt after every
@@ -133,29 +132,29 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Mix == nil {
 		c.Mix = DefaultMix()
 	}
-	c.Conversations = or(c.Conversations, DefaultConversations)
-	c.Members = or(c.Members, DefaultMembers)
-	c.Payload = or(c.Payload, Random)
+	c.Conversations = cmp.Or(c.Conversations, DefaultConversations)
+	c.Members = cmp.Or(c.Members, DefaultMembers)
+	c.Payload = cmp.Or(c.Payload, Random)
 	if c.Payload == Random {
-		c.MessageBytes = or(c.MessageBytes, DefaultMessageBytes)
+		c.MessageBytes = cmp.Or(c.MessageBytes, DefaultMessageBytes)
 	}
 	if c.Rate > 0 {
-		c.Clients = or(c.Clients, DefaultOpenClients)
+		c.Clients = cmp.Or(c.Clients, DefaultOpenClients)
 	}
-	c.Clients = or(c.Clients, DefaultClosedClients)
-	c.Timeout = or(c.Timeout, DefaultTimeout)
-	c.VerifyTimeout = or(c.VerifyTimeout, DefaultVerifyTimeout)
+	c.Clients = cmp.Or(c.Clients, DefaultClosedClients)
+	c.Timeout = cmp.Or(c.Timeout, DefaultTimeout)
+	c.VerifyTimeout = cmp.Or(c.VerifyTimeout, DefaultVerifyTimeout)
 	return c, c.validate()
 }
 
 func (c Config) validate() error {
 	return errors.Join(
 		c.validateLoop(),
-		within("Conversations", c.Conversations, 1, MaxConversations),
-		within("Members", c.Members, 1, MaxMembers),
-		within("Clients", c.Clients, 1, MaxClients),
-		within("Timeout", c.Timeout, time.Millisecond, time.Hour),
-		within("VerifyTimeout", c.VerifyTimeout, time.Millisecond, 24*time.Hour),
+		checkRange("Conversations", c.Conversations, 1, MaxConversations),
+		checkRange("Members", c.Members, 1, MaxMembers),
+		checkRange("Clients", c.Clients, 1, MaxClients),
+		checkRange("Timeout", c.Timeout, time.Millisecond, time.Hour),
+		checkRange("VerifyTimeout", c.VerifyTimeout, time.Millisecond, 24*time.Hour),
 		c.validatePayload(),
 		c.validateDIDs(),
 	)
@@ -180,7 +179,7 @@ func (c Config) validateLoop() error {
 func (c Config) validatePayload() error {
 	switch c.Payload {
 	case Random:
-		return within("MessageBytes", c.MessageBytes, MinMessageBytes, conversation.MaxMessage)
+		return checkRange("MessageBytes", c.MessageBytes, MinMessageBytes, conversation.MaxMessage)
 	case MLS:
 		if c.MessageBytes != 0 {
 			return &ConfigError{"MessageBytes", "recorded messages have a fixed size"}
@@ -205,17 +204,9 @@ func (c Config) validateDIDs() error {
 	return nil
 }
 
-func within[T int | time.Duration](field string, v, low, high T) error {
+func checkRange[T int | time.Duration](field string, v, low, high T) error {
 	if v < low || v > high {
 		return &ConfigError{field, fmt.Sprintf("must be from %v to %v", low, high)}
 	}
 	return nil
-}
-
-func or[T comparable](v, fallback T) T {
-	var zero T
-	if v == zero {
-		return fallback
-	}
-	return v
 }

@@ -17,7 +17,7 @@ type convo struct {
 
 	mu        sync.Mutex
 	members   []*member // the creator, who never leaves, first
-	guests    []string  // of uncoordinated clients: accounts that join and leave
+	guests    []string  // accounts that uncoordinated clients add and remove
 	available []string  // accounts of Config.DIDs that are not members; nil: accounts are generated
 	generated int       // number of generated accounts
 }
@@ -58,13 +58,13 @@ func (c *convo) release(m *member) {
 	m.busy--
 }
 
-// takeLeaver removes an idle member from the list and returns it; nil if no more than least
-// members are left or all are busy. If the member stays after all, the caller must add it
-// back with join.
-func (c *convo) takeLeaver(rng *rand.Rand, least int) *member {
+// takeLeaver removes an idle member from the list and returns it. It returns nil if at most minSize
+// members are left or all are busy. If the member stays after all, the caller must add it back with
+// join.
+func (c *convo) takeLeaver(rng *rand.Rand, minSize int) *member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.members) <= max(least, 1) {
+	if len(c.members) <= max(minSize, 1) {
 		return nil
 	}
 	others := len(c.members) - 1
@@ -79,13 +79,13 @@ func (c *convo) takeLeaver(rng *rand.Rand, least int) *member {
 	return nil
 }
 
-// takeNewcomer returns an account to add; false if the conversation has most members or no
-// account is available.
-func (c *convo) takeNewcomer(most int) (did string, ok bool) {
+// takeNewcomer returns an account to add. It reports false if the conversation already has maxSize
+// members or no account is available.
+func (c *convo) takeNewcomer(maxSize int) (did string, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case len(c.members) >= most:
+	case len(c.members) >= maxSize:
 		return "", false
 	case c.available == nil:
 		c.generated++
@@ -98,7 +98,7 @@ func (c *convo) takeNewcomer(most int) (did string, ok bool) {
 	return did, true
 }
 
-// join adds a member that the commit of epoch added; 0: a founder.
+// join records a member and the epoch of the commit that added it, which is 0 for a founder.
 func (c *convo) join(did string, epoch int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,10 +114,9 @@ func (c *convo) leave(did string) {
 	}
 }
 
-// silentConvos is how many conversations have a silent member. To verify an unread count,
-// the conversation must be found in the member's list, which takes long with many
-// conversations.
-const silentConvos = 1000
+// maxSilentConvos is how many conversations have a silent member. To verify an unread count, the
+// conversation must be found in the member's list, which is slow with many conversations.
+const maxSilentConvos = 1000
 
-// minSilentMembers is the size from which a conversation has a silent member.
+// minSilentMembers is the minimum size of a conversation with a silent member.
 const minSilentMembers = 3

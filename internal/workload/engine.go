@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	// progressEvery is how often Config.Progress is called.
-	progressEvery = time.Second
-	// auditEvery is how often the engine reads new rows back during the load, and
-	// auditsAtOnce how many conversations it reads concurrently.
-	auditEvery   = time.Second
-	auditsAtOnce = 2
-	// The audit keeps the number of changes that were not read back below about
-	// backlogGoal. At backlogLimit the load ends, as the ledger would exhaust the memory.
+	// progressInterval is how often Config.Progress is called.
+	progressInterval = time.Second
+	// auditInterval is how often the engine reads new rows back during the load, and
+	// auditConcurrency how many conversations it reads concurrently.
+	auditInterval    = time.Second
+	auditConcurrency = 2
+	// The audit keeps the number of changes that were not read back below about backlogGoal. At
+	// backlogLimit the load ends, because the ledger would run out of memory.
 	backlogGoal  = 1 << 17
 	backlogLimit = 1 << 21
-	// errorPause is how long a client of a closed loop waits after an operation that
+	// errorBackoff is how long a client of a closed loop waits after an operation that
 	// failed, so that an unreachable server does not cause a busy loop.
-	errorPause = 10 * time.Millisecond
+	errorBackoff = 10 * time.Millisecond
 )
 
 // Engine runs one load. [Engine.Run] does everything; tests that need to act between the
@@ -52,8 +52,8 @@ type Engine struct {
 	early    bool          // the load ended before Config.Duration
 }
 
-// New returns an engine for cfg. It makes no request. Its error consists of one
-// *[ConfigError] for each invalid setting.
+// New returns an engine for cfg. It makes no requests. The error wraps one *[ConfigError] for each
+// invalid setting.
 func New(cfg Config) (*Engine, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -72,20 +72,20 @@ func New(cfg Config) (*Engine, error) {
 }
 
 func (e *Engine) connect() (err error) {
-	use := e.cfg.HTTP
-	if use == nil {
+	httpClient := e.cfg.HTTP
+	if httpClient == nil {
 		e.transport = catbird.NewTransport()
-		e.transport.MaxIdleConnsPerHost = max(e.transport.MaxIdleConnsPerHost, e.cfg.Clients+verifiedAtOnce)
+		e.transport.MaxIdleConnsPerHost = max(e.transport.MaxIdleConnsPerHost, e.cfg.Clients+verifyConcurrency)
 		e.transport.MaxIdleConns = 0 // MaxIdleConnsPerHost is sufficient
-		use = &http.Client{Transport: e.transport}
+		httpClient = &http.Client{Transport: e.transport}
 	}
 	reachability := newReachability(e.events)
 	e.client, err = catbird.New(catbird.Config{
-		BaseURLs: e.cfg.BaseURLs, Token: e.cfg.Token, ServiceTokens: e.cfg.ServiceTokens, HTTP: use,
+		BaseURLs: e.cfg.BaseURLs, Token: e.cfg.Token, ServiceTokens: e.cfg.ServiceTokens, HTTP: httpClient,
 		Attempts: e.cfg.Attempts, AttemptTimeout: e.cfg.AttemptTimeout,
 		Observe: func(o catbird.Observation) {
 			reachability.observe(o)
-			e.recorder.attempt(o)
+			e.recorder.recordAttempt(o)
 			if e.cfg.ObserveAttempt != nil {
 				e.cfg.ObserveAttempt(o)
 			}
@@ -110,7 +110,7 @@ func (e *Engine) Groups() []*Group {
 	return out
 }
 
-// Accounts returns the first members of all conversations, and the guests of
+// Accounts returns the initial members of all conversations, and the guests of
 // Config.Uncoordinated. [Engine.Prepare] must have returned.
 func (e *Engine) Accounts() (dids []string) {
 	for _, c := range e.convos {
@@ -136,19 +136,19 @@ func (e *Engine) stopped() bool {
 // AddEvent adds an event to the report. It may be called at any time.
 func (e *Engine) AddEvent(at time.Time, text string) { e.events.add(Event{Time: at, Text: text}) }
 
-// ErrUsed is returned by a second call of [Engine.Run].
-var ErrUsed = errors.New("workload: an engine runs only once")
+// ErrAlreadyRun is returned by a second call of [Engine.Run].
+var ErrAlreadyRun = errors.New("workload: an engine runs only once")
 
-// Run creates the conversations, runs the load, verifies the logs of all conversations and
-// returns the report. It takes little longer than Config.Duration, Timeout and
-// VerifyTimeout together.
+// Run creates the conversations, runs the load, verifies the logs of all conversations and returns
+// the report. It takes at most slightly longer than Config.Duration, Timeout and VerifyTimeout
+// together.
 //
-// Violations by the cluster are in the report, see [Report.OK]. An error means that the run
-// itself failed: conversations could not be created, or ctx ended, which aborts
-// everything, unlike [Engine.Stop]. The report is nil if the load did not start.
+// Violations are in the report; see [Report.OK]. An error means that the run itself failed:
+// conversations could not be created, or ctx was canceled. Unlike [Engine.Stop], cancellation also
+// aborts the verification. The report is nil if the load did not start.
 func (e *Engine) Run(ctx context.Context) (*Report, error) {
 	if e.started.Swap(true) {
-		return nil, ErrUsed
+		return nil, ErrAlreadyRun
 	}
 	defer e.Close()
 	defer e.reportProgress()()
@@ -174,8 +174,8 @@ func (e *Engine) Close() {
 	}
 }
 
-// followEvents reads Config.EventsFile until the returned function is called, which may
-// happen several times.
+// followEvents reads Config.EventsFile until stop is called. It is safe to call stop more than
+// once.
 func (e *Engine) followEvents() (stop func()) {
 	if e.cfg.EventsFile == "" {
 		return func() {}
@@ -204,8 +204,7 @@ func (e *Engine) enter(p Phase) {
 	e.phase.Store(p)
 }
 
-// reportProgress calls Config.Progress regularly until the returned function is called,
-// which calls it a last time.
+// reportProgress calls Config.Progress regularly until stop is called, and once more after that.
 func (e *Engine) reportProgress() (stop func()) {
 	if e.cfg.Progress == nil {
 		return func() {}
@@ -213,14 +212,14 @@ func (e *Engine) reportProgress() (stop func()) {
 	quit, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
-		t := time.NewTicker(progressEvery)
+		t := time.NewTicker(progressInterval)
 		defer t.Stop()
 		last, at := int64(0), time.Now()
-		for over := false; !over; {
+		for stopping := false; !stopping; {
 			select {
 			case <-t.C:
 			case <-quit:
-				over = true
+				stopping = true
 			}
 			p, now := e.progress(), time.Now()
 			operations := p.OK + p.Conflicts + p.Failed
@@ -255,9 +254,9 @@ func (e *Engine) Load(ctx context.Context) {
 	e.recorder.begin(start)
 	stopAudit := e.audit(ctx)
 	p := newPacer(start, e.cfg.Duration, e.cfg.Rate, e.stop)
-	begun := p.run(ctx, e.cfg.Clients, func(ctx context.Context, n int64, due time.Time) { e.operate(ctx, n, due) })
+	started := p.run(ctx, e.cfg.Clients, func(ctx context.Context, n int64, due time.Time) { e.operate(ctx, n, due) })
 	e.early = p.stopped(ctx)
-	e.recorder.skipped(p.skipped(time.Now(), begun))
+	e.recorder.addSkipped(p.skipped(time.Now(), started))
 	e.recorder.end()
 	stopAudit()
 }
@@ -285,7 +284,7 @@ func (e *Engine) operate(ctx context.Context, n int64, due time.Time) {
 	}
 	e.do(opCtx, rng, c, &o)
 	o.Done = time.Now()
-	o.Conflict = conflict(o.Err)
+	o.Conflict = isConflict(o.Err)
 	e.recorder.record(&o)
 	if e.cfg.Observe != nil {
 		e.cfg.Observe(o)
@@ -299,20 +298,20 @@ func (e *Engine) operate(ctx context.Context, n int64, due time.Time) {
 func (e *Engine) think(ctx context.Context, o *Operation) {
 	pause := e.cfg.ThinkTime/2 + mathrand.N(e.cfg.ThinkTime+1)
 	if o.Failed() {
-		pause = max(pause, errorPause)
+		pause = max(pause, errorBackoff)
 	}
 	if pause > 0 {
-		_ = sleep(ctx, pause) // the loop notices the end of ctx
+		_ = sleep(ctx, pause) // the pacer checks ctx
 	}
 }
 
-// audit reads new rows back during the load, so that the ledger stays small. The returned
-// function ends it.
+// audit reads new rows back during the load, so that the ledger stays small. The returned function
+// stops the audit.
 func (e *Engine) audit(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		t := time.NewTicker(auditEvery)
+		t := time.NewTicker(auditInterval)
 		defer t.Stop()
 		for {
 			select {
@@ -330,14 +329,14 @@ func (e *Engine) audit(ctx context.Context) (stop func()) {
 }
 
 func (e *Engine) auditOnce(ctx context.Context) {
-	most := max(e.backlog/len(e.convos), 8)
-	slots := make(chan struct{}, auditsAtOnce)
+	threshold := max(e.backlog/len(e.convos), 8)
+	slots := make(chan struct{}, auditConcurrency)
 	var wg sync.WaitGroup
 	total := 0
 	for _, c := range e.convos {
 		n := c.ledger.backlog()
 		total += n
-		if n < most || ctx.Err() != nil {
+		if n < threshold || ctx.Err() != nil {
 			continue
 		}
 		slots <- struct{}{}

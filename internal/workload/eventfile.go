@@ -12,55 +12,53 @@ import (
 	"time"
 )
 
-const (
-	// followEvery is how often a file is checked for new lines.
-	followEvery = 250 * time.Millisecond
-)
+// followInterval is how often a file is checked for new lines.
+const followInterval = 250 * time.Millisecond
 
-// FollowEvents reads events from a file of JSON lines, {"time": RFC 3339,
-// "text": …}, while the file grows, and calls add with each event. When ctx ends,
-// it reads the rest of the file and returns. The file need not exist at first.
+// FollowEvents reads events from a file of JSON lines, {"time": RFC 3339, "text": …}, while the
+// file grows, and calls add with each event. When ctx is canceled, it reads the rest of the file
+// and returns. The file need not exist at first.
 //
 // Lines that are not events are skipped; the error reports how many, or why the file
 // could not be read.
 func FollowEvents(ctx context.Context, path string, add func(at time.Time, text string)) error {
 	f := follower{path: path, add: add}
 	defer f.close()
-	t := time.NewTicker(followEvery)
+	t := time.NewTicker(followInterval)
 	defer t.Stop()
 	for {
-		over := false
+		canceled := false
 		select {
 		case <-ctx.Done():
-			over = true
+			canceled = true
 		case <-t.C:
 		}
-		if err := f.read(over); err != nil {
+		if err := f.read(canceled); err != nil {
 			return fmt.Errorf("read events from %s: %w", path, err)
 		}
-		if over {
-			return f.skipped()
+		if canceled {
+			return f.skippedError()
 		}
 	}
 }
 
 type follower struct {
-	path string
-	add  func(time.Time, string)
-	file *os.File
-	in   *bufio.Reader
-	line []byte // the beginning of an incomplete line
-	bad  int
-	why  error // the first of them is bad
+	path     string
+	add      func(time.Time, string)
+	file     *os.File
+	in       *bufio.Reader
+	line     []byte // the beginning of an incomplete line
+	invalid  int
+	firstErr error // why the first invalid line was skipped
 }
 
 func (f *follower) close() {
 	if f.file != nil {
-		_ = f.file.Close() // only read
+		_ = f.file.Close() // opened read-only
 	}
 }
 
-// read reads new lines. The last line of the file may lack its newline.
+// read reads new lines. If last is set, it also reads a final line that has no newline.
 func (f *follower) read(last bool) error {
 	if f.file == nil {
 		file, err := os.Open(f.path)
@@ -79,7 +77,7 @@ func (f *follower) read(last bool) error {
 		}
 		switch {
 		case err == nil || (errors.Is(err, io.EOF) && last):
-			f.take(f.line)
+			f.parseLine(f.line)
 			f.line = f.line[:0]
 		case errors.Is(err, io.EOF), errors.Is(err, bufio.ErrBufferFull):
 		default:
@@ -91,7 +89,7 @@ func (f *follower) read(last bool) error {
 	}
 }
 
-func (f *follower) take(line []byte) {
+func (f *follower) parseLine(line []byte) {
 	if len(bytes.TrimSpace(line)) == 0 {
 		return
 	}
@@ -104,18 +102,18 @@ func (f *follower) take(line []byte) {
 		err = errors.New("the time or the text is missing")
 	}
 	if err != nil {
-		f.bad++
-		if f.why == nil {
-			f.why = err
+		f.invalid++
+		if f.firstErr == nil {
+			f.firstErr = err
 		}
 		return
 	}
 	f.add(e.Time, e.Text)
 }
 
-func (f *follower) skipped() error {
-	if f.bad == 0 {
+func (f *follower) skippedError() error {
+	if f.invalid == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d lines of %s are not events, the first: %w", f.bad, f.path, f.why)
+	return fmt.Errorf("%d lines of %s are not events, the first: %w", f.invalid, f.path, f.firstErr)
 }

@@ -2,5 +2,5 @@ package workload
 
 import "time"
 
-// SetUnreadTimeout lets tests with wrong unread counts end soon.
+// SetUnreadTimeout shortens the wait for unread counts, for tests in which they are wrong.
 func (l *Ledger) SetUnreadTimeout(d time.Duration) { l.unreadTimeout = d }

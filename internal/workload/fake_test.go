@@ -14,21 +14,21 @@ import (
 	catbird "catbird/clients/go"
 )
 
-// fake implements sendMessage, getMessages and getEpoch in memory. It needs no network, so that tests can
-// use a fake clock.
-type fake struct {
+// fakeServer implements sendMessage, getMessages and getEpoch in memory. It needs no network, so
+// that tests can use a fake clock.
+type fakeServer struct {
 	mu     sync.Mutex
 	logs   map[string][]catbird.Message
 	before func(endpoint string) // called before each response; may block
 	after  func(page *catbird.Messages)
 }
 
-func newFake() *fake {
-	return &fake{logs: map[string][]catbird.Message{}, before: func(string) {}, after: func(*catbird.Messages) {}}
+func newFakeServer() *fakeServer {
+	return &fakeServer{logs: map[string][]catbird.Message{}, before: func(string) {}, after: func(*catbird.Messages) {}}
 }
 
 // config configures a load on the fake.
-func (f *fake) config() Config {
+func (f *fakeServer) config() Config {
 	return Config{
 		BaseURLs: []string{"http://fake.test"}, HTTP: &http.Client{Transport: f},
 		Token:         func(did, _ string) (string, error) { return did, nil },
@@ -38,7 +38,7 @@ func (f *fake) config() Config {
 }
 
 // RoundTrip implements [http.RoundTripper].
-func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
+func (f *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	endpoint := strings.TrimPrefix(r.URL.Path, "/xrpc/"+catbird.Prefix)
 	var body []byte
 	if r.Body != nil {
@@ -49,11 +49,11 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := r.Context().Err(); err != nil {
 		return nil, err
 	}
-	out, err := json.Marshal(f.answer(endpoint, r, body))
+	out, err := json.Marshal(f.respond(endpoint, r, body))
 	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(bytes.NewReader(out))}, err
 }
 
-func (f *fake) answer(endpoint string, r *http.Request, body []byte) any {
+func (f *fakeServer) respond(endpoint string, r *http.Request, body []byte) any {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	q := r.URL.Query()

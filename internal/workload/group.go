@@ -40,7 +40,7 @@ func (g *Group) Create(ctx context.Context, api *catbird.Client) error {
 	return nil
 }
 
-// Accept lets all members accept the conversation, so that they receive its events.
+// Accept accepts the conversation on behalf of all members, so that they receive its events.
 func (g *Group) Accept(ctx context.Context, api *catbird.Client) error {
 	for _, did := range g.Members[1:] {
 		if err := api.As(did).AcceptConvo(ctx, g.ID); err != nil {
@@ -63,8 +63,8 @@ func (l *Ledger) SendPayload(ctx context.Context, api *catbird.Client, g *Group,
 	return catbird.SendResult{MessageID: a.id, Seq: a.seq, Epoch: a.epoch, ReceivedAt: a.at}, err
 }
 
-// Commit commits to g as did, at whatever epoch it is, and records the outcome. It adds dids
-// if there are any. It returns the new epoch.
+// Commit commits to g as did, at its current epoch, records the outcome and returns the new epoch.
+// If dids are given, the commit adds them.
 func (l *Ledger) Commit(ctx context.Context, api *catbird.Client, g *Group, did string, dids ...string) (epoch int64, err error) {
 	r := request{op: Commit, as: api.As(did), payload: append([]byte{0xff}, make([]byte, identityBytes)...), dids: dids}
 	if len(dids) > 0 {
@@ -74,8 +74,8 @@ func (l *Ledger) Commit(ctx context.Context, api *catbird.Client, g *Group, did 
 	return a.epoch, err
 }
 
-// SendToEach sends one message to each of the conversations with ids, or to all if there are
-// none, and returns when all are acknowledged or have failed.
+// SendToEach sends one message to each conversation in ids, or to all if ids is empty, and returns
+// when all are acknowledged or have failed.
 func (e *Engine) SendToEach(ctx context.Context, ids ...string) error {
 	var g errgroup.Group
 	for _, c := range e.convos {

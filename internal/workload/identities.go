@@ -27,8 +27,7 @@ type Identities struct {
 	Token catbird.TokenSource
 	// ServiceTokens means that the tokens authenticate requests directly, without sessions.
 	ServiceTokens bool
-	// Expires is when the first of the tokens expires; zero: they are signed as
-	// needed.
+	// Expires is when the first of the tokens expires. It is zero if tokens are signed on demand.
 	Expires time.Time
 }
 
@@ -43,9 +42,8 @@ func (i *Identities) requireTwo() error {
 
 func noToken(string, string) (string, error) { return "", errors.New("no tokens are configured") }
 
-// RandomIdentities returns two new accounts that have no DID document. Their
-// tokens are signed with secret, the servers' JWT_SECRET. audience is the servers'
-// SERVICE_DID; "": none.
+// RandomIdentities returns two new accounts that have no DID document. Their tokens are signed with
+// secret, the servers' JWT_SECRET. audience is the servers' SERVICE_DID, if they have one.
 func RandomIdentities(secret []byte, audience string) *Identities {
 	suffix := "." + strings.ToLower(rand.Text()) + ".invalid"
 	return &Identities{DIDs: []string{"did:web:alice" + suffix, "did:web:bob" + suffix}, Token: catbird.HS256(secret, audience)}
@@ -55,8 +53,8 @@ func RandomIdentities(secret []byte, audience string) *Identities {
 // bytes.
 const maxLine = 64 << 10
 
-// readLines calls add with every line of r that is neither empty nor a comment
-// (#). Its errors name the line and never contain it.
+// readLines calls add with every line of r that is neither empty nor a comment (#). Its errors
+// contain the line number, but never the line itself.
 func readLines(r io.Reader, add func(text string) error) error {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, maxLine)
@@ -72,10 +70,9 @@ func readLines(r io.Reader, add func(text string) error) error {
 	return lines.Err()
 }
 
-// ReadKeys reads accounts with their private keys, one per line: the DID, a space,
-// and the key (P-256 or K-256) in multibase. The servers find the public keys in
-// the DID documents. audience is the servers' SERVICE_DID; "": none. Errors never
-// contain a key.
+// ReadKeys reads accounts with their private keys, one per line: the DID, a space, and the key
+// (P-256 or K-256) in multibase. The servers find the public keys in the DID documents. audience is
+// the servers' SERVICE_DID, if they have one. Errors never contain a key.
 func ReadKeys(r io.Reader, audience string) (*Identities, error) {
 	keys := map[string]atcrypto.PrivateKey{}
 	out := &Identities{Token: catbird.DIDKeys(keys, audience)}
@@ -103,10 +100,10 @@ func ReadKeys(r io.Reader, audience string) (*Identities, error) {
 	return out, nil
 }
 
-// ReadTokens reads service tokens (JWT), one per line. The tokens themselves name
-// their account (iss), their endpoint (lxm, if any) and their expiry; ReadTokens
-// does not verify signatures. Each token is used once before any is reused, which
-// servers with ENFORCE_JTI refuse. Errors never contain a token.
+// ReadTokens reads service tokens (JWT), one per line. The tokens themselves name their account
+// (iss), their endpoint (lxm, if any) and their expiry; ReadTokens does not verify signatures. Each
+// token is used once before any is reused; servers with ENFORCE_JTI refuse reused tokens. Errors
+// never contain a token.
 func ReadTokens(r io.Reader) (*Identities, error) {
 	out := &Identities{ServiceTokens: true, Expires: time.Unix(math.MaxInt32, 0)}
 	tokens := map[string]*tokenList{}

@@ -19,8 +19,8 @@ import (
 // checks that the logs of the conversations agree with it ([Ledger.Verify]). It is
 // safe for concurrent use.
 //
-// Its size is one byte per change, and about 200 bytes for each change whose row was
-// not read back yet.
+// It uses one byte per change, plus about 200 bytes for each change whose row has not been read
+// back yet.
 type Ledger struct {
 	run      [8]byte // distinguishes the payloads of this ledger from all others
 	seed     maphash.Seed
@@ -46,7 +46,7 @@ func NewLedger() *Ledger {
 // Acknowledged returns the number of acknowledged changes.
 func (l *Ledger) Acknowledged() int64 { return l.acknowledged.Load() }
 
-// Errors returns the errors with which changes ended, the most frequent first.
+// Errors returns the errors of failed changes, the most frequent first.
 func (l *Ledger) Errors() []ErrorCount {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -66,8 +66,8 @@ func (l *Ledger) count(op Op, err error) {
 // runID identifies the run in conversation ids, idempotency keys and reports.
 func (l *Ledger) runID() string { return hex.EncodeToString(l.run[:]) }
 
-// convo returns the part of the ledger that is about one conversation. reader is a
-// member who may read its log from the first row on; it is used for verification.
+// convo returns the ledger of one conversation, and creates it if needed. reader is a member who
+// can read the whole log; verification reads as this member.
 func (l *Ledger) convo(id, reader string) *convoLedger {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,7 +93,7 @@ const (
 	stored                      // found in the log; must not appear again
 )
 
-// ack is the acknowledgement of a change, or its row in the log. Zero fields are not
+// ack is the acknowledgment of a change, or its row in the log. Zero fields are not
 // known.
 type ack struct {
 	id    string
@@ -106,8 +106,8 @@ type ack struct {
 type entry struct {
 	op    Op
 	by    string // DID of the client
-	epoch int64  // that the client built on
-	sum   uint64 // of the payload
+	epoch int64  // the epoch that the client built on
+	sum   uint64 // hash of the payload
 	ack   *ack   // nil: not acknowledged
 	row   *ack   // nil: not read back
 }
@@ -116,11 +116,11 @@ type entry struct {
 // an earlier position.
 type position struct{ seq, epoch int64 }
 
-// convoLedger is the part of a [Ledger] that is about one conversation.
+// convoLedger is the part of a [Ledger] for one conversation.
 type convoLedger struct {
 	ledger *Ledger
 	id     string
-	reader string // reads the log from its first row on
+	reader string // a member who can read the whole log
 	silent string // an initial member who never reads, so that the unread count is known; "": none
 	index  uint32
 
@@ -128,13 +128,13 @@ type convoLedger struct {
 	outcomes []outcome // by serial number of the change
 	open     map[uint32]*entry
 	latest   position // the latest that any response returned
-	// unverified counts acknowledged changes that were not read back yet, resolved
-	// those of unknown outcome that were found in the log.
+	// unverified counts acknowledged changes that have not been read back yet. resolved counts
+	// changes with an unknown outcome that were found in the log.
 	unverified int
 	resolved   int64
-	// exact are changes whose payload holds no identity, by its sum.
+	// exact maps the hash of each payload without an identity to its serial number.
 	exact map[uint64]uint32
-	// Commits without a payload hold no identity. Their acknowledgements (serial
+	// Commits without a payload hold no identity. Their acknowledgments (serial
 	// numbers) and rows are matched by epoch.
 	emptyAcks    map[int64]uint32
 	emptyRows    map[int64]catbird.Message
@@ -149,9 +149,9 @@ type convoLedger struct {
 // are part of the AEAD tag, which the service cannot read.
 const identityBytes = 16
 
-// begin records that by is about to request a change and returns its serial number and
-// the position of the conversation before the request. It writes the identity of the
-// change to the end of payload, unless exact is set.
+// begin records that the account by is about to request a change and returns its serial number and
+// the position of the conversation before the request. It writes the identity of the change to the
+// end of payload, unless exact is set.
 func (c *convoLedger) begin(op Op, by string, epoch int64, payload []byte, exact bool) (serial uint32, before position) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -242,7 +242,7 @@ func (c *convoLedger) acknowledge(serial uint32, e *entry, before position, a ac
 	}
 }
 
-// checkAck checks an acknowledgement against what was known before the request.
+// checkAck checks an acknowledgment against what was known before the request.
 func (c *convoLedger) checkAck(e *entry, before position, a ack, rowless bool) {
 	if a.epoch < before.epoch || (!rowless && e.op != SendMessage && a.epoch == before.epoch) {
 		c.report(StaleResponse, "%s was acknowledged with epoch %d after epoch %d had been returned", e.op, a.epoch, before.epoch)
@@ -386,8 +386,8 @@ func (c *convoLedger) checkEmpty(e *entry, m *catbird.Message) {
 	}
 }
 
-// finish reports what is missing after the whole log was read. It returns how many
-// changes of unknown outcome are in the log, and how many are not.
+// finish reports missing changes after the whole log has been read. It returns how many changes of
+// unknown outcome are in the log, and how many are not.
 func (c *convoLedger) finish() (found, missing int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,336 +1,146 @@
-package workload_test
+package workload
 
 import (
-	"bytes"
-	"encoding/json"
-	"io"
+	"errors"
 	"maps"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
-	"strings"
-	"sync"
-	"sync/atomic"
+	"slices"
 	"testing"
 	"time"
 
 	catbird "catbird/clients/go"
-	"catbird/internal/workload"
-	"catbird/test/harness"
+	"catbird/conversation"
 )
 
-// object is a JSON object; numbers are json.Number.
-type object = map[string]any
-
-// exchange is a request with the response of a node, which a test may change.
-type exchange struct {
-	endpoint string
-	query    url.Values
-	in       object // of a procedure
-	status   int
-	out      object
-	// again sends another body to the node as the same caller, and reports success.
-	again func(in object) bool
+// testLog is the log of a conversation that a test writes by hand.
+type testLog struct {
+	ledger    *convoLedger
+	rows      []catbird.Message
+	responses []func()
 }
 
-func (x *exchange) rows() []any {
-	rows, _ := x.out["messages"].([]any)
-	return rows
-}
-
-// behind starts a proxy in front of a node, which calls tamper with every response.
-func behind(t *testing.T, node string, tamper func(*exchange)) string {
-	t.Helper()
-	target, err := url.Parse(node)
-	if err != nil {
-		t.Fatal(err)
+// request records a change by alice and returns its payload.
+func (l *testLog) request(op Op, epoch int64, empty bool, a ack, err error) []byte {
+	var payload []byte
+	if !empty {
+		payload = make([]byte, MinMessageBytes)
 	}
-	transport := catbird.NewTransport()
-	proxy := &httputil.ReverseProxy{Transport: transport, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }}
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, err := io.ReadAll(r.Body)
-		if err != nil {
-			panic(http.ErrAbortHandler)
-		}
-		x := &exchange{endpoint: strings.TrimPrefix(r.URL.Path, "/xrpc/"+catbird.Prefix), query: r.URL.Query(), in: parse(body)}
-		answer := forward(proxy, r, body)
-		x.status, x.out = answer.Code, parse(answer.Body.Bytes())
-		x.again = func(in object) bool {
-			again := r.Clone(r.Context())
-			b, _ := json.Marshal(in)
-			return forward(proxy, again, b).Code == http.StatusOK
-		}
-		tamper(x)
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(x.status)
-		_ = json.NewEncoder(w).Encode(x.out)
-	}))
-	t.Cleanup(func() {
-		s.Close()
-		transport.CloseIdleConnections()
-	})
-	return s.URL
+	serial, before := l.ledger.begin(op, "alice", epoch, payload, false)
+	l.responses = append(l.responses, func() { l.ledger.recordResponse(serial, before, a, err, false) })
+	return payload
 }
 
-func forward(proxy http.Handler, r *http.Request, body []byte) *httptest.ResponseRecorder {
-	r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-	answer := httptest.NewRecorder()
-	proxy.ServeHTTP(answer, r)
-	return answer
+func (l *testLog) store(kind string, seq, epoch int64, payload []byte) *catbird.Message {
+	l.rows = append(l.rows, catbird.Message{ConvoID: "c", ID: "id", Sender: "alice", MessageType: kind, Seq: seq, Epoch: epoch, Ciphertext: payload})
+	return &l.rows[len(l.rows)-1]
 }
 
-func parse(b []byte) (o object) {
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.UseNumber()
-	_ = d.Decode(&o) // a query has no body
-	return o
-}
+var (
+	errRefused = &catbird.Error{Name: conversation.NotMember, Status: http.StatusForbidden}
+	errUnknown = &catbird.UncertainError{Err: errors.New("no response")}
+)
 
-func text(o object, name string) string {
-	s, _ := o[name].(string)
-	return s
-}
-
-func number(o object, name string) int64 {
-	n, _ := o[name].(json.Number)
-	i, _ := n.Int64()
-	return i
-}
-
-// add adds by to a number.
-func add(o object, name string, by int64) { o[name] = number(o, name) + by }
-
-// once returns a function that returns true once, after a number of other calls.
-func once(after int64) func() bool {
-	var n atomic.Int64
-	return func() bool { return n.Add(1) == after+1 }
-}
-
-func sent(x *exchange) bool { return x.endpoint == "sendMessage" && x.status == http.StatusOK }
-
-func answered(x *exchange, endpoint string) bool {
-	return x.endpoint == endpoint && x.status == http.StatusOK
-}
-
-// Every wrong response of a cluster is detected and classified.
-func TestWrongResponsesAreDetected(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
-	later := once(3)
+// Every kind of damage to a log is detected.
+func TestDamageIsDetected(t *testing.T) {
+	const app = "app"
 	for _, test := range []struct {
 		name   string
-		want   []workload.Kind
-		tamper func() func(*exchange)
+		want   []Kind
+		damage func(l *testLog)
 	}{
-		{"none", nil, func() func(*exchange) { return func(*exchange) {} }},
-		{"loses a message", []workload.Kind{workload.Lost, workload.Gap}, func() func(*exchange) {
-			return func(x *exchange) { // a row is missing wherever it is read
-				var kept []any
-				for _, row := range x.rows() {
-					if number(row.(object), "seq") != 3 {
-						kept = append(kept, row)
-					}
-				}
-				if x.rows() != nil {
-					x.out["messages"] = kept
-				}
-			}
+		{"no damage", nil, func(l *testLog) {
+			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{id: "id", seq: 1}, nil))
+			l.store(commitRow, 2, 1, l.request(Commit, 0, false, ack{epoch: 1}, nil))
+			l.store(app, 3, 1, l.request(SendMessage, 1, false, ack{}, errUnknown))
+			l.request(SendMessage, 1, false, ack{}, errUnknown)
+			l.request(SendMessage, 1, false, ack{}, errRefused)
+			l.request(LeaveConvo, 1, true, ack{epoch: 2}, nil)
+			l.store(commitRow, 4, 2, nil)
+			l.request(LeaveConvo, 2, true, ack{}, errUnknown)
+			l.store(commitRow, 5, 3, nil)
 		}},
-		{"loses the newest messages", []workload.Kind{workload.Lost, workload.StaleResponse}, func() func(*exchange) {
-			return func(x *exchange) {
-				if answered(x, "getMessages") {
-					var kept []any
-					for _, row := range x.rows() {
-						if number(row.(object), "seq") <= 5 {
-							kept = append(kept, row)
-						}
-					}
-					x.out["messages"], x.out["lastSeq"] = kept, min(number(x.out, "lastSeq"), 5)
-				}
-			}
+		{"an acknowledged message is lost", []Kind{Lost}, func(l *testLog) { l.request(SendMessage, 0, false, ack{seq: 1}, nil) }},
+		{"an acknowledged commit is lost", []Kind{Lost}, func(l *testLog) { l.request(Commit, 0, false, ack{epoch: 1}, nil) }},
+		{"an acknowledged commit without payload is lost", []Kind{Lost}, func(l *testLog) { l.request(LeaveConvo, 0, true, ack{epoch: 1}, nil) }},
+		{"a message is stored twice", []Kind{Duplicated}, func(l *testLog) {
+			m := l.request(SendMessage, 0, false, ack{seq: 1}, nil)
+			l.store(app, 1, 0, m)
+			l.store(app, 2, 0, m)
 		}},
-		{"stores a message twice", []workload.Kind{workload.Duplicated}, func() func(*exchange) {
-			var done atomic.Bool
-			return func(x *exchange) {
-				if sent(x) && !done.Load() {
-					in := maps.Clone(x.in)
-					in["idempotencyKey"] = "another"
-					done.Store(x.again(in)) // not if the epoch has moved
-				}
-			}
+		{"a refused message is stored", []Kind{RefusedButStored}, func(l *testLog) {
+			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{}, errRefused))
 		}},
-		{"returns a message twice", []workload.Kind{workload.Duplicated}, func() func(*exchange) {
-			return func(x *exchange) { // in the place of the one after it
-				if rows := x.rows(); len(rows) > 3 {
-					rows[2].(object)["ciphertext"] = rows[1].(object)["ciphertext"]
-				}
-			}
+		{"a row that no client sent", []Kind{Foreign}, func(l *testLog) { l.store(app, 1, 0, []byte("a message of another origin")) }},
+		{"a row of another run", []Kind{Foreign}, func(l *testLog) {
+			other := &testLog{ledger: NewLedger().convo("c", "alice")}
+			l.store(app, 1, 0, other.request(SendMessage, 0, false, ack{seq: 1}, nil))
 		}},
-		{"changes the order", []workload.Kind{workload.Misplaced}, func() func(*exchange) {
-			return func(x *exchange) {
-				for i, row := range x.rows() {
-					if i > 0 && number(row.(object), "seq")%4 == 0 {
-						a, b := row.(object), x.rows()[i-1].(object)
-						for _, name := range []string{"id", "ciphertext", "sender"} {
-							a[name], b[name] = b[name], a[name]
-						}
-					}
-				}
-			}
+		{"a commit without payload that no client sent", []Kind{Foreign}, func(l *testLog) { l.store(commitRow, 1, 1, nil) }},
+		{"a row of another conversation", []Kind{Misplaced}, func(l *testLog) {
+			other := &testLog{ledger: l.ledger.ledger.convo("d", "alice")}
+			l.store(app, 1, 0, other.request(SendMessage, 0, false, ack{seq: 1}, nil))
 		}},
-		{"changes a payload", []workload.Kind{workload.Altered}, func() func(*exchange) {
-			return func(x *exchange) {
-				for _, row := range x.rows() {
-					if c, ok := row.(object)["ciphertext"].(object); ok {
-						c["$bytes"] = strings.Replace(text(c, "$bytes"), "A", "B", 1)
-					}
-				}
-			}
+		{"another seq than acknowledged", []Kind{Misplaced}, func(l *testLog) {
+			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{seq: 2}, nil))
 		}},
-		{"changes a sender", []workload.Kind{workload.Altered}, func() func(*exchange) {
-			return func(x *exchange) {
-				for _, row := range x.rows() {
-					row.(object)["sender"] = "did:plc:eve"
-				}
-			}
+		{"another id than acknowledged", []Kind{Misplaced}, func(l *testLog) {
+			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{seq: 1, id: "another"}, nil))
 		}},
-		{"returns a foreign row", []workload.Kind{workload.Foreign}, func() func(*exchange) {
-			return func(x *exchange) {
-				for _, row := range x.rows() {
-					row.(object)["ciphertext"] = object{"$bytes": "c29tZXRoaW5nIHRoYXQgbm9ib2R5IHNlbnQ"}
-				}
-			}
+		{"another epoch than acknowledged", []Kind{WrongEpoch}, func(l *testLog) {
+			l.store(commitRow, 1, 1, l.request(Commit, 0, false, ack{epoch: 2}, nil))
 		}},
-		{"acknowledges another epoch", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
-			return func(x *exchange) {
-				if sent(x) {
-					add(x.out, "epoch", 1)
-				}
-			}
+		{"another time than acknowledged", []Kind{Altered}, func(l *testLog) {
+			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{seq: 1, at: time.Unix(1, 0)}, nil))
 		}},
-		{"acknowledges another seq", []workload.Kind{workload.Misplaced}, func() func(*exchange) {
-			return func(x *exchange) {
-				if sent(x) {
-					add(x.out, "seq", 1)
-				}
-			}
+		{"another payload", []Kind{Altered}, func(l *testLog) {
+			m := slices.Clone(l.request(SendMessage, 0, false, ack{seq: 1}, nil))
+			m[0]++
+			l.store(app, 1, 0, m)
 		}},
-		{"stores with another epoch", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
-			return func(x *exchange) {
-				for _, row := range x.rows() {
-					add(row.(object), "epoch", 1)
-				}
-			}
+		{"another sender", []Kind{Altered}, func(l *testLog) {
+			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{seq: 1}, nil)).Sender = "bob"
 		}},
-		{"returns an old epoch", []workload.Kind{workload.StaleResponse}, func() func(*exchange) {
-			return func(x *exchange) {
-				if answered(x, "getEpoch") {
-					x.out["currentEpoch"] = max(number(x.out, "currentEpoch")-1, 0)
-				}
-			}
+		{"another sender of a commit without payload", []Kind{Altered}, func(l *testLog) {
+			l.request(LeaveConvo, 0, true, ack{epoch: 1}, nil)
+			l.store(commitRow, 1, 1, nil).Sender = "bob"
 		}},
-		{"returns an epoch that never existed", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
-			return func(x *exchange) {
-				if answered(x, "getEpoch") && later() {
-					add(x.out, "currentEpoch", 1000)
-				}
-			}
+		{"a commit stored as a message", []Kind{Altered, WrongEpoch}, func(l *testLog) {
+			l.store(app, 1, 0, l.request(Commit, 0, false, ack{epoch: 1}, nil))
 		}},
-		{"gives two commits one epoch", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
-			return func(x *exchange) {
-				if answered(x, "commit") {
-					add(x.out, "newEpoch", -1)
-				}
-			}
+		{"a gap", []Kind{Gap}, func(l *testLog) { l.store(app, 2, 0, l.request(SendMessage, 0, false, ack{seq: 2}, nil)) }},
+		{"two commits of one epoch", []Kind{WrongEpoch}, func(l *testLog) {
+			l.store(commitRow, 1, 1, l.request(Commit, 0, false, ack{}, errUnknown))
+			l.store(commitRow, 2, 1, l.request(Commit, 0, false, ack{}, errUnknown))
 		}},
-		{"refuses a message but stores it", []workload.Kind{workload.RefusedButStored}, func() func(*exchange) {
-			return func(x *exchange) {
-				if sent(x) {
-					x.status, x.out = http.StatusForbidden, object{"error": "NotMember", "message": "no"}
-				}
-			}
-		}},
-		{"refuses a message for the current epoch", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
-			return func(x *exchange) {
-				if sent(x) {
-					x.status, x.out = http.StatusConflict, object{"error": "EpochMismatch", "message": "no", "currentEpoch": x.in["epoch"]}
-				}
-			}
-		}},
-		{"returns a wrong unread count", []workload.Kind{workload.WrongUnread}, func() func(*exchange) {
-			return func(x *exchange) {
-				convos, _ := x.out["conversations"].([]any)
-				for _, c := range convos {
-					add(c.(object), "unreadCount", 1)
-				}
-			}
-		}},
-		{"omits a commit", []workload.Kind{workload.Gap}, func() func(*exchange) {
-			return func(x *exchange) {
-				if commits, _ := x.out["commits"].([]any); answered(x, "getCommits") && len(commits) > 2 {
-					x.out["commits"] = append(commits[:1:1], commits[2:]...)
-				}
-			}
+		{"an epoch without a commit", []Kind{WrongEpoch}, func(l *testLog) {
+			l.store(app, 1, 1, l.request(SendMessage, 1, false, ack{seq: 1, epoch: 1}, nil))
 		}},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			cfg := everything(behind(t, n.URL, test.tamper()))
-			cfg.Conversations = 2
-			r, _ := until(t, cfg, 75, func(l *workload.Ledger) {
-				if test.want != nil { // many wrong responses make unread counts wrong too
-					l.SetUnreadTimeout(time.Millisecond)
+		// A row may be read before or after the response to its request.
+		for _, early := range []bool{false, true} {
+			t.Run(test.name+map[bool]string{true: ", read early"}[early], func(t *testing.T) {
+				l := &testLog{ledger: NewLedger().convo("c", "alice")}
+				test.damage(l)
+				respond := func() {
+					for _, f := range l.responses {
+						f()
+					}
+				}
+				if !early {
+					respond()
+				}
+				for i := range l.rows {
+					l.ledger.checkNext(&l.ledger.scan, &l.rows[i])
+				}
+				if early {
+					respond()
+				}
+				l.ledger.finish()
+				counts, _ := l.ledger.ledger.findings.all()
+				if got := slices.Sorted(maps.Keys(counts)); !slices.Equal(got, test.want) {
+					t.Errorf("found %v, want %v", got, test.want)
 				}
 			})
-			v := r.Verification
-			for _, kind := range test.want {
-				if v.Counts[kind] == 0 {
-					t.Errorf("%s was not found, but %v", kind, v.Counts)
-				}
-			}
-			if r.OK() != (test.want == nil) || !v.Complete {
-				t.Errorf("OK is %v: %v %s", r.OK(), v.Counts, v.Error)
-			}
-			for _, f := range v.Findings {
-				if f.Convo == "" || f.Text == "" {
-					t.Errorf("a finding without details: %+v", f)
-				}
-			}
-		})
-	}
-}
-
-// Retries of a request are identical, so that the change is stored once.
-func TestRetriesAreIdentical(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
-	var mu sync.Mutex
-	seen := map[string][]string{} // bodies by key
-	url := behind(t, n.URL, func(x *exchange) {
-		key := text(x.in, "idempotencyKey")
-		if key == "" || x.endpoint == "createConvo" {
-			return
 		}
-		body, _ := json.Marshal(x.in)
-		mu.Lock()
-		seen[key] = append(seen[key], string(body))
-		first := len(seen[key]) == 1 && len(seen)%3 == 0
-		mu.Unlock()
-		if first {
-			panic(http.ErrAbortHandler) // the change is stored, but the client gets no response
-		}
-	})
-	r, _ := until(t, everything(url), 150)
-	if !r.OK() || r.Total.Failed != 0 || r.Repeated == 0 {
-		t.Errorf("%d repetitions, errors %+v, verification %+v", r.Repeated, r.Errors, r.Verification)
-	}
-	repeated := 0
-	for key, bodies := range seen {
-		for _, b := range bodies[1:] {
-			if repeated++; b != bodies[0] {
-				t.Errorf("a retry of %s has another body", key)
-			}
-		}
-	}
-	if repeated == 0 {
-		t.Error("there were no retries")
 	}
 }

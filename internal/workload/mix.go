@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Op is an operation, named after its endpoint in the clients' API.
+// Op is an operation, named after its endpoint in the client API.
 type Op string
 
 // The operations of a load.
@@ -96,7 +96,7 @@ func (m Mix) pick(rng *rand.Rand) Op {
 		sum += weight
 	}
 	at := rng.IntN(sum)
-	for _, op := range Ops() { // not in the random order of the map, so that the seed decides
+	for _, op := range Ops() { // a fixed order, so that the seed determines the result
 		if at -= m[op]; at < 0 {
 			return op
 		}
@@ -104,7 +104,7 @@ func (m Mix) pick(rng *rand.Rand) Op {
 	panic("workload: the weights do not add up")
 }
 
-// used returns the operations of the mix and those that replaced others.
-func (m Mix) used(measured map[Op]*measurement) []Op {
+// reportedOps returns the operations of the mix, plus any that ran in place of another.
+func (m Mix) reportedOps(measured map[Op]*measurement) []Op {
 	return slices.DeleteFunc(Ops(), func(op Op) bool { return m[op] == 0 && measured[op].total.h.TotalCount() == 0 })
 }

@@ -14,14 +14,14 @@ import (
 func TestParseMix(t *testing.T) {
 	m, err := ParseMix(" getEpoch=3, sendMessage=70")
 	if err != nil || m.String() != "sendMessage=70,getEpoch=3" {
-		t.Errorf("%v, %v", m, err)
+		t.Errorf("ParseMix = %v, %v; want sendMessage=70,getEpoch=3", m, err)
 	}
 	if again, err := ParseMix(DefaultMix().String()); err != nil || again.String() != DefaultMix().String() {
-		t.Errorf("%v, %v", again, err)
+		t.Errorf("ParseMix = %v, %v; want %v", again, err, DefaultMix())
 	}
 	for _, bad := range []string{"", "sendMessage", "sendMessage=x", "sendMessage=-1", "sendMessage=1,sendMessage=2", "sendMessages=1", "sendMessage=0", "getEpoch=2000000"} {
 		if m, err := ParseMix(bad); err == nil {
-			t.Errorf("%q is taken for %v", bad, m)
+			t.Errorf("ParseMix(%q) = %v, want an error", bad, m)
 		}
 	}
 }
@@ -34,11 +34,11 @@ func TestMixPicksByWeight(t *testing.T) {
 		counts[m.pick(rng)]++
 	}
 	if n := counts[GetEpoch]; n < 900 || n > 1100 || n+counts[SendMessage] != 4000 {
-		t.Errorf("%v", counts)
+		t.Errorf("picked %v, want about 3000 sendMessage and 1000 getEpoch", counts)
 	}
 }
 
-func TestConfigIsChecked(t *testing.T) {
+func TestConfigValidation(t *testing.T) {
 	ok := Config{BaseURLs: []string{"http://a.test"}, Token: func(string, string) (string, error) { return "", nil }, Duration: time.Second}
 	if _, err := New(ok); err != nil {
 		t.Fatal(err)
@@ -68,22 +68,21 @@ func TestConfigIsChecked(t *testing.T) {
 		_, err := New(cfg)
 		var bad *ConfigError
 		if !errors.As(err, &bad) || bad.Field != test.field || !strings.Contains(err.Error(), bad.Reason) {
-			t.Errorf("%s: %v", test.field, err)
+			t.Errorf("New = %v, want a ConfigError for %s", err, test.field)
 		}
 	}
 	for _, change := range []func(*Config){func(c *Config) { c.BaseURLs = nil }, func(c *Config) { c.BaseURLs = []string{"a.test"} }, func(c *Config) { c.Token = nil }} {
 		cfg := ok
 		change(&cfg)
 		if _, err := New(cfg); err == nil {
-			t.Error("a client that cannot be made is taken")
+			t.Error("New accepted an invalid URL or token source")
 		}
 	}
 }
 
-// The seed determines the operations.
-func TestSeed(t *testing.T) {
+func TestSeedDeterminesOperations(t *testing.T) {
 	sequence := func(seed uint64) string {
-		f := newFake()
+		f := newFakeServer()
 		cfg := f.config()
 		cfg.Seed, cfg.Conversations, cfg.Mix = seed, 5, Mix{SendMessage: 1, GetMessages: 1}
 		e, err := New(cfg)
@@ -106,14 +105,14 @@ func TestSeed(t *testing.T) {
 		return b.String()
 	}
 	if a, b := sequence(7), sequence(7); a != b {
-		t.Errorf("one seed made\n%s\nand\n%s", a, b)
+		t.Errorf("the same seed produced\n%s\nand\n%s", a, b)
 	}
 	if sequence(7) == sequence(8) {
-		t.Error("two seeds made the same")
+		t.Error("different seeds produced the same operations")
 	}
 }
 
-func TestErrorsAreNamed(t *testing.T) {
+func TestErrorNameOf(t *testing.T) {
 	for _, test := range []struct {
 		err  error
 		want string

@@ -5,14 +5,38 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"time"
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
 )
 
-// do runs the operation o.Op on c and stores its result in o. An operation that needs an
-// account to add or a member to remove, and finds none, becomes the opposite one, or
-// sendMessage.
+// Operation is a completed operation.
+type Operation struct {
+	Op    Op
+	Convo string
+	DID   string // of the client
+	// Client is the number of the simulated client, see [ClientNumber].
+	Client int
+	// Due is when the operation should have started according to Config.Rate; in a closed
+	// loop it equals Sent, the actual start.
+	Due, Sent, Done time.Time
+	// Epoch and Seq are those of the response, 0 if it has none.
+	Epoch, Seq int64
+	Err        error // the client's error; nil on success
+	// Conflict reports that Err is EpochMismatch: another client committed first, and the
+	// service behaved correctly.
+	Conflict bool
+}
+
+// Latency returns the time from Due to Done.
+func (o *Operation) Latency() time.Duration { return o.Done.Sub(o.Due) }
+
+// Failed reports whether the operation failed for a reason other than a conflict.
+func (o *Operation) Failed() bool { return o.Err != nil && !o.Conflict }
+
+// do runs the operation o.Op on c and stores its result in o. If there is no account to add,
+// addMembers becomes leaveConvo, and vice versa. If neither is possible, do sends a message.
 func (e *Engine) do(ctx context.Context, rng *rand.Rand, c *convo, o *Operation) {
 	if e.cfg.Uncoordinated {
 		e.doUncoordinated(ctx, rng, c, o)
@@ -47,16 +71,17 @@ type request struct {
 	op      Op
 	as      *catbird.Caller
 	payload []byte // ends with identityBytes that the ledger sets; empty: no commit
-	exact   bool   // the ledger must not set them
-	epoch   int64  // that the client builds on
-	// checkEpoch sends epoch as the expected epoch of a commit. Messages always name theirs.
+	exact   bool   // send the payload unchanged
+	epoch   int64  // the epoch that the client builds on
+	// checkEpoch sends epoch as the expected epoch of a commit. Messages always include their
+	// epoch.
 	checkEpoch  bool
 	dids        []string // the members to add, or the one to remove; none: the caller leaves
 	welcome     []byte
 	groupInfo   []byte
 	keyPackages []catbird.KeyPackageHash
 	keyless     bool // no idempotency key
-	twice       bool // two attempts at once
+	twice       bool // send two attempts concurrently
 	rowless     bool // the change leaves no row in the log
 }
 
@@ -107,7 +132,7 @@ func (r *request) send(ctx context.Context, convo, key string) (ack, error) {
 // currentEpoch returns the epoch that an EpochMismatch reports.
 func currentEpoch(err error) (int64, bool) {
 	var refusal *catbird.Error
-	if err == nil || !conflict(err) || !errors.As(err, &refusal) {
+	if err == nil || !isConflict(err) || !errors.As(err, &refusal) {
 		return 0, false
 	}
 	return refusal.CurrentEpoch, true
@@ -147,7 +172,8 @@ func (e *Engine) commitKeys(ctx context.Context, rng *rand.Rand, c *convo, o *Op
 	_ = e.change(ctx, c, o, e.commitRequest(rng, c, Commit, m.did)) // the error is in o
 }
 
-// addMember adds an account; false if there is no room or no account.
+// addMember adds an account. It reports false if the conversation is full or no account is
+// available.
 func (e *Engine) addMember(ctx context.Context, rng *rand.Rand, c *convo, o *Operation) bool {
 	did, ok := c.takeNewcomer(e.maxMembers())
 	if !ok {
@@ -174,8 +200,8 @@ func (e *Engine) add(ctx context.Context, rng *rand.Rand, c *convo, m *member, d
 	}
 }
 
-// removeMember removes a member, who leaves or is removed by the creator; false if too few
-// members are left.
+// removeMember removes a member, who leaves or is removed by the creator. It reports false if too
+// few members are left.
 func (e *Engine) removeMember(ctx context.Context, rng *rand.Rand, c *convo, o *Operation) bool {
 	leaver := c.takeLeaver(rng, e.minMembers())
 	if leaver == nil {
@@ -200,6 +226,6 @@ func (e *Engine) removeMember(ctx context.Context, rng *rand.Rand, c *convo, o *
 	return true
 }
 
-func conflict(err error) bool {
+func isConflict(err error) bool {
 	return catbird.NameOf(err) == conversation.EpochMismatch && !catbird.OutcomeUnknown(err)
 }

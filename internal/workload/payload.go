@@ -16,12 +16,12 @@ type payloads struct {
 	size int // of random payloads
 
 	// Recorded MLS messages; nil for random payloads.
-	messages, commits []recorded
+	messages, commits []recordedMessage
 	welcome           []byte
 }
 
-// recorded is an MLS message without its group id and epoch.
-type recorded struct {
+// recordedMessage is an MLS message without its group id and epoch.
+type recordedMessage struct {
 	head []byte // version and wire format
 	rest []byte // from the content type on
 }
@@ -39,7 +39,7 @@ func newPayloads(kind Payload, size int) (*payloads, error) {
 	return p, nil
 }
 
-// load takes the messages and commits of a recorded group.
+// load adds the messages and commits of a recorded group.
 func (p *payloads) load(t *transcripts.Transcript) error {
 	group, err := hex.DecodeString(t.GroupID)
 	if err != nil {
@@ -50,7 +50,7 @@ func (p *payloads) load(t *transcripts.Transcript) error {
 			if len(b) == 0 {
 				continue
 			}
-			r, ok := split(b, group)
+			r, ok := stripHeader(b, group)
 			if !ok {
 				return fmt.Errorf("step %d is not an MLS message of the group", i)
 			}
@@ -67,18 +67,18 @@ func (p *payloads) load(t *transcripts.Transcript) error {
 	return nil
 }
 
-// split removes group and epoch from an MLSMessage (RFC 9420, section 6).
-func split(b, group []byte) (recorded, bool) {
+// stripHeader removes group and epoch from an MLSMessage (RFC 9420, section 6).
+func stripHeader(b, group []byte) (recordedMessage, bool) {
 	const wire = 4 // version and wire format
 	id := appendVector(nil, group)
 	if len(b) < wire || !bytes.HasPrefix(b[wire:], id) {
-		return recorded{}, false
+		return recordedMessage{}, false
 	}
 	rest := b[wire+len(id):]
 	if len(rest) < 8+identityBytes+1 {
-		return recorded{}, false
+		return recordedMessage{}, false
 	}
-	return recorded{head: b[:wire], rest: rest[8:]}, true
+	return recordedMessage{head: b[:wire], rest: rest[8:]}, true
 }
 
 // appendVector appends v with a length prefix of variable size (RFC 9420, section 2.1.2).
@@ -102,7 +102,7 @@ func (p *payloads) commit(rng *rand.Rand, group []byte, epoch int64) []byte {
 	return p.create(rng, p.commits, group, epoch)
 }
 
-func (p *payloads) create(rng *rand.Rand, from []recorded, group []byte, epoch int64) []byte {
+func (p *payloads) create(rng *rand.Rand, from []recordedMessage, group []byte, epoch int64) []byte {
 	if len(from) == 0 {
 		return randomPayload(rng, p.size)
 	}

@@ -16,8 +16,8 @@ import (
 
 const (
 	suite = "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519" // of the recorded groups
-	// createdAtOnce limits how many conversations are created concurrently.
-	createdAtOnce = 64
+	// createConcurrency limits how many conversations are created concurrently.
+	createConcurrency = 64
 )
 
 // ErrStopped is returned if the run was stopped before the load started.
@@ -37,7 +37,7 @@ func (e *Engine) Prepare(ctx context.Context) error {
 
 func (e *Engine) createConvos(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(min(createdAtOnce, e.cfg.Clients))
+	g.SetLimit(min(createConcurrency, e.cfg.Clients))
 	for i := range e.cfg.Conversations {
 		c := e.newConvo(i)
 		e.convos = append(e.convos, c)
@@ -58,14 +58,14 @@ func (e *Engine) createConvos(ctx context.Context) error {
 	return g.Wait()
 }
 
-// createSessions makes one request for each account, before which the client creates its
-// session. Clients do so once an hour, so it is not part of the load.
+// createSessions makes one request for each account, so that the client creates the account's
+// session. Real clients do this only once an hour, so it is not part of the load.
 func (e *Engine) createSessions(ctx context.Context) error {
 	if e.cfg.ServiceTokens {
 		return nil
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(min(createdAtOnce, e.cfg.Clients))
+	g.SetLimit(min(createConcurrency, e.cfg.Clients))
 	for _, did := range e.cfg.DIDs {
 		g.Go(func() error {
 			if e.stopped() {
@@ -78,7 +78,7 @@ func (e *Engine) createSessions(ctx context.Context) error {
 	return g.Wait()
 }
 
-// newConvo returns conversation number i, of which only the creator is a member yet.
+// newConvo returns conversation number i. Only its creator is a member so far.
 func (e *Engine) newConvo(i int) *convo {
 	// The ids begin with random bytes, like those of real groups, so that they are spread
 	// over the indexes of the database. They end with the id of the run.
@@ -96,7 +96,7 @@ func (e *Engine) newConvo(i int) *convo {
 		c.Members = append(c.Members, did)
 	}
 	c.ledger = e.ledger.convo(c.ID, c.Members[0])
-	if e.cfg.Members >= minSilentMembers && i < silentConvos {
+	if e.cfg.Members >= minSilentMembers && i < maxSilentConvos {
 		c.ledger.silent = c.Members[1]
 	}
 	c.join(c.Members[0], 0)
@@ -114,8 +114,8 @@ func (e *Engine) minMembers() int { return max(e.cfg.Members/2, 1) }
 
 func (e *Engine) maxMembers() int { return min(max(2*e.cfg.Members, e.cfg.Members+2), MaxMembers) }
 
-// create creates c with its founders, in several steps if the API does not accept all of
-// them at once.
+// create creates c with its founders, in several steps if the API does not accept all of them in
+// one request.
 func (e *Engine) create(ctx context.Context, c *convo) error {
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
 	defer cancel()

@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// Histograms hold latencies from 1 µs to maxLatency (longer ones count as maxLatency)
-	// with a precision of 0.1 % for the whole run, and of 1 % for an interval.
+	// Histograms hold latencies from 1 µs to maxLatency (longer ones count as maxLatency) with a
+	// precision of 0.1% for the whole run and 1% for an interval.
 	maxLatency     = time.Hour
 	totalDigits    = 3
 	intervalDigits = 2
 
-	// maxSamples is about how many intervals a run is divided into, maxErrorNames the number
-	// of different errors that are counted separately.
+	// maxSamples limits how many intervals a run is divided into. maxErrorNames limits how many
+	// different errors are counted separately.
 	maxSamples    = 600
 	maxErrorNames = 200
 )
@@ -73,30 +73,30 @@ func newMeasurement() *measurement {
 	return &measurement{total: newLatencies(totalDigits), interval: newLatencies(intervalDigits)}
 }
 
-func (t *measurement) record(o *Operation) {
+func (m *measurement) record(o *Operation) {
 	switch {
 	case o.Conflict:
-		t.conflicts++
-		t.current.Conflicts++
+		m.conflicts++
+		m.current.Conflicts++
 	case o.Err != nil:
-		t.failed++
-		t.current.Failed++
+		m.failed++
+		m.current.Failed++
 	default:
-		t.ok++
-		t.current.OK++
+		m.ok++
+		m.current.OK++
 	}
-	t.total.record(o.Latency())
-	t.interval.record(o.Latency())
-	t.sum += o.Latency()
+	m.total.record(o.Latency())
+	m.interval.record(o.Latency())
+	m.sum += o.Latency()
 }
 
 // endInterval starts a new interval.
-func (t *measurement) endInterval() {
-	s := t.current
-	s.P50, s.P99, s.Max = t.interval.quantile(50), t.interval.quantile(99), t.interval.quantile(100)
-	t.series = append(t.series, s)
-	t.current = Sample{}
-	t.interval.h.Reset()
+func (m *measurement) endInterval() {
+	s := m.current
+	s.P50, s.P99, s.Max = m.interval.quantile(50), m.interval.quantile(99), m.interval.quantile(100)
+	m.series = append(m.series, s)
+	m.current = Sample{}
+	m.interval.h.Reset()
 }
 
 type errorKey struct {
@@ -127,7 +127,7 @@ func (c errorCounts) add(op string, err error) {
 
 // recorder measures a run. It is safe for concurrent use.
 type recorder struct {
-	every time.Duration
+	interval time.Duration
 
 	mu         sync.Mutex
 	start      time.Time // zero: the load has not started
@@ -145,12 +145,12 @@ type recorder struct {
 	notStarted int64 // due, but never started
 }
 
-// lateness is the delay from which an operation counts as started late.
-const lateness = 10 * time.Millisecond
+// lateThreshold is the start delay above which an operation counts as late.
+const lateThreshold = 10 * time.Millisecond
 
 func newRecorder(cfg *Config) *recorder {
 	r := &recorder{
-		every: intervalFor(cfg.Duration), recent: newLatencies(intervalDigits), all: newMeasurement(), byOp: map[Op]*measurement{},
+		interval: intervalFor(cfg.Duration), recent: newLatencies(intervalDigits), all: newMeasurement(), byOp: map[Op]*measurement{},
 		errors: errorCounts{}, attempts: errorCounts{}, nodes: map[string]*NodeCount{},
 	}
 	for _, op := range Ops() {
@@ -177,7 +177,7 @@ func (r *recorder) record(o *Operation) {
 	r.recent.record(o.Latency())
 	r.all.record(o)
 	r.byOp[o.Op].record(o)
-	if late := o.Sent.Sub(o.Due); late > lateness {
+	if late := o.Sent.Sub(o.Due); late > lateThreshold {
 		r.late++
 		r.maxDelay = max(r.maxDelay, late)
 	}
@@ -188,7 +188,7 @@ func (r *recorder) record(o *Operation) {
 
 // endIntervals ends the intervals that are over at time at, including empty ones.
 func (r *recorder) endIntervals(at time.Time) {
-	for at.Sub(r.start) >= time.Duration(len(r.all.series)+1)*r.every {
+	for at.Sub(r.start) >= time.Duration(len(r.all.series)+1)*r.interval {
 		r.all.endInterval()
 		for _, t := range r.byOp {
 			t.endInterval()
@@ -196,8 +196,8 @@ func (r *recorder) endIntervals(at time.Time) {
 	}
 }
 
-// attempt adds an attempt of a request.
-func (r *recorder) attempt(o catbird.Observation) {
+// recordAttempt adds an attempt of a request.
+func (r *recorder) recordAttempt(o catbird.Observation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.start.IsZero() {
@@ -222,8 +222,8 @@ func (r *recorder) attempt(o catbird.Observation) {
 	r.attempts.add(o.Endpoint, o.Err)
 }
 
-// skipped adds operations that were due but never started.
-func (r *recorder) skipped(n int64) {
+// addSkipped adds operations that were due but never started.
+func (r *recorder) addSkipped(n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.notStarted += n

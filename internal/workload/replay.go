@@ -15,8 +15,8 @@ import (
 	"catbird/testdata/transcripts"
 )
 
-// membersAtOnce limits how many members of a recorded group make requests concurrently.
-const membersAtOnce = 4
+// replayConcurrency limits how many members of a recorded group make requests concurrently.
+const replayConcurrency = 4
 
 // Replay replays a recorded group of real MLS clients, with one simulated client per member.
 // The service must let every member remove others, as MLS does (REMOVE_POLICY=member).
@@ -40,8 +40,8 @@ type membership struct {
 	unread      int64
 }
 
-// NewReplay returns a replay of group. [Transcript.Unique] makes a group that can be replayed on
-// a server that has it already. Violations are reported to ledger.
+// NewReplay returns a replay of group. To replay a group more than once on the same server, use
+// [transcripts.Transcript.Unique]. Violations are reported to ledger.
 func NewReplay(ledger *Ledger, api *catbird.Client, group *transcripts.Transcript) *Replay {
 	r := &Replay{
 		group: group, api: api, ledger: ledger.convo(group.GroupID, group.Steps[0].By),
@@ -74,7 +74,7 @@ func (r *Replay) Play(ctx context.Context, before func(ctx context.Context, step
 
 func (r *Replay) forEachMember(ctx context.Context, f func(context.Context, transcripts.Person) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(membersAtOnce)
+	g.SetLimit(replayConcurrency)
 	for _, p := range r.group.People {
 		g.Go(func() error {
 			if err := f(ctx, p); err != nil {
@@ -213,11 +213,11 @@ func (r *Replay) fetchKeyPackages(ctx context.Context, s transcripts.Step) error
 	return nil
 }
 
-// join lets the new members fetch and confirm their welcome. The first of them reports a
+// join fetches and confirms the welcome as each new member. The first member initially reports a
 // failure, after which the welcome must be available again.
 func (r *Replay) join(ctx context.Context, s transcripts.Step) error {
 	var g errgroup.Group
-	g.SetLimit(membersAtOnce)
+	g.SetLimit(replayConcurrency)
 	for i, did := range s.DIDs {
 		g.Go(func() error {
 			as := r.api.As(did)
@@ -259,10 +259,10 @@ func (r *Replay) Verify(ctx context.Context, api *catbird.Client) error {
 	r.members[r.ledger.reader].unread = 0 // the creator has just read everything
 	if int64(len(log)) != r.seq {
 		r.expect(r.ledger.reader, "getMessages: number of rows", int64(len(log)), r.seq)
-		return nil // the views of the members would only repeat it
+		return nil // each member's view would repeat this finding
 	}
 	err := r.forEachMember(ctx, func(ctx context.Context, p transcripts.Person) error {
-		v := view{Replay: r, membership: r.members[p.DID], as: api.As(p.DID), did: p.DID}
+		v := memberView{Replay: r, membership: r.members[p.DID], as: api.As(p.DID), did: p.DID}
 		return errors.Join(v.verify(ctx, log), v.verifyKeyPackages(ctx, p))
 	})
 	if err != nil {
@@ -278,7 +278,7 @@ func (r *Replay) expect(did, what string, got, want any) {
 	}
 }
 
-// expectBytes compares payloads without ever showing them.
+// expectBytes compares payloads without including them in the finding.
 func (r *Replay) expectBytes(did, what string, got, want []byte) {
 	if !bytes.Equal(got, want) {
 		r.ledger.report(WrongResponse, "%s as %s: %d bytes that differ from the %d expected", what, did, len(got), len(want))

@@ -18,16 +18,16 @@ import (
 	"catbird/testdata/transcripts"
 )
 
-func anyMemberRemoves(c *config.Config) { c.Policy.RemovePolicy = config.RemoveMember }
+func allowAnyMemberToRemove(c *config.Config) { c.Policy.RemovePolicy = config.RemoveMember }
 
-// The recorded groups can be replayed through actors and without them. After a restart of the server
-// every member sees the same.
+// The recorded groups can be replayed through actors and without them. After a restart of the
+// server every member sees the same data.
 func TestReplay(t *testing.T) {
 	for name, actors := range map[string]bool{"actors": true, "direct": false} {
 		t.Run(name, func(t *testing.T) {
 			dir := harness.SQLite(t)
 			ledger := workload.NewLedger()
-			n := harness.Start(t, dir, harness.Actors(actors), anyMemberRemoves)
+			n := harness.Start(t, dir, harness.Actors(actors), allowAnyMemberToRemove)
 			api := harness.Client(t, nil, n.URL)
 			groups := []*transcripts.Transcript{transcripts.Small(), transcripts.Small().Unique()}
 			if actors {
@@ -60,7 +60,7 @@ func TestReplay(t *testing.T) {
 			if err := n.Server.Stop(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			verify(harness.Client(t, nil, harness.Start(t, dir, harness.Actors(!actors), anyMemberRemoves).URL), replays)
+			verify(harness.Client(t, nil, harness.Start(t, dir, harness.Actors(!actors), allowAnyMemberToRemove).URL), replays)
 		})
 	}
 }
@@ -69,12 +69,12 @@ func TestReplayNeedsRemovePolicy(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t))
 	r := workload.NewReplay(workload.NewLedger(), harness.Client(t, nil, n.URL), transcripts.Small())
 	if err := r.Play(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "REMOVE_POLICY=member") {
-		t.Errorf("got %v", err)
+		t.Errorf("Play = %v, want an error that names REMOVE_POLICY=member", err)
 	}
 	stop := errors.New("stop here")
 	r = workload.NewReplay(workload.NewLedger(), harness.Client(t, nil, n.URL), transcripts.Small().Unique())
 	if err := r.Play(t.Context(), func(context.Context, int, int) error { return stop }); !errors.Is(err, stop) {
-		t.Errorf("got %v", err)
+		t.Errorf("Play = %v, want %v", err, stop)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestWrongResponsesToReplays(t *testing.T) {
 	if testing.Short() {
 		t.Skip("tests a test tool: part of make test-long")
 	}
-	n := harness.Start(t, harness.SQLite(t), harness.Actors(true), anyMemberRemoves)
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true), allowAnyMemberToRemove)
 	list := func(o object, name string) []any {
 		l, _ := o[name].([]any)
 		return l
@@ -96,7 +96,7 @@ func TestWrongResponsesToReplays(t *testing.T) {
 	}
 	flip := func(o object, name string) {
 		if b, ok := o[name].(object); ok {
-			raw, _ := base64.StdEncoding.DecodeString(text(b, "$bytes"))
+			raw, _ := base64.StdEncoding.DecodeString(stringField(b, "$bytes"))
 			raw[len(raw)-1] ^= 1
 			b["$bytes"] = base64.StdEncoding.EncodeToString(raw)
 		}
@@ -113,13 +113,13 @@ func TestWrongResponsesToReplays(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name, endpoint string
-		refused        bool // the response to change is an error
+		refused        bool // tamper with error responses instead of successful ones
 		want           workload.Kind
 		change         func(out object)
 	}{
 		{"a flipped bit", "getMessages", false, workload.Foreign, func(o object) { flip(first(o, "messages"), "ciphertext") }},
-		{"another epoch", "getMessages", false, workload.WrongEpoch, func(o object) { add(first(o, "messages"), "epoch", 1) }},
-		{"another seq", "getMessages", false, workload.Gap, func(o object) { add(first(o, "messages"), "seq", 1) }},
+		{"another epoch", "getMessages", false, workload.WrongEpoch, func(o object) { addToField(first(o, "messages"), "epoch", 1) }},
+		{"another seq", "getMessages", false, workload.Gap, func(o object) { addToField(first(o, "messages"), "seq", 1) }},
 		{"another sender", "getMessages", false, workload.Altered, func(o object) { first(o, "messages")["sender"] = "did:plc:eve" }},
 		{"another kind", "getMessages", false, workload.Altered, func(o object) { first(o, "messages")["messageType"] = "app" }},
 		{"another conversation", "getMessages", false, workload.Misplaced, func(o object) { first(o, "messages")["convoId"] = "00" }},
@@ -133,10 +133,10 @@ func TestWrongResponsesToReplays(t *testing.T) {
 				l[1], l[2] = l[2], l[1]
 			}
 		}},
-		{"lastSeq", "getMessages", false, workload.Lost, func(o object) { add(o, "lastSeq", 1) }},
+		{"lastSeq", "getMessages", false, workload.Lost, func(o object) { addToField(o, "lastSeq", 1) }},
 		{"unread count too high", "getConvos", false, workload.WrongResponse, func(o object) {
 			if c := first(o, "conversations"); c["id"] != nil {
-				add(c, "unreadCount", 1)
+				addToField(c, "unreadCount", 1)
 			}
 		}},
 		{"a conversation missing", "getConvos", false, workload.WrongResponse, func(o object) { remove(o, "conversations", 0) }},
@@ -144,28 +144,28 @@ func TestWrongResponsesToReplays(t *testing.T) {
 		{"another cipher suite", "getConvos", false, workload.WrongResponse, func(o object) { first(o, "conversations")["cipherSuite"] = "S" }},
 		{"a commit lost", "getCommits", false, workload.WrongResponse, func(o object) { remove(o, "commits", 0) }},
 		{"a commit's payload", "getCommits", false, workload.WrongResponse, func(o object) { flip(first(o, "commits"), "commitData") }},
-		{"a commit too many", "getCommits", false, workload.WrongResponse, func(o object) {
+		{"an extra commit", "getCommits", false, workload.WrongResponse, func(o object) {
 			if len(list(o, "commits")) == 0 {
 				o["commits"] = []any{object{"epoch": json.Number("5")}}
 			}
 		}},
-		{"a stale epoch", "getEpoch", false, workload.StaleResponse, func(o object) { o["currentEpoch"] = max(number(o, "currentEpoch")-1, 0) }},
-		{"the new epoch", "addMembers", false, workload.WrongResponse, func(o object) { add(o, "newEpoch", 1) }},
-		{"a message's seq", "sendMessage", false, workload.WrongResponse, func(o object) { add(o, "seq", 1) }},
-		{"a message's epoch", "sendMessage", false, workload.WrongEpoch, func(o object) { add(o, "epoch", 1) }},
+		{"a stale epoch", "getEpoch", false, workload.StaleResponse, func(o object) { o["currentEpoch"] = max(intField(o, "currentEpoch")-1, 0) }},
+		{"the new epoch", "addMembers", false, workload.WrongResponse, func(o object) { addToField(o, "newEpoch", 1) }},
+		{"a message's seq", "sendMessage", false, workload.WrongResponse, func(o object) { addToField(o, "seq", 1) }},
+		{"a message's epoch", "sendMessage", false, workload.WrongEpoch, func(o object) { addToField(o, "epoch", 1) }},
 		{"a message without an id", "sendMessage", false, workload.WrongResponse, func(o object) { o["messageId"] = "" }},
 		{"the welcome", "getWelcome", false, workload.WrongResponse, func(o object) { o["welcome"] = "AAAA" }},
-		{"the welcome's epoch", "getWelcome", false, workload.WrongResponse, func(o object) { add(o, "epoch", 1) }},
-		{"the welcome's seq", "getWelcome", false, workload.WrongResponse, func(o object) { add(o, "seq", 1) }},
+		{"the welcome's epoch", "getWelcome", false, workload.WrongResponse, func(o object) { addToField(o, "epoch", 1) }},
+		{"the welcome's seq", "getWelcome", false, workload.WrongResponse, func(o object) { addToField(o, "seq", 1) }},
 		{"a welcome not confirmed", "confirmWelcome", false, workload.WrongResponse, func(o object) { o["confirmed"] = false }},
-		{"a welcome that stays", "getWelcome", true, workload.WrongResponse, func(o object) { o["error"] = "Unavailable" }},
+		{"a welcome that is not removed", "getWelcome", true, workload.WrongResponse, func(o object) { o["error"] = "Unavailable" }},
 		{"a key package", "getKeyPackages", false, workload.WrongResponse, func(o object) { first(o, "keyPackages")["keyPackage"] = "AAAA" }},
 		{"a key package missing", "getKeyPackages", false, workload.WrongResponse, func(o object) { remove(o, "keyPackages", 0) }},
 		{"the creator", "createConvo", false, workload.WrongResponse, func(o object) { o["creator"] = "did:plc:eve" }},
-		{"an answer to a former member", "getEpoch", true, workload.WrongResponse, func(o object) { o["error"] = "NotAuthorized" }},
+		{"a response to a former member", "getEpoch", true, workload.WrongResponse, func(o object) { o["error"] = "NotAuthorized" }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			api := harness.Client(t, nil, behind(t, n.URL, func(x *exchange) {
+			api := harness.Client(t, nil, startTamperingProxy(t, n.URL, func(x *exchange) {
 				if x.endpoint == test.endpoint && (x.status != http.StatusOK) == test.refused {
 					test.change(x.out)
 				}

@@ -14,8 +14,8 @@ import (
 // several pages.
 const viewPageSize = 50
 
-// view is a recorded group as one of its current or former members sees it.
-type view struct {
+// memberView is a recorded group as one of its current or former members sees it.
+type memberView struct {
 	*Replay
 	*membership
 	as  *catbird.Caller
@@ -23,7 +23,7 @@ type view struct {
 }
 
 // verify compares everything that the member can read with the log of the group.
-func (v *view) verify(ctx context.Context, log []catbird.Message) error {
+func (v *memberView) verify(ctx context.Context, log []catbird.Message) error {
 	if err := v.verifyMembership(ctx); err != nil {
 		return err
 	}
@@ -39,8 +39,8 @@ func (v *view) verify(ctx context.Context, log []catbird.Message) error {
 	return v.verifyConvo(ctx, rows)
 }
 
-// verifyMembership compares the epoch, and the unread count from before the member reads.
-func (v *view) verifyMembership(ctx context.Context) error {
+// verifyMembership checks the epoch, and the unread count before the member has read the log.
+func (v *memberView) verifyMembership(ctx context.Context) error {
 	epoch, err := v.as.GetEpoch(ctx, v.group.GroupID)
 	if !v.active {
 		convo, listErr := findConvo(ctx, v.as.GetConvos, v.group.GroupID)
@@ -54,14 +54,14 @@ func (v *view) verifyMembership(ctx context.Context) error {
 	return v.verifyUnread(ctx)
 }
 
-func (v *view) verifyUnread(ctx context.Context) error {
+func (v *memberView) verifyUnread(ctx context.Context) error {
 	got, err := v.ledger.awaitUnread(ctx, v.as, v.unread)
 	v.expect(v.did, "getConvos: unread count", got, v.unread)
 	return err
 }
 
 // verifyConvo compares the entry in the list of conversations after the member has read the log.
-func (v *view) verifyConvo(ctx context.Context, rows []catbird.Message) error {
+func (v *memberView) verifyConvo(ctx context.Context, rows []catbird.Message) error {
 	if err := v.verifyUnread(ctx); err != nil {
 		return err
 	}
@@ -81,9 +81,9 @@ func (v *view) verifyConvo(ctx context.Context, rows []catbird.Message) error {
 	return nil
 }
 
-// verifyRows reads the log in pages, half of the members by seq and half by message id, and then
-// the newest page.
-func (v *view) verifyRows(ctx context.Context, want []catbird.Message) error {
+// verifyRows reads the log page by page, and then the newest page. Some members page by seq, the
+// others by message id.
+func (v *memberView) verifyRows(ctx context.Context, want []catbird.Message) error {
 	var got []catbird.Message
 	in := catbird.GetMessages{ConvoID: v.group.GroupID, Limit: viewPageSize, SinceSeq: new(int64)}
 	for len(got) <= len(want) {
@@ -110,7 +110,7 @@ func (v *view) verifyRows(ctx context.Context, want []catbird.Message) error {
 	return nil
 }
 
-func (v *view) compareRows(what string, got, want []catbird.Message) {
+func (v *memberView) compareRows(what string, got, want []catbird.Message) {
 	v.expect(v.did, what+": number of rows", len(got), len(want))
 	for i := range min(len(got), len(want)) {
 		row := fmt.Sprintf("%s, row %d", what, want[i].Seq)
@@ -122,9 +122,8 @@ func (v *view) compareRows(what string, got, want []catbird.Message) {
 	}
 }
 
-// verifyCommits reads all commits, some of them, and those after the last, of which there are
-// none.
-func (v *view) verifyCommits(ctx context.Context, rows []catbird.Message) error {
+// verifyCommits reads three ranges of commits: all, a part, and the empty range after the last one.
+func (v *memberView) verifyCommits(ctx context.Context, rows []catbird.Message) error {
 	var commits []catbird.Message
 	for _, m := range rows {
 		if m.MessageType == commitRow {
@@ -157,7 +156,7 @@ func (v *view) verifyCommits(ctx context.Context, rows []catbird.Message) error 
 }
 
 // verifyWelcome checks that no welcome is left: new members have confirmed theirs.
-func (v *view) verifyWelcome(ctx context.Context) error {
+func (v *memberView) verifyWelcome(ctx context.Context) error {
 	_, err := v.as.GetWelcome(ctx, v.group.GroupID)
 	if !v.active && catbird.NameOf(err) == conversation.NotMember {
 		return nil
@@ -167,7 +166,7 @@ func (v *view) verifyWelcome(ctx context.Context) error {
 
 // verifyKeyPackages checks that exactly the unused key packages are left, in the order in which
 // they were published.
-func (v *view) verifyKeyPackages(ctx context.Context, p transcripts.Person) error {
+func (v *memberView) verifyKeyPackages(ctx context.Context, p transcripts.Person) error {
 	got, err := v.as.GetKeyPackages(ctx, []string{p.DID}, v.group.CipherSuite)
 	if err != nil {
 		return err
@@ -191,7 +190,7 @@ func (v *view) verifyKeyPackages(ctx context.Context, p transcripts.Person) erro
 }
 
 // expectRefusal reports a violation unless err is the API error want. It returns other errors.
-func (v *view) expectRefusal(what string, err error, want conversation.Code) error {
+func (v *memberView) expectRefusal(what string, err error, want conversation.Code) error {
 	var refusal *catbird.Error
 	if err != nil && !errors.As(err, &refusal) {
 		return err

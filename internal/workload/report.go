@@ -15,11 +15,11 @@ type Progress struct {
 	OK, Conflicts, Failed int64
 	InFlight              int
 	Late                  int64 // operations that started late, see Report
-	// Operations completed since the last Progress; latencies are in milliseconds, 0 if there
-	// are none.
+	// Rate and latencies of the operations completed since the previous Progress. Latencies are in
+	// milliseconds, and 0 if no operation completed.
 	PerSecond, P50, P99, Max float64
 	Findings                 int64 // violations so far
-	// Created and Verified count conversations, of Conversations.
+	// Conversations is the total; Created and Verified count those that are done.
 	Created, Verified, Conversations int
 }
 
@@ -36,8 +36,8 @@ const (
 
 // Report is the result of a run. Its JSON form is stable.
 type Report struct {
-	Tool    string    `json:"tool"` // version of the program, set by the caller
-	Run     string    `json:"run"`  // the ids of the conversations end with it
+	Tool    string    `json:"tool"` // version of the binary, set by the caller
+	Run     string    `json:"run"`  // id of the run; a suffix of each conversation id
 	Started time.Time `json:"started"`
 	// Seconds is the time from the start of the first operation to the end of the last.
 	Seconds float64 `json:"seconds"`
@@ -104,7 +104,7 @@ type OpReport struct {
 	OK        int64   `json:"ok"`
 	Conflicts int64   `json:"conflicts"` // EpochMismatch: another client committed first
 	Failed    int64   `json:"failed"`
-	PerSecond float64 `json:"perSecond"` // successful ones
+	PerSecond float64 `json:"perSecond"` // successful operations only
 
 	Mean float64 `json:"meanMs"`
 	P50  float64 `json:"p50Ms"`

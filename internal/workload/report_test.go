@@ -13,18 +13,18 @@ import (
 	catbird "catbird/clients/go"
 )
 
-// sample returns a report with all kinds of entries.
-func sample(t *testing.T) (r *Report) {
+// sampleReport returns a report with all kinds of entries.
+func sampleReport(t *testing.T) (r *Report) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		f := newFake()
+		f := newFakeServer()
 		cfg := f.config()
 		cfg.Rate, cfg.Mix = 20, Mix{SendMessage: 3, GetMessages: 1}
 		e, err := New(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		e.AddEvent(time.Now().Add(2*second), "hostile </script><script>alert(1)</script> \x1b[2J")
+		e.AddEvent(time.Now().Add(2*time.Second), "hostile </script><script>alert(1)</script> \x1b[2J")
 		if r, err = e.Run(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -36,8 +36,8 @@ func sample(t *testing.T) (r *Report) {
 	return r
 }
 
-func TestTables(t *testing.T) {
-	r := sample(t)
+func TestTextReport(t *testing.T) {
+	r := sampleReport(t)
 	var b bytes.Buffer
 	if err := r.Write(&b); err != nil {
 		t.Fatal(err)
@@ -55,29 +55,29 @@ func TestTables(t *testing.T) {
 	}
 }
 
-func TestJSON(t *testing.T) {
-	r := sample(t)
+func TestJSONReport(t *testing.T) {
+	r := sampleReport(t)
 	var b bytes.Buffer
 	if err := r.WriteJSON(&b); err != nil {
 		t.Fatal(err)
 	}
-	var again Report
+	var decoded Report
 	d := json.NewDecoder(&b)
 	d.DisallowUnknownFields()
-	if err := d.Decode(&again); err != nil {
+	if err := d.Decode(&decoded); err != nil {
 		t.Fatal(err)
 	}
-	if again.Total.P99 != r.Total.P99 || again.Errors[0] != r.Errors[0] || again.Verification.Counts[Lost] != 300 || len(again.Total.Series) != len(r.Total.Series) {
-		t.Errorf("%+v", again)
+	if decoded.Total.P99 != r.Total.P99 || decoded.Errors[0] != r.Errors[0] || decoded.Verification.Counts[Lost] != 300 || len(decoded.Total.Series) != len(r.Total.Series) {
+		t.Errorf("decoded report = %+v, want %+v", decoded, r)
 	}
-	if again.OK() {
-		t.Error("the violations are lost")
+	if decoded.OK() {
+		t.Error("the decoded report is OK, want violations")
 	}
 }
 
-// The page loads nothing, and texts in it are escaped.
-func TestPage(t *testing.T) {
-	r := sample(t)
+// The page loads no external resources and escapes all text.
+func TestHTMLReport(t *testing.T) {
+	r := sampleReport(t)
 	var b bytes.Buffer
 	if err := r.WriteHTML(&b); err != nil {
 		t.Fatal(err)
@@ -95,24 +95,24 @@ func TestPage(t *testing.T) {
 		}
 	}
 	data := regexp.MustCompile(`(?s)<script type="application/json" id="report">(.*?)</script>`).FindStringSubmatch(page)
-	var again Report
-	if len(data) != 2 || json.Unmarshal([]byte(data[1]), &again) != nil {
-		t.Fatal("the page does not hold the report")
+	var decoded Report
+	if len(data) != 2 || json.Unmarshal([]byte(data[1]), &decoded) != nil {
+		t.Fatal("the page does not contain the report as JSON")
 	}
-	if len(again.Operations) != 2 || len(again.Total.Series) == 0 || again.Events[0].Text != r.Events[0].Text {
-		t.Errorf("the page holds %+v", again)
+	if len(decoded.Operations) != 2 || len(decoded.Total.Series) == 0 || decoded.Events[0].Text != r.Events[0].Text {
+		t.Errorf("the page contains a different report: %+v", decoded)
 	}
 }
 
-func TestNumbersAreReadable(t *testing.T) {
+func TestNumberFormats(t *testing.T) {
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567"} {
-		if got := thousands(n); got != want {
-			t.Errorf("%d is written %s", n, got)
+		if got := formatCount(n); got != want {
+			t.Errorf("formatCount(%d) = %q, want %q", n, got, want)
 		}
 	}
 	for ms, want := range map[float64]string{0: "-", 0.25: "250µs", 3.14: "3.1ms", 314: "314ms", 3140: "3.14s"} {
 		if got := Latency(ms); got != want {
-			t.Errorf("%v ms is written %s", ms, got)
+			t.Errorf("Latency(%v) = %q, want %q", ms, got, want)
 		}
 	}
 }
@@ -132,27 +132,27 @@ func TestReachability(t *testing.T) {
 		see(status)
 	}
 	if n := len(l.list()); n != 0 {
-		t.Errorf("%d events", n)
+		t.Errorf("got %d events, want 0", n)
 	}
 	for _, status := range []int{0, 0, 0, 0, 0, 200, 200} {
 		see(status)
 	}
 	events := l.list()
 	if len(events) != 2 || !strings.Contains(events[0].Text, "is unreachable") || !strings.Contains(events[1].Text, "responds again") {
-		t.Errorf("%+v", events)
+		t.Errorf("got events %+v, want unreachable and then reachable", events)
 	}
 	for range 2 * maxEvents {
 		l.add(Event{Text: "x"})
 	}
 	if len(l.list()) != maxEvents || l.dropped != maxEvents+2 {
-		t.Errorf("%d events are kept and %d dropped", len(l.list()), l.dropped)
+		t.Errorf("kept %d events and dropped %d, want %d and %d", len(l.list()), l.dropped, maxEvents, maxEvents+2)
 	}
 }
 
 func TestLongRunsHaveLongIntervals(t *testing.T) {
 	for d := time.Second; d <= MaxDuration; d *= 2 {
 		if n := d / intervalFor(d); n > maxSamples {
-			t.Errorf("%v is cut into %d intervals", d, n)
+			t.Errorf("a run of %v has %d intervals, want at most %d", d, n, maxSamples)
 		}
 	}
 	if intervalFor(MaxDuration) == 0 || MaxDuration/intervalFor(MaxDuration) > maxSamples {

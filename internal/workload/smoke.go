@@ -16,8 +16,8 @@ const DefaultStepTimeout = 10 * time.Second
 
 // SmokeConfig configures [Smoke].
 type SmokeConfig struct {
-	// BaseURLs are the client ports of the nodes, or load balancers in front of
-	// them; requests go to them in turn. At least one.
+	// BaseURLs are the client ports of the nodes, or load balancers in front of them; requests go
+	// to them in turn. At least one is required.
 	BaseURLs []string
 	// Identities are the two accounts of the conversation. If nil, only the steps
 	// that need no token run.
@@ -25,7 +25,7 @@ type SmokeConfig struct {
 	// WithoutHealth omits the health checks, for URLs behind a proxy that forwards
 	// only the API.
 	WithoutHealth bool
-	// StepTimeout limits each step; 0: DefaultStepTimeout.
+	// StepTimeout limits each step. The default is DefaultStepTimeout.
 	StepTimeout time.Duration
 }
 
@@ -42,7 +42,7 @@ const (
 // SmokeStep reports one step of a smoke test.
 type SmokeStep struct {
 	Name     string     `json:"name"`
-	Endpoint string     `json:"endpoint"` // of the API, without client.Prefix, or a path
+	Endpoint string     `json:"endpoint"` // API endpoint without its prefix, or a URL path
 	Result   StepResult `json:"result"`
 	// Seconds is the duration of the step, retries included.
 	Seconds float64 `json:"seconds"`
@@ -58,21 +58,20 @@ type SmokeReport struct {
 	At      time.Time `json:"at"` // start, UTC
 	Seconds float64   `json:"seconds"`
 	Passed  bool      `json:"passed"`
-	// Convo is the id of the conversation, whether it was created or not, to search
-	// for in the logs of the nodes; "" without identities.
+	// Convo is the id of the conversation, for searching the logs of the nodes. It is set even if
+	// the conversation was not created, but not without identities.
 	Convo string      `json:"convoId,omitempty"`
 	Steps []SmokeStep `json:"steps"`
 }
 
-// Smoke tests a deployment through its client port: health, then the whole life
-// of one conversation of two members with every endpoint of the API. It makes
-// about twenty requests, one after another, and leaves behind one conversation
-// without members.
+// Smoke tests a deployment through its client port: first the health checks, then the whole
+// lifecycle of a conversation with two members, using every endpoint of the API. It sends its
+// requests sequentially, and leaves behind the conversation and its replacement, both without
+// members.
 //
-// After a failed step, Smoke still runs the steps that do not depend on it, so
-// that the members always leave. Failures of the deployment are in the report; an
-// error means that cfg is invalid. Smoke returns after StepTimeout per step at the
-// latest, or when ctx ends.
+// After a failed step, Smoke still runs the steps that do not depend on it, so that the members
+// always leave. Failures of the deployment are in the report; an error means that cfg is invalid.
+// Each step takes at most StepTimeout, and fails if ctx is canceled.
 func Smoke(ctx context.Context, cfg SmokeConfig) (SmokeReport, error) {
 	r := &smokeRun{timeout: cmp.Or(cfg.StepTimeout, DefaultStepTimeout)}
 	transport := catbird.NewTransport()

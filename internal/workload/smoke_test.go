@@ -41,8 +41,8 @@ func smokeAs(t *testing.T, identities *workload.Identities, urls ...string) work
 	return r
 }
 
-// failed returns the steps with a result.
-func failed(r workload.SmokeReport, result workload.StepResult) (names []string) {
+// stepsWithResult returns the name and error of each step with the given result.
+func stepsWithResult(r workload.SmokeReport, result workload.StepResult) (names []string) {
 	for _, s := range r.Steps {
 		if s.Result == result {
 			names = append(names, s.Name+": "+s.Error)
@@ -54,9 +54,9 @@ func failed(r workload.SmokeReport, result workload.StepResult) (names []string)
 func TestSmoke(t *testing.T) {
 	harness.Combinations(t, func(t *testing.T, node harness.Option) {
 		n := harness.Start(t, node)
-		for range 2 { // what one leaves behind does not disturb the next
+		for range 2 { // data from the first run must not affect the second
 			if r := smoke(t, n.URL); !r.Passed {
-				t.Errorf("failed: %q", failed(r, workload.Failed))
+				t.Errorf("failed: %q", stepsWithResult(r, workload.Failed))
 			}
 		}
 	})
@@ -68,43 +68,44 @@ func TestSmokeUsesEveryEndpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var described struct {
+	var spec struct {
 		Paths map[string]map[string]any `yaml:"paths"`
 	}
-	if err := yaml.Unmarshal(raw, &described); err != nil || len(described.Paths) < 10 {
-		t.Fatalf("%d paths: %v", len(described.Paths), err)
+	if err := yaml.Unmarshal(raw, &spec); err != nil || len(spec.Paths) < 10 {
+		t.Fatalf("%d paths: %v", len(spec.Paths), err)
 	}
-	called := &calls{}
-	smoke(t, between(t, harness.Start(t, harness.SQLite(t)).URL, called.note, nil))
-	for path, verbs := range described.Paths {
+	called := &requestLog{}
+	smoke(t, startProxy(t, harness.Start(t, harness.SQLite(t)).URL, called.record, nil))
+	for path, verbs := range spec.Paths {
 		for verb := range verbs {
 			if want := strings.ToUpper(verb) + " " + path; !slices.Contains(called.all(), want) {
-				t.Errorf("a run makes no request %s", want)
+				t.Errorf("the smoke test never requests %s", want)
 			}
 		}
 	}
 }
 
-// calls records requests.
-type calls struct {
+// requestLog records requests.
+type requestLog struct {
 	mu   sync.Mutex
 	seen []string
 }
 
-func (c *calls) note(r *http.Request) {
+func (c *requestLog) record(r *http.Request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.seen = append(c.seen, r.Method+" "+r.URL.Path)
 }
 
-func (c *calls) all() []string {
+func (c *requestLog) all() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.seen)
 }
 
-// between starts a proxy in front of target that calls note with each request and change with each response.
-func between(t *testing.T, target string, note func(*http.Request), change func(*http.Response) error) string {
+// startProxy starts a proxy in front of target that calls record with each request and change with
+// each response.
+func startProxy(t *testing.T, target string, record func(*http.Request), change func(*http.Response) error) string {
 	t.Helper()
 	u, err := url.Parse(target)
 	if err != nil {
@@ -118,8 +119,8 @@ func between(t *testing.T, target string, note func(*http.Request), change func(
 		Transport:      transport,
 	}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if note != nil {
-			note(r)
+		if record != nil {
+			record(r)
 		}
 		proxy.ServeHTTP(w, r)
 	}))
@@ -129,12 +130,12 @@ func between(t *testing.T, target string, note func(*http.Request), change func(
 
 // wrongResponse replaces a response of the server.
 type wrongResponse struct {
-	path   string // what it is given for, or the end of it
-	status int    // 0: as it was
-	old    string // what is replaced in the body by new; "": all of it
-	new    string
-	caught string // the step that must fail
-	// others are further steps that may fail, since they ask for the same.
+	path        string // suffix of the request path
+	status      int    // 0 keeps the status
+	old         string // text in the body that new replaces; "" replaces the whole body
+	new         string
+	failingStep string // the step that must fail
+	// others are further steps that may fail because they use the same endpoint.
 	others []string
 }
 
@@ -142,37 +143,37 @@ func TestSmokeDetectsWrongResponses(t *testing.T) {
 	node := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	const late = "a message for an old epoch is rejected"
 	for _, l := range []wrongResponse{
-		{path: "/health/live", status: 500, caught: "every node is alive"},
-		{path: "/health/ready", status: 503, caught: "every node is ready"},
-		{path: "/health/ready", old: "true", new: "false", caught: "every node is ready"},
-		{path: "/health", new: "<html>", caught: "every node is healthy"},
-		{path: "/health", old: `"connected"`, new: `"disconnected"`, caught: "every node is healthy"},
-		{path: "publishKeyPackage", status: 400, new: `{"error":"InvalidKeyPackage"}`, caught: "bob publishes a key package"},
-		{path: "getKeyPackages", new: `{"keyPackages":[],"missing":[]}`, caught: "alice finds its key package"},
-		{path: "createConvo", old: `"epoch":0`, new: `"epoch":1`, caught: "alice creates the conversation"},
-		{path: "getEpoch", status: 200, new: `{"currentEpoch":0}`, caught: "bob may not read it yet", others: []string{"bob knows the epoch", "alice may not read it any more"}},
-		{path: "getEpoch", old: `:2`, new: `:1`, caught: "bob knows the epoch"},
-		{path: "addMembers", old: `"newEpoch":1`, new: `"newEpoch":2`, caught: "alice adds bob"},
-		{path: "getConvos", old: `"id"`, new: `"di"`, caught: "bob finds the conversation"},
-		{path: "getConvos", status: 200, caught: "the API requires a token"},
-		{path: "getWelcome", old: `"welcome":"`, new: `"welcome":"AAAA`, caught: "bob gets the welcome"},
-		{path: "confirmWelcome", old: "true", new: "false", caught: "bob confirms it"},
-		{path: "sendMessage", old: `"seq":2`, new: `"seq":3`, caught: "alice sends a message"},
-		{path: "sendMessage", status: 200, old: "EpochMismatch", new: "", caught: late},
-		{path: "sendMessage", old: `"currentEpoch":2`, new: `"currentEpoch":9`, caught: late},
-		{path: "getMessages", old: `{"$bytes":"`, new: `{"$bytes":"AAAA`, caught: "bob reads both"},
-		{path: "getMessages", old: `"lastSeq":2`, new: `"lastSeq":1`, caught: "bob reads both"},
-		{path: "getConvos", old: `"unreadCount":0`, new: `"unreadCount":1`, caught: "bob marks them as read"},
-		{path: "commit", status: 409, new: `{"error":"EpochMismatch","currentEpoch":7}`, caught: "alice commits new keys"},
-		{path: "getCommits", old: `"epoch":2`, new: `"epoch":1`, caught: "bob reads the commits"},
-		{path: "leaveConvo", old: "true", new: "false", caught: "bob leaves"},
-		{path: "leaveConvo", old: `"newEpoch":4`, new: `"newEpoch":3`, caught: "alice leaves too, which closes it"},
+		{path: "/health/live", status: 500, failingStep: "every node is alive"},
+		{path: "/health/ready", status: 503, failingStep: "every node is ready"},
+		{path: "/health/ready", old: "true", new: "false", failingStep: "every node is ready"},
+		{path: "/health", new: "<html>", failingStep: "every node is healthy"},
+		{path: "/health", old: `"connected"`, new: `"disconnected"`, failingStep: "every node is healthy"},
+		{path: "publishKeyPackage", status: 400, new: `{"error":"InvalidKeyPackage"}`, failingStep: "bob publishes a key package"},
+		{path: "getKeyPackages", new: `{"keyPackages":[],"missing":[]}`, failingStep: "alice finds its key package"},
+		{path: "createConvo", old: `"epoch":0`, new: `"epoch":1`, failingStep: "alice creates the conversation"},
+		{path: "getEpoch", status: 200, new: `{"currentEpoch":0}`, failingStep: "bob may not read it yet", others: []string{"bob knows the epoch", "alice may not read it any more"}},
+		{path: "getEpoch", old: `:2`, new: `:1`, failingStep: "bob knows the epoch"},
+		{path: "addMembers", old: `"newEpoch":1`, new: `"newEpoch":2`, failingStep: "alice adds bob"},
+		{path: "getConvos", old: `"id"`, new: `"di"`, failingStep: "bob finds the conversation"},
+		{path: "getConvos", status: 200, failingStep: "the API requires a token"},
+		{path: "getWelcome", old: `"welcome":"`, new: `"welcome":"AAAA`, failingStep: "bob gets the welcome"},
+		{path: "confirmWelcome", old: "true", new: "false", failingStep: "bob confirms it"},
+		{path: "sendMessage", old: `"seq":2`, new: `"seq":3`, failingStep: "alice sends a message"},
+		{path: "sendMessage", status: 200, old: "EpochMismatch", new: "", failingStep: late},
+		{path: "sendMessage", old: `"currentEpoch":2`, new: `"currentEpoch":9`, failingStep: late},
+		{path: "getMessages", old: `{"$bytes":"`, new: `{"$bytes":"AAAA`, failingStep: "bob reads both"},
+		{path: "getMessages", old: `"lastSeq":2`, new: `"lastSeq":1`, failingStep: "bob reads both"},
+		{path: "getConvos", old: `"unreadCount":0`, new: `"unreadCount":1`, failingStep: "bob marks them as read"},
+		{path: "commit", status: 409, new: `{"error":"EpochMismatch","currentEpoch":7}`, failingStep: "alice commits new keys"},
+		{path: "getCommits", old: `"epoch":2`, new: `"epoch":1`, failingStep: "bob reads the commits"},
+		{path: "leaveConvo", old: "true", new: "false", failingStep: "bob leaves"},
+		{path: "leaveConvo", old: `"newEpoch":4`, new: `"newEpoch":3`, failingStep: "alice leaves too, which closes it"},
 	} {
-		t.Run(l.caught, func(t *testing.T) {
-			r := smoke(t, between(t, node.URL, nil, l.apply))
-			got := failed(r, workload.Failed)
-			if r.Passed || len(got) == 0 || !strings.HasPrefix(got[0], l.caught+": ") {
-				t.Fatalf("failed: %q; want %q to fail first", got, l.caught)
+		t.Run(l.failingStep, func(t *testing.T) {
+			r := smoke(t, startProxy(t, node.URL, nil, l.apply))
+			got := stepsWithResult(r, workload.Failed)
+			if r.Passed || len(got) == 0 || !strings.HasPrefix(got[0], l.failingStep+": ") {
+				t.Fatalf("failed: %q; want %q to fail first", got, l.failingStep)
 			}
 			for _, f := range got[1:] {
 				if !slices.ContainsFunc(l.others, func(o string) bool { return strings.HasPrefix(f, o+": ") }) {
@@ -196,7 +197,7 @@ func (l wrongResponse) apply(resp *http.Response) error {
 	case l.old == "" && l.new != "":
 		body = []byte(l.new)
 	case l.old != "" && !bytes.Contains(body, []byte(l.old)):
-		l.status = 0 // not the answer that is meant
+		l.status = 0 // a different response from the same endpoint
 	default:
 		body = bytes.Replace(body, []byte(l.old), []byte(l.new), 1)
 	}
@@ -213,9 +214,9 @@ func (l wrongResponse) apply(resp *http.Response) error {
 func TestBobLeavesAfterAFailure(t *testing.T) {
 	node := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	l := wrongResponse{path: "sendMessage", status: 500, new: `{"error":"InternalServerError"}`}
-	r := smoke(t, between(t, node.URL, nil, l.apply))
-	if r.Passed || len(failed(r, workload.Skipped)) == 0 {
-		t.Errorf("passed, or nothing was left out: %+v", r.Steps)
+	r := smoke(t, startProxy(t, node.URL, nil, l.apply))
+	if r.Passed || len(stepsWithResult(r, workload.Skipped)) == 0 {
+		t.Errorf("got steps %+v, want a failure and skipped steps", r.Steps)
 	}
 	o, err := node.Admin(t).Conversation(t.Context(), r.Convo)
 	if err != nil {
@@ -227,15 +228,15 @@ func TestBobLeavesAfterAFailure(t *testing.T) {
 		}
 	}
 	if len(o.Members) != 2 {
-		t.Errorf("members: %+v", o.Members)
+		t.Errorf("got members %+v, want 2", o.Members)
 	}
 }
 
 // Without a server, every step that needs it fails.
 func TestSmokeWithoutServer(t *testing.T) {
 	r := smoke(t, "http://127.0.0.1:1")
-	if r.Passed || len(failed(r, workload.Passed)) != 0 || len(failed(r, workload.Failed)) < 5 {
-		t.Errorf("passed %q, failed %q", failed(r, workload.Passed), failed(r, workload.Failed))
+	if r.Passed || len(stepsWithResult(r, workload.Passed)) != 0 || len(stepsWithResult(r, workload.Failed)) < 5 {
+		t.Errorf("passed %q, failed %q", stepsWithResult(r, workload.Passed), stepsWithResult(r, workload.Failed))
 	}
 	for _, s := range r.Steps {
 		if s.Result == workload.Failed && !strings.Contains(s.Error, "connection refused") {
@@ -247,15 +248,15 @@ func TestSmokeWithoutServer(t *testing.T) {
 // Requests go to several nodes in turn.
 func TestSmokeWithSeveralURLs(t *testing.T) {
 	dir := harness.SQLite(t)
-	first, second := &calls{}, &calls{}
+	first, second := &requestLog{}, &requestLog{}
 	n := harness.Start(t, dir)
-	r := smoke(t, between(t, n.URL, first.note, nil), between(t, n.URL, second.note, nil)+"/")
+	r := smoke(t, startProxy(t, n.URL, first.record, nil), startProxy(t, n.URL, second.record, nil)+"/")
 	if !r.Passed {
-		t.Errorf("failed: %q", failed(r, workload.Failed))
+		t.Errorf("failed: %q", stepsWithResult(r, workload.Failed))
 	}
-	for i, c := range []*calls{first, second} {
+	for i, c := range []*requestLog{first, second} {
 		if n := len(c.all()); n < 10 {
-			t.Errorf("URL %d was asked %d times", i+1, n)
+			t.Errorf("URL %d received %d requests, want at least 10", i+1, n)
 		}
 	}
 }
@@ -263,7 +264,7 @@ func TestSmokeWithSeveralURLs(t *testing.T) {
 func TestSmokeWithTokens(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Auth.EnforceLXM = true })
 	source := catbird.HS256([]byte(harness.Secret), "")
-	wallet := func(each int, dids ...string) string {
+	tokenFile := func(each int, dids ...string) string {
 		lines := []string{"# tokens", ""}
 		for _, did := range dids {
 			for _, m := range []string{
@@ -284,53 +285,53 @@ func TestSmokeWithTokens(t *testing.T) {
 		return strings.Join(lines, "\n")
 	}
 	t.Run("enough", func(t *testing.T) {
-		accounts, err := workload.ReadTokens(strings.NewReader(wallet(3, "did:web:ann.test", "did:web:ben.test")))
+		accounts, err := workload.ReadTokens(strings.NewReader(tokenFile(3, "did:web:ann.test", "did:web:ben.test")))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if r := smokeAs(t, accounts, n.URL); !r.Passed {
-			t.Errorf("failed: %q", failed(r, workload.Failed))
+			t.Errorf("failed: %q", stepsWithResult(r, workload.Failed))
 		}
 	})
 	t.Run("too few", func(t *testing.T) {
-		accounts, err := workload.ReadTokens(strings.NewReader(wallet(1, "did:web:ann.test", "did:web:ben.test")))
+		accounts, err := workload.ReadTokens(strings.NewReader(tokenFile(1, "did:web:ann.test", "did:web:ben.test")))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := failed(smokeAs(t, accounts, n.URL), workload.Failed); len(got) == 0 || !strings.Contains(strings.Join(got, "\n"), "ReplayDetected") {
-			t.Errorf("failed: %q; want the server to say that a token was used", got)
+		if got := stepsWithResult(smokeAs(t, accounts, n.URL), workload.Failed); len(got) == 0 || !strings.Contains(strings.Join(got, "\n"), "ReplayDetected") {
+			t.Errorf("failed: %q; want ReplayDetected", got)
 		}
 	})
 	for name, text := range map[string]string{
-		"no token":      "secret",
-		"no claims":     "secret.!!.x",
-		"nobody's":      "secret.e30.x",
-		"nothing there": "# nothing",
+		"no token":       "secret",
+		"no claims":      "secret.!!.x",
+		"no issuer":      "secret.e30.x",
+		"only a comment": "# nothing",
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := workload.ReadTokens(strings.NewReader(text))
 			if err == nil || strings.Contains(err.Error(), "secret") {
-				t.Errorf("error %v", err)
+				t.Errorf("got error %v, want one that does not contain the token", err)
 			}
 		})
 	}
 }
 
-// Without tokens only the health checks and the API's demand for a token are tested.
+// Without accounts, the smoke test checks only health and that the API requires a token.
 func TestSmokeWithoutAccounts(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t))
-	seen := &calls{}
-	r := smokeAs(t, nil, between(t, n.URL, seen.note, nil))
+	seen := &requestLog{}
+	r := smokeAs(t, nil, startProxy(t, n.URL, seen.record, nil))
 	if !r.Passed || len(r.Steps) != 4 || r.Convo != "" {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want 4 passed steps and no conversation", r)
 	}
 	for _, c := range seen.all() {
 		if strings.HasPrefix(c, "POST") {
-			t.Errorf("it calls %s", c)
+			t.Errorf("got request %s, want no POST", c)
 		}
 	}
 	l := wrongResponse{path: "/health/ready", status: 503}
-	if r := smokeAs(t, nil, between(t, n.URL, nil, l.apply)); r.Passed {
+	if r := smokeAs(t, nil, startProxy(t, n.URL, nil, l.apply)); r.Passed {
 		t.Error("a node that is not ready passes")
 	}
 }
@@ -338,26 +339,26 @@ func TestSmokeWithoutAccounts(t *testing.T) {
 // A proxy may forward only the API. The error then explains --without-health.
 func TestSmokeBehindAProxy(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t))
-	seen := &calls{}
-	front := between(t, n.URL, seen.note, func(resp *http.Response) error {
+	seen := &requestLog{}
+	proxy := startProxy(t, n.URL, seen.record, func(resp *http.Response) error {
 		if !strings.HasPrefix(resp.Request.URL.Path, "/xrpc/") {
 			resp.StatusCode = http.StatusNotFound
 		}
 		return nil
 	})
-	if got := failed(smoke(t, front), workload.Failed); len(got) != 3 || !strings.Contains(got[0], "--without-health") {
-		t.Errorf("failed: %q; want the three of health, and what to do", got)
+	if got := stepsWithResult(smoke(t, proxy), workload.Failed); len(got) != 3 || !strings.Contains(got[0], "--without-health") {
+		t.Errorf("failed: %q; want the three health checks, with a hint at --without-health", got)
 	}
 	before := len(seen.all())
 	r, err := workload.Smoke(t.Context(), workload.SmokeConfig{
-		BaseURLs: []string{front}, Identities: workload.RandomIdentities([]byte(harness.Secret), ""), WithoutHealth: true, StepTimeout: harness.DefaultTimeout,
+		BaseURLs: []string{proxy}, Identities: workload.RandomIdentities([]byte(harness.Secret), ""), WithoutHealth: true, StepTimeout: harness.DefaultTimeout,
 	})
 	if err != nil || !r.Passed || len(r.Steps) < 15 {
-		t.Errorf("%v, failed: %q", err, failed(r, workload.Failed))
+		t.Errorf("%v, failed: %q", err, stepsWithResult(r, workload.Failed))
 	}
 	for _, c := range seen.all()[before:] {
 		if strings.Contains(c, "/health") {
-			t.Errorf("it asks %s", c)
+			t.Errorf("got request %s, want no health check", c)
 		}
 	}
 }
@@ -379,14 +380,14 @@ func TestSmokeWithKeys(t *testing.T) {
 	annKey, _ := first.PublicKey()
 	benKey, _ := second.PublicKey()
 	verifier, err := auth.New(auth.Config{
-		Resolver:   documents{"did:web:ann.test": annKey, "did:web:ben.test": benKey},
+		Resolver:   staticResolver{"did:web:ann.test": annKey, "did:web:ben.test": benKey},
 		ServiceDID: "did:web:chat.test", EnforceLXM: true, EnforceJTI: true, AccessTokens: struct{ auth.AccessTokenStore }{},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	seen := map[string]bool{}
-	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 		did, err := verifier.Verify(r.Context(), token, strings.TrimPrefix(r.URL.Path, "/xrpc/"), nil)
 		if token != "" && err != nil {
@@ -395,33 +396,35 @@ func TestSmokeWithKeys(t *testing.T) {
 		seen[did] = true
 		http.Error(w, "{}", http.StatusBadRequest)
 	}))
-	defer front.Close()
-	smokeAs(t, accounts, front.URL) // one after another
+	defer proxy.Close()
+	smokeAs(t, accounts, proxy.URL) // requests are sequential, so seen needs no lock
 	if !seen["did:web:ann.test"] || !seen["did:web:ben.test"] {
-		t.Errorf("requests of %v", seen)
+		t.Errorf("got requests from %v, want both accounts", seen)
 	}
 	for name, text := range map[string]string{
 		"twice":  ann + "\n" + ann,
-		"no key": "did:web:ann.test hunter2", "nobody's": "hunter2 " + first.Multibase(), "a key alone": first.Multibase(), "nothing there": "# nothing",
+		"no key": "did:web:ann.test hunter2", "no DID": "hunter2 " + first.Multibase(), "a key alone": first.Multibase(), "only a comment": "# nothing",
 	} {
 		_, err := workload.ReadKeys(strings.NewReader(text), "")
 		if err == nil || strings.Contains(err.Error(), "hunter2") || strings.Contains(err.Error(), first.Multibase()) {
-			t.Errorf("%s: error %v", name, err)
+			t.Errorf("%s: got error %v, want one that does not contain the key", name, err)
 		}
 	}
 }
 
-// documents are the public keys of DID documents.
-type documents map[string]atcrypto.PublicKey
+// staticResolver maps DIDs to their public keys.
+type staticResolver map[string]atcrypto.PublicKey
 
-func (d documents) Key(_ context.Context, did string) (atcrypto.PublicKey, error) { return d[did], nil }
-func (d documents) Refresh(_ context.Context, did string) (atcrypto.PublicKey, error) {
+func (d staticResolver) Key(_ context.Context, did string) (atcrypto.PublicKey, error) {
+	return d[did], nil
+}
+func (d staticResolver) Refresh(_ context.Context, did string) (atcrypto.PublicKey, error) {
 	return d[did], nil
 }
 
 func TestSmokeNeedsTwoAccounts(t *testing.T) {
 	one := &workload.Identities{DIDs: []string{"did:web:ann.test"}, Token: catbird.HS256([]byte(harness.Secret), "")}
 	if _, err := workload.Smoke(t.Context(), workload.SmokeConfig{BaseURLs: []string{"http://127.0.0.1:1"}, Identities: one}); err == nil {
-		t.Error("a smoke test of one account runs")
+		t.Error("Smoke with one account succeeded, want an error")
 	}
 }

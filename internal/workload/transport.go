@@ -13,9 +13,9 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Transport sends requests with fasthttp, which takes about half the CPU time of
-// net/http: the load generator often runs on the same machine as the nodes that it measures.
-// Requests end at the deadline of their context; canceling it does not end them.
+// Transport sends requests with fasthttp, which takes about half the CPU time of net/http: the load
+// generator often runs on the same machine as the nodes that it measures. Requests time out at the
+// deadline of their context; canceling the context has no effect.
 type Transport struct{ client *fasthttp.Client }
 
 // NewTransport returns a Transport for Config.HTTP.
@@ -43,7 +43,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	if r.Body != nil {
-		defer r.Body.Close() // everything was read
+		defer r.Body.Close() // the body is read completely
 		if _, err := io.Copy(req.BodyWriter(), r.Body); err != nil {
 			return nil, fmt.Errorf("read the request's body: %w", err)
 		}
@@ -53,7 +53,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	if err := t.client.Do(req, res); err != nil {
 		fasthttp.ReleaseResponse(res)
-		switch { // reports contain the errors of net/http
+		switch { // return the same errors as net/http
 		case errors.Is(err, fasthttp.ErrConnectionClosed):
 			err = io.EOF
 		case errors.Is(err, fasthttp.ErrTimeout):

@@ -51,13 +51,13 @@ func TestTransport(t *testing.T) {
 		t.Errorf("status %d, header %v, body %q, %v; want %q", res.StatusCode, res.Header, body, err, want)
 	}
 	if _, err := send(s.URL + "/silent"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a server that does not answer: %v", err)
+		t.Errorf("unresponsive server: got %v, want a timeout", err)
 	}
 	if _, err := send(s.URL + "/closed"); !errors.Is(err, io.EOF) {
-		t.Errorf("a server that closes the connection: %v", err)
+		t.Errorf("closed connection: got %v, want io.EOF", err)
 	}
 	var dial *net.OpError
 	if _, err := send("http://127.0.0.1:1/"); !errors.As(err, &dial) || dial.Op != "dial" {
-		t.Errorf("no server: %v", err)
+		t.Errorf("no server: got %v, want a dial error", err)
 	}
 }

@@ -11,20 +11,20 @@ import (
 // Shares of the requests of uncoordinated clients, in percent.
 const (
 	shareKeyless  = 20 // of the changes: no idempotency key, and so no retries
-	shareTwice    = 4  // of the other changes: requested twice at once with the same key
+	shareTwice    = 4  // of the other changes: requested twice concurrently with the same key
 	shareGuests   = 10 // of messages and reads: by a guest, who may not be a member
-	shareOldEpoch = 10 // of the changes that name an epoch: one that may have passed
+	shareOldEpoch = 10 // of the changes that name an epoch: the previous epoch
 	shareExpected = 40 // of the commits: name the epoch that they expect
 	shareEmpty    = 10 // of the membership changes: without a commit
 	shareReread   = 40 // of all requests: followed by getEpoch
 	maxRowsBack   = 12 // getMessages starts at most this far behind the end
 )
 
-func percent(rng *rand.Rand, n int) bool { return rng.IntN(100) < n }
+func chance(rng *rand.Rand, n int) bool { return rng.IntN(100) < n }
 
-// doUncoordinated runs an operation of Config.Uncoordinated. The founders of a conversation
-// stay; an equal number of guests is added and removed by anybody, whether they are members
-// or not.
+// doUncoordinated runs an operation of Config.Uncoordinated. The founders of a conversation stay;
+// an equal number of guests are added and removed at random, regardless of whether they are
+// members.
 func (e *Engine) doUncoordinated(ctx context.Context, rng *rand.Rand, c *convo, o *Operation) {
 	founder, guest := c.Members[rng.IntN(len(c.Members))], c.guests[rng.IntN(len(c.guests))]
 	switch o.Op {
@@ -32,7 +32,7 @@ func (e *Engine) doUncoordinated(ctx context.Context, rng *rand.Rand, c *convo, 
 		e.readUncoordinated(ctx, rng, c, o, founder, guest)
 	case GetEpoch, GetCommits, GetConvos:
 		o.Op, o.DID = GetEpoch, founder
-		if percent(rng, shareGuests) {
+		if chance(rng, shareGuests) {
 			o.DID = guest
 		}
 		o.Epoch, o.Err = c.ledger.readEpoch(ctx, e.client.As(o.DID))
@@ -40,7 +40,7 @@ func (e *Engine) doUncoordinated(ctx context.Context, rng *rand.Rand, c *convo, 
 		r := e.uncoordinatedRequest(rng, c, o.Op, founder, guest)
 		_ = e.change(ctx, c, o, r) // the error is in o
 	}
-	if percent(rng, shareReread) { // a node that is behind would return an old epoch
+	if chance(rng, shareReread) { // a node that is behind would return an old epoch
 		_, _ = c.ledger.readEpoch(ctx, e.client.As(founder))
 	}
 }
@@ -49,12 +49,12 @@ func (e *Engine) readUncoordinated(ctx context.Context, rng *rand.Rand, c *convo
 	if o.DID = founder; founder == c.ledger.silent {
 		o.DID = c.Members[0]
 	}
-	if percent(rng, shareGuests) {
+	if chance(rng, shareGuests) {
 		o.DID = guest
 	}
 	before := c.ledger.position()
 	in := catbird.GetMessages{ConvoID: c.ID, Limit: 1 + rng.IntN(maxRowsBack)}
-	if percent(rng, 50) {
+	if chance(rng, 50) {
 		in.SinceSeq = new(max(0, before.seq-rng.Int64N(maxRowsBack)))
 	}
 	page, err := e.client.As(o.DID).GetMessages(ctx, in)
@@ -64,32 +64,32 @@ func (e *Engine) readUncoordinated(ctx context.Context, rng *rand.Rand, c *convo
 }
 
 func (e *Engine) uncoordinatedRequest(rng *rand.Rand, c *convo, op Op, founder, guest string) request {
-	r := request{op: op, epoch: c.ledger.position().epoch, keyless: percent(rng, shareKeyless)}
-	r.twice = !r.keyless && percent(rng, shareTwice)
-	if r.checkEpoch = percent(rng, shareExpected); (op == SendMessage || r.checkEpoch) && percent(rng, shareOldEpoch) {
+	r := request{op: op, epoch: c.ledger.position().epoch, keyless: chance(rng, shareKeyless)}
+	r.twice = !r.keyless && chance(rng, shareTwice)
+	if r.checkEpoch = chance(rng, shareExpected); (op == SendMessage || r.checkEpoch) && chance(rng, shareOldEpoch) {
 		r.epoch = max(0, r.epoch-1)
 	}
 	by := founder
-	switch dice := rng.IntN(100); {
-	case op == SendMessage && dice < shareGuests:
+	switch roll := rng.IntN(100); {
+	case op == SendMessage && roll < shareGuests:
 		by = guest
 	case op == AddMembers:
 		r.dids = []string{guest}
-	case op == LeaveConvo && dice < 40:
+	case op == LeaveConvo && roll < 40:
 		by = guest
-	case op == LeaveConvo && dice < 90:
+	case op == LeaveConvo && roll < 90:
 		by, r.dids = c.Members[0], []string{guest}
 	case op == LeaveConvo: // only the creator may remove others
 		r.dids = []string{guest}
 	}
 	r.as = e.client.As(by)
-	if (op != AddMembers && op != LeaveConvo) || !percent(rng, shareEmpty) {
+	if (op != AddMembers && op != LeaveConvo) || !chance(rng, shareEmpty) {
 		r.payload = e.payloads.message(rng, c.group, r.epoch)
 	}
 	return r
 }
 
-// sendTwice requests a change twice at once, with the same idempotency key. Both responses
+// sendTwice requests a change twice concurrently, with the same idempotency key. Both responses
 // must be the same.
 func (c *convoLedger) sendTwice(ctx context.Context, r *request, key string) (ack, error) {
 	var first, second ack

@@ -19,8 +19,8 @@ import (
 
 const (
 	pageSize = 100
-	// verifiedAtOnce limits how many conversations are verified concurrently.
-	verifiedAtOnce = 8
+	// verifyConcurrency limits how many conversations are verified concurrently.
+	verifyConcurrency = 8
 	// defaultUnreadTimeout limits how long an unread count may lag behind the log.
 	defaultUnreadTimeout = 30 * time.Second
 
@@ -48,11 +48,10 @@ type Verification struct {
 // OK reports whether every conversation was read completely and nothing was wrong.
 func (v *Verification) OK() bool { return v.Complete && len(v.Counts) == 0 }
 
-// Verify reads every conversation from its first row and compares it with the ledger:
-// the log has no gap, each epoch begins with its one commit, and every acknowledged
-// change is stored once, as it was sent and acknowledged. No client may request changes
-// meanwhile. The result includes everything that was found wrong before. Verify may be
-// called again.
+// Verify reads every conversation from its first row and compares it with the ledger: the log has
+// no gap, each epoch begins with its one commit, and every acknowledged change is stored once, as
+// it was sent and acknowledged. No client may request changes meanwhile. The result includes all
+// violations found earlier. Verify may be called again.
 func (l *Ledger) Verify(ctx context.Context, api *catbird.Client) Verification {
 	start := time.Now()
 	l.mu.Lock()
@@ -62,7 +61,7 @@ func (l *Ledger) Verify(ctx context.Context, api *catbird.Client) Verification {
 	var mu sync.Mutex
 	var out Verification
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(verifiedAtOnce)
+	g.SetLimit(verifyConcurrency)
 	for _, c := range convos {
 		g.Go(func() error {
 			if ctx.Err() != nil {
@@ -94,7 +93,7 @@ func (l *Ledger) Verify(ctx context.Context, api *catbird.Client) Verification {
 	return out
 }
 
-// scan is how far a log was read from its first row on.
+// scan summarizes the rows of a log that have been read so far.
 type scan struct {
 	position
 	messages, commits int64
@@ -231,7 +230,8 @@ func (c *convoLedger) verifyUnread(ctx context.Context, api *catbird.Client) err
 }
 
 // awaitUnread returns the unread count of a member, or -1 if the conversation is not in the
-// member's list. As the count may lag behind the log, awaitUnread first waits for it to become want.
+// member's list. Because the count may lag behind the log, awaitUnread first waits for it to become
+// want.
 func (c *convoLedger) awaitUnread(ctx context.Context, as *catbird.Caller, want int64) (int64, error) {
 	deadline := time.Now().Add(c.ledger.unreadTimeout)
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
@@ -250,7 +250,7 @@ func (c *convoLedger) awaitUnread(ctx context.Context, as *catbird.Caller, want 
 	}
 }
 
-// findConvo returns a conversation from a member's list; nil if it is not there. getConvos is
+// findConvo returns a conversation from a member's list, or nil if it is not listed. getConvos is
 // GetConvos or GetConvosWithoutMembers of the member.
 func findConvo(ctx context.Context, getConvos func(context.Context, int, string) (catbird.Convos, error), id string) (*catbird.Convo, error) {
 	for cursor := ""; ; {

@@ -11,22 +11,22 @@ import (
 // New rows are read back during the load, so that the ledger stays small.
 func TestAuditKeepsTheLedgerSmall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFake()
+		f := newFakeServer()
 		cfg := f.config()
-		cfg.Rate, cfg.Duration = 1000, 3*second
+		cfg.Rate, cfg.Duration = 1000, 3*time.Second
 		e, err := New(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
 		e.backlog = 500
-		most := 0
-		e.cfg.Progress = func(Progress) { most = max(most, e.convos[0].ledger.backlog()) }
+		maxBacklog := 0
+		e.cfg.Progress = func(Progress) { maxBacklog = max(maxBacklog, e.convos[0].ledger.backlog()) }
 		r, err := e.Run(t.Context())
 		if err != nil || !r.OK() || r.Verification.Messages != 3000 {
-			t.Fatalf("%+v, %v", r, err)
+			t.Fatalf("Run = %+v, %v; want 3000 verified messages", r, err)
 		}
-		if most == 0 || most > 2000 {
-			t.Errorf("up to %d changes waited to be read back", most)
+		if maxBacklog == 0 || maxBacklog > 2000 {
+			t.Errorf("largest backlog = %d, want 1 to 2000", maxBacklog)
 		}
 	})
 }
@@ -52,7 +52,7 @@ func TestRewrittenRows(t *testing.T) {
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			f := newFake()
+			f := newFakeServer()
 			e, err := New(f.config())
 			if err != nil {
 				t.Fatal(err)
@@ -68,13 +68,13 @@ func TestRewrittenRows(t *testing.T) {
 			}
 			send()
 			if err := e.convos[0].ledger.catchUp(t.Context(), e.client); err != nil || e.ledger.findings.total() != 0 {
-				t.Fatalf("%v, %+v", err, e.ledger.findings.list)
+				t.Fatalf("catchUp = %v with findings %+v, want neither", err, e.ledger.findings.list)
 			}
 			send()
 			f.after = test.change
 			v := e.ledger.Verify(t.Context(), e.client)
-			if test.want == "" != v.OK() || (test.want != "" && v.Counts[test.want] == 0) {
-				t.Errorf("%+v", v)
+			if (test.want == "") != v.OK() || (test.want != "" && v.Counts[test.want] == 0) {
+				t.Errorf("Verify = %+v, want violation %q", v, test.want)
 			}
 		})
 	}

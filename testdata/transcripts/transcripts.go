@@ -206,9 +206,9 @@ func (s *Step) check(people map[string]bool, owner map[string]string) error {
 	return nil
 }
 
-// Unique returns t with a new group id and new DIDs, so that the group can be created on a
-// server that has it already. In the recorded bytes only the group id in the headers of
-// messages and commits changes.
+// Unique gives t a new group id and new DIDs and returns t, so that the group can be replayed more
+// than once on the same server. In the recorded bytes, only the group id in the headers of messages
+// and commits changes.
 func (t *Transcript) Unique() *Transcript {
 	old, _ := hex.DecodeString(t.GroupID) // check has decoded it
 	id := make([]byte, len(old))

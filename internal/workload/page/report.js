@@ -7,7 +7,7 @@
   const start = Date.parse(report.started);
   const events = (report.events || []).map((e) => Math.min(Math.max((Date.parse(e.time) - start) / 1000, 0), span));
 
-  // rate returns per-second values; a last interval that was cut short says little.
+  // rate returns per-second values; it omits a final interval that is too short to be meaningful.
   const rate = (name) => (s, i, all) => {
     const length = i === all.length - 1 ? span - i * every : every;
     return length < every / 2 ? null : s[name] / Math.min(length, every);
@@ -16,7 +16,7 @@
   const charts = [
     { title: "Throughput per second", height: 150, format: number, series: [
       { name: "succeeded", color: "--ok", value: rate("ok") }] },
-    { title: "Latency of what ended", height: 210, log: true, format: milliseconds, series: [
+    { title: "Latency of completed operations", height: 210, log: true, format: milliseconds, series: [
       { name: "max", color: "--max", value: latency("maxMs") },
       { name: "p99", color: "--p99", value: latency("p99Ms") },
       { name: "p50", color: "--p50", value: latency("p50Ms") }] },
@@ -60,7 +60,7 @@
     return node;
   }
 
-  // scaleOf returns where values of a chart lie, and which ones to mark.
+  // scaleOf returns a chart's tick marks and the function that maps a value to its y coordinate.
   function scaleOf(chart, rows, top, bottom) {
     const values = chart.series.flatMap((s) => rows.map(s.value)).filter((v) => v !== null);
     if (!chart.log) {
@@ -74,7 +74,7 @@
     return { marks, y: (v) => bottom - ((Math.log10(v) - low) / (high - low)) * (bottom - top) };
   }
 
-  // path returns the line through the values that there are.
+  // path returns an SVG path through the values, with gaps where a value is null.
   function path(values, x, y) {
     let d = "", pen = false;
     values.forEach((v, i) => {
@@ -86,15 +86,15 @@
     return d;
   }
 
-  const holder = document.getElementById("charts"), at = document.getElementById("at");
+  const container = document.getElementById("charts"), at = document.getElementById("at");
   let chosen = tracks[0], drawn = [];
 
   function draw() {
     const rows = chosen.of.series || [];
-    const width = holder.clientWidth, left = 52, right = width - 8;
+    const width = container.clientWidth, left = 52, right = width - 8;
     const place = (s) => left + (s / span) * (right - left);
     const x = (i) => place(Math.min((i + 0.5) * every, span));
-    holder.replaceChildren();
+    container.replaceChildren();
     drawn = charts.map((chart, index) => {
       const flags = index === 0 && events.length ? 16 : 0;
       const top = 8 + flags, bottom = chart.height - 20;
@@ -127,14 +127,14 @@
       chart.series.forEach((s, i) => el("path", { class: "series", d: path(values[i], x, scale.y), style: `stroke:var(${s.color})` }, svg));
       const cursor = el("line", { class: "cursor", y1: top, y2: bottom, visibility: "hidden" }, svg);
       figure.append(caption, svg);
-      holder.append(figure);
+      container.append(figure);
       svg.addEventListener("pointermove", (e) => point(e.clientX - svg.getBoundingClientRect().left));
       svg.addEventListener("pointerdown", (e) => point(e.clientX - svg.getBoundingClientRect().left));
       svg.addEventListener("pointerleave", () => point(null));
       return { cursor, keys, values, format: chart.format };
     });
 
-    // point shows the values at a place of all charts, or no place.
+    // point shows the values at x coordinate px in all charts. null hides them.
     function point(px) {
       const i = px === null ? -1 : Math.min(Math.max(Math.floor(((px - left) / (right - left)) * span / every), 0), rows.length - 1);
       for (const c of drawn) {
@@ -149,7 +149,7 @@
     }
   }
 
-  // mark draws the events; their numbers where they have room.
+  // mark draws a line for each event, and its number if there is room.
   function mark(svg, place, top, bottom, numbered) {
     let free = -Infinity;
     events.forEach((s, i) => {
@@ -176,5 +176,5 @@
     });
     pick.append(button);
   }
-  new ResizeObserver(draw).observe(holder);
+  new ResizeObserver(draw).observe(container);
 })();

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -34,25 +33,25 @@ func TestFollowEvents(t *testing.T) {
 
 	write(`{"time":"2026-01-02T03:04:05Z","text":"one"}` + "\n" + `{"time":"2026-01-02T03:04:05Z",`)
 	if text := <-got; text != "one" {
-		t.Errorf("read %q", text)
+		t.Errorf("got event %q, want one", text)
 	}
 	write(`"text":"two"}` + "\nnonsense\n\n" + strings.Repeat("x", 2*maxLine) + "\n" + `{"text":"no time"}` + "\n" + `{"time":"2026-01-02T03:04:05Z","text":"three"}` + "\n")
 	if a, b := <-got, <-got; a != "two" || b != "three" {
-		t.Errorf("read %q and %q", a, b)
+		t.Errorf("got events %q and %q, want two and three", a, b)
 	}
 	write(`{"time":"2026-01-02T03:04:05Z","text":"without an end"}`)
 	cancel()
 	if err := <-ended; err == nil || !strings.Contains(err.Error(), "3 lines") {
-		t.Errorf("the bad lines: %v", err)
+		t.Errorf("got error %v, want 3 invalid lines", err)
 	}
 	if text := <-got; text != "without an end" {
-		t.Errorf("read %q", text)
+		t.Errorf("got event %q, want the line without a newline", text)
 	}
 }
 
 func TestUnreadableEventsFile(t *testing.T) {
 	if err := FollowEvents(t.Context(), t.TempDir(), func(time.Time, string) {}); err == nil {
-		t.Error("a directory is read for events")
+		t.Error("FollowEvents of a directory succeeded, want an error")
 	}
 }
 
@@ -64,7 +63,7 @@ func TestRunReadsEvents(t *testing.T) {
 	if err := os.WriteFile(path, []byte(lines), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cfg := newFake().config()
+	cfg := newFakeServer().config()
 	cfg.EventsFile, cfg.Duration = path, 10*time.Millisecond
 	e, err := New(cfg)
 	if err != nil {
@@ -73,37 +72,6 @@ func TestRunReadsEvents(t *testing.T) {
 	e.AddEvent(time.Now(), "added")
 	r, err := e.Run(t.Context())
 	if err != nil || len(r.Events) != 2 || r.Events[0].Text != "added" || r.Events[1].Text != "later" {
-		t.Errorf("%+v, %v", r.Events, err)
-	}
-}
-
-func jwt(claims string) string {
-	return "e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".c2ln"
-}
-
-func TestReadTokens(t *testing.T) {
-	a, b, only := jwt(`{"iss":"did:plc:a","exp":2000000000}`), jwt(`{"iss":"did:plc:b","exp":1900000000}`), jwt(`{"iss":"did:plc:b","lxm":"x.sing"}`)
-	tokens, err := ReadTokens(strings.NewReader("# comment\n" + a + "\n\n" + b + "\n" + only + "\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(tokens.DIDs) != 2 || tokens.DIDs[0] != "did:plc:a" || tokens.Expires.Unix() != 1900000000 {
-		t.Errorf("%v until %v", tokens.DIDs, tokens.Expires)
-	}
-	for i, want := range []string{only, b, b} { // the one for the endpoint first, each once if possible
-		if token, err := tokens.Token("did:plc:b", "x.sing"); token != want || err != nil {
-			t.Errorf("token %d: %s, %v", i, token, err)
-		}
-	}
-	if token, err := tokens.Token("did:plc:b", "x.talk"); token != b || err != nil {
-		t.Errorf("a token for another endpoint is used: %s, %v", token, err)
-	}
-	if _, err := tokens.Token("did:plc:c", "x.sing"); err == nil {
-		t.Error("an account without a token has one")
-	}
-	for _, bad := range []string{"", "# nothing", "abc", "a.b.c", "e30.e30.c2ln", strings.Repeat("x", 2*maxLine)} {
-		if _, err := ReadTokens(strings.NewReader(bad)); err == nil || (len(bad) > 5 && strings.Contains(err.Error(), bad)) {
-			t.Errorf("%.20q: %v", bad, err)
-		}
+		t.Errorf("got events %+v, %v; want added and later", r.Events, err)
 	}
 }

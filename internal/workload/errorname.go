@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	catbird "catbird/clients/go"
 )
@@ -33,30 +32,6 @@ type ErrorName struct {
 	// Unknown reports that the change may have been stored nevertheless.
 	Unknown bool `json:"outcomeUnknown,omitempty"`
 }
-
-// Operation is a completed operation.
-type Operation struct {
-	Op    Op
-	Convo string
-	DID   string // of the client
-	// Client is the number of the simulated client, see [ClientNumber].
-	Client int
-	// Due is when the operation should have started according to Config.Rate; in a closed
-	// loop it equals Sent, the actual start.
-	Due, Sent, Done time.Time
-	// Epoch and Seq are those of the response, 0 if it has none.
-	Epoch, Seq int64
-	Err        error // nil: success, see clients/go
-	// Conflict reports that Err is EpochMismatch: another client committed first, and the
-	// service behaved correctly.
-	Conflict bool
-}
-
-// Latency returns the time from Due to Done.
-func (o *Operation) Latency() time.Duration { return o.Done.Sub(o.Due) }
-
-// Failed reports whether the operation failed for a reason other than a conflict.
-func (o *Operation) Failed() bool { return o.Err != nil && !o.Conflict }
 
 // ErrorNameOf classifies err, an error of clients/go.
 func ErrorNameOf(err error) ErrorName {

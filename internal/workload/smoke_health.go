@@ -14,17 +14,17 @@ import (
 	"catbird/conversation"
 )
 
-// maxHealth limits how much of a health response is read, in bytes.
-const maxHealth = 64 << 10
+// maxHealthBytes limits how much of a health response is read, in bytes.
+const maxHealthBytes = 64 << 10
 
-// errNotForwarded explains a status that no node returns for a health check.
+// errNotForwarded explains a 404 from a health check, which a node itself never returns.
 var errNotForwarded = errors.New("status 404 Not Found: the proxy in front of the nodes does not forward health checks; --without-health omits them")
 
 // healthSteps returns the health checks.
 func (r *smokeRun) healthSteps() []step {
 	return []step{
-		{name: "every node is alive", endpoint: "/health/live", run: r.everywhere("/health/live", nil)},
-		{name: "every node is ready", endpoint: "/health/ready", run: r.everywhere("/health/ready", func(body []byte) error {
+		{name: "every node is alive", endpoint: "/health/live", run: r.onEveryNode("/health/live", nil)},
+		{name: "every node is ready", endpoint: "/health/ready", run: r.onEveryNode("/health/ready", func(body []byte) error {
 			var v struct {
 				Ready bool `json:"ready"`
 			}
@@ -33,7 +33,7 @@ func (r *smokeRun) healthSteps() []step {
 			}
 			return nil
 		})},
-		{name: "every node is healthy", endpoint: "/health", run: r.everywhere("/health", func(body []byte) error {
+		{name: "every node is healthy", endpoint: "/health", run: r.onEveryNode("/health", func(body []byte) error {
 			var v struct {
 				Status   string `json:"status"`
 				Database string `json:"database"`
@@ -51,13 +51,13 @@ func (r *smokeRun) healthSteps() []step {
 
 // requireTokenStep returns the step that requests the API without a token.
 func (r *smokeRun) requireTokenStep() step {
-	return step{name: "the API requires a token", endpoint: "getConvos", run: r.everywhere("/xrpc/"+catbird.Prefix+"getConvos", nil)}
+	return step{name: "the API requires a token", endpoint: "getConvos", run: r.onEveryNode("/xrpc/"+catbird.Prefix+"getConvos", nil)}
 }
 
-// everywhere returns a step that requests path from each URL. Health checks must
+// onEveryNode returns a step that requests path from each URL. Health checks must
 // return status 200 and a body that check accepts, if set; the API must require a
 // token.
-func (r *smokeRun) everywhere(path string, check func(body []byte) error) func(context.Context) error {
+func (r *smokeRun) onEveryNode(path string, check func(body []byte) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for _, base := range r.urls {
 			status, body, err := r.get(ctx, base+path)
@@ -103,7 +103,7 @@ func (r *smokeRun) get(ctx context.Context, target string) (status int, body []b
 		return 0, nil, err
 	}
 	defer resp.Body.Close() // the body is read completely
-	body, err = io.ReadAll(io.LimitReader(resp.Body, maxHealth))
+	body, err = io.ReadAll(io.LimitReader(resp.Body, maxHealthBytes))
 	if err != nil {
 		return 0, nil, fmt.Errorf("read the response: %w", err)
 	}

@@ -19,12 +19,12 @@ func (e *Engine) report(v Verification) *Report {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out.Started, out.Seconds, out.IntervalSeconds = r.start, r.last.Sub(r.start).Seconds(), r.every.Seconds()
+	out.Started, out.Seconds, out.IntervalSeconds = r.start, r.last.Sub(r.start).Seconds(), r.interval.Seconds()
 	out.Late, out.LatestMs, out.Skipped = r.late, millis(r.maxDelay), r.notStarted
 	out.Requests, out.Repeated = r.requests, r.repeated
 	out.Errors, out.AttemptErrors = r.errors.list(), r.attempts.list()
 	out.Total = r.all.report("", out.Seconds)
-	for _, op := range cfg.Mix.used(r.byOp) {
+	for _, op := range cfg.Mix.reportedOps(r.byOp) {
 		out.Operations = append(out.Operations, r.byOp[op].report(op, out.Seconds))
 	}
 	for _, url := range cfg.BaseURLs {
@@ -37,14 +37,14 @@ func (e *Engine) report(v Verification) *Report {
 	return out
 }
 
-func (t *measurement) report(op Op, seconds float64) OpReport {
+func (m *measurement) report(op Op, seconds float64) OpReport {
 	out := OpReport{
-		Op: op, OK: t.ok, Conflicts: t.conflicts, Failed: t.failed, PerSecond: float64(t.ok) / max(seconds, 1e-9),
-		P50: t.total.quantile(50), P90: t.total.quantile(90), P99: t.total.quantile(99), P999: t.total.quantile(99.9),
-		Max: t.total.quantile(100), Series: slices.Clone(t.series),
+		Op: op, OK: m.ok, Conflicts: m.conflicts, Failed: m.failed, PerSecond: float64(m.ok) / max(seconds, 1e-9),
+		P50: m.total.quantile(50), P90: m.total.quantile(90), P99: m.total.quantile(99), P999: m.total.quantile(99.9),
+		Max: m.total.quantile(100), Series: slices.Clone(m.series),
 	}
-	if n := t.ok + t.conflicts + t.failed; n > 0 {
-		out.Mean = millis(t.sum / time.Duration(n))
+	if n := m.ok + m.conflicts + m.failed; n > 0 {
+		out.Mean = millis(m.sum / time.Duration(n))
 	}
 	return out
 }

@@ -68,9 +68,8 @@ func (p *pacer) stopped(ctx context.Context) bool {
 	}
 }
 
-// skipped returns how many operations were due by now but never started; begun is the number
-// of those that were.
-func (p *pacer) skipped(now time.Time, begun int64) int64 {
+// skipped returns how many operations were due by now but never started, given how many did start.
+func (p *pacer) skipped(now time.Time, started int64) int64 {
 	if p.gap == 0 {
 		return 0
 	}
@@ -84,21 +83,22 @@ func (p *pacer) skipped(now time.Time, begun int64) int64 {
 			due--
 		}
 	}
-	return max(due-begun, 0)
+	return max(due-started, 0)
 }
 
 // clientKey is the key of a client's number in a context.
 type clientKey struct{}
 
-// ClientNumber returns the number of the simulated client that makes a request, from 0, given
-// the context of the request.
+// ClientNumber returns the zero-based number of the simulated client that makes the request with
+// context ctx.
 func ClientNumber(ctx context.Context) int {
 	n, _ := ctx.Value(clientKey{}).(int)
 	return n
 }
 
-// run lets clients execute operations concurrently until the load ends.
-func (p *pacer) run(ctx context.Context, clients int, do func(ctx context.Context, n int64, due time.Time)) (begun int64) {
+// run executes operations on one goroutine per client until the load ends, and returns how many it
+// started.
+func (p *pacer) run(ctx context.Context, clients int, do func(ctx context.Context, n int64, due time.Time)) (started int64) {
 	var count atomic.Int64
 	var wg sync.WaitGroup
 	for i := range clients {

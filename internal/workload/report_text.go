@@ -10,26 +10,26 @@ import (
 	"time"
 )
 
-// shownErrors is how many kinds of errors a table lists.
-const shownErrors = 20
+// maxShownErrors is how many kinds of errors a table lists.
+const maxShownErrors = 20
 
-// Write writes the report as text. Texts from servers are quoted, as they may contain control
+// Write writes the report as text. Text from servers is quoted, because it may contain control
 // characters.
 func (r *Report) Write(w io.Writer) error {
 	t := &table{Writer: tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
-	t.line("run %s: %s, %s", r.Run, seconds(r.Seconds), r.Settings)
+	t.line("run %s: %s, %s", r.Run, formatSeconds(r.Seconds), r.Settings)
 	if r.EndedEarly {
-		t.line("ended early, after less than the planned %s", seconds(r.Settings.DurationSeconds))
+		t.line("ended early, after less than the planned %s", formatSeconds(r.Settings.DurationSeconds))
 	}
 	t.line("")
-	r.operations(t)
-	r.remarks(t)
-	t.errors("ERRORS OF OPERATIONS", r.Errors)
+	r.writeOperations(t)
+	r.writeRemarks(t)
+	t.writeErrors("ERRORS OF OPERATIONS", r.Errors)
 	if r.Repeated > 0 { // otherwise both are equal
-		t.errors("ERRORS OF ATTEMPTS", r.AttemptErrors)
+		t.writeErrors("ERRORS OF ATTEMPTS", r.AttemptErrors)
 	}
-	r.events(t)
-	r.verified(t)
+	r.writeEvents(t)
+	r.writeVerification(t)
 	if t.err == nil {
 		t.err = t.Flush()
 	}
@@ -59,7 +59,7 @@ func (t *table) row(cells ...any) {
 	t.line("%s", strings.Join(texts, "\t"))
 }
 
-func (r *Report) operations(t *table) {
+func (r *Report) writeOperations(t *table) {
 	t.row("OPERATION", "OK", "CONFLICT", "FAILED", "OK/s", "p50", "p90", "p99", "p99.9", "MAX")
 	for _, o := range append(slices.Clone(r.Operations), r.Total) {
 		name := string(o.Op)
@@ -72,7 +72,7 @@ func (r *Report) operations(t *table) {
 	t.line("")
 }
 
-func (r *Report) remarks(t *table) {
+func (r *Report) writeRemarks(t *table) {
 	if rate := r.Settings.RatePerSecond; rate > 0 {
 		ended := float64(r.Total.OK+r.Total.Conflicts+r.Total.Failed) / max(r.Seconds, 1e-9)
 		t.line("%.1f operations were due per second, and %.1f completed", rate, ended)
@@ -89,39 +89,39 @@ func (r *Report) remarks(t *table) {
 	}
 }
 
-func (t *table) errors(title string, list []ErrorCount) {
+func (t *table) writeErrors(title string, list []ErrorCount) {
 	if len(list) == 0 {
 		return
 	}
 	t.line("")
 	t.row(title, "FROM", "ERROR", "COUNT", "EXAMPLE")
-	for _, e := range list[:min(len(list), shownErrors)] {
+	for _, e := range list[:min(len(list), maxShownErrors)] {
 		t.row(e.Operation, e.Origin, e.ErrorName, e.Count, strconv.Quote(e.Example))
 	}
-	if more := len(list) - shownErrors; more > 0 {
+	if more := len(list) - maxShownErrors; more > 0 {
 		t.line("and %d kinds more", more)
 	}
 }
 
-func (r *Report) events(t *table) {
+func (r *Report) writeEvents(t *table) {
 	if len(r.Events) == 0 {
 		return
 	}
 	t.line("")
 	t.row("EVENT AT", "")
 	for _, e := range r.Events {
-		t.row(fmt.Sprintf("%+.1fs", e.Time.Sub(r.Started).Seconds()), plain(e.Text))
+		t.row(fmt.Sprintf("%+.1fs", e.Time.Sub(r.Started).Seconds()), escapeControls(e.Text))
 	}
 }
 
-func (r *Report) verified(t *table) {
+func (r *Report) writeVerification(t *table) {
 	v := &r.Verification
 	t.line("")
 	t.line("%s", v.Summary())
 	for _, f := range v.Findings {
-		t.line("  %s, conversation %s: %s", f.Kind, f.Convo, plain(f.Text))
+		t.line("  %s, conversation %s: %s", f.Kind, f.Convo, escapeControls(f.Text))
 	}
-	if total := v.wrong(); total > int64(len(v.Findings)) {
+	if total := v.totalFindings(); total > int64(len(v.Findings)) {
 		t.line("  and %d more", total-int64(len(v.Findings)))
 	}
 }
@@ -130,30 +130,30 @@ func (r *Report) verified(t *table) {
 func (v *Verification) Summary() string {
 	var b strings.Builder
 	if v.Complete {
-		fmt.Fprintf(&b, "Verified %d conversations with %d messages and %d commits in %s.", v.Conversations, v.Messages, v.Commits, seconds(v.Seconds))
+		fmt.Fprintf(&b, "Verified %d conversations with %d messages and %d commits in %s.", v.Conversations, v.Messages, v.Commits, formatSeconds(v.Seconds))
 	} else {
 		fmt.Fprintf(&b, "NOT VERIFIED, reading failed after %d conversations: %s.", v.Conversations, strconv.Quote(v.Error))
 	}
 	if n := v.UncertainStored + v.UncertainMissing; n > 0 {
 		fmt.Fprintf(&b, " Of %d changes with an unknown outcome, %d were stored.", n, v.UncertainStored)
 	}
-	switch total := v.wrong(); {
+	switch total := v.totalFindings(); {
 	case total > 0:
-		fmt.Fprintf(&b, " VIOLATIONS: %d (%s).", total, v.kinds())
+		fmt.Fprintf(&b, " VIOLATIONS: %d (%s).", total, v.formatCounts())
 	case v.Complete:
 		b.WriteString(" Every acknowledged change is stored exactly once, and no response was stale.")
 	}
 	return b.String()
 }
 
-func (v *Verification) wrong() (n int64) {
+func (v *Verification) totalFindings() (n int64) {
 	for _, c := range v.Counts {
 		n += c
 	}
 	return n
 }
 
-func (v *Verification) kinds() string {
+func (v *Verification) formatCounts() string {
 	var parts []string
 	for k, n := range v.Counts {
 		parts = append(parts, fmt.Sprintf("%s %d", k, n))
@@ -204,7 +204,7 @@ func Latency(ms float64) string {
 	}
 }
 
-func seconds(s float64) string { return fmt.Sprintf("%.1fs", s) }
+func formatSeconds(s float64) string { return fmt.Sprintf("%.1fs", s) }
 
-// plain escapes control characters.
-func plain(s string) string { return strings.Trim(strconv.Quote(s), `"`) }
+// escapeControls escapes control characters.
+func escapeControls(s string) string { return strings.Trim(strconv.Quote(s), `"`) }

@@ -9,7 +9,7 @@ import (
 
 const (
 	readLimit = 50
-	// maxCommitsBack is how far behind the current epoch getCommits starts at most.
+	// maxCommitsBack limits how many epochs back getCommits starts.
 	maxCommitsBack = 20
 )
 
@@ -50,8 +50,8 @@ func (e *Engine) getMessages(ctx context.Context, rng *rand.Rand, c *convo, o *O
 	c.ledger.checkPage(m.joined, in.SinceSeq, &page)
 }
 
-// checkPage checks that the rows of a page are consecutive and start where they should. The
-// log of a member begins with the commit of the epoch joined.
+// checkPage checks that the rows of a page are consecutive and start where they should. A member's
+// log begins with the commit that added the member, which has the epoch joined.
 func (c *convoLedger) checkPage(joined int64, since *int64, page *catbird.Messages) {
 	rows := page.Messages
 	if since != nil && len(rows) > 0 {
@@ -117,7 +117,7 @@ func (e *Engine) getConvos(ctx context.Context, rng *rand.Rand, c *convo, o *Ope
 			return
 		}
 	}
-	if out.Cursor == "" { // it is on no other page
+	if out.Cursor == "" { // there are no more pages
 		c.ledger.report(StaleResponse, "getConvos does not list the conversation for %s, who is a member", m.did)
 	}
 }

@@ -30,10 +30,10 @@ const (
 	stepClose    = "alice leaves too, which closes it"
 )
 
-// smokeDevice is the device that the script uses, so that it removes no real one.
+// smokeDevice is the device that the script uses, so that it never removes a real device.
 const smokeDevice = "catbirdctl-smoke"
 
-// script is the life of one conversation of two members. Its commits, messages
+// script takes a conversation with two members through its whole lifecycle. Its commits, messages
 // and key packages are random bytes, which the service must accept.
 type script struct {
 	alice, bob *catbird.Caller
@@ -103,7 +103,8 @@ func (s *script) addDevice(ctx context.Context) error {
 	return cmp.Or(err, checkEqual("the number of key packages", len(listed), 1))
 }
 
-// find looks for the key package of the new device. Alice uses both that bob has published.
+// find looks for the key package of the new device. Alice then uses both key packages that bob has
+// published.
 func (s *script) find(ctx context.Context) error {
 	got, err := s.alice.GetKeyPackages(ctx, []string{s.bob.DID()}, suite)
 	if err != nil {
@@ -176,7 +177,7 @@ func (s *script) addBob(ctx context.Context) error {
 }
 
 func (s *script) list(ctx context.Context) error {
-	got, err := s.bob.GetConvos(ctx, 100, "") // the last activity comes first
+	got, err := s.bob.GetConvos(ctx, 100, "") // sorted by last activity, newest first
 	if err != nil {
 		return err
 	}
@@ -340,7 +341,7 @@ func (s *script) endSessions(ctx context.Context) error {
 	return errors.Join(s.alice.DeleteSession(ctx), s.bob.DeleteSession(ctx))
 }
 
-// checkRefused checks that err is the error want of the API.
+// checkRefused checks that err is the API error want.
 func checkRefused(err error, want conversation.Code) error {
 	switch got := catbird.NameOf(err); {
 	case err == nil:

@@ -24,8 +24,8 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		"style":     func() template.CSS { return template.CSS(pageCSS) },
 		"script":    func() template.JS { return template.JS(pageJS) },
 		"latency":   Latency,
-		"count":     thousands,
-		"perSecond": rate,
+		"count":     formatCount,
+		"perSecond": formatRate,
 		"inc":       func(i int) int { return i + 1 },
 		"offset":    func(t time.Time) string { return fmt.Sprintf("%+.1f s", t.Sub(r.Started).Seconds()) },
 	}).Parse(pageHTML)
@@ -38,8 +38,8 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	return nil
 }
 
-// thousands formats n with thousands separators.
-func thousands(n int64) string {
+// formatCount formats n with thousands separators.
+func formatCount(n int64) string {
 	s := strconv.FormatInt(n, 10)
 	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
 		s = s[:i] + "," + s[i:]
@@ -47,10 +47,10 @@ func thousands(n int64) string {
 	return s
 }
 
-// rate formats v with thousands separators, small values with one decimal.
-func rate(v float64) string {
+// formatRate formats v with thousands separators, small values with one decimal.
+func formatRate(v float64) string {
 	if v < 100 {
 		return strconv.FormatFloat(v, 'f', 1, 64)
 	}
-	return thousands(int64(v + 0.5))
+	return formatCount(int64(v + 0.5))
 }
