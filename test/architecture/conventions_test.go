@@ -12,7 +12,7 @@ func TestPackageComments(t *testing.T) {
 		docs []string
 	}
 	packages := map[string]*pkg{}
-	for _, f := range source(t) {
+	for _, f := range sourceFiles(t) {
 		if f.test {
 			continue
 		}
@@ -41,8 +41,8 @@ func TestPackageComments(t *testing.T) {
 	}
 }
 
-// forbidden contains functions that must not be used.
-var forbidden = []struct {
+// forbiddenCalls contains functions that must not be used.
+var forbiddenCalls = []struct {
 	pkg   string
 	names []string
 	where func(f *file) bool
@@ -51,13 +51,13 @@ var forbidden = []struct {
 	{
 		"time",
 		[]string{"Sleep"},
-		func(f *file) bool { return !f.test || !f.has("testing/synctest") },
+		func(f *file) bool { return !f.test || !f.importsPackage("testing/synctest") },
 		"wait for an event or the end of a context; in tests, use testing/synctest",
 	},
 	{
 		"github.com/prometheus/client_golang/prometheus",
 		[]string{"MustRegister", "Register", "Unregister", "DefaultRegisterer", "DefaultGatherer"},
-		everywhere,
+		anyFile,
 		"register metrics with the given Registerer, because tests run several nodes in one process",
 	},
 	{
@@ -66,13 +66,13 @@ var forbidden = []struct {
 			"NewCounter", "NewCounterVec", "NewCounterFunc", "NewGauge", "NewGaugeVec", "NewGaugeFunc",
 			"NewHistogram", "NewHistogramVec", "NewSummary", "NewSummaryVec", "NewUntypedFunc",
 		},
-		everywhere,
+		anyFile,
 		"register metrics with the given Registerer: promauto.With(reg)",
 	},
 	{
 		"go.opentelemetry.io/otel",
 		[]string{"Tracer", "GetTracerProvider", "SetTracerProvider", "GetTextMapPropagator", "SetTextMapPropagator", "SetErrorHandler"},
-		everywhere,
+		anyFile,
 		"use the given TracerProvider, because tests run several nodes in one process",
 	},
 	{
@@ -90,20 +90,20 @@ var forbidden = []struct {
 	{
 		"net/http",
 		[]string{"DefaultServeMux", "HandleFunc", "Handle", "ListenAndServe"},
-		everywhere,
+		anyFile,
 		"do not use global state",
 	},
 }
 
-func everywhere(*file) bool { return true }
+func anyFile(*file) bool { return true }
 
 func TestForbiddenCalls(t *testing.T) {
-	for _, f := range source(t) {
-		for _, rule := range forbidden {
+	for _, f := range sourceFiles(t) {
+		for _, rule := range forbiddenCalls {
 			if !rule.where(f) {
 				continue
 			}
-			f.uses(t, rule.pkg, func(name string, at token.Pos) {
+			f.forEachUse(t, rule.pkg, func(name string, at token.Pos) {
 				for _, bad := range rule.names {
 					if name == bad {
 						t.Errorf("%s: %s.%s: %s", fileSet.Position(at), rule.pkg, name, rule.why)
@@ -121,13 +121,13 @@ const (
 )
 
 func TestFilesAreShort(t *testing.T) {
-	for _, f := range source(t) {
-		most := maxLines
+	for _, f := range sourceFiles(t) {
+		limit := maxLines
 		if f.test {
-			most = maxTestLines
+			limit = maxTestLines
 		}
-		if lines := fileSet.Position(f.ast.End()).Line; lines > most {
-			t.Errorf("%s has %d lines, more than %d", f.path, lines, most)
+		if lines := fileSet.Position(f.ast.End()).Line; lines > limit {
+			t.Errorf("%s has %d lines, more than %d", f.path, lines, limit)
 		}
 	}
 }
@@ -135,10 +135,10 @@ func TestFilesAreShort(t *testing.T) {
 // The tests of every package detect goroutines that were not stopped.
 func TestEveryPackageUsesGoleak(t *testing.T) {
 	found := map[string]bool{}
-	for _, f := range source(t) {
+	for _, f := range sourceFiles(t) {
 		if f.test {
-			found[f.dir] = found[f.dir] || f.has("go.uber.org/goleak")
-			f.uses(t, module+"/test/harness", func(name string, _ token.Pos) { found[f.dir] = found[f.dir] || name == "Main" })
+			found[f.dir] = found[f.dir] || f.importsPackage("go.uber.org/goleak")
+			f.forEachUse(t, module+"/test/harness", func(name string, _ token.Pos) { found[f.dir] = found[f.dir] || name == "Main" })
 		}
 	}
 	for dir, ok := range found {

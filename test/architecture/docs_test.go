@@ -43,11 +43,11 @@ func anchorsOf(text string) map[string]bool {
 	return out
 }
 
-var link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+var linkPattern = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 
-func TestLinks(t *testing.T) {
+func TestLinksResolve(t *testing.T) {
 	for _, name := range append([]string{"README.md"}, manuals...) {
-		for _, m := range link.FindAllStringSubmatch(read(t, name), -1) {
+		for _, m := range linkPattern.FindAllStringSubmatch(readFile(t, name), -1) {
 			if strings.Contains(m[1], "://") {
 				continue
 			}
@@ -58,15 +58,15 @@ func TestLinks(t *testing.T) {
 			}
 			if _, err := os.Stat(filepath.Join("../..", target)); err != nil {
 				t.Errorf("%s links to %s, which does not exist", name, m[1])
-			} else if anchor != "" && !anchorsOf(read(t, target))[anchor] {
+			} else if anchor != "" && !anchorsOf(readFile(t, target))[anchor] {
 				t.Errorf("%s links to %s, but %s has no such heading", name, m[1], target)
 			}
 		}
 	}
 }
 
-// variables returns the environment variables that are settings.
-func variables() map[string]bool {
+// settingNames returns the environment variables that are settings.
+func settingNames() map[string]bool {
 	out := map[string]bool{}
 	for _, name := range config.Vars() {
 		out[name] = true
@@ -78,18 +78,18 @@ func variables() map[string]bool {
 var otherVariables = []string{"CATBIRD_NODE"}
 
 var (
-	variable = regexp.MustCompile(`\b[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+\b`)
-	code     = regexp.MustCompile("`([^`\n]+)`")
-	// series matches names that can be metrics.
-	series = regexp.MustCompile(`\b[a-z]+(?:_[a-z0-9]+)+\b`)
-	// recorded matches series of recording rules.
-	recorded = regexp.MustCompile(`\bcatbird:[a-z0-9_:]+`)
+	variablePattern   = regexp.MustCompile(`\b[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+\b`)
+	inlineCodePattern = regexp.MustCompile("`([^`\n]+)`")
+	// seriesPattern matches names that can be metrics.
+	seriesPattern = regexp.MustCompile(`\b[a-z]+(?:_[a-z0-9]+)+\b`)
+	// recordedSeriesPattern matches series of recording rules.
+	recordedSeriesPattern = regexp.MustCompile(`\bcatbird:[a-z0-9_:]+`)
 )
 
 func TestVariablesInManuals(t *testing.T) {
-	known := variables()
+	known := settingNames()
 	for _, name := range manuals {
-		for _, v := range variable.FindAllString(read(t, name), -1) {
+		for _, v := range variablePattern.FindAllString(readFile(t, name), -1) {
 			if !known[v] && !slices.Contains(otherVariables, v) {
 				t.Errorf("%s mentions %s, which is not a setting", name, v)
 			}
@@ -98,25 +98,25 @@ func TestVariablesInManuals(t *testing.T) {
 }
 
 func TestMetricsInManuals(t *testing.T) {
-	exposed := metrics(t)
+	exposed := exposedMetrics(t)
 	kinds := map[string]bool{} // such as actor, http
 	for m := range exposed {
 		kind, _, _ := strings.Cut(m, "_")
 		kinds[kind] = true
 	}
 	computed := map[string]bool{}
-	for _, r := range rules(t) {
+	for _, r := range loadRules(t) {
 		computed[r.Record] = true
 	}
 	for _, name := range manuals {
-		text := read(t, name)
-		for _, r := range recorded.FindAllString(text, -1) {
+		text := readFile(t, name)
+		for _, r := range recordedSeriesPattern.FindAllString(text, -1) {
 			if !computed[r] {
 				t.Errorf("%s mentions %s, which no rule records", name, r)
 			}
 		}
-		for _, quoted := range append(code.FindAllStringSubmatch(text, -1), blocks(text)...) {
-			for _, s := range series.FindAllString(recorded.ReplaceAllString(quoted[1], ""), -1) {
+		for _, quoted := range append(inlineCodePattern.FindAllStringSubmatch(text, -1), codeLines(text)...) {
+			for _, s := range seriesPattern.FindAllString(recordedSeriesPattern.ReplaceAllString(quoted[1], ""), -1) {
 				kind, _, _ := strings.Cut(s, "_")
 				if kinds[kind] && exposed[s] == "" && metricOf(exposed, s) == "" && !notMetrics[s] {
 					t.Errorf("%s mentions %s, which is not a metric", name, s)
@@ -131,8 +131,8 @@ var notMetrics = map[string]bool{
 	"session_over": true, "http_code": true, "catbird_restored": true, "catbird_rehearsal": true, "catbird_v": true, "go_version": true,
 }
 
-// blocks returns the lines that are indented as code.
-func blocks(text string) (out [][]string) {
+// codeLines returns the lines that are indented as code.
+func codeLines(text string) (out [][]string) {
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "    ") {
 			out = append(out, []string{line, line})
@@ -141,8 +141,8 @@ func blocks(text string) (out [][]string) {
 	return out
 }
 
-// served matches calls of catbird-server.
-var served = regexp.MustCompile(`catbird-server ((?:[a-z]+|--[a-z-]+)(?: [^\s` + "`" + `|;#]+)*)`)
+// serverCallPattern matches invocations of catbird-server.
+var serverCallPattern = regexp.MustCompile(`catbird-server ((?:[a-z]+|--[a-z-]+)(?: [^\s` + "`" + `|;#]+)*)`)
 
 // Flags that are not settings, and commands.
 var (
@@ -150,17 +150,17 @@ var (
 	serverCommands = map[string]bool{"serve": true, "migrate": true, "version": true}
 )
 
-// A test in cmd/catbirdctl checks the commands of that program.
+// A test in cmd/catbirdctl checks the commands of that binary.
 func TestServerCommandsInManuals(t *testing.T) {
-	known, n := variables(), 0
+	known, n := settingNames(), 0
 	for _, name := range append([]string{"README.md", settingsFile, unitFile}, manuals...) {
-		text := read(t, name)
-		calls := append(code.FindAllStringSubmatch(text, -1), blocks(text)...)
+		text := readFile(t, name)
+		calls := append(inlineCodePattern.FindAllStringSubmatch(text, -1), codeLines(text)...)
 		if name == settingsFile || name == unitFile {
 			calls = [][]string{{text, text}}
 		}
 		for _, call := range calls {
-			for _, m := range served.FindAllStringSubmatch(call[1], -1) {
+			for _, m := range serverCallPattern.FindAllStringSubmatch(call[1], -1) {
 				if strings.HasPrefix(m[1], "catbirdctl") { // a list of files
 					continue
 				}
@@ -179,46 +179,46 @@ func TestServerCommandsInManuals(t *testing.T) {
 		}
 	}
 	if n < 5 {
-		t.Errorf("only %d calls were found", n)
+		t.Errorf("found %d invocations, want at least 5", n)
 	}
 }
 
 var (
-	figureName = regexp.MustCompile(`\bP\d+\b`)
-	number     = regexp.MustCompile(`\d[\d,.]*\d|\d`)
+	measurementID = regexp.MustCompile(`\bP\d+\b`)
+	numberPattern = regexp.MustCompile(`\d[\d,.]*\d|\d`)
 )
 
-// Each number in docs/operations.md that refers to a figure, such as P1, also occurs in a row of
-// this figure in docs/performance.md.
-func TestMeasuredSizes(t *testing.T) {
+// Each number in docs/operations.md that cites a measurement, such as P1, also occurs in a row of
+// that measurement in docs/performance.md.
+func TestOperationsNumbersMatchMeasurements(t *testing.T) {
 	measured := map[string]string{}
-	for line := range strings.Lines(read(t, "docs/performance.md")) {
-		if name := figureName.FindString(line); name != "" && strings.HasPrefix(line, "| "+name+" ") {
+	for line := range strings.Lines(readFile(t, "docs/performance.md")) {
+		if name := measurementID.FindString(line); name != "" && strings.HasPrefix(line, "| "+name+" ") {
 			measured[name] += line
 		}
 	}
 	rows := 0
-	for line := range strings.Lines(read(t, "docs/operations.md")) {
+	for line := range strings.Lines(readFile(t, "docs/operations.md")) {
 		cells := strings.Split(strings.TrimSpace(line), "|")
-		if len(cells) < 5 || !figureName.MatchString(cells[3]) {
+		if len(cells) < 5 || !measurementID.MatchString(cells[3]) {
 			continue
 		}
 		rows++
 		var source string
-		for _, name := range figureName.FindAllString(cells[3], -1) {
+		for _, name := range measurementID.FindAllString(cells[3], -1) {
 			if measured[name] == "" {
-				t.Errorf("performance.md has no figure %s, which operations.md mentions for %q", name, strings.TrimSpace(cells[1]))
+				t.Errorf("performance.md has no measurement %s, which operations.md mentions for %q", name, strings.TrimSpace(cells[1]))
 			}
 			source += measured[name]
 		}
 		value, _, _ := strings.Cut(cells[2], ":") // a conclusion can follow
-		for _, n := range number.FindAllString(value, -1) {
-			if !slices.Contains(number.FindAllString(source, -1), n) {
+		for _, n := range numberPattern.FindAllString(value, -1) {
+			if !slices.Contains(numberPattern.FindAllString(source, -1), n) {
 				t.Errorf("operations.md has the number %s for %q, which is not in the rows of %s", n, strings.TrimSpace(cells[1]), strings.TrimSpace(cells[3]))
 			}
 		}
 	}
 	if rows < 9 {
-		t.Errorf("only %d rows refer to a figure", rows)
+		t.Errorf("%d rows cite a measurement, want at least 9", rows)
 	}
 }

@@ -28,32 +28,33 @@ type ban struct {
 }
 
 var (
-	sql = []string{"persistence/postgres/...", "persistence/sqlite/...", "github.com/jackc/pgx/...", "database/sql", "modernc.org/sqlite/..."}
-	web = []string{"net/http/...", "github.com/gin-gonic/gin/..."}
+	sqlPackages  = []string{"persistence/postgres/...", "persistence/sqlite/...", "github.com/jackc/pgx/...", "database/sql", "modernc.org/sqlite/..."}
+	httpPackages = []string{"net/http/...", "github.com/gin-gonic/gin/..."}
 )
 
 var bans = []ban{
-	{"conversation", slices.Concat(web, []string{"log/slog", "context", "os", "net"}), "the domain is pure: no I/O and no waiting"},
-	{"persistence/...", web, "a store does not depend on how a request arrived"},
-	{"actor", slices.Concat(sql, web), "an actor uses any store through its interface"},
-	{"events", slices.Concat(sql, web), "events do not depend on how they are delivered or what stores them"},
-	{"cluster/dispatch", slices.Concat(sql, web), "where a request runs does not depend on how it arrived or what stores it"},
+	{"conversation", slices.Concat(httpPackages, []string{"log/slog", "context", "os", "net"}), "the domain is pure: no I/O and no waiting"},
+	{"persistence/...", httpPackages, "a store does not depend on how a request arrived"},
+	{"actor", slices.Concat(sqlPackages, httpPackages), "an actor uses any store through its interface"},
+	{"events", slices.Concat(sqlPackages, httpPackages), "events do not depend on how they are delivered or what stores them"},
+	{"cluster/dispatch", slices.Concat(sqlPackages, httpPackages), "where a request runs does not depend on how it arrived or what stores it"},
 	{"cluster/membership", []string{"persistence/...", "conversation"}, "membership is about nodes, not about conversations"},
 	{"cluster/ring", []string{"persistence/...", "conversation"}, "any string can be assigned to a node"},
-	{"router/...", slices.Concat(sql, []string{"actor/...", "cluster/..."}), "handlers use the cluster and the store through small interfaces"},
+	{"router/...", slices.Concat(sqlPackages, []string{"actor/...", "cluster/..."}), "handlers use the cluster and the store through small interfaces"},
 	{"clients/...", []string{"server/...", "router/...", "cluster/...", "actor/...", "persistence/...", "internal/..."}, "the client uses only the public API"},
 	{"internal/workload", []string{"server/...", "router/...", "cluster/...", "actor/...", "persistence/..."}, "simulated clients use only the public API"},
 	{"test/linearizability", []string{"server/...", "persistence/...", "clients/..."}, "recorded histories are checked without the service"},
 }
 
-// onlyIn limits who may import a package, besides packages in the same directory.
-var onlyIn = []struct {
+// restrictedImports lists packages that only certain other packages may import. Packages that match
+// what may always import each other.
+var restrictedImports = []struct {
 	what   string
 	in     []string
 	reason string
 }{
-	{"test/...", []string{"test/..."}, "programs that users run contain no test tooling"},
-	{"server", []string{"cmd/...", "test/..."}, "only programs build whole nodes"},
+	{"test/...", []string{"test/..."}, "binaries that users run contain no test tooling"},
+	{"server", []string{"cmd/...", "test/..."}, "only binaries build whole nodes"},
 	{"github.com/jackc/pgx/...", []string{"persistence/postgres/...", "test/..."}, "PostgreSQL is used in one place"},
 	{"modernc.org/sqlite/...", []string{"persistence/sqlite/..."}, "SQLite is used in one place"},
 	{"github.com/redis/...", []string{"persistence/redis/...", "test/..."}, "Redis is used in one place"},
@@ -68,8 +69,8 @@ var onlyIn = []struct {
 	{"github.com/buraksezer/consistent/...", []string{"cluster/ring/..."}, "consistent hashing is used in one place"},
 }
 
-// level returns the index of a package's layer, or -1 if it is in none.
-func level(p string) int {
+// layerIndex returns the index of a package's layer, or -1 if it is in none.
+func layerIndex(p string) int {
 	return slices.IndexFunc(layers, func(pattern string) bool { return matches(pattern, p) })
 }
 
@@ -83,13 +84,13 @@ func matches(pattern, p string) bool {
 }
 
 func TestImports(t *testing.T) {
-	for _, f := range source(t) {
+	for _, f := range sourceFiles(t) {
 		if f.test {
 			continue // tests combine packages as they need them
 		}
 		for _, p := range f.imports(t) {
 			own, ours := strings.CutPrefix(p, module+"/")
-			if from, to := level(f.dir), level(own); ours && from >= 0 && to >= 0 && to < from {
+			if from, to := layerIndex(f.dir), layerIndex(own); ours && from >= 0 && to >= 0 && to < from {
 				t.Errorf("%s imports %s, which is above it: requests only move down", f.path, p)
 			}
 			for _, b := range bans {
@@ -97,7 +98,7 @@ func TestImports(t *testing.T) {
 					t.Errorf("%s imports %s: %s", f.path, p, b.reason)
 				}
 			}
-			for _, o := range onlyIn {
+			for _, o := range restrictedImports {
 				if matches(o.what, p) && !matches(o.what, module+"/"+f.dir) && !anyMatch(o.in, f.dir) {
 					t.Errorf("%s imports %s, which only %s may: %s", f.path, p, strings.Join(o.in, ", "), o.reason)
 				}
@@ -111,7 +112,7 @@ func anyMatch(patterns []string, p string) bool {
 }
 
 func TestDomainImportsOnlyTheStandardLibrary(t *testing.T) {
-	for _, f := range source(t) {
+	for _, f := range sourceFiles(t) {
 		if f.dir != "conversation" || f.test {
 			continue
 		}
@@ -123,10 +124,10 @@ func TestDomainImportsOnlyTheStandardLibrary(t *testing.T) {
 	}
 }
 
-// Rules for packages that do not exist have no effect.
+// A rule that names a nonexistent package would silently have no effect.
 func TestRulesNameExistingPackages(t *testing.T) {
 	dirs := map[string]bool{}
-	for _, f := range source(t) {
+	for _, f := range sourceFiles(t) {
 		dirs[f.dir] = true
 	}
 	exists := func(pattern string) bool {
@@ -142,19 +143,19 @@ func TestRulesNameExistingPackages(t *testing.T) {
 		patterns = append(append(patterns, b.in), b.from...)
 	}
 	for _, pattern := range patterns {
-		if first, _, _ := strings.Cut(pattern, "/"); !strings.Contains(first, ".") && !standard[first] && !exists(pattern) {
+		if first, _, _ := strings.Cut(pattern, "/"); !strings.Contains(first, ".") && !standardRoots[first] && !exists(pattern) {
 			t.Errorf("a rule names %s, which does not exist", pattern)
 		}
 	}
 }
 
-// standard contains the first elements of paths in the standard library that rules name.
-var standard = map[string]bool{"net": true, "database": true, "log": true, "context": true, "os": true}
+// standardRoots contains the first elements of paths in the standard library that rules name.
+var standardRoots = map[string]bool{"net": true, "database": true, "log": true, "context": true, "os": true}
 
-// The context of the image build contains the source of the programs.
+// The Docker build context contains all source code of the binaries.
 func TestImageContextContainsTheSource(t *testing.T) {
 	imports, pending := map[string][]string{}, []string{}
-	for _, f := range source(t) {
+	for _, f := range sourceFiles(t) {
 		if !f.test {
 			imports[f.dir] = append(imports[f.dir], f.imports(t)...)
 		}
@@ -175,10 +176,10 @@ func TestImageContextContainsTheSource(t *testing.T) {
 		directory, _, _ := strings.Cut(dir, "/")
 		needed[directory] = true
 	}
-	context := strings.Fields(read(t, ".dockerignore"))
+	context := strings.Fields(readFile(t, ".dockerignore"))
 	for directory := range needed {
 		if !slices.Contains(context, "!"+directory) {
-			t.Errorf(".dockerignore excludes %s, which the programs need", directory)
+			t.Errorf(".dockerignore excludes %s, which the binaries need", directory)
 		}
 	}
 }

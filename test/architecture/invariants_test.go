@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-const architecture = "../../docs/architecture.md"
+const architectureFile = "../../docs/architecture.md"
 
 // invariant is a row of the table of invariants.
 type invariant struct {
@@ -17,19 +17,19 @@ type invariant struct {
 	code, model, tests []string
 }
 
-var quoted = regexp.MustCompile("`([^`]+)`")
+var backtickPattern = regexp.MustCompile("`([^`]+)`")
 
 func inBackticks(cell string) (out []string) {
-	for _, m := range quoted.FindAllStringSubmatch(cell, -1) {
+	for _, m := range backtickPattern.FindAllStringSubmatch(cell, -1) {
 		out = append(out, m[1])
 	}
 	return out
 }
 
-// invariants reads the table of invariants.
-func invariants(t *testing.T) []invariant {
+// readInvariants reads the table of invariants.
+func readInvariants(t *testing.T) []invariant {
 	t.Helper()
-	text, err := os.ReadFile(architecture)
+	text, err := os.ReadFile(architectureFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,9 +58,9 @@ func invariants(t *testing.T) []invariant {
 	return out
 }
 
-// declared returns what a file declares: functions, Type.Method, types,
+// declaredNames returns what a file declares: functions, Type.Method, types,
 // constants and variables.
-func declared(f *file) map[string]bool {
+func declaredNames(f *file) map[string]bool {
 	out := map[string]bool{}
 	for _, d := range f.ast.Decls {
 		switch d := d.(type) {
@@ -107,8 +107,8 @@ func receiver(d *ast.FuncDecl) string {
 func TestInvariants(t *testing.T) {
 	code, tests := map[string]bool{}, map[string]bool{}
 	var stores strings.Builder
-	for _, f := range source(t) {
-		for name := range declared(f) {
+	for _, f := range sourceFiles(t) {
+		for name := range declaredNames(f) {
 			if f.test {
 				tests[name] = true
 			} else {
@@ -123,7 +123,7 @@ func TestInvariants(t *testing.T) {
 			stores.Write(text)
 		}
 	}
-	for _, i := range invariants(t) {
+	for _, i := range readInvariants(t) {
 		if len(i.code) == 0 || len(i.tests) == 0 {
 			t.Errorf("%q has no code or no test", i.text)
 		}

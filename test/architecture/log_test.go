@@ -11,7 +11,7 @@ import (
 // LOG_LEVEL can set the level of every component that appears in the log.
 func TestComponentsHaveLogLevels(t *testing.T) {
 	found := 0
-	for _, f := range source(t) {
+	for _, f := range sourceFiles(t) {
 		if f.test {
 			continue
 		}
@@ -37,6 +37,6 @@ func TestComponentsHaveLogLevels(t *testing.T) {
 		})
 	}
 	if found < 10 {
-		t.Errorf("found only %d loggers of components", found)
+		t.Errorf("found %d component loggers, want at least 10", found)
 	}
 }

@@ -19,8 +19,8 @@ const (
 	runbooksFile  = "docs/runbooks.md"
 )
 
-// read returns a file of this module as text.
-func read(t *testing.T, name string) string {
+// readFile returns the contents of a file, given its path relative to the module root.
+func readFile(t *testing.T, name string) string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join("../..", name))
 	if err != nil {
@@ -29,26 +29,27 @@ func read(t *testing.T, name string) string {
 	return string(b)
 }
 
-// exposedFile lists the metrics of a node. A test in package server compares it with a running node.
-const exposedFile = "server/testdata/exposed.txt"
+// exposedMetricsFile lists the metrics of a node. A test in package server compares it with a
+// running node.
+const exposedMetricsFile = "server/testdata/exposed.txt"
 
-// metrics returns the types of all metrics, by name.
-func metrics(t *testing.T) map[string]string {
+// exposedMetrics returns the types of all metrics, by name.
+func exposedMetrics(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	for line := range strings.Lines(read(t, exposedFile)) {
+	for line := range strings.Lines(readFile(t, exposedMetricsFile)) {
 		if words := strings.Fields(line); words[0] != "#" {
 			out[words[0]] = words[1]
 		}
 	}
 	if len(out) < 100 {
-		t.Fatalf("only %d metrics are exposed", len(out))
+		t.Fatalf("found %d exposed metrics, want at least 100", len(out))
 	}
 	return out
 }
 
-// selector matches metrics in queries, which always have a selector.
-var selector = regexp.MustCompile(`([a-zA-Z_:][a-zA-Z0-9_:]*)\{`)
+// selectorPattern matches metrics in queries, which always have a selector.
+var selectorPattern = regexp.MustCompile(`([a-zA-Z_:][a-zA-Z0-9_:]*)\{`)
 
 // metricOf returns the metric that a series belongs to, or "" if nodes do not expose it.
 func metricOf(exposed map[string]string, series string) string {
@@ -71,14 +72,14 @@ type rule struct {
 	Annotations map[string]string `yaml:"annotations"`
 }
 
-func rules(t *testing.T) []rule {
+func loadRules(t *testing.T) []rule {
 	t.Helper()
 	var file struct {
 		Groups []struct {
 			Rules []rule `yaml:"rules"`
 		} `yaml:"groups"`
 	}
-	if err := yaml.Unmarshal([]byte(read(t, rulesFile)), &file); err != nil {
+	if err := yaml.Unmarshal([]byte(readFile(t, rulesFile)), &file); err != nil {
 		t.Fatal(err)
 	}
 	var out []rule
@@ -86,23 +87,23 @@ func rules(t *testing.T) []rule {
 		out = append(out, g.Rules...)
 	}
 	if len(out) < 20 {
-		t.Fatalf("only %d rules", len(out))
+		t.Fatalf("found %d rules, want at least 20", len(out))
 	}
 	return out
 }
 
 func TestMetricsInRules(t *testing.T) {
-	exposed, computed := metrics(t), map[string]bool{}
-	for _, r := range rules(t) {
+	exposed, computed := exposedMetrics(t), map[string]bool{}
+	for _, r := range loadRules(t) {
 		computed[r.Record] = true
 	}
-	for _, r := range rules(t) {
-		for _, m := range selector.FindAllStringSubmatch(r.Expr, -1) {
+	for _, r := range loadRules(t) {
+		for _, m := range selectorPattern.FindAllStringSubmatch(r.Expr, -1) {
 			if metricOf(exposed, m[1]) == "" && m[1] != "up" {
 				t.Errorf("%s%s: metric %s does not exist", r.Alert, r.Record, m[1])
 			}
 		}
-		for _, name := range recorded.FindAllString(r.Expr, -1) {
+		for _, name := range recordedSeriesPattern.FindAllString(r.Expr, -1) {
 			if !computed[name] {
 				t.Errorf("%s: no rule records %s", r.Alert, name)
 			}
@@ -112,10 +113,10 @@ func TestMetricsInRules(t *testing.T) {
 
 // Every alert has a runbook and a test.
 func TestAlertsHaveRunbooksAndTests(t *testing.T) {
-	runbooks, tests := read(t, runbooksFile), read(t, ruleTests)
+	runbooks, tests := readFile(t, runbooksFile), readFile(t, ruleTests)
 	anchors := anchorsOf(runbooks)
 	alerts := map[string]bool{}
-	for _, r := range rules(t) {
+	for _, r := range loadRules(t) {
 		if r.Alert == "" {
 			continue
 		}
@@ -144,7 +145,7 @@ func TestAlertsHaveRunbooksAndTests(t *testing.T) {
 // Every section on an alert starts with a command, has the same parts, and works
 // with systemd and on Kubernetes.
 func TestRunbooksAreComplete(t *testing.T) {
-	runbooks := read(t, runbooksFile)
+	runbooks := readFile(t, runbooksFile)
 	for _, helper := range []string{"    logs() { journalctl ", "    logs() { kubectl logs ", "    catbirdctl() { kubectl exec "} {
 		if !strings.Contains(runbooks, helper) {
 			t.Errorf("%s does not define %q, which its commands use", runbooksFile, strings.TrimSpace(helper))
@@ -170,20 +171,20 @@ func TestRunbooksAreComplete(t *testing.T) {
 		}
 	}
 	if sections < 25 {
-		t.Errorf("only %d alerts have a section", sections)
+		t.Errorf("%d alerts have a section, want at least 25", sections)
 	}
 }
 
 // Each part of a node has its section on the dashboard.
 func TestDashboardHasASectionForEachPart(t *testing.T) {
-	var board struct {
+	var dashboard struct {
 		Panels []struct{ Type, Title string } `json:"panels"`
 	}
-	if err := json.Unmarshal([]byte(read(t, dashboardFile)), &board); err != nil {
+	if err := json.Unmarshal([]byte(readFile(t, dashboardFile)), &dashboard); err != nil {
 		t.Fatal(err)
 	}
 	panels, row := map[string]int{}, ""
-	for _, p := range board.Panels {
+	for _, p := range dashboard.Panels {
 		if p.Type == "row" {
 			row = p.Title
 		}
@@ -193,20 +194,20 @@ func TestDashboardHasASectionForEachPart(t *testing.T) {
 		"Health", "HTTP by endpoint", "Cluster", "Ring and ownership", "Leases", "Hand-off", "Actors, mailboxes, batches", "Forwarding", "Database", "Process",
 	} {
 		if panels[part] < 4 {
-			t.Errorf("the section %q has %d panels", part, max(0, panels[part]-1))
+			t.Errorf("section %q has %d panels, want at least 3", part, max(0, panels[part]-1))
 		}
 	}
 }
 
 // The dashboard shows every metric of Catbird.
 func TestDashboardShowsEveryMetric(t *testing.T) {
-	var board any
-	if err := json.Unmarshal([]byte(read(t, dashboardFile)), &board); err != nil {
+	var dashboard any
+	if err := json.Unmarshal([]byte(readFile(t, dashboardFile)), &dashboard); err != nil {
 		t.Fatal(err)
 	}
-	exposed, shown := metrics(t), map[string]bool{}
-	for _, expr := range values(board, "expr") {
-		for _, m := range selector.FindAllStringSubmatch(expr, -1) {
+	exposed, shown := exposedMetrics(t), map[string]bool{}
+	for _, expr := range stringsByKey(dashboard, "expr") {
+		for _, m := range selectorPattern.FindAllStringSubmatch(expr, -1) {
 			metric := metricOf(exposed, m[1])
 			if metric == "" {
 				t.Errorf("the dashboard uses %s, which does not exist, in %s", m[1], expr)
@@ -224,19 +225,19 @@ func TestDashboardShowsEveryMetric(t *testing.T) {
 	}
 }
 
-// values returns all strings with the given key in a JSON value.
-func values(v any, key string) (out []string) {
+// stringsByKey returns all strings with the given key in a JSON value.
+func stringsByKey(v any, key string) (out []string) {
 	switch v := v.(type) {
 	case map[string]any:
 		for k, inner := range v {
 			if s, ok := inner.(string); ok && k == key {
 				out = append(out, s)
 			}
-			out = append(out, values(inner, key)...)
+			out = append(out, stringsByKey(inner, key)...)
 		}
 	case []any:
 		for _, inner := range v {
-			out = append(out, values(inner, key)...)
+			out = append(out, stringsByKey(inner, key)...)
 		}
 	}
 	return out

@@ -27,8 +27,8 @@ type file struct {
 	ast  *ast.File
 }
 
-// has reports whether the file imports p.
-func (f *file) has(p string) bool {
+// importsPackage reports whether the file imports p.
+func (f *file) importsPackage(p string) bool {
 	for _, spec := range f.ast.Imports {
 		if spec.Path.Value == strconv.Quote(p) {
 			return true
@@ -51,8 +51,8 @@ func (f *file) imports(t *testing.T) []string {
 	return out
 }
 
-// names returns the names under which the file imports package p.
-func (f *file) names(t *testing.T, p string) map[string]bool {
+// importNames returns the names under which the file imports package p.
+func (f *file) importNames(t *testing.T, p string) map[string]bool {
 	t.Helper()
 	out := map[string]bool{}
 	for i, imported := range f.imports(t) {
@@ -68,10 +68,10 @@ func (f *file) names(t *testing.T, p string) map[string]bool {
 	return out
 }
 
-// uses calls found with every identifier of package p that the file uses.
-func (f *file) uses(t *testing.T, p string, found func(name string, at token.Pos)) {
+// forEachUse calls found with every identifier of package p that the file uses.
+func (f *file) forEachUse(t *testing.T, p string, found func(name string, at token.Pos)) {
 	t.Helper()
-	names := f.names(t, p)
+	names := f.importNames(t, p)
 	if len(names) == 0 {
 		return
 	}
@@ -89,8 +89,8 @@ func (f *file) uses(t *testing.T, p string, found func(name string, at token.Pos
 
 var fileSet = token.NewFileSet()
 
-// source parses every Go file of this module.
-func source(t *testing.T) []*file {
+// sourceFiles parses every Go file of this module.
+func sourceFiles(t *testing.T) []*file {
 	t.Helper()
 	if parsedSource == nil {
 		parsedSource = parseSource(t)
@@ -115,7 +115,7 @@ func parseSource(t *testing.T) []*file {
 			return err
 		}
 		if d.IsDir() {
-			return skip(root, p, d.Name())
+			return skipDir(root, p, d.Name())
 		}
 		if !strings.HasSuffix(p, ".go") {
 			return nil
@@ -140,13 +140,13 @@ func parseSource(t *testing.T) []*file {
 		t.Fatal(err)
 	}
 	if len(files) < 20 {
-		t.Fatalf("only %d files were found", len(files))
+		t.Fatalf("found %d Go files, want at least 20", len(files))
 	}
 	return files
 }
 
-// skip returns SkipDir for directories without code of this module.
-func skip(root, p, name string) error {
+// skipDir returns SkipDir for directories without code of this module.
+func skipDir(root, p, name string) error {
 	if p == root {
 		return nil
 	}

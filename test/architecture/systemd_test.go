@@ -24,30 +24,30 @@ const (
 // also sends its last spans, and the machine may be busy.
 const stopMargin = 10 * time.Second
 
-// settings returns the variables of a file with lines NAME=value, and the names of variables that
-// are commented out.
-func settings(t *testing.T, name string) (set map[string]string, offered []string) {
+// parseAssignments returns the variables of a file with lines NAME=value, and the names of
+// variables that are commented out.
+func parseAssignments(t *testing.T, name string) (set map[string]string, commentedOut []string) {
 	t.Helper()
 	set = map[string]string{}
-	for line := range strings.Lines(read(t, name)) {
+	for line := range strings.Lines(readFile(t, name)) {
 		line = strings.TrimRight(line, "\n")
 		rest, commented := strings.CutPrefix(line, "#")
 		key, value, ok := strings.Cut(rest, "=")
 		switch {
 		case !ok || strings.ContainsAny(key, " []"):
 		case commented:
-			offered = append(offered, key)
+			commentedOut = append(commentedOut, key)
 		default:
 			set[key] = value
 		}
 	}
-	return set, offered
+	return set, commentedOut
 }
 
 // systemd gives a node enough time for a graceful shutdown.
 func TestUnitStopTimeout(t *testing.T) {
-	cfg := installed(t)
-	unit, _ := settings(t, unitFile)
+	cfg := installedConfig(t)
+	unit, _ := parseAssignments(t, unitFile)
 	limit, err := time.ParseDuration(unit["TimeoutStopSec"])
 	if err != nil {
 		t.Fatal(err)
@@ -60,17 +60,17 @@ func TestUnitStopTimeout(t *testing.T) {
 	}
 	// The exit status is 2 both after a crash of the Go runtime and with an invalid setting.
 	if unit["Restart"] != "on-failure" || unit["RestartPreventExitStatus"] != "" {
-		t.Errorf("Restart=%s, RestartPreventExitStatus=%s", unit["Restart"], unit["RestartPreventExitStatus"])
+		t.Errorf("got Restart=%s, RestartPreventExitStatus=%s; want on-failure and none", unit["Restart"], unit["RestartPreventExitStatus"])
 	}
 }
 
-// installed returns the configuration of a node that is installed with the files.
-func installed(t *testing.T) config.Config {
+// installedConfig returns the configuration of a node that uses the provided settings file.
+func installedConfig(t *testing.T) config.Config {
 	t.Helper()
-	set, offered := settings(t, settingsFile)
-	known := variables()
+	set, commentedOut := parseAssignments(t, settingsFile)
+	known := settingNames()
 	known["GOMEMLIMIT"] = true // of the Go runtime
-	for _, name := range offered {
+	for _, name := range commentedOut {
 		if !known[name] {
 			t.Errorf("%s contains %s, which is not a setting", settingsFile, name)
 		}
@@ -106,11 +106,11 @@ func installed(t *testing.T) config.Config {
 	return c
 }
 
-// section returns the lines of a section of a unit, in their order.
-func section(t *testing.T, file, name string) (out []string) {
+// unitSection returns the lines of a section of a unit, in their order.
+func unitSection(t *testing.T, file, name string) (out []string) {
 	t.Helper()
 	inside := false
-	for line := range strings.Lines(read(t, file)) {
+	for line := range strings.Lines(readFile(t, file)) {
 		switch line = strings.TrimSpace(line); {
 		case strings.HasPrefix(line, "["):
 			inside = line == "["+name+"]"
@@ -124,7 +124,7 @@ func section(t *testing.T, file, name string) (out []string) {
 // The data check runs with the same restrictions as a node, and CLUSTER_SECRET is the only secret
 // that it can read.
 func TestCheckUnitRestrictions(t *testing.T) {
-	node, check := section(t, unitFile, "Service"), section(t, checkFile, "Service")
+	node, check := unitSection(t, unitFile, "Service"), unitSection(t, checkFile, "Service")
 	from := slices.Index(node, "AmbientCapabilities=")
 	if from < 0 || !slices.Contains(check, "DynamicUser=yes") {
 		t.Fatal("a unit does not have the expected lines")
@@ -139,22 +139,22 @@ func TestCheckUnitRestrictions(t *testing.T) {
 	if !strings.Contains(unit, "EnvironmentFile=/etc/catbird/catbird.env\n") {
 		t.Errorf("%s does not read the settings", checkFile)
 	}
-	_, offered := settings(t, settingsFile)
-	for _, name := range offered {
+	_, commentedOut := parseAssignments(t, settingsFile)
+	for _, name := range commentedOut {
 		secret := strings.HasSuffix(name, "_URL") || strings.HasSuffix(name, "_KEY") || strings.HasSuffix(name, "_SECRET")
-		if taken := slices.Contains(strings.Fields(settingOf(check, "UnsetEnvironment")), name); secret && taken == (name == "CLUSTER_SECRET") {
-			t.Errorf("%s: unset %s: %v", checkFile, name, taken)
+		if unset := slices.Contains(strings.Fields(lastValue(check, "UnsetEnvironment")), name); secret && unset == (name == "CLUSTER_SECRET") {
+			t.Errorf("%s unsets %s: got %v, want %v", checkFile, name, unset, !unset)
 		}
 	}
-	for _, m := range regexp.MustCompile(`\$\{(\w+)\}`).FindAllStringSubmatch(settingOf(check, "ExecStart"), -1) {
-		if !variables()[m[1]] || !strings.Contains(unit, "Environment="+m[1]+"=") {
+	for _, m := range regexp.MustCompile(`\$\{(\w+)\}`).FindAllStringSubmatch(lastValue(check, "ExecStart"), -1) {
+		if !settingNames()[m[1]] || !strings.Contains(unit, "Environment="+m[1]+"=") {
 			t.Errorf("%s is not a setting, or has no default in %s", m[1], checkFile)
 		}
 	}
 }
 
-// settingOf returns the last value of a variable in lines NAME=value.
-func settingOf(lines []string, name string) (value string) {
+// lastValue returns the last value of a variable in lines NAME=value.
+func lastValue(lines []string, name string) (value string) {
 	for _, line := range lines {
 		if v, ok := strings.CutPrefix(line, name+"="); ok {
 			value = v
@@ -166,21 +166,21 @@ func settingOf(lines []string, name string) (value string) {
 // Successive checks overlap, so that no row is missed, and the alert CatbirdDataUnchecked does not
 // fire while the timer works.
 func TestTimerInterval(t *testing.T) {
-	timer, check := section(t, timerFile, "Timer"), section(t, checkFile, "Service")
-	if !regexp.MustCompile(`^\*-\*-\* \d\d:\d\d:00$`).MatchString(settingOf(timer, "OnCalendar")) {
-		t.Errorf("the timer does not run every day: %s", settingOf(timer, "OnCalendar"))
+	timer, check := unitSection(t, timerFile, "Timer"), unitSection(t, checkFile, "Service")
+	if !regexp.MustCompile(`^\*-\*-\* \d\d:\d\d:00$`).MatchString(lastValue(timer, "OnCalendar")) {
+		t.Errorf("the timer does not run every day: %s", lastValue(timer, "OnCalendar"))
 	}
-	if settingOf(timer, "Persistent") != "true" || !slices.Contains(section(t, timerFile, "Install"), "WantedBy=timers.target") {
+	if lastValue(timer, "Persistent") != "true" || !slices.Contains(unitSection(t, timerFile, "Install"), "WantedBy=timers.target") {
 		t.Error("missed runs are not repeated, or the timer cannot be enabled")
 	}
-	if settingOf(timer, "Unit") != "" || strings.TrimSuffix(timerFile, ".timer") != strings.TrimSuffix(checkFile, ".service") {
+	if lastValue(timer, "Unit") != "" || strings.TrimSuffix(timerFile, ".timer") != strings.TrimSuffix(checkFile, ".service") {
 		t.Error("the timer starts another unit")
 	}
-	delay, err := time.ParseDuration(settingOf(timer, "RandomizedDelaySec"))
+	delay, err := time.ParseDuration(lastValue(timer, "RandomizedDelaySec"))
 	if err != nil || delay <= 0 {
 		t.Fatalf("RandomizedDelaySec: %v, %v", delay, err)
 	}
-	m := regexp.MustCompile(`--since (\w+)`).FindStringSubmatch(settingOf(check, "ExecStart"))
+	m := regexp.MustCompile(`--since (\w+)`).FindStringSubmatch(lastValue(check, "ExecStart"))
 	if m == nil {
 		t.Fatal("the check reads all rows")
 	}
@@ -191,7 +191,7 @@ func TestTimerInterval(t *testing.T) {
 	if longest := 24*time.Hour + delay; since < longest+12*time.Hour {
 		t.Errorf("a check covers %v, but the previous one may have been %v ago", since, longest)
 	}
-	for _, r := range rules(t) {
+	for _, r := range loadRules(t) {
 		if r.Alert == "CatbirdDataUnchecked" && !strings.Contains(r.Expr, "> 2 * 86400") {
 			t.Errorf("%s does not fire after two days: %s", r.Alert, r.Expr)
 		}
