@@ -35,7 +35,7 @@ func shortRun(t *testing.T) Options {
 	t.Helper()
 	return Options{
 		Seed: seed(t), Lease: time.Second, Conversations: 12, Clients: 8, ThinkTime: 80 * time.Millisecond,
-		Pause: 300 * time.Millisecond, Program: program(t), Dir: t.TempDir(), Log: t.Output(),
+		Pause: 300 * time.Millisecond, Program: serverBinary(t), Dir: t.TempDir(), Log: t.Output(),
 	}
 }
 
@@ -46,7 +46,7 @@ func checkResult(t *testing.T, v Result, err error) {
 	}
 	t.Logf("\n%s", v)
 	if !v.OK() {
-		t.Errorf("a guarantee was violated")
+		t.Error("a guarantee was violated")
 	}
 	for _, a := range v.Responses {
 		if a.Code == "" && a.Count > 100 {
@@ -56,8 +56,8 @@ func checkResult(t *testing.T, v Result, err error) {
 	t.Errorf("too few successful requests: %v", v.Responses)
 }
 
-// Each kind of fault occurs once; with -short, those that move conversations between nodes
-// in the most different ways.
+// Each kind of fault occurs once. With -short, only a subset runs that covers the different ways in
+// which conversations move between nodes.
 func TestEveryFault(t *testing.T) {
 	opt, kinds := shortRun(t), faults.Kinds
 	if testing.Short() {
@@ -73,7 +73,7 @@ func TestEveryFault(t *testing.T) {
 	}
 	for _, file := range []string{scheduleFile, resultFile, tableFile, logFile, filepath.Join(nodesDir, "a.log")} {
 		if info, err := os.Stat(filepath.Join(opt.Dir, file)); err != nil || info.Size() == 0 {
-			t.Errorf("%s is missing in the report: %v", file, err)
+			t.Errorf("%s is missing from the report: %v", file, err)
 		}
 	}
 	f, err := os.Open(filepath.Join(opt.Dir, historyFile))
@@ -83,7 +83,7 @@ func TestEveryFault(t *testing.T) {
 	defer f.Close()
 	h, err := linearizability.Read(f)
 	if err != nil || len(h.Ops) < v.Requests || len(h.Ownership) != v.Ownership {
-		t.Errorf("the history has %d attempts and %d intervals of ownership: %v", len(h.Ops), len(h.Ownership), err)
+		t.Errorf("the history has %d attempts and %d ownership intervals, want at least %d and exactly %d: %v", len(h.Ops), len(h.Ownership), v.Requests, v.Ownership, err)
 	}
 }
 
@@ -117,7 +117,7 @@ func TestPlannedChangesFailNoRequest(t *testing.T) {
 }
 
 // The test damages the data, and each check must report it.
-func TestDamageIsFound(t *testing.T) {
+func TestDamageIsDetected(t *testing.T) {
 	if testing.Short() {
 		t.Skip("tests a test tool: part of make test-long")
 	}
@@ -136,19 +136,19 @@ func TestDamageIsFound(t *testing.T) {
 	groups := r.traffic.Groups()
 	harness.Await(t, "acknowledged messages", func() bool {
 		ops := r.history.History().Ops
-		return !slices.ContainsFunc(groups, func(g *workload.Group) bool { return acknowledged(ops, g.ID) < 10 })
+		return !slices.ContainsFunc(groups, func(g *workload.Group) bool { return countAcknowledged(ops, g.ID) < 10 })
 	})
 	r.traffic.end()
-	// Changed rows are only found if they were read before.
+	// A changed row is detected only if it was read before.
 	if found, _ := r.verify(t.Context()); len(found) > 0 {
 		t.Fatal(found)
 	}
-	countTwice(t, r.cluster, groups[5].ID)
-	damage(t, r.cluster, `DELETE FROM messages WHERE id = (SELECT id FROM messages WHERE convo_id = $1 AND message_type = 'app' ORDER BY seq LIMIT 1)`, groups[0].ID)
-	damage(t, r.cluster, `UPDATE members SET catbird_read = catbird_read - 1000 WHERE convo_id = $1 AND member_did LIKE '%n2'`, groups[1].ID)
-	damage(t, r.cluster, `UPDATE conversations SET catbird_fence = catbird_fence + 1, catbird_claim = 'another session' WHERE id = $1`, groups[2].ID)
-	damage(t, r.cluster, `UPDATE conversations SET current_epoch = current_epoch + 1 WHERE id = $1`, groups[3].ID)
-	damage(t, r.cluster, `UPDATE messages SET ciphertext = 'forged' WHERE id = (SELECT id FROM messages WHERE convo_id = $1 AND message_type = 'app' ORDER BY seq LIMIT 1)`, groups[4].ID)
+	installDoubleCountTrigger(t, r.cluster, groups[5].ID)
+	corruptRow(t, r.cluster, `DELETE FROM messages WHERE id = (SELECT id FROM messages WHERE convo_id = $1 AND message_type = 'app' ORDER BY seq LIMIT 1)`, groups[0].ID)
+	corruptRow(t, r.cluster, `UPDATE members SET catbird_read = catbird_read - 1000 WHERE convo_id = $1 AND member_did LIKE '%n2'`, groups[1].ID)
+	corruptRow(t, r.cluster, `UPDATE conversations SET catbird_fence = catbird_fence + 1, catbird_claim = 'another session' WHERE id = $1`, groups[2].ID)
+	corruptRow(t, r.cluster, `UPDATE conversations SET current_epoch = current_epoch + 1 WHERE id = $1`, groups[3].ID)
+	corruptRow(t, r.cluster, `UPDATE messages SET ciphertext = 'forged' WHERE id = (SELECT id FROM messages WHERE convo_id = $1 AND message_type = 'app' ORDER BY seq LIMIT 1)`, groups[4].ID)
 	v, err := r.check(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -174,8 +174,9 @@ func TestDamageIsFound(t *testing.T) {
 	}
 }
 
-// countTwice makes every future update of a conversation's unread counts count messages twice.
-func countTwice(t *testing.T, c *faults.Cluster, convo string) {
+// installDoubleCountTrigger makes every future update of a conversation's unread counts count
+// messages twice.
+func installDoubleCountTrigger(t *testing.T, c *faults.Cluster, convo string) {
 	t.Helper()
 	conn, err := connect(t.Context(), c)
 	if err != nil {
@@ -192,7 +193,7 @@ func countTwice(t *testing.T, c *faults.Cluster, convo string) {
 	}
 }
 
-func acknowledged(ops []linearizability.Op, convo string) (n int) {
+func countAcknowledged(ops []linearizability.Op, convo string) (n int) {
 	for _, op := range ops {
 		if op.Convo == convo && op.Kind == linearizability.SendMessage && op.Output.Outcome == linearizability.Succeeded {
 			n++
@@ -201,7 +202,7 @@ func acknowledged(ops []linearizability.Op, convo string) (n int) {
 	return n
 }
 
-func damage(t *testing.T, c *faults.Cluster, sql, convo string) {
+func corruptRow(t *testing.T, c *faults.Cluster, sql, convo string) {
 	t.Helper()
 	conn, err := connect(t.Context(), c)
 	if err != nil {

@@ -20,11 +20,11 @@ func (r *run) check(ctx context.Context) (Result, error) {
 	r.report.log("reading all conversations")
 	end := r.history.Now()
 	v := Result{Seed: r.opt.Seed, Planned: r.opt.Planned, Dir: r.opt.Dir, Took: end}
-	v.Recoveries, v.Findings = r.traffic.recoveries.completed, r.traffic.recoveries.findings
+	v.Recoveries, v.Findings = r.traffic.deviceRecoveries.completed, r.traffic.deviceRecoveries.findings
 	for _, text := range r.injector.Failures() {
 		v.Findings = append(v.Findings, Finding{Rule: "the cluster recovers without an operator", Text: text})
 	}
-	if err := r.checkEvents(ctx, &v); err != nil { // first, because further messages would reveal gaps
+	if err := r.checkEvents(ctx, &v); err != nil { // before verify, whose messages would let subscribers catch up
 		return v, err
 	}
 	found, rows := r.verify(ctx)
@@ -54,7 +54,7 @@ func (r *run) check(ctx context.Context) (Result, error) {
 			v.Undecided = append(v.Undecided, c.Convo)
 		}
 	}
-	late := tooLate(h.Ops, r.shutdowns)
+	late := shutdownFailureFilter(h.Ops, r.shutdowns)
 	if r.opt.Planned {
 		v.Findings = append(v.Findings, checkFailures(h.Ops, late)...)
 	}
@@ -62,7 +62,7 @@ func (r *run) check(ctx context.Context) (Result, error) {
 	return v, r.report.result(v)
 }
 
-// summarize fills in the figures of all attempts that began before end.
+// summarize fills in the statistics of all attempts that began before end.
 func (r *run) summarize(v *Result, all []linearizability.Op, end time.Duration, late func(linearizability.Op) bool) {
 	ops := slices.DeleteFunc(slices.Clone(all), func(op linearizability.Op) bool { return op.Call > end })
 	total := len(ops)
@@ -75,7 +75,7 @@ func (r *run) summarize(v *Result, all []linearizability.Op, end time.Duration, 
 		}
 	}
 	windows := r.injector.Windows()
-	without, during := split(ops, windows)
+	without, during := splitByFaults(ops, windows)
 	v.WithoutFaults, v.DuringFaults = latencies(without), latencies(during)
 	v.Faults = faultRows(ops, windows)
 }
@@ -97,7 +97,7 @@ func (r *run) checkData(ctx context.Context, v *Result) error {
 	if err != nil {
 		return err
 	}
-	crashes, err := checkNodes(r.report.nodes)
+	crashes, err := findCrashes(r.report.nodes)
 	if err != nil {
 		return err
 	}

@@ -10,9 +10,9 @@ import (
 	"catbird/test/faults"
 )
 
-// claimLogSQL makes the database log every change of a claim or fence, and whether the session of the
-// previous owner had ended at that time. The trigger runs under the lock of the conversation's row, so the
-// log has the order in which the changes took effect.
+// claimLogSQL makes the database log every change of a claim or fence, and whether the session of
+// the previous owner had ended at that time. The trigger runs under the lock of the conversation's
+// row, so the log has the order in which the changes took effect.
 const claimLogSQL = `
 CREATE TABLE chaos_claims (
 	n         bigserial PRIMARY KEY,
@@ -89,8 +89,8 @@ func readClaimLog(ctx context.Context, c *faults.Cluster) ([]claimChange, error)
 	return changes, nil
 }
 
-// checkClaimLog checks the claim log: a fence never decreases, each owner has a higher one than the owner
-// before, and a claim is only taken from a session that has ended.
+// checkClaimLog checks the claim log: a fence never decreases, each owner has a higher one than the
+// previous owner, and a claim is only taken from a session that has ended.
 func checkClaimLog(changes []claimChange) (found []Finding) {
 	last := map[string]claimChange{}
 	for _, c := range changes {
@@ -105,7 +105,7 @@ func checkClaimLog(changes []claimChange) (found []Finding) {
 		if c.NewClaim != "" && c.NewFence == c.OldFence {
 			rules = append(rules, "each owner of a conversation has a higher fence than the one before")
 		}
-		if c.fromActive() {
+		if c.takesFromActiveSession() {
 			rules = append(rules, "a claim is only taken from a session that has ended")
 		}
 		last[c.Convo] = c
@@ -116,9 +116,9 @@ func checkClaimLog(changes []claimChange) (found []Finding) {
 	return found
 }
 
-// fromActive reports whether the change takes a claim from a session that is still active. If the fence stays
-// the same, the owner itself released the claim.
-func (c claimChange) fromActive() bool {
+// takesFromActiveSession reports whether the change takes a claim from a session that is still
+// active. If the fence stays the same, the owner itself released the claim.
+func (c claimChange) takesFromActiveSession() bool {
 	taken := c.NewClaim != c.OldClaim && c.NewFence != c.OldFence
 	return c.OldClaim != "" && !c.OldEnded && taken
 }

@@ -32,7 +32,7 @@ func TestOptions(t *testing.T) {
 	t.Setenv("CHAOS_ONLY", "freeze,kill")
 	opt, err := parse([]string{"--conversations=3"}, io.Discard, io.Discard)
 	if err != nil || opt.Seed != 7 || opt.Seconds != 30 || opt.Conversations != 3 || !slices.Equal(opt.Only, []faults.Kind{faults.Freeze, faults.Crash}) {
-		t.Errorf("options %+v, %v", opt, err)
+		t.Errorf("parse = %+v, %v; want the values from the environment and the flag", opt, err)
 	}
 	if !strings.HasSuffix(filepath.Base(opt.Dir), "-7") {
 		t.Errorf("the directory %s of the report does not contain the seed", opt.Dir)
@@ -41,6 +41,6 @@ func TestOptions(t *testing.T) {
 	first, err1 := parse(nil, io.Discard, io.Discard)
 	second, err2 := parse(nil, io.Discard, io.Discard)
 	if err1 != nil || err2 != nil || first.Seed == second.Seed {
-		t.Errorf("two runs have the seeds %d and %d: %v, %v", first.Seed, second.Seed, err1, err2)
+		t.Errorf("got seeds %d and %d, want different seeds: %v, %v", first.Seed, second.Seed, err1, err2)
 	}
 }

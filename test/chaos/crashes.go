@@ -10,22 +10,22 @@ import (
 	"path/filepath"
 )
 
-// crashSigns are the beginnings of lines that the Go runtime writes when a process crashes.
-var crashSigns = [][]byte{[]byte("panic: "), []byte("fatal error: "), []byte("WARNING: DATA RACE")}
+// crashPrefixes are the prefixes of lines that the Go runtime writes when a process crashes.
+var crashPrefixes = [][]byte{[]byte("panic: "), []byte("fatal error: "), []byte("WARNING: DATA RACE")}
 
-// checkNodes searches the logs of the nodes in dir for crashes.
-func checkNodes(dir string) (found []Finding, err error) {
+// findCrashes searches the logs of the nodes in dir for crashes.
+func findCrashes(dir string) (found []Finding, err error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.log"))
 	if err != nil {
 		return nil, err
 	}
 	for _, file := range files {
-		sign, err := firstCrash(file)
+		line, err := firstCrash(file)
 		if err != nil {
 			return nil, fmt.Errorf("read the log of a node: %w", err)
 		}
-		if sign != "" {
-			found = append(found, Finding{Rule: "no node crashes", Text: filepath.Base(file) + ": " + sign, Files: []string{file}})
+		if line != "" {
+			found = append(found, Finding{Rule: "no node crashes", Text: filepath.Base(file) + ": " + line, Files: []string{file}})
 		}
 	}
 	return found, nil
@@ -39,8 +39,8 @@ func firstCrash(file string) (line string, err error) {
 	defer f.Close()
 	for r := bufio.NewReaderSize(f, 64<<10); ; {
 		text, err := r.ReadSlice('\n')
-		for _, sign := range crashSigns {
-			if bytes.HasPrefix(text, sign) {
+		for _, prefix := range crashPrefixes {
+			if bytes.HasPrefix(text, prefix) {
 				return string(bytes.TrimSpace(text)), nil
 			}
 		}

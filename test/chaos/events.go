@@ -26,7 +26,7 @@ const (
 	maxEventDelay = 5 * time.Second
 )
 
-// memberLogSQL keeps every membership, also after the member has joined again.
+// memberLogSQL logs every membership, including earlier ones of a member who has rejoined.
 const memberLogSQL = `
 CREATE TABLE chaos_members (convo_id text, did text, first bigint, last bigint, PRIMARY KEY (convo_id, did, first));
 CREATE FUNCTION chaos_log_member() RETURNS trigger LANGUAGE plpgsql AS $$
@@ -69,18 +69,18 @@ func (r *run) checkEvents(ctx context.Context, v *Result) error {
 	due, cancel := context.WithTimeout(ctx, maxEventDelay)
 	defer cancel()
 	for _, s := range r.subscribers {
-		slowest, late := check.arrival(s.did, s.received())
+		slowest, late := check.checkArrival(s.did, s.snapshot())
 		for late != nil && harness.Sleep(due, 100*time.Millisecond) {
-			slowest, late = check.arrival(s.did, s.received())
+			slowest, late = check.checkArrival(s.did, s.snapshot())
 		}
-		events := s.received()
+		events := s.snapshot()
 		v.Events, v.SlowestEvent = v.Events+len(events), max(v.SlowestEvent, slowest)
 		for _, e := range events {
 			if e.kind == catbird.EventMessage {
 				v.MessageEvents++
 			}
 		}
-		for _, f := range []*Finding{late, check.sequence(s.did, events)} {
+		for _, f := range []*Finding{late, check.checkSequence(s.did, events)} {
 			if f != nil {
 				f.Text = fmt.Sprintf("%s at node %s: %s", s.did, s.node, f.Text)
 				v.Findings = append(v.Findings, *f)
@@ -93,8 +93,9 @@ func (r *run) checkEvents(ctx context.Context, v *Result) error {
 	return nil
 }
 
-// sequence returns the first event that did must not have received at that point, or nil.
-func (c *eventCheck) sequence(did string, events []received) *Finding {
+// checkSequence returns a finding for the first message that the account did received out of order
+// or without being a member, or nil.
+func (c *eventCheck) checkSequence(did string, events []receivedEvent) *Finding {
 	type stream struct {
 		connection int
 		convo      string
@@ -119,14 +120,14 @@ func (c *eventCheck) sequence(did string, events []received) *Finding {
 	return nil
 }
 
-// arrival returns the longest delay of an acknowledged message that is due to did,
-// and the first message that was late, or nil.
-func (c *eventCheck) arrival(did string, events []received) (slowest time.Duration, late *Finding) {
+// checkArrival returns the longest delay of an acknowledged message to the account did, and a
+// finding for the first message that was late or missing, if any.
+func (c *eventCheck) checkArrival(did string, events []receivedEvent) (slowest time.Duration, late *Finding) {
 	for _, m := range c.memberships {
 		if m.DID != did || !c.isDue(m, events) {
 			continue
 		}
-		var known []time.Duration // since when, by seq
+		var known []time.Duration // when the subscriber learned of each seq
 		for _, e := range events {
 			for e.convo == m.Convo && int64(len(known)) <= e.seq {
 				known = append(known, e.at)
@@ -140,7 +141,7 @@ func (c *eventCheck) arrival(did string, events []received) (slowest time.Durati
 			if seq >= int64(len(known)) {
 				return slowest, &Finding{Rule: ruleEventArrives, Convo: m.Convo, Text: fmt.Sprintf("seq %d, acknowledged at %v, never arrived", seq, op.Return)}
 			}
-			if slowest = max(slowest, c.withoutFaults(op.Return, known[seq])); slowest > maxEventDelay {
+			if slowest = max(slowest, c.timeWithoutFaults(op.Return, known[seq])); slowest > maxEventDelay {
 				return slowest, &Finding{Rule: ruleEventArrives, Convo: m.Convo, Text: fmt.Sprintf("seq %d, acknowledged at %v, arrived at %v", seq, op.Return, known[seq])}
 			}
 		}
@@ -149,17 +150,18 @@ func (c *eventCheck) arrival(did string, events []received) (slowest time.Durati
 }
 
 // isDue reports whether the messages of m must have arrived. A membership that has ended counts
-// if a message shows that it was accepted, and no later one has made its messages unreadable.
-func (c *eventCheck) isDue(m membership, events []received) bool {
-	accepted := slices.ContainsFunc(events, func(e received) bool {
+// only if a received message shows that the account accepted the conversation, and the account has
+// not rejoined, which makes the earlier messages unreadable.
+func (c *eventCheck) isDue(m membership, events []receivedEvent) bool {
+	accepted := slices.ContainsFunc(events, func(e receivedEvent) bool {
 		return e.kind == catbird.EventMessage && e.convo == m.Convo && e.seq > m.First
 	})
 	rejoined := slices.ContainsFunc(c.memberships, func(o membership) bool { return o.Convo == m.Convo && o.DID == m.DID && o.First > m.First })
 	return m.Last == math.MaxInt64 || accepted && !rejoined
 }
 
-// withoutFaults returns for how much of a period no fault was active.
-func (c *eventCheck) withoutFaults(from, to time.Duration) (total time.Duration) {
+// timeWithoutFaults returns how long no fault was active between from and to.
+func (c *eventCheck) timeWithoutFaults(from, to time.Duration) (total time.Duration) {
 	for _, w := range c.faults {
 		total += max(0, min(w.From, to)-from)
 		from = max(from, w.To)

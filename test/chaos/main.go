@@ -31,7 +31,7 @@ type Options struct {
 	Pause         time.Duration `default:"1.5s" help:"Time between planned changes, to measure normal latencies. A run begins with twice this time."`
 	Loopback      bool          `help:"Do not use network namespaces. TCP proxies in front of the internal ports cause network faults instead."`
 	Dir           string        `env:"CHAOS_DIR" help:"Directory for the report. Default: a new temporary directory."`
-	Program       string        `env:"CHAOS_PROGRAM" help:"The server program. Default: it is built from the source."`
+	Program       string        `env:"CHAOS_PROGRAM" help:"Path of the server binary. Default: build it from source."`
 
 	Log io.Writer `kong:"-"` // progress; nil: none
 }

@@ -9,8 +9,8 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// program returns the test binary, which is also the server program.
-func program(t *testing.T) string {
+// serverBinary returns the test binary, which is also the server binary.
+func serverBinary(t *testing.T) string {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {

@@ -18,9 +18,9 @@ const (
 
 // ownerLog polls every node for the conversations that it serves from memory.
 //
-// If a node reports a conversation with the same fence twice, it served the conversation all the time in
-// between, because each fence is used only once. So the node certainly was the owner from the end of the first
-// such request to the beginning of the last one. This needs no clock but that of the history.
+// If a node reports a conversation with the same fence twice, it served the conversation
+// throughout, because each fence is used only once. The node was therefore the owner from the end
+// of the first such request to the start of the last one. This relies only on the history's clock.
 type ownerLog struct {
 	cluster *faults.Cluster
 	clock   func() time.Duration
@@ -61,7 +61,7 @@ func (l *ownerLog) stop() error {
 	return nil
 }
 
-// poll asks a node once. Errors do not matter: the node may be down.
+// poll queries a node once. It ignores errors, because the node may be down.
 func (l *ownerLog) poll(ctx context.Context, name string) {
 	if _, err := l.cluster.Node(name); err != nil {
 		return
@@ -75,11 +75,11 @@ func (l *ownerLog) poll(ctx context.Context, name string) {
 		if err != nil {
 			return
 		}
-		received := l.clock()
+		receivedEvent := l.clock()
 		l.mu.Lock()
 		for _, a := range page.Actors {
 			if a.Trusted {
-				l.add(owner{a.Convo, name, a.Fence}, sent, received)
+				l.add(owner{a.Convo, name, a.Fence}, sent, receivedEvent)
 			}
 		}
 		l.mu.Unlock()
@@ -89,16 +89,16 @@ func (l *ownerLog) poll(ctx context.Context, name string) {
 	}
 }
 
-func (l *ownerLog) add(o owner, sent, received time.Duration) {
+func (l *ownerLog) add(o owner, sent, receivedEvent time.Duration) {
 	s := l.seen[o]
 	if s == nil {
-		s = &span{from: received}
+		s = &span{from: receivedEvent}
 		l.seen[o] = s
 	}
 	s.to = sent
 }
 
-// intervals returns when nodes certainly were owners.
+// intervals returns the periods in which nodes are known to have been owners.
 func (l *ownerLog) intervals() (all []linearizability.OwnershipInterval) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -54,7 +54,7 @@ func (r *run) makeChanges(ctx context.Context) error {
 	return nil
 }
 
-// start starts nodes and waits until they get requests.
+// start starts nodes and waits until they are ready.
 func (r *run) start(ctx context.Context, names ...string) error {
 	for _, name := range names {
 		if err := r.cluster.Start(ctx, name); err != nil {
@@ -82,13 +82,13 @@ func (r *run) stop(ctx context.Context, names ...string) error {
 	return nil
 }
 
-// flagTime is how long flags stay changed, long enough for a request of each client.
-const flagTime = 500 * time.Millisecond
+// flagChangeDuration is how long flags stay changed, long enough for a request of each client.
+const flagChangeDuration = 500 * time.Millisecond
 
-// changeFlags changes the feature flags of all nodes, and after a while reverts them.
+// changeFlags changes the feature flags of all nodes, and reverts them after flagChangeDuration.
 func (r *run) changeFlags(ctx context.Context, enabled bool, percent int) error {
 	err := r.setFlags(ctx, enabled, percent)
-	harness.Sleep(ctx, flagTime)
+	harness.Sleep(ctx, flagChangeDuration)
 	return errors.Join(err, r.setFlags(ctx, true, 100))
 }
 
@@ -129,11 +129,11 @@ func checkFailures(ops []linearizability.Op, accept func(linearizability.Op) boo
 	var text []string
 	n := 0
 	for _, op := range ops {
-		if answered(op) || accept(op) {
+		if isConclusive(op) || accept(op) {
 			continue
 		}
 		if n++; n <= maxExamples {
-			text = append(text, fmt.Sprintf("%7.2fs to %.2fs  %s of %s at %s: %s", op.Call.Seconds(), op.Return.Seconds(), op.Kind, op.Convo, op.Node, code(op)))
+			text = append(text, fmt.Sprintf("%7.2fs to %.2fs  %s of %s at %s: %s", op.Call.Seconds(), op.Return.Seconds(), op.Kind, op.Convo, op.Node, responseCode(op)))
 		}
 	}
 	if n == 0 {

@@ -22,8 +22,8 @@ import (
 	"catbird/test/linearizability"
 )
 
-// endpoint chooses where a request is sent: the host, and the transport that can reach it. The host is ""
-// if no node is running.
+// endpoint chooses where a request is sent: the host, and the transport that can reach it. The host
+// is "" if no node is running.
 type endpoint func() (host string, transport http.RoundTripper)
 
 // anyNode sends each request to a random node that is running.
@@ -50,15 +50,16 @@ func balancer(c *faults.Cluster) endpoint {
 }
 
 // recorder is the transport of the simulated clients. It records every attempt of a request in the
-// history. The service token of a request is the DID of the client, which recorder replaces.
+// history. Clients send their DID as the service token, and recorder replaces it with a signed
+// token.
 type recorder struct {
 	history   *linearizability.Recorder
 	endpoints []endpoint // client n uses endpoint n, modulo their number
 	callers   sync.Map   // DIDs by access token
 }
 
-// asDID is the token source of clients that use a recorder.
-func asDID(did, _ string) (string, error) { return did, nil }
+// didAsToken is the token source of clients that use a recorder.
+func didAsToken(did, _ string) (string, error) { return did, nil }
 
 var signToken = catbird.HS256([]byte(harness.Secret), "")
 
@@ -92,7 +93,7 @@ func (r *recorder) RoundTrip(req *http.Request) (*http.Response, error) {
 	out.URL.Host, out.Host, out.Body = host, host, io.NopCloser(bytes.NewReader(body))
 	out.Header.Set("Authorization", "Bearer "+token)
 
-	op := operation(endpoint, req.URL.Query(), body)
+	op := parseOperation(endpoint, req.URL.Query(), body)
 	op.Client, op.Node, op.Caller = number, host, caller
 	var pending *linearizability.Pending
 	if op.Kind != "" {
@@ -101,14 +102,14 @@ func (r *recorder) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, response, err := exchange(transport, out)
 	switch {
 	case pending == nil && err == nil && endpoint == "createConvo":
-		r.start(response)
+		r.recordConvo(response)
 	case pending == nil && err == nil && endpoint == "createSession":
-		r.startSession(caller, response)
+		r.recordSession(caller, response)
 	case pending == nil:
 	case err != nil:
-		pending.Return(lost(err))
+		pending.Return(transportErrorOutput(err))
 	default:
-		pending.Return(output(op.Kind, resp.StatusCode, response))
+		pending.Return(parseOutput(op.Kind, resp.StatusCode, response))
 	}
 	return resp, err
 }
@@ -128,21 +129,21 @@ func exchange(transport http.RoundTripper, req *http.Request) (*http.Response, [
 	return resp, response, nil
 }
 
-// start records a conversation that was created.
-func (r *recorder) start(response []byte) {
+// recordConvo records a conversation that was created.
+func (r *recorder) recordConvo(response []byte) {
 	var convo catbird.Convo
 	if json.Unmarshal(response, &convo) != nil || convo.ID == "" {
 		return // the client reports the error
 	}
-	start := linearizability.Convo{ID: convo.ID, Creator: convo.Creator}
+	startState := linearizability.Convo{ID: convo.ID, Creator: convo.Creator}
 	for _, m := range convo.Members {
-		start.Members = append(start.Members, m.DID)
+		startState.Members = append(startState.Members, m.DID)
 	}
-	r.history.Start(start)
+	r.history.Start(startState)
 }
 
-// startSession remembers whose access token was created.
-func (r *recorder) startSession(caller string, response []byte) {
+// recordSession maps a new access token to its account.
+func (r *recorder) recordSession(caller string, response []byte) {
 	var session struct {
 		AccessToken string `json:"accessToken"`
 	}
@@ -151,9 +152,9 @@ func (r *recorder) startSession(caller string, response []byte) {
 	}
 }
 
-// operation returns the operation of a request. Its kind is "" if the history does not
+// parseOperation returns the operation of a request. Its kind is "" if the history does not
 // contain requests to this endpoint.
-func operation(endpoint string, query url.Values, body []byte) (op linearizability.Op) {
+func parseOperation(endpoint string, query url.Values, body []byte) (op linearizability.Op) {
 	switch kind := linearizability.Kind(endpoint); kind {
 	case linearizability.GetEpoch, linearizability.GetMessages:
 		op.Kind, op.Convo = kind, query.Get("convoId")
@@ -193,8 +194,8 @@ func operation(endpoint string, query url.Values, body []byte) (op linearizabili
 // unreachable is the code of requests that reached no node.
 const unreachable conversation.Code = "unreachable"
 
-// lost returns the output of a request without a response.
-func lost(err error) linearizability.Output {
+// transportErrorOutput returns the output of a request without a response.
+func transportErrorOutput(err error) linearizability.Output {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {
 		return linearizability.Output{Outcome: linearizability.Failed, Code: unreachable}
@@ -202,8 +203,8 @@ func lost(err error) linearizability.Output {
 	return linearizability.Lost()
 }
 
-// output returns the output of a response.
-func output(kind linearizability.Kind, status int, response []byte) linearizability.Output {
+// parseOutput returns the output of a response.
+func parseOutput(kind linearizability.Kind, status int, response []byte) linearizability.Output {
 	var in struct { // the fields of all responses
 		Error        conversation.Code `json:"error"`
 		CurrentEpoch int64             `json:"currentEpoch"`

@@ -68,8 +68,8 @@ func newReport(opt Options) (*report, error) {
 	return r, nil
 }
 
-// create creates a file that close closes. Writes are not buffered, so that the file is complete even if the
-// run is killed.
+// create creates a file that close closes. Writes are not buffered, so that the file is complete
+// even if the run is killed.
 func (r *report) create(name string) (io.Writer, error) {
 	f, err := os.Create(filepath.Join(r.dir, name))
 	if err != nil {
@@ -99,7 +99,7 @@ func (r *report) log(format string, args ...any) {
 		at = r.clock()
 	}
 	_, err := fmt.Fprintf(r.out, "%7.2fs  %s\n", at.Seconds(), fmt.Sprintf(format, args...))
-	r.keep(err)
+	r.recordError(err)
 }
 
 // event writes an event to the schedule, and to the log unless it is about a single fault.
@@ -109,10 +109,10 @@ func (r *report) event(e faults.Event) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.keep(r.schedule.Encode(e))
+	r.recordError(r.schedule.Encode(e))
 }
 
-func (r *report) keep(err error) {
+func (r *report) recordError(err error) {
 	if r.err == nil && err != nil {
 		r.err = fmt.Errorf("write the report: %w", err)
 	}

@@ -15,8 +15,8 @@ import (
 type Finding struct {
 	Rule  string   `json:"rule"` // the guarantee that was violated
 	Convo string   `json:"convo,omitempty"`
-	Text  string   `json:"text"`            // the smallest history that shows it, or the rows
-	Files []string `json:"files,omitempty"` // details, such as a drawing of the history
+	Text  string   `json:"text"`            // the evidence: a minimal history or database rows
+	Files []string `json:"files,omitempty"` // details, such as a visualization of the history
 }
 
 // Result is the result of a run.
@@ -31,7 +31,8 @@ type Result struct {
 	Took      time.Duration   `json:"took"`     // of the traffic
 	Requests  int             `json:"requests"` // attempts
 	Responses []ResponseCount `json:"responses"`
-	// Late counts further attempts that reached a node directly after its planned shutdown.
+	// Late counts attempts that were sent directly to a node after its planned shutdown. Requests
+	// does not include them.
 	Late int `json:"late,omitempty"`
 	// Endpoints counts the attempts with a response by node or load balancer.
 	Endpoints     map[string]int `json:"endpoints"`
@@ -41,9 +42,9 @@ type Result struct {
 
 	Events        int           `json:"events"`        // received by all subscribers
 	MessageEvents int           `json:"messageEvents"` // those with a message
-	SlowestEvent  time.Duration `json:"slowestEvent"`  // without the time of faults
+	SlowestEvent  time.Duration `json:"slowestEvent"`  // excluding the time in which a fault was active
 
-	Recoveries int `json:"recoveries"` // see recoveries
+	Recoveries int `json:"recoveries"` // completed device recoveries
 	Claims     int `json:"claims"`     // changes in the claim log
 	Ownership  int `json:"ownership"`  // intervals in which nodes reported that they own a conversation
 	Rows       int `json:"rows"`       // messages and commits in all conversations
@@ -61,12 +62,12 @@ type FaultRow struct {
 	Count    int         `json:"count"`
 	Requests int         `json:"requests"` // attempts during the fault
 	Failed   int         `json:"failed"`   // attempts without a conclusive response
-	// Others is the longest time without a response for clients of other nodes, Hit for clients of
-	// the affected node.
-	Others  time.Duration `json:"others"`
-	Hit     time.Duration `json:"hit"`
-	Before  Latency       `json:"before"` // before the fault
-	Latency Latency       `json:"latency"`
+	// Unaffected is the longest time without a response for clients of other nodes. Affected is the
+	// same for clients of the affected node.
+	Unaffected time.Duration `json:"others"`
+	Affected   time.Duration `json:"hit"`
+	Before     Latency       `json:"before"` // before the fault
+	Latency    Latency       `json:"latency"`
 }
 
 // Latency is the latency of attempts with a response.
@@ -86,7 +87,7 @@ func (v Result) String() string {
 	fmt.Fprintf(&b, "seed %d: %d attempts in %v; %d messages and commits, %d changes of claims, %d intervals of ownership\n\n",
 		v.Seed, v.Requests, v.Took.Round(time.Second), v.Rows, v.Claims, v.Ownership)
 	fmt.Fprintf(&b, "%d devices were removed and their conversations replaced\n", v.Recoveries)
-	fmt.Fprintf(&b, "subscribers received %d events, %d of them messages; the longest delay outside of faults was %s\n\n", v.Events, v.MessageEvents, short(v.SlowestEvent))
+	fmt.Fprintf(&b, "subscribers received %d events, %d of them messages; the longest delay outside of faults was %s\n\n", v.Events, v.MessageEvents, formatDuration(v.SlowestEvent))
 	if v.Late > 0 {
 		fmt.Fprintf(&b, "%d more attempts reached nodes directly after a planned shutdown\n\n", v.Late)
 	}
@@ -99,7 +100,7 @@ func (v Result) String() string {
 		name string
 		Latency
 	}{{"without faults", v.WithoutFaults}, {"during faults", v.DuringFaults}} {
-		fmt.Fprintf(t, "%s\t%d\t%s\t%s\t%s\n", l.name, l.Count, short(l.P50), short(l.P99), short(l.Max))
+		fmt.Fprintf(t, "%s\t%d\t%s\t%s\t%s\n", l.name, l.Count, formatDuration(l.P50), formatDuration(l.P99), formatDuration(l.Max))
 	}
 	_ = t.Flush()
 	fmt.Fprintln(&b)
@@ -120,15 +121,15 @@ func (v Result) writeFaults(t io.Writer) {
 	if v.Planned {
 		fmt.Fprintln(t, "planned change\tattempts\tfailed\tlongest without a response\tp50 before\tp50 during\tp99 before\tp99 during")
 		for _, f := range v.Faults {
-			fmt.Fprintf(t, "%s\t%d\t%d\t%s\t%s\t%s\t%s\t%s\n", f.Kind, f.Requests, f.Failed, short(f.Others),
-				short(f.Before.P50), short(f.Latency.P50), short(f.Before.P99), short(f.Latency.P99))
+			fmt.Fprintf(t, "%s\t%d\t%d\t%s\t%s\t%s\t%s\t%s\n", f.Kind, f.Requests, f.Failed, formatDuration(f.Unaffected),
+				formatDuration(f.Before.P50), formatDuration(f.Latency.P50), formatDuration(f.Before.P99), formatDuration(f.Latency.P99))
 		}
 		return
 	}
 	fmt.Fprintln(t, "fault\ttimes\tattempts\tfailed\tlongest without a response: others\taffected node\tp50\tp99")
 	for _, f := range v.Faults {
 		fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", f.Kind, f.Count, f.Requests, f.Failed,
-			short(f.Others), short(f.Hit), short(f.Latency.P50), short(f.Latency.P99))
+			formatDuration(f.Unaffected), formatDuration(f.Affected), formatDuration(f.Latency.P50), formatDuration(f.Latency.P99))
 	}
 }
 
@@ -164,8 +165,8 @@ func (v Result) writeFindings(b *strings.Builder) {
 	}
 }
 
-// short formats a duration for a table; 0 is "-".
-func short(d time.Duration) string {
+// formatDuration formats a duration for a table; 0 is "-".
+func formatDuration(d time.Duration) string {
 	switch {
 	case d == 0:
 		return "-"

@@ -14,8 +14,8 @@ import (
 // requestTimeout is the REQUEST_TIMEOUT of the nodes.
 const requestTimeout = 10 * time.Second
 
-// attemptTimeout is how long a client waits for a response before it retries: shorter than a node may be
-// frozen, but longer than another node needs to take over.
+// attemptTimeout is how long a client waits for a response before it retries: shorter than a node
+// may be frozen, but longer than another node needs to take over.
 func (o Options) attemptTimeout() time.Duration {
 	if o.Planned {
 		return 2 * requestTimeout
@@ -37,8 +37,9 @@ type run struct {
 	closers     []func() error
 }
 
-// Run causes faults, or makes planned changes, while simulated clients use a cluster. Then it checks the
-// guarantees. It returns an error if they could not be checked. If ctx ends, the faults end early.
+// Run causes faults, or makes planned changes, while simulated clients use a cluster. Then it
+// checks the guarantees. It returns an error if they could not be checked. Canceling ctx ends the
+// faults early, but the checks still run.
 func Run(ctx context.Context, opt Options) (result Result, err error) {
 	r, err := newRun(ctx, opt)
 	defer func() { err = errors.Join(err, r.close()) }()
@@ -61,7 +62,7 @@ func Run(ctx context.Context, opt Options) (result Result, err error) {
 	return r.check(context.WithoutCancel(ctx))
 }
 
-// newRun starts a cluster. The caller must close the run, also after an error.
+// newRun starts a cluster. The caller must close the run, even after an error.
 func newRun(ctx context.Context, opt Options) (r *run, err error) {
 	r = &run{opt: opt}
 	if r.report, err = newReport(opt); err != nil {
@@ -112,7 +113,7 @@ func newRun(ctx context.Context, opt Options) (r *run, err error) {
 	return r, r.subscribe(ctx)
 }
 
-// close stops everything that runs.
+// close stops the cluster and closes the report.
 func (r *run) close() error {
 	var errs []error
 	for i := len(r.closers) - 1; i >= 0; i-- {

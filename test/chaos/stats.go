@@ -12,27 +12,29 @@ import (
 	"catbird/test/linearizability"
 )
 
-// answered reports whether an attempt got a conclusive response: success, or a refusal according to the API.
-func answered(op linearizability.Op) bool {
+// isConclusive reports whether an attempt got a conclusive response: success, or a refusal
+// according to the API.
+func isConclusive(op linearizability.Op) bool {
 	return op.Output.Outcome == linearizability.Succeeded || op.Output.Outcome == linearizability.Refused
 }
 
-// code returns the response of an attempt; "" is success.
-func code(op linearizability.Op) conversation.Code {
+// responseCode returns the response of an attempt; "" is success.
+func responseCode(op linearizability.Op) conversation.Code {
 	if op.Output.Outcome == linearizability.Unknown && op.Output.Code == "" {
 		return noResponse
 	}
 	return op.Output.Code
 }
 
-// noResponse is the code of attempts without a response, because the connection broke or the client timed out.
+// noResponse is the code of attempts without a response, because the connection broke or the client
+// timed out.
 const noResponse conversation.Code = "no response"
 
 // countResponses counts attempts by response, the most frequent first.
 func countResponses(ops []linearizability.Op) (out []ResponseCount) {
 	n := map[conversation.Code]int{}
 	for _, op := range ops {
-		n[code(op)]++
+		n[responseCode(op)]++
 	}
 	for _, c := range slices.Sorted(maps.Keys(n)) {
 		out = append(out, ResponseCount{c, n[c]})
@@ -41,22 +43,22 @@ func countResponses(ops []linearizability.Op) (out []ResponseCount) {
 	return out
 }
 
-// countEndpoints counts the answered attempts by node or load balancer.
+// countEndpoints counts the conclusive attempts by node or load balancer.
 func countEndpoints(ops []linearizability.Op) map[string]int {
 	n := map[string]int{}
 	for _, op := range ops {
-		if answered(op) {
+		if isConclusive(op) {
 			n[op.Node]++
 		}
 	}
 	return n
 }
 
-// latencies returns the latency of the answered attempts.
+// latencies returns the latency of the conclusive attempts.
 func latencies(ops []linearizability.Op) Latency {
 	var all []time.Duration
 	for _, op := range ops {
-		if answered(op) {
+		if isConclusive(op) {
 			all = append(all, op.Return-op.Call)
 		}
 	}
@@ -68,8 +70,8 @@ func latencies(ops []linearizability.Op) Latency {
 	return Latency{Count: len(all), P50: at(.5), P99: at(.99), Max: all[len(all)-1]}
 }
 
-// split separates attempts without faults from those during faults.
-func split(ops []linearizability.Op, windows []faults.Window) (without, during []linearizability.Op) {
+// splitByFaults separates the attempts that overlap a fault from those that do not.
+func splitByFaults(ops []linearizability.Op, windows []faults.Window) (without, during []linearizability.Op) {
 	for _, op := range ops {
 		if slices.ContainsFunc(windows, func(w faults.Window) bool { return overlaps(w, op.Call, op.Return) }) {
 			during = append(during, op)
@@ -89,9 +91,9 @@ type gap struct {
 	nodes    []string // of the attempts in the gap
 }
 
-// gaps returns the gaps of every client, including the short pauses between requests. It ignores the second copies
-// of requests that clients send twice, which have higher client numbers.
-func gaps(ops []linearizability.Op) (out []gap) {
+// clientGaps returns the gaps of every client, including the short pauses between requests. It
+// ignores the second copies of requests that clients send twice, which have higher client numbers.
+func clientGaps(ops []linearizability.Op) (out []gap) {
 	byClient := map[int][]linearizability.Op{}
 	for _, op := range ops {
 		if op.Client < workload.MaxClients {
@@ -103,7 +105,7 @@ func gaps(ops []linearizability.Op) (out []gap) {
 		g := gap{from: list[0].Call}
 		for _, op := range list {
 			g.nodes = append(g.nodes, op.Node)
-			if answered(op) {
+			if isConclusive(op) {
 				g.to = op.Return
 				out = append(out, g)
 				g = gap{from: op.Return}
@@ -115,7 +117,7 @@ func gaps(ops []linearizability.Op) (out []gap) {
 
 // faultRows summarizes the effect of each kind of fault.
 func faultRows(ops []linearizability.Op, windows []faults.Window) (out []FaultRow) {
-	all := gaps(ops)
+	all := clientGaps(ops)
 	for _, kind := range kindsOf(windows) {
 		row := FaultRow{Kind: kind}
 		var during, earlier []linearizability.Op
@@ -124,7 +126,7 @@ func faultRows(ops []linearizability.Op, windows []faults.Window) (out []FaultRo
 				continue
 			}
 			row.Count++
-			earlier = append(earlier, before(ops, windows, w)...)
+			earlier = append(earlier, opsBefore(ops, windows, w)...)
 			for _, g := range all {
 				row.add(w, g)
 			}
@@ -136,7 +138,7 @@ func faultRows(ops []linearizability.Op, windows []faults.Window) (out []FaultRo
 		}
 		row.Requests, row.Before, row.Latency = len(during), latencies(earlier), latencies(during)
 		for _, op := range during {
-			if !answered(op) {
+			if !isConclusive(op) {
 				row.Failed++
 			}
 		}
@@ -145,16 +147,17 @@ func faultRows(ops []linearizability.Op, windows []faults.Window) (out []FaultRo
 	return out
 }
 
-// add adds a gap that overlaps with the fault. It counts for the affected node if the client used that node.
+// add adds a gap that overlaps with the fault. It counts as affected if the client used the faulty
+// node.
 func (r *FaultRow) add(w faults.Window, g gap) {
 	if !overlaps(w, g.from, g.to) {
 		return
 	}
 	if w.Node != "" && slices.ContainsFunc(g.nodes, func(n string) bool { return n == w.Node || n == w.Peer }) {
-		r.Hit = max(r.Hit, g.to-g.from)
+		r.Affected = max(r.Affected, g.to-g.from)
 		return
 	}
-	r.Others = max(r.Others, g.to-g.from)
+	r.Unaffected = max(r.Unaffected, g.to-g.from)
 }
 
 // kindsOf returns the kinds of faults: first those of [faults.Kinds] in that order, then the others.
@@ -172,8 +175,8 @@ func kindsOf(windows []faults.Window) (out []faults.Kind) {
 	return out
 }
 
-// before returns the attempts between the previous faults and w.
-func before(ops []linearizability.Op, windows []faults.Window, w faults.Window) (out []linearizability.Op) {
+// opsBefore returns the attempts between the previous faults and w.
+func opsBefore(ops []linearizability.Op, windows []faults.Window, w faults.Window) (out []linearizability.Op) {
 	since := time.Duration(0)
 	for _, other := range windows {
 		if other.To <= w.From {

@@ -20,11 +20,12 @@ type subscriber struct {
 	invited atomic.Bool // there may be a conversation to accept
 
 	mu     sync.Mutex
-	events []received
+	events []receivedEvent
 }
 
-// received is an event. The kind ready stands for the lastSeq that the subscriber read after it.
-type received struct {
+// receivedEvent is an event that a subscriber received. For a ready event, seq is the lastSeq that
+// the subscriber read afterward.
+type receivedEvent struct {
 	at          time.Duration
 	connection  int
 	kind, convo string
@@ -74,16 +75,16 @@ func acceptAll(ctx context.Context, as *catbird.Caller) error {
 	return err
 }
 
-// receive serves one connection until it fails, which faults cause all the time.
+// receive records the events of one connection until it fails, which is common during faults.
 func (s *subscriber) receive(ctx context.Context, as *catbird.Caller, connection int, now func() time.Duration) {
 	record := func(kind, convo string, seq int64) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.events = append(s.events, received{now(), connection, kind, convo, seq})
+		s.events = append(s.events, receivedEvent{now(), connection, kind, convo, seq})
 	}
-	opening, cancel := context.WithTimeout(ctx, 3*time.Second)
+	setupCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	conn, err := as.OpenEvents(opening)
+	conn, err := as.OpenEvents(setupCtx)
 	if err != nil {
 		return
 	}
@@ -95,12 +96,12 @@ func (s *subscriber) receive(ctx context.Context, as *catbird.Caller, connection
 			s.invited.Store(true)
 		case catbird.EventReady:
 			s.invited.Store(true)
-			page, err := as.GetConvosWithoutMembers(opening, 100, "")
+			page, err := as.GetConvosWithoutMembers(setupCtx, 100, "")
 			if err != nil {
 				return
 			}
 			unlisted := map[string]bool{}
-			for _, earlier := range s.received() {
+			for _, earlier := range s.snapshot() {
 				unlisted[earlier.convo] = true
 			}
 			for _, c := range page.Conversations {
@@ -108,7 +109,7 @@ func (s *subscriber) receive(ctx context.Context, as *catbird.Caller, connection
 				delete(unlisted, c.ID)
 			}
 			for convo := range unlisted {
-				rest, err := as.GetMessages(opening, catbird.GetMessages{ConvoID: convo, Limit: 1, KeepUnread: true})
+				rest, err := as.GetMessages(setupCtx, catbird.GetMessages{ConvoID: convo, Limit: 1, KeepUnread: true})
 				if err != nil {
 					return
 				}
@@ -122,7 +123,7 @@ func (s *subscriber) receive(ctx context.Context, as *catbird.Caller, connection
 	}
 }
 
-func (s *subscriber) received() []received {
+func (s *subscriber) snapshot() []receivedEvent {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.events // only ever appended to

@@ -12,7 +12,7 @@ import (
 	"catbird/test/servers"
 )
 
-// The names of the nodes. Extra nodes run only while the cluster is larger.
+// The names of the nodes. Extra nodes run only while the cluster is scaled out.
 var (
 	Nodes      = []string{"a", "b", "c"}
 	ExtraNodes = []string{"d", "e"}
@@ -43,22 +43,22 @@ const (
 type Cluster struct {
 	*harness.Cluster
 	Postgres, Redis *servers.Server
-	// NoNamespaces is the reason why Proxies is used although the mode is Namespaces.
+	// NoNamespaces explains why the cluster fell back from Namespaces to Proxies, if it did.
 	NoNamespaces error
 
-	network   *network.Network // nil without namespaces
-	noProxies error            // why internal ports have no proxies
-	links     map[string]*links
-	closers   []func()
+	network    *network.Network // nil without namespaces
+	proxiesErr error            // why internal ports have no proxies
+	links      map[string]*links
+	closers    []func()
 }
 
-// errDirect is the reason why there are no faults between nodes.
+// errDirect is returned for faults between nodes in mode Direct.
 var errDirect = errors.New("the nodes are connected directly")
 
 // Start starts PostgreSQL, Redis and [Nodes], and waits until the nodes agree. The caller must
 // close the cluster.
 func Start(ctx context.Context, cfg Config) (c *Cluster, err error) {
-	c = &Cluster{links: map[string]*links{}, noProxies: errDirect}
+	c = &Cluster{links: map[string]*links{}, proxiesErr: errDirect}
 	defer func() {
 		if err != nil {
 			c, err = nil, errors.Join(err, c.Close())
@@ -112,7 +112,7 @@ func (c *Cluster) Start(ctx context.Context, names ...string) error {
 	return nil
 }
 
-// Close stops everything.
+// Close stops the nodes, the proxies, PostgreSQL and Redis.
 func (c *Cluster) Close() error {
 	var err error
 	if c.Cluster != nil {

@@ -11,13 +11,13 @@ import (
 	"catbird/test/harness"
 )
 
-// Window is the time in which a fault affected the cluster.
+// Window is the period in which a fault affected the cluster.
 type Window struct {
 	Fault
 	From, To time.Duration // on the injector's clock; To is when the cluster had recovered
 }
 
-// Event is something that an [Injector] did or noticed.
+// Event is something that an [Injector] did or observed.
 type Event struct {
 	At    time.Duration `json:"at"` // on the injector's clock
 	Wall  time.Time     `json:"wall"`
@@ -52,8 +52,8 @@ type Injector struct {
 	failures []string
 }
 
-// NewInjector returns an injector. Times are those of clock. record is called for each event,
-// also concurrently.
+// NewInjector returns an injector. It reads the time from clock, and calls record for each event,
+// possibly concurrently.
 func NewInjector(c *Cluster, clock func() time.Duration, record func(Event)) *Injector {
 	return &Injector{cluster: c, clock: clock, record: record}
 }
@@ -66,8 +66,8 @@ func (i *Injector) Windows() []Window { return i.windows }
 func (i *Injector) Failures() []string { return i.failures }
 
 // Run causes the faults of s, one round after another, while more returns true and nothing has
-// failed. If ctx ends, the current round ends early. All faults are reverted when Run returns,
-// unless it returns an error.
+// failed. If ctx is canceled, the current round ends early. All faults are reverted when Run
+// returns, unless it returns an error.
 func (i *Injector) Run(ctx context.Context, s *Schedule, more func() bool) error {
 	for more() && ctx.Err() == nil && len(i.failures) == 0 {
 		if err := i.run(ctx, s.Next()); err != nil {
@@ -78,7 +78,7 @@ func (i *Injector) Run(ctx context.Context, s *Schedule, more func() bool) error
 	return nil
 }
 
-// Change makes a planned change, which f does, and records it like a fault.
+// Change calls f to make a planned change, and records the change like a fault.
 func (i *Injector) Change(ctx context.Context, change Kind, f func(context.Context) error) error {
 	i.round++
 	i.event(Event{What: RoundStarted, Text: string(change)})
@@ -98,7 +98,7 @@ func (i *Injector) run(ctx context.Context, r Round) error {
 		names[n] = f.String()
 	}
 	i.event(Event{What: RoundStarted, Text: fmt.Sprintf("%s, for %v", strings.Join(names, ", "), r.Duration.Round(time.Millisecond))})
-	over, cancel := context.WithTimeout(ctx, r.Duration+r.Delays[len(r.Delays)-1])
+	roundOver, cancel := context.WithTimeout(ctx, r.Duration+r.Delays[len(r.Delays)-1])
 	defer cancel()
 	var all, others sync.WaitGroup // others: all faults that do not stop nodes
 	errs, windows := make([]error, len(r.Faults)), make([]Window, len(r.Faults))
@@ -109,7 +109,7 @@ func (i *Injector) run(ctx context.Context, r Round) error {
 		all.Go(func() {
 			harness.Sleep(ctx, r.Delays[n])
 			windows[n] = Window{Fault: f, From: i.clock()}
-			errs[n] = i.cause(context.WithoutCancel(ctx), over.Done(), f, &others)
+			errs[n] = i.cause(context.WithoutCancel(ctx), roundOver.Done(), f, &others)
 		})
 	}
 	all.Wait()
@@ -120,28 +120,28 @@ func (i *Injector) run(ctx context.Context, r Round) error {
 	return nil
 }
 
-// cause begins a fault and ends it when over is closed.
-func (i *Injector) cause(ctx context.Context, over <-chan struct{}, f Fault, others *sync.WaitGroup) error {
+// cause begins a fault and ends it when roundOver is closed.
+func (i *Injector) cause(ctx context.Context, roundOver <-chan struct{}, f Fault, others *sync.WaitGroup) error {
 	i.event(Event{What: FaultBegins, Fault: &f})
-	began := i.cluster.Begin(ctx, f)
+	beginErr := i.cluster.Begin(ctx, f)
 	var exit *harness.ExitError
-	if began != nil && (f.Kind == Restart || f.Kind == RestartAll) && !errors.As(began, &exit) {
-		i.fail(fmt.Sprintf("%s: %v", f, began)) // nodes shut down despite other faults
+	if beginErr != nil && (f.Kind == Restart || f.Kind == RestartAll) && !errors.As(beginErr, &exit) {
+		i.fail(fmt.Sprintf("%s: %v", f, beginErr)) // nodes must shut down despite other faults
 	}
-	<-over
+	<-roundOver
 	if f.Kind.stopsNodes() {
 		others.Wait()
 	} else {
 		defer others.Done()
 	}
-	ended := i.end(ctx, f)
+	endErr := i.end(ctx, f)
 	e := Event{What: FaultEnded, Fault: &f}
-	if err := errors.Join(began, ended); err != nil {
+	if err := errors.Join(beginErr, endErr); err != nil {
 		e.Text = err.Error()
 	}
 	i.event(e)
-	if ended != nil {
-		return fmt.Errorf("end %s: %w", f, ended)
+	if endErr != nil {
+		return fmt.Errorf("end %s: %w", f, endErr)
 	}
 	return nil
 }

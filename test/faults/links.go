@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	slowBits  = 64_000                // per second between nodes; a request takes about 1 KB
-	slowDelay = 80 * time.Millisecond // of each response or request, elsewhere
+	slowBitsPerSecond = 64_000                // between nodes; a request takes about 1 KB
+	slowDelay         = 80 * time.Millisecond // added by a proxy to each request or response
 )
 
 // links are the connections of a node. They stay the same when it restarts.
@@ -54,7 +54,7 @@ func (c *Cluster) connect(index int, proxies bool) (l *links, err error) {
 		return nil, err
 	}
 	if c.network == nil && proxies {
-		c.noProxies = c.connectInternal(index, l)
+		c.proxiesErr = c.connectInternal(index, l)
 	}
 	return l, nil
 }
@@ -89,18 +89,18 @@ func (c *Cluster) Supports(k Kind) error {
 	case k != CutNodes && k != SlowNodes:
 		return nil
 	case c.network == nil:
-		return c.noProxies
+		return c.proxiesErr
 	case k == CutNodes:
 		return nil
 	}
 	hosts := c.network.Hosts()
-	if err := hosts[0].Throttle(hosts[1], slowBits); err != nil {
+	if err := hosts[0].Throttle(hosts[1], slowBitsPerSecond); err != nil {
 		return err
 	}
 	return hosts[0].Unthrottle()
 }
 
-func cut(p *network.Proxy, variant string) {
+func cutProxy(p *network.Proxy, variant string) {
 	switch variant {
 	case Both:
 		p.Stall()
@@ -113,7 +113,7 @@ func cut(p *network.Proxy, variant string) {
 	}
 }
 
-func slow(p *network.Proxy, variant string) {
+func slowProxy(p *network.Proxy, variant string) {
 	switch variant {
 	case Both:
 		p.Delay(slowDelay)
@@ -124,9 +124,9 @@ func slow(p *network.Proxy, variant string) {
 	}
 }
 
-// between calls do for the connection from the fault's node to its peer, and for the reverse
+// forEachDirection calls do for the connection from the fault's node to its peer, and for the reverse
 // one if the fault affects both.
-func (c *Cluster) between(f Fault, do func(k Kind, from, to *links) error) error {
+func (c *Cluster) forEachDirection(f Fault, do func(k Kind, from, to *links) error) error {
 	from, to := c.links[f.Node], c.links[f.Peer]
 	err := do(f.Kind, from, to)
 	if f.Variant == Both {
@@ -144,7 +144,7 @@ func breakLink(k Kind, from, to *links) error {
 	case k == CutNodes:
 		return from.host.Block(to.host)
 	default:
-		return from.host.Throttle(to.host, slowBits)
+		return from.host.Throttle(to.host, slowBitsPerSecond)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ const (
 	CutNodes        Kind = "cut-nodes"        // a network partition between two nodes
 	CutRedis        Kind = "cut-redis"        // between a node and Redis
 	CutPostgres     Kind = "cut-postgres"     // between a node and PostgreSQL
-	SlowNodes       Kind = "slow-nodes"       // little bandwidth between two nodes
+	SlowNodes       Kind = "slow-nodes"       // low bandwidth between two nodes
 	SlowRedis       Kind = "slow-redis"       // high latency between a node and Redis
 	SlowPostgres    Kind = "slow-postgres"    // high latency between a node and PostgreSQL
 	FlagOff         Kind = "flag-off"         // a node without actors
@@ -35,13 +35,13 @@ const (
 	Scale           Kind = "scale"            // from 3 nodes to 5, to 2, and back to 3
 )
 
-// Kinds lists all kinds, in the order of tables.
+// Kinds lists all kinds, in the order in which reports show them.
 var Kinds = []Kind{
 	Restart, RestartAll, Crash, Freeze, RedisKill, RedisRestart, RedisFlush, RedisFreeze, PostgresKill, PostgresRestart, PostgresFreeze,
 	CutNodes, CutRedis, CutPostgres, SlowNodes, SlowRedis, SlowPostgres, FlagOff, FlagPercent, Scale,
 }
 
-// Variants of the faults of connections.
+// Variants of connection faults.
 const (
 	Both     = "both"     // data in both directions is lost or late
 	Outgoing = "outgoing" // data from Node
@@ -51,11 +51,11 @@ const (
 
 // Variants of Crash.
 const (
-	startAtOnce = "and start at once"
-	startLater  = "and start later"
+	startImmediately = "and start at once"
+	startLater       = "and start later"
 )
 
-// Variants of Scale. All but the first hit a new node.
+// Variants of Scale. All but the first also cause a fault in a new node.
 const (
 	scaleOnly   = ""
 	scaleKill   = "and kill a node"
@@ -195,7 +195,7 @@ func (s *Schedule) choose(k Kind) Fault {
 	case SlowRedis, SlowPostgres:
 		f.Node, f.Variant = Nodes[nodes[0]], s.oneOf(Both, Outgoing, Incoming)
 	case Crash:
-		f.Node, f.Variant = Nodes[nodes[0]], s.oneOf(startAtOnce, startLater)
+		f.Node, f.Variant = Nodes[nodes[0]], s.oneOf(startImmediately, startLater)
 	case FlagPercent:
 		f.Node, f.Percent = Nodes[nodes[0]], 10+s.rand.IntN(80)
 	case CutRedis, CutPostgres:

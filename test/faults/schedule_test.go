@@ -23,10 +23,10 @@ func rounds(seed uint64, kinds []Kind, times int) (out []Round) {
 
 func TestScheduleIsTheSameForTheSameSeed(t *testing.T) {
 	if !reflect.DeepEqual(rounds(7, Kinds, 2), rounds(7, Kinds, 2)) {
-		t.Error("two schedules of one seed differ")
+		t.Error("the same seed produced different schedules")
 	}
 	if reflect.DeepEqual(rounds(7, Kinds, 2), rounds(8, Kinds, 2)) {
-		t.Error("the schedules of two seeds are the same")
+		t.Error("different seeds produced the same schedule")
 	}
 }
 
@@ -47,7 +47,7 @@ func TestKindsOccurEquallyOften(t *testing.T) {
 }
 
 func TestConcurrentFaultsHaveDifferentTargets(t *testing.T) {
-	most := 0
+	largest := 0
 	for seed := range uint64(100) {
 		for _, r := range rounds(seed, Kinds, 1) {
 			var taken []string
@@ -59,14 +59,14 @@ func TestConcurrentFaultsHaveDifferentTargets(t *testing.T) {
 					taken = append(taken, p)
 				}
 			}
-			most = max(most, len(r.Faults))
+			largest = max(largest, len(r.Faults))
 			if len(r.Faults) == 0 || len(r.Delays) != len(r.Faults) || r.Duration < testLease {
 				t.Fatalf("seed %d: invalid round: %+v", seed, r)
 			}
 		}
 	}
-	if most != maxConcurrent {
-		t.Errorf("at most %d faults are concurrent, want %d", most, maxConcurrent)
+	if largest != maxConcurrent {
+		t.Errorf("at most %d faults are concurrent, want %d", largest, maxConcurrent)
 	}
 }
 
@@ -78,7 +78,7 @@ func TestScheduleOfSomeKinds(t *testing.T) {
 			for _, f := range r.Faults {
 				seen[f] = true
 				if !slices.Contains(only, f.Kind) {
-					t.Fatalf("unexpected: %s", f)
+					t.Fatalf("got fault %s, want one of %v", f, only)
 				}
 			}
 		}

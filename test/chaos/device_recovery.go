@@ -17,17 +17,18 @@ import (
 
 const ruleRecovery = "devices, GroupInfos and replacements are as acknowledged"
 
-// recoveries repeats, during the faults, what accounts do when they lose a device and their group
-// breaks. The check of the history finds two replacements that both succeed.
-type recoveries struct {
+// deviceRecoveries repeatedly runs the steps that accounts take after they lose a device and their
+// group breaks. Each round races two replacements; the linearizability check reports it if both
+// succeed.
+type deviceRecoveries struct {
 	completed int
 	findings  []Finding
 }
 
 var errWrongState = errors.New("wrong state")
 
-// run completes the current round when stop is closed.
-func (r *recoveries) run(ctx context.Context, api *catbird.Client, stop <-chan struct{}) {
+// run runs rounds until stop is closed. It always completes the current round.
+func (r *deviceRecoveries) run(ctx context.Context, api *catbird.Client, stop <-chan struct{}) {
 	for {
 		var refusal *catbird.Error
 		switch err := recoverOnce(ctx, api); {

@@ -49,8 +49,8 @@ func TestClaimLog(t *testing.T) {
 	}
 }
 
-// A node certainly is the owner between the end of the first request that shows it and the beginning of the
-// last one.
+// A node is known to be the owner between the end of the first request that shows it and the
+// beginning of the last one.
 func TestOwnershipIntervals(t *testing.T) {
 	l := &ownerLog{seen: map[owner]*span{}}
 	first := owner{convo: "c", node: "a", fence: 3}
@@ -67,7 +67,7 @@ func TestOwnershipIntervals(t *testing.T) {
 	}
 }
 
-func TestCrashesAreFound(t *testing.T) {
+func TestCrashesAreDetected(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"a.log": `{"msg":"panic: only logged"}` + "\n" + strings.Repeat("x", 100_000) + "\n",
@@ -78,14 +78,14 @@ func TestCrashesAreFound(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	found, err := checkNodes(dir)
+	found, err := findCrashes(dir)
 	if err != nil || len(found) != 2 || found[0].Text != "b.log: panic: index out of range" || found[1].Text != "c.log: WARNING: DATA RACE" {
-		t.Errorf("found %v, %v", found, err)
+		t.Errorf("findCrashes = %v, %v; want the crashes in b.log and c.log", found, err)
 	}
 }
 
-// attempt returns an attempt of a client, from and to in milliseconds.
-func attempt(client int, node string, from, to time.Duration, out linearizability.Outcome) linearizability.Op {
+// newAttempt returns an attempt of a client, from and to in milliseconds.
+func newAttempt(client int, node string, from, to time.Duration, out linearizability.Outcome) linearizability.Op {
 	return linearizability.Op{
 		Client: client, Node: node, Convo: "c", Kind: linearizability.GetEpoch, Output: linearizability.Output{Outcome: out},
 		Call: from * time.Millisecond, Return: to * time.Millisecond,
@@ -95,64 +95,65 @@ func attempt(client int, node string, from, to time.Duration, out linearizabilit
 func TestFaultRows(t *testing.T) {
 	const ms = time.Millisecond
 	ops := []linearizability.Op{
-		attempt(1, "a", 0, 10, linearizability.Succeeded),
-		attempt(1, "b", 100, 200, linearizability.Unknown),
-		attempt(1, "a", 250, 260, linearizability.Succeeded),
-		attempt(2, "a", 0, 20, linearizability.Succeeded),
-		attempt(2, "c", 120, 150, linearizability.Refused),
-		attempt(2, "c", 900, 930, linearizability.Succeeded),
+		newAttempt(1, "a", 0, 10, linearizability.Succeeded),
+		newAttempt(1, "b", 100, 200, linearizability.Unknown),
+		newAttempt(1, "a", 250, 260, linearizability.Succeeded),
+		newAttempt(2, "a", 0, 20, linearizability.Succeeded),
+		newAttempt(2, "c", 120, 150, linearizability.Refused),
+		newAttempt(2, "c", 900, 930, linearizability.Succeeded),
 	}
 	windows := []faults.Window{{Fault: faults.Fault{Kind: faults.Freeze, Node: "b"}, From: 100 * ms, To: 300 * ms}}
 	rows := faultRows(ops, windows)
 	if len(rows) != 1 {
-		t.Fatalf("rows %+v", rows)
+		t.Fatalf("got rows %+v, want one", rows)
 	}
 	got := rows[0]
 	want := FaultRow{
-		Kind: faults.Freeze, Count: 1, Requests: 3, Failed: 1, Hit: 250 * ms, Others: 780 * ms,
+		Kind: faults.Freeze, Count: 1, Requests: 3, Failed: 1, Affected: 250 * ms, Unaffected: 780 * ms,
 		Before:  Latency{Count: 2, P50: 20 * ms, P99: 20 * ms, Max: 20 * ms},
 		Latency: Latency{Count: 2, P50: 30 * ms, P99: 30 * ms, Max: 30 * ms},
 	}
 	if got != want {
 		t.Errorf("row %+v\nwant %+v", got, want)
 	}
-	without, during := split(ops, windows)
+	without, during := splitByFaults(ops, windows)
 	if len(without) != 3 || len(during) != 3 {
 		t.Errorf("%d attempts without faults and %d during faults, want 3 and 3", len(without), len(during))
 	}
 }
 
 func TestCheckFailures(t *testing.T) {
-	fine := []linearizability.Op{attempt(1, "a", 0, 1, linearizability.Succeeded), attempt(1, "a", 2, 3, linearizability.Refused)}
-	if found := checkFailures(fine, tooLate(fine, nil)); len(found) != 0 {
-		t.Errorf("found %v", found)
+	conclusive := []linearizability.Op{newAttempt(1, "a", 0, 1, linearizability.Succeeded), newAttempt(1, "a", 2, 3, linearizability.Refused)}
+	if found := checkFailures(conclusive, shutdownFailureFilter(conclusive, nil)); len(found) != 0 {
+		t.Errorf("found %v, want nothing", found)
 	}
-	if found := checkFailures(append(fine, attempt(1, "a", 4, 5, linearizability.Failed), attempt(1, "a", 6, 7, linearizability.Unknown)), tooLate(fine, nil)); len(found) != 1 ||
+	if found := checkFailures(append(conclusive, newAttempt(1, "a", 4, 5, linearizability.Failed), newAttempt(1, "a", 6, 7, linearizability.Unknown)), shutdownFailureFilter(conclusive, nil)); len(found) != 1 ||
 		!strings.HasPrefix(found[0].Text, "2 of 4 failed") {
-		t.Errorf("found %v", found)
+		t.Errorf("found %v, want 2 of 4 failed", found)
 	}
 }
 
-// Requests that are sent directly to a node may fail once it has stopped listening: here between 120 and 150.
+// Requests that are sent directly to a node may fail once it has stopped listening: here between
+// 120 and 150.
 func TestFailuresDuringShutdown(t *testing.T) {
 	const ms = time.Millisecond
 	failed := func(node string, from, to time.Duration, code conversation.Code) linearizability.Op {
-		op := attempt(1, node, from, to, linearizability.Failed)
+		op := newAttempt(1, node, from, to, linearizability.Failed)
 		op.Output.Code = code
 		return op
 	}
 	shutdowns := []shutdown{{node: "a", began: 100 * ms, exited: 200 * ms, restarted: 300 * ms}, {node: "c", began: 400 * ms, exited: 500 * ms}}
-	answeredOps := []linearizability.Op{attempt(2, "a", 120, 130, linearizability.Succeeded), attempt(2, "a", 310, 320, linearizability.Succeeded)}
+	successes := []linearizability.Op{newAttempt(2, "a", 120, 130, linearizability.Succeeded), newAttempt(2, "a", 310, 320, linearizability.Succeeded)}
 	for _, test := range []struct {
 		name string
 		op   linearizability.Op
 		ok   bool
 	}{
 		{"unreachable after it has exited", failed("a", 210, 211, unreachable), true},
-		{"the connection broke when it stopped listening", attempt(1, "a", 150, 160, linearizability.Unknown), true},
+		{"the connection broke when it stopped listening", newAttempt(1, "a", 150, 160, linearizability.Unknown), true},
 		{"unreachable, and not restarted", failed("c", 900, 901, unreachable), true},
-		{"unreachable while it still answers others", failed("a", 105, 106, unreachable), false},
-		{"the connection broke while it still answers others", attempt(1, "a", 105, 115, linearizability.Unknown), false},
+		{"unreachable while it still responds to others", failed("a", 105, 106, unreachable), false},
+		{"the connection broke while it still responds to others", newAttempt(1, "a", 105, 115, linearizability.Unknown), false},
 		{"unreachable before the shutdown", failed("a", 50, 51, unreachable), false},
 		{"unreachable after the restart", failed("a", 305, 306, unreachable), false},
 		{"refused during the shutdown", failed("a", 150, 160, conversation.Unavailable), false},
@@ -160,9 +161,9 @@ func TestFailuresDuringShutdown(t *testing.T) {
 		{"the load balancer is unreachable", failed(balancerName, 210, 211, unreachable), false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			ops := append(slices.Clone(answeredOps), test.op)
-			if found := checkFailures(ops, tooLate(ops, shutdowns)); (len(found) == 0) != test.ok {
-				t.Errorf("found %v", found)
+			ops := append(slices.Clone(successes), test.op)
+			if found := checkFailures(ops, shutdownFailureFilter(ops, shutdowns)); (len(found) == 0) != test.ok {
+				t.Errorf("found %v, want acceptable: %v", found, test.ok)
 			}
 		})
 	}
@@ -170,7 +171,7 @@ func TestFailuresDuringShutdown(t *testing.T) {
 
 func TestResultString(t *testing.T) {
 	v := Result{
-		Seed: 7, Faults: []FaultRow{{Kind: faults.Freeze, Count: 2, Hit: 1500 * time.Millisecond}}, Responses: []ResponseCount{{"", 3}, {noResponse, 1}},
+		Seed: 7, Faults: []FaultRow{{Kind: faults.Freeze, Count: 2, Affected: 1500 * time.Millisecond}}, Responses: []ResponseCount{{"", 3}, {noResponse, 1}},
 		Findings: []Finding{
 			{Rule: "a rule", Convo: "e", Text: "the history, which is long", Files: []string{"y.html"}},
 			{Rule: "a rule", Convo: "c", Text: "the history", Files: []string{"x.html"}},
@@ -184,7 +185,7 @@ func TestResultString(t *testing.T) {
 		}
 	}
 	if v.OK() || (Result{Undecided: []string{"d"}}).OK() || !(Result{}).OK() {
-		t.Error("OK is wrong")
+		t.Error("OK must be true only without findings and undecided histories")
 	}
 	if strings.Contains(text, "which is long") {
 		t.Errorf("the larger history is not omitted:\n%s", text)

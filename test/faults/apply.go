@@ -48,15 +48,15 @@ func (c *Cluster) Begin(ctx context.Context, f Fault) error {
 	case PostgresFreeze:
 		return c.Postgres.Freeze()
 	case CutRedis:
-		cut(c.links[f.Node].redis, f.Variant)
+		cutProxy(c.links[f.Node].redis, f.Variant)
 	case CutPostgres:
-		cut(c.links[f.Node].postgres, f.Variant)
+		cutProxy(c.links[f.Node].postgres, f.Variant)
 	case SlowRedis:
-		slow(c.links[f.Node].redis, f.Variant)
+		slowProxy(c.links[f.Node].redis, f.Variant)
 	case SlowPostgres:
-		slow(c.links[f.Node].postgres, f.Variant)
+		slowProxy(c.links[f.Node].postgres, f.Variant)
 	case CutNodes, SlowNodes:
-		return c.between(f, breakLink)
+		return c.forEachDirection(f, breakLink)
 	}
 	return nil
 }
@@ -87,9 +87,9 @@ func (c *Cluster) End(ctx context.Context, f Fault) error {
 	case CutPostgres, SlowPostgres:
 		c.links[f.Node].postgres.Restore()
 	case CutNodes, SlowNodes:
-		return c.between(f, restoreLink)
+		return c.forEachDirection(f, restoreLink)
 	}
-	return nil // RedisFlush and PostgresRestart are over
+	return nil // RedisFlush and PostgresRestart leave nothing to revert
 }
 
 func (c *Cluster) signal(node string, sig syscall.Signal) error {
@@ -135,7 +135,7 @@ func (c *Cluster) scaleOut(ctx context.Context, variant string) error {
 	return nil
 }
 
-// scaleIn stops nodes until only kept and one extra node run, and then returns to the usual
+// scaleIn stops nodes until only kept and one extra node run, and then restores the original set of
 // nodes.
 func (c *Cluster) scaleIn(ctx context.Context, kept, variant string) error {
 	others := slices.DeleteFunc(slices.Clone(Nodes), func(name string) bool { return name == kept })
@@ -161,7 +161,7 @@ func (c *Cluster) scaleIn(ctx context.Context, kept, variant string) error {
 	return c.stop(ctx, ExtraNodes...)
 }
 
-// stop stops those of the nodes that are running.
+// stop stops the named nodes, and skips any that are not running.
 func (c *Cluster) stop(ctx context.Context, names ...string) error {
 	for _, name := range names {
 		if _, err := c.Stop(ctx, name); err != nil && !errors.Is(err, harness.ErrNotRunning) {
