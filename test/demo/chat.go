@@ -24,7 +24,7 @@ type chatServer struct {
 	control sync.Mutex // held while a node starts or stops
 }
 
-// serveChat serves the web chat on the loopback interface until ctx ends.
+// serveChat serves the web chat on the loopback interface until ctx is canceled.
 func serveChat(ctx context.Context, c *cluster, f *flags, out io.Writer) error {
 	l, err := net.Listen("tcp", "127.0.0.1:"+choosePort("127.0.0.1", f.ChatPort, 0, out))
 	if err != nil {
@@ -62,7 +62,7 @@ func (s *chatServer) routes(ctx context.Context, page string) http.Handler {
 	return mux
 }
 
-// localOnly keeps other websites out. Checking the host prevents DNS rebinding.
+// localOnly rejects requests from other websites. Checking the host prevents DNS rebinding.
 func localOnly(next http.Handler) http.Handler {
 	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if host, _, _ := net.SplitHostPort(r.Host); host != "127.0.0.1" && host != "localhost" {
@@ -84,7 +84,7 @@ func (s *chatServer) token(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprint(w, token)
 }
 
-// status reports which nodes run, and which one owns the conversation in the query.
+// status reports which nodes are running, and which one owns the conversation in the query.
 func (s *chatServer) status(w http.ResponseWriter, r *http.Request) {
 	type node struct {
 		Name    string `json:"name"`
@@ -93,7 +93,7 @@ func (s *chatServer) status(w http.ResponseWriter, r *http.Request) {
 	}
 	running, owner := s.cluster.Names(), ""
 	if convo := r.URL.Query().Get("convo"); convo != "" && len(running) > 0 {
-		// The lookup fails while that node stops. The page asks again.
+		// The lookup fails while that node stops. The page retries.
 		if o, err := s.cluster.Admin(running[0]).Owner(r.Context(), convo); err == nil && o.Claim != nil {
 			owner = o.Claim.Node
 		}

@@ -31,8 +31,8 @@ type cluster struct {
 // addresses are the base URLs of a node.
 type addresses struct{ clients, internal string }
 
-// startCluster starts the nodes dev-1, dev-2 and so on. The caller closes the
-// cluster, also after an error.
+// startCluster starts the nodes dev-1, dev-2 and so on. The caller must close the cluster, even
+// after an error.
 func startCluster(ctx context.Context, f *flags, out io.Writer) (*cluster, error) {
 	c := &cluster{ports: map[string][]string{}, addresses: map[string]addresses{}, tokenKey: rand.Text() + rand.Text()}
 	env := []string{
@@ -112,7 +112,7 @@ func portOf(address string) string {
 	return port
 }
 
-// checkIntegrity lets a node search the database for damage.
+// checkIntegrity runs the integrity check on one node.
 func (c *cluster) checkIntegrity(ctx context.Context) error {
 	found, err := c.Admin(c.names[0]).Integrity(ctx, "")
 	if err != nil {

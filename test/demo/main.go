@@ -22,8 +22,8 @@ const maxNodes = 9
 type flags struct {
 	Nodes int           `default:"3" help:"Number of nodes, 1 to 9."`
 	Host  string        `env:"SERVER_HOST" default:"127.0.0.1" help:"Address to listen on."`
-	Port  int           `env:"SERVER_PORT" default:"8080" help:"Port of the first node's client API. The next nodes use every other port. If a port is taken, a free one is used."`
-	Admin int           `name:"internal-port" env:"INTERNAL_PORT" default:"8081" help:"Port of the first node's admin API, likewise."`
+	Port  int           `env:"SERVER_PORT" default:"8080" help:"Port of the first node's client API. Each further node adds 2. If a port is taken, a free one is used."`
+	Admin int           `name:"internal-port" env:"INTERNAL_PORT" default:"8081" help:"Port of the first node's admin API. Each further node adds 2."`
 	Data  string        `type:"path" help:"Directory for the data. Default: a temporary directory that is removed at the end."`
 	Lease time.Duration `name:"lease-ttl" env:"LEASE_TTL" default:"1s" help:"LEASE_TTL of the nodes."`
 	Once  bool          `help:"Exit after the summary."`
@@ -41,7 +41,7 @@ func main() {
 	}
 }
 
-// run runs the demo until it is complete or, without --once, until ctx ends.
+// run runs the demo until it is complete or, without --once, until ctx is canceled.
 func run(ctx context.Context, args []string, out io.Writer) (err error) {
 	var f flags
 	parser, err := kong.New(&f, kong.Name("demo"), kong.Description("Runs a Catbird cluster in one process and shows what clients notice when nodes fail."))
@@ -65,7 +65,7 @@ func run(ctx context.Context, args []string, out io.Writer) (err error) {
 	if err == nil && f.Chat != "" {
 		err = serveChat(ctx, c, &f, out)
 	} else if err == nil {
-		s := newShow(out, c)
+		s := newDemo(out, c)
 		if err = s.play(ctx); err == nil && !f.Once {
 			err = s.printHints()
 			<-ctx.Done()

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain fails when goroutines are left over. The gossip library does not wait for
-// its own goroutines: a probe may take a few seconds to end.
+// TestMain fails if goroutines leak. The gossip library does not wait for its own goroutines: a
+// probe may take a few seconds to end.
 func TestMain(m *testing.M) {
 	code := m.Run()
 	var err error
@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 		}
 	}
 	if err != nil && code == 0 {
-		fmt.Fprintln(os.Stderr, "goroutines left over:", err)
+		fmt.Fprintln(os.Stderr, "leaked goroutines:", err)
 		code = 1
 	}
 	os.Exit(code)
@@ -86,18 +86,18 @@ func startDemo(t *testing.T, text string, args ...string) (out *output, stop fun
 	}
 }
 
-// events matches the rows of the printed table.
-var events = regexp.MustCompile(`(?m)^ *(dev-\d) +(stopped|killed) +(\d+) +(.*) +[\d.]+s +[\d.]+s +(\d+) of \d+ +(\d+) +(\d+) +(\d+) +[\d.]+s +[1-9]\d* +[\d.]+m?s +[\d.]+s *$`)
+// failureRowPattern matches the rows of the printed table.
+var failureRowPattern = regexp.MustCompile(`(?m)^ *(dev-\d) +(stopped|killed) +(\d+) +(.*) +[\d.]+s +[\d.]+s +(\d+) of \d+ +(\d+) +(\d+) +(\d+) +[\d.]+s +[1-9]\d* +[\d.]+m?s +[\d.]+s *$`)
 
 // No request fails while a node stops, and requests to a killed node succeed when
 // they are retried. The printed requests can be pasted into a shell.
 func TestDemo(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	occupied, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer taken.Close()
-	port := portOf(taken.Addr().String())
+	defer occupied.Close()
+	port := portOf(occupied.Addr().String())
 	out, stop := startDemo(t, "Ctrl-C stops it.", "--port="+port, "--internal-port=0", "--lease-ttl=2s")
 	text := out.String()
 	for _, want := range []string{"port " + port + " is taken", "stored exactly once", "every epoch has one commit"} {
@@ -105,14 +105,14 @@ func TestDemo(t *testing.T) {
 			t.Errorf("%q is not printed:\n%s", want, text)
 		}
 	}
-	rows := events.FindAllStringSubmatch(text, -1)
+	rows := failureRowPattern.FindAllStringSubmatch(text, -1)
 	if len(rows) != 2 || rows[0][2] != "stopped" || rows[1][2] != "killed" || rows[0][1] == rows[1][1] {
 		t.Fatalf("one node must be stopped and another killed: %q\n%s", rows, text)
 	}
 	for _, r := range rows {
 		if owned, newOwners, regained, requests, failed := r[3], r[4], r[5], r[6], r[8]; owned == "0" ||
 			!strings.Contains(newOwners, "dev-") || regained == "0" || requests == "0" || failed != "0" {
-			t.Errorf("the node that was %s: %q", r[2], r[0])
+			t.Errorf("%s node: got row %q, want conversations taken over and regained, and no failed request", r[2], r[0])
 		}
 	}
 	if retried := rows[0][7]; retried != "0" {
@@ -128,7 +128,7 @@ func TestDemo(t *testing.T) {
 func tryHints(t *testing.T, text string) {
 	t.Helper()
 	if _, err := exec.LookPath("curl"); err != nil {
-		t.Log("the printed requests are not tried: there is no curl")
+		t.Log("skipping the printed requests: curl is not installed")
 		return
 	}
 	script := "set -e\n"
@@ -157,10 +157,10 @@ func TestInterruptedDemo(t *testing.T) {
 	}
 }
 
-func TestNumberOfNodes(t *testing.T) {
+func TestInvalidNumberOfNodes(t *testing.T) {
 	for _, n := range []int{0, maxNodes + 1} {
 		if err := run(t.Context(), []string{fmt.Sprint("--nodes=", n)}, newOutput()); err == nil || !strings.Contains(err.Error(), "--nodes") {
-			t.Errorf("%d nodes: %v", n, err)
+			t.Errorf("%d nodes: got %v, want an error about --nodes", n, err)
 		}
 	}
 }

@@ -15,8 +15,8 @@ type meter struct {
 	example          atomic.Pointer[error]
 }
 
-// observe counts an attempt. It failed if there was no response, or one that says that the node could not
-// serve the request; a refusal is not a failure.
+// observe counts an attempt. An attempt failed if there was no response, or the status was 5xx; a
+// refusal is not a failure.
 func (m *meter) observe(o catbird.Observation) {
 	m.requests.Add(1)
 	if o.Err != nil && (o.Status == 0 || o.Status >= http.StatusInternalServerError) {

@@ -12,11 +12,11 @@ import (
 	"catbird/router/admin"
 )
 
-// lookups limits how many conversations are looked up concurrently.
-const lookups = 4
+// lookupConcurrency limits how many conversations are looked up concurrently.
+const lookupConcurrency = 4
 
-// ownership returns who owns each conversation and who should. Conversations that
-// do not exist yet are missing.
+// ownership returns the actual and the assigned owner of each conversation. It omits conversations
+// that do not exist yet.
 func (s *scenario) ownership(ctx context.Context, convos []string) (map[string]admin.Ownership, error) {
 	nodes := s.cluster.Nodes()
 	if len(nodes) == 0 {
@@ -25,7 +25,7 @@ func (s *scenario) ownership(ctx context.Context, convos []string) (map[string]a
 	node := s.cluster.Admin(nodes[0].Name)
 	found := make([]*admin.Ownership, len(convos))
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(lookups)
+	g.SetLimit(lookupConcurrency)
 	for i, convo := range convos {
 		g.Go(func() error {
 			o, err := node.Owner(ctx, convo)
@@ -64,8 +64,8 @@ func (s *scenario) owners(ctx context.Context, convos []string) (map[string]stri
 	return out, err
 }
 
-// simulated returns the conversations of the simulated clients.
-func (s *scenario) simulated() (ids []string) {
+// simulatedConvos returns the conversations of the simulated clients.
+func (s *scenario) simulatedConvos() (ids []string) {
 	for _, g := range s.load.Groups() {
 		ids = append(ids, g.ID)
 	}
@@ -73,7 +73,7 @@ func (s *scenario) simulated() (ids []string) {
 }
 
 func (s *scenario) ownedBy(ctx context.Context, node string) (owned []string, err error) {
-	owners, err := s.owners(ctx, slices.Concat(s.replays, s.simulated()))
+	owners, err := s.owners(ctx, slices.Concat(s.replays, s.simulatedConvos()))
 	for convo, name := range owners {
 		if name == node {
 			owned = append(owned, convo)
@@ -82,10 +82,10 @@ func (s *scenario) ownedBy(ctx context.Context, node string) (owned []string, er
 	return owned, err
 }
 
-// share returns how many conversations node should own, and how many of those it
+// countShare returns how many conversations node should own, and how many of those it
 // owns. Replayed conversations count only while they have an owner: they may be idle.
-func (s *scenario) share(ctx context.Context, node string) (share, owned int, err error) {
-	all, err := s.ownership(ctx, slices.Concat(s.replays, s.simulated()))
+func (s *scenario) countShare(ctx context.Context, node string) (share, owned int, err error) {
+	all, err := s.ownership(ctx, slices.Concat(s.replays, s.simulatedConvos()))
 	for convo, o := range all {
 		if o.ShouldOwn != node || o.Claim == nil && slices.Contains(s.replays, convo) {
 			continue
@@ -100,17 +100,17 @@ func (s *scenario) share(ctx context.Context, node string) (share, owned int, er
 
 // awaitOwners waits until each conversation of the simulated clients has an owner.
 func (s *scenario) awaitOwners(ctx context.Context) error {
-	ids := s.simulated()
+	ids := s.simulatedConvos()
 	return await(ctx, "all conversations to have an owner", func(ctx context.Context) (bool, error) {
 		owners, err := s.owners(ctx, ids)
 		return len(owners) == len(ids), err
 	})
 }
 
-// chooseNode returns the owner of convo, or, if it has none or is except, the node
-// that owns most conversations.
+// chooseNode returns the owner of convo, unless there is none or it is except. In that case it
+// returns the node, other than except, that owns the most conversations.
 func (s *scenario) chooseNode(ctx context.Context, convo, except string) (string, error) {
-	owners, err := s.owners(ctx, append(s.simulated(), convo))
+	owners, err := s.owners(ctx, append(s.simulatedConvos(), convo))
 	if err != nil {
 		return "", err
 	}

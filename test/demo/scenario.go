@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// The scenario starts after this share of the first group's replay, and the
-	// replays wait for its end before their last steps.
-	startAt, waitAt = 0.25, 0.9
-	// stepPause slows the first group's replay down during the scenario. The other
-	// replays wait for it, for replayTimeout at most.
+	// The scenario starts when the first group's replay reaches scenarioStartShare of its steps. At
+	// replayHoldShare, the replay waits for the scenario to end.
+	scenarioStartShare, replayHoldShare = 0.25, 0.9
+	// stepPause slows the first group's replay down during the scenario. The other replays wait for
+	// it, for at most replayTimeout.
 	stepPause     = 30 * time.Millisecond
 	replayTimeout = 5 * time.Second
-	// ownersTimeout is how long it may take until nodes own what they should.
+	// ownersTimeout limits how long conversations may take to reach their assigned nodes.
 	ownersTimeout = 15 * time.Second
 
 	// Clients retry for longer than it takes to replace a node that was killed.
@@ -31,8 +31,8 @@ const (
 // measures what the clients notice.
 type scenario struct {
 	cluster *cluster
-	// replays are the ids of the conversations that are replayed meanwhile. The owner
-	// of the first is stopped and that of the second killed.
+	// replays are the ids of the conversations that are replayed meanwhile. The scenario stops the
+	// owner of the first and kills the owner of the second.
 	replays   []string
 	printLine func(line string) // may be called from any goroutine
 
@@ -51,25 +51,25 @@ type scenario struct {
 	advanced chan struct{} // closed and replaced when progress changes
 }
 
-// event is what happened to one node.
-type event struct {
-	What string // "stopped" or "killed"
-	Node string
-	// Owned is the number of conversations that the node owned. NewOwners counts how
-	// many of them each other node owned after Took, when all were served again.
-	Owned     int
-	NewOwners map[string]int
-	Took      time.Duration
-	// Back is how long the node took to start and to own its share again: Regained of
-	// Share conversations.
-	Back            time.Duration
+// nodeFailure describes how the cluster handled one node that was stopped or killed.
+type nodeFailure struct {
+	Action string // "stopped" or "killed"
+	Node   string
+	// Owned is the number of conversations that the node owned. NewOwners counts how many of them
+	// each other node owned after TakeoverTime, when all were served again.
+	Owned        int
+	NewOwners    map[string]int
+	TakeoverTime time.Duration
+	// RestartTime is how long the node took to start and to own its share again. Share is the
+	// number of conversations assigned to it, and Regained is how many of them it owns.
+	RestartTime     time.Duration
 	Regained, Share int
-	// Requests counts the attempts of all clients during the event, Retried those that
-	// had to be repeated, and Failed the operations that failed despite all retries.
+	// Requests counts the attempts of all clients during the failure, Retried those that had to be
+	// repeated, and Failed the operations that failed despite all retries.
 	Requests, Retried, Failed int64
 	Slowest                   time.Duration
 	Live                      deliveries
-	Example                   error // of a request that was retried, nil for none
+	Example                   error // the error of one retried request, if any
 }
 
 // newScenario creates the conversations of the simulated clients.
@@ -88,7 +88,7 @@ func newScenario(ctx context.Context, c *cluster, replays []string, printLine fu
 	if err := s.load.Prepare(ctx); err != nil {
 		return nil, err
 	}
-	printLine(fmt.Sprintf("simulated clients use %s all the time", conversations(len(s.load.Groups()))))
+	printLine(fmt.Sprintf("simulated clients use %s all the time", formatConversations(len(s.load.Groups()))))
 	return s, nil
 }
 
@@ -99,7 +99,7 @@ func (s *scenario) observe(o workload.Operation) {
 	}
 }
 
-// start lets run begin.
+// start unblocks run.
 func (s *scenario) start() { s.beginOnce.Do(func() { close(s.begin) }) }
 
 // beforeStep is called before each step of a replay. It blocks so that the scenario
@@ -107,19 +107,19 @@ func (s *scenario) start() { s.beginOnce.Do(func() { close(s.begin) }) }
 func (s *scenario) beforeStep(ctx context.Context, convo string, step, total int) error {
 	share := float64(step) / float64(total)
 	if convo != s.replays[0] {
-		return s.follow(ctx, share)
+		return s.awaitProgress(ctx, share)
 	}
 	s.mu.Lock()
 	s.progress = share
 	close(s.advanced)
 	s.advanced = make(chan struct{})
 	s.mu.Unlock()
-	if share < startAt {
+	if share < scenarioStartShare {
 		return nil
 	}
 	s.start()
 	var pause <-chan time.Time // nil: until the scenario ends
-	if share < waitAt {
+	if share < replayHoldShare {
 		timer := time.NewTimer(stepPause)
 		defer timer.Stop()
 		pause = timer.C
@@ -133,8 +133,8 @@ func (s *scenario) beforeStep(ctx context.Context, convo string, step, total int
 	return nil
 }
 
-// follow waits until the replay of the first group has reached share.
-func (s *scenario) follow(ctx context.Context, share float64) error {
+// awaitProgress waits until the replay of the first group has reached share.
+func (s *scenario) awaitProgress(ctx context.Context, share float64) error {
 	timeout := time.NewTimer(replayTimeout)
 	defer timeout.Stop()
 	for {
@@ -156,34 +156,34 @@ func (s *scenario) follow(ctx context.Context, share float64) error {
 	}
 }
 
-// run stops one node and kills another. It fails if an operation of the simulated
-// clients failed for good, or if the stored conversations are not as acknowledged.
-func (s *scenario) run(ctx context.Context) (events []event, err error) {
+// run stops one node and kills another. It fails if an operation of the simulated clients failed
+// despite all retries, or if the stored conversations are not as acknowledged.
+func (s *scenario) run(ctx context.Context) (failures []nodeFailure, err error) {
 	defer close(s.done)
 	var load sync.WaitGroup
 	load.Go(func() { s.load.Load(ctx) })
 	subscribed, unsubscribe := context.WithCancel(ctx)
 	var subscribeErr error
 	load.Go(func() { subscribeErr = s.subscribers.run(subscribed, s.cluster, s.load.Groups()) })
-	events, err = s.failNodes(ctx)
+	failures, err = s.failNodes(ctx)
 	s.load.Stop()
 	unsubscribe()
 	load.Wait()
 	if err := errors.Join(err, subscribeErr); err != nil {
-		return events, err
+		return failures, err
 	}
 	if n := s.failed.Load(); n > 0 {
-		return events, fmt.Errorf("%d operations failed despite all retries, the last: %w", n, *s.lastError.Load())
+		return failures, fmt.Errorf("%d operations failed despite all retries, the last: %w", n, *s.lastError.Load())
 	}
 	v := s.load.Ledger().Verify(ctx, s.load.Client())
 	if !v.OK() {
-		return events, fmt.Errorf("%s %+v", v.Summary(), v.Findings)
+		return failures, fmt.Errorf("%s %+v", v.Summary(), v.Findings)
 	}
 	s.printLine("simulated clients: " + v.Summary())
-	return events, nil
+	return failures, nil
 }
 
-func (s *scenario) failNodes(ctx context.Context) ([]event, error) {
+func (s *scenario) failNodes(ctx context.Context) ([]nodeFailure, error) {
 	select {
 	case <-s.begin:
 	case <-ctx.Done():
@@ -213,25 +213,25 @@ func (s *scenario) failNodes(ctx context.Context) ([]event, error) {
 		}
 		return s.load.SendToEach(ctx, owned...)
 	})
-	return []event{stopped, killed}, err
+	return []nodeFailure{stopped, killed}, err
 }
 
-// failNode calls end, which ends the node and returns when other nodes serve the
+// failNode calls end, which stops or kills the node and returns when other nodes serve the
 // conversations that it owned. Then it starts the node again.
-func (s *scenario) failNode(ctx context.Context, what, node string, end func(owned []string) error) (event, error) {
-	e := event{What: what, Node: node}
+func (s *scenario) failNode(ctx context.Context, what, node string, end func(owned []string) error) (nodeFailure, error) {
+	e := nodeFailure{Action: what, Node: node}
 	owned, err := s.ownedBy(ctx, node)
 	if err != nil {
 		return e, err
 	}
 	e.Owned = len(owned)
-	s.printLine(fmt.Sprintf("%s is %s; it owns %s", node, what, conversations(e.Owned)))
+	s.printLine(fmt.Sprintf("%s is %s; it owns %s", node, what, formatConversations(e.Owned)))
 	measured := s.measure(&e)
 	began := time.Now()
 	if err := end(owned); err != nil {
 		return e, fmt.Errorf("after node %s was %s: %w", node, what, err)
 	}
-	e.Took = time.Since(began)
+	e.TakeoverTime = time.Since(began)
 	owners, err := s.owners(ctx, owned)
 	if err != nil {
 		return e, err
@@ -240,18 +240,18 @@ func (s *scenario) failNode(ctx context.Context, what, node string, end func(own
 	for _, name := range owners {
 		e.NewOwners[name]++
 	}
-	s.printLine(fmt.Sprintf("after %s, the other nodes have taken over: %s", seconds(e.Took), e.newOwners()))
+	s.printLine(fmt.Sprintf("after %s, the other nodes have taken over: %s", formatSeconds(e.TakeoverTime), e.newOwners()))
 	if err := s.restart(ctx, &e); err != nil {
 		return e, err
 	}
 	measured()
 	s.printLine(fmt.Sprintf("meanwhile %d requests: %s", e.Requests, e.impact()))
-	s.printLine(fmt.Sprintf("members received %d messages live: half of them within %v, all within %s", e.Live.count, e.Live.median, seconds(e.Live.slowest)))
+	s.printLine(fmt.Sprintf("members received %d messages live: half of them within %v, all within %s", e.Live.count, e.Live.median, formatSeconds(e.Live.slowest)))
 	return e, nil
 }
 
 // restart starts the node again and waits until it owns its share.
-func (s *scenario) restart(ctx context.Context, e *event) error {
+func (s *scenario) restart(ctx context.Context, e *nodeFailure) error {
 	began := time.Now()
 	if err := s.cluster.start(ctx, e.Node); err != nil {
 		return err
@@ -260,19 +260,19 @@ func (s *scenario) restart(ctx context.Context, e *event) error {
 		return err
 	}
 	err := await(ctx, e.Node+" to own its share", func(ctx context.Context) (ok bool, err error) {
-		e.Share, e.Regained, err = s.share(ctx, e.Node)
+		e.Share, e.Regained, err = s.countShare(ctx, e.Node)
 		return e.Regained == e.Share, err
 	})
 	if err != nil {
 		return err
 	}
-	e.Back = time.Since(began)
-	s.printLine(fmt.Sprintf("%s is back after %s and owns %s", e.Node, seconds(e.Back), conversations(e.Regained)))
+	e.RestartTime = time.Since(began)
+	s.printLine(fmt.Sprintf("%s is back after %s and owns %s", e.Node, formatSeconds(e.RestartTime), formatConversations(e.Regained)))
 	return nil
 }
 
 // measure counts requests for e from now until done is called.
-func (s *scenario) measure(e *event) (done func()) {
+func (s *scenario) measure(e *nodeFailure) (done func()) {
 	m := &s.meter
 	requests, retried, failed := m.requests.Load(), m.failed.Load(), s.failed.Load()
 	m.reset()
@@ -286,7 +286,7 @@ func (s *scenario) measure(e *event) (done func()) {
 	}
 }
 
-// await calls condition until it is true, for ownersTimeout at most.
+// await calls condition until it is true, for at most ownersTimeout.
 func await(ctx context.Context, what string, condition func(context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, ownersTimeout)
 	defer cancel()

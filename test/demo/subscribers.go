@@ -18,10 +18,10 @@ import (
 // subscribers receive the messages of the simulated clients as live events.
 type subscribers struct {
 	mu        sync.Mutex
-	latencies []time.Duration // from storing to receiving, since the last take
+	latencies []time.Duration // from storing to receiving, since the last call of take
 }
 
-// run subscribes as the creator of each group, through the load balancer, until ctx ends.
+// run subscribes as the creator of each group, through the load balancer, until ctx is canceled.
 func (s *subscribers) run(ctx context.Context, c *cluster, groups []*workload.Group) error {
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, c.Balancer.Next())

@@ -16,8 +16,8 @@ import (
 	"catbird/testdata/transcripts"
 )
 
-// show replays groups, runs the scenario and prints what happens.
-type show struct {
+// demo replays groups, runs the scenario and prints what happens.
+type demo struct {
 	cluster *cluster
 	groups  []*transcripts.Transcript // the first one leads the scenario
 
@@ -25,11 +25,11 @@ type show struct {
 	out io.Writer
 }
 
-func newShow(out io.Writer, c *cluster) *show {
-	return &show{out: out, cluster: c, groups: []*transcripts.Transcript{transcripts.Large().Unique(), transcripts.Small().Unique()}}
+func newDemo(out io.Writer, c *cluster) *demo {
+	return &demo{out: out, cluster: c, groups: []*transcripts.Transcript{transcripts.Large().Unique(), transcripts.Small().Unique()}}
 }
 
-func (s *show) printLine(line string) {
+func (s *demo) printLine(line string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fmt.Fprintln(s.out, line)
@@ -37,7 +37,7 @@ func (s *show) printLine(line string) {
 
 // play replays the recorded groups. In a cluster of several nodes the scenario runs
 // at the same time.
-func (s *show) play(ctx context.Context) error {
+func (s *demo) play(ctx context.Context) error {
 	s.printLine(fmt.Sprintf("%d nodes run in this process, with an embedded database and an embedded Redis:", len(s.cluster.names)))
 	for _, name := range s.cluster.names {
 		a := s.cluster.addresses[name]
@@ -50,17 +50,17 @@ func (s *show) play(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var events []event
+	var failures []nodeFailure
 	g, both := errgroup.WithContext(ctx)
 	g.Go(func() (err error) {
-		events, err = sc.run(both)
+		failures, err = sc.run(both)
 		return err
 	})
 	g.Go(func() error { return s.replay(both, sc) })
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	if err := printEvents(s.out, events); err != nil {
+	if err := printFailures(s.out, failures); err != nil {
 		return err
 	}
 	if err := s.cluster.checkIntegrity(ctx); err != nil {
@@ -72,7 +72,7 @@ func (s *show) play(ctx context.Context) error {
 
 // replay replays the groups, in step with the scenario if there is one, and reads
 // them back as every member.
-func (s *show) replay(ctx context.Context, sc *scenario) error {
+func (s *demo) replay(ctx context.Context, sc *scenario) error {
 	cfg := catbird.Config{
 		BaseURLs: []string{"http://cluster"}, Token: s.cluster.token(), HTTP: s.cluster.httpClient(),
 		Attempts: clientAttempts, AttemptTimeout: clientAttemptTimeout,
@@ -116,9 +116,9 @@ func (c *cluster) httpClient() *http.Client { return &http.Client{Transport: c.B
 
 func (c *cluster) token() catbird.TokenSource { return catbird.HS256([]byte(c.tokenKey), "") }
 
-// printHints prints requests that work when they are pasted into a shell, each to
-// another node.
-func (s *show) printHints() error {
+// printHints prints requests that work when they are pasted into a shell, each addressed to a
+// different node.
+func (s *demo) printHints() error {
 	group := s.groups[1]
 	member, epoch := group.Steps[0].By, int64(0)
 	for _, step := range group.Steps {
