@@ -22,13 +22,14 @@ const (
 
 // CheckConfig configures [Check]. The zero value is valid.
 type CheckConfig struct {
-	// PerConvo limits how long one conversation is checked; 0: one minute. Reducing a violation may take as
-	// long again.
+	// PerConvo limits how long one conversation is checked. The default is one minute. Reducing a
+	// violation has the same limit.
 	PerConvo time.Duration
-	// Workers is the number of conversations that are checked concurrently; 0: GOMAXPROCS.
+	// Workers is the number of conversations that are checked concurrently. The default is
+	// GOMAXPROCS.
 	Workers int
-	// Dir is an existing directory for files about violations: the smallest history as text, as lines of JSON,
-	// and as a drawing in HTML. "": no files.
+	// Dir is an existing directory for files about violations: the smallest history as text, as
+	// JSON lines, and as an HTML visualization. If Dir is empty, no files are written.
 	Dir string
 	// AnyMemberRemoves must be true if the nodes run with REMOVE_POLICY=member.
 	AnyMemberRemoves bool
@@ -61,9 +62,9 @@ type Result struct {
 // Violation is a violated rule.
 type Violation struct {
 	Convo string
-	Rule  string // a sentence
-	// Text is the smallest history that violates the rule, with one operation or ownership interval on each
-	// line, sorted by start time.
+	Rule  string // the rule, as a sentence
+	// Text is the smallest history that violates the rule, with one operation or ownership interval
+	// on each line, sorted by start time.
 	Text string
 	// Ops are the operations in Text.
 	Ops []Op
@@ -71,9 +72,9 @@ type Violation struct {
 	Files []string
 }
 
-// Check checks a history. It blocks until all conversations are checked or have timed out. If ctx ends, the
-// remaining ones are Undecided. It returns an error if the history is incomplete or a file cannot be written. A
-// violation is not an error.
+// Check checks a history. It blocks until all conversations are checked or have timed out. If ctx
+// is canceled, the remaining ones are Undecided. It returns an error if the history is incomplete
+// or a file cannot be written. A violation is not an error.
 func Check(ctx context.Context, h History, cfg CheckConfig) (Report, error) {
 	if cfg.PerConvo <= 0 {
 		cfg.PerConvo = time.Minute
@@ -81,11 +82,11 @@ func Check(ctx context.Context, h History, cfg CheckConfig) (Report, error) {
 	if cfg.Workers <= 0 {
 		cfg.Workers = runtime.GOMAXPROCS(0)
 	}
-	all, err := subjects(h)
+	all, err := splitByConvo(h)
 	if err != nil {
 		return Report{}, err
 	}
-	found := make([]finding, len(all))
+	found := make([]convoResult, len(all))
 	work := make(chan int, len(all))
 	for i := range all {
 		work <- i
@@ -100,19 +101,19 @@ func Check(ctx context.Context, h History, cfg CheckConfig) (Report, error) {
 		})
 	}
 	wg.Wait()
-	r, err := gather(found)
+	r, err := mergeResults(found)
 	r.Violations = append(r.Violations, checkOwnership(h.Ownership)...)
 	return r, err
 }
 
-// finding is the result for one conversation.
-type finding struct {
+// convoResult is the result for one conversation.
+type convoResult struct {
 	result     Result
 	violations []Violation
 	err        error
 }
 
-func gather(found []finding) (Report, error) {
+func mergeResults(found []convoResult) (Report, error) {
 	var r Report
 	for _, f := range found {
 		if f.err != nil {
@@ -125,12 +126,12 @@ func gather(found []finding) (Report, error) {
 }
 
 // check checks one conversation.
-func (s subject) check(ctx context.Context, cfg CheckConfig) finding {
+func (s convoHistory) check(ctx context.Context, cfg CheckConfig) convoResult {
 	begin := time.Now()
 	checked := len(s.ops)
 	s = s.resolve()
 	v, err := s.decide(ctx, cfg.PerConvo, cfg.AnyMemberRemoves)
-	f := finding{err: err, result: Result{Convo: s.convo.ID, Status: v, Ops: checked}}
+	f := convoResult{err: err, result: Result{Convo: s.convo.ID, Status: v, Ops: checked}}
 	f.result.Took = time.Since(begin)
 	if f.violations = s.checkPages(); len(f.violations) > 0 {
 		f.result.Status = Violated
@@ -144,7 +145,7 @@ func (s subject) check(ctx context.Context, cfg CheckConfig) finding {
 }
 
 // decide searches for an order in which the model returns the same responses.
-func (s subject) decide(ctx context.Context, limit time.Duration, anyMemberRemoves bool) (Status, error) {
+func (s convoHistory) decide(ctx context.Context, limit time.Duration, anyMemberRemoves bool) (Status, error) {
 	m, calls, err := s.prepare(anyMemberRemoves)
 	if err != nil {
 		return Undecided, err

@@ -23,8 +23,8 @@ const (
 	dave  = "did:plc:dave"
 )
 
-// from returns an operation of alice with these times, in milliseconds.
-func from(call, ret int) linearizability.Op {
+// during returns an operation of alice with these times, in milliseconds.
+func during(call, ret int) linearizability.Op {
 	return linearizability.Op{Convo: "c", Caller: alice, Call: time.Duration(call) * time.Millisecond, Return: time.Duration(ret) * time.Millisecond}
 }
 
@@ -33,22 +33,22 @@ func by(who string, op linearizability.Op) linearizability.Op {
 	return op
 }
 
-func keyed(key string, op linearizability.Op) linearizability.Op {
+func withKey(key string, op linearizability.Op) linearizability.Op {
 	op.Input.Key = key
 	return op
 }
 
-// gets replaces the response.
-func gets(out linearizability.Output, op linearizability.Op) linearizability.Op {
+// withOutput replaces the response.
+func withOutput(out linearizability.Output, op linearizability.Op) linearizability.Op {
 	op.Output = out
 	return op
 }
 
 func refused(code conversation.Code, op linearizability.Op) linearizability.Op {
-	return gets(linearizability.Refusal(code, 0), op)
+	return withOutput(linearizability.Refusal(code, 0), op)
 }
 
-func lost(op linearizability.Op) linearizability.Op { return gets(linearizability.Lost(), op) }
+func lost(op linearizability.Op) linearizability.Op { return withOutput(linearizability.Lost(), op) }
 
 func send(op linearizability.Op, text string, epoch, seq int64) linearizability.Op {
 	op.Kind, op.Input.Payload, op.Input.Epoch = linearizability.SendMessage, text, &epoch
@@ -56,7 +56,8 @@ func send(op linearizability.Op, text string, epoch, seq int64) linearizability.
 	return op
 }
 
-// commit has a response like that over HTTP, with an epoch but without a sequence number.
+// commit returns a successful commit. As in the HTTP API, its response has an epoch but no sequence
+// number.
 func commit(op linearizability.Op, text string, epoch int64) linearizability.Op {
 	op.Kind, op.Input.Payload = linearizability.Commit, text
 	op.Output = linearizability.Output{Outcome: linearizability.Succeeded, Epoch: epoch}
@@ -113,8 +114,8 @@ func commitRow(seq int64, text string, epoch int64) linearizability.Row {
 	return r
 }
 
-// of returns a history of operations of different clients.
-func of(ops ...linearizability.Op) linearizability.History {
+// historyOf returns a history of operations of different clients.
+func historyOf(ops ...linearizability.Op) linearizability.History {
 	for i := range ops {
 		ops[i].ID, ops[i].Client = int64(i+1), i
 	}
@@ -130,140 +131,141 @@ func check(t *testing.T, h linearizability.History, cfg linearizability.CheckCon
 	return r
 }
 
-// right are histories that a correct service can produce.
-var right = map[string][]linearizability.Op{
-	"no changes": {epoch(from(0, 1), 0), read(from(2, 3))},
+// correctHistories are histories that a correct service can produce.
+var correctHistories = map[string][]linearizability.Op{
+	"no changes": {epoch(during(0, 1), 0), read(during(2, 3))},
 	"sequential messages": {
-		send(from(0, 1), "a", 0, 1), commit(from(2, 3), "k", 1), send(from(4, 5), "b", 1, 3),
-		epoch(by(bob, from(6, 7)), 1), read(by(bob, from(6, 7)), message(1, "a", 0), commitRow(2, "k", 1), message(3, "b", 1)),
+		send(during(0, 1), "a", 0, 1), commit(during(2, 3), "k", 1), send(during(4, 5), "b", 1, 3),
+		epoch(by(bob, during(6, 7)), 1), read(by(bob, during(6, 7)), message(1, "a", 0), commitRow(2, "k", 1), message(3, "b", 1)),
 	},
-	"concurrent messages, in either order": {send(from(0, 9), "a", 0, 2), send(from(0, 9), "b", 0, 1)},
+	"concurrent messages, in either order": {send(during(0, 9), "a", 0, 2), send(during(0, 9), "b", 0, 1)},
 	"a read concurrent with a commit": {
-		commit(from(0, 9), "k", 1), epoch(from(1, 2), 0), epoch(from(3, 4), 1), epoch(from(5, 6), 1),
+		commit(during(0, 9), "k", 1), epoch(during(1, 2), 0), epoch(during(3, 4), 1), epoch(during(5, 6), 1),
 	},
 	"a request without a response took effect later": {
-		lost(send(from(0, 1), "a", 0, 0)), read(from(2, 3)), send(from(4, 5), "b", 0, 1), read(from(6, 7), message(1, "b", 0), message(2, "a", 0)),
+		lost(send(during(0, 1), "a", 0, 0)), read(during(2, 3)), send(during(4, 5), "b", 0, 1), read(during(6, 7), message(1, "b", 0), message(2, "a", 0)),
 	},
 	"a commit without a response took effect between reads": {
-		lost(commit(from(0, 1), "k", 0)), epoch(from(2, 3), 0), epoch(from(4, 5), 1),
+		lost(commit(during(0, 1), "k", 0)), epoch(during(2, 3), 0), epoch(during(4, 5), 1),
 	},
-	"a request without a response never took effect": {lost(send(from(0, 1), "a", 0, 0)), send(from(2, 3), "b", 0, 1), read(from(4, 5), message(1, "b", 0))},
+	"a request without a response never took effect": {lost(send(during(0, 1), "a", 0, 0)), send(during(2, 3), "b", 0, 1), read(during(4, 5), message(1, "b", 0))},
 	"a request without a response arrived too late": {
-		lost(send(from(0, 1), "a", 0, 0)), commit(from(2, 3), "k", 1), read(from(4, 5), commitRow(1, "k", 1)),
+		lost(send(during(0, 1), "a", 0, 0)), commit(during(2, 3), "k", 1), read(during(4, 5), commitRow(1, "k", 1)),
 	},
 	"a retry gets the first response": {
-		keyed("x", lost(send(from(0, 1), "a", 0, 0))), commit(from(2, 3), "k", 1), keyed("x", send(from(4, 5), "a", 0, 1)),
-		read(from(6, 7), message(1, "a", 0), commitRow(2, "k", 1)),
+		withKey("x", lost(send(during(0, 1), "a", 0, 0))), commit(during(2, 3), "k", 1), withKey("x", send(during(4, 5), "a", 0, 1)),
+		read(during(6, 7), message(1, "a", 0), commitRow(2, "k", 1)),
 	},
 	"a retry succeeded before the first attempt": {
-		keyed("x", lost(send(from(0, 1), "a", 0, 0))), read(from(2, 3)), keyed("x", send(from(4, 5), "a", 0, 1)), read(from(6, 7), message(1, "a", 0)),
+		withKey("x", lost(send(during(0, 1), "a", 0, 0))), read(during(2, 3)), withKey("x", send(during(4, 5), "a", 0, 1)), read(during(6, 7), message(1, "a", 0)),
 	},
-	"a key reused for another change": {keyed("x", send(from(0, 1), "a", 0, 1)), keyed("x", refused(conversation.IdempotencyConflict, send(from(2, 3), "b", 0, 0)))},
-	"a key of another account":        {keyed("x", send(from(0, 1), "a", 0, 1)), keyed("x", by(bob, send(from(2, 3), "b", 0, 2)))},
+	"a key reused for another change": {withKey("x", send(during(0, 1), "a", 0, 1)), withKey("x", refused(conversation.IdempotencyConflict, send(during(2, 3), "b", 0, 0)))},
+	"a key of another account":        {withKey("x", send(during(0, 1), "a", 0, 1)), withKey("x", by(bob, send(during(2, 3), "b", 0, 2)))},
 	"refused changes have no effect": {
-		commit(from(0, 1), "k", 1), gets(linearizability.Refusal(conversation.EpochMismatch, 1), send(from(2, 3), "a", 0, 0)),
-		gets(linearizability.Refusal(conversation.EpochMismatch, 1), expecting(0, commit(from(2, 3), "l", 0))),
-		refused(conversation.AlreadyMember, add(from(2, 3), bob, 0)), refused(conversation.TargetNotMember, leave(from(2, 3), carol, 0)),
-		refused(conversation.NotAuthorized, by(bob, leave(from(2, 3), alice, 0))), refused(conversation.NotMember, by(carol, epoch(from(2, 3), 0))),
-		read(from(4, 5), commitRow(1, "k", 1)),
+		commit(during(0, 1), "k", 1), withOutput(linearizability.Refusal(conversation.EpochMismatch, 1), send(during(2, 3), "a", 0, 0)),
+		withOutput(linearizability.Refusal(conversation.EpochMismatch, 1), expecting(0, commit(during(2, 3), "l", 0))),
+		refused(conversation.AlreadyMember, add(during(2, 3), bob, 0)), refused(conversation.TargetNotMember, leave(during(2, 3), carol, 0)),
+		refused(conversation.NotAuthorized, by(bob, leave(during(2, 3), alice, 0))), refused(conversation.NotMember, by(carol, epoch(during(2, 3), 0))),
+		read(during(4, 5), commitRow(1, "k", 1)),
 	},
 	"members are added and leave": {
-		add(from(0, 1), carol, 1), by(carol, send(from(2, 3), "a", 1, 2)), leave(from(4, 5), carol, 2),
-		refused(conversation.NotMember, by(carol, epoch(from(6, 7), 0))), add(from(8, 9), carol, 3), epoch(by(carol, from(10, 11)), 3),
+		add(during(0, 1), carol, 1), by(carol, send(during(2, 3), "a", 1, 2)), leave(during(4, 5), carol, 2),
+		refused(conversation.NotMember, by(carol, epoch(during(6, 7), 0))), add(during(8, 9), carol, 3), epoch(by(carol, during(10, 11)), 3),
 	},
 	"the last member leaves": {
-		leave(from(0, 1), bob, 1), leave(from(2, 3), alice, 2), refused(conversation.NotMember, epoch(from(4, 5), 0)),
-		refused(conversation.NotMember, add(from(4, 5), alice, 0)), read(from(6, 7), commitRow(1, "", 1), commitRow(2, "", 2)),
+		leave(during(0, 1), bob, 1), leave(during(2, 3), alice, 2), refused(conversation.NotMember, epoch(during(4, 5), 0)),
+		refused(conversation.NotMember, add(during(4, 5), alice, 0)), read(during(6, 7), commitRow(1, "", 1), commitRow(2, "", 2)),
 	},
 	"added members read from the commit that added them": {
-		send(from(0, 1), "a", 0, 1), add(from(2, 3), carol, 1), send(from(4, 5), "b", 1, 3),
-		read(by(carol, from(6, 7)), commitRow(2, "", 1), message(3, "b", 1)), limit(1, 3, since(0, read(by(carol, from(6, 7)), commitRow(2, "", 1)))),
-		leave(from(8, 9), carol, 2), add(from(10, 11), carol, 3), read(by(carol, from(12, 13)), commitRow(5, "", 3)),
+		send(during(0, 1), "a", 0, 1), add(during(2, 3), carol, 1), send(during(4, 5), "b", 1, 3),
+		read(by(carol, during(6, 7)), commitRow(2, "", 1), message(3, "b", 1)), limit(1, 3, since(0, read(by(carol, during(6, 7)), commitRow(2, "", 1)))),
+		leave(during(8, 9), carol, 2), add(during(10, 11), carol, 3), read(by(carol, during(12, 13)), commitRow(5, "", 3)),
 	},
 	"the member who joined first becomes the creator": {
-		add(from(0, 1), dave, 1), add(from(2, 3), carol, 2), leave(from(4, 5), alice, 3), refused(conversation.NotAuthorized, by(dave, leave(from(6, 7), carol, 0))),
-		by(bob, leave(from(8, 9), bob, 4)), refused(conversation.NotAuthorized, by(carol, leave(from(10, 11), dave, 0))), by(dave, leave(from(12, 13), carol, 5)),
+		add(during(0, 1), dave, 1), add(during(2, 3), carol, 2), leave(during(4, 5), alice, 3), refused(conversation.NotAuthorized, by(dave, leave(during(6, 7), carol, 0))),
+		by(bob, leave(during(8, 9), bob, 4)), refused(conversation.NotAuthorized, by(carol, leave(during(10, 11), dave, 0))), by(dave, leave(during(12, 13), carol, 5)),
 	},
 	"of members added concurrently, either can become the creator": {
-		add(from(0, 9), dave, 1), add(from(0, 9), carol, 2), leave(from(10, 11), bob, 3), leave(from(12, 13), alice, 4),
-		refused(conversation.NotAuthorized, by(dave, leave(from(14, 15), carol, 0))), by(carol, leave(from(16, 17), dave, 5)),
+		add(during(0, 9), dave, 1), add(during(0, 9), carol, 2), leave(during(10, 11), bob, 3), leave(during(12, 13), alice, 4),
+		refused(conversation.NotAuthorized, by(dave, leave(during(14, 15), carol, 0))), by(carol, leave(during(16, 17), dave, 5)),
 	},
 	"former members read up to the commit that removed them": {
-		by(bob, leave(from(0, 1), bob, 1)), send(from(2, 3), "a", 1, 2),
-		read(by(bob, from(4, 5)), linearizability.Row{ID: "l", Kind: conversation.KindCommit, Sender: bob, Epoch: 1, Seq: 1}),
+		by(bob, leave(during(0, 1), bob, 1)), send(during(2, 3), "a", 1, 2),
+		read(by(bob, during(4, 5)), linearizability.Row{ID: "l", Kind: conversation.KindCommit, Sender: bob, Epoch: 1, Seq: 1}),
 	},
 	"pages": {
-		send(from(0, 1), "a", 0, 1), send(from(2, 3), "b", 0, 2), send(from(4, 5), "c", 0, 3),
-		limit(2, 3, read(from(6, 7), message(2, "b", 0), message(3, "c", 0))), limit(1, 3, since(1, read(from(6, 7), message(2, "b", 0)))),
-		limit(0, 3, since(3, read(from(6, 7)))), limit(0, 3, since(9, read(from(6, 7)))),
+		send(during(0, 1), "a", 0, 1), send(during(2, 3), "b", 0, 2), send(during(4, 5), "c", 0, 3),
+		limit(2, 3, read(during(6, 7), message(2, "b", 0), message(3, "c", 0))), limit(1, 3, since(1, read(during(6, 7), message(2, "b", 0)))),
+		limit(0, 3, since(3, read(during(6, 7)))), limit(0, 3, since(9, read(during(6, 7)))),
 	},
-	"failed requests do not reveal the state": {refused(conversation.Unavailable, send(from(0, 1), "a", 7, 0)), refused(conversation.MailboxFull, add(from(0, 1), bob, 0)), epoch(from(2, 3), 0)},
+	"failed requests do not reveal the state": {refused(conversation.Unavailable, send(during(0, 1), "a", 7, 0)), refused(conversation.MailboxFull, add(during(0, 1), bob, 0)), epoch(during(2, 3), 0)},
 }
 
-func TestRightHistories(t *testing.T) {
-	for name, ops := range right {
+func TestCorrectHistoriesPass(t *testing.T) {
+	for name, ops := range correctHistories {
 		t.Run(name, func(t *testing.T) {
-			if r := check(t, of(ops...), linearizability.CheckConfig{}); !r.OK() {
-				t.Errorf("%v\n%v", r.Results, r.Violations)
+			if r := check(t, historyOf(ops...), linearizability.CheckConfig{}); !r.OK() {
+				t.Errorf("got results %v and violations %v, want OK", r.Results, r.Violations)
 			}
 		})
 	}
 }
 
-// wrong are histories with a violation, and the number of operations that suffice to show it.
-var wrong = map[string]struct {
+// violatingHistories are histories with a violation, and the number of operations that suffice to
+// show it.
+var violatingHistories = map[string]struct {
 	ops      []linearizability.Op
 	smallest int
 }{
-	"lost message":                                  {[]linearizability.Op{send(from(0, 1), "a", 0, 1), read(from(2, 3))}, 2},
-	"lost message between others":                   {[]linearizability.Op{send(from(0, 1), "a", 0, 1), send(from(2, 3), "b", 0, 2), read(from(4, 5), message(2, "b", 0))}, 2},
-	"stale epoch":                                   {[]linearizability.Op{commit(from(0, 1), "k", 1), epoch(from(2, 3), 0)}, 2},
-	"stale epoch after a newer one":                 {[]linearizability.Op{commit(from(0, 9), "k", 1), epoch(from(1, 2), 1), epoch(from(3, 4), 0)}, 3},
-	"two commits for one epoch":                     {[]linearizability.Op{commit(from(0, 1), "k", 1), commit(from(0, 1), "l", 1)}, 2},
-	"skipped epoch":                                 {[]linearizability.Op{commit(from(0, 1), "k", 2)}, 1},
-	"duplicate seq":                                 {[]linearizability.Op{send(from(0, 9), "a", 0, 1), by(bob, send(from(0, 9), "b", 0, 1))}, 2},
-	"retry stored twice":                            {[]linearizability.Op{keyed("x", send(from(0, 1), "a", 0, 1)), keyed("x", send(from(2, 3), "a", 0, 2))}, 2},
-	"retry stored twice, without responses":         {[]linearizability.Op{keyed("x", lost(send(from(0, 1), "a", 0, 0))), keyed("x", send(from(2, 3), "a", 0, 1)), read(from(4, 5), message(1, "a", 0), message(2, "a", 0))}, 2},
-	"attempt stored twice":                          {[]linearizability.Op{lost(send(from(0, 1), "a", 0, 0)), read(from(2, 3), message(1, "a", 0), message(2, "a", 0))}, 2},
-	"failed change in the log":                      {[]linearizability.Op{refused(conversation.Unavailable, send(from(0, 1), "a", 0, 0)), read(from(2, 3), message(1, "a", 0))}, 1},
-	"refused change in the log":                     {[]linearizability.Op{commit(from(0, 9), "k", 1), gets(linearizability.Refusal(conversation.EpochMismatch, 1), send(from(0, 9), "a", 0, 0)), read(from(10, 11), message(1, "a", 0), commitRow(2, "k", 1))}, 2},
-	"impossible refusal":                            {[]linearizability.Op{refused(conversation.AlreadyMember, add(from(0, 1), carol, 0))}, 1},
-	"seq not in the order of responses":             {[]linearizability.Op{send(from(0, 1), "a", 0, 2), send(from(2, 3), "b", 0, 1)}, 1},
-	"log in the wrong order":                        {[]linearizability.Op{send(from(0, 1), "a", 0, 1), read(from(2, 3), message(1, "a", 0)), send(from(4, 5), "b", 0, 2), read(from(6, 7), message(1, "b", 0), message(2, "a", 0))}, 2},
-	"incomplete page":                               {[]linearizability.Op{send(from(0, 1), "a", 0, 1), send(from(2, 3), "b", 0, 2), limit(50, 2, since(0, read(from(4, 5), message(1, "a", 0))))}, 2},
-	"stale lastSeq":                                 {[]linearizability.Op{send(from(0, 1), "a", 0, 1), limit(50, 0, since(1, read(from(2, 3))))}, 2},
-	"former member gets the epoch":                  {[]linearizability.Op{leave(from(0, 1), bob, 1), epoch(by(bob, from(2, 3)), 1)}, 2},
-	"new member is refused":                         {[]linearizability.Op{add(from(0, 1), carol, 1), refused(conversation.NotMember, by(carol, epoch(from(2, 3), 0)))}, 2},
-	"former member reads new messages":              {[]linearizability.Op{leave(from(0, 1), bob, 1), send(from(2, 3), "a", 1, 2), limit(50, 2, since(1, read(by(bob, from(4, 5)), message(2, "a", 1))))}, 3},
-	"new member reads old messages":                 {[]linearizability.Op{send(from(0, 1), "a", 0, 1), add(from(2, 3), carol, 1), read(by(carol, from(4, 5)), message(1, "a", 0), commitRow(2, "", 1))}, 3},
-	"last member cannot leave":                      {[]linearizability.Op{leave(from(0, 1), bob, 1), refused(conversation.NotAuthorized, leave(from(2, 3), alice, 0))}, 2},
-	"newer member becomes the creator":              {[]linearizability.Op{add(from(0, 1), dave, 1), add(from(2, 3), carol, 2), leave(from(4, 5), bob, 3), leave(from(6, 7), alice, 4), by(carol, leave(from(8, 9), dave, 5))}, 5},
-	"two creators":                                  {[]linearizability.Op{add(from(0, 9), dave, 1), add(from(0, 9), carol, 2), leave(from(10, 11), bob, 3), leave(from(12, 13), alice, 4), refused(conversation.NotAuthorized, by(dave, leave(from(14, 15), carol, 0))), refused(conversation.NotAuthorized, by(carol, leave(from(16, 17), dave, 0)))}, 6},
-	"account added twice":                           {[]linearizability.Op{add(from(0, 9), carol, 1), add(from(0, 9), carol, 2)}, 2},
-	"member removes another one":                    {[]linearizability.Op{by(bob, leave(from(0, 1), alice, 1))}, 1},
-	"conversation disappears":                       {[]linearizability.Op{refused(conversation.ConvoNotFound, epoch(from(0, 1), 0))}, 1},
-	"late commit after a read":                      {[]linearizability.Op{lost(commit(from(0, 1), "k", 0)), epoch(from(2, 3), 1), epoch(from(4, 5), 0)}, 3},
-	"row with another id than acknowledged":         {[]linearizability.Op{send(from(0, 1), "a", 0, 1), read(from(2, 3), linearizability.Row{ID: "other", Kind: conversation.KindApp, Sender: alice, Seq: 1, Payload: "a"})}, 2},
-	"row changes between reads":                     {[]linearizability.Op{add(from(0, 1), carol, 1), read(from(2, 3), commitRow(1, "", 1)), read(from(4, 5), linearizability.Row{ID: "other", Kind: conversation.KindCommit, Sender: alice, Epoch: 1, Seq: 1})}, 2},
-	"acknowledged message missing in the final log": {[]linearizability.Op{send(from(0, 1), "a", 0, 1), final(from(2, 3))}, 2},
-	"refused message in the final log":              {[]linearizability.Op{refused(conversation.NotMember, by(carol, send(from(0, 1), "a", 0, 0))), final(from(2, 3), message(1, "a", 0))}, 1},
-	"key returns another result":                    {[]linearizability.Op{keyed("x", send(from(0, 1), "a", 0, 1)), keyed("x", gets(linearizability.Refusal(conversation.EpochMismatch, 1), send(from(4, 5), "a", 0, 0))), commit(from(2, 3), "k", 1)}, 3},
-	"refusal based on old state":                    {[]linearizability.Op{add(from(0, 1), carol, 1), leave(from(2, 3), carol, 2), refused(conversation.AlreadyMember, add(from(4, 5), carol, 0))}, 3},
+	"lost message":                                    {[]linearizability.Op{send(during(0, 1), "a", 0, 1), read(during(2, 3))}, 2},
+	"lost message between others":                     {[]linearizability.Op{send(during(0, 1), "a", 0, 1), send(during(2, 3), "b", 0, 2), read(during(4, 5), message(2, "b", 0))}, 2},
+	"stale epoch":                                     {[]linearizability.Op{commit(during(0, 1), "k", 1), epoch(during(2, 3), 0)}, 2},
+	"stale epoch after a newer one":                   {[]linearizability.Op{commit(during(0, 9), "k", 1), epoch(during(1, 2), 1), epoch(during(3, 4), 0)}, 3},
+	"two commits for one epoch":                       {[]linearizability.Op{commit(during(0, 1), "k", 1), commit(during(0, 1), "l", 1)}, 2},
+	"skipped epoch":                                   {[]linearizability.Op{commit(during(0, 1), "k", 2)}, 1},
+	"duplicate seq":                                   {[]linearizability.Op{send(during(0, 9), "a", 0, 1), by(bob, send(during(0, 9), "b", 0, 1))}, 2},
+	"retry stored twice":                              {[]linearizability.Op{withKey("x", send(during(0, 1), "a", 0, 1)), withKey("x", send(during(2, 3), "a", 0, 2))}, 2},
+	"retry stored twice, without responses":           {[]linearizability.Op{withKey("x", lost(send(during(0, 1), "a", 0, 0))), withKey("x", send(during(2, 3), "a", 0, 1)), read(during(4, 5), message(1, "a", 0), message(2, "a", 0))}, 2},
+	"attempt stored twice":                            {[]linearizability.Op{lost(send(during(0, 1), "a", 0, 0)), read(during(2, 3), message(1, "a", 0), message(2, "a", 0))}, 2},
+	"failed change in the log":                        {[]linearizability.Op{refused(conversation.Unavailable, send(during(0, 1), "a", 0, 0)), read(during(2, 3), message(1, "a", 0))}, 1},
+	"refused change in the log":                       {[]linearizability.Op{commit(during(0, 9), "k", 1), withOutput(linearizability.Refusal(conversation.EpochMismatch, 1), send(during(0, 9), "a", 0, 0)), read(during(10, 11), message(1, "a", 0), commitRow(2, "k", 1))}, 2},
+	"impossible refusal":                              {[]linearizability.Op{refused(conversation.AlreadyMember, add(during(0, 1), carol, 0))}, 1},
+	"seq not in the order of responses":               {[]linearizability.Op{send(during(0, 1), "a", 0, 2), send(during(2, 3), "b", 0, 1)}, 1},
+	"log in the wrong order":                          {[]linearizability.Op{send(during(0, 1), "a", 0, 1), read(during(2, 3), message(1, "a", 0)), send(during(4, 5), "b", 0, 2), read(during(6, 7), message(1, "b", 0), message(2, "a", 0))}, 2},
+	"incomplete page":                                 {[]linearizability.Op{send(during(0, 1), "a", 0, 1), send(during(2, 3), "b", 0, 2), limit(50, 2, since(0, read(during(4, 5), message(1, "a", 0))))}, 2},
+	"stale lastSeq":                                   {[]linearizability.Op{send(during(0, 1), "a", 0, 1), limit(50, 0, since(1, read(during(2, 3))))}, 2},
+	"former member gets the epoch":                    {[]linearizability.Op{leave(during(0, 1), bob, 1), epoch(by(bob, during(2, 3)), 1)}, 2},
+	"new member is refused":                           {[]linearizability.Op{add(during(0, 1), carol, 1), refused(conversation.NotMember, by(carol, epoch(during(2, 3), 0)))}, 2},
+	"former member reads new messages":                {[]linearizability.Op{leave(during(0, 1), bob, 1), send(during(2, 3), "a", 1, 2), limit(50, 2, since(1, read(by(bob, during(4, 5)), message(2, "a", 1))))}, 3},
+	"new member reads old messages":                   {[]linearizability.Op{send(during(0, 1), "a", 0, 1), add(during(2, 3), carol, 1), read(by(carol, during(4, 5)), message(1, "a", 0), commitRow(2, "", 1))}, 3},
+	"last member cannot leave":                        {[]linearizability.Op{leave(during(0, 1), bob, 1), refused(conversation.NotAuthorized, leave(during(2, 3), alice, 0))}, 2},
+	"newer member becomes the creator":                {[]linearizability.Op{add(during(0, 1), dave, 1), add(during(2, 3), carol, 2), leave(during(4, 5), bob, 3), leave(during(6, 7), alice, 4), by(carol, leave(during(8, 9), dave, 5))}, 5},
+	"two creators":                                    {[]linearizability.Op{add(during(0, 9), dave, 1), add(during(0, 9), carol, 2), leave(during(10, 11), bob, 3), leave(during(12, 13), alice, 4), refused(conversation.NotAuthorized, by(dave, leave(during(14, 15), carol, 0))), refused(conversation.NotAuthorized, by(carol, leave(during(16, 17), dave, 0)))}, 6},
+	"account added twice":                             {[]linearizability.Op{add(during(0, 9), carol, 1), add(during(0, 9), carol, 2)}, 2},
+	"member removes another one":                      {[]linearizability.Op{by(bob, leave(during(0, 1), alice, 1))}, 1},
+	"conversation disappears":                         {[]linearizability.Op{refused(conversation.ConvoNotFound, epoch(during(0, 1), 0))}, 1},
+	"late commit after a read":                        {[]linearizability.Op{lost(commit(during(0, 1), "k", 0)), epoch(during(2, 3), 1), epoch(during(4, 5), 0)}, 3},
+	"row with another id than acknowledged":           {[]linearizability.Op{send(during(0, 1), "a", 0, 1), read(during(2, 3), linearizability.Row{ID: "other", Kind: conversation.KindApp, Sender: alice, Seq: 1, Payload: "a"})}, 2},
+	"row changes between reads":                       {[]linearizability.Op{add(during(0, 1), carol, 1), read(during(2, 3), commitRow(1, "", 1)), read(during(4, 5), linearizability.Row{ID: "other", Kind: conversation.KindCommit, Sender: alice, Epoch: 1, Seq: 1})}, 2},
+	"acknowledged message missing from the final log": {[]linearizability.Op{send(during(0, 1), "a", 0, 1), finalLog(during(2, 3))}, 2},
+	"refused message in the final log":                {[]linearizability.Op{refused(conversation.NotMember, by(carol, send(during(0, 1), "a", 0, 0))), finalLog(during(2, 3), message(1, "a", 0))}, 1},
+	"key returns another result":                      {[]linearizability.Op{withKey("x", send(during(0, 1), "a", 0, 1)), withKey("x", withOutput(linearizability.Refusal(conversation.EpochMismatch, 1), send(during(4, 5), "a", 0, 0))), commit(during(2, 3), "k", 1)}, 3},
+	"refusal based on old state":                      {[]linearizability.Op{add(during(0, 1), carol, 1), leave(during(2, 3), carol, 2), refused(conversation.AlreadyMember, add(during(4, 5), carol, 0))}, 3},
 }
 
-func final(op linearizability.Op, rows ...linearizability.Row) linearizability.Op {
+func finalLog(op linearizability.Op, rows ...linearizability.Row) linearizability.Op {
 	op = read(op, rows...)
 	op.Kind, op.Caller = linearizability.ReadLog, ""
 	return op
 }
 
-func TestWrongHistories(t *testing.T) {
-	for name, tt := range wrong {
+func TestViolationsAreDetectedAndReduced(t *testing.T) {
+	for name, tt := range violatingHistories {
 		t.Run(name, func(t *testing.T) {
-			for place, h := range map[string]linearizability.History{"alone": of(tt.ops...), "amid others": amid(tt.ops)} {
+			for place, h := range map[string]linearizability.History{"alone": historyOf(tt.ops...), "amid others": surroundWithValidOps(tt.ops)} {
 				r := check(t, h, linearizability.CheckConfig{PerConvo: 10 * time.Second})
 				if len(r.Violations) == 0 || r.Results[0].Status != linearizability.Violated || r.OK() {
-					t.Fatalf("%s: %v", place, r.Results)
+					t.Fatalf("%s: got %v, want a violation", place, r.Results)
 				}
 				if v := r.Violations[0]; len(v.Ops) > tt.smallest {
 					t.Errorf("%s: reduced to %d operations, want %d:\n%s", place, len(v.Ops), tt.smallest, v)
@@ -273,12 +275,12 @@ func TestWrongHistories(t *testing.T) {
 	}
 }
 
-// amid adds many correct operations before a violation, and some after it.
-func amid(ops []linearizability.Op) linearizability.History {
+// surroundWithValidOps adds many correct operations before a violation, and some after it.
+func surroundWithValidOps(ops []linearizability.Op) linearizability.History {
 	var before []linearizability.Op
 	var seq, now int64
 	for i := range 20 {
-		at := from(10*i, 10*i+9)
+		at := during(10*i, 10*i+9)
 		seq++
 		before = append(before, send(at, "before"+string(rune('a'+i)), 0, seq), epoch(by(bob, at), 0), lost(by(bob, send(at, "never"+string(rune('a'+i)), 0, 0))))
 	}
@@ -309,64 +311,64 @@ func amid(ops []linearizability.Op) linearizability.History {
 		}
 		before = append(before, op)
 	}
-	return of(append(before, epoch(from(300, 301), 77))...)
+	return historyOf(append(before, epoch(during(300, 301), 77))...)
 }
 
 func TestUndecidedIsNotOK(t *testing.T) {
-	h := of(send(from(0, 1), "a", 0, 1))
+	h := historyOf(send(during(0, 1), "a", 0, 1))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	r, err := linearizability.Check(ctx, h, linearizability.CheckConfig{})
 	if err != nil || r.OK() || r.Results[0].Status != linearizability.Undecided || len(r.Violations) != 0 {
-		t.Errorf("%+v, %v", r, err)
+		t.Errorf("Check with a canceled context = %+v, %v; want Undecided", r, err)
 	}
-	// Twenty commits without a response can have any order, and no order explains the read. There are too many to
-	// try.
+	// Twenty commits without a response can have any order, and no order explains the read. There
+	// are too many to try.
 	var ops []linearizability.Op
 	for range 20 {
-		ops = append(ops, lost(add(from(0, 1), carol, 0)), lost(leave(from(0, 1), carol, 0)), lost(commit(from(0, 1), "", 0)))
+		ops = append(ops, lost(add(during(0, 1), carol, 0)), lost(leave(during(0, 1), carol, 0)), lost(commit(during(0, 1), "", 0)))
 	}
-	h = of(append(ops, epoch(from(2, 3), 60), refused(conversation.NotMember, by(carol, epoch(from(4, 5), 0))), epoch(by(carol, from(6, 7)), 61))...)
+	h = historyOf(append(ops, epoch(during(2, 3), 60), refused(conversation.NotMember, by(carol, epoch(during(4, 5), 0))), epoch(by(carol, during(6, 7)), 61))...)
 	r = check(t, h, linearizability.CheckConfig{PerConvo: 50 * time.Millisecond})
 	if r.OK() || r.Results[0].Status != linearizability.Undecided {
-		t.Errorf("%+v", r)
+		t.Errorf("Check with a timeout = %+v, want Undecided", r)
 	}
 }
 
-func TestInvalidHistories(t *testing.T) {
+func TestMalformedHistories(t *testing.T) {
 	for want, op := range map[string]linearizability.Op{
-		"not started":      func() linearizability.Op { op := epoch(from(0, 1), 0); op.Convo = "d"; return op }(),
-		"unknown kind":     gets(linearizability.Output{Outcome: linearizability.Succeeded}, from(0, 1)),
-		"unknown outcome":  gets(linearizability.Output{}, epoch(from(0, 1), 0)),
-		"before Call":      epoch(from(1, 0), 0),
-		"without an epoch": func() linearizability.Op { op := send(from(0, 1), "a", 0, 1); op.Input.Epoch = nil; return op }(),
-		"without DIDs":     func() linearizability.Op { op := add(from(0, 1), bob, 1); op.Input.DIDs = nil; return op }(),
+		"not started":      func() linearizability.Op { op := epoch(during(0, 1), 0); op.Convo = "d"; return op }(),
+		"unknown kind":     withOutput(linearizability.Output{Outcome: linearizability.Succeeded}, during(0, 1)),
+		"unknown outcome":  withOutput(linearizability.Output{}, epoch(during(0, 1), 0)),
+		"before Call":      epoch(during(1, 0), 0),
+		"without an epoch": func() linearizability.Op { op := send(during(0, 1), "a", 0, 1); op.Input.Epoch = nil; return op }(),
+		"without DIDs":     func() linearizability.Op { op := add(during(0, 1), bob, 1); op.Input.DIDs = nil; return op }(),
 		"several DIDs": func() linearizability.Op {
-			op := leave(from(0, 1), bob, 1)
+			op := leave(during(0, 1), bob, 1)
 			op.Input.DIDs = []string{alice, bob}
 			return op
 		}(),
-		`with code "NotMember"`:   gets(linearizability.Output{Outcome: linearizability.Succeeded, Code: conversation.NotMember}, epoch(from(0, 1), 0)),
-		`outcome "refused" with`:  gets(linearizability.Output{Outcome: linearizability.Refused}, epoch(from(0, 1), 0)),
-		"EpochMismatch without a": gets(linearizability.Refusal(conversation.EpochMismatch, 1), commit(from(0, 1), "k", 0)),
+		`with code "NotMember"`:   withOutput(linearizability.Output{Outcome: linearizability.Succeeded, Code: conversation.NotMember}, epoch(during(0, 1), 0)),
+		`outcome "refused" with`:  withOutput(linearizability.Output{Outcome: linearizability.Refused}, epoch(during(0, 1), 0)),
+		"EpochMismatch without a": withOutput(linearizability.Refusal(conversation.EpochMismatch, 1), commit(during(0, 1), "k", 0)),
 	} {
-		if _, err := linearizability.Check(t.Context(), of(op), linearizability.CheckConfig{}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := linearizability.Check(t.Context(), historyOf(op), linearizability.CheckConfig{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want %q", err, want)
 		}
 	}
-	h := of()
+	h := historyOf()
 	h.Convos = append(h.Convos, h.Convos[0])
 	if _, err := linearizability.Check(t.Context(), h, linearizability.CheckConfig{}); err == nil {
-		t.Error("a conversation can start twice")
+		t.Error("Check accepted a conversation that starts twice")
 	}
 }
 
 func TestViolationFiles(t *testing.T) {
 	dir := t.TempDir()
-	r := check(t, amid([]linearizability.Op{commit(from(0, 1), "k", 1), epoch(from(2, 3), 0)}), linearizability.CheckConfig{Dir: dir})
+	r := check(t, surroundWithValidOps([]linearizability.Op{commit(during(0, 1), "k", 1), epoch(during(2, 3), 0)}), linearizability.CheckConfig{Dir: dir})
 	v := r.Violations[0]
 	if len(v.Files) != 3 {
-		t.Fatalf("files %v", v.Files)
+		t.Fatalf("got files %v, want 3", v.Files)
 	}
 	text, err := os.ReadFile(filepath.Join(dir, "violation-c.txt"))
 	if err != nil {
@@ -374,7 +376,7 @@ func TestViolationFiles(t *testing.T) {
 	}
 	for _, want := range []string{`commit("k") by did:plc:alice -> epoch 1`, "getEpoch() by did:plc:alice -> epoch 0", "the longest consistent order is #61"} {
 		if !strings.Contains(string(text), want) || !strings.Contains(v.String(), want) {
-			t.Errorf("%q is missing in the text:\n%s", want, text)
+			t.Errorf("%q is missing from the text:\n%s", want, text)
 		}
 	}
 	f, err := os.Open(filepath.Join(dir, "violation-c.jsonl"))
@@ -384,10 +386,10 @@ func TestViolationFiles(t *testing.T) {
 	defer f.Close()
 	h, err := linearizability.Read(f)
 	if err != nil || len(h.Ops) != len(v.Ops) || check(t, h, linearizability.CheckConfig{}).OK() {
-		t.Errorf("%d operations, %v", len(h.Ops), err)
+		t.Errorf("read %d operations, %v; want the %d that show the violation", len(h.Ops), err, len(v.Ops))
 	}
 	picture, err := os.ReadFile(filepath.Join(dir, "violation-c.html"))
 	if err != nil || !strings.Contains(string(picture), "getEpoch()") {
-		t.Errorf("no drawing: %v", err)
+		t.Errorf("the visualization is missing: %v", err)
 	}
 }

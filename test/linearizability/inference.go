@@ -7,22 +7,22 @@ import (
 	"catbird/conversation"
 )
 
-// A request without a response may have taken effect at any time, so a search through all orders would take too
-// long. But pages that other clients read often show whether and where the request took effect. The functions
-// in this file add this information to the history. They only add what follows from the history, so a correct
-// history stays correct.
+// A request without a response may have taken effect at any time, so a search through all orders
+// would take too long. But pages that other clients read often show whether and where the request
+// took effect. The functions in this file add this information to the history. They only add what
+// follows from the history, so a correct history stays correct.
 
-// placed contains the known positions of changes in the log.
-type placed struct {
+// knownPositions contains the known positions of changes in the log.
+type knownPositions struct {
 	rows   map[int64]Row   // by sequence number, as shown in pages
 	seqs   map[int64]int64 // sequence number → the request that returned it
 	epochs map[int64]int64 // epoch → the commit request that returned it
 }
 
-// placed collects the positions from all operations.
-func (s subject) placed(calls []*call) placed {
-	p := placed{rows: map[int64]Row{}, seqs: map[int64]int64{}, epochs: map[int64]int64{}}
-	s.eachRow(func(r Row) {
+// knownPositions collects the positions from all operations.
+func (s convoHistory) knownPositions(calls []*call) knownPositions {
+	p := knownPositions{rows: map[int64]Row{}, seqs: map[int64]int64{}, epochs: map[int64]int64{}}
+	s.forEachRow(func(r Row) {
 		if _, known := p.rows[r.Seq]; !known {
 			p.rows[r.Seq] = r
 		}
@@ -41,8 +41,8 @@ func (s subject) placed(calls []*call) placed {
 	return p
 }
 
-// allow reports whether a change may lead to the state next.
-func (p placed) allow(c *call, next state) bool {
+// allows reports whether a change may lead to the state next.
+func (p knownPositions) allows(c *call, next state) bool {
 	if r, seen := p.rows[next.seq]; seen && !next.log.row.same(r) {
 		return false
 	}
@@ -56,7 +56,7 @@ func (p placed) allow(c *call, next state) bool {
 	return !taken || other == c.request()
 }
 
-func (s subject) eachRow(f func(Row)) {
+func (s convoHistory) forEachRow(f func(Row)) {
 	for _, r := range s.convo.Rows {
 		f(r)
 	}
@@ -67,12 +67,12 @@ func (s subject) eachRow(f func(Row)) {
 	}
 }
 
-// resolve adds the position to changes that appear in pages, and removes changes without a response that have no
-// visible effect.
-func (s subject) resolve() subject {
+// resolve adds the position to changes that appear in pages, and removes changes without a response
+// that have no visible effect.
+func (s convoHistory) resolve() convoHistory {
 	byPayload := map[string]Row{}
-	s.eachRow(func(r Row) { byPayload[r.Payload] = r })
-	owners := s.payloads()
+	s.forEachRow(func(r Row) { byPayload[r.Payload] = r })
+	byRequest := s.payloads()
 	returned := map[request]Output{} // by any attempt
 	for i := range s.ops {
 		if op := &s.ops[i]; op.Kind.appends() && op.Output.Outcome == Succeeded {
@@ -84,7 +84,7 @@ func (s subject) resolve() subject {
 		if !op.Kind.appends() || op.Output.Outcome == Refused {
 			continue
 		}
-		if r, seen := byPayload[op.Input.Payload]; seen && owners.unique(op) {
+		if r, seen := byPayload[op.Input.Payload]; seen && byRequest.unique(op) {
 			op.place(r.Seq, r.ID)
 		}
 		if out, known := returned[op.request()]; known {
@@ -92,14 +92,15 @@ func (s subject) resolve() subject {
 		}
 	}
 	s.placeByEpoch()
-	return s.withoutUnseen(owners)
+	return s.withoutUnseen(byRequest)
 }
 
-// placeByEpoch finds the position of commits whose response has only an epoch: a page shows the commit of that
-// epoch, or there is only one free position between the previous epoch and the next one.
-func (s subject) placeByEpoch() {
+// placeByEpoch finds the position of commits whose response has only an epoch: a page shows the
+// commit of that epoch, or there is only one free position between the previous epoch and the next
+// one.
+func (s convoHistory) placeByEpoch() {
 	epochs, commits := map[int64]int64{}, map[int64]int64{} // seq → epoch, epoch → seq
-	s.eachRow(func(r Row) {
+	s.forEachRow(func(r Row) {
 		epochs[r.Seq] = r.Epoch
 		if r.Kind == conversation.KindCommit {
 			commits[r.Epoch] = r.Seq
@@ -119,14 +120,15 @@ func (s subject) placeByEpoch() {
 			op.Output.Seq = seq
 			continue
 		}
-		if before, from := around(epochs, op.Output.Epoch); from == before+2 {
+		if before, from := epochBounds(epochs, op.Output.Epoch); from == before+2 {
 			op.Output.Seq = before + 1
 		}
 	}
 }
 
-// around returns the last sequence number before the epoch, and the first one of that epoch or a later one.
-func around(epochs map[int64]int64, epoch int64) (before, from int64) {
+// epochBounds returns the last sequence number before the epoch, and the first one of that epoch or
+// a later one.
+func epochBounds(epochs map[int64]int64, epoch int64) (before, from int64) {
 	from = math.MaxInt64
 	for seq, e := range epochs {
 		if e < epoch {
@@ -138,16 +140,16 @@ func around(epochs map[int64]int64, epoch int64) (before, from int64) {
 	return before, from
 }
 
-// request identifies a request, which may have several attempts. If an idempotency key is used for something else,
-// that is a different request, which is refused.
+// request identifies a request, which may have several attempts. If an idempotency key is used with
+// a different body, that is a different request, which is refused.
 type request struct {
-	key  keyOf
+	key  scopedKey
 	body uint64
 	id   int64 // if there is no key
 }
 
 func (op *Op) request() request {
-	r := request{key: op.keyOf(), body: op.body()}
+	r := request{key: op.scopedKey(), body: op.body()}
 	if op.Input.Key == "" {
 		r.id = op.ID
 	}
@@ -167,7 +169,7 @@ func (op *Op) place(seq int64, id string) {
 // payloads maps payloads to their request; nil: several requests have this payload.
 type payloads map[string]*request
 
-func (s subject) payloads() payloads {
+func (s convoHistory) payloads() payloads {
 	p := payloads{}
 	for i := range s.ops {
 		op := &s.ops[i]
@@ -187,23 +189,23 @@ func (s subject) payloads() payloads {
 
 func (p payloads) unique(op *Op) bool { return p[op.Input.Payload] != nil }
 
-// withoutUnseen removes changes without a response that no page shows, and that can only have taken effect after
-// everything that clients have read.
-func (s subject) withoutUnseen(owners payloads) subject {
-	if s.gaps() {
+// withoutUnseen removes changes without a response that no page shows, and that can only have taken
+// effect after everything that clients have read.
+func (s convoHistory) withoutUnseen(byRequest payloads) convoHistory {
+	if s.hasGaps() {
 		return s
 	}
-	conflicts := map[keyOf]bool{} // shows that the first request took effect
+	conflicts := map[scopedKey]bool{} // shows that the first request took effect
 	for i := range s.ops {
 		if s.ops[i].Output.Code == conversation.IdempotencyConflict {
-			conflicts[s.ops[i].keyOf()] = true
+			conflicts[s.ops[i].scopedKey()] = true
 		}
 	}
-	after := s.lastPlaced()
-	out := subject{convo: s.convo}
+	after := s.lastSeqCallTime()
+	out := convoHistory{convo: s.convo}
 	for _, op := range s.ops {
-		unseen := op.Output.Outcome == Unknown && op.Output.Seq == 0 && owners.unique(&op) && !conflicts[op.keyOf()]
-		if unseen && (op.Kind == SendMessage || s.quietAfter(max(op.Call, after))) {
+		unseen := op.Output.Outcome == Unknown && op.Output.Seq == 0 && byRequest.unique(&op) && !conflicts[op.scopedKey()]
+		if unseen && (op.Kind == SendMessage || s.allHaveSeqAfter(max(op.Call, after))) {
 			continue
 		}
 		out.ops = append(out.ops, op)
@@ -211,11 +213,12 @@ func (s subject) withoutUnseen(owners payloads) subject {
 	return out
 }
 
-// gaps reports whether a sequence number is missing in all pages and responses, although they have a higher one.
-func (s subject) gaps() bool {
+// hasGaps reports whether a sequence number is missing from all pages and responses, although they
+// have a higher one.
+func (s convoHistory) hasGaps() bool {
 	seen := map[int64]bool{}
 	newest := int64(len(s.convo.Rows))
-	s.eachRow(func(r Row) { seen[r.Seq] = true })
+	s.forEachRow(func(r Row) { seen[r.Seq] = true })
 	for i := range s.ops {
 		out := s.ops[i].Output
 		newest = max(newest, out.Seq)
@@ -231,9 +234,9 @@ func (s subject) gaps() bool {
 	return false
 }
 
-// lastPlaced returns the start of the last successful operation that returned a sequence number. A change with a
-// higher number took effect after it.
-func (s subject) lastPlaced() time.Duration {
+// lastSeqCallTime returns the start of the last successful operation that returned a sequence
+// number. A change with a higher number took effect after it.
+func (s convoHistory) lastSeqCallTime() time.Duration {
 	last := time.Duration(math.MinInt64)
 	for i := range s.ops {
 		if s.ops[i].Output.Seq != 0 && s.ops[i].Output.Outcome == Succeeded {
@@ -243,8 +246,8 @@ func (s subject) lastPlaced() time.Duration {
 	return last
 }
 
-// quietAfter reports whether all responses after t have a sequence number.
-func (s subject) quietAfter(t time.Duration) bool {
+// allHaveSeqAfter reports whether all responses after t have a sequence number.
+func (s convoHistory) allHaveSeqAfter(t time.Duration) bool {
 	for i := range s.ops {
 		out := s.ops[i].Output
 		if out.Outcome != Unknown && out.Seq == 0 && s.ops[i].Return >= t {

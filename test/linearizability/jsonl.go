@@ -59,7 +59,8 @@ func Write(w io.Writer, h History) error {
 	return l.flush()
 }
 
-// Read reads a history from lines of JSON. It returns an error with the line number of the first invalid line.
+// Read reads a history from lines of JSON. It returns an error with the line number of the first
+// invalid line.
 func Read(r io.Reader) (History, error) {
 	var h History
 	lines := bufio.NewScanner(r)

@@ -15,21 +15,21 @@ type model struct {
 	start            state
 	accounts         []string // DIDs, by bit
 	anyMemberRemoves bool
-	known            placed
+	known            knownPositions
 }
 
 // state is the state of the model. It is immutable.
 type state struct {
 	epoch, seq int64
 	members    uint64 // bits by account
-	// creators are the possible creators. There can be several if members were added concurrently, until a
-	// response shows who the creator is.
+	// creators are the possible creators. There can be several if members were added concurrently,
+	// until a response shows who the creator is.
 	creators uint64
 	replaced bool
 	log      *entry
 	left     *departure
-	joined   *arrival // after the start
-	done     *doneKey
+	joined   *arrival // members added since the start of the history
+	done     *usedKey
 	// hash is the hash of all changes in their order. States with the same hash are equal.
 	hash uint64
 }
@@ -55,15 +55,15 @@ type arrival struct {
 	call   *call
 }
 
-// concurrent reports whether b, which was stored after a, may have been processed before a. If a request has several
-// attempts, any of them may have taken effect.
+// concurrent reports whether b, which was stored after a, may have been processed before a. If a
+// request has several attempts, any of them may have taken effect.
 func concurrent(a, b *call) bool {
 	return a.key != 0 || b.key != 0 || a.op.Output.Outcome == Unknown || b.op.Call <= a.op.Return
 }
 
-// doneKey is an idempotency key that was used.
-type doneKey struct {
-	before     *doneKey
+// usedKey is an idempotency key that was used.
+type usedKey struct {
+	before     *usedKey
 	key        int
 	body       uint64
 	epoch, seq int64
@@ -72,7 +72,8 @@ type doneKey struct {
 // defaultLimit is the maximum length of a page by default.
 const defaultLimit = 50
 
-// step processes c in state s. It reports whether the model returns the recorded response, and the next state.
+// step processes c in state s. It reports whether the model returns the recorded response, and the
+// next state.
 func (m *model) step(s state, c *call) (bool, state) {
 	if c.op.Output.Outcome == Unknown {
 		return m.stepUnknown(s, c)
@@ -85,23 +86,23 @@ func (m *model) step(s state, c *call) (bool, state) {
 		}
 		return out.Code == "" && out.Epoch == s.epoch, s
 	case GetMessages:
-		last, may := s.readable(c.caller)
-		if !may {
+		last, ok := s.readable(c.caller)
+		if !ok {
 			return out.Code == conversation.NotMember, s
 		}
 		return out.Code == "" && s.page(c.op.Input, s.first(c.caller), last, out), s
 	case ReadLog:
-		return out.Seq == s.seq && s.holds(s.seq, out.Rows) && int64(len(out.Rows)) == s.seq, s
+		return out.Seq == s.seq && s.endsWith(s.seq, out.Rows) && int64(len(out.Rows)) == s.seq, s
 	}
 	a, next := m.change(s, c)
-	if a.code == "" && next.seq > s.seq && !m.known.allow(c, next) {
+	if a.code == "" && next.seq > s.seq && !m.known.allows(c, next) {
 		return false, s
 	}
 	return a.matches(out), next
 }
 
-// stepUnknown processes a change without a response. It may be refused, which has no effect. A change that never took
-// effect is processed after all others, where it is not visible.
+// stepUnknown processes a change without a response. It may be refused, which has no effect. A
+// change that never took effect is processed after all others, where it is not visible.
 func (m *model) stepUnknown(s state, c *call) (bool, state) {
 	if d := s.find(c.key); d != nil {
 		return true, s
@@ -114,7 +115,7 @@ func (m *model) stepUnknown(s state, c *call) (bool, state) {
 	if a.code != "" {
 		return place == 0, s
 	}
-	return next.seq == s.seq || m.known.allow(c, next), next
+	return next.seq == s.seq || m.known.allows(c, next), next
 }
 
 // response is the response to a change.
@@ -135,8 +136,8 @@ func (a response) matches(out Output) bool {
 	return true
 }
 
-// change processes a change. Like the API, it first checks the idempotency key, then membership, the epoch, and the
-// rest.
+// change processes a change. Like the API, it first checks the idempotency key, then membership,
+// the epoch, and the rest.
 func (m *model) change(s state, c *call) (response, state) {
 	if d := s.find(c.key); d != nil {
 		if d.body != c.body {
@@ -153,12 +154,12 @@ func (m *model) change(s state, c *call) (response, state) {
 	if e := c.op.Input.Epoch; e != nil && *e != s.epoch {
 		return response{code: conversation.EpochMismatch, epoch: s.epoch}, s
 	}
-	code, s := m.refuses(s, c)
+	code, s := m.checkMembership(s, c)
 	if code != "" {
 		return response{code: code}, s
 	}
 	if c.op.Kind == ReplaceConvo {
-		s.replaced, s.hash, s.done = true, mix(s.hash^c.sum), &doneKey{before: s.done, key: c.key, body: c.body}
+		s.replaced, s.hash, s.done = true, mix(s.hash^c.sum), &usedKey{before: s.done, key: c.key, body: c.body}
 		return response{}, s
 	}
 	next := s.after(c)
@@ -168,9 +169,9 @@ func (m *model) change(s state, c *call) (response, state) {
 	return response{epoch: next.epoch, seq: next.seq}, next
 }
 
-// refuses checks the rules for changes of members. The returned state has fewer possible creators if the response
-// shows who the creator is.
-func (m *model) refuses(s state, c *call) (conversation.Code, state) {
+// checkMembership checks the rules for membership changes and returns the error code, if any. The
+// returned state has fewer possible creators if the response shows who the creator is.
+func (m *model) checkMembership(s state, c *call) (conversation.Code, state) {
 	switch c.op.Kind {
 	case AddMembers:
 		if s.members&c.who != 0 {
@@ -193,9 +194,10 @@ func (m *model) refuses(s state, c *call) (conversation.Code, state) {
 	return "", s
 }
 
-// successors returns the possible creators after the creator has left: the member who joined first, or the first by
-// DID of those who joined with one request. There can be several if members were added concurrently: the time of
-// joining is when a node began to process the request, and a delayed request is stored after later ones.
+// successors returns the possible creators after the creator has left: the member who joined first,
+// or the first by DID of those who joined with one request. There can be several if members were
+// added concurrently: the time of joining is when a node began to process the request, and a
+// delayed request is stored after later ones.
 func (m *model) successors(s state) (out uint64) {
 	type group struct {
 		who uint64
@@ -255,7 +257,7 @@ func (s state) after(c *call) state {
 		s.left = &departure{s.left, bits.TrailingZeros64(c.who), s.seq}
 	}
 	if c.key != 0 {
-		s.done = &doneKey{s.done, c.key, c.body, s.epoch, s.seq}
+		s.done = &usedKey{s.done, c.key, c.body, s.epoch, s.seq}
 	}
 	s.hash = mix(s.hash ^ c.sum)
 	return s
@@ -264,7 +266,7 @@ func (s state) after(c *call) state {
 func (s state) has(who int) bool { return s.members&bit(who) != 0 }
 
 // readable returns the last sequence number that an account can read, if any.
-func (s state) readable(who int) (last int64, may bool) {
+func (s state) readable(who int) (last int64, ok bool) {
 	if s.has(who) {
 		return s.seq, true
 	}
@@ -286,7 +288,7 @@ func (s state) first(who int) int64 {
 	return 1
 }
 
-func (s state) find(key int) *doneKey {
+func (s state) find(key int) *usedKey {
 	if key == 0 {
 		return nil
 	}
@@ -312,11 +314,11 @@ func (s state) page(in Input, from, last int64, out Output) bool {
 		first = min(max(from-1, *in.Since), last)
 		end = min(last, first+limit)
 	}
-	return int64(len(out.Rows)) == end-first && s.holds(end, out.Rows)
+	return int64(len(out.Rows)) == end-first && s.endsWith(end, out.Rows)
 }
 
-// holds reports whether rows are the last rows up to sequence number end.
-func (s state) holds(end int64, rows []Row) bool {
+// endsWith reports whether rows are the last rows up to sequence number end.
+func (s state) endsWith(end int64, rows []Row) bool {
 	e := s.log
 	for ; e != nil && e.row.Seq > end; e = e.before {
 	}
@@ -368,7 +370,7 @@ func (m *model) porcupine(stop func() bool) porcupine.Model {
 	}
 }
 
-// describe describes a state in a drawing.
+// describe describes a state for the visualization.
 func (m *model) describe(s state) string {
 	var who []string
 	for i, did := range m.accounts {

@@ -19,8 +19,9 @@ const (
 	LeaveConvo  Kind = "leaveConvo"
 	// ReplaceConvo has the id of the new conversation as its payload.
 	ReplaceConvo Kind = "replaceConvo"
-	// ReadLog is not a request. It is the whole log as stored in the database at some time between Call and
-	// Return. Recorded at the end, it shows the outcome of all requests without a response.
+	// ReadLog is not a request. It is the whole log as stored in the database at some time between
+	// Call and Return. Recorded at the end, it shows the outcome of all requests without a
+	// response.
 	ReadLog Kind = "log"
 )
 
@@ -34,10 +35,10 @@ func (k Kind) appends() bool { return k.changes() && k != ReplaceConvo }
 type Op struct {
 	// ID is the number of the operation, from 1. The Recorder sets it.
 	ID int64 `json:"id"`
-	// Client is the number of the client, from 0. Operations of one client do not overlap. It is only for readers
-	// of the history.
+	// Client is the number of the client, from 0. Operations of one client do not overlap. It is
+	// informational.
 	Client int    `json:"client"`
-	Node   string `json:"node"` // who was asked; decides nothing
+	Node   string `json:"node"` // the node that received the request; informational
 	Convo  string `json:"convo"`
 	Caller string `json:"caller"` // a DID
 	Kind   Kind   `json:"kind"`
@@ -45,21 +46,23 @@ type Op struct {
 	Input  Input  `json:"input"`
 	Output Output `json:"output"`
 
-	// Call is the time just before the request was sent, and Return just after its response was read, on the
-	// Recorder's monotonic clock. If the outcome is unknown, the request may take effect after Return.
+	// Call is the time just before the request was sent, and Return just after its response was
+	// read, on the Recorder's monotonic clock. If the outcome is unknown, the request may take
+	// effect after Return.
 	Call   time.Duration `json:"call"`
 	Return time.Duration `json:"return"`
 }
 
 // Input is the content of a request. Only the fields of its kind are set.
 type Input struct {
-	// Epoch is the epoch of a message, or expectedEpoch of a change. nil: the change applies to any epoch.
+	// Epoch is the epoch of a message, or expectedEpoch of a change. nil: the change applies to any
+	// epoch.
 	Epoch *int64 `json:"epoch,omitempty"`
 	// DIDs are the accounts to add, or the one to remove. LeaveConvo without DIDs removes the caller.
 	DIDs []string `json:"dids,omitempty"`
-	// Payload is the message or commit, or a digest of it. "" is a change without a commit. If each request of a
-	// conversation has a different payload, the outcome of requests without a response can be read from pages,
-	// which makes the check much faster.
+	// Payload is the message or commit, or a digest of it. "" is a change without a commit. If each
+	// request of a conversation has a different payload, the outcome of requests without a response
+	// can be read from pages, which makes the check much faster.
 	Payload string `json:"payload,omitempty"`
 	// Key is the idempotency key.
 	Key string `json:"key,omitempty"`
@@ -76,7 +79,8 @@ type Outcome string
 const (
 	// Succeeded requests took effect between Call and Return.
 	Succeeded Outcome = "succeeded"
-	// Refused requests had no effect, for the reason in Code, which was true at some time between Call and Return.
+	// Refused requests had no effect, for the reason in Code, which was true at some time between
+	// Call and Return.
 	Refused Outcome = "refused"
 	// Failed requests had no effect, for a reason that is not part of the conversation's state.
 	Failed Outcome = "failed"
@@ -87,11 +91,12 @@ const (
 // Output is the content of a response.
 type Output struct {
 	Outcome Outcome           `json:"outcome"`
-	Code    conversation.Code `json:"code,omitempty"` // of Refused, Failed; of Unknown if there was an answer
+	Code    conversation.Code `json:"code,omitempty"` // the error code, if there was an error response
 
 	// Epoch is the epoch in the response: the current one, or that of the new message or commit.
 	Epoch int64 `json:"epoch,omitempty"`
-	// Seq is the sequence number of the new message or commit, or lastSeq of a page. 0: it is not in the response.
+	// Seq is the sequence number of the new message or commit, or lastSeq of a page. 0: it is not
+	// in the response.
 	Seq int64 `json:"seq,omitempty"`
 	// MessageID is the id of a new message; "": it is not in the response.
 	MessageID string `json:"messageId,omitempty"`
@@ -109,8 +114,8 @@ type Row struct {
 	Payload string            `json:"payload"` // as Input.Payload
 }
 
-// Refusal returns the output for an error response. The code determines whether the outcome is Refused, Failed or
-// Unknown. current is the epoch in an EpochMismatch, and otherwise 0.
+// Refusal returns the output for an error response. The code determines whether the outcome is
+// Refused, Failed or Unknown. current is the epoch in an EpochMismatch, and otherwise 0.
 func Refusal(code conversation.Code, current int64) Output {
 	return Output{Outcome: outcomeOf(code), Code: code, Epoch: current}
 }
@@ -139,14 +144,13 @@ type Convo struct {
 	Rows    []Row    `json:"rows,omitempty"` // all rows so far, from seq 1
 }
 
-// OwnershipInterval is a time in which a node certainly served a conversation from
-// memory under one fence. The node may have begun before From and ended after To. If a
-// single request to the node showed its ownership, From is the end of the request and
-// To its beginning.
+// OwnershipInterval is a period in which a node is known to have served a conversation from memory
+// under one fence. The node may have begun before From and ended after To. If a single request to
+// the node showed its ownership, From is the end of the request and To its beginning.
 type OwnershipInterval struct {
 	Convo   string        `json:"convo"`
 	Node    string        `json:"node"`
-	Session string        `json:"session,omitempty"` // where it is known
+	Session string        `json:"session,omitempty"` // if known
 	Fence   int64         `json:"fence"`
 	From    time.Duration `json:"from"`
 	To      time.Duration `json:"to"`

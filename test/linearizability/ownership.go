@@ -15,8 +15,8 @@ const (
 // checkOwnership checks the owners of every conversation.
 func checkOwnership(all []OwnershipInterval) []Violation {
 	byConvo := map[string][]OwnershipInterval{}
-	for _, t := range all {
-		byConvo[t.Convo] = append(byConvo[t.Convo], t)
+	for _, interval := range all {
+		byConvo[interval.Convo] = append(byConvo[interval.Convo], interval)
 	}
 	var out []Violation
 	for _, list := range byConvo {
@@ -26,8 +26,8 @@ func checkOwnership(all []OwnershipInterval) []Violation {
 	return out
 }
 
-// merge joins intervals of the same owner and sorts them by start time. Each fence is used only once, so a node that
-// had it at two times also had it in between.
+// merge joins intervals of the same owner and sorts them by start time. Each fence is used only
+// once, so a node that had it at two times also had it in between.
 func merge(list []OwnershipInterval) []OwnershipInterval {
 	type owner struct {
 		node, session string
@@ -35,15 +35,15 @@ func merge(list []OwnershipInterval) []OwnershipInterval {
 	}
 	index := map[owner]int{}
 	var out []OwnershipInterval
-	for _, t := range list {
-		k := owner{t.Node, t.Session, t.Fence}
+	for _, interval := range list {
+		k := owner{interval.Node, interval.Session, interval.Fence}
 		i, known := index[k]
 		if !known {
 			index[k] = len(out)
-			out = append(out, t)
+			out = append(out, interval)
 			continue
 		}
-		out[i].From, out[i].To = min(out[i].From, t.From), max(out[i].To, t.To)
+		out[i].From, out[i].To = min(out[i].From, interval.From), max(out[i].To, interval.To)
 	}
 	slices.SortFunc(out, func(a, b OwnershipInterval) int {
 		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.Fence, b.Fence))
@@ -51,11 +51,12 @@ func merge(list []OwnershipInterval) []OwnershipInterval {
 	return out
 }
 
-// checkOwners compares each interval with the previous ones, and reports at most one violation for each.
+// checkOwners compares each interval with the previous ones, and reports at most one violation for
+// each.
 func checkOwners(list []OwnershipInterval) (out []Violation) {
 	for i, b := range list {
 		for _, a := range list[:i] {
-			rule := broken(a, b)
+			rule := violatedRule(a, b)
 			if rule == "" {
 				continue
 			}
@@ -66,8 +67,8 @@ func checkOwners(list []OwnershipInterval) (out []Violation) {
 	return out
 }
 
-// broken returns the rule that two intervals violate, "" for none. Their order may be unknown.
-func broken(a, b OwnershipInterval) (rule string) {
+// violatedRule returns the rule that two intervals violate, or "". Their order may be unknown.
+func violatedRule(a, b OwnershipInterval) (rule string) {
 	aFirst, bFirst := a.From < b.To, b.From < a.To // at some time, one was the owner before the other
 	switch {
 	case aFirst && bFirst:
@@ -79,10 +80,10 @@ func broken(a, b OwnershipInterval) (rule string) {
 }
 
 // String returns the interval as one line.
-func (t OwnershipInterval) String() string {
-	line := fmt.Sprintf("%s to %s  %s served %s under fence %d", t.From, t.To, t.Node, t.Convo, t.Fence)
-	if t.Session != "" {
-		line += " in session " + t.Session
+func (o OwnershipInterval) String() string {
+	line := fmt.Sprintf("%s to %s  %s served %s under fence %d", o.From, o.To, o.Node, o.Convo, o.Fence)
+	if o.Session != "" {
+		line += " in session " + o.Session
 	}
 	return line
 }

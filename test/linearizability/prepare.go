@@ -34,17 +34,17 @@ func (c *call) request() int64 {
 	return c.op.ID
 }
 
-// subject is the history of one conversation, ready to be checked.
-type subject struct {
+// convoHistory is the history of one conversation, ready to be checked.
+type convoHistory struct {
 	convo Convo
 	ops   []Op
 }
 
-// subjects groups operations by conversation and sorts them by start time. It omits failed operations and reads
-// without a response.
-func subjects(h History) ([]subject, error) {
+// splitByConvo groups operations by conversation and sorts them by start time. It omits failed
+// operations and reads without a response.
+func splitByConvo(h History) ([]convoHistory, error) {
 	index := map[string]int{}
-	out := make([]subject, len(h.Convos))
+	out := make([]convoHistory, len(h.Convos))
 	for i, c := range h.Convos {
 		if _, twice := index[c.ID]; twice {
 			return nil, fmt.Errorf("conversation %s is started twice", c.ID)
@@ -58,7 +58,7 @@ func subjects(h History) ([]subject, error) {
 		if !ok {
 			return nil, fmt.Errorf("operation %d is of conversation %q, which was not started", op.ID, op.Convo)
 		}
-		if err := op.wellFormed(); err != nil {
+		if err := op.validate(); err != nil {
 			return nil, fmt.Errorf("operation %d: %w", op.ID, err)
 		}
 		if op.Output.Outcome == Failed || (op.Output.Outcome == Unknown && !op.Kind.changes()) {
@@ -72,7 +72,7 @@ func subjects(h History) ([]subject, error) {
 	return out, nil
 }
 
-func (op *Op) wellFormed() error {
+func (op *Op) validate() error {
 	switch op.Kind {
 	case GetEpoch, GetMessages, Commit, ReplaceConvo, ReadLog:
 	case SendMessage:
@@ -108,7 +108,7 @@ func (op *Op) wellFormed() error {
 }
 
 // prepare returns the model of the conversation, and its operations.
-func (s subject) prepare(anyMemberRemoves bool) (*model, []*call, error) {
+func (s convoHistory) prepare(anyMemberRemoves bool) (*model, []*call, error) {
 	p := accounts{index: map[string]int{}}
 	m := &model{anyMemberRemoves: anyMemberRemoves}
 	m.start = state{epoch: s.convo.Epoch, seq: int64(len(s.convo.Rows)), members: p.bits(s.convo.Members), creators: bit(p.of(s.convo.Creator))}
@@ -116,7 +116,7 @@ func (s subject) prepare(anyMemberRemoves bool) (*model, []*call, error) {
 		m.start.log = &entry{m.start.log, r}
 	}
 	calls := make([]*call, len(s.ops))
-	keys := attempts(s.ops)
+	keys := numberRetriedKeys(s.ops)
 	for i := range s.ops {
 		calls[i] = newCall(&s.ops[i], &p, keys)
 	}
@@ -124,7 +124,7 @@ func (s subject) prepare(anyMemberRemoves bool) (*model, []*call, error) {
 		return nil, nil, fmt.Errorf("conversation %s: %d accounts, at most %d are supported", s.convo.ID, len(p.names), maxAccounts)
 	}
 	m.accounts = p.names
-	m.known = s.placed(calls)
+	m.known = s.knownPositions(calls)
 	return m, calls, nil
 }
 
@@ -150,21 +150,21 @@ func (p *accounts) bits(dids []string) (b uint64) {
 	return b
 }
 
-// keyOf identifies an idempotency key. Keys of different callers and endpoints are independent.
-type keyOf struct {
+// scopedKey identifies an idempotency key. Keys of different callers and endpoints are independent.
+type scopedKey struct {
 	caller string
 	kind   Kind
 	key    string
 }
 
-func (op *Op) keyOf() keyOf { return keyOf{op.Caller, op.Kind, op.Input.Key} }
+func (op *Op) scopedKey() scopedKey { return scopedKey{op.Caller, op.Kind, op.Input.Key} }
 
-// attempts numbers the keys of requests with several attempts.
-func attempts(ops []Op) map[keyOf]int {
-	count := map[keyOf]int{}
-	numbers := map[keyOf]int{}
+// numberRetriedKeys numbers the keys of requests with several attempts.
+func numberRetriedKeys(ops []Op) map[scopedKey]int {
+	count := map[scopedKey]int{}
+	numbers := map[scopedKey]int{}
 	for i := range ops {
-		k := ops[i].keyOf()
+		k := ops[i].scopedKey()
 		if k.key == "" {
 			continue
 		}
@@ -175,8 +175,8 @@ func attempts(ops []Op) map[keyOf]int {
 	return numbers
 }
 
-func newCall(op *Op, p *accounts, keys map[keyOf]int) *call {
-	c := &call{op: op, key: keys[op.keyOf()]}
+func newCall(op *Op, p *accounts, keys map[scopedKey]int) *call {
+	c := &call{op: op, key: keys[op.scopedKey()]}
 	if op.Kind != ReadLog {
 		c.caller = p.of(op.Caller)
 	}

@@ -11,30 +11,30 @@ import (
 	"catbird/conversation"
 )
 
-// These histories come from conversation.Decide, applied at one time within each request. They are linearizable by
-// construction, independently of the model.
+// reference produces responses by applying conversation.Decide at one instant within each request.
+// Its histories are linearizable by construction, independently of the model.
 type reference struct {
 	t      *rapid.T
 	state  conversation.State
 	log    []Row
-	keys   map[keyOf]done
+	keys   map[scopedKey]storedResult
 	joined map[string]int64
 	left   map[string]int64
 }
 
-type done struct {
+type storedResult struct {
 	digest string
 	out    Output
 }
 
-var persons = []string{"did:plc:alice", "did:plc:bob", "did:plc:carol"}
+var testAccounts = []string{"did:plc:alice", "did:plc:bob", "did:plc:carol"}
 
-// histories generates linearizable histories of requests with random times. Some requests have no response, some of those
-// have no effect, and some are repeated.
-func histories(t *rapid.T) subject {
+// generateHistory generates linearizable histories of requests with random times. Some requests
+// have no response, some of those have no effect, and some are repeated.
+func generateHistory(t *rapid.T) convoHistory {
 	ref := &reference{
-		t: t, keys: map[keyOf]done{}, joined: map[string]int64{}, left: map[string]int64{},
-		state: conversation.State{Creator: persons[0], Members: conversation.Members{}.With(time.Time{}, persons[0], persons[1])},
+		t: t, keys: map[scopedKey]storedResult{}, joined: map[string]int64{}, left: map[string]int64{},
+		state: conversation.State{Creator: testAccounts[0], Members: conversation.Members{}.With(time.Time{}, testAccounts[0], testAccounts[1])},
 	}
 	type effect struct {
 		op *Op
@@ -47,8 +47,8 @@ func histories(t *rapid.T) subject {
 		op := ref.request(i)
 		ops = append(ops, op)
 		order = append(order, effect{op, time.Duration(rapid.IntRange(int(op.Call), int(op.Return)).Draw(t, "instant"))})
-		if op.Kind.changes() && rapid.IntRange(0, 5).Draw(t, "fate") == 0 {
-			op.Output = Lost() // for now: the effect comes when it comes
+		if op.Kind.changes() && rapid.IntRange(0, 5).Draw(t, "lost") == 0 {
+			op.Output = Lost() // may take effect after Return
 			order[i].at = op.Call + time.Duration(rapid.IntRange(0, 400).Draw(t, "late"))
 		}
 	}
@@ -63,7 +63,7 @@ func histories(t *rapid.T) subject {
 			e.op.Output = out
 		}
 	}
-	s := subject{convo: Convo{ID: "c", Creator: persons[0], Members: persons[:2]}}
+	s := convoHistory{convo: Convo{ID: "c", Creator: testAccounts[0], Members: testAccounts[:2]}}
 	for _, op := range ops {
 		s.ops = append(s.ops, *op)
 	}
@@ -77,7 +77,7 @@ func histories(t *rapid.T) subject {
 func (r *reference) request(i int) *Op {
 	call := rapid.IntRange(0, 300).Draw(r.t, "call")
 	op := &Op{
-		ID: int64(i + 1), Client: i, Convo: "c", Caller: rapid.SampledFrom(persons).Draw(r.t, "caller"),
+		ID: int64(i + 1), Client: i, Convo: "c", Caller: rapid.SampledFrom(testAccounts).Draw(r.t, "caller"),
 		Call: time.Duration(call), Return: time.Duration(call + rapid.IntRange(0, 100).Draw(r.t, "took")),
 		Kind: rapid.SampledFrom([]Kind{GetEpoch, GetMessages, SendMessage, SendMessage, Commit, AddMembers, LeaveConvo}).Draw(r.t, "kind"),
 	}
@@ -88,7 +88,7 @@ func (r *reference) request(i int) *Op {
 	}
 	switch op.Kind {
 	case AddMembers, LeaveConvo:
-		in.DIDs = []string{rapid.SampledFrom(persons).Draw(r.t, "who")}
+		in.DIDs = []string{rapid.SampledFrom(testAccounts).Draw(r.t, "who")}
 	case GetMessages:
 		if rapid.Bool().Draw(r.t, "since") {
 			since := rapid.Int64Range(0, 6).Draw(r.t, "seq")
@@ -120,7 +120,7 @@ func (r *reference) do(op *Op, at time.Duration) Output {
 	if op.Input.Epoch != nil {
 		digest += fmt.Sprint(*op.Input.Epoch)
 	}
-	if d, known := r.keys[op.keyOf()]; known && op.Input.Key != "" {
+	if d, known := r.keys[op.scopedKey()]; known && op.Input.Key != "" {
 		if d.digest != digest {
 			return Refusal(conversation.IdempotencyConflict, 0)
 		}
@@ -185,7 +185,7 @@ func (r *reference) change(op *Op, digest string, at time.Duration) Output {
 		out.Seq, out.MessageID = next.Seq, id
 	}
 	if op.Input.Key != "" {
-		r.keys[op.keyOf()] = done{digest, out}
+		r.keys[op.scopedKey()] = storedResult{digest, out}
 	}
 	return out
 }
@@ -197,12 +197,12 @@ func (r *reference) current(err error) int64 {
 	return r.state.Epoch
 }
 
-// propertyLimit limits one check. Most take a millisecond.
-const propertyLimit = 2 * time.Second
+// propertyTimeout limits one check. Most take a millisecond.
+const propertyTimeout = 2 * time.Second
 
-// verdict checks a history like Check.
-func verdict(t *rapid.T, s subject) Status {
-	v, err := s.resolve().decide(t.Context(), propertyLimit, false)
+// checkStatus checks a history like Check.
+func checkStatus(t *rapid.T, s convoHistory) Status {
+	v, err := s.resolve().decide(t.Context(), propertyTimeout, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,63 +212,63 @@ func verdict(t *rapid.T, s subject) Status {
 	return v
 }
 
-// copied returns a copy of s.
-func (s subject) copied() subject {
+// sortedCopy returns a copy of s with its operations sorted by start time.
+func (s convoHistory) sortedCopy() convoHistory {
 	s.ops = slices.Clone(s.ops)
 	slices.SortStableFunc(s.ops, func(a, b Op) int { return int(a.Call - b.Call) })
 	return s
 }
 
-func TestEveryRightHistoryIsAccepted(t *testing.T) {
+func TestGeneratedHistoriesPass(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := histories(t)
-		if v := verdict(t, s.copied()); v != OK {
-			t.Fatalf("%s:\n%s", v, lines(s.ops))
+		s := generateHistory(t)
+		if v := checkStatus(t, s.sortedCopy()); v != OK {
+			t.Fatalf("%s:\n%s", v, formatOps(s.ops))
 		}
 	})
 }
 
 // A reduced history of a correct service has no violation.
-func TestReducingLeavesRightHistoriesRight(t *testing.T) {
+func TestReductionAddsNoViolation(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := histories(t).copied().resolve()
-		gone := map[int64]bool{}
+		s := generateHistory(t).sortedCopy().resolve()
+		removed := map[int64]bool{}
 		for _, op := range s.ops {
-			if rapid.Bool().Draw(t, "gone") {
-				gone[op.ID] = true
+			if rapid.Bool().Draw(t, "removed") {
+				removed[op.ID] = true
 			}
 		}
 		cut := time.Duration(rapid.IntRange(0, 1001).Draw(t, "cut"))
-		for name, smaller := range map[string]subject{
-			"cut": s.upTo(cut), "without": s.without(gone), "both": s.upTo(cut).without(gone),
+		for name, smaller := range map[string]convoHistory{
+			"cut": s.upTo(cut), "without": s.without(removed), "both": s.upTo(cut).without(removed),
 		} {
-			v, err := smaller.decide(t.Context(), propertyLimit, false)
+			v, err := smaller.decide(t.Context(), propertyTimeout, false)
 			if err != nil || v != OK {
-				t.Fatalf("%s: %s, %v:\n%s\nof:\n%s", name, v, err, lines(smaller.ops), lines(s.ops))
+				t.Fatalf("%s: %s, %v:\n%s\nof:\n%s", name, v, err, formatOps(smaller.ops), formatOps(s.ops))
 			}
 		}
 	})
 }
 
-// If a response is changed, Check reports a violation, unless the changed response is possible. The reduced history has a
-// violation, too.
-func TestWhatIsLeftOfAWrongHistoryIsWrong(t *testing.T) {
+// If a response is changed, Check reports a violation, unless the changed response is possible. The
+// reduced history has a violation, too.
+func TestReductionKeepsTheViolation(t *testing.T) {
 	found := 0
 	rapid.Check(t, func(t *rapid.T) {
-		s := histories(t).copied()
-		op := &s.ops[rapid.IntRange(0, len(s.ops)-1).Draw(t, "liar")]
-		op.Output.Epoch += rapid.SampledFrom([]int64{-1, 1}).Draw(t, "lie")
-		if op.Output.Outcome == Unknown || verdict(t, s.copied()) != Violated {
+		s := generateHistory(t).sortedCopy()
+		op := &s.ops[rapid.IntRange(0, len(s.ops)-1).Draw(t, "operation to corrupt")]
+		op.Output.Epoch += rapid.SampledFrom([]int64{-1, 1}).Draw(t, "epoch error")
+		if op.Output.Outcome == Unknown || checkStatus(t, s.sortedCopy()) != Violated {
 			return
 		}
 		s = s.resolve()
-		small := s.reduce(t.Context(), propertyLimit, false)
-		if v, err := small.decide(t.Context(), propertyLimit, false); err != nil || v != Violated || len(small.ops) > len(s.ops) {
-			t.Fatalf("%s, %v:\n%s\nof:\n%s", v, err, lines(small.ops), lines(s.ops))
+		small := s.reduce(t.Context(), propertyTimeout, false)
+		if v, err := small.decide(t.Context(), propertyTimeout, false); err != nil || v != Violated || len(small.ops) > len(s.ops) {
+			t.Fatalf("%s, %v:\n%s\nof:\n%s", v, err, formatOps(small.ops), formatOps(s.ops))
 		}
 		found++
 	})
 	if found == 0 {
-		t.Error("no lie was found out")
+		t.Error("no corrupted response was detected")
 	}
 }

@@ -11,7 +11,8 @@ import (
 
 // Recorder records the requests and responses of clients. It is safe for concurrent use.
 //
-// It keeps the whole history in memory: about 300 bytes for each operation, and 150 for each row of a page.
+// It keeps the whole history in memory: about 300 bytes for each operation, and 150 for each row of
+// a page.
 type Recorder struct {
 	clock func() time.Duration
 
@@ -25,9 +26,10 @@ type Recorder struct {
 
 // RecorderConfig configures a Recorder. The zero value is valid.
 type RecorderConfig struct {
-	// Out receives each complete record as a line of JSON, see [Read]. It may be nil.
+	// Out receives each complete record as a line of JSON; see [Read]. It may be nil.
 	Out io.Writer
-	// Clock returns the time since a fixed point and must be monotonic. nil: the time since NewRecorder.
+	// Clock returns the time since a fixed point and must be monotonic. The default is the time
+	// since NewRecorder.
 	Clock func() time.Duration
 }
 
@@ -69,8 +71,8 @@ type Pending struct {
 	op Op
 }
 
-// Invoke records that a request is about to be sent. ID, Call, Return and Output of op are ignored. The caller must
-// call Pending.Return; otherwise the outcome is unknown.
+// Invoke records that a request is about to be sent. ID, Call, Return and Output of op are ignored.
+// The caller must call Pending.Return; otherwise the outcome is unknown.
 func (r *Recorder) Invoke(op Op) *Pending {
 	p := &Pending{r: r, op: op}
 	r.mu.Lock()
@@ -101,16 +103,16 @@ func (r *Recorder) finish(p *Pending, out Output, now time.Duration) {
 	r.write(record{Op: &p.op})
 }
 
-// History returns everything that is recorded so far, without pending operations. The caller may change the slices, but
-// not the data that their elements refer to.
+// History returns everything that is recorded so far, without pending operations. The caller may
+// change the slices, but not the data that their elements refer to.
 func (r *Recorder) History() History {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return History{Convos: slices.Clone(r.h.Convos), Ops: slices.Clone(r.h.Ops), Ownership: slices.Clone(r.h.Ownership)}
 }
 
-// Close records pending operations as unknown, flushes Out and returns the first write error. The history in memory is
-// complete in any case. Close does not close Out.
+// Close records pending operations as unknown, flushes Out and returns the first write error. The
+// history in memory is complete in any case. Close does not close Out.
 func (r *Recorder) Close() error {
 	now := r.clock()
 	r.mu.Lock()

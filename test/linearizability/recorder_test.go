@@ -14,20 +14,20 @@ import (
 	"catbird/test/linearizability"
 )
 
-func TestRecorderTakesDownWhatHappens(t *testing.T) {
+func TestRecorderRecordsHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var disk bytes.Buffer
 		r := linearizability.NewRecorder(linearizability.RecorderConfig{Out: &disk})
 		r.Start(linearizability.Convo{ID: "c", Creator: alice, Members: []string{alice}})
 		<-time.After(time.Second)
-		never := r.Invoke(commit(from(0, 0), "k", 7))
+		never := r.Invoke(commit(during(0, 0), "k", 7))
 		done := r.Invoke(linearizability.Op{Convo: "c", Caller: alice, Kind: linearizability.GetEpoch, Node: "n"})
 		<-time.After(time.Second)
 		done.Return(linearizability.Output{Outcome: linearizability.Succeeded, Epoch: 3})
 		done.Return(linearizability.Lost()) // too late
 		r.Serving(linearizability.OwnershipInterval{Convo: "c", Node: "n", Fence: 1, From: 1, To: r.Now()})
 		if h := r.History(); len(h.Ops) != 1 {
-			t.Errorf("%d operations while one is pending", len(h.Ops))
+			t.Errorf("got %d operations while one is pending, want 1", len(h.Ops))
 		}
 		<-time.After(time.Second)
 		if err := r.Close(); err != nil {
@@ -52,7 +52,7 @@ func TestRecorderTakesDownWhatHappens(t *testing.T) {
 }
 
 // Each operation of concurrent clients is recorded once, with correct times.
-func TestRecorderMayBeUsedAtOnce(t *testing.T) {
+func TestRecorderIsSafeForConcurrentUse(t *testing.T) {
 	var disk bytes.Buffer
 	r := linearizability.NewRecorder(linearizability.RecorderConfig{Out: &disk})
 	var wg sync.WaitGroup
@@ -73,7 +73,7 @@ func TestRecorderMayBeUsedAtOnce(t *testing.T) {
 	}
 	h, err := linearizability.Read(&disk)
 	if err != nil || len(h.Ops) != 400 {
-		t.Fatalf("%d operations, %v", len(h.Ops), err)
+		t.Fatalf("read %d operations, %v; want 400", len(h.Ops), err)
 	}
 	ids := map[int64]bool{}
 	for _, op := range h.Ops {
@@ -83,30 +83,30 @@ func TestRecorderMayBeUsedAtOnce(t *testing.T) {
 		}
 	}
 	if len(ids) != 400 {
-		t.Errorf("%d ids", len(ids))
+		t.Errorf("got %d distinct ids, want 400", len(ids))
 	}
 }
 
-type brokenDisk struct{}
+type failingWriter struct{}
 
-func (brokenDisk) Write([]byte) (int, error) { return 0, errors.New("no space left") }
+func (failingWriter) Write([]byte) (int, error) { return 0, errors.New("no space left") }
 
 func TestWriteErrors(t *testing.T) {
-	r := linearizability.NewRecorder(linearizability.RecorderConfig{Out: brokenDisk{}})
+	r := linearizability.NewRecorder(linearizability.RecorderConfig{Out: failingWriter{}})
 	r.Start(linearizability.Convo{ID: "c"})
 	if err := r.Close(); err == nil || !strings.Contains(err.Error(), "no space left") {
-		t.Errorf("error %v", err)
+		t.Errorf("Close = %v, want the write error", err)
 	}
 	if len(r.History().Convos) != 1 {
 		t.Error("the history in memory is incomplete")
 	}
-	if err := linearizability.Write(brokenDisk{}, r.History()); err == nil {
+	if err := linearizability.Write(failingWriter{}, r.History()); err == nil {
 		t.Error("no error for a failed write")
 	}
 }
 
-func TestLines(t *testing.T) {
-	h := of(right["pages"]...)
+func TestJSONLinesRoundTrip(t *testing.T) {
+	h := historyOf(correctHistories["pages"]...)
 	h.Ownership = []linearizability.OwnershipInterval{{Convo: "c", Node: "n", Session: "s", Fence: 4, From: 1, To: 2}}
 	var b bytes.Buffer
 	if err := linearizability.Write(&b, h); err != nil {
@@ -118,12 +118,12 @@ func TestLines(t *testing.T) {
 	}
 	for _, bad := range []string{"{", "{}", "null"} {
 		if _, err := linearizability.Read(strings.NewReader(text + bad)); err == nil || !strings.HasPrefix(err.Error(), "line 10: ") {
-			t.Errorf("%q: error %v", bad, err)
+			t.Errorf("%q: got error %v, want one for line 10", bad, err)
 		}
 	}
 }
 
-func TestWhatARefusalMeans(t *testing.T) {
+func TestRefusalOutcome(t *testing.T) {
 	for code, want := range map[conversation.Code]linearizability.Outcome{
 		conversation.NotMember: linearizability.Refused, conversation.EpochMismatch: linearizability.Refused, conversation.IdempotencyConflict: linearizability.Refused,
 		conversation.Unavailable: linearizability.Failed, conversation.MailboxFull: linearizability.Failed, conversation.InternalServerError: linearizability.Failed,
@@ -132,45 +132,5 @@ func TestWhatARefusalMeans(t *testing.T) {
 		if got := linearizability.Refusal(code, 3); got.Outcome != want || got.Code != code {
 			t.Errorf("%s: %+v, want %s", code, got, want)
 		}
-	}
-}
-
-func TestOwnership(t *testing.T) {
-	serve := func(node string, fence int64, from, to int) linearizability.OwnershipInterval {
-		return linearizability.OwnershipInterval{Convo: "c", Node: node, Session: node + "'s", Fence: fence, From: time.Duration(from), To: time.Duration(to)}
-	}
-	other := serve("x", 9, 0, 100)
-	other.Convo = "d"
-	tests := map[string]struct {
-		intervals []linearizability.OwnershipInterval
-		rules     []string
-	}{
-		"sequential intervals":                 {[]linearizability.OwnershipInterval{serve("a", 1, 0, 5), serve("b", 2, 5, 9), serve("a", 4, 12, 20), other}, nil},
-		"interval between two observations":    {[]linearizability.OwnershipInterval{serve("a", 1, 0, 0), serve("a", 1, 9, 9), serve("b", 2, 10, 10)}, nil},
-		"two owners":                           {[]linearizability.OwnershipInterval{serve("a", 1, 0, 5), serve("b", 2, 4, 9)}, []string{"one at a time"}},
-		"owner within the interval of another": {[]linearizability.OwnershipInterval{serve("a", 1, 0, 0), serve("a", 1, 9, 9), serve("b", 2, 5, 5)}, []string{"one at a time"}},
-		"long interval, and one after a third": {[]linearizability.OwnershipInterval{serve("a", 1, 0, 50), serve("b", 2, 51, 52), serve("c", 3, 40, 60)}, []string{"one at a time", "one at a time"}},
-		"overlapping observations":             {[]linearizability.OwnershipInterval{serve("a", 1, 9, 2), serve("b", 2, 7, 3), serve("c", 3, 11, 8)}, nil},
-		"observation within another interval":  {[]linearizability.OwnershipInterval{serve("a", 1, 0, 10), serve("b", 2, 7, 3)}, []string{"one at a time"}},
-		"observations in the wrong order":      {[]linearizability.OwnershipInterval{serve("a", 2, 3, 1), serve("b", 1, 7, 5)}, []string{"higher fence"}},
-		"duplicate fence":                      {[]linearizability.OwnershipInterval{serve("a", 3, 0, 5), serve("b", 3, 6, 9)}, []string{"higher fence"}},
-		"decreasing fence":                     {[]linearizability.OwnershipInterval{serve("a", 3, 0, 5), serve("b", 2, 6, 9)}, []string{"higher fence"}},
-		"same node with another fence":         {[]linearizability.OwnershipInterval{serve("a", 3, 0, 5), serve("a", 4, 4, 9)}, []string{"one at a time"}},
-		"same fence with another claim":        {[]linearizability.OwnershipInterval{serve("a", 3, 0, 5), {Convo: "c", Node: "a", Session: "later", Fence: 3, From: 6, To: 7}}, []string{"higher fence"}},
-	}
-	for name, tt := range tests {
-		t.Run(name, func(t *testing.T) {
-			h := of()
-			h.Ownership = tt.intervals
-			r := check(t, h, linearizability.CheckConfig{})
-			if len(r.Violations) != len(tt.rules) || r.OK() != (len(tt.rules) == 0) {
-				t.Fatalf("%v", r.Violations)
-			}
-			for i, v := range r.Violations {
-				if !strings.Contains(v.Rule, tt.rules[i]) || v.Convo != "c" || !strings.Contains(v.Text, "served c under fence") {
-					t.Errorf("%v, want %q", v, tt.rules[i])
-				}
-			}
-		})
 	}
 }

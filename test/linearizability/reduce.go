@@ -10,18 +10,21 @@ import (
 	"catbird/conversation"
 )
 
-// A reduced history must only violate linearizability if the original one does. So an operation can only be removed if
-// the other operations of a correct history are still correct without it:
+// A reduced history may violate linearizability only if the original does. An operation can
+// therefore be removed only if the other operations of a correct history are still correct without
+// it:
 //
 //   - Reads and refused requests have no effect and can be removed.
-//   - All operations that began after a certain time can be removed, if requests that were pending at that time count
-//     as requests without a response.
-//   - A change can be removed if all later epochs and sequence numbers are reduced by one, in requests, responses and
-//     pages. No other request may depend on the members that it added or removed: none names them, and the creator
-//     never leaves, so that it does not matter who joined first.
+//   - All operations that began after a certain time can be removed, if requests that were pending
+//     at that time count as requests without a response.
+//   - A change can be removed if all later epochs and sequence numbers are reduced by one, in
+//     requests, responses and pages. No other request may depend on the members that it added or
+//     removed: none names them, and the creator never leaves, so that it does not matter who joined
+//     first.
 
-// tryLimit limits each of the many checks during a reduction. Operations are kept if a check times out.
-const tryLimit = 2 * time.Second
+// reduceCheckTimeout limits each of the many checks during a reduction. Operations are kept if a
+// check times out.
+const reduceCheckTimeout = 2 * time.Second
 
 // reducer reduces a history with a violation.
 type reducer struct {
@@ -29,9 +32,9 @@ type reducer struct {
 	anyMemberRemoves bool
 }
 
-// reduce returns the smallest part of s that still has a violation, or a larger one if the time limit is reached. s must
-// have a violation.
-func (s subject) reduce(ctx context.Context, limit time.Duration, anyMemberRemoves bool) subject {
+// reduce returns the smallest part of s that still has a violation, or a larger one if the time
+// limit is reached. s must have a violation.
+func (s convoHistory) reduce(ctx context.Context, limit time.Duration, anyMemberRemoves bool) convoHistory {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	r := reducer{ctx, anyMemberRemoves}
@@ -45,14 +48,14 @@ func (s subject) reduce(ctx context.Context, limit time.Duration, anyMemberRemov
 	return s
 }
 
-// wrong reports whether s certainly has a violation.
-func (r reducer) wrong(s subject) bool {
-	v, err := s.decide(r.ctx, tryLimit, r.anyMemberRemoves)
+// isViolated reports whether s definitely has a violation.
+func (r reducer) isViolated(s convoHistory) bool {
+	v, err := s.decide(r.ctx, reduceCheckTimeout, r.anyMemberRemoves)
 	return err == nil && v == Violated
 }
 
-// truncate returns the history until the violation became visible.
-func (r reducer) truncate(s subject) subject {
+// truncate returns the shortest prefix of the history that shows the violation.
+func (r reducer) truncate(s convoHistory) convoHistory {
 	ends := make([]time.Duration, len(s.ops))
 	for i := range s.ops {
 		ends[i] = s.ops[i].Return
@@ -61,21 +64,21 @@ func (r reducer) truncate(s subject) subject {
 	lo, hi := 0, len(ends)-1 // the history up to ends[hi] has a violation
 	for lo < hi {
 		mid := (lo + hi) / 2
-		if r.wrong(s.upTo(ends[mid])) {
+		if r.isViolated(s.upTo(ends[mid])) {
 			hi = mid
 		} else {
 			lo = mid + 1
 		}
 	}
-	if cut := s.upTo(ends[hi]); r.wrong(cut) {
+	if cut := s.upTo(ends[hi]); r.isViolated(cut) {
 		return cut
 	}
 	return s // a check timed out
 }
 
 // upTo returns the history as it was known at a certain time.
-func (s subject) upTo(end time.Duration) subject {
-	out := subject{convo: s.convo}
+func (s convoHistory) upTo(end time.Duration) convoHistory {
+	out := convoHistory{convo: s.convo}
 	for _, op := range s.ops {
 		if op.Call > end {
 			continue
@@ -93,17 +96,17 @@ func (s subject) upTo(end time.Duration) subject {
 	return out
 }
 
-// forgetPlaces removes the position of changes without a response if previous changes are missing: these changes may have
-// taken effect after the end of the history.
-func (s subject) forgetPlaces() {
-	there := map[int64]bool{}
+// forgetPlaces removes the position of changes without a response if previous changes are missing:
+// these changes may have taken effect after the end of the history.
+func (s convoHistory) forgetPlaces() {
+	present := map[int64]bool{}
 	for i := range s.ops {
 		if s.ops[i].Kind.changes() {
-			there[s.ops[i].Output.Seq] = true
+			present[s.ops[i].Output.Seq] = true
 		}
 	}
 	next := int64(len(s.convo.Rows)) + 1
-	for there[next] {
+	for present[next] {
 		next++
 	}
 	for i := range s.ops {
@@ -113,16 +116,17 @@ func (s subject) forgetPlaces() {
 	}
 }
 
-// drop tries to remove size operations at a time, starting with the newest, and reports whether any were removed.
-func (r reducer) drop(s subject, size int) (subject, bool) {
+// drop tries to remove size operations at a time, starting with the newest, and reports whether any
+// were removed.
+func (r reducer) drop(s convoHistory, size int) (convoHistory, bool) {
 	found := false
 	for end := len(s.ops); end > 0 && r.ctx.Err() == nil; {
 		begin := max(0, end-size)
-		gone := map[int64]bool{}
+		removed := map[int64]bool{}
 		for _, op := range s.ops[begin:end] {
-			gone[op.ID] = true
+			removed[op.ID] = true
 		}
-		if smaller := s.without(gone); len(smaller.ops) < len(s.ops) && r.wrong(smaller) {
+		if smaller := s.without(removed); len(smaller.ops) < len(s.ops) && r.isViolated(smaller) {
 			s, found = smaller, true
 		}
 		end = min(begin, len(s.ops))
@@ -130,20 +134,20 @@ func (r reducer) drop(s subject, size int) (subject, bool) {
 	return s, found
 }
 
-// without removes those of the operations that can be removed.
-func (s subject) without(gone map[int64]bool) subject {
+// without removes as many of the given operations as it safely can.
+func (s convoHistory) without(removed map[int64]bool) convoHistory {
 	var changes []Op
 	for _, op := range s.ops {
-		if gone[op.ID] && op.Kind.changes() && op.Output.Outcome != Refused {
+		if removed[op.ID] && op.Kind.changes() && op.Output.Outcome != Refused {
 			changes = append(changes, op)
 		}
 	}
 	s.ops = slices.DeleteFunc(slices.Clone(s.ops), func(op Op) bool {
-		return gone[op.ID] && (!op.Kind.changes() || op.Output.Outcome == Refused)
+		return removed[op.ID] && (!op.Kind.changes() || op.Output.Outcome == Refused)
 	})
 	// Start with the last change, because removing it does not change the positions of previous ones.
 	slices.SortStableFunc(changes, func(a, b Op) int { return cmp.Compare(b.Output.Seq, a.Output.Seq) })
-	for _, op := range s.free(changes) {
+	for _, op := range s.removable(changes) {
 		// It may have been removed with another attempt of the same request.
 		if slices.ContainsFunc(s.ops, func(other Op) bool { return other.ID == op.ID }) {
 			s = s.undo(op)
@@ -152,20 +156,20 @@ func (s subject) without(gone map[int64]bool) subject {
 	return s
 }
 
-// free returns those of the changes that can be removed together. Their positions must be known, and no other operation
-// may name the members that they add or remove.
-func (s subject) free(changes []Op) []Op {
+// removable returns the changes that can be removed together. Their positions must be known, and no
+// other operation may name the members that they add or remove.
+func (s convoHistory) removable(changes []Op) []Op {
 	stays := s.creatorStays()
 	for {
-		going := map[int64]bool{}
+		removing := map[int64]bool{}
 		for _, op := range changes {
-			going[op.ID] = true
+			removing[op.ID] = true
 		}
 		left := slices.DeleteFunc(slices.Clone(changes), func(op Op) bool {
 			if _, known := s.epochAt(op); op.Output.Seq == 0 || !known {
 				return true
 			}
-			return (op.Kind == AddMembers || op.Kind == LeaveConvo) && (!stays || s.named(op, going))
+			return (op.Kind == AddMembers || op.Kind == LeaveConvo) && (!stays || s.isReferenced(op, removing))
 		})
 		if len(left) == len(changes) {
 			return left
@@ -175,18 +179,18 @@ func (s subject) free(changes []Op) []Op {
 }
 
 // creatorStays reports whether the creator never leaves.
-func (s subject) creatorStays() bool {
+func (s convoHistory) creatorStays() bool {
 	return !slices.ContainsFunc(s.ops, func(op Op) bool {
 		return op.Kind == LeaveConvo && op.Output.Outcome != Refused && slices.Contains(op.targets(), s.convo.Creator)
 	})
 }
 
-// named reports whether a remaining operation names a member that op adds or removes.
-func (s subject) named(op Op, going map[int64]bool) bool {
+// isReferenced reports whether a remaining operation names a member that op adds or removes.
+func (s convoHistory) isReferenced(op Op, removing map[int64]bool) bool {
 	targets := op.targets()
 	for i := range s.ops {
 		other := &s.ops[i]
-		if going[other.ID] || same(other, &op) {
+		if removing[other.ID] || sameRequest(other, &op) {
 			continue
 		}
 		if slices.Contains(targets, other.Caller) || slices.ContainsFunc(other.targets(), func(did string) bool { return slices.Contains(targets, did) }) {
@@ -204,20 +208,20 @@ func (op *Op) targets() []string {
 	return op.Input.DIDs
 }
 
-// same reports whether two operations are attempts of one request.
-func same(a, b *Op) bool {
-	return a.ID == b.ID || (a.Input.Key != "" && a.keyOf() == b.keyOf())
+// sameRequest reports whether two operations are attempts of one request.
+func sameRequest(a, b *Op) bool {
+	return a.ID == b.ID || (a.Input.Key != "" && a.scopedKey() == b.scopedKey())
 }
 
 // undo removes all attempts of a change, and reduces all later epochs and sequence numbers.
-func (s subject) undo(c Op) subject {
-	u := undoing{seq: c.Output.Seq, epoch: math.MaxInt64}
+func (s convoHistory) undo(c Op) convoHistory {
+	u := removal{seq: c.Output.Seq, epoch: math.MaxInt64}
 	if c.Kind != SendMessage {
 		u.epoch, _ = s.epochAt(c)
 	}
-	out := subject{convo: s.convo}
+	out := convoHistory{convo: s.convo}
 	for _, op := range s.ops {
-		if same(&op, &c) {
+		if sameRequest(&op, &c) {
 			continue
 		}
 		if op, keep := u.apply(op); keep {
@@ -228,14 +232,14 @@ func (s subject) undo(c Op) subject {
 }
 
 // epochAt returns the epoch after a change.
-func (s subject) epochAt(op Op) (epoch int64, known bool) {
+func (s convoHistory) epochAt(op Op) (epoch int64, known bool) {
 	if op.Output.Outcome == Succeeded {
 		return op.Output.Epoch, true
 	}
 	if op.Kind == SendMessage {
 		return *op.Input.Epoch, true
 	}
-	s.eachRow(func(r Row) {
+	s.forEachRow(func(r Row) {
 		if r.Seq == op.Output.Seq {
 			epoch, known = r.Epoch, true
 		}
@@ -243,25 +247,26 @@ func (s subject) epochAt(op Op) (epoch int64, known bool) {
 	return epoch, known
 }
 
-// undoing is a removed change: its sequence number, and the epoch after it.
-type undoing struct{ seq, epoch int64 }
+// removal is a removed change: its sequence number, and the epoch after it.
+type removal struct{ seq, epoch int64 }
 
-func (u undoing) seqOf(n int64) int64 {
+func (u removal) seqOf(n int64) int64 {
 	if n >= u.seq {
 		return n - 1
 	}
 	return n
 }
 
-func (u undoing) epochOf(n int64) int64 {
+func (u removal) epochOf(n int64) int64 {
 	if n >= u.epoch {
 		return n - 1
 	}
 	return n
 }
 
-// apply returns an operation as it would have been without the change, or false if that is unknown.
-func (u undoing) apply(op Op) (Op, bool) {
+// apply returns an operation as it would have been without the change. It reports false if that is
+// unknown.
+func (u removal) apply(op Op) (Op, bool) {
 	if e := op.Input.Epoch; e != nil {
 		n := u.epochOf(*e)
 		op.Input.Epoch = &n
@@ -287,7 +292,7 @@ func (u undoing) apply(op Op) (Op, bool) {
 	return u.applyRows(op)
 }
 
-func (u undoing) applyRows(op Op) (Op, bool) {
+func (u removal) applyRows(op Op) (Op, bool) {
 	if op.Output.Rows == nil {
 		return op, true
 	}

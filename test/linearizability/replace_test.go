@@ -18,13 +18,13 @@ func TestReplacement(t *testing.T) {
 		ops     []Op
 		correct bool
 	}{
-		"the first one wins":    {[]Op{replace("alice", ok), replace("alice", replaced), message(replaced)}, true},
-		"its response is lost":  {[]Op{replace("alice", Lost()), message(replaced)}, true},
-		"a member leaves":       {[]Op{replace("alice", ok), {Kind: LeaveConvo, Caller: "bob", Output: Output{Outcome: Succeeded, Epoch: 1}}}, true},
-		"both win":              {[]Op{replace("alice", ok), replace("alice", ok)}, false},
-		"not by the creator":    {[]Op{replace("bob", ok)}, false},
-		"a message afterwards":  {[]Op{replace("alice", ok), message(Output{Outcome: Succeeded, Seq: 1})}, false},
-		"read-only without one": {[]Op{message(replaced)}, false},
+		"the first one wins":              {[]Op{replace("alice", ok), replace("alice", replaced), message(replaced)}, true},
+		"its response is lost":            {[]Op{replace("alice", Lost()), message(replaced)}, true},
+		"a member leaves":                 {[]Op{replace("alice", ok), {Kind: LeaveConvo, Caller: "bob", Output: Output{Outcome: Succeeded, Epoch: 1}}}, true},
+		"both win":                        {[]Op{replace("alice", ok), replace("alice", ok)}, false},
+		"not by the creator":              {[]Op{replace("bob", ok)}, false},
+		"a message afterwards":            {[]Op{replace("alice", ok), message(Output{Outcome: Succeeded, Seq: 1})}, false},
+		"read-only without a replacement": {[]Op{message(replaced)}, false},
 	} {
 		for i := range c.ops {
 			op := &c.ops[i]
@@ -32,7 +32,7 @@ func TestReplacement(t *testing.T) {
 		}
 		got, err := Check(t.Context(), History{Convos: []Convo{{ID: "c", Creator: "alice", Members: []string{"alice", "bob"}}}, Ops: c.ops}, CheckConfig{})
 		if err != nil || (len(got.Violations) == 0) != c.correct {
-			t.Errorf("%s: violations %v, %v", name, got.Violations, err)
+			t.Errorf("%s: got violations %v, %v; want correct: %v", name, got.Violations, err, c.correct)
 		}
 	}
 }

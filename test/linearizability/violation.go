@@ -14,33 +14,34 @@ import (
 const ruleLinearizable = "the requests of a conversation are linearizable: an order of all requests, consistent with their times, " +
 	"explains all responses"
 
-// drawLimit limits the search for a drawing. The history is small, because it has been reduced.
-const drawLimit = 30 * time.Second
+// drawTimeout limits the search for the visualization. The history is small, because it has been
+// reduced.
+const drawTimeout = 30 * time.Second
 
 // violation describes the violation in a reduced history, and writes the files if cfg.Dir is set.
-func (s subject) violation(cfg CheckConfig) (Violation, error) {
+func (s convoHistory) violation(cfg CheckConfig) (Violation, error) {
 	v := Violation{Convo: s.convo.ID, Rule: ruleLinearizable, Ops: s.ops}
 	m, calls, err := s.prepare(cfg.AnyMemberRemoves)
 	if err != nil {
 		return v, err
 	}
 	pm := m.porcupine(func() bool { return false })
-	_, info := porcupine.CheckOperationsVerbose(pm, operations(calls), drawLimit)
-	v.Text = s.beginning() + lines(s.ops) + m.furthest(info)
+	_, info := porcupine.CheckOperationsVerbose(pm, operations(calls), drawTimeout)
+	v.Text = s.describeStart() + formatOps(s.ops) + m.describeLongestOrder(info)
 	if cfg.Dir == "" {
 		return v, nil
 	}
 	return v, v.save(cfg.Dir, s, func(w io.Writer) error { return porcupine.Visualize(pm, info, w) })
 }
 
-// beginning describes the state at the start of a history.
-func (s subject) beginning() string {
+// describeStart describes the state at the start of a history.
+func (s convoHistory) describeStart() string {
 	return fmt.Sprintf("conversation %s of %s, created by %s, at epoch %d and seq %d\n"+
 		"(epochs and sequence numbers are counted without the omitted operations)\n",
 		s.convo.ID, strings.Join(s.convo.Members, " "), s.convo.Creator, s.convo.Epoch, len(s.convo.Rows))
 }
 
-func lines(ops []Op) string {
+func formatOps(ops []Op) string {
 	var b strings.Builder
 	for i := range ops {
 		b.WriteString(ops[i].line())
@@ -49,8 +50,8 @@ func lines(ops []Op) string {
 	return b.String()
 }
 
-// furthest describes the longest order that the search found.
-func (m *model) furthest(info porcupine.LinearizationInfo) string {
+// describeLongestOrder describes the longest order that the search found.
+func (m *model) describeLongestOrder(info porcupine.LinearizationInfo) string {
 	var best []porcupine.Operation
 	for _, partition := range info.PartialLinearizationsOperations() {
 		for _, order := range partition {
@@ -72,7 +73,7 @@ func (m *model) furthest(info porcupine.LinearizationInfo) string {
 }
 
 // save writes the files and adds their names to v.
-func (v *Violation) save(dir string, s subject, draw func(io.Writer) error) error {
+func (v *Violation) save(dir string, s convoHistory, draw func(io.Writer) error) error {
 	base := filepath.Join(dir, fileName(s.convo.ID))
 	for _, f := range []struct {
 		ext   string

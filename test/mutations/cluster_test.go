@@ -39,13 +39,13 @@ func newCluster(t testing.TB, db database, m mutation) *testCluster {
 	return c
 }
 
-// node is one server: its actors, and the dispatch of requests to them.
+// node is one server, with its dispatcher and its actors.
 type node struct {
-	cluster  *testCluster
-	name     string
-	sessions actor.Sessions
-	delivery *dispatch.Dispatcher
-	registry *actor.Registry
+	cluster    *testCluster
+	name       string
+	sessions   actor.Sessions
+	dispatcher *dispatch.Dispatcher
+	registry   *actor.Registry
 }
 
 // start starts a node that serves conversations with or without actors.
@@ -53,14 +53,14 @@ func (c *testCluster) start(name string, sessions actor.Sessions, actors bool) *
 	n := &node{cluster: c, name: name, sessions: sessions}
 	db := &mutatedNode{store: c.network, mutation: c.mutated.mutation, appending: map[string]int64{}}
 	logger := slog.New(slog.DiscardHandler)
-	n.delivery = dispatch.New(dispatch.Config{
+	n.dispatcher = dispatch.New(dispatch.Config{
 		Store: db, Policy: conversation.DefaultPolicy(), Logger: logger, Session: n.session,
 		Flags: dispatch.Flags{ActorSystem: actors, RolloutPercent: 100},
 	})
 	n.registry = actor.NewRegistry(actor.Config{
-		Store: db, Sessions: mutatedSessions{sessions, c.mutated.mutation}, Logger: logger, UsesActor: n.delivery.UsesActor,
+		Store: db, Sessions: mutatedSessions{sessions, c.mutated.mutation}, Logger: logger, UsesActor: n.dispatcher.UsesActor,
 	})
-	n.delivery.SetActors(n.registry)
+	n.dispatcher.SetActors(n.registry)
 	c.nodes = append(c.nodes, n)
 	return n
 }
@@ -85,7 +85,7 @@ func (n *node) session() string {
 	return ""
 }
 
-// manualSessions are the sessions of a node that expire when the test says so.
+// manualSessions are the sessions of a node that the test starts and expires explicitly.
 type manualSessions struct {
 	cluster *testCluster
 	node    string
@@ -120,15 +120,15 @@ func (s *manualSessions) expire() {
 	}
 }
 
-// withActors starts a node that serves conversations from memory.
-func (c *testCluster) withActors(name string) (*node, *manualSessions) {
+// startWithActors starts a node that serves conversations from memory.
+func (c *testCluster) startWithActors(name string) (*node, *manualSessions) {
 	s := &manualSessions{cluster: c, node: name}
 	s.begin()
 	return c.start(name, s, true), s
 }
 
-// withoutActors starts a node that only reads from and writes to the database.
-func (c *testCluster) withoutActors(name string) *node {
+// startWithoutActors starts a node that only reads from and writes to the database.
+func (c *testCluster) startWithoutActors(name string) *node {
 	s := &manualSessions{cluster: c, node: name}
 	s.begin()
 	return c.start(name, s, false)
@@ -138,7 +138,7 @@ func (c *testCluster) withoutActors(name string) *node {
 func (n *node) readEpoch(caller string) {
 	c := n.cluster
 	p := c.recorder.Invoke(linearizability.Op{Node: n.name, Convo: c.convo, Caller: caller, Kind: linearizability.GetEpoch})
-	epoch, err := n.delivery.Epoch(c.t.Context(), c.convo, caller)
+	epoch, err := n.dispatcher.Epoch(c.t.Context(), c.convo, caller)
 	p.Return(output(conversation.Result{Epoch: epoch}, err))
 	c.recordOwners()
 }
@@ -149,7 +149,7 @@ func (n *node) execute(ctx context.Context, caller string, cmd conversation.Comm
 	op := linearizability.Op{Node: n.name, Convo: c.convo, Caller: caller}
 	op.Kind, op.Input = input(cmd)
 	p := c.recorder.Invoke(op)
-	res, err := n.delivery.Execute(ctx, &conversation.Request{
+	res, err := n.dispatcher.Execute(ctx, &conversation.Request{
 		ID: newID(), Convo: c.convo, Caller: caller, Command: cmd, Digest: conversation.DigestOf(cmd),
 	})
 	p.Return(output(res, err))

@@ -70,11 +70,11 @@ func (d database) create(t testing.TB) string {
 	r := &conversation.Request{ID: newID(), Convo: hex.EncodeToString(id), Caller: alice}
 	c := conversation.CreateConvo{Creator: alice, Initial: []string{bob}, CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"}
 	env := conversation.Env{Now: time.Now().UTC().Truncate(time.Microsecond), Policy: conversation.DefaultPolicy()}
-	_, unit, err := c.Create(env, r)
+	_, batch, err := c.Create(env, r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := d.Create(t.Context(), persistence.CreateRequest{Request: r, Convo: c, Batch: unit}); err != nil {
+	if _, _, err := d.Create(t.Context(), persistence.CreateRequest{Request: r, Convo: c, Batch: batch}); err != nil {
 		t.Fatal(err)
 	}
 	return r.Convo

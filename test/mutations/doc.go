@@ -8,7 +8,7 @@
 //
 // The service itself is unchanged. The tests wrap what it is configured with:
 //
-//	delivery, actor            one pair for each node
+//	dispatch, actor            one pair for each node
 //	   │        └─ mutatedSessions
 //	mutatedNode
 //	   │
@@ -18,6 +18,6 @@
 //	   │
 //	fakestore or PostgreSQL
 //
-// To add a mutation, declare it in mutation_test.go, change the behaviour of one
+// To add a mutation, declare it in mutation_test.go, change the behavior of one
 // of the three wrappers, and add a schedule in which that causes a violation.
 package mutations

@@ -12,7 +12,7 @@ import (
 	"catbird/persistence"
 )
 
-// mutation is a safeguard that is removed, in words. The zero value removes none.
+// mutation describes a safeguard that is removed. The zero value removes none.
 type mutation string
 
 const (
@@ -28,7 +28,7 @@ const (
 	retryReturnsRefusal mutation = "return the refusal of a retry although the first attempt may still succeed"
 )
 
-// store is what a node uses of a database.
+// store is the part of a database that a node uses.
 type store interface {
 	persistence.Sessions
 	persistence.Claims
@@ -70,8 +70,8 @@ func (d *mutatedDatabase) Claim(ctx context.Context, session string, ids []strin
 	return claimed, err
 }
 
-// fence returns the fence to send to the database in place of the one that a
-// node sent. With the mutation ignore, that is always the current one.
+// fence returns the fence to send to the database in place of the one that a node sent. If the
+// active mutation equals ignore, it always returns the current fence, which disables the check.
 func (d *mutatedDatabase) fence(convo string, sent int64, ignore mutation) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -82,14 +82,14 @@ func (d *mutatedDatabase) fence(convo string, sent int64, ignore mutation) int64
 	return sent
 }
 
-func (d *mutatedDatabase) Append(ctx context.Context, units []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
-	units = slices.Clone(units)
-	for i, u := range units {
-		changed := *u
-		changed.Base.Fence = d.fence(u.Convo, u.Base.Fence, appendWithoutFence)
-		units[i] = &changed
+func (d *mutatedDatabase) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
+	batches = slices.Clone(batches)
+	for i, b := range batches {
+		changed := *b
+		changed.Base.Fence = d.fence(b.Convo, b.Base.Fence, appendWithoutFence)
+		batches[i] = &changed
 	}
-	return d.store.Append(ctx, units)
+	return d.store.Append(ctx, batches)
 }
 
 func (d *mutatedDatabase) Release(ctx context.Context, session string, claims []persistence.Claim) error {
@@ -102,11 +102,11 @@ func (d *mutatedDatabase) Release(ctx context.Context, session string, claims []
 
 func (d *mutatedDatabase) ExecuteDirect(ctx context.Context, r *conversation.Request, env conversation.Env) (conversation.Result, error) {
 	res, err := d.store.ExecuteDirect(ctx, r, env)
-	var held *persistence.OwnedElsewhereError
-	if d.mutation != writeDespiteClaim || !errors.As(err, &held) {
+	var ownedErr *persistence.OwnedElsewhereError
+	if d.mutation != writeDespiteClaim || !errors.As(err, &ownedErr) {
 		return res, err
 	}
-	owner := held.Owner
+	owner := ownedErr.Owner
 	if err := d.store.Release(ctx, owner.Session, []persistence.Claim{{Convo: r.Convo, Fence: owner.Fence}}); err != nil {
 		return conversation.Result{}, err
 	}
@@ -129,24 +129,24 @@ type mutatedNode struct {
 	appending map[string]int64 // epochs before the appends in progress, by conversation
 }
 
-func (n *mutatedNode) Append(ctx context.Context, units []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
+func (n *mutatedNode) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	n.mu.Lock()
-	for _, u := range units {
-		n.appending[u.Convo] = u.Base.Epoch
+	for _, b := range batches {
+		n.appending[b.Convo] = b.Base.Epoch
 	}
 	n.mu.Unlock()
 	defer func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		for _, u := range units {
-			delete(n.appending, u.Convo)
+		for _, b := range batches {
+			delete(n.appending, b.Convo)
 		}
 	}()
-	return n.store.Append(ctx, units)
+	return n.store.Append(ctx, batches)
 }
 
-// Epoch is called while the node does not answer from memory, for example during
-// an append. With readDuringAppend it returns what the node has in memory.
+// Epoch is called while the node does not serve reads from memory, for example during an append.
+// With readDuringAppend it returns what the node has in memory.
 func (n *mutatedNode) Epoch(ctx context.Context, convo, caller string) (int64, error) {
 	n.mu.Lock()
 	epoch, ok := n.appending[convo]
@@ -164,7 +164,7 @@ func (n *mutatedNode) ExecuteDirect(ctx context.Context, r *conversation.Request
 	}
 	res, err := n.store.ExecuteDirect(ctx, &attempt, env)
 	if n.mutation == retryReturnsRefusal && errors.Is(err, persistence.ErrOutcomeUnknown) {
-		// The retry happens here, so that delivery does not know of the first attempt.
+		// The retry happens here, so that the first attempt is hidden from the dispatcher.
 		attempt.Retry = true
 		return n.store.ExecuteDirect(ctx, &attempt, env)
 	}

@@ -29,13 +29,13 @@ const (
 
 // fault is what happens to one statement.
 type fault struct {
-	delay      <-chan struct{} // the statement reaches the database once this is closed; nil: at once
+	delay      <-chan struct{} // the statement reaches the database once this is closed; nil: immediately
 	delayReply <-chan struct{} // the same for the reply
-	// replyLost: the node gets ErrOutcomeUnknown at once, and the statement is
-	// executed nevertheless.
+	// replyLost returns ErrOutcomeUnknown to the node immediately, but still executes the
+	// statement.
 	replyLost bool
-	// refused: this and all later statements of the kind get ErrUnavailable and
-	// are not executed.
+	// refused fails this and all later statements of the kind with ErrUnavailable, without
+	// executing them.
 	refused bool
 
 	sent     chan struct{} // closed when the node has sent the statement
@@ -77,7 +77,7 @@ func send[T any](ctx context.Context, n *network, op operation, execute func(con
 	close(f.sent)
 	deliver := func() (T, error) {
 		wait(f.delay)
-		reply, err := execute(context.WithoutCancel(ctx)) // a statement that was sent cannot be cancelled
+		reply, err := execute(context.WithoutCancel(ctx)) // a statement that was sent cannot be canceled
 		close(f.executed)
 		wait(f.delayReply)
 		return reply, err
@@ -95,9 +95,9 @@ func wait(done <-chan struct{}) {
 	}
 }
 
-func (n *network) Append(ctx context.Context, units []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
+func (n *network) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	return send(ctx, n, appendRows, func(ctx context.Context) ([]persistence.AppendOutcome, error) {
-		return n.store.Append(ctx, units)
+		return n.store.Append(ctx, batches)
 	})
 }
 

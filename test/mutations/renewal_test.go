@@ -30,7 +30,7 @@ func TestEndingARenewedSessionIsDetected(t *testing.T) {
 			c := newCluster(t, db, m)
 			func() {
 				defer c.stop()
-				a, b := c.withManagedSession(t, "a"), c.withManagedSession(t, "b")
+				a, b := c.startWithManagedSession(t, "a"), c.startWithManagedSession(t, "b")
 				a.readEpoch(alice)
 				f := &renewalFaults{session: a.session(), ending: make(chan struct{})}
 				mem.SetFaults(f.next)
@@ -49,21 +49,21 @@ func TestEndingARenewedSessionIsDetected(t *testing.T) {
 	}
 }
 
-// withManagedSession starts a node whose session is renewed as in production.
-func (c *testCluster) withManagedSession(t *testing.T, name string) *node {
+// startWithManagedSession starts a node whose session is renewed as in production.
+func (c *testCluster) startWithManagedSession(t *testing.T, name string) *node {
 	t.Helper()
-	k := session.NewManager(session.Config{Store: c.mutated, Node: name, TTL: sessionTTL, Logger: slog.New(slog.DiscardHandler)})
+	manager := session.NewManager(session.Config{Store: c.mutated, Node: name, TTL: sessionTTL, Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		if err := k.Stop(ctx); err != nil {
+		if err := manager.Stop(ctx); err != nil {
 			t.Errorf("stopping the session of %s: %v", name, err)
 		}
 	})
-	if err := k.Start(t.Context()); err != nil {
+	if err := manager.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return c.start(name, managedSessions{k}, true)
+	return c.start(name, managedSessions{manager}, true)
 }
 
 type managedSessions struct{ *session.Manager }
@@ -72,7 +72,7 @@ func (s managedSessions) Current() actor.Session {
 	if current := s.Manager.Current(); current != nil {
 		return current
 	}
-	return nil // a nil *cluster.Session in the interface would not equal nil
+	return nil // a nil *session.Session in the interface would not equal nil
 }
 
 // renewalFaults lose every renewal of a session except one, which succeeds while

@@ -14,8 +14,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 var schedules = []struct {
 	mutation mutation
 	run      func(c *testCluster)
-	// twoOwners: the checker also reports two nodes that serve the conversation
-	// from memory at once.
+	// twoOwners is set if the checker also reports that two nodes serve the conversation from
+	// memory at the same time.
 	twoOwners bool
 }{
 	{appendWithoutFence, appendArrivesAfterExpiry, false},
@@ -69,7 +69,7 @@ func checkDetected(t *testing.T, c *testCluster, twoOwners bool) {
 		}
 	}
 	if report.OK() == mutated || (order > 0) != mutated || (owners > 0) != (mutated && twoOwners) {
-		t.Errorf("mutated: %v: %d violations of linearizability, %d of single ownership: %+v", mutated, order, owners, report.Results)
+		t.Errorf("mutated: %v: got %d violations of linearizability and %d of single ownership, want violations only if mutated: %+v", mutated, order, owners, report.Results)
 	}
 }
 
@@ -78,9 +78,9 @@ func commit(text string) conversation.Command { return conversation.Commit{Commi
 // An append is delayed until the session of its node has expired and another
 // node has loaded the conversation.
 func appendArrivesAfterExpiry(c *testCluster) {
-	a, session := c.withActors("a")
-	b, _ := c.withActors("b")
-	reader := c.withoutActors("reader")
+	a, session := c.startWithActors("a")
+	b, _ := c.startWithActors("b")
+	reader := c.startWithoutActors("reader")
 	a.readEpoch(alice)
 	arrive := make(chan struct{})
 	late := c.network.inject(appendRows, fault{delay: arrive})
@@ -99,8 +99,8 @@ func appendArrivesAfterExpiry(c *testCluster) {
 // The reply to a release is lost, and the release is delayed until its node has
 // loaded the conversation again.
 func releaseArrivesAfterReload(c *testCluster) {
-	a, _ := c.withActors("a")
-	writer := c.withoutActors("writer")
+	a, _ := c.startWithActors("a")
+	writer := c.startWithoutActors("writer")
 	a.readEpoch(alice)
 	arrive := make(chan struct{})
 	late := c.network.inject(releaseClaim, fault{replyLost: true, delay: arrive})
@@ -117,8 +117,8 @@ func releaseArrivesAfterReload(c *testCluster) {
 // The reply to an append is lost, and the append is delayed until its node has
 // loaded the conversation again.
 func appendArrivesAfterReload(c *testCluster) {
-	a, _ := c.withActors("a")
-	reader := c.withoutActors("reader")
+	a, _ := c.startWithActors("a")
+	reader := c.startWithoutActors("reader")
 	a.readEpoch(alice)
 	arrive := make(chan struct{})
 	late := c.network.inject(appendRows, fault{replyLost: true, delay: arrive})
@@ -134,16 +134,16 @@ func appendArrivesAfterReload(c *testCluster) {
 // A node without actors writes to a conversation that another node serves from
 // memory.
 func writeWithoutActors(c *testCluster) {
-	a, _ := c.withActors("a")
-	writer := c.withoutActors("writer")
+	a, _ := c.startWithActors("a")
+	writer := c.startWithoutActors("writer")
 	a.readEpoch(alice)
 	writer.tryCommit()
 	writer.readEpoch(alice)
 	a.readEpoch(alice)
 }
 
-// tryCommit sends a commit to a node without actors and cancels the request after
-// the first attempt, since the node retries while another one owns the conversation.
+// tryCommit sends a commit to a node without actors and cancels the request after the first
+// attempt, because the node retries while another one owns the conversation.
 func (n *node) tryCommit() {
 	attempt := n.cluster.network.inject(writeDirect, fault{})
 	cancel, done := n.executeAsync(alice, commit("commit"))
@@ -155,8 +155,8 @@ func (n *node) tryCommit() {
 // A node receives a read after its session has expired and another node has
 // stored a commit.
 func readFromExpiredOwner(c *testCluster) {
-	a, session := c.withActors("a")
-	b, _ := c.withActors("b")
+	a, session := c.startWithActors("a")
+	b, _ := c.startWithActors("b")
 	a.readEpoch(alice)
 	session.expire()
 	b.execute(c.t.Context(), alice, commit("commit"))
@@ -164,10 +164,10 @@ func readFromExpiredOwner(c *testCluster) {
 	a.readEpoch(alice)
 }
 
-// The same, but the node has begun a new session before the read.
+// Like readFromExpiredOwner, but the node has begun a new session before the read.
 func readFromRestartedSession(c *testCluster) {
-	a, session := c.withActors("a")
-	b, _ := c.withActors("b")
+	a, session := c.startWithActors("a")
+	b, _ := c.startWithActors("b")
 	a.readEpoch(alice)
 	session.expire()
 	b.execute(c.t.Context(), alice, commit("commit"))
@@ -178,8 +178,8 @@ func readFromRestartedSession(c *testCluster) {
 // A commit is stored and visible to other nodes, but its own node has not
 // received the reply yet.
 func readBeforeReply(c *testCluster) {
-	a, _ := c.withActors("a")
-	reader := c.withoutActors("reader")
+	a, _ := c.startWithActors("a")
+	reader := c.startWithoutActors("reader")
 	a.readEpoch(alice)
 	reply := make(chan struct{})
 	slow := c.network.inject(appendRows, fault{delayReply: reply})
@@ -193,7 +193,7 @@ func readBeforeReply(c *testCluster) {
 
 // A message is stored, but the reply is lost and the node retries.
 func retryAfterSuccess(c *testCluster) {
-	a := c.withoutActors("a")
+	a := c.startWithoutActors("a")
 	first := c.network.inject(writeDirect, fault{replyLost: true})
 	retry := c.network.inject(writeDirect, fault{delay: first.executed})
 	_, done := a.executeAsync(alice, conversation.Send{Ciphertext: []byte("message")})
@@ -204,7 +204,7 @@ func retryAfterSuccess(c *testCluster) {
 // The reply to bob's commit is lost and the commit is delayed. Bob is removed, so
 // the retry is refused. The commit arrives after bob has been added again.
 func retryIsRefused(c *testCluster) {
-	a := c.withoutActors("a")
+	a := c.startWithoutActors("a")
 	arrive, arriveRetry := make(chan struct{}), make(chan struct{})
 	late := c.network.inject(writeDirect, fault{replyLost: true, delay: arrive})
 	retry := c.network.inject(writeDirect, fault{delay: arriveRetry})
