@@ -1,4 +1,4 @@
-// Package network provides connections and networks for tests that fail on demand.
+// Package network gives tests connections and networks that fail on demand.
 //
 // A [Proxy] between a client and a server delays, blocks or breaks their connections. A
 // [Network] connects hosts, which are Linux network namespaces: packets between two hosts can

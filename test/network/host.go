@@ -14,17 +14,17 @@ type Host struct {
 	// Addr is the host's IP address.
 	Addr string
 
-	own *namespace
+	ns *namespace
 }
 
 // Do calls f on the host, on a thread of its own: sockets that f opens and processes that it
 // starts belong to the host.
-func (h *Host) Do(f func() error) error { return h.own.do(f) }
+func (h *Host) Do(f func() error) error { return h.ns.do(f) }
 
-// Listen listens on a free port of the host's loopback interface. So processes on the host can
+// Listen listens on a free port of the host's loopback interface, so that processes on the host can
 // connect to this process.
 func (h *Host) Listen() (l net.Listener, err error) {
-	err = h.own.do(func() (err error) {
+	err = h.ns.do(func() (err error) {
 		l, err = net.Listen("tcp", "127.0.0.1:0")
 		return err
 	})
@@ -33,7 +33,7 @@ func (h *Host) Listen() (l net.Listener, err error) {
 
 // DialContext connects to an IP address from the host.
 func (h *Host) DialContext(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	err = h.own.do(func() (err error) {
+	err = h.ns.do(func() (err error) {
 		conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
 		return err
 	})
@@ -46,26 +46,26 @@ const unusedMAC = "02:00:00:00:00:ff"
 // Block drops all packets from h to the other host until Unblock. Packets in the other
 // direction still arrive.
 func (h *Host) Block(to *Host) error {
-	return h.own.ip("neigh replace " + to.Addr + " lladdr " + unusedMAC + " dev eth0 nud permanent")
+	return h.ns.ip("neigh replace " + to.Addr + " lladdr " + unusedMAC + " dev eth0 nud permanent")
 }
 
 // Unblock reverts Block. It does nothing if no packets are dropped.
 func (h *Host) Unblock(to *Host) error {
-	return h.own.ip("neigh flush to " + to.Addr + " dev eth0 nud permanent")
+	return h.ns.ip("neigh flush to " + to.Addr + " dev eth0 nud permanent")
 }
 
 // errNoThrottle means that this machine cannot limit bandwidth.
 var errNoThrottle = errors.New("limiting bandwidth needs the program tc and a kernel with htb and u32")
 
-// Throttle limits the bandwidth from h to the other host until Unthrottle. Packets beyond it
-// are queued, and dropped when the queue is full. Only one host at a time can be throttled for
-// h. It returns an error if this machine does not support it.
+// Throttle limits the bandwidth from h to the other host until Unthrottle. Packets beyond it are
+// queued, and dropped when the queue is full. h can throttle traffic to only one host at a time.
+// Throttle returns an error if this machine does not support it.
 func (h *Host) Throttle(to *Host, bitsPerSecond int) error {
 	if _, err := exec.LookPath("tc"); err != nil {
 		return fmt.Errorf("%w: %w", errNoThrottle, err)
 	}
-	err := h.own.batch("tc",
-		unlimited,
+	err := h.ns.batch("tc",
+		removeQdisc,
 		"qdisc replace dev eth0 root handle 1: htb default 1 r2q 1",
 		"class add dev eth0 parent 1: classid 1:1 htb rate 10gbit quantum 60000",
 		fmt.Sprintf("class add dev eth0 parent 1: classid 1:2 htb rate %dbit quantum 1500", bitsPerSecond),
@@ -79,7 +79,7 @@ func (h *Host) Throttle(to *Host, bitsPerSecond int) error {
 	return nil
 }
 
-const unlimited = "qdisc replace dev eth0 root noqueue"
+const removeQdisc = "qdisc replace dev eth0 root noqueue"
 
 // Unthrottle reverts Throttle. It does nothing if no host is throttled.
-func (h *Host) Unthrottle() error { return h.own.batch("tc", unlimited) }
+func (h *Host) Unthrottle() error { return h.ns.batch("tc", removeQdisc) }

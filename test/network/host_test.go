@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// pair returns both ends of a connection from a to b.
-func pair(t *testing.T, a, b *Host) (atA, atB net.Conn) {
+// connectHosts returns both ends of a connection from a to b.
+func connectHosts(t *testing.T, a, b *Host) (atA, atB net.Conn) {
 	t.Helper()
 	var l net.Listener
-	if err := b.own.do(func() (err error) { l, err = net.Listen("tcp", b.Addr+":0"); return err }); err != nil {
+	if err := b.ns.do(func() (err error) { l, err = net.Listen("tcp", b.Addr+":0"); return err }); err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
@@ -43,7 +43,7 @@ func arrives(t *testing.T, from, to net.Conn, within time.Duration) bool {
 func TestBlock(t *testing.T) {
 	n := newNetwork(t, 3)
 	a, b, c := n.Hosts()[0], n.Hosts()[1], n.Hosts()[2]
-	atA, atB := pair(t, a, b)
+	atA, atB := connectHosts(t, a, b)
 	if !arrives(t, atA, atB, 10*time.Second) {
 		t.Fatal("no data arrives")
 	}
@@ -56,10 +56,10 @@ func TestBlock(t *testing.T) {
 	if !arrives(t, atB, atA, 10*time.Second) {
 		t.Error("data from b to a does not arrive")
 	}
-	if err := reaches(a.DialContext, listenOn(t, c), long); err != nil {
+	if err := tryDial(a.DialContext, listenOn(t, c), successTimeout); err != nil {
 		t.Errorf("a cannot connect to c: %v", err)
 	}
-	for range 2 { // it can be repeated
+	for range 2 { // Unblock is idempotent
 		if err := a.Unblock(b); err != nil {
 			t.Fatal(err)
 		}
@@ -79,18 +79,18 @@ func TestThrottle(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	atA, atB := pair(t, a, b)
-	if _, err := atA.Write(make([]byte, 20_000)); err != nil { // twenty seconds
+	atA, atB := connectHosts(t, a, b)
+	if _, err := atA.Write(make([]byte, 20_000)); err != nil { // takes 20 s at this bandwidth
 		t.Fatal(err)
 	}
-	if received(t, atB, 20_000, time.Second) {
+	if receivesBytes(t, atB, 20_000, time.Second) {
 		t.Error("b received data too early")
 	}
-	atA, atC := pair(t, a, c)
+	atA, atC := connectHosts(t, a, c)
 	if _, err := atA.Write(make([]byte, 20_000)); err != nil {
 		t.Fatal(err)
 	}
-	if !received(t, atC, 20_000, 10*time.Second) {
+	if !receivesBytes(t, atC, 20_000, 10*time.Second) {
 		t.Error("the connection to c is throttled, too")
 	}
 	for range 2 {
@@ -104,16 +104,16 @@ func TestThrottle(t *testing.T) {
 	if err := a.Unthrottle(); err != nil {
 		t.Fatal(err)
 	}
-	atA, atB = pair(t, a, b)
+	atA, atB = connectHosts(t, a, b)
 	if _, err := atA.Write(make([]byte, 20_000)); err != nil {
 		t.Fatal(err)
 	}
-	if !received(t, atB, 20_000, 10*time.Second) {
+	if !receivesBytes(t, atB, 20_000, 10*time.Second) {
 		t.Error("the connection to b is still throttled")
 	}
 }
 
-func received(t *testing.T, c net.Conn, want int, within time.Duration) bool {
+func receivesBytes(t *testing.T, c net.Conn, want int, within time.Duration) bool {
 	t.Helper()
 	if err := c.SetReadDeadline(time.Now().Add(within)); err != nil {
 		t.Fatal(err)

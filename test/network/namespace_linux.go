@@ -14,7 +14,7 @@ type namespace struct{ f *os.File }
 
 func newNamespace() (*namespace, error) {
 	ns := &namespace{}
-	err := onThread(func() error {
+	err := runOnNewThread(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			return fmt.Errorf("create a network namespace: %w", err)
 		}
@@ -34,7 +34,7 @@ func newNamespace() (*namespace, error) {
 // do calls f in the namespace. Sockets that f opens and processes that it starts belong to the
 // namespace, but goroutines that it starts do not.
 func (ns *namespace) do(f func() error) error {
-	return onThread(func() error {
+	return runOnNewThread(func() error {
 		if err := unix.Setns(int(ns.f.Fd()), unix.CLONE_NEWNET); err != nil {
 			return fmt.Errorf("enter a network namespace: %w", err)
 		}
@@ -47,9 +47,9 @@ func (ns *namespace) path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Get
 
 func (ns *namespace) close() { _ = ns.f.Close() }
 
-// onThread calls f on a new thread, which then ends, because other goroutines must not run in
+// runOnNewThread calls f on a new thread, which then ends, because other goroutines must not run in
 // the namespace.
-func onThread(f func() error) error {
+func runOnNewThread(f func() error) error {
 	done := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread() // never unlocked, so that the thread ends with the goroutine

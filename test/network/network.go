@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Network connects hosts by a virtual switch. Hosts reach each other and nothing else. It
-// needs Linux, root and the program ip.
+// Network connects hosts by a virtual switch. Hosts reach each other and nothing else. It needs
+// Linux, root and the ip command.
 //
 // The kernel removes a network when this process and all processes on its hosts have ended.
 type Network struct {
@@ -18,7 +18,7 @@ type Network struct {
 	hosts []*Host
 }
 
-// The hosts are 10.7.0.1 to .254.
+// maxHosts is the number of addresses from 10.7.0.1 to 10.7.0.254.
 const maxHosts = 254
 
 // New returns a network of n hosts. The caller must close it.
@@ -54,33 +54,33 @@ func (n *Network) build(hosts int) error {
 func (n *Network) Hosts() []*Host { return n.hosts }
 
 func (n *Network) add(i int) error {
-	own, err := newNamespace()
+	ns, err := newNamespace()
 	if err != nil {
 		return err
 	}
-	h := &Host{Addr: fmt.Sprintf("10.7.0.%d", i), own: own}
+	h := &Host{Addr: fmt.Sprintf("10.7.0.%d", i), ns: ns}
 	n.hosts = append(n.hosts, h)
 	port := fmt.Sprintf("port%d", i)
 	err = n.hub.ip(
-		"link add "+port+" type veth peer name eth0 netns "+own.path(),
+		"link add "+port+" type veth peer name eth0 netns "+ns.path(),
 		"link set "+port+" up master switch",
 	)
 	if err != nil {
 		return err
 	}
-	return own.ip("link set lo up", "address add "+h.Addr+"/24 dev eth0", "link set eth0 up")
+	return ns.ip("link set lo up", "address add "+h.Addr+"/24 dev eth0", "link set eth0 up")
 }
 
 // Close removes the network. Processes that still run on its hosts are disconnected.
 func (n *Network) Close() {
 	for _, h := range n.hosts {
-		h.own.close()
+		h.ns.close()
 	}
 	n.hub.close()
 }
 
-// DialContext connects to an address of a host from the same host, so that faults between
-// hosts do not matter.
+// DialContext connects to an address of a host from the same host, so that faults between hosts do
+// not affect the connection.
 func (n *Network) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	ip, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -94,7 +94,7 @@ func (n *Network) DialContext(ctx context.Context, network, address string) (net
 	return nil, fmt.Errorf("no host of this network has the address %s", ip)
 }
 
-// ip runs commands of the program ip in the namespace.
+// ip runs commands of the ip tool in the namespace.
 func (ns *namespace) ip(commands ...string) error { return ns.batch("ip", commands...) }
 
 // batch runs commands of a program that reads them from standard input.

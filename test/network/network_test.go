@@ -29,7 +29,7 @@ func newNetwork(t *testing.T, hosts int) *Network {
 func listenOn(t *testing.T, h *Host) string {
 	t.Helper()
 	var l net.Listener
-	err := h.own.do(func() (err error) {
+	err := h.ns.do(func() (err error) {
 		l, err = net.Listen("tcp", h.Addr+":0")
 		return err
 	})
@@ -52,11 +52,11 @@ func listenOn(t *testing.T, h *Host) string {
 }
 
 const (
-	soon = 500 * time.Millisecond // for connections that fail
-	long = 20 * time.Second       // for connections that succeed, on a busy machine
+	failureTimeout = 500 * time.Millisecond // for connections that fail
+	successTimeout = 20 * time.Second       // for connections that succeed, on a busy machine
 )
 
-func reaches(dial func(context.Context, string, string) (net.Conn, error), address string, within time.Duration) error {
+func tryDial(dial func(context.Context, string, string) (net.Conn, error), address string, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	c, err := dial(ctx, "tcp", address)
@@ -71,15 +71,15 @@ func TestNetwork(t *testing.T) {
 	a, b, c := n.Hosts()[0], n.Hosts()[1], n.Hosts()[2]
 	atA := listenOn(t, a)
 	for _, h := range n.Hosts() {
-		if err := reaches(h.DialContext, atA, long); err != nil {
+		if err := tryDial(h.DialContext, atA, successTimeout); err != nil {
 			t.Errorf("%s cannot connect to %s: %v", h.Addr, atA, err)
 		}
 	}
-	if err := reaches((&net.Dialer{}).DialContext, atA, soon); err == nil {
+	if err := tryDial((&net.Dialer{}).DialContext, atA, failureTimeout); err == nil {
 		t.Error("this machine can connect to a host")
 	}
-	outside, _ := echo(t)
-	if err := reaches(a.DialContext, outside, soon); err == nil {
+	outside, _ := startEchoServer(t)
+	if err := tryDial(a.DialContext, outside, failureTimeout); err == nil {
 		t.Error("a host can connect to this machine")
 	}
 
@@ -87,26 +87,26 @@ func TestNetwork(t *testing.T) {
 		t.Fatal(err)
 	}
 	var timeout net.Error
-	if err := reaches(b.DialContext, atA, soon); !errors.As(err, &timeout) || !timeout.Timeout() {
+	if err := tryDial(b.DialContext, atA, failureTimeout); !errors.As(err, &timeout) || !timeout.Timeout() {
 		t.Errorf("connecting to a blocked host: %v, want a timeout", err)
 	}
-	if err := reaches(n.DialContext, atA, long); err != nil {
+	if err := tryDial(n.DialContext, atA, successTimeout); err != nil {
 		t.Errorf("a blocked host cannot connect to itself: %v", err)
 	}
-	if err := reaches(b.DialContext, listenOn(t, c), long); err != nil {
+	if err := tryDial(b.DialContext, listenOn(t, c), successTimeout); err != nil {
 		t.Errorf("the other hosts cannot connect to each other: %v", err)
 	}
 	if err := errors.Join(b.Unblock(a), c.Unblock(a)); err != nil {
 		t.Fatal(err)
 	}
-	if err := reaches(b.DialContext, atA, long); err != nil {
+	if err := tryDial(b.DialContext, atA, successTimeout); err != nil {
 		t.Errorf("after Unblock: %v", err)
 	}
 }
 
 func TestProxyOnAHost(t *testing.T) {
 	n := newNetwork(t, 1)
-	target, _ := echo(t)
+	target, _ := startEchoServer(t)
 	h := n.Hosts()[0]
 	l, err := h.Listen()
 	if err != nil {

@@ -39,7 +39,7 @@ func openGate() gate {
 	return g
 }
 
-// shut returns a gate that blocks data: g, if it does already.
+// shut returns a gate that blocks data. It returns g if g already blocks.
 func (g gate) shut() gate {
 	select {
 	case <-g:
@@ -58,10 +58,10 @@ func (g gate) open() {
 	}
 }
 
-// hold blocks the rest of the data that one client sends, see HoldAfter.
+// hold blocks the rest of the data that one client sends; see HoldAfter.
 type hold struct {
 	after   []byte
-	link    *link         // of the client, nil until it has sent after
+	link    *link         // the client's connection; nil until a request contains after
 	reached chan struct{} // closed when data is blocked
 	gate    gate
 }
@@ -179,9 +179,9 @@ func (p *Proxy) DropResponse(text string) {
 	p.dropAfter = []byte(text)
 }
 
-// HoldAfter forwards the next request that contains text, and then blocks further data of the
-// same client until Restore. So the server receives the beginning of a long request and waits
-// for the rest. The returned channel is closed when data is blocked.
+// HoldAfter forwards the next request that contains text, and then blocks further data of the same
+// client until Restore. The server therefore receives the beginning of a long request and waits for
+// the rest. The returned channel is closed when data is blocked.
 func (p *Proxy) HoldAfter(text string) <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,8 +12,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// echo returns the address of a server that echoes requests, and a channel with the requests.
-func echo(t *testing.T) (string, <-chan string) {
+// startEchoServer returns the address of a server that echoes requests, and a channel with the
+// requests.
+func startEchoServer(t *testing.T) (string, <-chan string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +58,7 @@ func exchange(t *testing.T, c net.Conn, text string) error {
 }
 
 func TestProxy(t *testing.T) {
-	target, got := echo(t)
+	target, got := startEchoServer(t)
 	p := NewProxy(t, target)
 	dial := func() net.Conn {
 		c, err := net.Dial("tcp", p.Addr())
@@ -87,15 +88,15 @@ func TestProxy(t *testing.T) {
 	<-got
 
 	p.Stall()
-	answered := make(chan error, 1)
-	go func() { answered <- exchange(t, c, "stalled") }()
+	responded := make(chan error, 1)
+	go func() { responded <- exchange(t, c, "stalled") }()
 	select {
 	case <-got:
 		t.Fatal("data passed a stalled proxy")
 	case <-time.After(50 * time.Millisecond):
 	}
 	p.Restore()
-	if err := <-answered; err != nil {
+	if err := <-responded; err != nil {
 		t.Fatal(err)
 	}
 	<-got
@@ -106,7 +107,7 @@ func TestProxy(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d := time.Since(start); d < 60*time.Millisecond {
-		t.Fatalf("a request took %v, with a delay of 30ms in each direction", d)
+		t.Fatalf("a request took %v, want at least 60ms", d)
 	}
 
 	p.Cut()
@@ -124,7 +125,7 @@ func TestProxy(t *testing.T) {
 
 // StallResponses does not affect requests, and StallRequests does.
 func TestProxyStallsOneWay(t *testing.T) {
-	target, got := echo(t)
+	target, got := startEchoServer(t)
 	p := NewProxy(t, target)
 	c, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", p.Addr())
 	if err != nil {
@@ -135,32 +136,32 @@ func TestProxyStallsOneWay(t *testing.T) {
 	defer cancel()
 
 	p.StallResponses()
-	answered := make(chan error, 1)
-	go func() { answered <- exchange(t, c, "no response") }()
+	responded := make(chan error, 1)
+	go func() { responded <- exchange(t, c, "no response") }()
 	select {
 	case <-got:
 	case <-ctx.Done():
 		t.Fatal("the request did not arrive")
 	}
 	select {
-	case err := <-answered:
+	case err := <-responded:
 		t.Fatalf("received a response: %v", err)
 	case <-time.After(50 * time.Millisecond):
 	}
 	p.Restore()
-	if err := <-answered; err != nil {
+	if err := <-responded; err != nil {
 		t.Fatal(err)
 	}
 
 	p.StallRequests()
-	go func() { answered <- exchange(t, c, "no request") }()
+	go func() { responded <- exchange(t, c, "no request") }()
 	select {
 	case <-got:
 		t.Fatal("the request arrived")
 	case <-time.After(50 * time.Millisecond):
 	}
 	p.Restore()
-	if err := <-answered; err != nil {
+	if err := <-responded; err != nil {
 		t.Fatal(err)
 	}
 	<-got

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
 	"testing"
 
@@ -33,7 +34,7 @@ type Span struct {
 // Collector receives spans. It is safe for concurrent use.
 type Collector struct {
 	server *httptest.Server
-	called chan struct{} // closed with the first request
+	called chan struct{} // closed when the first request arrives
 
 	once  sync.Once
 	mu    sync.Mutex
@@ -47,13 +48,13 @@ func Start(t testing.TB) *Collector {
 	return c
 }
 
-// StartHanging starts a collector that does not respond to requests until the sender closes the connection or the
-// test ends.
+// StartHanging starts a collector that does not respond to requests until the sender closes the
+// connection or the test ends.
 func StartHanging(t testing.TB) *Collector {
 	c := &Collector{called: make(chan struct{})}
 	ended := make(chan struct{})
 	c.start(t, func(_ http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body) // without it, the server does not notice closed connections
+		_, _ = io.Copy(io.Discard, r.Body) // the server detects a closed connection only after the body is read
 		select {
 		case <-r.Context().Done():
 		case <-ended:
@@ -81,14 +82,14 @@ func (c *Collector) start(t testing.TB, h http.HandlerFunc) {
 // URL returns the collector's URL for OTEL_EXPORTER_OTLP_ENDPOINT.
 func (c *Collector) URL() string { return c.server.URL }
 
-// Called is closed with the first request.
+// Called returns a channel that is closed when the first request arrives.
 func (c *Collector) Called() <-chan struct{} { return c.called }
 
 // Spans returns the spans received so far.
 func (c *Collector) Spans() []Span {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return append([]Span(nil), c.spans...)
+	return slices.Clone(c.spans)
 }
 
 func (c *Collector) serve(t testing.TB, w http.ResponseWriter, r *http.Request) {
@@ -97,7 +98,7 @@ func (c *Collector) serve(t testing.TB, w http.ResponseWriter, r *http.Request) 
 		w.WriteHeader(http.StatusNotFound)
 		return
 	}
-	req, err := read(r)
+	req, err := decodeRequest(r)
 	if err != nil {
 		t.Errorf("the collector received an invalid request: %v", err)
 		w.WriteHeader(http.StatusBadRequest)
@@ -106,16 +107,16 @@ func (c *Collector) serve(t testing.TB, w http.ResponseWriter, r *http.Request) 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, process := range req.GetResourceSpans() {
-		about := attributes(process.GetResource().GetAttributes())
+		resource := attributes(process.GetResource().GetAttributes())
 		for _, scope := range process.GetScopeSpans() {
 			for _, s := range scope.GetSpans() {
-				c.spans = append(c.spans, spanOf(about, s))
+				c.spans = append(c.spans, spanOf(resource, s))
 			}
 		}
 	}
 }
 
-func read(r *http.Request) (*collector.ExportTraceServiceRequest, error) {
+func decodeRequest(r *http.Request) (*collector.ExportTraceServiceRequest, error) {
 	body := io.Reader(r.Body)
 	if r.Header.Get("Content-Encoding") == "gzip" {
 		z, err := gzip.NewReader(r.Body)
@@ -136,8 +137,8 @@ var kinds = map[traces.Span_SpanKind]string{
 	traces.Span_SPAN_KIND_SERVER: "server", traces.Span_SPAN_KIND_CLIENT: "client", traces.Span_SPAN_KIND_INTERNAL: "internal",
 }
 
-func spanOf(about map[string]any, s *traces.Span) Span {
-	text := func(key string) string { v, _ := about[key].(string); return v }
+func spanOf(resource map[string]any, s *traces.Span) Span {
+	text := func(key string) string { v, _ := resource[key].(string); return v }
 	out := Span{
 		Name: s.GetName(), Kind: kinds[s.GetKind()], TraceID: hex.EncodeToString(s.GetTraceId()),
 		ID: hex.EncodeToString(s.GetSpanId()), ParentID: hex.EncodeToString(s.GetParentSpanId()),

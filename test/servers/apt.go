@@ -13,10 +13,9 @@ import (
 // aptTimeout bounds each call of apt-get.
 const aptTimeout = 10 * time.Minute
 
-// InstallPackages installs Debian packages with apt-get and logs that it does.
-// Without apt-get or without root it returns missing, an error that tells the user
-// what to install. It does nothing if packages is empty, and blocks for up to
-// twenty minutes.
+// InstallPackages installs Debian packages with apt-get and logs their names. Without apt-get or
+// without root it returns missing, an error that tells the user what to install. It does nothing if
+// packages is empty, and blocks for up to twenty minutes.
 func InstallPackages(ctx context.Context, log io.Writer, packages []string, missing error) error {
 	if len(packages) == 0 {
 		return nil

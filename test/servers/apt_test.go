@@ -12,7 +12,8 @@ import (
 
 var errMissing = errors.New("frob is missing (apt-get install frob)")
 
-// fakeApt makes a script the only program in PATH, as apt-get, and returns the file with its arguments.
+// fakeApt replaces PATH with a directory in which apt-get runs script. It returns the file that
+// records the arguments of each call.
 func fakeApt(t *testing.T, script string) (calls string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -38,7 +39,7 @@ func TestNoMissingPackages(t *testing.T) {
 func TestWithoutApt(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	if err := InstallPackages(t.Context(), &bytes.Buffer{}, []string{"frob"}, errMissing); err != errMissing {
-		t.Errorf("%v", err)
+		t.Errorf("got %v, want %v", err, errMissing)
 	}
 }
 
@@ -47,13 +48,13 @@ func TestInstallPackages(t *testing.T) {
 	err := InstallPackages(t.Context(), log, []string{"frob", "frob-dev"}, errMissing)
 	if os.Geteuid() != 0 { // only root can install packages
 		if err != errMissing {
-			t.Errorf("%v", err)
+			t.Errorf("got %v, want %v", err, errMissing)
 		}
 		return
 	}
 	got, _ := os.ReadFile(calls)
 	if err != nil || string(got) != "-qq update\n-qq install --yes --no-install-recommends frob frob-dev\n" {
-		t.Errorf("%v, and apt-get was called with %q", err, got)
+		t.Errorf("got error %v and apt-get calls %q, want update and install", err, got)
 	}
 	if !strings.Contains(log.String(), "installing frob frob-dev") {
 		t.Errorf("the installation was not logged: %q", log)
@@ -64,7 +65,7 @@ func TestInstallFails(t *testing.T) {
 	fakeApt(t, "echo reading; echo no such package >&2; exit 100")
 	err := InstallPackages(t.Context(), &bytes.Buffer{}, []string{"frob"}, errMissing)
 	if !errors.Is(err, errMissing) {
-		t.Fatalf("%v", err)
+		t.Fatalf("got %v, want %v", err, errMissing)
 	}
 	if os.Geteuid() == 0 && !strings.Contains(err.Error(), "no such package") {
 		t.Errorf("the output of apt-get is missing: %v", err)
@@ -76,6 +77,6 @@ func TestInstallIsCanceled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := InstallPackages(ctx, &bytes.Buffer{}, []string{"frob"}, errMissing); !errors.Is(err, errMissing) {
-		t.Errorf("%v", err)
+		t.Errorf("got %v, want %v", err, errMissing)
 	}
 }

@@ -1,9 +1,9 @@
 // Package servers starts PostgreSQL and Redis for tests and test tools.
 //
-// [Postgres] returns an empty database and [Redis] the URL of a Redis that other
-// tests share. Both use the server that TEST_DATABASE_URL or TEST_REDIS_URL names.
-// Without one, they start a server from the installed programs, once per process.
-// A test fails if no server can be found or started; it is never skipped.
+// [Postgres] returns an empty database and [Redis] the URL of a Redis that other tests share. Both
+// use the server that TEST_DATABASE_URL or TEST_REDIS_URL names. Without one, they start a server
+// from the installed binaries, once per process. A test fails if no server can be found or started;
+// it is never skipped.
 //
 // A test that stops, kills or freezes a server starts its own [Server] with
 // [StartPostgres] or [StartRedis].

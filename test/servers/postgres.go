@@ -17,8 +17,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Postgres returns the URL of an empty database for this test. The test's cleanup drops it. Cleanups
-// that use the database must be registered after the call, so that they run before.
+// Postgres returns the URL of an empty database for this test. The test's cleanup drops it.
+// Cleanups that use the database must be registered after the call, so that they run first.
 func Postgres(t testing.TB) string {
 	t.Helper()
 	return newDatabase(t, "")
@@ -42,22 +42,23 @@ func newDatabase(t testing.TB, options string) string {
 		base = s.URL()
 	}
 	name := fmt.Sprintf("catbird_test_%x", rand.Uint64())
-	if err := admin(base, "CREATE DATABASE "+name+options); err != nil {
+	if err := execSQL(base, "CREATE DATABASE "+name+options); err != nil {
 		t.Fatalf("this test needs PostgreSQL: %v", err)
 	}
 	t.Cleanup(func() {
-		if err := admin(base, "DROP DATABASE "+name+" WITH (FORCE)"); err != nil {
+		if err := execSQL(base, "DROP DATABASE "+name+" WITH (FORCE)"); err != nil {
 			t.Errorf("drop the test's database: %v", err)
 		}
 	})
 	return withDatabase(base, name)
 }
 
-// sharedPostgres starts the server that all tests of this process share. It stops when the process ends.
+// sharedPostgres starts the server that all tests of this process share. It stops when the process
+// ends.
 var sharedPostgres = sync.OnceValues(StartPostgres)
 
-// admin runs a statement on a new connection.
-func admin(base, sql string) error {
+// execSQL runs a statement on a new connection.
+func execSQL(base, sql string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, base)
@@ -90,7 +91,7 @@ func withDatabase(base, name string) string {
 // interface, and waits until it accepts connections. The caller must close it.
 func StartPostgres() (*Server, error) { return StartPostgresWith() }
 
-// StartPostgresWith is [StartPostgres] with settings, "name=value" each.
+// StartPostgresWith is [StartPostgres] with additional settings of the form "name=value".
 func StartPostgresWith(settings ...string) (*Server, error) {
 	return startPostgres(settings, "initdb", func(data string) []string {
 		return []string{"-D", data, "-U", "catbird", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync", "--no-instructions"}
@@ -107,7 +108,7 @@ func (s *Server) StartStandby() (*Server, error) {
 		return nil, err
 	}
 	for _, sql := range []string{"ALTER SYSTEM SET synchronous_standby_names = '*'", "SELECT pg_reload_conf()"} {
-		if err := admin(s.url, sql); err != nil {
+		if err := execSQL(s.url, sql); err != nil {
 			standby.Close()
 			return nil, fmt.Errorf("making replication synchronous: %w", err)
 		}
@@ -116,19 +117,20 @@ func (s *Server) StartStandby() (*Server, error) {
 }
 
 // Promote makes a standby the primary server, and returns when it accepts writes.
-func (s *Server) Promote() error { return admin(s.url, "SELECT pg_promote()") }
+func (s *Server) Promote() error { return execSQL(s.url, "SELECT pg_promote()") }
 
-// startPostgres starts a server on the data that a program of PostgreSQL creates.
+// startPostgres runs program, such as initdb, to create a data directory, and starts a server on
+// it.
 func startPostgres(settings []string, program string, args func(data string) []string) (*Server, error) {
 	bin, err := findPostgres()
 	if err != nil {
 		return nil, err
 	}
-	a, err := unprivileged()
+	a, err := unprivilegedAccount()
 	if err != nil {
 		return nil, err
 	}
-	dir, err := workdir("postgres", a)
+	dir, err := createWorkDir("postgres", a)
 	if err != nil {
 		return nil, err
 	}
@@ -153,9 +155,9 @@ func startPostgres(settings []string, program string, args func(data string) []s
 			"-c", "listen_addresses=" + host, "-c", "port=" + port, "-c", "unix_socket_directories=",
 			"-c", "max_connections=300", "-c", "max_wal_size=2GB",
 		},
-		stopBy: "INT", // the fast shutdown: it does not wait for clients
-		killBy: syscall.SIGQUIT,
-		ready:  pingPostgres,
+		stopSignal: "INT", // the fast shutdown: it does not wait for clients
+		killSignal: syscall.SIGQUIT,
+		ready:      pingPostgres,
 	}
 	for _, setting := range settings {
 		s.program = append(s.program, "-c", setting)
@@ -194,14 +196,14 @@ func findPostgres() (string, error) {
 		dirs = append(dirs, found...)
 	}
 	for _, dir := range dirs {
-		if executable(filepath.Join(dir, "initdb")) && executable(filepath.Join(dir, "postgres")) {
+		if isExecutable(filepath.Join(dir, "initdb")) && isExecutable(filepath.Join(dir, "postgres")) {
 			return dir, nil
 		}
 	}
 	return "", fmt.Errorf("set TEST_DATABASE_URL, or install the server (apt-get install postgresql)")
 }
 
-func executable(path string) bool {
+func isExecutable(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
 }

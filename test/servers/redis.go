@@ -33,8 +33,8 @@ func Redis(t testing.TB) string {
 // sharedRedis starts the server that all tests of this process share. It stops when the process ends.
 var sharedRedis = sync.OnceValues(StartRedis)
 
-// StartRedis starts a Redis server on a free port of the loopback interface and waits until it responds. It
-// does not write to disk, so it is empty after a restart. The caller must close it.
+// StartRedis starts a Redis server on a free port of the loopback interface and waits until it
+// responds. It does not write to disk, so it is empty after a restart. The caller must close it.
 func StartRedis() (*Server, error) { return StartRedisWith() }
 
 // StartRedisWith is [StartRedis] with more arguments for redis-server.
@@ -43,7 +43,7 @@ func StartRedisWith(args ...string) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("set TEST_REDIS_URL, or install the server (apt-get install redis-server)")
 	}
-	dir, err := workdir("redis", nil)
+	dir, err := createWorkDir("redis", nil)
 	if err != nil {
 		return nil, err
 	}
@@ -55,10 +55,10 @@ func StartRedisWith(args ...string) (*Server, error) {
 	}
 	s := &Server{
 		name: "Redis", dir: dir, url: "redis://" + net.JoinHostPort(host, port) + "/0",
-		program: append([]string{program, file, "--bind", host, "--port", port, "--save", "", "--appendonly", "no", "--dir", dir}, args...),
-		stopBy:  "TERM",
-		killBy:  syscall.SIGKILL,
-		ready:   pingRedis,
+		program:    append([]string{program, file, "--bind", host, "--port", port, "--save", "", "--appendonly", "no", "--dir", dir}, args...),
+		stopSignal: "TERM",
+		killSignal: syscall.SIGKILL,
+		ready:      pingRedis,
 	}
 	if err := s.Start(); err != nil {
 		s.Close()

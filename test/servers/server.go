@@ -19,25 +19,25 @@ import (
 
 // Server is a PostgreSQL or Redis server. Its methods are safe for concurrent use.
 type Server struct {
-	name    string
-	url     string
-	dir     string
-	program []string
-	stopBy  string // the signal for a graceful shutdown
-	killBy  syscall.Signal
-	account *account
-	ready   func(ctx context.Context, url string) error
+	name       string
+	url        string
+	dir        string
+	program    []string
+	stopSignal string // for a graceful shutdown
+	killSignal syscall.Signal
+	account    *account
+	ready      func(ctx context.Context, url string) error
 
 	mu    sync.Mutex
-	run   *exec.Cmd // the shell, nil while stopped
+	shell *exec.Cmd // runs the watchdog; nil while stopped
 	stdin *os.File  // the shell stops the server when this closes
 }
 
 // startTimeout limits how long a server takes to start.
 const startTimeout = 60 * time.Second
 
-// watchdog is a shell script that runs a server until standard input closes. Then it removes the directory,
-// unless it has read "keep".
+// watchdog is a shell script that runs a server until standard input closes. Then it removes the
+// directory, unless it has read "keep".
 const watchdog = `
 "$@" </dev/null >>"$DIR/log" 2>&1 &
 pid=$!
@@ -54,8 +54,9 @@ wait $pid
 // account is the user that runs PostgreSQL, which refuses to run as root.
 type account struct{ uid, gid uint32 }
 
-// unprivileged returns an account without privileges, or nil if this process does not run as root.
-func unprivileged() (*account, error) {
+// unprivilegedAccount returns an account without privileges, or nil if this process does not run as
+// root.
+func unprivilegedAccount() (*account, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
 	}
@@ -82,8 +83,8 @@ func (a *account) apply(c *exec.Cmd) {
 	}
 }
 
-// workdir creates a directory that the account can write to.
-func workdir(name string, a *account) (string, error) {
+// createWorkDir creates a directory that the account can write to.
+func createWorkDir(name string, a *account) (string, error) {
 	dir, err := os.MkdirTemp("", "catbird-"+name+"-")
 	if err != nil {
 		return "", fmt.Errorf("create a directory for %s: %w", name, err)
@@ -119,7 +120,7 @@ func (s *Server) URL() string { return s.url }
 func (s *Server) Start() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.run != nil {
+	if s.shell != nil {
 		return nil
 	}
 	stdin, input, err := os.Pipe()
@@ -134,16 +135,16 @@ func (s *Server) Start() error {
 	if c.Env == nil {
 		c.Env = os.Environ()
 	}
-	c.Env = append(c.Env, "DIR="+s.dir, "STOP_BY="+s.stopBy, "LC_ALL=C")
+	c.Env = append(c.Env, "DIR="+s.dir, "STOP_BY="+s.stopSignal, "LC_ALL=C")
 	c.Stdin = stdin
 	if err := c.Start(); err != nil {
 		input.Close()
 		return fmt.Errorf("start %s: %w", s.name, err)
 	}
-	s.run, s.stdin = c, input
-	if err := s.await(); err != nil {
+	s.shell, s.stdin = c, input
+	if err := s.awaitReady(); err != nil {
 		log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
-		s.end("")
+		s.stopShell("")
 		return fmt.Errorf("%s does not respond: %w\n%s", s.name, err, tail(string(log), 2000))
 	}
 	return nil
@@ -156,8 +157,8 @@ func tail(s string, n int) string {
 	return s
 }
 
-// await waits until the server responds.
-func (s *Server) await() error {
+// awaitReady waits until the server responds.
+func (s *Server) awaitReady() error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	for {
@@ -165,8 +166,8 @@ func (s *Server) await() error {
 		if err == nil {
 			return nil
 		}
-		if pid, perr := s.pid(); perr == nil && !alive(pid) {
-			return errors.New("it exited at once")
+		if pid, perr := s.pid(); perr == nil && !isAlive(pid) {
+			return errors.New("it exited immediately")
 		}
 		select {
 		case <-ctx.Done():
@@ -180,17 +181,17 @@ func (s *Server) await() error {
 func (s *Server) Stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.end("keep")
+	s.stopShell("keep")
 }
 
 // Kill crashes the server. Start continues with the data as the crash left it.
 func (s *Server) Kill() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if pid, err := s.pid(); err == nil && s.run != nil {
-		_ = syscall.Kill(pid, s.killBy)
+	if pid, err := s.pid(); err == nil && s.shell != nil {
+		_ = syscall.Kill(pid, s.killSignal)
 	}
-	s.end("keep")
+	s.stopShell("keep")
 }
 
 // Restart stops the server and starts it again.
@@ -203,21 +204,21 @@ func (s *Server) Restart() error {
 func (s *Server) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.end("")
+	s.stopShell("")
 	_ = os.RemoveAll(s.dir)
 }
 
-// end makes the shell stop the server, and waits for both.
-func (s *Server) end(word string) {
-	if s.run == nil {
+// stopShell makes the shell stop the server, and waits for both.
+func (s *Server) stopShell(word string) {
+	if s.shell == nil {
 		return
 	}
 	if word != "" {
 		fmt.Fprintln(s.stdin, word)
 	}
 	s.stdin.Close()
-	_ = s.run.Wait()
-	s.run, s.stdin = nil, nil
+	_ = s.shell.Wait()
+	s.shell, s.stdin = nil, nil
 }
 
 // Freeze suspends all processes of the server (SIGSTOP). Connections stay open without a response.
@@ -233,11 +234,11 @@ func (s *Server) signal(sig syscall.Signal) error {
 	if err != nil {
 		return err
 	}
-	// The parent is first, so that it does not start more children.
+	// Signal the parent first, so that it does not start more children.
 	if err := syscall.Kill(pid, sig); err != nil {
 		return fmt.Errorf("signal %s: %w", s.name, err)
 	}
-	for _, child := range children(pid) {
+	for _, child := range childPIDs(pid) {
 		_ = syscall.Kill(child, sig) // it may have exited
 	}
 	return nil
@@ -255,13 +256,13 @@ func (s *Server) pid() (int, error) {
 	return pid, nil
 }
 
-func alive(pid int) bool { return syscall.Kill(pid, 0) == nil }
+func isAlive(pid int) bool { return syscall.Kill(pid, 0) == nil }
 
-// children returns the child processes of pid.
-func children(pid int) []int {
+// childPIDs returns the child processes of pid.
+func childPIDs(pid int) []int {
 	out, err := exec.Command("ps", "-A", "-o", "pid=,ppid=").Output()
 	if err != nil {
-		return childrenByProc(pid)
+		return childPIDsFromProc(pid)
 	}
 	var found []int
 	for line := range strings.Lines(string(out)) {
@@ -273,8 +274,8 @@ func children(pid int) []int {
 	return found
 }
 
-// childrenByProc is used if ps is not installed.
-func childrenByProc(pid int) []int {
+// childPIDsFromProc is used if ps is not installed.
+func childPIDsFromProc(pid int) []int {
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
 	var found []int
 	for _, path := range stats {

@@ -25,7 +25,7 @@ func connect(t *testing.T, url string) *pgx.Conn {
 	return conn
 }
 
-func run(t *testing.T, conn *pgx.Conn, sql string) {
+func mustExec(t *testing.T, conn *pgx.Conn, sql string) {
 	t.Helper()
 	if _, err := conn.Exec(context.Background(), sql); err != nil {
 		t.Fatalf("%s: %v", sql, err)
@@ -34,14 +34,14 @@ func run(t *testing.T, conn *pgx.Conn, sql string) {
 
 func TestDatabasesAreSeparate(t *testing.T) {
 	a, b := Postgres(t), Postgres(t)
-	run(t, connect(t, a), "CREATE TABLE only_here ()")
-	run(t, connect(t, b), "CREATE TABLE only_here ()")
+	mustExec(t, connect(t, a), "CREATE TABLE only_here ()")
+	mustExec(t, connect(t, b), "CREATE TABLE only_here ()")
 
 	original := Postgres(t)
 	conn := connect(t, original)
-	run(t, conn, "CREATE TABLE copied ()")
+	mustExec(t, conn, "CREATE TABLE copied ()")
 	conn.Close(context.Background())
-	run(t, connect(t, CopyPostgres(t, original)), "SELECT FROM copied")
+	mustExec(t, connect(t, CopyPostgres(t, original)), "SELECT FROM copied")
 }
 
 func TestServerKeepsData(t *testing.T) {
@@ -51,7 +51,7 @@ func TestServerKeepsData(t *testing.T) {
 	}
 	t.Cleanup(s.Close)
 	conn := connect(t, s.URL())
-	run(t, conn, "CREATE TABLE kept AS SELECT 1")
+	mustExec(t, conn, "CREATE TABLE kept AS SELECT 1")
 
 	if err := s.Freeze(); err != nil {
 		t.Fatal(err)
@@ -59,12 +59,12 @@ func TestServerKeepsData(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 	defer cancel()
 	if err := conn.Ping(ctx); !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("ping of a frozen server: %v", err)
+		t.Fatalf("ping of a frozen server = %v, want a timeout", err)
 	}
 	if err := s.Thaw(); err != nil {
 		t.Fatal(err)
 	}
-	run(t, connect(t, s.URL()), "SELECT * FROM kept")
+	mustExec(t, connect(t, s.URL()), "SELECT * FROM kept")
 
 	s.Kill()
 	if _, err := pgx.Connect(context.Background(), s.URL()); err == nil {
@@ -73,11 +73,11 @@ func TestServerKeepsData(t *testing.T) {
 	if err := s.Start(); err != nil {
 		t.Fatal(err)
 	}
-	run(t, connect(t, s.URL()), "SELECT * FROM kept")
+	mustExec(t, connect(t, s.URL()), "SELECT * FROM kept")
 	if err := s.Restart(); err != nil {
 		t.Fatal(err)
 	}
-	run(t, connect(t, s.URL()), "SELECT * FROM kept")
+	mustExec(t, connect(t, s.URL()), "SELECT * FROM kept")
 	if err := s.Freeze(); err != nil {
 		t.Fatal(err)
 	}
