@@ -7,6 +7,7 @@ import (
 
 	"catbird/conversation"
 	"catbird/events"
+	"catbird/router/xrpc"
 )
 
 // API is the structure of the client API, from which tools/apigen generates its documentation.
@@ -32,7 +33,7 @@ type EventType struct {
 
 // Describe returns the API that a [Router] serves.
 func Describe() API {
-	api := API{Statuses: maps.Clone(statusOf), MissedCommits: reflect.TypeFor[missedCommits]()}
+	api := API{Statuses: maps.Clone(xrpc.Statuses), MissedCommits: reflect.TypeFor[missedCommits]()}
 	for _, e := range endpoints() {
 		if e.output == reflect.TypeFor[json.RawMessage]() { // createConvo returns a stored response
 			e.output = reflect.TypeFor[convoView]()

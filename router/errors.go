@@ -6,49 +6,8 @@ import (
 	"time"
 
 	"catbird/conversation"
-	"catbird/persistence"
+	"catbird/router/xrpc"
 )
-
-// statusOf maps each error code of the API to its HTTP status.
-var statusOf = map[conversation.Code]int{
-	conversation.InvalidRequest:         http.StatusBadRequest,
-	conversation.InvalidCursor:          http.StatusBadRequest,
-	conversation.InvalidEpochRange:      http.StatusBadRequest,
-	conversation.InvalidCipherSuite:     http.StatusBadRequest,
-	conversation.InvalidKeyPackage:      http.StatusBadRequest,
-	conversation.InvalidCommit:          http.StatusBadRequest,
-	conversation.ExpirationTooFar:       http.StatusBadRequest,
-	conversation.TooManyMembers:         http.StatusBadRequest,
-	conversation.TooManyDids:            http.StatusBadRequest,
-	conversation.TooManyKeyPackages:     http.StatusBadRequest,
-	conversation.TooManyDevices:         http.StatusBadRequest,
-	conversation.AuthenticationRequired: http.StatusUnauthorized,
-	conversation.InvalidToken:           http.StatusUnauthorized,
-	conversation.ExpiredToken:           http.StatusUnauthorized,
-	conversation.ReplayDetected:         http.StatusUnauthorized,
-	conversation.NotMember:              http.StatusForbidden,
-	conversation.NotAuthorized:          http.StatusForbidden,
-	conversation.ConvoNotFound:          http.StatusNotFound,
-	conversation.WelcomeNotFound:        http.StatusNotFound,
-	conversation.KeyPackageNotFound:     http.StatusNotFound,
-	conversation.GroupInfoNotFound:      http.StatusNotFound,
-	conversation.MethodNotFound:         http.StatusNotFound,
-	conversation.EpochMismatch:          http.StatusConflict,
-	conversation.AlreadyMember:          http.StatusConflict,
-	conversation.TargetNotMember:        http.StatusConflict,
-	conversation.ConvoAlreadyExists:     http.StatusConflict,
-	conversation.ConvoReplaced:          http.StatusConflict,
-	conversation.IdempotencyConflict:    http.StatusConflict,
-	conversation.MessageTooLarge:        http.StatusRequestEntityTooLarge,
-	conversation.RateLimitExceeded:      http.StatusTooManyRequests,
-	conversation.KeyPackageLimit:        http.StatusTooManyRequests,
-	conversation.MailboxFull:            http.StatusServiceUnavailable,
-	conversation.Overloaded:             http.StatusServiceUnavailable,
-	conversation.Unavailable:            http.StatusServiceUnavailable,
-	conversation.Draining:               http.StatusServiceUnavailable,
-	conversation.OutcomeUnknown:         http.StatusGatewayTimeout,
-	conversation.InternalServerError:    http.StatusInternalServerError,
-}
 
 const (
 	// statusClientGone is the status in logs and metrics of requests whose client
@@ -58,10 +17,7 @@ const (
 	retryAfter = time.Second
 )
 
-var (
-	errPanic    = errors.New("panic")
-	errInternal = conversation.NewError(conversation.InternalServerError, "internal error; the server's log has details under this request id")
-)
+var errPanic = errors.New("panic")
 
 // errorBody is the body of every error response.
 type errorBody struct {
@@ -86,12 +42,11 @@ type missedCommits struct {
 // respondError responds with err, counts it and logs internal errors. It is the only
 // place that writes error responses.
 func (rt *Router) respondError(r *request, err error) {
-	e := hideInternal(persistence.ClassifyError(err, r.mayHaveWritten))
-	status := statusOf[e.Code]
+	status, e := xrpc.ErrorResponse(err, r.mayHaveWritten)
 	r.err, r.code, r.status = err, e.Code, status
 	if r.http.Context().Err() != nil && !errors.Is(err, errPanic) {
 		r.status = statusClientGone
-	} else if e == errInternal && !errors.Is(err, errPanic) { // a panic is logged with its stack
+	} else if status == http.StatusInternalServerError && !errors.Is(err, errPanic) { // a panic is logged with its stack
 		rt.log.Error("request failed", "request_id", r.tracing.id, "op", r.endpoint.op, "error", err)
 	}
 	rt.metrics.errors[e.Code].Inc()
@@ -117,12 +72,4 @@ func (rt *Router) respondError(r *request, err error) {
 	if err := r.respond(status, body); err != nil {
 		panic("router: " + err.Error()) // impossible: the struct has only plain fields
 	}
-}
-
-// hideInternal replaces unexpected and internal errors, whose messages must not reach clients.
-func hideInternal(e *conversation.Error) *conversation.Error {
-	if e == nil || statusOf[e.Code] == 0 || e.Code == conversation.InternalServerError {
-		return errInternal
-	}
-	return e
 }

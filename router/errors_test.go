@@ -16,6 +16,7 @@ import (
 	"catbird/conversation"
 	"catbird/persistence"
 	"catbird/router/auth"
+	"catbird/router/xrpc"
 	"catbird/testdata/transcripts"
 )
 
@@ -159,7 +160,7 @@ func newVerifierAt(now time.Time) Verifier {
 
 func TestEveryError(t *testing.T) {
 	t.Parallel()
-	for code := range statusOf {
+	for code := range xrpc.Statuses {
 		if _, tested := errorTests[code]; !tested {
 			t.Errorf("no test provokes %s", code)
 		}
@@ -382,7 +383,7 @@ func TestClassifyError(t *testing.T) {
 		{&persistence.OwnedElsewhereError{}, true, conversation.InternalServerError},
 		{errors.New("x"), true, conversation.InternalServerError},
 	} {
-		got := hideInternal(persistence.ClassifyError(tt.err, tt.mayHaveWritten))
+		_, got := xrpc.ErrorResponse(tt.err, tt.mayHaveWritten)
 		if got.Code != tt.want || strings.Contains(got.Message, "SELECT") {
 			t.Errorf("%d: %v: got %v, want %s", i, tt.err, got, tt.want)
 		}

@@ -25,6 +25,7 @@ import (
 	"catbird/events"
 	"catbird/persistence/sqlite"
 	"catbird/router/auth"
+	"catbird/router/xrpc"
 	"catbird/test/sqlitetest"
 )
 
@@ -235,7 +236,7 @@ func (a response) want(t testing.TB, code conversation.Code) response {
 	t.Helper()
 	status := http.StatusOK
 	if code != "" {
-		status = statusOf[code]
+		status = xrpc.Statuses[code]
 	}
 	if a.status != status || a.code() != code {
 		t.Fatalf("got %d %.300s, want %d %s", a.status, a.raw, status, code)

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"catbird/conversation"
+	"catbird/router/xrpc"
 )
 
 type metrics struct {
@@ -49,7 +50,7 @@ func newMetrics(reg prometheus.Registerer, table []endpoint, inFlight *inFlight)
 	}, func() float64 { return float64(inFlight.bytes.Load()) })
 
 	statuses := map[int]bool{200: true, statusClientGone: true}
-	for code, status := range statusOf {
+	for code, status := range xrpc.Statuses {
 		statuses[status] = true
 		m.errors[code] = errorCounts.WithLabelValues(string(code))
 	}

@@ -19,6 +19,7 @@ import (
 	"catbird/conversation"
 	"catbird/events"
 	"catbird/persistence"
+	"catbird/router/xrpc"
 )
 
 // newBareEnv returns an env without a store. Its dispatcher accepts everything, and tokens
@@ -483,8 +484,8 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("%v: %v, want %v", labels, got, n)
 		}
 	}
-	if n := testutil.CollectAndCount(e.reg, "http_errors_total"); n != len(statusOf) {
-		t.Errorf("%d series of errors, want one for each of %d codes", n, len(statusOf))
+	if n := testutil.CollectAndCount(e.reg, "http_errors_total"); n != len(xrpc.Statuses) {
+		t.Errorf("%d series of errors, want one for each of %d codes", n, len(xrpc.Statuses))
 	}
 	if n := testutil.CollectAndCount(e.reg, "http_request_duration_seconds"); n != len(endpoints())+1 {
 		t.Errorf("%d series of durations, want one for each operation", n)

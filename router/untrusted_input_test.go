@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"catbird/conversation"
+	"catbird/router/xrpc"
 )
 
 // Text that looks like SQL, paths or markup is stored and returned unchanged.
@@ -76,7 +77,7 @@ func FuzzAPI(f *testing.F) {
 		rec := httptest.NewRecorder()
 		e.rt.ServeHTTP(rec, r)
 		a := readResponse(t, rec.Result())
-		if _, ok := statusOf[a.code()]; !ok && a.status != 200 || a.status >= 500 {
+		if _, ok := xrpc.Statuses[a.code()]; !ok && a.status != 200 || a.status >= 500 {
 			t.Fatalf("%s %q %q: %d %s", name, body, query, a.status, a.raw)
 		}
 	})

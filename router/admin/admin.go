@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -13,7 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"catbird/conversation"
-	"catbird/persistence"
+	"catbird/router/xrpc"
 )
 
 // Config configures an API. All fields are required.
@@ -66,7 +65,7 @@ func New(cfg Config) *API {
 	a.handle("GET /conversations/{convoId}", a.getConversation)
 	a.handle("POST /drain", a.postDrain)
 	a.handle("/", func(*http.Request) (int, any, error) {
-		return 0, nil, &apiError{http.StatusNotFound, conversation.MethodNotFound, "there is no such method"}
+		return 0, nil, conversation.NewError(conversation.MethodNotFound, "there is no such method")
 	})
 	return a
 }
@@ -150,7 +149,7 @@ func (a *API) getIntegrity(r *http.Request) (int, any, error) {
 	case a.integritySlot <- struct{}{}:
 		defer func() { <-a.integritySlot }()
 	default:
-		return 0, nil, &apiError{http.StatusServiceUnavailable, conversation.Overloaded, "another integrity check is running"}
+		return 0, nil, conversation.NewError(conversation.Overloaded, "another integrity check is running")
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), integrityTimeout)
 	defer cancel()
@@ -195,44 +194,17 @@ func (a *API) respond(w http.ResponseWriter, status int, body any) {
 	}
 }
 
-// apiError is an error response.
-type apiError struct {
-	status  int
-	code    conversation.Code
-	message string
-}
-
-func (e *apiError) Error() string { return string(e.code) + ": " + e.message }
-
 func invalid(format string, args ...any) error {
-	return &apiError{http.StatusBadRequest, conversation.InvalidRequest, fmt.Sprintf(format, args...)}
+	return conversation.NewError(conversation.InvalidRequest, format, args...)
 }
 
 func (a *API) respondError(w http.ResponseWriter, r *http.Request, err error) {
-	e := classifyError(err)
-	if e.status == http.StatusInternalServerError {
+	status, e := xrpc.ErrorResponse(err, false) // admin requests are safe to repeat
+	if status == http.StatusInternalServerError {
 		a.log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
 	}
-	if e.status == http.StatusServiceUnavailable {
+	if status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", retryAfter)
 	}
-	a.respond(w, e.status, map[string]string{"error": string(e.code), "message": e.message})
-}
-
-// classifyError returns the response for err. It hides the message of an internal error.
-func classifyError(err error) *apiError {
-	var response *apiError
-	var refusal *conversation.Error
-	switch {
-	case errors.As(err, &response):
-		return response
-	case errors.As(err, &refusal) && refusal.Code == conversation.ConvoNotFound:
-		return &apiError{http.StatusNotFound, refusal.Code, refusal.Message}
-	case errors.As(err, &refusal):
-		return &apiError{http.StatusBadRequest, refusal.Code, refusal.Message}
-	case errors.Is(err, persistence.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
-		return &apiError{http.StatusServiceUnavailable, conversation.Unavailable, "the database is unreachable or did not respond in time"}
-	default:
-		return &apiError{http.StatusInternalServerError, conversation.InternalServerError, "internal error; the node's log has details"}
-	}
+	a.respond(w, status, map[string]string{"error": string(e.Code), "message": e.Message})
 }

@@ -1,5 +1,5 @@
 // Package xrpc decodes the inputs of API endpoints, JSON bodies and URL parameters, and
-// defines how binary data and times are written.
+// defines how binary data, times and errors are written.
 //
 // A struct with tags defines an input. Decoders, error messages and the tests of the
 // API documentation all use it:
