@@ -20,11 +20,13 @@ type Session struct {
 
 // Owner is the session that owns a conversation, and its node. The zero value means that
 // there is none.
+//
+// The tags define its form in the admin API and between nodes.
 type Owner struct {
-	Session string
-	Node    string
-	Address string
-	Fence   int64
+	Node    string `json:"node" cbor:"2,keyasint,omitempty"`
+	Session string `json:"session" cbor:"1,keyasint,omitempty"`
+	Address string `json:"-" cbor:"3,keyasint,omitempty"` // host:port of the node's internal port
+	Fence   int64  `json:"fence" cbor:"4,keyasint,omitempty"`
 }
 
 // Claim identifies a claim on a conversation. Each new claim has a higher fence.

@@ -7,6 +7,7 @@ import (
 
 	"catbird/cluster/dispatch"
 	"catbird/cluster/ring"
+	"catbird/persistence"
 	"catbird/router/admin"
 )
 
@@ -69,12 +70,12 @@ func (n adminNode) Assignment(convo string) (partition int, node string) {
 }
 
 // Lease implements [admin.Cluster].
-func (n adminNode) Lease(ctx context.Context, convo string) (*admin.Owner, error) {
+func (n adminNode) Lease(ctx context.Context, convo string) (*persistence.Owner, error) {
 	owner, live, err := n.cluster.FindLease(ctx, convo)
 	if err != nil || !live {
 		return nil, err
 	}
-	return &admin.Owner{Node: owner.Node, Session: owner.Session, Fence: owner.Fence}, nil
+	return &owner, nil
 }
 
 // RequestStatus implements [admin.Cluster].

@@ -72,12 +72,12 @@ type sendMessage struct {
 }
 
 type responseMessage struct {
-	Status   Status         `cbor:"1,keyasint"`
-	Epoch    int64          `cbor:"2,keyasint,omitempty"`
-	Result   *resultMessage `cbor:"3,keyasint,omitempty"`
-	Refusal  *errorMessage  `cbor:"4,keyasint,omitempty"`
-	Accepted []string       `cbor:"5,keyasint,omitempty"`
-	Owner    *ownerMessage  `cbor:"6,keyasint,omitempty"`
+	Status   Status             `cbor:"1,keyasint"`
+	Epoch    int64              `cbor:"2,keyasint,omitempty"`
+	Result   *resultMessage     `cbor:"3,keyasint,omitempty"`
+	Refusal  *errorMessage      `cbor:"4,keyasint,omitempty"`
+	Accepted []string           `cbor:"5,keyasint,omitempty"`
+	Owner    *persistence.Owner `cbor:"6,keyasint,omitempty"`
 }
 
 type resultMessage struct {
@@ -92,13 +92,6 @@ type errorMessage struct {
 	Message  string            `cbor:"2,keyasint,omitempty"`
 	Expected int64             `cbor:"3,keyasint,omitempty"`
 	Current  int64             `cbor:"4,keyasint,omitempty"`
-}
-
-type ownerMessage struct {
-	Session string `cbor:"1,keyasint,omitempty"`
-	Node    string `cbor:"2,keyasint,omitempty"`
-	Address string `cbor:"3,keyasint,omitempty"`
-	Fence   int64  `cbor:"4,keyasint,omitempty"`
 }
 
 var (
@@ -176,7 +169,7 @@ func newResponseMessage(r *Response) *responseMessage {
 		m.Result = &resultMessage{ID: r.Result.ID, Epoch: r.Result.Epoch, Seq: r.Result.Seq, At: r.Result.At.UnixMicro()}
 	}
 	if r.Owner != (persistence.Owner{}) {
-		m.Owner = (*ownerMessage)(&r.Owner)
+		m.Owner = &r.Owner
 	}
 	return m
 }
@@ -196,7 +189,7 @@ func decodeResponse(body []byte) (Response, error) {
 		r.Result = conversation.Result{ID: m.Result.ID, Epoch: m.Result.Epoch, Seq: m.Result.Seq, At: time.UnixMicro(m.Result.At).UTC()}
 	}
 	if m.Owner != nil {
-		r.Owner = persistence.Owner(*m.Owner)
+		r.Owner = *m.Owner
 	}
 	return r, nil
 }

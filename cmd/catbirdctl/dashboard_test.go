@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"catbird/persistence"
 	"catbird/router/admin"
 )
 
@@ -30,7 +31,7 @@ func threeMembers() admin.ClusterView {
 }
 
 func TestClusterTables(t *testing.T) {
-	owner := &admin.Owner{Node: "b", Session: "s", Fence: 3}
+	owner := &persistence.Owner{Node: "b", Session: "s", Fence: 3}
 	for _, test := range []struct {
 		name  string
 		write func(w *bytes.Buffer) error
@@ -108,7 +109,7 @@ a�[2J�b�  ready  no response  off   -       0           -
 }
 
 func TestSummarizeOwner(t *testing.T) {
-	b, other := &admin.Owner{Node: "b", Session: "s"}, &admin.Owner{Node: "b", Session: "older"}
+	b, other := &persistence.Owner{Node: "b", Session: "s"}, &persistence.Owner{Node: "b", Session: "older"}
 	for _, test := range []struct {
 		o    admin.Ownership
 		want string

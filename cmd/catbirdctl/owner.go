@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"catbird/persistence"
 	"catbird/router/admin"
 )
 
@@ -40,7 +41,7 @@ func writeOwner(w io.Writer, o admin.Ownership) error {
 // none is printed if there is no owner.
 const none = "none"
 
-func formatOwner(o *admin.Owner) string {
+func formatOwner(o *persistence.Owner) string {
 	if o == nil {
 		return none
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 // Checks contains the state of everything that a node depends on.
@@ -59,13 +60,6 @@ type ClusterView struct {
 	Ring    Ring     `json:"ring"`
 }
 
-// Owner is the node that owns a conversation, with its session and fence.
-type Owner struct {
-	Node    string `json:"node"`
-	Session string `json:"session"`
-	Fence   int64  `json:"fence"`
-}
-
 // Ownership contains the node that should own a conversation, and the one that does.
 type Ownership struct {
 	Convo     string `json:"convoId"`
@@ -75,11 +69,11 @@ type Ownership struct {
 	ShouldOwn string `json:"shouldOwn"`
 	// Lease is the owner according to Redis; nil if there is none or its session has
 	// expired.
-	Lease *Owner `json:"lease"`
+	Lease *persistence.Owner `json:"lease"`
 	// LeaseUnknown reports that Redis did not respond.
 	LeaseUnknown bool `json:"leaseUnknown,omitempty"`
 	// Claim is the owner according to the database, which is authoritative; nil if there is none.
-	Claim *Owner `json:"claim"`
+	Claim *persistence.Owner `json:"claim"`
 }
 
 // Cluster gives access to this node and the others. Its methods may be called from any
@@ -96,7 +90,7 @@ type Cluster interface {
 	Assignment(convo string) (partition int, node string)
 	// Lease returns the owner of a conversation according to Redis; nil if there is none
 	// or its session has expired.
-	Lease(ctx context.Context, convo string) (*Owner, error)
+	Lease(ctx context.Context, convo string) (*persistence.Owner, error)
 	// RequestStatus requests the status of the named node, whose internal port is at
 	// address.
 	RequestStatus(ctx context.Context, node, address string) (Status, error)

@@ -72,7 +72,7 @@ func (a *API) ownership(ctx context.Context, convo string) (Ownership, error) {
 		return o, fmt.Errorf("reading the claim of the conversation: %w", err)
 	}
 	if claimed {
-		o.Claim = &Owner{Node: claim.Node, Session: claim.Session, Fence: claim.Fence}
+		o.Claim = &claim
 	}
 	o.Partition, o.ShouldOwn = a.cfg.Cluster.Assignment(convo)
 	if o.Lease, err = a.cfg.Cluster.Lease(ctx, convo); err != nil {

@@ -20,7 +20,7 @@ import (
 // fakeCluster is the cluster as node a sees it.
 type fakeCluster struct {
 	view    ClusterView
-	lease   *Owner
+	lease   *persistence.Owner
 	err     error // returned by Lease
 	request func(ctx context.Context, address string) (Status, error)
 
@@ -42,7 +42,9 @@ func (f *fakeCluster) View() ClusterView {
 
 func (f *fakeCluster) Assignment(string) (int, string) { return 5, "b" }
 
-func (f *fakeCluster) Lease(context.Context, string) (*Owner, error) { return f.lease, f.err }
+func (f *fakeCluster) Lease(context.Context, string) (*persistence.Owner, error) {
+	return f.lease, f.err
+}
 
 func (f *fakeCluster) RequestStatus(ctx context.Context, _, address string) (Status, error) {
 	f.requests.Add(1)
@@ -165,12 +167,12 @@ func TestOwner(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		owner persistence.Owner
-		lease *Owner
+		lease *persistence.Owner
 		err   error
 		want  string
 	}{
-		{"all agree", owner, &Owner{"c", "s", 4}, nil, `"lease":{"node":"c","session":"s","fence":4},"claim":{"node":"c","session":"s","fence":4}}`},
-		{"no claim", persistence.Owner{}, &Owner{"c", "s", 4}, nil, `"lease":{"node":"c","session":"s","fence":4},"claim":null}`},
+		{"all agree", owner, &persistence.Owner{Node: "c", Session: "s", Fence: 4}, nil, `"lease":{"node":"c","session":"s","fence":4},"claim":{"node":"c","session":"s","fence":4}}`},
+		{"no claim", persistence.Owner{}, &persistence.Owner{Node: "c", Session: "s", Fence: 4}, nil, `"lease":{"node":"c","session":"s","fence":4},"claim":null}`},
 		{"no Redis", owner, nil, errors.New("down"), `"lease":null,"leaseUnknown":true,"claim":{"node":"c","session":"s","fence":4}}`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
