@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"catbird/conversation"
-	"catbird/testdata/transcripts"
+	"catbird/internal/workload/transcripts"
 )
 
 func recordedMessages() [][]byte {
@@ -61,7 +61,7 @@ func TestRecordedWelcomesAndKeyPackagesHaveNoHeader(t *testing.T) {
 				t.Errorf("%s, step %d: the welcome has a header", tr.Name, i)
 			}
 		}
-		for _, p := range tr.People {
+		for _, p := range tr.Accounts {
 			for i, k := range p.KeyPackages {
 				if _, ok := conversation.ParseHeader(k.Data); ok {
 					t.Errorf("%s: key package %d of %s has a header", tr.Name, i, p.DID)

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"catbird/conversation"
+	"catbird/internal/workload/transcripts"
 	"catbird/persistence/sqlite"
-	"catbird/testdata/transcripts"
 )
 
 var utcTime = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$`)
@@ -30,7 +30,7 @@ func TestRecordedGroups(t *testing.T) {
 		t.Run(r.Name, func(t *testing.T) {
 			t.Parallel()
 			e := newEnv(t, anyMemberRemoves)
-			for _, p := range r.People {
+			for _, p := range r.Accounts {
 				for _, k := range p.KeyPackages {
 					e.post(p.DID, "publishKeyPackage", obj{"keyPackage": k.Data, "cipherSuite": r.CipherSuite}).want(t, "")
 				}

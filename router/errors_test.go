@@ -14,10 +14,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"catbird/conversation"
+	"catbird/internal/workload/transcripts"
 	"catbird/persistence"
 	"catbird/router/auth"
 	"catbird/router/xrpc"
-	"catbird/testdata/transcripts"
 )
 
 // errorTest provokes one error of the API.

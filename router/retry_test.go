@@ -14,8 +14,8 @@ import (
 	"github.com/google/uuid"
 
 	"catbird/conversation"
+	"catbird/internal/workload/transcripts"
 	"catbird/persistence"
-	"catbird/testdata/transcripts"
 )
 
 func TestIdempotency(t *testing.T) {
@@ -202,7 +202,7 @@ func TestEpochMismatchOfMLSCommits(t *testing.T) {
 	r := transcripts.Small()
 	e := newEnv(t, anyMemberRemoves)
 	r.Steps = r.Steps[:5] // up to epoch 2
-	for _, p := range r.People {
+	for _, p := range r.Accounts {
 		for _, k := range p.KeyPackages {
 			e.post(p.DID, "publishKeyPackage", obj{"keyPackage": k.Data, "cipherSuite": r.CipherSuite}).want(t, "")
 		}

@@ -19,11 +19,11 @@ import (
 	catbird "catbird/clients/go"
 	"catbird/events/push"
 	"catbird/internal/workload"
+	"catbird/internal/workload/transcripts"
 	"catbird/server/config"
 	"catbird/test/harness"
 	"catbird/test/network"
 	"catbird/test/servers"
-	"catbird/testdata/transcripts"
 )
 
 func TestEventsInACluster(t *testing.T) {
@@ -110,7 +110,7 @@ func expectKinds(t *testing.T, s *harness.Subscriber, kinds ...string) {
 // bytes as its next message event.
 func replayWithEvents(t *testing.T, api *catbird.Client, group *transcripts.Transcript) {
 	all, members := map[string]*harness.Subscriber{}, map[string]*harness.Subscriber{}
-	for _, p := range group.People {
+	for _, p := range group.Accounts {
 		all[p.DID] = harness.Subscribe(t, api, p.DID)
 	}
 	receive := func(step transcripts.Step) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"catbird/testdata/transcripts"
+	"catbird/internal/workload/transcripts"
 )
 
 // payloads creates messages and commits. Their last identityBytes are for the ledger to

@@ -12,7 +12,7 @@ import (
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
-	"catbird/testdata/transcripts"
+	"catbird/internal/workload/transcripts"
 )
 
 // replayConcurrency limits how many members of a recorded group make requests concurrently.
@@ -47,7 +47,7 @@ func NewReplay(ledger *Ledger, api *catbird.Client, group *transcripts.Transcrip
 		group: group, api: api, ledger: ledger.convo(group.GroupID, group.Steps[0].By),
 		members: map[string]*membership{}, used: map[string]bool{},
 	}
-	for _, p := range group.People {
+	for _, p := range group.Accounts {
 		r.members[p.DID] = &membership{}
 	}
 	return r
@@ -72,10 +72,10 @@ func (r *Replay) Play(ctx context.Context, before func(ctx context.Context, step
 	return nil
 }
 
-func (r *Replay) forEachMember(ctx context.Context, f func(context.Context, transcripts.Person) error) error {
+func (r *Replay) forEachMember(ctx context.Context, f func(context.Context, transcripts.Account) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(replayConcurrency)
-	for _, p := range r.group.People {
+	for _, p := range r.group.Accounts {
 		g.Go(func() error {
 			if err := f(ctx, p); err != nil {
 				return fmt.Errorf("as %s: %w", p.DID, err)
@@ -86,7 +86,7 @@ func (r *Replay) forEachMember(ctx context.Context, f func(context.Context, tran
 	return g.Wait()
 }
 
-func (r *Replay) publishKeyPackages(ctx context.Context, p transcripts.Person) error {
+func (r *Replay) publishKeyPackages(ctx context.Context, p transcripts.Account) error {
 	for _, k := range p.KeyPackages {
 		in := catbird.PublishKeyPackage{KeyPackage: k.Data, CipherSuite: r.group.CipherSuite, IdempotencyKey: rand.Text()}
 		if err := r.api.As(p.DID).PublishKeyPackage(ctx, in); err != nil {
@@ -203,7 +203,7 @@ func (r *Replay) fetchKeyPackages(ctx context.Context, s transcripts.Step) error
 	r.expect(s.By, "getKeyPackages: missing", len(got.Missing), 0)
 	r.expect(s.By, "getKeyPackages: number of key packages", len(got.KeyPackages), len(s.DIDs))
 	for _, offered := range got.KeyPackages {
-		published := slices.ContainsFunc(r.group.People, func(p transcripts.Person) bool {
+		published := slices.ContainsFunc(r.group.Accounts, func(p transcripts.Account) bool {
 			return p.DID == offered.DID && slices.ContainsFunc(p.KeyPackages, func(k transcripts.KeyPackage) bool {
 				return k.SHA256 == offered.Hash && bytes.Equal(k.Data, offered.KeyPackage)
 			})
@@ -261,7 +261,7 @@ func (r *Replay) Verify(ctx context.Context, api *catbird.Client) error {
 		r.expect(r.ledger.reader, "getMessages: number of rows", int64(len(log)), r.seq)
 		return nil // each member's view would repeat this finding
 	}
-	err := r.forEachMember(ctx, func(ctx context.Context, p transcripts.Person) error {
+	err := r.forEachMember(ctx, func(ctx context.Context, p transcripts.Account) error {
 		v := memberView{Replay: r, membership: r.members[p.DID], as: api.As(p.DID), did: p.DID}
 		return errors.Join(v.verify(ctx, log), v.verifyKeyPackages(ctx, p))
 	})

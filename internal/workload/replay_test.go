@@ -13,9 +13,9 @@ import (
 
 	catbird "catbird/clients/go"
 	"catbird/internal/workload"
+	"catbird/internal/workload/transcripts"
 	"catbird/server/config"
 	"catbird/test/harness"
-	"catbird/testdata/transcripts"
 )
 
 func allowAnyMemberToRemove(c *config.Config) { c.Policy.RemovePolicy = config.RemoveMember }

@@ -7,7 +7,7 @@ import (
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
-	"catbird/testdata/transcripts"
+	"catbird/internal/workload/transcripts"
 )
 
 // viewPageSize is less than the number of rows of the recorded groups, so that reading them takes
@@ -166,7 +166,7 @@ func (v *memberView) verifyWelcome(ctx context.Context) error {
 
 // verifyKeyPackages checks that exactly the unused key packages are left, in the order in which
 // they were published.
-func (v *memberView) verifyKeyPackages(ctx context.Context, p transcripts.Person) error {
+func (v *memberView) verifyKeyPackages(ctx context.Context, p transcripts.Account) error {
 	got, err := v.as.GetKeyPackages(ctx, []string{p.DID}, v.group.CipherSuite)
 	if err != nil {
 		return err

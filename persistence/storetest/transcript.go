@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"catbird/conversation"
+	"catbird/internal/workload/transcripts"
 	"catbird/persistence"
-	"catbird/testdata/transcripts"
 )
 
 var transcriptTests = []test{
@@ -42,7 +42,7 @@ func commandOf(t *testing.T, s transcripts.Step) conversation.Command {
 // welcomes and the key packages must match what the clients recorded.
 func replay(t *testing.T, f *fixture, tr *transcripts.Transcript, claimed bool) {
 	published := 0
-	for _, p := range tr.People {
+	for _, p := range tr.Accounts {
 		for _, k := range p.KeyPackages {
 			kp := keyPackage(p.DID, "", now().Add(conversation.MaxKeyPackageLife))
 			kp.Data, kp.CipherSuite = k.Data, tr.CipherSuite
@@ -79,7 +79,7 @@ func replay(t *testing.T, f *fixture, tr *transcripts.Transcript, claimed bool) 
 	}
 	f.expectGroup(tr.GroupID, creator, members, payloads, welcomes)
 	left := 0
-	for _, p := range tr.People {
+	for _, p := range tr.Accounts {
 		left += len(f.listKeyPackages(p.DID, ""))
 	}
 	equal(f, left, published-used, "key packages left")

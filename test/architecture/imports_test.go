@@ -54,6 +54,8 @@ var restrictedImports = []struct {
 	reason string
 }{
 	{"test/...", []string{"test/..."}, "binaries that users run contain no test tooling"},
+	{"persistence/storetest", nil, "the conformance suite is for tests only"},
+	{"internal/workload/...", []string{"cmd/catbirdctl", "test/...", "persistence/storetest"}, "nodes contain no simulated clients"},
 	{"server", []string{"cmd/...", "test/..."}, "only binaries build whole nodes"},
 	{"github.com/jackc/pgx/...", []string{"persistence/postgres/...", "test/..."}, "PostgreSQL is used in one place"},
 	{"modernc.org/sqlite/...", []string{"persistence/sqlite/..."}, "SQLite is used in one place"},
@@ -100,7 +102,7 @@ func TestImports(t *testing.T) {
 			}
 			for _, o := range restrictedImports {
 				if matches(o.what, p) && !matches(o.what, module+"/"+f.dir) && !anyMatch(o.in, f.dir) {
-					t.Errorf("%s imports %s, which only %s may: %s", f.path, p, strings.Join(o.in, ", "), o.reason)
+					t.Errorf("%s imports %s, which is limited to %v: %s", f.path, p, o.in, o.reason)
 				}
 			}
 		}

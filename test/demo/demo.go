@@ -12,8 +12,8 @@ import (
 
 	catbird "catbird/clients/go"
 	"catbird/internal/workload"
+	"catbird/internal/workload/transcripts"
 	"catbird/test/harness"
-	"catbird/testdata/transcripts"
 )
 
 // demo replays groups, runs the scenario and prints what happens.
@@ -90,7 +90,7 @@ func (s *demo) replay(ctx context.Context, sc *scenario) error {
 	g, each := errgroup.WithContext(ctx)
 	for _, t := range s.groups {
 		g.Go(func() error {
-			s.printLine(fmt.Sprintf("%s: %d steps of a recorded group of %d MLS clients", t.Name, len(t.Steps), len(t.People)))
+			s.printLine(fmt.Sprintf("%s: %d steps of a recorded group of %d MLS clients", t.Name, len(t.Steps), len(t.Accounts)))
 			r := workload.NewReplay(ledger, api, t)
 			err := r.Play(each, func(ctx context.Context, step, total int) error { return beforeStep(ctx, t.GroupID, step, total) })
 			if err != nil {

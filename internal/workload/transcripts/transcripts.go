@@ -36,15 +36,15 @@ type Transcript struct {
 	// Name is small or large. It is not part of the file.
 	Name string `json:"-"`
 
-	Description string   `json:"description"`
-	CipherSuite string   `json:"cipherSuite"`
-	GroupID     string   `json:"groupId"` // hex, lower case
-	People      []Person `json:"people"`
-	Steps       []Step   `json:"steps"`
+	Description string    `json:"description"`
+	CipherSuite string    `json:"cipherSuite"`
+	GroupID     string    `json:"groupId"` // hex, lower case
+	Accounts    []Account `json:"people"`
+	Steps       []Step    `json:"steps"`
 }
 
-// Person is an account, with the key packages that it publishes before the first step.
-type Person struct {
+// Account is a member of the group, with the key packages that it publishes before the first step.
+type Account struct {
 	DID         string       `json:"did"`
 	KeyPackages []KeyPackage `json:"keyPackages"`
 }
@@ -132,7 +132,7 @@ func (t *Transcript) check() error {
 	}
 	owner := make(map[string]string) // hash to DID
 	people := make(map[string]bool)
-	for _, p := range t.People {
+	for _, p := range t.Accounts {
 		if people[p.DID] {
 			return fmt.Errorf("%s occurs twice", p.DID)
 		}
@@ -215,8 +215,8 @@ func (t *Transcript) Unique() *Transcript {
 	_, _ = rand.Read(id) // never fails
 	t.GroupID = hex.EncodeToString(id)
 	suffix := t.GroupID[:8]
-	for i := range t.People {
-		t.People[i].DID += suffix
+	for i := range t.Accounts {
+		t.Accounts[i].DID += suffix
 	}
 	for i := range t.Steps {
 		s := &t.Steps[i]
