@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 )
 
 // batcher combines requests from many goroutines into few calls. It uses no timer:
@@ -115,4 +115,4 @@ func (b *batcher[Req, Resp]) queueLen() int {
 }
 
 // wait waits until no call is in progress, or until ctx is done.
-func (b *batcher[Req, Resp]) wait(ctx context.Context) error { return shutdown.Wait(ctx, &b.wg) }
+func (b *batcher[Req, Resp]) wait(ctx context.Context) error { return ctxwait.Group(ctx, &b.wg) }

@@ -20,6 +20,7 @@ import (
 	"catbird/cluster/session"
 	"catbird/cluster/transport"
 	"catbird/conversation"
+	"catbird/internal/ctxwait"
 	"catbird/internal/shutdown"
 	"catbird/persistence"
 	"catbird/persistence/redis"
@@ -142,7 +143,7 @@ func (c *Cluster) build() error {
 	c.backgroundCtx = run
 	c.hooks.Add("handoff", 0, func(ctx context.Context) error {
 		cancel(errors.New("node is stopping"))
-		return shutdown.Wait(ctx, &c.background)
+		return ctxwait.Group(ctx, &c.background)
 	})
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"catbird/conversation"
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 	"catbird/persistence"
 )
 
@@ -144,7 +144,7 @@ func (h *Hub) Stop(ctx context.Context) error {
 	for _, s := range all {
 		h.background.Go(s.end)
 	}
-	return errors.Join(shutdown.Wait(ctx, &h.background), shutdown.Wait(ctx, &h.open))
+	return errors.Join(ctxwait.Group(ctx, &h.background), ctxwait.Group(ctx, &h.open))
 }
 
 // Drain asks all subscribers to reconnect, spread over the given time, and refuses new

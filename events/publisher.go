@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 )
 
 const (
@@ -97,7 +97,7 @@ func (p *publisher) run(ctx context.Context) {
 		case <-p.wake:
 			p.publish(ctx)
 			if p.channels != nil && !p.hasLost() && time.Since(p.lastReceiver) > unusedAfter {
-				shutdown.Sleep(ctx, unusedPause)
+				ctxwait.Sleep(ctx, unusedPause)
 			}
 		case <-retry:
 			p.publish(ctx)

@@ -15,7 +15,7 @@ import (
 	"catbird/cluster/transport"
 	"catbird/events"
 	"catbird/events/push"
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 	"catbird/persistence/redis"
 	"catbird/router"
 	"catbird/router/admin"
@@ -76,7 +76,7 @@ func (s *Server) openStores(ctx context.Context, log *slog.Logger) (err error) {
 		if s.store, err = OpenStore(ctx, &s.cfg, log); err != nil {
 			return err
 		}
-		s.hooks.Add("store", 0, func(ctx context.Context) error { return shutdown.Call(ctx, s.store.Close) })
+		s.hooks.Add("store", 0, func(ctx context.Context) error { return ctxwait.Call(ctx, s.store.Close) })
 	}
 	if s.cfg.Clustered() {
 		if s.redis, err = redis.New(redis.Config{URL: s.cfg.Cluster.RedisURL.Reveal(), Logger: log, Registerer: s.registry}); err != nil {

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 )
 
 const (
@@ -37,7 +37,7 @@ func (s *Server) start(ctx context.Context) error {
 	var background sync.WaitGroup
 	s.hooks.Add("background work", 0, func(ctx context.Context) error {
 		cancel(errors.New("node is stopping"))
-		return shutdown.Wait(ctx, &background)
+		return ctxwait.Group(ctx, &background)
 	})
 
 	var err error

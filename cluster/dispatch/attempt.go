@@ -12,7 +12,7 @@ import (
 	"catbird/actor"
 	"catbird/cluster/transport"
 	"catbird/conversation"
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 	"catbird/persistence"
 )
 
@@ -82,7 +82,7 @@ func (d *Dispatcher) Execute(ctx context.Context, r *conversation.Request) (conv
 			return conversation.Result{}, err
 		}
 		if wait {
-			shutdown.Sleep(ctx, a.pause)
+			ctxwait.Sleep(ctx, a.pause)
 			a.pause = min(2*a.pause, maxPause)
 		}
 		if ctx.Err() != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 	"catbird/persistence"
 	"catbird/persistence/redis"
 )
@@ -272,7 +272,7 @@ func (m *Manager) renewSession(ctx context.Context) {
 		} else if lost || m.entriesLost(ctx) {
 			lost = !m.restore(ctx)
 		}
-		if !shutdown.Sleep(ctx, wait) {
+		if !ctxwait.Sleep(ctx, wait) {
 			return
 		}
 	}
@@ -321,7 +321,7 @@ func (m *Manager) restore(ctx context.Context) bool {
 // touchEntries keeps the entries of conversations in memory from expiring. It
 // renews all of them within a quarter of [redis.OwnerTTL], spread over that time.
 func (m *Manager) touchEntries(ctx context.Context) {
-	for shutdown.Sleep(ctx, redis.OwnerTTL/8) {
+	for ctxwait.Sleep(ctx, redis.OwnerTTL/8) {
 		var convos []string
 		m.cfg.Claims(func(convo, _ string, _ int64) bool {
 			convos = append(convos, convo)
@@ -332,7 +332,7 @@ func (m *Manager) touchEntries(ctx context.Context) {
 			if err := m.cfg.Store.Touch(ctx, m.cfg.Session(), batch); err != nil {
 				m.log.Debug("leases not renewed", "error", err)
 			}
-			if !shutdown.Sleep(ctx, redis.OwnerTTL/8/time.Duration(batches)) {
+			if !ctxwait.Sleep(ctx, redis.OwnerTTL/8/time.Duration(batches)) {
 				return
 			}
 		}

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"catbird/internal/ctxwait"
+
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
-
-	"catbird/internal/shutdown"
 )
 
 // Config configures Gossip. Name and Logger are required.
@@ -305,7 +305,7 @@ func (g *Gossip) stopLocked(ctx context.Context) error {
 	if err := list.Shutdown(); err != nil {
 		return fmt.Errorf("stopping gossip: %w", err)
 	}
-	if err := shutdown.Wait(ctx, &g.wg); err != nil {
+	if err := ctxwait.Group(ctx, &g.wg); err != nil {
 		return fmt.Errorf("stopping gossip: %w", err)
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 	"catbird/persistence"
 )
 
@@ -173,7 +173,7 @@ func (m *Manager) renewLoop(ctx context.Context) {
 		if m.renew(ctx) { // a slow response does not delay the next renewal
 			wait = max(m.cfg.TTL/3-time.Since(sent), retry)
 		}
-		if !shutdown.Sleep(ctx, wait) {
+		if !ctxwait.Sleep(ctx, wait) {
 			return
 		}
 	}
@@ -251,7 +251,7 @@ func (m *Manager) trustPeriod() time.Duration {
 }
 
 func (m *Manager) detectLoop(ctx context.Context) {
-	for pause := pollInterval; shutdown.Sleep(ctx, pause); {
+	for pause := pollInterval; ctxwait.Sleep(ctx, pause); {
 		pause = m.endStalled(ctx)
 	}
 }
@@ -291,7 +291,7 @@ func (m *Manager) endStalled(ctx context.Context) (pause time.Duration) {
 }
 
 func (m *Manager) releaseRequestLoop(ctx context.Context) {
-	for shutdown.Sleep(ctx, releaseRequestInterval) {
+	for ctxwait.Sleep(ctx, releaseRequestInterval) {
 		if s := m.current.Load(); s != nil {
 			m.handleReleaseRequests(ctx, s)
 		}

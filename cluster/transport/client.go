@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 	"catbird/persistence"
 )
 
@@ -134,7 +134,7 @@ func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
-	err := shutdown.Wait(ctx, &c.calls)
+	err := ctxwait.Group(ctx, &c.calls)
 	c.cancel()
 	c.calls.Wait()
 	c.goroutines.Wait()

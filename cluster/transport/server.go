@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"catbird/conversation"
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 )
 
 // maxDuration bounds the time that a request may take, whatever its deadline.
@@ -136,7 +136,7 @@ func (s *Server) Stop(ctx context.Context) error {
 		c.send(frameGoAway, 0)
 	}
 	s.mu.Unlock()
-	err := shutdown.Wait(ctx, &s.serving)
+	err := ctxwait.Group(ctx, &s.serving)
 	s.cancel(errStopping)
 	s.serving.Wait()
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"catbird/internal/shutdown"
+	"catbird/internal/ctxwait"
 	"catbird/persistence"
 )
 
@@ -174,7 +174,7 @@ func (n *Notifier) Add(convoID, sender string, seq int64) {
 func (n *Notifier) run(ctx context.Context) {
 	retry := backoff.NewExponentialBackOff() // from half a second to a minute
 	for wait := tick; ; {
-		if shutdown.Sleep(ctx, wait); ctx.Err() != nil {
+		if ctxwait.Sleep(ctx, wait); ctx.Err() != nil {
 			return
 		}
 		if err := n.report(ctx, time.Now()); err != nil && ctx.Err() == nil {

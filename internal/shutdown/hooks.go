@@ -1,5 +1,4 @@
-// Package shutdown stops the components of a process in the reverse order of their startup. It also
-// provides ways to wait that return early when a context is done.
+// Package shutdown stops the components of a process in the reverse order of their startup.
 package shutdown
 
 import (
@@ -90,36 +89,4 @@ func (h *Hooks) run(ctx context.Context, hook hook) error {
 	}
 	h.log.Debug("stopped", "part", hook.name, "took", time.Since(began))
 	return nil
-}
-
-// Wait waits for wg, or until ctx is done.
-func Wait(ctx context.Context, wg *sync.WaitGroup) error {
-	return Call(ctx, func() error {
-		wg.Wait()
-		return nil
-	})
-}
-
-// Sleep waits for d. It returns false if ctx is done first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// Call calls f, which takes no context, and stops waiting for it when ctx is done.
-func Call(ctx context.Context, f func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- f() }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

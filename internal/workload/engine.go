@@ -11,6 +11,7 @@ import (
 	"time"
 
 	catbird "catbird/clients/go"
+	"catbird/internal/ctxwait"
 )
 
 const (
@@ -301,7 +302,7 @@ func (e *Engine) think(ctx context.Context, o *Operation) {
 		pause = max(pause, errorBackoff)
 	}
 	if pause > 0 {
-		_ = sleep(ctx, pause) // the pacer checks ctx
+		ctxwait.Sleep(ctx, pause) // the pacer checks ctx
 	}
 }
 

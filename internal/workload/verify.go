@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	catbird "catbird/clients/go"
+	"catbird/internal/ctxwait"
 )
 
 const (
@@ -244,8 +245,8 @@ func (c *convoLedger) awaitUnread(ctx context.Context, as *catbird.Caller, want 
 		case convo.UnreadCount == want, convo.UnreadCount > want && want > 0, time.Now().After(deadline):
 			return convo.UnreadCount, nil
 		}
-		if err := sleep(ctx, wait); err != nil {
-			return 0, err
+		if !ctxwait.Sleep(ctx, wait) {
+			return 0, context.Cause(ctx)
 		}
 	}
 }
@@ -267,16 +268,5 @@ func findConvo(ctx context.Context, getConvos func(context.Context, int, string)
 			return nil, nil
 		}
 		cursor = page.Cursor
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-t.C:
-		return nil
 	}
 }

@@ -16,6 +16,7 @@ import (
 	catbird "catbird/clients/go"
 	"catbird/conversation"
 	"catbird/events"
+	"catbird/internal/ctxwait"
 	"catbird/internal/workload"
 	"catbird/persistence"
 	"catbird/persistence/redis"
@@ -112,7 +113,7 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the clients' collections would count as latency
 	from := time.Now().Add(warmUp)
 	load.Load(ctx)
-	harness.Sleep(ctx, time.Second) // later events count as missing
+	ctxwait.Sleep(ctx, time.Second) // later events count as missing
 	delays, missing := received.since(&acknowledged, from)
 	rate := float64(len(delays)) / (float64(s.Rounds) * s.For.Seconds())
 	return []result{{
@@ -181,7 +182,7 @@ func (s *suite) publishingCost(ctx context.Context) ([]result, error) {
 	appendTo := func(store persistence.Store) side {
 		return func(ctx context.Context, d time.Duration) (sample, error) {
 			before, messages := ownCPUTime(), 0
-			for start := time.Now(); time.Since(start) < d/2 && harness.Sleep(ctx, 5*time.Millisecond); messages += len(batches) {
+			for start := time.Now(); time.Since(start) < d/2 && ctxwait.Sleep(ctx, 5*time.Millisecond); messages += len(batches) {
 				if _, err := store.Append(ctx, batches); err != nil {
 					return sample{}, err
 				}

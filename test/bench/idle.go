@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"catbird/internal/ctxwait"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
-
-	"catbird/test/harness"
 )
 
 // idleSpan is how long an idle node is measured, long enough to include the cleanup, which runs once
@@ -43,11 +43,11 @@ func (*suite) idleTraffic(ctx context.Context, c *testbed) ([]result, error) {
 	}
 	defer w.close(ctx)
 	c.Balancer.Remove("a")            // readiness probes cause database statements
-	harness.Sleep(ctx, 5*time.Second) // until unread counts and leases are written
+	ctxwait.Sleep(ctx, 5*time.Second) // until unread counts and leases are written
 	if err := w.begin(ctx); err != nil {
 		return nil, err
 	}
-	harness.Sleep(ctx, idleSpan)
+	ctxwait.Sleep(ctx, idleSpan)
 	commands, statements, top, err := w.end(ctx)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/test/harness"
 )
 
@@ -23,7 +24,7 @@ func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) 
 		return nil, err
 	}
 	defer stop()
-	harness.Sleep(ctx, 8*time.Second)
+	ctxwait.Sleep(ctx, 8*time.Second)
 	began := time.Now()
 	slowest, moved := time.Duration(0), 0
 	for _, name := range c.Names() {
@@ -35,10 +36,10 @@ func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) 
 		if _, err := c.Start(ctx, harness.NodeConfig{Name: name}); err != nil {
 			return nil, err
 		}
-		harness.Sleep(ctx, time.Second)
+		ctxwait.Sleep(ctx, time.Second)
 	}
 	ended := time.Now()
-	harness.Sleep(ctx, 2*time.Second)
+	ctxwait.Sleep(ctx, 2*time.Second)
 	requests, err := stop()
 	if err != nil {
 		return nil, err
@@ -76,12 +77,12 @@ func (*suite) crashRecovery(ctx context.Context, c *testbed) ([]result, error) {
 		return nil, err
 	}
 	defer stop()
-	harness.Sleep(ctx, 5*time.Second)
+	ctxwait.Sleep(ctx, 5*time.Second)
 	at := time.Now()
 	if _, err := c.Kill("b"); err != nil {
 		return nil, err
 	}
-	harness.Sleep(ctx, leaseTTL+8*time.Second)
+	ctxwait.Sleep(ctx, leaseTTL+8*time.Second)
 	requests, err := stop()
 	if err != nil {
 		return nil, err

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	catbird "catbird/clients/go"
+	"catbird/internal/ctxwait"
 	"catbird/test/faults"
-	"catbird/test/harness"
 	"catbird/test/linearizability"
 )
 
@@ -70,7 +70,7 @@ func (r *run) checkEvents(ctx context.Context, v *Result) error {
 	defer cancel()
 	for _, s := range r.subscribers {
 		slowest, late := check.checkArrival(s.did, s.snapshot())
-		for late != nil && harness.Sleep(due, 100*time.Millisecond) {
+		for late != nil && ctxwait.Sleep(due, 100*time.Millisecond) {
 			slowest, late = check.checkArrival(s.did, s.snapshot())
 		}
 		events := s.snapshot()

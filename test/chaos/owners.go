@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/test/faults"
-	"catbird/test/harness"
 	"catbird/test/linearizability"
 )
 
@@ -45,7 +45,7 @@ func watchOwners(c *faults.Cluster, clock func() time.Duration) *ownerLog {
 	for _, names := range [][]string{faults.Nodes, faults.ExtraNodes} {
 		for _, name := range names {
 			l.wg.Go(func() {
-				for harness.Sleep(ctx, pollInterval) {
+				for ctxwait.Sleep(ctx, pollInterval) {
 					l.poll(ctx, name)
 				}
 			})

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/test/faults"
-	"catbird/test/harness"
 	"catbird/test/linearizability"
 )
 
@@ -43,14 +43,14 @@ var plan = []struct {
 // makeChanges makes all planned changes, one after another.
 func (r *run) makeChanges(ctx context.Context) error {
 	for _, p := range plan {
-		if !harness.Sleep(ctx, r.opt.Pause) {
+		if !ctxwait.Sleep(ctx, r.opt.Pause) {
 			return nil
 		}
 		if err := r.injector.Change(ctx, p.name, func(ctx context.Context) error { return p.change(ctx, r) }); err != nil {
 			return err
 		}
 	}
-	harness.Sleep(ctx, r.opt.Pause)
+	ctxwait.Sleep(ctx, r.opt.Pause)
 	return nil
 }
 
@@ -88,7 +88,7 @@ const flagChangeDuration = 500 * time.Millisecond
 // changeFlags changes the feature flags of all nodes, and reverts them after flagChangeDuration.
 func (r *run) changeFlags(ctx context.Context, enabled bool, percent int) error {
 	err := r.setFlags(ctx, enabled, percent)
-	harness.Sleep(ctx, flagChangeDuration)
+	ctxwait.Sleep(ctx, flagChangeDuration)
 	return errors.Join(err, r.setFlags(ctx, true, 100))
 }
 
@@ -114,7 +114,7 @@ func (r *run) drain(ctx context.Context, name string) error {
 		if err == nil && s.ActiveActors == 0 && r.cluster.Balancer.Ready() < len(r.cluster.Nodes()) {
 			break
 		}
-		if !harness.Sleep(limit, probeInterval/2) {
+		if !ctxwait.Sleep(limit, probeInterval/2) {
 			return fmt.Errorf("node %s still owns %d conversations after a drain: %w", name, s.ActiveActors, errors.Join(err, limit.Err()))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/test/faults"
 	"catbird/test/harness"
 	"catbird/test/linearizability"
@@ -49,7 +50,7 @@ func Run(ctx context.Context, opt Options) (result Result, err error) {
 	if err := r.traffic.start(r.endpoints()...); err != nil {
 		return result, err
 	}
-	harness.Sleep(ctx, 2*opt.Pause)
+	ctxwait.Sleep(ctx, 2*opt.Pause)
 	if opt.Planned {
 		err = r.makeChanges(ctx)
 	} else {

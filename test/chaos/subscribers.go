@@ -9,8 +9,8 @@ import (
 	"time"
 
 	catbird "catbird/clients/go"
+	"catbird/internal/ctxwait"
 	"catbird/test/faults"
-	"catbird/test/harness"
 )
 
 // subscriber records the events of one account at one node. It reconnects until the run ends.
@@ -51,7 +51,7 @@ func (r *run) subscribe(ctx context.Context) error {
 		}
 		r.subscribers = append(r.subscribers, s)
 		running.Go(func() {
-			for harness.Sleep(ctx, 500*time.Millisecond) {
+			for ctxwait.Sleep(ctx, 500*time.Millisecond) {
 				if s.invited.Swap(false) && acceptAll(ctx, api.As(did)) != nil {
 					s.invited.Store(true)
 				}
@@ -60,7 +60,7 @@ func (r *run) subscribe(ctx context.Context) error {
 		running.Go(func() {
 			for connection := 0; ctx.Err() == nil; connection++ {
 				s.receive(ctx, api.As(did), connection, r.history.Now)
-				harness.Sleep(ctx, 500*time.Millisecond)
+				ctxwait.Sleep(ctx, 500*time.Millisecond)
 			}
 		})
 	}

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/test/faults"
-	"catbird/test/harness"
 )
 
 // unreadRounds is how many times unread counts are checked again, each time after the stored counts
@@ -46,7 +46,7 @@ func (r *run) awaitUnread(ctx context.Context) error {
 			return fmt.Errorf("query the stored unread counts: %w", err)
 		case outdated == 0:
 			return nil
-		case !harness.Sleep(limit, 100*time.Millisecond):
+		case !ctxwait.Sleep(limit, 100*time.Millisecond):
 			return fmt.Errorf("the stored unread counts of %d conversations are not up to date after %v", outdated, faults.RecoveryTimeout)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/test/harness"
 )
 
@@ -73,7 +74,7 @@ func (i *Injector) Run(ctx context.Context, s *Schedule, more func() bool) error
 		if err := i.run(ctx, s.Next()); err != nil {
 			return err
 		}
-		harness.Sleep(ctx, s.lease/2) // without faults, for comparison
+		ctxwait.Sleep(ctx, s.lease/2) // without faults, for comparison
 	}
 	return nil
 }
@@ -107,7 +108,7 @@ func (i *Injector) run(ctx context.Context, r Round) error {
 			others.Add(1)
 		}
 		all.Go(func() {
-			harness.Sleep(ctx, r.Delays[n])
+			ctxwait.Sleep(ctx, r.Delays[n])
 			windows[n] = Window{Fault: f, From: i.clock()}
 			errs[n] = i.cause(context.WithoutCancel(ctx), roundOver.Done(), f, &others)
 		})
@@ -152,7 +153,7 @@ func (i *Injector) end(ctx context.Context, f Fault) error {
 	defer cancel()
 	for {
 		err := i.cluster.End(ctx, f)
-		if err == nil || !harness.Sleep(ctx, 200*time.Millisecond) {
+		if err == nil || !ctxwait.Sleep(ctx, 200*time.Millisecond) {
 			return err
 		}
 	}

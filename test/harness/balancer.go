@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"catbird/internal/ctxwait"
 )
 
 // readinessTimeout bounds one readiness probe.
@@ -74,7 +76,7 @@ func (b *Balancer) Await(ctx context.Context, name string) error {
 		if ready {
 			return nil
 		}
-		if !Sleep(ctx, 10*time.Millisecond) {
+		if !ctxwait.Sleep(ctx, 10*time.Millisecond) {
 			return fmt.Errorf("node %s is not ready: %w", name, ctx.Err())
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/router/admin"
 	"catbird/server"
 	"catbird/server/config"
@@ -341,7 +342,7 @@ func (c *Cluster) Ready(ctx context.Context, name string) bool { return isReady(
 // and use the same ring. Its error describes the last difference.
 func (c *Cluster) AwaitAgreement(ctx context.Context) error {
 	for {
-		if err := c.disagreement(ctx); err == nil || !Sleep(ctx, 100*time.Millisecond) {
+		if err := c.disagreement(ctx); err == nil || !ctxwait.Sleep(ctx, 100*time.Millisecond) {
 			return err
 		}
 	}
@@ -394,15 +395,3 @@ type ExitError struct {
 
 // Error implements error.
 func (e *ExitError) Error() string { return fmt.Sprintf("node %s exited with %d", e.Name, e.Code) }
-
-// Sleep waits for d. It returns false if ctx ends before.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
-}
