@@ -263,14 +263,16 @@ func TestUnknownFramesFieldsAndCommands(t *testing.T) {
 		fields{1: "00aa", 2: "did:plc:alice", 99: "an unknown field"},
 		fields{1: "00aa", 2: "did:plc:alice", 9: fields{1: "id", 99: fields{1: "an unknown command"}}},
 	)
-	for id, want := range map[uint64]Status{1: Served, 2: statusUnsupported} {
+	want := map[uint64]Status{1: Served, 2: statusUnsupported}
+	for range len(want) { // in any order
 		kind, got, body, err := c.next()
 		if err != nil || kind != frameResponse {
 			t.Fatalf("got frame %d, %v", kind, err)
 		}
-		if r, err := decodeResponse(body); err != nil || got == id && r.Status != want {
-			t.Errorf("request %d: got %+v, %v; want %s", got, r, err, want)
+		if r, err := decodeResponse(body); err != nil || r.Status != want[got] {
+			t.Errorf("request %d: got %+v, %v; want %s", got, r, err, want[got])
 		}
+		delete(want, got)
 	}
 	if left := n.server.bytes.Load(); left != 0 {
 		t.Errorf("%d bytes stay reserved, want 0", left)

@@ -132,7 +132,9 @@ func TestDamageIsDetected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.traffic.start(r.endpoints()...)
+	if err := r.traffic.start(r.endpoints()...); err != nil {
+		t.Fatal(err)
+	}
 	groups := r.traffic.Groups()
 	harness.Await(t, "acknowledged messages", func() bool {
 		ops := r.history.History().Ops

@@ -63,6 +63,7 @@ type hold struct {
 	after   []byte
 	link    *link         // the client's connection; nil until a request contains after
 	reached chan struct{} // closed when data is blocked
+	signal  sync.Once     // closes reached
 	gate    gate
 }
 
@@ -271,7 +272,7 @@ func (p *Proxy) pass(l *link, b []byte, request bool) bool {
 		gate, delay = p.requests, p.requestDelay
 		if h := p.hold; h != nil && h.link == l {
 			gate = h.gate
-			close(h.reached)
+			h.signal.Do(func() { close(h.reached) })
 		} else if h != nil && h.link == nil && bytes.Contains(b, h.after) {
 			h.link = l
 		}

@@ -14,7 +14,7 @@ func TestSecurityDocument(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(raw), "## Attacks and defences")
+	_, table, _ := strings.Cut(string(raw), "## Attacks and defenses")
 	table, _, _ = strings.Cut(table, "\n## ")
 	name := regexp.MustCompile("`([a-z/-]+)\\.((?:Test|Fuzz)\\w+)`")
 	rows := 0

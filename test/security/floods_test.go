@@ -74,7 +74,7 @@ func startWithDIDs(t *testing.T, change ...harness.Option) (c *catbird.Client, s
 	change = append([]harness.Option{harness.SQLite(t), harness.Actors(true), func(c *config.Config) {
 		c.Auth.DevTokens, c.Auth.JWTSecret, c.Auth.ServiceDID = false, "", service
 	}}, change...)
-	n := harness.StartOptions(t, server.Options{Config: harness.Settings(change...), Logger: harness.Logger(t), Documents: i})
+	n := harness.StartOptions(t, server.Options{Config: harness.Settings(change...), Logger: harness.Logger(t), DIDTransport: i})
 	sign = catbird.DIDKeys(i.keys, service)
 	return harness.Client(t, func(c *catbird.Config) { c.Token = sign }, n.URL), sign, n.URL
 }

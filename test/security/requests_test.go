@@ -104,7 +104,11 @@ func TestHostileBodies(t *testing.T) {
 					t.Errorf("the node read %d bytes, at most %d are allowed", written, tt.maxRead)
 				}
 			}
-			resp, err := http.ReadResponse(bufio.NewReader(c), nil)
+			in := bufio.NewReader(c)
+			resp, err := http.ReadResponse(in, nil)
+			if err == nil && resp.StatusCode == http.StatusContinue { // the final response follows
+				resp, err = http.ReadResponse(in, nil)
+			}
 			if err != nil {
 				if tt.chunk == "" { // while sending, the response may be lost
 					t.Fatalf("no response: %v", err)
@@ -112,9 +116,6 @@ func TestHostileBodies(t *testing.T) {
 				return
 			}
 			defer resp.Body.Close()
-			if resp.StatusCode == http.StatusContinue { // the final response follows
-				return
-			}
 			if resp.StatusCode != tt.status {
 				t.Errorf("status %d, want %d", resp.StatusCode, tt.status)
 			}
