@@ -112,7 +112,7 @@ func (b *batch) claimFailed(claim persistence.ClaimResult, err error) {
 		}
 		b.r.log.Error("Failed to get conversation actor", "convo", b.a.convo, "error", err)
 		b.storeFailed(err)
-	case claim.Outcome == persistence.ClaimHeld:
+	case claim.Outcome == persistence.ClaimOwnedElsewhere:
 		b.r.metrics.claims.WithLabelValues("held").Inc()
 		b.stop(stopOwnedElsewhere, &persistence.OwnedElsewhereError{Owner: claim.Owner})
 	default:

@@ -161,7 +161,7 @@ func (j *journal) claimAll(session string, convos []string) ([]persistence.Claim
 	var refused []string
 	for i, convo := range convos {
 		if owner, ok := held[convo]; ok {
-			claims[i] = persistence.ClaimResult{Convo: convo, Outcome: persistence.ClaimHeld, Owner: owner}
+			claims[i] = persistence.ClaimResult{Convo: convo, Outcome: persistence.ClaimOwnedElsewhere, Owner: owner}
 			continue
 		}
 		claims[i], got = got[0], got[1:]

@@ -264,9 +264,7 @@ func (c *Cluster) Stop(ctx context.Context) error { return c.hooks.Run(ctx) }
 
 func (c *Cluster) leaveGossip(ctx context.Context) error {
 	if !c.killed.Load() {
-		if err := c.Members.Leave(ctx); err != nil { // the others detect it as a crash
-			c.log.Warn("could not notify other nodes of the shutdown", "error", err)
-		}
+		c.Members.Leave(ctx)
 	}
 	return c.Members.Stop(ctx)
 }
@@ -310,7 +308,7 @@ func (c *Cluster) FindLease(ctx context.Context, convo string) (owner persistenc
 // SetFlags changes which conversations this node serves with actors. The other nodes
 // are notified first, so that they stop sending requests that it would refuse.
 func (c *Cluster) SetFlags(ctx context.Context, f dispatch.Flags) error {
-	c.Members.SetActors(f.ActorSystem, f.RolloutPercent)
+	c.Members.SetFlags(f.ActorSystem, f.RolloutPercent)
 	return c.Dispatcher.SetFlags(ctx, f)
 }
 

@@ -95,29 +95,29 @@ func DigestOf(v any) []byte {
 
 // AddMembers adds members to a conversation. An MLS group requires a commit.
 type AddMembers struct {
-	DIDs        []string
-	Commit      []byte // optional
-	Welcome     []byte // optional
-	KeyPackages []KeyPackageRef
-	Expected    *int64 // the epoch that the client expects; nil skips the check
-	GroupInfo   []byte `digest:"omitempty"` // for the new epoch; optional
+	DIDs          []string
+	Commit        []byte // optional
+	Welcome       []byte // optional
+	KeyPackages   []KeyPackageRef
+	ExpectedEpoch *int64 // the epoch that the client expects; nil skips the check
+	GroupInfo     []byte `digest:"omitempty"` // for the new epoch; optional
 }
 
 // Leave removes Target from a conversation: the caller or another member. When the last
 // member leaves, the conversation is closed: every later command is refused with
 // NotMember, and its id cannot be used again.
 type Leave struct {
-	Target    string // "" means the caller
-	Commit    []byte
-	Expected  *int64
-	GroupInfo []byte `digest:"omitempty"` // for the new epoch; optional
+	Target        string // "" means the caller
+	Commit        []byte
+	ExpectedEpoch *int64
+	GroupInfo     []byte `digest:"omitempty"` // for the new epoch; optional
 }
 
 // Commit appends an MLS commit that does not change the list of members.
 type Commit struct {
-	Commit    []byte
-	Expected  *int64
-	GroupInfo []byte `digest:"omitempty"` // for the new epoch; optional
+	Commit        []byte
+	ExpectedEpoch *int64
+	GroupInfo     []byte `digest:"omitempty"` // for the new epoch; optional
 }
 
 // Send appends an application message or a proposal to the log.
@@ -168,15 +168,15 @@ func (c AddMembers) Validate() error {
 	if err := checkWelcome(c.Welcome, c.KeyPackages); err != nil {
 		return err
 	}
-	return cmp.Or(checkCommit(c.Commit, c.Expected), checkGroupInfo(c.GroupInfo, len(c.Commit) > 0))
+	return cmp.Or(checkCommit(c.Commit, c.ExpectedEpoch), checkGroupInfo(c.GroupInfo, len(c.Commit) > 0))
 }
 
 // Validate implements Command.
 func (c Leave) Validate() error {
-	if c.Target != "" && !CheckDID(c.Target) {
+	if c.Target != "" && !IsValidDID(c.Target) {
 		return NewError(InvalidRequest, "targetDid: is not a DID")
 	}
-	return cmp.Or(checkCommit(c.Commit, c.Expected), checkGroupInfo(c.GroupInfo, len(c.Commit) > 0))
+	return cmp.Or(checkCommit(c.Commit, c.ExpectedEpoch), checkGroupInfo(c.GroupInfo, len(c.Commit) > 0))
 }
 
 // Validate implements Command.
@@ -184,7 +184,7 @@ func (c Commit) Validate() error {
 	if len(c.Commit) == 0 {
 		return NewError(InvalidRequest, "commit: is required")
 	}
-	return cmp.Or(checkCommit(c.Commit, c.Expected), checkGroupInfo(c.GroupInfo, len(c.Commit) > 0))
+	return cmp.Or(checkCommit(c.Commit, c.ExpectedEpoch), checkGroupInfo(c.GroupInfo, len(c.Commit) > 0))
 }
 
 // Validate implements Command.
@@ -216,12 +216,12 @@ func (c Send) Validate() error {
 type CreateConvo struct {
 	Creator     string
 	CipherSuite string
-	// Initial lists the members other than the creator.
-	Initial     []string
-	Welcome     []byte
-	KeyPackages []KeyPackageRef
-	Commit      []byte
-	// Epoch is 0 or 1, see [CreateConvo.Start].
+	// InitialMembers lists the members other than the creator.
+	InitialMembers []string
+	Welcome        []byte
+	KeyPackages    []KeyPackageRef
+	Commit         []byte
+	// Epoch is 0 or 1, see [CreateConvo.FirstEpoch].
 	Epoch       int64
 	Name        string
 	Description string
@@ -231,9 +231,9 @@ type CreateConvo struct {
 // Op returns OpCreate.
 func (CreateConvo) Op() Op { return OpCreate }
 
-// Start returns the first epoch of the conversation: 1 if the client requests it or sends
+// FirstEpoch returns the first epoch of the conversation: 1 if the client requests it or sends
 // the commit that added the initial members, and otherwise 0.
-func (c CreateConvo) Start() int64 {
+func (c CreateConvo) FirstEpoch() int64 {
 	if len(c.Commit) > 0 {
 		return 1
 	}
@@ -246,10 +246,10 @@ func (c CreateConvo) Validate(convo string) error {
 	if _, ok := CipherSuites[c.CipherSuite]; !ok {
 		return NewError(InvalidCipherSuite, "cipherSuite: is not supported")
 	}
-	if len(c.Initial) > MaxInitialMembers {
+	if len(c.InitialMembers) > MaxInitialMembers {
 		return NewError(InvalidRequest, "initialMembers: more than %d", MaxInitialMembers)
 	}
-	if err := checkDIDs("initialMembers", c.Initial); err != nil {
+	if err := checkDIDs("initialMembers", c.InitialMembers); err != nil {
 		return err
 	}
 	if c.Epoch != 0 && c.Epoch != 1 {
@@ -264,7 +264,7 @@ func (c CreateConvo) Validate(convo string) error {
 	if err := checkWelcome(c.Welcome, c.KeyPackages); err != nil {
 		return err
 	}
-	if err := checkKeyPackageOwners(c.Creator, c.Initial, c.KeyPackages); err != nil {
+	if err := checkKeyPackageOwners(c.Creator, c.InitialMembers, c.KeyPackages); err != nil {
 		return err
 	}
 	zero := int64(0)
@@ -277,23 +277,23 @@ func (c CreateConvo) Validate(convo string) error {
 // Create returns the state of the new conversation and the changes that create it. Their
 // Base is the zero Version.
 func (c CreateConvo) Create(env Env, r *Request) (State, *WriteBatch, error) {
-	members := Members{}.With(env.Now, append([]string{c.Creator}, c.Initial...)...)
+	members := Members{}.With(env.Now, append([]string{c.Creator}, c.InitialMembers...)...)
 	if members.Len() > env.Policy.MaxMembers {
 		return State{}, nil, NewError(TooManyMembers, "a conversation has at most %d members", env.Policy.MaxMembers)
 	}
 	s := State{Creator: c.Creator, Members: members, MLS: isMLSWelcome(c.Welcome)}
 	ch := Change{GroupInfo: c.GroupInfo}
-	if c.Start() == 1 {
+	if c.FirstEpoch() == 1 {
 		s.Epoch, s.Seq = 1, 1
 		if _, ok := ParseHeader(c.Commit); ok {
 			s.MLS = true
 		}
 		ch.Row = &Row{ID: r.ID, Sender: c.Creator, Kind: KindCommit, Epoch: 1, Seq: 1, Ciphertext: c.Commit, At: env.Now}
 	}
-	for _, did := range append([]string{c.Creator}, c.Initial...) {
+	for _, did := range append([]string{c.Creator}, c.InitialMembers...) {
 		ch.Members = append(ch.Members, MemberChange{DID: did, Joined: true, AddedBy: c.Creator, JoinedSeq: s.Seq, At: env.Now})
 	}
-	ch.Welcomes = newWelcomes(c.Welcome, c.Creator, c.Initial, c.KeyPackages, s, env.Now)
+	ch.Welcomes = newWelcomes(c.Welcome, c.Creator, c.InitialMembers, c.KeyPackages, s, env.Now)
 	ch.KeyPackages = c.KeyPackages
 	ch.finish(env, r, s, OpCreate)
 	batch := NewWriteBatch(r.Convo, State{Creator: c.Creator}, 0)
@@ -309,7 +309,7 @@ func CheckText(field, s string, limit int) error {
 		return NewError(InvalidRequest, "%s: more than %d characters", field, limit)
 	}
 	if !utf8.ValidString(s) || strings.ContainsRune(s, 0) {
-		return NewError(InvalidRequest, "%s: holds a NUL or invalid UTF-8", field)
+		return NewError(InvalidRequest, "%s: contains a NUL character or invalid UTF-8", field)
 	}
 	return nil
 }
@@ -317,8 +317,8 @@ func CheckText(field, s string, limit int) error {
 func checkDIDs(field string, dids []string) error {
 	seen := make(map[string]bool, len(dids))
 	for _, did := range dids {
-		if !CheckDID(did) {
-			return NewError(InvalidRequest, "%s: holds something that is not a DID", field)
+		if !IsValidDID(did) {
+			return NewError(InvalidRequest, "%s: contains an invalid DID", field)
 		}
 		if seen[did] {
 			return NewError(InvalidRequest, "%s: names a member twice", field)
@@ -338,8 +338,8 @@ func checkWelcome(welcome []byte, refs []KeyPackageRef) error {
 	type ref struct{ did, hash string }
 	seen := make(map[ref]bool, len(refs))
 	for _, r := range refs {
-		if !CheckDID(r.DID) {
-			return NewError(InvalidRequest, "keyPackageHashes: holds something that is not a DID")
+		if !IsValidDID(r.DID) {
+			return NewError(InvalidRequest, "keyPackageHashes: contains an invalid DID")
 		}
 		if len(r.Hash) != sha256.Size {
 			return NewError(InvalidRequest, "keyPackageHashes: a hash is %d hexadecimal characters", 2*sha256.Size)

@@ -30,7 +30,7 @@ func TestCreateFirstEpoch(t *testing.T) {
 		bytes    []byte
 	}{
 		{"alone", newCreateConvo(nil), 0, false, nil},
-		{"members, but no commit", newCreateConvo(func(c *conversation.CreateConvo) { c.Initial = []string{bob} }), 0, false, nil},
+		{"members, but no commit", newCreateConvo(func(c *conversation.CreateConvo) { c.InitialMembers = []string{bob} }), 0, false, nil},
 		{"epoch 1 without a commit: an empty one", newCreateConvo(func(c *conversation.CreateConvo) { c.Epoch = 1 }), 1, false, nil},
 		{"MLS commit", newCreateConvo(func(c *conversation.CreateConvo) { c.Commit = commitAt(0) }), 1, true, commitAt(0)},
 		{"MLS commit and epoch 1", newCreateConvo(func(c *conversation.CreateConvo) { c.Commit, c.Epoch = commitAt(0), 1 }), 1, true, commitAt(0)},
@@ -40,7 +40,7 @@ func TestCreateFirstEpoch(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			s, batch, err := tt.creation.Create(testEnv(), createRequest())
 			wantCode(t, err, "")
-			if got := tt.creation.Start(); got != tt.epoch {
+			if got := tt.creation.FirstEpoch(); got != tt.epoch {
 				t.Errorf("Start() = %d, want %d", got, tt.epoch)
 			}
 			// One row if it starts at epoch 1, so seq is the epoch.
@@ -67,7 +67,7 @@ func TestCreateFirstEpoch(t *testing.T) {
 func TestCreateMembersAndWelcomes(t *testing.T) {
 	refs := []conversation.KeyPackageRef{{DID: bob, Hash: hashOf(1)}}
 	c := newCreateConvo(func(c *conversation.CreateConvo) {
-		c.Initial, c.Welcome, c.KeyPackages, c.Commit = []string{carol, bob}, []byte("welcome"), refs, commitAt(0)
+		c.InitialMembers, c.Welcome, c.KeyPackages, c.Commit = []string{carol, bob}, []byte("welcome"), refs, commitAt(0)
 	})
 	r := createRequest()
 	r.Key, r.Digest = "k", []byte("d")
@@ -101,7 +101,7 @@ func TestCreateMembersAndWelcomes(t *testing.T) {
 
 // The creator can be an initial member, too, to add their other devices.
 func TestCreateWithTheCreatorAmongTheInitialMembers(t *testing.T) {
-	c := newCreateConvo(func(c *conversation.CreateConvo) { c.Initial, c.Welcome = []string{alice, bob}, []byte("w") })
+	c := newCreateConvo(func(c *conversation.CreateConvo) { c.InitialMembers, c.Welcome = []string{alice, bob}, []byte("w") })
 	s, batch, err := c.Create(testEnv(), createRequest())
 	wantCode(t, err, "")
 	if s.Members.Len() != 2 || len(batch.Members) != 2 || len(batch.Welcomes[0].Recipients) != 2 {
@@ -112,10 +112,10 @@ func TestCreateWithTheCreatorAmongTheInitialMembers(t *testing.T) {
 func TestCreateTooManyMembers(t *testing.T) {
 	env := testEnv()
 	env.Policy.MaxMembers = 2
-	c := newCreateConvo(func(c *conversation.CreateConvo) { c.Initial = []string{bob} })
+	c := newCreateConvo(func(c *conversation.CreateConvo) { c.InitialMembers = []string{bob} })
 	_, _, err := c.Create(env, createRequest())
 	wantCode(t, err, "")
-	c.Initial = []string{bob, carol}
+	c.InitialMembers = []string{bob, carol}
 	_, batch, err := c.Create(env, createRequest())
 	wantCode(t, err, conversation.TooManyMembers)
 	if batch != nil {

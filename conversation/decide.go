@@ -54,7 +54,7 @@ func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, 
 	if s.MLS && len(c.Commit) == 0 {
 		return Change{}, s, NewError(InvalidCommit, "commit: is required, because this conversation is an MLS group")
 	}
-	if err := checkEpoch(convo, s, c.Commit, c.Expected); err != nil {
+	if err := checkEpoch(convo, s, c.Commit, c.ExpectedEpoch); err != nil {
 		return Change{}, s, err
 	}
 	for _, did := range c.DIDs {
@@ -80,7 +80,7 @@ func (c Leave) decide(env Env, convo string, s State, r *Request) (Change, State
 	if s.ReplacedBy != "" { // the group is read-only
 		c.Commit, c.GroupInfo = nil, nil
 	}
-	if err := checkEpoch(convo, s, c.Commit, c.Expected); err != nil {
+	if err := checkEpoch(convo, s, c.Commit, c.ExpectedEpoch); err != nil {
 		return Change{}, s, err
 	}
 	target := c.Target
@@ -102,7 +102,7 @@ func (c Leave) decide(env Env, convo string, s State, r *Request) (Change, State
 }
 
 func (c Commit) decide(env Env, convo string, s State, r *Request) (Change, State, error) {
-	if err := checkEpoch(convo, s, c.Commit, c.Expected); err != nil {
+	if err := checkEpoch(convo, s, c.Commit, c.ExpectedEpoch); err != nil {
 		return Change{}, s, err
 	}
 	ch, next := startEpoch(env, s, r, c.Commit, c.GroupInfo)

@@ -35,26 +35,26 @@ func TestDecideRefusals(t *testing.T) {
 		command conversation.Command
 		want    conversation.Code
 	}{
-		{"non-member adds, epoch wrong too", testEnv(), three, dave, conversation.AddMembers{DIDs: []string{dave}, Expected: epoch(1)}, conversation.NotMember},
+		{"non-member adds, epoch wrong too", testEnv(), three, dave, conversation.AddMembers{DIDs: []string{dave}, ExpectedEpoch: epoch(1)}, conversation.NotMember},
 		{"non-member sends", testEnv(), three, dave, conversation.Send{Ciphertext: []byte("x"), Epoch: 1}, conversation.NotMember},
 		{"non-member commits", testEnv(), three, dave, conversation.Commit{Commit: []byte("x")}, conversation.NotMember},
 		{"non-member leaves", testEnv(), three, dave, conversation.Leave{}, conversation.NotMember},
 		{"non-member in an MLS group, no MLS commit", testEnv(), asMLS(three), dave, conversation.Commit{Commit: []byte("x")}, conversation.NotMember},
 
-		{"add: epoch before AlreadyMember", testEnv(), three, bob, conversation.AddMembers{DIDs: []string{carol}, Expected: epoch(3)}, conversation.EpochMismatch},
+		{"add: epoch before AlreadyMember", testEnv(), three, bob, conversation.AddMembers{DIDs: []string{carol}, ExpectedEpoch: epoch(3)}, conversation.EpochMismatch},
 		{"add: epoch of the header before AlreadyMember", testEnv(), three, bob, conversation.AddMembers{DIDs: []string{carol}, Commit: commitAt(3)}, conversation.EpochMismatch},
 		{"add: AlreadyMember before TooManyMembers", full, three, bob, conversation.AddMembers{DIDs: []string{dave, carol}}, conversation.AlreadyMember},
 		{"add: the caller", testEnv(), three, bob, conversation.AddMembers{DIDs: []string{bob}}, conversation.AlreadyMember},
 		{"add: one too many", full, three, bob, conversation.AddMembers{DIDs: []string{dave}}, conversation.TooManyMembers},
 
-		{"leave: epoch before TargetNotMember", testEnv(), three, bob, conversation.Leave{Target: dave, Expected: epoch(5)}, conversation.EpochMismatch},
+		{"leave: epoch before TargetNotMember", testEnv(), three, bob, conversation.Leave{Target: dave, ExpectedEpoch: epoch(5)}, conversation.EpochMismatch},
 		{"leave: TargetNotMember before NotAuthorized", testEnv(), three, bob, conversation.Leave{Target: dave}, conversation.TargetNotMember},
 		{"leave: others, not by the creator", testEnv(), three, bob, conversation.Leave{Target: carol}, conversation.NotAuthorized},
 		{"leave: the creator, not by the creator", testEnv(), three, bob, conversation.Leave{Target: alice}, conversation.NotAuthorized},
-		{"leave: the last member has a stale epoch", testEnv(), stateOf(4, 9, bob), bob, conversation.Leave{Expected: epoch(3)}, conversation.EpochMismatch},
+		{"leave: the last member has a stale epoch", testEnv(), stateOf(4, 9, bob), bob, conversation.Leave{ExpectedEpoch: epoch(3)}, conversation.EpochMismatch},
 
-		{"commit: behind", testEnv(), three, bob, conversation.Commit{Commit: []byte("x"), Expected: epoch(3)}, conversation.EpochMismatch},
-		{"commit: ahead", testEnv(), three, bob, conversation.Commit{Commit: []byte("x"), Expected: epoch(5)}, conversation.EpochMismatch},
+		{"commit: behind", testEnv(), three, bob, conversation.Commit{Commit: []byte("x"), ExpectedEpoch: epoch(3)}, conversation.EpochMismatch},
+		{"commit: ahead", testEnv(), three, bob, conversation.Commit{Commit: []byte("x"), ExpectedEpoch: epoch(5)}, conversation.EpochMismatch},
 		{"commit: the header is behind", testEnv(), three, bob, conversation.Commit{Commit: commitAt(3)}, conversation.EpochMismatch},
 		{"commit: the header is ahead", testEnv(), three, bob, conversation.Commit{Commit: commitAt(5)}, conversation.EpochMismatch},
 		{"commit: an epoch beyond int64", testEnv(), three, bob, conversation.Commit{Commit: commitAt(1 << 63)}, conversation.EpochMismatch},
@@ -62,7 +62,7 @@ func TestDecideRefusals(t *testing.T) {
 		{"commit: of another group, MLS", testEnv(), asMLS(three), bob, conversation.Commit{Commit: foreign}, conversation.InvalidCommit},
 		{"commit: of another group and behind", testEnv(), asMLS(three), bob, conversation.Commit{Commit: privateMessage("other", 3, conversation.ContentCommit)}, conversation.EpochMismatch},
 		{"commit: opaque in an MLS group", testEnv(), asMLS(three), bob, conversation.Commit{Commit: []byte("x")}, conversation.InvalidCommit},
-		{"commit: InvalidCommit before the epoch in an MLS group", testEnv(), asMLS(three), bob, conversation.Commit{Commit: []byte("x"), Expected: epoch(3)}, conversation.InvalidCommit},
+		{"commit: InvalidCommit before the epoch in an MLS group", testEnv(), asMLS(three), bob, conversation.Commit{Commit: []byte("x"), ExpectedEpoch: epoch(3)}, conversation.InvalidCommit},
 		{"add: opaque commit in an MLS group", testEnv(), asMLS(three), bob, conversation.AddMembers{DIDs: []string{carol}, Commit: []byte("x")}, conversation.InvalidCommit},
 		{"add: no commit in an MLS group", testEnv(), asMLS(three), bob, conversation.AddMembers{DIDs: []string{dave}}, conversation.InvalidCommit},
 		{"add: an empty commit in an MLS group", testEnv(), asMLS(three), bob, conversation.AddMembers{DIDs: []string{dave}, Commit: []byte{}}, conversation.InvalidCommit},
@@ -115,7 +115,7 @@ func TestDecideLog(t *testing.T) {
 	}{
 		{name: "add without a commit", state: two, command: conversation.AddMembers{DIDs: []string{carol}}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10},
 		{name: "add with an opaque commit", state: two, command: conversation.AddMembers{DIDs: []string{carol}, Commit: opaque}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: opaque},
-		{name: "add with an expected epoch", state: two, command: conversation.AddMembers{DIDs: []string{carol}, Commit: opaque, Expected: epoch(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: opaque},
+		{name: "add with an expected epoch", state: two, command: conversation.AddMembers{DIDs: []string{carol}, Commit: opaque, ExpectedEpoch: epoch(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: opaque},
 		{name: "add with an MLS commit", state: two, command: conversation.AddMembers{DIDs: []string{carol}, Commit: commitAt(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
 		{name: "leave without a commit", state: two, command: conversation.Leave{}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10},
 		{name: "leave with an MLS commit", state: two, command: conversation.Leave{Target: bob, Commit: commitAt(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
@@ -125,8 +125,8 @@ func TestDecideLog(t *testing.T) {
 		{name: "MLS message", state: two, command: conversation.Send{Ciphertext: privateMessage("group", 4, conversation.ContentApplication), Epoch: 4}, kind: conversation.KindApp, epoch: 4, wantSeq: 10, bytes: privateMessage("group", 4, conversation.ContentApplication), mls: true},
 
 		{name: "MLS: add with a commit", state: asMLS(two), command: conversation.AddMembers{DIDs: []string{carol}, Commit: commitAt(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
-		{name: "MLS: leave without a commit", state: asMLS(two), command: conversation.Leave{Expected: epoch(4)}, epoch: 4, wantSeq: 9, mls: true},
-		{name: "MLS: leave with a commit", state: asMLS(two), command: conversation.Leave{Target: bob, Commit: commitAt(4), Expected: epoch(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
+		{name: "MLS: leave without a commit", state: asMLS(two), command: conversation.Leave{ExpectedEpoch: epoch(4)}, epoch: 4, wantSeq: 9, mls: true},
+		{name: "MLS: leave with a commit", state: asMLS(two), command: conversation.Leave{Target: bob, Commit: commitAt(4), ExpectedEpoch: epoch(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
 		{name: "MLS: commit", state: asMLS(two), command: conversation.Commit{Commit: commitAt(4)}, kind: conversation.KindCommit, epoch: 5, wantSeq: 10, bytes: commitAt(4), mls: true},
 		{name: "MLS: opaque message", state: asMLS(two), command: conversation.Send{Ciphertext: opaque, Epoch: 4}, kind: conversation.KindApp, epoch: 4, wantSeq: 10, bytes: opaque, mls: true},
 		{name: "MLS: proposal", state: asMLS(two), command: conversation.Send{Ciphertext: privateMessage("group", 4, conversation.ContentProposal), Epoch: 4}, kind: conversation.KindApp, epoch: 4, wantSeq: 10, bytes: privateMessage("group", 4, conversation.ContentProposal), mls: true},

@@ -102,7 +102,7 @@ func TestDigestOf(t *testing.T) {
 		conversation.Send{Ciphertext: []byte("x"), Epoch: 4, ClientID: "m", EmbedURI: "e"},
 		conversation.Leave{},
 		conversation.Leave{Target: bob},
-		conversation.Leave{Expected: epoch(0)},
+		conversation.Leave{ExpectedEpoch: epoch(0)},
 		conversation.AddMembers{DIDs: []string{bob}},
 		conversation.AddMembers{DIDs: []string{bob, carol}},
 		conversation.AddMembers{DIDs: []string{bob}, Welcome: []byte("w")},

@@ -48,9 +48,9 @@ func Account(did string) string {
 	return account
 }
 
-// CheckDID reports whether s is a valid DID of the AT Protocol, with an optional #fragment
+// IsValidDID reports whether s is a valid DID of the AT Protocol, with an optional #fragment
 // that identifies a device.
-func CheckDID(s string) bool {
+func IsValidDID(s string) bool {
 	if len(s) > MaxDID {
 		return false
 	}

@@ -89,8 +89,8 @@ func TestCheckDID(t *testing.T) {
 		" did:plc:abc":                        false,
 	}
 	for in, want := range tests {
-		if got := conversation.CheckDID(in); got != want {
-			t.Errorf("CheckDID(%q) = %v, want %v", in, got, want)
+		if got := conversation.IsValidDID(in); got != want {
+			t.Errorf("IsValidDID(%q) = %v, want %v", in, got, want)
 		}
 	}
 }

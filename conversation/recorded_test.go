@@ -118,9 +118,9 @@ func commandOf(t *testing.T, s transcripts.Step) conversation.Command {
 			}
 			refs[i] = conversation.KeyPackageRef{DID: h.DID, Hash: hash}
 		}
-		return conversation.AddMembers{DIDs: s.DIDs, Commit: s.Commit, Welcome: s.Welcome, KeyPackages: refs, Expected: &s.EpochBefore}
+		return conversation.AddMembers{DIDs: s.DIDs, Commit: s.Commit, Welcome: s.Welcome, KeyPackages: refs, ExpectedEpoch: &s.EpochBefore}
 	case transcripts.LeaveConvo:
-		return conversation.Leave{Target: s.TargetDID, Commit: s.Commit, Expected: &s.EpochBefore}
+		return conversation.Leave{Target: s.TargetDID, Commit: s.Commit, ExpectedEpoch: &s.EpochBefore}
 	case transcripts.SendMessage:
 		return conversation.Send{Ciphertext: s.Ciphertext, Epoch: s.Epoch}
 	default:

@@ -41,11 +41,11 @@ func TestCommandValidate(t *testing.T) {
 		{"add nobody", conversation.AddMembers{}, conversation.InvalidRequest, "didList"},
 		{"add an invalid DID", conversation.AddMembers{DIDs: []string{"bob"}}, conversation.InvalidRequest, "didList"},
 		{"add somebody twice", conversation.AddMembers{DIDs: []string{bob, carol, bob}}, conversation.InvalidRequest, "didList"},
-		{"add with a commit", conversation.AddMembers{DIDs: two, Commit: commitAt(4), Expected: epoch(4)}, "", ""},
-		{"add with an opaque commit", conversation.AddMembers{DIDs: two, Commit: []byte("x"), Expected: epoch(4)}, "", ""},
-		{"add with a commit that contradicts the expected epoch", conversation.AddMembers{DIDs: two, Commit: commitAt(4), Expected: epoch(3)}, conversation.InvalidCommit, "commit"},
+		{"add with a commit", conversation.AddMembers{DIDs: two, Commit: commitAt(4), ExpectedEpoch: epoch(4)}, "", ""},
+		{"add with an opaque commit", conversation.AddMembers{DIDs: two, Commit: []byte("x"), ExpectedEpoch: epoch(4)}, "", ""},
+		{"add with a commit that contradicts the expected epoch", conversation.AddMembers{DIDs: two, Commit: commitAt(4), ExpectedEpoch: epoch(3)}, conversation.InvalidCommit, "commit"},
 		{"add with a proposal", conversation.AddMembers{DIDs: two, Commit: privateMessage("group", 4, conversation.ContentProposal)}, conversation.InvalidCommit, "commit"},
-		{"add with a negative epoch", conversation.AddMembers{DIDs: two, Expected: epoch(-1)}, conversation.InvalidRequest, "expectedEpoch"},
+		{"add with a negative epoch", conversation.AddMembers{DIDs: two, ExpectedEpoch: epoch(-1)}, conversation.InvalidRequest, "expectedEpoch"},
 		{"add with an oversized commit", conversation.AddMembers{DIDs: two, Commit: tooBig}, conversation.MessageTooLarge, "commit"},
 		{"add with an oversized welcome", conversation.AddMembers{DIDs: two, Welcome: tooBig}, conversation.MessageTooLarge, "welcomeMessage"},
 		{"key packages, several of one DID", conversation.AddMembers{DIDs: two, KeyPackages: append(ref(bob, hashOf(1)), ref(bob, hashOf(2))...)}, "", ""},
@@ -58,17 +58,17 @@ func TestCommandValidate(t *testing.T) {
 		{"the maximum number of key packages", conversation.AddMembers{DIDs: two, KeyPackages: many[1:]}, "", ""},
 
 		{"leave", conversation.Leave{}, "", ""},
-		{"leave: a target", conversation.Leave{Target: bob, Commit: commitAt(0), Expected: epoch(0)}, "", ""},
+		{"leave: a target", conversation.Leave{Target: bob, Commit: commitAt(0), ExpectedEpoch: epoch(0)}, "", ""},
 		{"leave: invalid DID", conversation.Leave{Target: "bob"}, conversation.InvalidRequest, "targetDid"},
 		{"leave: an application message as commit", conversation.Leave{Commit: privateMessage("group", 4, conversation.ContentApplication)}, conversation.InvalidCommit, "commit"},
-		{"leave: the commit contradicts the expected epoch", conversation.Leave{Commit: commitAt(4), Expected: epoch(5)}, conversation.InvalidCommit, "commit"},
-		{"leave: negative epoch", conversation.Leave{Expected: epoch(-1)}, conversation.InvalidRequest, "expectedEpoch"},
+		{"leave: the commit contradicts the expected epoch", conversation.Leave{Commit: commitAt(4), ExpectedEpoch: epoch(5)}, conversation.InvalidCommit, "commit"},
+		{"leave: negative epoch", conversation.Leave{ExpectedEpoch: epoch(-1)}, conversation.InvalidRequest, "expectedEpoch"},
 
 		{"commit", conversation.Commit{Commit: commitAt(4)}, "", ""},
 		{"commit: public", conversation.Commit{Commit: publicMessage("group", 4, senderMember, []byte("aad"), conversation.ContentCommit)}, "", ""},
 		{"commit: none", conversation.Commit{}, conversation.InvalidRequest, "commit"},
 		{"commit: a public proposal", conversation.Commit{Commit: publicMessage("group", 4, senderExternal, nil, conversation.ContentProposal)}, conversation.InvalidCommit, "commit"},
-		{"commit: an epoch that wraps", conversation.Commit{Commit: commitAt(1<<64 - 1), Expected: epoch(-1)}, conversation.InvalidRequest, "expectedEpoch"},
+		{"commit: an epoch that wraps", conversation.Commit{Commit: commitAt(1<<64 - 1), ExpectedEpoch: epoch(-1)}, conversation.InvalidRequest, "expectedEpoch"},
 		{"commit: too big", conversation.Commit{Commit: tooBig}, conversation.MessageTooLarge, "commit"},
 
 		{"send", conversation.Send{Ciphertext: []byte("x")}, "", ""},
@@ -124,10 +124,10 @@ func TestCreateConvoValidate(t *testing.T) {
 		want     conversation.Code
 	}{
 		{"minimal", ok, ""},
-		{"100 members", with(func(c *conversation.CreateConvo) { c.Initial = dids(100) }), ""},
-		{"101 members", with(func(c *conversation.CreateConvo) { c.Initial = dids(101) }), conversation.InvalidRequest},
-		{"a member twice", with(func(c *conversation.CreateConvo) { c.Initial = []string{bob, bob} }), conversation.InvalidRequest},
-		{"invalid DID", with(func(c *conversation.CreateConvo) { c.Initial = []string{""} }), conversation.InvalidRequest},
+		{"100 members", with(func(c *conversation.CreateConvo) { c.InitialMembers = dids(100) }), ""},
+		{"101 members", with(func(c *conversation.CreateConvo) { c.InitialMembers = dids(101) }), conversation.InvalidRequest},
+		{"a member twice", with(func(c *conversation.CreateConvo) { c.InitialMembers = []string{bob, bob} }), conversation.InvalidRequest},
+		{"invalid DID", with(func(c *conversation.CreateConvo) { c.InitialMembers = []string{""} }), conversation.InvalidRequest},
 		{"no suite", with(func(c *conversation.CreateConvo) { c.CipherSuite = "" }), conversation.InvalidCipherSuite},
 		{"unknown suite", with(func(c *conversation.CreateConvo) { c.CipherSuite = "MLS_NULL" }), conversation.InvalidCipherSuite},
 		{"X-Wing", with(func(c *conversation.CreateConvo) { c.CipherSuite = "MLS_256_XWING_CHACHA20POLY1305_SHA256_Ed25519" }), ""},
@@ -149,11 +149,11 @@ func TestCreateConvoValidate(t *testing.T) {
 			c.KeyPackages = []conversation.KeyPackageRef{{DID: "bob", Hash: hashOf(1)}}
 		}), conversation.InvalidRequest},
 		{"key packages of an initial member's and the creator's devices", with(func(c *conversation.CreateConvo) {
-			c.Initial = []string{bob}
+			c.InitialMembers = []string{bob}
 			c.KeyPackages = []conversation.KeyPackageRef{{DID: bob + "#phone", Hash: hashOf(1)}, {DID: alice + "#phone", Hash: hashOf(1)}}
 		}), ""},
 		{"a key package of a non-member", with(func(c *conversation.CreateConvo) {
-			c.Initial = []string{bob}
+			c.InitialMembers = []string{bob}
 			c.KeyPackages = []conversation.KeyPackageRef{{DID: carol, Hash: hashOf(1)}}
 		}), conversation.InvalidRequest},
 	}

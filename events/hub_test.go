@@ -270,7 +270,7 @@ type brokenChannels struct{}
 func (brokenChannels) Publish(context.Context, []string, [][]byte) (bool, error) {
 	return false, errors.New("no connection")
 }
-func (brokenChannels) Unused(context.Context, []string) bool             { return false }
+func (brokenChannels) NoReceivers(context.Context, []string) bool        { return false }
 func (brokenChannels) Join(context.Context, []string) error              { return nil }
 func (brokenChannels) Leave(context.Context, []string)                   {}
 func (brokenChannels) Run(ctx context.Context, _ func([]byte), _ func()) { <-ctx.Done() }
@@ -483,7 +483,7 @@ type countingChannels struct {
 	received          atomic.Bool
 }
 
-func (c *countingChannels) Unused(context.Context, []string) bool {
+func (c *countingChannels) NoReceivers(context.Context, []string) bool {
 	c.checks.Add(1)
 	return !c.received.Load()
 }

@@ -29,7 +29,7 @@ const (
 // Channels connect the hubs of a cluster; see redis.Channels.
 type Channels interface {
 	Publish(ctx context.Context, channels []string, messages [][]byte) (received bool, err error)
-	Unused(ctx context.Context, channels []string) bool
+	NoReceivers(ctx context.Context, channels []string) bool
 	Join(ctx context.Context, channels []string) error
 	Leave(ctx context.Context, channels []string)
 	Run(ctx context.Context, receive func(message []byte), connected func())
@@ -151,7 +151,7 @@ func (p *publisher) send(ctx context.Context, batch []notification) error {
 	}
 	if time.Since(p.lastReceiver) > unusedAfter {
 		// A hub that joins a channel after this check then reads the writes from the database.
-		if p.channels.Unused(ctx, names) {
+		if p.channels.NoReceivers(ctx, names) {
 			return nil
 		}
 		p.lastReceiver = time.Now()

@@ -14,9 +14,9 @@ import (
 type Store struct {
 	persistence.Store
 	hub *Hub
-	// Sent is called for each stored application message, at least once. It must not block, and
+	// OnMessageStored is called for each stored application message, at least once. It must not block, and
 	// may be nil.
-	Sent func(convo, sender string, seq int64)
+	OnMessageStored func(convo, sender string, seq int64)
 
 	mu    sync.Mutex
 	nodes map[string]bool // the sessions that were live when they were last read
@@ -25,7 +25,7 @@ type Store struct {
 // NewStore returns a Store that publishes through hub.
 func NewStore(s persistence.Store, hub *Hub) *Store { return &Store{Store: s, hub: hub} }
 
-// Append implements [persistence.Appends].
+// Append implements [persistence.Writes].
 func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	outcomes, err := s.Store.Append(ctx, batches)
 	stored := make([]*conversation.WriteBatch, 0, len(outcomes))
@@ -43,7 +43,7 @@ func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) 
 	return outcomes, err
 }
 
-// Lookup implements [persistence.Appends]. An earlier attempt may have stored its write
+// Lookup implements [persistence.Writes]. An earlier attempt may have stored its write
 // without publishing it.
 func (s *Store) Lookup(ctx context.Context, convos []string, requests []persistence.RequestKey) ([]*conversation.PriorResult, error) {
 	found, err := s.Store.Lookup(ctx, convos, requests)
@@ -55,7 +55,7 @@ func (s *Store) Lookup(ctx context.Context, convos []string, requests []persiste
 	return found, err
 }
 
-// ExecuteDirect implements [persistence.Appends].
+// ExecuteDirect implements [persistence.Writes].
 func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env conversation.Env) (conversation.Result, error) {
 	stored := false
 	env.Stored = func(wb *conversation.WriteBatch) {
@@ -73,7 +73,7 @@ func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env 
 	return result, err
 }
 
-// Create implements [persistence.Appends].
+// Create implements [persistence.Writes].
 func (s *Store) Create(ctx context.Context, c persistence.CreateRequest) (response []byte, repeated bool, err error) {
 	response, repeated, err = s.Store.Create(ctx, c)
 	switch {
@@ -170,7 +170,7 @@ func (s *Store) endSessions(deleted []persistence.AccessToken) {
 	}
 }
 
-// ResetUnread implements [persistence.Appends].
+// ResetUnread implements [persistence.Writes].
 func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64) error {
 	err := s.Store.ResetUnread(ctx, convo, caller, seq)
 	if err == nil {
@@ -195,8 +195,8 @@ func (s *Store) publish(batches ...*conversation.WriteBatch) {
 // the successor's subscribers, and new members.
 func (s *Store) notifyOthers(wb *conversation.WriteBatch) {
 	for i := range wb.Rows {
-		if r := &wb.Rows[i]; s.Sent != nil && r.Kind == conversation.KindApp {
-			s.Sent(wb.Convo, r.Sender, r.Seq)
+		if r := &wb.Rows[i]; s.OnMessageStored != nil && r.Kind == conversation.KindApp {
+			s.OnMessageStored(wb.Convo, r.Sender, r.Seq)
 		}
 	}
 	if wb.ReplacedBy != "" { // the successor has changed, too
@@ -223,8 +223,8 @@ func (s *Store) republish(ctx context.Context, convo, caller string, op conversa
 	s.hub.publisher.add(notification{Convo: convo, Compare: true})
 	switch op {
 	case conversation.OpSend:
-		if s.Sent != nil {
-			s.Sent(convo, caller, seq)
+		if s.OnMessageStored != nil {
+			s.OnMessageStored(convo, caller, seq)
 		}
 	case conversation.OpCreate, conversation.OpAddMembers: // new members do not receive the conversation's channel yet
 		view, err := s.Convo(ctx, convo, caller)

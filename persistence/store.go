@@ -16,7 +16,7 @@ import (
 type Store interface {
 	Sessions
 	Claims
-	Appends
+	Writes
 	Reads
 	Devices
 	AccessTokens
@@ -60,8 +60,8 @@ type Claims interface {
 	Release(ctx context.Context, session string, claims []Claim) error
 }
 
-// Appends contains the methods that change conversations.
-type Appends interface {
+// Writes contains the methods that change conversations.
+type Writes interface {
 	// Append stores each batch whose conversation still has the version on which the batch is
 	// based. The batches must be for different conversations. Outcomes are in the same order as
 	// batches. After ErrOutcomeUnknown, any of the batches may have been stored.

@@ -40,13 +40,13 @@ type ClaimOutcome uint8
 
 // The outcomes of a claim.
 const (
-	ClaimGranted  ClaimOutcome = iota + 1
-	ClaimHeld                  // another live session owns the conversation
-	ClaimNotFound              // the conversation does not exist
+	ClaimGranted        ClaimOutcome = iota + 1
+	ClaimOwnedElsewhere              // another live session owns the conversation
+	ClaimNotFound                    // the conversation does not exist
 )
 
 // ClaimResult is the result of a claim. State, Fence and UnreadOutdated are set with
-// ClaimGranted, Owner with ClaimHeld.
+// ClaimGranted, Owner with ClaimOwnedElsewhere.
 type ClaimResult struct {
 	Convo          string
 	Outcome        ClaimOutcome

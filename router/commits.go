@@ -17,7 +17,7 @@ type commitInput struct {
 // commit stores an MLS commit that does not change the list of members.
 func (rt *Router) commit(r *request, in *commitInput) (changeResult, error) {
 	return rt.changeGroup(r, in.ConvoID, in.IdempotencyKey, conversation.Commit{
-		Commit: in.Commit, Expected: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
+		Commit: in.Commit, ExpectedEpoch: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
 	})
 }
 

@@ -65,8 +65,8 @@ func (rt *Router) createConvo(r *request, in *createConvoInput) (json.RawMessage
 func (in *createConvoInput) command(creator string) conversation.CreateConvo {
 	out := conversation.CreateConvo{
 		Creator: creator, CipherSuite: in.CipherSuite,
-		Initial: slices.DeleteFunc(in.InitialMembers, func(did string) bool { return did == creator }),
-		Welcome: in.Welcome, KeyPackages: keyPackageRefs(in.KeyPackageHashes),
+		InitialMembers: slices.DeleteFunc(in.InitialMembers, func(did string) bool { return did == creator }),
+		Welcome:        in.Welcome, KeyPackages: keyPackageRefs(in.KeyPackageHashes),
 		Commit: in.Commit, Epoch: in.CurrentEpoch, GroupInfo: in.GroupInfo,
 	}
 	if in.Metadata != nil {

@@ -347,7 +347,7 @@ func TestOrderOfChecks(t *testing.T) {
 		"input before existence":        {e.post(alice, "sendMessage", obj{"convoId": "ff", "epoch": -1, "ciphertext": base64Of("x")}), conversation.InvalidRequest},
 		"input before membership":       {e.post(carol, "addMembers", obj{"convoId": group, "didList": []string{}}), conversation.InvalidRequest},
 		"range before membership":       {e.get(carol, "getCommits", "convoId", group, "fromEpoch", "2", "toEpoch", "1"), conversation.InvalidEpochRange},
-		"suite before groupId":          {e.post(alice, "createConvo", obj{"groupId": group, "cipherSuite": "x"}), conversation.InvalidCipherSuite},
+		"suite before existence":        {e.post(alice, "createConvo", obj{"groupId": group, "cipherSuite": "x"}), conversation.InvalidCipherSuite},
 		"key before epoch":              {e.post(alice, "commit", obj{"convoId": group, "commit": base64Of("two"), "idempotencyKey": "k", "expectedEpoch": 7}), conversation.IdempotencyConflict},
 		"existence before epoch":        {e.post(alice, "commit", obj{"convoId": "ff", "commit": base64Of("x"), "expectedEpoch": 7}), conversation.ConvoNotFound},
 		"membership before epoch":       {e.post(carol, "commit", obj{"convoId": group, "commit": base64Of("x"), "expectedEpoch": 7}), conversation.NotMember},

@@ -197,7 +197,7 @@ func (in *getKeyPackagesInput) uniqueDIDs() ([]string, error) {
 	seen := make(map[string]bool, len(in.DIDs))
 	dids := make([]string, 0, len(in.DIDs))
 	for _, did := range in.DIDs {
-		if !conversation.CheckDID(did) {
+		if !conversation.IsValidDID(did) {
 			return nil, conversation.NewError(conversation.InvalidRequest, "dids: contains a value that is not a DID")
 		}
 		if !seen[did] {

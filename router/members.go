@@ -20,7 +20,7 @@ type addMembersInput struct {
 func (rt *Router) addMembers(r *request, in *addMembersInput) (changeResult, error) {
 	return rt.changeGroup(r, in.ConvoID, in.IdempotencyKey, conversation.AddMembers{
 		DIDs: in.DIDList, Commit: in.Commit, Welcome: in.Welcome,
-		KeyPackages: keyPackageRefs(in.KeyPackageHashes), Expected: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
+		KeyPackages: keyPackageRefs(in.KeyPackageHashes), ExpectedEpoch: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
 	})
 }
 
@@ -36,7 +36,7 @@ type leaveConvoInput struct {
 // leaveConvo removes the caller or another member from a conversation.
 func (rt *Router) leaveConvo(r *request, in *leaveConvoInput) (changeResult, error) {
 	return rt.changeGroup(r, in.ConvoID, in.IdempotencyKey, conversation.Leave{
-		Target: in.TargetDID, Commit: in.Commit, Expected: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
+		Target: in.TargetDID, Commit: in.Commit, ExpectedEpoch: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
 	})
 }
 

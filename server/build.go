@@ -67,7 +67,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	s.admin = admin.New(admin.Config{
 		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, Logger: log,
 	})
-	return s.buildAPI(log, o.Documents)
+	return s.buildAPI(log, o.DIDTransport)
 }
 
 // openStores opens the database, unless Options.Store provides one, and Redis if it is configured.
@@ -111,7 +111,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 		return fmt.Errorf("PUSH_WEBHOOK_SECRET: %w", err)
 	}
 	notifier := push.Start(push.Config{Store: s.store, Send: webhook.Send, Logger: log.With("component", "events"), Registerer: s.registry})
-	s.eventStore.Sent = notifier.Add
+	s.eventStore.OnMessageStored = notifier.Add
 	s.hooks.Add("push notifications", s.cfg.Drain.Timeout/3, func(ctx context.Context) error {
 		notifier.Stop(ctx)
 		webhook.Close()

@@ -30,7 +30,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		})
 		resolver = r
 	}
-	var usedTokens auth.TokenStore // nil on a single node
+	var usedTokens auth.UsedTokenStore // nil on a single node
 	if s.redis != nil {
 		usedTokens = redis.UsedTokens{Client: s.redis, Label: s.cfg.Cluster.Label}
 	}

@@ -33,8 +33,8 @@ type Options struct {
 	Store Store
 	// Listen opens the client and internal ports. It defaults to net.ListenConfig.Listen.
 	Listen func(ctx context.Context, network, address string) (net.Listener, error)
-	// Documents fetches DID documents. The default connects only to public addresses.
-	Documents http.RoundTripper
+	// DIDTransport fetches DID documents. The default connects only to public addresses.
+	DIDTransport http.RoundTripper
 	// UnreadInterval is how often stored unread counts are updated. 0 selects the default.
 	UnreadInterval time.Duration
 }
@@ -107,7 +107,7 @@ func New(ctx context.Context, opts Options) (*Server, error) {
 	}
 	check := cfg.Check
 	if opts.Store != nil {
-		check = cfg.CheckShared
+		check = cfg.CheckWithSharedStore
 	}
 	if err := check(); err != nil {
 		return nil, err

@@ -121,7 +121,7 @@ func (d *Dispatcher) handOffChunk(ctx context.Context, owner persistence.Owner, 
 	d.metrics.moved.Add(float64(len(accepted)))
 	ctx, cancel := context.WithTimeout(ctx, offerTimeout)
 	defer cancel()
-	if _, err := d.cfg.Peers.Call(ctx, owner.Node, owner.Address, transport.Request{Take: accepted}); err != nil {
+	if _, err := d.cfg.Peers.Call(ctx, owner.Node, owner.Address, transport.Request{Preload: accepted}); err != nil {
 		d.log.Debug("new owner not notified", "address", owner.Address, "error", err)
 	}
 	return len(accepted)

@@ -26,8 +26,8 @@ func (d *Dispatcher) serve(ctx context.Context, r transport.Request) transport.R
 	switch {
 	case len(r.Offer) > 0:
 		return transport.Response{Status: transport.Served, Accepted: d.FilterOffered(r.Offer)}
-	case len(r.Take) > 0:
-		d.Preload(ctx, r.Take)
+	case len(r.Preload) > 0:
+		d.Preload(ctx, r.Preload)
 		return transport.Response{Status: transport.Served}
 	}
 	if !d.cfg.Trusted() || d.cfg.Session() == "" {

@@ -42,7 +42,7 @@ func (d *Dispatcher) serveSpan(ctx context.Context, r *transport.Request) (conte
 	if r.RequestID != "" {
 		ctx = context.WithValue(ctx, requestIDKey{}, r.RequestID)
 	}
-	if d.tracer == nil || len(r.Offer) > 0 || len(r.Take) > 0 { // handoffs do not belong to a request
+	if d.tracer == nil || len(r.Offer) > 0 || len(r.Preload) > 0 { // handoffs do not belong to a request
 		return ctx, noSpan
 	}
 	op := conversation.OpGetEpoch

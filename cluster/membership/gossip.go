@@ -242,8 +242,8 @@ func (g *Gossip) SetState(s State) {
 	g.updateSelf(func(i *incarnation) { i.State = s })
 }
 
-// SetActors publishes the node's feature flags, as SetState does.
-func (g *Gossip) SetActors(enabled bool, rolloutPercent int) {
+// SetFlags publishes the node's feature flags, as SetState does.
+func (g *Gossip) SetFlags(enabled bool, rolloutPercent int) {
 	g.updateSelf(func(i *incarnation) { i.ActorsEnabled, i.RolloutPercent = enabled, min(max(rolloutPercent, 0), 100) })
 }
 
@@ -264,12 +264,11 @@ func (g *Gossip) Err() error {
 
 // Leave notifies the other nodes that this node is leaving. It waits up to 2 s for some of them to
 // receive the message; the others detect the departure themselves. The node responds to gossip
-// until Stop is called. Leave always returns nil.
-func (g *Gossip) Leave(ctx context.Context) error {
+// until Stop is called.
+func (g *Gossip) Leave(ctx context.Context) {
 	g.lifecycle.Lock()
 	defer g.lifecycle.Unlock()
 	g.leaveLocked(ctx)
-	return nil
 }
 
 func (g *Gossip) leaveLocked(ctx context.Context) {

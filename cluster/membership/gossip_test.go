@@ -38,7 +38,7 @@ func TestMembersSeeEachOther(t *testing.T) {
 		t.Error("b's own view does not show its state")
 	}
 	awaitView(t, c, "b ready", func(v *View) bool { return len(v.Ready()) == 1 && v.Ready()[0] == "b" })
-	b.SetActors(false, 7)
+	b.SetFlags(false, 7)
 	awaitView(t, c, "b's flag", func(v *View) bool {
 		m, _ := v.Member("b")
 		return !m.ActorsEnabled && m.RolloutPercent == 7 && m.State == Ready
@@ -49,9 +49,7 @@ func TestMembersSeeEachOther(t *testing.T) {
 
 	b.SetState(Leaving)
 	awaitView(t, a, "b leaving", func(v *View) bool { m, _ := v.Member("b"); return m.State == Leaving })
-	if err := b.Leave(testContext(t)); err != nil {
-		t.Fatal(err)
-	}
+	b.Leave(testContext(t))
 	awaitView(t, a, "b gone", sees("a", "c"))
 	awaitView(t, c, "b gone", sees("a", "c"))
 	awaitCondition(t, "two members to be counted", func() bool {
@@ -187,18 +185,14 @@ func awaitCondition(t *testing.T, what string, ok func() bool) {
 func TestLifecycle(t *testing.T) {
 	t.Parallel()
 	m := newMember(t, "a")
-	if err := m.Leave(testContext(t)); err != nil {
-		t.Errorf("Leave before Start: %v", err)
-	}
+	m.Leave(testContext(t))
 	startMember(t, m)
 	if err := m.Start(testContext(t)); err == nil {
 		t.Error("a second Start succeeded")
 	}
 	stopMember(t, m)
 	stopMember(t, m)
-	if err := m.Leave(testContext(t)); err != nil {
-		t.Errorf("Leave after Stop: %v", err)
-	}
+	m.Leave(testContext(t))
 	if err := m.Start(testContext(t)); err == nil {
 		t.Error("Start after Stop succeeded")
 	}

@@ -91,9 +91,7 @@ func TestStatesPropagate(t *testing.T) {
 				})
 			}
 		}
-		if err := b.Leave(testContext(t)); err != nil {
-			t.Fatal(err)
-		}
+		b.Leave(testContext(t))
 		for _, m := range []*Gossip{all[0], all[2]} {
 			awaitViewWithin(t, m, propagationTime, "b gone", sees("a", "c"))
 			if lost := m.lostAddresses(time.Now()); len(lost) != 0 {

@@ -61,15 +61,15 @@ func TestRequestsArriveUnchanged(t *testing.T) {
 	for name, r := range map[string]Request{
 		"members": change(conversation.AddMembers{
 			DIDs: []string{"did:plc:bob", "did:web:carol.example"}, Commit: object, Welcome: object,
-			KeyPackages: []conversation.KeyPackageRef{{DID: "did:plc:bob", Hash: bytes.Repeat([]byte{9}, 32)}}, Expected: &expected,
+			KeyPackages: []conversation.KeyPackageRef{{DID: "did:plc:bob", Hash: bytes.Repeat([]byte{9}, 32)}}, ExpectedEpoch: &expected,
 		}),
 		"leave":          change(conversation.Leave{Target: "did:plc:bob"}),
 		"empty, not nil": change(conversation.Leave{Commit: []byte{}}),
-		"commit":         change(conversation.Commit{Commit: []byte{1}, Expected: &expected}),
+		"commit":         change(conversation.Commit{Commit: []byte{1}, ExpectedEpoch: &expected}),
 		"large message":  change(conversation.Send{Ciphertext: big, Epoch: 3, ClientID: "c", EmbedType: "t", EmbedURI: "u"}),
 		"message":        change(conversation.Send{Ciphertext: big[:70_000]}),
 		"offer":          {Offer: []string{"00aa", "00bb"}},
-		"take":           {Take: []string{"00aa", "00bb"}},
+		"take":           {Preload: []string{"00aa", "00bb"}},
 	} {
 		if _, err := c.Call(testContext(t), "b", n.address, r); err != nil {
 			t.Fatalf("%s: %v", name, err)

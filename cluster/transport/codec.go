@@ -42,25 +42,25 @@ type replaceMessage struct {
 }
 
 type addMembersMessage struct {
-	DIDs        []string                     `cbor:"1,keyasint"`
-	Commit      []byte                       `cbor:"2,keyasint"`
-	Welcome     []byte                       `cbor:"3,keyasint"`
-	KeyPackages []conversation.KeyPackageRef `cbor:"4,keyasint"` // encoded with field names
-	Expected    *int64                       `cbor:"5,keyasint"`
-	GroupInfo   []byte                       `cbor:"6,keyasint"`
+	DIDs          []string                     `cbor:"1,keyasint"`
+	Commit        []byte                       `cbor:"2,keyasint"`
+	Welcome       []byte                       `cbor:"3,keyasint"`
+	KeyPackages   []conversation.KeyPackageRef `cbor:"4,keyasint"` // encoded with field names
+	ExpectedEpoch *int64                       `cbor:"5,keyasint"`
+	GroupInfo     []byte                       `cbor:"6,keyasint"`
 }
 
 type leaveMessage struct {
-	Target    string `cbor:"1,keyasint,omitempty"`
-	Commit    []byte `cbor:"2,keyasint"`
-	Expected  *int64 `cbor:"3,keyasint"`
-	GroupInfo []byte `cbor:"4,keyasint"`
+	Target        string `cbor:"1,keyasint,omitempty"`
+	Commit        []byte `cbor:"2,keyasint"`
+	ExpectedEpoch *int64 `cbor:"3,keyasint"`
+	GroupInfo     []byte `cbor:"4,keyasint"`
 }
 
 type commitMessage struct {
-	Commit    []byte `cbor:"1,keyasint"`
-	Expected  *int64 `cbor:"2,keyasint"`
-	GroupInfo []byte `cbor:"3,keyasint"`
+	Commit        []byte `cbor:"1,keyasint"`
+	ExpectedEpoch *int64 `cbor:"2,keyasint"`
+	GroupInfo     []byte `cbor:"3,keyasint"`
 }
 
 type sendMessage struct {

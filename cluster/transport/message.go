@@ -22,11 +22,11 @@ type Request struct {
 	// If MustServe is true, the receiver must serve the conversation even if its ring assigns it
 	// to another node, because a claim or a lease names the receiver as the owner.
 	MustServe bool `cbor:"3,keyasint,omitempty"`
-	// Offer and Take hand conversations over, without the fields above. The response to
+	// Offer and Preload hand conversations over, without the fields above. The response to
 	// Offer lists those that the receiver accepts, because its own ring assigns them to
-	// it. Take lists conversations that the sender has released and the receiver should load.
-	Offer []string `cbor:"4,keyasint,omitempty"`
-	Take  []string `cbor:"5,keyasint,omitempty"`
+	// it. Preload lists conversations that the sender has released and the receiver should load.
+	Offer   []string `cbor:"4,keyasint,omitempty"`
+	Preload []string `cbor:"5,keyasint,omitempty"`
 	// RequestID is the id of the client's request, for logs. It may be empty.
 	RequestID string `cbor:"6,keyasint,omitempty"`
 	// Traceparent is the W3C traceparent header. It may be empty.

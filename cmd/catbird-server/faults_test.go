@@ -59,7 +59,7 @@ func cutPostgres(node, variant string) faults.Fault {
 // -short, one fault of each kind is tested; [TestNodeFailures] freezes a node.
 func TestClusterFaults(t *testing.T) {
 	c := startCluster(t, faults.Config{})
-	if err := c.NoNamespaces; err != nil {
+	if err := c.NamespacesErr; err != nil {
 		if os.Getenv("TEST_NAMESPACES") == "required" {
 			t.Fatalf("TEST_NAMESPACES is required: %v", err)
 		}
@@ -90,7 +90,7 @@ func TestClusterFaults(t *testing.T) {
 			return // the next tests would fail for the same reason
 		}
 		t.Run(test.name, func(t *testing.T) {
-			if c.NoNamespaces != nil && test.faults[0].Kind == faults.CutNodes {
+			if c.NamespacesErr != nil && test.faults[0].Kind == faults.CutNodes {
 				t.Skip("no faults between nodes on this machine")
 			}
 			test.run(t, c)

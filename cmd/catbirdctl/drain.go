@@ -16,7 +16,7 @@ type drainCmd struct {
 // drainResult is the output of the drain command.
 type drainResult struct {
 	Node string `json:"node"`
-	admin.Drained
+	admin.DrainResponse
 }
 
 // Run drains a node.

@@ -91,7 +91,7 @@ func progressLine(s workload.Progress) string {
 		fmt.Fprintf(&b, "  %d of %d conversations created", s.Created, s.Conversations)
 	case workload.Loading:
 		fmt.Fprintf(&b, "  %.0f/s  p50 %s  p99 %s  max %s  ok %d", s.PerSecond,
-			workload.Latency(s.P50), workload.Latency(s.P99), workload.Latency(s.Max), s.OK)
+			workload.FormatLatency(s.P50), workload.FormatLatency(s.P99), workload.FormatLatency(s.Max), s.OK)
 		for _, n := range []struct {
 			name  string
 			count int64

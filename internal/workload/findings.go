@@ -6,23 +6,23 @@ import (
 	"sync"
 )
 
-// Kind is a kind of violation.
-type Kind string
+// FindingKind is a kind of violation.
+type FindingKind string
 
 // The kinds of violations. They are part of the JSON report.
 const (
-	Lost             Kind = "lost"               // acknowledged but not in the log
-	Duplicated       Kind = "duplicated"         // in the log more than once
-	Misplaced        Kind = "misplaced"          // stored with another seq, id or conversation than acknowledged
-	WrongEpoch       Kind = "wrong-epoch"        // stored or acknowledged with the wrong epoch
-	RefusedButStored Kind = "refused-but-stored" // refused but in the log
-	Gap              Kind = "gap"                // seq or epochs are not consecutive
-	Altered          Kind = "altered"            // stored with another payload, sender or time
-	Foreign          Kind = "foreign"            // a row that no client sent
-	StaleResponse    Kind = "stale-answer"       // a response older than one returned before the request
-	Rewritten        Kind = "rewritten"          // rows that changed after they were read
-	WrongResponse    Kind = "wrong-response"     // a response that contradicts the requests of a recorded group
-	WrongUnread      Kind = "wrong-unread"       // an unread count that differs from the log
+	Lost             FindingKind = "lost"               // acknowledged but not in the log
+	Duplicated       FindingKind = "duplicated"         // in the log more than once
+	Misplaced        FindingKind = "misplaced"          // stored with another seq, id or conversation than acknowledged
+	WrongEpoch       FindingKind = "wrong-epoch"        // stored or acknowledged with the wrong epoch
+	RefusedButStored FindingKind = "refused-but-stored" // refused but in the log
+	Gap              FindingKind = "gap"                // seq or epochs are not consecutive
+	Altered          FindingKind = "altered"            // stored with another payload, sender or time
+	Foreign          FindingKind = "foreign"            // a row that no client sent
+	StaleResponse    FindingKind = "stale-answer"       // a response older than one returned before the request
+	Rewritten        FindingKind = "rewritten"          // rows that changed after they were read
+	WrongResponse    FindingKind = "wrong-response"     // a response that contradicts the requests of a recorded group
+	WrongUnread      FindingKind = "wrong-unread"       // an unread count that differs from the log
 )
 
 // maxFindings is how many findings are kept; all are counted.
@@ -30,21 +30,21 @@ const maxFindings = 200
 
 // Finding is one violation.
 type Finding struct {
-	Kind  Kind   `json:"kind"`
-	Convo string `json:"convo"`
-	Text  string `json:"text"`
+	Kind  FindingKind `json:"kind"`
+	Convo string      `json:"convo"`
+	Text  string      `json:"text"`
 }
 
 // findings collects violations. It is safe for concurrent use.
 type findings struct {
 	mu     sync.Mutex
 	list   []Finding
-	counts map[Kind]int64
+	counts map[FindingKind]int64
 }
 
-func newFindings() *findings { return &findings{counts: map[Kind]int64{}} }
+func newFindings() *findings { return &findings{counts: map[FindingKind]int64{}} }
 
-func (f *findings) add(k Kind, convo, text string) {
+func (f *findings) add(k FindingKind, convo, text string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.counts[k]++
@@ -53,7 +53,7 @@ func (f *findings) add(k Kind, convo, text string) {
 	}
 }
 
-func (f *findings) all() (map[Kind]int64, []Finding) {
+func (f *findings) all() (map[FindingKind]int64, []Finding) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return maps.Clone(f.counts), slices.Clone(f.list)

@@ -80,7 +80,7 @@ func ReadKeys(r io.Reader, audience string) (*Identities, error) {
 		did, encoded, _ := strings.Cut(text, " ")
 		key, err := atcrypto.ParsePrivateMultibase(strings.TrimSpace(encoded))
 		switch {
-		case !conversation.CheckDID(did):
+		case !conversation.IsValidDID(did):
 			return errors.New("does not begin with a DID")
 		case err != nil:
 			return errors.New("has no private key in multibase after the DID")

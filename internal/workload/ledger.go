@@ -405,7 +405,7 @@ func (c *convoLedger) finish() (found, missing int64) {
 	return c.resolved, missing
 }
 
-func (c *convoLedger) report(k Kind, format string, args ...any) {
+func (c *convoLedger) report(k FindingKind, format string, args ...any) {
 	c.ledger.findings.add(k, c.id, fmt.Sprintf(format, args...))
 }
 

@@ -45,7 +45,7 @@ func TestDamageIsDetected(t *testing.T) {
 	const app = "app"
 	for _, test := range []struct {
 		name   string
-		want   []Kind
+		want   []FindingKind
 		damage func(l *testLog)
 	}{
 		{"no damage", nil, func(l *testLog) {
@@ -59,60 +59,60 @@ func TestDamageIsDetected(t *testing.T) {
 			l.request(LeaveConvo, 2, true, ack{}, errUnknown)
 			l.store(commitRow, 5, 3, nil)
 		}},
-		{"an acknowledged message is lost", []Kind{Lost}, func(l *testLog) { l.request(SendMessage, 0, false, ack{seq: 1}, nil) }},
-		{"an acknowledged commit is lost", []Kind{Lost}, func(l *testLog) { l.request(Commit, 0, false, ack{epoch: 1}, nil) }},
-		{"an acknowledged commit without payload is lost", []Kind{Lost}, func(l *testLog) { l.request(LeaveConvo, 0, true, ack{epoch: 1}, nil) }},
-		{"a message is stored twice", []Kind{Duplicated}, func(l *testLog) {
+		{"an acknowledged message is lost", []FindingKind{Lost}, func(l *testLog) { l.request(SendMessage, 0, false, ack{seq: 1}, nil) }},
+		{"an acknowledged commit is lost", []FindingKind{Lost}, func(l *testLog) { l.request(Commit, 0, false, ack{epoch: 1}, nil) }},
+		{"an acknowledged commit without payload is lost", []FindingKind{Lost}, func(l *testLog) { l.request(LeaveConvo, 0, true, ack{epoch: 1}, nil) }},
+		{"a message is stored twice", []FindingKind{Duplicated}, func(l *testLog) {
 			m := l.request(SendMessage, 0, false, ack{seq: 1}, nil)
 			l.store(app, 1, 0, m)
 			l.store(app, 2, 0, m)
 		}},
-		{"a refused message is stored", []Kind{RefusedButStored}, func(l *testLog) {
+		{"a refused message is stored", []FindingKind{RefusedButStored}, func(l *testLog) {
 			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{}, errRefused))
 		}},
-		{"a row that no client sent", []Kind{Foreign}, func(l *testLog) { l.store(app, 1, 0, []byte("a message of another origin")) }},
-		{"a row of another run", []Kind{Foreign}, func(l *testLog) {
+		{"a row that no client sent", []FindingKind{Foreign}, func(l *testLog) { l.store(app, 1, 0, []byte("a message of another origin")) }},
+		{"a row of another run", []FindingKind{Foreign}, func(l *testLog) {
 			other := &testLog{ledger: NewLedger().convo("c", "alice")}
 			l.store(app, 1, 0, other.request(SendMessage, 0, false, ack{seq: 1}, nil))
 		}},
-		{"a commit without payload that no client sent", []Kind{Foreign}, func(l *testLog) { l.store(commitRow, 1, 1, nil) }},
-		{"a row of another conversation", []Kind{Misplaced}, func(l *testLog) {
+		{"a commit without payload that no client sent", []FindingKind{Foreign}, func(l *testLog) { l.store(commitRow, 1, 1, nil) }},
+		{"a row of another conversation", []FindingKind{Misplaced}, func(l *testLog) {
 			other := &testLog{ledger: l.ledger.ledger.convo("d", "alice")}
 			l.store(app, 1, 0, other.request(SendMessage, 0, false, ack{seq: 1}, nil))
 		}},
-		{"another seq than acknowledged", []Kind{Misplaced}, func(l *testLog) {
+		{"another seq than acknowledged", []FindingKind{Misplaced}, func(l *testLog) {
 			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{seq: 2}, nil))
 		}},
-		{"another id than acknowledged", []Kind{Misplaced}, func(l *testLog) {
+		{"another id than acknowledged", []FindingKind{Misplaced}, func(l *testLog) {
 			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{seq: 1, id: "another"}, nil))
 		}},
-		{"another epoch than acknowledged", []Kind{WrongEpoch}, func(l *testLog) {
+		{"another epoch than acknowledged", []FindingKind{WrongEpoch}, func(l *testLog) {
 			l.store(commitRow, 1, 1, l.request(Commit, 0, false, ack{epoch: 2}, nil))
 		}},
-		{"another time than acknowledged", []Kind{Altered}, func(l *testLog) {
+		{"another time than acknowledged", []FindingKind{Altered}, func(l *testLog) {
 			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{seq: 1, at: time.Unix(1, 0)}, nil))
 		}},
-		{"another payload", []Kind{Altered}, func(l *testLog) {
+		{"another payload", []FindingKind{Altered}, func(l *testLog) {
 			m := slices.Clone(l.request(SendMessage, 0, false, ack{seq: 1}, nil))
 			m[0]++
 			l.store(app, 1, 0, m)
 		}},
-		{"another sender", []Kind{Altered}, func(l *testLog) {
+		{"another sender", []FindingKind{Altered}, func(l *testLog) {
 			l.store(app, 1, 0, l.request(SendMessage, 0, false, ack{seq: 1}, nil)).Sender = "bob"
 		}},
-		{"another sender of a commit without payload", []Kind{Altered}, func(l *testLog) {
+		{"another sender of a commit without payload", []FindingKind{Altered}, func(l *testLog) {
 			l.request(LeaveConvo, 0, true, ack{epoch: 1}, nil)
 			l.store(commitRow, 1, 1, nil).Sender = "bob"
 		}},
-		{"a commit stored as a message", []Kind{Altered, WrongEpoch}, func(l *testLog) {
+		{"a commit stored as a message", []FindingKind{Altered, WrongEpoch}, func(l *testLog) {
 			l.store(app, 1, 0, l.request(Commit, 0, false, ack{epoch: 1}, nil))
 		}},
-		{"a gap", []Kind{Gap}, func(l *testLog) { l.store(app, 2, 0, l.request(SendMessage, 0, false, ack{seq: 2}, nil)) }},
-		{"two commits of one epoch", []Kind{WrongEpoch}, func(l *testLog) {
+		{"a gap", []FindingKind{Gap}, func(l *testLog) { l.store(app, 2, 0, l.request(SendMessage, 0, false, ack{seq: 2}, nil)) }},
+		{"two commits of one epoch", []FindingKind{WrongEpoch}, func(l *testLog) {
 			l.store(commitRow, 1, 1, l.request(Commit, 0, false, ack{}, errUnknown))
 			l.store(commitRow, 2, 1, l.request(Commit, 0, false, ack{}, errUnknown))
 		}},
-		{"an epoch without a commit", []Kind{WrongEpoch}, func(l *testLog) {
+		{"an epoch without a commit", []FindingKind{WrongEpoch}, func(l *testLog) {
 			l.store(app, 1, 1, l.request(SendMessage, 1, false, ack{seq: 1, epoch: 1}, nil))
 		}},
 	} {

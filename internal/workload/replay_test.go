@@ -114,7 +114,7 @@ func TestWrongResponsesToReplays(t *testing.T) {
 	for _, test := range []struct {
 		name, endpoint string
 		refused        bool // tamper with error responses instead of successful ones
-		want           workload.Kind
+		want           workload.FindingKind
 		change         func(out object)
 	}{
 		{"a flipped bit", "getMessages", false, workload.Foreign, func(o object) { flip(first(o, "messages"), "ciphertext") }},

@@ -23,7 +23,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	page, err := template.New("report").Funcs(template.FuncMap{
 		"style":     func() template.CSS { return template.CSS(pageCSS) },
 		"script":    func() template.JS { return template.JS(pageJS) },
-		"latency":   Latency,
+		"latency":   FormatLatency,
 		"count":     formatCount,
 		"perSecond": formatRate,
 		"inc":       func(i int) int { return i + 1 },

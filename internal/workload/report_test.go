@@ -31,7 +31,7 @@ func sampleReport(t *testing.T) (r *Report) {
 	})
 	r.Errors = []ErrorCount{{Operation: "sendMessage", ErrorName: ErrorName{FromAPI, "Unavailable", 503, true}, Count: 3, Example: "hostile <i>\x1b[2J"}}
 	r.AttemptErrors, r.Repeated, r.Total.Failed = r.Errors, 3, 3
-	r.Verification.Counts = map[Kind]int64{Lost: 300}
+	r.Verification.Counts = map[FindingKind]int64{Lost: 300}
 	r.Verification.Findings = []Finding{{Lost, "abc", "change 7 is lost \x1b[2J"}}
 	return r
 }
@@ -111,7 +111,7 @@ func TestNumberFormats(t *testing.T) {
 		}
 	}
 	for ms, want := range map[float64]string{0: "-", 0.25: "250µs", 3.14: "3.1ms", 314: "314ms", 3140: "3.14s"} {
-		if got := Latency(ms); got != want {
+		if got := FormatLatency(ms); got != want {
 			t.Errorf("Latency(%v) = %q, want %q", ms, got, want)
 		}
 	}

@@ -67,7 +67,7 @@ func (r *Report) writeOperations(t *table) {
 			name = "all"
 		}
 		t.row(name, o.OK, o.Conflicts, o.Failed, fmt.Sprintf("%.1f", o.PerSecond),
-			Latency(o.P50), Latency(o.P90), Latency(o.P99), Latency(o.P999), Latency(o.Max))
+			FormatLatency(o.P50), FormatLatency(o.P90), FormatLatency(o.P99), FormatLatency(o.P999), FormatLatency(o.Max))
 	}
 	t.line("")
 }
@@ -78,7 +78,7 @@ func (r *Report) writeRemarks(t *table) {
 		t.line("%.1f operations were due per second, and %.1f completed", rate, ended)
 	}
 	if r.Late > 0 {
-		t.line("%d operations started late, by up to %s, because all clients or this machine were busy; their latencies include the delay", r.Late, Latency(r.LatestMs))
+		t.line("%d operations started late, by up to %s, because all clients or this machine were busy; their latencies include the delay", r.Late, FormatLatency(r.LatestMs))
 	}
 	if r.Skipped > 0 {
 		t.line("%d operations were due but never started, because no client was free; they are missing above", r.Skipped)
@@ -188,8 +188,8 @@ func (s Settings) String() string {
 		strings.ReplaceAll(s.Mix.String(), ",", ", "), size, s.Seed)
 }
 
-// Latency formats milliseconds with a suitable unit.
-func Latency(ms float64) string {
+// FormatLatency formats milliseconds with a suitable unit.
+func FormatLatency(ms float64) string {
 	switch d := time.Duration(ms * float64(time.Millisecond)); {
 	case d == 0:
 		return "-"

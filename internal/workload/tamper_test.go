@@ -121,11 +121,11 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 	later := onceAfter(3)
 	for _, test := range []struct {
 		name   string
-		want   []workload.Kind
+		want   []workload.FindingKind
 		tamper func() func(*exchange)
 	}{
 		{"none", nil, func() func(*exchange) { return func(*exchange) {} }},
-		{"loses a message", []workload.Kind{workload.Lost, workload.Gap}, func() func(*exchange) {
+		{"loses a message", []workload.FindingKind{workload.Lost, workload.Gap}, func() func(*exchange) {
 			return func(x *exchange) { // a row is missing wherever it is read
 				var kept []any
 				for _, row := range x.rows() {
@@ -138,7 +138,7 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 				}
 			}
 		}},
-		{"loses the newest messages", []workload.Kind{workload.Lost, workload.StaleResponse}, func() func(*exchange) {
+		{"loses the newest messages", []workload.FindingKind{workload.Lost, workload.StaleResponse}, func() func(*exchange) {
 			return func(x *exchange) {
 				if succeededAt(x, "getMessages") {
 					var kept []any
@@ -151,7 +151,7 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 				}
 			}
 		}},
-		{"stores a message twice", []workload.Kind{workload.Duplicated}, func() func(*exchange) {
+		{"stores a message twice", []workload.FindingKind{workload.Duplicated}, func() func(*exchange) {
 			var done atomic.Bool
 			return func(x *exchange) {
 				if isAcknowledgedSend(x) && !done.Load() {
@@ -161,14 +161,14 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 				}
 			}
 		}},
-		{"returns a message twice", []workload.Kind{workload.Duplicated}, func() func(*exchange) {
+		{"returns a message twice", []workload.FindingKind{workload.Duplicated}, func() func(*exchange) {
 			return func(x *exchange) { // replaces the next row
 				if rows := x.rows(); len(rows) > 3 {
 					rows[2].(object)["ciphertext"] = rows[1].(object)["ciphertext"]
 				}
 			}
 		}},
-		{"changes the order", []workload.Kind{workload.Misplaced}, func() func(*exchange) {
+		{"changes the order", []workload.FindingKind{workload.Misplaced}, func() func(*exchange) {
 			return func(x *exchange) {
 				for i, row := range x.rows() {
 					if i > 0 && intField(row.(object), "seq")%4 == 0 {
@@ -180,7 +180,7 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 				}
 			}
 		}},
-		{"changes a payload", []workload.Kind{workload.Altered}, func() func(*exchange) {
+		{"changes a payload", []workload.FindingKind{workload.Altered}, func() func(*exchange) {
 			return func(x *exchange) {
 				for _, row := range x.rows() {
 					if c, ok := row.(object)["ciphertext"].(object); ok {
@@ -189,77 +189,77 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 				}
 			}
 		}},
-		{"changes a sender", []workload.Kind{workload.Altered}, func() func(*exchange) {
+		{"changes a sender", []workload.FindingKind{workload.Altered}, func() func(*exchange) {
 			return func(x *exchange) {
 				for _, row := range x.rows() {
 					row.(object)["sender"] = "did:plc:eve"
 				}
 			}
 		}},
-		{"returns a foreign row", []workload.Kind{workload.Foreign}, func() func(*exchange) {
+		{"returns a foreign row", []workload.FindingKind{workload.Foreign}, func() func(*exchange) {
 			return func(x *exchange) {
 				for _, row := range x.rows() {
 					row.(object)["ciphertext"] = object{"$bytes": "c29tZXRoaW5nIHRoYXQgbm9ib2R5IHNlbnQ"}
 				}
 			}
 		}},
-		{"acknowledges another epoch", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
+		{"acknowledges another epoch", []workload.FindingKind{workload.WrongEpoch}, func() func(*exchange) {
 			return func(x *exchange) {
 				if isAcknowledgedSend(x) {
 					addToField(x.out, "epoch", 1)
 				}
 			}
 		}},
-		{"acknowledges another seq", []workload.Kind{workload.Misplaced}, func() func(*exchange) {
+		{"acknowledges another seq", []workload.FindingKind{workload.Misplaced}, func() func(*exchange) {
 			return func(x *exchange) {
 				if isAcknowledgedSend(x) {
 					addToField(x.out, "seq", 1)
 				}
 			}
 		}},
-		{"stores with another epoch", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
+		{"stores with another epoch", []workload.FindingKind{workload.WrongEpoch}, func() func(*exchange) {
 			return func(x *exchange) {
 				for _, row := range x.rows() {
 					addToField(row.(object), "epoch", 1)
 				}
 			}
 		}},
-		{"returns an old epoch", []workload.Kind{workload.StaleResponse}, func() func(*exchange) {
+		{"returns an old epoch", []workload.FindingKind{workload.StaleResponse}, func() func(*exchange) {
 			return func(x *exchange) {
 				if succeededAt(x, "getEpoch") {
 					x.out["currentEpoch"] = max(intField(x.out, "currentEpoch")-1, 0)
 				}
 			}
 		}},
-		{"returns an epoch that never existed", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
+		{"returns an epoch that never existed", []workload.FindingKind{workload.WrongEpoch}, func() func(*exchange) {
 			return func(x *exchange) {
 				if succeededAt(x, "getEpoch") && later() {
 					addToField(x.out, "currentEpoch", 1000)
 				}
 			}
 		}},
-		{"gives two commits one epoch", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
+		{"gives two commits one epoch", []workload.FindingKind{workload.WrongEpoch}, func() func(*exchange) {
 			return func(x *exchange) {
 				if succeededAt(x, "commit") {
 					addToField(x.out, "newEpoch", -1)
 				}
 			}
 		}},
-		{"refuses a message but stores it", []workload.Kind{workload.RefusedButStored}, func() func(*exchange) {
+		{"refuses a message but stores it", []workload.FindingKind{workload.RefusedButStored}, func() func(*exchange) {
 			return func(x *exchange) {
 				if isAcknowledgedSend(x) {
 					x.status, x.out = http.StatusForbidden, object{"error": "NotMember", "message": "no"}
 				}
 			}
 		}},
-		{"refuses a message for the current epoch", []workload.Kind{workload.WrongEpoch}, func() func(*exchange) {
+		{"refuses a message for the current epoch", []workload.FindingKind{workload.WrongEpoch}, func() func(*exchange) {
 			return func(x *exchange) {
 				if isAcknowledgedSend(x) {
 					x.status, x.out = http.StatusConflict, object{"error": "EpochMismatch", "currentEpoch": x.in["epoch"], "message": "no"}
 				}
 			}
 		}},
-		{"returns a wrong unread count", []workload.Kind{workload.WrongUnread}, func() func(*exchange) {
+		{"returns a wrong unread count", []workload.FindingKind{workload.WrongUnread}, func() func(*exchange) {
 			return func(x *exchange) {
 				convos, _ := x.out["conversations"].([]any)
 				for _, c := range convos {
@@ -267,7 +267,7 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 				}
 			}
 		}},
-		{"omits a commit", []workload.Kind{workload.Gap}, func() func(*exchange) {
+		{"omits a commit", []workload.FindingKind{workload.Gap}, func() func(*exchange) {
 			return func(x *exchange) {
 				if commits, _ := x.out["commits"].([]any); succeededAt(x, "getCommits") && len(commits) > 2 {
 					x.out["commits"] = append(commits[:1:1], commits[2:]...)

@@ -41,9 +41,9 @@ type Verification struct {
 	UncertainStored  int64 `json:"uncertainStored"`
 	UncertainMissing int64 `json:"uncertainMissing"`
 
-	Counts   map[Kind]int64 `json:"counts"`   // number of findings
-	Findings []Finding      `json:"findings"` // the first 200
-	Seconds  float64        `json:"seconds"`
+	Counts   map[FindingKind]int64 `json:"counts"`   // number of findings
+	Findings []Finding             `json:"findings"` // the first 200
+	Seconds  float64               `json:"seconds"`
 }
 
 // OK reports whether every conversation was read completely and nothing was wrong.

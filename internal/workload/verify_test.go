@@ -35,7 +35,7 @@ func TestAuditKeepsTheLedgerSmall(t *testing.T) {
 func TestRewrittenRows(t *testing.T) {
 	for _, test := range []struct {
 		name   string
-		want   Kind
+		want   FindingKind
 		change func(*catbird.Messages)
 	}{
 		{"nothing", "", func(*catbird.Messages) {}},

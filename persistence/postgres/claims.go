@@ -73,7 +73,7 @@ func claimResult(id string, l *loadedConvo, granted bool) persistence.ClaimResul
 	case l == nil:
 		c.Outcome = persistence.ClaimNotFound
 	case !granted:
-		c.Outcome, c.Owner = persistence.ClaimHeld, l.owner
+		c.Outcome, c.Owner = persistence.ClaimOwnedElsewhere, l.owner
 	default:
 		l.finish()
 		c.Outcome, c.State, c.Fence, c.UnreadOutdated = persistence.ClaimGranted, l.state, l.row.Fence, l.row.Seq > l.unreadSeq

@@ -19,7 +19,7 @@ const suite = "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"
 func newConvo(t testing.TB, s *Store, convo, creator string, initial ...string) {
 	t.Helper()
 	r := &conversation.Request{ID: newID(), Convo: convo, Caller: creator, Digest: []byte(convo)}
-	c := conversation.CreateConvo{Creator: creator, Initial: initial, CipherSuite: suite}
+	c := conversation.CreateConvo{Creator: creator, InitialMembers: initial, CipherSuite: suite}
 	_, wb, err := c.Create(envNow(), r)
 	if err != nil {
 		t.Fatalf("create: %v", err)

@@ -33,7 +33,7 @@ func randomBytes(n int) []byte {
 // createWithWelcome creates a conversation whose initial members get a welcome.
 func createWithWelcome(t testing.TB, s *Store, convo string, welcome []byte, initial ...string) {
 	t.Helper()
-	c := conversation.CreateConvo{Creator: "did:plc:alice", Initial: initial, CipherSuite: suite, Welcome: welcome}
+	c := conversation.CreateConvo{Creator: "did:plc:alice", InitialMembers: initial, CipherSuite: suite, Welcome: welcome}
 	r := &conversation.Request{ID: newID(), Convo: convo, Caller: c.Creator, Digest: []byte(convo)}
 	_, wb, err := c.Create(envNow(), r)
 	if err != nil {

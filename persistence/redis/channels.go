@@ -59,9 +59,9 @@ func (c *Channels) Publish(ctx context.Context, channels []string, messages [][]
 	return received, err
 }
 
-// Unused reports whether none of the channels has a receiver. It returns false if that is not
+// NoReceivers reports whether none of the channels has a receiver. It returns false if that is not
 // known: after an error, and on a Redis Cluster, where each server counts only its own receivers.
-func (c *Channels) Unused(ctx context.Context, channels []string) bool {
+func (c *Channels) NoReceivers(ctx context.Context, channels []string) bool {
 	if _, cluster := c.client.client.(*redis.ClusterClient); cluster {
 		return false
 	}

@@ -19,20 +19,20 @@ func TestChannelsAreUnusedOnlyWithoutReceivers(t *testing.T) {
 	<-connecting.Done()
 
 	both := []string{"a", "b"}
-	if !sender.Unused(ctx, both) {
-		t.Error("Unused = false before a receiver has joined, want true")
+	if !sender.NoReceivers(ctx, both) {
+		t.Error("NoReceivers = false before a receiver has joined, want true")
 	}
 	if err := receiver.Join(ctx, both[1:]); err != nil {
 		t.Fatal(err)
 	}
-	if sender.Unused(ctx, both) {
-		t.Error("Unused = true after a receiver has joined, want false")
+	if sender.NoReceivers(ctx, both) {
+		t.Error("NoReceivers = true after a receiver has joined, want false")
 	}
 	server.Close()
-	if sender.Unused(ctx, both[:1]) {
-		t.Error("Unused = true without a response from Redis, want false")
+	if sender.NoReceivers(ctx, both[:1]) {
+		t.Error("NoReceivers = true without a response from Redis, want false")
 	}
-	if NewChannels(newClient(t, startCluster(t)), "test").Unused(ctx, both) {
-		t.Error("Unused = true on a cluster, want false because other servers may have receivers")
+	if NewChannels(newClient(t, startCluster(t)), "test").NoReceivers(ctx, both) {
+		t.Error("NoReceivers = true on a cluster, want false because other servers may have receivers")
 	}
 }

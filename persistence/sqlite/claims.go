@@ -84,7 +84,7 @@ func claim(c *conn, session, convo string) (persistence.ClaimResult, error) {
 		return out, err
 	}
 	if l.owner.Session != "" && l.owner.Session != session {
-		out.Outcome, out.Owner = persistence.ClaimHeld, l.owner
+		out.Outcome, out.Owner = persistence.ClaimOwnedElsewhere, l.owner
 		return out, nil
 	}
 	_, err = c.exec(`UPDATE conversations SET catbird_claim = ?2, catbird_fence = catbird_fence + 1, catbird_seq = ?3 WHERE id = ?1`,

@@ -67,7 +67,7 @@ func claimOfOwnedConversation(t *testing.T, f *fixture) {
 	owner, other := f.session(), f.session()
 	h := f.claim(owner.ID, f.convo(f.did("alice")))
 	got := f.claimOne(other.ID, h.convo)
-	equal(f, got.Outcome, persistence.ClaimHeld, "outcome")
+	equal(f, got.Outcome, persistence.ClaimOwnedElsewhere, "outcome")
 	want := persistence.Owner{Session: owner.ID, Node: owner.Node, Address: owner.Address, Fence: h.fence}
 	equal(f, got.Owner, want, "owner")
 	h.execute(f.did("alice"), send(0, "the owner can still append"))
@@ -113,7 +113,7 @@ func claimManyInOrder(t *testing.T, f *fixture) {
 		case missing:
 			want = persistence.ClaimNotFound
 		case taken.convo:
-			want = persistence.ClaimHeld
+			want = persistence.ClaimOwnedElsewhere
 		}
 		equal(f, c.Convo, ids[i], "conversation")
 		equal(f, c.Outcome, want, "outcome")
@@ -173,7 +173,7 @@ func releaseNeedsSessionAndFence(t *testing.T, f *fixture) {
 	release(mine, h.fence-1)
 	release(mine, h.fence+1)
 	release(other, h.fence)
-	equal(f, f.claimOne(other, h.convo).Outcome, persistence.ClaimHeld, "outcome before the release")
+	equal(f, f.claimOne(other, h.convo).Outcome, persistence.ClaimOwnedElsewhere, "outcome before the release")
 	release(mine, h.fence)
 	equal(f, f.claimOne(other, h.convo).Outcome, persistence.ClaimGranted, "outcome after the release")
 	f.ok(f.Store.Release(f.ctx, mine, nil), "release nothing")

@@ -241,7 +241,7 @@ func concurrentClaims(t *testing.T, f *fixture) {
 	}
 	for i, c := range got {
 		if i != winner {
-			equal(f, c.Outcome, persistence.ClaimHeld, "outcome of the others")
+			equal(f, c.Outcome, persistence.ClaimOwnedElsewhere, "outcome of the others")
 			equal(f, c.Owner.Session, sessions[winner], "owner")
 			equal(f, c.Owner.Fence, got[winner].Fence, "fence")
 		}

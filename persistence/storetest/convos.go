@@ -57,7 +57,7 @@ func (f *fixture) expectConvos(p persistence.ConvosPage, want []string) {
 func memberships(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	other := f.convo(bob)
-	created := f.createRequest(newConvoID(), conversation.CreateConvo{Creator: alice, Initial: []string{bob}}, env())
+	created := f.createRequest(newConvoID(), conversation.CreateConvo{Creator: alice, InitialMembers: []string{bob}}, env())
 	_, _, err := f.Store.Create(f.ctx, created)
 	f.ok(err, "create a conversation")
 	equal(f, created.Batch.Rev, 1, "revision of a new conversation")

@@ -21,7 +21,7 @@ func createStoresEveryField(t *testing.T, f *fixture) {
 	alice, bob, carol := f.did("alice"), f.did("bob"), f.did("carol")
 	at := now()
 	c := conversation.CreateConvo{
-		Creator: alice, CipherSuite: cipherSuite, Initial: []string{bob, carol}, Welcome: []byte("welcome"),
+		Creator: alice, CipherSuite: cipherSuite, InitialMembers: []string{bob, carol}, Welcome: []byte("welcome"),
 		Name: "Näme", Description: "a description",
 	}
 	id := newConvoID()
@@ -63,7 +63,7 @@ func createStoresEveryField(t *testing.T, f *fixture) {
 func createAtEpochOne(t *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	id := newConvoID()
-	c := conversation.CreateConvo{Creator: alice, Initial: []string{bob}, Welcome: []byte("w"), Commit: mlsCommit(id, 0)}
+	c := conversation.CreateConvo{Creator: alice, InitialMembers: []string{bob}, Welcome: []byte("w"), Commit: mlsCommit(id, 0)}
 	_, _, err := f.Store.Create(f.ctx, f.createRequest(id, c, env()))
 	f.ok(err, "create")
 	h := f.claim(f.session().ID, id)
@@ -143,7 +143,7 @@ func createConsumesKeyPackages(t *testing.T, f *fixture) {
 	k := f.publish(bob, "one")
 	gone := f.publishUntil(bob, "old", now().Add(-time.Second))
 	id := newConvoID()
-	c := conversation.CreateConvo{Creator: alice, Initial: []string{bob}, KeyPackages: []conversation.KeyPackageRef{
+	c := conversation.CreateConvo{Creator: alice, InitialMembers: []string{bob}, KeyPackages: []conversation.KeyPackageRef{
 		{DID: bob, Hash: k.Hash}, {DID: bob, Hash: gone.Hash},
 	}}
 	_, _, err := f.Store.Create(f.ctx, f.createRequest(id, c, env()))

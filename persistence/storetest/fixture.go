@@ -157,7 +157,7 @@ func (f *fixture) convo(creator string, initial ...string) string {
 func (f *fixture) convoAt(at time.Time, creator string, initial ...string) string {
 	f.t.Helper()
 	id := newConvoID()
-	_, repeated, err := f.Store.Create(f.ctx, f.createRequest(id, conversation.CreateConvo{Creator: creator, Initial: initial}, envAt(at)))
+	_, repeated, err := f.Store.Create(f.ctx, f.createRequest(id, conversation.CreateConvo{Creator: creator, InitialMembers: initial}, envAt(at)))
 	f.ok(err, "create a conversation")
 	equal(f, repeated, false, "creating for the first time: repeated")
 	return id

@@ -179,7 +179,7 @@ func (f *fixture) publishMany(did string, n int) []conversation.KeyPackageRef {
 // createWithKeyPackages creates a conversation of caller and did that uses refs.
 func (f *fixture) createWithKeyPackages(caller, did string, refs ...conversation.KeyPackageRef) error {
 	_, _, err := f.Store.Create(f.ctx, f.createRequest(newConvoID(), conversation.CreateConvo{
-		Creator: caller, Initial: []string{did}, KeyPackages: refs,
+		Creator: caller, InitialMembers: []string{did}, KeyPackages: refs,
 	}, env()))
 	return err
 }

@@ -198,7 +198,7 @@ func (m *model) claim(t *rapid.T) {
 	session := rapid.SampledFrom(m.sessions).Draw(t, "session")
 	c := f.claimOne(session, m.convo)
 	if m.isLive(m.owner) && m.owner != session {
-		equal(f, c.Outcome, persistence.ClaimHeld, "claim of an owned conversation")
+		equal(f, c.Outcome, persistence.ClaimOwnedElsewhere, "claim of an owned conversation")
 		equal(f, c.Owner.Session, m.owner, "owner")
 		return
 	}

@@ -177,7 +177,7 @@ func (a *API) getConversation(r *http.Request) (int, any, error) {
 func (a *API) postDrain(*http.Request) (int, any, error) {
 	a.log.Info("drain requested")
 	a.cfg.Drain()
-	return http.StatusAccepted, Drained{Draining: true}, nil
+	return http.StatusAccepted, DrainResponse{Draining: true}, nil
 }
 
 func (a *API) respond(w http.ResponseWriter, status int, body any) {

@@ -144,7 +144,7 @@ func (c *Client) Owner(ctx context.Context, convo string) (o Ownership, err erro
 }
 
 // Drain makes the node leave the cluster without stopping it.
-func (c *Client) Drain(ctx context.Context) (d Drained, err error) {
+func (c *Client) Drain(ctx context.Context) (d DrainResponse, err error) {
 	return d, c.do(ctx, http.MethodPost, "/drain", nil, &d)
 }
 

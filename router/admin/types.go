@@ -46,8 +46,8 @@ type ActorsPage struct {
 	Cursor string  `json:"cursor,omitempty"`
 }
 
-// Drained is the response to POST /drain.
-type Drained struct {
+// DrainResponse is the response to POST /drain.
+type DrainResponse struct {
 	Draining bool `json:"draining"`
 }
 

@@ -12,8 +12,8 @@ import (
 	"catbird/conversation"
 )
 
-// TokenStore records the IDs of used tokens for all nodes of a cluster.
-type TokenStore interface {
+// UsedTokenStore records the IDs of used tokens for all nodes of a cluster.
+type UsedTokenStore interface {
 	// Add records id for ttl and reports whether it was new.
 	Add(ctx context.Context, id string, ttl time.Duration) (added bool, err error)
 }
@@ -27,14 +27,14 @@ const (
 )
 
 // replayCache allows each token to be used once. In a cluster, the nodes share a
-// TokenStore; while it is unavailable, and on a single node, a token can be used
+// UsedTokenStore; while it is unavailable, and on a single node, a token can be used
 // once per node.
 //
 // The in-memory record takes about 60 bytes per token. Its size is limited, and it never forgets a
 // token before its TTL has passed. The fuller it is, the smaller the part that one account can use,
 // so that there is always room for others.
 type replayCache struct {
-	shared  TokenStore // nil on a single node
+	shared  UsedTokenStore // nil on a single node
 	clock   func() time.Time
 	metrics *replayMetrics
 	shards  [shards]replayShard
@@ -56,7 +56,7 @@ type replayShard struct {
 
 // newReplayCache returns a cache that remembers size tokens itself. The default
 // of two million is enough for 17,000 requests per second with a TTL of 2 minutes.
-func newReplayCache(shared TokenStore, size int, clock func() time.Time, reg prometheus.Registerer) *replayCache {
+func newReplayCache(shared UsedTokenStore, size int, clock func() time.Time, reg prometheus.Registerer) *replayCache {
 	r := &replayCache{shared: shared, clock: clock, metrics: newReplayMetrics(reg)}
 	for i := range r.shards {
 		r.shards[i] = replayShard{

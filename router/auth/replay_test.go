@@ -14,14 +14,14 @@ import (
 	"catbird/conversation"
 )
 
-// fakeTokenStore is a TokenStore that the nodes of a test share.
+// fakeTokenStore is a UsedTokenStore that the nodes of a test share.
 type fakeTokenStore struct {
 	sync.Mutex
 	ids  map[string]bool
 	down bool
 }
 
-// Add implements TokenStore.
+// Add implements UsedTokenStore.
 func (f *fakeTokenStore) Add(ctx context.Context, id string, _ time.Duration) (bool, error) {
 	f.Lock()
 	defer f.Unlock()

@@ -153,7 +153,7 @@ func (h *header) check() error {
 
 // parse checks that the necessary claims are present and sets the times.
 func (c *claims) parse() error {
-	if !conversation.CheckDID(c.Issuer) {
+	if !conversation.IsValidDID(c.Issuer) {
 		return invalid("the token's iss is not a DID")
 	}
 	if c.Expires == nil {

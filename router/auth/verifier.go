@@ -68,7 +68,7 @@ type Config struct {
 	EnforceJTI bool
 	JTITTL     time.Duration
 	// UsedTokens is the record that the nodes of a cluster share; nil on a single node.
-	UsedTokens TokenStore
+	UsedTokens UsedTokenStore
 	// AccessTokens stores access tokens. It is required.
 	AccessTokens AccessTokenStore
 	// CacheSize is the number of access tokens in the cache, and without EnforceJTI also of

@@ -275,14 +275,14 @@ func TestCheckShared(t *testing.T) {
 	if err := c.Complete(); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.CheckShared(); err != nil {
+	if err := c.CheckWithSharedStore(); err != nil {
 		t.Error(err)
 	}
 	if c.Check() == nil {
 		t.Error("Check accepts a cluster of processes with the embedded database")
 	}
 	c.Server.Port = -1
-	if c.CheckShared() == nil {
+	if c.CheckWithSharedStore() == nil {
 		t.Error("an invalid port was accepted")
 	}
 }

@@ -55,7 +55,7 @@ func trimList(list []string) []string {
 
 // Check returns a one-line error that names the first invalid setting, or nil.
 func (c *Config) Check() error {
-	if err := c.CheckShared(); err != nil {
+	if err := c.CheckWithSharedStore(); err != nil {
 		return err
 	}
 	if len(c.Cluster.GossipJoin) > 0 && c.Embedded() {
@@ -69,9 +69,9 @@ func (c *Config) CheckDatabase() error {
 	return cmp.Or(c.validateDatabase(), c.validateLog())
 }
 
-// CheckShared is like Check, for nodes that share an open store in one process. Such nodes may form
+// CheckWithSharedStore is like Check, for nodes that share an open store in one process. Such nodes may form
 // a cluster on the embedded database.
-func (c *Config) CheckShared() error {
+func (c *Config) CheckWithSharedStore() error {
 	for _, check := range []func() error{
 		c.validateServer, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush,
 		c.validatePolicy, c.validateAuth, c.validateLimits, c.validateLog, c.validateTraces,
@@ -251,7 +251,7 @@ const minJWTSecretBytes = 32
 func (c *Config) validateAuth() error {
 	a := c.Auth
 	switch {
-	case a.ServiceDID != "" && !conversation.CheckDID(a.ServiceDID):
+	case a.ServiceDID != "" && !conversation.IsValidDID(a.ServiceDID):
 		return fmt.Errorf("SERVICE_DID: %q is not a DID", a.ServiceDID)
 	case bool(a.DevTokens) && a.JWTSecret == "" && c.Clustered():
 		return errors.New("JWT_SECRET: set the same secret on all nodes, which DEV_TOKENS=true needs in a cluster")

@@ -63,7 +63,7 @@ func TestSoakReportOK(t *testing.T) {
 		"as many actors as allowed":     {func(r *SoakReport) { r.PeakActors = r.ActorMax }, true},
 		"an operation failed":           {func(r *SoakReport) { r.Load.Total.Failed = 1 }, false},
 		"not verified":                  {func(r *SoakReport) { r.Load.Verification.Complete = false }, false},
-		"a lost message":                {func(r *SoakReport) { r.Load.Verification.Counts = map[workload.Kind]int64{workload.Lost: 1} }, false},
+		"a lost message":                {func(r *SoakReport) { r.Load.Verification.Counts = map[workload.FindingKind]int64{workload.Lost: 1} }, false},
 		"a node grows":                  {func(r *SoakReport) { r.Usage[1].Stable = false }, false},
 		"the node with ACTOR_MAX grows": {func(r *SoakReport) { r.Bounded[0].Stable = false }, false},
 		"more actors than allowed":      {func(r *SoakReport) { r.PeakActors = r.ActorMax + 1 }, false},

@@ -17,7 +17,7 @@ import (
 const (
 	historyFile  = "history.jsonl"
 	scheduleFile = "schedule.jsonl"
-	resultFile   = "verdict.json"
+	resultFile   = "result.json"
 	tableFile    = "report.txt"
 	logFile      = "log.txt"
 	nodesDir     = "nodes"

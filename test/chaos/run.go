@@ -99,7 +99,7 @@ func newRun(ctx context.Context, opt Options) (r *run, err error) {
 		return r, err
 	}
 	r.closers = append(r.closers, r.cluster.Close)
-	if err := r.cluster.NoNamespaces; err != nil {
+	if err := r.cluster.NamespacesErr; err != nil {
 		r.report.log("network namespaces need Linux, root and ip (%v): TCP proxies cause network faults instead", err)
 	}
 	if err := createClaimLog(ctx, r.cluster); err != nil {

@@ -31,7 +31,7 @@ func (s *Store) claim(session, id string) persistence.ClaimResult {
 		return out
 	}
 	if owner, owned := s.owner(c); owned && owner.Session != session {
-		out.Outcome, out.Owner = persistence.ClaimHeld, owner
+		out.Outcome, out.Owner = persistence.ClaimOwnedElsewhere, owner
 		return out
 	}
 	c.fence++

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type store interface {
 	persistence.Sessions
 	persistence.Claims
-	persistence.Appends
+	persistence.Writes
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 }
 
@@ -116,7 +116,7 @@ func noResult(err error) (struct{}, error) { return struct{}{}, err }
 
 func (w *comparison) create() {
 	for i := range convos {
-		creation := conversation.CreateConvo{Creator: accounts[0], Initial: accounts[1:2], CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"}
+		creation := conversation.CreateConvo{Creator: accounts[0], InitialMembers: accounts[1:2], CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"}
 		r := &conversation.Request{ID: w.id(), Convo: convoID(i), Caller: accounts[0], Digest: []byte("d")}
 		_, wb, err := creation.Create(w.env(), r)
 		if err != nil {

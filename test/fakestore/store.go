@@ -170,5 +170,5 @@ func (s *Store) ReleaseRequests(ctx context.Context, session string) ([]string, 
 var _ interface {
 	persistence.Sessions
 	persistence.Claims
-	persistence.Appends
+	persistence.Writes
 } = (*Store)(nil)

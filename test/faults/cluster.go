@@ -43,8 +43,8 @@ const (
 type Cluster struct {
 	*harness.Cluster
 	Postgres, Redis *servers.Server
-	// NoNamespaces explains why the cluster fell back from Namespaces to Proxies, if it did.
-	NoNamespaces error
+	// NamespacesErr explains why the cluster fell back from Namespaces to Proxies, if it did.
+	NamespacesErr error
 
 	network    *network.Network // nil without namespaces
 	proxiesErr error            // why internal ports have no proxies
@@ -74,7 +74,7 @@ func Start(ctx context.Context, cfg Config) (c *Cluster, err error) {
 	c.closers = append(c.closers, c.Redis.Close)
 	names := slices.Concat(Nodes, ExtraNodes)
 	if cfg.Network == Namespaces {
-		if c.network, c.NoNamespaces = network.New(len(names)); c.network != nil {
+		if c.network, c.NamespacesErr = network.New(len(names)); c.network != nil {
 			c.closers = append(c.closers, c.network.Close)
 			cfg.Dial = c.network.DialContext
 		}

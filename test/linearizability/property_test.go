@@ -160,11 +160,11 @@ func (r *reference) change(op *Op, digest string, at time.Duration) Output {
 	case SendMessage:
 		c = conversation.Send{Epoch: *op.Input.Epoch, Ciphertext: bytes}
 	case Commit:
-		c = conversation.Commit{Commit: bytes, Expected: op.Input.Epoch}
+		c = conversation.Commit{Commit: bytes, ExpectedEpoch: op.Input.Epoch}
 	case AddMembers:
-		c = conversation.AddMembers{DIDs: op.Input.DIDs, Commit: bytes, Expected: op.Input.Epoch}
+		c = conversation.AddMembers{DIDs: op.Input.DIDs, Commit: bytes, ExpectedEpoch: op.Input.Epoch}
 	case LeaveConvo:
-		c = conversation.Leave{Target: op.Input.DIDs[0], Commit: bytes, Expected: op.Input.Epoch}
+		c = conversation.Leave{Target: op.Input.DIDs[0], Commit: bytes, ExpectedEpoch: op.Input.Epoch}
 	}
 	id := fmt.Sprint("row-", op.ID)
 	change, next, err := conversation.Decide(conversation.Env{Now: time.UnixMicro(int64(at)), Policy: conversation.DefaultPolicy()}, r.state,

@@ -68,7 +68,7 @@ func (d database) create(t testing.TB) string {
 	id := make([]byte, 16)
 	rand.Read(id) // never fails
 	r := &conversation.Request{ID: newID(), Convo: hex.EncodeToString(id), Caller: alice}
-	c := conversation.CreateConvo{Creator: alice, Initial: []string{bob}, CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"}
+	c := conversation.CreateConvo{Creator: alice, InitialMembers: []string{bob}, CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"}
 	env := conversation.Env{Now: time.Now().UTC().Truncate(time.Microsecond), Policy: conversation.DefaultPolicy()}
 	_, batch, err := c.Create(env, r)
 	if err != nil {

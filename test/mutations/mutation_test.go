@@ -32,7 +32,7 @@ const (
 type store interface {
 	persistence.Sessions
 	persistence.Claims
-	persistence.Appends
+	persistence.Writes
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 }
 
