@@ -17,7 +17,7 @@ spec:
     port: 8080
     protocol: TCP
     targetPort: http
-  - appProtocol: http
+  - appProtocol: tcp
     name: internal
     port: 8081
     protocol: TCP

@@ -51,7 +51,7 @@ spec:
       port: 8081
       targetPort: internal
       protocol: TCP
-      appProtocol: http
+      appProtocol: tcp
     - name: gossip-tcp
       port: 7946
       targetPort: gossip-tcp
