@@ -3,7 +3,7 @@ package transport
 import "testing"
 
 // BenchmarkCall measures calls from 64 concurrent callers on 2 cores, with both nodes in this
-// process. docs/performance.md lists the results.
+// process.
 func BenchmarkCall(b *testing.B) {
 	owner := startNode(b, &fakeHandler{}, nil)
 	client := newTestClient(b, nil)

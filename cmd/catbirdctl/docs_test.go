@@ -2,17 +2,13 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/alecthomas/kong"
 )
-
-// documents contain commands for operators and app developers.
-var documents = []string{
-	"../../README.md", "../../docs/quickstart.md", "../../docs/operations.md", "../../docs/migration.md", "../../docs/runbooks.md",
-}
 
 var (
 	// inlineCodePattern matches code within a line. Indented lines are code, too.
@@ -49,7 +45,11 @@ func findCommands(text string) (all [][]string) {
 func TestDocumentedCommands(t *testing.T) {
 	t.Setenv("JWT_SECRET", "")
 	n := 0
-	for _, name := range documents {
+	documents, err := filepath.Glob("../../docs/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range append(documents, "../../README.md") {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

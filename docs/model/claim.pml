@@ -188,7 +188,7 @@ proctype Actor(byte n) {
 #ifdef M_RELEASE_BEFORE_DROP
   :: d_step { sn[n].v && !sn[n].silent -> f=sn[n].f; s=sn[n].s; execRelease(s,f) }; d_step { drop(n); f=0; s=0 }
 #else
-  :: d_step { sn[n].v && !sn[n].silent -> f=sn[n].f; s=sn[n].s; drop(n) };  /* release: idle, hand-off, requested by another node, or actors turned off */
+  :: d_step { sn[n].v && !sn[n].silent -> f=sn[n].f; s=sn[n].s; drop(n) };  /* release: idle, handoff, requested by another node, or actors turned off */
      if :: d_step { execRelease(s,f); f=0; s=0 } :: d_step { f=0; s=0 }
         :: d_step { MAYBELATE(n) && !zR[n] -> zR[n]=1; zRs[n]=s; zRf[n]=f; f=0; s=0 }
      fi

@@ -108,7 +108,7 @@ end:
   od
 }
 
-/* Idle timeout, eviction and hand-off. */
+/* Idle timeout, eviction and handoff. */
 proctype Sweeper(byte i) {
   byte f;
 end:

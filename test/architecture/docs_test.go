@@ -1,6 +1,7 @@
 package architecture
 
 import (
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -15,6 +16,19 @@ import (
 
 // manuals are the documents for operators and app developers.
 var manuals = []string{"docs/quickstart.md", "docs/operations.md", "docs/migration.md", runbooksFile}
+
+// documents returns all Markdown files, except those of installed dependencies.
+func documents(t *testing.T) (names []string) {
+	t.Helper()
+	for _, pattern := range []string{"*.md", "*/*.md", "*/*/*.md"} {
+		found, err := fs.Glob(os.DirFS("../.."), pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		names = append(names, found...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, ".") || strings.HasPrefix(name, "dist/") })
+}
 
 // anchorsOf returns the anchors of the headings of a Markdown text.
 func anchorsOf(text string) map[string]bool {
@@ -46,7 +60,7 @@ func anchorsOf(text string) map[string]bool {
 var linkPattern = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 
 func TestLinksResolve(t *testing.T) {
-	for _, name := range append([]string{"README.md"}, manuals...) {
+	for _, name := range documents(t) {
 		for _, m := range linkPattern.FindAllStringSubmatch(readFile(t, name), -1) {
 			if strings.Contains(m[1], "://") {
 				continue
@@ -183,42 +197,34 @@ func TestServerCommandsInManuals(t *testing.T) {
 	}
 }
 
-var (
-	measurementID = regexp.MustCompile(`\bP\d+\b`)
-	numberPattern = regexp.MustCompile(`\d[\d,.]*\d|\d`)
-)
+// The reference tables of docs/operations.md list exactly what the code defines. Tests in package
+// server check the tables of metrics.
+func TestReferenceTablesMatchTheCode(t *testing.T) {
+	for _, table := range []struct {
+		section, file string
+		inDocument    string // matches a name in the first column
+		inCode        string // matches the definition of a name
+	}{
+		{"Admin API", "router/admin/admin.go", "`([A-Z]+ /[^?`]+)", `a\.handle\("([A-Z]+ [^"]+)"`},
+		{"Health", "server/handlers.go", "`(/health[^`]*)", `case "(/health[^"]*)"`},
+		{"Traces", "cluster/dispatch/tracing.go", "`(delivery[^`]+)", `span\w+ += "([^"]+)"`},
+		{"catbirdctl", "cmd/catbirdctl/main.go", `(\d+)`, `exit\w+ += ([1-9])`},
+	} {
+		_, section, _ := strings.Cut(readFile(t, "docs/operations.md"), "\n## "+table.section+"\n")
+		section, _, _ = strings.Cut(section, "\n## ")
+		firstColumn := strings.Join(findAll(`(?m)^\|([^|]+)`, section), "\n")
+		documented, defined := findAll(table.inDocument, firstColumn), findAll(table.inCode, readFile(t, table.file))
+		if len(defined) == 0 || !slices.Equal(documented, defined) {
+			t.Errorf("section %s lists %q, but %s defines %q", table.section, documented, table.file, defined)
+		}
+	}
+}
 
-// Each number in docs/operations.md that cites a measurement, such as P1, also occurs in a row of
-// that measurement in docs/performance.md.
-func TestOperationsNumbersMatchMeasurements(t *testing.T) {
-	measured := map[string]string{}
-	for line := range strings.Lines(readFile(t, "docs/performance.md")) {
-		if name := measurementID.FindString(line); name != "" && strings.HasPrefix(line, "| "+name+" ") {
-			measured[name] += line
-		}
+// findAll returns the first group of each match of pattern, sorted.
+func findAll(pattern, text string) (found []string) {
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		found = append(found, m[1])
 	}
-	rows := 0
-	for line := range strings.Lines(readFile(t, "docs/operations.md")) {
-		cells := strings.Split(strings.TrimSpace(line), "|")
-		if len(cells) < 5 || !measurementID.MatchString(cells[3]) {
-			continue
-		}
-		rows++
-		var source string
-		for _, name := range measurementID.FindAllString(cells[3], -1) {
-			if measured[name] == "" {
-				t.Errorf("performance.md has no measurement %s, which operations.md mentions for %q", name, strings.TrimSpace(cells[1]))
-			}
-			source += measured[name]
-		}
-		value, _, _ := strings.Cut(cells[2], ":") // a conclusion can follow
-		for _, n := range numberPattern.FindAllString(value, -1) {
-			if !slices.Contains(numberPattern.FindAllString(source, -1), n) {
-				t.Errorf("operations.md has the number %s for %q, which is not in the rows of %s", n, strings.TrimSpace(cells[1]), strings.TrimSpace(cells[3]))
-			}
-		}
-	}
-	if rows < 9 {
-		t.Errorf("%d rows cite a measurement, want at least 9", rows)
-	}
+	slices.Sort(found)
+	return found
 }
