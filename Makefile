@@ -11,18 +11,19 @@ TOOLS   := .tools
 # Starts PostgreSQL and Redis for the tests, unless TEST_DATABASE_URL and TEST_REDIS_URL are set.
 SERVERS  = go run $(GOTESTFLAGS) ./test/withservers --
 TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 15m
-# Everything in make test uses these flags, so that each package is compiled once. Leaving out debug
-# information and inlining halves the compile time. Catbird does not use unsafe pointers. The race detector
-# skips SQLite, which is translated C code, and the library that the ring calls under its lock. Skipping a
-# package that uses generics causes false reports.
+# Every step of make test uses these flags, so that each package is compiled once. Disabling debug
+# information and inlining halves the compile time. checkptr is off because Catbird does not use
+# unsafe pointers. The race detector skips SQLite, which is translated C code, and the library that
+# the ring calls under its lock. Do not skip a package that uses generics: that causes false reports.
 QUICK       := -dwarf=false -d=checkptr=0
 GOTESTFLAGS := -race "-gcflags=all=$(QUICK) -l" "-gcflags=std=$(QUICK)" \
 	$(foreach p,modernc.org/sqlite/lib github.com/buraksezer/consistent,"-gcflags=$(p)=$(QUICK) -l -race=false")
-# The benchmarks need large libraries that nothing else does.
+# The benchmarks are excluded because they need large libraries that nothing else uses.
 PACKAGES = $(filter-out catbird/test/bench,$(shell go list ./...))
-# These packages start clusters and mostly wait for leases to expire. They run one at a time, beside the others.
+# These packages start clusters and mostly wait for leases to expire. They run one at a time,
+# in parallel with the other packages.
 CLUSTERS := catbird/test/chaos catbird/cmd/catbird-server catbird/test/demo
-# These take longest of the others, so they start first.
+# These are the slowest of the other packages, so they start first.
 FIRST    := catbird/server catbird/test/security catbird/persistence/postgres
 
 .PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
@@ -37,7 +38,7 @@ build: ## Build catbird-server and catbirdctl into bin/
 	@mkdir -p $(BIN)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
 
-# With -short, tests leave out repetitions, rare combinations of faults, and slow tests of the test tools.
+# With -short, tests skip repetitions, rare combinations of faults, and slow tests of the test tools.
 test: export GOGC = 400
 test: cc ## Vet and test the code, with the race detector, on SQLite, PostgreSQL and Redis
 	@$(SERVERS) sh -ec '$(MAKE) -sj2 vet client; $(MAKE) -sj2 -o client test-packages test-clusters'
@@ -53,7 +54,7 @@ test-clusters: test-client
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint test-chart test-client-long test-lexicons ## Also run what make test leaves out: staticcheck, the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: cc lint model test-chart test-client-long test-lexicons ## Also run what make test skips: staticcheck, the models, the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -75,14 +76,14 @@ test-client: client ## Test the TypeScript client against three nodes
 	go build $(GOTESTFLAGS) -o $(BIN)/demo-race ./test/demo
 	DEMO=$(abspath $(BIN))/demo-race $(NPM) test
 
-test-client-long: ## Also test it with 20 clients, with SIGKILL at every step, and in Chromium
+test-client-long: ## Also test the TypeScript client with 20 clients, with SIGKILL at every step, and in Chromium
 	@LONG=1 NEED_CHROMIUM=1 $(MAKE) --no-print-directory test-client
 
 bench-client: client ## Measure the size and the latencies of the web chat
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@NEED_CHROMIUM=1 $(NPM) run --silent bench
 
-# The chart is not part of the module of its tests, so test results must not be cached.
+# The chart is outside the Go module of its tests, so test results must not be cached.
 test-chart: $(TOOLS)/staticcheck ## Test the Helm chart, the Kubernetes manifests, and the alerts and dashboard (3 minutes)
 	cd charts/test && go vet ./... && ../../$(TOOLS)/staticcheck ./... && go test -count=1 ./...
 
@@ -90,7 +91,7 @@ vet:
 	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
 	go vet $(GOTESTFLAGS) $(PACKAGES)
 
-lint: vet tools ## Check format, vet, staticcheck and gofumpt
+lint: vet tools ## Run gofmt, go vet, staticcheck and gofumpt
 	go vet $(GOTESTFLAGS) ./test/bench
 	GOFLAGS='$(GOTESTFLAGS)' $(TOOLS)/staticcheck ./...
 	@out="$$($(TOOLS)/gofumpt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
@@ -98,10 +99,10 @@ lint: vet tools ## Check format, vet, staticcheck and gofumpt
 fmt: $(TOOLS)/gofumpt ## Format the code
 	$(TOOLS)/gofumpt -w $$(git ls-files '*.go')
 
-bench: ## Measure and compare with the bars (FIGURES="P1 P4": only those; BASE=commit: P1, P2 and P13 against the programs of that commit; FIGURES=growth: larger conversations and databases, or one of its parts: growth-members, growth-conversations, growth-messages)
+bench: ## Run the benchmarks and compare the results with their targets (FIGURES="P1 P4": only those; FIGURES=growth, growth-members, growth-conversations or growth-messages: larger conversations and databases; BASE=commit: compare P1, P2 and P13 with that commit)
 	go run ./test/bench $(if $(BASE),--base=$(BASE)) $(FIGURES)
 
-# Files in a release have the time of the commit, so that builds are reproducible.
+# Files in a release get the commit's timestamp, so that builds are reproducible.
 SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
 release: ## Build archives for four platforms, SBOMs, the chart and checksums into dist/
 	rm -rf dist
@@ -113,14 +114,14 @@ smoke: ## Test a deployment through its client port (URL=https://…, with JWT_S
 	@$(BIN)/catbirdctl smoke --url "$(URL)" $(if $(KEYS),--keys "$(KEYS)") $(if $(TOKEN),--token "$(TOKEN)") \
 		$(if $(filter no,$(HEALTH)),--without-health)
 
-# go run ./test/chaos --help lists its variables.
-chaos: ## Cause random faults in a cluster while clients use it, and check its guarantees (CHAOS_SECONDS=120, CHAOS_SEED=…; CHAOS_PLANNED=true: planned changes)
+# Run `go run ./test/chaos --help` to list all variables.
+chaos: ## Inject random faults into a cluster while clients use it, and check its guarantees (CHAOS_SECONDS=120, CHAOS_SEED=…; CHAOS_PLANNED=true: planned changes)
 	go run ./test/chaos
 
 soak: ## Run a cluster at full load and check that its resource usage does not grow (SOAK_SECONDS=600)
 	go run ./test/bench soak
 
-model: ## Check the models of docs/model, with each safeguard and without (LONG=1: the larger runs too; RUNS='claim/*': only those)
+model: ## Check the models in docs/model, with and without each safeguard (LONG=1: include the larger runs; RUNS='claim/*': only those)
 	nice -n 10 go run ./test/model $(if $(LONG),-long) $(if $(TRAIL),-trail) $(foreach run,$(RUNS),'$(run)')
 
 # go test fuzzes one target of one package at a time.
@@ -158,7 +159,7 @@ image: ## Build the container image IMAGE:VERSION (PUSH=1: also push it; PLATFOR
 version: ## Print the version
 	@echo $(VERSION)
 
-clean: ## Remove build results
+clean: ## Remove build artifacts
 	rm -rf $(BIN) $(TOOLS) dist coverage.out $(addprefix clients/typescript/,build dist node_modules)
 
 # The tools have a separate module, so that the service does not depend on them.

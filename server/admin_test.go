@@ -70,7 +70,7 @@ func TestClusterInAdminAPI(t *testing.T) {
 			}
 			partitions, actors := 0, 0
 			for j, m := range v.Members {
-				if m.Name != string("abc"[j]) || m.Address != nodes[j].Internal() || !m.ActorsEnabled || m.RolloutPercent != 100 || m.Version == "" {
+				if m.Name != string("abc"[j]) || m.Address != nodes[j].InternalAddr() || !m.ActorsEnabled || m.RolloutPercent != 100 || m.Version == "" {
 					t.Errorf("%s sees %+v", v.Node, m)
 				}
 				if m.Checks == nil || *m.Checks != (admin.Checks{Database: "healthy", Redis: "healthy", Cluster: "3 members"}) {
@@ -112,7 +112,7 @@ func TestClusterInAdminAPI(t *testing.T) {
 
 	t.Run("without a certificate", func(t *testing.T) {
 		for _, path := range []string{"/node", "/cluster", "/cluster/owner?convoId=" + groups[0].ID} {
-			if status, _, body := harness.Get(t, "http://"+nodes[0].Internal()+path); status != http.StatusBadRequest {
+			if status, _, body := harness.Get(t, "http://"+nodes[0].InternalAddr()+path); status != http.StatusBadRequest {
 				t.Errorf("%s returns data without a certificate: %d %s", path, status, body)
 			}
 		}
@@ -185,7 +185,7 @@ func TestRedisOutageInAdminAPI(t *testing.T) {
 }
 
 func TestSingleNodeInAdminAPI(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		n := harness.Start(t, database, harness.Actors(true), func(c *config.Config) { c.Cluster.NodeName = "solo" })
 		c := harness.Client(t, nil, n.URL)
 		g := harness.NewGroup(t, c, 2)
@@ -197,7 +197,7 @@ func TestSingleNodeInAdminAPI(t *testing.T) {
 			t.Fatalf("view of a single-node cluster: %+v", v)
 		}
 		m := v.Members[0]
-		if m.Name != "solo" || m.State != "ready" || m.Address != n.Internal() || m.Partitions != v.Ring.Partitions || *m.ActiveActors != 1 || *m.RingVersion != v.Ring.Version {
+		if m.Name != "solo" || m.State != "ready" || m.Address != n.InternalAddr() || m.Partitions != v.Ring.Partitions || *m.ActiveActors != 1 || *m.RingVersion != v.Ring.Version {
 			t.Errorf("the only member: %+v", m)
 		}
 		o := getOwnership(t, n, g.ID)

@@ -155,7 +155,7 @@ func TestEventsLostByAnotherNodeAreAnnounced(t *testing.T) {
 	a := harness.Start(t, database, harness.InCluster("a", redis.String()))
 	proxy := network.NewProxy(t, redis.Host)
 	redis.Host = proxy.Addr()
-	b := harness.Start(t, database, harness.InCluster("b", redis.String(), a.Gossip()))
+	b := harness.Start(t, database, harness.InCluster("b", redis.String(), a.GossipAddr()))
 	writer := harness.Client(t, nil, b.URL)
 	g := harness.NewAcceptedGroup(t, writer, 2)
 	local, remote := harness.Subscribe(t, writer, g.Members[0]), harness.Subscribe(t, harness.Client(t, nil, a.URL), g.Members[0])

@@ -29,7 +29,7 @@ func send(t *testing.T, c *catbird.Client, g *harness.Group, text string) catbir
 // TestEvents checks each kind of event on a single node, with each database, with and without
 // actors.
 func TestEvents(t *testing.T) {
-	harness.Combinations(t, func(t *testing.T, node harness.Option) {
+	harness.ForEachCombination(t, func(t *testing.T, node harness.Option) {
 		n := harness.Start(t, node)
 		c := harness.Client(t, nil, n.URL)
 		g := harness.NewAcceptedGroup(t, c, 2)

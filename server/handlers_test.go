@@ -21,7 +21,7 @@ func TestDevelopmentSecretIsLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	var log bytes.Buffer
-	n := harness.StartLogging(t, telemetry.NewLogger(&log, levels, telemetry.FormatJSON), harness.SQLite(t),
+	n := harness.StartWithLogger(t, telemetry.NewLogger(&log, levels, telemetry.FormatJSON), harness.SQLite(t),
 		func(c *config.Config) { c.Auth.JWTSecret = "" })
 	var line struct {
 		Secret string `json:"JWT_SECRET"`

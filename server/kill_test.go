@@ -41,7 +41,7 @@ func startOnSharedStore(t *testing.T, store server.Store, name string) *server.S
 
 // A killed node leaves its session behind. Other nodes end it when its TTL has passed, and not before.
 func TestKilledNodeKeepsItsSession(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		cfg := harness.Settings(database)
 		store, err := server.OpenStore(t.Context(), &cfg, harness.Logger(t))
 		if err != nil {

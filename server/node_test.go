@@ -20,7 +20,7 @@ import (
 )
 
 func TestHealth(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		n := harness.Start(t, database, harness.Actors(true), func(c *config.Config) { c.Actors.RolloutPercent = 50 })
 		status, _, body := harness.Get(t, n.URL+"/health")
 		var h struct {
@@ -118,10 +118,10 @@ func TestAdminAPI(t *testing.T) {
 func TestAdminAPIRequiresACertificate(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret })
 	for _, path := range []string{"/flags", "/actors", "/integrity", "/conversations/ab"} {
-		if status, _, body := harness.Get(t, "http://"+n.Internal()+path); status != http.StatusBadRequest {
+		if status, _, body := harness.Get(t, "http://"+n.InternalAddr()+path); status != http.StatusBadRequest {
 			t.Errorf("%s over plain HTTP: %d %s", path, status, body)
 		}
-		if status, _, _ := harness.Get(t, "https://"+n.Internal()+path); status != 0 {
+		if status, _, _ := harness.Get(t, "https://"+n.InternalAddr()+path); status != 0 {
 			t.Errorf("%s without a certificate: %d", path, status)
 		}
 	}
@@ -168,7 +168,7 @@ func TestDrainWithoutStop(t *testing.T) {
 // Everything that was acknowledged before or during a shutdown is stored, and every request gets a
 // response.
 func TestStopUnderLoad(t *testing.T) {
-	harness.Combinations(t, func(t *testing.T, node harness.Option) {
+	harness.ForEachCombination(t, func(t *testing.T, node harness.Option) {
 		n := harness.Start(t, node)
 		load := harness.StartLoad(t, workload.Config{BaseURLs: []string{n.URL}, Conversations: 8, Members: 3})
 		load.AwaitMore(t, 200)
@@ -184,7 +184,7 @@ func TestStopUnderLoad(t *testing.T) {
 }
 
 func TestFlagsChangeUnderLoad(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		n := harness.Start(t, database, harness.Actors(false))
 		c := harness.Client(t, nil, n.URL)
 		load := harness.StartLoad(t, workload.Config{BaseURLs: []string{n.URL}, Conversations: 6, Members: 3})

@@ -15,9 +15,9 @@ import (
 // forEachMode runs f on a node with and without actors, and on a node whose flags keep changing,
 // with each database.
 func forEachMode(t *testing.T, f func(t *testing.T, n *harness.Node)) {
-	harness.Combinations(t, func(t *testing.T, node harness.Option) { f(t, harness.Start(t, node)) })
+	harness.ForEachCombination(t, func(t *testing.T, node harness.Option) { f(t, harness.Start(t, node)) })
 	t.Run("changing flags", func(t *testing.T) {
-		harness.Databases(t, func(t *testing.T, database harness.Option) {
+		harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 			n := harness.Start(t, database, harness.Actors(false))
 			ctx, cancel := context.WithCancel(t.Context())
 			var wg sync.WaitGroup

@@ -301,7 +301,7 @@ func TestSlowAndDisconnectedClients(t *testing.T) {
 
 func dialNode(t *testing.T, n *harness.Node) net.Conn {
 	t.Helper()
-	conn, err := net.Dial("tcp", n.Clients())
+	conn, err := net.Dial("tcp", n.ClientAddr())
 	if err != nil {
 		t.Fatal(err)
 	}

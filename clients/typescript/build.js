@@ -3,7 +3,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { build } from 'esbuild'
 
-// Corrections to files of ts-mls, as [original, replacement]. test/engine.test.ts covers them.
+// Patches for ts-mls, by file, as [original, replacement]. test/engine.test.ts covers them.
 const clientState = [
   // RFC 9420, section 12.4.3.1: an unmerged leaf must be a non-blank descendant of the parent, and
   // the nodes between the two must list it. ts-mls requires equal lists all the way to the root.
@@ -13,7 +13,7 @@ const clientState = [
     '!arraysEqual(dpNode.parent.unmergedLeaves, n.parent.unmergedLeaves)',
     '!dpNode.parent.unmergedLeaves.includes(unmergedLeaf)',
   ],
-  // An invalid proposal among several causes an unhandled rejection, which ends a Node process.
+  // An invalid proposal among several causes an unhandled rejection, which crashes a Node process.
   ['grouped.add.reduce(async (acc, { proposal }) => {', '$& await acc;'],
   ['grouped.update.reduce(async (acc, { senderLeafIndex, proposal }) => {', '$& await acc;'],
 ]
@@ -32,8 +32,8 @@ const createCommit = [
   ],
 ]
 const processMessages = [
-  // RFC 9420, section 12.4.2: the path secrets must match the public keys. Otherwise a forged member
-  // can put a genuine leaf in its place and still know the secrets.
+  // RFC 9420, section 12.4.2: the path secrets must match the public keys. Otherwise an attacker can
+  // replace its forged leaf with a genuine one and still know the secrets.
   [
     'const newPkp = mergePrivateKeyPaths(',
     `for (const [index, pathSecret] of Object.entries(pathSecrets)) {
@@ -99,7 +99,7 @@ await build({
 })
 await build({
   ...common,
-  entryPoints: ['test/all.ts', 'test/victim.ts', 'test/bench.ts'],
+  entryPoints: ['test/all.ts', 'test/crash-child.ts', 'test/bench.ts'],
   outdir: 'build/test',
   platform: 'node',
   packages: 'external',

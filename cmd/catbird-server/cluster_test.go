@@ -21,7 +21,7 @@ func startCluster(t *testing.T, cfg faults.Config) *faults.Cluster {
 		t.Fatal(err)
 	}
 	cfg.Env = []string{
-		asServer + "=1", "LEASE_TTL=" + leaseTTL.String(), "REQUEST_TIMEOUT=" + requestTimeout.String(), "DRAIN_DELAY=500ms",
+		asServerEnv + "=1", "LEASE_TTL=" + leaseTTL.String(), "REQUEST_TIMEOUT=" + requestTimeout.String(), "DRAIN_DELAY=500ms",
 		"LOG_LEVEL=info,actor=warn,delivery=warn",
 	}
 	c, err := faults.Start(t.Context(), cfg)
@@ -36,13 +36,13 @@ func startCluster(t *testing.T, cfg faults.Config) *faults.Cluster {
 	return c
 }
 
-// TestNodeFailures causes failures of a node behind a load balancer.
+// TestNodeFailures kills a node behind a load balancer, and then freezes one.
 func TestNodeFailures(t *testing.T) {
 	cfg := faults.Config{Network: faults.Direct}
 	cfg.BalancerInterval = 100 * time.Millisecond
 	c := startCluster(t, cfg)
-	t.Run("killed node is replaced", func(t *testing.T) { replaceKilledNode(t, c) })
-	t.Run("frozen node returns no stale epoch", func(t *testing.T) { freezeNode(t, c) })
+	t.Run("killed node is replaced", func(t *testing.T) { testKilledNode(t, c) })
+	t.Run("frozen node returns no stale epoch", func(t *testing.T) { testFrozenNode(t, c) })
 }
 
 // startBalancedLoad starts traffic through the load balancer.
@@ -51,13 +51,13 @@ func startBalancedLoad(t *testing.T, c *faults.Cluster) *harness.Load {
 	load := harness.StartLoad(t, workload.Config{
 		BaseURLs: []string{"http://cluster"}, HTTP: &http.Client{Transport: c.Balancer}, Conversations: 24, Members: 5, Clients: 8,
 		ThinkTime:      20 * time.Millisecond,
-		AttemptTimeout: leaseTTL + tolerance, // requests to a frozen node end only this way
+		AttemptTimeout: leaseTTL + tolerance, // otherwise requests to a frozen node would hang
 	})
 	load.AwaitMore(t, 200)
 	return load
 }
 
-func cause(t *testing.T, c *faults.Cluster, all ...faults.Fault) {
+func beginFaults(t *testing.T, c *faults.Cluster, all ...faults.Fault) {
 	t.Helper()
 	for _, f := range all {
 		if err := c.Begin(t.Context(), f); err != nil {
@@ -66,7 +66,7 @@ func cause(t *testing.T, c *faults.Cluster, all ...faults.Fault) {
 	}
 }
 
-func revert(t *testing.T, c *faults.Cluster, all ...faults.Fault) {
+func endFaults(t *testing.T, c *faults.Cluster, all ...faults.Fault) {
 	t.Helper()
 	for _, f := range all {
 		if err := c.End(t.Context(), f); err != nil {
@@ -85,10 +85,10 @@ func awaitAgreement(t *testing.T, c *faults.Cluster) {
 }
 
 // After the session of a killed node has expired, other nodes serve its conversations.
-func replaceKilledNode(t *testing.T, c *faults.Cluster) {
+func testKilledNode(t *testing.T, c *faults.Cluster) {
 	load := startBalancedLoad(t, c)
 	kill(t, c.Cluster, "b")
-	killed := time.Now()
+	killedAt := time.Now()
 	for _, g := range load.Groups() {
 		harness.Await(t, "a message to "+g.ID, func() bool {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -96,13 +96,13 @@ func replaceKilledNode(t *testing.T, c *faults.Cluster) {
 			return load.SendToEach(ctx, g.ID) == nil
 		})
 	}
-	took := time.Since(killed)
+	took := time.Since(killedAt)
 	load.AwaitMore(t, 50)
 	load.Stop()
 	load.CheckErrors(t, conversation.OutcomeUnknown, harness.Unreachable, conversation.Unavailable)
 	load.Verify(t, c.Client(t, "a", "c"))
 	if took > leaseTTL+5*time.Second {
-		t.Errorf("all conversations were served after %v, with LEASE_TTL=%v", took, leaseTTL)
+		t.Errorf("serving all conversations again took %v, want at most LEASE_TTL (%v) + 5s", took, leaseTTL)
 	}
 	t.Logf("all conversations were served %v after the kill, with LEASE_TTL=%v", took, leaseTTL)
 	if err := c.Start(t.Context(), "b"); err != nil {
@@ -112,12 +112,12 @@ func replaceKilledNode(t *testing.T, c *faults.Cluster) {
 	checkOwners(t, c, faults.Nodes)
 }
 
-// A node that was frozen for longer than its lease returns no stale epoch when it continues, and serves requests
-// again.
-func freezeNode(t *testing.T, c *faults.Cluster) {
+// A node that was frozen for longer than its lease returns no stale epoch when it resumes, and
+// serves requests again.
+func testFrozenNode(t *testing.T, c *faults.Cluster) {
 	load := startBalancedLoad(t, c)
 	freeze := faults.Fault{Kind: faults.Freeze, Node: "b"}
-	cause(t, c, freeze)
+	beginFaults(t, c, freeze)
 	load.AwaitMore(t, 100)
 	others := c.Client(t, "a", "c")
 	for _, g := range load.Groups() { // every epoch changes while b is frozen
@@ -137,24 +137,24 @@ func freezeNode(t *testing.T, c *faults.Cluster) {
 		}
 		want[g.ID] = epoch
 	}
-	revert(t, c, freeze)
+	endFaults(t, c, freeze)
 	thawed := c.Client(t, "b")
 	for _, g := range load.Groups() { // the node's first responses
 		epoch, err := thawed.As(g.Members[0]).GetEpoch(t.Context(), g.ID)
 		if err != nil {
 			continue // the node has no session yet
 		}
-		// A commit that was waiting at the frozen node may have succeeded since, so the epoch may be higher, but
-		// never lower.
+		// A commit that was waiting at the frozen node may have succeeded by now, so the epoch may be
+		// higher, but never lower.
 		now, err := others.As(g.Members[0]).GetEpoch(t.Context(), g.ID)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if epoch < want[g.ID] || epoch > now {
-			t.Errorf("the node returns epoch %d of %s after it was frozen; other nodes return %d before and %d after", epoch, g.ID, want[g.ID], now)
+			t.Errorf("the resumed node returned epoch %d for %s, want %d to %d", epoch, g.ID, want[g.ID], now)
 		}
 	}
-	harness.Await(t, "the load balancer to use all nodes", func() bool { return c.Balancer.Ready() == len(faults.Nodes) })
+	harness.Await(t, "the load balancer to use all nodes", func() bool { return c.Balancer.ReadyCount() == len(faults.Nodes) })
 	if err := load.SendToEach(t.Context()); err != nil {
 		t.Errorf("after all nodes are ready: %v", err)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // TestPostgresFailover kills the primary PostgreSQL server under load and promotes its
-// synchronous standby. Clients that retry notice a pause only, and no acknowledged change
+// synchronous standby. Clients that retry notice only a pause, and no acknowledged change
 // is lost.
 func TestPostgresFailover(t *testing.T) {
 	if testing.Short() {
@@ -28,9 +28,9 @@ func TestPostgresFailover(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer standby.Close()
-	database := bothHosts(t, primary.URL(), standby.URL())
+	database := multiHostURL(t, primary.URL(), standby.URL())
 
-	c := start(t, harness.Postgres(database), actorsOn)
+	c := startNode(t, harness.Postgres(database), actorsOn)
 	load := harness.StartLoad(t, workload.Config{
 		BaseURLs: []string{"http://a"}, HTTP: &http.Client{Transport: c.Transport()}, Conversations: 8, Members: 3, Clients: 8, Attempts: 100,
 	})
@@ -46,11 +46,12 @@ func TestPostgresFailover(t *testing.T) {
 	load.Stop()
 	load.CheckErrors(t) // no operation failed
 	load.Verify(t, c.Client(t, "a"))
-	checkData(t, c)
+	checkIntegrity(t, c)
 }
 
-// bothHosts returns the URL of the server that accepts writes, as in docs/operations.md.
-func bothHosts(t *testing.T, primary, standby string) string {
+// multiHostURL returns a URL that lists both servers and selects the one that accepts writes, as
+// described in docs/operations.md.
+func multiHostURL(t *testing.T, primary, standby string) string {
 	t.Helper()
 	u, err := url.Parse(primary)
 	if err != nil {

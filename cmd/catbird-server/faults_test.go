@@ -18,12 +18,12 @@ const (
 	requestTimeout = 15 * time.Second
 	// tolerance is added to guaranteed times, because tests run on busy machines.
 	tolerance = 3 * time.Second
-	// releaseTime is how long it takes until an unreachable owner releases a conversation: other nodes lose contact,
-	// wait whether it comes back, see that the owner renews its session, and the owner finds their request in the
-	// database.
+	// releaseTime is how long an unreachable owner takes to release a conversation. It is the sum of
+	// four steps: other nodes lose contact, wait for the owner to return, and observe a renewal of its
+	// session; then the owner finds their release request in the database.
 	releaseTime = 1500*time.Millisecond + 2500*time.Millisecond + leaseTTL/3 + time.Second
-	// errorTime limits how long a node without PostgreSQL takes to return an error.
-	errorTime = 8 * time.Second
+	// maxErrorLatency limits how long a node without PostgreSQL takes to return an error.
+	maxErrorLatency = 8 * time.Second
 )
 
 // faultTest tests what clients notice during a fault that lasts longer than the lease, and after it.
@@ -33,7 +33,7 @@ type faultTest struct {
 	// offline are the nodes that cannot reach PostgreSQL. They return errors, unless they are frozen. All other nodes
 	// serve all requests.
 	offline []string
-	// maxGap limits the time without a response at the other nodes.
+	// maxGap is the longest allowed time between successful responses from the other nodes.
 	maxGap time.Duration
 }
 
@@ -55,15 +55,15 @@ func cutPostgres(node, variant string) faults.Fault {
 	return faults.Fault{Kind: faults.CutPostgres, Node: node, Variant: variant}
 }
 
-// Clients are served during each fault by all nodes that can reach PostgreSQL, and by all nodes afterwards. With
-// -short, one fault of each kind is tested; [TestNodeFailures] freezes a node.
+// During each fault, all nodes that can reach PostgreSQL serve clients. Afterward, all nodes do.
+// With -short, one fault of each kind is tested, and [TestNodeFailures] covers a frozen node.
 func TestClusterFaults(t *testing.T) {
 	c := startCluster(t, faults.Config{})
 	if err := c.NamespacesErr; err != nil {
 		if os.Getenv("TEST_NAMESPACES") == "required" {
 			t.Fatalf("TEST_NAMESPACES is required: %v", err)
 		}
-		t.Logf("WITHOUT FAULTS BETWEEN NODES, which need Linux, root and ip: %v", err)
+		t.Logf("SKIPPING network partitions between nodes, which need Linux, root and the ip command: %v", err)
 	}
 	tests := []faultTest{
 		{"node isolated", isolate("a"), nil, releaseTime},
@@ -75,7 +75,7 @@ func TestClusterFaults(t *testing.T) {
 		tests = append(tests, []faultTest{
 			{"node frozen", []faults.Fault{{Kind: faults.Freeze, Node: "b"}}, []string{"b"}, leaseTTL + time.Second},
 			{"node without Redis", []faults.Fault{cutRedis("c", faults.Refused)}, nil, leaseTTL},
-			{"node without responses of Redis", []faults.Fault{cutRedis("a", faults.Both)}, nil, leaseTTL},
+			{"node without responses from Redis", []faults.Fault{cutRedis("a", faults.Both)}, nil, leaseTTL},
 			{"node refused by PostgreSQL", []faults.Fault{cutPostgres("b", faults.Refused)}, []string{"b"}, leaseTTL + time.Second},
 			{"node isolated without Redis", append(isolate("c"), cutRedis("c", faults.Both)), nil, releaseTime},
 			{"node isolated without PostgreSQL", append(isolate("a"), cutPostgres("a", faults.Both)), []string{"a"}, leaseTTL + time.Second},
@@ -91,7 +91,7 @@ func TestClusterFaults(t *testing.T) {
 		}
 		t.Run(test.name, func(t *testing.T) {
 			if c.NamespacesErr != nil && test.faults[0].Kind == faults.CutNodes {
-				t.Skip("no faults between nodes on this machine")
+				t.Skip("cannot partition nodes on this machine")
 			}
 			test.run(t, c)
 		})
@@ -105,30 +105,30 @@ func (f faultTest) run(t *testing.T, c *faults.Cluster) {
 	checkOwners(t, c, faults.Nodes)
 
 	began := time.Now()
-	cause(t, c, f.faults...)
+	beginFaults(t, c, f.faults...)
 	duration := leaseTTL * 3 / 2
 	if len(f.offline) > 0 {
 		duration = leaseTTL * 2 // errors are checked after the lease has expired
 	}
-	over := time.After(duration)
+	faultElapsed := time.After(duration)
 	resume := time.AfterFunc(leaseTTL, func() { all.paused.Store(false) })
 	defer resume.Stop()
 	online := slices.DeleteFunc(slices.Clone(faults.Nodes), func(name string) bool { return slices.Contains(f.offline, name) })
 	served := all.at(online...)
 	all.await("a response to each client during the fault", began.Add(leaseTTL/2), served)
 	checkOwners(t, c, online)
-	<-over
+	<-faultElapsed
 	all.await("a response to each client during the fault", time.Now(), served)
 	checkOwners(t, c, online)
 	f.checkServed(t, c, all, online, began)
 	if f.faults[0].Kind != faults.Freeze {
 		for _, name := range f.offline {
-			checkErrors(t, c, name, all.at(name), began.Add(leaseTTL))
+			checkOfflineNode(t, c, name, all.at(name), began.Add(leaseTTL))
 		}
 	}
 
 	ended := time.Now()
-	revert(t, c, f.faults...)
+	endFaults(t, c, f.faults...)
 	awaitAgreement(t, c)
 	all.await("a response to each client after the fault", time.Now(), all.probes)
 	recovered := time.Now()
@@ -143,7 +143,7 @@ func (f faultTest) run(t *testing.T, c *faults.Cluster) {
 	checkOwners(t, c, faults.Nodes)
 	found, err := c.Admin("a").Integrity(t.Context(), "")
 	if err != nil || !found.Clean() {
-		t.Errorf("the data is damaged: %+v, %v", found, err)
+		t.Errorf("integrity check: got %+v, %v; want no findings", found, err)
 	}
 }
 
@@ -162,11 +162,12 @@ func (f faultTest) checkServed(t *testing.T, c *faults.Cluster, all *probeLoad, 
 	}
 }
 
-// checkErrors checks that a node without PostgreSQL is not ready, and returns errors quickly and with Retry-After.
-func checkErrors(t *testing.T, c *faults.Cluster, name string, probes []*probe, from time.Time) {
+// checkOfflineNode checks that a node without PostgreSQL is not ready, and returns errors quickly
+// and with Retry-After.
+func checkOfflineNode(t *testing.T, c *faults.Cluster, name string, probes []*probe, from time.Time) {
 	t.Helper()
 	if c.Ready(t.Context(), name) {
-		t.Errorf("%s is ready", name)
+		t.Errorf("%s is ready without PostgreSQL", name)
 	}
 	var took []time.Duration
 	for _, p := range probes {
@@ -174,10 +175,10 @@ func checkErrors(t *testing.T, c *faults.Cluster, name string, probes []*probe, 
 			took = append(took, o.Latency())
 			var e *catbird.Error
 			if errors.As(o.Err, &e) && e.Name == conversation.Unavailable && (e.Status != http.StatusServiceUnavailable || e.RetryAfter <= 0) {
-				t.Errorf("the error is %v with Retry-After %v", e, e.RetryAfter)
+				t.Errorf("got %v with Retry-After %v, want status 503 and a positive Retry-After", e, e.RetryAfter)
 			}
 		}
-		if d := p.waiting(); d > errorTime {
+		if d := p.waitTime(); d > maxErrorLatency {
 			t.Errorf("no response for %v: %v", d, p)
 		}
 	}
@@ -188,13 +189,14 @@ func checkErrors(t *testing.T, c *faults.Cluster, name string, probes []*probe, 
 	slices.Sort(took)
 	median := took[len(took)/2]
 	if median > time.Second {
-		t.Errorf("the median time of errors at %s is %v", name, median)
+		t.Errorf("the median latency of errors at %s is %v, want at most 1s", name, median)
 	}
-	t.Logf("%s returned %d errors after the lease: median %v, maximum %v", name, len(took), median, took[len(took)-1])
+	t.Logf("%s returned %d errors after the lease expired: median %v, maximum %v", name, len(took), median, took[len(took)-1])
 }
 
-// checkOwners fails the test if two of the nodes serve a conversation from memory at the same time: if a node has it,
-// with the same fence, before and after another node was found to have it.
+// checkOwners fails the test if two nodes hold the same conversation in memory at the same time. It
+// queries each node before and after the others. If the node has a conversation with the same fence
+// both times, no other node may have had it in between.
 func checkOwners(t *testing.T, c *faults.Cluster, nodes []string) {
 	t.Helper()
 	for _, name := range nodes {

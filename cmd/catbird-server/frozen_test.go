@@ -19,7 +19,7 @@ import (
 func TestNodeStoppedInTheMiddleOfAnAppend(t *testing.T) {
 	url := servers.Postgres(t)
 	proxy, proxied := network.ProxyURL(t, url)
-	c := start(t, harness.Postgres(url), actorsOn)
+	c := startNode(t, harness.Postgres(url), actorsOn)
 	if _, err := c.Start(t.Context(), harness.NodeConfig{Name: "frozen", Env: []string{"DATABASE_URL=" + proxied}}); err != nil {
 		t.Fatal(err)
 	}

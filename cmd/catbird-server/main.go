@@ -1,6 +1,6 @@
-// Command catbird-server runs a node of Catbird, the delivery service for end-to-end encrypted group chat.
-// Flags or environment variables configure it. The exit code is 0 after a graceful shutdown, 1 after a
-// failure, and 2 if a setting or flag is not valid.
+// Command catbird-server runs a node of Catbird, the delivery service for end-to-end encrypted
+// group chat. Configure it with flags or environment variables. The exit code is 0 after a graceful
+// shutdown, 1 after a failure, and 2 if a setting or flag is invalid.
 package main
 
 import (
@@ -32,13 +32,13 @@ type cli struct {
 	Version kong.VersionFlag `name:"version" help:"Print the version."`
 }
 
-// streams are the outputs of a command.
+// streams holds a command's standard output and standard error.
 type streams struct{ out, err io.Writer }
 
 func main() { os.Exit(run(os.Args[1:], streams{os.Stdout, os.Stderr}, os.Exit)) }
 
-// run runs the command in args and returns the exit code. exit ends the process after --help and after a second
-// interrupt.
+// run runs the command in args and returns the exit code. It calls exit after --help and on a
+// second signal.
 func run(args []string, s streams, exit func(int)) int {
 	if err := config.UnsetEmpty(); err != nil {
 		return fail(s, exitUsage, err)
@@ -59,7 +59,7 @@ func run(args []string, s streams, exit func(int)) int {
 	if err != nil {
 		return fail(s, exitUsage, err)
 	}
-	ctx, stop := untilSignal(exit)
+	ctx, stop := signalContext(exit)
 	defer stop()
 	command.BindTo(ctx, (*context.Context)(nil))
 	command.Bind(s)
@@ -84,9 +84,9 @@ func fail(s streams, code int, err error) int {
 	return code
 }
 
-// untilSignal returns a context that ends with the first SIGTERM or interrupt. A second one ends the process at
-// once. Call stop to stop handling signals.
-func untilSignal(exit func(int)) (ctx context.Context, stop func()) {
+// signalContext returns a context that is canceled by the first SIGTERM or interrupt. A second signal
+// exits the process immediately. Call stop to stop handling signals.
+func signalContext(exit func(int)) (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)

@@ -15,7 +15,7 @@ import (
 // runServer runs catbird-server until it exits.
 func runServer(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	cmd := command(t, env, args...)
+	cmd := serverCommand(t, env, args...)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if err := cmd.Start(); err != nil {
@@ -27,13 +27,13 @@ func runServer(t *testing.T, env []string, args ...string) (code int, stdout, st
 	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
 }
 
-// The tests of server/config try more settings.
+// The tests in server/config cover more settings.
 func TestInvalidSettings(t *testing.T) {
 	for _, test := range []struct {
 		env  string
 		args []string
 		want string
-		code int // 0: exitUsage
+		code int // exitUsage if zero
 	}{
 		{env: "ENABLE_ACTOR_SYSTEM=", want: "ENABLE_ACTOR_SYSTEM"},
 		{env: "DATABASE_URL=postgresql://u:hunter2@h:x/d", want: "DATABASE_URL", code: exitFailure},
@@ -51,7 +51,7 @@ func TestInvalidSettings(t *testing.T) {
 				}
 			}
 			if code != cmp.Or(test.code, exitUsage) || len(lines) != 1 || !strings.Contains(lines[0], test.want) || strings.Contains(stderr, "hunter2") {
-				t.Errorf("exit code %d and %q; want %d and one line with %s", code, stderr, cmp.Or(test.code, exitUsage), test.want)
+				t.Errorf("got exit code %d and %q; want %d and one line with %s", code, stderr, cmp.Or(test.code, exitUsage), test.want)
 			}
 		})
 	}
@@ -65,33 +65,33 @@ func TestHelpAndVersion(t *testing.T) {
 		}
 	}
 	if code != 0 || !strings.Contains(out, "default 100000") {
-		t.Errorf("--help: exit code %d, %s", code, out)
+		t.Errorf("--help: got exit code %d, want 0 and the defaults in the output:\n%s", code, out)
 	}
 	for _, args := range [][]string{{"version"}, {"--version"}} {
 		if code, out, _ := runServer(t, nil, args...); code != 0 || strings.TrimSpace(out) == "" || strings.Count(out, "\n") != 1 {
-			t.Errorf("%v: exit code %d, printed %q", args, code, out)
+			t.Errorf("%v: got exit code %d and %q, want 0 and one line", args, code, out)
 		}
 	}
 }
 
 func TestMigrate(t *testing.T) {
 	url := servers.Postgres(t)
-	for range 2 { // it can be repeated
+	for range 2 { // migrating is idempotent
 		if code, _, stderr := runServer(t, []string{"DATABASE_URL=" + url}, "migrate"); code != 0 {
-			t.Errorf("migrate: exit code %d: %s", code, stderr)
+			t.Errorf("migrate: got exit code %d, want 0: %s", code, stderr)
 		}
 	}
 	code, _, stderr := runServer(t, []string{"DATABASE_URL=postgresql://127.0.0.1:1/x"}, "migrate", "--timeout=500ms")
 	if code != exitFailure || !strings.Contains(stderr, "error:") {
-		t.Errorf("without a database: exit code %d: %s", code, stderr)
+		t.Errorf("without a database: got exit code %d and %q, want %d and an error", code, stderr, exitFailure)
 	}
 }
 
 func TestDataDirInUse(t *testing.T) {
 	dir := t.TempDir()
-	start(t, harness.DataDir(dir), actorsOff)
+	startNode(t, harness.DataDir(dir), actorsOff)
 	code, _, stderr := runServer(t, []string{"DATA_DIR=" + dir, "SERVER_PORT=0", "INTERNAL_PORT=0", "SERVICE_DID=did:web:chat.example.org"})
 	if code != exitFailure || !strings.Contains(stderr, "in use") {
-		t.Errorf("exit code %d: %s", code, stderr)
+		t.Errorf("got exit code %d and %q, want %d and an error that the directory is in use", code, stderr, exitFailure)
 	}
 }

@@ -30,8 +30,8 @@ type probe struct {
 	node  string
 	convo int
 	op    workload.Op // SendMessage includes some commits
-	// quiet is true for a probe that writes to a quiet conversation. Its owner receives no writes
-	// from clients, and no forwarded ones during a pause, so that its memory can become stale.
+	// quiet is true for a probe that writes to a quiet conversation. Only non-owners receive writes
+	// to such a conversation, and the writes can be paused, so the owner's memory can become stale.
 	quiet bool
 
 	mu      sync.Mutex
@@ -42,8 +42,8 @@ type probe struct {
 const (
 	// convosPerNode is how many conversations of each owner are probed. The last one is quiet.
 	convosPerNode = 3
-	// candidates is enough conversations for the ring to assign convosPerNode to every node.
-	candidates = 54
+	// candidateConvos is enough conversations for the ring to assign convosPerNode to every node.
+	candidateConvos = 54
 )
 
 // startProbes starts probes at every node, until Stop is called or the test ends.
@@ -55,7 +55,7 @@ func startProbes(t *testing.T, c *faults.Cluster) *probeLoad {
 		thinkTime = 300 * time.Millisecond
 	}
 	nodes := len(faults.Nodes)
-	toNode := roundTripper(func(r *http.Request) (*http.Response, error) {
+	toNode := roundTripperFunc(func(r *http.Request) (*http.Response, error) {
 		r = r.Clone(r.Context())
 		if client := workload.ClientNumber(r.Context()); client < len(l.probes) {
 			r.URL.Host = l.probes[client].node
@@ -63,7 +63,7 @@ func startProbes(t *testing.T, c *faults.Cluster) *probeLoad {
 		return c.Transport().RoundTrip(r)
 	})
 	l.Load = harness.PrepareLoad(t, workload.Config{
-		BaseURLs: []string{"http://a"}, HTTP: &http.Client{Transport: toNode}, Conversations: candidates, Members: 4,
+		BaseURLs: []string{"http://a"}, HTTP: &http.Client{Transport: toNode}, Conversations: candidateConvos, Members: 4,
 		Clients: nodes * (3*convosPerNode*nodes - 1), ThinkTime: thinkTime, Choose: l.choose, Observe: l.observe,
 	})
 	l.probes = l.plan(c)
@@ -71,9 +71,9 @@ func startProbes(t *testing.T, c *faults.Cluster) *probeLoad {
 	return l
 }
 
-type roundTripper func(*http.Request) (*http.Response, error)
+type roundTripperFunc func(*http.Request) (*http.Response, error)
 
-func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+func (f roundTripperFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // plan selects conversations of every owner, and returns their probes.
 func (l *probeLoad) plan(c *faults.Cluster) (probes []*probe) {
@@ -129,7 +129,7 @@ func (l *probeLoad) pauseWriters() {
 	l.t.Helper()
 	l.paused.Store(true)
 	harness.Await(l.t, "the writers to pause", func() bool {
-		return !slices.ContainsFunc(l.probes, func(p *probe) bool { return p.quiet && p.waiting() > 0 })
+		return !slices.ContainsFunc(l.probes, func(p *probe) bool { return p.quiet && p.waitTime() > 0 })
 	})
 }
 
@@ -162,8 +162,8 @@ func (p *probe) snapshot() []workload.Operation {
 	return p.results
 }
 
-// waiting returns how long the probe has been waiting for a response.
-func (p *probe) waiting() time.Duration {
+// waitTime returns how long the probe has been waiting for a response.
+func (p *probe) waitTime() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.sent.IsZero() {
@@ -193,8 +193,8 @@ func (p *probe) String() string {
 	return b.String()
 }
 
-// longestGap returns the longest time between two successful responses to one probe, of which the
-// second arrived after since. It ignores probes that pause.
+// longestGap returns the longest time between consecutive successful responses to a probe. It
+// ignores gaps that ended before since, and quiet probes.
 func longestGap(probes []*probe, since time.Time) (longest time.Duration) {
 	for _, p := range probes {
 		var last time.Time

@@ -17,9 +17,9 @@ type serveCmd struct {
 	config.Config `embed:""`
 }
 
-// Run serves until ctx ends, and then shuts down gracefully.
+// Run serves until ctx is canceled, and then shuts down gracefully.
 func (c *serveCmd) Run(ctx context.Context, s streams) error {
-	if err := prepare(&c.Config); err != nil {
+	if err := prepareConfig(&c.Config); err != nil {
 		return err
 	}
 	log, err := newLogger(s, c.Log)
@@ -35,15 +35,14 @@ func (c *serveCmd) Run(ctx context.Context, s streams) error {
 	return node.Run(ctx)
 }
 
-// gcBallast is memory that is allocated and never written to, so that it takes up
-// address space only. The garbage collector runs each time the heap has doubled:
-// with the ballast it runs after 128 MiB at the earliest. A node's heap is often
-// only a few MiB, and would be collected many times a second under load. The runtime
-// counts the ballast towards GOMEMLIMIT, so it is smaller if GOMEMLIMIT is low.
+// gcBallast is the size of an allocation that makes garbage collection less frequent. The collector
+// runs each time the heap has doubled, so a heap of a few MiB would be collected many times per
+// second under load. The ballast is never written to and occupies only address space. It counts
+// toward GOMEMLIMIT, so Run caps it at an eighth of that limit.
 const gcBallast = 128 << 20
 
-// prepare completes and checks the settings.
-func prepare(c *config.Config) error {
+// prepareConfig completes and checks the settings.
+func prepareConfig(c *config.Config) error {
 	if err := c.Complete(); err != nil {
 		return &usageError{err}
 	}

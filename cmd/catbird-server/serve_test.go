@@ -33,7 +33,7 @@ func startLoad(t *testing.T, c *harness.Cluster) *harness.Load {
 	return load
 }
 
-func restart(t *testing.T, c *harness.Cluster) {
+func restartNode(t *testing.T, c *harness.Cluster) {
 	t.Helper()
 	if _, err := c.Start(t.Context(), harness.NodeConfig{Name: "a"}); err != nil {
 		t.Fatal(err)
@@ -71,19 +71,19 @@ func awaitDraining(t *testing.T, c *harness.Cluster) {
 	})
 }
 
-func checkData(t *testing.T, c *harness.Cluster) {
+func checkIntegrity(t *testing.T, c *harness.Cluster) {
 	t.Helper()
 	found, err := c.Admin("a").Integrity(t.Context(), "")
 	if err != nil || !found.Clean() {
-		t.Errorf("the data is damaged: %+v, %v", found, err)
+		t.Errorf("integrity check: got %+v, %v; want no findings", found, err)
 	}
 }
 
 // After SIGTERM, a node responds to every request until it stops listening, stores all acknowledged changes,
 // and exits with 0.
-func TestTerminatedUnderLoad(t *testing.T) {
-	harness.Combinations(t, func(t *testing.T, node harness.Option) {
-		c := start(t, node, "DRAIN_DELAY=500ms")
+func TestGracefulShutdownUnderLoad(t *testing.T) {
+	harness.ForEachCombination(t, func(t *testing.T, node harness.Option) {
+		c := startNode(t, node, "DRAIN_DELAY=500ms")
 		load := startLoad(t, c)
 		stopped := make(chan error, 1)
 		go func() {
@@ -98,16 +98,16 @@ func TestTerminatedUnderLoad(t *testing.T) {
 		load.Stop()
 		load.CheckErrors(t, harness.Unreachable, conversation.Draining)
 
-		restart(t, c)
+		restartNode(t, c)
 		load.Verify(t, c.Client(t, "a"))
-		checkData(t, c)
+		checkIntegrity(t, c)
 	})
 }
 
-// A crash loses no acknowledged change and does not damage the data.
-func TestKilledUnderLoad(t *testing.T) {
-	harness.Combinations(t, func(t *testing.T, node harness.Option) {
-		c := start(t, node)
+// A crash loses no acknowledged change and does not corrupt the data.
+func TestCrashUnderLoad(t *testing.T) {
+	harness.ForEachCombination(t, func(t *testing.T, node harness.Option) {
+		c := startNode(t, node)
 		var loads []*harness.Load
 		for range 2 {
 			load := startLoad(t, c)
@@ -115,19 +115,19 @@ func TestKilledUnderLoad(t *testing.T) {
 			kill(t, c, "a")
 			load.Stop()
 
-			restart(t, c)
+			restartNode(t, c)
 			for _, l := range loads {
 				l.Verify(t, c.Client(t, "a"))
 			}
-			checkData(t, c)
+			checkIntegrity(t, c)
 		}
 	})
 }
 
 // A request that is repeated after a crash, with the same idempotency key, gets the first response.
 func TestRetryAcrossACrash(t *testing.T) {
-	harness.Combinations(t, func(t *testing.T, node harness.Option) {
-		cluster := start(t, node)
+	harness.ForEachCombination(t, func(t *testing.T, node harness.Option) {
+		cluster := startNode(t, node)
 		c := cluster.Client(t, "a")
 		g := harness.NewGroup(t, c, 2)
 		message := catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte("once"), IdempotencyKey: "k"}
@@ -136,7 +136,7 @@ func TestRetryAcrossACrash(t *testing.T) {
 			t.Fatal(err)
 		}
 		kill(t, cluster, "a")
-		restart(t, cluster)
+		restartNode(t, cluster)
 		c = cluster.Client(t, "a")
 		second, err := c.As(g.Members[0]).SendMessage(t.Context(), message)
 		if err != nil || second.MessageID != first.MessageID || second.Seq != first.Seq || !second.ReceivedAt.Equal(first.ReceivedAt) {
@@ -148,21 +148,21 @@ func TestRetryAcrossACrash(t *testing.T) {
 	})
 }
 
-// An interrupt starts a graceful shutdown. A second signal ends the process at once.
-func TestSecondSignalEndsAtOnce(t *testing.T) {
-	c := start(t, harness.SQLite(t), actorsOn, "DRAIN_DELAY=10m")
+// An interrupt starts a graceful shutdown. A second signal exits immediately.
+func TestSecondSignalExitsImmediately(t *testing.T) {
+	c := startNode(t, harness.SQLite(t), actorsOn, "DRAIN_DELAY=10m")
 	sendSignal(t, c, "a", syscall.SIGINT)
 	awaitDraining(t, c)
 	var exit *harness.ExitError
 	if _, err := c.Stop(t.Context(), "a"); !errors.As(err, &exit) || exit.Code != exitFailure {
-		t.Errorf("%v, want exit code %d", err, exitFailure)
+		t.Errorf("got %v, want exit code %d", err, exitFailure)
 	}
 }
 
-// A request without a response delays the shutdown by DRAIN_TIMEOUT at most.
+// A stalled request delays the shutdown by at most DRAIN_TIMEOUT.
 func TestDrainIsBounded(t *testing.T) {
 	proxy, url := network.ProxyURL(t, servers.Postgres(t))
-	cluster := start(t, harness.Postgres(url), actorsOn, "DRAIN_TIMEOUT=2s")
+	cluster := startNode(t, harness.Postgres(url), actorsOn, "DRAIN_TIMEOUT=2s")
 	c := cluster.Client(t, "a")
 	g := harness.NewGroup(t, c, 2)
 	ledger := harness.NewLedger()
@@ -185,7 +185,7 @@ func TestDrainIsBounded(t *testing.T) {
 	}
 	<-done
 	proxy.Restore()
-	restart(t, cluster)
+	restartNode(t, cluster)
 	ledger.Verify(t, cluster.Client(t, "a"))
 }
 
@@ -203,8 +203,8 @@ func TestLogLines(t *testing.T) {
 		},
 	} {
 		dir := t.TempDir()
-		c := harness.StartProcesses(t, harness.Config{LogDir: dir, Env: append(settings(harness.SQLite(t)), flag, "LOG_LEVEL=trace")}, "a")
-		useEverything(t, c.Client(t, "a"))
+		c := harness.StartProcesses(t, harness.Config{LogDir: dir, Env: append(nodeEnv(harness.SQLite(t)), flag, "LOG_LEVEL=trace")}, "a")
+		callLoggedEndpoints(t, c.Client(t, "a"))
 		if _, err := c.Stop(t.Context(), "a"); err != nil {
 			t.Error(err)
 		}
@@ -223,7 +223,7 @@ func TestLogLines(t *testing.T) {
 	}
 }
 
-func useEverything(t *testing.T, c *catbird.Client) {
+func callLoggedEndpoints(t *testing.T, c *catbird.Client) {
 	t.Helper()
 	ctx := t.Context()
 	g := harness.NewGroup(t, c, 2)

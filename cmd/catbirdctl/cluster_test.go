@@ -27,7 +27,7 @@ func TestClusterCommands(t *testing.T) {
 	nodes := harness.StartCluster(t, servers.Redis(t), harness.Postgres(servers.Postgres(t)), "a", "b", "c")
 	bases := make([]string, len(nodes))
 	for i, n := range nodes {
-		bases[i] = "https://" + n.Internal()
+		bases[i] = "https://" + n.InternalAddr()
 	}
 	t.Setenv("CATBIRD_NODE", "https://127.0.0.1:1, "+strings.Join(bases, ","))
 	t.Setenv("CLUSTER_SECRET", harness.ClusterSecret)
@@ -43,7 +43,7 @@ func TestClusterCommands(t *testing.T) {
 		args []string
 		want []string
 	}{
-		{[]string{"nodes"}, []string{"a *", "b  ", "c  ", "ready", "on 100%", "same", nodes[2].Internal()}},
+		{[]string{"nodes"}, []string{"a *", "b  ", "c  ", "ready", "on 100%", "same", nodes[2].InternalAddr()}},
 		{[]string{"nodes", "--node=" + bases[1]}, []string{"b *"}},
 		{[]string{"nodes", "--node=https://127.0.0.1:1", "--node=" + bases[2]}, []string{"c *"}},
 		{[]string{"ring"}, []string{"partitions  39989", "agreed by   3 of 3 nodes"}},

@@ -45,7 +45,7 @@ func TestCompletion(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t))
 	for line, want := range map[string]string{"catbirdctl fl": "flags", "catbirdctl load --max": "--max-failed", "catbirdctl drain ": "test"} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0])
-		cmd.Env = append(os.Environ(), actAsTool+"=1", "COMP_LINE="+line, "CATBIRD_NODE=https://"+n.Internal())
+		cmd.Env = append(os.Environ(), actAsTool+"=1", "COMP_LINE="+line, "CATBIRD_NODE=https://"+n.InternalAddr())
 		if out, err := cmd.Output(); err != nil || strings.TrimSpace(string(out)) != want {
 			t.Errorf("%q is completed to %q, %v; want %s", line, out, err, want)
 		}
@@ -65,7 +65,7 @@ func runTool(t *testing.T, args ...string) (code int, stdout, stderr string) {
 func startNodeWithConvo(t *testing.T, database harness.Option) *harness.Group {
 	t.Helper()
 	n := harness.Start(t, database, harness.Actors(true), func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret })
-	t.Setenv("CATBIRD_NODE", "https://"+n.Internal())
+	t.Setenv("CATBIRD_NODE", "https://"+n.InternalAddr())
 	t.Setenv("CLUSTER_SECRET", harness.ClusterSecret)
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)

@@ -62,7 +62,7 @@ func TestNightlyCheckUpdatesMetrics(t *testing.T) {
 			harness.NewGroup(t, harness.Client(t, nil, n.URL), 2)
 			t.Setenv("CLUSTER_SECRET", harness.ClusterSecret)
 			t.Setenv("DATABASE_URL", "postgresql://nobody@127.0.0.1:1/nowhere")
-			host, port, err := net.SplitHostPort(n.Internal())
+			host, port, err := net.SplitHostPort(n.InternalAddr())
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -52,7 +52,7 @@ func stepsWithResult(r workload.SmokeReport, result workload.StepResult) (names 
 }
 
 func TestSmoke(t *testing.T) {
-	harness.Combinations(t, func(t *testing.T, node harness.Option) {
+	harness.ForEachCombination(t, func(t *testing.T, node harness.Option) {
 		n := harness.Start(t, node)
 		for range 2 { // data from the first run must not affect the second
 			if r := smoke(t, n.URL); !r.Passed {
@@ -418,6 +418,7 @@ type staticResolver map[string]atcrypto.PublicKey
 func (d staticResolver) Key(_ context.Context, did string) (atcrypto.PublicKey, error) {
 	return d[did], nil
 }
+
 func (d staticResolver) Refresh(_ context.Context, did string) (atcrypto.PublicKey, error) {
 	return d[did], nil
 }

@@ -28,15 +28,16 @@ var discardLogger = slog.New(slog.DiscardHandler)
 // trustedSession is a session that is always trusted.
 type trustedSession struct{ id string }
 
-func (f *trustedSession) ID() string               { return f.id }
-func (f *trustedSession) Trusted(t time.Time) bool { return !t.IsZero() }
+func (s *trustedSession) ID() string               { return s.id }
+func (s *trustedSession) Trusted(t time.Time) bool { return !t.IsZero() }
 
-type fixedSession struct{ s actor.Session }
+// fixedSession always returns the same session as the current one.
+type fixedSession struct{ session actor.Session }
 
-func (o fixedSession) Current() actor.Session { return o.s }
+func (f fixedSession) Current() actor.Session { return f.session }
 
-// claimOnlyStore is a store that only grants claims, to conversations of ten members. P4 and P7 need no
-// more.
+// claimOnlyStore grants every claim, with a conversation of ten members, and stores nothing. That
+// is enough for P4 and P7.
 type claimOnlyStore struct{}
 
 func (claimOnlyStore) Claim(_ context.Context, _ string, ids []string) ([]persistence.ClaimResult, error) {
@@ -64,8 +65,8 @@ func (claimOnlyStore) Lookup(context.Context, []string, []persistence.RequestKey
 	return nil, persistence.ErrUnavailable
 }
 
-// loadAll loads n conversations and returns the registry.
-func loadAll(ctx context.Context, n int) (*actor.Registry, error) {
+// newLoadedRegistry returns a new registry with n conversations in memory.
+func newLoadedRegistry(ctx context.Context, n int) (*actor.Registry, error) {
 	r := actor.NewRegistry(actor.Config{
 		Store: claimOnlyStore{}, Sessions: fixedSession{&trustedSession{"bench"}}, Logger: discardLogger, MaxActors: n,
 	})
@@ -85,7 +86,7 @@ func convoID(i int) string { return fmt.Sprintf("%032x", i) }
 
 // epochInProcess measures P4: getEpoch on the owner.
 func (*suite) epochInProcess(ctx context.Context) ([]result, error) {
-	r, err := loadAll(ctx, 1000)
+	r, err := newLoadedRegistry(ctx, 1000)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +135,7 @@ func (s *suite) memoryPerActor(ctx context.Context) ([]result, error) {
 		return m.HeapAlloc
 	}
 	before, goroutines := heap(), runtime.NumGoroutine()
-	r, err := loadAll(ctx, n)
+	r, err := newLoadedRegistry(ctx, n)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +144,7 @@ func (s *suite) memoryPerActor(ctx context.Context) ([]result, error) {
 	row := result{
 		Name: "P7 memory of an idle active conversation of 10", Target: "< 1024 B", Ratio: per / 1024,
 		Catbird: fmt.Sprintf("%.0f B", per), Baseline: "1 KiB", Met: per < 1024 && r.Active() == n,
-		Notes: fmt.Sprintf("%d in one process, %d goroutines more", r.Active(), running-goroutines),
+		Notes: fmt.Sprintf("%d in one process, %d additional goroutines", r.Active(), running-goroutines),
 	}
 	stop, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

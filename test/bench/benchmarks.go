@@ -38,7 +38,7 @@ var benchmarks = []benchmark{
 }
 
 // selectBenchmarks returns the benchmarks with these names. "growth" selects all growth
-// benchmarks, which take long. An empty list selects all others.
+// benchmarks, which are slow. An empty list selects all others.
 func selectBenchmarks(names []string) (selected []benchmark, err error) {
 	if len(names) == 0 {
 		return slices.DeleteFunc(slices.Clone(benchmarks), func(b benchmark) bool { return strings.HasPrefix(b.name, "growth-") }), nil

@@ -59,7 +59,8 @@ func (s *suite) alternate(ctx context.Context, sides ...side) ([]samples, error)
 	return all, nil
 }
 
-// compare returns the ratio of two rates, which must be at least target. 0 means no target.
+// compare returns a result with the ratio of the median rates. The target is met if the ratio is at
+// least target and ours has no errors. A target of 0 accepts any ratio.
 func compare(name string, target float64, ours, baseline samples) result {
 	r := result{
 		Name: name, Catbird: ours.String(), Baseline: baseline.String(), Ratio: median(ours.rates) / median(baseline.rates),

@@ -40,9 +40,9 @@ func (s *suite) epochOverHTTP(ctx context.Context) (results []result, err error)
 	gin.SetMode(gin.ReleaseMode)
 	engine := gin.New()
 	engine.GET(getEpochPath, func(c *gin.Context) { c.Data(http.StatusOK, "application/json", response) })
-	empty := httptest.NewServer(engine)
-	defer empty.Close()
-	sides, err := s.alternate(ctx, repeatGetEpoch(n.address, g), repeatGetEpoch(empty.Listener.Addr().String(), g))
+	ginServer := httptest.NewServer(engine)
+	defer ginServer.Close()
+	sides, err := s.alternate(ctx, repeatGetEpoch(n.address, g), repeatGetEpoch(ginServer.Listener.Addr().String(), g))
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (s *suite) epochThroughNonOwner(ctx context.Context, c *testbed) ([]result,
 	if nodes[0].Name != ownership.Claim.Node {
 		slices.Reverse(nodes)
 	}
-	owner, other := nodes[0].Clients(), nodes[1].Clients()
+	owner, other := nodes[0].ClientAddr(), nodes[1].ClientAddr()
 	handler := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: owner})
 	handler.Transport = &http.Transport{MaxIdleConnsPerHost: 128}
 	proxy := httptest.NewServer(handler)
@@ -85,9 +85,9 @@ func (s *suite) epochThroughNonOwner(ctx context.Context, c *testbed) ([]result,
 	}, nil
 }
 
-// repeatGetEpoch returns a side in which 64 connections each repeat the bytes of one request. It
-// does not use the workload engine, because a real client needs more CPU time than the request
-// itself, and would hide the difference between the sides.
+// repeatGetEpoch returns a side in which 64 connections each repeat one pre-encoded request. It
+// does not use the workload engine, because a real client needs more CPU time per request than the
+// server does, and would hide the difference between the sides.
 func repeatGetEpoch(address string, g *workload.Group) side {
 	return func(ctx context.Context, d time.Duration) (sample, error) {
 		ctx, cancel := context.WithTimeout(ctx, d)

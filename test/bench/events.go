@@ -24,14 +24,14 @@ import (
 	"catbird/test/servers"
 )
 
-// fanOut measures P14: memory and deliveries of subscriptions, compared with centrifuge.
+// fanOut measures P14: memory per subscriber and deliveries per second, compared with centrifuge.
 func (s *suite) fanOut(ctx context.Context) ([]result, error) {
-	program, err := s.buildModule(ctx, "fanout")
+	binary, err := s.buildModule(ctx, "fanout")
 	if err != nil {
 		return nil, err
 	}
 	run := func(flags ...string) (result struct{ Bytes, PerSecond float64 }, err error) {
-		text, err := output(ctx, "", nil, program, flags...)
+		text, err := commandOutput(ctx, "", nil, binary, flags...)
 		if err == nil {
 			err = json.Unmarshal(text, &result)
 		}
@@ -62,7 +62,7 @@ func (s *suite) fanOut(ctx context.Context) ([]result, error) {
 }
 
 // eventLatency measures P15: the time from the response to sendMessage to the event. Node a
-// owns the conversations and receives the requests, and the subscribers are at node b.
+// owns the conversations and receives the requests, and the subscribers connect to node b.
 func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error) {
 	sender := bed.Nodes()[0]
 	receiver, err := bed.Start(ctx, harness.NodeConfig{Name: "b", Env: []string{actorsOff}})
@@ -74,10 +74,10 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 		return nil, err
 	}
 	defer api.Close()
-	const warmUp = 15 * time.Second // until the heaps of the nodes have their full size
+	const warmUp = 15 * time.Second // lets the heaps of the nodes reach their full size
 	var acknowledged, received timestamps
 	load, err := workload.New(workload.Config{
-		BaseURLs: []string{"http://" + sender.Clients()}, Token: catbird.HS256([]byte(harness.Secret), ""),
+		BaseURLs: []string{"http://" + sender.ClientAddr()}, Token: catbird.HS256([]byte(harness.Secret), ""),
 		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: warmUp + time.Duration(s.Rounds)*s.For,
 		Clients: 64, HTTP: &http.Client{Transport: workload.NewTransport()}, // like catbirdctl load in P1
 		Observe: func(o workload.Operation) { acknowledged.add(o.Convo, o.Seq, o.Done) },
@@ -110,7 +110,7 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 			}
 		})
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the clients' collections would count as latency
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // GC pauses in the clients would count as latency
 	from := time.Now().Add(warmUp)
 	load.Load(ctx)
 	ctxwait.Sleep(ctx, time.Second) // later events count as missing
@@ -124,7 +124,7 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 	}}, nil
 }
 
-// timestamps records when something happened to messages.
+// timestamps records one time for each message. It is safe for concurrent use.
 type timestamps struct {
 	mu sync.Mutex
 	at map[string]time.Time
@@ -139,8 +139,9 @@ func (t *timestamps) add(convo string, seq int64, at time.Time) {
 	t.at[fmt.Sprint(convo, " ", seq)] = at
 }
 
-// since returns the milliseconds from each timestamp in start that is after from to the same
-// message's timestamp in t, and the number of messages that t lacks.
+// since returns each message's delay from its timestamp in start to its timestamp in t, in
+// milliseconds. It omits the delays of messages that started before from. missing is the number of
+// messages that are in start but not in t.
 func (t *timestamps) since(start *timestamps, from time.Time) (delays []float64, missing int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -155,8 +156,8 @@ func (t *timestamps) since(start *timestamps, from time.Time) (delays []float64,
 }
 
 // publishingCost measures P16: the CPU time that publishing adds to a message without
-// subscribers. Appends come as in P1, 32 messages every 5 ms, but store nothing: the noise of a
-// database would be larger than the difference.
+// subscribers. It appends 32 messages every 5 ms, about the rate of P1, but stores nothing, because
+// the noise of a database would hide the difference.
 func (s *suite) publishingCost(ctx context.Context) ([]result, error) {
 	server, err := servers.StartRedis()
 	if err != nil {
@@ -168,12 +169,12 @@ func (s *suite) publishingCost(ctx context.Context) ([]result, error) {
 		return nil, err
 	}
 	defer client.Close()
-	hub := events.New(events.Config{Channels: redis.NewChannels(client, "bench"), Logger: discardLogger})
-	hub.Start()
-	defer hub.Stop(ctx)
-	alone := events.New(events.Config{Logger: discardLogger})
-	alone.Start()
-	defer alone.Stop(ctx)
+	redisHub := events.New(events.Config{Channels: redis.NewChannels(client, "bench"), Logger: discardLogger})
+	redisHub.Start()
+	defer redisHub.Stop(ctx)
+	localHub := events.New(events.Config{Logger: discardLogger})
+	localHub.Start()
+	defer localHub.Stop(ctx)
 	batches := make([]*conversation.WriteBatch, 32)
 	for i := range batches {
 		batches[i] = &conversation.WriteBatch{Convo: convoID(i), Rows: []conversation.Row{{ID: convoID(i), Sender: convoID(i), Ciphertext: make([]byte, 1024)}}}
@@ -181,16 +182,16 @@ func (s *suite) publishingCost(ctx context.Context) ([]result, error) {
 	defer runtime.KeepAlive(make([]byte, serverBallast/8))
 	appendTo := func(store persistence.Store) side {
 		return func(ctx context.Context, d time.Duration) (sample, error) {
-			before, messages := ownCPUTime(), 0
+			before, messages := processCPUTime(), 0
 			for start := time.Now(); time.Since(start) < d/2 && ctxwait.Sleep(ctx, 5*time.Millisecond); messages += len(batches) {
 				if _, err := store.Append(ctx, batches); err != nil {
 					return sample{}, err
 				}
 			}
-			return sample{rate: float64(messages) / (ownCPUTime() - before).Seconds()}, nil
+			return sample{rate: float64(messages) / (processCPUTime() - before).Seconds()}, nil
 		}
 	}
-	sides, err := s.alternate(ctx, appendTo(discardStore{}), appendTo(events.NewStore(discardStore{}, alone)), appendTo(events.NewStore(discardStore{}, hub)))
+	sides, err := s.alternate(ctx, appendTo(discardStore{}), appendTo(events.NewStore(discardStore{}, localHub)), appendTo(events.NewStore(discardStore{}, redisHub)))
 	if err != nil {
 		return nil, err
 	}
@@ -213,7 +214,7 @@ func (discardStore) Append(_ context.Context, batches []*conversation.WriteBatch
 	return slices.Repeat([]persistence.AppendOutcome{persistence.Appended}, len(batches)), nil
 }
 
-func ownCPUTime() time.Duration {
+func processCPUTime() time.Duration {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for invalid arguments
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())

@@ -17,9 +17,9 @@ import (
 	"catbird/test/harness"
 )
 
-// getConvosCPU measures P13: the CPU time of the server and PostgreSQL to list the 50
-// conversations of an account, of 20 members each, without and with their members. The lists
-// with members come from the server of the commit Base, if it is set.
+// getConvosCPU measures P13: the CPU time that the server and PostgreSQL need to list an account's
+// 50 conversations of 20 members each, with and without the member lists. If Base is set, the side
+// with member lists runs the server of that commit.
 func (s *suite) getConvosCPU(ctx context.Context) (results []result, err error) {
 	var sides [2]listReader
 	for i, dir := range []string{"", s.baseDir} {
@@ -34,7 +34,7 @@ func (s *suite) getConvosCPU(ctx context.Context) (results []result, err error) 
 		}
 		defer func() { err = errors.Join(err, stop()) }()
 		api, err := catbird.New(catbird.Config{
-			BaseURLs: []string{"http://" + node.Clients()}, Token: catbird.HS256([]byte(harness.Secret), ""),
+			BaseURLs: []string{"http://" + node.ClientAddr()}, Token: catbird.HS256([]byte(harness.Secret), ""),
 			ServiceTokens: dir != "", // early commits have no sessions
 		})
 		if err != nil {
@@ -47,10 +47,10 @@ func (s *suite) getConvosCPU(ctx context.Context) (results []result, err error) 
 		}
 		defer db.Close(ctx)
 		reader := api.As("did:plc:reader")
-		if err := fillList(ctx, api, db, reader.DID()); err != nil {
+		if err := createListedConvos(ctx, api, db, reader.DID()); err != nil {
 			return nil, err
 		}
-		sides[i] = listReader{address: node.Clients(), db: db, read: reader.GetConvos}
+		sides[i] = listReader{address: node.ClientAddr(), db: db, read: reader.GetConvos}
 		if i == 0 {
 			sides[i].read = reader.GetConvosWithoutMembers
 		}
@@ -114,9 +114,9 @@ func (l *listReader) measure(ctx context.Context, d time.Duration) error {
 	return err
 }
 
-// fillList creates the conversations, with one message each, and waits until the stored unread
-// counts are up to date, as they usually are.
-func fillList(ctx context.Context, api *catbird.Client, db *pgx.Conn, reader string) error {
+// createListedConvos creates the reader's conversations, with one message each. It then waits
+// until the stored unread counts are up to date, which is the common case in production.
+func createListedConvos(ctx context.Context, api *catbird.Client, db *pgx.Conn, reader string) error {
 	creator := api.As("did:plc:creator")
 	for i := range 50 {
 		members := []string{reader}
@@ -144,8 +144,8 @@ func fillList(ctx context.Context, api *catbird.Client, db *pgx.Conn, reader str
 	return nil
 }
 
-// cpuTime returns the CPU time in milliseconds that the server at addr has used, and that
-// PostgreSQL has used for its connections.
+// cpuTime returns two CPU times in milliseconds: that of the server at addr, and that of the
+// PostgreSQL backends that serve its connections.
 func cpuTime(ctx context.Context, addr string, db *pgx.Conn) (used [2]float64, err error) {
 	seconds, err := readMetric(addr, "process_cpu_seconds_total")
 	if err != nil {

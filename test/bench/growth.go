@@ -14,7 +14,8 @@ const (
 	storedBytes = 2048
 )
 
-// compareSizes compares loads of different sizes with the first one. names describes each load.
+// compareSizes compares the throughput of each load with that of the first. names has one label for
+// each load.
 func (s *suite) compareSizes(ctx context.Context, names []string, loads ...sendLoad) ([]result, error) {
 	sides := make([]side, len(loads))
 	for i, l := range loads {
@@ -68,8 +69,8 @@ func (s *suite) growMessages(ctx context.Context) ([]result, error) {
 	return s.compareSizes(ctx, []string{"100,000 stored messages, 1,000 active conversations of 10 members", "10,000,000 stored messages"}, few, many)
 }
 
-// loadOnStoredMessages returns a load on a database with count messages of the last 30 days, in many
-// conversations. The database is kept for later runs on the same PostgreSQL (TEST_DATABASE_URL).
+// loadOnStoredMessages returns a load on a database that already holds count messages from the last
+// 30 days. The database is kept, so that later runs with the same TEST_DATABASE_URL can reuse it.
 func (s *suite) loadOnStoredMessages(ctx context.Context, count int) (sendLoad, error) {
 	name := fmt.Sprintf("catbird_bench_%d", count)
 	url, err := s.databaseURL(name)
@@ -77,32 +78,32 @@ func (s *suite) loadOnStoredMessages(ctx context.Context, count int) (sendLoad, 
 		return sendLoad{}, err
 	}
 	l := sendLoad{database: url, conversations: 1000, members: 10}
-	if execute(ctx, url, "SELECT") == nil {
+	if execSQL(ctx, url, "SELECT") == nil {
 		return l, nil
 	}
-	if err := checkDisk(count * storedBytes); err != nil {
+	if err := checkFreeSpace(count * storedBytes); err != nil {
 		return l, err
 	}
-	filling := name + "_filling"
-	if err := execute(ctx, s.postgres, "DROP DATABASE IF EXISTS "+filling); err != nil {
+	tempName := name + "_filling"
+	if err := execSQL(ctx, s.postgres, "DROP DATABASE IF EXISTS "+tempName); err != nil {
 		return l, err
 	}
-	full, _, err := s.newDatabase(ctx, filling)
+	tempURL, _, err := s.newDatabase(ctx, tempName)
 	if err != nil {
 		return l, err
 	}
-	if err := s.fillDatabase(ctx, full, count); err != nil {
+	if err := s.fillDatabase(ctx, tempURL, count); err != nil {
 		return l, err
 	}
-	return l, execute(ctx, s.postgres, "ALTER DATABASE "+filling+" RENAME TO "+name)
+	return l, execSQL(ctx, s.postgres, "ALTER DATABASE "+tempName+" RENAME TO "+name)
 }
 
 // fillDatabase stores conversations and messages in the database at url.
 func (s *suite) fillDatabase(ctx context.Context, url string, count int) error {
-	if _, err := output(ctx, "", []string{"DATABASE_URL=" + url}, s.path("catbird-server"), "migrate"); err != nil {
+	if _, err := commandOutput(ctx, "", []string{"DATABASE_URL=" + url}, s.path("catbird-server"), "migrate"); err != nil {
 		return err
 	}
-	if err := execute(ctx, url, storeConvosSQL, storedConvos, count/storedConvos); err != nil {
+	if err := execSQL(ctx, url, storeConvosSQL, storedConvos, count/storedConvos); err != nil {
 		return err
 	}
 	const chunk = 100_000
@@ -110,16 +111,16 @@ func (s *suite) fillDatabase(ctx context.Context, url string, count int) error {
 		if from%(10*chunk) == 0 {
 			fmt.Fprintf(os.Stderr, "storing messages: %d of %d\n", from, count)
 		}
-		if err := execute(ctx, url, storeMessagesSQL, from, min(from+chunk, count)-1, count, storedConvos); err != nil {
+		if err := execSQL(ctx, url, storeMessagesSQL, from, min(from+chunk, count)-1, count, storedConvos); err != nil {
 			return err
 		}
 	}
-	return execute(ctx, url, "VACUUM (ANALYZE)")
+	return execSQL(ctx, url, "VACUUM (ANALYZE)")
 }
 
-// checkDisk returns an error if the temporary directory, where PostgreSQL stores its data, does not have
-// size bytes and a reserve free.
-func checkDisk(size int) error {
+// checkFreeSpace returns an error unless the temporary directory, where PostgreSQL stores its
+// data, has room for size bytes plus a reserve.
+func checkFreeSpace(size int) error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(os.TempDir(), &disk); err != nil {
 		return fmt.Errorf("free space of %s: %w", os.TempDir(), err)
@@ -142,8 +143,8 @@ INSERT INTO members (convo_id, member_did, joined_at, catbird_own, catbird_read)
 SELECT c.id, 'did:plc:' || c.id || m, now() - interval '30 days', $2 / 10, $2 - $2 / 10 FROM c, generate_series(1, 10) m`
 
 // storeMessagesSQL stores messages $1 to $2 of $3, of 1 KiB each, distributed over $4 conversations.
-// Their ids look like those that are derived from idempotency keys, so that the index entries of new
-// messages are next to those of the last day.
+// The ids start with the day, like ids derived from idempotency keys, so that new messages are
+// indexed next to the most recent ones.
 const storeMessagesSQL = `
 INSERT INTO messages (id, convo_id, sender_did, message_type, epoch, seq, ciphertext, created_at, expires_at, catbird_v)
 SELECT overlay(lpad(to_hex((extract(epoch FROM date_trunc('day', m.at, 'UTC')) * 1000)::bigint), 12, '0') ||

@@ -9,10 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A small run of the released binaries on a database with stored messages.
-func TestStoredMessages(t *testing.T) {
+// This is a small version of the growth-messages benchmark.
+func TestLoadOnStoredMessages(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it builds and starts servers")
+		t.Skip("builds and starts servers")
 	}
 	ctx := t.Context()
 	s, err := startSuite(ctx, options{})
@@ -26,7 +26,7 @@ func TestStoredMessages(t *testing.T) {
 	}()
 	const count = 2 * storedConvos
 	defer func() {
-		if err := execute(context.WithoutCancel(ctx), s.postgres, fmt.Sprintf("DROP DATABASE IF EXISTS catbird_bench_%d WITH (FORCE)", count)); err != nil {
+		if err := execSQL(context.WithoutCancel(ctx), s.postgres, fmt.Sprintf("DROP DATABASE IF EXISTS catbird_bench_%d WITH (FORCE)", count)); err != nil {
 			t.Error(err)
 		}
 	}()
@@ -44,9 +44,10 @@ func TestStoredMessages(t *testing.T) {
 	err = db.QueryRow(ctx, `SELECT count(*), count(DISTINCT m.convo_id), min(m.created_at) FROM messages m JOIN conversations c ON c.id = m.convo_id
 		WHERE c.catbird_seq = $1 AND m.seq <= $1 AND m.created_at < now() - interval '1 hour' AND length(m.ciphertext) = 1024`, count/storedConvos).Scan(&stored, &convos, &oldest)
 	if err != nil || stored < count*99/100 || convos != storedConvos || time.Since(oldest) < 29*24*time.Hour {
-		t.Errorf("%d messages of %d conversations since %v are stored, %v", stored, convos, oldest, err)
+		t.Errorf("got %d messages in %d conversations, the oldest from %v, error %v; want about %d in %d, the oldest 29 days old",
+			stored, convos, oldest, err, count, storedConvos)
 	}
 	if got, err := s.runLoad(ctx, load, time.Second); err != nil || got.rate == 0 || got.errors > 0 {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("runLoad = %+v, %v; want a positive rate and no errors", got, err)
 	}
 }

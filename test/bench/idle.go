@@ -14,9 +14,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// idleSpan is how long an idle node is measured, long enough to include the cleanup, which runs once
-// a minute.
-const idleSpan = 70 * time.Second
+// idleDuration is how long P8 measures. It includes one cleanup, which runs once a minute.
+const idleDuration = 70 * time.Second
 
 // idleTraffic measures P8: the Redis commands and database statements of a node with active
 // conversations but without requests.
@@ -33,42 +32,42 @@ func (*suite) idleTraffic(ctx context.Context, c *testbed) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	actors, err := readMetric(a.Clients(), "actor_registry_active_actors")
+	actors, err := readMetric(a.ClientAddr(), "actor_registry_active_actors")
 	if err != nil {
 		return nil, err
 	}
-	w, err := newCounter(ctx, c.postgres.URL(), c.redis.URL())
+	traffic, err := newTrafficCounter(ctx, c.postgres.URL(), c.redis.URL())
 	if err != nil {
 		return nil, err
 	}
-	defer w.close(ctx)
+	defer traffic.close(ctx)
 	c.Balancer.Remove("a")            // readiness probes cause database statements
-	ctxwait.Sleep(ctx, 5*time.Second) // until unread counts and leases are written
-	if err := w.begin(ctx); err != nil {
+	ctxwait.Sleep(ctx, 5*time.Second) // wait for unread counts and leases to be written
+	if err := traffic.begin(ctx); err != nil {
 		return nil, err
 	}
-	ctxwait.Sleep(ctx, idleSpan)
-	commands, statements, top, err := w.end(ctx)
+	ctxwait.Sleep(ctx, idleDuration)
+	commands, statements, top, err := traffic.end(ctx)
 	if err != nil {
 		return nil, err
 	}
-	perSecond := func(n float64) float64 { return n / idleSpan.Seconds() }
+	perSecond := func(n float64) float64 { return n / idleDuration.Seconds() }
 	return []result{{
 		Name: "P8 idle node: Redis commands and database statements", Target: "< 10/s each",
 		Catbird: fmt.Sprintf("%.1f/s", perSecond(commands)), Baseline: fmt.Sprintf("%.1f/s", perSecond(statements)),
 		Met:   perSecond(commands) < 10 && perSecond(statements) < 10 && actors >= float64(active),
-		Notes: fmt.Sprintf("%.0f active actors, over %v; most frequent statement: %s", actors, idleSpan, top),
+		Notes: fmt.Sprintf("%.0f active actors, over %v; most frequent statement: %s", actors, idleDuration, top),
 	}}, nil
 }
 
-// counter counts the commands of a Redis and the statements of a database.
-type counter struct {
+// trafficCounter counts Redis commands and PostgreSQL statements.
+type trafficCounter struct {
 	redis    *redis.Client
 	db       *pgx.Conn
 	commands float64
 }
 
-func newCounter(ctx context.Context, databaseURL, redisURL string) (*counter, error) {
+func newTrafficCounter(ctx context.Context, databaseURL, redisURL string) (*trafficCounter, error) {
 	opt, err := redis.ParseURL(redisURL)
 	if err != nil {
 		return nil, err
@@ -80,15 +79,15 @@ func newCounter(ctx context.Context, databaseURL, redisURL string) (*counter, er
 	if _, err := conn.Exec(ctx, "CREATE EXTENSION IF NOT EXISTS pg_stat_statements"); err != nil {
 		return nil, errors.Join(fmt.Errorf("count statements: %w", err), conn.Close(ctx))
 	}
-	return &counter{redis: redis.NewClient(opt), db: conn}, nil
+	return &trafficCounter{redis: redis.NewClient(opt), db: conn}, nil
 }
 
-func (c *counter) close(ctx context.Context) {
+func (c *trafficCounter) close(ctx context.Context) {
 	c.redis.Close()
 	c.db.Close(ctx)
 }
 
-func (c *counter) begin(ctx context.Context) (err error) {
+func (c *trafficCounter) begin(ctx context.Context) (err error) {
 	if _, err := c.db.Exec(ctx, "SELECT pg_stat_statements_reset()"); err != nil {
 		return err
 	}
@@ -96,9 +95,9 @@ func (c *counter) begin(ctx context.Context) (err error) {
 	return err
 }
 
-// end returns the numbers since begin, without those of the counter itself, and the most frequent
+// end returns the counts since begin, excluding the counter's own queries, and the most frequent
 // statement.
-func (c *counter) end(ctx context.Context) (commands, statements float64, most string, err error) {
+func (c *trafficCounter) end(ctx context.Context) (commands, statements float64, top string, err error) {
 	now, err := c.redisCommands(ctx)
 	if err != nil {
 		return 0, 0, "", err
@@ -112,16 +111,16 @@ func (c *counter) end(ctx context.Context) (commands, statements float64, most s
 	var calls float64
 	var query string
 	_, err = pgx.ForEachRow(rows, []any{&calls, &query}, func() error {
-		if most == "" {
-			most = fmt.Sprintf("%.1f/s %.60s…", calls/idleSpan.Seconds(), query)
+		if top == "" {
+			top = fmt.Sprintf("%.1f/s %.60s…", calls/idleDuration.Seconds(), query)
 		}
 		statements += calls
 		return nil
 	})
-	return now - c.commands - 1, statements, most, err
+	return now - c.commands - 1, statements, top, err
 }
 
-func (c *counter) redisCommands(ctx context.Context) (float64, error) {
+func (c *trafficCounter) redisCommands(ctx context.Context) (float64, error) {
 	info, err := c.redis.Info(ctx, "stats").Result()
 	if err != nil {
 		return 0, err
@@ -131,5 +130,5 @@ func (c *counter) redisCommands(ctx context.Context) (float64, error) {
 			return strconv.ParseFloat(v, 64)
 		}
 	}
-	return 0, errors.New("redis does not return the number of commands")
+	return 0, errors.New("no total_commands_processed in the output of INFO")
 }

@@ -13,12 +13,12 @@ import (
 	"time"
 )
 
-// jetStream is the program of test/bench/jetstream.
-type jetStream struct{ program string }
+// jetStream runs the binary that is built from test/bench/jetstream.
+type jetStream struct{ binary string }
 
-// buildModule builds the program in a directory of test/bench that is a separate module.
-func (s *suite) buildModule(ctx context.Context, name string) (program string, err error) {
-	root, err := output(ctx, "", nil, "go", "list", "-m", "-f", "{{.Dir}}")
+// buildModule builds test/bench/NAME, which is a separate module, and returns the binary's path.
+func (s *suite) buildModule(ctx context.Context, name string) (binary string, err error) {
+	root, err := commandOutput(ctx, "", nil, "go", "list", "-m", "-f", "{{.Dir}}")
 	if err != nil {
 		return "", err
 	}
@@ -33,7 +33,7 @@ func (js jetStream) run(ctx context.Context, d time.Duration) (out sample, err e
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	ctx, cancel := context.WithCancel(ctx)
-	server := exec.CommandContext(ctx, js.program, "serve", "-dir", dir)
+	server := exec.CommandContext(ctx, js.binary, "serve", "-dir", dir)
 	server.Stderr = os.Stderr
 	stdout, err := server.StdoutPipe()
 	if err != nil {
@@ -48,11 +48,11 @@ func (js jetStream) run(ctx context.Context, d time.Duration) (out sample, err e
 		cancel()
 		_ = server.Wait() // it was killed
 	}()
-	var at struct{ URL string }
-	if err := json.NewDecoder(io.LimitReader(stdout, 4096)).Decode(&at); err != nil {
+	var address struct{ URL string }
+	if err := json.NewDecoder(io.LimitReader(stdout, 4096)).Decode(&address); err != nil {
 		return out, fmt.Errorf("read the address of JetStream: %w", err)
 	}
-	text, err := output(ctx, "", nil, js.program, "load", "-url", at.URL, "-duration", d.String())
+	text, err := commandOutput(ctx, "", nil, js.binary, "load", "-url", address.URL, "-duration", d.String())
 	if err != nil {
 		return out, err
 	}

@@ -22,12 +22,12 @@ func main() { os.Exit(run()) }
 
 func run() int {
 	var cli commands
-	chosen := kong.Parse(&cli, kong.Name("bench"), kong.Description("Measures Catbird."))
+	command := kong.Parse(&cli, kong.Name("bench"), kong.Description("Measures Catbird."))
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	chosen.BindTo(ctx, (*context.Context)(nil))
+	command.BindTo(ctx, (*context.Context)(nil))
 	passed := false
-	if err := chosen.Run(&passed); err != nil {
+	if err := command.Run(&passed); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		return 2
 	}
@@ -37,7 +37,7 @@ func run() int {
 	return 0
 }
 
-// options are the flags of the command run.
+// options are the flags of the run command.
 type options struct {
 	Rounds  int           `default:"5" help:"Number of rounds for each side of a comparison."`
 	For     time.Duration `default:"4s" help:"Duration of one round."`
@@ -47,7 +47,7 @@ type options struct {
 	Names   []string      `arg:"" optional:"" name:"benchmarks" help:"Benchmarks to run, such as P1 P4. Default: all except growth."`
 }
 
-// Run is called by kong.
+// Run runs the selected benchmarks and sets passed if all of them meet their targets.
 func (o *options) Run(ctx context.Context, passed *bool) error {
 	if o.Profile != "" {
 		f, err := os.Create(o.Profile)
@@ -61,7 +61,7 @@ func (o *options) Run(ctx context.Context, passed *bool) error {
 		defer pprof.StopCPUProfile()
 	}
 	results, err := runBenchmarks(ctx, *o)
-	if len(results) > 0 { // also after an error, because they took long to measure
+	if len(results) > 0 { // print partial results after an error, because measuring is slow
 		*passed = printResults(os.Stdout, results)
 	}
 	return err
@@ -74,7 +74,7 @@ type soakCommand struct {
 	ActorMax      int `default:"20000" help:"ACTOR_MAX of the node."`
 }
 
-// Run is called by kong.
+// Run runs the soak test and sets passed if it succeeds.
 func (c *soakCommand) Run(ctx context.Context, passed *bool) error {
 	dir, err := os.MkdirTemp("", "catbird-soak-")
 	if err != nil {
@@ -86,8 +86,8 @@ func (c *soakCommand) Run(ctx context.Context, passed *bool) error {
 		return err
 	}
 	report, err := Soak(ctx, SoakOptions{
-		Program: binary,
-		For:     time.Duration(c.Seconds) * time.Second, Clients: c.Clients, Conversations: c.Conversations, ActorMax: c.ActorMax, Log: os.Stderr,
+		Binary: binary, Duration: time.Duration(c.Seconds) * time.Second, Clients: c.Clients,
+		Conversations: c.Conversations, ActorMax: c.ActorMax, Log: os.Stderr,
 	})
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 // rollingRestart measures P9: a rolling restart under load, with active conversations in memory.
 func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) {
 	const active = 10_000
-	ids, err := c.insertConvos(ctx, active-loadedGroups)
+	ids, err := c.insertConvos(ctx, active-loadConvos)
 	if err != nil {
 		return nil, err
 	}
@@ -45,13 +45,13 @@ func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) 
 		return nil, err
 	}
 	var before, during []float64
-	failed, first := 0, ""
+	failed, firstErr := 0, ""
 	for _, e := range requests {
 		switch {
 		case e.Err != nil:
 			failed++
-			if first == "" {
-				first = e.Err.Error()
+			if firstErr == "" {
+				firstErr = e.Err.Error()
 			}
 		case e.Done.Before(began):
 			before = append(before, millis(e.Latency()))
@@ -62,11 +62,11 @@ func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) 
 	usual, slow := quantile(before, .99), quantile(during, .99)
 	ratio := slow / usual
 	return []result{{
-		Name: "P9 rolling restart of 3 nodes, p99 during / before", Ratio: ratio, Target: "no failed request, < 5, hand-off < 1 s",
+		Name: "P9 rolling restart of 3 nodes, p99 during / before", Ratio: ratio, Target: "no failed request, < 5, handoff < 1 s",
 		Catbird: fmt.Sprintf("p99 %.1f ms", slow), Baseline: fmt.Sprintf("p99 %.1f ms", usual),
 		Met: failed == 0 && ratio < 5 && slowest < time.Second,
-		Notes: fmt.Sprintf("%d active, %d requests, %d failed %s; slowest hand-off of one node %v (at most %d moved)",
-			active, len(requests), failed, first, slowest.Round(time.Millisecond), moved),
+		Notes: fmt.Sprintf("%d active, %d requests, %d failed %s; slowest handoff of one node %v (at most %d moved)",
+			active, len(requests), failed, firstErr, slowest.Round(time.Millisecond), moved),
 	}}, nil
 }
 
@@ -87,7 +87,7 @@ func (*suite) crashRecovery(ctx context.Context, c *testbed) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	last, failed, bad := time.Duration(0), 0, 0
+	last, failed, failedOrSlow := time.Duration(0), 0, 0
 	for _, e := range requests {
 		if e.Done.Before(at) {
 			continue
@@ -97,13 +97,13 @@ func (*suite) crashRecovery(ctx context.Context, c *testbed) ([]result, error) {
 		}
 		if e.Err != nil || e.Done.Sub(e.Sent) > time.Second {
 			last = max(last, e.Done.Sub(at))
-			bad++
+			failedOrSlow++
 		}
 	}
 	return []result{{
 		Name: "P10 last failed or slow (1 s) request after SIGKILL", Ratio: last.Seconds() / leaseTTL.Seconds(),
 		Target: "within LEASE_TTL + 1 s", Catbird: last.Round(time.Millisecond).String(), Baseline: leaseTTL.String(),
 		Met:   last <= leaseTTL+time.Second,
-		Notes: fmt.Sprintf("%d requests, %d failed, %d failed or slow", len(requests), failed, bad),
+		Notes: fmt.Sprintf("%d requests, %d failed, %d failed or slow", len(requests), failed, failedOrSlow),
 	}}, nil
 }

@@ -32,23 +32,23 @@ func printResults(w io.Writer, results []result) (met bool) {
 		case r.Target == "none":
 			outcome = ""
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Name, r.Catbird, r.Baseline, ratio(r.Ratio), r.Target, outcome, r.Notes)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Name, r.Catbird, r.Baseline, formatRatio(r.Ratio), r.Target, outcome, r.Notes)
 	}
 	t.Flush()
 	return met
 }
 
-func ratio(v float64) string {
+func formatRatio(v float64) string {
 	if v == 0 {
 		return "-"
 	}
 	return fmt.Sprintf("%.2f", v)
 }
 
-// median returns the middle of values, which must not be empty.
+// median returns the median of values, or 0 if there are none.
 func median(values []float64) float64 { return quantile(values, .5) }
 
-// quantile returns the quantile q, from 0 to 1, of values. It returns 0 if there are none.
+// quantile returns the q-quantile of values, or 0 if there are none. q is between 0 and 1.
 func quantile(values []float64, q float64) float64 {
 	if len(values) == 0 {
 		return 0

@@ -15,18 +15,17 @@ import (
 type ringReport struct {
 	// MaxLoad is the load of the busiest node, relative to the mean.
 	MaxLoad float64
-	// Moved is the number of conversations that change their node when one node
-	// joins, relative to the new node's fair relative: the mean and the maximum.
+	// Moved and WorstMoved are the mean and maximum number of conversations that move when one node
+	// joins, relative to the new node's fair share.
 	Moved, WorstMoved float64
-	// Change is how long a node takes to apply one join or leave: the mean and the
-	// maximum.
+	// Change and WorstChange are the mean and maximum time to apply one join or leave.
 	Change, WorstChange time.Duration
-	// Build is how long a new ring takes.
+	// Build is the time to build a new ring.
 	Build time.Duration
 }
 
-// measureRing distributes conversations over nodes and lets ten nodes join and
-// leave, one at a time.
+// measureRing distributes conversations over nodes, then adds and removes ten more nodes, one at a
+// time.
 func measureRing(nodes, conversations int) (ringReport, error) {
 	const joins = 10
 	names := make([]string, nodes+joins)
@@ -71,7 +70,7 @@ func measureRing(nodes, conversations int) (ringReport, error) {
 // partitionLoad counts conversations by partition.
 type partitionLoad struct {
 	counts  []int
-	samples []string // a conversation of each partition
+	samples []string // one conversation id for each partition
 }
 
 func newPartitionLoad(v *ring.Table, conversations int) partitionLoad {

@@ -2,7 +2,7 @@ package main
 
 import "testing"
 
-// P11 measures 1,000 nodes.
+// This is a small version of P11, which measures 1,000 nodes.
 func TestRingIsBalanced(t *testing.T) {
 	t.Parallel()
 	r, err := measureRing(30, 300_000)
@@ -10,6 +10,6 @@ func TestRingIsBalanced(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.MaxLoad > 1.25 || r.Moved > 1.5 || r.WorstMoved < r.Moved || r.MaxLoad < 1 || r.Moved < 0.5 {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want MaxLoad in [1, 1.25], Moved in [0.5, 1.5] and WorstMoved >= Moved", r)
 	}
 }

@@ -43,7 +43,7 @@ func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
 // sendToOne measures P2: messages to one conversation.
 func (s *suite) sendToOne(ctx context.Context) ([]result, error) {
 	const name = "P2 sendMessage, one conversation of 10"
-	load := sendLoad{conversations: 1, members: 10, settings: []string{"RATE_LIMIT_RPS=0"}} // ten members exceed the default limit
+	load := sendLoad{conversations: 1, members: 10, settings: []string{"RATE_LIMIT_RPS=0"}} // ten senders would exceed the default limit
 	if s.Base != "" {
 		return s.compareWithBase(ctx, name, load)
 	}

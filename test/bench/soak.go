@@ -19,43 +19,44 @@ import (
 
 // SoakOptions configures [Soak].
 type SoakOptions struct {
-	For     time.Duration // duration of the load; required
-	Clients int           // concurrent
-	// Conversations is the number of conversations that are loaded once each, by a node with this
-	// ACTOR_MAX.
-	Conversations, ActorMax int
-	Program                 string // the server binary; required
-	Log                     io.Writer
+	Binary        string        // path of the server binary; required
+	Duration      time.Duration // duration of the load; required
+	Clients       int           // number of concurrent clients
+	Conversations int           // number of conversations that the second phase loads, once each
+	ActorMax      int           // ACTOR_MAX of the node in the second phase
+	Log           io.Writer     // receives progress messages
 }
 
 // SoakReport is the result of [Soak].
 type SoakReport struct {
 	Load *workload.Report
-	// Usage has the usage of each resource by each node under load.
+	// Usage is the resource usage of each node under load.
 	Usage []resourceUsage
-	// Bounded has the usage of the node with ActorMax while it loaded the Conversations
-	// conversations. It had at most PeakActors in memory.
-	Bounded                   []resourceUsage
-	Conversations, PeakActors int
-	ActorMax                  int
+	// BoundedUsage is the resource usage of the node in the second phase.
+	BoundedUsage  []resourceUsage
+	Conversations int // number of conversations that this node loaded
+	PeakActors    int // highest number of conversations in its memory
+	ActorMax      int // its ACTOR_MAX
 }
 
-// OK reports whether no resource usage grows, no operation failed, and all data is correct.
+// OK reports whether resource usage was stable, no operation failed, all data is correct, and the
+// node stayed within ACTOR_MAX.
 func (r SoakReport) OK() bool {
 	grows := func(l resourceUsage) bool { return !l.Stable }
-	return r.Load.OK() && r.Load.Total.Failed == 0 && !slices.ContainsFunc(r.Usage, grows) && !slices.ContainsFunc(r.Bounded, grows) &&
+	return r.Load.OK() && r.Load.Total.Failed == 0 && !slices.ContainsFunc(r.Usage, grows) && !slices.ContainsFunc(r.BoundedUsage, grows) &&
 		0 < r.PeakActors && r.PeakActors <= r.ActorMax
 }
 
 // Soak runs a cluster of three server processes at full load and measures their memory,
-// goroutines, connections and files. Then one node loads more conversations than ACTOR_MAX.
+// goroutines, connections and files. In a second phase, one node loads more conversations than
+// ACTOR_MAX allows in memory.
 func Soak(ctx context.Context, o SoakOptions) (report SoakReport, err error) {
-	bed, err := startTestbed(ctx, o.Program, "a", "b", "c")
+	bed, err := startTestbed(ctx, o.Binary, "a", "b", "c")
 	if err != nil {
 		return report, err
 	}
 	defer func() { err = errors.Join(err, bed.close()) }()
-	fmt.Fprintf(o.Log, "%d clients for %v\n", o.Clients, o.For)
+	fmt.Fprintf(o.Log, "%d clients for %v\n", o.Clients, o.Duration)
 	if report.Load, report.Usage, err = soakLoad(ctx, bed, o); err != nil {
 		return report, fmt.Errorf("load: %w", err)
 	}
@@ -70,14 +71,14 @@ func Soak(ctx context.Context, o SoakOptions) (report SoakReport, err error) {
 func soakLoad(ctx context.Context, bed *testbed, o SoakOptions) (*workload.Report, []resourceUsage, error) {
 	var urls []string
 	for _, n := range bed.Nodes() {
-		urls = append(urls, "http://"+n.Clients())
+		urls = append(urls, "http://"+n.ClientAddr())
 	}
 	db, err := pgx.Connect(ctx, bed.postgres.URL())
 	if err != nil {
 		return nil, nil, err
 	}
 	defer db.Close(ctx)
-	every := max(o.For/120, time.Second)
+	interval := max(o.Duration/120, time.Second)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var sampler usageSampler
@@ -85,7 +86,7 @@ func soakLoad(ctx context.Context, bed *testbed, o SoakOptions) (*workload.Repor
 	stop := make(chan struct{})
 	stopSampling := sync.OnceFunc(func() { close(stop) })
 	sampling.Go(func() {
-		t := time.NewTicker(every)
+		t := time.NewTicker(interval)
 		defer t.Stop()
 		for {
 			select {
@@ -102,7 +103,7 @@ func soakLoad(ctx context.Context, bed *testbed, o SoakOptions) (*workload.Repor
 	last := time.Now()
 	engine, err := workload.New(workload.Config{
 		BaseURLs: urls, Token: catbird.HS256([]byte(harness.Secret), ""), Conversations: 500, Members: 5, MessageBytes: 256,
-		Clients: o.Clients, Duration: o.For, VerifyTimeout: o.For + time.Minute,
+		Clients: o.Clients, Duration: o.Duration, VerifyTimeout: o.Duration + time.Minute,
 		Progress: func(p workload.Progress) {
 			if p.Phase != workload.Loading && sampler.started() {
 				stopSampling() // the verification is not part of the load
@@ -123,7 +124,8 @@ func soakLoad(ctx context.Context, bed *testbed, o SoakOptions) (*workload.Repor
 	return report, sampler.report(), err
 }
 
-// soakActors loads many conversations on one node.
+// soakActors replaces the cluster with one node, loads o.Conversations on it, and measures its
+// resource usage.
 func soakActors(ctx context.Context, bed *testbed, o SoakOptions, r *SoakReport) error {
 	for _, n := range bed.Nodes() {
 		if _, err := bed.Stop(ctx, n.Name); err != nil {
@@ -152,7 +154,7 @@ func soakActors(ctx context.Context, bed *testbed, o SoakOptions, r *SoakReport)
 		}
 		r.Conversations, r.PeakActors = r.Conversations+len(chunk), max(r.PeakActors, int(actors))
 	}
-	r.Bounded = sampler.report()
+	r.BoundedUsage = sampler.report()
 	return nil
 }
 
@@ -163,7 +165,7 @@ func PrintSoak(w io.Writer, r SoakReport) error {
 	}
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "\nnode\tresource\tstart\tmiddle\tend\tmaximum\tgrowth\t")
-	for _, l := range slices.Concat(r.Usage, r.Bounded) {
+	for _, l := range slices.Concat(r.Usage, r.BoundedUsage) {
 		outcome := "stable"
 		if !l.Stable {
 			outcome = "GROWS"

@@ -10,19 +10,20 @@ import (
 	"catbird/internal/workload"
 )
 
-// A short soak measures all resources. It does not check for growth, because nodes grow after their start.
+// A short soak test samples every resource. It does not check for growth, because usage still rises
+// shortly after startup.
 func TestSoak(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := SoakOptions{Program: self, For: 2 * time.Second, Clients: 4, Conversations: 400, ActorMax: 50, Log: t.Output()}
+	o := SoakOptions{Binary: self, Duration: 2 * time.Second, Clients: 4, Conversations: 400, ActorMax: 50, Log: t.Output()}
 	r, err := Soak(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !r.Load.OK() || r.Load.Total.OK == 0 || r.Load.Total.Failed > 0 {
-		t.Errorf("load: %+v", r.Load)
+		t.Errorf("got load report %+v, want only successful operations", r.Load)
 	}
 	seen := map[string]bool{}
 	for _, l := range r.Usage {
@@ -38,22 +39,22 @@ func TestSoak(t *testing.T) {
 	if !seen["all: "+databaseConnections.name] {
 		t.Errorf("no samples of the %s", databaseConnections.name)
 	}
-	if len(r.Bounded) != len(nodeResources) {
-		t.Errorf("levels of the node with ACTOR_MAX: %+v", r.Bounded)
+	if len(r.BoundedUsage) != len(nodeResources) {
+		t.Errorf("got usage %+v for the node with ACTOR_MAX, want %d resources", r.BoundedUsage, len(nodeResources))
 	}
 	if r.Conversations != o.Conversations || r.PeakActors == 0 || r.PeakActors > o.ActorMax {
-		t.Errorf("%d conversations loaded, at most %d in memory", r.Conversations, r.PeakActors)
+		t.Errorf("got %d conversations loaded and at most %d in memory, want %d and 1 to %d", r.Conversations, r.PeakActors, o.Conversations, o.ActorMax)
 	}
 	var out bytes.Buffer
 	if err := PrintSoak(&out, r); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(out.String(), "400 conversations loaded once") {
-		t.Errorf("printed %s", &out)
+		t.Errorf("the output lacks the number of loaded conversations:\n%s", &out)
 	}
 }
 
-// Growth, failures and wrong data each fail a soak.
+// Growth, failures and wrong data each fail the soak test.
 func TestSoakReportOK(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*SoakReport)
@@ -65,17 +66,17 @@ func TestSoakReportOK(t *testing.T) {
 		"not verified":                  {func(r *SoakReport) { r.Load.Verification.Complete = false }, false},
 		"a lost message":                {func(r *SoakReport) { r.Load.Verification.Counts = map[workload.FindingKind]int64{workload.Lost: 1} }, false},
 		"a node grows":                  {func(r *SoakReport) { r.Usage[1].Stable = false }, false},
-		"the node with ACTOR_MAX grows": {func(r *SoakReport) { r.Bounded[0].Stable = false }, false},
+		"the node with ACTOR_MAX grows": {func(r *SoakReport) { r.BoundedUsage[0].Stable = false }, false},
 		"more actors than allowed":      {func(r *SoakReport) { r.PeakActors = r.ActorMax + 1 }, false},
 		"no actors":                     {func(r *SoakReport) { r.PeakActors = 0 }, false},
 	} {
 		r := SoakReport{
 			Load:  &workload.Report{Verification: workload.Verification{Complete: true}},
-			Usage: []resourceUsage{{Stable: true}, {Stable: true}}, Bounded: []resourceUsage{{Stable: true}}, PeakActors: 40, ActorMax: 50,
+			Usage: []resourceUsage{{Stable: true}, {Stable: true}}, BoundedUsage: []resourceUsage{{Stable: true}}, PeakActors: 40, ActorMax: 50,
 		}
 		c.change(&r)
 		if got := r.OK(); got != c.ok {
-			t.Errorf("%s: %t, want %t", name, got, c.ok)
+			t.Errorf("%s: OK() = %t, want %t", name, got, c.ok)
 		}
 	}
 }

@@ -13,12 +13,12 @@ import (
 	"catbird/internal/workload"
 )
 
-// The stored data of P12.
+// The amount of data that P12 stores.
 const (
-	sizedGroups   = 1200
-	sizedMembers  = 10
-	sizedMessages = 10_000
-	sizedBytes    = 1024
+	storageGroups       = 1200
+	storageMembers      = 10
+	storageMessages     = 10_000
+	storageMessageBytes = 1024
 )
 
 // storageSize measures P12: the size of messages, idempotency records and conversations in
@@ -34,24 +34,24 @@ func (*suite) storageSize(ctx context.Context) (results []result, err error) {
 		return nil, fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
 	defer db.Close(ctx)
-	groups := make([]workload.Group, sizedGroups)
+	groups := make([]workload.Group, storageGroups)
 	for i := range groups { // the lengths of ids and DIDs affect the result
 		g := &groups[i]
 		g.ID = fmt.Sprintf("%020x", i)
-		for m := range sizedMembers {
+		for m := range storageMembers {
 			g.Members = append(g.Members, fmt.Sprintf("did:plc:%023d%02d", i, m))
 		}
 		if err := g.Create(ctx, n.api); err != nil {
 			return nil, err
 		}
 	}
-	before, err := sizes(ctx, db)
+	before, err := tableSizes(ctx, db)
 	if err != nil {
 		return nil, err
 	}
 	start := time.Now()
-	body := make([]byte, sizedBytes)
-	for i := range sizedMessages {
+	body := make([]byte, storageMessageBytes)
+	for i := range storageMessages {
 		_, _ = rand.Read(body) // never fails
 		g := groups[i%len(groups)]
 		_, err := n.api.As(g.Members[i%len(g.Members)]).SendMessage(ctx, catbird.SendMessage{
@@ -61,25 +61,25 @@ func (*suite) storageSize(ctx context.Context) (results []result, err error) {
 			return nil, fmt.Errorf("send a message: %w", err)
 		}
 	}
-	after, err := sizes(ctx, db)
+	after, err := tableSizes(ctx, db)
 	if err != nil {
 		return nil, err
 	}
 	per := func(s map[string]int64, table string, n int) int64 { return s[table] / int64(n) }
-	records := (after["catbird_requests"] - before["catbird_requests"]) / sizedMessages
-	size := per(after, "messages", sizedMessages) + records
+	records := (after["catbird_requests"] - before["catbird_requests"]) / storageMessages
+	size := per(after, "messages", storageMessages) + records
 	return []result{{
 		Name:    "P12 bytes of a message of 1 KiB with its idempotency key",
 		Catbird: fmt.Sprint(size),
 		Baseline: fmt.Sprintf("a conversation %d, a member %d, its idempotency record %d",
-			per(before, "conversations", sizedGroups), per(before, "members", sizedGroups*sizedMembers), per(before, "catbird_requests", sizedGroups)),
+			per(before, "conversations", storageGroups), per(before, "members", storageGroups*storageMembers), per(before, "catbird_requests", storageGroups)),
 		Met: size <= 1620, Target: "<= 1620",
-		Notes: fmt.Sprintf("%d messages, %d conversations of %d, stored in %s", sizedMessages, sizedGroups, sizedMembers, time.Since(start).Round(time.Second)),
+		Notes: fmt.Sprintf("%d messages, %d conversations of %d, stored in %s", storageMessages, storageGroups, storageMembers, time.Since(start).Round(time.Second)),
 	}}, nil
 }
 
-// sizes returns the bytes of each table with its indexes, without dead rows.
-func sizes(ctx context.Context, db *pgx.Conn) (map[string]int64, error) {
+// tableSizes vacuums each table and returns its size in bytes, including indexes.
+func tableSizes(ctx context.Context, db *pgx.Conn) (map[string]int64, error) {
 	out := map[string]int64{}
 	for _, table := range []string{"conversations", "members", "messages", "catbird_requests"} {
 		if _, err := db.Exec(ctx, "VACUUM "+table); err != nil {

@@ -21,14 +21,14 @@ import (
 	"catbird/test/servers"
 )
 
-// suite holds what benchmarks relative: the options, the binaries, and a PostgreSQL server for the
-// binaries, which is the one at TEST_DATABASE_URL or a new one.
+// suite holds the state that benchmarks share: the options, the binaries, and a PostgreSQL server.
+// It starts its own server unless TEST_DATABASE_URL is set.
 type suite struct {
 	options
 	dir      string          // contains the binaries
 	baseDir  string          // contains the binaries of the commit Base; "" if there is none
 	postgres string          // the server's URL
-	server   *servers.Server // nil with TEST_DATABASE_URL
+	server   *servers.Server // nil if TEST_DATABASE_URL is set
 }
 
 // startSuite builds the binaries and starts PostgreSQL. The caller must close the suite.
@@ -64,28 +64,28 @@ func (s *suite) close() error {
 
 func (s *suite) path(name string) string { return filepath.Join(s.dir, name) }
 
-// build builds packages in the directory from, like make build.
-func (s *suite) build(ctx context.Context, from, to, packages string) error {
-	_, err := output(ctx, from, []string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-o", to, packages)
+// build runs go build in dir, without cgo like make build, and writes the binaries to out.
+func (s *suite) build(ctx context.Context, dir, out, packages string) error {
+	_, err := commandOutput(ctx, dir, []string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-o", out, packages)
 	return err
 }
 
 // buildCommit builds the binaries of a commit in a temporary git worktree, and returns their directory.
 func (s *suite) buildCommit(ctx context.Context, commit string) (dir string, err error) {
 	tree := s.path("tree")
-	if _, err := output(ctx, "", nil, "git", "worktree", "add", "--detach", tree, commit); err != nil {
+	if _, err := commandOutput(ctx, "", nil, "git", "worktree", "add", "--detach", tree, commit); err != nil {
 		return "", err
 	}
 	defer func() {
-		_, gone := output(context.WithoutCancel(ctx), "", nil, "git", "worktree", "remove", "--force", tree)
-		err = errors.Join(err, gone)
+		_, removeErr := commandOutput(context.WithoutCancel(ctx), "", nil, "git", "worktree", "remove", "--force", tree)
+		err = errors.Join(err, removeErr)
 	}()
 	dir = s.path("base")
 	return dir, s.build(ctx, tree, dir+"/", "./cmd/...")
 }
 
-// output runs a program and returns its output.
-func output(ctx context.Context, dir string, env []string, name string, args ...string) ([]byte, error) {
+// commandOutput runs a command in dir and returns its standard output.
+func commandOutput(ctx context.Context, dir string, env []string, name string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
 	var errs bytes.Buffer
@@ -99,9 +99,9 @@ func output(ctx context.Context, dir string, env []string, name string, args ...
 
 // sendLoad describes a server and the messages that catbirdctl load sends to it.
 type sendLoad struct {
-	binaries               string   // their directory; "" for the current source
-	settings               []string // "NAME=value" each, in addition to the defaults with actors
-	database               string   // URL; "": each run uses a new database
+	binaries               string   // directory of the binaries; "" for the current source
+	settings               []string // "NAME=value" pairs that override the defaults; actors are on
+	database               string   // URL; if empty, each run uses a new database
 	conversations, members int
 }
 
@@ -120,14 +120,14 @@ func (s *suite) runLoad(ctx context.Context, l sendLoad, d time.Duration) (out s
 		return out, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	return s.send(ctx, "http://"+node.Clients(), l, d)
+	return s.send(ctx, "http://"+node.ClientAddr(), l, d)
 }
 
-// startServer starts a server as a process on the database at url. dir "" means the server of this
-// source. The caller must call stop, which kills the server.
+// startServer starts the catbird-server in dir on the database at url. An empty dir selects the
+// build of the current source. The caller must call stop, which kills the server.
 func (s *suite) startServer(ctx context.Context, url, dir string, settings ...string) (node *harness.Node, stop func() error, err error) {
-	// Data of earlier runs is written to disk before this one begins.
-	if err := execute(ctx, s.postgres, "CHECKPOINT"); err != nil {
+	// Flush the data of earlier runs, so that writing it does not slow down this run.
+	if err := execSQL(ctx, s.postgres, "CHECKPOINT"); err != nil {
 		return nil, nil, err
 	}
 	const name = "bench"
@@ -160,16 +160,16 @@ func (s *suite) send(ctx context.Context, url string, l sendLoad, d time.Duratio
 	return out, nil
 }
 
-// runLoadGenerator runs the load generator in dir and returns its report. In early commits it is a separate
-// binary, catbird-load.
+// runLoadGenerator runs the load generator in dir and returns its report. In early commits, the
+// generator is a separate binary, catbird-load.
 func (s *suite) runLoadGenerator(ctx context.Context, dir, url string, flags ...string) ([]byte, error) {
 	env := []string{"JWT_SECRET=" + harness.Secret}
 	separate, err := exec.LookPath(filepath.Join(dir, "catbird-load"))
 	if err != nil {
-		return output(ctx, "", env, filepath.Join(dir, "catbirdctl"), append([]string{"load", "--json", "--url=" + url}, flags...)...)
+		return commandOutput(ctx, "", env, filepath.Join(dir, "catbirdctl"), append([]string{"load", "--json", "--url=" + url}, flags...)...)
 	}
 	report := s.path("report.json")
-	if _, err := output(ctx, "", env, separate, append(flags, "--json="+report, url)...); err != nil {
+	if _, err := commandOutput(ctx, "", env, separate, append(flags, "--json="+report, url)...); err != nil {
 		return nil, err
 	}
 	return os.ReadFile(report)
@@ -177,12 +177,12 @@ func (s *suite) runLoadGenerator(ctx context.Context, dir, url string, flags ...
 
 // newDatabase creates a database. The caller must call drop.
 func (s *suite) newDatabase(ctx context.Context, name string) (url string, drop func() error, err error) {
-	if err := execute(ctx, s.postgres, "CREATE DATABASE "+name); err != nil {
+	if err := execSQL(ctx, s.postgres, "CREATE DATABASE "+name); err != nil {
 		return "", nil, err
 	}
 	url, err = s.databaseURL(name)
 	return url, func() error {
-		return execute(context.WithoutCancel(ctx), s.postgres, "DROP DATABASE "+name+" WITH (FORCE)")
+		return execSQL(context.WithoutCancel(ctx), s.postgres, "DROP DATABASE "+name+" WITH (FORCE)")
 	}, err
 }
 
@@ -196,8 +196,8 @@ func (s *suite) databaseURL(name string) (string, error) {
 	return u.String(), nil
 }
 
-// execute runs a statement on a new connection.
-func execute(ctx context.Context, url, sql string, args ...any) error {
+// execSQL runs a statement on a new connection.
+func execSQL(ctx context.Context, url, sql string, args ...any) error {
 	db, err := pgx.Connect(ctx, url)
 	if err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)

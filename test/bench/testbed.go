@@ -41,8 +41,8 @@ func onCluster(measure func(*suite, context.Context, *testbed) ([]result, error)
 	}
 }
 
-// startTestbed starts nodes of the server binary and waits until they agree. The caller must close
-// the testbed.
+// startTestbed starts one node for each name and waits until they agree on the ring. The caller
+// must close the testbed.
 func startTestbed(ctx context.Context, binary string, names ...string) (*testbed, error) {
 	postgres, err := servers.StartPostgresWith("shared_preload_libraries=pg_stat_statements") // for P8
 	if err != nil {
@@ -88,7 +88,7 @@ func (c *testbed) insertConvos(ctx context.Context, count int) (ids []string, er
 	for i := range count {
 		ids = append(ids, convoID(i))
 	}
-	return ids, execute(ctx, c.postgres.URL(), `WITH c AS (
+	return ids, execSQL(ctx, c.postgres.URL(), `WITH c AS (
 			INSERT INTO conversations (id, creator_did, current_epoch, created_at, updated_at, catbird_seq, catbird_fence, catbird_folded_seq,
 				catbird_messages, catbird_legacy_rows)
 			SELECT id, $2, 0, now(), now(), 0, 0, 0, 0, false FROM unnest($1::text[]) id RETURNING id)
@@ -111,17 +111,17 @@ func (c *testbed) activate(ctx context.Context, ids []string) error {
 	return nil
 }
 
-const loadedGroups = 200
+// loadConvos is the number of conversations that startLoad sends messages to.
+const loadConvos = 200
 
-// startLoad sends small messages to loadedGroups new conversations through the load balancer, without
-// retries. stop ends the load, verifies that every acknowledged message is stored, and returns
-// all requests.
+// startLoad sends small messages to new conversations through the load balancer, without retries.
+// stop ends the load, verifies that every acknowledged message is stored, and returns all requests.
 func (c *testbed) startLoad(ctx context.Context, clients int) (stop func() ([]workload.Operation, error), err error) {
 	var mu sync.Mutex
 	var requests []workload.Operation
 	e, err := workload.New(workload.Config{
 		BaseURLs: []string{"http://balancer"}, HTTP: &http.Client{Transport: c.Balancer}, Token: catbird.HS256([]byte(harness.Secret), ""),
-		Conversations: loadedGroups, Members: 10, Mix: workload.Mix{workload.SendMessage: 1}, MessageBytes: 256,
+		Conversations: loadConvos, Members: 10, Mix: workload.Mix{workload.SendMessage: 1}, MessageBytes: 256,
 		Clients: clients, Attempts: 1, Duration: 10 * time.Minute,
 		Observe: func(o workload.Operation) {
 			mu.Lock()
@@ -147,7 +147,7 @@ func (c *testbed) startLoad(ctx context.Context, clients int) (stop func() ([]wo
 	}), nil
 }
 
-// readMetric returns the value of a metric without labels of the node at addr.
+// readMetric returns the value of an unlabeled metric from the node at addr.
 func readMetric(addr, name string) (float64, error) {
 	res, err := http.Get("http://" + addr + "/metrics")
 	if err != nil {

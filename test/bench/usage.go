@@ -13,30 +13,30 @@ import (
 // resourceUsage is the usage of a resource by a node over time.
 type resourceUsage struct {
 	Node, Resource string
-	// The medians of the first tenth, the second third and the last third, and the maximum.
+	// First, Middle and Last are the medians of the first tenth, the middle third and the last third
+	// of the samples. Peak is the maximum.
 	First, Middle, Last, Peak float64
-	// Growth is the increase during the second half, by the median slope between two samples
-	// (Theil-Sen estimator). Trend is how steady the increase is: Kendall's tau, -1 to 1.
+	// Growth is the increase during the second half, estimated from the median slope between pairs of
+	// samples (Theil-Sen). Trend is Kendall's tau, from -1 to 1, and shows how steady the increase is.
 	Growth, Trend float64
-	// Stable is true if usage was not higher in the last third than in the second one, beyond
-	// normal variation, and did not increase steadily during the second half.
+	// Stable is true if Last exceeds Middle by no more than normal variation, and usage did not
+	// increase steadily during the second half.
 	Stable bool
 }
 
-// resource is a resource of a node. From the second to the last third, usage may increase by
-// the fraction relative plus absolute. A steady increase by leak during the second half is a leak.
+// resource is a measured resource and the limits for its growth.
 type resource struct {
 	name, metric       string
-	unit               float64
-	relative, absolute float64
-	leak               float64
+	unit               float64 // the metric is divided by this
+	relative, absolute float64 // Last may exceed Middle by Middle*relative + absolute
+	leak               float64 // a steady Growth of at least this much is a leak
 }
 
-// A trend needs minSamples, and tau of at least steady. For 60 samples without a trend, tau
-// exceeds a third of that with a probability of 5 %.
+// An increase is steady if there are at least minSamples and tau is at least steadyTau. For
+// comparison, 60 samples of pure noise rarely have a tau above 0.17.
 const (
 	minSamples = 20
-	steady     = 0.5
+	steadyTau  = 0.5
 )
 
 var (
@@ -76,7 +76,7 @@ func (l *usageSampler) add(node string, r resource, v float64) {
 func (l *usageSampler) sample(ctx context.Context, bed *testbed, db *pgx.Conn) error {
 	for _, n := range bed.Nodes() {
 		for _, r := range nodeResources {
-			v, err := readMetric(n.Clients(), r.metric)
+			v, err := readMetric(n.ClientAddr(), r.metric)
 			if err != nil {
 				return fmt.Errorf("read the metrics of node %s: %w", n.Name, err)
 			}
@@ -99,8 +99,8 @@ func (l *usageSampler) sample(ctx context.Context, bed *testbed, db *pgx.Conn) e
 func (l *usageSampler) report() (out []resourceUsage) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for node, of := range l.series {
-		for r, all := range of {
+	for node, byResource := range l.series {
+		for r, all := range byResource {
 			out = append(out, summarize(node, r, all))
 		}
 	}
@@ -110,7 +110,7 @@ func (l *usageSampler) report() (out []resourceUsage) {
 	return out
 }
 
-// summarize returns the usage that the samples show. There must be at least one.
+// summarize computes the usage from the samples in all, which must not be empty.
 func summarize(node string, r resource, all []float64) resourceUsage {
 	n := len(all)
 	l := resourceUsage{
@@ -121,13 +121,13 @@ func summarize(node string, r resource, all []float64) resourceUsage {
 	if half := all[n/2:]; len(half) >= minSamples {
 		slope, tau := trend(half)
 		l.Growth, l.Trend = slope*float64(len(half)), tau
-		l.Stable = l.Stable && (tau < steady || l.Growth < r.leak)
+		l.Stable = l.Stable && (tau < steadyTau || l.Growth < r.leak)
 	}
 	return l
 }
 
-// trend returns the median slope between two samples, and Kendall's tau: the share of
-// increasing pairs minus that of decreasing ones.
+// trend returns the median slope between pairs of samples, and Kendall's tau: the share of
+// increasing pairs minus the share of decreasing pairs.
 func trend(all []float64) (slope, tau float64) {
 	var slopes []float64
 	sum := 0

@@ -111,7 +111,7 @@ func (r *run) drain(ctx context.Context, name string) error {
 	defer cancel()
 	for {
 		s, err := node.Node(limit)
-		if err == nil && s.ActiveActors == 0 && r.cluster.Balancer.Ready() < len(r.cluster.Nodes()) {
+		if err == nil && s.ActiveActors == 0 && r.cluster.Balancer.ReadyCount() < len(r.cluster.Nodes()) {
 			break
 		}
 		if !ctxwait.Sleep(limit, probeInterval/2) {

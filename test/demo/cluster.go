@@ -68,9 +68,9 @@ func startCluster(ctx context.Context, f *flags, out io.Writer) (*cluster, error
 		if err != nil {
 			return c, err
 		}
-		c.addresses[name] = addresses{"http://" + n.Clients(), "https://" + n.Internal()}
+		c.addresses[name] = addresses{"http://" + n.ClientAddr(), "https://" + n.InternalAddr()}
 		if f.Chat == "" { // the web chat prints no addresses, and a free port may be taken before a restart
-			c.ports[name] = []string{"SERVER_PORT=" + portOf(n.Clients()), "INTERNAL_PORT=" + portOf(n.Internal())}
+			c.ports[name] = []string{"SERVER_PORT=" + portOf(n.ClientAddr()), "INTERNAL_PORT=" + portOf(n.InternalAddr())}
 		}
 	}
 	return c, c.AwaitAgreement(ctx)

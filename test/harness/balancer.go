@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -19,9 +20,9 @@ const readinessTimeout = time.Second
 // errNoNode is returned for requests while no node is ready.
 var errNoNode = errors.New("no node is ready")
 
-// Balancer is a load balancer in this process. It regularly probes whether nodes are ready
-// and distributes requests to those that are, round-robin. It is an http.RoundTripper and
-// does not retry. Its methods are safe for concurrent use.
+// Balancer is an in-process load balancer. It probes the readiness of nodes and distributes
+// requests round-robin among the ready ones. It is an http.RoundTripper and does not retry. Its
+// methods are safe for concurrent use.
 type Balancer struct {
 	base  *http.Transport
 	mu    sync.Mutex
@@ -36,12 +37,12 @@ type target struct {
 	ready bool
 }
 
-// NewBalancer returns a load balancer that probes each node at this interval. The caller must
+// NewBalancer returns a load balancer that probes each node once per interval. The caller must
 // close it.
-func NewBalancer(every time.Duration) *Balancer {
+func NewBalancer(interval time.Duration) *Balancer {
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &Balancer{base: &http.Transport{MaxIdleConnsPerHost: 64}, nodes: map[string]*target{}, stop: cancel}
-	b.wg.Go(func() { b.watch(ctx, every) })
+	b.wg.Go(func() { b.probeLoop(ctx, interval) })
 	return b
 }
 
@@ -52,21 +53,21 @@ func (b *Balancer) Close() {
 	b.base.CloseIdleConnections()
 }
 
-// Set adds a node at the address host:port. It gets requests after a successful probe.
+// Set adds a node at the address host:port. It receives requests after a successful probe.
 func (b *Balancer) Set(name, host string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.nodes[name] = &target{host: host}
 }
 
-// Remove removes a node, which gets no more requests.
+// Remove stops sending probes and requests to a node.
 func (b *Balancer) Remove(name string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.nodes, name)
 }
 
-// Await waits until name gets requests.
+// Await waits until the named node has passed a readiness probe.
 func (b *Balancer) Await(ctx context.Context, name string) error {
 	for {
 		b.mu.Lock()
@@ -82,8 +83,8 @@ func (b *Balancer) Await(ctx context.Context, name string) error {
 	}
 }
 
-// Ready returns how many nodes get requests.
-func (b *Balancer) Ready() (n int) {
+// ReadyCount returns the number of ready nodes.
+func (b *Balancer) ReadyCount() (n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, t := range b.nodes {
@@ -94,8 +95,8 @@ func (b *Balancer) Ready() (n int) {
 	return n
 }
 
-func (b *Balancer) watch(ctx context.Context, every time.Duration) {
-	tick := time.NewTicker(every)
+func (b *Balancer) probeLoop(ctx context.Context, interval time.Duration) {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
 		select {
@@ -104,10 +105,7 @@ func (b *Balancer) watch(ctx context.Context, every time.Duration) {
 		case <-tick.C:
 		}
 		b.mu.Lock()
-		all := make([]*target, 0, len(b.nodes))
-		for _, t := range b.nodes {
-			all = append(all, t)
-		}
+		all := slices.Collect(maps.Values(b.nodes))
 		b.mu.Unlock()
 		var wg sync.WaitGroup
 		for _, t := range all {
@@ -122,7 +120,7 @@ func (b *Balancer) watch(ctx context.Context, every time.Duration) {
 	}
 }
 
-// isReady reports whether the node at host is ready. Requests use rt.
+// isReady sends a readiness probe to host through rt and reports whether it succeeded.
 func isReady(ctx context.Context, rt http.RoundTripper, host string) bool {
 	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
@@ -138,7 +136,7 @@ func isReady(ctx context.Context, rt http.RoundTripper, host string) bool {
 	return res.StatusCode == http.StatusOK
 }
 
-// Next returns the host of the next node that is ready, "" if none is.
+// Next returns the address of the next ready node, or "" if there is none.
 func (b *Balancer) Next() string {
 	b.mu.Lock()
 	hosts := make([]string, 0, len(b.nodes))

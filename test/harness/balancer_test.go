@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// node starts a fake node that responds with its name, and is ready while up is true.
-func node(t *testing.T, b *Balancer, name string) (up *atomic.Bool) {
+// addFakeNode adds a fake node to b. The node responds with its name and is ready while up is true.
+func addFakeNode(t *testing.T, b *Balancer, name string) (up *atomic.Bool) {
 	t.Helper()
 	up = new(atomic.Bool)
 	up.Store(true)
@@ -29,17 +29,17 @@ func node(t *testing.T, b *Balancer, name string) (up *atomic.Bool) {
 	return up
 }
 
-// await waits until the balancer sends requests to this number of nodes.
-func await(t *testing.T, b *Balancer, ready int) {
+// awaitReadyNodes waits until the balancer sends requests to this number of nodes.
+func awaitReadyNodes(t *testing.T, b *Balancer, ready int) {
 	t.Helper()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	limit := time.After(30 * time.Second)
-	for b.Ready() != ready {
+	for b.ReadyCount() != ready {
 		select {
 		case <-tick.C:
 		case <-limit:
-			t.Fatalf("%d nodes are ready, want %d", b.Ready(), ready)
+			t.Fatalf("%d nodes are ready, want %d", b.ReadyCount(), ready)
 		}
 	}
 }
@@ -67,22 +67,22 @@ func TestBalancerUsesReadyNodes(t *testing.T) {
 	if _, err := c.Get("http://cluster/"); err == nil {
 		t.Error("a request without nodes succeeded")
 	}
-	a := node(t, b, "a")
-	node(t, b, "b")
-	await(t, b, 2)
+	a := addFakeNode(t, b, "a")
+	addFakeNode(t, b, "b")
+	awaitReadyNodes(t, b, 2)
 	if got := responses(10); got["a"] != 5 || got["b"] != 5 {
-		t.Errorf("responses of two nodes: %v", got)
+		t.Errorf("with two nodes: got responses %v, want 5 from each", got)
 	}
 	a.Store(false)
-	await(t, b, 1)
+	awaitReadyNodes(t, b, 1)
 	if got := responses(4); got["b"] != 4 {
-		t.Errorf("responses while a is not ready: %v", got)
+		t.Errorf("while a is not ready: got responses %v, want 4 from b", got)
 	}
 	a.Store(true)
-	await(t, b, 2)
+	awaitReadyNodes(t, b, 2)
 	b.Remove("b")
 	if got := responses(4); got["a"] != 4 {
-		t.Errorf("responses after b was removed: %v", got)
+		t.Errorf("after removing b: got responses %v, want 4 from a", got)
 	}
 }
 
@@ -90,12 +90,12 @@ func TestNextIsRoundRobin(t *testing.T) {
 	b := NewBalancer(time.Millisecond)
 	t.Cleanup(b.Close)
 	if host := b.Next(); host != "" {
-		t.Errorf("without nodes, the next one is %q", host)
+		t.Errorf("without nodes: Next() = %q, want an empty string", host)
 	}
-	node(t, b, "a")
-	node(t, b, "b")
-	await(t, b, 2)
+	addFakeNode(t, b, "a")
+	addFakeNode(t, b, "b")
+	awaitReadyNodes(t, b, 2)
 	if first, second, third := b.Next(), b.Next(), b.Next(); first == second || first != third {
-		t.Errorf("the next nodes are %q, %q, %q, want two in turn", first, second, third)
+		t.Errorf("the next nodes are %q, %q, %q, want two alternating nodes", first, second, third)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -23,38 +24,37 @@ import (
 )
 
 const (
-	// DefaultTimeout is the default of [Config.Timeout]. Tests wait that long for events.
+	// DefaultTimeout is the default of [Config.Timeout]. It also limits waits in tests.
 	DefaultTimeout = time.Minute
 	// Secret is the default JWT_SECRET of nodes.
 	Secret = "a secret for tests that is long enough"
-	// ClusterSecret is a CLUSTER_SECRET.
+	// ClusterSecret is a valid CLUSTER_SECRET for test clusters.
 	ClusterSecret = "YSBzZWNyZXQgZm9yIHRlc3RzIGFsb25lLCAzMiBieXRlcyBhbmQgbW9yZQ=="
 )
 
-// defaults are settings of all nodes: free ports of the loopback interface, and tokens
-// that are signed with Secret.
-var defaults = []string{
+// defaultEnv makes nodes listen on free loopback ports and accept tokens signed with Secret.
+var defaultEnv = []string{
 	"SERVER_HOST=127.0.0.1", "SERVER_PORT=0", "INTERNAL_PORT=0", "GOSSIP_HOST=127.0.0.1", "GOSSIP_PORT=0",
 	"DEV_TOKENS=true", "JWT_SECRET=" + Secret,
 }
 
 // Config describes the nodes of a [Cluster].
 type Config struct {
-	// Program is the server program, see [BuildServer]. Each node is a process. "": all
-	// nodes run in this process.
+	// Program is the path of the server binary; see [BuildServer]. If it is set, each node is a
+	// separate process. Otherwise, all nodes run in this process.
 	Program string
-	// Env holds the settings of all nodes, "NAME=value" each. Nodes use free ports of the
-	// loopback interface by default, and tokens signed with [Secret]. They do not inherit
-	// settings from the environment of this process.
+	// Env holds the settings of all nodes as "NAME=value" pairs. By default, nodes listen on free
+	// loopback ports and accept tokens signed with [Secret]. They do not inherit settings from the
+	// environment of this process.
 	Env []string
-	// LogDir is a directory for the log of each node, NAME.log. "": no logs are kept.
+	// LogDir is the directory for each node's log, NAME.log. If it is empty, logs are discarded.
 	LogDir string
-	// Timeout limits how long a node takes to become ready, and to stop.
+	// Timeout limits how long a node may take to become ready or to stop.
 	Timeout time.Duration
-	// Dial connects to the nodes. nil: net.Dialer.
+	// Dial connects to the nodes. The default is a net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// BalancerInterval is how often the load balancer probes each node. 0: there is
-	// no load balancer.
+	// BalancerInterval is how often the load balancer probes each node. If it is zero, the cluster
+	// has no load balancer.
 	BalancerInterval time.Duration
 }
 
@@ -62,19 +62,18 @@ type Config struct {
 type NodeConfig struct {
 	Name string
 	Env  []string // overrides [Config.Env]
-	// OnHost calls a function on the host that the process starts on, see
-	// network.Host.Do. nil: the process starts on this machine.
+	// OnHost, if set, runs the function that starts the node's process. Use network.Host.Do to start
+	// the node on a simulated host.
 	OnHost func(func() error) error
 
-	options *server.Options // of a node in this process, instead of Env
+	options *server.Options // replaces Env for an in-process node
 	noWait  bool            // Start returns before the node is ready
 }
 
-// Cluster is a set of nodes that share a database and a Redis. Its methods are safe for
+// Cluster is a set of nodes that share a database and a Redis server. Its methods are safe for
 // concurrent use, but only one call at a time may start or stop the same node.
 type Cluster struct {
-	// Balancer sends requests to the nodes that are ready, nil without a
-	// [Config.BalancerInterval].
+	// Balancer sends requests to the ready nodes. It is nil unless [Config.BalancerInterval] is set.
 	Balancer *Balancer
 
 	cfg   Config
@@ -86,24 +85,24 @@ type Cluster struct {
 	admins map[string]*admin.Client
 }
 
-// ErrNotRunning is returned for a node that does not run.
+// ErrNotRunning is returned for a node that is not running.
 var ErrNotRunning = errors.New("the node is not running")
 
 // BuildServer builds catbird-server into the directory dir and returns its path.
-func BuildServer(ctx context.Context, dir string) (program string, err error) {
-	program = filepath.Join(dir, "catbird-server")
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", program, "catbird/cmd/catbird-server")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // like make build, whose packages are in the cache
+func BuildServer(ctx context.Context, dir string) (binary string, err error) {
+	binary = filepath.Join(dir, "catbird-server")
+	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", binary, "catbird/cmd/catbird-server")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0") // same as make build, to share its build cache
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building the server: %w\n%s", err, out)
 	}
-	return program, nil
+	return binary, nil
 }
 
-// NewCluster returns a cluster without nodes. The caller closes it.
+// NewCluster returns a cluster without nodes. The caller must close it.
 func NewCluster(cfg Config) *Cluster {
 	cfg.Timeout = cmp.Or(cfg.Timeout, DefaultTimeout)
-	cfg.Env = slices.Concat(defaults, cfg.Env)
+	cfg.Env = slices.Concat(defaultEnv, cfg.Env)
 	if cfg.Dial == nil {
 		cfg.Dial = (&net.Dialer{}).DialContext
 	}
@@ -116,17 +115,17 @@ func NewCluster(cfg Config) *Cluster {
 }
 
 // Start starts a node, which joins the running ones, and waits until it is ready and the
-// load balancer sends requests to it. If it is not ready in time, or if ctx ends, it is
-// killed.
+// load balancer sends requests to it. If the node is not ready in time or ctx is canceled, Start
+// kills the node.
 func (c *Cluster) Start(ctx context.Context, nc NodeConfig) (*Node, error) {
 	if _, err := c.Node(nc.Name); err == nil {
 		return nil, fmt.Errorf("node %s is already running", nc.Name)
 	}
-	own := []string{"NODE_NAME=" + nc.Name}
+	nodeEnv := []string{"NODE_NAME=" + nc.Name}
 	if others := c.gossipAddresses(); len(others) > 0 {
-		own = append(own, "GOSSIP_JOIN="+strings.Join(others, ","))
+		nodeEnv = append(nodeEnv, "GOSSIP_JOIN="+strings.Join(others, ","))
 	}
-	nc.Env = slices.Concat(c.cfg.Env, own, nc.Env)
+	nc.Env = slices.Concat(c.cfg.Env, nodeEnv, nc.Env)
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
 	n, err := c.launch(ctx, nc)
@@ -148,10 +147,10 @@ func (c *Cluster) Start(ctx context.Context, nc NodeConfig) (*Node, error) {
 	c.nodes[n.Name] = n
 	c.mu.Unlock()
 	if c.Balancer != nil {
-		c.Balancer.Set(n.Name, n.Clients())
+		c.Balancer.Set(n.Name, n.ClientAddr())
 		if err := c.Balancer.Await(ctx, n.Name); err != nil {
-			_, killed := c.Kill(n.Name)
-			return nil, errors.Join(err, killed)
+			_, killErr := c.Kill(n.Name)
+			return nil, errors.Join(err, killErr)
 		}
 	}
 	return n, nil
@@ -163,7 +162,7 @@ func (c *Cluster) launch(ctx context.Context, nc NodeConfig) (*Node, error) {
 		var err error
 		n.logFile, err = os.OpenFile(filepath.Join(c.cfg.LogDir, nc.Name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 		if err != nil {
-			return nil, fmt.Errorf("create its log file: %w", err)
+			return nil, fmt.Errorf("create the log file: %w", err)
 		}
 	}
 	var err error
@@ -181,7 +180,7 @@ func (c *Cluster) launch(ctx context.Context, nc NodeConfig) (*Node, error) {
 // gossipAddresses returns the addresses at which a new node joins the running ones.
 func (c *Cluster) gossipAddresses() (addresses []string) {
 	for _, n := range c.Nodes() {
-		if a := n.Gossip(); a != "" {
+		if a := n.GossipAddr(); a != "" {
 			addresses = append(addresses, a)
 		}
 	}
@@ -203,12 +202,7 @@ func (c *Cluster) Node(name string) (*Node, error) {
 func (c *Cluster) Nodes() []*Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	out := make([]*Node, 0, len(c.nodes))
-	for _, n := range c.nodes {
-		out = append(out, n)
-	}
-	slices.SortFunc(out, func(a, b *Node) int { return cmp.Compare(a.Name, b.Name) })
-	return out
+	return slices.SortedFunc(maps.Values(c.nodes), func(a, b *Node) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // Names returns the names of the running nodes, sorted.
@@ -219,8 +213,8 @@ func (c *Cluster) Names() (names []string) {
 	return names
 }
 
-// Stop stops a node with SIGTERM and waits until it has exited. An exit code other than 0
-// is an *[ExitError]. If the node does not exit in time, it is killed.
+// Stop stops a node with SIGTERM and waits until it has exited. It returns an *[ExitError] if
+// the exit code is not 0. If the node does not exit in time, it is killed.
 func (c *Cluster) Stop(ctx context.Context, name string) (*Node, error) {
 	n, err := c.Node(name)
 	if err != nil {
@@ -235,7 +229,7 @@ func (c *Cluster) Stop(ctx context.Context, name string) (*Node, error) {
 	case <-n.done:
 	case <-ctx.Done():
 		n.kill()
-		err = fmt.Errorf("node %s does not exit: %w", name, ctx.Err())
+		err = fmt.Errorf("node %s did not exit: %w", name, ctx.Err())
 	}
 	c.remove(name)
 	if err == nil && n.exitCode != 0 {
@@ -265,7 +259,7 @@ func (c *Cluster) remove(name string) {
 	}
 }
 
-// Close stops all nodes at the same time and kills those that do not stop.
+// Close stops all nodes concurrently and kills those that do not stop.
 func (c *Cluster) Close(ctx context.Context) error {
 	nodes := c.Nodes()
 	errs := make([]error, len(nodes), len(nodes)+1)
@@ -286,8 +280,9 @@ func (c *Cluster) Close(ctx context.Context) error {
 	return errors.Join(append(errs, c.store.close())...)
 }
 
-// Transport connects to nodes by name: http://a is the client API of node a, and
-// https://a.internal its admin API. Their addresses may change with a restart.
+// Transport returns a transport that connects to nodes by name: http://a is the client API of node
+// a, and https://a.internal is its admin API. The names remain valid when a restart changes the
+// addresses.
 func (c *Cluster) Transport() http.RoundTripper { return c.http }
 
 const internalSuffix = ".internal"
@@ -303,12 +298,12 @@ func (c *Cluster) dial(ctx context.Context, network, address string) (net.Conn, 
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
 	if internal {
-		return c.cfg.Dial(ctx, network, n.Internal())
+		return c.cfg.Dial(ctx, network, n.InternalAddr())
 	}
-	return c.cfg.Dial(ctx, network, n.Clients())
+	return c.cfg.Dial(ctx, network, n.ClientAddr())
 }
 
-// Admin returns a client of a node's admin API.
+// Admin returns a client for a node's admin API.
 func (c *Cluster) Admin(name string) *admin.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -339,23 +334,23 @@ const adminTimeout = 20 * time.Second
 func (c *Cluster) Ready(ctx context.Context, name string) bool { return isReady(ctx, c.http, name) }
 
 // AwaitAgreement waits until all running nodes are ready, see each other and no other node,
-// and use the same ring. Its error describes the last difference.
+// and use the same ring. If ctx is done first, the error describes the remaining disagreement.
 func (c *Cluster) AwaitAgreement(ctx context.Context) error {
 	for {
-		if err := c.disagreement(ctx); err == nil || !ctxwait.Sleep(ctx, 100*time.Millisecond) {
+		if err := c.checkAgreement(ctx); err == nil || !ctxwait.Sleep(ctx, 100*time.Millisecond) {
 			return err
 		}
 	}
 }
 
-func (c *Cluster) disagreement(ctx context.Context) error {
+func (c *Cluster) checkAgreement(ctx context.Context) error {
 	gossip := map[string]string{}
 	for _, n := range c.Nodes() {
-		gossip[n.Name] = n.Gossip()
+		gossip[n.Name] = n.GossipAddr()
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	// Check the status first: a cluster view makes a node connect to all others.
+	// Check each node's own status first, because the cluster view makes it connect to all others.
 	var ring uint64
 	for name := range gossip {
 		if !c.Ready(ctx, name) {
@@ -366,7 +361,7 @@ func (c *Cluster) disagreement(ctx context.Context) error {
 			return fmt.Errorf("node %s: %w", name, err)
 		}
 		if ring = cmp.Or(ring, s.RingVersion); s.RingVersion != ring {
-			return fmt.Errorf("node %s has another ring", name)
+			return fmt.Errorf("node %s has a different ring", name)
 		}
 	}
 	for name := range gossip {
@@ -379,15 +374,15 @@ func (c *Cluster) disagreement(ctx context.Context) error {
 		}
 		for _, m := range v.Members {
 			if m.GossipAddress != gossip[m.Name] || m.State != server.Ready.String() || m.Partitions == 0 || m.RingVersion == nil || *m.RingVersion != ring {
-				return fmt.Errorf("node %s sees node %s in state %s, at %s, or with another ring", name, m.Name, m.State, m.GossipAddress)
+				return fmt.Errorf("node %s sees node %s in state %s, at %s, or with a different ring", name, m.Name, m.State, m.GossipAddress)
 			}
 		}
 	}
 	return nil
 }
 
-// ExitError is returned for a node that exited with a code other than 0 after SIGTERM; -1
-// means that a signal ended it.
+// ExitError reports that a node exited with a nonzero code after SIGTERM. Code is -1 if a signal
+// killed the node.
 type ExitError struct {
 	Name string
 	Code int

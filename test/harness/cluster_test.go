@@ -62,39 +62,39 @@ func startNode(t *testing.T, c *Cluster, l NodeConfig) *Node {
 	return n
 }
 
-func behave(behavior string) []string { return []string{"TEST_NODE=" + behavior} }
+func behaviorEnv(behavior string) []string { return []string{"TEST_NODE=" + behavior} }
 
 func TestNodesJoinRunningNodes(t *testing.T) {
 	logs := t.TempDir()
 	c := StartProcesses(t, Config{LogDir: logs})
 	a := startNode(t, c, NodeConfig{Name: "a"})
-	if a.Clients() != "a:1" || a.Internal() != "a:2" || a.Gossip() != "a:3" {
-		t.Errorf("the addresses of a are %s, %s and %s", a.Clients(), a.Internal(), a.Gossip())
+	if a.ClientAddr() != "a:1" || a.InternalAddr() != "a:2" || a.GossipAddr() != "a:3" {
+		t.Errorf("got addresses %s, %s and %s, want a:1, a:2 and a:3", a.ClientAddr(), a.InternalAddr(), a.GossipAddr())
 	}
 	startNode(t, c, NodeConfig{Name: "b"})
-	if log := read(t, logs, "b"); !strings.Contains(log, `"join":"a:3"`) {
-		t.Errorf("the log of b is:\n%s", log)
+	if log := readNodeLog(t, logs, "b"); !strings.Contains(log, `"join":"a:3"`) {
+		t.Errorf("b did not join a; its log:\n%s", log)
 	}
 	startNode(t, c, NodeConfig{Name: "c"})
 	if _, err := c.Start(t.Context(), NodeConfig{Name: "b"}); err == nil {
 		t.Error("a second node b started")
 	}
 	if names := c.Names(); !slices.Equal(names, []string{"a", "b", "c"}) {
-		t.Errorf("the running nodes are %v", names)
+		t.Errorf("got running nodes %v, want a, b and c", names)
 	}
 	if _, err := c.Kill("c"); err != nil {
 		t.Fatal(err)
 	}
-	if log := read(t, logs, "c"); !strings.Contains(log, `"join":"a:3,b:3"`) {
-		t.Errorf("the log of c is:\n%s", log)
+	if log := readNodeLog(t, logs, "c"); !strings.Contains(log, `"join":"a:3,b:3"`) {
+		t.Errorf("c did not join a and b; its log:\n%s", log)
 	}
 	startNode(t, c, NodeConfig{Name: "c"})
-	if n := strings.Count(read(t, logs, "c"), "node ready"); n != 2 {
+	if n := strings.Count(readNodeLog(t, logs, "c"), "node ready"); n != 2 {
 		t.Errorf("the log has %d starts, want 2", n)
 	}
 }
 
-func read(t *testing.T, logs, name string) string {
+func readNodeLog(t *testing.T, logs, name string) string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(logs, name+".log"))
 	if err != nil {
@@ -111,45 +111,45 @@ func TestStop(t *testing.T) {
 		t.Fatal(err)
 	}
 	if h := n.Handoff(); h.Moved != 7 || h.Took() != 2*time.Second {
-		t.Errorf("the handoff is %+v; a long line must not hide the others", h)
+		t.Errorf("got handoff %+v, want 7 moved in 2s despite the oversized log line", h)
 	}
 	if _, err := c.Node("a"); !errors.Is(err, ErrNotRunning) {
-		t.Errorf("a stopped node: %v", err)
+		t.Errorf("Node after Stop: got %v, want ErrNotRunning", err)
 	}
 	if _, err := c.Stop(t.Context(), "a"); !errors.Is(err, ErrNotRunning) {
-		t.Errorf("stop it again: %v", err)
+		t.Errorf("second Stop: got %v, want ErrNotRunning", err)
 	}
-	startNode(t, c, NodeConfig{Name: "b", Env: behave("fails")})
+	startNode(t, c, NodeConfig{Name: "b", Env: behaviorEnv("fails")})
 	var exit *ExitError
 	if _, err := c.Stop(t.Context(), "b"); !errors.As(err, &exit) || exit.Code != 1 || exit.Name != "b" {
-		t.Errorf("stop a node that fails: %v", err)
+		t.Errorf("Stop of a failing node: got %v, want an ExitError of b with code 1", err)
 	}
 }
 
-func TestNodesThatFail(t *testing.T) {
+func TestNodesThatFailToStartOrStop(t *testing.T) {
 	c := StartProcesses(t, Config{Timeout: 2 * time.Second})
-	if _, err := c.Start(t.Context(), NodeConfig{Name: "a", Env: behave("broken")}); err == nil || !strings.Contains(err.Error(), "no such setting") {
-		t.Errorf("a node that exits at once: %v, want its last log line", err)
+	if _, err := c.Start(t.Context(), NodeConfig{Name: "a", Env: behaviorEnv("broken")}); err == nil || !strings.Contains(err.Error(), "no such setting") {
+		t.Errorf("a node that exits immediately: got %v, want its last log line", err)
 	}
-	if _, err := c.Start(t.Context(), NodeConfig{Name: "b", Env: behave("never ready")}); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a node that is never ready: %v", err)
+	if _, err := c.Start(t.Context(), NodeConfig{Name: "b", Env: behaviorEnv("never ready")}); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("a node that is never ready: got %v, want DeadlineExceeded", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := c.Start(ctx, NodeConfig{Name: "b", Env: behave("never ready")}); !errors.Is(err, context.Canceled) {
-		t.Errorf("a canceled start: %v", err)
+	if _, err := c.Start(ctx, NodeConfig{Name: "b", Env: behaviorEnv("never ready")}); !errors.Is(err, context.Canceled) {
+		t.Errorf("a canceled start: got %v, want Canceled", err)
 	}
-	n := startNode(t, c, NodeConfig{Name: "c", Env: behave("ignores SIGTERM")})
+	n := startNode(t, c, NodeConfig{Name: "c", Env: behaviorEnv("ignores SIGTERM")})
 	if _, err := c.Stop(t.Context(), "c"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a node that does not stop: %v", err)
+		t.Errorf("a node that does not stop: got %v, want DeadlineExceeded", err)
 	}
 	select {
 	case <-n.done:
 	default:
-		t.Error("it was not killed")
+		t.Error("the node that ignores SIGTERM was not killed")
 	}
 	if left := c.Nodes(); len(left) != 0 {
-		t.Errorf("%d nodes are running", len(left))
+		t.Errorf("%d nodes are running, want 0", len(left))
 	}
 }
 
@@ -164,11 +164,11 @@ func TestCloseStopsFrozenNodes(t *testing.T) {
 		t.Error(err)
 	}
 	if left := c.Nodes(); len(left) != 0 {
-		t.Errorf("%d nodes are running", len(left))
+		t.Errorf("%d nodes are running, want 0", len(left))
 	}
 }
 
-// The thread that starts a process must exist as long as the process.
+// The thread that starts a process must live as long as the process.
 func TestNodesStartOnHosts(t *testing.T) {
 	c := StartProcesses(t, Config{})
 	entered, left := make(chan struct{}), make(chan struct{})
@@ -189,6 +189,6 @@ func TestNodesStartOnHosts(t *testing.T) {
 	<-left
 	unreachable := errors.New("no such host")
 	if _, err := c.Start(t.Context(), NodeConfig{Name: "b", OnHost: func(func() error) error { return unreachable }}); !errors.Is(err, unreachable) {
-		t.Errorf("start on a missing host: %v", err)
+		t.Errorf("start on a missing host: got %v, want the error from OnHost", err)
 	}
 }

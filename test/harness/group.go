@@ -9,7 +9,7 @@ import (
 	"catbird/internal/workload"
 )
 
-// Group is a conversation of a test.
+// Group is a conversation that a test has created.
 type Group = workload.Group
 
 // DID returns the DID of account n. Tests that share a database use different prefixes.
@@ -69,7 +69,7 @@ func ReadLog(t testing.TB, c *catbird.Client, convo, did string) []catbird.Messa
 	}
 }
 
-// Unread returns did's unread count of convo.
+// Unread returns did's unread count in convo.
 func Unread(t testing.TB, c *catbird.Client, convo, did string) int64 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), DefaultTimeout)

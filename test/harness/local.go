@@ -17,8 +17,8 @@ import (
 	"catbird/server/telemetry"
 )
 
-// local is a node in this process. It handles signals like a process.
-type local struct {
+// localRunner runs a node in this process, and emulates SIGTERM and SIGKILL.
+type localRunner struct {
 	node *Node
 	log  *localLog
 	stop sync.Once
@@ -38,7 +38,7 @@ func startLocal(ctx context.Context, n *Node, nc NodeConfig, store *localStore) 
 	if err != nil {
 		return nil, err
 	}
-	l := &local{node: n, log: &localLog{node: n}}
+	l := &localRunner{node: n, log: &localLog{node: n}}
 	logger := telemetry.NewLogger(l.log, levels, telemetry.FormatJSON)
 	if o.Logger != nil {
 		logger = slog.New(slog.NewMultiHandler(o.Logger.Handler(), logger.Handler()))
@@ -74,7 +74,7 @@ func parseEnv(env []string) (cfg config.Config, err error) {
 	return cfg, err
 }
 
-func (l *local) signal(sig syscall.Signal) error {
+func (l *localRunner) signal(sig syscall.Signal) error {
 	switch sig {
 	case syscall.SIGTERM:
 		go l.stop.Do(func() {
@@ -94,7 +94,7 @@ func (l *local) signal(sig syscall.Signal) error {
 	return nil
 }
 
-// localLog writes the log of a node until SIGKILL.
+// localLog receives the log of an in-process node. It discards lines after SIGKILL.
 type localLog struct {
 	node   *Node
 	closed atomic.Bool

@@ -14,7 +14,7 @@ import (
 	"catbird/server"
 )
 
-// Node is a running node of a [Cluster]. After a restart there is a new Node. Its methods
+// Node is a running node of a [Cluster]. A restart creates a new Node. Its methods
 // are safe for concurrent use.
 type Node struct {
 	Name string
@@ -24,7 +24,7 @@ type Node struct {
 
 	run      runner
 	secret   string         // CLUSTER_SECRET
-	logFile  io.WriteCloser // nil: the log is not kept
+	logFile  io.WriteCloser // nil if the log is not kept
 	ready    chan struct{}
 	done     chan struct{} // closed when the node has exited
 	exitCode int           // valid once done is closed
@@ -33,7 +33,7 @@ type Node struct {
 	clients, internal, gossip string
 	handoff                   Handoff
 	last                      []string // the newest lines of the log, oldest first
-	stopped                   bool     // by SIGSTOP
+	stopped                   bool     // frozen by SIGSTOP
 }
 
 // runner runs a node as a process, or in this process. It calls [Node.log] for each line
@@ -52,14 +52,14 @@ type Handoff struct {
 // Took returns how long it took to move all conversations.
 func (h Handoff) Took() time.Duration { return h.Last.Sub(h.Began) }
 
-// Clients returns the address of the client API, host:port.
-func (n *Node) Clients() string { return n.get(&n.clients) }
+// ClientAddr returns the address of the client API, host:port.
+func (n *Node) ClientAddr() string { return n.get(&n.clients) }
 
-// Internal returns the address of the admin API, host:port.
-func (n *Node) Internal() string { return n.get(&n.internal) }
+// InternalAddr returns the address of the admin API, host:port.
+func (n *Node) InternalAddr() string { return n.get(&n.internal) }
 
-// Gossip returns the address of gossip, host:port; "" if the node is not in a cluster.
-func (n *Node) Gossip() string { return n.get(&n.gossip) }
+// GossipAddr returns the gossip address, host:port, or "" if the node is not in a cluster.
+func (n *Node) GossipAddr() string { return n.get(&n.gossip) }
 
 func (n *Node) get(s *string) string {
 	n.mu.Lock()
@@ -67,7 +67,7 @@ func (n *Node) get(s *string) string {
 	return *s
 }
 
-// Handoff returns how many conversations the node has moved so far.
+// Handoff returns the progress of the node's hand-off so far.
 func (n *Node) Handoff() Handoff {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -108,8 +108,8 @@ func (n *Node) end(exitCode int) {
 
 const keptLines = 5
 
-// requestLine identifies log lines of requests. They are skipped: there may be thousands a
-// second.
+// requestLine identifies the log lines of requests. They are skipped, because there may be
+// thousands per second.
 var requestLine = []byte(`"msg":"request"`)
 
 // log processes a line of the node's log.

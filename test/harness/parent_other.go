@@ -7,5 +7,6 @@ import (
 	"syscall"
 )
 
-// dieWithParent cannot do so on this system: if this process is killed, its nodes keep running.
+// dieWithParent only gives the process its own process group. Only Linux has a parent-death signal,
+// so nodes keep running if this process is killed.
 func dieWithParent(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }

@@ -11,14 +11,14 @@ import (
 	"syscall"
 )
 
-// process is a node that runs as a separate process. On Linux, it ends when this process ends.
+// process runs a node as a child process. On Linux, the child is killed when this process exits.
 type process struct{ cmd *exec.Cmd }
 
-// maxLine is how many bytes of a log line are read; longer ones are skipped.
+// maxLine is the maximum length of a log line in bytes. Longer lines are not parsed.
 const maxLine = 64 << 10
 
-func startProcess(n *Node, program string, nc NodeConfig) (runner, error) {
-	cmd := exec.Command(program, "serve")
+func startProcess(n *Node, binary string, nc NodeConfig) (runner, error) {
+	cmd := exec.Command(binary, "serve")
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "GORACE=" + os.Getenv("GORACE")}, nc.Env...)
 	dieWithParent(cmd)
 	log, err := cmd.StderrPipe()
@@ -52,7 +52,7 @@ func startProcess(n *Node, program string, nc NodeConfig) (runner, error) {
 	return process{cmd}, nil
 }
 
-// onThisHost calls f on a thread that nothing else uses meanwhile.
+// onThisHost is the default of [NodeConfig.OnHost]. It calls f on a locked OS thread.
 func onThisHost(f func() error) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -11,7 +11,7 @@ import (
 	"github.com/alicebob/miniredis/v2"
 )
 
-// redisTick is how often keys are checked for expiry: miniredis does not have a clock.
+// redisTick is how often keys are checked for expiry, which miniredis does not do itself.
 const redisTick = 20 * time.Millisecond
 
 // EmbeddedRedis is a Redis server in this process. It listens on a free port of the loopback
@@ -40,7 +40,7 @@ func StartEmbeddedRedis() (*EmbeddedRedis, error) {
 	return r, nil
 }
 
-// expireKeys makes keys expire, until ctx ends.
+// expireKeys advances the clock of miniredis, so that keys expire. It runs until ctx is canceled.
 func (r *EmbeddedRedis) expireKeys(ctx context.Context) {
 	t := time.NewTicker(redisTick)
 	defer t.Stop()

@@ -17,8 +17,8 @@ type Subscriber struct {
 	events chan catbird.Event // closed when the connection has ended
 }
 
-// Subscribe opens a connection to the first node of c and waits for its first event. It ends
-// with the test.
+// Subscribe opens a connection to the first node of c and waits for the ready event. The
+// test's cleanup closes the connection.
 func Subscribe(t testing.TB, c *catbird.Client, did string) *Subscriber {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), DefaultTimeout)
@@ -43,7 +43,7 @@ func Subscribe(t testing.TB, c *catbird.Client, did string) *Subscriber {
 	return s
 }
 
-// Close ends the connection.
+// Close closes the connection.
 func (s *Subscriber) Close() {
 	s.conn.Close()
 	s.done.Wait()
@@ -61,13 +61,13 @@ func (s *Subscriber) Next() (e catbird.Event, ok bool) {
 	}
 }
 
-// Await returns the next event of a kind, and skips others.
+// Await returns the next event of the given kind and discards the events before it.
 func (s *Subscriber) Await(kind string) catbird.Event {
 	s.t.Helper()
 	for {
 		e, ok := s.Next()
 		if !ok {
-			s.t.Fatalf("the connection ended before an event %q", kind)
+			s.t.Fatalf("the connection ended before a %q event", kind)
 		}
 		if e.Kind == kind {
 			return e

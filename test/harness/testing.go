@@ -23,18 +23,18 @@ import (
 // Option changes the settings of a node before it starts.
 type Option func(*config.Config)
 
-// Databases runs f once on SQLite and once on PostgreSQL, each with an empty database.
-// Nodes that get the option database share it.
-func Databases(t *testing.T, f func(t *testing.T, database Option)) {
+// ForEachDatabase runs f once on SQLite and once on PostgreSQL, each with an empty database.
+// All nodes that are started with the database option share that database.
+func ForEachDatabase(t *testing.T, f func(t *testing.T, database Option)) {
 	t.Helper()
 	t.Run("sqlite", func(t *testing.T) { f(t, SQLite(t)) })
 	t.Run("postgres", func(t *testing.T) { f(t, Postgres(servers.Postgres(t))) })
 }
 
-// Combinations runs f with and without actors on each database. The option node sets both;
-// the database is empty. With -short, f runs on SQLite without actors and on PostgreSQL with
-// actors only.
-func Combinations(t *testing.T, f func(t *testing.T, node Option)) {
+// ForEachCombination runs f on an empty SQLite and an empty PostgreSQL database, each with and without
+// actors. The node option selects the combination. With -short, f runs only on SQLite without
+// actors and on PostgreSQL with actors.
+func ForEachCombination(t *testing.T, f func(t *testing.T, node Option)) {
 	t.Helper()
 	for _, postgres := range []bool{false, true} {
 		for _, actors := range []bool{false, true} {
@@ -73,8 +73,8 @@ func Actors(on bool) Option {
 	return func(c *config.Config) { c.Actors.Enable = config.Switch(on) }
 }
 
-// InCluster makes a node a member of a cluster that uses the Redis at redis. join are the
-// gossip addresses of other members.
+// InCluster makes a node a member of a cluster. redis is the URL of the cluster's Redis server, and
+// join lists the gossip addresses of other members.
 func InCluster(name, redis string, join ...string) Option {
 	return func(c *config.Config) {
 		c.Cluster.NodeName, c.Cluster.RedisURL, c.Cluster.Secret = name, config.Secret(redis), ClusterSecret
@@ -82,8 +82,8 @@ func InCluster(name, redis string, join ...string) Option {
 	}
 }
 
-// Settings returns the settings of a node for tests: free ports of the loopback
-// interface and a short LEASE_TTL, changed by options in their order.
+// Settings returns the settings of a test node, with free loopback ports and a short LEASE_TTL. It
+// applies the options in order.
 func Settings(options ...Option) config.Config {
 	c := config.Default()
 	c.Server.Host, c.Server.Port, c.Server.InternalPort = "127.0.0.1", 0, 0
@@ -102,17 +102,17 @@ func Settings(options ...Option) config.Config {
 // the node, and fails the test if it does not stop gracefully.
 func Start(t testing.TB, options ...Option) *Node {
 	t.Helper()
-	return StartLogging(t, Logger(t), options...)
+	return StartWithLogger(t, Logger(t), options...)
 }
 
-// StartLogging is [Start] for a node that logs to log.
-func StartLogging(t testing.TB, log *slog.Logger, options ...Option) *Node {
+// StartWithLogger is [Start] for a node that logs to log.
+func StartWithLogger(t testing.TB, log *slog.Logger, options ...Option) *Node {
 	t.Helper()
-	return StartOptions(t, server.Options{Config: Settings(options...), Logger: log})
+	return StartWithOptions(t, server.Options{Config: Settings(options...), Logger: log})
 }
 
-// StartOptions is [Start] for a node with these options.
-func StartOptions(t testing.TB, o server.Options) *Node {
+// StartWithOptions is [Start] for a node with these options.
+func StartWithOptions(t testing.TB, o server.Options) *Node {
 	t.Helper()
 	return NewCluster(Config{}).startForTest(t, NodeConfig{options: &o})
 }
@@ -124,8 +124,8 @@ func StartUnready(t testing.TB, options ...Option) *Node {
 	return NewCluster(Config{}).startForTest(t, NodeConfig{options: &o, noWait: true})
 }
 
-// StartCluster is [Start] for one node with actors for each name. It waits until they agree,
-// see [Cluster.AwaitAgreement].
+// StartCluster starts one in-process node for each name, with actors enabled, and waits for
+// [Cluster.AwaitAgreement]. The test's cleanup stops the nodes.
 func StartCluster(t testing.TB, redis string, database Option, names ...string) []*Node {
 	t.Helper()
 	c := NewCluster(Config{Env: []string{"CLUSTER_SECRET=" + ClusterSecret}})
@@ -158,7 +158,7 @@ func (c *Cluster) startForTest(t testing.TB, nc NodeConfig) *Node {
 	return n
 }
 
-// Logger writes warnings to the test's log.
+// Logger returns a logger that writes warnings and errors to the test's log.
 func Logger(t testing.TB) *slog.Logger {
 	levels, err := telemetry.ParseLevels("warn")
 	if err != nil {
@@ -167,8 +167,8 @@ func Logger(t testing.TB) *slog.Logger {
 	return telemetry.NewLogger(t.Output(), levels, telemetry.FormatText)
 }
 
-// Client returns a client of the nodes at urls. It does not retry, so that the test
-// sees every response. change may be nil.
+// Client returns a client for the nodes at urls. It does not retry, so that the test sees every
+// response. If change is not nil, it can modify the client's configuration.
 func Client(t testing.TB, change func(*catbird.Config), urls ...string) *catbird.Client {
 	t.Helper()
 	cfg := catbird.Config{BaseURLs: urls, Token: catbird.HS256([]byte(Secret), ""), Attempts: 1}
@@ -183,22 +183,23 @@ func Client(t testing.TB, change func(*catbird.Config), urls ...string) *catbird
 	return c
 }
 
-// Admin returns a client of the admin API of a node from [Start] or [StartCluster].
+// Admin returns a client for the admin API of a node from [Start] or [StartCluster].
 func (n *Node) Admin(t testing.TB) *admin.Client {
 	t.Helper()
 	cfg, err := config.AdminClient(n.secret, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := admin.NewClient(cfg, "", "https://"+n.Internal())
+	c, err := admin.NewClient(cfg, "", "https://"+n.InternalAddr())
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-// StartProcesses returns a cluster whose nodes are processes of the test binary, which
-// must run them; see [Main]. The test's cleanup kills them.
+// StartProcesses returns a cluster whose nodes are child processes of the test binary, and starts
+// the named nodes. The binary must handle the argument "serve"; see [Main]. The test's cleanup
+// kills the nodes.
 func StartProcesses(t testing.TB, cfg Config, names ...string) *Cluster {
 	t.Helper()
 	var err error
@@ -224,8 +225,8 @@ func StartProcesses(t testing.TB, cfg Config, names ...string) *Cluster {
 	return c
 }
 
-// Client returns a client of these nodes that does not retry. It finds them at their new
-// addresses after a restart.
+// Client returns a client for the named nodes. It does not retry, and keeps working when a restart
+// changes their addresses.
 func (c *Cluster) Client(t testing.TB, names ...string) *catbird.Client {
 	t.Helper()
 	var urls []string
@@ -235,8 +236,8 @@ func (c *Cluster) Client(t testing.TB, names ...string) *catbird.Client {
 	return Client(t, func(cfg *catbird.Config) { cfg.HTTP = &http.Client{Transport: c.Transport()} }, urls...)
 }
 
-// Get sends a GET request on a new connection. status is 0 if there is no response, and
-// body the error.
+// Get sends a GET request on a new connection. If the request fails, status is 0 and body contains
+// the error message.
 func Get(t testing.TB, url string) (status int, header http.Header, body string) {
 	t.Helper()
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: 5 * time.Second}).DialContext}
@@ -253,8 +254,8 @@ func Get(t testing.TB, url string) (status int, header http.Header, body string)
 	return resp.StatusCode, resp.Header, string(b)
 }
 
-// Await calls cond until it returns true. It fails the test after [DefaultTimeout]; what
-// names the awaited event.
+// Await calls cond until it returns true. It fails the test after [DefaultTimeout]. what
+// describes the condition in the failure message.
 func Await(t testing.TB, what string, cond func() bool) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)

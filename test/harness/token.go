@@ -7,8 +7,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// Token returns a token of did that is signed with secret, a node's JWT_SECRET, and valid for
-// a day. Nodes accept it more than once and for all methods if they run with
+// Token returns a service token for did that is valid for a day. secret must be the nodes'
+// JWT_SECRET. Nodes accept the token repeatedly and for any method if they run with
 // ENFORCE_JTI=false and ENFORCE_LXM=false.
 func Token(secret, did string) (string, error) {
 	now := time.Now()

@@ -93,7 +93,7 @@ func (e *fixture) sendMessage(did, convo, text string, epoch int, key string) (i
 // A non-member and a former member try to access a conversation on every endpoint, by its id and by
 // the ids of its content.
 func TestAccessToOtherConversations(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		e := newFixture(t, database)
 		e.checkNonMember()
 		e.checkFormerMember()

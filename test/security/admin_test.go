@@ -90,7 +90,7 @@ func (i *injector) injectAdmin(point injectionPoint, text string) string {
 		body = strings.NewReader(content)
 	}
 	plain := headerSafe(text)
-	status, response := i.send(verb, "https://"+i.node.Internal()+target, body, http.Header{
+	status, response := i.send(verb, "https://"+i.node.InternalAddr()+target, body, http.Header{
 		"X-Request-Id": {plain}, "Traceparent": {plain}, "User-Agent": {plain},
 	})
 	name, _ := response["error"].(string)
@@ -148,13 +148,13 @@ func (i *injector) adminState(convo string) (s adminState) {
 // Text in requests to the admin API is only data: it causes no internal error, changes nothing, and
 // cannot add lines to the log.
 func TestInjectionThroughTheAdminAPI(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		format, clustered := telemetry.FormatJSON, func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret }
 		if strings.HasSuffix(t.Name(), "postgres") {
 			format, clustered = telemetry.FormatText, harness.InCluster("a", servers.Redis(t)) // leases are looked up, too
 		}
 		var log syncBuffer
-		n := harness.StartLogging(t, log.logger(t, format), database, harness.Actors(true), clustered)
+		n := harness.StartWithLogger(t, log.logger(t, format), database, harness.Actors(true), clustered)
 		clients, operators := newInjector(t, n), newInjector(t, n)
 		canary := clients.createConvo()
 		before := clients.adminState(canary)

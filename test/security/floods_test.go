@@ -74,7 +74,7 @@ func startWithDIDs(t *testing.T, change ...harness.Option) (c *catbird.Client, s
 	change = append([]harness.Option{harness.SQLite(t), harness.Actors(true), func(c *config.Config) {
 		c.Auth.DevTokens, c.Auth.JWTSecret, c.Auth.ServiceDID = false, "", service
 	}}, change...)
-	n := harness.StartOptions(t, server.Options{Config: harness.Settings(change...), Logger: harness.Logger(t), DIDTransport: i})
+	n := harness.StartWithOptions(t, server.Options{Config: harness.Settings(change...), Logger: harness.Logger(t), DIDTransport: i})
 	sign = catbird.DIDKeys(i.keys, service)
 	return harness.Client(t, func(c *catbird.Config) { c.Token = sign }, n.URL), sign, n.URL
 }
@@ -165,7 +165,7 @@ func TestContentLengthIsNotCharged(t *testing.T) {
 	const connections, inFlightBytes = 48, 512 << 20
 	headers := fmt.Sprintf("Content-Length: %d\r\nExpect: 100-continue\r\n", inFlightBytes/connections)
 	for range connections {
-		conn := dial(t, n.Clients())
+		conn := dial(t, n.ClientAddr())
 		if _, err := io.WriteString(conn, postHeader(t, "createConvo", headers)); err != nil {
 			t.Fatal(err)
 		}

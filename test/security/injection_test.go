@@ -246,13 +246,13 @@ func find(v any, field string) (string, bool) {
 // Text in any field of any method is only data: it is stored unchanged or refused, it damages no
 // table, and it cannot add lines to the log.
 func TestInjectionThroughEveryField(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		format := telemetry.FormatJSON
 		if strings.HasSuffix(t.Name(), "postgres") {
 			format = telemetry.FormatText
 		}
 		var log syncBuffer
-		n := harness.StartLogging(t, log.logger(t, format), database, harness.Actors(true))
+		n := harness.StartWithLogger(t, log.logger(t, format), database, harness.Actors(true))
 		i := newInjector(t, n)
 		canary := i.createConvo()
 		fields := 0

@@ -48,7 +48,7 @@ func TestInternalPortRequiresACertificate(t *testing.T) {
 		"of nodes without a secret": nodeCredentials(t, "").ServerConfig().Certificates,
 	} {
 		for _, protocol := range []string{"http/1.1", transport.Protocol} {
-			c := tls.Client(dial(t, n.Internal()), &tls.Config{
+			c := tls.Client(dial(t, n.InternalAddr()), &tls.Config{
 				InsecureSkipVerify: true, Certificates: certificates, NextProtos: []string{protocol},
 			})
 			_, _ = io.WriteString(c, "PUT /flags HTTP/1.1\r\nHost: x\r\nContent-Length: 21\r\n\r\n"+`{"actorSystem":false}`) // the connection may be closed
@@ -57,7 +57,7 @@ func TestInternalPortRequiresACertificate(t *testing.T) {
 			}
 		}
 	}
-	if got := exchange(t, n.Internal(), "GET /flags HTTP/1.1\r\nHost: x\r\n\r\n"); len(got) != 1 || got[0].status != http.StatusBadRequest {
+	if got := exchange(t, n.InternalAddr(), "GET /flags HTTP/1.1\r\nHost: x\r\n\r\n"); len(got) != 1 || got[0].status != http.StatusBadRequest {
 		t.Errorf("plain HTTP: %v", got)
 	}
 	if f, err := n.Admin(t).Flags(t.Context()); err != nil || !f.ActorSystem {
@@ -79,7 +79,7 @@ func queryEpochAsNode(t *testing.T, n *harness.Node, secret config.Secret, dial 
 			t.Error(err)
 		}
 	}()
-	return c.Call(ctx, "a", n.Internal(), transport.Request{Convo: "00ff", Caller: alice, MustServe: true})
+	return c.Call(ctx, "a", n.InternalAddr(), transport.Request{Convo: "00ff", Caller: alice, MustServe: true})
 }
 
 // Nodes of another cluster are refused. A recorded connection between nodes reveals no secrets and
@@ -97,7 +97,7 @@ func TestForgedNodesAreRefused(t *testing.T) {
 	if err != nil || r.Status != transport.Refused || r.Refusal.Code != conversation.ConvoNotFound {
 		t.Fatalf("a node of this cluster: %+v, %v", r, err)
 	}
-	c := dial(t, n.Internal())
+	c := dial(t, n.InternalAddr())
 	if _, err := io.WriteString(c, recording.String()); err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 // Mallory tries this with accounts that she does not add, and with an account that she adds
 // repeatedly.
 func TestExhaustingKeyPackagesOfOthers(t *testing.T) {
-	harness.Combinations(t, drainKeyPackages)
+	harness.ForEachCombination(t, drainKeyPackages)
 }
 
 func drainKeyPackages(t *testing.T, node harness.Option) {

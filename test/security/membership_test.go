@@ -26,7 +26,7 @@ func mlsCommit(t *testing.T, convo string, epoch uint64) string {
 // A stranger adds an account to a conversation and leaves. The remaining member can leave too,
 // which closes the conversation.
 func TestEverybodyCanLeave(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		e := newEmptyFixture(t, database)
 		for _, mls := range []bool{false, true} {
 			convo := e.createConvo()
@@ -52,7 +52,7 @@ func TestEverybodyCanLeave(t *testing.T) {
 
 // New members can read the log from the commit that added them, on all endpoints.
 func TestNewMembersCannotReadOldMessages(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		e := newEmptyFixture(t, database)
 		convo := e.createConvo()
 		past := e.sendMessage(alice, convo, "before carol", 0, "")                                       // seq 1
@@ -98,7 +98,7 @@ func fieldValues(list any, name string) string {
 // When the creator leaves, the member who joined first takes over the right to
 // remove others.
 func TestCreatorLeaves(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		e := newEmptyFixture(t, database)
 		convo := e.createConvo()
 		e.mustSucceed(alice, "addMembers", map[string]any{"convoId": convo, "didList": []string{dave}})
@@ -140,7 +140,7 @@ func TestMLSGroupsAreDetected(t *testing.T) {
 
 // Members of an MLS group are in its ratchet tree, and only a commit can add them.
 func TestMLSGroupsRequireACommit(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		e := newEmptyFixture(t, database)
 		convo := e.createConvo()
 		e.mustSucceed(alice, "commit", map[string]any{"convoId": convo, "commit": mlsCommit(t, convo, 0)})

@@ -90,9 +90,9 @@ func TestHostileBodies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			address := n.Clients()
+			address := n.ClientAddr()
 			if tt.status == http.StatusUnauthorized || tt.status == http.StatusOK || tt.status == http.StatusNotFound {
-				address = longTimeoutNode.Clients()
+				address = longTimeoutNode.ClientAddr()
 			}
 			c := dial(t, address)
 			if _, err := io.WriteString(c, tt.head); err != nil {
@@ -162,7 +162,7 @@ func TestHostileHeaders(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := exchange(t, n.Clients(), tt.raw)
+			got := exchange(t, n.ClientAddr(), tt.raw)
 			if len(got) == 0 && tt.status == http.StatusRequestHeaderFieldsTooLarge {
 				return // the connection was reset before the response was read
 			}
@@ -173,7 +173,7 @@ func TestHostileHeaders(t *testing.T) {
 	}
 	t.Run("endless headers", func(t *testing.T) {
 		t.Parallel()
-		c := dial(t, n.Clients())
+		c := dial(t, n.ClientAddr())
 		if written := writeUntilClosed(c, "X: y\r\n"+strings.Repeat("Y: zzzzzzzz\r\n", 1000)); written > 32<<20 {
 			t.Errorf("the node read %d bytes of headers", written)
 		}
@@ -184,7 +184,7 @@ func TestHostileHeaders(t *testing.T) {
 func TestSlowHeader(t *testing.T) {
 	t.Parallel()
 	n := harness.Start(t, harness.SQLite(t))
-	c := dial(t, n.Clients())
+	c := dial(t, n.ClientAddr())
 	if _, err := io.WriteString(c, "GET /health/live HTTP/1.1\r\nHost: x\r\nX-Slow: "); err != nil {
 		t.Fatal(err)
 	}
@@ -238,7 +238,7 @@ func TestSmuggledRequests(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := exchange(t, n.Clients(), tt.raw)
+			got := exchange(t, n.ClientAddr(), tt.raw)
 			if len(got) == 0 || got[0].status != tt.status {
 				t.Fatalf("got %v, want status %d first", got, tt.status)
 			}
@@ -250,7 +250,7 @@ func TestSmuggledRequests(t *testing.T) {
 		})
 	}
 	// Two normal requests on one connection are both served.
-	got := exchange(t, n.Clients(), hidden+hidden)
+	got := exchange(t, n.ClientAddr(), hidden+hidden)
 	if len(got) != 2 || got[0].status != 200 || got[1].status != 200 {
 		t.Errorf("two normal requests get %v", got)
 	}

@@ -13,7 +13,7 @@ import (
 // The largest welcome for the maximum number of members takes a few times its size in memory, not a
 // copy for each member.
 func TestLargeWelcomeForManyMembers(t *testing.T) {
-	harness.Databases(t, func(t *testing.T, database harness.Option) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		e := newFixture(t, database)
 		members := make([]string, conversation.MaxInitialMembers)
 		for i := range members {

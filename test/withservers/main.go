@@ -1,7 +1,7 @@
-// Command withservers runs a command with PostgreSQL and Redis. It starts both for the duration of the command
-// and sets TEST_DATABASE_URL and TEST_REDIS_URL, unless they are already set. As root on Debian it installs
-// missing programs, including the C compiler for the race detector. It exits with the exit code of the
-// command, or with 1 if a server cannot be started.
+// Command withservers runs a command with PostgreSQL and Redis. It starts both for the duration of
+// the command and sets TEST_DATABASE_URL and TEST_REDIS_URL, unless they are already set. When run
+// as root on Debian, it installs missing packages, including the C compiler for the race detector.
+// It exits with the command's exit code, or with 1 if a server cannot be started.
 package main
 
 import (
@@ -35,12 +35,12 @@ func run(args []string) int {
 		fmt.Fprintln(os.Stderr, "withservers:", err)
 		return 1
 	}
-	return execute(args, env)
+	return runCommand(args, env)
 }
 
 // service is a server that tests need.
 type service struct {
-	variable string
+	variable string   // environment variable for the server's URL
 	packages []string // Debian packages
 	start    func() (*servers.Server, error)
 }
@@ -56,8 +56,8 @@ func startPostgres() (*servers.Server, error) {
 	return servers.StartPostgresWith("fsync=off", "full_page_writes=off", "wal_init_zero=off", "wal_level=minimal", "max_wal_senders=0")
 }
 
-// startServers starts the servers that are needed, and returns variables with their URLs. The caller must call
-// closeAll, also after an error.
+// startServers starts each server whose variable is not set, and returns the variables with their
+// URLs. The caller must call closeAll, even after an error.
 func startServers(ctx context.Context) (env []string, closeAll func(), err error) {
 	var started []*servers.Server
 	closeAll = func() {
@@ -69,7 +69,7 @@ func startServers(ctx context.Context) (env []string, closeAll func(), err error
 	if _, err := exec.LookPath("gcc"); err != nil && os.Getenv("CC") == "" {
 		missing = append(missing, "gcc", "libc6-dev")
 	}
-	if err := servers.InstallPackages(ctx, logger{}, missing, errors.New("the race detector needs a C compiler (apt-get install gcc libc6-dev)")); err != nil {
+	if err := servers.InstallPackages(ctx, prefixWriter{}, missing, errors.New("the race detector needs a C compiler (apt-get install gcc libc6-dev)")); err != nil {
 		return nil, closeAll, err
 	}
 	for _, s := range services {
@@ -78,7 +78,7 @@ func startServers(ctx context.Context) (env []string, closeAll func(), err error
 		}
 		server, err := s.start()
 		if err != nil {
-			if err := servers.InstallPackages(ctx, logger{}, s.packages, err); err != nil {
+			if err := servers.InstallPackages(ctx, prefixWriter{}, s.packages, err); err != nil {
 				return nil, closeAll, err
 			}
 			if server, err = s.start(); err != nil {
@@ -91,15 +91,15 @@ func startServers(ctx context.Context) (env []string, closeAll func(), err error
 	return env, closeAll, nil
 }
 
-// logger writes to standard error with the name of this command.
-type logger struct{}
+// prefixWriter writes to standard error, with the name of this command as a prefix.
+type prefixWriter struct{}
 
-func (logger) Write(p []byte) (int, error) {
+func (prefixWriter) Write(p []byte) (int, error) {
 	_, err := fmt.Fprintf(os.Stderr, "withservers: %s", p)
 	return len(p), err
 }
 
-func execute(args, env []string) int {
+func runCommand(args, env []string) int {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.Env = append(os.Environ(), env...)

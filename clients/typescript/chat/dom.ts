@@ -9,7 +9,7 @@ export const fromTemplate = (selector: string) =>
 
 let noticeTimer: number | undefined
 
-/** Shows a line above the input for `ms` milliseconds, by default until the next notice. */
+/** Shows a line above the input for `ms` milliseconds, or until the next notice if `ms` is omitted. */
 export function notice(text: string, ms?: number): void {
   find('#notice').textContent = text
   clearTimeout(noticeTimer)

@@ -85,9 +85,9 @@ class ResponseError extends CatbirdError {
   }
 }
 
-/** Calls the server with a session and retries. After a temporary error, the outcome of a call is unknown. */
+/** Calls the server, managing the session and retries. After a temporary error, the outcome of a call is unknown. */
 export class Api {
-  /** Whether the server has listed this device before. */
+  /** Whether this device has registered with the server. */
   registered = false
   #session?: Promise<string>
 
@@ -119,13 +119,13 @@ export class Api {
   accessToken(): Promise<string> {
     return (this.#session ??= this.#createSession().catch(cause => {
       this.#session = undefined
-      // Without a session the request was not sent, so this error must not count as its refusal.
+      // Without a session the request was not sent, so this error must not count as a refusal of the request.
       const { code, message } = toError(cause, 'NetworkError')
       throw new CatbirdError(code, `cannot create a session: ${message}`, { cause, temporary: true })
     }))
   }
 
-  /** Ends the device unless it is among the account's devices. */
+  /** Stops this device and throws DeviceRemoved unless `devices` includes it. */
   requireListed(devices: OfDevice[]): void {
     if (devices.some(d => d.deviceId === this.options.deviceId)) return
     this.lifetime.end(new CatbirdError('DeviceRemoved', 'this device was removed from the account'))

@@ -1,4 +1,4 @@
-/** Promise.withResolvers, which Node 20 lacks. A rejection that nobody awaits is ignored. */
+/** A substitute for Promise.withResolvers, which Node 20 lacks. Unhandled rejections are ignored. */
 export class Deferred<T = void> {
   resolve!: (value: T) => void
   reject!: (error: unknown) => void
@@ -16,7 +16,7 @@ export class Deferred<T = void> {
 export const backoff = (failures: number, max = 30_000) =>
   Math.min(100 * 2 ** failures, max) * (0.5 + Math.random() / 2)
 
-/** The lifetime of a device. Unlike an AbortSignal in Node, it takes any number of listeners without a warning. */
+/** The lifetime of a device. Unlike an AbortSignal in Node, it accepts any number of listeners without a warning. */
 export class Lifetime {
   reason?: Error
   readonly #listeners = new Set<() => void>()
@@ -30,7 +30,7 @@ export class Lifetime {
     if (this.reason) throw this.reason
   }
 
-  /** Runs `work`, and calls `cancel` if the lifetime ends meanwhile. */
+  /** Runs `work`, and calls `cancel` if the lifetime ends before the work is done. */
   async during<T>(work: () => Promise<T>, cancel: () => void): Promise<T> {
     this.throwIfEnded()
     this.#listeners.add(cancel)

@@ -58,7 +58,7 @@ export class Catbird {
     return client
   }
 
-  /** Whether live events arrive. */
+  /** Whether the client is connected and receives live events. */
   get online(): boolean {
     return this.#online
   }

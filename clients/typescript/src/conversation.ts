@@ -15,7 +15,7 @@ export interface Owner {
 /**
  * An encrypted conversation. Changes are stored, and then sent in order, exactly once. Their promises
  * resolve when the server has stored them, so they stay pending while the device is offline.
- * Up to 100 changes can wait.
+ * Up to 100 changes can be queued.
  */
 export class Conversation {
   readonly #owner: Owner
@@ -83,7 +83,7 @@ export class Conversation {
     }
   }
 
-  /** Adds up to 50 accounts with all their devices. Members are skipped. */
+  /** Adds up to 50 accounts with all their devices. Existing members are skipped. */
   add(...dids: string[]): Promise<void> {
     return this.#change({ kind: 'add', dids })
   }
@@ -108,7 +108,7 @@ export class Conversation {
     return this.#change({ kind: 'updateKeys' })
   }
 
-  /** Moves all members to a new group, and makes this one read-only. Throws ConvoReplaced if another member was first. */
+  /** Moves all members to a new group and makes this one read-only. Throws ConvoReplaced if it is already replaced. */
   async replace(): Promise<Conversation> {
     const successor = randomId()
     await this.#change({ kind: 'replace', successor })

@@ -155,7 +155,7 @@ export class Device implements Operations, Backend {
       case 'read':
         return this.context.emit({ kind: 'read', convoId: worker.id, seq: event.seq })
       case 'ephemeral':
-        // Payloads of another epoch cannot be decrypted.
+        // Payloads from another epoch cannot be decrypted.
         this.#receiveEphemeral(worker, event.sender, fromBase64(event.payload.$bytes)).catch(() => {})
     }
   }
@@ -179,7 +179,7 @@ export class Device implements Operations, Backend {
   }
 
   async #fetchConversations(): Promise<void> {
-    // Lists of members are expensive, and only needed when events may have been lost.
+    // Member lists are expensive, and only needed when events may have been lost.
     const connections = this.#connections
     const members = connections !== this.#listedConnections
     const unlisted = new Set([...this.#workers.values()].filter(w => w.state.current.info.status !== 'removed'))

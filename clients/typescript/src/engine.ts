@@ -1,4 +1,4 @@
-/** A device and its public key. The MLS credential is a basic one with the identity `did#deviceId`. */
+/** A device and its public key. It uses an MLS basic credential with the identity `did#deviceId`. */
 export interface DeviceKey {
   did: string
   deviceId: string

@@ -1,9 +1,9 @@
-/** The errors that the client raises itself. The server's are listed in docs/api.md. */
+/** The errors that the client raises itself. Server errors are listed in docs/api.md. */
 export type ClientErrorCode =
   | 'Closed' // close() was called. Stored changes continue after the next open().
   | 'DeviceRemoved' // The account has removed this device.
   | 'GroupBroken' // The device cannot join the MLS group. See Conversation.replace.
-  | 'IdentityUnavailable' // Identity.verify or Identity.publish has thrown.
+  | 'IdentityUnavailable' // Identity.verify or Identity.publish threw an error.
   | 'InvalidMessage' // An entry of the log cannot be processed.
   | 'NetworkError'
   | 'NoKeyPackages' // The account has no trusted device that can be added.

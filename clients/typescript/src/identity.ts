@@ -8,10 +8,10 @@ import type { DeviceKey } from './engine.js'
 export interface Identity {
   /**
    * Reports whether the key belongs to the device. A conversation remembers an accepted key while
-   * it is in the group. Throw if the answer is unknown: sending fails, and receiving waits.
+   * it is in the group. Throw if the key cannot be checked: sending then fails, and receiving waits.
    */
   verify(device: DeviceKey, store: IdentityStore): Promise<boolean>
-  /** Announces the key of this device before its first use. It may be called again after a crash. */
+  /** Publishes the key of this device before its first use. It may be called again after a crash. */
   publish?(device: DeviceKey): Promise<void>
 }
 
@@ -21,7 +21,7 @@ export interface IdentityStore {
   set(key: string, value: Uint8Array): Promise<void>
 }
 
-/** For development only: accepts the first key of each device, so the server can invent devices. */
+/** For development only: accepts the first key of each device, so the server can add fake devices. */
 export function trustOnFirstUse(): Identity {
   console.warn('Catbird: trust on first use is for development only. The server can impersonate any account.')
   let last: Promise<unknown> = Promise.resolve() // Concurrent calls must not both see a first use.
@@ -50,7 +50,7 @@ export interface RepositoryOptions {
   putRecord(input: { repo: string; collection: string; rkey: string; record: DeviceRecord }): Promise<unknown>
   /** Default: https://plc.directory. */
   plcDirectory?: string
-  /** Other accounts choose the hosts. On a server, pass a fetch that refuses private addresses. */
+  /** Other accounts control which hosts are contacted. On a server, pass a fetch that rejects private addresses. */
   fetch?: typeof fetch
 }
 

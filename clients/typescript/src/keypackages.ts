@@ -51,7 +51,7 @@ export class KeyPackages {
     await api.call('publishKeyPackages', { deviceId, keyPackages, replace, idempotencyKey: randomId() })
   }
 
-  /** Deletes the private keys of a package that was used to join, unless it is a last resort. */
+  /** Deletes the private keys of a package that was used to join, unless it is a last-resort package. */
   async consume(hash: string): Promise<void> {
     await this.#save(this.stored.filter(k => k.lastResort || k.hash !== hash))
     this.refill.wake()
@@ -63,7 +63,7 @@ export class KeyPackages {
   }
 }
 
-/** Returns a key package for each trusted device of `dids` except this one. Each of `required` must have one. */
+/** Returns a key package for each trusted device of `dids` except this one. Throws if a `required` DID has none. */
 export async function fetchKeyPackages(context: Context, dids: string[], required: string[]) {
   const { api, engine, signer } = context
   const { keyPackages } = await api.call('getKeyPackages', { dids, cipherSuite: engine.cipherSuite })
@@ -87,6 +87,6 @@ function ownerOf({ engine }: Context, keyPackage: Uint8Array) {
   try {
     return engine.keyPackageOwner(keyPackage)
   } catch {
-    return undefined // One faulty device must not keep the account's others out.
+    return undefined // One faulty device must not prevent adding the account's other devices.
   }
 }

@@ -9,7 +9,7 @@ import type { Patch, Pending, State } from './state.js'
 
 const MAX_BUFFERED = 100
 
-/** Applies the server's log to a conversation, in order, and each entry once. */
+/** Applies the server's log to a conversation, in order and exactly once. */
 export class Log {
   readonly #buffer = new Map<number, Entry>()
   #lastSeq = 0

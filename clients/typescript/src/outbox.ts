@@ -20,7 +20,7 @@ export class Outbox {
     return this.state.current.outbox[0]
   }
 
-  /** Queues a change unless its id is known, and waits for its outcome. */
+  /** Queues a change unless its id was used before, and waits for its outcome. */
   async add(change: Change): Promise<void> {
     const { outbox, finished } = this.state.current
     const outcome = finished.find(f => f.id === change.id)

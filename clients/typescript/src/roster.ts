@@ -12,7 +12,7 @@ const fingerprint = (leaf: Leaf) => `${leaf.did}#${leaf.deviceId} ${toBase64(lea
 /**
  * Decides which leaves belong in a group: those that the server lists and the Identity accepts.
  *
- * The device processes commits that add other leaves, and removes these leaves before it sends.
+ * The device accepts a commit that adds any other leaf, but removes that leaf before it sends a message.
  * Refusing such a commit would let one forged or revoked key block the group forever.
  */
 export class Roster {
@@ -46,7 +46,7 @@ export class Roster {
   /** Returns the leaves to remove, including those of `account`, or undefined if `group` is out of date. */
   async unwanted(group: Group, account?: string): Promise<Leaf[] | undefined> {
     const { peers } = group
-    // Only a fresh list justifies a removal: a leaf may be newer than the cached one.
+    // Only a fresh list justifies a removal: a leaf may be newer than the cached list.
     if (this.#fetchedVersion !== this.#version || !this.context.online || !peers.every(leaf => this.#lists(leaf))) {
       if ((await this.refresh()) !== group.epoch) return undefined
     }
@@ -56,7 +56,7 @@ export class Roster {
     return peers.filter(leaf => !wanted.has(leaf))
   }
 
-  /** Reports whether a message of `sender` may be shown. */
+  /** Reports whether a message from `sender` may be shown. */
   async trusts(group: Group, sender: Leaf): Promise<boolean> {
     try {
       return (await this.verify(group, [sender])).has(sender)
@@ -70,7 +70,7 @@ export class Roster {
     }
   }
 
-  /** Returns those of `leaves` that the Identity accepts, and remembers them. */
+  /** Returns the leaves that the Identity accepts, and caches the result. */
   async verify(group: Group, leaves: Leaf[]): Promise<Set<Leaf>> {
     const trusted = new Set(this.state.current.trusted)
     const unknown = leaves.filter(leaf => !trusted.has(fingerprint(leaf)))

@@ -56,7 +56,7 @@ export class State {
     if (stored) this.current = { ...stored, group: stored.group && this.context.engine.decode(stored.group) }
   }
 
-  /** Applies the patch at once, and resolves when it is stored. */
+  /** Applies the patch in memory immediately, and resolves when it is stored. */
   async update(patch: Patch): Promise<void> {
     const info = { ...this.current.info, ...patch.info }
     this.current = { ...this.current, ...patch, info }
@@ -70,14 +70,14 @@ export class State {
       await this.update({ info })
   }
 
-  /** Shows the conversation to the app, once the server has confirmed that it exists. */
+  /** Emits the conversation's info to the app, once the server has confirmed that it exists. */
   announce(info = this.current.info): void {
     if (info.members.length > 0) this.context.emit({ kind: 'info', info })
   }
 
   /**
-   * Writes the next message, and returns the count that makes it part of the history. After a crash
-   * before that update, the device processes the entry again and overwrites the message.
+   * Writes the next message and returns the new messageCount, which the caller must store. If the
+   * process crashes in between, the device processes the entry again and overwrites the message.
    */
   async writeMessage(message: StoredMessage): Promise<number> {
     const { messageCount } = this.current.info

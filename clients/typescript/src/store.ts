@@ -38,7 +38,7 @@ export function memoryStore(): Store {
   }
 }
 
-/** Returns a store in the IndexedDB database `name`. Any number of tabs can use it at once. */
+/** Returns a store in the IndexedDB database `name`. Any number of tabs can use it concurrently. */
 export function indexedDBStore(name: string): Store {
   return {
     sharedName: `catbird/${name}`,
@@ -60,7 +60,7 @@ export function indexedDBStore(name: string): Store {
 
 /**
  * Encodes and encrypts the values of a store. Operations run in the order of the calls.
- * A failure ends the device, because its state in memory is then ahead of the store.
+ * A failure stops the device, because its state in memory is then ahead of the store.
  */
 export class Records {
   #last: Promise<unknown> = Promise.resolve()

@@ -10,7 +10,7 @@ export type ServerEvent =
   | { kind: 'ephemeral'; convoId: string; sender: string; payload: Bytes }
 
 const CONNECT_TIMEOUT_MS = 20_000
-// Browsers hide pings, so a silent connection cannot be told from a broken one.
+// Browsers do not expose pings, so an idle connection is indistinguishable from a broken one.
 const SILENCE_TIMEOUT_MS = 120_000
 
 /** Delivers live events until the lifetime ends, and reconnects with backoff. */
@@ -22,7 +22,7 @@ export async function subscribe(
 ): Promise<void> {
   for (let failures = 0; !lifetime.reason; failures++) {
     try {
-      // A WebSocket does not reveal a 401. This call renews an expired session.
+      // The WebSocket API does not expose a 401 response, so this call renews an expired session first.
       api.requireListed((await api.call('getDevices', {}, 2)).devices)
       await connect(api, lifetime, event => {
         if (event.kind === 'ready') failures = 0

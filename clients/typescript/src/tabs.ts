@@ -16,7 +16,7 @@ type Packet =
 /**
  * Shares a device between browser tabs. The tab that holds a Web Lock runs the device, and the
  * others call it through a BroadcastChannel. When that tab closes, another one gets the lock,
- * and all tabs repeat their unanswered calls.
+ * and all tabs repeat their pending calls.
  */
 export class SharedDevice implements Backend {
   readonly #channel: BroadcastChannel
@@ -66,7 +66,7 @@ export class SharedDevice implements Backend {
 
   async #lead(name: string, options: Options): Promise<void> {
     const { signal } = this.#closing
-    // This second lock keeps two accounts from claiming an empty store at once.
+    // This second lock keeps two accounts from claiming an empty store concurrently.
     this.#device = await navigator.locks.request(name, () =>
       Device.open(options, event => this.#broadcast({ kind: 'event', event })),
     )

@@ -28,7 +28,7 @@ const clientConfig: mls.ClientConfig = {
 /** Returns the default engine, which uses ts-mls and Web Crypto. */
 export async function tsMls(): Promise<Engine> {
   const suite = await mls.getCiphersuiteImpl(mls.getCiphersuiteFromName(CIPHER_SUITE))
-  // A commit hashes hundreds of short inputs. For those, JavaScript is faster than a call of Web Crypto.
+  // A commit hashes hundreds of short inputs. For those, JavaScript is faster than calling Web Crypto.
   suite.hash.digest = async data => sha256(data)
   suite.kdf.extract = async (salt, secret) => extract(sha256, secret, salt)
   suite.kdf.expand = async (key, info, length) => expand(sha256, key, info, length)

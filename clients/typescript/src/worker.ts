@@ -58,7 +58,7 @@ export class Worker {
     this.task.wake()
   }
 
-  /** Takes in an entry of getConvos, which may be older than the stored state. */
+  /** Merges an entry from getConvos, which may be older than the stored state. */
   async observe(view: ConvoView): Promise<void> {
     const { info } = this.state.current
     await this.state.updateInfo({
@@ -191,7 +191,7 @@ export class Worker {
     if (!welcome) return
     if (welcome.keyPackage) await this.keyPackages.consume(welcome.keyPackage)
     // An unusable welcome is confirmed too, because the server would keep offering it.
-    // The server confirms the newest welcome, which is another one if the account was added again.
+    // The server confirms the newest welcome, which is a different one if the account was added again.
     const input = { convoId: this.id, deviceId: signer.deviceId }
     const newest = await api.call('getWelcome', input).catch(ignore('WelcomeNotFound'))
     if (newest?.epoch === welcome.epoch)
@@ -291,7 +291,7 @@ export class Worker {
       refusal = toError(error)
       if (refusal.temporary) throw refusal
     }
-    // The log decides, even after a refusal: the idempotency key of an earlier attempt may have expired.
+    // Check the log even after a refusal: the idempotency key of an earlier attempt may have expired.
     if (!this.state.current.group) await this.#findOwnCommit(pending)
     await this.log.catchUp()
     if (this.state.current.pending) await this.log.fetch()

@@ -1,4 +1,4 @@
-// Measures the figures of "Web chat" in docs/performance.md.
+// Measures the results in the "Web chat" section of docs/performance.md.
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import type { Page } from 'playwright-core'

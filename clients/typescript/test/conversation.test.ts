@@ -5,7 +5,7 @@ import { assertTexts, cluster, joined, newDid, next, open, pair, reaches, texts,
 import { LONG } from './support/cluster.js'
 import { assertLeaves } from './support/mls.js'
 
-test('members are invited, talk, are removed, return and leave', async t => {
+test('members can be invited, send messages, be removed, rejoin and leave', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await pair(t)
   await aliceChat.send('one')
   const carol = await open(t)
@@ -96,7 +96,7 @@ test('a device that was removed and added while offline joins again', async t =>
   await assertTexts((await open(t, { ...bob.options, fetch })).conversation(id), 'again')
 })
 
-test('lost responses, an ended session, junk and a large message lose and repeat nothing', async t => {
+test('messages arrive exactly once despite lost responses, a deleted session, junk and a large message', async t => {
   const seen = new Set<unknown>([undefined])
   const loseFirstResponse: typeof fetch = async (url, init) => {
     const response = await fetch(url, init)
@@ -115,7 +115,7 @@ test('lost responses, an ended session, junk and a large message lose and repeat
   assert.deepEqual(bob.errors, ['InvalidMessage'])
 })
 
-test('the last resort serves when key packages run out, and the supply is refilled', { skip: !LONG }, async t => {
+test('the last-resort key package is used when others run out, and they are refilled', { skip: !LONG }, async t => {
   const [alice, bob, carol] = await Promise.all([open(t), open(t), open(t)])
   const supply = async () =>
     (await cluster.call<{ keyPackages: unknown[] }>(bob.did, 'listKeyPackages', { deviceId: bob.deviceId })).keyPackages

@@ -8,7 +8,7 @@ import { fileStore } from '@catbird/client/node'
 import { assertTexts, cluster, joined, newDirectory, open, reaches, until } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 import { assertLeaves } from './support/mls.js'
-import type { Job } from './victim.js'
+import type { Job } from './crash-child.js'
 
 async function setUp(t: TestContext, operation: Job['operation'], steps: number) {
   const directory = newDirectory()
@@ -16,7 +16,7 @@ async function setUp(t: TestContext, operation: Job['operation'], steps: number)
   const [alice, bob] = await Promise.all([open(t, { identity, store: fileStore(directory) }), open(t, { identity })])
   const { id } = await alice.create({ members: operation === 'add' ? [] : [bob.did] })
   if (operation !== 'add') await joined(bob, id)
-  await alice.conversation(id).updateKeys() // Afterwards, Alice has no background work left to store.
+  await alice.conversation(id).updateKeys() // Afterward, Alice has no background work left to store.
   await alice.close()
   const scene = {
     bob,
@@ -35,7 +35,7 @@ async function setUp(t: TestContext, operation: Job['operation'], steps: number)
         operation,
         steps,
       }
-      const child = spawn(process.execPath, ['build/test/victim.js', JSON.stringify(job)], {
+      const child = spawn(process.execPath, ['build/test/crash-child.js', JSON.stringify(job)], {
         stdio: ['ignore', 'ignore', 'inherit'],
         timeout: 60_000,
       })

@@ -85,14 +85,14 @@ async function replacedGroup(t: TestContext) {
   }
 }
 
-test('devices, while nodes restart', { concurrency: true }, async t => {
+test('device management works while nodes restart', { concurrency: true }, async t => {
   const restarts = await cluster.whileRestarting(async () => {
     for (let round = 0; round < (LONG ? 5 : 1); round++) {
       await Promise.all([
         t.test('two devices share the conversations of an account', twoDevices),
         t.test('a lost device is removed from the group, and stops', lostDevice),
         t.test('a device that lost its state rejoins', rejoin),
-        t.test('a broken group is replaced once', replacedGroup),
+        t.test('a broken group is replaced exactly once', replacedGroup),
       ])
     }
   })

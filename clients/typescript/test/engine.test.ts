@@ -39,7 +39,7 @@ test('invalid key packages cause no unhandled rejection', async () => {
   await assert.rejects(group.commit(invalid, []), /signature/)
 })
 
-test('a leaf is removed once, even if its owner has also proposed that', async () => {
+test('a leaf is removed only once, even if its owner has also proposed the removal', async () => {
   const { group, join } = await add(await engine.createGroup(await newSigner(), 'c0ffee'))
   const state = { ...mls.decodeGroupState((await join()).encode(), 0)![0], clientConfig: defaultClientConfig }
   const { message } = await mls.createProposal(state, false, { proposalType: 'remove', remove: { removed: 1 } }, suite)

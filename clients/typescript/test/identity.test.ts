@@ -52,7 +52,7 @@ test('an untrusted key is refused in a key package, in a commit and in a welcome
 })
 
 for (const end of ['its PDS is back', 'it is removed']) {
-  test(`an account that cannot be verified holds up the conversation until ${end}`, async t => {
+  test(`an account that cannot be verified blocks the conversation until ${end}`, async t => {
     const { alice, bob, aliceChat, id } = await pair(t)
     unreachable.add(bob.did)
     const phone = await open(t, { did: bob.did, deviceId: 'phone', identity: { ...bob.options.identity, ...careless } })

@@ -44,7 +44,7 @@ test('the web chat', { skip: !LONG }, async t => {
     for (const page of [alice, bob]) await assertShown(page, history)
   }
 
-  await t.test('two windows talk while the owner is killed', async () => {
+  await t.test('two windows keep chatting while the owning node is killed', async () => {
     await say(alice, 'Climbing on Thursday?')
     await say(bob, 'Yes! I’ll bring the rope.')
     await say(alice, 'Hold on, I’m killing the node that owns this chat.')

@@ -1,10 +1,9 @@
-// Command fanout compares the delivery of live events by Catbird with that by centrifuge, the
-// library behind Centrifugo. It is a separate module, so that Catbird does not depend on
-// centrifuge.
+// Command fanout compares Catbird's delivery of live events with centrifuge, the library behind
+// Centrifugo. It is a separate module, so that Catbird does not depend on centrifuge.
 //
-// It starts itself as a server, connects subscribers, lets the server publish messages of 1 KiB,
-// and prints the server's memory for each idle connection and the deliveries per second. Neither
-// side stores anything: Catbird runs its router and its hub without a database.
+// It starts a copy of itself as the server, connects subscribers, and has the server publish 1 KiB
+// messages. It prints the server's memory per idle connection and the deliveries per second.
+// Neither side stores anything: Catbird runs its router and its hub without a database.
 package main
 
 import (
@@ -28,7 +27,7 @@ var (
 	members     = flag.Int("members", 2, "subscribers of each conversation")
 	burst       = flag.Int("burst", 1, "messages for each conversation before waiting for their delivery")
 	duration    = flag.Duration("duration", time.Second, "how long to publish")
-	isServer    = flag.Bool("serve", false, "be the server; it reads commands from standard input")
+	isServer    = flag.Bool("serve", false, "run as the server and read commands from standard input")
 )
 
 func main() {
@@ -43,7 +42,8 @@ func main() {
 	}
 }
 
-// measure leaves its connections and goroutines to the end of the process.
+// measure runs the benchmark and prints the result as JSON. It does not close its connections,
+// because the process exits afterward.
 func measure() error {
 	server := exec.Command(os.Args[0], append(os.Args[1:], "-serve")...)
 	server.Stderr = os.Stderr
@@ -90,7 +90,7 @@ func measure() error {
 	})
 }
 
-// connect returns when the subscription is active.
+// connect subscribes as user and returns once the subscription is active.
 func connect(address string, user int) (*websocket.Conn, error) {
 	dialer := websocket.Dialer{ReadBufferSize: 16 << 10}
 	ws, _, err := dialer.Dial("ws://"+address+"/xrpc/blue.catbird.mls.subscribeEvents", http.Header{"Authorization": {fmt.Sprint("Bearer ", user)}})
@@ -103,7 +103,7 @@ func connect(address string, user int) (*websocket.Conn, error) {
 	return ws, err
 }
 
-// receive calls delivered for each message. A frame of centrifuge has one on each line.
+// receive calls delivered for each message. A centrifuge frame has one message per line.
 func receive(ws *websocket.Conn, delivered func()) {
 	var frame bytes.Buffer
 	for _, r, err := ws.NextReader(); err == nil; _, r, err = ws.NextReader() {

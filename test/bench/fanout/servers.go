@@ -25,7 +25,8 @@ var ciphertext = bytes.Repeat([]byte{0x5a}, 1024)
 
 type publisher func(convo string, row conversation.Row) error
 
-// serve prints its address and its memory, and then runs commands until standard input ends.
+// serve starts a server, prints its address and memory usage, and then runs commands until
+// standard input is closed.
 func serve() error {
 	start := startCatbird
 	if *side == "centrifuge" {
@@ -54,17 +55,17 @@ func serve() error {
 	return nil
 }
 
-// memory returns the bytes of the heap and the stacks that are in use.
+// memory returns the heap and stack bytes in use.
 func memory() uint64 {
 	runtime.GC()
-	runtime.GC() // the second one empties pools
+	runtime.GC() // the second collection empties sync.Pools
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc + m.StackInuse
 }
 
 func convoOf(user string) string {
-	n, _ := strconv.Atoi(user) // connect sends numbers
+	n, _ := strconv.Atoi(user) // tokens are always numbers; see connect
 	return strconv.Itoa(n / *members)
 }
 
@@ -88,31 +89,33 @@ func startCentrifuge() (http.Handler, publisher, error) {
 }
 
 func startCatbird() (http.Handler, publisher, error) {
-	hub := events.New(events.Config{Store: noDatabase{}, Encode: router.EncodeEvent, Logger: slog.Default()})
+	hub := events.New(events.Config{Store: fakeStore{}, Encode: router.EncodeEvent, Logger: slog.Default()})
 	hub.Start()
-	store := events.NewStore(noDatabase{}, hub)
-	handler, err := router.New(router.Config{Store: store, Events: hub, Verifier: anyToken{}, Dispatcher: struct{ router.Dispatcher }{}})
+	store := events.NewStore(fakeStore{}, hub)
+	handler, err := router.New(router.Config{Store: store, Events: hub, Verifier: fakeVerifier{}, Dispatcher: struct{ router.Dispatcher }{}})
 	return handler, func(convo string, row conversation.Row) error {
 		_, err := store.Append(context.Background(), []*conversation.WriteBatch{{Convo: convo, Rev: row.Seq, Seq: row.Seq, Rows: []conversation.Row{row}}})
 		return err
 	}, err
 }
 
-type noDatabase struct{ persistence.Store }
+// fakeStore is a store that accepts all appends and puts each user in one conversation.
+type fakeStore struct{ persistence.Store }
 
-func (noDatabase) Append(context.Context, []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
+func (fakeStore) Append(context.Context, []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	return []persistence.AppendOutcome{persistence.Appended}, nil
 }
 
-func (noDatabase) Memberships(_ context.Context, users, _ []string) (out []persistence.Membership, _ error) {
+func (fakeStore) Memberships(_ context.Context, users, _ []string) (out []persistence.Membership, _ error) {
 	for _, user := range users {
 		out = append(out, persistence.Membership{DID: user, Convo: convoOf(user)})
 	}
 	return out, nil
 }
 
-type anyToken struct{ router.Verifier }
+// fakeVerifier is a verifier that accepts every token and returns it as the caller's DID.
+type fakeVerifier struct{ router.Verifier }
 
-func (anyToken) Verify(_ context.Context, token, _ string, _ func(string) error) (string, error) {
+func (fakeVerifier) Verify(_ context.Context, token, _ string, _ func(string) error) (string, error) {
 	return token, nil
 }

@@ -44,8 +44,8 @@ func run(args []string) error {
 		var l load
 		flags.StringVar(&l.url, "url", "", "URL of the server")
 		flags.IntVar(&l.subjects, "subjects", 1000, "subjects to publish to")
-		flags.IntVar(&l.clients, "clients", 64, "concurrent messages")
-		flags.IntVar(&l.size, "size", 1024, "bytes of a message")
+		flags.IntVar(&l.clients, "clients", 64, "number of concurrent publishers")
+		flags.IntVar(&l.size, "size", 1024, "message size in bytes")
 		flags.DurationVar(&l.duration, "duration", 5*time.Second, "how long to publish")
 		_ = flags.Parse(args[1:])
 		return l.run(ctx)
@@ -54,8 +54,8 @@ func run(args []string) error {
 	}
 }
 
-// serve runs a server on a free port until ctx is done. As with PostgreSQL's
-// defaults, a message is on disk before it is acknowledged (sync_interval: always).
+// serve runs a server on a free port until ctx is done. As with PostgreSQL's defaults, a message is
+// on disk before it is acknowledged (sync_interval: always).
 func serve(ctx context.Context, dir string) error {
 	s, err := server.NewServer(&server.Options{
 		Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: dir, SyncAlways: true, NoLog: true, NoSigs: true,

@@ -70,7 +70,7 @@ export async function open(t: TestContext, overrides: Partial<Options> = {}): Pr
 export const next = <E extends keyof Events>(client: Catbird, event: E) =>
   new Promise<Events[E]>(resolve => client.on(event, (...args) => resolve(args)))
 
-/** Waits until the condition, which is checked after each of the events, returns a truthy value. */
+/** Waits until `condition` returns a truthy value. It is checked immediately and after each `event`. */
 export function until<T>(client: Catbird, event: keyof Events, condition: () => T | false | undefined): Promise<T> {
   const timeout = new Error(`timed out waiting for ${condition}`)
   return new Promise((resolve, reject) => {

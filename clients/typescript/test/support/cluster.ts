@@ -36,7 +36,7 @@ export class Cluster extends DevServer {
     throw new Error('the cluster did not start')
   }
 
-  /** Kills or stops one node after the other, and starts it again, until `work` is done. Returns the number of restarts. */
+  /** Restarts the nodes in turn, alternating kill and stop, until `work` is done. Returns the number of restarts. */
   async whileRestarting(work: () => Promise<unknown>): Promise<number> {
     let done = false
     let restarts = 0

@@ -1,5 +1,5 @@
 // Runs one operation for crash.test.ts, and kills itself with SIGKILL after a given number of steps.
-// A step is a write to the store or a request that changes the server.
+// A step is a write to the store or a request that changes the server's state.
 import { Catbird, type Conversation } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
 import { DevServer } from '../chat/dev.js'

@@ -17,9 +17,9 @@ import (
 	"catbird/server/telemetry"
 )
 
-// Main is the TestMain of packages whose test binary is also the server program: with the
-// argument "serve" it runs a node, see [Config.Program]. Nodes then run with the race
-// detector if the tests do, and no server needs to be built.
+// Main is the TestMain for packages that use their test binary as [Config.Program]. With the
+// argument "serve", it runs a node instead of the tests. This avoids building the server, and nodes
+// run with the race detector whenever the tests do.
 func Main(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
 		if err := serveNode(); err != nil {

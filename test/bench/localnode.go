@@ -13,8 +13,8 @@ import (
 	"catbird/test/servers"
 )
 
-// serverBallast is the memory that catbird-server allocates to collect garbage less often.
-// Benchmarks that run a node in this process allocate it too.
+// serverBallast is the size of catbird-server's GC ballast. Benchmarks that run a node in this
+// process allocate the same ballast.
 const serverBallast = 128 << 20
 
 // localNode is a node in this process, with its own PostgreSQL.
@@ -37,7 +37,7 @@ func startLocalNode(ctx context.Context) (*localNode, error) {
 	}})}
 	started, err := n.cluster.Start(ctx, harness.NodeConfig{Name: "bench"})
 	if err == nil {
-		n.address = started.Clients()
+		n.address = started.ClientAddr()
 		n.api, err = catbird.New(catbird.Config{BaseURLs: []string{started.URL}, Token: reusableToken})
 	}
 	if err != nil {
@@ -54,7 +54,7 @@ func (n *localNode) close() error {
 	return n.cluster.Close(context.Background())
 }
 
-// reusableToken returns a service token of did for all methods. Nodes accept it more than once if
+// reusableToken returns a service token for did. Nodes accept it repeatedly and for any method if
 // they run with ENFORCE_JTI=false and ENFORCE_LXM=false.
 func reusableToken(did, _ string) (string, error) { return harness.Token(harness.Secret, did) }
 
