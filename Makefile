@@ -38,7 +38,7 @@ build: ## Build catbird-server and catbirdctl into bin/
 	@mkdir -p $(BIN)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
 
-# With -short, tests skip repetitions, rare combinations of faults, and slow tests of the test tools.
+# With -short, tests skip repetitions and rare combinations of faults.
 test: export GOGC = 400
 test: cc ## Vet and test the code, with the race detector, on SQLite, PostgreSQL and Redis
 	@$(SERVERS) sh -ec '$(MAKE) -sj2 vet client; $(MAKE) -sj2 -o client test-packages test-clusters'

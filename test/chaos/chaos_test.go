@@ -118,9 +118,6 @@ func TestPlannedChangesFailNoRequest(t *testing.T) {
 
 // The test damages the data, and each check must report it.
 func TestDamageIsDetected(t *testing.T) {
-	if testing.Short() {
-		t.Skip("tests a test tool: part of make test-long")
-	}
 	opt := shortRun(t)
 	opt.Conversations, opt.Loopback = 6, true
 	r, err := newRun(t.Context(), opt)
