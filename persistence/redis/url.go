@@ -23,7 +23,7 @@ var (
 	errURLOption = errors.New("may only have the options " + strings.Join(urlOptions, ", "))
 )
 
-var tcpURL = regexp.MustCompile(`^(rediss?)(?:[-+](sentinel|cluster))?://([^/]*@)?([^/]*)/?(.*)$`)
+var tcpURL = regexp.MustCompile(`^(rediss?)(-sentinel|\+cluster|)://([^/]*@)?([^/]*)/?(.*)$`)
 
 // parseURL parses the URLs that [Config] describes. go-redis parses the URL of each server;
 // it has no syntax for a list of hosts, or for a master's name in the path.
@@ -51,7 +51,7 @@ func parseURL(raw string) (*redis.UniversalOptions, error) {
 		MasterName: query.Get("master_name"), SentinelUsername: query.Get("sentinel_username"), SentinelPassword: query.Get("sentinel_password"),
 	}
 	port := "6379"
-	if kind == "sentinel" {
+	if kind == "-sentinel" {
 		var master string
 		master, database, _ = strings.Cut(database, "/")
 		out.MasterName, port = cmp.Or(out.MasterName, master), "26379"
@@ -71,8 +71,8 @@ func parseURL(raw string) (*redis.UniversalOptions, error) {
 	if out.TLSConfig != nil {
 		out.TLSConfig.ServerName = "" // each server is verified by its own name
 	}
-	out.IsClusterMode = kind == "cluster" || len(hosts) > 1 && out.MasterName == ""
-	if kind == "sentinel" && out.MasterName == "" || out.IsClusterMode && out.DB != 0 { // a cluster has only database 0
+	out.IsClusterMode = kind == "+cluster" || len(hosts) > 1 && out.MasterName == ""
+	if kind == "-sentinel" && out.MasterName == "" || out.IsClusterMode && out.DB != 0 { // a cluster has only database 0
 		return nil, errURL
 	}
 	return out, nil

@@ -21,8 +21,6 @@ func TestParseURL(t *testing.T) {
 		{url: "rediss+cluster://a", addrs: "a:6379", cluster: true, tls: true},
 		{url: "redis-sentinel://a,b:2,[::1]/mine", addrs: "a:26379 b:2 [::1]:26379", master: "mine"},
 		{url: "rediss-sentinel://:p@a/mine/4?sentinel_password=q", addrs: "a:26379", master: "mine", password: "p", db: 4, tls: true},
-		{url: "rediss-cluster://a", addrs: "a:6379", cluster: true, tls: true},
-		{url: "rediss+sentinel://:p@a/mine/4", addrs: "a:26379", master: "mine", password: "p", db: 4, tls: true},
 		{url: "redis://a:1,b:2", addrs: "a:1 b:2", cluster: true},
 		{url: "redis://a:1?addr=b:2", addrs: "a:1 b:2", cluster: true},
 		{url: "redis://a:1/2?addr=b:2&master_name=mine", addrs: "a:1 b:2", master: "mine", db: 2},
