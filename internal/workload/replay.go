@@ -188,6 +188,7 @@ func (r *Replay) create(ctx context.Context, s transcripts.Step) error {
 	}
 	r.epoch, r.members[s.By].active, r.members[s.By].first = s.EpochAfter, true, 1
 	r.expectConvo(s.By, &convo)
+	r.expect(s.By, "createConvo: unread count", convo.UnreadCount, int64(0))
 	return nil
 }
 
@@ -201,16 +202,24 @@ func (r *Replay) fetchKeyPackages(ctx context.Context, s transcripts.Step) error
 		return err
 	}
 	r.expect(s.By, "getKeyPackages: missing", len(got.Missing), 0)
-	r.expect(s.By, "getKeyPackages: number of key packages", len(got.KeyPackages), len(s.DIDs))
-	for _, offered := range got.KeyPackages {
-		published := slices.ContainsFunc(r.group.Accounts, func(p transcripts.Account) bool {
-			return p.DID == offered.DID && slices.ContainsFunc(p.KeyPackages, func(k transcripts.KeyPackage) bool {
-				return k.SHA256 == offered.Hash && bytes.Equal(k.Data, offered.KeyPackage)
+	r.expectKeyPackages(s.By, got.KeyPackages, s.DIDs)
+	return nil
+}
+
+// expectKeyPackages checks that offered contains one published, unused key package of each owner.
+func (r *Replay) expectKeyPackages(did string, offered []catbird.KeyPackage, owners []string) {
+	var got []string
+	for _, o := range offered {
+		got = append(got, o.DID)
+		published := slices.ContainsFunc(r.group.Accounts, func(a transcripts.Account) bool {
+			return a.DID == o.DID && slices.ContainsFunc(a.KeyPackages, func(k transcripts.KeyPackage) bool {
+				return k.SHA256 == o.Hash && bytes.Equal(k.Data, o.KeyPackage)
 			})
 		})
-		r.expect(s.By, "getKeyPackages: an unused one of "+offered.DID, published && !r.used[offered.Hash], true)
+		r.expect(did, "getKeyPackages: an unused one of "+o.DID, published && !r.used[o.Hash], true)
+		r.expect(did, "getKeyPackages: cipher suite", o.CipherSuite, r.group.CipherSuite)
 	}
-	return nil
+	r.expectDIDs(did, "getKeyPackages: accounts", got, owners)
 }
 
 // join fetches and confirms the welcome as each new member. The first member initially reports a
@@ -230,6 +239,7 @@ func (r *Replay) join(ctx context.Context, s transcripts.Step) error {
 					return fmt.Errorf("%s fetches the welcome: %w", did, err)
 				}
 				r.expectBytes(did, "getWelcome", w.Welcome, s.Welcome)
+				r.expect(did, "getWelcome: convoId", w.ConvoID, r.group.GroupID)
 				r.expect(did, "getWelcome: epoch", w.Epoch, r.epoch)
 				r.expect(did, "getWelcome: seq", w.Seq, r.seq)
 				in := catbird.ConfirmWelcome{ConvoID: r.group.GroupID, Success: success}
@@ -261,6 +271,7 @@ func (r *Replay) Verify(ctx context.Context, api *catbird.Client) error {
 		r.expect(r.ledger.reader, "getMessages: number of rows", int64(len(log)), r.seq)
 		return nil // each member's view would repeat this finding
 	}
+	r.checkIDsAndTimes(log)
 	err := r.forEachMember(ctx, func(ctx context.Context, p transcripts.Account) error {
 		v := memberView{Replay: r, membership: r.members[p.DID], as: api.As(p.DID), did: p.DID}
 		return errors.Join(v.verify(ctx, log), v.verifyKeyPackages(ctx, p))
@@ -269,6 +280,18 @@ func (r *Replay) Verify(ctx context.Context, api *catbird.Client) error {
 		return fmt.Errorf("group %s: %w", r.group.Name, err)
 	}
 	return nil
+}
+
+// checkIDsAndTimes checks that each row has its own id, and is not older than the previous row.
+// The ledger knows ids and times only for messages, because responses to commits contain neither.
+func (r *Replay) checkIDsAndTimes(log []catbird.Message) {
+	seen := map[string]bool{"": true}
+	for i, m := range log {
+		row := fmt.Sprintf("getMessages, row %d", m.Seq)
+		r.expect(r.ledger.reader, row+": has a unique id", !seen[m.ID], true)
+		seen[m.ID] = true
+		r.expect(r.ledger.reader, row+": is older than the previous row", i > 0 && m.CreatedAt.Before(log[i-1].CreatedAt), false)
+	}
 }
 
 // expect reports a violation if a response to did is not as expected.
@@ -285,22 +308,26 @@ func (r *Replay) expectBytes(did, what string, got, want []byte) {
 	}
 }
 
+// expectDIDs compares two lists of accounts, in any order.
+func (r *Replay) expectDIDs(did, what string, got, want []string) {
+	r.expect(did, what, fmt.Sprint(slices.Sorted(slices.Values(got))), fmt.Sprint(slices.Sorted(slices.Values(want))))
+}
+
 func (r *Replay) expectConvo(did string, got *catbird.Convo) {
 	r.expect(did, "conversation: id", got.ID, r.group.GroupID)
+	r.expect(did, "conversation: groupId", got.GroupID, r.group.GroupID)
 	r.expect(did, "conversation: creator", got.Creator, r.ledger.reader)
 	r.expect(did, "conversation: epoch", got.Epoch, r.epoch)
 	r.expect(did, "conversation: cipher suite", got.CipherSuite, r.group.CipherSuite)
-	active := 0
-	for _, m := range r.members {
+	var listed, active []string
+	for member, m := range r.members {
 		if m.active {
-			active++
+			active = append(active, member)
 		}
 	}
-	r.expect(did, "conversation: number of members", len(got.Members), active)
 	for _, m := range got.Members {
-		if known := r.members[m.DID]; known == nil || !known.active {
-			r.expect(did, "conversation: members", m.DID, "nobody else")
-		}
-		r.expect(did, "conversation: joinedAt is plausible", m.JoinedAt.Before(got.CreatedAt) || m.JoinedAt.IsZero(), false)
+		listed = append(listed, m.DID)
+		r.expect(did, "conversation: joinedAt is missing or too early", m.JoinedAt.Before(got.CreatedAt) || m.JoinedAt.IsZero(), false)
 	}
+	r.expectDIDs(did, "conversation: members", listed, active)
 }

@@ -78,6 +78,20 @@ func TestReplayNeedsRemovePolicy(t *testing.T) {
 	}
 }
 
+// A change that returns status 200 with success=false ends the replay.
+func TestReplayRequiresSuccess(t *testing.T) {
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true), allowAnyMemberToRemove)
+	api := harness.Client(t, nil, startTamperingProxy(t, n.URL, func(x *exchange) {
+		if x.endpoint == "leaveConvo" {
+			x.out["success"] = false
+		}
+	}))
+	err := workload.NewReplay(workload.NewLedger(), api, transcripts.Small()).Play(t.Context(), nil)
+	if err == nil || !strings.Contains(err.Error(), "success") {
+		t.Errorf("got %v, want an error about success", err)
+	}
+}
+
 // Every wrong response to a client of a recorded group is detected, and no payload is reported.
 func TestWrongResponsesToReplays(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t), harness.Actors(true), allowAnyMemberToRemove)
@@ -108,6 +122,15 @@ func TestWrongResponsesToReplays(t *testing.T) {
 			change(l[2].(object))
 		}
 	}
+	laterCommits := func(name string, value any) func(object) {
+		return func(o object) {
+			for _, row := range list(o, "messages") {
+				if row := row.(object); row["messageType"] == "commit" && intField(row, "seq") > 1 {
+					row[name] = value
+				}
+			}
+		}
+	}
 	for _, test := range []struct {
 		name, endpoint string
 		refused        bool // tamper with error responses instead of successful ones
@@ -124,6 +147,8 @@ func TestWrongResponsesToReplays(t *testing.T) {
 			third(o, func(row object) { row["createdAt"] = "2020-01-01T00:00:00Z" })
 		}},
 		{"another id", "getMessages", false, workload.Misplaced, func(o object) { third(o, func(row object) { row["id"] = "x" }) }},
+		{"commits with the same id", "getMessages", false, workload.WrongResponse, laterCommits("id", "same")},
+		{"commits older than earlier rows", "getMessages", false, workload.WrongResponse, laterCommits("createdAt", "2020-01-01T00:00:00Z")},
 		{"a message lost", "getMessages", false, workload.Gap, func(o object) { remove(o, "messages", 2) }},
 		{"two out of order", "getMessages", false, workload.Gap, func(o object) {
 			if l := list(o, "messages"); len(l) > 2 {
@@ -139,6 +164,16 @@ func TestWrongResponsesToReplays(t *testing.T) {
 		{"a conversation missing", "getConvos", false, workload.WrongResponse, func(o object) { remove(o, "conversations", 0) }},
 		{"another last message", "getConvos", false, workload.WrongResponse, func(o object) { first(o, "conversations")["lastMessageAt"] = nil }},
 		{"another cipher suite", "getConvos", false, workload.WrongResponse, func(o object) { first(o, "conversations")["cipherSuite"] = "S" }},
+		{"one member in place of another", "getConvos", false, workload.WrongResponse, func(o object) {
+			if members := list(first(o, "conversations"), "members"); len(members) > 1 {
+				members[1] = members[0]
+			}
+		}},
+		{"a former member listed", "getConvos", false, workload.WrongResponse, func(o object) {
+			c := first(o, "conversations")
+			c["members"] = append(list(c, "members"), object{"did": "did:plc:former", "joinedAt": c["createdAt"]})
+		}},
+		{"commits of another conversation", "getCommits", false, workload.WrongResponse, func(o object) { o["convoId"] = "00" }},
 		{"a commit lost", "getCommits", false, workload.WrongResponse, func(o object) { remove(o, "commits", 0) }},
 		{"a commit's payload", "getCommits", false, workload.WrongResponse, func(o object) { flip(first(o, "commits"), "commitData") }},
 		{"an extra commit", "getCommits", false, workload.WrongResponse, func(o object) {
@@ -152,12 +187,19 @@ func TestWrongResponsesToReplays(t *testing.T) {
 		{"a message's epoch", "sendMessage", false, workload.WrongEpoch, func(o object) { addToField(o, "epoch", 1) }},
 		{"a message without an id", "sendMessage", false, workload.WrongResponse, func(o object) { o["messageId"] = "" }},
 		{"the welcome", "getWelcome", false, workload.WrongResponse, func(o object) { o["welcome"] = "AAAA" }},
+		{"the welcome's conversation", "getWelcome", false, workload.WrongResponse, func(o object) { o["convoId"] = "00" }},
 		{"the welcome's epoch", "getWelcome", false, workload.WrongResponse, func(o object) { addToField(o, "epoch", 1) }},
 		{"the welcome's seq", "getWelcome", false, workload.WrongResponse, func(o object) { addToField(o, "seq", 1) }},
 		{"a welcome not confirmed", "confirmWelcome", false, workload.WrongResponse, func(o object) { o["confirmed"] = false }},
 		{"a welcome that is not removed", "getWelcome", true, workload.WrongResponse, func(o object) { o["error"] = "Unavailable" }},
 		{"a key package", "getKeyPackages", false, workload.WrongResponse, func(o object) { first(o, "keyPackages")["keyPackage"] = "AAAA" }},
 		{"a key package missing", "getKeyPackages", false, workload.WrongResponse, func(o object) { remove(o, "keyPackages", 0) }},
+		{"a key package's cipher suite", "getKeyPackages", false, workload.WrongResponse, func(o object) { first(o, "keyPackages")["cipherSuite"] = "S" }},
+		{"a used key package left", "listKeyPackages", false, workload.WrongResponse, func(o object) {
+			o["keyPackages"] = append(list(o, "keyPackages"), object{"keyPackageHash": "00"})
+		}},
+		{"the group id", "createConvo", false, workload.WrongResponse, func(o object) { o["groupId"] = "00" }},
+		{"unread messages in a new conversation", "createConvo", false, workload.WrongResponse, func(o object) { o["unreadCount"] = 1 }},
 		{"the creator", "createConvo", false, workload.WrongResponse, func(o object) { o["creator"] = "did:plc:eve" }},
 		{"a response to a former member", "getEpoch", true, workload.WrongResponse, func(o object) { o["error"] = "NotAuthorized" }},
 	} {

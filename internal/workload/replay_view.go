@@ -29,7 +29,7 @@ func (v *memberView) verify(ctx context.Context, log []catbird.Message) error {
 	}
 	if v.first == 0 { // never a member
 		_, err := v.as.GetMessages(ctx, catbird.GetMessages{ConvoID: v.group.GroupID})
-		return v.expectRefusal("getMessages", err, conversation.NotMember)
+		return errors.Join(v.expectRefusal("getMessages", err, conversation.NotMember), v.verifyWelcome(ctx))
 	}
 	rows := log[v.first-1 : v.last]
 	if err := errors.Join(v.verifyRows(ctx, rows), v.verifyCommits(ctx, rows), v.verifyWelcome(ctx)); err != nil || !v.active {
@@ -92,6 +92,7 @@ func (v *memberView) verifyRows(ctx context.Context, want []catbird.Message) err
 			return err
 		}
 		v.expect(v.did, "getMessages: lastSeq", page.LastSeq, v.last)
+		v.expect(v.did, "getMessages: the page exceeds the limit", len(page.Messages) > viewPageSize, false)
 		got = append(got, page.Messages...)
 		if len(page.Messages) == 0 || page.Messages[len(page.Messages)-1].Seq >= page.LastSeq {
 			break
@@ -106,6 +107,7 @@ func (v *memberView) verifyRows(ctx context.Context, want []catbird.Message) err
 	if err != nil {
 		return err
 	}
+	v.expect(v.did, "getMessages, newest page: lastSeq", newest.LastSeq, v.last)
 	v.compareRows("getMessages, newest page", newest.Messages, want[max(0, len(want)-viewPageSize):])
 	return nil
 }
@@ -144,6 +146,7 @@ func (v *memberView) verifyCommits(ctx context.Context, rows []catbird.Message) 
 		if err != nil {
 			return err
 		}
+		v.expect(v.did, "getCommits: convoId", got.ConvoID, v.group.GroupID)
 		v.expect(v.did, fmt.Sprintf("getCommits from epoch %d: number of commits", p.from), len(got.Commits), len(p.want))
 		for i := range min(len(got.Commits), len(p.want)) {
 			g, w := &got.Commits[i], &p.want[i]
@@ -185,7 +188,12 @@ func (v *memberView) verifyKeyPackages(ctx context.Context, p transcripts.Accoun
 	for i := range min(len(listed), len(unused)) {
 		v.expect(v.did, "listKeyPackages: hash", listed[i].Hash, unused[i].SHA256)
 	}
-	v.expect(v.did, "getKeyPackages: missing", len(got.Missing) > 0, len(unused) == 0)
+	offering, missing := []string{p.DID}, []string(nil)
+	if len(unused) == 0 {
+		offering, missing = missing, offering
+	}
+	v.expectKeyPackages(v.did, got.KeyPackages, offering)
+	v.expectDIDs(v.did, "getKeyPackages: missing", got.Missing, missing)
 	return nil
 }
 
