@@ -52,7 +52,8 @@ func (l Ledger) CheckErrors(t testing.TB, allowed ...conversation.Code) {
 	}
 }
 
-// Verify fails the test if the logs, read through c, do not agree with the ledger.
+// Verify fails the test if the logs, read through c, do not agree with the ledger. It also fails
+// the test after an internal error, and after a refusal that is not an error of the API.
 func (l Ledger) Verify(t testing.TB, c *catbird.Client) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), DefaultTimeout)
@@ -61,7 +62,9 @@ func (l Ledger) Verify(t testing.TB, c *catbird.Client) {
 	if !v.OK() {
 		t.Errorf("%s\n%+v", v.Summary(), v.Findings)
 	}
-	if n := l.Count(conversation.InternalServerError); n > 0 {
-		t.Errorf("%d changes failed with InternalServerError", n)
+	for _, e := range l.Errors() {
+		if e.Name == string(conversation.InternalServerError) || e.Origin == workload.FromStatus && !e.Unknown {
+			t.Errorf("%d × %s failed with %s, for example: %s", e.Count, e.Operation, e.ErrorName, e.Example)
+		}
 	}
 }
