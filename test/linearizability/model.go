@@ -140,7 +140,7 @@ func (a response) matches(out Output) bool {
 // the epoch, and the rest.
 func (m *model) change(s state, c *call) (response, state) {
 	if d := s.find(c.key); d != nil {
-		if d.body != c.body {
+		if d.body != c.bodyHash {
 			return response{code: conversation.IdempotencyConflict}, s
 		}
 		return response{epoch: d.epoch, seq: d.seq}, s
@@ -148,7 +148,7 @@ func (m *model) change(s state, c *call) (response, state) {
 	if !s.has(c.caller) {
 		return response{code: conversation.NotMember}, s
 	}
-	if s.replaced && (c.op.Kind != LeaveConvo || c.who != bit(c.caller)) {
+	if s.replaced && (c.op.Kind != LeaveConvo || c.targets != bit(c.caller)) {
 		return response{code: conversation.ConvoReplaced}, s
 	}
 	if e := c.op.Input.Epoch; e != nil && *e != s.epoch {
@@ -159,12 +159,12 @@ func (m *model) change(s state, c *call) (response, state) {
 		return response{code: code}, s
 	}
 	if c.op.Kind == ReplaceConvo {
-		s.replaced, s.hash, s.done = true, mix(s.hash^c.sum), &usedKey{before: s.done, key: c.key, body: c.body}
+		s.replaced, s.hash, s.done = true, mix(s.hash^c.changeHash), &usedKey{before: s.done, key: c.key, body: c.bodyHash}
 		return response{}, s
 	}
 	next := s.after(c)
-	if c.op.Kind == LeaveConvo && s.creators&c.who != 0 {
-		next.creators = s.creators&^c.who | m.successors(next)
+	if c.op.Kind == LeaveConvo && s.creators&c.targets != 0 {
+		next.creators = s.creators&^c.targets | m.successors(next)
 	}
 	return response{epoch: next.epoch, seq: next.seq}, next
 }
@@ -174,14 +174,14 @@ func (m *model) change(s state, c *call) (response, state) {
 func (m *model) checkMembership(s state, c *call) (conversation.Code, state) {
 	switch c.op.Kind {
 	case AddMembers:
-		if s.members&c.who != 0 {
+		if s.members&c.targets != 0 {
 			return conversation.AlreadyMember, s
 		}
 	case LeaveConvo, ReplaceConvo:
-		if c.op.Kind == LeaveConvo && s.members&c.who == 0 {
+		if c.op.Kind == LeaveConvo && s.members&c.targets == 0 {
 			return conversation.TargetNotMember, s
 		}
-		if c.who == bit(c.caller) || m.anyMemberRemoves {
+		if c.targets == bit(c.caller) || m.anyMemberRemoves {
 			return "", s
 		}
 		others := s.creators &^ bit(c.caller)
@@ -250,16 +250,16 @@ func (s state) after(c *call) state {
 	}
 	switch c.op.Kind {
 	case AddMembers:
-		s.members |= c.who
-		s.joined = &arrival{s.joined, c.who, s.seq, c}
+		s.members |= c.targets
+		s.joined = &arrival{s.joined, c.targets, s.seq, c}
 	case LeaveConvo:
-		s.members &^= c.who
-		s.left = &departure{s.left, bits.TrailingZeros64(c.who), s.seq}
+		s.members &^= c.targets
+		s.left = &departure{s.left, bits.TrailingZeros64(c.targets), s.seq}
 	}
 	if c.key != 0 {
-		s.done = &usedKey{s.done, c.key, c.body, s.epoch, s.seq}
+		s.done = &usedKey{s.done, c.key, c.bodyHash, s.epoch, s.seq}
 	}
-	s.hash = mix(s.hash ^ c.sum)
+	s.hash = mix(s.hash ^ c.changeHash)
 	return s
 }
 

@@ -18,12 +18,12 @@ const maxAccounts = 64
 
 // call is an operation for the model.
 type call struct {
-	op     *Op
-	caller int    // index in model.accounts
-	who    uint64 // bits of the accounts that are added or leave
-	key    int    // number of the idempotency key, from 1; 0: no other attempt has this key
-	body   uint64 // hash of the request without the key
-	sum    uint64 // hash of the change
+	op         *Op
+	caller     int    // index in model.accounts
+	targets    uint64 // bits of the accounts that are added or leave
+	key        int    // number of the idempotency key, or 0 if no other attempt has the same key
+	bodyHash   uint64 // hash of the request without the key
+	changeHash uint64
 }
 
 // request returns the same number for all attempts of a request.
@@ -180,17 +180,17 @@ func newCall(op *Op, p *accounts, keys map[scopedKey]int) *call {
 	if op.Kind != ReadLog {
 		c.caller = p.of(op.Caller)
 	}
-	c.who = p.bits(op.Input.DIDs)
+	c.targets = p.bits(op.Input.DIDs)
 	if op.Kind == LeaveConvo && len(op.Input.DIDs) == 0 {
-		c.who = bit(c.caller)
+		c.targets = bit(c.caller)
 	}
-	c.body = op.body()
+	c.bodyHash = op.body()
 	h, text := hasher()
-	text(strconv.FormatUint(c.body, 16))
+	text(strconv.FormatUint(c.bodyHash, 16))
 	text(op.Caller)
 	text(string(op.Kind))
 	text(strconv.FormatInt(c.request(), 10))
-	c.sum = mix(h.Sum64())
+	c.changeHash = mix(h.Sum64())
 	return c
 }
 
