@@ -155,8 +155,10 @@ func testFrozenNode(t *testing.T, c *faults.Cluster) {
 		}
 	}
 	harness.Await(t, "the load balancer to use all nodes", func() bool { return c.Balancer.ReadyCount() == len(faults.Nodes) })
-	if err := load.SendToEach(t.Context()); err != nil {
-		t.Errorf("after all nodes are ready: %v", err)
+	for range 5 { // so that the requests take different paths
+		if err := load.SendToEach(t.Context()); err != nil {
+			t.Errorf("after all nodes are ready: %v", err)
+		}
 	}
 	load.CheckErrors(t, conversation.OutcomeUnknown, harness.Unreachable, conversation.Unavailable)
 	load.Verify(t, others)

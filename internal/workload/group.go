@@ -86,7 +86,7 @@ func (e *Engine) SendToEach(ctx context.Context, ids ...string) error {
 			for epoch := c.ledger.position().epoch; ; {
 				_, err := e.ledger.SendMessage(ctx, e.client, &c.Group, c.creator(), epoch)
 				current, conflict := currentEpoch(err)
-				if !conflict {
+				if !conflict || current <= epoch { // a correct refusal names a later epoch
 					return err
 				}
 				epoch = current

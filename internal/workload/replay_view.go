@@ -43,7 +43,7 @@ func (v *memberView) verify(ctx context.Context, log []catbird.Message) error {
 func (v *memberView) verifyMembership(ctx context.Context) error {
 	epoch, err := v.as.GetEpoch(ctx, v.group.GroupID)
 	if !v.active {
-		convo, listErr := findConvo(ctx, v.as.GetConvos, v.group.GroupID)
+		convo, listErr := findConvo(ctx, v.as, v.group.GroupID)
 		v.expect(v.did, "getConvos lists the group", convo != nil, false)
 		return errors.Join(v.expectRefusal("getEpoch", err, conversation.NotMember), listErr)
 	}
@@ -65,7 +65,7 @@ func (v *memberView) verifyConvo(ctx context.Context, rows []catbird.Message) er
 	if err := v.verifyUnread(ctx); err != nil {
 		return err
 	}
-	convo, err := findConvo(ctx, v.as.GetConvos, v.group.GroupID)
+	convo, err := findConvo(ctx, v.as, v.group.GroupID)
 	if err != nil || convo == nil { // verifyUnread has reported that it is missing
 		return err
 	}

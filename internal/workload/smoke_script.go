@@ -103,8 +103,8 @@ func (s *script) addDevice(ctx context.Context) error {
 	return cmp.Or(err, checkEqual("the number of key packages", len(listed), 1))
 }
 
-// find looks for the key package of the new device. Alice then uses both key packages that bob has
-// published.
+// find looks for the key package of the new device, and for one of the default device, which may be
+// from an earlier run. Alice then uses both key packages that bob has published.
 func (s *script) find(ctx context.Context) error {
 	got, err := s.alice.GetKeyPackages(ctx, []string{s.bob.DID()}, suite)
 	if err != nil {
@@ -113,15 +113,16 @@ func (s *script) find(ctx context.Context) error {
 	for _, data := range [][]byte{s.deviceKeyPackage, s.keyPackage} {
 		s.found = append(s.found, catbird.KeyPackageHash{DID: s.bob.DID(), Hash: fmt.Sprintf("%x", sha256.Sum256(data))})
 	}
+	hashes := map[string]string{} // by device
 	for _, k := range got.KeyPackages {
 		if sum := sha256.Sum256(k.KeyPackage); hex.EncodeToString(sum[:]) != k.Hash || k.DID != s.bob.DID() {
 			return fmt.Errorf("a key package of %s with hash %s has another hash", k.DID, k.Hash)
 		}
-		if k.Hash == s.found[0].Hash {
-			return checkEqual("deviceId", k.DeviceID, smokeDevice)
-		}
+		hashes[k.DeviceID] = k.Hash
 	}
-	return fmt.Errorf("it is not among the %d there are", len(got.KeyPackages))
+	return cmp.Or(
+		checkEqual("the hash of the new device's key package", hashes[smokeDevice], s.found[0].Hash),
+		checkEqual("the presence of the default device's key package", hashes[""] != "", true))
 }
 
 func (s *script) checkJoinable(ctx context.Context) error {

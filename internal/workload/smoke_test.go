@@ -150,6 +150,7 @@ func TestSmokeDetectsWrongResponses(t *testing.T) {
 		{path: "/health", old: `"connected"`, new: `"disconnected"`, failingStep: "every node is healthy"},
 		{path: "publishKeyPackage", status: 400, new: `{"error":"InvalidKeyPackage"}`, failingStep: "bob publishes a key package"},
 		{path: "getKeyPackages", new: `{"keyPackages":[],"missing":[]}`, failingStep: "alice finds its key package"},
+		{path: "getKeyPackages", old: `"deviceId":""`, new: `"deviceId":"other"`, failingStep: "alice finds its key package"},
 		{path: "createConvo", old: `"epoch":0`, new: `"epoch":1`, failingStep: "alice creates the conversation"},
 		{path: "getEpoch", status: 200, new: `{"currentEpoch":0}`, failingStep: "bob may not read it yet", others: []string{"bob knows the epoch", "alice may not read it any more"}},
 		{path: "getEpoch", old: `:2`, new: `:1`, failingStep: "bob knows the epoch"},

@@ -2,6 +2,7 @@ package workload_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"io"
 	"maps"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	catbird "catbird/clients/go"
+	"catbird/conversation"
 	"catbird/internal/workload"
 	"catbird/test/harness"
 )
@@ -334,5 +336,20 @@ func TestRetriesAreIdentical(t *testing.T) {
 	}
 	if repeated == 0 {
 		t.Error("there were no retries")
+	}
+}
+
+func TestSendToEachGivesUpIfTheEpochDoesNotAdvance(t *testing.T) {
+	n := harness.Start(t, harness.SQLite(t))
+	url := startTamperingProxy(t, n.URL, func(x *exchange) {
+		if x.endpoint == "sendMessage" {
+			x.status, x.out = http.StatusConflict, object{"error": "EpochMismatch", "currentEpoch": x.in["epoch"]}
+		}
+	})
+	load := harness.PrepareLoad(t, workload.Config{BaseURLs: []string{url}, Conversations: 1})
+	ctx, cancel := context.WithTimeout(t.Context(), harness.DefaultTimeout)
+	defer cancel()
+	if err := load.SendToEach(ctx); catbird.NameOf(err) != conversation.EpochMismatch || ctx.Err() != nil {
+		t.Errorf("got %v, want EpochMismatch before the timeout", err)
 	}
 }

@@ -236,7 +236,7 @@ func (c *convoLedger) verifyUnread(ctx context.Context, api *catbird.Client) err
 func (c *convoLedger) awaitUnread(ctx context.Context, as *catbird.Caller, want int64) (int64, error) {
 	deadline := time.Now().Add(c.ledger.unreadTimeout)
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		convo, err := findConvo(ctx, as.GetConvosWithoutMembers, c.id)
+		convo, err := findConvo(ctx, as, c.id)
 		switch {
 		case err != nil:
 			return 0, err
@@ -251,11 +251,10 @@ func (c *convoLedger) awaitUnread(ctx context.Context, as *catbird.Caller, want 
 	}
 }
 
-// findConvo returns a conversation from a member's list, or nil if it is not listed. getConvos is
-// GetConvos or GetConvosWithoutMembers of the member.
-func findConvo(ctx context.Context, getConvos func(context.Context, int, string) (catbird.Convos, error), id string) (*catbird.Convo, error) {
+// findConvo returns a conversation from a member's list, or nil if it is not listed.
+func findConvo(ctx context.Context, as *catbird.Caller, id string) (*catbird.Convo, error) {
 	for cursor := ""; ; {
-		page, err := getConvos(ctx, pageSize, cursor)
+		page, err := as.GetConvos(ctx, pageSize, cursor)
 		if err != nil {
 			return nil, err
 		}
