@@ -96,7 +96,7 @@ func (s *demo) replay(ctx context.Context, sc *scenario) error {
 			if err != nil {
 				return err
 			}
-			s.printLine(t.Name + ": complete; every member reads everything back")
+			s.printLine(t.Name + ": replayed, and verified as every member")
 			return r.Verify(each, api)
 		})
 	}
@@ -156,6 +156,6 @@ As an operator:
 		fmt.Fprintf(s.out, "\n  export CATBIRD_NODE=%s CLUSTER_SECRET=%s\n  %s nodes\n  %s owner %s\n  %s watch\n",
 			node(0).internal, s.cluster.adminKey, tool, tool, group.GroupID, tool)
 	}
-	s.printLine("\nCtrl-C stops it.")
+	s.printLine("\nPress Ctrl-C to stop the cluster.")
 	return nil
 }

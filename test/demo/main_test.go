@@ -98,7 +98,7 @@ func TestDemo(t *testing.T) {
 	}
 	defer occupied.Close()
 	port := portOf(occupied.Addr().String())
-	out, stop := startDemo(t, "Ctrl-C stops it.", "--port="+port, "--internal-port=0", "--lease-ttl=2s")
+	out, stop := startDemo(t, "Press Ctrl-C to stop the cluster.", "--port="+port, "--internal-port=0", "--lease-ttl=2s")
 	text := out.String()
 	for _, want := range []string{"port " + port + " is taken", "stored exactly once", "every epoch has one commit"} {
 		if !strings.Contains(text, want) {

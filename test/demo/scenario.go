@@ -88,7 +88,7 @@ func newScenario(ctx context.Context, c *cluster, replays []string, printLine fu
 	if err := s.load.Prepare(ctx); err != nil {
 		return nil, err
 	}
-	printLine(fmt.Sprintf("simulated clients use %s all the time", formatConversations(len(s.load.Groups()))))
+	printLine(fmt.Sprintf("simulated clients keep chatting in %s", formatConversations(len(s.load.Groups()))))
 	return s, nil
 }
 
@@ -245,8 +245,8 @@ func (s *scenario) failNode(ctx context.Context, what, node string, end func(own
 		return e, err
 	}
 	measured()
-	s.printLine(fmt.Sprintf("meanwhile %d requests: %s", e.Requests, e.impact()))
-	s.printLine(fmt.Sprintf("members received %d messages live: half of them within %v, all within %s", e.Live.count, e.Live.median, formatSeconds(e.Live.slowest)))
+	s.printLine(fmt.Sprintf("%d requests during this time: %s", e.Requests, e.impact()))
+	s.printLine(fmt.Sprintf("members received %d messages live: median delay %v, maximum %s", e.Live.count, e.Live.median, formatSeconds(e.Live.slowest)))
 	return e, nil
 }
 
