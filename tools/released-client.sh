@@ -1,0 +1,21 @@
+#!/bin/sh
+# Builds the TypeScript client of a released commit (default: 21f0b9e) into .tools/, once, and
+# prints the directory of the package. Import dist/index.js and dist/node.js from there.
+set -eu
+cd "$(dirname "$0")/.."
+commit=${1:-21f0b9e}
+target=$PWD/.tools/client-$commit
+
+if [ ! -d "$target" ]; then
+  if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+    echo "commit $commit is not in this clone: run git fetch --unshallow" >&2
+    exit 1
+  fi
+  mkdir -p .tools
+  work=$(mktemp -d "$target.XXXXXX")
+  trap 'rm -rf "$work"' EXIT
+  git archive "$commit" LICENSE tools/npm.sh clients/typescript | tar -x -C "$work"
+  PATH=$PWD/.tools/node/node_modules/node/bin:$PATH sh "$work/tools/npm.sh" exec -- node build.js >&2
+  [ -d "$target" ] || mv "$work" "$target" # Another run may have finished first.
+fi
+echo "$target/clients/typescript"
