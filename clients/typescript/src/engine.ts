@@ -28,6 +28,30 @@ export interface Commit {
   group: Group
 }
 
+export interface CommitOptions {
+  /** The server's time in milliseconds. The default is `Date.now()`. */
+  now?: number
+  /** Signed with the commit, but not encrypted. */
+  authenticatedData?: Uint8Array
+}
+
+export interface ProcessOptions {
+  /**
+   * The number of log entries of this epoch that the device never saw. The sender's ratchet may
+   * advance by that many steps more than the usual 10,000, up to 1,000,000 in total.
+   */
+  skipped?: number
+}
+
+export interface KeyPackageCheck {
+  /** The server's time in milliseconds. */
+  now: number
+  /** The group that the packages are for. Leave it out for a new group. */
+  group?: Group
+  /** The leaves that the same commit removes. */
+  remove?: Leaf[]
+}
+
 export type Processed =
   | { kind: 'application'; group: Group; sender: Leaf; data: Uint8Array }
   | { kind: 'proposal' | 'commit'; group: Group }
@@ -38,31 +62,53 @@ export interface Group {
   /** The group id in hexadecimal. */
   readonly id: string
   readonly epoch: number
-  /** All leaves except this device's own. */
+  /** All leaves except this device's own. All states of an epoch share this array: do not change it. */
   readonly peers: Leaf[]
   readonly hasProposals: boolean
-  encrypt(data: Uint8Array): Promise<{ message: Uint8Array; group: Group }>
+  /** `authenticatedData` is signed with the message, but not encrypted. */
+  encrypt(data: Uint8Array, authenticatedData?: Uint8Array): Promise<{ message: Uint8Array; group: Group }>
   /** Adds key packages and removes leaves. It must not commit pending proposals that add or change a leaf. */
-  commit(add: Uint8Array[], remove: Leaf[]): Promise<Commit>
-  process(message: Uint8Array): Promise<Processed>
+  commit(add: Uint8Array[], remove: Leaf[], options?: CommitOptions): Promise<Commit>
+  /**
+   * Never checks lifetimes, so that old log entries stay valid. An application message of this device's
+   * own leaf is decrypted if its key is unused in this state, and later messages use later keys.
+   */
+  process(message: Uint8Array, options?: ProcessOptions): Promise<Processed>
   /** Returns 32 bytes from the MLS exporter. */
   exportSecret(label: string): Promise<Uint8Array>
   encode(): Uint8Array
+  /**
+   * Returns the state in at most 70 parts, with names of lowercase letters and digits. A part that has
+   * not changed is the same object as in the previous state, or as in the argument of `decodeParts`.
+   * An application message changes one small part. No part contains a key that has been used.
+   */
+  encodeParts?(): Record<string, Uint8Array>
 }
 
 /**
  * An MLS implementation. All messages are encoded as MLSMessage (RFC 9420, section 6).
  * The engine verifies signatures and throws on invalid input. The client verifies identities.
+ * `now` is the server's time in milliseconds. The engine reads the local clock only if it is missing.
  */
 export interface Engine {
   readonly cipherSuite: string
   createSigner(did: string, deviceId: string): Promise<Signer>
-  createKeyPackage(signer: Signer): Promise<KeyPackage>
+  createKeyPackage(signer: Signer, now?: number): Promise<KeyPackage>
   keyPackageOwner(message: Uint8Array): DeviceKey
-  createGroup(signer: Signer, id: string): Promise<Group>
+  /**
+   * Returns for each key package the reason why it cannot be added, or undefined. A package must not share
+   * a key or its identity with a remaining leaf or an earlier valid package. A commit of the valid ones succeeds.
+   */
+  checkKeyPackages?(messages: Uint8Array[], options: KeyPackageCheck): Promise<(string | undefined)[]>
+  createGroup(signer: Signer, id: string, now?: number): Promise<Group>
   /** Joins with the key package that the welcome is encrypted to, and returns that package. */
   join<K extends KeyPackage>(welcome: Uint8Array, keyPackages: K[]): Promise<{ group: Group; used: K }>
-  /** Creates an external commit, which replaces the leaf with the same identity if there is one. */
-  joinExternally(signer: Signer, groupInfo: Uint8Array): Promise<Commit>
+  /**
+   * Creates an external commit, which replaces the leaf with the same identity if there is one.
+   * Throws if another leaf has the signer's signature key.
+   */
+  joinExternally(signer: Signer, groupInfo: Uint8Array, options?: CommitOptions): Promise<Commit>
   decode(state: Uint8Array): Group
+  /** Reverses `Group.encodeParts`. An engine implements both or neither. */
+  decodeParts?(parts: Record<string, Uint8Array>): Group
 }
