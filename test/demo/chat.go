@@ -32,7 +32,7 @@ func serveChat(ctx context.Context, c *cluster, f *flags, out io.Writer) error {
 	}
 	s := &chatServer{cluster: c, run: rand.Text()}
 	server := &http.Server{
-		Handler: localOnly(s.routes(ctx, f.Chat)), ReadHeaderTimeout: 10 * time.Second,
+		Handler: localOnly(s.routes(ctx, f)), ReadHeaderTimeout: 10 * time.Second,
 		BaseContext: func(net.Listener) context.Context { return ctx },
 	}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })() // Serve returns the error
@@ -42,9 +42,9 @@ func serveChat(ctx context.Context, c *cluster, f *flags, out io.Writer) error {
 	return fmt.Errorf("serving the web chat: %w", err)
 }
 
-func (s *chatServer) routes(ctx context.Context, page string) http.Handler {
+func (s *chatServer) routes(ctx context.Context, f *flags) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/", http.FileServer(http.Dir(page)))
+	mux.Handle("/", http.FileServer(http.Dir(f.Chat)))
 	mux.Handle("/xrpc/", &httputil.ReverseProxy{
 		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme = "http" },
 		Transport: s.cluster.Balancer,
@@ -59,6 +59,9 @@ func (s *chatServer) routes(ctx context.Context, page string) http.Handler {
 			http.Error(w, err.Error(), http.StatusConflict)
 		}
 	})
+	if f.TestControls {
+		(&databaseControls{chatServer: s, dir: f.Data}).register(ctx, mux)
+	}
 	return mux
 }
 

@@ -52,6 +52,7 @@ func startCluster(ctx context.Context, f *flags, out io.Writer) (*cluster, error
 		c.adminKey = base64.StdEncoding.EncodeToString(secret)
 		env = append(env, "REDIS_URL="+c.redis.URL, "CLUSTER_SECRET="+c.adminKey, "GOSSIP_HOST=127.0.0.1", "GOSSIP_PORT=0", "DRAIN_DELAY=500ms")
 	}
+	env = append(env, f.Set...)
 	logs := filepath.Join(f.Data, "logs")
 	if err := os.MkdirAll(logs, 0o755); err != nil {
 		return c, err

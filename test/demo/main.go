@@ -30,6 +30,9 @@ type flags struct {
 
 	Chat     string `type:"existingdir" help:"Serve the web chat from this directory instead of running the scenario."`
 	ChatPort int    `default:"3000" help:"Port of the web chat. If it is taken, a free one is used."`
+
+	Set          []string `placeholder:"NAME=VALUE" sep:"none" help:"A setting of all nodes. It can be repeated."`
+	TestControls bool     `hidden:"" help:"With --chat, also serve the endpoints that back up, restore and expire data."`
 }
 
 func main() {

@@ -280,6 +280,10 @@ func (c *Cluster) Close(ctx context.Context) error {
 	return errors.Join(append(errs, c.store.close())...)
 }
 
+// CloseStore closes the embedded database of in-process nodes, so that its files can be replaced.
+// No node may be running. The next node that starts opens the database again.
+func (c *Cluster) CloseStore() error { return c.store.close() }
+
 // Transport returns a transport that connects to nodes by name: http://a is the client API of node
 // a, and https://a.internal is its admin API. The names remain valid when a restart changes the
 // addresses.

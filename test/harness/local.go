@@ -133,5 +133,7 @@ func (s *localStore) close() error {
 	if s.store == nil {
 		return nil
 	}
-	return s.store.Close()
+	store := s.store
+	s.store = nil
+	return store.Close()
 }

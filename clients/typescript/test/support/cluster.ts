@@ -18,8 +18,10 @@ export class Cluster extends DevServer {
     super(url)
   }
 
-  static async start(): Promise<Cluster> {
-    const args = ['--chat=build/chat', '--chat-port=0', '--port=0', '--internal-port=0']
+  /** Starts a cluster with its own database. `settings` are environment variables of the server. */
+  static async start(settings: Record<string, string> = {}, nodes = 3): Promise<Cluster> {
+    const args = ['--chat=build/chat', '--chat-port=0', '--port=0', '--internal-port=0', '--test-controls']
+    args.push(`--nodes=${nodes}`, ...Object.entries(settings).map(([name, value]) => `--set=${name}=${value}`))
     const child = spawn(process.env.DEMO ?? '../../bin/demo', args, { stdio: ['ignore', 'pipe', 'inherit'] })
     const exited = once(child, 'exit')
     process.once('exit', () => child.kill())
@@ -34,6 +36,21 @@ export class Cluster extends DevServer {
       if (url) return new Cluster(url, close)
     }
     throw new Error('the cluster did not start')
+  }
+
+  /** Copies the database while the nodes run, and returns the name of the copy. */
+  async backup(): Promise<string> {
+    return (await this.request('POST', 'backup')).text()
+  }
+
+  /** Stops all nodes, replaces the database with a backup, and starts them. A backup can be restored repeatedly. */
+  async restore(backup: string): Promise<void> {
+    await this.request('POST', `restore?${new URLSearchParams({ backup })}`)
+  }
+
+  /** Ends the retention of a conversation's application messages up to and including `upToSeq`. */
+  async expire(convoId: string, upToSeq: number): Promise<void> {
+    await this.request('POST', `expire?${new URLSearchParams({ convo: convoId, seq: String(upToSeq) })}`)
   }
 
   /** Restarts the nodes in turn, alternating kill and stop, until `work` is done. Returns the number of restarts. */

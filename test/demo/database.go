@@ -1,0 +1,111 @@
+package main
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+)
+
+// databaseControls lets tests back up and restore the embedded database, and expire messages.
+type databaseControls struct {
+	*chatServer
+	dir     string // --data
+	backups int    // the number of backups so far, guarded by control
+}
+
+func (d *databaseControls) register(ctx context.Context, mux *http.ServeMux) {
+	for name, action := range map[string]func(context.Context, url.Values) (string, error){
+		"backup": d.backup, "restore": d.restore, "expire": d.expire,
+	} {
+		mux.HandleFunc("POST /dev/"+name, func(w http.ResponseWriter, r *http.Request) {
+			d.control.Lock()
+			defer d.control.Unlock()
+			result, err := action(ctx, r.URL.Query())
+			if err != nil {
+				http.Error(w, name+": "+err.Error(), http.StatusConflict)
+				return
+			}
+			fmt.Fprint(w, result)
+		})
+	}
+}
+
+func (d *databaseControls) databaseFile() string { return filepath.Join(d.dir, "data", "catbird.db") }
+
+func (d *databaseControls) backupFile(n int) string {
+	return filepath.Join(d.dir, fmt.Sprintf("backup-%d.db", n))
+}
+
+// backup writes a consistent copy of the database and returns its name.
+func (d *databaseControls) backup(ctx context.Context, _ url.Values) (string, error) {
+	d.backups++
+	return strconv.Itoa(d.backups), d.exec(ctx, "VACUUM INTO ?", d.backupFile(d.backups))
+}
+
+// restore kills all nodes, replaces the database with a backup, and starts all nodes. Redis keeps its data.
+func (d *databaseControls) restore(ctx context.Context, query url.Values) (string, error) {
+	n, err := strconv.Atoi(query.Get("backup"))
+	if err != nil || n < 1 || n > d.backups {
+		return "", fmt.Errorf("unknown backup %q", query.Get("backup"))
+	}
+	for _, name := range d.cluster.Names() {
+		if _, err := d.cluster.Kill(name); err != nil {
+			return "", err
+		}
+	}
+	if err := d.cluster.CloseStore(); err != nil {
+		return "", err
+	}
+	if err := replaceDatabase(d.databaseFile(), d.backupFile(n)); err != nil {
+		return "", err
+	}
+	for _, name := range d.cluster.names {
+		if err := d.cluster.start(ctx, name); err != nil {
+			return "", err
+		}
+	}
+	return "", nil
+}
+
+func replaceDatabase(file, backup string) error {
+	data, err := os.ReadFile(backup)
+	if err != nil {
+		return err
+	}
+	for _, suffix := range []string{"-wal", "-shm"} {
+		if err := os.Remove(file + suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return os.WriteFile(file, data, 0o600)
+}
+
+// expire ends the retention of a conversation's application messages up to a sequence number.
+func (d *databaseControls) expire(ctx context.Context, query url.Values) (string, error) {
+	seq, err := strconv.ParseInt(query.Get("seq"), 10, 64)
+	if err != nil {
+		return "", fmt.Errorf("seq: %w", err)
+	}
+	return "", d.exec(ctx, `
+		UPDATE messages SET expires_at = min(expires_at, ?)
+		WHERE convo_id = ? AND seq <= ? AND message_type = 'app' AND expires_at IS NOT NULL`,
+		time.Now().UnixMicro(), query.Get("convo"), seq)
+}
+
+// exec runs a statement on a separate connection. The server's store has registered the driver.
+func (d *databaseControls) exec(ctx context.Context, statement string, args ...any) error {
+	db, err := sql.Open("sqlite", d.databaseFile()+"?_pragma=busy_timeout(10000)")
+	if err != nil {
+		return err
+	}
+	_, err = db.ExecContext(ctx, statement, args...)
+	return errors.Join(err, db.Close())
+}
