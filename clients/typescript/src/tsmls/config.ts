@@ -1,0 +1,81 @@
+import { expand, extract } from '@noble/hashes/hkdf.js'
+import { sha256 } from '@noble/hashes/sha2.js'
+import * as mls from 'ts-mls'
+import { defaultClientConfig } from 'ts-mls/clientConfig.js'
+import { identityOf, leavesOf } from './wire.js'
+
+export const CIPHER_SUITE = 'MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519'
+
+/** How far a message may be ahead of its sender's ratchet, unless the device has missed entries of the log. */
+export const RATCHET_STEPS = 10_000
+
+/** A private extension type without content. It distinguishes our leaves from those of release 21f0b9e. */
+const STANDARD_FORMS = 0xf0c0
+
+export const capabilities: mls.Capabilities = {
+  versions: ['mls10'],
+  ciphersuites: [CIPHER_SUITE],
+  extensions: [STANDARD_FORMS],
+  proposals: [],
+  credentials: ['basic'],
+}
+
+/** The configuration of ts-mls, with the settings that the patches add. */
+export interface Config extends mls.ClientConfig {
+  lifetimeConfig: mls.LifetimeConfig & { now?: number }
+  capabilities: mls.Capabilities
+  needsOldCommitSecret(tree: mls.RatchetTree): boolean
+  needsOldExternalPub(tree: mls.RatchetTree): boolean
+}
+
+/** What all groups of an engine share. */
+export interface Setup {
+  suite: mls.CiphersuiteImpl
+  config: Config
+}
+
+export async function createSetup(oldGroupInfo: boolean): Promise<Setup> {
+  const suite = await mls.getCiphersuiteImpl(mls.getCiphersuiteFromName(CIPHER_SUITE))
+  // A commit hashes hundreds of short inputs. For those, JavaScript is faster than calling Web Crypto.
+  suite.hash.digest = async data => sha256(data)
+  suite.kdf.extract = async (salt, secret) => extract(sha256, secret, salt)
+  suite.kdf.expand = async (key, info, length) => expand(sha256, key, info, length)
+  const config: Config = {
+    ...defaultClientConfig,
+    // The log is ordered, so old keys are never needed. TsMlsGroup drops those of past epochs.
+    keyRetentionConfig: {
+      retainKeysForEpochs: 1,
+      retainKeysForGenerations: 0,
+      maximumForwardRatchetSteps: RATCHET_STEPS,
+    },
+    // A device that has lost its state has the same identity, but a new signature key.
+    keyPackageEqualityConfig: {
+      compareKeyPackages: (a, b) => identityOf(a.leafNode) === identityOf(b.leafNode),
+      compareKeyPackageToLeafNode: (a, leaf) => identityOf(a.leafNode) === identityOf(leaf),
+    },
+    capabilities,
+    needsOldCommitSecret: hasOldLeaf,
+    needsOldExternalPub: tree => oldGroupInfo || hasOldLeaf(tree),
+  }
+  return { suite, config }
+}
+
+/** Returns a configuration that checks the lifetimes of added key packages against `now`. */
+export const at = (config: Config, now: number): Config => ({
+  ...config,
+  lifetimeConfig: { ...config.lifetimeConfig, now },
+})
+
+const hasOldLeaf = (tree: mls.RatchetTree) => leavesOf(tree).some(isOldLeaf)
+
+/** Recognizes a leaf of release 21f0b9e by its exact capabilities. */
+function isOldLeaf({ capabilities: c }: mls.LeafNode) {
+  const only = (list: string[], value: string) => list.length === 1 && list[0] === value
+  return (
+    c.extensions.length === 0 &&
+    c.proposals.length === 0 &&
+    only(c.versions, 'mls10') &&
+    only(c.ciphersuites, CIPHER_SUITE) &&
+    only(c.credentials, 'basic')
+  )
+}

@@ -1,0 +1,155 @@
+import * as mls from 'ts-mls'
+import type { Commit, CommitOptions, Group, Leaf, Processed, ProcessOptions } from '../engine.js'
+import { decryptApplication, encryptApplication, stepLimit } from './application.js'
+import { at, type Setup } from './config.js'
+import { Epoch } from './epoch.js'
+import { Ratchets } from './ratchets.js'
+import { addProposal, invalid, pack, removeProposal, unpack } from './wire.js'
+
+type Handshake = Extract<mls.MlsMessageContent, { wireformat: 'mls_private_message' | 'mls_public_message' }>
+
+export class TsMlsGroup implements Group {
+  readonly #setup: Setup
+  readonly #epoch: Epoch
+  readonly #ratchets: Ratchets
+
+  private constructor(setup: Setup, epoch: Epoch, ratchets: Ratchets) {
+    this.#setup = setup
+    this.#epoch = epoch
+    this.#ratchets = ratchets
+  }
+
+  static fromState(setup: Setup, state: mls.GroupState) {
+    return new TsMlsGroup(setup, Epoch.fromState(state), Ratchets.fromSecretTree(state.secretTree))
+  }
+
+  static fromParts(setup: Setup, parts: Record<string, Uint8Array>) {
+    const epoch = Epoch.fromParts(parts)
+    return new TsMlsGroup(setup, epoch, Ratchets.fromParts(epoch.width, parts))
+  }
+
+  get id() {
+    return this.#epoch.id
+  }
+
+  get epoch() {
+    return Number(this.#epoch.state.groupContext.epoch)
+  }
+
+  get peers() {
+    return this.#epoch.peers
+  }
+
+  get hasProposals() {
+    return Object.keys(this.#epoch.state.unappliedProposals).length > 0
+  }
+
+  async encrypt(data: Uint8Array, authenticatedData: Uint8Array = new Uint8Array()) {
+    if (this.hasProposals) throw new Error('cannot send an application message while proposals are pending')
+    const { message, ratchets } = await encryptApplication(
+      this.#setup,
+      this.#epoch,
+      this.#ratchets,
+      data,
+      authenticatedData,
+    )
+    return { message, group: new TsMlsGroup(this.#setup, this.#epoch, ratchets) }
+  }
+
+  async commit(add: Uint8Array[], remove: Leaf[], { now = Date.now(), authenticatedData }: CommitOptions = {}) {
+    const { suite, config } = this.#setup
+    // A commit may remove a leaf only once: by reference if there is a proposal, otherwise by value.
+    const proposed = new Set<number>()
+    const unappliedProposals: mls.ClientState['unappliedProposals'] = {}
+    for (const [ref, pending] of Object.entries(this.#epoch.state.unappliedProposals)) {
+      const index = removedLeaf(pending.proposal)
+      if (index === undefined || proposed.has(index)) continue
+      if (index !== pending.senderLeafIndex && !remove.some(leaf => leaf.index === index)) continue
+      proposed.add(index)
+      unappliedProposals[ref] = pending
+    }
+    const extraProposals = [
+      ...remove.filter(leaf => !proposed.has(leaf.index)).map(leaf => removeProposal(leaf.index)),
+      ...add.map(message => addProposal(unpack(message, 'mls_key_package').keyPackage)),
+    ]
+    // Commits are public: ts-mls would reuse the key of an encrypted commit that the server has
+    // refused, and the GroupInfo reveals the tree anyway. A public message needs no ratchets.
+    const { newState, commit, welcome } = await mls.createCommit(
+      { state: { ...this.#epoch.with([]), unappliedProposals, clientConfig: at(config, now) }, cipherSuite: suite },
+      { extraProposals, ratchetTreeExtension: true, wireAsPublicMessage: true, authenticatedData },
+    )
+    return toCommit(this.#setup, newState, commit, welcome)
+  }
+
+  async process(bytes: Uint8Array, { skipped }: ProcessOptions = {}): Promise<Processed> {
+    const message = unpack(bytes, 'mls_private_message', 'mls_public_message')
+    if (message.wireformat === 'mls_public_message' || message.privateMessage.contentType !== 'application')
+      return this.#processHandshake(message, stepLimit(skipped))
+    const { sender, data, ratchets } = await decryptApplication(
+      this.#setup,
+      this.#epoch,
+      this.#ratchets,
+      message.privateMessage,
+      stepLimit(skipped),
+    )
+    return { kind: 'application', group: new TsMlsGroup(this.#setup, this.#epoch, ratchets), sender, data }
+  }
+
+  async #processHandshake(message: Handshake, maximumForwardRatchetSteps: number): Promise<Processed> {
+    const { suite, config } = this.#setup
+    const encrypted = message.wireformat === 'mls_private_message'
+    const state = {
+      ...this.#epoch.with(encrypted ? this.#ratchets.toSecretTree() : []),
+      clientConfig: { ...config, keyRetentionConfig: { ...config.keyRetentionConfig, maximumForwardRatchetSteps } },
+    }
+    // ts-mls misses the removal of our leaf if the same commit fills the leaf again.
+    const rejectOwnRemoval: mls.IncomingMessageCallback = m =>
+      m.kind === 'commit' && m.proposals.some(p => removedLeaf(p.proposal) === state.privatePath.leafIndex)
+        ? 'reject'
+        : 'accept'
+    const result = await mls.processMessage(message, state, mls.emptyPskIndex, rejectOwnRemoval, suite)
+    if (result.kind !== 'newState') throw invalid('expected a proposal or a commit')
+    if (result.actionTaken === 'reject') return { kind: 'removed' }
+    const { newState } = result
+    if (newState.groupActiveState.kind !== 'active') throw invalid('ReInit is not supported')
+    if (newState.groupContext.epoch !== state.groupContext.epoch)
+      return { kind: 'commit', group: TsMlsGroup.fromState(this.#setup, newState) }
+    const epoch = this.#epoch.withProposals(newState.unappliedProposals)
+    const ratchets = encrypted ? this.#ratchets.withHandshakes(newState.secretTree) : this.#ratchets
+    return { kind: 'proposal', group: new TsMlsGroup(this.#setup, epoch, ratchets) }
+  }
+
+  exportSecret(label: string) {
+    return mls.mlsExporter(this.#epoch.state.keySchedule.exporterSecret, label, new Uint8Array(), 32, this.#setup.suite)
+  }
+
+  encode() {
+    return mls.encodeGroupState(this.#epoch.with(this.#ratchets.toSecretTree()))
+  }
+
+  encodeParts(): Record<string, Uint8Array> {
+    return { ...this.#ratchets.parts, ...this.#epoch.parts }
+  }
+
+  /** Returns the state of ts-mls without its ratchets. An app may have wrapped the group in an object of its own. */
+  static stateOf(group: Group): mls.GroupState {
+    return #epoch in group ? group.#epoch.with([]) : mls.decodeGroupState(group.encode(), 0)![0]
+  }
+}
+
+export async function toCommit(
+  setup: Setup,
+  state: mls.ClientState,
+  commit: mls.MlsMessageContent,
+  welcome?: mls.Welcome,
+): Promise<Commit> {
+  const groupInfo = await mls.createGroupInfoWithExternalPubAndRatchetTree(state, [], setup.suite)
+  return {
+    message: pack(commit),
+    welcome: welcome && pack({ wireformat: 'mls_welcome', welcome }),
+    groupInfo: pack({ wireformat: 'mls_group_info', groupInfo }),
+    group: TsMlsGroup.fromState(setup, state),
+  }
+}
+
+const removedLeaf = (p: mls.Proposal) => (p.proposalType === 'remove' ? p.remove.removed : undefined)
