@@ -7,6 +7,9 @@ import "regexp"
 const (
 	MaxDevices  = 10 // per account
 	MaxDeviceID = 64 // characters
+	// MaxRemovedDevices is how many removals a store keeps for each account. The limit is part of
+	// the database schema.
+	MaxRemovedDevices = 1000
 )
 
 var deviceID = regexp.MustCompile(`^[A-Za-z0-9._~-]*$`)

@@ -79,6 +79,8 @@ type Welcome struct {
 type Recipient struct {
 	DID            string
 	KeyPackageHash []byte // nil if no key package is named
+	// Past reports that a later change of the same batch ended this period of membership.
+	Past bool
 }
 
 // KeyPackageRef identifies a key package that a change consumes.

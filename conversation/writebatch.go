@@ -29,7 +29,8 @@ type WriteBatch struct {
 	IDs            []string // of all changes, with and without a row
 	Rows           []Row
 	Members        []MemberChange // at most one for each DID
-	Welcomes       []Welcome      // at most one for each recipient
+	Superseded     []MemberChange // departures of members who joined again later in the batch
+	Welcomes       []Welcome
 	KeyPackages    []KeyPackageRef
 	KeyPackageUses []KeyPackageUse // KeyPackages, counted by account
 	Records        []IdempotencyRecord
@@ -75,7 +76,7 @@ func (b *WriteBatch) Add(c Change, next State) {
 	}
 	for _, m := range c.Members {
 		b.addMember(m)
-		b.dropWelcome(m.DID)
+		b.markWelcomesPast(m.DID)
 	}
 	b.Welcomes = append(b.Welcomes, c.Welcomes...)
 	b.KeyPackages = append(b.KeyPackages, c.KeyPackages...)
@@ -93,7 +94,8 @@ func (b *WriteBatch) addMember(m MemberChange) {
 	switch {
 	case i < 0:
 		b.Members = append(b.Members, m)
-	case m.Joined: // left and joined again: only the new membership counts
+	case m.Joined: // left and joined again
+		b.Superseded = append(b.Superseded, b.Members[i])
 		b.Members[i] = m
 	default:
 		old := &b.Members[i]
@@ -101,15 +103,17 @@ func (b *WriteBatch) addMember(m MemberChange) {
 	}
 }
 
-// dropWelcome removes a former or re-added member from the recipients of
-// earlier welcomes.
-func (b *WriteBatch) dropWelcome(did string) {
+// markWelcomesPast marks the earlier welcomes of a former or re-added member.
+func (b *WriteBatch) markWelcomesPast(did string) {
 	for i := range b.Welcomes {
 		w := &b.Welcomes[i]
-		// The old slice also belongs to the change.
-		w.Recipients = slices.DeleteFunc(slices.Clone(w.Recipients), func(r Recipient) bool { return r.DID == did })
+		w.Recipients = slices.Clone(w.Recipients) // the old slice also belongs to the change
+		for j := range w.Recipients {
+			if w.Recipients[j].DID == did {
+				w.Recipients[j].Past = true
+			}
+		}
 	}
-	b.Welcomes = slices.DeleteFunc(b.Welcomes, func(w Welcome) bool { return len(w.Recipients) == 0 })
 }
 
 // Empty reports whether the batch has no changes.

@@ -101,35 +101,24 @@ func TestWriteBatchMergesMembers(t *testing.T) {
 	}
 }
 
-func TestWriteBatchKeepsTheNewestWelcome(t *testing.T) {
+func TestWriteBatchKeepsEveryPeriodAndWelcome(t *testing.T) {
 	batch, _ := decideAll(t, stateOf(5, 10, alice), 1, add("first", bob, carol), remove(bob), add("second", bob))
-	got := make(map[string]string)
+	got := make(map[string]bool)
 	for _, w := range batch.Welcomes {
 		for _, r := range w.Recipients {
-			if _, ok := got[r.DID]; ok {
-				t.Errorf("%s has two welcomes", r.DID)
-			}
-			got[r.DID] = fmt.Sprintf("%s at epoch %d, seq %d", w.Data, w.Epoch, w.Seq)
+			got[fmt.Sprintf("%s for %s at epoch %d, seq %d", w.Data, r.DID, w.Epoch, w.Seq)] = r.Past
 		}
 	}
-	want := map[string]string{bob: "second at epoch 8, seq 13", carol: "first at epoch 6, seq 11"}
+	want := map[string]bool{
+		"first for " + bob + " at epoch 6, seq 11":   true,
+		"first for " + carol + " at epoch 6, seq 11": false,
+		"second for " + bob + " at epoch 8, seq 13":  false,
+	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("welcomes %v, want %v", got, want)
 	}
-}
-
-func TestWriteBatchDropsWelcomesWithoutRecipients(t *testing.T) {
-	batch, _ := decideAll(t, stateOf(5, 10, alice), 1, add("first", bob), remove(bob), add("second", bob))
-	if len(batch.Welcomes) != 1 || string(batch.Welcomes[0].Data) != "second" {
-		t.Errorf("welcomes %+v, want only the second", batch.Welcomes)
-	}
-}
-
-// A former member needs no welcome.
-func TestWriteBatchDropsTheWelcomeOfAFormerMember(t *testing.T) {
-	batch, _ := decideAll(t, stateOf(5, 10, alice), 1, add("welcome", bob, carol), remove(bob))
-	if len(batch.Welcomes) != 1 || len(batch.Welcomes[0].Recipients) != 1 || batch.Welcomes[0].Recipients[0].DID != carol {
-		t.Errorf("welcomes %+v, want only carol's", batch.Welcomes)
+	if s := batch.Superseded; len(s) != 1 || s[0].DID != bob || s[0].JoinedSeq != 11 || s[0].LeftSeq != 12 {
+		t.Errorf("superseded changes %+v, want bob's period from 11 to 12", s)
 	}
 }
 

@@ -275,6 +275,11 @@ paths:
                 errorDetails:
                   description: Why joining failed. Not stored.
                   type: string
+                seq:
+                  description: Confirms all of the device's welcomes up to this seq, if any, also for former members. With success false, nothing changes.
+                  format: int64
+                  minimum: 0
+                  type: integer
                 success:
                   type: boolean
               required:
@@ -467,9 +472,14 @@ paths:
                   expiresAt:
                     format: date-time
                     type: string
+                  serverTime:
+                    description: The current time on the node.
+                    format: date-time
+                    type: string
                 required:
                   - accessToken
                   - expiresAt
+                  - serverTime
                 type: object
           description: OK
         "400":
@@ -652,6 +662,14 @@ paths:
           schema:
             description: Returns only accepted conversations, or only invitations. By default, both.
             type: boolean
+        - in: query
+          name: convoId
+          required: false
+          schema:
+            description: Returns only this conversation, or an empty list if you are not a member.
+            maxLength: 256
+            pattern: ^[!-~]+$
+            type: string
       responses:
         "200":
           content:
@@ -693,9 +711,17 @@ paths:
         - Draining
   /xrpc/blue.catbird.mls.getDevices:
     get:
-      description: Lists your devices.
+      description: Lists your devices. With `deviceId`, also returns that device's `status`.
       operationId: getDevices
-      parameters: []
+      parameters:
+        - in: query
+          name: deviceId
+          required: false
+          schema:
+            description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
+            maxLength: 64
+            pattern: ^[A-Za-z0-9._~-]*$
+            type: string
       responses:
         "200":
           content:
@@ -704,8 +730,15 @@ paths:
                 properties:
                   devices:
                     items:
-                      $ref: '#/components/schemas/deviceView'
+                      $ref: '#/components/schemas/ownDeviceView'
                     type: array
+                  status:
+                    description: With deviceId. A device is unknown if the service has no record of it, for example after a restore from a backup.
+                    enum:
+                      - registered
+                      - removed
+                      - unknown
+                    type: string
                 required:
                   - devices
                 type: object
@@ -1047,6 +1080,11 @@ paths:
                     items:
                       $ref: '#/components/schemas/messageView'
                     type: array
+                  periods:
+                    description: Your periods of membership, oldest first. Periods that end before the page may be missing.
+                    items:
+                      $ref: '#/components/schemas/periodView'
+                    type: array
                 required:
                   - messages
                   - lastSeq
@@ -1082,7 +1120,7 @@ paths:
         - Draining
   /xrpc/blue.catbird.mls.getWelcome:
     get:
-      description: Returns a device's newest unconfirmed welcome.
+      description: Returns a device's newest unconfirmed welcome, or with `afterSeq` the oldest one after it.
       operationId: getWelcome
       parameters:
         - in: query
@@ -1101,6 +1139,14 @@ paths:
             maxLength: 64
             pattern: ^[A-Za-z0-9._~-]*$
             type: string
+        - in: query
+          name: afterSeq
+          required: false
+          schema:
+            description: Returns the oldest unconfirmed welcome with a higher seq, from any period of membership, also to former members. -1 includes a welcome at seq 0.
+            format: int64
+            minimum: 0
+            type: integer
       responses:
         "200":
           content:
@@ -1164,6 +1210,12 @@ paths:
           schema:
             description: Continues after a page. The last page has none.
             type: string
+        - in: query
+          name: former
+          required: false
+          schema:
+            description: Includes periods of membership that have ended, and returns the oldest unconfirmed welcome of each conversation.
+            type: boolean
       responses:
         "200":
           content:
@@ -1827,7 +1879,13 @@ paths:
     get:
       description: Streams the events of your conversations over a WebSocket with the subprotocol xrpc.v1.json.
       operationId: subscribeEvents
-      parameters: []
+      parameters:
+        - in: query
+          name: heartbeat
+          required: false
+          schema:
+            description: 'Requests #heartbeat events, for clients that cannot see pings.'
+            type: boolean
       responses:
         "101":
           content:
@@ -2289,6 +2347,10 @@ components:
           type: string
         id:
           type: string
+        lastEntryAt:
+          description: The createdAt of the entry lastSeq, even if it has expired. Missing if unknown.
+          format: date-time
+          type: string
         lastMessageAt:
           format: date-time
           type: string
@@ -2398,6 +2460,10 @@ components:
                   enum:
                     - blue.catbird.mls.subscribeEvents#ready
                   type: string
+                heartbeatMs:
+                  description: 'With heartbeat=true: the time between #heartbeat events, in milliseconds.'
+                  format: int64
+                  type: integer
               required:
                 - $type
               type: object
@@ -2523,6 +2589,15 @@ components:
               required:
                 - $type
                 - afterMs
+              type: object
+            - description: The connection is alive. Sent every `heartbeatMs` milliseconds with `heartbeat=true`.
+              properties:
+                $type:
+                  enum:
+                    - blue.catbird.mls.subscribeEvents#heartbeat
+                  type: string
+              required:
+                - $type
               type: object
       required:
         - $type
@@ -2728,6 +2803,22 @@ components:
         - currentEpoch
         - commits
       type: object
+    ownDeviceView:
+      properties:
+        deviceId:
+          description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
+          type: string
+        lastSeenAt:
+          description: When the device last called createSession or publishKeyPackages. Missing if unknown.
+          format: date-time
+          type: string
+        registeredAt:
+          description: Changes only if the device is removed and registers again. Missing if unknown.
+          format: date-time
+          type: string
+      required:
+        - deviceId
+      type: object
     ownKeyPackageView:
       properties:
         cipherSuite:
@@ -2756,6 +2847,19 @@ components:
         - cipherSuite
         - expires
         - lastResort
+      type: object
+    periodView:
+      properties:
+        fromSeq:
+          description: The first seq that you can read.
+          format: int64
+          type: integer
+        toSeq:
+          description: The last seq that you can read. Missing while you are a member.
+          format: int64
+          type: integer
+      required:
+        - fromSeq
       type: object
     supplyView:
       properties:

@@ -19,6 +19,7 @@ const (
 	Read      Kind = "read"      // another device has read up to Seq
 	Ephemeral Kind = "ephemeral" // a member sent a payload that is not stored
 	Reconnect Kind = "reconnect" // the connection is closing; reconnect after Event.After
+	Heartbeat Kind = "heartbeat" // the connection is alive
 )
 
 // MaxCiphertext is the size of the largest ciphertext that an event includes, in bytes.
@@ -34,5 +35,5 @@ type Event struct {
 	Large   bool              // the ciphertext has more than MaxCiphertext bytes
 	Sender  string            // for Ephemeral
 	Payload []byte            // for Ephemeral
-	After   time.Duration     // for Reconnect
+	After   time.Duration     // for Reconnect; for Ready, the interval of heartbeats, or 0 if there are none
 }

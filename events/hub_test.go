@@ -515,3 +515,22 @@ func TestPublisherPausesOnlyWithoutReceivers(t *testing.T) {
 		}
 	})
 }
+
+func TestHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, with, without := newEnv(t), &fakeConn{}, &fakeConn{}
+		defer e.stop()
+		defer e.subscribe(bob, without).Close()
+		s, err := e.hub.Subscribe(t.Context(), alice, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.StartWithHeartbeat(with, 10*time.Second)
+		time.Sleep(25 * time.Second)
+		wantEvents(t, with, "ready heartbeat heartbeat")
+		wantEvents(t, without, "ready")
+		s.Close()
+		time.Sleep(time.Minute)
+		wantEvents(t, with, "")
+	})
+}

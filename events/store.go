@@ -210,7 +210,9 @@ func (s *Store) notifyOthers(wb *conversation.WriteBatch) {
 	}
 	for i := range wb.Welcomes {
 		for _, r := range wb.Welcomes[i].Recipients {
-			added[r.DID] = Welcome
+			if !r.Past || added[r.DID] == "" {
+				added[r.DID] = Welcome
+			}
 		}
 	}
 	for did, kind := range added {

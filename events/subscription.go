@@ -40,6 +40,7 @@ type Subscription struct {
 	writing   bool                // the write goroutine is running
 	finishing bool                // the connection ends when the queue is empty
 	ended     bool
+	heartbeat *time.Timer // nil without heartbeats
 	writer    sync.WaitGroup
 }
 
@@ -67,7 +68,29 @@ const (
 // Start sends [Ready], then the events queued since Subscribe, and then new ones.
 func (s *Subscription) Start(conn Conn) {
 	s.hub.metrics.events[Ready].Inc()
-	ready := s.hub.ready()
+	s.start(conn, s.hub.ready())
+}
+
+// StartWithHeartbeat is like Start, but also sends a [Heartbeat] at every interval until the
+// subscription ends.
+func (s *Subscription) StartWithHeartbeat(conn Conn, interval time.Duration) {
+	s.start(conn, s.hub.encode(Event{Kind: Ready, After: interval}))
+	s.scheduleHeartbeat(interval)
+}
+
+func (s *Subscription) scheduleHeartbeat(interval time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ended {
+		return
+	}
+	s.heartbeat = time.AfterFunc(interval, func() {
+		s.put(s.hub.encode(Event{Kind: Heartbeat}))
+		s.scheduleHeartbeat(interval)
+	})
+}
+
+func (s *Subscription) start(conn Conn, ready *encodedEvent) {
 	s.mu.Lock()
 	s.conn = conn
 	s.queue = slices.Insert(s.queue, 0, ready)
@@ -110,6 +133,9 @@ func (s *Subscription) end() {
 		conn = nil
 	}
 	s.ended, s.queue, s.behind = true, nil, nil
+	if s.heartbeat != nil {
+		s.heartbeat.Stop()
+	}
 	s.mu.Unlock()
 	if conn != nil {
 		conn.Close() // may block for a moment

@@ -87,8 +87,8 @@ type Writes interface {
 }
 
 // Reads contains the methods that need neither an owner nor a lock on the conversation. Each call
-// sees one consistent snapshot. Callers who are not members get NotMember. Former members can read
-// the log up to the commit that removed them.
+// sees one consistent snapshot. Callers who are not members get NotMember. Current and former members
+// can read the log of every period of their membership.
 type Reads interface {
 	// Epoch returns the current epoch.
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
@@ -117,6 +117,15 @@ type Reads interface {
 	Welcome(ctx context.Context, convo, caller, device string) (WelcomeView, error)
 	// ConfirmWelcome marks the newest welcome as consumed, or as available again.
 	ConfirmWelcome(ctx context.Context, convo, caller, device string, success bool) error
+	// AllPendingWelcomes is like PendingWelcomes, but includes the welcomes of periods of
+	// membership that have ended.
+	AllPendingWelcomes(ctx context.Context, caller, device, after string, limit int) ([]string, error)
+	// NextWelcome returns a device's oldest unconfirmed welcome with a seq above afterSeq, from any
+	// period of membership. It returns WelcomeNotFound if there is none.
+	NextWelcome(ctx context.Context, convo, caller, device string, afterSeq int64) (WelcomeView, error)
+	// ConfirmWelcomes marks a device's welcomes up to seq as consumed, in every period of
+	// membership. It succeeds if there are none.
+	ConfirmWelcomes(ctx context.Context, convo, caller, device string, seq int64) error
 	// Accept records that a member consents to the conversation. Sending a message has the same
 	// effect. It writes only the member's row.
 	Accept(ctx context.Context, convo, caller string) error
@@ -140,7 +149,13 @@ type Devices interface {
 	// memberships that were stored without a device ID belong to an implicit device with the ID "",
 	// which is listed until it is removed.
 	ListDevices(ctx context.Context, dids []string) ([]Device, error)
-	// RemoveDevice deletes a device with its key packages, pending welcomes and access tokens.
+	// DeviceDetails returns the devices that ListDevices returns for did, with their times.
+	DeviceDetails(ctx context.Context, did string) ([]DeviceDetails, error)
+	// WasDeviceRemoved reports whether a device is among the account's newest
+	// [conversation.MaxRemovedDevices] removals. It may have registered again since.
+	WasDeviceRemoved(ctx context.Context, did, device string) (bool, error)
+	// RemoveDevice deletes a device with its key packages, pending welcomes and access tokens. It
+	// records the removal even if the device is not registered.
 	RemoveDevice(ctx context.Context, did, device string) (DeviceChange, error)
 }
 

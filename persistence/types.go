@@ -122,6 +122,15 @@ type MessagesPage struct {
 	// Unread reports whether the caller has unread messages up to LastSeq, so that
 	// ResetUnread has an effect.
 	Unread bool
+	// Periods are the caller's periods of membership, oldest first. The latest is always included.
+	// Others that end before the start of the page may be missing.
+	Periods []Period
+}
+
+// Period is a period of membership: the member may read the log from seq From through seq To.
+type Period struct {
+	From, To int64
+	Open     bool // the caller is still a member, and To is the end of the log
 }
 
 // CommitsQuery requests the commits from epoch From through epoch To. If To is nil, the range ends
@@ -150,6 +159,7 @@ type ConvoView struct {
 	CreatedAt     time.Time
 	LastMessageAt time.Time // zero if there is none
 	LastSeq       int64     // of the newest entry in the log
+	LastEntryAt   time.Time // when the entry LastSeq was created; zero if unknown
 	Unread        int64
 	// WelcomePending reports whether there is an unconsumed welcome for the member.
 	WelcomePending bool
@@ -196,8 +206,9 @@ type ConvosQuery struct {
 	Caller    string
 	Limit     int
 	Cursor    string
-	NoMembers bool  // omits the lists of members
-	Accepted  *bool // filters by whether the caller has accepted; nil means no filter
+	Convo     string // if set, the page has at most this conversation, and Cursor is ignored
+	NoMembers bool   // omits the lists of members
+	Accepted  *bool  // filters by whether the caller has accepted; nil means no filter
 }
 
 // ConvosPage is a page of conversations. Cursor is "" on the last page.
@@ -206,7 +217,7 @@ type ConvosPage struct {
 	Cursor string
 }
 
-// WelcomeView is a member's newest welcome.
+// WelcomeView is a welcome for a device.
 type WelcomeView struct {
 	Data       []byte
 	Epoch, Seq int64
@@ -236,6 +247,13 @@ type KeyPackageUpload struct {
 
 // Device is a device of an account.
 type Device struct{ DID, ID string }
+
+// DeviceDetails describes a device to its own account. Unknown times are zero.
+type DeviceDetails struct {
+	ID           string
+	RegisteredAt time.Time
+	LastSeenAt   time.Time // when it last created an access token or published key packages
+}
 
 // DeviceChange describes the effects of adding or removing a device.
 type DeviceChange struct {

@@ -80,6 +80,9 @@ func viewCreation(convo string, creation conversation.CreateConvo, s conversatio
 		ID: convo, GroupID: convo, Creator: creation.Creator, Epoch: s.Epoch, CipherSuite: creation.CipherSuite,
 		CreatedAt: env.Now, LastSeq: s.Seq, Name: creation.Name, Description: creation.Description,
 	}
+	if s.Seq > 0 {
+		v.LastEntryAt = env.Now
+	}
 	for _, did := range s.Members.List() {
 		v.Members = append(v.Members, persistence.MemberView{DID: did, JoinedAt: env.Now, AddedBy: creation.Creator})
 	}
@@ -91,6 +94,19 @@ type getConvosInput struct {
 	Cursor   string `json:"cursor"`
 	Members  *bool  `json:"members"`  // defaults to true
 	Accepted *bool  `json:"accepted"` // nil lists accepted and pending conversations
+	ConvoID  string `json:"convoId"`
+}
+
+func (in *getConvosInput) query(r *request) (q persistence.ConvosQuery, err error) {
+	q = persistence.ConvosQuery{Caller: r.caller, Cursor: in.Cursor, NoMembers: in.Members != nil && !*in.Members, Accepted: in.Accepted}
+	if q.Limit, err = pageLimit(in.Limit); err != nil || in.ConvoID == "" {
+		return q, err
+	}
+	if in.Cursor != "" {
+		return q, conversation.NewError(conversation.InvalidRequest, "cursor: cannot be used with convoId")
+	}
+	q.Convo, err = r.setConvo(in.ConvoID)
+	return q, err
 }
 
 type getConvosOutput struct {
@@ -103,13 +119,11 @@ const memberSize = 256
 
 // getConvos returns a page of the caller's active conversations.
 func (rt *Router) getConvos(r *request, in *getConvosInput) (getConvosOutput, error) {
-	limit, err := pageLimit(in.Limit)
+	q, err := in.query(r)
 	if err != nil {
 		return getConvosOutput{}, err
 	}
-	page, err := rt.config.Store.Convos(r.ctx, persistence.ConvosQuery{
-		Caller: r.caller, Limit: limit, Cursor: in.Cursor, NoMembers: in.Members != nil && !*in.Members, Accepted: in.Accepted,
-	})
+	page, err := rt.config.Store.Convos(r.ctx, q)
 	if err != nil {
 		return getConvosOutput{}, err
 	}

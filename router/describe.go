@@ -41,7 +41,7 @@ func Describe() API {
 		api.Methods = append(api.Methods, Method{e.name, e.method, e.input, e.output})
 	}
 	for _, kind := range []events.Kind{
-		events.Ready, events.Message, events.Changed, events.Convo, events.Welcome, events.Read, events.Ephemeral, events.Reconnect,
+		events.Ready, events.Message, events.Changed, events.Convo, events.Welcome, events.Read, events.Ephemeral, events.Reconnect, events.Heartbeat,
 	} {
 		p := eventPayload(events.Event{Kind: kind, Row: &conversation.Row{}})
 		api.Events = append(api.Events, EventType{string(kind), reflect.TypeOf(p)})

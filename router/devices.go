@@ -3,8 +3,11 @@ package router
 import (
 	"cmp"
 	"crypto/sha256"
+	"slices"
 
 	"catbird/conversation"
+	"catbird/persistence"
+	"catbird/router/xrpc"
 )
 
 type deviceView struct {
@@ -27,16 +30,52 @@ func (rt *Router) devicesOf(r *request, dids ...string) (map[string][]deviceView
 	return out, rt.inFlight.reserve(r, int64(len(dids)+len(devices))*memberSize)
 }
 
-type getDevicesInput struct{}
-
-type getDevicesOutput struct {
-	Devices []deviceView `json:"devices"`
+type getDevicesInput struct {
+	DeviceID string `json:"deviceId"`
 }
 
-// getDevices returns the caller's devices.
-func (rt *Router) getDevices(r *request, _ *getDevicesInput) (getDevicesOutput, error) {
-	devices, err := rt.devicesOf(r, r.caller)
-	return getDevicesOutput{devices[r.caller]}, err
+// ownDeviceView is a deviceView with the fields that only its own account may see.
+type ownDeviceView struct {
+	DeviceID     string     `json:"deviceId"`
+	RegisteredAt *xrpc.Time `json:"registeredAt,omitempty"`
+	LastSeenAt   *xrpc.Time `json:"lastSeenAt,omitempty"`
+}
+
+type getDevicesOutput struct {
+	Devices []ownDeviceView `json:"devices"`
+	Status  string          `json:"status,omitempty"`
+}
+
+// getDevices returns the caller's devices, and the status of the device that the input names.
+func (rt *Router) getDevices(r *request, in *getDevicesInput) (getDevicesOutput, error) {
+	devices, err := rt.config.Store.DeviceDetails(r.ctx, r.caller)
+	if err != nil {
+		return getDevicesOutput{}, err
+	}
+	out := getDevicesOutput{Devices: make([]ownDeviceView, len(devices))}
+	for i, d := range devices {
+		out.Devices[i] = ownDeviceView{d.ID, viewKnownTime(d.RegisteredAt), viewKnownTime(d.LastSeenAt)}
+	}
+	if in.DeviceID != "" {
+		out.Status, err = rt.deviceStatus(r, in.DeviceID, devices)
+	}
+	return out, err
+}
+
+// deviceStatus reads the removals after the registered devices, so that a device that is removed in
+// between is never reported as unknown.
+func (rt *Router) deviceStatus(r *request, id string, registered []persistence.DeviceDetails) (string, error) {
+	if err := conversation.CheckDeviceID(id); err != nil {
+		return "", err
+	}
+	if slices.ContainsFunc(registered, func(d persistence.DeviceDetails) bool { return d.ID == id }) {
+		return "registered", nil
+	}
+	removed, err := rt.config.Store.WasDeviceRemoved(r.ctx, r.caller, id)
+	if removed {
+		return "removed", err
+	}
+	return "unknown", err
 }
 
 type removeDeviceInput struct {

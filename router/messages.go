@@ -57,6 +57,25 @@ type getMessagesOutput struct {
 	Messages []messageView `json:"messages"`
 	LastSeq  int64         `json:"lastSeq"`
 	Cursor   string        `json:"cursor,omitempty"`
+	Periods  []periodView  `json:"periods,omitempty"`
+}
+
+type periodView struct {
+	FromSeq int64  `json:"fromSeq"`
+	ToSeq   *int64 `json:"toSeq,omitempty"`
+}
+
+// viewPeriods omits periods that ended before the log had an entry.
+func viewPeriods(periods []persistence.Period) (out []periodView) {
+	for _, p := range periods {
+		switch from := max(p.From, 1); {
+		case p.Open:
+			out = append(out, periodView{FromSeq: from})
+		case p.To >= from:
+			out = append(out, periodView{FromSeq: from, ToSeq: &p.To})
+		}
+	}
+	return out
 }
 
 // getMessages returns a page of the log and marks the conversation as read, unless markRead is
@@ -80,7 +99,7 @@ func (rt *Router) getMessages(r *request, in *getMessagesInput) (getMessagesOutp
 			return getMessagesOutput{}, fmt.Errorf("reset the unread count: %w", err)
 		}
 	}
-	out := getMessagesOutput{Messages: viewMessages(q.Convo, page.Messages), LastSeq: page.LastSeq}
+	out := getMessagesOutput{Messages: viewMessages(q.Convo, page.Messages), LastSeq: page.LastSeq, Periods: viewPeriods(page.Periods)}
 	if n := len(page.Messages); n > 0 && page.More {
 		out.Cursor = page.Messages[n-1].ID
 	}

@@ -46,6 +46,9 @@ type Store interface {
 	PendingWelcomes(ctx context.Context, caller, device, after string, limit int) ([]string, error)
 	Welcome(ctx context.Context, convo, caller, device string) (persistence.WelcomeView, error)
 	ConfirmWelcome(ctx context.Context, convo, caller, device string, success bool) error
+	AllPendingWelcomes(ctx context.Context, caller, device, after string, limit int) ([]string, error)
+	NextWelcome(ctx context.Context, convo, caller, device string, afterSeq int64) (persistence.WelcomeView, error)
+	ConfirmWelcomes(ctx context.Context, convo, caller, device string, seq int64) error
 	Create(ctx context.Context, c persistence.CreateRequest) (response []byte, repeated bool, err error)
 	Lookup(ctx context.Context, convos []string, refs []persistence.RequestKey) ([]*conversation.PriorResult, error)
 }

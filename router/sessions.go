@@ -18,6 +18,7 @@ type createSessionInput struct {
 type createSessionOutput struct {
 	AccessToken string    `json:"accessToken"`
 	ExpiresAt   xrpc.Time `json:"expiresAt"`
+	ServerTime  xrpc.Time `json:"serverTime"`
 }
 
 // createSession exchanges a service token for an access token. An access token cannot create
@@ -30,7 +31,7 @@ func (rt *Router) createSession(r *request, in *createSessionInput) (createSessi
 		return createSessionOutput{}, err
 	}
 	token, expires, err := rt.config.Verifier.CreateAccessToken(r.ctx, r.caller, in.DeviceID)
-	return createSessionOutput{AccessToken: token, ExpiresAt: xrpc.Time{Time: expires}}, err
+	return createSessionOutput{AccessToken: token, ExpiresAt: xrpc.Time{Time: expires}, ServerTime: viewTime(rt.now())}, err
 }
 
 type deleteSessionInput struct{}

@@ -31,6 +31,8 @@ const (
 	// pingInterval is shorter than the idle timeouts of common proxies, 30 to 60 s.
 	pingInterval = 25 * time.Second
 	pongTimeout  = 2*pingInterval + 10*time.Second
+	// heartbeatInterval is the time between heartbeat events, for browsers, which cannot see pings.
+	heartbeatInterval = 10 * time.Second
 	// eventTimeout is how long a client may take to receive queued events.
 	eventTimeout = 10 * time.Second
 	closeTimeout = time.Second
@@ -41,7 +43,9 @@ const (
 	maxClientFrame = 4096
 )
 
-type subscribeEventsInput struct{}
+type subscribeEventsInput struct {
+	Heartbeat bool `json:"heartbeat"`
+}
 
 var upgrader = websocket.Upgrader{
 	Subprotocols:    []string{eventProtocol},
@@ -54,7 +58,7 @@ var upgrader = websocket.Upgrader{
 
 // subscribeEvents turns the request into a WebSocket that receives the events of the caller.
 // The connection continues after the request has ended.
-func (rt *Router) subscribeEvents(r *request, _ *subscribeEventsInput) error {
+func (rt *Router) subscribeEvents(r *request, in *subscribeEventsInput) error {
 	if !websocket.IsWebSocketUpgrade(r.http) {
 		return conversation.NewError(conversation.InvalidRequest, "subscribeEvents needs a WebSocket")
 	}
@@ -73,12 +77,12 @@ func (rt *Router) subscribeEvents(r *request, _ *subscribeEventsInput) error {
 		return conversation.NewError(conversation.InvalidRequest, "%s", err.Error())
 	}
 	r.status, r.written = http.StatusSwitchingProtocols, true
-	go rt.serveSubscription(ws, s, r.token) // return, so that net/http frees the request's buffers
+	go rt.serveSubscription(ws, s, r.token, in.Heartbeat) // return, so that net/http frees the request's buffers
 	return nil
 }
 
 // serveSubscription serves a connection until it ends. Clients only send control frames.
-func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, token string) {
+func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, token string, heartbeat bool) {
 	defer s.Close()
 	defer ws.Close()
 	ws.SetReadLimit(maxClientFrame)
@@ -101,7 +105,11 @@ func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, 
 	})
 	ping.Reset(pingInterval) // armed after the assignment, because the callback uses ping
 	defer ping.Stop()
-	s.Start(eventConn{ws})
+	if heartbeat {
+		s.StartWithHeartbeat(eventConn{ws}, heartbeatInterval)
+	} else {
+		s.Start(eventConn{ws})
+	}
 	for {
 		if _, _, err := ws.NextReader(); err != nil {
 			return
@@ -206,6 +214,10 @@ type frame struct {
 type (
 	eventType  string
 	readyEvent struct {
+		Type        eventType `json:"$type"`
+		HeartbeatMs int64     `json:"heartbeatMs,omitempty"`
+	}
+	heartbeatEvent struct {
 		Type eventType `json:"$type"`
 	}
 	messageEvent struct {
@@ -279,8 +291,10 @@ func eventPayload(e events.Event) any {
 		return ephemeralEvent{name, e.Convo, e.Sender, xrpc.NewBytesObject(e.Payload)}
 	case events.Reconnect:
 		return reconnectEvent{name, e.After.Milliseconds()}
+	case events.Heartbeat:
+		return heartbeatEvent{name}
 	default:
-		return readyEvent{name}
+		return readyEvent{name, e.After.Milliseconds()}
 	}
 }
 

@@ -33,6 +33,7 @@ type convoView struct {
 	CreatedAt      xrpc.Time     `json:"createdAt"`
 	LastMessageAt  *xrpc.Time    `json:"lastMessageAt,omitempty"`
 	LastSeq        int64         `json:"lastSeq"`
+	LastEntryAt    *xrpc.Time    `json:"lastEntryAt,omitempty"`
 	UnreadCount    int64         `json:"unreadCount"`
 	WelcomePending bool          `json:"welcomePending"`
 	Metadata       *metadataView `json:"metadata,omitempty"`
@@ -68,12 +69,10 @@ func viewConvo(v persistence.ConvoView) convoView {
 		Epoch: v.Epoch, CipherSuite: v.CipherSuite, CreatedAt: viewTime(v.CreatedAt),
 		LastSeq: v.LastSeq, UnreadCount: v.Unread, WelcomePending: v.WelcomePending, Metadata: viewMetadata(v.Name, v.Description),
 		Accepted: !v.Invited, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
+		LastMessageAt: viewKnownTime(v.LastMessageAt), LastEntryAt: viewKnownTime(v.LastEntryAt),
 	}
 	for i, m := range v.Members {
 		out.Members[i] = memberView{DID: m.DID, JoinedAt: viewTime(m.JoinedAt), AddedBy: m.AddedBy}
-	}
-	if !v.LastMessageAt.IsZero() {
-		out.LastMessageAt = &xrpc.Time{Time: v.LastMessageAt}
 	}
 	return out
 }
@@ -159,4 +158,12 @@ func viewTime(t time.Time) xrpc.Time {
 		t = time.Unix(0, 0)
 	}
 	return xrpc.Time{Time: t}
+}
+
+// viewKnownTime converts a time for an optional field. The zero time is omitted.
+func viewKnownTime(t time.Time) *xrpc.Time {
+	if t.IsZero() {
+		return nil
+	}
+	return &xrpc.Time{Time: t}
 }

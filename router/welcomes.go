@@ -4,12 +4,18 @@ import (
 	"cmp"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 type getWelcomeInput struct {
 	ConvoID  string `json:"convoId" xrpc:"required"`
 	DeviceID string `json:"deviceId"`
+	AfterSeq *int64 `json:"afterSeq"`
 }
+
+// beforeAllWelcomes is lower than the seq of every welcome. The welcome of a conversation that was
+// created at epoch 0 has seq 0.
+const beforeAllWelcomes int64 = -1
 
 type welcomeView struct {
 	ConvoID string `json:"convoId"`
@@ -18,7 +24,7 @@ type welcomeView struct {
 	Seq     int64  `json:"seq"`
 }
 
-// getWelcome returns a device's newest MLS Welcome message.
+// getWelcome returns a device's newest MLS Welcome message, or the oldest one after a seq.
 func (rt *Router) getWelcome(r *request, in *getWelcomeInput) (welcomeView, error) {
 	convo, err := r.setConvo(in.ConvoID)
 	if err != nil {
@@ -27,7 +33,15 @@ func (rt *Router) getWelcome(r *request, in *getWelcomeInput) (welcomeView, erro
 	if err := conversation.CheckDeviceID(in.DeviceID); err != nil {
 		return welcomeView{}, err
 	}
-	w, err := rt.config.Store.Welcome(r.ctx, convo, r.caller, in.DeviceID)
+	var w persistence.WelcomeView
+	switch {
+	case in.AfterSeq == nil:
+		w, err = rt.config.Store.Welcome(r.ctx, convo, r.caller, in.DeviceID)
+	case *in.AfterSeq < beforeAllWelcomes:
+		err = conversation.NewError(conversation.InvalidRequest, "afterSeq: must be at least %d", beforeAllWelcomes)
+	default:
+		w, err = rt.config.Store.NextWelcome(r.ctx, convo, r.caller, in.DeviceID, *in.AfterSeq)
+	}
 	if err != nil {
 		return welcomeView{}, err
 	}
@@ -41,6 +55,7 @@ type getWelcomesInput struct {
 	DeviceID string `json:"deviceId"`
 	Limit    *int64 `json:"limit"`
 	Cursor   string `json:"cursor"`
+	Former   bool   `json:"former"`
 }
 
 type getWelcomesOutput struct {
@@ -57,7 +72,11 @@ func (rt *Router) getWelcomes(r *request, in *getWelcomesInput) (getWelcomesOutp
 	if _, err := conversation.ParseConvoID(in.Cursor); in.Cursor != "" && err != nil {
 		return getWelcomesOutput{}, conversation.NewError(conversation.InvalidCursor, "cursor: was not returned by this service")
 	}
-	convos, err := rt.config.Store.PendingWelcomes(r.ctx, r.caller, in.DeviceID, in.Cursor, limit+1)
+	list, one := rt.config.Store.PendingWelcomes, getWelcomeInput{DeviceID: in.DeviceID}
+	if in.Former {
+		list, one.AfterSeq = rt.config.Store.AllPendingWelcomes, new(beforeAllWelcomes)
+	}
+	convos, err := list(r.ctx, r.caller, in.DeviceID, in.Cursor, limit+1)
 	if err != nil {
 		return getWelcomesOutput{}, err
 	}
@@ -67,7 +86,8 @@ func (rt *Router) getWelcomes(r *request, in *getWelcomesInput) (getWelcomesOutp
 			out.Cursor = convos[i-1]
 			break
 		}
-		w, err := rt.getWelcome(r, &getWelcomeInput{ConvoID: convo, DeviceID: in.DeviceID})
+		one.ConvoID = convo
+		w, err := rt.getWelcome(r, &one)
 		if code := conversation.CodeOf(err); code == conversation.WelcomeNotFound || code == conversation.NotMember {
 			continue // confirmed or removed in the meantime
 		}
@@ -91,6 +111,7 @@ type confirmWelcomeInput struct {
 	Success      bool   `json:"success" xrpc:"required"`
 	DeviceID     string `json:"deviceId"`
 	ErrorDetails string `json:"errorDetails"`
+	Seq          *int64 `json:"seq"`
 }
 
 type confirmWelcomeOutput struct {
@@ -107,7 +128,17 @@ func (rt *Router) confirmWelcome(r *request, in *confirmWelcomeInput) (confirmWe
 	if err := conversation.CheckDeviceID(in.DeviceID); err != nil {
 		return confirmWelcomeOutput{}, err
 	}
-	if err := rt.config.Store.ConfirmWelcome(r.ctx, convo, r.caller, in.DeviceID, in.Success); err != nil {
+	switch {
+	case in.Seq == nil:
+		err = rt.config.Store.ConfirmWelcome(r.ctx, convo, r.caller, in.DeviceID, in.Success)
+	case *in.Seq < 0:
+		err = conversation.NewError(conversation.InvalidRequest, "seq: must not be negative")
+	case in.Success:
+		err = rt.config.Store.ConfirmWelcomes(r.ctx, convo, r.caller, in.DeviceID, *in.Seq)
+	default: // only checks the membership
+		err = rt.config.Store.ConfirmWelcomes(r.ctx, convo, r.caller, in.DeviceID, beforeAllWelcomes)
+	}
+	if err != nil {
 		return confirmWelcomeOutput{}, err
 	}
 	if !in.Success {

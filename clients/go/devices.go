@@ -61,6 +61,35 @@ func (a *Caller) GetDevices(ctx context.Context) ([]Device, error) {
 	return out.Devices, err
 }
 
+// DeviceDetails describes one of the caller's own devices. Unknown times are zero.
+type DeviceDetails struct {
+	DeviceID     string    `json:"deviceId"`
+	RegisteredAt time.Time `json:"registeredAt"`
+	LastSeenAt   time.Time `json:"lastSeenAt"` // when it last created a session or published key packages
+}
+
+// GetDeviceDetails returns the caller's devices with their times.
+func (a *Caller) GetDeviceDetails(ctx context.Context) ([]DeviceDetails, error) {
+	var out struct{ Devices []DeviceDetails }
+	err := a.query(ctx, "getDevices", url.Values{}, &out)
+	return out.Devices, err
+}
+
+// The results of [Caller.GetDeviceStatus].
+const (
+	DeviceRegistered = "registered"
+	DeviceRemoved    = "removed"
+	DeviceUnknown    = "unknown" // the service has no record of the device
+)
+
+// GetDeviceStatus returns the status of one of the caller's devices. The default device has no
+// status, so the result for the id "" is "".
+func (a *Caller) GetDeviceStatus(ctx context.Context, deviceID string) (string, error) {
+	var out struct{ Status string }
+	err := a.query(ctx, "getDevices", url.Values{"deviceId": {deviceID}}, &out)
+	return out.Status, err
+}
+
 // RemoveDevice deletes a device of the caller, with its key packages, welcomes and sessions.
 func (a *Caller) RemoveDevice(ctx context.Context, deviceID string) error {
 	return a.c.do(ctx, request{endpoint: "removeDevice", did: a.did, body: map[string]string{"deviceId": deviceID}, idempotent: true}, nil)
@@ -100,7 +129,17 @@ type Welcomes struct {
 // GetWelcomes returns a page of this device's pending welcomes. limit 0 means the server's
 // default, and cursor "" the first page.
 func (a *Caller) GetWelcomes(ctx context.Context, limit int, cursor string) (out Welcomes, err error) {
-	q := a.withDevice(url.Values{"cursor": {cursor}})
+	return a.getWelcomes(ctx, url.Values{"cursor": {cursor}}, limit)
+}
+
+// GetAllWelcomes is like GetWelcomes, but includes periods of membership that have ended. It
+// returns the oldest unconfirmed welcome of each conversation.
+func (a *Caller) GetAllWelcomes(ctx context.Context, limit int, cursor string) (out Welcomes, err error) {
+	return a.getWelcomes(ctx, url.Values{"cursor": {cursor}, "former": {"true"}}, limit)
+}
+
+func (a *Caller) getWelcomes(ctx context.Context, q url.Values, limit int) (out Welcomes, err error) {
+	q = a.withDevice(q)
 	setInt(q, "limit", limit)
 	err = a.query(ctx, "getWelcomes", q, &out)
 	return out, err

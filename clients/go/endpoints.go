@@ -3,7 +3,9 @@ package catbird
 import (
 	"context"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 )
 
 // change sends a change, which is idempotent if it has an idempotency key.
@@ -145,6 +147,19 @@ func (a *Caller) GetInvitations(ctx context.Context, limit int, cursor string) (
 	return a.getConvos(ctx, url.Values{"accepted": {"false"}}, limit, cursor)
 }
 
+// GetConvo returns one conversation. found is false if the caller is not a member of it.
+func (a *Caller) GetConvo(ctx context.Context, convoID string) (convo Convo, found bool, err error) {
+	if convoID == "" { // the server would list all conversations
+		return Convo{}, false, nil
+	}
+	page, err := a.getConvos(ctx, url.Values{"convoId": {convoID}}, 0, "")
+	i := slices.IndexFunc(page.Conversations, func(c Convo) bool { return strings.EqualFold(c.ID, convoID) })
+	if err != nil || i < 0 {
+		return Convo{}, false, err
+	}
+	return page.Conversations[i], true, nil
+}
+
 func (a *Caller) getConvos(ctx context.Context, q url.Values, limit int, cursor string) (out Convos, err error) {
 	setInt(q, "limit", limit)
 	if cursor != "" {
@@ -157,6 +172,13 @@ func (a *Caller) getConvos(ctx context.Context, q url.Values, limit int, cursor 
 // GetWelcome returns the newest Welcome message for the caller.
 func (a *Caller) GetWelcome(ctx context.Context, convoID string) (out Welcome, err error) {
 	err = a.query(ctx, "getWelcome", a.withDevice(url.Values{"convoId": {convoID}}), &out)
+	return out, err
+}
+
+// GetWelcomeAfter returns this device's oldest unconfirmed Welcome message with a seq above
+// afterSeq, from any period of membership. An afterSeq of -1 includes all.
+func (a *Caller) GetWelcomeAfter(ctx context.Context, convoID string, afterSeq int64) (out Welcome, err error) {
+	err = a.query(ctx, "getWelcome", a.withDevice(url.Values{"convoId": {convoID}, "afterSeq": {strconv.FormatInt(afterSeq, 10)}}), &out)
 	return out, err
 }
 

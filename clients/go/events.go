@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -23,19 +24,21 @@ const (
 	EventRead      = "read"      // another device has read up to Seq
 	EventEphemeral = "ephemeral" // a Payload from Sender that is not stored
 	EventReconnect = "reconnect" // the connection closes after AfterMs
+	EventHeartbeat = "heartbeat" // the connection is alive, see OpenEventsWithHeartbeat
 )
 
 // Event is an event received from [Events]. Kind determines which fields are set.
 type Event struct {
-	Kind    string      `json:"-"`
-	ConvoID string      `json:"convoId"`
-	Message *EventEntry `json:"message"`
-	LastSeq int64       `json:"lastSeq"`
-	Epoch   int64       `json:"epoch"`
-	Seq     int64       `json:"seq"`
-	Sender  string      `json:"sender"`
-	Payload Bytes       `json:"payload"`
-	AfterMs int64       `json:"afterMs"`
+	Kind        string      `json:"-"`
+	ConvoID     string      `json:"convoId"`
+	Message     *EventEntry `json:"message"`
+	LastSeq     int64       `json:"lastSeq"`
+	Epoch       int64       `json:"epoch"`
+	Seq         int64       `json:"seq"`
+	Sender      string      `json:"sender"`
+	Payload     Bytes       `json:"payload"`
+	AfterMs     int64       `json:"afterMs"`
+	HeartbeatMs int64       `json:"heartbeatMs"`
 }
 
 // EventEntry is a [Message] in an event. Ciphertext is nil if it exceeds 64 KiB; fetch it with
@@ -58,7 +61,15 @@ type Events struct{ ws *websocket.Conn }
 
 // OpenEvents connects to one node. Everything that is stored after the first event,
 // [EventReady], is sent, or announced by [EventChanged]. The caller closes the connection.
-func (a *Caller) OpenEvents(ctx context.Context) (*Events, error) {
+func (a *Caller) OpenEvents(ctx context.Context) (*Events, error) { return a.openEvents(ctx, nil) }
+
+// OpenEventsWithHeartbeat is like OpenEvents, but the server also sends an [EventHeartbeat] at the
+// interval that HeartbeatMs of [EventReady] gives.
+func (a *Caller) OpenEventsWithHeartbeat(ctx context.Context) (*Events, error) {
+	return a.openEvents(ctx, url.Values{"heartbeat": {"true"}})
+}
+
+func (a *Caller) openEvents(ctx context.Context, query url.Values) (*Events, error) {
 	const endpoint = "subscribeEvents"
 	node := a.c.cfg.BaseURLs[int(a.c.next.Add(1)-1)%len(a.c.cfg.BaseURLs)]
 	var sess *session // nil if a service token authenticates the connection
@@ -70,7 +81,7 @@ func (a *Caller) OpenEvents(ctx context.Context) (*Events, error) {
 		}
 		token = sess.token
 	}
-	req, err := a.c.newHTTPRequest(ctx, &request{endpoint: endpoint, did: a.did}, node, token)
+	req, err := a.c.newHTTPRequest(ctx, &request{endpoint: endpoint, did: a.did, query: query}, node, token)
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,8 @@ const (
 type session struct {
 	created chan struct{} // closed when the fields below are set
 	token   string
-	renewAt time.Time // when to replace it
+	renewAt time.Time     // when to replace it
+	offset  time.Duration // the server's clock minus the local one
 	err     error
 }
 
@@ -53,7 +54,7 @@ func (c *Client) session(ctx context.Context, did, node string, attempt int) (*s
 	}
 	c.mu.Unlock()
 	if create {
-		s.token, s.renewAt, s.err = c.createSession(ctx, did, node, attempt)
+		s.err = c.createSession(ctx, s, did, node, attempt)
 		close(s.created)
 	}
 	select {
@@ -64,17 +65,33 @@ func (c *Client) session(ctx context.Context, did, node string, attempt int) (*s
 	}
 }
 
-func (c *Client) createSession(ctx context.Context, did, node string, attempt int) (token string, renewAt time.Time, err error) {
+func (c *Client) createSession(ctx context.Context, s *session, did, node string, attempt int) (err error) {
 	var out struct {
 		AccessToken string    `json:"accessToken"`
 		ExpiresAt   time.Time `json:"expiresAt"`
+		ServerTime  time.Time `json:"serverTime"`
 	}
 	r := request{endpoint: "createSession", did: did, body: c.device()}
 	if r.payload, err = json.Marshal(r.body); err != nil {
-		return "", time.Time{}, err
+		return err
 	}
 	err = c.attempt(ctx, &r, node, attempt, "", &out)
-	return out.AccessToken, time.Now().Add(max(time.Until(out.ExpiresAt)-renewBefore, minSessionUse)), err
+	if !out.ServerTime.IsZero() {
+		s.offset = time.Until(out.ServerTime)
+	}
+	s.token, s.renewAt = out.AccessToken, time.Now().Add(max(time.Until(out.ExpiresAt)-s.offset-renewBefore, minSessionUse))
+	return err
+}
+
+// ServerTime estimates the current time on the server from the caller's session. It makes one
+// attempt to create the session if there is none.
+func (a *Caller) ServerTime(ctx context.Context) (time.Time, error) {
+	node := a.c.cfg.BaseURLs[int(a.c.next.Add(1)-1)%len(a.c.cfg.BaseURLs)]
+	s, err := a.c.session(ctx, a.did, node, 1)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return time.Now().Add(s.offset), nil
 }
 
 // forget removes s, unless it was replaced already.

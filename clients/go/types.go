@@ -143,6 +143,7 @@ type Convo struct {
 	CreatedAt      time.Time  `json:"createdAt"`
 	LastMessageAt  *time.Time `json:"lastMessageAt"`
 	LastSeq        int64      `json:"lastSeq"`
+	LastEntryAt    *time.Time `json:"lastEntryAt"` // of the entry LastSeq; nil if unknown
 	UnreadCount    int64      `json:"unreadCount"`
 	WelcomePending bool       `json:"welcomePending"`
 	Metadata       *Metadata  `json:"metadata"`
@@ -197,6 +198,13 @@ type Messages struct {
 	Messages []Message `json:"messages"`
 	LastSeq  int64     `json:"lastSeq"`
 	Cursor   string    `json:"cursor"`
+	Periods  []Period  `json:"periods"` // oldest first; those that end before the page may be missing
+}
+
+// Period is a period of membership, whose entries the caller may read. The bounds are inclusive.
+type Period struct {
+	FromSeq int64  `json:"fromSeq"`
+	ToSeq   *int64 `json:"toSeq"` // nil while the caller is a member
 }
 
 // Commit is an MLS commit. Epoch is the epoch that it started.
@@ -228,6 +236,8 @@ type ConfirmWelcome struct {
 	ConvoID      string `json:"convoId"`
 	Success      bool   `json:"success"`
 	ErrorDetails string `json:"errorDetails,omitempty"`
+	// Seq, if set, confirms all of the device's welcomes up to it, in every period of membership.
+	Seq *int64 `json:"seq,omitempty"`
 }
 
 // PublishKeyPackage is the input of [Caller.PublishKeyPackage].

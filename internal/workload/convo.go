@@ -16,18 +16,20 @@ type convo struct {
 	ledger *convoLedger
 
 	mu        sync.Mutex
-	members   []*member // the creator, who never leaves, first
-	guests    []string  // accounts that uncoordinated clients add and remove
-	available []string  // accounts of Config.DIDs that are not members; nil: accounts are generated
-	generated int       // number of generated accounts
+	members   []*member       // the creator, who never leaves, first
+	guests    []string        // accounts that uncoordinated clients add and remove
+	available []string        // accounts of Config.DIDs that are not members; nil: accounts are generated
+	former    map[string]bool // accounts that have left at least once
+	generated int             // number of generated accounts
 }
 
 // member is a member that can send requests.
 type member struct {
-	did    string
-	joined int64 // epoch of the commit that added the member; 0: a founder
-	busy   int   // operations in flight; a busy member does not leave
-	silent bool  // never reads messages and never leaves, so that the unread count is known
+	did      string
+	joined   int64 // epoch of the commit that added the member; 0: a founder
+	returned bool  // the account was a member before, and can also read that period
+	busy     int   // operations in flight; a busy member does not leave
+	silent   bool  // never reads messages and never leaves, so that the unread count is known
 }
 
 func (c *convo) creator() string { return c.Members[0] }
@@ -102,7 +104,20 @@ func (c *convo) takeNewcomer(maxSize int) (did string, ok bool) {
 func (c *convo) join(did string, epoch int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.members = append(c.members, &member{did: did, joined: epoch, silent: did == c.ledger.silent})
+	c.members = append(c.members, &member{did: did, joined: epoch, returned: c.former[did], silent: did == c.ledger.silent})
+}
+
+// markFormer records that an account has left. Generated accounts never return.
+func (c *convo) markFormer(did string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.available == nil {
+		return
+	}
+	if c.former == nil {
+		c.former = map[string]bool{}
+	}
+	c.former[did] = true
 }
 
 // leave makes an account available again. Generated accounts are used only once.

@@ -219,6 +219,7 @@ func (e *Engine) removeMember(ctx context.Context, rng *rand.Rand, c *convo, o *
 	}
 	switch err := e.change(ctx, c, o, r); {
 	case err == nil:
+		c.markFormer(leaver.did)
 		c.leave(leaver.did)
 	case !catbird.OutcomeUnknown(err):
 		c.join(leaver.did, leaver.joined)

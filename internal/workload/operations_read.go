@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 
 	catbird "catbird/clients/go"
 )
@@ -47,6 +48,12 @@ func (e *Engine) getMessages(ctx context.Context, rng *rand.Rand, c *convo, o *O
 	}
 	o.Seq = page.LastSeq
 	c.ledger.checkRead(GetMessages, before, position{seq: page.LastSeq, epoch: before.epoch})
+	if m.returned && len(page.Messages) > 0 { // only the current period is consecutive
+		page.Messages = slices.DeleteFunc(page.Messages, func(row catbird.Message) bool { return row.Epoch < m.joined })
+		if len(page.Messages) == 0 && page.Cursor != "" {
+			return
+		}
+	}
 	c.ledger.checkPage(m.joined, in.SinceSeq, &page)
 }
 
@@ -91,6 +98,9 @@ func (e *Engine) getCommits(ctx context.Context, rng *rand.Rand, c *convo, o *Op
 	}
 	last := max(from, m.joined) - 1
 	for _, commit := range out.Commits {
+		if m.returned && commit.Epoch < m.joined {
+			continue
+		}
 		if commit.Epoch != last+1 {
 			c.ledger.report(Gap, "in the list of commits, epoch %d follows epoch %d", commit.Epoch, last)
 		}

@@ -34,9 +34,11 @@ func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device str
 	if _, err := s.requirePrepared(); err != nil {
 		return time.Time{}, err
 	}
-	err = s.queryRow(ctx, s.main, "add an access token", changes, addAccessTokenSQL,
-		[]any{hash, conversation.Account(did), did, lifetime.Seconds(), limit - 1, device},
-		func(row pgx.Row) error { return row.Scan((*utcTime)(&expires)) })
+	err = s.pipeline(ctx, s.main, "add an access token", changes, func(b *pgx.Batch) {
+		b.Queue(deviceSeenSQL, pgx.NamedArgs{"did": did, "device": device}) // RemoveDevice also locks the device before the tokens
+		b.Queue(addAccessTokenSQL, hash, conversation.Account(did), did, lifetime.Seconds(), limit-1, device).
+			QueryRow(func(row pgx.Row) error { return row.Scan((*utcTime)(&expires)) })
+	})
 	return expires, err
 }
 

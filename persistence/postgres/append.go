@@ -187,6 +187,7 @@ func (st *statements) queueWrites(b *pgx.Batch, writes []*write) {
 		b.Queue(st.lockKeyPackages, dids, hashes)
 	}
 	st.queueAppend(b, writes, dids, hashes, uses)
+	queuePeriods(b, writes)
 	st.queueMembers(b, writes)
 	st.queueWelcomes(b, writes)
 	queueRequests(b, writes)
@@ -286,11 +287,11 @@ func (st *statements) queueMembers(b *pgx.Batch, writes []*write) {
 	}
 	if len(join.did) > 0 {
 		b.Queue(st.upsertMembers, join.convo, join.did, join.at, join.joinedSeq, join.gone, join.leftSeq, join.addedBy, join.invited)
-		b.Queue(dropWelcomesSQL, join.convo, join.did)
+		b.Queue(st.retireWelcomes, join.convo, join.did)
 	}
 	if len(leave.did) > 0 {
 		b.Queue(leaveMembersSQL, leave.convo, leave.did, leave.at, leave.leftSeq)
-		b.Queue(dropWelcomesSQL, leave.convo, leave.did)
+		b.Queue(st.retireWelcomes, leave.convo, leave.did)
 	}
 	if len(newCreatorConvos) > 0 {
 		b.Queue(st.changeCreator, newCreatorConvos, creators)
@@ -304,6 +305,7 @@ func (st *statements) queueWelcomes(b *pgx.Batch, writes []*write) {
 	var hash [][]byte
 	var at []time.Time
 	var epoch, seq []int64
+	var past []bool
 	for _, w := range writes {
 		for i := range w.batch.Welcomes {
 			m := &w.batch.Welcomes[i]
@@ -312,13 +314,13 @@ func (st *statements) queueWelcomes(b *pgx.Batch, writes []*write) {
 			for _, r := range m.Recipients {
 				convo, id, did = append(convo, w.batch.Convo), append(id, newID()), append(did, r.DID)
 				welcome, hash, at = append(welcome, shared), append(hash, r.KeyPackageHash), append(at, m.At)
-				epoch, seq = append(epoch, m.Epoch), append(seq, m.Seq)
+				epoch, seq, past = append(epoch, m.Epoch), append(seq, m.Seq), append(past, r.Past)
 			}
 		}
 	}
 	if len(id) > 0 {
 		b.Queue(insertWelcomeDataSQL, dataConvo, dataID, data)
-		b.Queue(st.insertWelcomes, convo, id, did, welcome, hash, at, epoch, seq)
+		b.Queue(st.insertWelcomes, convo, id, did, welcome, hash, at, epoch, seq, past)
 	}
 }
 

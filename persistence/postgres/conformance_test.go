@@ -27,7 +27,8 @@ func runConformance(t *testing.T, legacyTables string, change ...func(*Config)) 
 	prepare(t, original).Close()
 	storetest.Run(t, func(t testing.TB) storetest.Harness {
 		url := servers.CopyPostgres(t, original)
-		return storetest.Harness{Store: prepare(t, url, change...), Raw: rawWriter{url}}
+		s := prepare(t, url, change...)
+		return storetest.Harness{Store: s, Raw: rawWriter{url}, LegacyServer: s.cfg.LegacyServer}
 	})
 }
 

@@ -19,9 +19,9 @@ import (
 
 // viewSQL is a conversation as a member sees it: c is its row, and m the row of the member. It
 // includes all active members, or none. It omits a last message from before the member joined.
-// caller is the placeholder for the member's DID. Using it instead of a column of m lets PostgreSQL
-// read all of the member's pending welcomes in one scan.
-func (sch schema) viewSQL(members bool, caller string) string {
+// welcomes selects the member's rows w of welcome_messages. It uses placeholders instead of columns
+// of m, so that PostgreSQL reads the pending welcomes in one scan.
+func (sch schema) viewSQL(members bool, welcomes string) string {
 	group, suite := "''", "coalesce(c.catbird_cipher_suite, '')"
 	if sch.hasText("conversations", "group_id") {
 		group = "coalesce(c.group_id, '')"
@@ -41,12 +41,22 @@ func (sch schema) viewSQL(members bool, caller string) string {
 	c.id, {group}, coalesce(c.creator_did, ''), {current_epoch}, {suite}, coalesce(c.created_at, 'epoch'),
 	CASE WHEN m.catbird_joined_seq IS NULL OR {last_message} >= m.joined_at THEN {last_message} END,
 	greatest({last_seq}, 0), greatest({unread}, 0),
-	c.id IN (SELECT w.convo_id FROM welcome_messages w WHERE w.recipient_did = {caller} AND w.consumed IS NOT TRUE),
+	c.id IN (SELECT w.convo_id FROM welcome_messages w WHERE {welcomes} AND w.consumed IS NOT TRUE),
 	coalesce(c.catbird_name, ''), coalesce(c.catbird_description, ''), {lists},
-	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, '')`,
+	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, ''), {last_entry}`,
 		"group", group, "suite", suite, "current_epoch", currentEpoch, "last_message", lastMessage, "last_seq", currentSeq, "unread", memberUnread,
-		"caller", caller, "lists", lists, "invited", memberInvited)
+		"welcomes", welcomes, "last_entry", lastEntryAt, "lists", lists, "invited", memberInvited)
 }
+
+// lastEntryAt is the time of the newest row of c. If the log may have rows of the legacy server,
+// catbird_last_activity may be that of another row, so the time is known only while the row exists.
+const lastEntryAt = `CASE WHEN ` + legacyRows + ` THEN (SELECT g.created_at FROM (
+		(SELECT g.seq, g.created_at FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL ORDER BY g.seq DESC LIMIT 1)
+		UNION ALL
+		(SELECT g.seq, g.created_at FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NULL
+			ORDER BY coalesce(g.seq, 0) DESC, g.created_at DESC, g.id DESC LIMIT 1)
+	) g WHERE g.seq >= greatest(c.catbird_seq, 1) ORDER BY g.seq DESC, g.created_at DESC LIMIT 1)
+	WHEN c.catbird_seq > 0 THEN c.catbird_last_activity END`
 
 // viewRow scans the columns of viewSQL, followed by any extra columns. It is reused for all rows,
 // because creating the destinations costs more than scanning.
@@ -68,6 +78,7 @@ func newViewRow(members bool, more ...any) *viewRow {
 	r.columns = append([]any{
 		&v.ID, &v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, (*utcTime)(&v.CreatedAt), &r.last,
 		&v.LastSeq, &v.Unread, &v.WelcomePending, &v.Name, &v.Description, lists, &v.Invited, &v.ReplacedBy, &v.Replaces,
+		(*utcTime)(&v.LastEntryAt),
 	}, more...)
 	return r
 }
@@ -94,7 +105,7 @@ func (sch schema) convoSQL() string {
 	return fill(`
 SELECT {view}, m.member_did IS NOT NULL
 FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = $2 AND m.left_at IS NULL
-WHERE c.id = $1`, "view", sch.viewSQL(true, "$2"))
+WHERE c.id = $1`, "view", sch.viewSQL(true, "w.convo_id = $1 AND w.recipient_did = $2"))
 }
 
 // Convo returns a conversation to an active member.
@@ -123,6 +134,28 @@ func (s *Store) Convo(ctx context.Context, convo, caller string) (persistence.Co
 	return v, nil
 }
 
+// convosByIDSQL returns those of the given conversations in which the caller is an active member,
+// in the given order.
+func (sch schema) convosByIDSQL(members bool) string {
+	return fill(`
+SELECT {view} FROM unnest(@ids::text[]) WITH ORDINALITY u (id, n)
+CROSS JOIN LATERAL (SELECT * FROM members m WHERE m.convo_id = u.id AND m.member_did = @caller OFFSET 0) m
+CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = u.id OFFSET 0) c
+WHERE m.left_at IS NULL AND (@accepted::boolean IS NULL OR @accepted <> {invited})
+ORDER BY u.n`, "view", sch.viewSQL(members, "w.convo_id = ANY(@ids::text[]) AND w.recipient_did = @caller"), "invited", memberInvited)
+}
+
+func (s *Store) convosByID(ctx context.Context, st *statements, q persistence.ConvosQuery, ids []string) (views []persistence.ConvoView, err error) {
+	row := newViewRow(!q.NoMembers)
+	args := pgx.NamedArgs{"ids": ids, "caller": q.Caller, "accepted": q.Accepted}
+	err = s.queryRows(ctx, s.main, "read conversations", st.convosByID.of(q), []any{args}, func() { views = nil }, func(r pgx.Rows) error {
+		v, err := row.scan(r)
+		views = append(views, v)
+		return err
+	})
+	return views, err
+}
+
 // firstConvosSQL returns the first page of a member's conversations by activity, newest first. It
 // reads the activity from the conversations' rows. If the legacy server may write to a
 // conversation, its row may be outdated. Such a conversation gets an activity of infinity, which
@@ -135,7 +168,7 @@ SELECT {view},
 	(SELECT pg_current_snapshot()::text), now()
 FROM members m CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
 WHERE m.member_did = $1 AND m.left_at IS NULL ORDER BY activity DESC, c.id DESC LIMIT $2`,
-		"view", sch.viewSQL(members, "$1")), legacyMayWrite, "false")
+		"view", sch.viewSQL(members, "w.recipient_did = $1")), legacyMayWrite, "false")
 }
 
 // convosSQL returns a page of a member's conversations by (activity, id), descending. Activity is
@@ -183,7 +216,7 @@ ORDER BY page.activity DESC, page.id DESC`,
 		"newest_ours", newest("g.catbird_v IS NOT NULL", "g.seq DESC"),
 		"newest_old", newest("g.catbird_v IS NULL", "coalesce(g.seq, 0) DESC, g.created_at DESC, g.id DESC"),
 		"newest_old_commit", newest("g.catbird_v IS NULL AND g.message_type = 'commit'", "g.epoch DESC, g.created_at DESC, g.id DESC"),
-		"view", sch.viewSQL(members, "$1"))
+		"view", sch.viewSQL(members, "w.recipient_did = $1"))
 }
 
 // cursor is the position after a page of conversations.
@@ -229,6 +262,10 @@ func (s *Store) Convos(ctx context.Context, q persistence.ConvosQuery) (persiste
 	st, err := s.requirePrepared()
 	if err != nil {
 		return persistence.ConvosPage{}, err
+	}
+	if q.Convo != "" {
+		views, err := s.convosByID(ctx, st, q, []string{q.Convo})
+		return persistence.ConvosPage{Convos: views}, err
 	}
 	limit := max(1, min(q.Limit, conversation.MaxPage))
 	if q.Cursor == "" && q.Accepted == nil && !st.legacy {

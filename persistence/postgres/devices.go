@@ -18,7 +18,15 @@ const (
 	siblingDevicesSQL = `SELECT count(*) FROM catbird_devices WHERE account = $1 AND did <> $2 AND NOT removed`
 
 	upsertDeviceSQL = `
-INSERT INTO catbird_devices (account, did, id, removed) VALUES ($1, $2, $3, $4) ON CONFLICT (did, id) DO UPDATE SET removed = excluded.removed`
+INSERT INTO catbird_devices (account, did, id, removed) VALUES ($1, $2, $3, $4) ON CONFLICT (did, id) DO UPDATE
+SET removed = excluded.removed, last_seen_at = now()`
+
+	deviceSeenSQL = `UPDATE catbird_devices SET last_seen_at = now() WHERE did = @did AND id = @device AND NOT removed`
+
+	// wasDeviceRemovedSQL also checks catbird_devices, where the device "" keeps its row.
+	wasDeviceRemovedSQL = `
+SELECT EXISTS (SELECT FROM catbird_removed_devices WHERE account = @account AND did = @did AND id = @device)
+	OR EXISTS (SELECT FROM catbird_devices WHERE did = @did AND id = @device AND removed)`
 
 	// touchConvosSQL increases the revisions of a member's conversations. Like an append, a
 	// transaction must lock them in order and before any key package.
@@ -49,6 +57,37 @@ func (s *Store) ListDevices(ctx context.Context, dids []string) ([]persistence.D
 	return selectAll[persistence.Device](ctx, s, "list devices", reads, st.listDevices, dids)
 }
 
+func (sch schema) deviceDetailsSQL() string {
+	return `
+SELECT l.id, d.registered_at, d.last_seen_at FROM (` + sch.listDevicesSQL() + `) l (did, id)
+LEFT JOIN catbird_devices d ON d.did = ANY($1::text[]) AND d.id = l.id ORDER BY l.id`
+}
+
+// DeviceDetails returns the devices of did with their times.
+func (s *Store) DeviceDetails(ctx context.Context, did string) (devices []persistence.DeviceDetails, err error) {
+	st, err := s.requirePrepared()
+	if err != nil {
+		return nil, err
+	}
+	err = s.queryRows(ctx, s.main, "list devices", st.deviceDetails, []any{[]string{did}}, func() { devices = nil }, func(r pgx.Rows) error {
+		var d persistence.DeviceDetails
+		err := r.Scan(&d.ID, (*utcTime)(&d.RegisteredAt), (*utcTime)(&d.LastSeenAt))
+		devices = append(devices, d)
+		return err
+	})
+	return devices, err
+}
+
+// WasDeviceRemoved reports whether a removal of the device is recorded.
+func (s *Store) WasDeviceRemoved(ctx context.Context, did, device string) (removed bool, err error) {
+	if _, err := s.requirePrepared(); err != nil {
+		return false, err
+	}
+	args := pgx.NamedArgs{"account": conversation.Account(did), "did": did, "device": device}
+	err = s.queryRow(ctx, s.main, "find a removed device", reads, wasDeviceRemovedSQL, []any{args}, func(r pgx.Row) error { return r.Scan(&removed) })
+	return removed, err
+}
+
 // RemoveDevice deletes a device and everything that belongs to it.
 func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change persistence.DeviceChange, err error) {
 	st, err := s.requirePrepared()
@@ -70,7 +109,9 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change pe
 			b.Queue(upsertDeviceSQL, account, did, device, true)
 		} else {
 			b.Queue(`DELETE FROM catbird_devices WHERE did = $1 AND id = $2`, did, device)
+			b.Queue(`SELECT catbird_record_removal($1, $2, $3)`, account, did, device) // the trigger needs a registered device
 		}
+		b.Queue(`DELETE FROM welcome_messages WHERE recipient_did = $1 AND coalesce(catbird_device, '') = $2 AND catbird_past`, did, device)
 		b.Queue(`DELETE FROM welcome_messages WHERE recipient_did = $1 AND coalesce(catbird_device, '') = $2 AND consumed IS NOT TRUE`, did, device)
 		b.Queue(`DELETE FROM catbird_access_tokens WHERE account = $1 AND did = $2 AND device = $3 RETURNING hash, did`, account, did, device).
 			Query(collectInto(&change.DeletedTokens))

@@ -14,7 +14,7 @@ import (
 )
 
 // headSQL returns one row about a conversation and its reader, and none if the conversation does
-// not exist: whether the reader is or was a member, the range of the log that they may read, and
+// not exist: whether the reader is or was a member, the range of their latest period, and
 // whether they have unread messages. For members who left under the legacy server, which stored no
 // seq, the range ends at the time when they left. Members without a catbird_joined_seq can read
 // from the start.
@@ -33,31 +33,33 @@ WHERE c.id = $1`
 // own index, in the order (place, created_at, id), where place is the seq or 0. It omits the
 // ciphertexts that do not fit in a response.
 const messagesSQL = `
-WITH h AS MATERIALIZED ({head}), since AS MATERIALIZED ({since})
+WITH h AS MATERIALIZED ({head}), since AS MATERIALIZED ({since}), periods AS MATERIALIZED (
+	SELECT * FROM ({periods}) s WHERE s.last >= {start} OR s.first = (SELECT first FROM h)
+)
 SELECT h.known, h.last, h.unread, (SELECT count(*) FROM since), p.id, coalesce(p.sender_did, ''), coalesce(p.message_type, ''),
 	coalesce(p.epoch, 0), coalesce(p.place, 0), CASE WHEN p.n = 1 OR p.total <= {bytes} THEN coalesce(p.ciphertext, ''::bytea) END,
-	p.created_at, coalesce(p.catbird_embed_type, ''), coalesce(p.catbird_embed_uri, '')
+	p.created_at, coalesce(p.catbird_embed_type, ''), coalesce(p.catbird_embed_uri, ''),
+	CASE WHEN coalesce(p.n, 1) = 1 THEN ARRAY(SELECT ARRAY[s.first, s.last, (s.left_at IS NULL)::int] FROM periods s ORDER BY s.first) END
 FROM h LEFT JOIN LATERAL (
 	SELECT x.*, row_number() OVER (ORDER BY place {dir}, created_at {dir}, id {dir}) AS n,
 		sum(coalesce(octet_length(ciphertext), 0)) OVER (ORDER BY place {dir}, created_at {dir}, id {dir}) AS total
-	FROM (
+	FROM (SELECT r.* FROM periods s CROSS JOIN LATERAL (
 		(SELECT {columns}, m.seq AS place FROM messages m
-		WHERE m.convo_id = $1 AND m.catbird_v IS NOT NULL AND m.seq >= h.first AND m.seq <= h.last AND {ours_after} AND {alive}
+		WHERE m.convo_id = $1 AND m.catbird_v IS NOT NULL AND m.seq >= s.first AND m.seq <= s.last AND {ours_after} AND {alive}
 		ORDER BY m.seq {dir} LIMIT {limit})
 		UNION ALL
 		(SELECT {columns}, coalesce(m.seq, 0) FROM messages m
-		WHERE h.legacy AND m.convo_id = $1 AND m.catbird_v IS NULL AND coalesce(m.seq, 0) <= h.last AND {old_after} AND {alive}
-			AND (h.left_at IS NULL OR coalesce(m.seq, 0) > 0 OR m.created_at <= h.left_at) AND {old_joined}
+		WHERE h.legacy AND m.convo_id = $1 AND m.catbird_v IS NULL AND coalesce(m.seq, 0) <= s.last AND {old_after} AND {alive}
+			AND (s.left_at IS NULL OR coalesce(m.seq, 0) > 0 OR m.created_at <= s.left_at) AND {old_joined}
 		ORDER BY coalesce(m.seq, 0) {dir}, m.created_at {dir}, m.id {dir} LIMIT {limit})
-		ORDER BY place {dir}, created_at {dir}, id {dir} LIMIT {limit}
-	) x
+	) r ORDER BY place {dir}, created_at {dir}, id {dir} LIMIT {limit}) x
 ) p ON h.known
 ORDER BY p.place, p.created_at, p.id`
 
 const (
-	// legacyJoined is true for a legacy row from after the reader joined; it may have no
+	// legacyJoined is true for a legacy row from after the start of the period s; it may have no
 	// seq.
-	legacyJoined   = `(coalesce(m.seq, 0) >= h.first OR (coalesce(m.seq, 0) = 0 AND m.created_at >= h.joined_at))`
+	legacyJoined   = `(coalesce(m.seq, 0) >= s.first OR (coalesce(m.seq, 0) = 0 AND m.created_at >= s.joined_at))`
 	messageColumns = `m.id, m.sender_did, m.message_type, m.epoch, m.ciphertext, m.created_at, m.catbird_embed_type, m.catbird_embed_uri`
 	// notExpired is true unless m is an expired application message.
 	notExpired = `(m.message_type IS DISTINCT FROM 'app' OR m.expires_at IS NULL OR m.expires_at > now())`
@@ -76,8 +78,9 @@ const (
 func messagesText(kind pageKind, n int) string {
 	head := fill(headSQL, "current_seq", currentSeq, "unread", memberUnread, "legacy_rows", legacyRows)
 	since, after, legacyAfter, dir := `SELECT 1 AS place`, "true", "true", "DESC"
+	start := "0"
 	if kind != newestPage {
-		dir = "ASC"
+		dir, start = "ASC", "(SELECT place FROM since)"
 		after = `m.seq >= (SELECT place FROM since) AND (m.seq, m.created_at, m.id) > (SELECT place, at, id FROM since)`
 		legacyAfter = `coalesce(m.seq, 0) >= (SELECT place FROM since) AND (coalesce(m.seq, 0), m.created_at, m.id) > (SELECT place, at, id FROM since)`
 	}
@@ -87,7 +90,7 @@ func messagesText(kind pageKind, n int) string {
 	case afterID:
 		since = `SELECT coalesce(s.seq, 0) AS place, s.created_at AS at, s.id FROM messages s WHERE s.id = $3 AND s.convo_id = $1`
 	}
-	return fill(messagesSQL, "head", head, "since", since, "ours_after", after, "old_after", legacyAfter, "dir", dir,
+	return fill(messagesSQL, "head", head, "periods", periodsSQL, "start", start, "since", since, "ours_after", after, "old_after", legacyAfter, "dir", dir,
 		"columns", messageColumns, "alive", notExpired, "old_joined", legacyJoined, "limit", strconv.Itoa(n), "bytes", strconv.Itoa(conversation.MaxResponseBytes))
 }
 
@@ -129,9 +132,13 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 	err := s.queryRows(ctx, s.main, "read messages", messagesTexts[kind].of(limit+1), args,
 		func() { page, exists, rows = persistence.MessagesPage{}, false, nil }, func(r pgx.Rows) error {
 			var m messageRow
+			var periods [][]int64
 			err := r.Scan(&isMember, &page.LastSeq, &page.Unread, &since, &m.id, &m.Sender, &m.kind, &m.Epoch, &m.Seq, &m.Ciphertext,
-				&m.at, &m.EmbedType, &m.EmbedURI)
+				&m.at, &m.EmbedType, &m.EmbedURI, &periods)
 			exists = true
+			if len(periods) > 0 {
+				page.Periods = newPeriods(periods)
+			}
 			if m.id != nil {
 				m.ID, m.Kind, m.CreatedAt, m.omitted = *m.id, conversation.Kind(m.kind), m.at.Time.UTC(), m.Ciphertext == nil
 				rows = append(rows, m)
@@ -221,7 +228,7 @@ func (s *Store) Epoch(ctx context.Context, convo, caller string) (int64, error) 
 
 // commitsSQL returns commits by epoch. It merges Catbird's rows and legacy rows.
 const commitsSQL = `
-WITH h AS MATERIALIZED ({head})
+WITH h AS MATERIALIZED ({head}), periods AS MATERIALIZED ({periods})
 SELECT h.known, p.id, coalesce(p.sender_did, ''), coalesce(p.epoch, 0), coalesce(p.seq, 0),
 	CASE WHEN p.n = 1 OR p.total <= $5 THEN coalesce(p.ciphertext, ''::bytea) END, p.created_at
 FROM h LEFT JOIN LATERAL (
@@ -230,13 +237,13 @@ FROM h LEFT JOIN LATERAL (
 	FROM (
 		(SELECT m.id, m.sender_did, m.epoch, m.seq, m.ciphertext, m.created_at FROM messages m
 		WHERE m.convo_id = $1 AND m.catbird_v IS NOT NULL AND m.message_type = 'commit'
-			AND m.epoch >= $3 AND m.epoch <= $4 AND m.seq >= h.first AND m.seq <= h.last
+			AND m.epoch >= $3 AND m.epoch <= $4 AND (SELECT true FROM periods s WHERE m.seq BETWEEN s.first AND s.last LIMIT 1)
 		ORDER BY m.epoch LIMIT {limit})
 		UNION ALL
 		(SELECT m.id, m.sender_did, m.epoch, coalesce(m.seq, 0), m.ciphertext, m.created_at FROM messages m
 		WHERE h.legacy AND m.convo_id = $1 AND m.catbird_v IS NULL AND m.message_type = 'commit'
-			AND m.epoch >= $3 AND m.epoch <= $4 AND coalesce(m.seq, 0) <= h.last
-			AND (h.left_at IS NULL OR coalesce(m.seq, 0) > 0 OR m.created_at <= h.left_at) AND {old_joined}
+			AND m.epoch >= $3 AND m.epoch <= $4 AND (SELECT true FROM periods s WHERE coalesce(m.seq, 0) <= s.last
+				AND (s.left_at IS NULL OR coalesce(m.seq, 0) > 0 OR m.created_at <= s.left_at) AND {old_joined} LIMIT 1)
 		ORDER BY m.epoch, m.created_at, m.id LIMIT {limit})
 		ORDER BY epoch, seq, created_at, id LIMIT {limit}
 	) x
@@ -244,7 +251,8 @@ FROM h LEFT JOIN LATERAL (
 ORDER BY p.epoch, p.seq, p.created_at, p.id`
 
 func commitsText(n int) string {
-	return fill(commitsSQL, "head", fill(headSQL, "current_seq", currentSeq, "unread", "0", "legacy_rows", legacyRows), "old_joined", legacyJoined, "limit", strconv.Itoa(n))
+	return fill(commitsSQL, "head", fill(headSQL, "current_seq", currentSeq, "unread", "0", "legacy_rows", legacyRows),
+		"periods", periodsSQL, "old_joined", legacyJoined, "limit", strconv.Itoa(n))
 }
 
 var commitsTexts = newTextsByLimit(conversation.MaxCommits+1, commitsText)

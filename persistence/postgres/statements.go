@@ -15,8 +15,12 @@ type statements struct {
 	upsertMembers      string
 	changeCreator      string
 	insertWelcomes     string
+	retireWelcomes     string
+	confirmWelcomes    string
+	deviceDetails      string
 	insertConversation string
 	convo              string
+	convosByID         convosTexts
 	firstConvos        convosTexts
 	convos             convosTexts
 	fetchWelcome       string
@@ -41,6 +45,10 @@ func newStatements(sch schema, legacy bool) *statements {
 		insertWelcomes:     sch.insertWelcomesSQL(legacy),
 		insertConversation: sch.insertConversationSQL(legacy),
 		convo:              sch.convoSQL(),
+		convosByID:         newConvosTexts(sch.convosByIDSQL),
+		retireWelcomes:     sch.retireWelcomesSQL(),
+		confirmWelcomes:    sch.confirmWelcomesSQL(),
+		deviceDetails:      sch.deviceDetailsSQL(),
 		firstConvos:        newConvosTexts(sch.firstConvosSQL),
 		convos:             newConvosTexts(sch.convosSQL),
 		fetchWelcome:       sch.fetchWelcomeSQL(),

@@ -24,7 +24,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 		"lock for unread": {lockForUnreadSQL, 1}, "update unread": {updateUnreadSQL, 1}, "read": {markReadSQL, 3},
 		"recount": {recountByConvoSQL, 1}, "recount by member": {recountByMemberSQL, 1}, "counted": {listCountFormsSQL, 2},
 		"update unread by member": {updateUnreadByMemberSQL, 1}, "read by member": {markReadByMemberSQL, 3}, "upsert": {st.upsertMembers, 8}, "leave": {leaveMembersSQL, 4},
-		"drop welcomes": {dropWelcomesSQL, 2}, "welcome data": {insertWelcomeDataSQL, 3}, "welcomes": {st.insertWelcomes, 8}, "requests": {insertRequestsSQL, 10},
+		"retire welcomes": {st.retireWelcomes, 2}, "welcome data": {insertWelcomeDataSQL, 3}, "welcomes": {st.insertWelcomes, 9}, "requests": {insertRequestsSQL, 10},
 		"consume": {st.consumeKeyPackages, 3}, "use key packages": {insertKeyPackageUsesSQL, 4}, "newest": {messagesText(newestPage, 51), 2}, "after seq": {messagesText(afterSeq, 51), 3},
 		"after id": {messagesText(afterID, 51), 3}, "commits": {commitsText(101), 5}, "epoch": {epochSQL, 2},
 		"convo": {st.convo, 2}, "convos": {st.convos.members, 7}, "first convos": {st.firstConvos.members, 2}, "first convos alone": {st.firstConvos.noMembers, 2}, "fetch": {st.fetchWelcome, 3}, "confirm": {st.confirmWelcome, 4},

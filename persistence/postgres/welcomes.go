@@ -17,11 +17,11 @@ const membershipSQL = `
 SELECT m.member_did IS NOT NULL FROM conversations c
 LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = $2 AND m.left_at IS NULL WHERE c.id = $1`
 
-// queueMembershipCheck queues membershipSQL. When the batch has run, the returned error
-// is ConvoNotFound, NotMember or nil.
-func queueMembershipCheck(b *pgx.Batch, convo, caller string) *error {
+// queueMembershipCheck queues membershipSQL or everMemberSQL. When the batch has run, the
+// returned error is ConvoNotFound, NotMember or nil.
+func queueMembershipCheck(b *pgx.Batch, sql, convo, caller string) *error {
 	err := convoNotFound()
-	b.Queue(membershipSQL, convo, caller).Query(eachRow(func(r pgx.Rows) error {
+	b.Queue(sql, convo, caller).Query(eachRow(func(r pgx.Rows) error {
 		var member bool
 		if serr := r.Scan(&member); serr != nil {
 			return serr
@@ -39,14 +39,24 @@ func queueMembershipCheck(b *pgx.Batch, convo, caller string) *error {
 const welcomeData = `CASE WHEN w.welcome_data <> '' THEN w.welcome_data
 	ELSE (SELECT d.data FROM catbird_welcomes d WHERE d.id = w.catbird_welcome) END`
 
-// fetchWelcomeSQL marks the newest unconsumed welcome as fetched and returns it. A legacy welcome
-// does not record the epoch and seq from which the member can read, so they are taken from the
-// newest log rows that are not newer than the welcome.
+// welcomeEpoch and welcomeSeq are the position of w, a row of welcome_messages. A legacy welcome
+// does not record it, so it is taken from the newest log rows that are not newer than the welcome.
+var (
+	welcomeEpoch = `coalesce(w.catbird_epoch, greatest(` +
+		beforeWelcome("g.epoch", "g.catbird_v IS NOT NULL AND g.message_type = 'commit'", "g.epoch DESC") + `, ` +
+		beforeWelcome("g.epoch", "g.catbird_v IS NULL AND g.message_type = 'commit'", "g.epoch DESC, g.created_at DESC, g.id DESC") + `, 0))`
+	welcomeSeq = `coalesce(w.catbird_seq, greatest(` +
+		beforeWelcome("g.seq", "g.catbird_v IS NOT NULL", "g.seq DESC") + `, ` +
+		beforeWelcome("coalesce(g.seq, 0)", "g.catbird_v IS NULL", "coalesce(g.seq, 0) DESC, g.created_at DESC, g.id DESC") + `, 0))`
+)
+
+func beforeWelcome(what, where, order string) string {
+	return fill(`(SELECT {what} FROM messages g WHERE g.convo_id = w.convo_id AND {where} AND g.created_at <= w.created_at ORDER BY {order} LIMIT 1)`,
+		"what", what, "where", where, "order", order)
+}
+
+// fetchWelcomeSQL marks the newest unconsumed welcome as fetched and returns it.
 func (sch schema) fetchWelcomeSQL() string {
-	before := func(what, where, order string) string {
-		return fill(`(SELECT {what} FROM messages g WHERE g.convo_id = w.convo_id AND {where} AND g.created_at <= w.created_at ORDER BY {order} LIMIT 1)`,
-			"what", what, "where", where, "order", order)
-	}
 	set := ""
 	if sch.hasText("welcome_messages", "state") {
 		set += ", state = 'in_flight'"
@@ -59,13 +69,7 @@ UPDATE welcome_messages w SET catbird_fetched_at = coalesce(w.catbird_fetched_at
 WHERE w.id = (SELECT n.id FROM welcome_messages n WHERE n.convo_id = $1 AND n.recipient_did = $2 AND coalesce(n.catbird_device, '') = $3 AND n.consumed IS NOT TRUE
 		ORDER BY n.created_at DESC, n.id DESC LIMIT 1)
 	AND EXISTS (SELECT FROM members m WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL)
-RETURNING {data},
-	coalesce(w.catbird_epoch, greatest({our_epoch}, {old_epoch}, 0)), coalesce(w.catbird_seq, greatest({our_seq}, {old_seq}, 0))`,
-		"set", set, "data", welcomeData,
-		"our_epoch", before("g.epoch", "g.catbird_v IS NOT NULL AND g.message_type = 'commit'", "g.epoch DESC"),
-		"old_epoch", before("g.epoch", "g.catbird_v IS NULL AND g.message_type = 'commit'", "g.epoch DESC, g.created_at DESC, g.id DESC"),
-		"our_seq", before("g.seq", "g.catbird_v IS NOT NULL", "g.seq DESC"),
-		"old_seq", before("coalesce(g.seq, 0)", "g.catbird_v IS NULL", "coalesce(g.seq, 0) DESC, g.created_at DESC, g.id DESC"))
+RETURNING {data}, {epoch}, {seq}`, "set", set, "data", welcomeData, "epoch", welcomeEpoch, "seq", welcomeSeq)
 }
 
 // Welcome returns a device's newest unconsumed welcome and marks it as fetched.
@@ -79,7 +83,7 @@ func (s *Store) Welcome(ctx context.Context, convo, caller, device string) (pers
 	var memberErr *error
 	err = s.pipeline(ctx, s.main, "read a welcome", reads, func(b *pgx.Batch) {
 		found = false
-		memberErr = queueMembershipCheck(b, convo, caller)
+		memberErr = queueMembershipCheck(b, membershipSQL, convo, caller)
 		b.Queue(st.fetchWelcome, convo, caller, device).Query(eachRow(func(r pgx.Rows) error {
 			found = true
 			return r.Scan(&v.Data, &v.Epoch, &v.Seq)
@@ -125,6 +129,7 @@ func (sch schema) confirmWelcomeSQL() string {
 	return fill(`
 WITH newest AS MATERIALIZED (
 	SELECT n.id, n.key_package_hash FROM welcome_messages n WHERE n.convo_id = $1 AND n.recipient_did = $2 AND coalesce(n.catbird_device, '') = $4
+		AND n.catbird_past IS NOT TRUE
 		AND EXISTS (SELECT FROM members m WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL)
 	ORDER BY n.created_at DESC, n.id DESC LIMIT 1
 ), marked AS (
@@ -147,7 +152,7 @@ func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller, device string
 	var memberErr *error
 	err = s.pipeline(ctx, s.main, "confirm a welcome", changes, func(b *pgx.Batch) {
 		found = false
-		memberErr = queueMembershipCheck(b, convo, caller)
+		memberErr = queueMembershipCheck(b, membershipSQL, convo, caller)
 		b.Queue(st.confirmWelcome, convo, caller, success, device).Query(eachRow(func(pgx.Rows) error {
 			found = true
 			return nil
@@ -165,6 +170,9 @@ DELETE FROM welcome_messages WHERE id IN (
 	UNION ALL
 	(SELECT id FROM welcome_messages
 		WHERE consumed IS NOT TRUE AND created_at <= now() - make_interval(secs => nullif($2, 0)) ORDER BY created_at LIMIT $3)
+	UNION ALL
+	(SELECT id FROM welcome_messages
+		WHERE catbird_past AND created_at <= now() - make_interval(secs => nullif($2, 0)) ORDER BY created_at LIMIT $3)
 	LIMIT $3)`
 
 // A welcome and its recipients are stored in the same transaction, so data without recipients never

@@ -6,25 +6,23 @@ import "context"
 type access struct {
 	active bool
 	first  int64 // the lowest seq; 0 means all
-	epoch  int64 // the highest epoch
 	last   int64 // the highest seq
 	unread int64 // 0 for former members
 }
 
-// readAccess returns NotMember to callers who have never been members. Former members
-// can read up to the point where they left. Members cannot read what was sent before
-// they joined.
+// readAccess returns NotMember to callers who have never been members. It describes the
+// latest period of membership.
 func readAccess(c *conn, convo, caller string) (access, error) {
 	var a access
 	var member bool
 	var leftSeq int64
 	found, err := c.row(`
-		SELECT c.current_epoch, max(c.catbird_seq, coalesce((SELECT max(seq) FROM messages WHERE convo_id = c.id), 0)),
+		SELECT max(c.catbird_seq, coalesce((SELECT max(seq) FROM messages WHERE convo_id = c.id), 0)),
 			m.member_did IS NOT NULL, m.member_did IS NOT NULL AND m.left_at IS NULL, coalesce(m.catbird_left_seq, 0),
 			coalesce(m.catbird_joined_seq, 0),
 			coalesce(CASE WHEN m.left_at IS NULL THEN `+memberUnread+` END, 0)
 		FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
-		WHERE c.id = ?1`, convo, caller).found(&a.epoch, &a.last, &member, &a.active, &leftSeq, &a.first, &a.unread)
+		WHERE c.id = ?1`, convo, caller).found(&a.last, &member, &a.active, &leftSeq, &a.first, &a.unread)
 	switch {
 	case err != nil:
 		return access{}, err
@@ -36,9 +34,7 @@ func readAccess(c *conn, convo, caller string) (access, error) {
 		return a, nil
 	}
 	a.last = min(a.last, leftSeq)
-	err = c.row(`SELECT coalesce((SELECT epoch FROM messages WHERE convo_id = ?1 AND seq <= ?2 ORDER BY seq DESC LIMIT 1), 0)`,
-		convo, a.last).scan(&a.epoch)
-	return a, err
+	return a, nil
 }
 
 // Epoch returns the current epoch to an active member.
@@ -69,6 +65,15 @@ func membershipError(found, active bool, err error) error {
 		return notMember()
 	}
 	return nil
+}
+
+// checkEverMember returns an error unless the caller is or was a member.
+func checkEverMember(c *conn, convo, caller string) error {
+	var member bool
+	found, err := c.row(`
+		SELECT EXISTS (SELECT 1 FROM members m WHERE m.convo_id = c.id AND m.member_did = ?2)
+		FROM conversations c WHERE c.id = ?1`, convo, caller).found(&member)
+	return membershipError(found, member, err)
 }
 
 func checkActive(c *conn, convo, caller string) error {

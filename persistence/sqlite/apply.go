@@ -17,6 +17,9 @@ func apply(c *conn, wb *conversation.WriteBatch) error {
 	if err != nil {
 		return err
 	}
+	if err := insertPeriods(c, wb); err != nil {
+		return err
+	}
 	for i := range wb.Members {
 		if err := applyMember(c, wb.Convo, &wb.Members[i]); err != nil {
 			return err
@@ -112,7 +115,7 @@ func applyMember(c *conn, convo string, m *conversation.MemberChange) error {
 			return err
 		}
 	}
-	_, err := c.exec(`DELETE FROM welcome_messages WHERE convo_id = ?1 AND recipient_did = ?2 AND consumed = 0`, convo, m.DID)
+	_, err := c.exec(`UPDATE welcome_messages SET catbird_past = 1, consumed = 1 WHERE convo_id = ?1 AND recipient_did = ?2 AND consumed = 0`, convo, m.DID)
 	return err
 }
 
@@ -157,12 +160,13 @@ func insertWelcome(c *conn, convo string, w *conversation.Welcome) error {
 			hash = r.KeyPackageHash
 		}
 		_, err = c.exec(`
-			INSERT INTO welcome_messages (id, convo_id, recipient_did, catbird_welcome, key_package_hash, created_at, catbird_epoch, catbird_seq, catbird_device)
-			SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, k.device
+			INSERT INTO welcome_messages (id, convo_id, recipient_did, catbird_welcome, key_package_hash, created_at, catbird_epoch, catbird_seq, catbird_device,
+				catbird_past, consumed)
+			SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, k.device, ?9, ?9
 			FROM (SELECT coalesce((SELECT catbird_device FROM catbird_key_packages WHERE did = ?3 AND key_package_hash = lower(hex(?5))), '') AS device) k
 			WHERE NOT EXISTS (SELECT 1 FROM welcome_messages
 				WHERE convo_id = ?2 AND recipient_did = ?3 AND catbird_device = k.device AND catbird_welcome = ?4)`,
-			id.String(), convo, r.DID, data.String(), hash, micros(w.At), w.Epoch, w.Seq)
+			id.String(), convo, r.DID, data.String(), hash, micros(w.At), w.Epoch, w.Seq, r.Past)
 		if err != nil {
 			return err
 		}

@@ -81,7 +81,8 @@ const (
 			SELECT id FROM catbird_key_package_uses WHERE used_at <= ?1 ORDER BY used_at LIMIT ?2)`
 	deleteWelcomes = `DELETE FROM welcome_messages WHERE id IN (
 			SELECT id FROM welcome_messages WHERE consumed <> 0 AND consumed_at <= ?1
-			UNION ALL SELECT id FROM welcome_messages WHERE consumed = 0 AND created_at <= ?2 LIMIT ?3)`
+			UNION ALL SELECT id FROM welcome_messages WHERE consumed = 0 AND created_at <= ?2
+			UNION ALL SELECT id FROM welcome_messages WHERE catbird_past AND created_at <= ?2 LIMIT ?3)`
 	deleteRequests = `DELETE FROM catbird_requests WHERE id IN (
 			SELECT id FROM catbird_requests WHERE created_at <= ?1 ORDER BY created_at LIMIT ?2)`
 	deleteSessions = `DELETE FROM catbird_sessions WHERE id IN (

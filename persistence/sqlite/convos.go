@@ -51,6 +51,9 @@ func (s *Store) Convos(ctx context.Context, q persistence.ConvosQuery) (persiste
 }
 
 func convosPage(c *conn, q persistence.ConvosQuery) (persistence.ConvosPage, error) {
+	if q.Convo != "" {
+		return oneConvoPage(c, q)
+	}
 	var after cursor
 	var err error
 	q.Limit = max(q.Limit, 1)
@@ -72,6 +75,16 @@ func convosPage(c *conn, q persistence.ConvosQuery) (persistence.ConvosPage, err
 		p.Cursor = found[len(found)-1].String()
 	}
 	p.Convos, err = convoViews(c, q.Caller, found, !q.NoMembers)
+	return p, err
+}
+
+// oneConvoPage returns a page with the conversation q.Convo if it matches q, or an empty page.
+func oneConvoPage(c *conn, q persistence.ConvosQuery) (p persistence.ConvosPage, err error) {
+	found, err := c.row(`SELECT 1 FROM members WHERE convo_id = ?1 AND member_did = ?2 AND left_at IS NULL AND catbird_invited IS NOT ?3`,
+		q.Convo, q.Caller, q.Accepted).found(new(int))
+	if found {
+		p.Convos, err = convoViews(c, q.Caller, []cursor{{ID: q.Convo}}, !q.NoMembers)
+	}
 	return p, err
 }
 
@@ -118,21 +131,21 @@ func convoViews(c *conn, caller string, cursors []cursor, members bool) ([]persi
 	for _, cur := range cursors {
 		v := persistence.ConvoView{ID: cur.ID}
 		var created int64
-		var last sql.NullInt64
+		var last, lastEntry sql.NullInt64
 		err := c.row(`
 			SELECT c.group_id, c.creator_did, c.current_epoch, c.catbird_cipher_suite, c.created_at,
 				CASE WHEN m.catbird_joined_seq IS NULL OR c.catbird_last_message_at >= m.joined_at THEN c.catbird_last_message_at END,
 				c.catbird_name, c.catbird_description, c.catbird_seq, `+memberUnread+`,
 				EXISTS (SELECT 1 FROM welcome_messages w WHERE w.convo_id = c.id AND w.recipient_did = ?2 AND w.consumed = 0),
-				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces
+				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces, CASE WHEN c.catbird_seq > 0 THEN c.catbird_last_activity END
 			FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
 			WHERE c.id = ?1`, cur.ID, caller).
 			scan(&v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, &created, &last, &v.Name, &v.Description, &v.LastSeq, &v.Unread, &v.WelcomePending,
-				&v.Invited, &v.ReplacedBy, &v.Replaces)
+				&v.Invited, &v.ReplacedBy, &v.Replaces, &lastEntry)
 		if err != nil {
 			return nil, err
 		}
-		v.CreatedAt, v.LastMessageAt = fromMicros(created), fromNullMicros(last)
+		v.CreatedAt, v.LastMessageAt, v.LastEntryAt = fromMicros(created), fromNullMicros(last), fromNullMicros(lastEntry)
 		if members {
 			if v.Members, err = memberViews(c, cur.ID); err != nil {
 				return nil, err

@@ -2,6 +2,8 @@ package sqlite
 
 import (
 	"context"
+	"database/sql"
+	"time"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -17,11 +19,49 @@ func (s *Store) ListDevices(ctx context.Context, dids []string) (devices []persi
 	return devices, err
 }
 
+// DeviceDetails returns the devices of did with their times.
+func (s *Store) DeviceDetails(ctx context.Context, did string) (devices []persistence.DeviceDetails, err error) {
+	err = s.query(ctx, "list devices", func(c *conn) error {
+		return c.eachRow(func(rows *sql.Rows) error {
+			var id string
+			var registered, seen sql.NullInt64
+			err := rows.Scan(&id, &registered, &seen)
+			devices = append(devices, persistence.DeviceDetails{ID: id, RegisteredAt: fromNullMicros(registered), LastSeenAt: fromNullMicros(seen)})
+			return err
+		}, `SELECT id, registered_at, last_seen_at FROM catbird_devices WHERE did = ?1 ORDER BY id`, did)
+	})
+	return devices, err
+}
+
+// WasDeviceRemoved reports whether a removal of the device is recorded.
+func (s *Store) WasDeviceRemoved(ctx context.Context, did, device string) (removed bool, err error) {
+	err = s.query(ctx, "find removed device", func(c *conn) error {
+		return c.row(`SELECT EXISTS (SELECT 1 FROM catbird_removed_devices WHERE account = ?1 AND did = ?2 AND id = ?3)`,
+			conversation.Account(did), did, device).scan(&removed)
+	})
+	return removed, err
+}
+
+// markDeviceSeen updates last_seen_at, and reports whether the device is registered.
+func markDeviceSeen(c *conn, did, device string) (bool, error) {
+	n, err := c.exec(`UPDATE catbird_devices SET last_seen_at = ?3 WHERE did = ?1 AND id = ?2`, did, device, micros(time.Now()))
+	return n > 0, err
+}
+
+// insertDevice inserts a device unless it exists, and reports whether it is new.
+func insertDevice(c *conn, did, device string) (bool, error) {
+	n, err := c.exec(`INSERT OR IGNORE INTO catbird_devices (account, did, id, registered_at, last_seen_at) VALUES (?1, ?2, ?3, ?4, ?4)`,
+		conversation.Account(did), did, device, micros(time.Now()))
+	return n > 0, err
+}
+
 // addDevice registers a device. If it is new, addDevice returns the account's conversations.
 func addDevice(c *conn, did, device string) ([]persistence.Revision, error) {
 	account := conversation.Account(did)
-	added, err := c.exec(`INSERT OR IGNORE INTO catbird_devices (account, did, id) VALUES (?1, ?2, ?3)`, account, did, device)
-	if err != nil || added == 0 {
+	if known, err := markDeviceSeen(c, did, device); err != nil || known {
+		return nil, err
+	}
+	if _, err := insertDevice(c, did, device); err != nil {
 		return nil, err
 	}
 	var devices int
@@ -37,7 +77,14 @@ func addDevice(c *conn, did, device string) ([]persistence.Revision, error) {
 // RemoveDevice deletes a device and everything that belongs to it.
 func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change persistence.DeviceChange, err error) {
 	err = s.write(ctx, "remove device", func(c *conn) error {
+		// A trigger records the deletion of a device's row, so an unregistered device gets one first.
+		unregistered, err := insertDevice(c, did, device)
+		if err != nil {
+			return err
+		}
 		for _, statement := range []string{
+			`DELETE FROM catbird_devices WHERE did = ?1 AND id = ?2`,
+			`DELETE FROM welcome_messages WHERE recipient_did = ?1 AND catbird_device = ?2 AND catbird_past`,
 			`DELETE FROM catbird_key_packages WHERE did = ?1 AND catbird_device = ?2 AND consumed = 0`,
 			`DELETE FROM welcome_messages WHERE recipient_did = ?1 AND catbird_device = ?2 AND consumed = 0`,
 		} {
@@ -45,8 +92,7 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change pe
 				return err
 			}
 		}
-		removed, err := c.exec(`DELETE FROM catbird_devices WHERE did = ?1 AND id = ?2`, did, device)
-		if removed > 0 {
+		if !unregistered {
 			change.Convos, err = touchConvos(c, did)
 		}
 		if err != nil {

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"database/sql"
+	"math"
 	"slices"
 	"time"
 
@@ -31,21 +32,33 @@ func messagesPage(c *conn, q persistence.MessagesQuery) (persistence.MessagesPag
 	}
 	p := persistence.MessagesPage{LastSeq: a.last, Unread: a.unread > 0}
 	b := pageBuilder{limit: q.Limit, bytes: conversation.MaxResponseBytes}
-	if q.SinceSeq == nil && q.SinceID == "" {
-		err = c.eachRow(b.add, selectMessage+whereNotExpired+`AND seq <= ?2 AND seq >= ?5 ORDER BY seq DESC LIMIT ?4`,
-			q.Convo, a.last, micros(time.Now()), q.Limit, a.first)
-		slices.Reverse(b.messages)
-		p.Messages = b.messages
-		return p, err
+	newest := q.SinceSeq == nil && q.SinceID == ""
+	var since int64
+	if !newest {
+		if since, err = startSeq(c, q, a.last); err != nil {
+			return persistence.MessagesPage{}, err
+		}
 	}
-	since, err := startSeq(c, q, a.last)
-	if err != nil {
+	if p.Periods, err = readPeriods(c, q.Convo, q.Caller, a, since); err != nil {
 		return persistence.MessagesPage{}, err
 	}
-	err = c.eachRow(b.add, selectMessage+whereNotExpired+`AND seq > ?5 AND seq <= ?2 ORDER BY seq LIMIT ?4`,
-		q.Convo, a.last, micros(time.Now()), q.Limit+1, max(since, a.first-1))
-	p.Messages, p.More = b.messages, b.more
-	return p, err
+	periods, text := slices.All(p.Periods), selectMessage+whereNotExpired+`AND seq > ?5 AND seq <= ?2 ORDER BY seq LIMIT ?4`
+	if newest {
+		periods, text = slices.Backward(p.Periods), selectMessage+whereNotExpired+`AND seq > ?5 AND seq <= ?2 ORDER BY seq DESC LIMIT ?4`
+	}
+	for _, period := range periods {
+		if err := c.eachRow(b.add, text, q.Convo, period.To, micros(time.Now()), q.Limit+1, max(since, period.From-1)); err != nil {
+			return persistence.MessagesPage{}, err
+		}
+		if b.more {
+			break
+		}
+	}
+	if newest {
+		slices.Reverse(b.messages)
+	}
+	p.Messages, p.More = b.messages, b.more && !newest
+	return p, nil
 }
 
 // whereNotExpired is a WHERE clause that omits application messages that have expired by ?3.
@@ -114,18 +127,19 @@ func commitsPage(c *conn, q persistence.CommitsQuery) (persistence.CommitsPage, 
 	if err != nil {
 		return persistence.CommitsPage{}, err
 	}
-	to := a.epoch
+	to := int64(math.MaxInt64)
 	if q.To != nil {
 		if q.From > *q.To {
 			return persistence.CommitsPage{}, conversation.NewError(conversation.InvalidEpochRange, "fromEpoch: is after toEpoch")
 		}
-		to = min(to, *q.To)
+		to = *q.To
 	}
 	b := pageBuilder{limit: q.Limit, bytes: q.MaxBytes}
 	err = c.eachRow(b.add, selectMessage+`
 		WHERE convo_id = ?1 AND message_type = 'commit' AND epoch BETWEEN ?2 AND ?3 AND (?4 OR seq <= ?5)
-			AND coalesce(seq, 0) >= ?7
+			AND (coalesce(seq, 0) >= ?7 OR EXISTS (
+				SELECT 1 FROM catbird_periods p WHERE p.convo_id = ?1 AND p.member_did = ?8 AND seq BETWEEN p.from_seq AND p.to_seq))
 		ORDER BY epoch, seq LIMIT ?6`,
-		q.Convo, q.From, to, a.active, a.last, q.Limit+1, a.first)
+		q.Convo, q.From, to, a.active, a.last, q.Limit+1, a.first, q.Caller)
 	return persistence.CommitsPage{Commits: b.messages, More: b.more}, err
 }

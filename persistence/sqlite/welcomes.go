@@ -50,7 +50,8 @@ func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller, device string
 		var id string
 		var consumed bool
 		found, err := c.row(`
-			SELECT id, consumed FROM welcome_messages WHERE convo_id = ?1 AND recipient_did = ?2 AND catbird_device = ?3 ORDER BY rowid DESC LIMIT 1`,
+			SELECT id, consumed FROM welcome_messages WHERE convo_id = ?1 AND recipient_did = ?2 AND catbird_device = ?3 AND NOT catbird_past
+			ORDER BY rowid DESC LIMIT 1`,
 			convo, caller, device).found(&id, &consumed)
 		switch {
 		case err != nil:

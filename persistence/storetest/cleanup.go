@@ -87,9 +87,12 @@ func deleteExpiredPendingWelcomes(t *testing.T, f *fixture) {
 	r := persistence.Retention{Requests: time.Hour, Welcomes: time.Hour, Sessions: time.Hour}
 	equal(f, f.deleteExpired(r, 100).Welcomes, 0, "welcomes deleted without a limit")
 	f.sameBytes(f.welcome(convo, bob).Data, []byte("old"), "bob's welcome")
+	first, err := f.Store.NextWelcome(f.ctx, convo, carol, "", 0)
+	f.ok(err, "read the welcome of carol's first period")
+	f.sameBytes(first.Data, []byte("old"), "carol's first welcome")
 	r.PendingWelcomes = time.Hour
-	equal(f, f.deleteExpired(r, 100).Welcomes, 1, "welcomes deleted")
-	_, err := f.Store.Welcome(f.ctx, convo, bob, "")
+	equal(f, f.deleteExpired(r, 100).Welcomes, 2, "welcomes deleted")
+	_, err = f.Store.Welcome(f.ctx, convo, bob, "")
 	f.failsWith(err, conversation.WelcomeNotFound, "bob's expired welcome")
 	f.sameBytes(f.welcome(convo, carol).Data, []byte("new"), "carol's new welcome")
 }

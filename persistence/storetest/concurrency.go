@@ -354,9 +354,12 @@ func concurrentReads(t *testing.T, f *fixture) {
 				return err
 			}
 			// Bob leaves at odd seqs and joins at even ones.
-			joined := max(p.LastSeq-p.LastSeq%2, 1)
-			if got := seqs(p.Messages); !slices.Equal(got, seqRange(joined, p.LastSeq)) {
-				return fmt.Errorf("got seqs %v, want %d to %d", got, joined, p.LastSeq)
+			if got := seqs(p.Messages); !slices.Equal(got, seqRange(1, p.LastSeq)) {
+				return fmt.Errorf("got seqs %v, want 1 to %d", got, p.LastSeq)
+			}
+			want := persistence.Period{From: p.LastSeq - p.LastSeq%2, To: p.LastSeq, Open: p.LastSeq%2 == 0}
+			if int64(len(p.Periods)) != p.LastSeq/2+1 || p.Periods[len(p.Periods)-1] != want {
+				return fmt.Errorf("got periods %v at seq %d", p.Periods, p.LastSeq)
 			}
 			// Bob is a member at even epochs.
 			v, err := f.Store.Convo(f.ctx, convo, alice)

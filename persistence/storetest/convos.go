@@ -17,6 +17,8 @@ var convosTests = []test{
 	{name: "ConvosWithoutMemberships", run: convosWithoutMemberships},
 	{name: "ConvosPagesAreConsistent", run: convosPagesAreConsistent},
 	{name: "ConvosInvalidCursor", run: convosInvalidCursor},
+	{name: "ConvosByID", run: convosByID},
+	{name: "ConvosShowLastEntry", ownStore: true, run: convosShowLastEntry},
 	{name: "Memberships", run: memberships},
 }
 
@@ -212,4 +214,47 @@ func convosInvalidCursor(t *testing.T, f *fixture) {
 		_, err := f.Store.Convos(f.ctx, persistence.ConvosQuery{Caller: alice, Limit: 1, Cursor: cursor})
 		f.failsWith(err, conversation.InvalidCursor, "cursor "+cursor)
 	}
+}
+
+func convosByID(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo := f.invite(alice, bob)
+	f.convo(alice, bob)
+	list := func(q persistence.ConvosQuery, want ...string) []persistence.ConvoView {
+		f.t.Helper()
+		q.Caller, q.Limit = bob, 10
+		p, err := f.Store.Convos(f.ctx, q)
+		f.ok(err, "list one conversation")
+		f.expectConvos(p, want)
+		return p.Convos
+	}
+	equal(f, fmt.Sprint(list(persistence.ConvosQuery{Convo: convo}, convo)[0]), fmt.Sprint(f.viewOf(convo, bob)), "the conversation")
+	equal(f, len(list(persistence.ConvosQuery{Convo: convo, NoMembers: true, Accepted: new(false)}, convo)[0].Members), 0, "members")
+	list(persistence.ConvosQuery{Convo: convo, Accepted: new(true)})
+	list(persistence.ConvosQuery{Convo: newConvoID()})
+	list(persistence.ConvosQuery{Convo: f.convo(alice)})
+	f.executeDirect(convo, bob, conversation.Leave{})
+	list(persistence.ConvosQuery{Convo: convo})
+}
+
+func convosShowLastEntry(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo := f.convo(alice, bob)
+	expect := func(want time.Time, when string) {
+		f.t.Helper()
+		p, err := f.Store.Convos(f.ctx, persistence.ConvosQuery{Caller: alice, Limit: 1})
+		f.ok(err, "list conversations")
+		f.sameTime(p.Convos[0].LastEntryAt, want, "last entry "+when)
+	}
+	expect(time.Time{}, "of an empty log")
+	commit := f.executeDirect(convo, alice, conversation.Commit{Commit: mlsCommit(convo, 0)})
+	f.executeDirect(convo, bob, conversation.Leave{})
+	expect(commit.At, "after a change without an entry")
+	message := f.executeDirectAt(expiredEnv(), convo, alice, send(1, "from a slow clock"))
+	expect(message.At, "after it has expired")
+	equal(f, f.deleteExpired(noRetention, 10).Messages, 1, "messages deleted")
+	if f.LegacyServer { // the deleted row may have been one of its own
+		message.At = time.Time{}
+	}
+	expect(message.At, "after it was deleted")
 }

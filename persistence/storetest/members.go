@@ -183,7 +183,7 @@ func newMembersReadFromJoining(t *testing.T, f *fixture) {
 		f.expectEpochs(f.commits(persistence.CommitsQuery{Convo: h.convo, Caller: did, To: new(int64(2))}), []int64{}, "earlier commits of "+did)
 	}
 	h.execute(alice, add(carol))
-	f.expectSeqs(f.log(h.convo, carol), []int64{8}, "log of a member who was added again")
+	f.expectSeqs(f.log(h.convo, carol), []int64{4, 5, 6, 8}, "log of a member who was added again")
 	f.expectSeqs(f.log(h.convo, alice), seqRange(1, 8), "log of the creator")
 }
 

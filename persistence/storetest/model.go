@@ -32,7 +32,8 @@ type model struct {
 
 type modelMember struct {
 	active             bool
-	joined, read, left int64 // seqs
+	joined, read, left int64   // seqs
+	earlier            []int64 // the seqs of earlier periods
 }
 
 type priorRequest struct {
@@ -106,7 +107,11 @@ func (m *model) record(r *conversation.Request, c conversation.Change, next conv
 	}
 	for _, change := range c.Members {
 		if change.Joined {
-			m.members[change.DID] = &modelMember{active: true, joined: change.JoinedSeq, read: change.JoinedSeq}
+			member := &modelMember{active: true, joined: change.JoinedSeq, read: change.JoinedSeq}
+			if old := m.members[change.DID]; old != nil {
+				member.earlier = slices.Concat(old.earlier, seqRange(max(old.joined, 1), old.left))
+			}
+			m.members[change.DID] = member
 		} else {
 			member := m.members[change.DID]
 			member.active, member.left = false, change.LeftSeq
@@ -298,23 +303,25 @@ func (m *model) checkLogs(t *rapid.T) {
 		}
 		p := f.log(m.convo, did)
 		equal(f, p.LastSeq, last, "last seq")
-		first := max(member.joined, 1)
-		f.expectSeqs(p, seqRange(first, min(last, first-1+conversation.MaxPage)), "log")
-		epoch := int64(0)
-		if member.joined > 1 {
-			epoch = m.log[member.joined-1].Epoch - 1
-		}
-		for i, got := range p.Messages {
-			want := m.log[first-1+int64(i)]
+		readable := slices.Concat(member.earlier, seqRange(max(member.joined, 1), last))
+		f.expectSeqs(p, readable[:min(len(readable), conversation.MaxPage)], "log")
+		for _, got := range p.Messages {
+			want := m.log[got.Seq-1]
 			equal(f, got.ID, want.ID, "id")
 			equal(f, got.Kind, want.Kind, "kind")
 			equal(f, got.Epoch, want.Epoch, "epoch")
 			equal(f, got.Sender, want.Sender, "sender")
 			f.sameBytes(got.Ciphertext, want.Ciphertext, "ciphertext")
-			if got.Kind == conversation.KindCommit {
-				epoch++
-				equal(f, got.Epoch, epoch, "epoch of a commit")
-			}
+			equal(f, got.Epoch, m.commitsUpTo(got.Seq), "epoch, which counts the commits")
 		}
 	}
+}
+
+func (m *model) commitsUpTo(seq int64) (n int64) {
+	for _, r := range m.log[:seq] {
+		if r.Kind == conversation.KindCommit {
+			n++
+		}
+	}
+	return n
 }

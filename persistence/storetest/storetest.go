@@ -21,6 +21,8 @@ type Harness struct {
 	Store persistence.Store
 	// Raw writes to the database without the store.
 	Raw Raw
+	// LegacyServer reports that the legacy server may write to the database.
+	LegacyServer bool
 }
 
 // Raw writes rows that a store would not write. If an index prevents a row, Raw removes
@@ -88,6 +90,6 @@ func tests() []test {
 		appendTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,
-		concurrencyTests, transcriptTests, propertyTests,
+		concurrencyTests, transcriptTests, periodTests, deviceHistoryTests, propertyTests,
 	)
 }

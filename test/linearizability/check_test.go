@@ -179,7 +179,8 @@ var correctHistories = map[string][]linearizability.Op{
 	"added members read from the commit that added them": {
 		send(during(0, 1), "a", 0, 1), add(during(2, 3), carol, 1), send(during(4, 5), "b", 1, 3),
 		read(by(carol, during(6, 7)), commitRow(2, "", 1), message(3, "b", 1)), limit(1, 3, since(0, read(by(carol, during(6, 7)), commitRow(2, "", 1)))),
-		leave(during(8, 9), carol, 2), add(during(10, 11), carol, 3), read(by(carol, during(12, 13)), commitRow(5, "", 3)),
+		leave(during(8, 9), carol, 2), add(during(10, 11), carol, 3),
+		read(by(carol, during(12, 13)), commitRow(2, "", 1), message(3, "b", 1), commitRow(4, "", 2), commitRow(5, "", 3)),
 	},
 	"the member who joined first becomes the creator": {
 		add(during(0, 1), dave, 1), add(during(2, 3), carol, 2), leave(during(4, 5), alice, 3), refused(conversation.NotAuthorized, by(dave, leave(during(6, 7), carol, 0))),

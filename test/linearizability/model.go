@@ -1,8 +1,10 @@
 package linearizability
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
+	"slices"
 	"strings"
 
 	"github.com/anishathalye/porcupine"
@@ -90,7 +92,7 @@ func (m *model) step(s state, c *call) (bool, state) {
 		if !ok {
 			return out.Code == conversation.NotMember, s
 		}
-		return out.Code == "" && s.page(c.op.Input, s.first(c.caller), last, out), s
+		return out.Code == "" && out.Seq == last && s.page(c.op.Input, c.caller, out.Rows), s
 	case ReadLog:
 		return out.Seq == s.seq && s.endsWith(s.seq, out.Rows) && int64(len(out.Rows)) == s.seq, s
 	}
@@ -278,14 +280,29 @@ func (s state) readable(who int) (last int64, ok bool) {
 	return 0, false
 }
 
-// first returns the first sequence number that an account can read.
-func (s state) first(who int) int64 {
+// mayRead reports whether seq is in one of an account's periods of membership, given that the
+// account is or was a member.
+func (s state) mayRead(who int, seq int64) bool {
+	var joined, left int64 // the last arrival up to seq, and the last departure before it
+	var arrivals, departures int
 	for a := s.joined; a != nil; a = a.before {
 		if a.who&bit(who) != 0 {
-			return a.seq
+			if arrivals++; a.seq <= seq {
+				joined = max(joined, a.seq)
+			}
 		}
 	}
-	return 1
+	for d := s.left; d != nil; d = d.before {
+		if d.who == who {
+			if departures++; d.seq < seq {
+				left = max(left, d.seq)
+			}
+		}
+	}
+	if joined == 0 && left == 0 { // only members from the start have a period without an arrival
+		return departures > arrivals || departures == arrivals && s.has(who)
+	}
+	return joined > left
 }
 
 func (s state) find(key int) *usedKey {
@@ -300,21 +317,20 @@ func (s state) find(key int) *usedKey {
 	return nil
 }
 
-// page reports whether out is the requested page of a log that is readable between from and last.
-func (s state) page(in Input, from, last int64, out Output) bool {
-	if out.Seq != last {
-		return false
+// page reports whether rows are the requested page of the log that an account can read.
+func (s state) page(in Input, who int, rows []Row) bool {
+	limit := cmp.Or(in.Limit, defaultLimit)
+	var want []Row // newest first
+	for e := s.log; e != nil; e = e.before {
+		if in.Since == nil && len(want) == limit || in.Since != nil && e.row.Seq <= *in.Since {
+			break
+		}
+		if s.mayRead(who, e.row.Seq) {
+			want = append(want, e.row)
+		}
 	}
-	limit := int64(in.Limit)
-	if limit == 0 {
-		limit = defaultLimit
-	}
-	first, end := max(from-1, last-limit), last
-	if in.Since != nil {
-		first = min(max(from-1, *in.Since), last)
-		end = min(last, first+limit)
-	}
-	return int64(len(out.Rows)) == end-first && s.endsWith(end, out.Rows)
+	slices.Reverse(want)
+	return slices.EqualFunc(want[:min(limit, len(want))], rows, Row.same)
 }
 
 // endsWith reports whether rows are the last rows up to sequence number end.

@@ -14,12 +14,12 @@ import (
 // reference produces responses by applying conversation.Decide at one instant within each request.
 // Its histories are linearizable by construction, independently of the model.
 type reference struct {
-	t      *rapid.T
-	state  conversation.State
-	log    []Row
-	keys   map[scopedKey]storedResult
-	joined map[string]int64
-	left   map[string]int64
+	t     *rapid.T
+	state conversation.State
+	log   []Row
+	keys  map[scopedKey]storedResult
+	rows  map[string][]Row // that each account can read
+	left  map[string]int64
 }
 
 type storedResult struct {
@@ -33,7 +33,7 @@ var testAccounts = []string{"did:plc:alice", "did:plc:bob", "did:plc:carol"}
 // have no response, some of those have no effect, and some are repeated.
 func generateHistory(t *rapid.T) convoHistory {
 	ref := &reference{
-		t: t, keys: map[scopedKey]storedResult{}, joined: map[string]int64{}, left: map[string]int64{},
+		t: t, keys: map[scopedKey]storedResult{}, rows: map[string][]Row{}, left: map[string]int64{},
 		state: conversation.State{Creator: testAccounts[0], Members: conversation.Members{}.With(time.Time{}, testAccounts[0], testAccounts[1])},
 	}
 	type effect struct {
@@ -142,10 +142,9 @@ func (r *reference) page(op *Op) Output {
 	if limit == 0 {
 		limit = 50
 	}
-	from := max(r.joined[op.Caller], 1) - 1
-	rows := r.log[from:last]
+	rows := r.rows[op.Caller]
 	if since := op.Input.Since; since != nil {
-		rows = r.log[min(max(*since, from), last):last]
+		rows = slices.DeleteFunc(slices.Clone(rows), func(row Row) bool { return row.Seq <= *since })
 		rows = rows[:min(limit, len(rows))]
 	} else {
 		rows = rows[max(0, len(rows)-limit):]
@@ -172,12 +171,15 @@ func (r *reference) change(op *Op, digest string, at time.Duration) Output {
 	if err != nil {
 		return Refusal(conversation.CodeOf(err), r.current(err))
 	}
+	before := r.state.Members
 	r.state = next
 	r.log = append(r.log, Row{ID: id, Kind: change.Row.Kind, Sender: op.Caller, Epoch: change.Row.Epoch, Seq: change.Row.Seq, Payload: op.Input.Payload})
-	switch op.Kind {
-	case AddMembers:
-		r.joined[op.Input.DIDs[0]] = next.Seq
-	case LeaveConvo:
+	for _, did := range testAccounts {
+		if before.Has(did) || next.Members.Has(did) {
+			r.rows[did] = append(r.rows[did], r.log[len(r.log)-1])
+		}
+	}
+	if op.Kind == LeaveConvo {
 		r.left[op.Input.DIDs[0]] = next.Seq
 	}
 	out := Output{Outcome: Succeeded, Epoch: next.Epoch}
