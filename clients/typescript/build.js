@@ -69,7 +69,7 @@ await build({
 })
 await build({
   ...common,
-  entryPoints: ['test/all.ts', 'test/crash-child.ts', 'test/bench.ts'],
+  entryPoints: ['test/all.ts', 'test/mls/all.ts', 'test/crash-child.ts', 'test/bench.ts'],
   outdir: 'build/test',
   platform: 'node',
   packages: 'external',

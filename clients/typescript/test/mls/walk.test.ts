@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { test, type TestContext } from 'node:test'
+import { pathToFileURL } from 'node:url'
+import { tsMls, type Engine } from '@catbird/client'
+import { EngineMember, type Member } from './member.js'
+import { createOpenMlsMember } from './openmls.js'
+import { engine, GROUP_ID, LONG, newSigner } from './support.js'
+import { Walk } from './walk.js'
+
+const OPERATIONS = ['add', 'welcome', 'external join', 'update', 'removal', 'blank root']
+
+/** Runs a walk, and checks that both kinds of members have done everything. */
+async function walk(t: TestContext, seed: number, steps: number, kind: string, create: () => Promise<Member>) {
+  const run = new Walk(seed, create)
+  await run.run(steps)
+  t.diagnostic(
+    [...run.counts]
+      .map(([event, count]) => `${event}: ${count}`)
+      .sort()
+      .join(', '),
+  )
+  for (const operation of OPERATIONS)
+    for (const by of ['current', kind]) assert(run.counts.has(`${operation} by ${by}`), `no ${operation} by ${by}`)
+}
+
+async function releasedEngine(): Promise<Engine> {
+  const directory = execFileSync('sh', ['../../tools/released-client.sh'], { encoding: 'utf8', timeout: 300_000 })
+  const released = (await import(pathToFileURL(`${directory.trim()}/dist/index.js`).href)) as { tsMls: typeof tsMls }
+  return released.tsMls()
+}
+
+// With this seed, a short walk covers all operations.
+test('a short random walk with OpenMLS in the group', t => walk(t, 4, 25, 'openmls', createOpenMlsMember))
+
+for (const seed of [1, 2, 3, 4, 5])
+  test(`1,000 random steps with OpenMLS in the group, seed ${seed}`, { skip: !LONG }, t =>
+    walk(t, seed, 1000, 'openmls', createOpenMlsMember),
+  )
+
+test('a random walk with release 21f0b9e in the group', { skip: !LONG }, async t => {
+  const released = await releasedEngine()
+  await walk(t, 1, 500, 'released', () => EngineMember.create('released', released))
+})
+
+test('a new device of 21f0b9e joins a group without such devices only with oldGroupInfo', { skip: !LONG }, async () => {
+  const released = await releasedEngine()
+  async function join(creator: Engine) {
+    const { group, groupInfo } = await (await creator.createGroup(await newSigner(), GROUP_ID)).commit([], [])
+    return group.process((await released.joinExternally(await newSigner(), groupInfo)).message)
+  }
+  await assert.rejects(join(engine), /public key/)
+  assert.equal((await join(await tsMls({ oldGroupInfo: true }))).kind, 'commit')
+})
