@@ -1,0 +1,32 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+
+/** Devices' clocks and timers run this much faster than real time, so that their timeouts fit into a test. */
+const SPEED = 20
+
+const current = new AsyncLocalStorage<Clock | undefined>()
+const realNow = Date.now
+const realElapsed = performance.now.bind(performance)
+const realTimeout = globalThis.setTimeout
+
+Date.now = () => current.getStore()?.now() ?? realNow()
+performance.now = () => realElapsed() * (current.getStore() ? SPEED : 1)
+globalThis.setTimeout = new Proxy(realTimeout, {
+  apply: (target, _, [callback, ms = 0, ...args]) => target(callback, current.getStore() ? ms / SPEED : ms, ...args),
+})
+
+/** The clock of one device. Code outside run() keeps the real time. */
+export class Clock {
+  offsetMs = 0
+  readonly #started = realNow()
+
+  now(): number {
+    return this.#started + (realNow() - this.#started) * SPEED + this.offsetMs
+  }
+
+  /** Runs `work`, and everything that it starts, with this clock. */
+  run<T>(work: () => T): T {
+    return current.run(this, work)
+  }
+}
+
+export const inRealTime = <T>(work: () => T): T => current.run(undefined, work)

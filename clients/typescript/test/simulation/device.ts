@@ -1,0 +1,197 @@
+import { Catbird, CatbirdError, type Conversation, type Message, type Store } from '@catbird/client'
+import type { Account } from './account.js'
+import { Clock, inRealTime } from './clock.js'
+import type { Sent } from './ledger.js'
+import { Link } from './link.js'
+import type { World } from './world.js'
+
+export const codeOf = (error: unknown) => (error instanceof CatbirdError ? error.code : String(error))
+/** After these errors, a stored change continues when the client is opened again. */
+export const INTERRUPTED = ['Closed', 'StoreFailed']
+
+/** One installation of an app: it keeps its client open, accepts invitations, and repeats interrupted sends. */
+export class Device {
+  readonly clock = new Clock()
+  readonly link: Link
+  readonly installedAt: number
+  client?: Catbird
+  /** The messages that the open client has yielded, by conversation. */
+  shown = new Map<string, Message[]>()
+  values = new Map<string, Uint8Array>()
+  /** A copy of the store, and the time at which it was made. */
+  copy?: { values: Map<string, Uint8Array>; at: number }
+  /** The store is full after this many writes. */
+  writesLeft = Infinity
+  token: 'works' | 'hangs' | 'throws' = 'works'
+  /** Whether the app is running. */
+  running = true
+  /** Another device has called removeDevice for this one. */
+  retired = false
+  /** Since this time, others can certainly add the device to a group. */
+  soundSince = Infinity
+  readonly #url: Promise<string>
+  readonly #unsent = new Set<Sent>()
+  readonly #busy = new Set<Conversation>()
+  #impaired = false
+  #opening?: Promise<void>
+  #closing?: Promise<void>
+
+  constructor(
+    private readonly world: World,
+    readonly account: Account,
+    readonly name: string,
+  ) {
+    const { ledger } = world
+    this.installedAt = ledger.now()
+    this.link = new Link(new URL(world.cluster.url), world.random(name), (convo, seq) =>
+      ledger.stored.push({ device: name, convo, seq, at: ledger.now() }),
+    )
+    this.#url = this.link.listen()
+  }
+
+  chat(id: string): Conversation | undefined {
+    return this.client?.conversations().find(c => c.id === id)
+  }
+
+  /** Does what the app has left to do: opens the client, and accepts invitations. */
+  tend(): void {
+    if (this.running && !this.client && !this.#closing)
+      this.#opening ??= this.#open().finally(() => (this.#opening = undefined))
+    for (const chat of this.client?.conversations() ?? []) void this.#attend(chat)
+  }
+
+  /** Closes the client. It opens again at the next tend(), if the app is running. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close().finally(() => (this.#closing = undefined)))
+  }
+
+  /** Replaces the store with its copy. The app loses track of its unfinished sends. */
+  rollBack(values: Map<string, Uint8Array>): void {
+    this.abandonSends()
+    this.values = new Map(values) // An open client keeps the earlier map.
+    void this.close()
+  }
+
+  /** Records that others may be unable to add this device from now on. */
+  impair(): void {
+    this.#impaired = true
+    this.soundSince = Infinity
+  }
+
+  abandonSends(): void {
+    for (const message of this.#unsent) message.outcome = 'abandoned'
+    this.#unsent.clear()
+  }
+
+  send(convo: string, fresh = false): Promise<void> {
+    const { ledger } = this.world
+    const text = `m${ledger.sent.size + 1}`
+    const span = { from: ledger.now(), to: Infinity }
+    const holder = { device: this.name, account: this.account.name }
+    const message: Sent = { text, convo, ...holder, ...span, outcome: 'pending', seqs: new Set(), fresh }
+    ledger.sent.set(text, message)
+    this.#unsent.add(message)
+    this.world.note(`${this.name} sends ${text} to ${convo}`)
+    return this.#submit(message)
+  }
+
+  async #submit(message: Sent): Promise<void> {
+    const { text, convo } = message
+    const sending = this.clock.run(async () => this.client?.conversation(convo).send(text, { id: text }))
+    const outcome = await sending.then(() => 'resolved', codeOf)
+    if (INTERRUPTED.includes(outcome) || !this.#unsent.delete(message)) return
+    message.outcome = outcome === 'DeviceRemoved' && this.retired ? 'abandoned' : outcome
+    message.to = this.world.ledger.now()
+    this.world.trace(`${text}: ${outcome}`)
+  }
+
+  async #open(): Promise<void> {
+    const { world, account, name } = this
+    const options = {
+      service: await this.#url,
+      did: account.did,
+      deviceId: name,
+      token: () => this.#token(),
+      store: this.#store(),
+      identity: account.identity(world.accounts),
+      fetch: this.link.fetch,
+    }
+    try {
+      this.#watch(await this.clock.run(() => Catbird.open(options)))
+      if (!this.#impaired) this.soundSince = Math.min(this.soundSince, world.ledger.now())
+      for (const message of this.#unsent) void this.#submit(message)
+    } catch (error) {
+      world.trace(`${name} cannot open: ${error}`)
+    }
+  }
+
+  #watch(client: Catbird): void {
+    const { world, name } = this
+    this.client = client
+    this.shown = new Map()
+    client.on('change', chat => {
+      if (chat.info.status === 'active') world.groups.get(chat.id)?.memberships.get(this.account)?.joined(this)
+      void this.#attend(chat)
+    })
+    client.on(
+      'error',
+      (error, chat) => error.temporary || world.trace(`${name} ${chat?.id}: ${error.code} ${error.message}`),
+    )
+    client.on('close', ({ code, message }) => {
+      if (code === 'Closed') return
+      world.trace(`${name} stops: ${code}`)
+      if (code === 'DeviceRemoved' && this.retired) this.running = false
+      else if (!message.includes('the disk is full')) world.problems.push(`${name} stopped with ${code}: ${message}`)
+      if (this.client === client) void this.close()
+    })
+  }
+
+  async #close(): Promise<void> {
+    if (this.#opening) await this.#opening
+    const { client } = this
+    this.client = undefined
+    await client?.close()
+  }
+
+  /** Reads the new messages of a conversation, and accepts it. A failure is repeated by the next tend(). */
+  async #attend(chat: Conversation): Promise<void> {
+    if (this.#busy.has(chat) || this.chat(chat.id) !== chat) return
+    this.#busy.add(chat)
+    const shown = this.shown.get(chat.id) ?? []
+    this.shown.set(chat.id, shown)
+    await this.clock.run(() => this.#read(chat, shown)).catch(() => {})
+    this.#busy.delete(chat)
+  }
+
+  async #read(chat: Conversation, shown: Message[]): Promise<void> {
+    if (shown.length < chat.info.messageCount) {
+      for await (const message of chat.messages({ from: shown.length })) {
+        this.world.ledger.sent.get(message.text)?.seqs.add(message.seq)
+        if (shown.push(message) >= chat.info.messageCount) break
+      }
+    }
+    if (!chat.info.accepted && chat.info.status === 'active') await chat.accept()
+  }
+
+  #token(): Promise<string> {
+    if (this.token === 'hangs') return new Promise(() => {})
+    if (this.token === 'throws') return Promise.reject(new Error('signed out'))
+    return inRealTime(() => this.world.cluster.token(this.account.did))
+  }
+
+  #store(): Store {
+    const { values } = this
+    const set = async (key: string, value: Uint8Array) => {
+      if (this.writesLeft-- <= 0) throw new Error('the disk is full')
+      values.set(key, value.slice())
+    }
+    return {
+      open: async () => ({
+        get: async key => values.get(key)?.slice(),
+        set,
+        delete: async key => void values.delete(key),
+        close: async () => {},
+      }),
+    }
+  }
+}

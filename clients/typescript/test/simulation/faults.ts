@@ -1,0 +1,131 @@
+// What goes wrong. A fault that lasts returns the function that ends it.
+import { fromBase64, toBase64 } from '../../src/bytes.js'
+import type { Device } from './device.js'
+import type { Random } from './random.js'
+import type { World } from './world.js'
+
+export type End = () => unknown
+type Fault = (world: World, device: Device, random: Random) => End | void | Promise<End | void>
+
+const DAY_MS = 86_400_000
+const CIPHER_SUITE = 'MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519'
+
+/** Sets a property until the fault ends. */
+function set<T, K extends keyof T>(target: T, key: K, during: T[K], after: T[K]): End {
+  target[key] = during
+  return () => (target[key] = after)
+}
+
+const devicesOf = (world: World, device: Device) => world.devices.filter(d => d.account === device.account)
+
+function outage(state: 'unreachable' | 'deactivated'): Fault {
+  return (world, device) => {
+    world.ledger.causes.push({ kind: 'outage', account: device.account.name })
+    for (const sibling of devicesOf(world, device)) sibling.impair()
+    return set(device.account, 'pds', state, 'up')
+  }
+}
+
+/** Takes a backup, or restores the one that was taken. */
+const restoreDatabase: Fault = async world => {
+  const { ledger, cluster, backup } = world
+  if (!backup) {
+    const at = ledger.now()
+    world.backup = { at, name: await cluster.backup() }
+    return world.trace('the database is backed up')
+  }
+  const cause = { kind: 'restore' as const, from: backup.at, to: Infinity }
+  ledger.causes.push(cause)
+  world.backup = undefined
+  for (const membership of world.memberships) membership.restored(backup.at)
+  // The backup may lack a device, or offer key packages that it has used.
+  for (const device of world.devices) device.impair()
+  await cluster.restore(backup.name)
+  cause.to = ledger.now()
+  world.trace('the database is restored')
+}
+
+/** Copies a store, or goes back to a copy. */
+const restoreStore: Fault = (world, chosen) => {
+  const device = world.remaining.find(d => d.copy) ?? chosen
+  const { copy } = device
+  if (!copy) {
+    if (!device.client) return // A store without keys would be a new device.
+    device.copy = { values: new Map(device.values), at: world.ledger.now() }
+    return world.trace(`the store of ${device.name} is copied`)
+  }
+  device.copy = undefined
+  device.impair()
+  world.ledger.causes.push({ kind: 'rollback', device: device.name, at: world.ledger.now() })
+  for (const membership of world.memberships) membership.rolledBack(device, copy.at)
+  device.rollBack(copy.values)
+  world.trace(`the store of ${device.name} is restored`)
+}
+
+const expiry: Fault = async (world, _, random) => {
+  const entry = random.pick(world.ledger.stored.slice(-3))
+  if (!entry) return
+  world.ledger.causes.push({ kind: 'expiry', convo: entry.convo, upToSeq: entry.seq })
+  await world.cluster.expire(entry.convo, entry.seq)
+  world.trace(`${entry.convo} expires up to ${entry.seq}`)
+}
+
+/** Replaces a device's key packages with one whose signature is wrong. */
+const badKeyPackages: Fault = async (world, device) => {
+  const { cluster } = world
+  const { did } = device.account
+  type Found = { keyPackages: { deviceId: string; keyPackage: string }[] }
+  const { keyPackages } = await cluster.call<Found>(did, 'getKeyPackages', { dids: did })
+  const found = keyPackages.find(k => k.deviceId === device.name)
+  if (!found) return
+  const bytes = fromBase64(found.keyPackage)
+  bytes[bytes.length - 1]! ^= 1
+  world.ledger.causes.push({ kind: 'badKeyPackages', device: device.name })
+  device.impair()
+  const bad = { keyPackage: toBase64(bytes), cipherSuite: CIPHER_SUITE, lastResort: true }
+  await cluster.call(did, 'publishKeyPackages', { deviceId: device.name, replace: true, keyPackages: [bad] })
+  return () => void device.close() // A client repairs its key packages and its record when it opens.
+}
+
+export const faults: Record<string, Fault> = {
+  offline: (_, { link }) => set(link, 'offline', true, false),
+  proxyErrors: (_, { link }) => set(link, 'proxyErrors', true, false),
+  lostResponses: (_, { link }) => set(link, 'lossy', true, false),
+  tokenHangs: (_, device) => failToken(device, 'hangs'),
+  tokenThrows: (_, device) => failToken(device, 'throws'),
+  fullStore: (_, device, random) => set(device, 'writesLeft', random.between(0, 6), Infinity),
+  restartClient: (_, device) => void device.close(),
+  quitApp(_, device) {
+    const end = set(device, 'running', false, true)
+    void device.close()
+    return end
+  },
+  wrongClock(world, device, random) {
+    device.clock.offsetMs = random.pick([-400, -2, 2, 8, 400])! * DAY_MS
+    world.trace(`the clock is off by ${device.clock.offsetMs / DAY_MS} days`)
+  },
+  pdsUnreachable: outage('unreachable'),
+  pdsDeactivated: outage('deactivated'),
+  deletedRecord(world, device) {
+    world.ledger.causes.push({ kind: 'deletedRecord', device: device.name })
+    device.impair()
+    device.account.records.delete(device.name)
+    return () => void device.close()
+  },
+  async restartNode({ cluster }, _, random) {
+    const node = `dev-${random.between(1, 3)}`
+    await cluster.control(node, random.chance(0.7) ? 'kill' : 'stop')
+    await cluster.control(node, 'start')
+  },
+  badKeyPackages,
+  expiry,
+  restoreDatabase,
+  restoreStore,
+}
+
+/** The client calls token() when it opens. */
+function failToken(device: Device, how: Device['token']): End {
+  const end = set(device, 'token', how, 'works')
+  void device.close()
+  return end
+}

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { Ledger, type Cause, type Gap, type View } from './ledger.js'
+
+/** Alice sends a, b and c at seq 1, 2 and 3. Returns the problems if Bob shows `texts`. */
+function check(texts: string, gaps: Gap[] = [], causes: Cause[] = [], edit?: (ledger: Ledger) => void): string {
+  const ledger = new Ledger()
+  const convo = 'chat'
+  ledger.causes.push(...causes)
+  for (const account of ['alice', 'bob'])
+    ledger.periods.push({ convo, account, member: true, from: 0, to: Infinity, devices: new Map([[account, 0]]) })
+  for (const [i, text] of [...'abc'].entries()) {
+    const [from, to, seqs] = [10 * i + 10, 10 * i + 11, new Set([i + 1])]
+    ledger.sent.set(text, { text, convo, device: 'alice', account: 'alice', from, to, seqs, outcome: 'resolved' })
+  }
+  edit?.(ledger)
+  const view = (name: string, texts: string, gaps: Gap[]): View => {
+    const messages = [...texts].map(text => ({ text, seq: 'abc'.indexOf(text) + 1 }))
+    return { device: name, account: name, convo, known: true, member: true, messages, gaps }
+  }
+  return ledger.check([view('alice', 'abc', []), view('bob', texts, gaps)]).join('\n')
+}
+
+const gap = (reason: string, fromSeq: number, toSeq: number) => [{ reason, fromSeq, toSeq }]
+const expiry = (upToSeq: number): Cause[] => [{ kind: 'expiry', convo: 'chat', upToSeq }]
+
+describe('the ledger of the simulation', () => {
+  test('notices a dropped, duplicated, reordered or invented message', () => {
+    assert.equal(check('abc'), '')
+    assert.match(check('ac'), /^bob in chat: lacks b/)
+    assert.match(check('abbc'), /shows b twice/)
+    assert.match(check('acb'), /shows b out of order/)
+    assert.match(check('acb', [], [{ kind: 'outage', account: 'alice' }]), /shows b out of order/)
+    assert.match(check('abcx'), /shows x, which nobody sent/)
+  })
+
+  test('lets a gap excuse only the messages that it and its cause cover', () => {
+    assert.equal(check('c', gap('expired', 1, 2), expiry(2)), '')
+    assert.match(check('c', [], expiry(2)), /lacks a/)
+    assert.match(check('c', gap('expired', 1, 1), expiry(2)), /^bob in chat: lacks b/)
+    assert.match(check('c', gap('expired', 1, 2), expiry(1)), /^bob in chat: lacks b/)
+    assert.match(check('ac', gap('untrusted', 2, 2), [{ kind: 'deletedRecord', device: 'carol' }]), /lacks b/)
+    const restore: Cause[] = [{ kind: 'restore', from: 25, to: 35 }]
+    assert.equal(check('ab', gap('restored', 3, 3), restore), '')
+    assert.match(check('a', gap('restored', 2, 3), restore), /^bob in chat: lacks b[^\n]*$/)
+  })
+
+  test('rejects a gap without a cause, and any gap in place of a fresh message', () => {
+    for (const reason of ['expired', 'keysLost', 'undecryptable', 'untrusted', 'unverified', 'restored'])
+      assert.match(check('abc', gap(reason, 2, 2)), /nothing explains the gap/)
+    assert.match(
+      check('ab', gap('expired', 3, 3), expiry(3), l => (l.sent.get('c')!.fresh = true)),
+      /lacks c/,
+    )
+  })
+
+  test('notices a stuck or wrongly rejected send, and a reader who was no member', () => {
+    assert.match(
+      check('abc', [], [], l => (l.sent.get('c')!.outcome = 'pending')),
+      /outcome of c is pending/,
+    )
+    assert.match(
+      check('abc', [], [], l => (l.sent.get('c')!.outcome = 'NotMember')),
+      /outcome of c is NotMember/,
+    )
+    assert.match(
+      check('a', [], [], l => (l.periods[1]!.member = false)),
+      /shows a, sent while it was no member/,
+    )
+  })
+})

@@ -1,0 +1,203 @@
+// The ledger records what happened in a run, and checks the promise: a message whose send() resolved appears
+// exactly once, in order, on every device that was in the group, or a justified gap covers it.
+// Times are logical: they only order the records.
+
+export type Gap = { reason: string; fromSeq: number; toSeq: number }
+export type Span = { from: number; to: number }
+export type Holder = { device: string; account: string }
+
+export interface Sent extends Span, Holder {
+  text: string
+  convo: string
+  /** `resolved`, `pending`, `abandoned` if the app can no longer ask, or the code of the error. */
+  outcome: string
+  /** Every position in the log at which a device has shown the message. */
+  seqs: Set<number>
+  /** Sent after all faults have ended. Every member device must show it, whatever its gaps. */
+  fresh?: boolean
+}
+
+/** A time during which an account certainly was, or was not, a member. */
+export interface Period extends Span {
+  convo: string
+  account: string
+  member: boolean
+  /** The time since which each device certainly was in the group. */
+  devices: Map<string, number>
+}
+
+export type Cause =
+  | { kind: 'expiry'; convo: string; upToSeq: number }
+  | ({ kind: 'restore' } & Span) // from the start of the backup to the end of the restore
+  | { kind: 'rollback'; device: string; at: number }
+  | { kind: 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
+  | { kind: 'outage'; account: string }
+  | { kind: 'replace'; convo: string }
+
+/** What one device has of one conversation at the end. */
+export interface View extends Holder {
+  convo: string
+  /** Whether the device has the conversation at all. */
+  known: boolean
+  /** Whether the server lists the account as a member. */
+  member: boolean
+  messages: { text: string; seq: number }[]
+  gaps: Gap[]
+}
+
+const overlaps = (a: Span, b: Span) => a.from <= b.to && b.from <= a.to
+
+export class Ledger {
+  readonly sent = new Map<string, Sent>()
+  readonly periods: Period[] = []
+  readonly causes: Cause[] = []
+  /** The server's responses to sendMessage, including those that were lost. */
+  readonly stored: { device: string; convo: string; seq: number; at: number }[] = []
+  #time = 0
+
+  now(): number {
+    return ++this.#time
+  }
+
+  /** Returns the violations of the promise. `views` has an entry for each remaining device and each conversation. */
+  check(views: View[]): string[] {
+    const problems = [...this.sent.values()].flatMap(m => this.#checkOutcome(m))
+    for (const view of views) {
+      const found = [...this.#checkShown(view), ...this.#checkGaps(view), ...this.#checkMissing(view, views)]
+      problems.push(...found.map(problem => `${view.device} in ${view.convo}: ${problem}`))
+    }
+    return problems
+  }
+
+  #checkOutcome(m: Sent): string[] {
+    const acceptable: Record<string, boolean> = {
+      resolved: true,
+      abandoned: true,
+      NotMember: !this.#periodOf(m, m.account)?.member,
+      ConvoNotFound: !this.#periodOf(m, m.account)?.member,
+      ConvoReplaced: this.#causes('replace').some(c => c.convo === m.convo),
+      OutcomeUnknown: this.#causes('expiry').some(c => c.convo === m.convo) || this.#befell('rollback', m.device),
+    }
+    return acceptable[m.outcome] ? [] : [`${m.device} in ${m.convo}: the outcome of ${m.text} is ${m.outcome}`]
+  }
+
+  *#checkShown(view: View): Generator<string> {
+    // Repeated and held messages appear late. Without them, all devices show the order of the log.
+    const inLogOrder = this.#causes('restore').length + this.#causes('outage').length === 0
+    const seen = new Set<string>()
+    const latest = new Map<string, Sent>()
+    let lastSeq = 0
+    for (const { text, seq } of view.messages) {
+      const m = this.sent.get(text)
+      if (m?.convo !== view.convo) yield `shows ${text}, which nobody sent there`
+      else if (seen.has(text)) yield `shows ${text} twice`
+      else {
+        if (m.from < (latest.get(m.device)?.from ?? 0) || (inLogOrder && seq <= lastSeq))
+          yield `shows ${text} out of order`
+        if (this.#periodOf(m, view.account)?.member === false) yield `shows ${text}, sent while it was no member`
+        if (this.#wasRefused(m)) yield `shows ${text}, which was rejected with ${m.outcome}`
+        latest.set(m.device, m)
+      }
+      seen.add(text)
+      lastSeq = seq
+    }
+  }
+
+  // A store that goes back in time may send a message again, with another outcome.
+  #wasRefused(m: Sent): boolean {
+    const mayAppear = ['resolved', 'pending', 'abandoned', 'OutcomeUnknown'].includes(m.outcome)
+    return !mayAppear && !this.#befell('rollback', m.device)
+  }
+
+  *#checkGaps(view: View): Generator<string> {
+    for (const gap of view.gaps) {
+      if (!this.#hasCause(gap, view)) yield `nothing explains the gap ${JSON.stringify(gap)}`
+    }
+  }
+
+  *#checkMissing(view: View, views: View[]): Generator<string> {
+    for (const m of this.sent.values()) {
+      if (m.convo !== view.convo || m.outcome !== 'resolved' || view.messages.some(s => s.text === m.text)) continue
+      const missing = m.fresh
+        ? view.member
+        : this.#isOwed(m, view) &&
+          !this.#isUntraceable(m, view, views) &&
+          !view.gaps.some(g => this.#covers(g, m, view))
+      if (missing) yield `lacks ${m.text} of ${m.device} (seq ${[...m.seqs]}), with gaps ${JSON.stringify(view.gaps)}`
+    }
+  }
+
+  /** Reports whether the device was in the group during the whole send(). */
+  #isOwed(m: Sent, view: View): boolean {
+    if (m.device === view.device) return true
+    const period = this.#periodOf(m, view.account)
+    if (!period?.member) return false
+    if ((period.devices.get(view.device) ?? Infinity) < m.from) return true
+    return view.messages.some(({ text }) => {
+      const earlier = this.sent.get(text)
+      return earlier && earlier.to < m.from && earlier.from > period.from && !this.#isLost(earlier)
+    })
+  }
+
+  /** Reports whether nothing is left from which the device could learn of the message. */
+  #isUntraceable(m: Sent, view: View, views: View[]): boolean {
+    if (!view.known && !view.member) return true // The server lists only current conversations.
+    if (!this.#isLost(m)) return false
+    const senderRemains = views.some(v => v.convo === m.convo && v.device === m.device && v.member)
+    const senderForgot = this.#causes('rollback').some(c => c.device === m.device && c.at > m.from)
+    const replaced = this.#causes('replace').some(c => c.convo === m.convo)
+    return !view.member || !senderRemains || senderForgot || replaced
+  }
+
+  #covers(gap: Gap, m: Sent, view: View): boolean {
+    if (gap.reason === 'restored') return this.#isLost(m) // Its numbers belong to a log that no longer exists.
+    const seqs = [...m.seqs]
+    if (seqs.length === 0 || this.#isLost(m))
+      seqs.push(
+        ...this.stored.filter(s => s.device === m.device && s.convo === m.convo && s.at > m.from).map(s => s.seq),
+      )
+    return seqs.some(seq => gap.fromSeq <= seq && seq <= gap.toSeq && this.#hasCause({ ...gap, fromSeq: seq }, view, m))
+  }
+
+  /** Reports whether the run explains the gap, and if `sender` is given, for a message of that device. */
+  #hasCause(gap: Gap, view: View, sender?: Holder): boolean {
+    const restored = this.#causes('restore').length > 0
+    const outage = (account?: string) => this.#causes('outage').some(c => !account || c.account === account)
+    switch (gap.reason) {
+      case 'expired':
+        return this.#causes('expiry').some(c => c.convo === view.convo && c.upToSeq >= gap.fromSeq)
+      case 'keysLost':
+        return (
+          restored ||
+          outage(view.account) ||
+          (['rollback', 'badKeyPackages', 'deletedRecord'] as const).some(kind => this.#befell(kind, view.device))
+        )
+      case 'undecryptable':
+        return restored || this.#befell('rollback', view.device) || this.#befell('rollback', sender?.device)
+      case 'untrusted':
+        return this.#befell('deletedRecord', sender?.device) || this.#befell('removedDevice', sender?.device)
+      case 'unverified':
+        return outage(sender?.account)
+      default:
+        return gap.reason === 'restored' && restored
+    }
+  }
+
+  /** Reports whether a restore may have lost the message, or its repetition after an earlier restore. */
+  #isLost(m: Sent): boolean {
+    return this.#causes('restore').some(restore => overlaps(restore, m))
+  }
+
+  #periodOf(m: Sent, account: string): Period | undefined {
+    return this.periods.find(p => p.convo === m.convo && p.account === account && p.from < m.from && m.to <= p.to)
+  }
+
+  #causes<K extends Cause['kind']>(kind: K) {
+    return this.causes.filter((cause): cause is Cause & { kind: K } => cause.kind === kind)
+  }
+
+  /** Reports whether this happened to the device, or to any device if none is given. */
+  #befell(kind: Extract<Cause, { device: string }>['kind'], device?: string): boolean {
+    return this.#causes(kind).some(cause => !device || cause.device === device)
+  }
+}

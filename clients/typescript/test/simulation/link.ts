@@ -1,0 +1,73 @@
+import { once } from 'node:events'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { inRealTime } from './clock.js'
+import type { Random } from './random.js'
+
+/** The network between one device and the cluster. */
+export class Link {
+  /** A proxy answers some requests with an HTML page. */
+  proxyErrors = false
+  /** Some responses are lost after the server has handled the request. */
+  lossy = false
+  #offline = false
+  readonly #sockets = new Set<Socket>()
+  readonly #relay = createServer(socket => this.#forward(socket))
+
+  constructor(
+    private readonly target: URL,
+    private readonly random: Random,
+    private readonly onStored: (convoId: string, seq: number) => void,
+  ) {}
+
+  /** Returns the URL that the device uses. Only its WebSocket connects there: requests go through `fetch`. */
+  async listen(): Promise<string> {
+    await once(this.#relay.listen(0, '127.0.0.1'), 'listening')
+    return `http://127.0.0.1:${(this.#relay.address() as AddressInfo).port}`
+  }
+
+  set offline(offline: boolean) {
+    this.#offline = offline
+    if (offline) for (const socket of this.#sockets) socket.destroy()
+  }
+
+  close(): void {
+    this.offline = true
+    this.#relay.close()
+  }
+
+  readonly fetch: typeof fetch = (input, init) => inRealTime(() => this.#request(new URL(String(input)), init))
+
+  async #request(url: URL, init?: RequestInit): Promise<Response> {
+    if (this.#offline) throw new TypeError('the device is offline')
+    if (this.proxyErrors && this.random.chance(0.6)) return this.#errorPage()
+    url.port = this.target.port
+    const response = await fetch(url, init)
+    const body = await response.text()
+    if (response.ok && url.pathname.endsWith('.sendMessage'))
+      this.onStored(JSON.parse(await new Response(init?.body).text()).convoId, JSON.parse(body).seq)
+    if (this.#offline || (this.lossy && this.random.chance(init?.method === 'POST' ? 0.7 : 0.2))) {
+      if (this.random.chance(0.5)) return this.#errorPage()
+      throw new TypeError('the response was lost')
+    }
+    return new Response(body, response)
+  }
+
+  #errorPage(): Response {
+    const status = this.random.pick([200, 400, 403, 404, 502, 504])
+    return new Response('<html>Something went wrong</html>', { status, headers: { 'content-type': 'text/html' } })
+  }
+
+  #forward(device: Socket): void {
+    if (this.#offline) return void device.destroy()
+    const server = connect(Number(this.target.port), this.target.hostname)
+    for (const [from, to] of [[device, server] as const, [server, device] as const]) {
+      this.#sockets.add(from)
+      from.on('error', () => {}) // The close event follows.
+      from.on('close', () => {
+        this.#sockets.delete(from)
+        to.destroy()
+      })
+      from.pipe(to)
+    }
+  }
+}

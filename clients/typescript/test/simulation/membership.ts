@@ -1,0 +1,89 @@
+import type { Account } from './account.js'
+import type { Device } from './device.js'
+import type { Period, Span } from './ledger.js'
+import type { World } from './world.js'
+
+/**
+ * Tracks whether an account is in a conversation, and gives the ledger the periods in which that is certain.
+ * It is uncertain from the call that changes it until the server shows the result.
+ */
+export class Membership {
+  /** Undefined while the membership is uncertain. */
+  period?: Period
+  #intended = false
+  #calling = false
+  #unknowable = false
+  #doubts = 0
+  readonly #changes: (Span & { by: Device })[] = []
+
+  constructor(
+    private readonly world: World,
+    private readonly convo: string,
+    readonly account: Account,
+  ) {
+    this.#begin()
+  }
+
+  /** Records a call that adds or removes the account. `stored` resolves to false if the change was refused. */
+  async change(by: Device, member: boolean, stored: Promise<boolean>, from = this.world.ledger.now()): Promise<void> {
+    this.#doubt()
+    this.#changes.push({ by, from, to: Infinity })
+    this.#calling = true
+    if (await stored) this.#intended = member
+    else this.#changes.pop()
+    this.#calling = false
+  }
+
+  /** Ends the uncertainty if the server shows the intended state. */
+  async confirm(): Promise<void> {
+    if (this.period || this.#calling || this.#unknowable) return
+    const doubts = this.#doubts
+    const member = await this.world.isMember(this.account, this.convo)
+    if (member !== this.#intended || doubts !== this.#doubts || this.period) return
+    const period = this.#begin()
+    const change = this.#changes.at(-1)
+    if (change?.to !== Infinity) return
+    change.to = period.from
+    for (const device of this.world.devices) {
+      if (device.account === this.account && device.soundSince < change.from)
+        period.devices.set(device.name, period.from)
+    }
+  }
+
+  /** Records that a device reports the conversation as active. An older device may mean an earlier period. */
+  joined(device: Device): void {
+    const { period } = this
+    if (period && period.from < device.installedAt && !period.devices.has(device.name))
+      period.devices.set(device.name, this.world.ledger.now())
+  }
+
+  /** Records that the database goes back to the time `since`. Devices repeat the lost changes, in any order. */
+  restored(since: number): void {
+    const lost = this.#changes.filter(change => change.to > since)
+    if (lost.length === 0) return
+    this.#doubt()
+    this.#unknowable ||= lost.length > 1
+    for (const change of lost) change.to = Infinity
+  }
+
+  /** Records that a device's store goes back to the time `since`, when a change may have been in its queue. */
+  rolledBack(device: Device, since: number): void {
+    if (!this.#changes.some(change => change.by === device && change.from < since && change.to > since)) return
+    this.#doubt()
+    this.#unknowable = true
+  }
+
+  #doubt(): void {
+    this.#doubts++
+    if (this.period) this.period.to = this.world.ledger.now()
+    this.period = undefined
+  }
+
+  #begin(): Period {
+    const { ledger } = this.world
+    const span = { from: ledger.now(), to: Infinity }
+    this.period = { convo: this.convo, account: this.account.name, member: this.#intended, ...span, devices: new Map() }
+    ledger.periods.push(this.period)
+    return this.period
+  }
+}

@@ -1,0 +1,166 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Cluster } from '../support/cluster.js'
+import { actions, createGroup, send } from './actions.js'
+import { faults, type End } from './faults.js'
+import type { Gap, View } from './ledger.js'
+import { World } from './world.js'
+
+// A step waits this long for its call. Slower calls overlap with the next steps.
+const STEP_MS = 150
+const SETTLE_MS = Number(process.env.SETTLE_MS ?? 60_000)
+// To narrow down a failure, list kinds of faults to leave out, separated by commas.
+const WITHOUT = process.env.WITHOUT?.split(',') ?? []
+
+type Listed = { id: string; replacedBy?: string }
+
+/** Runs one seed, and throws a report with all steps if the promise is broken. Returns the ledger and the views. */
+export async function simulate(cluster: Cluster, seed: number, steps: number) {
+  const world = new World(cluster, seed)
+  try {
+    await populate(world)
+    await play(world, steps)
+    return { ledger: world.ledger, views: await settle(world) }
+  } catch (error) {
+    throw new Error(report(world, error), { cause: error })
+  } finally {
+    for (const device of world.devices) device.link.close()
+    await Promise.all(world.devices.map(device => device.close()))
+  }
+}
+
+async function populate(world: World): Promise<void> {
+  const [alice, bob] = world.accounts
+  const [creator] = [...world.accounts, alice!, bob!].map(account => world.install(account))
+  await until(world, () => world.devices.filter(d => !d.client).map(d => `${d.name} does not open`))
+  await createGroup(world, creator!, world.accounts.slice(1))
+  await world.tend()
+}
+
+async function play(world: World, steps: number): Promise<void> {
+  // Each run has only some kinds of faults. With all of them, almost any gap would have a cause.
+  const choose = world.random('faults')
+  const kinds = Object.keys(faults).filter(kind => choose.chance(0.35) && !WITHOUT.includes(kind))
+  world.note(`faults: ${kinds.join(', ')}`)
+  const lasting: { name: string; until: number; end: End }[] = []
+  const endFaults = (step: number) => {
+    for (const fault of lasting.filter(f => f.until <= step)) {
+      lasting.splice(lasting.indexOf(fault), 1)
+      world.note(`${fault.name} ends`)
+      fault.end()
+    }
+  }
+  for (let step = 0; step < steps; step++) {
+    const random = world.random(`step ${step}`)
+    const kind = random.chance(0.35) && random.pick(kinds)
+    if (kind) {
+      const device = random.pick(world.remaining)!
+      const name = `${kind} (${device.name})`
+      world.note(name)
+      const end = await faults[kind]!(world, device, random)
+      if (end) lasting.push({ name, until: step + random.between(2, 14), end })
+    }
+    const call = (random.chance(0.35) && random.pick(actions)!(world, random)) || send(world, random)
+    if (random.chance(0.8)) await Promise.race([call ?? sleep(STEP_MS), sleep(STEP_MS)])
+    endFaults(step)
+    await world.tend()
+  }
+  endFaults(Infinity)
+}
+
+/** Waits until the devices have caught up, sends fresh messages between all of them, and checks the ledger. */
+async function settle(world: World): Promise<View[]> {
+  world.note('all faults have ended')
+  for (const device of world.devices.filter(d => d.retired)) {
+    device.running = false
+    device.abandonSends()
+    await device.close()
+  }
+  await until(world, () => unfinished(world))
+  // A device has repaired a conversation by the time it can send there. Repairs may change the members.
+  let listed = await listConversations(world)
+  for (let before = ''; before !== JSON.stringify([...listed]); listed = await listConversations(world)) {
+    before = JSON.stringify([...listed])
+    await sendEverywhere(world, false)
+  }
+  await sendEverywhere(world, true)
+  await until(world, async () => [...world.problems, ...world.ledger.check(await collectViews(world))])
+  return collectViews(world)
+}
+
+function unfinished(world: World): string[] {
+  return [
+    ...world.remaining.filter(d => !d.client?.online).map(d => `${d.name} is not online`),
+    ...[...world.calls].map(call => `${call.name}: no result`),
+    ...[...world.ledger.sent.values()].filter(m => m.outcome === 'pending').map(m => `${m.device}: ${m.text} is stuck`),
+  ]
+}
+
+/** Returns each account's conversations, according to the server. */
+async function listConversations(world: World): Promise<Map<string, Listed[]>> {
+  const listed = new Map<string, Listed[]>()
+  for (const { name, did } of world.accounts) {
+    const { conversations } = await world.cluster.call<{ conversations: Listed[] }>(did, 'getConvos', {})
+    listed.set(
+      name,
+      conversations.map(({ id, replacedBy }) => ({ id, replacedBy })).sort((a, b) => a.id.localeCompare(b.id)),
+    )
+  }
+  return listed
+}
+
+async function sendEverywhere(world: World, fresh: boolean): Promise<void> {
+  const targets = async () => {
+    const listed = await listConversations(world)
+    return world.remaining.flatMap(device =>
+      listed.get(device.account.name)!.flatMap(({ id, replacedBy }) => (replacedBy ? [] : [{ device, id }])),
+    )
+  }
+  await until(world, async () =>
+    (await targets()).flatMap(({ device, id }) => {
+      const status = device.chat(id)?.info.status
+      return status === 'active' ? [] : [`${device.name} in ${id}: the status is ${status}`]
+    }),
+  )
+  for (const { device, id } of await targets()) void device.send(id, fresh)
+  await until(world, () => unfinished(world))
+}
+
+async function collectViews(world: World): Promise<View[]> {
+  const listed = await listConversations(world)
+  const ids = new Set([...world.ledger.sent.values()].map(m => m.convo))
+  return world.remaining.flatMap(device =>
+    [...ids].map(convo => ({
+      convo,
+      device: device.name,
+      account: device.account.name,
+      known: Boolean(device.chat(convo)),
+      member: listed.get(device.account.name)!.some(c => c.id === convo),
+      messages: device.shown.get(convo) ?? [],
+      gaps: (device.chat(convo)?.info as { gaps?: Gap[] } | undefined)?.gaps ?? [],
+    })),
+  )
+}
+
+/** Waits until `problems` returns none, and throws them if that takes too long. */
+async function until(world: World, problems: () => string[] | Promise<string[]>): Promise<void> {
+  const deadline = Date.now() + SETTLE_MS
+  for (let pause = 20; ; pause = Math.min(1.5 * pause, 1000)) {
+    await world.tend()
+    const found = await problems()
+    if (found.length === 0) return
+    if (Date.now() > deadline) throw new Error([...new Set([...world.problems, ...found])].join('\n'))
+    await sleep(pause)
+  }
+}
+
+function report(world: World, error: unknown): string {
+  let text = [
+    ...world.steps,
+    '',
+    `Seed ${world.seed} failed. Repeat it with make test-simulation SEED=${world.seed}`,
+    error,
+  ].join('\n')
+  for (const [i, id] of [...world.groups.keys()].entries()) text = text.replaceAll(id, `chat${i + 1}`)
+  for (const { did, name } of world.accounts) text = text.replaceAll(did, name)
+  return text
+}

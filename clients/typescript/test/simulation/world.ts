@@ -1,0 +1,122 @@
+import type { Cluster } from '../support/cluster.js'
+import { Account } from './account.js'
+import { inRealTime } from './clock.js'
+import { codeOf, Device, INTERRUPTED } from './device.js'
+import { Ledger } from './ledger.js'
+import { Membership } from './membership.js'
+import { Random } from './random.js'
+
+export interface Group {
+  id: string
+  memberships: Map<Account, Membership>
+  /** A device has called replace(). */
+  replaced: boolean
+}
+
+/** The accounts, devices and conversations of one run. */
+export class World {
+  readonly ledger = new Ledger()
+  readonly accounts = ['alice', 'bob', 'carol'].map(name => new Account(name))
+  readonly devices: Device[] = []
+  readonly groups = new Map<string, Group>()
+  /** Violations that the ledger does not check. */
+  readonly problems: string[] = []
+  /** The calls other than send() that have not returned. */
+  readonly calls = new Set<{ device: Device; name: string }>()
+  readonly steps: string[] = []
+  backup?: { name: string; at: number }
+  readonly #started = Date.now()
+
+  constructor(
+    readonly cluster: Cluster,
+    readonly seed: number,
+  ) {}
+
+  /** Each use has its own sequence, so that timing changes as few choices as possible. */
+  random(use: string): Random {
+    return new Random(`${this.seed}/${use}`)
+  }
+
+  /** Records a step for the report of a failure. */
+  note(step: string): void {
+    this.steps.push(`${String(inRealTime(Date.now) - this.#started).padStart(6)} ms  ${step}`)
+  }
+
+  /** Records a consequence of a step. */
+  trace(event: string): void {
+    this.note(`    ${event}`)
+  }
+
+  /** The devices that have not been removed. */
+  get remaining(): Device[] {
+    return this.devices.filter(device => !device.retired)
+  }
+
+  install(account: Account): Device {
+    const device = new Device(
+      this,
+      account,
+      account.name + (this.devices.filter(d => d.account === account).length + 1),
+    )
+    this.devices.push(device)
+    this.note(`${device.name} is installed`)
+    device.tend()
+    return device
+  }
+
+  /** Records a conversation that `by` began to create at the time `from`. */
+  addGroup(id: string, by: Device, members: Account[], from: number): void {
+    const memberships = new Map(this.accounts.map(account => [account, new Membership(this, id, account)]))
+    for (const account of members) void memberships.get(account)!.change(by, true, Promise.resolve(true), from)
+    this.groups.set(id, { id, memberships, replaced: false })
+    this.trace(`${id} has ${members.map(account => account.name).join(', ')}`)
+  }
+
+  /**
+   * Calls a client. Resolves to false if the change was refused, and to true if it is stored or will continue.
+   * An error that `mayFail` does not accept is a problem.
+   */
+  async call(
+    device: Device,
+    name: string,
+    mayFail: (code: string) => boolean,
+    work: () => Promise<unknown>,
+  ): Promise<boolean> {
+    const call = { device, name: `${device.name} ${name}` }
+    this.note(call.name)
+    this.calls.add(call)
+    try {
+      await device.clock.run(work)
+      this.trace(`${call.name}: resolved`)
+      return true
+    } catch (error) {
+      const code = codeOf(error)
+      this.trace(`${call.name}: ${error}`)
+      if (INTERRUPTED.includes(code) || code === 'DeviceRemoved') return true
+      if (!mayFail(code)) this.problems.push(`${call.name}: ${code}, ${error}`)
+      return false
+    } finally {
+      this.calls.delete(call)
+    }
+  }
+
+  /** Asks the server. */
+  async isMember(account: Account, convoId: string): Promise<boolean> {
+    try {
+      return Boolean(await this.cluster.call(account.did, 'getMembers', { convoId }))
+    } catch (error) {
+      if (/NotMember|ConvoNotFound/.test(String(error))) return false
+      throw error
+    }
+  }
+
+  get memberships(): Membership[] {
+    return [...this.groups.values()].flatMap(group => [...group.memberships.values()])
+  }
+
+  /** Lets the apps continue, and updates what is known about members. */
+  async tend(): Promise<void> {
+    for (const device of this.devices) device.tend()
+    await Promise.all(this.memberships.map(membership => membership.confirm()))
+  }
+}
