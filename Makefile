@@ -62,7 +62,7 @@ test-long: cc lint model test-chart test-client-long test-lexicons ## Also run w
 
 # tools/npm.sh runs npm in clients/typescript, after installing what is missing.
 NPM := sh tools/npm.sh
-.PHONY: chat client test-client test-client-long bench-client
+.PHONY: chat client test-client test-client-long test-simulation bench-client
 
 client: ## Build the TypeScript client and the web chat
 	@$(NPM) run --silent build
@@ -80,7 +80,11 @@ test-client: client ## Test the TypeScript client against three nodes
 test-client-long: ## Also test the TypeScript client with 20 clients, with SIGKILL at every step, and in Chromium
 	@LONG=1 NEED_CHROMIUM=1 $(MAKE) --no-print-directory test-client
 
-bench-client: client ## Measure the size and the latencies of the web chat
+test-simulation: client ## Check that clients lose no message under random faults, with 200 seeds (SEED=7 or SEED=1-20: only those)
+	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
+	@$(NPM) run --silent simulate
+
+bench-client: client ## Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation page": only those)
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@NEED_CHROMIUM=1 $(NPM) run --silent bench
 

@@ -69,7 +69,14 @@ await build({
 })
 await build({
   ...common,
-  entryPoints: ['test/all.ts', 'test/mls/all.ts', 'test/crash-child.ts', 'test/bench.ts'],
+  entryPoints: [
+    'test/all.ts',
+    'test/mls/all.ts',
+    'test/crash-child.ts',
+    'test/bench.ts',
+    'test/bench-child.ts',
+    'test/simulation/main.ts',
+  ],
   outdir: 'build/test',
   platform: 'node',
   packages: 'external',

@@ -1,51 +1,24 @@
-// Measures the results in the "Web chat" section of docs/performance.md.
-import { readFileSync } from 'node:fs'
-import { gzipSync } from 'node:zlib'
-import type { Page } from 'playwright-core'
-import { Deferred } from '../src/async.js'
-import { launch, openChat, send } from './support/browser.js'
+// Runs the benchmarks of the client: all of them, or those that FIGURES names.
+import { cpu, invitation, join, memory, stored } from './bench-cost.js'
+import { page } from './bench-page.js'
 import { Cluster } from './support/cluster.js'
 
-async function measure(name: string, count: number, sample: () => Promise<number>) {
-  const samples: number[] = []
-  while (samples.length < count) samples.push(await sample())
-  samples.sort((a, b) => a - b)
-  const at = (quantile: number) => samples[Math.ceil(quantile * count) - 1]?.toFixed()
-  console.log(`${name}: p50 ${at(0.5)} ms, ${count < 100 ? 'max' : 'p99'} ${at(0.99)} ms (${count} samples)`)
+// A child process starts with its parent's peak memory, so `memory` runs while this process is small.
+const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
+  memory,
+  stored,
+  cpu,
+  join,
+  invitation,
+  page,
 }
-
-async function readyTime(page: Page) {
-  const time = await page.evaluate(() => performance.getEntriesByName('ready')[0]!.startTime)
-  await page.close()
-  return time
-}
-
-const bundle = readFileSync('build/chat/main.js')
-console.log(`bundle: ${bundle.length} bytes minified, ${gzipSync(bundle).length} with gzip`)
+const chosen = process.env.FIGURES?.match(/\S+/g) ?? Object.keys(figures)
+const unknown = chosen.filter(name => !(name in figures))
+if (unknown.length > 0) throw new Error(`unknown figure ${unknown}: choose from ${Object.keys(figures).join(', ')}`)
 
 const cluster = await Cluster.start()
-const browser = await launch()
 try {
-  const context = await browser.newContext()
-  const bobUrl = `${cluster.url}/?user=bob`
-  const alice = await openChat(context, cluster.url)
-  await (await openChat(context, bobUrl)).close()
-  await measure('load to ready, known device', 9, async () => readyTime(await openChat(context, bobUrl)))
-
-  const bob = await openChat(context, bobUrl)
-  let shown = new Deferred<number>()
-  await bob.exposeFunction('shown', (time: number) => shown.resolve(time))
-  await bob.evaluate(`new MutationObserver(() => shown(Date.now())).observe(messages, { childList: true })`)
-  await alice.evaluate(`addEventListener('keydown', () => (window.pressed = Date.now()))`)
-  await measure('Enter to the DOM of the other window', 300, async () => {
-    shown = new Deferred()
-    await send(alice, 'Climbing on Thursday?')
-    return (await shown.promise) - (await alice.evaluate<number>('pressed'))
-  })
-  await measure('load to ready, new device', 9, async () =>
-    readyTime(await openChat(await browser.newContext(), bobUrl)),
-  )
+  for (const [name, measure] of Object.entries(figures)) if (chosen.includes(name)) await measure(cluster)
 } finally {
-  await browser.close()
   await cluster.close()
 }
