@@ -122,14 +122,17 @@ func (c Send) decide(env Env, convo string, s State, r *Request) (Change, State,
 	}
 	next := s
 	next.Seq++
-	if _, ok := ParseHeader(c.Ciphertext); ok {
+	header, isMLS := ParseHeader(c.Ciphertext)
+	if isMLS {
 		next.MLS = true
 	}
 	row := &Row{
 		ID: r.ID, Sender: r.Caller, Kind: KindApp, Epoch: s.Epoch, Seq: next.Seq, Ciphertext: c.Ciphertext,
 		At: env.Now, EmbedType: c.EmbedType, EmbedURI: c.EmbedURI, ClientID: c.ClientID,
 	}
-	if env.Policy.Retention > 0 {
+	if header.Content == ContentProposal {
+		row.Expires = ExpiresWithCommit
+	} else if env.Policy.Retention > 0 {
 		row.Expires = env.Now.Add(env.Policy.Retention)
 	}
 	ch := Change{Row: row}

@@ -60,6 +60,12 @@ func ParseHeader(b []byte) (h Header, ok bool) {
 	return h, true
 }
 
+// IsProposal reports whether b starts with the header of an MLS proposal.
+func IsProposal(b []byte) bool {
+	h, _ := ParseHeader(b)
+	return h.Content == ContentProposal
+}
+
 // skipSender skips the sender of a PublicMessage (RFC 9420 section 6).
 func skipSender(b []byte) (rest []byte, ok bool) {
 	if len(b) == 0 {

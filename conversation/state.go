@@ -29,6 +29,11 @@ const (
 	KindCommit Kind = "commit"
 )
 
+// ExpiresWithCommit is the expiry of a proposal. A commit can refer to the proposals of the epoch
+// that it ends, so a store keeps them until it deletes that commit. The value is part of the
+// database schema.
+var ExpiresWithCommit = time.Date(9999, time.January, 1, 0, 0, 0, 0, time.UTC)
+
 // Row is one row of a conversation's log. Its id is that of the request that created it.
 type Row struct {
 	ID         string
@@ -37,7 +42,7 @@ type Row struct {
 	Epoch, Seq int64
 	Ciphertext []byte
 	At         time.Time
-	Expires    time.Time // zero if the row never expires
+	Expires    time.Time // zero if the row never expires; see also ExpiresWithCommit
 	EmbedType  string
 	EmbedURI   string
 	// ClientID is the client's msgId, "" for none.

@@ -135,7 +135,7 @@ type Reads interface {
 // to conversations.
 type Devices interface {
 	// PublishKeyPackages registers a device and stores its key packages, all or none. Key packages
-	// that were already published are left unchanged. It returns TooManyDevices or
+	// that were already published are left unchanged, and used ones are ignored. It returns TooManyDevices or
 	// TooManyKeyPackages if a limit would be exceeded. If p.Request has an idempotency key, a retry
 	// has no effect.
 	PublishKeyPackages(ctx context.Context, p KeyPackageUpload) (DeviceChange, error)

@@ -361,8 +361,9 @@ func (f Finding) MarshalJSON() ([]byte, error) {
 
 // Retention configures how long DeleteExpired keeps rows.
 type Retention struct {
-	// Commits is how long commits are kept; 0 keeps them forever. Application messages have their
-	// own expiry.
+	// Commits is how long commits are kept; 0 keeps them forever. The newest commit of a
+	// conversation is always kept. Proposals are kept with the commit that ends their epoch, and
+	// application messages have their own expiry.
 	Commits time.Duration
 	// Requests is how long idempotency records are kept. It must be longer than the 24 hours that
 	// the API guarantees.

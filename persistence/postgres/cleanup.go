@@ -99,9 +99,20 @@ func (c *cleanup) setMoreIfFull(n int64) {
 const (
 	expiredSQL = `
 SELECT m.id, m.convo_id, m.catbird_v IS NOT NULL
-		AND m.seq > (SELECT coalesce(c.catbird_folded_seq, 0) FROM conversations c WHERE c.id = m.convo_id)
+		AND m.seq > (SELECT coalesce(c.catbird_folded_seq, 0) FROM conversations c WHERE c.id = m.convo_id),
+	CASE WHEN m.catbird_v IS NOT NULL THEN substring(m.ciphertext from 1 for 4096) END
 FROM messages m WHERE m.expires_at IS NOT NULL AND m.message_type = 'app' AND m.expires_at <= now()
 ORDER BY m.expires_at LIMIT $1`
+
+	// expiresWithCommit is [conversation.ExpiresWithCommit].
+	expiresWithCommit = `'9999-01-01 00:00:00+00'::timestamptz`
+
+	// keepProposalsSQL keeps proposals that an earlier version stored with the expiry of a message,
+	// unless the commit that ended their epoch is already deleted.
+	keepProposalsSQL = `
+UPDATE messages p SET expires_at = ` + expiresWithCommit + ` WHERE p.id = ANY(@ids::text[]) AND (
+	p.epoch >= (SELECT c.current_epoch FROM conversations c WHERE c.id = p.convo_id)
+	OR (SELECT true FROM messages g WHERE g.convo_id = p.convo_id AND g.catbird_v IS NOT NULL AND g.message_type = 'commit' AND g.epoch = p.epoch + 1))`
 
 	// trimSQL deletes messages that are included in unread counts, and records the highest seq, so
 	// that the gap is not reported as damage. It finds the rows by ID, because the index on
@@ -128,16 +139,20 @@ var (
 
 // deleteMessages deletes expired messages. It first includes them in the unread counts.
 func (c *cleanup) deleteMessages() error {
-	var ids, uncounted []string
+	var ids, uncounted, proposals []string
 	var convos map[string]bool
 	err := c.sendWithRetry("find expired messages", func(b *pgx.Batch) {
-		ids, uncounted, convos = nil, nil, map[string]bool{}
+		ids, uncounted, proposals, convos = nil, nil, nil, map[string]bool{}
 		behind := map[string]bool{}
 		b.Queue(expiredSQL, c.batch).Query(eachRow(func(rows pgx.Rows) error {
 			var id, convo string
 			var outdated *bool
-			if err := rows.Scan(&id, &convo, &outdated); err != nil {
+			var prefix []byte
+			if err := rows.Scan(&id, &convo, &outdated, &prefix); err != nil {
 				return err
+			}
+			if conversation.IsProposal(prefix) {
+				proposals = append(proposals, id)
 			}
 			ids, convos[convo] = append(ids, id), true
 			if outdated != nil && *outdated && !behind[convo] {
@@ -153,10 +168,20 @@ func (c *cleanup) deleteMessages() error {
 	if err := c.updateUnread(uncounted); err != nil {
 		return err
 	}
+	if err := c.keepProposals(proposals); err != nil {
+		return err
+	}
 	n, err := c.deleteRows(trimExpiredSQL, ids, convos)
 	c.counts.Messages = n
-	c.setMoreIfFull(n)
+	c.setMoreIfFull(n + int64(len(proposals)))
 	return err
+}
+
+func (c *cleanup) keepProposals(ids []string) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	return c.sendWithRetry("keep proposals", func(b *pgx.Batch) { b.Queue(keepProposalsSQL, pgx.NamedArgs{"ids": ids}) })
 }
 
 // deleteRows deletes rows of the log while their conversations are locked.
@@ -198,6 +223,11 @@ func (c *cleanup) deleteWithoutLock() error {
 		count     *int64
 	}{
 		{"delete key packages", c.st.deleteKeyPackages, []any{c.batch}, &c.counts.KeyPackages},
+		{
+			"delete hashes of key packages", deleteUsedKeyPackagesSQL,
+			[]any{pgx.NamedArgs{"seconds": conversation.MaxKeyPackageLife.Seconds(), "limit": c.batch}},
+			new(int64),
+		},
 		{"delete uses of key packages", deleteKeyPackageUsesSQL, []any{conversation.KeyPackageWindow.Seconds(), c.batch}, new(int64)},
 		{
 			"delete welcomes", deleteWelcomesSQL,

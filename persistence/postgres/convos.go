@@ -159,7 +159,7 @@ func (s *Store) convosByID(ctx context.Context, st *statements, q persistence.Co
 // firstConvosSQL returns the first page of a member's conversations by activity, newest first. It
 // reads the activity from the conversations' rows. If the legacy server may write to a
 // conversation, its row may be outdated. Such a conversation gets an activity of infinity, which
-// sorts it first and signals the caller to fall back to convosSQL. This keeps the legacy cases out
+// sorts it first and signals the caller to fall back to convoOrderSQL. This keeps the legacy cases out
 // of the statement.
 func (sch schema) firstConvosSQL(members bool) string {
 	return strings.ReplaceAll(fill(`
@@ -171,7 +171,8 @@ WHERE m.member_did = $1 AND m.left_at IS NULL ORDER BY activity DESC, c.id DESC 
 		"view", sch.viewSQL(members, "w.recipient_did = $1")), legacyMayWrite, "false")
 }
 
-// convosSQL returns a page of a member's conversations by (activity, id), descending. Activity is
+// convoOrderSQL returns the positions of a member's conversations by (activity, id), descending,
+// after a position. It reads all of them, so the store caches the result. Activity is
 // evaluated as of the first page's snapshot, so later pages neither repeat nor omit a conversation,
 // whatever is written in between, even by transactions that were open at the first page.
 //
@@ -181,7 +182,7 @@ WHERE m.member_did = $1 AND m.left_at IS NULL ORDER BY activity DESC, c.id DESC 
 // snapshot includes. Visibility is determined from the row's xmin. Because xmin is a 32-bit
 // transaction ID, the statement extends it to the 64-bit ID nearest to the snapshot. A row that is
 // much older than the first page is always included, because its xmin may have wrapped around.
-func (sch schema) convosSQL(members bool) string {
+func convoOrderSQL() string {
 	seen := `pg_visible_in_snapshot(greatest(snap.top + ((({row}.xmin::text::bigint - snap.top + 2147483648) & 4294967295) - 2147483648), 3)::text::xid8, snap.at)`
 	seenRow := func(row string) string {
 		return `(` + row + `.created_at < snap.began - interval '1 hour' OR ` + fill(seen, "row", row) + `)`
@@ -195,28 +196,24 @@ WITH snap AS MATERIALIZED (
 	SELECT s.at, pg_snapshot_xmax(s.at)::text::bigint AS top, coalesce($5::timestamptz, now()) AS began
 	FROM (SELECT coalesce($4::text::pg_snapshot, pg_current_snapshot()) AS at) s
 ), mine AS MATERIALIZED (
-	SELECT c.id, c.ctid AS convo_at, m.ctid AS member_at, greatest(c.created_at, 'epoch',
+	SELECT c.id, greatest(c.created_at, 'epoch',
 		CASE WHEN NOT {legacy_may_write} AND ($4::text IS NULL OR {seen_convo}) THEN c.catbird_last_activity ELSE greatest(
 			CASE WHEN {seen_convo} OR {seen_newest} IS NOT FALSE THEN c.catbird_last_activity ELSE {newest_ours} END,
 			{newest_old}, {newest_old_commit}) END) AS activity
 	FROM snap CROSS JOIN members m
-	CROSS JOIN LATERAL (SELECT c.xmin, c.ctid, c.* FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
+	CROSS JOIN LATERAL (SELECT c.xmin, c.* FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
 	WHERE m.member_did = $1 AND m.left_at IS NULL AND ($7::boolean IS NULL OR $7 <> {invited})
-), page AS MATERIALIZED (
-	SELECT * FROM mine WHERE $2::timestamptz IS NULL OR (mine.activity, mine.id) < ($2, $3) ORDER BY activity DESC, id DESC LIMIT $6
 )
-SELECT {view}, page.activity, snap.at::text, snap.began
-FROM snap CROSS JOIN page
-CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.ctid = page.convo_at OFFSET 0) c
-CROSS JOIN LATERAL (SELECT * FROM members m WHERE m.ctid = page.member_at OFFSET 0) m
-ORDER BY page.activity DESC, page.id DESC`,
+SELECT page.*, snap.at::text, snap.began FROM snap CROSS JOIN (
+	SELECT array_agg(p.id) AS ids, array_agg(p.activity) AS activities FROM (
+		SELECT * FROM mine WHERE $2::timestamptz IS NULL OR (mine.activity, mine.id) < ($2, $3) ORDER BY activity DESC, id DESC LIMIT $6) p
+) page`,
 		"legacy_may_write", legacyMayWrite, "invited", memberInvited, "seen_convo", fill(seen, "row", "c"),
 		"seen_newest", fill(`(SELECT {seen} FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL ORDER BY g.seq DESC LIMIT 1)`,
 			"seen", seenRow("g")),
 		"newest_ours", newest("g.catbird_v IS NOT NULL", "g.seq DESC"),
 		"newest_old", newest("g.catbird_v IS NULL", "coalesce(g.seq, 0) DESC, g.created_at DESC, g.id DESC"),
-		"newest_old_commit", newest("g.catbird_v IS NULL AND g.message_type = 'commit'", "g.epoch DESC, g.created_at DESC, g.id DESC"),
-		"view", sch.viewSQL(members, "w.recipient_did = $1"))
+		"newest_old_commit", newest("g.catbird_v IS NULL AND g.message_type = 'commit'", "g.epoch DESC, g.created_at DESC, g.id DESC"))
 }
 
 // cursor is the position after a page of conversations.
@@ -269,35 +266,22 @@ func (s *Store) Convos(ctx context.Context, q persistence.ConvosQuery) (persiste
 	}
 	limit := max(1, min(q.Limit, conversation.MaxPage))
 	if q.Cursor == "" && q.Accepted == nil && !st.legacy {
-		page, usable, err := s.convosPage(ctx, q, st.firstConvos.of(q), []any{q.Caller, limit + 1}, limit)
+		page, usable, err := s.firstConvosPage(ctx, st, q, limit)
 		if usable || err != nil {
 			return page, err
 		}
 	}
-	args := []any{q.Caller, nil, nil, nil, nil, limit + 1}
-	if q.Cursor != "" {
-		p, err := parseCursor(q.Cursor)
-		if err != nil {
-			return persistence.ConvosPage{}, err
-		}
-		args = []any{q.Caller, time.UnixMicro(p.Activity), p.ID, p.Snapshot, time.UnixMicro(p.Began), limit + 1}
-	}
-	page, _, err := s.convosPage(ctx, q, st.convos.of(q), append(args, q.Accepted), limit)
-	if code := codeOf(err); q.Cursor != "" && len(code) == 5 && code[:2] == "22" { // an invalid snapshot or time
-		return persistence.ConvosPage{}, invalidCursor()
-	}
-	return page, err
+	return s.convosInOrder(ctx, st, q, limit)
 }
 
-// convosPage runs a statement for a page. usable is false if the page must not be used
-// (see firstConvosSQL).
-func (s *Store) convosPage(ctx context.Context, q persistence.ConvosQuery, text string, args []any, limit int) (page persistence.ConvosPage, usable bool, err error) {
+// firstConvosPage runs firstConvosSQL. usable is false if the page must not be used.
+func (s *Store) firstConvosPage(ctx context.Context, st *statements, q persistence.ConvosQuery, limit int) (page persistence.ConvosPage, usable bool, err error) {
 	var last cursor
 	var snapshot string
 	var activity pgtype.Timestamptz
 	var began time.Time
 	row := newViewRow(!q.NoMembers, &activity, &snapshot, &began)
-	err = s.queryRows(ctx, s.main, "read conversations", text, args,
+	err = s.queryRows(ctx, s.main, "read conversations", st.firstConvos.of(q), []any{q.Caller, limit + 1},
 		func() { page, usable = persistence.ConvosPage{Convos: make([]persistence.ConvoView, 0, limit)}, true }, func(r pgx.Rows) error {
 			v, err := row.scan(r)
 			if err != nil {

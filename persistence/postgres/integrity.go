@@ -33,7 +33,8 @@ FROM (
 ) x WHERE x.epoch - x.before > 1 AND x.at >= $2 ORDER BY 1, 2`
 
 	// Deleted messages are not a gap. They are below catbird_trimmed_seq or, because operators may
-	// delete messages by age, below the oldest remaining application message.
+	// delete messages by age, below the oldest remaining application message. Proposals outlive
+	// messages, so they do not count.
 	sequenceGapsSQL = `
 SELECT * FROM (
 	SELECT x.convo_id, NULL::bigint, x.first, x.seq - x.first, 'seq ' || x.first || ' to ' || x.seq - 1 || ' missing'
@@ -41,7 +42,7 @@ SELECT * FROM (
 		SELECT g.convo_id, g.seq, g.at, greatest(g.before, c.catbird_trimmed_seq) + 1 AS first, g.before >= g.oldest AS kept
 		FROM (
 			SELECT m.convo_id, m.seq, max(m.created_at) AS at, lag(m.seq) OVER w AS before,
-				min(CASE WHEN bool_or(m.message_type = 'app') THEN m.seq END) OVER (PARTITION BY m.convo_id) AS oldest
+				min(CASE WHEN bool_or(m.expires_by_age) THEN m.seq END) OVER (PARTITION BY m.convo_id) AS oldest
 			FROM {log} m WHERE m.seq > 0
 			GROUP BY m.convo_id, m.seq WINDOW w AS (PARTITION BY m.convo_id ORDER BY m.seq)
 		) g JOIN conversations c ON c.id = g.convo_id
@@ -64,7 +65,7 @@ SELECT x.id, x.current_epoch, x.seq, 1::bigint, CASE
 	ELSE 'current seq ' || x.seq || ', newest row at ' || coalesce(x.newest, 0) END
 FROM (
 	SELECT c.id, coalesce(c.current_epoch, 0)::bigint AS current_epoch, c.catbird_seq AS seq, {our_seq} AS newest, {old_seq} AS old, c.catbird_trimmed_seq AS trimmed,
-		EXISTS (SELECT FROM {log} m WHERE m.convo_id = c.id AND m.message_type = 'app') AS kept,
+		EXISTS (SELECT FROM {log} m WHERE m.convo_id = c.id AND m.expires_by_age) AS kept,
 		greatest({our_epoch}, {old_epoch}) AS top,
 		greatest(c.updated_at, c.catbird_last_activity, (SELECT max(m.created_at) FROM {log} m WHERE m.convo_id = c.id)) AS at
 	FROM conversations c WHERE c.id = ANY($1::text[])
@@ -75,7 +76,9 @@ FROM (
 // indexes.
 var integrityTexts = func() (texts [4]string) {
 	rows := func(where string) string {
-		part := `SELECT m.convo_id, m.message_type, m.epoch, m.seq, m.created_at FROM messages m WHERE m.convo_id = ANY($1::text[]) AND `
+		part := `SELECT m.convo_id, m.message_type, m.epoch, m.seq, m.created_at,
+			m.message_type = 'app' AND m.expires_at IS DISTINCT FROM ` + expiresWithCommit + ` AS expires_by_age
+			FROM messages m WHERE m.convo_id = ANY($1::text[]) AND `
 		return "(" + part + "m.catbird_v IS NOT NULL" + where + " UNION ALL " + part + "m.catbird_v IS NULL" + where + ")"
 	}
 	for i, text := range []string{duplicateEpochsSQL, missingEpochsSQL, sequenceGapsSQL, epochMismatchesSQL} {

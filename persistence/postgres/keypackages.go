@@ -22,12 +22,13 @@ const (
 	keyPackageHash   = `sha256(k.key_data)` // computed, because legacy rows may have no hash
 )
 
-// insertKeyPackageSQL inserts a key package unless it already exists, consumed or not.
+// insertKeyPackageSQL inserts a key package unless it already exists or was used.
 func (sch schema) insertKeyPackageSQL() string {
 	return `
 INSERT INTO ` + sch.keyPackages + ` (did, catbird_device, cipher_suite, key_data, key_package_hash, created_at, expires_at, consumed, catbird_last_resort)
 SELECT $1::text, $2::text, $3::text, $4::bytea, $5::text, clock_timestamp(), $6::timestamptz, false, $7::boolean
-WHERE NOT EXISTS (SELECT FROM ` + sch.keyPackages + ` k WHERE k.did = $1 AND ` + sch.sameHash("k", "$5::text") + `)`
+WHERE NOT EXISTS (SELECT FROM ` + sch.keyPackages + ` k WHERE k.did = $1 AND ` + sch.sameHash("k", "$5::text") + `)
+	AND NOT EXISTS (SELECT FROM catbird_used_key_packages u WHERE u.did = $1 AND u.hash = decode($5::text, 'hex'))`
 }
 
 // dropKeyPackagesSQL deletes unused key packages of a device, except those with the hashes $3: all
@@ -183,12 +184,25 @@ func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQu
 	return out, nil
 }
 
+// deleteKeyPackagesSQL deletes expired and used key packages, and keeps the hashes of the used
+// ones. It returns one row for each key package.
 func (sch schema) deleteKeyPackagesSQL() string {
 	return fill(`
-DELETE FROM {key_packages} WHERE id IN (
-	(SELECT id FROM {key_packages} WHERE expires_at <= now() ORDER BY expires_at LIMIT $1)
-	UNION ALL (SELECT id FROM {key_packages} WHERE consumed LIMIT $1) LIMIT $1)`, "key_packages", sch.keyPackages)
+WITH gone AS (
+	DELETE FROM {key_packages} k WHERE id IN (
+		(SELECT id FROM {key_packages} WHERE expires_at <= now() ORDER BY expires_at LIMIT $1)
+		UNION ALL (SELECT id FROM {key_packages} WHERE consumed LIMIT $1) LIMIT $1)
+	RETURNING k.did, k.consumed, {hash} AS hash
+), kept AS (
+	INSERT INTO catbird_used_key_packages (did, hash)
+	SELECT did, hash FROM gone WHERE consumed AND did IS NOT NULL AND hash IS NOT NULL ON CONFLICT DO NOTHING
+)
+SELECT FROM gone`, "key_packages", sch.keyPackages, "hash", keyPackageHash)
 }
+
+const deleteUsedKeyPackagesSQL = `
+DELETE FROM catbird_used_key_packages WHERE (did, hash) IN (
+	SELECT did, hash FROM catbird_used_key_packages WHERE deleted_at <= now() - make_interval(secs => @seconds) ORDER BY deleted_at LIMIT @limit)`
 
 // useColumns are the uses of key packages in a batch.
 type useColumns struct {

@@ -22,7 +22,7 @@ type statements struct {
 	convo              string
 	convosByID         convosTexts
 	firstConvos        convosTexts
-	convos             convosTexts
+	convoOrder         string
 	fetchWelcome       string
 	confirmWelcome     string
 	insertKeyPackage   string
@@ -50,7 +50,7 @@ func newStatements(sch schema, legacy bool) *statements {
 		confirmWelcomes:    sch.confirmWelcomesSQL(),
 		deviceDetails:      sch.deviceDetailsSQL(),
 		firstConvos:        newConvosTexts(sch.firstConvosSQL),
-		convos:             newConvosTexts(sch.convosSQL),
+		convoOrder:         convoOrderSQL(),
 		fetchWelcome:       sch.fetchWelcomeSQL(),
 		confirmWelcome:     sch.confirmWelcomeSQL(),
 		insertKeyPackage:   sch.insertKeyPackageSQL(),

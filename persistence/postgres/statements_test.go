@@ -3,6 +3,8 @@ package postgres
 import (
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // Plans that were made while the tables were empty must still be fast when they are
@@ -27,7 +29,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 		"retire welcomes": {st.retireWelcomes, 2}, "welcome data": {insertWelcomeDataSQL, 3}, "welcomes": {st.insertWelcomes, 9}, "requests": {insertRequestsSQL, 10},
 		"consume": {st.consumeKeyPackages, 3}, "use key packages": {insertKeyPackageUsesSQL, 4}, "newest": {messagesText(newestPage, 51), 2}, "after seq": {messagesText(afterSeq, 51), 3},
 		"after id": {messagesText(afterID, 51), 3}, "commits": {commitsText(101), 5}, "epoch": {epochSQL, 2},
-		"convo": {st.convo, 2}, "convos": {st.convos.members, 7}, "first convos": {st.firstConvos.members, 2}, "first convos alone": {st.firstConvos.noMembers, 2}, "fetch": {st.fetchWelcome, 3}, "confirm": {st.confirmWelcome, 4},
+		"convo": {st.convo, 2}, "convos": {st.convoOrder, 7}, "first convos": {st.firstConvos.members, 2}, "first convos alone": {st.firstConvos.noMembers, 2}, "fetch": {st.fetchWelcome, 3}, "confirm": {st.confirmWelcome, 4},
 		"publish": {st.insertKeyPackage, 7}, "find": {st.findKeyPackages, 3}, "expired": {expiredSQL, 1},
 		"trim": {trimExpiredSQL, 2}, "trim commits": {trimCommitsSQL, 3}, "sweep": {sweepText, 3}, "old commits": {oldCommitsSQL, 3},
 		"delete requests": {deleteRequestsSQL, 2}, "delete key packages": {st.deleteKeyPackages, 1}, "delete uses": {deleteKeyPackageUsesSQL, 2}, "delete welcomes": {deleteWelcomesSQL, 3},
@@ -41,6 +43,18 @@ func TestStatementsUseIndexes(t *testing.T) {
 		plan := explain(t, conn.Conn(), c.sql, c.args)
 		if strings.Contains(plan, "Seq Scan") {
 			t.Errorf("%s scans a table:\n%s", name, plan)
+		}
+	}
+	for _, named := range []string{
+		st.convosByID.members, insertPeriodsSQL, nextWelcomeSQL, st.confirmWelcomes, allPendingWelcomesSQL, deviceSeenSQL, wasDeviceRemovedSQL,
+		keepProposalsSQL, deleteUsedKeyPackagesSQL,
+	} {
+		sql, args, err := pgx.NamedArgs{}.RewriteQuery(timeout(t), nil, named, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if plan := explain(t, conn.Conn(), sql, len(args)); strings.Contains(plan, "Seq Scan") {
+			t.Errorf("%s\nscans a table:\n%s", named, plan)
 		}
 	}
 	for name, c := range map[string]struct {

@@ -24,6 +24,8 @@ type Store struct {
 
 	statements atomic.Pointer[statements] // nil until Prepare has succeeded
 
+	orders orderCache
+
 	// Where the next DeleteExpired continues.
 	sweepMu    sync.Mutex
 	sweepAt    string // among conversations

@@ -13,8 +13,8 @@ import (
 // DeleteExpired deletes one batch of each kind of expired rows. Each kind has its own
 // transaction, so that other writes can run in between.
 //
-// Consumed key packages are kept as long as requests may be retried: a client that did not receive
-// the response publishes the key package again, which must not make it available.
+// Triggers keep the hash of a deleted key package that was used, and expire the proposals of a
+// deleted commit.
 func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (persistence.CleanupCounts, error) {
 	if !s.cleaning.TryLock() {
 		return persistence.CleanupCounts{Busy: true}, nil
@@ -37,7 +37,12 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 	}{
 		// Messages are deleted only after they are included in the unread counts.
 		{"update unread counts", &out.UnreadUpdates, func(c *conn) (int64, error) { return updateUnclaimedUnread(c, batch) }},
-		{"delete expired messages", &out.Messages, func(c *conn) (int64, error) { return deleteLogRows(c, deleteExpiredMessages, micros(now), batch) }},
+		{"delete expired messages", &out.Messages, func(c *conn) (int64, error) {
+			if err := keepProposals(c, micros(now), batch); err != nil {
+				return 0, err
+			}
+			return deleteLogRows(c, deleteExpiredMessages, micros(now), batch)
+		}},
 		{"delete old commits", &out.Commits, func(c *conn) (int64, error) {
 			if r.Commits == 0 {
 				return 0, nil
@@ -45,6 +50,7 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 			return deleteLogRows(c, deleteOldCommits, before(r.Commits), batch)
 		}},
 		{"delete key packages", &out.KeyPackages, deleteRows(deleteKeyPackages, micros(now), before(r.Requests), batch)},
+		{"delete hashes of key packages", new(int64), deleteRows(deleteUsedKeyPackages, before(conversation.MaxKeyPackageLife), batch)},
 		{"delete uses of key packages", new(int64), deleteRows(deleteKeyPackageUses, before(conversation.KeyPackageWindow), batch)},
 		{"delete welcomes", &out.Welcomes, deleteRows(deleteWelcomes, before(r.Welcomes), pending, batch)},
 		{"delete idempotency records", &out.Requests, deleteRows(deleteRequests, before(r.Requests), batch)},
@@ -66,17 +72,24 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 }
 
 const (
-	deleteExpiredMessages = `DELETE FROM messages WHERE catbird_no IN (
-			SELECT m.catbird_no FROM messages m JOIN conversations c ON c.id = m.convo_id
+	// expiresWithCommit is [conversation.ExpiresWithCommit].
+	expiresWithCommit = `(unixepoch('9999-01-01') * 1000000)`
+
+	expiredMessages = `FROM messages m JOIN conversations c ON c.id = m.convo_id
 			WHERE m.expires_at <= ?1 AND m.message_type = 'app' AND coalesce(m.seq, 0) <= c.catbird_folded_seq
-			ORDER BY m.expires_at LIMIT ?2)
+			ORDER BY m.expires_at LIMIT ?2`
+	deleteExpiredMessages = `DELETE FROM messages WHERE catbird_no IN (SELECT m.catbird_no ` + expiredMessages + `)
 		RETURNING convo_id, coalesce(seq, 0)`
 	deleteOldCommits = `DELETE FROM messages WHERE catbird_no IN (
-			SELECT catbird_no FROM messages WHERE created_at <= ?1 AND message_type = 'commit' ORDER BY created_at LIMIT ?2)
+			SELECT catbird_no FROM messages m WHERE created_at <= ?1 AND message_type = 'commit'
+				AND epoch < (SELECT max(epoch) FROM messages WHERE convo_id = m.convo_id AND message_type = 'commit')
+			ORDER BY created_at LIMIT ?2)
 		RETURNING convo_id, coalesce(seq, 0)`
 	deleteKeyPackages = `DELETE FROM catbird_key_packages WHERE id IN (
 			SELECT id FROM catbird_key_packages WHERE expires_at <= ?1
 			UNION ALL SELECT id FROM catbird_key_packages WHERE consumed <> 0 AND consumed_at <= ?2 LIMIT ?3)`
+	deleteUsedKeyPackages = `DELETE FROM catbird_used_key_packages WHERE (did, hash) IN (
+			SELECT did, hash FROM catbird_used_key_packages WHERE deleted_at <= ?1 ORDER BY deleted_at LIMIT ?2)`
 	deleteKeyPackageUses = `DELETE FROM catbird_key_package_uses WHERE id IN (
 			SELECT id FROM catbird_key_package_uses WHERE used_at <= ?1 ORDER BY used_at LIMIT ?2)`
 	deleteWelcomes = `DELETE FROM welcome_messages WHERE id IN (
@@ -117,6 +130,33 @@ func updateUnclaimedUnread(c *conn, batch int) (int64, error) {
 		}
 	}
 	return int64(len(convos)), nil
+}
+
+// keepProposals keeps proposals that an earlier version stored with the expiry of a message, unless
+// the commit that ended their epoch is already deleted. It returns when the next batch of expired
+// messages has no such proposal.
+func keepProposals(c *conn, until int64, batch int) error {
+	for {
+		var ids []string
+		err := c.eachRow(func(rows *sql.Rows) error {
+			var id string
+			var prefix []byte
+			err := rows.Scan(&id, &prefix)
+			if conversation.IsProposal(prefix) {
+				ids = append(ids, id)
+			}
+			return err
+		}, `SELECT m.id, CASE WHEN m.epoch >= c.current_epoch
+				OR EXISTS (SELECT 1 FROM messages WHERE convo_id = c.id AND message_type = 'commit' AND epoch = m.epoch + 1)
+			THEN substr(m.ciphertext, 1, 4096) END `+expiredMessages, until, batch)
+		if err != nil || len(ids) == 0 {
+			return err
+		}
+		_, err = c.exec(`UPDATE messages SET expires_at = `+expiresWithCommit+` WHERE id IN (SELECT value FROM json_each(?1))`, jsonList(ids))
+		if err != nil {
+			return err
+		}
+	}
 }
 
 // deleteLogRows deletes rows of the log. It records the highest seq of each

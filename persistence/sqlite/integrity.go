@@ -14,6 +14,9 @@ const (
 	// integrityStep is the number of conversations per snapshot. Long snapshots prevent
 	// SQLite from truncating the write-ahead log.
 	integrityStep = 200
+
+	// expiresByAge is true for application messages, but not for proposals, which outlive them.
+	expiresByAge = `message_type = 'app' AND expires_at IS NOT ` + expiresWithCommit
 )
 
 // Integrity checks all conversations, integrityStep at a time.
@@ -119,7 +122,7 @@ func (r *integrityRange) sequenceGaps(c *conn, out *persistence.Integrity) error
 		return err
 	}, `SELECT s.convo_id, s.seq, s.before, c.catbird_trimmed_seq FROM (
 			SELECT convo_id, seq, created_at, lag(seq) OVER log AS before,
-				min(CASE WHEN message_type = 'app' THEN seq END) OVER log AS first_app
+				min(CASE WHEN `+expiresByAge+` THEN seq END) OVER log AS first_app
 			FROM messages WHERE convo_id > ?1 AND convo_id <= ?2 AND seq > 0
 			WINDOW log AS (PARTITION BY convo_id ORDER BY seq)) s
 		JOIN conversations c ON c.id = s.convo_id
@@ -166,7 +169,7 @@ func (r *integrityRange) mismatches(c *conn, out *persistence.Integrity) error {
 		}
 		return nil
 	}, `SELECT c.id, c.current_epoch, c.catbird_seq, c.catbird_trimmed_seq, max(m.epoch) FILTER (WHERE m.message_type = 'commit'),
-			max(m.seq), min(m.seq) FILTER (WHERE m.message_type = 'app')
+			max(m.seq), min(m.seq) FILTER (WHERE `+expiresByAge+`)
 		FROM conversations c LEFT JOIN messages m ON m.convo_id = c.id
 		WHERE c.id > ?1 AND c.id <= ?2 GROUP BY c.id
 		HAVING max(c.updated_at, coalesce(max(m.created_at), 0)) >= ?3 ORDER BY c.id`, r.after, r.to, r.since)

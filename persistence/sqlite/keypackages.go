@@ -46,7 +46,8 @@ func publish(c *conn, p persistence.KeyPackageUpload) error {
 		}
 		_, err := c.exec(`
 			INSERT INTO catbird_key_packages (did, catbird_device, cipher_suite, key_data, key_package_hash, created_at, expires_at, catbird_last_resort)
-			VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8) ON CONFLICT DO NOTHING`,
+			SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8 WHERE NOT EXISTS (SELECT 1 FROM catbird_used_key_packages WHERE did = ?1 AND hash = ?5)
+			ON CONFLICT DO NOTHING`,
 			did, p.Device, k.CipherSuite, blob(k.Data), hash, now, micros(k.Expires), k.LastResort)
 		if err != nil {
 			return err

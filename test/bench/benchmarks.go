@@ -32,6 +32,7 @@ var benchmarks = []benchmark{
 	{"P14", (*suite).fanOut},
 	{"P15", onCluster((*suite).eventLatency, "a")},
 	{"P16", (*suite).publishingCost},
+	{"P17", (*suite).listingBuffers},
 	{"growth-members", (*suite).growMembers},
 	{"growth-conversations", (*suite).growConvos},
 	{"growth-messages", (*suite).growMessages},

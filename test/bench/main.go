@@ -43,7 +43,7 @@ type options struct {
 	For     time.Duration `default:"4s" help:"Duration of one round."`
 	Profile string        `help:"Write a CPU profile of this process to the file."`
 	Actors  int           `default:"1000000" help:"Number of conversations in memory for P7."`
-	Base    string        `placeholder:"COMMIT" help:"Compare P1, P2 and P13 with the server and the load generator of this commit."`
+	Base    string        `placeholder:"COMMIT" help:"Compare P1, P2, P13 and P17 with the server and the load generator of this commit."`
 	Names   []string      `arg:"" optional:"" name:"benchmarks" help:"Benchmarks to run, such as P1 P4. Default: all except growth."`
 }
 

@@ -118,9 +118,16 @@ func TestAccessToOtherConversations(t *testing.T) {
 
 func (e *fixture) checkNonMember() {
 	e.t.Helper()
+	for _, id := range []string{e.victimConvo, strings.ToUpper(e.victimConvo), "00ff00ff"} {
+		for _, did := range []string{mallory, carol} {
+			if got := e.mustSucceed(did, "getConvos", map[string]any{"convoId": id})["conversations"].([]any); len(got) != 0 {
+				e.t.Errorf("getConvos by %s of %s: %v, want an empty list", did, id, got)
+			}
+		}
+	}
 	tried := 0
 	for name, m := range e.methods {
-		if m.input.Properties["convoId"] == nil {
+		if m.input.Properties["convoId"] == nil || name == "getConvos" {
 			continue
 		}
 		tried++
@@ -144,7 +151,7 @@ func (e *fixture) checkFormerMember() {
 	e.t.Helper()
 	for name, m := range e.methods {
 		switch {
-		case m.input.Properties["convoId"] == nil, name == "getMessages", name == "getCommits":
+		case m.input.Properties["convoId"] == nil, name == "getMessages", name == "getCommits", name == "getConvos":
 		default:
 			e.mustFail(carol, name, m.input.value(nil, "", "", validValues(e.victimConvo)).(map[string]any), "NotMember")
 		}

@@ -76,11 +76,12 @@ func TestNewMembersCannotReadOldMessages(t *testing.T) {
 		if got := fieldValues(e.mustSucceed(bob, "getMessages", map[string]any{"convoId": convo, "sinceSeq": 0})["messages"], "seq"); got != "[1 2 3 4 5]" {
 			t.Errorf("bob, a member from the start, reads %v", got)
 		}
-		// Members who are added again can read from the last time they were added.
+		// Members who are added again can read both periods, but nothing between them.
 		e.mustSucceed(alice, "leaveConvo", map[string]any{"convoId": convo, "targetDid": carol})         // seq 6
-		e.mustSucceed(alice, "addMembers", map[string]any{"convoId": convo, "didList": []string{carol}}) // seq 7
-		if got := fieldValues(e.mustSucceed(carol, "getMessages", map[string]any{"convoId": convo, "sinceSeq": 0})["messages"], "seq"); got != "[7]" {
-			t.Errorf("carol, added again at seq 7, reads %v", got)
+		e.sendMessage(alice, convo, "between", 4, "")                                                    // seq 7
+		e.mustSucceed(alice, "addMembers", map[string]any{"convoId": convo, "didList": []string{carol}}) // seq 8
+		if got := fieldValues(e.mustSucceed(carol, "getMessages", map[string]any{"convoId": convo, "sinceSeq": 0})["messages"], "seq"); got != "[3 4 5 6 8]" {
+			t.Errorf("carol, added again at seq 8, reads %v", got)
 		}
 	})
 }
