@@ -51,14 +51,14 @@ function until(client: Catbird, condition: () => unknown): Promise<void> {
 }
 
 const joined = (client: Catbird, count: number) =>
-  until(client, () => client.conversations().filter(c => c.info.status === 'active').length >= count)
+  until(client, () => client.conversations().filter(c => c.info.status !== 'joining').length >= count)
 
 const commands = {
   open: async () => (client = await open()).did,
   accept: (id: string) => client.conversation(id).accept(),
   received: (id: string, count: number) => until(client, () => client.conversation(id).info.messageCount >= count),
 
-  /** Waits until the client has joined `count` conversations, and has then done nothing for a second. */
+  /** Waits until the client has joined or given up `count` conversations, and has then done nothing for a second. */
   async joined(count: number) {
     await joined(client, count)
     for (let before = ''; before !== JSON.stringify(counts) || counts.running > 0; await sleep(QUIET_MS))

@@ -4,7 +4,7 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { pathToFileURL } from 'node:url'
 import type { Commands } from './bench-child.js'
-import { invite, prepareGroup } from './bench-group.js'
+import { invite, inviteWithoutGroup, prepareGroup } from './bench-group.js'
 import type { Cluster } from './support/cluster.js'
 import { RELEASE, releasedUrl } from './support/released.js'
 
@@ -122,15 +122,20 @@ export async function join(cluster: Cluster): Promise<void> {
   printGrowth('bytes stored while joining, 100 and 300 leaves', 'bytes', await measure(100), await measure(300), 3.3)
 }
 
-export function invitation(cluster: Cluster): Promise<void> {
+export async function invitation(cluster: Cluster): Promise<void> {
+  await oneMoreInvitation(cluster, invite, 'pending')
+  await oneMoreInvitation(cluster, inviteWithoutGroup, 'pending that cannot be joined')
+}
+
+function oneMoreInvitation(cluster: Cluster, send: typeof invite, pending: string): Promise<void> {
   return withClients(cluster, async clients => {
     const inviteUpTo = async (from: number, to: number) => {
-      for (let i = from; i < to; i++) await invite(cluster, didsOf(clients))
+      for (let i = from; i < to; i++) await send(cluster, didsOf(clients))
       await each(clients, call => call('joined', to))
     }
     await inviteUpTo(0, PENDING)
     const cost = await usage(clients, 1, () => inviteUpTo(PENDING, PENDING + 1))
-    const name = `requests caused by one more invitation, with ${PENDING} pending`
+    const name = `requests caused by one more invitation, with ${PENDING} ${pending}`
     print(
       name,
       map(cost, c => number(c.requests)),

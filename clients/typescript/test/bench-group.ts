@@ -61,6 +61,11 @@ export async function invite(cluster: Cluster, dids: string[]): Promise<void> {
   await create(cluster, did, await fetchPackages(cluster, did, dids))
 }
 
+/** A new account invites these accounts to a conversation that has no MLS group, so that they cannot join. */
+export async function inviteWithoutGroup(cluster: Cluster, initialMembers: string[]): Promise<void> {
+  await cluster.call(newDid(), 'createConvo', { groupId: randomId(), cipherSuite, initialMembers })
+}
+
 /**
  * Creates a group that has `leaves` leaves once add() has added the accounts `dids`.
  * `senderCount` of its members, spread over the tree, can send.

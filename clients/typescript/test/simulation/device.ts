@@ -2,7 +2,7 @@ import { Catbird, CatbirdError, type Conversation, type Message, type Store } fr
 import type { Account } from './account.js'
 import { Clock, inRealTime } from './clock.js'
 import type { Sent } from './ledger.js'
-import { Link } from './link.js'
+import { Link, type Exchange } from './link.js'
 import type { World } from './world.js'
 
 export const codeOf = (error: unknown) => (error instanceof CatbirdError ? error.code : String(error))
@@ -41,11 +41,8 @@ export class Device {
     readonly account: Account,
     readonly name: string,
   ) {
-    const { ledger } = world
-    this.installedAt = ledger.now()
-    this.link = new Link(new URL(world.cluster.url), world.random(name), (convo, seq) =>
-      ledger.stored.push({ device: name, convo, seq, at: ledger.now() }),
-    )
+    this.installedAt = world.ledger.now()
+    this.link = new Link(new URL(world.cluster.url), world.random(name), exchange => this.#observe(exchange))
     this.#url = this.link.listen()
   }
 
@@ -137,6 +134,7 @@ export class Device {
       'error',
       (error, chat) => error.temporary || world.trace(`${name} ${chat?.id}: ${error.code} ${error.message}`),
     )
+    client.on('gap' as 'change', (chat, ...gap) => world.trace(`${name} ${chat.id}: gap ${JSON.stringify(gap)}`))
     client.on('close', ({ code, message }) => {
       if (code === 'Closed') return
       world.trace(`${name} stops: ${code}`)
@@ -171,6 +169,17 @@ export class Device {
       }
     }
     if (!chat.info.accepted && chat.info.status === 'active') await chat.accept()
+  }
+
+  #observe({ method, input, status, output }: Exchange): void {
+    const { ledger } = this.world
+    if (method === 'sendMessage' && status === 200) {
+      const { convoId: convo } = JSON.parse(input)
+      ledger.stored.push({ device: this.name, convo, seq: JSON.parse(output).seq, at: ledger.now() })
+    }
+    if (!process.env.TRACE) return
+    const shorten = (json: string) => json.replace(/"[\w+/=]{40,}"/g, '…').slice(0, 600)
+    this.world.trace(`${this.name} > ${method} ${shorten(input)} < ${status} ${shorten(output)}`)
   }
 
   #token(): Promise<string> {

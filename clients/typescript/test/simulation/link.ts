@@ -3,6 +3,9 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { inRealTime } from './clock.js'
 import type { Random } from './random.js'
 
+/** A request that has reached the server. `input` is the body or the query. */
+export type Exchange = { method: string; input: string; status: number; output: string }
+
 /** The network between one device and the cluster. */
 export class Link {
   /** A proxy answers some requests with an HTML page. */
@@ -16,7 +19,7 @@ export class Link {
   constructor(
     private readonly target: URL,
     private readonly random: Random,
-    private readonly onStored: (convoId: string, seq: number) => void,
+    private readonly onResponse: (exchange: Exchange) => void,
   ) {}
 
   /** Returns the URL that the device uses. Only its WebSocket connects there: requests go through `fetch`. */
@@ -43,8 +46,8 @@ export class Link {
     url.port = this.target.port
     const response = await fetch(url, init)
     const body = await response.text()
-    if (response.ok && url.pathname.endsWith('.sendMessage'))
-      this.onStored(JSON.parse(await new Response(init?.body).text()).convoId, JSON.parse(body).seq)
+    const input = init?.body ? await new Response(init.body).text() : url.search
+    this.onResponse({ method: url.pathname.split('.').at(-1)!, input, status: response.status, output: body })
     if (this.#offline || (this.lossy && this.random.chance(init?.method === 'POST' ? 0.7 : 0.2))) {
       if (this.random.chance(0.5)) return this.#errorPage()
       throw new TypeError('the response was lost')
