@@ -21,11 +21,15 @@ function pickChat(world: World, random: Random) {
   return random.pick(choices)
 }
 
-/** Inviting may also fail if one of the accounts has no device that was sound all along. */
+/** Inviting may also fail if one of the accounts has no device that was sound all along, or if a PDS is down. */
 function inviteRefusals(world: World, accounts: Account[]): (code: string) => boolean {
   const from = world.ledger.now()
   const isSound = (account: Account) => world.remaining.some(d => d.account === account && d.soundSince < from)
-  return code => isGone(code) || (code === 'NoKeyPackages' && !accounts.every(isSound))
+  const hadOutage = () => world.ledger.causes.some(cause => cause.kind === 'outage')
+  return code =>
+    isGone(code) ||
+    (code === 'NoKeyPackages' && !accounts.every(isSound)) ||
+    (code === 'IdentityUnavailable' && hadOutage())
 }
 
 export const send: Action = (world, random) => {
