@@ -16,6 +16,21 @@ export class Deferred<T = void> {
 export const backoff = (failures: number, max = 30_000) =>
   Math.min(100 * 2 ** failures, max) * (0.5 + Math.random() / 2)
 
+/** Settles like `work`, or like `onTimeout` after `ms` milliseconds. The work itself is not canceled. */
+export async function within<T>(ms: number, work: Promise<T>, onTimeout: () => T = timedOut(ms)): Promise<T> {
+  const timeout = new Deferred()
+  const timer = setTimeout(timeout.resolve, ms)
+  try {
+    return await Promise.race([work, timeout.promise.then(onTimeout)])
+  } finally {
+    clearTimeout(timer)
+  }
+}
+
+const timedOut = (ms: number) => (): never => {
+  throw new Error(`no result after ${ms / 1000} s`)
+}
+
 /** The lifetime of a device. Unlike an AbortSignal in Node, it accepts any number of listeners without a warning. */
 export class Lifetime {
   reason?: Error
@@ -41,6 +56,15 @@ export class Lifetime {
     }
   }
 
+  /** Like within(), but also rejects when the lifetime ends. Use it for functions of the app, which may never return. */
+  limit<T>(ms: number, work: () => Promise<T>, onTimeout?: () => T): Promise<T> {
+    const ended = new Deferred<T>()
+    return this.during(
+      () => within(ms, Promise.race([work(), ended.promise]), onTimeout),
+      () => ended.reject(this.reason),
+    )
+  }
+
   /** Waits for `ms` milliseconds, or until the lifetime ends. */
   async sleep(ms: number): Promise<void> {
     if (this.reason) return
@@ -58,6 +82,7 @@ export class Task {
   #stopped = false
   #failures = 0
   #retry?: ReturnType<typeof setTimeout>
+  #alarm?: { at: number; timer: ReturnType<typeof setTimeout> }
 
   constructor(
     private readonly work: () => Promise<void>,
@@ -74,8 +99,21 @@ export class Task {
     if (!this.#stopped) this.#retry = setTimeout(() => this.wake(), ms)
   }
 
+  /** Runs the work after at most `ms` milliseconds. Other runs do not cancel that, but an earlier alarm replaces it. */
+  wakeWithin(ms: number): void {
+    const at = performance.now() + ms
+    if (this.#stopped || (this.#alarm && this.#alarm.at <= at)) return
+    clearTimeout(this.#alarm?.timer)
+    const ring = () => {
+      this.#alarm = undefined
+      this.wake()
+    }
+    this.#alarm = { at, timer: setTimeout(ring, Math.max(ms, 1)) }
+  }
+
   stop(): void {
     this.#stopped = true
+    clearTimeout(this.#alarm?.timer)
     clearTimeout(this.#retry)
   }
 

@@ -2,9 +2,27 @@ export const toUtf8 = (text: string) => new TextEncoder().encode(text)
 export const fromUtf8 = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
 export const toHex = (bytes: Uint8Array) => Array.from(bytes, b => b.toString(16).padStart(2, '0')).join('')
 export const fromHex = (hex: string) => Uint8Array.from(hex.match(/../g) ?? [], pair => parseInt(pair, 16))
-export const toBase64 = (bytes: Uint8Array) => btoa(Array.from(bytes, b => String.fromCharCode(b)).join(''))
-export const fromBase64 = (text: string) => Uint8Array.from(atob(text), c => c.charCodeAt(0))
 export const randomId = () => toHex(crypto.getRandomValues(new Uint8Array(16)))
+
+// Messages have up to 10 MiB, so base64 is converted in pieces, without a temporary value for each byte.
+const BASE64_GROUPS = 4096
+
+export function toBase64(bytes: Uint8Array): string {
+  let text = ''
+  for (let i = 0; i < bytes.length; i += 3 * BASE64_GROUPS)
+    text += btoa(Reflect.apply(String.fromCharCode, undefined, bytes.subarray(i, i + 3 * BASE64_GROUPS)) as string)
+  return text
+}
+
+export function fromBase64(text: string): Uint8Array {
+  const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0
+  const bytes = new Uint8Array(Math.floor(((text.length - padding) * 3) / 4))
+  for (let i = 0, length = 0; i < text.length; i += 4 * BASE64_GROUPS) {
+    const piece = atob(text.slice(i, i + 4 * BASE64_GROUPS))
+    for (let j = 0; j < piece.length; j++) bytes[length++] = piece.charCodeAt(j)
+  }
+  return bytes
+}
 
 /** Compares public values. It does not run in constant time. */
 export const equal = (a: Uint8Array, b: Uint8Array) => a.length === b.length && a.every((byte, i) => byte === b[i])

@@ -1,9 +1,13 @@
+import { withAccount } from './account.js'
 import { randomId } from './bytes.js'
 import { Conversation, type Owner } from './conversation.js'
 import { Device } from './device.js'
 import { CatbirdError, fromData } from './errors.js'
+import { checkDids, checkListedDeviceId, checkName, checkOptions } from './input.js'
 import { SharedDevice } from './tabs.js'
-import type { Backend, ConversationInfo, DeviceEvent, Options } from './types.js'
+import type { AccountOptions, Backend, ConversationInfo, DeviceEvent, DeviceInfo, Gap, Options } from './types.js'
+
+const MAX_INVITED = 99
 
 /** The events of a client, and the arguments of their listeners. */
 export interface Events {
@@ -13,10 +17,14 @@ export interface Events {
   change: [conversation: Conversation]
   /** The account has left or was removed. */
   removed: [conversation: Conversation]
+  /** Messages are missing. The gap is also stored in `info.gaps`. */
+  gap: [conversation: Conversation, gap: Gap]
   /** A device of this account has read up to `seq`. */
   read: [conversation: Conversation, seq: number]
   typing: [conversation: Conversation, did: string]
   online: [online: boolean]
+  /** The user must sign in, or has done so. The client keeps its queued changes, and resumes once token() works. */
+  signedOut: [signedOut: boolean]
   /** Background work has failed, or a message was dropped. The client continues. */
   error: [error: CatbirdError, conversation?: Conversation]
   /** The client has stopped. The code is usually Closed, DeviceRemoved or StoreFailed. */
@@ -30,6 +38,7 @@ export class Catbird {
   readonly #owner: Owner
   #backend!: Backend
   #online = false
+  #signedOut = false
   #closed = false
 
   private constructor(
@@ -46,16 +55,34 @@ export class Catbird {
   /**
    * Opens the store and connects in the background. With an empty store it first registers the device,
    * which then joins the account's conversations. Otherwise it also works offline.
+   * Throws TooManyDevices if the account has 10 others: see Catbird.listDevices and Catbird.removeDevice.
    */
   static async open(options: Options): Promise<Catbird> {
-    if (!/^[\w.~-]{1,64}$/.test(options.deviceId))
-      throw new CatbirdError('InvalidRequest', 'deviceId must have 1 to 64 URL-safe characters')
+    options = checkOptions(options)
     const client = new Catbird(options.did, options.deviceId)
     const receive = (event: DeviceEvent) => client.#receive(event)
     const { sharedName } = options.store
     client.#backend = sharedName ? new SharedDevice(sharedName, options, receive) : await Device.open(options, receive)
-    await client.#backend.call('announce')
+    await client.#backend.call('announce').catch(async (error: unknown) => {
+      await client.close()
+      throw error
+    })
     return client
+  }
+
+  /** Returns the account's devices, without opening or registering one. */
+  static listDevices(options: AccountOptions): Promise<DeviceInfo[]> {
+    return withAccount(options, account => account.listDevices())
+  }
+
+  /** Removes a device from the account, without opening or registering one. */
+  static removeDevice(options: AccountOptions, deviceId: string): Promise<void> {
+    return withAccount(options, account => account.removeDevice(checkListedDeviceId(deviceId)))
+  }
+
+  /** Whether the user must sign in before the client can connect. */
+  get signedOut(): boolean {
+    return this.#signedOut
   }
 
   /** Whether the client is connected and receives live events. */
@@ -78,7 +105,8 @@ export class Catbird {
   /** Creates a conversation with up to 99 other accounts. Each must have opened a client before. */
   async create({ name = '', members = [] }: { name?: string; members?: string[] } = {}): Promise<Conversation> {
     const id = randomId()
-    await this.#backend.call('change', id, { kind: 'create', id, name, dids: [...members] })
+    const dids = checkDids(members, MAX_INVITED, [this.did])
+    await this.#backend.call('change', id, { kind: 'create', id, name: checkName(name), dids })
     return this.conversation(id)
   }
 
@@ -87,12 +115,17 @@ export class Catbird {
     return this.#backend.call('devices')
   }
 
+  /** Returns the account's devices, with the time when each was last seen. */
+  listDevices(): Promise<DeviceInfo[]> {
+    return this.#backend.call('listDevices')
+  }
+
   /**
-   * Removes a device from the account. In each conversation, the next sender removes its keys.
-   * If the device was stolen, also end its PDS session and delete its identity record.
+   * Removes a device from the account, and withdraws its key with Identity.unpublish. In each conversation,
+   * the next sender removes its keys. If the device was stolen, first end its PDS session.
    */
-  removeDevice(deviceId: string): Promise<void> {
-    return this.#backend.call('removeDevice', deviceId)
+  async removeDevice(deviceId: string): Promise<void> {
+    await this.#backend.call('removeDevice', checkListedDeviceId(deviceId))
   }
 
   /** Adds a listener, and returns a function that removes it. */
@@ -122,6 +155,12 @@ export class Catbird {
     switch (event.kind) {
       case 'info':
         return this.#update(event.info)
+      case 'gap':
+        return conversation && this.#emit('gap', conversation, event.gap)
+      case 'signedOut':
+        if (this.#signedOut !== event.signedOut) this.#emit('signedOut', event.signedOut)
+        this.#signedOut = event.signedOut
+        return
       case 'read':
         return conversation && this.#emit('read', conversation, event.seq)
       case 'typing':

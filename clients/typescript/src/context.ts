@@ -1,6 +1,9 @@
 import type { Api } from './api.js'
 import type { Lifetime } from './async.js'
-import type { DeviceKey, Engine, Signer } from './engine.js'
+import type { Engine, Signer } from './engine.js'
+import type { KeyPackages } from './keypackages.js'
+import type { Lookups } from './lookups.js'
+import type { Registration } from './registration.js'
 import type { Records } from './store.js'
 import type { DeviceEvent } from './types.js'
 
@@ -13,9 +16,14 @@ export interface Context {
   signer: Signer
   /** Whether the device is connected and receives live events. */
   online: boolean
-  /** Calls Identity.verify. Throws IdentityUnavailable. */
-  verify(device: DeviceKey): Promise<boolean>
+  lookups: Lookups
   emit(event: DeviceEvent): void
   /** Emits an error event for a failure in background work. */
   report(error: unknown, convoId?: string): void
+}
+
+/** The dependencies of a conversation. */
+export interface WorkerContext extends Context {
+  keyPackages: KeyPackages
+  registration: Registration
 }

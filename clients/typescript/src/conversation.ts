@@ -1,9 +1,11 @@
 import { Deferred } from './async.js'
-import { fromUtf8, randomId, toUtf8 } from './bytes.js'
+import { fromUtf8, randomId } from './bytes.js'
 import { CatbirdError, ignore } from './errors.js'
+import { checkChangeId, checkContent, checkCount, checkDid, checkDids } from './input.js'
 import type { Backend, ConversationInfo, Intent, Message } from './types.js'
 
 const TYPING_INTERVAL_MS = 2000
+const MAX_ADDED = 50
 
 /** @internal */
 export interface Owner {
@@ -43,12 +45,9 @@ export class Conversation {
    * Encrypts and sends a message. To repeat the call safely after a crash, pass an `id`: if one of
    * the last 200 changes has the same id, the call returns that change's outcome.
    */
-  send(content: string | Uint8Array, options: { id?: string } = {}): Promise<void> {
+  async send(content: string | Uint8Array, options: { id?: string } = {}): Promise<void> {
     this.#lastTyping = 0
-    return this.#change(
-      { kind: 'send', data: typeof content === 'string' ? toUtf8(content) : new Uint8Array(content) },
-      options.id,
-    )
+    await this.#change({ kind: 'send', data: checkContent(content) }, checkChangeId(options.id ?? randomId()))
   }
 
   /**
@@ -56,6 +55,7 @@ export class Conversation {
    * It ends when the conversation is removed or replaced, the client closes, or the signal aborts.
    */
   async *messages({ from = 0, signal }: { from?: number; signal?: AbortSignal } = {}): AsyncGenerator<Message, void> {
+    checkCount('from', from)
     let changed = new Deferred()
     const wake = () => changed.resolve()
     this.#readers.add(wake)
@@ -84,13 +84,14 @@ export class Conversation {
   }
 
   /** Adds up to 50 accounts with all their devices. Existing members are skipped. */
-  add(...dids: string[]): Promise<void> {
-    return this.#change({ kind: 'add', dids })
+  async add(...dids: string[]): Promise<void> {
+    await this.#change({ kind: 'add', dids: checkDids(dids, MAX_ADDED, this.#info.members) })
   }
 
   /** Removes an account with all its devices. */
-  remove(did: string): Promise<void> {
-    return did === this.#owner.did ? this.leave() : this.#change({ kind: 'remove', did })
+  async remove(did: string): Promise<void> {
+    const target = checkDid(did, { fragment: true })
+    await (target === this.#owner.did ? this.leave() : this.#change({ kind: 'remove', did: target }))
   }
 
   /** Leaves with all devices of the account, or declines an invitation. Stored messages stay readable. */
@@ -103,7 +104,7 @@ export class Conversation {
     return this.#owner.call('accept', this.id)
   }
 
-  /** Replaces this device's encryption keys in the group. Call it regularly for post-compromise security. */
+  /** Replaces this device's encryption keys in the group now. The client also does that at least once a week. */
   updateKeys(): Promise<void> {
     return this.#change({ kind: 'updateKeys' })
   }
@@ -116,8 +117,8 @@ export class Conversation {
   }
 
   /** Marks the messages up to `seq` as read, by default all that this device has received. */
-  markRead(seq?: number): Promise<void> {
-    return this.#owner.call('markRead', this.id, seq)
+  async markRead(seq?: number): Promise<void> {
+    await this.#owner.call('markRead', this.id, seq === undefined ? seq : checkCount('seq', seq))
   }
 
   /** Shows others that the user is typing. Call it on every keystroke: it sends at most every two seconds. */

@@ -1,12 +1,14 @@
-import { Api } from './api.js'
-import { Deferred, Lifetime, Task } from './async.js'
+import { Api, type ConvoView } from './api.js'
+import { Deferred, Lifetime, Task, within } from './async.js'
 import { fromBase64, fromUtf8, importKey, seal, toBase64, toUtf8, unseal } from './bytes.js'
-import type { Context } from './context.js'
-import type { DeviceKey, Group, Signer } from './engine.js'
+import type { Context, WorkerContext } from './context.js'
+import type { Group, Signer } from './engine.js'
 import { CatbirdError, hasCode, ignore, toData, toError } from './errors.js'
-import type { IdentityStore } from './identity.js'
 import { KeyPackages } from './keypackages.js'
-import { Records } from './store.js'
+import { Lookups } from './lookups.js'
+import { migrate } from './migrations.js'
+import { Registration } from './registration.js'
+import { Records, STORE_TIMEOUT_MS } from './store.js'
 import { subscribe, type ServerEvent } from './subscription.js'
 import { tsMls } from './tsmls.js'
 import type { Backend, Change, DeviceEvent, Operations, Options, Result } from './types.js'
@@ -15,34 +17,34 @@ import { Worker } from './worker.js'
 // Typing indicators are not MLS messages, because each would use up a generation of the ratchet.
 const ephemeralKey = async (group: Group) => importKey(await group.exportSecret('blue.catbird.mls.ephemeral'))
 const TYPING = 'typing'
+// With more changed conversations than this, listing all of them needs fewer requests.
+const MAX_FETCHED_SINGLY = 100
 
 /** Owns the store and the connection, and routes calls and events to the workers of conversations. */
 export class Device implements Operations, Backend {
   readonly #workers = new Map<string, Worker>()
-  readonly #keyPackages: KeyPackages
   readonly #list = new Task(
     () => this.#fetchConversations(),
     error => this.context.report(error),
   )
-  #connections = 0
-  #listedConnections = 0
+  /** The conversations to fetch, or undefined if events may have been lost and all of them must be listed. */
+  #changed?: Set<string>
   #closed?: Promise<void>
 
-  private constructor(private readonly context: Context) {
-    this.#keyPackages = new KeyPackages(context)
-  }
+  private constructor(private readonly context: WorkerContext) {}
 
   static async open(options: Options, emit: (event: DeviceEvent) => void): Promise<Device> {
     const key = options.storeKey instanceof Uint8Array ? await importKey(options.storeKey) : options.storeKey
     const lifetime = new Lifetime()
-    const store = await options.store.open().catch(error => Promise.reject(toError(error, 'StoreFailed')))
+    const store = await openStore(options)
     const records = new Records(store, lifetime, key)
     try {
       const device = new Device(await createContext(options, lifetime, records, emit))
-      await device.#load(options)
+      await device.#load()
       device.#closed = device.#run()
       return device
     } catch (error) {
+      lifetime.end(toError(error))
       await records.close()
       throw toError(error)
     }
@@ -61,11 +63,13 @@ export class Device implements Operations, Backend {
   async announce() {
     for (const worker of this.#workers.values()) worker.state.announce()
     this.context.emit({ kind: 'online', online: this.context.online })
+    this.context.emit({ kind: 'signedOut', signedOut: this.context.api.session.signedOut })
   }
 
   async change(convoId: string, change: Change) {
     if (change.kind !== 'create') return this.#worker(convoId).outbox.add(change)
-    const worker = await this.#ensureWorker(convoId)
+    await this.#ensureWorkers([convoId])
+    const worker = this.#worker(convoId)
     try {
       await worker.outbox.add(change)
     } catch (error) {
@@ -85,6 +89,7 @@ export class Device implements Operations, Backend {
   async accept(convoId: string) {
     await this.context.api.call('acceptConvo', { convoId })
     await this.#worker(convoId).state.updateInfo({ accepted: true })
+    this.#worker(convoId).task.wake()
   }
 
   async markRead(convoId: string, seq = this.#worker(convoId).state.current.seq) {
@@ -99,36 +104,40 @@ export class Device implements Operations, Backend {
   }
 
   async devices() {
-    return (await this.context.api.call('getDevices', {})).devices.map(d => d.deviceId)
+    return (await this.listDevices()).map(d => d.deviceId)
+  }
+
+  listDevices() {
+    return this.context.registration.account.listDevices()
   }
 
   async removeDevice(deviceId: string) {
-    await this.context.api.call('removeDevice', { deviceId })
-    for (const worker of this.#workers.values()) worker.roster.invalidate()
+    try {
+      await this.context.registration.removeDevice(deviceId)
+    } finally {
+      for (const worker of this.#workers.values()) worker.roster.invalidate()
+    }
   }
 
-  async #load({ identity }: Options): Promise<void> {
-    const { api, records, signer } = this.context
-    await this.#keyPackages.load()
-    if (!(await records.get('registered'))) {
-      await identity.publish?.(publicPart(signer)).catch(error => Promise.reject(toError(error, 'IdentityUnavailable')))
-      await this.#keyPackages.publish()
-      await records.set('registered', true)
-    }
-    api.registered = true
+  async #load(): Promise<void> {
+    const { keyPackages, records, registration } = this.context
+    await keyPackages.load()
+    await registration.load()
     for (const id of (await records.get<string[]>('conversations')) ?? []) await this.#addWorker(id).state.load()
   }
 
   /** Runs until the lifetime ends, and then releases the store. */
   async #run(): Promise<void> {
-    const { api, lifetime, records, report, emit } = this.context
-    void subscribe(api, lifetime, event => this.#receive(event), report)
+    const { keyPackages, lifetime, records, registration, emit } = this.context
+    void subscribe(this.context, event => this.#receive(event))
+    registration.repairRecord.wake()
     for (const worker of this.#workers.values()) worker.task.wake()
 
     const ended = new Deferred()
     await lifetime.during(() => ended.promise, ended.resolve)
     this.#list.stop()
-    this.#keyPackages.refill.stop()
+    keyPackages.refill.stop()
+    registration.repairRecord.stop()
     for (const worker of this.#workers.values()) worker.task.stop()
     await records.close().catch(error => emit({ kind: 'error', error: toData(toError(error, 'StoreFailed')) }))
     if (!hasCode(lifetime.reason, 'Closed')) emit({ kind: 'failed', error: toData(lifetime.reason) })
@@ -138,7 +147,7 @@ export class Device implements Operations, Backend {
     if (event.kind === 'ready' || event.kind === 'disconnected') return this.#setOnline(event.kind === 'ready')
     if (!('convoId' in event)) return
     const worker = this.#workers.get(event.convoId)
-    if (!worker) return this.#list.wake()
+    if (!worker) return this.#fetchLater(event.convoId)
     switch (event.kind) {
       case 'message': {
         const { seq, ciphertext } = event.message
@@ -151,7 +160,7 @@ export class Device implements Operations, Backend {
       case 'convo':
       case 'welcome':
         worker.checkMembers()
-        return this.#list.wake()
+        return this.#fetchLater(worker.id)
       case 'read':
         return this.context.emit({ kind: 'read', convoId: worker.id, seq: event.seq })
       case 'ephemeral':
@@ -170,35 +179,80 @@ export class Device implements Operations, Backend {
   #setOnline(online: boolean): void {
     if (this.context.lifetime.reason) return
     this.context.online = online
+    this.context.api.interruptions++
     this.context.emit({ kind: 'online', online })
     if (!online) return
-    this.#connections++
     for (const worker of this.#workers.values()) worker.roster.invalidate()
+    this.#changed = undefined
     this.#list.wake()
-    this.#keyPackages.refill.wake()
+    this.context.keyPackages.check()
+  }
+
+  #fetchLater(convoId: string): void {
+    if (this.#changed && this.#changed.add(convoId).size > MAX_FETCHED_SINGLY) this.#changed = undefined
+    this.#list.wake()
   }
 
   async #fetchConversations(): Promise<void> {
-    // Member lists are expensive, and only needed when events may have been lost.
-    const connections = this.#connections
-    const members = connections !== this.#listedConnections
+    const changed = this.#changed
+    this.#changed = new Set()
+    try {
+      let allKnown = changed !== undefined
+      if (!changed) await this.#listAll()
+      for (const convoId of changed ?? []) {
+        await this.#fetchPage({ convoId })
+        allKnown &&= this.#workers.has(convoId)
+      }
+      if (!allKnown) await this.#findPastInvitations()
+    } catch (error) {
+      this.#changed = undefined
+      throw error
+    }
+  }
+
+  async #listAll(): Promise<void> {
     const unlisted = new Set([...this.#workers.values()].filter(w => w.state.current.info.status !== 'removed'))
     let cursor: string | undefined
     do {
-      const page = await this.context.api.call('getConvos', { limit: 100, members, cursor })
-      for (const view of page.conversations) {
-        const worker = await this.#ensureWorker(view.id)
-        unlisted.delete(worker)
-        await worker.observe(view)
-        // Consent carries over to the successor of a conversation.
-        if (!view.accepted && view.replaces && this.#workers.get(view.replaces)?.state.current.info.accepted) {
-          await this.accept(view.id).catch(ignore('NotMember', 'ConvoReplaced'))
-        }
-      }
+      const page = await this.#fetchPage({ limit: 100, cursor })
+      for (const view of page.conversations) unlisted.delete(this.#worker(view.id))
       cursor = page.cursor
     } while (cursor)
     for (const worker of unlisted) worker.checkMembers()
-    this.#listedConnections = connections
+  }
+
+  async #fetchPage(query: { convoId?: string; limit?: number; cursor?: string }) {
+    const { interruptions } = this.context.api
+    const page = await this.context.api.call('getConvos', query)
+    await this.#ensureWorkers(page.conversations.map(view => view.id))
+    for (const view of page.conversations) await this.#observe(view, interruptions)
+    return page
+  }
+
+  async #observe(view: ConvoView, interruptions: number): Promise<void> {
+    const worker = this.#worker(view.id)
+    const { info, anchor } = worker.state.current
+    // Consent carries over to the successor of a conversation. It also holds if a restore has undone it, which is
+    // the case unless the account was added again after the last entry that this device has read.
+    const joinedAt = view.members?.find(member => member.did === this.context.signer.did)?.joinedAt
+    const undone = info.accepted && joinedAt !== undefined && joinedAt <= (anchor?.createdAt ?? '')
+    const inherited = view.replaces !== undefined && this.#workers.get(view.replaces)?.state.current.info.accepted
+    await worker.observe(view, interruptions)
+    if (!view.accepted && (undone || inherited)) await this.accept(view.id).catch(ignore('NotMember', 'ConvoReplaced'))
+  }
+
+  /** Finds the conversations to which the account was added, and from which it was removed, while this device was away. */
+  async #findPastInvitations(): Promise<void> {
+    const { api, signer } = this.context
+    let cursor: string | undefined
+    do {
+      const page = await api.call('getWelcomes', { deviceId: signer.deviceId, former: true, limit: 100, cursor })
+      const ids = page.welcomes.map(welcome => welcome.convoId)
+      const past = ids.filter(id => (this.#workers.get(id)?.state.current.info.status ?? 'removed') === 'removed')
+      await this.#ensureWorkers(past)
+      for (const id of past) this.#worker(id).checkMembers()
+      cursor = page.cursor
+    } while (cursor)
   }
 
   #worker(id: string): Worker {
@@ -208,17 +262,15 @@ export class Device implements Operations, Backend {
   }
 
   #addWorker(id: string): Worker {
-    const worker = new Worker(this.context, this.#keyPackages, this, id)
+    const worker = new Worker(this.context, this, id)
     this.#workers.set(id, worker)
     return worker
   }
 
-  async #ensureWorker(id: string): Promise<Worker> {
-    if (!this.#workers.has(id)) {
-      this.#addWorker(id)
-      await this.#saveIndex()
-    }
-    return this.#worker(id)
+  async #ensureWorkers(ids: string[]): Promise<void> {
+    const known = this.#workers.size
+    for (const id of ids) if (!this.#workers.has(id)) this.#addWorker(id)
+    if (this.#workers.size > known) await this.#saveIndex()
   }
 
   #saveIndex(): Promise<void> {
@@ -226,44 +278,41 @@ export class Device implements Operations, Backend {
   }
 }
 
-const publicPart = ({ did, deviceId, signatureKey }: DeviceKey): DeviceKey => ({
-  did,
-  deviceId,
-  signatureKey: signatureKey.slice(),
-})
+async function openStore({ store }: Options) {
+  const opening = store.open()
+  try {
+    return await within(STORE_TIMEOUT_MS, opening)
+  } catch (error) {
+    opening.then(late => late.close()).catch(() => {}) // A store that opens after the timeout must not stay locked.
+    throw toError(error, 'StoreFailed')
+  }
+}
 
 async function createContext(
   options: Options,
   lifetime: Lifetime,
   records: Records,
   emit: Context['emit'],
-): Promise<Context> {
+): Promise<WorkerContext> {
+  await migrate(records, options)
   const engine = options.engine ?? (await tsMls())
-  let signer = await records.get<Signer>('signer')
+  let signer = await records.get<Signer>('device')
   if (signer === undefined) {
     signer = await engine.createSigner(options.did, options.deviceId)
-    await records.set('signer', signer)
-  }
-  if (signer.did !== options.did || signer.deviceId !== options.deviceId) {
-    throw new CatbirdError('StoreFailed', `the store belongs to ${signer.did}#${signer.deviceId}`)
-  }
-  const identityStore: IdentityStore = {
-    get: key => records.get(`identity/${key}`),
-    set: (key, value) => records.set(`identity/${key}`, value),
+    await records.set('device', signer)
   }
 
+  // Queued changes outlast a sign-out, but only the user can end it.
   function report(error: unknown, convoId?: string) {
-    if (!lifetime.reason) emit({ kind: 'error', convoId, error: toData(error) })
+    const data = toData(error)
+    if (!lifetime.reason)
+      emit({ kind: 'error', convoId, error: { ...data, temporary: data.temporary && data.code !== 'SignedOut' } })
   }
 
-  async function verify(device: DeviceKey) {
-    const name = `${device.did}#${device.deviceId}`
-    const trusted = await options.identity.verify(publicPart(device), identityStore).catch(cause => {
-      throw new CatbirdError('IdentityUnavailable', `cannot verify ${name}: ${cause}`, { cause })
-    })
-    if (!trusted) report(new CatbirdError('UntrustedDevice', `the key of ${name} is not trusted`))
-    return trusted
-  }
-
-  return { api: new Api(options, lifetime), engine, lifetime, records, signer, online: false, emit, report, verify }
+  const api = new Api(options, lifetime)
+  api.session.onChange = () => emit({ kind: 'signedOut', signedOut: api.session.signedOut })
+  const lookups = new Lookups(options.identity, { lifetime, records, report })
+  const context: Context = { api, engine, lifetime, lookups, records, signer, online: false, emit, report }
+  const keyPackages = new KeyPackages(context)
+  return Object.assign(context, { keyPackages, registration: new Registration(context, options, keyPackages) })
 }

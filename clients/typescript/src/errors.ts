@@ -4,12 +4,18 @@ export type ClientErrorCode =
   | 'DeviceRemoved' // The account has removed this device.
   | 'GroupBroken' // The device cannot join the MLS group. See Conversation.replace.
   | 'IdentityUnavailable' // Identity.verify or Identity.publish threw an error.
+  | 'InvalidKeyPackage' // The device that the message names was left out, because its key package is faulty.
   | 'InvalidMessage' // An entry of the log cannot be processed.
+  | 'InvalidRequest' // The message names an invalid argument.
   | 'NetworkError'
   | 'NoKeyPackages' // The account has no trusted device that can be added.
+  | 'OutcomeUnknown' // The response was lost, and the message would have expired by now. It is not sent again.
   | 'QueueFull'
+  | 'SignedOut' // The user must sign in again. Queued changes are kept.
   | 'StoreFailed' // The store cannot be read or written, or the key is wrong.
   | 'StoreLocked' // Another process uses the store.
+  | 'StoreTooNew' // A later version of this package has written the store. It was not changed.
+  | 'TokenUnavailable' // Options.token threw an error or did not return.
   | 'Unexpected'
   | 'UntrustedDevice' // Identity.verify has rejected a device.
 

@@ -1,5 +1,6 @@
 import { equal, sha256, toBase64, toUtf8 } from './bytes.js'
 import type { DeviceKey } from './engine.js'
+import { parseObject, readText } from './http.js'
 
 /**
  * Decides which devices belong to an account. The client never encrypts a message to a rejected
@@ -8,11 +9,14 @@ import type { DeviceKey } from './engine.js'
 export interface Identity {
   /**
    * Reports whether the key belongs to the device. A conversation remembers an accepted key while
-   * it is in the group. Throw if the key cannot be checked: sending then fails, and receiving waits.
+   * it is in the group. Throw if the key cannot be checked now: the client holds the device's messages
+   * and tries again. A call that takes more than 30 seconds counts as failed.
    */
   verify(device: DeviceKey, store: IdentityStore): Promise<boolean>
-  /** Publishes the key of this device before its first use. It may be called again after a crash. */
+  /** Publishes the key of this device before its first use, and again whenever verify rejects that key. */
   publish?(device: DeviceKey): Promise<void>
+  /** Withdraws the key of a device that was removed or could not register. */
+  unpublish?(device: Omit<DeviceKey, 'signatureKey'>): Promise<void>
 }
 
 /** A part of the device's store that is reserved for the Identity. */
@@ -48,6 +52,8 @@ export type DeviceRecord = { $type: typeof COLLECTION; signatureKey: { $bytes: s
 export interface RepositoryOptions {
   /** Calls com.atproto.repo.putRecord on the user's PDS with this JSON input. */
   putRecord(input: { repo: string; collection: string; rkey: string; record: DeviceRecord }): Promise<unknown>
+  /** Calls com.atproto.repo.deleteRecord. Without it, the records of removed devices stay in the repository. */
+  deleteRecord?(input: { repo: string; collection: string; rkey: string }): Promise<unknown>
   /** Default: https://plc.directory. */
   plcDirectory?: string
   /** Other accounts control which hosts are contacted. On a server, pass a fetch that rejects private addresses. */
@@ -57,6 +63,9 @@ export interface RepositoryOptions {
 /**
  * Accepts a device if the record blue.catbird.mls.device/<deviceId> in its account's repository
  * has the same key. It trusts the DID directory and the account's PDS, over HTTPS.
+ *
+ * Only the PDS's RecordNotFound or another key rejects a device. Any other response, such as that
+ * for a deactivated account, means that the key cannot be checked now.
  */
 export function repositoryIdentity(options: RepositoryOptions): Identity {
   const { fetch = globalThis.fetch, plcDirectory = 'https://plc.directory' } = options
@@ -68,15 +77,10 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
       cache: 'no-store',
       signal: AbortSignal.timeout(LOOKUP_TIMEOUT_MS),
     })
-    let text = ''
-    const write = (chunk: string) => {
-      text += chunk
-      if (text.length > MAX_RESPONSE_LENGTH) throw new Error(`the response of ${url} is too large`)
-    }
-    await response.body?.pipeThrough(new TextDecoderStream()).pipeTo(new WritableStream({ write }))
-    if ([400, 404, 410].includes(response.status)) return undefined // A PDS returns 400 for a missing record.
-    if (!response.ok) throw new Error(`${url} returned ${response.status}`)
-    return JSON.parse(text)
+    const json = parseObject(await readText(response, MAX_RESPONSE_LENGTH))
+    if (response.ok && json) return json as T
+    if (response.status < 500 && json?.error === 'RecordNotFound') return undefined
+    throw new Error(`${url} returned ${response.status} ${JSON.stringify(json?.error ?? '').slice(0, 80)}`)
   }
 
   async function findPds(did: string): Promise<string | undefined> {
@@ -85,8 +89,11 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
     const document = await lookUp<{ id: string; service?: { id: string; serviceEndpoint: string }[] }>(
       method === 'plc' ? new URL(`/${did}`, plcDirectory) : `https://${id}/.well-known/did.json`,
     )
-    if (document?.id !== did) return undefined
-    return document.service?.find(s => s.id === '#atproto_pds' || s.id === `${did}#atproto_pds`)?.serviceEndpoint
+    if (!document?.id) throw new Error(`the response for ${did} is not a DID document`)
+    if (document.id !== did) return undefined
+    const pds = document.service?.find(s => s.id === '#atproto_pds' || s.id === `${did}#atproto_pds`)
+    if (!pds) throw new Error(`the document of ${did} names no PDS`)
+    return pds.serviceEndpoint
   }
 
   return {
@@ -97,6 +104,7 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
       const found = await lookUp<{ value?: Partial<DeviceRecord> }>(
         new URL(`/xrpc/com.atproto.repo.getRecord?${query}`, pds),
       )
+      if (found && !found.value) throw new Error(`the response of ${pds} is not a record`)
       const key = found?.value?.signatureKey?.$bytes
       return key === encodeKey(signatureKey) || key === toBase64(signatureKey)
     },
@@ -108,6 +116,10 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
         createdAt: new Date().toISOString(),
       }
       await options.putRecord({ repo: did, collection: COLLECTION, rkey: deviceId, record })
+    },
+
+    async unpublish({ did, deviceId }) {
+      await options.deleteRecord?.({ repo: did, collection: COLLECTION, rkey: deviceId })
     },
   }
 }

@@ -1,8 +1,8 @@
 import { Task } from './async.js'
-import { fromBase64, randomId, sha256, toBase64 } from './bytes.js'
+import { equal, randomId, sha256, toBase64 } from './bytes.js'
 import type { Context } from './context.js'
 import type { KeyPackage } from './engine.js'
-import { CatbirdError } from './errors.js'
+import { nameOf } from './lookups.js'
 
 const SUPPLY = 10
 const RENEW_BEFORE_MS = 30 * 86_400_000
@@ -14,10 +14,16 @@ type Stored = KeyPackage & { hash: string; lastResort: boolean }
 /** Keeps the server supplied with this device's key packages, and holds their private keys. */
 export class KeyPackages {
   readonly refill = new Task(
-    () => this.publish(),
+    () => this.#refill(),
     error => this.context.report(error),
   )
   stored: Stored[] = []
+  /** The number of packages to replace, or undefined if only the server's list can tell. */
+  #used?: number
+  /** The packages that the server was last known to offer. One that it had already handed out was replaced then. */
+  #offered = new Set<string>()
+  readonly #valid = new WeakSet<Stored>()
+  #last: Promise<unknown> = Promise.resolve()
 
   constructor(private readonly context: Context) {}
 
@@ -25,68 +31,102 @@ export class KeyPackages {
     this.stored = (await this.context.records.get('keyPackages')) ?? []
   }
 
-  async publish(): Promise<void> {
+  /** Calls publish() in the background. */
+  check(): void {
+    this.#used = undefined
+    this.refill.wake()
+  }
+
+  /** Compares the server's packages with the stored ones, replaces them if one is faulty, and fills the supply. */
+  publish(): Promise<void> {
+    return this.#inTurn(async () => {
+      const { api, signer } = this.context
+      const { keyPackages: listed } = await api.call('listKeyPackages', { deviceId: signer.deviceId })
+      let replace = false
+      for (const { keyPackageHash } of listed) replace ||= !(await this.#isValid(keyPackageHash))
+      const usable = replace ? [] : listed.filter(k => Date.parse(k.expires) > api.session.now() + RENEW_BEFORE_MS)
+      this.#offered = new Set(usable.map(k => k.keyPackageHash))
+      const dropped = this.stored.filter(s => !listed.some(k => k.keyPackageHash === s.hash)).slice(0, -MAX_RETIRED)
+      this.stored = this.stored.filter(s => !dropped.includes(s))
+      await this.#upload(SUPPLY - usable.filter(k => !k.lastResort).length, !usable.some(k => k.lastResort), replace)
+    })
+  }
+
+  /** Deletes the private keys of a package that was used to join, unless it is a last-resort package. */
+  async consume(hash: string): Promise<void> {
+    const used = this.stored.find(k => k.hash === hash)
+    if (!used) return
+    if (used.lastResort) return this.check()
+    await this.#save(this.stored.filter(k => k !== used))
+    if (this.#offered.delete(hash) && this.#used !== undefined) this.#used++
+    this.refill.wake()
+  }
+
+  async #refill(): Promise<void> {
+    const used = this.#used
+    this.#used = 0
+    try {
+      if (used === undefined) await this.publish()
+      else await this.#inTurn(() => this.#upload(used, false, false))
+    } catch (error) {
+      this.#used = undefined
+      throw error
+    }
+  }
+
+  /** A package is faulty if its private key was lost, or if it was made with a wrong clock or another identity. */
+  async #isValid(hash: string): Promise<boolean> {
     const { api, engine, signer } = this.context
-    const { deviceId } = signer
-    const { keyPackages: listed } = await api.call('listKeyPackages', { deviceId })
-    // Packages without a private key are left over from a store that was lost.
-    const replace = listed.some(k => !this.stored.some(s => s.hash === k.keyPackageHash))
-    const usable = replace ? [] : listed.filter(k => Date.parse(k.expires) > Date.now() + RENEW_BEFORE_MS)
+    const stored = this.stored.find(k => k.hash === hash)
+    if (!stored) return false
+    if (this.#valid.has(stored)) return true
+    const now = api.session.now()
+    for (const time of [now, now + RENEW_BEFORE_MS]) {
+      if ((await engine.checkKeyPackages?.([stored.message], { now: time }))?.[0]) return false
+    }
+    const owner = engine.keyPackageOwner(stored.message)
+    if (nameOf(owner) !== nameOf(signer) || !equal(owner.signatureKey, signer.signatureKey)) return false
+    this.#valid.add(stored)
+    return true
+  }
+
+  async #upload(count: number, lastResort: boolean, replace: boolean): Promise<void> {
+    const { api, engine, signer } = this.context
     const created: Stored[] = []
     const create = async (lastResort: boolean) => {
-      const keyPackage = await engine.createKeyPackage(signer)
+      const keyPackage = await engine.createKeyPackage(signer, api.session.now())
       created.push({ ...keyPackage, lastResort, hash: await sha256(keyPackage.message) })
     }
-    for (let n = usable.filter(k => !k.lastResort).length; n < SUPPLY; n++) await create(false)
-    if (!usable.some(k => k.lastResort)) await create(true)
+    while (created.length < count) await create(false)
+    if (lastResort) await create(true)
     if (created.length === 0) return
 
-    const dropped = this.stored.filter(s => !listed.some(k => k.keyPackageHash === s.hash)).slice(0, -MAX_RETIRED)
-    await this.#save([...this.stored.filter(s => !dropped.includes(s)), ...created])
+    for (const keyPackage of created) {
+      this.#valid.add(keyPackage)
+      this.#offered.add(keyPackage.hash)
+    }
+    await this.#save([...this.stored, ...created])
     const keyPackages = created.map(k => ({
       keyPackage: toBase64(k.message),
       cipherSuite: engine.cipherSuite,
       lastResort: k.lastResort,
     }))
-    await api.call('publishKeyPackages', { deviceId, keyPackages, replace, idempotencyKey: randomId() })
+    await api.call('publishKeyPackages', {
+      deviceId: signer.deviceId,
+      keyPackages,
+      replace,
+      idempotencyKey: randomId(),
+    })
   }
 
-  /** Deletes the private keys of a package that was used to join, unless it is a last-resort package. */
-  async consume(hash: string): Promise<void> {
-    await this.#save(this.stored.filter(k => k.lastResort || k.hash !== hash))
-    this.refill.wake()
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const result = this.#last.then(work)
+    this.#last = result.catch(() => {})
+    return result
   }
 
   #save(stored: Stored[]): Promise<void> {
     this.stored = stored
     return this.context.records.set('keyPackages', stored)
-  }
-}
-
-/** Returns a key package for each trusted device of `dids` except this one. Throws if a `required` DID has none. */
-export async function fetchKeyPackages(context: Context, dids: string[], required: string[]) {
-  const { api, engine, signer } = context
-  const { keyPackages } = await api.call('getKeyPackages', { dids, cipherSuite: engine.cipherSuite })
-  const messages: Uint8Array[] = []
-  const hashes: { did: string; hash: string }[] = []
-  for (const { did, deviceId, keyPackage, keyPackageHash } of keyPackages) {
-    if (!dids.includes(did) || (did === signer.did && deviceId === signer.deviceId)) continue
-    const message = fromBase64(keyPackage)
-    const owner = ownerOf(context, message)
-    if (owner?.did !== did || owner.deviceId !== deviceId || !(await context.verify(owner))) continue
-    messages.push(message)
-    hashes.push({ did, hash: keyPackageHash })
-  }
-  const missing = required.filter(did => !hashes.some(h => h.did === did))
-  if (missing.length > 0)
-    throw new CatbirdError('NoKeyPackages', `no trusted device was found for ${missing.join(', ')}`)
-  return { messages, hashes }
-}
-
-function ownerOf({ engine }: Context, keyPackage: Uint8Array) {
-  try {
-    return engine.keyPackageOwner(keyPackage)
-  } catch {
-    return undefined // One faulty device must not prevent adding the account's other devices.
   }
 }

@@ -1,106 +1,189 @@
-import type { Entry } from './api.js'
-import { equal, fromBase64 } from './bytes.js'
-import type { Context } from './context.js'
-import type { Group } from './engine.js'
-import { ignore, toError } from './errors.js'
-import type { Outbox } from './outbox.js'
-import type { Roster } from './roster.js'
-import type { Patch, Pending, State } from './state.js'
+import type { ConvoView, Entry, Page, Period } from './api.js'
+import { fromBase64 } from './bytes.js'
+import type { WorkerContext } from './context.js'
+import type { Entries } from './entries.js'
+import { ignore } from './errors.js'
+import { whileMember } from './gaps.js'
+import { parseHeader } from './header.js'
+import type { Holds } from './holds.js'
+import { contradicts, rewind } from './rewind.js'
+import type { State } from './state.js'
 
 const MAX_BUFFERED = 100
+/** A new device reads this many entries before its own commit, to see whether it has already missed a message. */
+const NEW_DEVICE_LOOKBACK = 10
 
-/** Applies the server's log to a conversation, in order and exactly once. */
+/**
+ * Reads the server's log into a conversation, in order and exactly once.
+ *
+ * The server's database may have been restored whenever contact with it was interrupted. So the next read
+ * starts at the last entry that the device has, and the device goes on only if that entry is unchanged.
+ */
 export class Log {
   readonly #buffer = new Map<number, Entry>()
   #lastSeq = 0
+  /** The value of api.interruptions at which the log was last found to agree with the device. */
+  #confirmedAt = -1
+  #suspect = false
 
   constructor(
-    private readonly context: Context,
+    private readonly context: WorkerContext,
     private readonly state: State,
-    private readonly roster: Roster,
-    private readonly outbox: Outbox,
+    private readonly entries: Entries,
+    private readonly holds: Holds,
   ) {}
+
+  /** The end of the log, as far as the device has been told. */
+  get lastSeq(): number {
+    return this.#lastSeq
+  }
 
   /** Records that the log has reached `seq`. Passing the entry saves a request. */
   notify(seq: number, entry?: Entry): void {
+    const { seq: read, anchor } = this.state.current
+    if (entry && seq <= read && entry.createdAt > (anchor?.createdAt ?? '')) this.doubt()
     this.#lastSeq = Math.max(this.#lastSeq, seq)
-    if (entry && this.#buffer.size < MAX_BUFFERED) this.#buffer.set(seq, entry)
+    if (entry && this.#confirmed && this.#buffer.size < MAX_BUFFERED) this.#buffer.set(seq, entry)
+  }
+
+  /** Compares the end of the log with a view that was requested when api.interruptions had the given value. */
+  observe({ lastSeq, lastEntryAt }: ConvoView, interruptions: number): void {
+    const { seq, anchor } = this.state.current
+    if (lastSeq > seq || seq === 0) return this.notify(lastSeq)
+    if (lastSeq !== seq || anchor?.seq !== seq || anchor.createdAt !== lastEntryAt) return this.doubt()
+    if (!this.#suspect && !this.#confirmed) this.#confirm(interruptions)
+  }
+
+  /** Makes the next catchUp() compare the log with the device's state. */
+  doubt(): void {
+    this.#suspect = true
   }
 
   /** Applies the entries that notify() has announced. */
   async catchUp(): Promise<void> {
-    while (this.state.current.group && this.state.current.seq < this.#lastSeq) {
-      const entry = this.#buffer.get(this.state.current.seq + 1)
-      await (entry ? this.#apply(this.state.current.group, entry) : this.fetch())
+    const { state } = this
+    if (this.#suspect) await this.fetch()
+    while (state.current.group && state.current.seq < this.#lastSeq) {
+      const entry = this.#confirmed ? this.#buffer.get(state.current.seq + 1) : undefined
+      await (entry ? this.entries.apply(entry) : this.fetch())
     }
     this.#buffer.clear()
   }
 
-  /** Fetches and applies all new entries. */
-  async fetch(): Promise<void> {
+  /** Like catchUp, but also makes sure that the log agrees with the device. Call it before writing to the log. */
+  async confirm(): Promise<void> {
+    if (!this.#confirmed && this.state.current.seq > 0) this.doubt()
+    await this.catchUp()
+  }
+
+  /** Fetches and applies new entries for as long as the device has their keys. */
+  fetch(): Promise<void> {
+    return this.#read(() => this.state.current.group !== undefined)
+  }
+
+  /** Records what the device has missed before `seq`, where it gets new keys. It stops early if the log was restored. */
+  async skipTo(seq: number): Promise<boolean> {
     const { context, state } = this
-    const announced = this.#lastSeq
-    for (let more = true; more && state.current.group;) {
-      const page = await context.api
-        .call('getMessages', { convoId: state.id, sinceSeq: state.current.seq, limit: 100, markRead: false })
-        .catch(ignore('NotMember', 'ConvoNotFound'))
-      for (const entry of page?.messages ?? []) {
-        if (state.current.group) await this.#apply(state.current.group, entry)
+    if (state.current.seq === 0 && seq > NEW_DEVICE_LOOKBACK) {
+      const [entry] = (await this.#page(seq - NEW_DEVICE_LOOKBACK, 1)).messages
+      if (entry && entry.seq < seq && Date.parse(entry.createdAt) < context.registration.since)
+        await state.update({ seq: entry.seq, anchor: { seq: entry.seq, createdAt: entry.createdAt } })
+    }
+    const { loss } = state.current
+    if (state.current.seq < seq - 1) await this.#read(() => state.current.loss?.until === loss?.until, seq - 1)
+    return state.current.loss?.until === loss?.until
+  }
+
+  get #confirmed(): boolean {
+    return !this.#suspect && this.#confirmedAt === this.context.api.interruptions
+  }
+
+  #confirm(interruptions: number): void {
+    this.#buffer.clear()
+    this.#confirmedAt = interruptions
+  }
+
+  /** Applies entries up to `end` while `canApply` holds. It makes at least one request. */
+  async #read(canApply: () => boolean, end = Infinity): Promise<void> {
+    const { state } = this
+    for (;;) {
+      const announced = this.#lastSeq
+      const page = await this.#nextPage(canApply() ? undefined : 1)
+      // An announcement that the server does not confirm is from a log that has been lost.
+      this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
+      for (const entry of page.messages) {
+        if (entry.seq <= state.current.seq) continue
+        if (canApply()) await this.#skipExpired(Math.min(entry.seq - 1, end), page.periods)
+        if (!canApply() || entry.seq > end) return
+        await this.entries.apply(entry)
       }
-      more = Boolean(page?.cursor)
+      if (!canApply() || state.current.seq >= end) return
+      if (!page.cursor) return this.#skipExpired(Math.min(page.lastSeq, end), page.periods)
     }
-    // Announced entries that the server did not return have expired.
-    if (state.current.group && this.#lastSeq === announced) this.#lastSeq = state.current.seq
   }
 
-  /** Applies the pending request, which the server has stored at `seq`. */
-  async applyOwn(pending: Pending, { seq, createdAt }: Pick<Entry, 'seq' | 'createdAt'>): Promise<void> {
-    const { did, deviceId } = this.context.signer
-    const { members } = this.state.current.info
-    const change = pending.completesChange ? this.outbox.first : undefined
-    const info: Patch['info'] = { status: 'active' }
-    switch (change?.kind) {
-      case 'send':
-        info.messageCount = await this.state.writeMessage({ seq, createdAt, sender: did, deviceId, data: change.data })
-        info.accepted = true
-        break
-      case 'create':
-        Object.assign(info, { name: change.name, members: [...new Set([did, ...change.dids])], accepted: true })
-        break
-      case 'add':
-        info.members = [...new Set([...members, ...change.dids])]
-        break
-      case 'remove':
-        info.members = members.filter(member => member !== change.did)
-        this.roster.invalidate()
-        break
-    }
-    const group = pending.next ? this.context.engine.decode(pending.next) : this.state.current.group
-    const patch = { seq, info, group, pending: undefined }
-    await (change ? this.outbox.finish(patch) : this.state.update(patch))
-  }
-
-  async #apply(group: Group, entry: Entry): Promise<void> {
+  /** Returns a page that continues the device's log, after going back if the server has lost entries. */
+  async #nextPage(limit?: number): Promise<Page> {
     const { context, state } = this
-    const { seq, createdAt } = entry
-    const message = fromBase64(entry.ciphertext.$bytes)
-    const { pending } = state.current
-    if (pending && equal(pending.message, message)) return this.applyOwn(pending, entry)
-
-    const result = await group
-      .process(message)
-      .catch(error => void context.report(toError(error, 'InvalidMessage'), state.id))
-    if (entry.messageType === 'commit') {
-      // Without the keys of the next epoch, the device has to join again.
-      await state.update(
-        result?.kind === 'commit' ? { seq, group: result.group } : { group: undefined, info: { status: 'joining' } },
+    for (;;) {
+      const { seq, anchor } = state.current
+      const { interruptions } = context.api
+      const confirmed = this.#confirmed && anchor !== undefined
+      this.#suspect = false
+      if (!confirmed) this.#confirmedAt = -1
+      const page = await this.#page(confirmed || seq === 0 ? seq : (anchor?.seq ?? seq) - 1, limit).catch(
+        (error: unknown) => {
+          this.#suspect ||= !confirmed
+          throw error
+        },
       )
-    } else if (result?.kind === 'application' && (await this.roster.trusts(group, result.sender))) {
-      const { did, deviceId } = result.sender
-      const messageCount = await state.writeMessage({ seq, createdAt, sender: did, deviceId, data: result.data })
-      await state.update({ seq, group: result.group, info: { messageCount } })
-    } else {
-      await state.update({ seq, group: result?.kind === 'proposal' ? result.group : group })
+      if (confirmed && interruptions !== context.api.interruptions) continue
+      if (contradicts(state.current, page)) {
+        this.#confirmedAt = -1
+        this.#suspect = true
+        this.#lastSeq = 0
+        await state.update(await rewind(state, this.holds, since => this.#page(since), context.api.session.now()))
+        continue
+      }
+      if (!confirmed) this.#confirm(interruptions)
+      if (!anchor) await this.#adoptAnchor(page.messages[0])
+      return page
     }
+  }
+
+  /** A welcome names the position of its commit, but not its time. */
+  async #adoptAnchor(entry?: Entry): Promise<void> {
+    if (entry?.seq !== this.state.current.seq) return
+    const anchor = { seq: entry.seq, createdAt: entry.createdAt }
+    const header = parseHeader(fromBase64(entry.ciphertext.$bytes))
+    await this.state.update({
+      anchor,
+      ...(entry.messageType === 'commit' && { epochStart: anchor, ...this.entries.noteLoss(header) }),
+    })
+  }
+
+  /** Moves on to `seq`, because the server has nothing to read up to there. */
+  async #skipExpired(seq: number, periods?: Period[]): Promise<void> {
+    const { anchor, group, pending, repair, seq: read, skipped } = this.state.current
+    if (seq <= read) return
+    const existed =
+      group !== undefined || (anchor ? Date.parse(anchor.createdAt) >= this.context.registration.since : read > 0)
+    const ranges = existed ? whileMember(read + 1, seq, periods) : []
+    if (ranges.length === 0) return this.state.update({ seq })
+    await this.state.update({
+      seq,
+      missing: ranges.map(range => ({ ...range, reason: 'expired' })),
+      skipped: skipped + seq - read,
+      // A copy of this device's store may have sent some of them.
+      repair: repair ?? 'commit',
+      pending: pending && { ...pending, mayHaveExpired: true },
+    })
+  }
+
+  /** An account that was never a member, as far as the server knows, has an empty log. */
+  async #page(sinceSeq: number, limit = 100): Promise<Page> {
+    const input = { convoId: this.state.id, sinceSeq, limit, markRead: false }
+    const page = await this.context.api.call('getMessages', input).catch(ignore('NotMember', 'ConvoNotFound'))
+    return page ?? { messages: [], lastSeq: 0 }
   }
 }

@@ -1,7 +1,6 @@
-import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { mkdir, open, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { randomId } from './bytes.js'
-import { CatbirdError } from './errors.js'
+import { errno, lock } from './lockfile.js'
 import type { Store } from './store.js'
 
 /** Returns a store with one file for each value. Do not share the directory between hosts or running containers. */
@@ -21,7 +20,10 @@ export function fileStore(directory: string): Store {
           }
         },
         async set(key, value) {
-          await writeFile(`${path(key)}.new`, value, { mode: 0o600, flush: true })
+          await writeFile(`${path(key)}.new`, value, { mode: 0o600, flush: true }).catch(async (error: unknown) => {
+            await rm(`${path(key)}.new`, { force: true }) // On a full disk, the fragment takes the last space.
+            throw error
+          })
           await rename(`${path(key)}.new`, path(key))
           if (process.platform === 'win32') return // Windows cannot sync a directory.
           const handle = await open(directory)
@@ -33,32 +35,3 @@ export function fileStore(directory: string): Store {
     },
   }
 }
-
-// Each process creates its own lock file before it looks for others. Two processes that start
-// together may both fail, but cannot both succeed, even while they clean up after a crash.
-async function lock(directory: string): Promise<string> {
-  const own = join(directory, `${process.pid}_${performance.timeOrigin}_${randomId()}.lock`)
-  await writeFile(own, '')
-  for (const name of await readdir(directory)) {
-    const [, pid, started] = /^(\d+)_([\d.]+)_\w+\.lock$/.exec(name) ?? []
-    const file = join(directory, name)
-    if (!pid || file === own) continue
-    if (isRunning(Number(pid), Number(started))) {
-      await rm(own)
-      throw new CatbirdError('StoreLocked', `process ${pid} holds ${file}`)
-    }
-    await rm(file, { force: true })
-  }
-  return own
-}
-
-function isRunning(pid: number, started: number): boolean {
-  if (pid === process.pid) return started === performance.timeOrigin // A restarted container gets the same pid.
-  try {
-    return process.kill(pid, 0)
-  } catch (error) {
-    return errno(error) !== 'ESRCH'
-  }
-}
-
-const errno = (error: unknown) => (error as NodeJS.ErrnoException).code

@@ -1,6 +1,7 @@
 import { Deferred, type Lifetime } from './async.js'
+import { randomId } from './bytes.js'
 import { CatbirdError, fromData, toData } from './errors.js'
-import type { Patch, State } from './state.js'
+import type { Patch, Queued, State } from './state.js'
 import type { Change } from './types.js'
 
 const MAX_QUEUED = 100
@@ -16,8 +17,16 @@ export class Outbox {
     private readonly onQueued: () => void,
   ) {}
 
-  get first(): Change | undefined {
-    return this.state.current.outbox[0]
+  /** The next change. Those that the server has lost come first, but wait while the device cannot be in the group. */
+  get first(): Queued | undefined {
+    const { info, outbox, redo } = this.state.current
+    const waiting = (info.status === 'removed' || info.status === 'broken') && redo[0]?.kind !== 'create'
+    return (waiting ? undefined : redo[0]) ?? outbox[0]
+  }
+
+  find(key: string | undefined): Queued | undefined {
+    const { outbox, redo } = this.state.current
+    return outbox.find(c => c.key === key) ?? redo.find(c => c.key === key)
   }
 
   /** Queues a change unless its id was used before, and waits for its outcome. */
@@ -32,7 +41,7 @@ export class Outbox {
     }
     const waiter = this.#waiters.get(change.id) ?? new Deferred()
     this.#waiters.set(change.id, waiter)
-    if (!queued) await this.state.update({ outbox: [...outbox, change] })
+    if (!queued) await this.state.update({ outbox: [...outbox, { ...change, key: randomId() }] })
     this.onQueued()
     await this.lifetime.during(
       () => waiter.promise,
@@ -40,14 +49,23 @@ export class Outbox {
     )
   }
 
-  /** Removes the first change, in the same write as `patch`. Reports whether a caller was waiting. */
-  async finish(patch: Patch, error?: CatbirdError): Promise<boolean> {
-    const [change, ...outbox] = this.state.current.outbox
-    if (!change) return false
-    const finished = [...this.state.current.finished, { id: change.id, error: error && toData(error) }].slice(
-      -MAX_FINISHED,
-    )
-    await this.state.update({ ...patch, outbox, finished })
+  /** Removes a change, in the same write as `patch`. Reports whether a caller was waiting. */
+  async finish(change: Queued, patch: Patch = {}, error?: CatbirdError): Promise<boolean> {
+    const { outbox, redo, loss } = this.state.current
+    if (change.lostAt) {
+      // Members who never received the message must learn that it will not come.
+      const untold = error && change.kind === 'resend' && loss?.notice === 'needless'
+      await this.state.update({
+        ...patch,
+        redo: redo.filter(c => c !== change),
+        ...(untold && { loss: { ...loss, notice: 'due' } }),
+      })
+      return false
+    }
+    // After a temporary error, the same id can be tried again.
+    const outcome = error?.temporary ? [] : [{ id: change.id, error: error && toData(error) }]
+    const finished = [...this.state.current.finished, ...outcome].slice(-MAX_FINISHED)
+    await this.state.update({ ...patch, outbox: outbox.filter(c => c !== change), finished })
     const waiter = this.#waiters.get(change.id)
     if (error) waiter?.reject(error)
     else waiter?.resolve()

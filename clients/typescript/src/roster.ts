@@ -1,13 +1,16 @@
 import type { Member } from './api.js'
-import { toBase64 } from './bytes.js'
-import type { Context } from './context.js'
+import type { Task } from './async.js'
+import type { WorkerContext } from './context.js'
 import type { Group, Leaf } from './engine.js'
-import { ignore } from './errors.js'
+import { CatbirdError } from './errors.js'
+import { nameOf } from './lookups.js'
 import type { State } from './state.js'
+import type { Trust } from './trust.js'
 
-const CONCURRENT_LOOKUPS = 8
-
-const fingerprint = (leaf: Leaf) => `${leaf.did}#${leaf.deviceId} ${toBase64(leaf.signatureKey)}`
+/** How long a message waits for a leaf that cannot be verified. Then the leaf is removed, and its device rejoins. */
+const MAX_BLOCKED_MS = 5 * 60_000
+// `blockedSince` may be from an earlier process, so this one must also have seen the failure persist.
+const MIN_BLOCKED_HERE_MS = 5000
 
 /**
  * Decides which leaves belong in a group: those that the server lists and the Identity accepts.
@@ -17,12 +20,18 @@ const fingerprint = (leaf: Leaf) => `${leaf.did}#${leaf.deviceId} ${toBase64(lea
  */
 export class Roster {
   #members: Member[] = []
+  #listed = new Set<string>()
   #version = 1
   #fetchedVersion = 0
+  /** The peers that were last found to be listed, so that a message does not check each of them again. */
+  #allListed?: Leaf[]
+  #blockedHereSince?: number
 
   constructor(
-    private readonly context: Context,
+    private readonly context: WorkerContext,
     private readonly state: State,
+    private readonly trust: Trust,
+    private readonly task: Task,
   ) {}
 
   /** Records that the server's list may have changed. */
@@ -30,61 +39,90 @@ export class Roster {
     this.#version++
   }
 
+  /** Returns the time of the account's latest addition, according to the last refresh(). */
+  joinedAt(did: string): string | undefined {
+    return this.#members.find(member => member.did === did)?.joinedAt
+  }
+
   /** Fetches the server's list, and returns its epoch. */
   async refresh(): Promise<number> {
-    const { api, signer } = this.context
+    const { api, registration, signer } = this.context
     const version = this.#version
     const { members, epoch } = await api.call('getMembers', { convoId: this.state.id })
-    api.requireListed(members.find(m => m.did === signer.did)?.devices ?? [])
+    const listed = new Set(
+      members.flatMap(({ did, devices }) => devices.map(({ deviceId }) => nameOf({ did, deviceId }))),
+    )
+    if (!listed.has(nameOf(signer))) {
+      await registration.check()
+      throw new CatbirdError('Unavailable', 'the server had lost the registration of this device', { temporary: true })
+    }
     this.#members = members
+    this.#listed = listed
+    this.#allListed = undefined
     this.#fetchedVersion = version
     const { status } = this.state.current.info
     await this.state.updateInfo({ members: members.map(m => m.did), status: status === 'removed' ? 'joining' : status })
     return epoch
   }
 
-  /** Returns the leaves to remove, including those of `account`, or undefined if `group` is out of date. */
-  async unwanted(group: Group, account?: string): Promise<Leaf[] | undefined> {
-    const { peers } = group
+  /** Returns the leaves that the server does not list, or throws EpochMismatch if `group` is out of date. */
+  async unlisted({ peers, epoch }: Group): Promise<Leaf[]> {
+    const find = () => (this.#allListed === peers ? [] : peers.filter(leaf => !this.#listed.has(nameOf(leaf))))
     // Only a fresh list justifies a removal: a leaf may be newer than the cached list.
-    if (this.#fetchedVersion !== this.#version || !this.context.online || !peers.every(leaf => this.#lists(leaf))) {
-      if ((await this.refresh()) !== group.epoch) return undefined
+    if (this.#fetchedVersion !== this.#version || !this.context.online || find().length > 0) {
+      if ((await this.refresh()) !== epoch)
+        throw new CatbirdError('EpochMismatch', 'the conversation is at another epoch')
     }
-    const listed = peers.filter(leaf => leaf.did !== account && this.#lists(leaf))
-    // A removal reveals nothing, and must work while several accounts cannot be verified.
-    const wanted = account ? new Set(listed) : await this.verify(group, listed)
-    return peers.filter(leaf => !wanted.has(leaf))
+    const unlisted = find()
+    if (unlisted.length === 0) this.#allListed = peers
+    return unlisted
   }
 
-  /** Reports whether a message from `sender` may be shown. */
-  async trusts(group: Group, sender: Leaf): Promise<boolean> {
-    try {
-      return (await this.verify(group, [sender])).has(sender)
-    } catch (error) {
-      // An account that cannot be verified blocks the log only until somebody removes it.
-      if (this.state.current.outbox.some(c => c.kind === 'leave' || (c.kind === 'remove' && c.did === sender.did)))
-        return false
-      const isMember = (await this.refresh().catch(ignore('NotMember'))) !== undefined
-      if (isMember && this.#lists(sender)) throw error
-      return false
-    }
+  /** Returns the leaves that a commit removes in passing. It reveals no content, so unverified leaves can stay. */
+  async unwantedInCommit(group: Group): Promise<Leaf[]> {
+    const unlisted = await this.unlisted(group)
+    return [...new Set([...unlisted, ...((await this.trust.checkPeers(group.peers))?.rejected ?? [])])]
   }
 
-  /** Returns the leaves that the Identity accepts, and caches the result. */
-  async verify(group: Group, leaves: Leaf[]): Promise<Set<Leaf>> {
-    const trusted = new Set(this.state.current.trusted)
-    const unknown = leaves.filter(leaf => !trusted.has(fingerprint(leaf)))
-    const lookUp = async (leaf: Leaf) => {
-      if (await this.context.verify(leaf)) trusted.add(fingerprint(leaf))
-    }
-    while (unknown.length > 0) {
-      await Promise.all(unknown.splice(0, CONCURRENT_LOOKUPS).map(lookUp))
-      await this.state.update({ trusted: group.peers.map(fingerprint).filter(f => trusted.has(f)) })
-    }
-    return new Set(leaves.filter(leaf => trusted.has(fingerprint(leaf))))
+  /**
+   * Returns the leaves that must go before a message is sent. It returns undefined if the message has
+   * to wait for a lookup, and then wakes the task in time.
+   */
+  async unwantedInMessage(group: Group): Promise<Leaf[] | undefined> {
+    const unlisted = await this.unlisted(group)
+    if (unlisted.length > 0) return this.unwantedInCommit(group)
+    const doubts = await this.trust.checkPeers(group.peers)
+    if (!doubts) return undefined
+    if (doubts.rejected.length > 0) return doubts.rejected
+    if (doubts.unknown.length > 0) return this.#giveUpOn(doubts.unknown)
+    this.#blockedHereSince = undefined
+    if (this.state.current.blockedSince !== undefined) await this.state.update({ blockedSince: undefined })
+    return []
   }
 
-  #lists(leaf: Leaf): boolean {
-    return this.#members.some(m => m.did === leaf.did && m.devices.some(d => d.deviceId === leaf.deviceId))
+  async #giveUpOn(unknown: Leaf[]): Promise<Leaf[] | undefined> {
+    const { context, state } = this
+    // A removal must not wait behind a message that waits for the same account.
+    const doomed = unknown.filter(leaf => state.current.outbox.some(c => c.kind === 'remove' && c.did === leaf.did))
+    if (doomed.length > 0) return doomed
+
+    if (state.current.blockedSince === undefined) await state.update({ blockedSince: Date.now() })
+    this.#blockedHereSince ??= performance.now()
+    const overdue =
+      Math.abs(Date.now() - (state.current.blockedSince ?? 0)) > MAX_BLOCKED_MS &&
+      performance.now() - this.#blockedHereSince > MIN_BLOCKED_HERE_MS
+    // If its own key cannot be looked up either, the fault may be on this device's side, and removing others would not help.
+    if (
+      overdue &&
+      (await context.lookups.ask(context.signer).then(
+        () => true,
+        () => false,
+      ))
+    )
+      return unknown
+    this.task.wakeWithin(
+      unknown.reduce((ms, leaf) => Math.min(ms, Math.max(100, context.lookups.retryIn(leaf))), Infinity),
+    )
+    return undefined
   }
 }

@@ -1,73 +1,215 @@
 import type { Request } from './api.js'
 import type { Context } from './context.js'
-import type { Group } from './engine.js'
+import type { DeviceKey, Group } from './engine.js'
 import { CatbirdError, type ErrorData } from './errors.js'
-import type { Change, ConversationInfo, StoredMessage } from './types.js'
+import { addGap } from './gaps.js'
+import type { Loss } from './header.js'
+import { Parts } from './parts.js'
+import type { Change, ConversationInfo, Gap, StoredMessage } from './types.js'
+
+/** A change in the outbox. `key` is random; for a message, it is the id in its header. */
+export type Queued = ((Change & { allowMissing?: boolean }) | { kind: 'resend'; id: string; position: number }) & {
+  key: string
+  /** Set if the change is repeated because the server has lost it. It holds the original's createdAt. */
+  lostAt?: string
+}
 
 /** A request that the server may or may not have stored. */
 export interface Pending {
-  request: Request
+  /** The request, unless it is sendMessage, which is built from `message` to store the ciphertext only once. */
+  request: Request | { method: 'send'; epoch: number; idempotencyKey: string }
   /** The MLS message, by which the device recognizes its own entry in the log. */
   message: Uint8Array
   /** For a commit, the encoded group after it. */
   next?: Uint8Array
-  /** Whether the request carries the first change of the outbox. */
-  completesChange: boolean
+  /** The key of the change that the request carries. */
+  completes?: string
+  /** Whether the commit gives this device a new leaf key. */
+  rotates?: boolean
+  /** Whether the commit reports the loss that was due. */
+  announces?: boolean
+  /** Whether entries have expired since the request was prepared, so that it may be among them. */
+  mayHaveExpired?: boolean
 }
 
-/** Everything about a conversation except its messages. It is one value, so each update is atomic. */
+/** Identifies an entry of the log, even after a restore, when the server uses its seq again. */
+export type Mark = { seq: number; createdAt: string }
+
+/** A message in the store. */
+export interface Item extends StoredMessage {
+  /** From the message's header. Missing in stores of version 1. */
+  id?: string
+  /** Set if this device has sent the message, with an id by which receivers recognize a repetition. */
+  repeatable?: boolean
+  /** Set if the message was held, so that it is stored after later ones. */
+  late?: boolean
+}
+
+/** The messages of a device that cannot be verified yet. They have the numbers from `first` to before `next`. */
+export type Hold = { id: string; sender: DeviceKey; first: number; next: number; since: number }
+
+/** Everything about a conversation except its messages. Each update is atomic. */
 export interface Snapshot {
   info: ConversationInfo
   group?: Group
   /** The last processed entry of the log. */
   seq: number
-  outbox: Change[]
+  /** The last entry that the device has read. It is before `seq` if the entries in between had expired. */
+  anchor?: Mark
+  /** The commit that started the group's epoch. */
+  epochStart?: Mark
+  /** The number of entries of this epoch that expired unread. */
+  skipped: number
+  /** What the device must do before it sends in this epoch: start a new epoch, or also replace its MLS state. */
+  repair?: 'commit' | 'rejoin'
+  /** When the leaf key must be replaced, by the device's clock. */
+  rotateAt?: number
+  /** Whether `rotateAt` has passed and was moved to a random later time. */
+  postponed?: boolean
+
+  outbox: Queued[]
   pending?: Pending
   /** The outcomes of the latest changes. */
   finished: { id: string; error?: ErrorData }[]
+
   /** The leaves that the Identity has accepted. */
   trusted: string[]
+  holds: Hold[]
+  /** Since when a message has been waiting for a leaf that cannot be verified. */
+  blockedSince?: number
+
   /** A welcome that is not confirmed yet, and the hash of the key package that opened it. */
-  welcome?: { epoch: number; keyPackage?: string }
-  /** The epoch of the last welcome that was used. */
+  welcome?: { seq: number; keyPackage?: string }
+  /** The hashes of the latest welcomes that were used. */
+  usedWelcomes: string[]
+  /** In stores of version 1, the epoch of the last welcome that was used. */
   welcomeEpoch: number
+
+  /** This device's latest changes of the members, with the messageCount at that time. */
+  journal: (Mark & { change: Change; position: number })[]
+  /** The messageCount at the time when each account entered the group, for those that came after this device. */
+  entered: [did: string, position: number][]
+  /** The joinedAt of the membership that this device has left. */
+  left?: string
+  /** The changes that the server has lost. They are sent before the outbox. */
+  redo: Queued[]
+  /** The accounts that were in the group when this device lost it or noticed a restore, each from a position on. */
+  readers: [did: string, position: number][]
+  /** The senders and ids of stored messages that the server has lost, and that may arrive again. */
+  duplicates: string[]
+  /** The latest loss that this device has noticed. It had read all lost entries from the time `after` on. */
+  loss?: Loss & { after: number; notice: 'needless' | 'due' | 'sent' }
 }
 
-export type Patch = Partial<Omit<Snapshot, 'info'>> & { info?: Partial<ConversationInfo> }
+export type Patch = Partial<Omit<Snapshot, 'info'>> & { info?: Partial<ConversationInfo>; missing?: Missing[] }
+export type Missing = Omit<Gap, 'position'>
 
+/** The fields that can be large. Each is a part of its own, so that other updates do not write it. */
+const LARGE = [
+  'pending',
+  'finished',
+  'trusted',
+  'holds',
+  'usedWelcomes',
+  'journal',
+  'entered',
+  'redo',
+  'readers',
+  'duplicates',
+] as const
+const GROUP = 'g.'
+const CHANGE = 'c.'
 const HISTORY_PAGE = 100
+const HISTORY_PAGE_BYTES = 16 << 20
+
+export function emptySnapshot(id: string): Snapshot {
+  return {
+    info: { id, name: '', members: [], status: 'joining', accepted: false, messageCount: 0, held: 0, gaps: [] },
+    seq: 0,
+    skipped: 0,
+    welcomeEpoch: 0,
+    outbox: [],
+    finished: [],
+    trusted: [],
+    holds: [],
+    usedWelcomes: [],
+    journal: [],
+    entered: [],
+    redo: [],
+    readers: [],
+    duplicates: [],
+  }
+}
+
+/** Splits a snapshot into the values that Parts stores. Empty lists are left out. */
+export function toParts(snapshot: Snapshot, group: Record<string, Uint8Array> = {}): Record<string, unknown> {
+  const { members, gaps, ...info } = snapshot.info
+  const main: Record<string, unknown> = { ...snapshot, info, group: undefined, outbox: snapshot.outbox.map(c => c.key) }
+  const parts: Record<string, unknown> = {}
+  const set = (name: string, value: unknown) => {
+    main[name] = undefined
+    if (!Array.isArray(value) || value.length > 0) parts[name] = value
+  }
+  for (const name of LARGE) set(name, snapshot[name])
+  for (const [name, bytes] of Object.entries(group)) parts[GROUP + name] = bytes
+  set('members', members)
+  set('gaps', gaps)
+  for (const change of snapshot.outbox) parts[CHANGE + change.key] = change
+  return { ...parts, main }
+}
+
+/** The name of the only part of a group whose engine does not split it. */
+export const WHOLE_GROUP = '-'
 
 /** The stored state of one conversation. */
 export class State {
   current: Readonly<Snapshot>
+  readonly #parts: Parts
+  #encoded?: { group: Group; parts: Record<string, Uint8Array> }
 
   constructor(
     private readonly context: Context,
     readonly id: string,
   ) {
-    const info: ConversationInfo = { id, name: '', members: [], status: 'joining', accepted: false, messageCount: 0 }
-    this.current = { info, seq: 0, welcomeEpoch: 0, outbox: [], finished: [], trusted: [] }
+    this.current = emptySnapshot(id)
+    this.#parts = new Parts(context.records, `conversation/${id}`)
   }
 
   async load(): Promise<void> {
-    const stored = await this.context.records.get<Omit<Snapshot, 'group'> & { group?: Uint8Array }>(
-      `conversation/${this.id}`,
+    const parts = await this.#parts.load()
+    if (!parts) return
+    const main = parts.main as Omit<Snapshot, 'outbox'> & { outbox: string[] }
+    const pick = (...names: string[]) => Object.fromEntries(names.filter(n => n in parts).map(n => [n, parts[n]]))
+    const groupParts = Object.entries(parts).flatMap(([name, bytes]) =>
+      name.startsWith(GROUP) ? [[name.slice(GROUP.length), bytes as Uint8Array] as const] : [],
     )
-    if (stored) this.current = { ...stored, group: stored.group && this.context.engine.decode(stored.group) }
+    this.current = {
+      ...this.current,
+      ...main,
+      ...pick(...LARGE),
+      info: { ...this.current.info, ...main.info, ...pick('members', 'gaps') },
+      outbox: main.outbox.map(key => parts[CHANGE + key] as Queued),
+      group: groupParts.length > 0 ? this.#decode(Object.fromEntries(groupParts)) : undefined,
+    }
   }
 
   /** Applies the patch in memory immediately, and resolves when it is stored. */
-  async update(patch: Patch): Promise<void> {
-    const info = { ...this.current.info, ...patch.info }
+  async update({ missing = [], ...patch }: Patch): Promise<void> {
+    const position = this.current.info.messageCount
+    const gaps = missing.map(range => ({ ...range, position }))
+    const info = { ...this.current.info, ...patch.info, gaps: gaps.reduce(addGap, this.current.info.gaps) }
     this.current = { ...this.current, ...patch, info }
-    await this.context.records.set(`conversation/${this.id}`, { ...this.current, group: this.current.group?.encode() })
-    if (patch.info) this.announce(info)
+    await this.#parts.save(toParts(this.current, this.#encode()))
+    if (patch.info || gaps.length > 0) this.announce(info)
+    for (const gap of gaps.reduce(addGap, [])) this.context.emit({ kind: 'gap', convoId: this.id, gap })
   }
 
   /** Like update, but skips the write if nothing differs. */
   async updateInfo(info: Partial<ConversationInfo>): Promise<void> {
-    if (JSON.stringify({ ...this.current.info, ...info }) !== JSON.stringify(this.current.info))
-      await this.update({ info })
+    const differs = ([name, value]: [string, unknown]) =>
+      JSON.stringify(value) !== JSON.stringify(this.current.info[name as keyof ConversationInfo])
+    const changes = Object.entries(info).filter(differs)
+    if (changes.length > 0) await this.update({ info: Object.fromEntries(changes) })
   }
 
   /** Emits the conversation's info to the app, once the server has confirmed that it exists. */
@@ -79,23 +221,46 @@ export class State {
    * Writes the next message and returns the new messageCount, which the caller must store. If the
    * process crashes in between, the device processes the entry again and overwrites the message.
    */
-  async writeMessage(message: StoredMessage): Promise<number> {
+  async writeMessage(message: Item): Promise<number> {
     const { messageCount } = this.current.info
     await this.context.records.set(`message/${this.id}/${messageCount}`, message)
     return messageCount + 1
   }
 
+  readMessage(position: number): Promise<Item> {
+    return this.context.records.require<Item>(`message/${this.id}/${position}`)
+  }
+
   async history(from: number): Promise<StoredMessage[]> {
     const page: StoredMessage[] = []
-    for (let i = from; i < Math.min(from + HISTORY_PAGE, this.current.info.messageCount); i++) {
-      const message = await this.context.records.get<StoredMessage>(`message/${this.id}/${i}`)
-      if (!message) throw new CatbirdError('StoreFailed', `message ${i} of conversation ${this.id} is missing`)
-      page.push(message)
+    const end = Math.min(from + HISTORY_PAGE, this.current.info.messageCount)
+    for (let i = from, bytes = 0; i < end && bytes < HISTORY_PAGE_BYTES; i++) {
+      const { seq, createdAt, sender, deviceId, data } = await this.readMessage(i)
+      page.push({ seq, createdAt, sender, deviceId, data })
+      bytes += data.length
     }
     return page
   }
 
   delete(): Promise<void> {
-    return this.context.records.delete(`conversation/${this.id}`)
+    return this.#parts.delete()
+  }
+
+  #encode(): Record<string, Uint8Array> | undefined {
+    const { group } = this.current
+    if (group !== this.#encoded?.group) {
+      const parts = this.context.engine.decodeParts && group?.encodeParts?.()
+      this.#encoded = group && { group, parts: parts ?? { [WHOLE_GROUP]: group.encode() } }
+    }
+    return this.#encoded?.parts
+  }
+
+  #decode(parts: Record<string, Uint8Array>): Group {
+    const { engine } = this.context
+    const whole = parts[WHOLE_GROUP]
+    const group = whole ? engine.decode(whole) : engine.decodeParts?.(parts)
+    if (!group) throw new CatbirdError('StoreFailed', 'another engine has written the MLS state')
+    this.#encoded = { group, parts }
+    return group
   }
 }

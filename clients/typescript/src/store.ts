@@ -1,6 +1,6 @@
 import { decode, encode } from '@msgpack/msgpack'
 import { openDB, type IDBPDatabase } from 'idb'
-import type { Lifetime } from './async.js'
+import { within, type Lifetime } from './async.js'
 import { seal, unseal } from './bytes.js'
 import { CatbirdError } from './errors.js'
 
@@ -58,6 +58,12 @@ export function indexedDBStore(name: string): Store {
   }
 }
 
+/** The time after which an operation of the store counts as failed. */
+export const STORE_TIMEOUT_MS = 120_000
+
+/** Encodes a value as Records stores it. */
+export const pack = (value: unknown): Uint8Array => encode(value, { ignoreUndefined: true }).slice()
+
 /**
  * Encodes and encrypts the values of a store. Operations run in the order of the calls.
  * A failure stops the device, because its state in memory is then ahead of the store.
@@ -78,8 +84,18 @@ export class Records {
     })
   }
 
+  /** Like get, but throws StoreFailed if the record is missing. */
+  async require<T>(key: string): Promise<T> {
+    const value = await this.get<T>(key)
+    if (value === undefined) throw new CatbirdError('StoreFailed', `the record ${key} is missing`)
+    return value
+  }
+
   set(key: string, value: unknown): Promise<void> {
-    const bytes = encode(value, { ignoreUndefined: true }).slice()
+    return this.setPacked(key, pack(value))
+  }
+
+  setPacked(key: string, bytes: Uint8Array): Promise<void> {
     return this.#enqueue(`write ${key}`, async () =>
       this.store.set(key, this.secret ? await seal(this.secret, key, bytes) : bytes),
     )
@@ -91,14 +107,14 @@ export class Records {
 
   async close(): Promise<void> {
     await this.#last
-    await this.store.close()
+    await within(STORE_TIMEOUT_MS, this.store.close())
   }
 
   #enqueue<T>(action: string, operation: () => Promise<T>): Promise<T> {
     const result = this.#last.then(async () => {
       this.lifetime.throwIfEnded()
       try {
-        return await operation()
+        return await within(STORE_TIMEOUT_MS, operation())
       } catch (cause) {
         const error = new CatbirdError('StoreFailed', `cannot ${action}: ${cause}`, { cause })
         this.lifetime.end(error)

@@ -1,8 +1,10 @@
-import type { Api, Bytes, Entry } from './api.js'
-import { backoff, Deferred, type Lifetime } from './async.js'
+import type { Bytes, Entry } from './api.js'
+import { backoff, Deferred } from './async.js'
+import type { WorkerContext } from './context.js'
 
 export type ServerEvent =
-  | { kind: 'ready' | 'reconnect' | 'disconnected' }
+  | { kind: 'ready'; heartbeatMs?: number }
+  | { kind: 'heartbeat' | 'reconnect' | 'disconnected' }
   | { kind: 'message'; convoId: string; message: Omit<Entry, 'ciphertext'> & Partial<Entry> }
   | { kind: 'changed'; convoId: string; lastSeq: number }
   | { kind: 'convo' | 'welcome'; convoId: string }
@@ -10,53 +12,54 @@ export type ServerEvent =
   | { kind: 'ephemeral'; convoId: string; sender: string; payload: Bytes }
 
 const CONNECT_TIMEOUT_MS = 20_000
-// Browsers do not expose pings, so an idle connection is indistinguishable from a broken one.
+// Browsers do not expose pings. With a server that sends no heartbeats, an idle connection looks like a broken one.
 const SILENCE_TIMEOUT_MS = 120_000
+const MISSED_HEARTBEATS = 2.5
 
 /** Delivers live events until the lifetime ends, and reconnects with backoff. */
-export async function subscribe(
-  api: Api,
-  lifetime: Lifetime,
-  onEvent: (event: ServerEvent) => void,
-  onError: (error: unknown) => void,
-): Promise<void> {
+export async function subscribe(context: WorkerContext, onEvent: (event: ServerEvent) => void): Promise<void> {
+  const { lifetime, registration } = context
   for (let failures = 0; !lifetime.reason; failures++) {
     try {
       // The WebSocket API does not expose a 401 response, so this call renews an expired session first.
-      api.requireListed((await api.call('getDevices', {}, 2)).devices)
-      await connect(api, lifetime, event => {
+      await registration.check(2)
+      await connect(context, event => {
         if (event.kind === 'ready') failures = 0
         onEvent(event)
       })
     } catch (error) {
-      onError(error)
+      context.report(error)
     }
     onEvent({ kind: 'disconnected' })
     await lifetime.sleep(backoff(failures + 2))
   }
 }
 
-async function connect(api: Api, lifetime: Lifetime, onEvent: (event: ServerEvent) => void): Promise<void> {
+async function connect({ api, lifetime }: WorkerContext, onEvent: (event: ServerEvent) => void): Promise<void> {
   const Socket = globalThis.WebSocket ?? (await import('ws')).default
-  const url = api.url('subscribeEvents').href.replace(/^http/, 'ws')
-  const socket = new Socket(url, ['xrpc.v1.json', `bearer.${await api.accessToken()}`])
+  const url = `${api.http.url('subscribeEvents').href.replace(/^http/, 'ws')}?heartbeat=true`
+  const socket = new Socket(url, ['xrpc.v1.json', `bearer.${await api.session.accessToken()}`])
   const ended = new Deferred()
   const end = () => ended.resolve()
   let timer = setTimeout(end, CONNECT_TIMEOUT_MS)
+  let silenceMs = SILENCE_TIMEOUT_MS
   socket.onclose = socket.onerror = end
   socket.onmessage = ({ data }) => {
-    clearTimeout(timer)
-    timer = setTimeout(end, SILENCE_TIMEOUT_MS)
     try {
       const { payload } = JSON.parse(data)
+      if (payload.heartbeatMs > 0) silenceMs = Math.min(MISSED_HEARTBEATS * payload.heartbeatMs, SILENCE_TIMEOUT_MS)
+      clearTimeout(timer)
+      timer = setTimeout(end, silenceMs)
       onEvent({ ...payload, kind: payload.$type.split('#')[1] })
     } catch (error) {
       ended.reject(error)
     }
   }
+  globalThis.addEventListener?.('offline', end)
   try {
     await lifetime.during(() => ended.promise, end)
   } finally {
+    globalThis.removeEventListener?.('offline', end)
     clearTimeout(timer)
     socket.onmessage = null
     socket.close()

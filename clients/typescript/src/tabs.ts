@@ -1,10 +1,12 @@
-import { Deferred } from './async.js'
+import { Deferred, within } from './async.js'
 import { randomId } from './bytes.js'
 import { Device } from './device.js'
 import { CatbirdError, fromData, toData, type ErrorData } from './errors.js'
 import type { Backend, DeviceEvent, Operations, Options, Result } from './types.js'
 
 const MAX_CALLS = 1000
+// Longer than the other tab can need to register a device on a slow connection.
+const ANNOUNCE_TIMEOUT_MS = 300_000
 
 type Call = { kind: 'call'; id: string; method: keyof Operations; args: Parameters<Operations[keyof Operations]> }
 type Packet =
@@ -50,7 +52,10 @@ export class SharedDevice implements Backend {
     const result = new Deferred<unknown>()
     this.#calls.set(call.id, { call, result })
     this.#broadcast(call)
-    return result.promise.finally(() => this.#calls.delete(call.id)) as Promise<Result<M>>
+    const locked = () =>
+      Promise.reject(new CatbirdError('StoreLocked', 'another tab holds the store, and does not respond'))
+    const answer = method === 'announce' ? within<unknown>(ANNOUNCE_TIMEOUT_MS, result.promise, locked) : result.promise
+    return answer.finally(() => this.#calls.delete(call.id)) as Promise<Result<M>>
   }
 
   async close(): Promise<void> {
@@ -66,8 +71,9 @@ export class SharedDevice implements Backend {
 
   async #lead(name: string, options: Options): Promise<void> {
     const { signal } = this.#closing
+    this.#broadcast({ kind: 'event', event: { kind: 'online', online: false } }) // The last leader's connection is gone.
     // This second lock keeps two accounts from claiming an empty store concurrently.
-    this.#device = await navigator.locks.request(name, () =>
+    this.#device = await navigator.locks.request(name, { signal }, () =>
       Device.open(options, event => this.#broadcast({ kind: 'event', event })),
     )
     this.#broadcast({ kind: 'elected' })

@@ -9,7 +9,10 @@ export interface Options {
   did: string
   /** Names this installation within the account: 1 to 64 URL-safe characters. */
   deviceId: string
-  /** Returns a new service token for the method `lxm`, from com.atproto.server.getServiceAuth. */
+  /**
+   * Returns a new service token for the method `lxm`, from com.atproto.server.getServiceAuth, within 30 seconds.
+   * If the user is signed out, throw the PDS's error or a CatbirdError with the code SignedOut.
+   */
   token(lxm: string): Promise<string>
   store: Store
   /** An AES-GCM key, or 32 random bytes, that encrypts all values in the store. */
@@ -20,8 +23,18 @@ export interface Options {
   fetch?: typeof fetch
 }
 
+/** The options that are needed to manage an account's devices without opening one. */
+export type AccountOptions = Pick<Options, 'service' | 'did' | 'token' | 'fetch'> & Partial<Pick<Options, 'identity'>>
+
+export interface DeviceInfo {
+  deviceId: string
+  registeredAt?: string
+  /** When the device last started a session. A connected device does that every hour. */
+  lastSeenAt?: string
+}
+
 export interface Message {
-  /** The position in the conversation's log. All members see the same order. */
+  /** The position in the conversation's log. The server uses numbers again after a restore from a backup. */
   seq: number
   /** The DID in the sender's verified MLS credential. */
   sender: string
@@ -34,6 +47,24 @@ export interface Message {
 }
 
 export type StoredMessage = Omit<Message, 'text'>
+
+/** Messages that this device will never show. */
+export interface Gap {
+  /**
+   * - `expired`: the server deleted them before this device read them.
+   * - `keysLost`: they were sent while this device did not have the group's keys.
+   * - `undecryptable`: they are damaged, or their key is gone.
+   * - `untrusted`: the Identity rejected the sender's device.
+   * - `unverified`: the sender's device could not be verified for 30 days, or 10,000 of its messages were held.
+   * - `restored`: the server was restored from a backup. Senders repeat what they can, so some may still arrive.
+   */
+  reason: 'expired' | 'keysLost' | 'undecryptable' | 'untrusted' | 'unverified' | 'restored'
+  /** The first and the last entry of the log that are affected. */
+  fromSeq: number
+  toSeq: number
+  /** The number of stored messages that come before the gap. */
+  position: number
+}
 
 export interface ConversationInfo {
   id: string
@@ -48,6 +79,10 @@ export interface ConversationInfo {
   replaces?: string
   /** The number of messages in this device's store. */
   messageCount: number
+  /** The number of messages that appear once their sender's device can be verified. */
+  held: number
+  /** The latest 100 gaps, oldest first. */
+  gaps: Gap[]
 }
 
 /** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
@@ -72,6 +107,7 @@ export interface Operations {
   markRead(convoId: string, seq?: number): Promise<void>
   typing(convoId: string): Promise<void>
   devices(): Promise<string[]>
+  listDevices(): Promise<DeviceInfo[]>
   removeDevice(deviceId: string): Promise<void>
 }
 
@@ -85,6 +121,8 @@ export interface Backend {
 
 export type DeviceEvent =
   | { kind: 'info'; info: ConversationInfo }
+  | { kind: 'gap'; convoId: string; gap: Gap }
+  | { kind: 'signedOut'; signedOut: boolean }
   | { kind: 'read'; convoId: string; seq: number }
   | { kind: 'typing'; convoId: string; did: string }
   | { kind: 'online'; online: boolean }

@@ -1,20 +1,31 @@
-import type { ConvoView, Request } from './api.js'
+import type { ConvoView } from './api.js'
 import { backoff, Task } from './async.js'
-import { equal, fromBase64, randomId, toBase64 } from './bytes.js'
-import type { Context } from './context.js'
-import type { Commit, Group } from './engine.js'
+import { randomId } from './bytes.js'
+import type { WorkerContext } from './context.js'
+import type { Group } from './engine.js'
+import { Entries } from './entries.js'
+import { dropGroup } from './epochs.js'
 import { CatbirdError, hasCode, ignore, toError } from './errors.js'
-import { fetchKeyPackages, type KeyPackages } from './keypackages.js'
+import { Holds } from './holds.js'
+import { Joiner } from './joiner.js'
 import { Log } from './log.js'
 import { Outbox } from './outbox.js'
+import { Requests } from './requests.js'
 import { Roster } from './roster.js'
-import { State, type Pending } from './state.js'
-import type { Change, Operations } from './types.js'
+import { postponeIfLate, timeToRotation } from './rotation.js'
+import { State, type Queued } from './state.js'
+import { Submitter } from './submitter.js'
+import { Trust } from './trust.js'
+import type { Operations } from './types.js'
 
+/** The limit for conflicts in a row that reading the log does not explain. */
 const MAX_CONFLICTS = 100
+const CONFLICTS_UNTIL_REJOIN = 5
 const MAX_ADDED_AT_ONCE = 50
 // A device that others distrust would otherwise rejoin as fast as they remove it.
 const REJOIN_INTERVAL_MS = 60_000
+// Timers stand still while a computer sleeps.
+const MAX_SLEEP_MS = 3_600_000
 
 /**
  * Runs one conversation. Only its task changes the MLS state, in three steps:
@@ -34,21 +45,32 @@ export class Worker {
     () => this.#run(),
     error => this.context.report(error, this.id),
   )
+  readonly #trust: Trust
+  readonly #holds: Holds
+  readonly #joiner: Joiner
+  readonly #requests: Requests
+  readonly #submitter: Submitter
   #checkMembers = false
-  #conflicts = 0
+  #checkReplacement = false
+  #conflicts = { total: 0, unexplained: 0, seq: 0 }
   #rejoinAfter = 0
-  #verifiedEpoch = 0
+  #repairAt?: number
 
   constructor(
-    private readonly context: Context,
-    private readonly keyPackages: KeyPackages,
+    private readonly context: WorkerContext,
     private readonly device: Pick<Operations, 'change'>,
     readonly id: string,
   ) {
-    this.state = new State(context, id)
-    this.roster = new Roster(context, this.state)
-    this.outbox = new Outbox(this.state, context.lifetime, () => this.task.wake())
-    this.log = new Log(context, this.state, this.roster, this.outbox)
+    const state = (this.state = new State(context, id))
+    this.outbox = new Outbox(state, context.lifetime, () => this.task.wake())
+    this.#trust = new Trust(context, state, this.task)
+    this.#holds = new Holds(context, state, this.#trust, this.task)
+    this.roster = new Roster(context, state, this.#trust, this.task)
+    const entries = new Entries(context, state, this.outbox, this.#trust, this.#holds)
+    this.log = new Log(context, state, entries, this.#holds)
+    this.#joiner = new Joiner(context, state, this.log, entries)
+    this.#requests = new Requests(context, state, this.roster, this.outbox)
+    this.#submitter = new Submitter(context, state, this.log, entries, this.#joiner, this.outbox)
   }
 
   /** Fetches the members in the background. */
@@ -59,273 +81,252 @@ export class Worker {
   }
 
   /** Merges an entry from getConvos, which may be older than the stored state. */
-  async observe(view: ConvoView): Promise<void> {
+  async observe(view: ConvoView, interruptions: number): Promise<void> {
     const { info } = this.state.current
+    const listed = view.members?.map(m => m.did) ?? info.members
+    const members = info.members.length === 0 && info.status !== 'removed' ? listed : info.members
+    this.log.observe(view, interruptions)
+    this.#checkReplacement ||= info.replacedBy !== undefined && view.replacedBy === undefined
     await this.state.updateInfo({
       name: view.metadata?.name ?? '',
+      members,
       accepted: view.accepted,
       replacedBy: view.replacedBy ?? info.replacedBy,
       replaces: view.replaces ?? info.replaces,
     })
-    this.log.notify(view.lastSeq)
-    const listed = view.members?.map(m => m.did) ?? info.members
-    if (info.status === 'removed' || listed.join() !== info.members.join()) this.checkMembers()
+    if (info.status === 'removed' || listed.join() !== members.join()) this.checkMembers()
     else this.task.wake()
   }
 
   async #run(): Promise<void> {
-    const { pending } = this.state.current
+    const { state } = this
+    await this.#holds.review()
+    const { pending } = state.current
     const change = this.outbox.first
+    let waiting = false
     try {
-      if (pending) await this.#submit(pending)
-      else if (change) await this.#prepare(change)
-      else await this.#sync()
+      if (pending) await this.#submit()
+      else if (change) waiting = !(await this.#prepare(change))
+      else await this.#maintain()
     } catch (cause) {
       const error = toError(cause)
       // A change never fails while the server may have stored it.
-      if (error.temporary || this.state.current.pending) throw error
-      if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && ++this.#conflicts < MAX_CONFLICTS) {
-        if (this.#conflicts > 1) await this.context.lifetime.sleep(backoff(this.#conflicts - 1, 5000))
-        return this.task.wake()
-      }
-      this.#conflicts = 0
+      if (error.temporary || state.current.pending) throw error
+      if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && (await this.#retryAfterConflict())) return
       await this.#fail(error, change)
+    } finally {
+      if (!this.context.lifetime.reason) await this.#holds.review()
     }
-    if (change !== this.outbox.first) this.#conflicts = 0
-    if (pending || change || this.state.current.pending) this.task.wake()
+    const moved = change !== this.outbox.first
+    if (moved) this.#conflicts = { total: 0, unexplained: 0, seq: 0 }
+    if (!waiting && (pending || change || moved || state.current.pending)) this.task.wake()
   }
 
-  async #fail(error: CatbirdError, change?: Change): Promise<void> {
+  /** Reports whether to try again. Losing a race is never final, because the winner has made progress. */
+  async #retryAfterConflict(): Promise<boolean> {
+    const { state } = this
+    this.log.doubt()
+    await this.log.catchUp()
+    const { total, unexplained, seq } = this.#conflicts
+    const { group, seq: now } = state.current
+    this.#conflicts = { total: total + 1, unexplained: now === seq ? unexplained + 1 : 0, seq: now }
+    if (this.#conflicts.unexplained >= MAX_CONFLICTS) return false
+    if (this.#conflicts.unexplained === CONFLICTS_UNTIL_REJOIN && group) await state.update({ repair: 'rejoin' })
+    if (total > 0) await this.context.lifetime.sleep(backoff(total, 5000))
+    this.task.wake()
+    return true
+  }
+
+  async #fail(error: CatbirdError, change?: Queued): Promise<void> {
     if (hasCode(error, 'NotMember', 'ConvoNotFound')) {
-      await this.#end('removed')
+      if (!(await this.#endMembership()) || change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'GroupBroken')) {
       await this.state.updateInfo({ status: 'broken' })
+      if (change?.lostAt || change?.kind === 'leave') return
+    } else if (hasCode(error, 'ConvoReplaced') && !change) {
+      return // The event about the replacement follows.
     } else if (!change) {
       throw error
     }
-    if (change && change === this.outbox.first && !(await this.outbox.finish({}, error)))
+    if (change && this.outbox.find(change.key) && !(await this.outbox.finish(change, {}, error)))
       this.context.report(error, this.id)
   }
 
-  /** Reads the rest of the log, and deletes the group's keys. */
+  async #submit(): Promise<void> {
+    const { group, repair, pending } = this.state.current
+    await this.#submitter.submit()
+    const rejoined = pending?.request.method === 'commit' && (!group || repair === 'rejoin')
+    if (rejoined && this.state.current.group && !this.state.current.repair) {
+      this.#rejoinAfter = performance.now() + REJOIN_INTERVAL_MS
+    }
+  }
+
+  /** Reads everything that the account may still read. Afterwards the device's keys are of no use. */
+  async #readToEnd(): Promise<void> {
+    this.log.doubt()
+    await this.log.catchUp()
+    const { lastSeq } = this.log // Any welcome up to here is found below. A later one must not be skipped.
+    await this.#joiner.readWithWelcomes()
+    if (!this.state.current.group) await this.log.skipTo(lastSeq + 1)
+  }
+
+  /** Marks the conversation as removed. Returns false if the account is a member again, or this device can make it one. */
+  async #endMembership(): Promise<boolean> {
+    await this.#readToEnd()
+    if (this.outbox.first?.kind === 'create' && this.outbox.first.lostAt) return false
+    if ((await this.roster.refresh().catch(ignore('NotMember', 'ConvoNotFound'))) !== undefined) {
+      this.task.wake()
+      return false
+    }
+    await this.#end('removed')
+    return true
+  }
+
+  /** Deletes the group's keys. */
   async #end(status: 'removed' | 'replaced'): Promise<void> {
-    if (this.state.current.info.status === status) return
-    await this.log.fetch()
-    const accepted = status === 'replaced' && this.state.current.info.accepted
-    await this.state.update({ group: undefined, trusted: [], info: { status, accepted } })
+    const { current } = this.state
+    if (current.info.status === status) return
+    this.#trust.clear()
+    const accepted = status === 'replaced' && current.info.accepted
+    await this.state.update({ ...dropGroup(current), trusted: [], info: { status, accepted } })
   }
 
   /** Brings the device up to date. It may leave an external commit pending. */
   async #sync(): Promise<void> {
     const { state } = this
-    if (this.#checkMembers) {
-      this.#checkMembers = false
-      await this.roster.refresh().catch(error => {
-        this.#checkMembers ||= toError(error).temporary
-        throw error
-      })
-    }
+    if (this.#checkReplacement) await this.#undoLostReplacement()
+    if (this.#checkMembers) await this.#refreshMembers()
     if (state.current.info.status === 'removed') return
     await this.log.catchUp()
-    if (!state.current.group && state.current.info.status !== 'replaced') await this.#join()
-    await this.#confirmWelcome()
-    if (state.current.info.replacedBy && !state.current.pending) return this.#end('replaced')
-
-    // Verify new leaves early, while their keys are still published. Sending and receiving repeat a failed lookup.
+    if (state.current.info.status === 'replaced' || this.outbox.first?.kind === 'create') return
+    if (state.current.info.replacedBy) return this.#readToEnd().then(() => this.#end('replaced'))
+    await this.#joiner.readWithWelcomes()
     const { group } = state.current
-    if (group && group.epoch !== this.#verifiedEpoch) {
-      this.#verifiedEpoch = group.epoch
-      await this.roster.verify(group, group.peers).catch(ignore('IdentityUnavailable'))
-    }
+    if (group) this.#trust.prefetch(group.peers)
+    if (!group || (state.current.repair === 'rejoin' && this.outbox.first)) await this.#rejoin()
   }
 
-  async #join(): Promise<void> {
+  async #refreshMembers(): Promise<void> {
+    const { context, state } = this
+    this.#checkMembers = false
+    try {
+      if (!state.current.group) await this.log.confirm()
+      await this.roster.refresh()
+    } catch (error) {
+      this.#checkMembers ||= toError(error).temporary
+      throw error
+    }
+    const { left, redo } = state.current
+    if (!left || redo.some(change => change.kind === 'leave')) return
+    // The server lists the same membership that this device has ended, so it has lost that.
+    const lost = (this.roster.joinedAt(context.signer.did) ?? '') <= left
+    const leave: Queued = { kind: 'leave', id: randomId(), key: randomId(), lostAt: left }
+    await state.update(lost ? { redo: [...redo, leave] } : { left: undefined })
+  }
+
+  /** If a restore has undone the replacement, members who never learned of it still write here. */
+  async #undoLostReplacement(): Promise<void> {
+    const { conversations } = await this.context.api.call('getConvos', { convoId: this.id })
+    this.#checkReplacement = false
+    const view = conversations.find(({ id }) => id === this.id)
+    if (!view || view.replacedBy) return
+    const { status } = this.state.current.info
+    await this.state.updateInfo({ replacedBy: undefined, status: status === 'replaced' ? 'joining' : status })
+  }
+
+  /** Prepares an external commit. A device that has keys reads on with them until its commit is in the log. */
+  async #rejoin(): Promise<void> {
+    const { context, state } = this
+    const wait = this.#rejoinAfter - performance.now()
+    if (wait > 0 && !this.outbox.first) return this.task.wakeWithin(wait)
     await this.roster.refresh()
-    if (await this.#joinByWelcome()) return this.log.fetch().then(() => this.task.wake())
-    if (this.state.current.info.replacedBy) return
-    if (!this.outbox.first && Date.now() < this.#rejoinAfter) return this.task.wakeAfter(this.#rejoinAfter - Date.now())
-
-    const { api, engine, signer } = this.context
-    const found = await api.call('getGroupInfo', { convoId: this.id }).catch(ignore('GroupInfoNotFound'))
-    if (!found) throw new CatbirdError('GroupBroken', 'the last commit has no GroupInfo')
-    const commit = await engine.joinExternally(signer, fromBase64(found.groupInfo)).catch(cause => {
-      throw new CatbirdError('GroupBroken', `the GroupInfo is invalid: ${cause}`, { cause })
-    })
-    if (commit.group.id !== this.id || commit.group.epoch !== found.epoch + 1) {
-      throw new CatbirdError('GroupBroken', 'the GroupInfo belongs to another group or epoch')
+    if (state.current.seq > 0) await context.registration.recheckRecord()
+    try {
+      await this.#requests.stageCommit(await this.#joiner.createExternalCommit(this.#requests.commitOptions()))
+    } catch (error) {
+      if (!state.current.group || !hasCode(error, 'GroupBroken')) throw error
+      await state.update({ repair: 'commit' })
     }
-    await this.#stage(commit, { method: 'commit', input: { convoId: this.id, ...commitInput(commit) } }, false)
   }
 
-  async #joinByWelcome(): Promise<boolean> {
-    const { api, engine, signer } = this.context
-    const found = await api
-      .call('getWelcome', { convoId: this.id, deviceId: signer.deviceId })
-      .catch(ignore('WelcomeNotFound'))
-    if (!found) return false
-    const joined = await engine
-      .join(fromBase64(found.welcome), this.keyPackages.stored)
-      .catch(error => void this.context.report(toError(error, 'InvalidMessage'), this.id))
-    // Using a welcome twice would reuse the keys of its epoch.
-    if (
-      joined?.group.id !== this.id ||
-      joined.group.epoch !== found.epoch ||
-      found.epoch <= this.state.current.welcomeEpoch
-    ) {
-      await this.state.update({ welcome: { ...this.state.current.welcome, epoch: found.epoch } })
-      return false
+  /** Does what is due while the outbox is empty. */
+  async #maintain(): Promise<void> {
+    const { context, state } = this
+    await this.#sync()
+    const { group, pending, info, repair, loss } = state.current
+    if (!group || pending || this.outbox.first || !context.online) return
+    const leaves = group.peers.length + 1
+    if (repair === 'rejoin' || loss?.notice === 'due') {
+      // Many devices have the same reason at the same time, and the first one's commit usually serves them all.
+      this.#repairAt ??= performance.now() + Math.random() * Math.min(leaves * 250, 60_000)
+      if (performance.now() < this.#repairAt) return this.task.wakeWithin(this.#repairAt - performance.now())
+      return repair === 'rejoin' ? this.#rejoin() : this.#updateKeys(group)
     }
-    await this.state.update({
-      group: joined.group,
-      seq: found.seq,
-      welcomeEpoch: found.epoch,
-      welcome: { epoch: found.epoch, keyPackage: joined.used.hash },
-      info: { status: 'active' },
-    })
-    return true
+    this.#repairAt = undefined
+    if (!info.accepted) return
+    const postponed = postponeIfLate(state.current, leaves)
+    if (postponed) await state.update(postponed)
+    const wait = timeToRotation(state.current)
+    if (wait > 0) this.task.wakeWithin(Math.min(wait, MAX_SLEEP_MS))
+    else await this.#updateKeys(group)
   }
 
-  async #confirmWelcome(): Promise<void> {
-    const { api, signer } = this.context
-    const { welcome } = this.state.current
-    if (!welcome) return
-    if (welcome.keyPackage) await this.keyPackages.consume(welcome.keyPackage)
-    // An unusable welcome is confirmed too, because the server would keep offering it.
-    // The server confirms the newest welcome, which is a different one if the account was added again.
-    const input = { convoId: this.id, deviceId: signer.deviceId }
-    const newest = await api.call('getWelcome', input).catch(ignore('WelcomeNotFound'))
-    if (newest?.epoch === welcome.epoch)
-      await api.call('confirmWelcome', { ...input, success: true }).catch(ignore('WelcomeNotFound'))
-    await this.state.update({ welcome: undefined })
+  async #updateKeys(group: Group): Promise<void> {
+    await this.log.confirm()
+    if (this.state.current.group === group) await this.#requests.updateKeys(group)
+    else this.task.wake()
   }
 
-  async #prepare(change: Change): Promise<void> {
-    if (change.kind === 'create') return this.#prepareCreate(change.name, change.dids)
-    if (change.kind === 'leave') return this.#leave(change.id)
-    if (change.kind === 'replace') return this.#replace(change.id, change.successor)
+  /** Takes the next step for a change. Returns false if it has to wait; the task is then woken in time. */
+  async #prepare(change: Queued): Promise<boolean> {
+    const { state } = this
+    if (change.kind === 'create') return this.#requests.create(change).then(() => true)
+    // Without live events, the device does not notice an interruption.
+    if (!this.context.online) this.log.doubt()
+    await this.log.confirm()
+    if (change !== this.outbox.first) return true
+    const mustAnnounce =
+      state.current.loss?.notice === 'due' && ['active', 'joining'].includes(state.current.info.status)
+    if (change.kind === 'leave' && !mustAnnounce) return this.#leave(change).then(() => true)
+    if (change.kind === 'replace') return this.#replace(change, change.successor).then(() => true)
 
     await this.#sync()
-    const { group, info } = this.state.current
+    const { group, info, pending, repair } = state.current
+    if (change !== this.outbox.first || pending) return true
     if (info.status === 'removed')
       throw new CatbirdError('NotMember', 'the account is not a member of this conversation')
-    if (info.status === 'replaced')
+    if (info.status === 'replaced' && change.kind !== 'leave')
       throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${info.replacedBy}`)
-    if (!group) return // The device is still joining.
-    if (change.kind === 'add') this.roster.invalidate() // A cached member may have just left.
-    const unwanted = await this.roster.unwanted(group, change.kind === 'remove' ? change.did : undefined)
-    if (!unwanted) {
-      await this.log.fetch()
-      throw new CatbirdError('EpochMismatch', 'the conversation is at another epoch')
+    if (!group || repair === 'rejoin') return true // The device is still joining.
+    switch (change.kind) {
+      case 'send':
+      case 'resend':
+        return this.#requests.send(group, change)
+      case 'add':
+        return this.#requests.add(group, change).then(() => true)
+      case 'remove':
+        return this.#requests.remove(group, change).then(() => true)
+      default:
+        return this.#requests.updateKeys(group, change.kind === 'updateKeys' ? change : undefined).then(() => true)
     }
-    if (change.kind === 'send' && unwanted.length === 0 && !group.hasProposals)
-      return this.#prepareMessage(group, change.data)
-
-    const convoId = this.id
-    if (change.kind === 'add') {
-      const didList = [...new Set(change.dids)].filter(did => !this.state.current.info.members.includes(did))
-      if (didList.length === 0) return void (await this.outbox.finish({}))
-      const { messages, hashes } = change.withoutWelcome
-        ? { messages: [], hashes: [] }
-        : await fetchKeyPackages(this.context, didList, change.allowMissing ? [] : didList)
-      const commit = await group.commit(messages, unwanted)
-      return this.#stage(
-        commit,
-        { method: 'addMembers', input: { convoId, didList, keyPackageHashes: hashes, ...commitInput(commit) } },
-        true,
-      )
-    }
-    const commit = await group.commit([], unwanted)
-    const input = { convoId, ...commitInput(commit) }
-    if (change.kind === 'remove')
-      return this.#stage(commit, { method: 'leaveConvo', input: { ...input, targetDid: change.did } }, true)
-    return this.#stage(commit, { method: 'commit', input }, change.kind === 'updateKeys')
-  }
-
-  async #prepareMessage(before: Group, data: Uint8Array): Promise<void> {
-    const { group, message } = await before.encrypt(data)
-    const input = {
-      convoId: this.id,
-      epoch: group.epoch,
-      ciphertext: { $bytes: toBase64(message) },
-      idempotencyKey: randomId(),
-    }
-    // The message's key is used up, whether or not the server stores the message.
-    await this.state.update({
-      group,
-      pending: { request: { method: 'sendMessage', input }, message, completesChange: true },
-    })
-  }
-
-  async #prepareCreate(name: string, dids: string[]): Promise<void> {
-    const { engine, signer } = this.context
-    const initialMembers = [...new Set(dids)].filter(did => did !== signer.did)
-    const { messages, hashes } = await fetchKeyPackages(this.context, [signer.did, ...initialMembers], initialMembers)
-    const commit = await (await engine.createGroup(signer, this.id)).commit(messages, [])
-    const input = {
-      groupId: this.id,
-      cipherSuite: engine.cipherSuite,
-      initialMembers,
-      metadata: { name },
-      keyPackageHashes: hashes,
-      ...commitInput(commit),
-    }
-    await this.#stage(commit, { method: 'createConvo', input }, true)
-  }
-
-  #stage({ message, group }: Commit, request: Request, completesChange: boolean): Promise<void> {
-    return this.state.update({ pending: { request, message, next: group.encode(), completesChange } })
-  }
-
-  async #submit(pending: Pending): Promise<void> {
-    const { api } = this.context
-    const { request } = pending
-    let refusal: CatbirdError | undefined
-    try {
-      if (request.method === 'sendMessage') {
-        const { seq, receivedAt } = await api.call(request.method, request.input)
-        this.log.notify(seq, { seq, createdAt: receivedAt, messageType: 'app', ciphertext: request.input.ciphertext })
-      } else {
-        await api.call(request.method, request.input)
-      }
-    } catch (error) {
-      refusal = toError(error)
-      if (refusal.temporary) throw refusal
-    }
-    // Check the log even after a refusal: the idempotency key of an earlier attempt may have expired.
-    if (!this.state.current.group) await this.#findOwnCommit(pending)
-    await this.log.catchUp()
-    if (this.state.current.pending) await this.log.fetch()
-    if (!this.state.current.pending) return
-
-    // If the request succeeded, its entry is no longer readable. It must not be sent again.
-    if (!refusal && pending.completesChange) await this.outbox.finish({ pending: undefined })
-    else await this.state.update({ pending: undefined })
-    if (refusal) throw refusal
-  }
-
-  /** Applies the commit with which this device has created or joined the group, if the log has it. */
-  async #findOwnCommit(pending: Pending): Promise<void> {
-    if (!pending.next) return
-    const { api, engine } = this.context
-    const { epoch } = engine.decode(pending.next)
-    const found = await api
-      .call('getCommits', { convoId: this.id, fromEpoch: epoch, toEpoch: epoch })
-      .catch(ignore('NotMember', 'ConvoNotFound'))
-    const own = found?.commits.find(c => equal(fromBase64(c.commitData.$bytes), pending.message))
-    if (!own) return
-    if (!pending.completesChange) this.#rejoinAfter = Date.now() + REJOIN_INTERVAL_MS
-    await this.log.applyOwn(pending, own)
   }
 
   // MLS does not let a member commit its own removal. The next sender removes the unlisted leaves.
-  async #leave(idempotencyKey: string): Promise<void> {
-    await this.context.api.call('leaveConvo', { convoId: this.id, idempotencyKey }).catch(ignore('NotMember'))
-    await this.#end('removed')
-    await this.outbox.finish({})
+  async #leave(change: Queued): Promise<void> {
+    const { context, state } = this
+    const notMember = ignore('NotMember', 'ConvoNotFound')
+    if ((await this.roster.refresh().catch(notMember)) !== undefined) {
+      const joinedAt = this.roster.joinedAt(context.signer.did)
+      await context.api.call('leaveConvo', { convoId: this.id, idempotencyKey: change.id }).catch(notMember)
+      await state.update({ left: joinedAt })
+    }
+    await this.#endMembership()
+    await this.outbox.finish(change)
   }
 
   // Members are added last, so that a caller who loses the race has invited nobody.
-  async #replace(id: string, successor: string): Promise<void> {
+  async #replace(change: Queued, successor: string): Promise<void> {
+    const { id } = change
     await this.roster.refresh()
     const { name, members } = this.state.current.info
     await this.device.change(successor, { kind: 'create', id, name, dids: [] })
@@ -346,16 +347,8 @@ export class Worker {
         .change(successor, { ...add, id: randomId() })
         .catch(() => this.device.change(successor, { ...add, id: randomId(), withoutWelcome: true }))
     }
+    await this.#readToEnd()
     await this.#end('replaced')
-    await this.outbox.finish({})
-  }
-}
-
-function commitInput({ message, groupInfo, welcome }: Commit) {
-  return {
-    commit: toBase64(message),
-    groupInfo: toBase64(groupInfo),
-    welcomeMessage: welcome && toBase64(welcome),
-    idempotencyKey: randomId(),
+    await this.outbox.finish(change)
   }
 }

@@ -52,17 +52,24 @@ test('an untrusted key is refused in a key package, in a commit and in a welcome
 })
 
 for (const end of ['its PDS is back', 'it is removed']) {
-  test(`an account that cannot be verified blocks the conversation until ${end}`, async t => {
+  test(`messages from and to an account that cannot be verified wait until ${end}`, async t => {
     const { alice, bob, aliceChat, id } = await pair(t)
     unreachable.add(bob.did)
     const phone = await open(t, { did: bob.did, deviceId: 'phone', identity: { ...bob.options.identity, ...careless } })
     await (await joined(phone, id)).send('waiting')
-    await until(alice, 'error', () => alice.errors.includes('IdentityUnavailable'))
-    await assert.rejects(aliceChat.send('refused'), { code: 'IdentityUnavailable' })
+    await until(alice, 'change', () => aliceChat.info.held === 1)
+    const sent = aliceChat.send('after')
     if (end === 'it is removed') await aliceChat.remove(bob.did)
     else unreachable.delete(bob.did)
-    await aliceChat.send('after')
-    await assertTexts(aliceChat, ...(end === 'it is removed' ? [] : ['waiting']), 'after')
+    await sent
+    unreachable.delete(bob.did)
+    await until(alice, 'change', () => aliceChat.info.messageCount === 2)
+    const stored = aliceChat.messages()
+    assert.deepEqual([(await stored.next()).value?.text, (await stored.next()).value?.text].sort(), [
+      'after',
+      'waiting',
+    ])
+    await assertLeaves(id, alice, ...(end === 'it is removed' ? [] : [bob, phone]))
   })
 }
 

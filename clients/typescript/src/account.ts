@@ -1,0 +1,50 @@
+import { Api } from './api.js'
+import { Lifetime } from './async.js'
+import { CatbirdError, toError } from './errors.js'
+import { checkAccountOptions } from './input.js'
+import { IDENTITY_TIMEOUT_MS } from './lookups.js'
+import type { AccountOptions, DeviceInfo } from './types.js'
+
+/** Manages the devices of an account. It needs no registered device. */
+export class Account {
+  constructor(
+    private readonly options: AccountOptions,
+    private readonly api: Api,
+    private readonly lifetime: Lifetime,
+  ) {}
+
+  async listDevices(): Promise<DeviceInfo[]> {
+    return (await this.api.call('getDevices', {})).devices
+  }
+
+  /** `onRemoved` runs between the removal at the server and that of the record, which may fail. */
+  async removeDevice(deviceId: string, onRemoved?: () => Promise<void>): Promise<void> {
+    await this.api.call('removeDevice', { deviceId })
+    await onRemoved?.()
+    await this.unpublish(deviceId)
+  }
+
+  async unpublish(deviceId: string): Promise<void> {
+    const { did, identity } = this.options
+    if (deviceId !== '') await this.callIdentity(async () => identity?.unpublish?.({ did, deviceId }))
+  }
+
+  callIdentity(call: () => Promise<void>): Promise<void> {
+    return this.lifetime.limit(IDENTITY_TIMEOUT_MS, call).catch((error: unknown) => {
+      throw toError(error, 'IdentityUnavailable', true)
+    })
+  }
+}
+
+/** Runs `work` with a session that belongs to no device. */
+export async function withAccount<T>(given: AccountOptions, work: (account: Account) => Promise<T>): Promise<T> {
+  const options = checkAccountOptions(given)
+  const { service, did, fetch } = options
+  const lifetime = new Lifetime()
+  const api = new Api({ service, did, fetch, token: lxm => options.token(lxm) }, lifetime)
+  try {
+    return await work(new Account(options, api, lifetime))
+  } finally {
+    lifetime.end(new CatbirdError('Closed', 'the call has ended'))
+  }
+}

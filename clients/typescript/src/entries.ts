@@ -1,0 +1,170 @@
+import type { Entry } from './api.js'
+import { equal, fromBase64 } from './bytes.js'
+import type { WorkerContext } from './context.js'
+import type { Group, Leaf, Processed } from './engine.js'
+import { dropGroup, enterEpoch } from './epochs.js'
+import { toError } from './errors.js'
+import { messageIdOf, parseHeader, type Header } from './header.js'
+import type { Holds } from './holds.js'
+import { nameOf } from './lookups.js'
+import type { Outbox } from './outbox.js'
+import { duplicateKey } from './rewind.js'
+import { afterRotation } from './rotation.js'
+import type { Item, Mark, Missing, Patch, Pending, Queued, State } from './state.js'
+import type { Trust } from './trust.js'
+
+const MAX_JOURNAL = 100
+
+const missing = (reason: Missing['reason'], { seq }: Mark): Patch => ({
+  missing: [{ reason, fromSeq: seq, toSeq: seq }],
+})
+
+/** Applies single entries of the log. Each one ends up stored, held, or recorded as missing. */
+export class Entries {
+  #duplicates = { list: [] as string[], set: new Set<string>() }
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly outbox: Outbox,
+    private readonly trust: Trust,
+    private readonly holds: Holds,
+  ) {}
+
+  /** Applies the next entry. If the device's keys do not fit it, it drops them instead, and the entry stays unread. */
+  async apply(entry: Entry): Promise<void> {
+    const { context, state } = this
+    const { group, pending } = state.current
+    const message = fromBase64(entry.ciphertext.$bytes)
+    const mark = { seq: entry.seq, createdAt: entry.createdAt }
+    const read: Patch = { seq: entry.seq, anchor: mark }
+    if (pending && equal(pending.message, message)) return this.applyOwn(pending, mark, read)
+
+    const header = parseHeader(message)
+    // An earlier attempt was stored, but the device has lost its record of it.
+    const own = entry.sender === context.signer.did ? this.outbox.find(header?.messageId) : undefined
+    if (own) {
+      const repair = state.current.repair ?? 'commit'
+      return this.#complete(own, mark, message, {
+        ...read,
+        repair,
+        ...(pending?.completes === own.key && { pending: undefined }),
+      })
+    }
+    const isCommit = entry.messageType === 'commit'
+    let patch: Patch | undefined
+    if (!group) patch = isCommit ? this.noteLoss(header) : await this.#skipMessage(entry, message, header)
+    else if (entry.epoch !== group.epoch + (isCommit ? 1 : 0)) patch = undefined
+    else if (isCommit) patch = await this.#applyCommit(group, mark, message, header)
+    else patch = await this.#applyMessage(group, entry, message, header)
+    await state.update(patch ? { ...read, ...patch } : { ...dropGroup(state.current), info: { status: 'joining' } })
+  }
+
+  /** Applies the pending request, which the server has stored at `mark`. */
+  async applyOwn(pending: Pending, mark: Mark, read: Patch): Promise<void> {
+    const { context, state } = this
+    const patch: Patch = { ...read, pending: undefined, info: { status: 'active' } }
+    if (pending.next) {
+      const { loss } = state.current
+      Object.assign(patch, enterEpoch(state.current, context.engine.decode(pending.next), mark))
+      if (pending.rotates) Object.assign(patch, afterRotation())
+      // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
+      if (loss?.notice === 'due' && pending.announces) patch.loss = { ...loss, notice: 'sent' }
+    }
+    const change = this.outbox.find(pending.completes)
+    await (change ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
+  }
+
+  /** Returns the patch for a commit that reports entries which the server has lost. */
+  noteLoss({ loss: notice }: Pick<Header, 'loss'> = {}): Patch {
+    if (!notice) return {}
+    const { loss } = this.state.current
+    const hasRead = loss !== undefined && loss.after < notice.until && notice.until <= loss.until
+    const concerned = !hasRead && notice.until >= this.context.registration.since
+    return {
+      missing: concerned ? [{ reason: 'restored', fromSeq: notice.fromSeq, toSeq: notice.toSeq }] : [],
+      ...(loss?.until === notice.until && { loss: { ...loss, notice: 'sent' } }),
+    }
+  }
+
+  async #complete(change: Queued, mark: Mark, message: Uint8Array, patch: Patch): Promise<void> {
+    const { did, deviceId } = this.context.signer
+    const { members, messageCount: position } = this.state.current.info
+    const info = { ...patch.info }
+    switch (change.kind) {
+      case 'send': {
+        const id = await messageIdOf(message)
+        const item: Item = { ...mark, sender: did, deviceId, data: change.data, id, repeatable: id === change.key }
+        Object.assign(info, { messageCount: await this.state.writeMessage(item), accepted: true })
+        break
+      }
+      case 'create':
+        Object.assign(info, { name: change.name, members: [...new Set([did, ...change.dids])], accepted: true })
+        break
+      case 'add':
+        info.members = [...new Set([...members, ...change.dids])]
+        break
+      case 'remove':
+        info.members = members.filter(member => member !== change.did)
+        break
+    }
+    if (change.kind === 'create' || change.kind === 'add' || change.kind === 'remove')
+      patch.journal = [...this.state.current.journal, { ...mark, change, position }].slice(-MAX_JOURNAL)
+    await this.outbox.finish(change, { ...patch, info })
+  }
+
+  async #applyCommit(group: Group, mark: Mark, message: Uint8Array, header?: Header): Promise<Patch | undefined> {
+    const result = await this.#process(group, message)
+    if (result?.kind !== 'commit') return undefined
+    return { ...enterEpoch(this.state.current, result.group, mark), ...this.noteLoss(header) }
+  }
+
+  async #applyMessage(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
+    const id = await messageIdOf(message, header)
+    if (this.#isDuplicate(entry, id)) {
+      const result = await group.process(message).catch(() => undefined)
+      return result?.kind === 'application' ? { group: result.group } : {}
+    }
+    const result = await this.#process(group, message)
+    if (result?.kind === 'proposal') return { group: result.group }
+    if (result?.kind !== 'application') {
+      if (header?.isProposal) return {}
+      // The sender's ratchet is out of reach, or the device's state differs from that of the others.
+      return { ...missing('undecryptable', entry), ...(header && { repair: 'rejoin' }) }
+    }
+    const { seq, createdAt } = entry
+    const { did, deviceId } = result.sender
+    const item: Item = { seq, createdAt, sender: did, deviceId, data: result.data, id }
+    return { group: result.group, ...(await this.#deliver(result.sender, item)) }
+  }
+
+  async #deliver(sender: Leaf, item: Item): Promise<Patch> {
+    const { context, state } = this
+    // Only a copy of this device's store can have sent with its key. The copy may have used more keys than the log shows.
+    const fromCopy =
+      nameOf(sender) === nameOf(context.signer) && equal(sender.signatureKey, context.signer.signatureKey)
+    const trusted = fromCopy || (this.holds.has(sender) ? undefined : await this.trust.checkSender(sender))
+    if (trusted === undefined) return this.holds.add(sender, item)
+    if (!trusted) return missing('untrusted', item)
+    const messageCount = await state.writeMessage(item)
+    return { info: { messageCount }, ...(fromCopy && { repair: state.current.repair ?? 'commit' }) }
+  }
+
+  async #skipMessage(entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
+    if (header?.isProposal || Date.parse(entry.createdAt) < this.context.registration.since) return {}
+    return this.#isDuplicate(entry, await messageIdOf(message, header)) ? {} : missing('keysLost', entry)
+  }
+
+  #isDuplicate({ sender }: Entry, id: string): boolean {
+    const list = this.state.current.duplicates
+    if (this.#duplicates.list !== list) this.#duplicates = { list, set: new Set(list) }
+    return this.#duplicates.set.has(duplicateKey(sender, id))
+  }
+
+  #process(group: Group, message: Uint8Array): Promise<Processed | undefined> {
+    return group.process(message, { skipped: this.state.current.skipped }).catch((error: unknown) => {
+      this.context.report(toError(error, 'InvalidMessage'), this.state.id)
+      return undefined
+    })
+  }
+}

@@ -1,0 +1,175 @@
+import { Deferred, type Lifetime } from './async.js'
+import { CatbirdError } from './errors.js'
+import type { AccountOptions } from './types.js'
+
+export const PREFIX = 'blue.catbird.mls.'
+
+const SILENCE_TIMEOUT_MS = 60_000
+// fetch does not report the progress of an upload, so a large one gets the time that a slow connection needs.
+const UPLOAD_BYTES_PER_MS = 20
+const MAX_RESPONSE_LENGTH = 64 << 20
+// How long a proxy must keep refusing the size of a request before that counts as its setting, not as a fault.
+const TOO_LARGE_PATIENCE_MS = 30_000
+
+/** The errors with which Catbird refuses a request for good, by status. Any other response may come from a proxy. */
+export const REFUSALS: Record<number, string[] | undefined> = {
+  400: [
+    'ExpirationTooFar',
+    'InvalidCipherSuite',
+    'InvalidCommit',
+    'InvalidCursor',
+    'InvalidEpochRange',
+    'InvalidKeyPackage',
+    'InvalidRequest',
+    'TooManyDevices',
+    'TooManyDids',
+    'TooManyKeyPackages',
+    'TooManyMembers',
+  ],
+  403: ['NotAuthorized', 'NotMember'],
+  404: ['ConvoNotFound', 'GroupInfoNotFound', 'KeyPackageNotFound', 'MethodNotFound', 'WelcomeNotFound'],
+  409: [
+    'AlreadyMember',
+    'ConvoAlreadyExists',
+    'ConvoReplaced',
+    'EpochMismatch',
+    'IdempotencyConflict',
+    'TargetNotMember',
+  ],
+  413: ['MessageTooLarge'],
+  429: ['KeyPackageLimit'],
+}
+
+/** A field that each response of the method has. It tells a result from the JSON of a captive portal. */
+const RESULT_FIELDS: Record<string, string | undefined> = {
+  addMembers: 'newEpoch',
+  commit: 'newEpoch',
+  createConvo: 'id',
+  createSession: 'accessToken',
+  getCommits: 'commits',
+  getConvos: 'conversations',
+  getDevices: 'devices',
+  getGroupInfo: 'groupInfo',
+  getKeyPackages: 'keyPackages',
+  getMembers: 'members',
+  getMessages: 'lastSeq',
+  getWelcome: 'welcome',
+  getWelcomes: 'welcomes',
+  leaveConvo: 'newEpoch',
+  listKeyPackages: 'keyPackages',
+  publishKeyPackages: 'supply',
+  sendMessage: 'seq',
+}
+
+export class ResponseError extends CatbirdError {
+  readonly status: number
+  readonly retryAfterMs: number
+
+  constructor({ status, headers }: Response, { error, message }: Record<string, unknown> = {}) {
+    const refused = typeof error === 'string' && REFUSALS[status]?.includes(error) === true
+    const named = typeof error === 'string' && (refused || status >= 500 || status === 401 || status === 429)
+    const text = named && typeof message === 'string' ? message : `HTTP status ${status}`
+    super(named ? error : 'NetworkError', text, { temporary: !refused })
+    this.status = status
+    this.retryAfterMs = Math.min(Number(headers.get('retry-after')) * 1000 || 0, SILENCE_TIMEOUT_MS)
+  }
+}
+
+/** Sends single XRPC requests. Each one ends, even if the app's `fetch` ignores its signal. */
+export class Http {
+  /** When a proxy first and last refused a request for its size, and the length of the smallest such request. */
+  #tooLarge?: { first: number; last: number; length: number }
+
+  constructor(
+    private readonly options: Pick<AccountOptions, 'service' | 'fetch'>,
+    private readonly lifetime: Lifetime,
+  ) {}
+
+  url(method: string): URL {
+    return new URL(`/xrpc/${PREFIX}${method}`, this.options.service)
+  }
+
+  async request<T>(method: string, input: object, token: string): Promise<T> {
+    const url = this.url(method)
+    const headers = new Headers({ authorization: `Bearer ${token}` })
+    const body = /^(get|list)/.test(method) ? undefined : JSON.stringify(input)
+    if (body) headers.set('content-type', 'application/json')
+    else {
+      for (const [name, values] of Object.entries<unknown>({ ...input })) {
+        for (const value of [values ?? []].flat()) url.searchParams.append(name, `${value as string | number}`)
+      }
+    }
+    const { response, json } = await this.#exchange(url, {
+      headers,
+      cache: 'no-store',
+      ...(body && { method: 'POST', body }),
+    })
+    const length = body?.length ?? 0
+    if (!response.ok) throw this.#toError(response, json, length)
+    const field = RESULT_FIELDS[method]
+    if (!json || (field && !(field in json))) throw new Error(`the response to ${method} is not from Catbird`)
+    if (this.#tooLarge && length >= this.#tooLarge.length) this.#tooLarge = undefined
+    return json as T
+  }
+
+  // A proxy's limit on size would otherwise block the queue behind the request for ever.
+  #toError(response: Response, json: Record<string, unknown> | undefined, length: number): CatbirdError {
+    const error = new ResponseError(response, json)
+    if (response.status !== 413 || !error.temporary) return error
+    const now = Date.now()
+    const earlier = this.#tooLarge && now - this.#tooLarge.last < 2 * SILENCE_TIMEOUT_MS ? this.#tooLarge : undefined
+    this.#tooLarge = { first: earlier?.first ?? now, last: now, length: Math.min(length, earlier?.length ?? length) }
+    if (now - this.#tooLarge.first < TOO_LARGE_PATIENCE_MS) return error
+    return new CatbirdError('MessageTooLarge', `a proxy refuses requests of ${length} bytes`)
+  }
+
+  async #exchange(url: URL, init: RequestInit & { body?: string }) {
+    const { fetch = globalThis.fetch } = this.options
+    const controller = new AbortController()
+    const aborted = new Deferred<never>()
+    const abort = () => {
+      aborted.reject(new Error('the server does not respond'))
+      controller.abort()
+    }
+    let timer = setTimeout(abort, SILENCE_TIMEOUT_MS + (init.body?.length ?? 0) / UPLOAD_BYTES_PER_MS)
+    const onProgress = () => {
+      clearTimeout(timer)
+      if (!controller.signal.aborted) timer = setTimeout(abort, SILENCE_TIMEOUT_MS)
+    }
+    const send = async () => {
+      const response = await fetch(url, { ...init, signal: controller.signal })
+      return { response, json: parseObject(await readText(response, MAX_RESPONSE_LENGTH, onProgress)) }
+    }
+    try {
+      return await this.lifetime.during(() => Promise.race([send(), aborted.promise]), abort)
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+}
+
+/** Returns the body, or throws if it has more than `maxLength` characters. */
+export async function readText(response: Response, maxLength: number, onProgress?: () => void): Promise<string> {
+  const reader = response.body?.getReader()
+  if (!reader) return response.text()
+  const decoder = new TextDecoder()
+  let text = ''
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    onProgress?.()
+    text += decoder.decode(chunk.value, { stream: true })
+    if (text.length <= maxLength) continue
+    await reader.cancel()
+    throw new Error(`the response of ${response.url} is too large`)
+  }
+  return text
+}
+
+/** Returns undefined unless the text is a JSON object. */
+export function parseObject(text: string): Record<string, unknown> | undefined {
+  try {
+    const value: unknown = JSON.parse(text)
+    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined
+  } catch {
+    return undefined
+  }
+}

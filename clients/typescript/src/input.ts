@@ -1,0 +1,96 @@
+// Checks the arguments of the public API before they are stored. The limits are those of the server.
+import { toUtf8 } from './bytes.js'
+import { CatbirdError } from './errors.js'
+import type { AccountOptions, Options } from './types.js'
+
+const MAX_DID_LENGTH = 512
+const MAX_NAME_LENGTH = 128
+// The server's limit of 10 MiB includes the framing, signature and padding of MLS.
+const MAX_CONTENT_BYTES = (10 << 20) - 256
+
+const invalid = (message: string) => new CatbirdError('InvalidRequest', message)
+const quote = (value: unknown) => (typeof value === 'string' ? JSON.stringify(value.slice(0, 80)) : typeof value)
+
+/** Removes the spaces and invisible characters that surround pasted text. */
+export const trim = (text: string) => text.replace(/^[\s\p{Cf}]+/u, '').replace(/(?<![\s\p{Cf}])[\s\p{Cf}]+$/u, '')
+
+/** Other clients can make a DID with a fragment a member, so it must be possible to remove one. */
+export function checkDid(value: unknown, { fragment = false } = {}): string {
+  const did = typeof value === 'string' ? trim(value) : ''
+  const match = did.length <= MAX_DID_LENGTH ? /^did:[a-z]+:[\w.:%-]*[\w.-](#[\w.:%-]+)?$/.exec(did) : null
+  if (match && (fragment || !match[1])) return did
+  const hint = /^@?[a-z0-9-]+(\.[a-z0-9-]+)+$/i.test(did) ? '; resolve the handle first' : ''
+  throw invalid(`${quote(value)} is not a DID such as did:plc:abc123${hint}`)
+}
+
+/** Returns the DIDs without duplicates. Those in `members` do not count towards `max`. */
+export function checkDids(values: Iterable<unknown>, max: number, members: string[]): string[] {
+  if (typeof values === 'string' || !(Symbol.iterator in Object(values)))
+    throw invalid('members must be a list of DIDs')
+  const dids = [...new Set(Array.from(values, value => checkDid(value)))]
+  if (dids.filter(did => !members.includes(did)).length > max)
+    throw new CatbirdError('TooManyDids', `at most ${max} accounts can be added at once`)
+  return dids
+}
+
+export function checkDeviceId(value: unknown): string {
+  if (typeof value === 'string' && /^[\w.~-]{1,64}$/.test(trim(value))) return trim(value)
+  throw invalid('deviceId must have 1 to 64 URL-safe characters')
+}
+
+/** Like checkDeviceId, but also accepts "", the default device of clients that name none. */
+export const checkListedDeviceId = (value: unknown) => (value === '' ? value : checkDeviceId(value))
+
+export function checkName(value: unknown): string {
+  if (typeof value === 'string' && value.length <= 2 * MAX_NAME_LENGTH && Array.from(value).length <= MAX_NAME_LENGTH)
+    return value
+  throw invalid(`name must be a string of at most ${MAX_NAME_LENGTH} characters`)
+}
+
+/** Returns a copy, so that the caller can reuse its buffer. */
+export function checkContent(content: unknown): Uint8Array {
+  let data: Uint8Array
+  if (typeof content === 'string') data = toUtf8(content.slice(0, MAX_CONTENT_BYTES + 1))
+  else if (ArrayBuffer.isView(content)) data = new Uint8Array(content.buffer, content.byteOffset, content.byteLength)
+  else if (content instanceof ArrayBuffer || isByteList(content)) data = new Uint8Array(content)
+  else throw invalid(`a message must be a string or a Uint8Array, not ${quote(content)}`)
+  if (data.length > MAX_CONTENT_BYTES)
+    throw new CatbirdError('MessageTooLarge', `a message has at most ${MAX_CONTENT_BYTES} bytes`)
+  return typeof content === 'string' ? data : data.slice()
+}
+
+const isByteList = (value: unknown): value is number[] =>
+  Array.isArray(value) && value.every(byte => typeof byte === 'number' && byte === (byte & 0xff))
+
+/** An empty id is refused, because every later message with that id would count as sent. */
+export function checkChangeId(value: unknown): string {
+  if ((typeof value === 'string' && value !== '') || Number.isFinite(value)) return value as string
+  throw invalid('id must be a string that is not empty')
+}
+
+export function checkCount(name: string, value: unknown): number {
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value
+  throw invalid(`${name} must be an integer that is not negative`)
+}
+
+export function checkAccountOptions<O extends AccountOptions>(options: O): O {
+  const service = trim(String(options.service))
+  if (!/^https?:/i.test(service) || !URL.canParse(service))
+    throw invalid(`service must be a URL such as https://chat.example.com, not ${quote(options.service)}`)
+  if (typeof options.token !== 'function') throw invalid('token must be a function')
+  return inherit(options, { service, did: checkDid(options.did) })
+}
+
+export function checkOptions(options: Options): Options {
+  const { store, identity, storeKey } = options as Partial<Options>
+  if (typeof store?.open !== 'function') throw invalid('store must be a Store, such as memoryStore()')
+  if (typeof identity?.verify !== 'function')
+    throw invalid('identity must be an Identity, such as repositoryIdentity()')
+  if (typeof storeKey === 'string' || (storeKey instanceof Uint8Array && ![16, 24, 32].includes(storeKey.length)))
+    throw invalid('storeKey must be 32 random bytes or an AES-GCM key')
+  return inherit(checkAccountOptions(options), { deviceId: checkDeviceId(options.deviceId) })
+}
+
+// The options may be an instance of a class whose token() uses private fields, which a copy would lose.
+const inherit = <O extends AccountOptions>(options: O, changes: object): O =>
+  Object.assign(Object.create(options) as O, changes, { token: (lxm: string) => options.token(lxm) })

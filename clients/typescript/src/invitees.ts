@@ -1,0 +1,96 @@
+import { fromBase64 } from './bytes.js'
+import type { Context } from './context.js'
+import type { DeviceKey, Group, Leaf } from './engine.js'
+import { CatbirdError } from './errors.js'
+import { nameOf } from './lookups.js'
+
+const CONCURRENT_LOOKUPS = 8
+
+export interface Invitation {
+  dids: string[]
+  /** The accounts that must have at least one usable device. */
+  required: string[]
+  /** The group, and the leaves that the same commit removes. */
+  group: Group
+  remove: Leaf[]
+  /** Leaves out devices that cannot be verified now, instead of throwing IdentityUnavailable. */
+  skipUnverified: boolean
+}
+
+interface Candidate {
+  did: string
+  deviceId: string
+  hash: string
+  message: Uint8Array
+  fault?: string
+}
+
+/**
+ * Returns a key package for each usable device of the accounts, except this one. A faulty device is
+ * named in an error event and left out; it joins by itself once it is repaired.
+ */
+export async function fetchKeyPackages(context: Context, invitation: Invitation) {
+  const { api, engine, signer } = context
+  const { dids, group, remove } = invitation
+  const { keyPackages } = await api.call('getKeyPackages', { dids, cipherSuite: engine.cipherSuite })
+  const all = keyPackages
+    .filter(k => dids.includes(k.did) && nameOf(k) !== nameOf(signer))
+    .map(({ did, deviceId, keyPackage, keyPackageHash: hash }): Candidate => ({
+      did,
+      deviceId,
+      hash,
+      message: fromBase64(keyPackage),
+    }))
+  const reject = (candidate: Candidate, fault: string) => {
+    candidate.fault = fault
+    context.report(new CatbirdError('InvalidKeyPackage', `left out ${describe(candidate)}`), group.id)
+  }
+
+  // Identities are checked first, so that a forged package cannot displace the genuine one with the same key.
+  const queue = [...all]
+  const verify = async () => {
+    for (let candidate; (candidate = queue.pop());) {
+      const owner = ownerOf(context, candidate.message)
+      if (!owner || nameOf(owner) !== nameOf(candidate))
+        reject(candidate, 'its key package is malformed or names another device')
+      else candidate.fault = await identityFault(context, owner, invitation.skipUnverified)
+    }
+  }
+  await Promise.all(Array.from({ length: CONCURRENT_LOOKUPS }, verify))
+  const trusted = all.filter(candidate => !candidate.fault)
+  const faults = await engine.checkKeyPackages?.(
+    trusted.map(c => c.message),
+    { now: api.session.now(), group, remove },
+  )
+  for (const [i, candidate] of trusted.entries()) if (faults?.[i]) reject(candidate, faults[i])
+
+  const usable = all.filter(candidate => !candidate.fault)
+  const missing = invitation.required.filter(did => !usable.some(candidate => candidate.did === did))
+  if (missing.length > 0) {
+    const reasons = all.filter(candidate => missing.includes(candidate.did)).map(describe)
+    throw new CatbirdError(
+      'NoKeyPackages',
+      [`no trusted device was found for ${missing.join(', ')}`, ...reasons].join('; '),
+    )
+  }
+  return { messages: usable.map(c => c.message), hashes: usable.map(({ did, hash }) => ({ did, hash })) }
+}
+
+const describe = (candidate: Candidate) => `${nameOf(candidate)}: ${candidate.fault ?? ''}`
+
+async function identityFault({ lookups }: Context, owner: DeviceKey, skipUnverified: boolean) {
+  try {
+    return (await lookups.verify(owner)) ? undefined : 'its key is not trusted'
+  } catch (error) {
+    if (!skipUnverified) throw error
+    return 'its key cannot be verified'
+  }
+}
+
+function ownerOf({ engine }: Context, keyPackage: Uint8Array): DeviceKey | undefined {
+  try {
+    return engine.keyPackageOwner(keyPackage)
+  } catch {
+    return undefined
+  }
+}

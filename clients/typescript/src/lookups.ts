@@ -1,0 +1,105 @@
+import { backoff, within } from './async.js'
+import { toBase64 } from './bytes.js'
+import type { Context } from './context.js'
+import type { DeviceKey } from './engine.js'
+import { CatbirdError } from './errors.js'
+import type { Identity, IdentityStore } from './identity.js'
+
+export const IDENTITY_TIMEOUT_MS = 30_000
+/** How long a lookup may delay a conversation. */
+export const PATIENCE_MS = 3000
+const MAX_RETRY_MS = 60_000
+const MAX_FAILED = 10_000
+
+export const nameOf = ({ did, deviceId }: Omit<DeviceKey, 'signatureKey'>) => `${did}#${deviceId}`
+export const fingerprint = (device: DeviceKey) => `${nameOf(device)} ${toBase64(device.signatureKey)}`
+
+/** Returns a copy without the private key, for the app's Identity. */
+export const publicPart = ({ did, deviceId, signatureKey }: DeviceKey): DeviceKey => ({
+  did,
+  deviceId,
+  signatureKey: signatureKey.slice(),
+})
+
+interface Lookup {
+  result: Promise<boolean>
+  startedAt: number
+  failures: number
+  /** Until then, callers share this result. */
+  retryAt: number
+}
+
+/** Calls Identity.verify for all conversations: once at a time for each key, and with backoff after a failure. */
+export class Lookups {
+  readonly #lookups = new Map<string, Lookup>()
+  readonly #store: IdentityStore
+
+  constructor(
+    private readonly identity: Identity,
+    private readonly context: Pick<Context, 'lifetime' | 'records' | 'report'>,
+  ) {
+    this.#store = {
+      get: key => context.records.get(`identity/${key}`),
+      set: (key, value) => context.records.set(`identity/${key}`, value),
+    }
+  }
+
+  /** Reports whether the key belongs to the device, or throws IdentityUnavailable. Emits both kinds of failure. */
+  verify(device: DeviceKey): Promise<boolean> {
+    return this.#lookUp(device).result
+  }
+
+  /** Like verify, but returns undefined if the lookup fails or is slow. */
+  verifyPromptly(device: DeviceKey): Promise<boolean | undefined> {
+    const { result, startedAt } = this.#lookUp(device)
+    const answer = result.catch(() => undefined)
+    return within(Math.max(0, startedAt + PATIENCE_MS - performance.now()), answer, () => undefined)
+  }
+
+  /** Returns the milliseconds until a key whose lookup has failed is looked up again. */
+  retryIn(device: DeviceKey): number {
+    const retryAt = this.#lookups.get(fingerprint(device))?.retryAt ?? 0
+    return Math.min(Math.max(0, retryAt - performance.now()), MAX_RETRY_MS)
+  }
+
+  /** Calls Identity.verify without sharing or emitting the result. */
+  async ask(device: DeviceKey): Promise<boolean> {
+    try {
+      return await this.context.lifetime.limit(IDENTITY_TIMEOUT_MS, () =>
+        this.identity.verify(publicPart(device), this.#store),
+      )
+    } catch (cause) {
+      const message = `cannot verify ${JSON.stringify(nameOf(device))}: ${String(cause)}`
+      throw new CatbirdError('IdentityUnavailable', message, { cause, temporary: true })
+    }
+  }
+
+  #lookUp(device: DeviceKey): Lookup {
+    const key = fingerprint(device)
+    const known = this.#lookups.get(key)
+    if (known && performance.now() < known.retryAt) return known
+    const lookup = {
+      result: this.ask(device),
+      startedAt: performance.now(),
+      failures: known?.failures ?? 0,
+      retryAt: Infinity,
+    }
+    // A key that has failed before is not worth waiting for.
+    if (known) lookup.startedAt = known.startedAt
+    this.#lookups.delete(key)
+    this.#lookups.set(key, lookup)
+    if (this.#lookups.size > MAX_FAILED) this.#lookups.delete(this.#lookups.keys().next().value ?? key)
+    lookup.result.then(
+      trusted => {
+        this.#lookups.delete(key)
+        const message = `the key of ${JSON.stringify(nameOf(device))} is not trusted`
+        if (!trusted) this.context.report(new CatbirdError('UntrustedDevice', message))
+      },
+      (error: unknown) => {
+        lookup.retryAt = performance.now() + backoff(++lookup.failures, MAX_RETRY_MS)
+        this.context.report(error)
+      },
+    )
+    return lookup
+  }
+}

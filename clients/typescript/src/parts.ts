@@ -1,0 +1,95 @@
+import { decode } from '@msgpack/msgpack'
+import { pack, type Records } from './store.js'
+
+/** The size up to which parts are kept in the head. */
+const INLINE_BYTES = 2048
+
+type Slot = 0 | 1
+
+interface Head {
+  /** The encoded parts that changed last, oldest first. */
+  inline: [name: string, bytes: Uint8Array][]
+  /** Which of its two records holds each other part. */
+  slots: Record<string, Slot>
+  /** The records that this head made obsolete. They may hold old keys, and a crash may have kept them. */
+  obsolete: string[]
+}
+
+/**
+ * Stores named values as one atomic whole, but writes only those that have changed.
+ *
+ * A store only replaces single records atomically. So a part is first written to the one of its two
+ * records that is not in use, and then the head switches to it. Small parts that changed recently are
+ * kept in the head itself, so that most updates need one write.
+ */
+export class Parts {
+  #values: Record<string, unknown> = {}
+  readonly #inline = new Map<string, Uint8Array>()
+  readonly #slots = new Map<string, Slot>()
+
+  constructor(
+    private readonly records: Records,
+    private readonly key: string,
+  ) {}
+
+  async load(): Promise<Record<string, unknown> | undefined> {
+    const head = await this.records.get<Head>(this.key)
+    if (!head) return undefined
+    for (const [name, bytes] of head.inline) {
+      this.#inline.set(name, bytes.slice())
+      this.#values[name] = decode(bytes)
+    }
+    for (const [name, slot] of Object.entries(head.slots)) {
+      this.#slots.set(name, slot)
+      this.#values[name] = await this.records.require(this.#recordKey(`${name}/${slot}`))
+    }
+    for (const record of head.obsolete) await this.records.delete(this.#recordKey(record))
+    return this.#values
+  }
+
+  /** Replaces all parts. A part counts as changed unless it is the identical value as in the last call. */
+  async save(values: Record<string, unknown>): Promise<void> {
+    const before = new Map(this.#slots)
+    const changed = Object.keys({ ...this.#values, ...values }).filter(name => values[name] !== this.#values[name])
+    const writes: Promise<void>[] = []
+    const moveOut = (name: string, bytes: Uint8Array) => {
+      const slot = before.get(name) === 0 ? 1 : 0
+      this.#inline.delete(name)
+      this.#slots.set(name, slot)
+      writes.push(this.records.setPacked(this.#recordKey(`${name}/${slot}`), bytes))
+    }
+    for (const name of changed) {
+      this.#inline.delete(name)
+      this.#slots.delete(name)
+      if (values[name] === undefined) continue
+      const bytes = pack(values[name])
+      if (bytes.length > INLINE_BYTES) moveOut(name, bytes)
+      else this.#inline.set(name, bytes)
+    }
+    let size = [...this.#inline.values()].reduce((sum, bytes) => sum + bytes.length, 0)
+    for (const [name, bytes] of this.#inline) {
+      if (size <= INLINE_BYTES) break
+      size -= bytes.length
+      moveOut(name, bytes)
+    }
+    this.#values = values
+
+    // Records runs these in order, and stops after a failure.
+    const obsolete = [...before].filter(([name, slot]) => this.#slots.get(name) !== slot).map(pair => pair.join('/'))
+    const head: Head = { inline: [...this.#inline], slots: Object.fromEntries(this.#slots), obsolete }
+    writes.push(
+      this.records.set(this.key, head),
+      ...obsolete.map(record => this.records.delete(this.#recordKey(record))),
+    )
+    await Promise.all(writes)
+  }
+
+  async delete(): Promise<void> {
+    await this.records.delete(this.key)
+    for (const pair of this.#slots) await this.records.delete(this.#recordKey(pair.join('/')))
+  }
+
+  #recordKey(record: string): string {
+    return `part/${this.key}/${record}`
+  }
+}

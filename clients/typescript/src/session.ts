@@ -1,0 +1,122 @@
+import type { Lifetime } from './async.js'
+import { CatbirdError, toError } from './errors.js'
+import { PREFIX, ResponseError, type Http } from './http.js'
+import type { AccountOptions } from './types.js'
+
+const TOKEN_TIMEOUT_MS = 30_000
+// A single refusal may be a reused token or a key that the server has not fetched yet.
+const REFUSALS_UNTIL_SIGNED_OUT = 3
+
+/** The names with which a PDS and the AT Protocol's client libraries report that the user must sign in again. */
+const SIGNED_OUT = [
+  'AccountTakedown',
+  'AuthenticationRequired',
+  'AuthMissing',
+  'ExpiredToken',
+  'InvalidToken',
+  'SignedOut',
+  'TokenInvalidError',
+  'TokenRefreshError',
+  'TokenRevokedError',
+]
+
+class TokenTimeout extends Error {}
+
+/** Exchanges the app's service tokens for an access token, and learns the server's time from the exchange. */
+export class Session {
+  /** Whether the user must sign in before the device can connect. */
+  signedOut = false
+  /** Called when `signedOut` has changed. */
+  onChange?: () => void
+  /** Called with each new access token before its first use. */
+  admit?: (accessToken: string) => Promise<void>
+  #accessToken?: Promise<string>
+  #refusals = 0
+  #clockOffset?: number
+
+  constructor(
+    private readonly options: Pick<AccountOptions, 'token'> & { deviceId?: string },
+    private readonly http: Http,
+    private readonly lifetime: Lifetime,
+  ) {}
+
+  /** Reports whether `error` means that the app's token() did not return. */
+  static timedOut(error: CatbirdError): boolean {
+    return error.cause instanceof TokenTimeout
+  }
+
+  /** Returns the server's time in milliseconds. It is the device's time until there is a session. */
+  now(): number {
+    return this.#clockOffset === undefined ? Date.now() : Math.round(performance.now() + this.#clockOffset)
+  }
+
+  accessToken(): Promise<string> {
+    return (this.#accessToken ??= this.#create().catch((failure: unknown) => {
+      this.#accessToken = undefined
+      // Without a session the request was not sent, so this error must not count as a refusal of the request.
+      const { code, message, cause = failure } = toError(failure, 'NetworkError')
+      throw new CatbirdError(code, `cannot create a session: ${message}`, { cause, temporary: true })
+    }))
+  }
+
+  /** Forgets a result of accessToken() that the server has refused. */
+  discard(accessToken: Promise<string>): void {
+    if (this.#accessToken === accessToken) this.#accessToken = undefined
+  }
+
+  async #create(): Promise<string> {
+    const token = await this.#serviceToken()
+    const { accessToken, serverTime } = await this.http
+      .request<{ accessToken: string; serverTime?: string }>(
+        'createSession',
+        { deviceId: this.options.deviceId },
+        token,
+      )
+      .catch((error: unknown) => {
+        const refused = error instanceof ResponseError && error.status === 401 && SIGNED_OUT.includes(error.code)
+        if (refused && ++this.#refusals >= REFUSALS_UNTIL_SIGNED_OUT) this.#setSignedOut(true)
+        throw error
+      })
+    if (serverTime) this.#clockOffset = Date.parse(serverTime) - performance.now()
+    this.#refusals = 0
+    this.#setSignedOut(false)
+    await this.admit?.(accessToken)
+    return accessToken
+  }
+
+  async #serviceToken(): Promise<string> {
+    const onTimeout = () => {
+      throw new TokenTimeout(`no result after ${TOKEN_TIMEOUT_MS / 1000} s`)
+    }
+    try {
+      const token = await this.lifetime.limit(
+        TOKEN_TIMEOUT_MS,
+        () => this.options.token(`${PREFIX}createSession`),
+        onTimeout,
+      )
+      if (!token) throw new CatbirdError('SignedOut', 'the result is empty')
+      return token
+    } catch (cause) {
+      this.lifetime.throwIfEnded()
+      const signedOut = meansSignedOut(cause)
+      if (signedOut) this.#setSignedOut(true)
+      throw new CatbirdError(signedOut ? 'SignedOut' : 'TokenUnavailable', `token() failed: ${String(cause)}`, {
+        cause,
+      })
+    }
+  }
+
+  #setSignedOut(signedOut: boolean): void {
+    if (this.signedOut === signedOut) return
+    this.signedOut = signedOut
+    this.onChange?.()
+  }
+}
+
+/** Examines the error and its causes, because libraries wrap the errors of the layers below them. */
+function meansSignedOut(error: unknown, depth = 4): boolean {
+  if (typeof error !== 'object' || error === null || depth === 0) return false
+  const { status, code, name, error: xrpcName, cause } = error as Record<string, unknown>
+  const names = [code, name, xrpcName, (error.constructor as { name?: string } | undefined)?.name]
+  return status === 401 || SIGNED_OUT.some(known => names.includes(known)) || meansSignedOut(cause, depth - 1)
+}

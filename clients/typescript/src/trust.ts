@@ -1,0 +1,113 @@
+import { within, type Task } from './async.js'
+import type { Context } from './context.js'
+import type { DeviceKey, Leaf } from './engine.js'
+import { fingerprint, PATIENCE_MS } from './lookups.js'
+import type { State } from './state.js'
+
+const CONCURRENT_LOOKUPS = 8
+// A device repairs its own record, so only a recent rejection justifies removing it.
+const REJECTION_VALID_MS = 10_000
+
+/** The leaves of a group that the Identity has not accepted. */
+export interface Doubts {
+  rejected: Leaf[]
+  /** Their lookup has failed. */
+  unknown: Leaf[]
+}
+
+interface Round {
+  peers: Leaf[]
+  startedAt: number
+  result: Promise<Doubts>
+  /** Set when the round has ended. */
+  validUntil?: number
+}
+
+/** Remembers which keys of a conversation the Identity has accepted, and looks up the others in the background. */
+export class Trust {
+  #accepted?: Set<string>
+  #round?: Round
+
+  constructor(
+    private readonly context: Context,
+    private readonly state: State,
+    private readonly task: Task,
+  ) {}
+
+  has(device: DeviceKey): boolean {
+    return this.#keys.has(fingerprint(device))
+  }
+
+  /** Reports whether the sender's key is genuine, or returns undefined if that cannot be found out quickly. */
+  async checkSender(sender: DeviceKey): Promise<boolean | undefined> {
+    if (this.has(sender)) return true
+    const trusted = await this.context.lookups.verifyPromptly(sender)
+    if (trusted) await this.accept(sender)
+    return trusted
+  }
+
+  async accept(device: DeviceKey): Promise<void> {
+    this.#keys.add(fingerprint(device))
+    if (!this.#round || this.#round.validUntil !== undefined) await this.#save() // Otherwise the round saves it.
+  }
+
+  /** Starts to look up the new leaves of an epoch, while their keys are still published. */
+  prefetch(peers: Leaf[]): void {
+    if (this.#round?.peers !== peers) this.#start(peers)
+  }
+
+  /** Checks all peers. If that is slow, it returns undefined and wakes the task when it is done. */
+  async checkPeers(peers: Leaf[]): Promise<Doubts | undefined> {
+    const current = this.#round?.peers === peers && performance.now() < (this.#round.validUntil ?? Infinity)
+    const round = (current && this.#round) || this.#start(peers)
+    const patience = Math.max(0, round.startedAt + PATIENCE_MS - performance.now())
+    return within<Doubts | undefined>(patience, round.result, () => undefined)
+  }
+
+  /** Forgets all keys, because the device has left the group. The caller stores that. */
+  clear(): void {
+    this.#accepted = new Set()
+    this.#round = undefined
+  }
+
+  get #keys(): Set<string> {
+    return (this.#accepted ??= new Set(this.state.current.trusted))
+  }
+
+  #start(peers: Leaf[]): Round {
+    const round: Round = { peers, startedAt: performance.now(), result: Promise.resolve().then(() => this.#run(round)) }
+    round.result.catch((error: unknown) => this.context.report(error, this.state.id))
+    return (this.#round = round)
+  }
+
+  async #run(round: Round): Promise<Doubts> {
+    const { lookups } = this.context
+    const doubts: Doubts = { rejected: [], unknown: [] }
+    const queue = round.peers.filter(leaf => !this.has(leaf))
+    const lookUp = async () => {
+      for (let leaf; this.#round === round && (leaf = queue.pop());) {
+        const trusted = await lookups.verify(leaf).catch(() => undefined)
+        if (trusted) this.#keys.add(fingerprint(leaf))
+        else doubts[trusted === false ? 'rejected' : 'unknown'].push(leaf)
+      }
+    }
+    await Promise.all(Array.from({ length: CONCURRENT_LOOKUPS }, lookUp))
+    doubts.unknown.push(...queue)
+    const retryIn = doubts.unknown.reduce((ms, leaf) => Math.min(ms, lookups.retryIn(leaf)), Infinity)
+    const validFor = Math.min(doubts.rejected.length > 0 ? REJECTION_VALID_MS : Infinity, Math.max(retryIn, 100))
+    round.validUntil = performance.now() + validFor
+    if (this.#round !== round) return doubts
+    await this.#save()
+    if (performance.now() >= round.startedAt + PATIENCE_MS - 100) this.task.wake()
+    return doubts
+  }
+
+  /** Stores the accepted keys that are in the group, and forgets the others. */
+  async #save(): Promise<void> {
+    const { group, trusted: stored } = this.state.current
+    if (!group) return
+    const trusted = group.peers.map(fingerprint).filter(key => this.#keys.has(key))
+    this.#accepted = new Set(trusted)
+    if (trusted.join() !== stored.join()) await this.state.update({ trusted })
+  }
+}
