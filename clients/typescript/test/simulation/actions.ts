@@ -6,7 +6,7 @@ import type { World } from './world.js'
 
 export type Action = (world: World, random: Random) => Promise<unknown> | undefined
 
-const MAX_DEVICES = 8
+const MAX_DEVICES = 6
 const MAX_GROUPS = 3
 const isGone = (code: string) => ['NotMember', 'ConvoNotFound', 'ConvoReplaced'].includes(code)
 

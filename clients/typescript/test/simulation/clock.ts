@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 
 /** Devices' clocks and timers run this much faster than real time, so that their timeouts fit into a test. */
-const SPEED = 20
+const SPEED = 5
 
 const current = new AsyncLocalStorage<Clock | undefined>()
 const realNow = Date.now

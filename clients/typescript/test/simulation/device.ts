@@ -173,6 +173,7 @@ export class Device {
 
   #observe({ method, input, status, output }: Exchange): void {
     const { ledger } = this.world
+    if (status === 200) this.world.responses++
     if (method === 'sendMessage' && status === 200) {
       const { convoId: convo } = JSON.parse(input)
       ledger.stored.push({ device: this.name, convo, seq: JSON.parse(output).seq, at: ledger.now() })

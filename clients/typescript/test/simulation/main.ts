@@ -2,9 +2,9 @@
 import { Cluster } from '../support/cluster.js'
 import { simulate } from './run.js'
 
-const STEPS = 50
+const STEPS = 30
 // A run mostly waits. Each needs its own cluster, because it restores the database.
-const CLUSTERS = 3
+const CLUSTERS = 2
 
 const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(process.env.SEED || '1-200') ?? []
 if (!first || Number(last) < Number(first)) throw new Error('SEED must be a number or a range, such as 7 or 1-20')

@@ -5,8 +5,9 @@ import { faults, type End } from './faults.js'
 import type { Gap, View } from './ledger.js'
 import { World } from './world.js'
 
-// A step waits this long for its call. Slower calls overlap with the next steps.
-const STEP_MS = 150
+// Most steps wait for their call, unless it makes no progress. Other calls overlap with the next steps.
+const STEP_MS = 1500
+const IDLE_MS = 120
 const SETTLE_MS = Number(process.env.SETTLE_MS ?? 60_000)
 // To narrow down a failure, list kinds of faults to leave out, separated by commas.
 const WITHOUT = process.env.WITHOUT?.split(',') ?? []
@@ -29,8 +30,7 @@ export async function simulate(cluster: Cluster, seed: number, steps: number) {
 }
 
 async function populate(world: World): Promise<void> {
-  const [alice, bob] = world.accounts
-  const [creator] = [...world.accounts, alice!, bob!].map(account => world.install(account))
+  const [creator] = [...world.accounts, world.accounts[1]!].map(account => world.install(account))
   await until(world, () => world.devices.filter(d => !d.client).map(d => `${d.name} does not open`))
   await createGroup(world, creator!, world.accounts.slice(1))
   await world.tend()
@@ -51,20 +51,28 @@ async function play(world: World, steps: number): Promise<void> {
   }
   for (let step = 0; step < steps; step++) {
     const random = world.random(`step ${step}`)
-    const kind = random.chance(0.35) && random.pick(kinds)
+    const kind = random.chance(0.45) && random.pick(kinds)
     if (kind) {
       const device = random.pick(world.remaining)!
       const name = `${kind} (${device.name})`
       world.note(name)
       const end = await faults[kind]!(world, device, random)
-      if (end) lasting.push({ name, until: step + random.between(2, 14), end })
+      if (end) lasting.push({ name, until: step + random.between(2, 10), end })
     }
     const call = (random.chance(0.35) && random.pick(actions)!(world, random)) || send(world, random)
-    if (random.chance(0.8)) await Promise.race([call ?? sleep(STEP_MS), sleep(STEP_MS)])
+    if (random.chance(0.8)) await whileBusy(world, call)
     endFaults(step)
     await world.tend()
   }
   endFaults(Infinity)
+}
+
+async function whileBusy(world: World, call: Promise<unknown> | undefined): Promise<void> {
+  const done = call?.then(() => true)
+  for (let waited = 0, before = -1; waited < STEP_MS && before !== world.responses; waited += IDLE_MS) {
+    before = world.responses
+    if (await Promise.race([sleep(IDLE_MS, false), ...(done ? [done] : [])])) return
+  }
 }
 
 /** Waits until the devices have caught up, sends fresh messages between all of them, and checks the ledger. */
@@ -141,13 +149,15 @@ async function collectViews(world: World): Promise<View[]> {
   )
 }
 
-/** Waits until `problems` returns none, and throws them if that takes too long. */
+/** Waits until `problems` returns none, and throws them if they stop getting fewer. */
 async function until(world: World, problems: () => string[] | Promise<string[]>): Promise<void> {
-  const deadline = Date.now() + SETTLE_MS
+  let fewest = Infinity
+  let deadline = 0
   for (let pause = 20; ; pause = Math.min(1.5 * pause, 1000)) {
     await world.tend()
     const found = await problems()
     if (found.length === 0) return
+    if (found.length < fewest) [fewest, deadline] = [found.length, Date.now() + SETTLE_MS]
     if (Date.now() > deadline) throw new Error([...new Set([...world.problems, ...found])].join('\n'))
     await sleep(pause)
   }

@@ -25,6 +25,8 @@ export class World {
   readonly calls = new Set<{ device: Device; name: string }>()
   readonly steps: string[] = []
   backup?: { name: string; at: number }
+  /** The number of successful requests of all devices. */
+  responses = 0
   readonly #started = Date.now()
 
   constructor(
