@@ -1,34 +1,52 @@
-// Runs many seeds of the simulation: 1 to 200, or those in SEED, such as 7 or 1-20.
+// Runs many seeds of the simulation: 1 to 200, or those in SEED, such as 7 or 1-20,35.
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { availableParallelism } from 'node:os'
 import { Cluster } from '../support/cluster.js'
 import { simulate } from './run.js'
 
 const STEPS = 30
-// A run mostly waits. Each needs its own cluster, because it restores the database.
-const CLUSTERS = 2
+const MAX_PROCESSES = 4
 
-const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(process.env.SEED || '1-200') ?? []
-if (!first || Number(last) < Number(first)) throw new Error('SEED must be a number or a range, such as 7 or 1-20')
-const seeds = Array.from({ length: Number(last) - Number(first) + 1 }, (_, i) => Number(first) + i)
-const failed: number[] = []
-
-async function run(cluster: Cluster, seed: number): Promise<void> {
-  try {
-    const { ledger, views } = await simulate(cluster, seed, STEPS)
-    const reasons = new Set(views.flatMap(view => view.gaps.map(gap => gap.reason)))
-    const shown = views.reduce((sum, view) => sum + view.messages.length, 0)
-    console.log(`seed ${seed}: ${ledger.sent.size} sent, ${shown} shown, gaps: ${[...reasons].join(', ') || 'none'}`)
-  } catch (error) {
-    failed.push(seed)
-    console.log(`\n${error instanceof Error ? error.message : error}\n`)
-  }
+function parseSeeds(text: string): number[] {
+  return text.split(',').flatMap(range => {
+    const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? []
+    if (!first || Number(last) < Number(first)) throw new Error('SEED must list numbers or ranges, such as 1-20,35')
+    return Array.from({ length: Number(last) - Number(first) + 1 }, (_, i) => Number(first) + i)
+  })
 }
 
-async function work(): Promise<void> {
+/** Each process has its own cluster, because a run restores the database. Reports whether all seeds have passed. */
+async function runHere(seeds: number[]): Promise<boolean> {
   const cluster = await Cluster.start()
-  for (let seed; (seed = seeds.shift()) !== undefined;) await run(cluster, seed)
+  const failed: number[] = []
+  for (const seed of seeds) {
+    try {
+      const { ledger, views } = await simulate(cluster, seed, STEPS)
+      const reasons = new Set(views.flatMap(view => view.gaps.map(gap => gap.reason)))
+      const shown = views.reduce((sum, view) => sum + view.messages.length, 0)
+      console.log(`seed ${seed}: ${ledger.sent.size} sent, ${shown} shown, gaps: ${[...reasons].join(', ') || 'none'}`)
+    } catch (error) {
+      failed.push(seed)
+      console.log(`\n${error instanceof Error ? error.message : error}\n`)
+    }
+  }
   await cluster.close()
+  if (failed.length > 0) console.log(`failed seeds: ${failed.join(',')}`)
+  return failed.length === 0
 }
 
-await Promise.all(seeds.slice(0, CLUSTERS).map(work))
-if (failed.length > 0) console.log(`failed seeds: ${failed.join(', ')}`)
-process.exitCode = failed.length > 0 ? 1 : 0
+async function runInChildren(seeds: number[], count: number): Promise<boolean> {
+  const exits = Array.from({ length: count }, (_, i) => {
+    const SEED = seeds.filter((_, n) => n % count === i).join()
+    const child = fork(process.argv[1]!, { env: { ...process.env, SEED } })
+    process.once('exit', () => child.kill())
+    return once(child, 'exit')
+  })
+  process.once('SIGTERM', () => process.exit(1))
+  return (await Promise.all(exits)).every(([code]) => code === 0)
+}
+
+const seeds = parseSeeds(process.env.SEED || '1-200')
+const processes = process.send ? 1 : Math.min(seeds.length, availableParallelism(), MAX_PROCESSES)
+process.exitCode = (await (processes > 1 ? runInChildren(seeds, processes) : runHere(seeds))) ? 0 : 1
