@@ -99,7 +99,9 @@ const replace: Action = (world, random) => {
 
 const install: Action = (world, random) => {
   if (world.devices.length >= MAX_DEVICES) return undefined
-  return Promise.resolve(world.install(random.pick(world.accounts)!))
+  const device = world.install(random.pick(world.accounts)!)
+  world.ledger.causes.push({ kind: 'newDevice', device: device.name })
+  return Promise.resolve()
 }
 
 const removeDevice: Action = (world, random) => {

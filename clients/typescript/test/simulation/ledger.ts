@@ -2,7 +2,7 @@
 // exactly once, in order, on every device that was in the group, or a justified gap covers it.
 // Times are logical: they only order the records.
 
-export type Gap = { reason: string; fromSeq: number; toSeq: number }
+export type Gap = { reason: string; fromSeq: number; toSeq: number; position?: number }
 export type Span = { from: number; to: number }
 export type Holder = { device: string; account: string }
 
@@ -30,7 +30,7 @@ export type Cause =
   | { kind: 'expiry'; convo: string; upToSeq: number }
   | ({ kind: 'restore' } & Span) // from the start of the backup to the end of the restore
   | { kind: 'rollback'; device: string; at: number }
-  | { kind: 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
+  | { kind: 'newDevice' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
   | { kind: 'outage'; account: string }
   | { kind: 'replace'; convo: string }
 
@@ -111,7 +111,9 @@ export class Ledger {
 
   *#checkGaps(view: View): Generator<string> {
     for (const gap of view.gaps) {
-      if (!this.#hasCause(gap, view)) yield `nothing explains the gap ${JSON.stringify(gap)}`
+      // A new device lacks what is sent between its registration and its first commit. That excuses no owed message.
+      const beforeJoining = gap.reason === 'keysLost' && gap.position === 0 && this.#befell('newDevice', view.device)
+      if (!beforeJoining && !this.#hasCause(gap, view)) yield `nothing explains the gap ${JSON.stringify(gap)}`
     }
   }
 
