@@ -54,7 +54,7 @@ test-clusters: test-client
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint model test-chart test-client-long test-lexicons ## Also run what make test skips: staticcheck, the models, the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: cc lint model test-chart test-client-long test-simulation test-lexicons ## Also run what make test skips: staticcheck, the models, the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned

@@ -18,8 +18,6 @@ export class Device {
   /** The messages that the open client has yielded, by conversation. */
   shown = new Map<string, Message[]>()
   values = new Map<string, Uint8Array>()
-  /** A copy of the store, and the time at which it was made. */
-  copy?: { values: Map<string, Uint8Array>; at: number }
   /** The store is full after this many writes. */
   writesLeft = Infinity
   token: 'works' | 'hangs' | 'throws' = 'works'
@@ -134,7 +132,7 @@ export class Device {
       'error',
       (error, chat) => error.temporary || world.trace(`${name} ${chat?.id}: ${error.code} ${error.message}`),
     )
-    client.on('gap' as 'change', (chat, ...gap) => world.trace(`${name} ${chat.id}: gap ${JSON.stringify(gap)}`))
+    client.on('gap', (chat, gap) => world.trace(`${name} ${chat.id}: gap ${JSON.stringify(gap)}`))
     client.on('close', ({ code, message }) => {
       if (code === 'Closed') return
       world.trace(`${name} stops: ${code}`)

@@ -26,40 +26,36 @@ function outage(state: 'unreachable' | 'deactivated'): Fault {
   }
 }
 
-/** Takes a backup, or restores the one that was taken. */
+/** Takes a backup, and restores it when the fault ends. */
 const restoreDatabase: Fault = async world => {
-  const { ledger, cluster, backup } = world
-  if (!backup) {
-    const at = ledger.now()
-    world.backup = { at, name: await cluster.backup() }
-    return world.trace('the database is backed up')
+  const { ledger, cluster } = world
+  if (world.backup) return undefined
+  const from = ledger.now()
+  const backup = (world.backup = await cluster.backup())
+  return async () => {
+    const cause = { kind: 'restore' as const, from, to: Infinity }
+    ledger.causes.push(cause)
+    for (const membership of world.memberships) membership.restored(from)
+    // The backup may lack a device, or offer key packages that it has used.
+    for (const device of world.devices) device.impair()
+    await cluster.restore(backup)
+    cause.to = ledger.now()
+    world.backup = undefined
+    world.trace('the database is restored')
   }
-  const cause = { kind: 'restore' as const, from: backup.at, to: Infinity }
-  ledger.causes.push(cause)
-  world.backup = undefined
-  for (const membership of world.memberships) membership.restored(backup.at)
-  // The backup may lack a device, or offer key packages that it has used.
-  for (const device of world.devices) device.impair()
-  await cluster.restore(backup.name)
-  cause.to = ledger.now()
-  world.trace('the database is restored')
 }
 
-/** Copies a store, or goes back to a copy. */
-const restoreStore: Fault = (world, chosen) => {
-  const device = world.remaining.find(d => d.copy) ?? chosen
-  const { copy } = device
-  if (!copy) {
-    if (!device.client) return // A store without keys would be a new device.
-    device.copy = { values: new Map(device.values), at: world.ledger.now() }
-    return world.trace(`the store of ${device.name} is copied`)
+/** Copies a store, and goes back to the copy when the fault ends. */
+const restoreStore: Fault = (world, device) => {
+  if (!device.client) return undefined // A store without keys would be a new device.
+  const copy = new Map(device.values)
+  const copiedAt = world.ledger.now()
+  return () => {
+    device.impair()
+    world.ledger.causes.push({ kind: 'rollback', device: device.name, at: world.ledger.now() })
+    for (const membership of world.memberships) membership.rolledBack(device, copiedAt)
+    device.rollBack(copy)
   }
-  device.copy = undefined
-  device.impair()
-  world.ledger.causes.push({ kind: 'rollback', device: device.name, at: world.ledger.now() })
-  for (const membership of world.memberships) membership.rolledBack(device, copy.at)
-  device.rollBack(copy.values)
-  world.trace(`the store of ${device.name} is restored`)
 }
 
 const expiry: Fault = async (world, _, random) => {

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../support/cluster.js'
 import { actions, createGroup, send } from './actions.js'
 import { faults, type End } from './faults.js'
-import type { Gap, View } from './ledger.js'
+import type { View } from './ledger.js'
 import { World } from './world.js'
 
 // Most steps wait for their call, unless it makes no progress. Other calls overlap with the next steps.
@@ -42,11 +42,11 @@ async function play(world: World, steps: number): Promise<void> {
   const kinds = Object.keys(faults).filter(kind => choose.chance(0.35) && !WITHOUT.includes(kind))
   world.note(`faults: ${kinds.join(', ')}`)
   const lasting: { name: string; until: number; end: End }[] = []
-  const endFaults = (step: number) => {
+  const endFaults = async (step: number) => {
     for (const fault of lasting.filter(f => f.until <= step)) {
       lasting.splice(lasting.indexOf(fault), 1)
       world.note(`${fault.name} ends`)
-      fault.end()
+      await fault.end()
     }
   }
   for (let step = 0; step < steps; step++) {
@@ -61,10 +61,10 @@ async function play(world: World, steps: number): Promise<void> {
     }
     const call = (random.chance(0.35) && random.pick(actions)!(world, random)) || send(world, random)
     if (random.chance(0.8)) await whileBusy(world, call)
-    endFaults(step)
+    await endFaults(step)
     await world.tend()
   }
-  endFaults(Infinity)
+  await endFaults(Infinity)
 }
 
 async function whileBusy(world: World, call: Promise<unknown> | undefined): Promise<void> {
@@ -144,7 +144,7 @@ async function collectViews(world: World): Promise<View[]> {
       known: Boolean(device.chat(convo)),
       member: listed.get(device.account.name)!.some(c => c.id === convo),
       messages: device.shown.get(convo) ?? [],
-      gaps: (device.chat(convo)?.info as { gaps?: Gap[] } | undefined)?.gaps ?? [],
+      gaps: device.chat(convo)?.info.gaps ?? [],
     })),
   )
 }

@@ -24,7 +24,8 @@ export class World {
   /** The calls other than send() that have not returned. */
   readonly calls = new Set<{ device: Device; name: string }>()
   readonly steps: string[] = []
-  backup?: { name: string; at: number }
+  /** The backup that will be restored. */
+  backup?: string
   /** The number of successful requests of all devices. */
   responses = 0
   readonly #started = Date.now()
