@@ -92,15 +92,23 @@ export class Ledger {
       if (m?.convo !== view.convo) yield `shows ${text}, which nobody sent there`
       else if (seen.has(text)) yield `shows ${text} twice`
       else {
-        if (m.from < (latest.get(m.device)?.from ?? 0) || (inLogOrder && seq <= lastSeq))
+        const late = m.from < (latest.get(m.device)?.from ?? 0)
+        if ((late && !this.#isSecondChance(m, view)) || (inLogOrder && seq <= lastSeq))
           yield `shows ${text} out of order`
         if (this.#periodOf(m, view.account)?.member === false) yield `shows ${text}, sent while it was no member`
         if (this.#wasRefused(m)) yield `shows ${text}, which was rejected with ${m.outcome}`
-        latest.set(m.device, m)
+        if (!late) latest.set(m.device, m)
       }
       seen.add(text)
       lastSeq = seq
     }
+  }
+
+  /** The repetition of a lost message also reaches devices that could not read the original. */
+  #isSecondChance(m: Sent, view: View): boolean {
+    const wasUnreadable =
+      !this.#isOwed(m, view) || view.gaps.some(g => g.reason !== 'restored' && this.#covers(g, m, view))
+    return this.#isLost(m) && wasUnreadable
   }
 
   // A store that goes back in time may send a message again, with another outcome.

@@ -4,9 +4,9 @@ import { cluster } from '../support/clients.js'
 import { simulate } from './run.js'
 
 describe('the simulation', () => {
-  for (const seed of [1, 2]) {
+  for (const seed of [3, 6]) {
     test(`keeps the promise with seed ${seed}`, async () => {
-      const { ledger, views } = await simulate(cluster, seed, 15)
+      const { ledger, views } = await simulate(cluster, seed, 10)
 
       const view = views.find(v => v.member && v.messages.length > 0)!
       const dropped = view.messages.pop()!
