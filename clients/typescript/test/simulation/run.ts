@@ -9,8 +9,8 @@ import { World } from './world.js'
 const STEP_MS = 1500
 const IDLE_MS = 120
 const SETTLE_MS = Number(process.env.SETTLE_MS ?? 60_000)
-// To narrow down a failure, list kinds of faults to leave out, separated by commas.
-const WITHOUT = process.env.WITHOUT?.split(',') ?? []
+// Replaces the seed's choice of faults.
+const FAULTS = process.env.FAULTS?.split(',')
 
 type Listed = { id: string; replacedBy?: string }
 
@@ -39,7 +39,8 @@ async function populate(world: World): Promise<void> {
 async function play(world: World, steps: number): Promise<void> {
   // Each run has only some kinds of faults. With all of them, almost any gap would have a cause.
   const choose = world.random('faults')
-  const kinds = Object.keys(faults).filter(kind => choose.chance(0.35) && !WITHOUT.includes(kind))
+  const kinds = FAULTS ?? Object.keys(faults).filter(() => choose.chance(0.35))
+  for (const kind of kinds) if (!(kind in faults)) throw new Error(`unknown fault ${kind}`)
   world.note(`faults: ${kinds.join(', ')}`)
   const lasting: { name: string; until: number; end: End }[] = []
   const endFaults = async (step: number) => {
