@@ -138,7 +138,7 @@ export class Log {
         },
       )
       if (confirmed && interruptions !== context.api.interruptions) continue
-      if (contradicts(state.current, page)) {
+      if (contradicts(state.current, page) || (!confirmed && (await this.#epochWasLost(page)))) {
         this.#confirmedAt = -1
         this.#suspect = true
         this.#lastSeq = 0
@@ -149,6 +149,16 @@ export class Log {
       if (!anchor) await this.#adoptAnchor(page.messages[0])
       return page
     }
+  }
+
+  /** An expired anchor proves nothing, because another entry may have had its seq. Commits outlast messages. */
+  async #epochWasLost({ messages }: Page): Promise<boolean> {
+    const { anchor, epochStart, group } = this.state.current
+    if (!group || !anchor || !epochStart || messages[0]?.seq === anchor.seq) return false
+    const [entry] = (await this.#page(epochStart.seq - 1, 1)).messages
+    if (entry?.seq === epochStart.seq) return entry.createdAt !== epochStart.createdAt
+    // The commit may have expired too, but then nothing after it is from an earlier epoch or starts the same one.
+    return entry !== undefined && entry.epoch - (entry.messageType === 'commit' ? 1 : 0) < group.epoch
   }
 
   /** A welcome names the position of its commit, but not its time. */

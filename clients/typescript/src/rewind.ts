@@ -39,12 +39,13 @@ class ServerLog {
     return this.#entries.get(seq)
   }
 
-  /** Reports whether the server has the entry, or may have deleted it because of its age. */
+  /** Reports whether the server has the entry, or may have deleted it because of its age. No newer entry precedes it then. */
   async keeps({ seq, createdAt }: Mark): Promise<boolean> {
     const entry = await this.entry(seq)
-    return entry
-      ? entry.createdAt === createdAt
-      : seq <= this.#lastSeq && whileMember(seq, seq, this.#periods).length > 0
+    if (entry) return entry.createdAt === createdAt
+    for (const [earlierSeq, earlier] of this.#entries)
+      if (earlierSeq < seq && earlier.createdAt > createdAt) return false
+    return seq <= this.#lastSeq && whileMember(seq, seq, this.#periods).length > 0
   }
 
   /** Reports whether the account has been a member from `seq` until now. */
@@ -112,6 +113,7 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, now
   const { group, epochStart } = before
   const log = new ServerLog(readPage)
   await log.entry(before.seq)
+  if (epochStart) await log.entry(epochStart.seq)
   const { common, lost } = await compareMessages(state, log)
   const epochKept = epochStart
     ? (await log.entry(epochStart.seq))?.createdAt === epochStart.createdAt
