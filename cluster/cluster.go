@@ -135,7 +135,7 @@ func (c *Cluster) build() error {
 	c.hooks.Add("actors", 0, c.Actors.Stop)
 	c.Dispatcher.SetActors(c.Actors)
 	c.Session.OnReleaseRequested(c.Dispatcher.ReleaseRequested)
-	c.Session.OnLost(func(s *session.Session) { c.Actors.DropSession(s) })
+	c.Session.OnLost(c.dropSession)
 	if cfg.Redis != nil {
 		c.Server = transport.NewServer(transport.ServerConfig{Handler: c.Dispatcher, Logger: cfg.Logger, Registerer: cfg.Registerer})
 	}
@@ -146,6 +146,14 @@ func (c *Cluster) build() error {
 		return ctxwait.Group(ctx, &c.background)
 	})
 	return nil
+}
+
+// dropSession drops the actors and the leases of a session that has ended.
+func (c *Cluster) dropSession(s *session.Session) {
+	c.Actors.DropSession(s)
+	if c.leases != nil {
+		c.leases.Ended(s.ID())
+	}
 }
 
 // connect creates the components that find and call other nodes.

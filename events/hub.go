@@ -245,7 +245,7 @@ func (h *Hub) receive(n *notification) {
 		h.tasks.compareAll = true
 		h.signal()
 	case c == nil: // no subscribers on this node
-	case n.Compare:
+	case n.Compare, h.fromOtherDatabase(n):
 		h.tasks.compare(c)
 		h.signal()
 	case n.Sender != "" && n.Rev > c.rev: // dropped: a subscriber may have been removed before it was sent

@@ -14,6 +14,8 @@ import (
 // groups below is set.
 type notification struct {
 	Convo string `cbor:"1,keyasint,omitempty"`
+	// Database is the sender's identity of the database, or 0; see [Hub.SetDatabase].
+	Database uint64 `cbor:"17,keyasint,omitempty"`
 
 	// A stored write.
 	Rev     int64    `cbor:"2,keyasint,omitempty"`

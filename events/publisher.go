@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"catbird/internal/ctxwait"
@@ -43,7 +44,8 @@ type publisher struct {
 	receive      func(*notification) // delivers to this node's hub, bypassing the channels
 	log          *slog.Logger
 	metrics      *metrics
-	lastReceiver time.Time // when a notification last had a receiver
+	lastReceiver time.Time     // when a notification last had a receiver
+	database     atomic.Uint64 // see Hub.SetDatabase
 	mu           sync.Mutex
 	queue        []notification
 	bytes        int
@@ -56,6 +58,7 @@ type publisher struct {
 func (p *publisher) add(all ...notification) {
 	size := 0
 	for i := range all {
+		all[i].Database = p.database.Load()
 		size += all[i].size()
 	}
 	p.mu.Lock()

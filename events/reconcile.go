@@ -232,6 +232,7 @@ type reconciliation struct {
 func (h *Hub) reconcile(ctx context.Context, r reconciliation) error {
 	var created []string
 	for {
+		database := h.publisher.database.Load()
 		limited, cancel := context.WithTimeout(ctx, readTimeout)
 		found, err := h.cfg.Store.Memberships(limited, r.dids, r.convos)
 		cancel()
@@ -243,6 +244,10 @@ func (h *Hub) reconcile(ctx context.Context, r reconciliation) error {
 		}
 		var channels []string
 		h.mu.Lock()
+		if database != h.publisher.database.Load() { // found may come from the former database
+			h.mu.Unlock()
+			continue
+		}
 		for i := range found {
 			if id := found[i].Convo; h.convos[id] == nil && !found[i].Ended {
 				h.convos[id] = &convo{id: id, rev: -1}

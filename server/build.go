@@ -55,6 +55,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err := s.buildCluster(log, o.UnreadInterval); err != nil {
 		return err
 	}
+	s.watchDatabase()
 	if s.cleaner, err = newCleaner(s.store, s.cfg.Policy.CommitRetention, log, s.registry); err != nil {
 		return err
 	}
@@ -99,6 +100,26 @@ func (s *Server) buildEvents(log *slog.Logger) {
 	s.eventStore = events.NewStore(s.store, s.events)
 	s.events.Start()
 	s.hooks.Add("events", 0, s.events.Stop)
+}
+
+// watchDatabase makes the node forget what it knows when PostgreSQL is replaced or restarted,
+// because the database may have gone back in time. An embedded database cannot be replaced while
+// the node runs.
+func (s *Server) watchDatabase() {
+	db, ok := s.store.(interface{ WatchIdentity(func(uint64)) func() })
+	if !ok {
+		return
+	}
+	stop := db.WatchIdentity(func(id uint64) {
+		if s.events.SetDatabase(id) {
+			s.cluster.Session.Replace()
+			s.log.Warn("the database was restarted or replaced: reconnecting subscribers and reloading conversations")
+		}
+	})
+	s.hooks.Add("database identity", 0, func(context.Context) error {
+		stop()
+		return nil
+	})
 }
 
 // buildPush starts reporting unread messages, if a webhook is configured.

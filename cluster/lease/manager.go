@@ -70,12 +70,13 @@ type Manager struct {
 	dropped      prometheus.Counter
 }
 
-// update is a change to write to the Store: the fences of claims, or
-// conversations to release.
+// update is a change to write to the Store: the fences of claims, conversations to
+// release, or the end of the session.
 type update struct {
 	session  string
 	claims   []persistence.Claim
 	released []string
+	ended    bool
 }
 
 const (
@@ -198,6 +199,9 @@ func (m *Manager) Release(session string, convos []string) {
 	m.enqueue(update{session: session, released: convos})
 }
 
+// Ended voids the entries of a session that has ended in the database. It does not block.
+func (m *Manager) Ended(session string) { m.enqueue(update{session: session, ended: true}) }
+
 func (m *Manager) enqueue(u update) {
 	select {
 	case m.updates <- u:
@@ -250,9 +254,12 @@ func (m *Manager) write(ctx context.Context, u update) {
 		return
 	}
 	var err error
-	if len(u.claims) > 0 {
+	switch {
+	case u.ended:
+		err = m.cfg.Store.EndSession(ctx, u.session)
+	case len(u.claims) > 0:
 		err = m.cfg.Store.SetFences(ctx, m.owner(u.session), u.claims)
-	} else {
+	default:
 		err = m.cfg.Store.Release(ctx, u.session, u.released)
 	}
 	if err != nil && ctx.Err() == nil {

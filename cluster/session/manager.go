@@ -64,6 +64,7 @@ type Manager struct {
 	releaseRequested func(ctx context.Context, convos []string)
 
 	established chan struct{} // closed with the first session
+	wake        chan struct{} // wakes renewLoop; has a buffer of 1
 	once        sync.Once
 	cancel      context.CancelCauseFunc
 	wg          sync.WaitGroup
@@ -73,7 +74,7 @@ type Manager struct {
 
 // NewManager returns a manager that has not started.
 func NewManager(cfg Config) *Manager {
-	m := &Manager{cfg: cfg, log: cfg.Logger.With("component", "cluster"), established: make(chan struct{})}
+	m := &Manager{cfg: cfg, log: cfg.Logger.With("component", "cluster"), established: make(chan struct{}), wake: make(chan struct{}, 1)}
 	m.metrics = newMetrics(cfg.Registerer, m)
 	return m
 }
@@ -82,7 +83,7 @@ func NewManager(cfg Config) *Manager {
 // listens.
 func (m *Manager) SetAddress(address string) { m.cfg.Address = address }
 
-// OnLost sets f, which is called after another node has ended the session. It must drop
+// OnLost sets f, which is called after another node or Replace has ended the session. It must drop
 // everything that was loaded under the session, and must not block.
 func (m *Manager) OnLost(f func(*Session)) { m.onLost = f }
 
@@ -113,6 +114,18 @@ func (m *Manager) Start(ctx context.Context) error {
 
 // Current returns the node's session, or nil while there is none.
 func (m *Manager) Current() *Session { return m.current.Load() }
+
+// Replace stops trusting the session at once. In the background, it then ends the session and
+// begins a new one. Call it when the database may have lost changes. It does not block.
+func (m *Manager) Replace() {
+	if s := m.current.Load(); s != nil {
+		s.abandoned.Store(true)
+	}
+	select {
+	case m.wake <- struct{}{}:
+	default:
+	}
+}
 
 // SinceRenewal returns the time since the last successful renewal, or 0 before the first.
 func (m *Manager) SinceRenewal() time.Duration {
@@ -173,8 +186,10 @@ func (m *Manager) renewLoop(ctx context.Context) {
 		if m.renew(ctx) { // a slow response does not delay the next renewal
 			wait = max(m.cfg.TTL/3-time.Since(sent), retry)
 		}
-		if !ctxwait.Sleep(ctx, wait) {
-			return
+		select {
+		case <-ctx.Done():
+		case <-m.wake:
+		case <-time.After(wait):
 		}
 	}
 }
@@ -190,6 +205,9 @@ func (m *Manager) renew(ctx context.Context) bool {
 	s := m.current.Load()
 	if s == nil {
 		return m.begin(ctx)
+	}
+	if s.abandoned.Load() {
+		return m.endAbandoned(ctx, s) && m.begin(ctx)
 	}
 	callCtx, cancel := m.withTimeout(ctx)
 	defer cancel()
@@ -236,11 +254,31 @@ func (m *Manager) begin(ctx context.Context) bool {
 	return true
 }
 
+// endAbandoned ends s in the database, which voids its claims, and reports whether that succeeded.
+func (m *Manager) endAbandoned(ctx context.Context, s *Session) bool {
+	callCtx, cancel := m.withTimeout(ctx)
+	defer cancel()
+	if err := m.cfg.Store.EndSession(callCtx, s.id); err != nil {
+		if ctx.Err() == nil {
+			m.metrics.renewals.WithLabelValues("error").Inc()
+			m.log.Warn("session not replaced", "session", s.id, "error", err)
+		}
+		return false
+	}
+	m.drop(s)
+	return true
+}
+
 func (m *Manager) handleLoss(s *Session) {
-	s.end()
-	m.current.Store(nil)
 	m.metrics.lost.Inc()
 	m.log.Warn("session lost: dropping its conversations from memory", "session", s.id)
+	m.drop(s)
+}
+
+// drop forgets a session that has ended, and everything that was loaded under it.
+func (m *Manager) drop(s *Session) {
+	s.end()
+	m.current.Store(nil)
 	if m.onLost != nil {
 		m.onLost(s)
 	}

@@ -15,6 +15,8 @@ type Session struct {
 	// monotonic clock stops while a machine is suspended, and the wall clock can be set.
 	wall atomic.Int64 // Unix nanoseconds
 	mono atomic.Int64 // nanoseconds since monoStart
+	// abandoned is set by [Manager.Replace]. No renewal makes the session trusted again.
+	abandoned atomic.Bool
 }
 
 var monoStart = time.Now()
@@ -25,7 +27,7 @@ func (s *Session) ID() string { return s.id }
 // Trusted reports whether conversations that were loaded under this session may be served
 // from memory. now must come from time.Now. Trusted does not allocate or block.
 func (s *Session) Trusted(now time.Time) bool {
-	return now.UnixNano() < s.wall.Load() && int64(now.Sub(monoStart)) < s.mono.Load()
+	return now.UnixNano() < s.wall.Load() && int64(now.Sub(monoStart)) < s.mono.Load() && !s.abandoned.Load()
 }
 
 // extend sets the deadline to sent plus trust. On the wall clock, the new deadline may be

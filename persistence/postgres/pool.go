@@ -24,7 +24,7 @@ type pool struct {
 	views atomic.Pointer[[]string]
 }
 
-func newPool(base *pgxpool.Config, size int, wait time.Duration, b *breaker, waits *atomic.Int64) (*pool, error) {
+func newPool(base *pgxpool.Config, size int, wait time.Duration, b *breaker, waits *atomic.Int64, id *identity) (*pool, error) {
 	c := base.Copy()
 	c.MaxConns = int32(size)
 	// connAlive replaces the ping. It needs no round trip and detects connections that a
@@ -32,8 +32,10 @@ func newPool(base *pgxpool.Config, size int, wait time.Duration, b *breaker, wai
 	c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
 	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		registerBlobs(conn.TypeMap())
-		_, err := conn.Exec(ctx, transactionTimeoutSQL, pgx.QueryExecModeExec, transactionTimeout, false)
-		return err
+		if _, err := conn.Exec(ctx, transactionTimeoutSQL, pgx.QueryExecModeExec, transactionTimeout, false); err != nil {
+			return err
+		}
+		return id.read(ctx, conn)
 	}
 	out := &pool{wait: wait, breaker: b, waits: waits}
 	c.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
@@ -42,7 +44,7 @@ func newPool(base *pgxpool.Config, size int, wait time.Duration, b *breaker, wai
 				return false, err
 			}
 		}
-		return connAlive(conn.PgConn().Conn()), nil
+		return id.matches(conn) && connAlive(conn.PgConn().Conn()), nil
 	}
 	p, err := pgxpool.NewWithConfig(context.Background(), c)
 	if err != nil {

@@ -21,6 +21,7 @@ type Store struct {
 
 	journal, main, session *pool
 	waits                  atomic.Int64
+	identity               identity
 
 	statements atomic.Pointer[statements] // nil until Prepare has succeeded
 
@@ -57,13 +58,13 @@ func (s *Store) openPools() (err error) {
 	journal := min(journalConnections, (s.cfg.MaxConnections-sessionConnections)/2)
 	rest := s.cfg.MaxConnections - sessionConnections - journal
 	b := &breaker{}
-	if s.session, err = newPool(s.base, sessionConnections, s.cfg.AcquireTimeout, nil, &s.waits); err != nil {
+	if s.session, err = newPool(s.base, sessionConnections, s.cfg.AcquireTimeout, nil, &s.waits, &s.identity); err != nil {
 		return err
 	}
-	if s.journal, err = newPool(s.base, journal, s.cfg.AcquireTimeout, b, &s.waits); err != nil {
+	if s.journal, err = newPool(s.base, journal, s.cfg.AcquireTimeout, b, &s.waits, &s.identity); err != nil {
 		return err
 	}
-	s.main, err = newPool(s.base, rest, s.cfg.AcquireTimeout, b, &s.waits)
+	s.main, err = newPool(s.base, rest, s.cfg.AcquireTimeout, b, &s.waits, &s.identity)
 	return err
 }
 

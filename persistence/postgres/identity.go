@@ -1,0 +1,75 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"hash/fnv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// identitySQL identifies one database in one run of one server. It needs no privilege.
+const identitySQL = `
+SELECT extract(epoch FROM pg_postmaster_start_time())::text || ' ' || oid::text FROM pg_database WHERE datname = current_database()`
+
+// identityKey is the key of a connection's identity in its custom data.
+const identityKey = "catbird identity"
+
+// identity tracks which database the pools are connected to. The newest connection decides.
+type identity struct {
+	current atomic.Uint64 // 0 before the first connection
+
+	mu       sync.Mutex // held while watchers run, so that no new connection is used before they return
+	watchers map[*func(uint64)]bool
+}
+
+// read reads the identity of a new connection, and calls the watchers if it is another one.
+func (i *identity) read(ctx context.Context, conn *pgx.Conn) error {
+	var text string
+	if err := conn.QueryRow(ctx, identitySQL, pgx.QueryExecModeExec).Scan(&text); err != nil {
+		return fmt.Errorf("identify the database: %w", err)
+	}
+	hash := fnv.New64a()
+	_, _ = hash.Write([]byte(text)) // never fails
+	id := max(1, hash.Sum64())
+	conn.PgConn().CustomData()[identityKey] = id
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.current.Swap(id) != id {
+		for f := range i.watchers {
+			(*f)(id)
+		}
+	}
+	return nil
+}
+
+// matches reports whether conn leads to the current database.
+func (i *identity) matches(conn *pgx.Conn) bool {
+	id, _ := conn.PgConn().CustomData()[identityKey].(uint64)
+	return id == i.current.Load()
+}
+
+// WatchIdentity calls f with the identity of the database as soon as it is known, and again when a
+// new connection leads to another database, another server or a restarted one. Such a database may
+// lack changes that were stored before. All nodes get the same identity, which is never 0.
+//
+// The store uses no new connection until f returns, so f must not block or call the store.
+func (s *Store) WatchIdentity(f func(id uint64)) (stop func()) {
+	i := &s.identity
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.watchers == nil {
+		i.watchers = map[*func(uint64)]bool{}
+	}
+	i.watchers[&f] = true
+	if id := i.current.Load(); id != 0 {
+		f(id)
+	}
+	return func() {
+		i.mu.Lock()
+		defer i.mu.Unlock()
+		delete(i.watchers, &f)
+	}
+}
