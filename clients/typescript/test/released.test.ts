@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { decode, encode } from '@msgpack/msgpack'
 import { fileStore } from '@catbird/client/node'
-import { cluster, newDirectory, open, reaches, texts } from './support/clients.js'
+import { cluster, newDirectory, open, reaches, storedTexts, texts } from './support/clients.js'
+import { LONG } from './support/cluster.js'
+import { importClient, releasedUrl } from './support/released.js'
 
 interface Recording {
   convoId: string
@@ -45,4 +48,50 @@ test('the stores of 21f0b9e open, finish their pending changes and continue to c
   await chats[0]!.send('end')
   const expected = ['one', 'two', 'pending', 'queued by Alice', 'alice', 'queued by Bob', 'bob', 'carol', 'end']
   for (const chat of chats) assert.deepEqual(await texts(chat, 'end'), expected)
+})
+
+const offline = () => Promise.reject(new Error('offline'))
+const contentOf = (directory: string) => readdirSync(directory).map(name => [name, readFileSync(join(directory, name))])
+
+test('a migration that is interrupted at any write is completed later', async t => {
+  for (let writes = 0, failed = true; failed; writes++) {
+    const options = { ...recorded('bob'), fetch: offline }
+    const store = await options.store.open()
+    let left = writes
+    const set: typeof store.set = (key, value) =>
+      left-- > 0 ? store.set(key, value) : Promise.reject(new Error('full'))
+    failed = await open(t, { ...options, store: { open: async () => ({ ...store, set }) } }).then(
+      client => client.close().then(() => false),
+      () => true,
+    )
+    const client = await open(t, options)
+    assert.deepEqual(await storedTexts(client.conversation(convoId)), ['one', 'two'])
+    await client.close()
+  }
+})
+
+test('a store of a newer version, another device or another key is refused and left untouched', async t => {
+  const bob = recorded('bob')
+  const original = contentOf(bob.directory)
+  for (const wrong of [{ storeKey: undefined }, { storeKey: new Uint8Array(32) }, { deviceId: 'other' }])
+    await assert.rejects(open(t, { ...bob, ...wrong }), { code: 'StoreFailed' })
+  assert.deepEqual(contentOf(bob.directory), original)
+
+  const alice = { ...recorded('alice'), fetch: offline }
+  await (await open(t, alice)).close()
+  const file = join(alice.directory, 'version.bin')
+  writeFileSync(file, encode((decode(readFileSync(file)) as number) + 1))
+  const newer = contentOf(alice.directory)
+  await assert.rejects(open(t, alice), { code: 'StoreTooNew', message: /update the client/ })
+  assert.deepEqual(contentOf(alice.directory), newer)
+})
+
+test('the client of 21f0b9e refuses a migrated store and leaves it untouched', { skip: !LONG }, async t => {
+  const alice = await open(t, { ...recorded('alice'), fetch: offline })
+  await alice.close()
+  const { directory } = alice.options as ReturnType<typeof recorded> & typeof alice.options
+  const migrated = contentOf(directory)
+  const { Catbird } = await importClient(releasedUrl())
+  await assert.rejects(Catbird.open(alice.options), { code: 'StoreFailed', message: /newer version/ })
+  assert.deepEqual(contentOf(directory), migrated)
 })

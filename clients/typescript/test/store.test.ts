@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { spawn } from 'node:child_process'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { memoryStore } from '@catbird/client'
@@ -30,4 +31,18 @@ test('a failed write stops the client', async t => {
   store.set = () => Promise.reject(new Error('disk full'))
   await assert.rejects(chat.send('lost'), { code: 'StoreFailed' })
   assert.equal((await closed)[0].code, 'StoreFailed')
+})
+
+test('a lock ends with its process, even if another process has got the pid', async t => {
+  const other = spawn(process.execPath, ['-e', 'process.stdin.resume()'])
+  t.after(() => other.kill())
+  for (const content of ['', 'the start of another process']) {
+    const directory = newDirectory()
+    mkdirSync(directory)
+    writeFileSync(join(directory, `${other.pid}_${Date.now() - 3_600_000}_0.lock`), content)
+    await (await fileStore(directory).open()).close()
+    assert.deepEqual(readdirSync(directory), [])
+    writeFileSync(join(directory, `${other.pid}_${Date.now()}_0.lock`), '')
+    await assert.rejects(fileStore(directory).open(), { code: 'StoreLocked' })
+  }
 })

@@ -11,6 +11,7 @@ import {
   type ConversationInfo,
   type DeviceRecord,
   type Events,
+  type OpenStore,
   type Options,
 } from '@catbird/client'
 import { randomId } from '../../src/bytes.js'
@@ -26,11 +27,17 @@ export const newDid = () => `did:plc:${randomId()}`
 
 /** The accounts whose PDS is down. */
 export const unreachable = new Set<string>()
+export const deactivated = new Set<string>()
 const records = new Map<string, DeviceRecord>()
+
+const recordKey = ({ did, deviceId }: { did: string; deviceId: string }) =>
+  [did, 'blue.catbird.mls.device', deviceId].join()
+export const hasRecord = (device: { did: string; deviceId: string }) => records.has(recordKey(device))
 
 /** repositoryIdentity with a simulated PLC directory and PDS. */
 export const identity = repositoryIdentity({
   putRecord: async ({ repo, collection, rkey, record }) => records.set([repo, collection, rkey].join(), record),
+  deleteRecord: async ({ repo, collection, rkey }) => records.delete([repo, collection, rkey].join()),
   async fetch(input) {
     const { origin, pathname, searchParams } = new URL(String(input))
     if (origin === 'https://plc.directory') {
@@ -41,6 +48,7 @@ export const identity = repositoryIdentity({
     }
     assert.equal(origin + pathname, 'https://pds.example/xrpc/com.atproto.repo.getRecord')
     if (unreachable.has(searchParams.get('repo')!)) return new Response(null, { status: 503 })
+    if (deactivated.has(searchParams.get('repo')!)) return Response.json({ error: 'RepoDeactivated' }, { status: 400 })
     const value = records.get(['repo', 'collection', 'rkey'].map(name => searchParams.get(name)).join())
     return value ? Response.json({ value }) : Response.json({ error: 'RecordNotFound' }, { status: 400 })
   },
@@ -118,3 +126,33 @@ export async function texts(chat: Conversation, last?: string): Promise<string[]
 export async function assertTexts(chat: Conversation, ...expected: string[]): Promise<void> {
   assert.deepEqual(await texts(chat, expected.at(-1)), expected)
 }
+
+/** Returns the texts that are stored now. */
+export async function storedTexts(chat: Conversation): Promise<string[]> {
+  const all = []
+  const messages = chat.messages()
+  while (all.length < chat.info.messageCount) all.push((await messages.next()).value!.text)
+  await messages.return()
+  return all
+}
+
+export const gapsOf = (chat: Conversation) => chat.info.gaps.map(gap => gap.reason)
+
+/** Returns a store whose content can be copied, as a backup of a phone or a virtual machine does. */
+export function copyableStore(values = new Map<string, Uint8Array>()) {
+  const opened: OpenStore = {
+    get: async key => values.get(key)?.slice(),
+    set: async (key, value) => void values.set(key, value.slice()),
+    delete: async key => void values.delete(key),
+    close: async () => {},
+  }
+  return { values, open: async () => opened, copy: () => copyableStore(new Map(values)) }
+}
+
+/** Moves Date.now for the rest of the test. The server's clock stays right. */
+export function shiftClock(t: TestContext, ms: number): void {
+  const now = Date.now
+  t.mock.method(Date, 'now', () => now() + ms)
+}
+
+export const methodOf = (url: unknown) => new URL(String(url)).pathname.split('.').at(-1)

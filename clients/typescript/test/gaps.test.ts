@@ -1,0 +1,123 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { tsMls, type Engine, type Group } from '@catbird/client'
+import {
+  assertTexts,
+  cluster,
+  gapsOf,
+  joined,
+  methodOf,
+  next,
+  open,
+  pair,
+  reaches,
+  storedTexts,
+  until,
+} from './support/clients.js'
+import { LONG } from './support/cluster.js'
+
+test('expired messages are reported once, with their place, and the report is stored', async t => {
+  const { bob, aliceChat, bobChat, id } = await pair(t)
+  await bobChat.send('one')
+  await bob.close()
+  for (const text of ['two', 'three', 'four']) await aliceChat.send(text)
+  await cluster.expire(id, 4)
+  const back = await open(t, bob.options)
+  const expected = { reason: 'expired', fromSeq: 3, toSeq: 4, position: 1 }
+  assert.deepEqual((await next(back, 'gap'))[1], expected)
+  await assertTexts(back.conversation(id), 'one', 'four')
+  await back.close()
+  assert.deepEqual((await open(t, bob.options)).conversation(id).info.gaps, [expected])
+})
+
+/** Returns an engine whose next message uses up `waste.keys` keys first. */
+async function wastefulEngine(waste: { keys: number }): Promise<Engine> {
+  const engine = await tsMls()
+  const wrap = (group: Group): Group =>
+    new Proxy(group, {
+      get(_, name: keyof Group) {
+        if (name !== 'encrypt') return typeof group[name] === 'function' ? group[name].bind(group) : group[name]
+        return async (...args: Parameters<Group['encrypt']>) => {
+          let state = group
+          for (; waste.keys > 0; waste.keys--) state = (await state.encrypt(new Uint8Array())).group
+          return state.encrypt(...args)
+        }
+      },
+    })
+  return { ...engine, decode: bytes => wrap(engine.decode(bytes)) }
+}
+
+test('a sender whose ratchet is out of reach becomes readable again', { skip: !LONG }, async t => {
+  const waste = { keys: 0 }
+  const { bob, aliceChat, bobChat, id } = await pair(t, { engine: await wastefulEngine(waste) })
+  waste.keys = 10_001
+  await aliceChat.send('unreadable')
+  await until(bob, 'change', () => gapsOf(bobChat).includes('undecryptable'))
+  await bobChat.send('rejoined')
+  await aliceChat.send('readable')
+  await assertTexts(bob.conversation(id), 'rejoined', 'readable')
+})
+
+test('a sender stays readable after 10,001 of its messages have expired', { skip: !LONG }, async t => {
+  const { bob, aliceChat, id } = await pair(t)
+  await bob.close()
+  for (let i = 0; i < 10_001; i++) await aliceChat.send('expires')
+  await cluster.expire(id, 20_000)
+  await aliceChat.send('kept')
+  const bobChat = (await open(t, bob.options)).conversation(id)
+  await assertTexts(bobChat, 'kept')
+  assert.deepEqual(gapsOf(bobChat), ['expired'])
+})
+
+test('a device reads every period of a membership that began and ended while it was offline', async t => {
+  const { alice, bob, aliceChat, id } = await pair(t)
+  await bob.close()
+  const brief = await alice.create({ members: [bob.did] })
+  for (const chat of [aliceChat, brief]) {
+    for (const period of ['first', 'second']) {
+      if (period === 'second') await chat.add(bob.did)
+      await chat.send(period)
+      await chat.remove(bob.did)
+      await chat.send('secret')
+    }
+  }
+  await aliceChat.add(bob.did)
+  await aliceChat.send('third')
+  const back = await open(t, bob.options)
+  await assertTexts(back.conversation(id), 'first', 'second', 'third')
+  assert.deepEqual(await storedTexts(await reaches(back, brief.id, 'removed')), ['first', 'second'])
+  assert.deepEqual([back.conversations().flatMap(gapsOf), back.errors], [[], []])
+})
+
+test('a new device reports what was sent between its registration and its joining, but nothing older', async t => {
+  const { alice, bobChat, id } = await pair(t)
+  await bobChat.send('older')
+  const noJoin: typeof fetch = (url, init) =>
+    methodOf(url) === 'commit' ? Promise.reject(new Error('offline')) : fetch(url, init)
+  const phone = await open(t, { did: alice.did, deviceId: 'phone', fetch: noJoin })
+  await phone.close()
+  await bobChat.send('missed')
+  const chat = await joined(await open(t, { ...phone.options, fetch }), id)
+  assert.deepEqual(chat.info.gaps, [{ reason: 'keysLost', fromSeq: 3, toSeq: 3, position: 0 }])
+})
+
+test('a message whose response was lost is not sent again after it has expired', async t => {
+  let reachable = true
+  const loseResponse: typeof fetch = async (url, init) => {
+    if (!reachable) throw new Error('offline')
+    const response = await fetch(url, init)
+    if (methodOf(url) !== 'sendMessage') return response
+    reachable = false
+    throw new Error('connection reset')
+  }
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t, { fetch: loseResponse })
+  aliceChat.send('once', { id: 'once' }).catch(() => {})
+  await assertTexts(bobChat, 'once')
+  await alice.close()
+  await cluster.expire(id, 100)
+  await bobChat.updateKeys()
+  const chat = (await open(t, { ...alice.options, fetch })).conversation(id)
+  await assert.rejects(chat.send('once', { id: 'once' }), { code: 'OutcomeUnknown' })
+  await chat.send('end')
+  await assertTexts(bob.conversation(id), 'once', 'end')
+})

@@ -1,0 +1,203 @@
+// One side goes back in time: the server's database, or a device's store.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import type { Conversation } from '@catbird/client'
+import { Deferred } from '../src/async.js'
+import {
+  assertTexts,
+  cluster,
+  copyableStore,
+  gapsOf,
+  joined,
+  next,
+  open,
+  pair,
+  reaches,
+  storedTexts,
+  texts,
+  until,
+  type Client,
+} from './support/clients.js'
+import { assertLeaves } from './support/mls.js'
+
+/** All scenarios share one backup and one restore, because those are slow. */
+interface Steps {
+  backup(): Promise<void>
+  restore(): Promise<void>
+}
+
+async function trio(t: TestContext) {
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  return { alice, bob, carol, aliceChat, bobChat, carolChat: await joined(carol, id), id }
+}
+
+const reopen = async (t: TestContext, client: Client, id: string) => (await open(t, client.options)).conversation(id)
+
+async function sendAll(chat: Conversation, ...all: string[]) {
+  for (const text of all) await chat.send(text)
+}
+
+const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>> = {
+  async 'lost messages are sent again, and everybody has each one once'(t, { backup, restore }) {
+    const { carol, aliceChat, bobChat, id } = await trio(t)
+    await aliceChat.send('kept')
+    await carol.close()
+    await backup()
+    await sendAll(aliceChat, '1', '2', '3')
+    await texts(bobChat, '3')
+    await restore()
+    await sendAll(aliceChat, '4', '5', '6', '7')
+    const carolChat = await reopen(t, carol, id)
+    for (const chat of [aliceChat, bobChat, carolChat])
+      await assertTexts(chat, 'kept', '1', '2', '3', '4', '5', '6', '7')
+    assert.deepEqual([gapsOf(aliceChat), gapsOf(bobChat)], [[], []])
+  },
+
+  async 'a device notices the restore after the log has grown past it'(t, { backup, restore }) {
+    const { bob, aliceChat, bobChat, id } = await pair(t)
+    await backup()
+    await bobChat.send('lost')
+    await texts(aliceChat, 'lost')
+    await bob.close()
+    await restore()
+    await sendAll(aliceChat, '1', '2', '3')
+    const back = await reopen(t, bob, id)
+    await back.send('end')
+    for (const chat of [aliceChat, back]) await assertTexts(chat, 'lost', '1', '2', '3', 'end')
+  },
+
+  async 'members learn of a lost message whose sender stays away'(t, { backup, restore }) {
+    const { alice, carol, aliceChat, bobChat, id } = await trio(t)
+    await carol.close()
+    await backup()
+    await aliceChat.send('lost')
+    await texts(bobChat, 'lost')
+    await alice.close()
+    await restore()
+    await bobChat.send('after')
+    const carolChat = await reopen(t, carol, id)
+    await assertTexts(carolChat, 'after')
+    assert.deepEqual([gapsOf(carolChat), gapsOf(bobChat)], [['restored'], []])
+  },
+
+  async 'lost epochs, additions and removals are repeated'(t, { backup, restore }) {
+    const { alice, bob, carol, aliceChat, bobChat, id } = await trio(t)
+    const dave = await open(t)
+    await backup()
+    await aliceChat.remove(carol.did)
+    await aliceChat.add(dave.did)
+    await aliceChat.send('secret')
+    const daveChat = await joined(dave, id)
+    for (const chat of [bobChat, daveChat]) await texts(chat, 'secret')
+    await restore()
+    await aliceChat.updateKeys()
+    await until(dave, 'change', () => daveChat.info.status === 'active' && daveChat.info.gaps.length > 0)
+    for (const chat of [bobChat, daveChat]) await chat.updateKeys()
+    await aliceChat.send('end')
+    for (const chat of [aliceChat, bobChat, daveChat]) await assertTexts(chat, 'secret', 'end')
+    assert.deepEqual(await storedTexts(await reaches(carol, id, 'removed')), [])
+    await assertLeaves(id, alice, bob, dave)
+  },
+
+  async 'a message is not repeated to a member whom the restore has brought back'(t, { backup, restore }) {
+    const { alice, carol, aliceChat, bobChat, id } = await trio(t)
+    await carol.close()
+    await backup()
+    await aliceChat.remove(carol.did)
+    await alice.close()
+    await bobChat.send('secret')
+    await restore()
+    await bobChat.send('public')
+    await assertTexts(await reopen(t, carol, id), 'public')
+  },
+
+  async 'a lost conversation is created again, and a lost departure is repeated'(t, { backup, restore }) {
+    const { alice, bob, bobChat, id } = await pair(t)
+    await backup()
+    await bobChat.leave()
+    const chat = await alice.create({ name: 'New', members: [bob.did] })
+    await chat.send('one')
+    await texts(await joined(bob, chat.id), 'one')
+    await bob.close()
+    await restore()
+    await chat.send('two')
+    const back = await open(t, bob.options)
+    await until(back, 'change', () => back.conversation(chat.id).info.messageCount === 2)
+    assert.deepEqual(await storedTexts(back.conversation(chat.id)), ['one', 'two'])
+    await alice.conversation(id).updateKeys()
+    await until(alice, 'change', () => !alice.conversation(id).info.members.includes(bob.did))
+  },
+
+  async 'a lost device registers again, and a removed one is removed again'(t, { backup, restore }) {
+    const { alice, bobChat, id } = await pair(t)
+    const stolen = await open(t, { did: alice.did, deviceId: 'stolen' })
+    await joined(stolen, id)
+    await stolen.close()
+    await backup()
+    await alice.removeDevice('stolen')
+    const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+    await joined(phone, id)
+    const reconnected = until(alice, 'online', () => !alice.online).then(() =>
+      until(alice, 'online', () => alice.online),
+    )
+    await restore()
+    await phone.conversation(id).send('phone')
+    await assertTexts(bobChat, 'phone')
+    await reconnected
+    assert.deepEqual(await phone.devices(), ['laptop', 'phone'])
+    assert.equal((await next(await open(t, stolen.options), 'close'))[0].code, 'DeviceRemoved')
+  },
+}
+
+/** Returns a function that runs `work` once all scenarios have called it. */
+function barrier(work: () => Promise<unknown>) {
+  const done = new Deferred<unknown>()
+  const arrived = new Set<string>()
+  return async (name: string) => {
+    if (!arrived.has(name) && arrived.add(name).size === Object.keys(scenarios).length) done.resolve(work())
+    await done.promise
+  }
+}
+
+test('the database is restored from a backup', { concurrency: true }, async t => {
+  let saved = ''
+  const backup = barrier(async () => (saved = await cluster.backup()))
+  const restore = barrier(() => cluster.restore(saved))
+  await Promise.all(
+    Object.entries(scenarios).map(([name, scenario]) =>
+      t.test(name, { timeout: 180_000 }, t =>
+        scenario(t, { backup: () => backup(name), restore: () => restore(name) }).finally(() =>
+          backup(name).then(() => restore(name)),
+        ),
+      ),
+    ),
+  )
+})
+
+for (const later of ['messages', 'expired messages', 'a commit']) {
+  test(`a device whose store is restored after ${later} sends in a new epoch`, async t => {
+    const store = copyableStore()
+    const { alice, aliceChat, bobChat, id } = await pair(t, { store })
+    await aliceChat.send('one')
+    const copy = store.copy()
+    if (later === 'a commit') await aliceChat.updateKeys()
+    await aliceChat.send('two')
+    await texts(bobChat, 'two')
+    await alice.close()
+    const epochOfLast = async () =>
+      (await cluster.call<{ messages: { epoch: number }[] }>(alice.did, 'getMessages', { convoId: id })).messages.at(
+        -1,
+      )!.epoch
+    const used = await epochOfLast()
+    if (later === 'expired messages') await cluster.expire(id, 100)
+
+    const restored = (await open(t, { ...alice.options, store: copy })).conversation(id)
+    await restored.send('three')
+    assert((await epochOfLast()) > used)
+    await assertTexts(bobChat, 'one', 'two', 'three')
+    await assertTexts(restored, 'one', ...(later === 'messages' ? ['two'] : []), 'three')
+    assert.deepEqual(gapsOf(restored), { 'expired messages': ['expired'], 'a commit': ['keysLost'] }[later] ?? [])
+  })
+}

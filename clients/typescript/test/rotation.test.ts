@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Deferred } from '../src/async.js'
+import { afterRotation, afterWelcome, postponeIfLate } from '../src/rotation.js'
+import { emptySnapshot } from '../src/state.js'
+import {
+  assertTexts,
+  copyableStore,
+  gapsOf,
+  joined,
+  methodOf,
+  open,
+  shiftClock,
+  storedTexts,
+  until,
+} from './support/clients.js'
+
+const DAY = 86_400_000
+
+for (const [when, later] of [
+  ['soon after joining', 2 * 60_000],
+  ['within a week', 7 * DAY],
+  ['after the clock was set back', -30 * DAY],
+] as const) {
+  test(`a copy of a device's state stops decrypting ${when}`, async t => {
+    const store = copyableStore()
+    const [alice, bob] = await Promise.all([open(t), open(t, { store })])
+    const aliceChat = await alice.create({ members: [bob.did] })
+    const bobChat = await joined(bob, aliceChat.id)
+    if (when !== 'soon after joining') await bobChat.updateKeys()
+    await bob.close()
+    const copy = store.copy()
+
+    shiftClock(t, later)
+    const committed = new Deferred()
+    const back = await open(t, {
+      ...bob.options,
+      async fetch(url, init) {
+        const response = await fetch(url, init)
+        if (response.ok && methodOf(url) === 'commit') committed.resolve()
+        return response
+      },
+    })
+    await committed.promise
+    await aliceChat.send('secret')
+    await assertTexts(back.conversation(aliceChat.id), 'secret')
+    await back.close()
+
+    const thief = await open(t, { ...bob.options, store: copy })
+    await until(thief, 'change', () => gapsOf(thief.conversation(aliceChat.id)).includes('keysLost'))
+    assert.deepEqual(await storedTexts(thief.conversation(aliceChat.id)), [])
+  })
+}
+
+test('the rotations of 1,000 devices are spread out, and each is at most a week after the last', () => {
+  const overdue = { ...emptySnapshot('00'), rotateAt: Date.now() - DAY }
+  for (const schedule of [() => afterWelcome(1000), afterRotation, () => postponeIfLate(overdue, 1000)]) {
+    const times = Array.from({ length: 1000 }, () => schedule()!.rotateAt! - Date.now()).sort((a, b) => a - b)
+    assert(times.at(-1)! < 7 * DAY)
+    assert(
+      times.every((time, i) => i < 20 || time - times[i - 20]! > 30_000),
+      'more than 20 commits in 30 seconds',
+    )
+  }
+})
