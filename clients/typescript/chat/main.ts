@@ -39,6 +39,7 @@ async function main() {
   me.on('online', showConnection)
   me.on('typing', (_, did) => notice(`${nameOf(did)} is typing…`, 3000))
   me.on('error', error => error.temporary || showError(error))
+  me.on('gap', (_, { reason }) => addBubble('', 'Catbird', `Some messages are missing (${reason}).`))
   me.on('close', showError)
 
   chat = await findChat(me)

@@ -33,6 +33,8 @@ export interface CommitOptions {
   now?: number
   /** Signed with the commit, but not encrypted. */
   authenticatedData?: Uint8Array
+  /** Writes the GroupInfo for a device whose key package `Engine.needsOldGroupInfo` has recognized. */
+  oldGroupInfo?: boolean
 }
 
 export interface ProcessOptions {
@@ -95,6 +97,8 @@ export interface Engine {
   createSigner(did: string, deviceId: string): Promise<Signer>
   createKeyPackage(signer: Signer, now?: number): Promise<KeyPackage>
   keyPackageOwner(message: Uint8Array): DeviceKey
+  /** Reports whether the key package is from a device of release 21f0b9e, which cannot read a standard GroupInfo. */
+  needsOldGroupInfo?(message: Uint8Array): boolean
   /**
    * Returns for each key package the reason why it cannot be added, or undefined. A package must not share
    * a key or its identity with a remaining leaf or an earlier valid package. A commit of the valid ones succeeds.

@@ -65,6 +65,7 @@ export class Joiner {
   /** An unusable welcome is confirmed too, because the server would keep offering it. */
   async confirmWelcome(): Promise<void> {
     const { api, keyPackages, signer } = this.context
+    if (this.state.current.welcome) await this.log.confirm() // After a restore, its seq may be that of another welcome.
     const { welcome } = this.state.current
     if (!welcome) return
     if (welcome.keyPackage) await keyPackages.consume(welcome.keyPackage)

@@ -5,6 +5,7 @@ import type { Commit, CommitOptions, Group, Leaf } from './engine.js'
 import { CatbirdError, hasCode, toError } from './errors.js'
 import { encodeLoss, encodeMessageId } from './header.js'
 import { fetchKeyPackages, type Invitation } from './invitees.js'
+import type { Latecomers } from './latecomers.js'
 import type { Outbox } from './outbox.js'
 import type { Roster } from './roster.js'
 import { isRotationDue } from './rotation.js'
@@ -24,6 +25,7 @@ export class Requests {
     private readonly state: State,
     private readonly roster: Roster,
     private readonly outbox: Outbox,
+    private readonly latecomers: Latecomers,
   ) {}
 
   /** Prepares the message, or a commit that must come before it. Returns false if it has to wait for a lookup. */
@@ -108,7 +110,11 @@ export class Requests {
   commitOptions(addition?: Queued): CommitOptions {
     const { loss } = this.state.current
     const announce = loss !== undefined && (loss.notice === 'due' || addition?.lostAt !== undefined)
-    return { now: this.context.api.session.now(), authenticatedData: announce ? encodeLoss(loss) : undefined }
+    return {
+      now: this.context.api.session.now(),
+      authenticatedData: announce ? encodeLoss(loss) : undefined,
+      oldGroupInfo: this.latecomers.needOldForm,
+    }
   }
 
   async #commit(group: Group, remove: Leaf[], change?: Queued): Promise<void> {

@@ -138,6 +138,8 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, now
 
   const range = { fromSeq: forkSeq + 1, toSeq: before.seq }
   const allRepeated = epochKept && !heldLost && resends.length === absent.length && before.loss?.notice !== 'due'
+  const stillMember = log.isMemberSince(forkSeq + 1)
+  const accepted = before.info.accepted || before.acceptedUntil === before.seq
   const keepsGroup = group !== undefined && epochKept
   return {
     ...(keepsGroup ? { repair: group.hasProposals || !epochStart ? 'rejoin' : before.repair } : dropGroup(before)),
@@ -146,6 +148,7 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, now
     anchor: fork,
     pending: undefined,
     welcome: before.welcome && { ...before.welcome, seq: Math.min(before.welcome.seq, forkSeq) },
+    lostConsent: accepted || before.lostConsent,
     journal: changes.journal,
     redo: [...redo, ...state.current.redo.filter(old => !redo.some(change => change.key === old.key))],
     readers: readersOf(before),
@@ -157,6 +160,6 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, now
       notice: allRepeated ? 'needless' : 'due',
     },
     // Only members can read the notices of those who had received more.
-    missing: log.isMemberSince(forkSeq + 1) ? [] : [{ reason: 'restored', ...range }],
+    missing: stillMember ? [] : [{ reason: 'restored', ...range }],
   }
 }

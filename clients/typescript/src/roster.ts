@@ -12,6 +12,11 @@ const MAX_BLOCKED_MS = 5 * 60_000
 // `blockedSince` may be from an earlier process, so this one must also have seen the failure persist.
 const MIN_BLOCKED_HERE_MS = 5000
 
+type Device = Pick<Leaf, 'did' | 'deviceId'>
+
+const devicesOf = (members: Member[]): Device[] =>
+  members.flatMap(({ did, devices }) => devices.map(({ deviceId }) => ({ did, deviceId })))
+
 /**
  * Decides which leaves belong in a group: those that the server lists and the Identity accepts.
  *
@@ -25,6 +30,7 @@ export class Roster {
   #fetchedVersion = 0
   /** The peers that were last found to be listed, so that a message does not check each of them again. */
   #allListed?: Leaf[]
+  #absent?: { peers: Leaf[]; devices: Device[] }
   #blockedHereSince?: number
 
   constructor(
@@ -49,16 +55,14 @@ export class Roster {
     const { api, registration, signer } = this.context
     const version = this.#version
     const { members, epoch } = await api.call('getMembers', { convoId: this.state.id })
-    const listed = new Set(
-      members.flatMap(({ did, devices }) => devices.map(({ deviceId }) => nameOf({ did, deviceId }))),
-    )
+    const listed = new Set(devicesOf(members).map(nameOf))
     if (!listed.has(nameOf(signer))) {
       await registration.check()
       throw new CatbirdError('Unavailable', 'the server had lost the registration of this device', { temporary: true })
     }
     this.#members = members
     this.#listed = listed
-    this.#allListed = undefined
+    this.#allListed = this.#absent = undefined
     this.#fetchedVersion = version
     const { status } = this.state.current.info
     await this.state.updateInfo({ members: members.map(m => m.did), status: status === 'removed' ? 'joining' : status })
@@ -76,6 +80,15 @@ export class Roster {
     const unlisted = find()
     if (unlisted.length === 0) this.#allListed = peers
     return unlisted
+  }
+
+  /** Returns the other devices that the last refresh() has listed, but that have no leaf. */
+  absent({ peers }: Group): Device[] {
+    if (this.#absent?.peers !== peers) {
+      const present = new Set([this.context.signer, ...peers].map(nameOf))
+      this.#absent = { peers, devices: devicesOf(this.#members).filter(device => !present.has(nameOf(device))) }
+    }
+    return this.#absent.devices
   }
 
   /** Returns the leaves that a commit removes in passing. It reveals no content, so unverified leaves can stay. */

@@ -91,6 +91,10 @@ export interface Snapshot {
   entered: [did: string, position: number][]
   /** The joinedAt of the membership that this device has left. */
   left?: string
+  /** The value of `seq` when the server last reported an accepted conversation as a new invitation. */
+  acceptedUntil?: number
+  /** Whether the account had accepted the conversation before a restore, which may have undone that. */
+  lostConsent?: boolean
   /** The changes that the server has lost. They are sent before the outbox. */
   redo: Queued[]
   /** The accounts that were in the group when this device lost it or noticed a restore, each from a position on. */

@@ -5,7 +5,7 @@ import { makeKeyPackageRef } from 'ts-mls/keyPackage.js'
 import { equal, fromHex, randomId } from './bytes.js'
 import type { Engine, Group, Signer } from './engine.js'
 import { CatbirdError, toError } from './errors.js'
-import { at, CIPHER_SUITE, createSetup } from './tsmls/config.js'
+import { at, CIPHER_SUITE, createSetup, isOldLeaf } from './tsmls/config.js'
 import { toCommit, TsMlsGroup } from './tsmls/group.js'
 import { checkKeyPackages, generateKeyPackage } from './tsmls/keypackages.js'
 import { deviceOf, identityOf, invalid, leavesOf, pack, unpack } from './tsmls/wire.js'
@@ -47,6 +47,14 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
     },
 
     keyPackageOwner: message => deviceOf(unpack(message, 'mls_key_package').keyPackage.leafNode),
+
+    needsOldGroupInfo(message) {
+      try {
+        return isOldLeaf(unpack(message, 'mls_key_package').keyPackage.leafNode)
+      } catch {
+        return false
+      }
+    },
 
     async checkKeyPackages(messages, { now, group, remove = [] }) {
       const state = group ? TsMlsGroup.stateOf(group) : await createState(await createSigner('', randomId()), '', now)

@@ -8,6 +8,7 @@ import { dropGroup } from './epochs.js'
 import { CatbirdError, hasCode, ignore, toError } from './errors.js'
 import { Holds } from './holds.js'
 import { Joiner } from './joiner.js'
+import { Latecomers } from './latecomers.js'
 import { Log } from './log.js'
 import { Outbox } from './outbox.js'
 import { Requests } from './requests.js'
@@ -48,6 +49,7 @@ export class Worker {
   readonly #trust: Trust
   readonly #holds: Holds
   readonly #joiner: Joiner
+  readonly #latecomers: Latecomers
   readonly #requests: Requests
   readonly #submitter: Submitter
   #checkMembers = false
@@ -69,7 +71,8 @@ export class Worker {
     const entries = new Entries(context, state, this.outbox, this.#trust, this.#holds)
     this.log = new Log(context, state, entries, this.#holds)
     this.#joiner = new Joiner(context, state, this.log, entries)
-    this.#requests = new Requests(context, state, this.roster, this.outbox)
+    this.#latecomers = new Latecomers(context, this.roster, this.task)
+    this.#requests = new Requests(context, state, this.roster, this.outbox, this.#latecomers)
     this.#submitter = new Submitter(context, state, this.log, entries, this.#joiner, this.outbox)
   }
 
@@ -87,6 +90,7 @@ export class Worker {
     const members = info.members.length === 0 && info.status !== 'removed' ? listed : info.members
     this.log.observe(view, interruptions)
     this.#checkReplacement ||= info.replacedBy !== undefined && view.replacedBy === undefined
+    if (info.accepted && !view.accepted) await this.state.update({ acceptedUntil: this.state.current.seq })
     await this.state.updateInfo({
       name: view.metadata?.name ?? '',
       members,
@@ -203,6 +207,7 @@ export class Worker {
     await this.#joiner.readWithWelcomes()
     const { group } = state.current
     if (group) this.#trust.prefetch(group.peers)
+    if (group && state.current.lostConsent) await this.#acceptAgain()
     if (!group || (state.current.repair === 'rejoin' && this.outbox.first)) await this.#rejoin()
   }
 
@@ -222,6 +227,12 @@ export class Worker {
     const lost = (this.roster.joinedAt(context.signer.did) ?? '') <= left
     const leave: Queued = { kind: 'leave', id: randomId(), key: randomId(), lostAt: left }
     await state.update(lost ? { redo: [...redo, leave] } : { left: undefined })
+  }
+
+  /** After a restore, the account is invited again to a conversation that it had accepted. */
+  async #acceptAgain(): Promise<void> {
+    await this.context.api.call('acceptConvo', { convoId: this.id })
+    await this.state.update({ lostConsent: undefined, info: { accepted: true } })
   }
 
   /** If a restore has undone the replacement, members who never learned of it still write here. */
@@ -264,6 +275,7 @@ export class Worker {
     }
     this.#repairAt = undefined
     if (!info.accepted) return
+    if (await this.#latecomers.awaitCommit(group)) return this.#updateKeys(group)
     const postponed = postponeIfLate(state.current, leaves)
     if (postponed) await state.update(postponed)
     const wait = timeToRotation(state.current)

@@ -72,6 +72,13 @@ async function shareGroup(t: TestContext, first: Version, second: Version): Prom
 describe(`clients of ${RELEASE} and current ones`, { skip: !LONG && 'runs in make test-long' }, () => {
   test('share a group that a released client created', async t =>
     shareGroup(t, await importClient(releasedUrl()), current))
+  test('let a new device of the release join a group of current ones', async t => {
+    const alice = await open(t, current)
+    const chat = await alice.create()
+    const phone = await joined(await open(t, await importClient(releasedUrl()), alice.did, 'phone'), chat.id)
+    await phone.send('hello')
+    await assertTexts(chat, 'hello')
+  })
   test('share a group that a current client created', async t =>
     shareGroup(t, current, await importClient(releasedUrl())))
 })

@@ -69,7 +69,7 @@ export const at = (config: Config, now: number): Config => ({
 const hasOldLeaf = (tree: mls.RatchetTree) => leavesOf(tree).some(isOldLeaf)
 
 /** Recognizes a leaf of release 21f0b9e by its exact capabilities. */
-function isOldLeaf({ capabilities: c }: mls.LeafNode) {
+export function isOldLeaf({ capabilities: c }: mls.LeafNode) {
   const only = (list: string[], value: string) => list.length === 1 && list[0] === value
   return (
     c.extensions.length === 0 &&

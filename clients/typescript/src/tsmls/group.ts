@@ -56,7 +56,11 @@ export class TsMlsGroup implements Group {
     return { message, group: new TsMlsGroup(this.#setup, this.#epoch, ratchets) }
   }
 
-  async commit(add: Uint8Array[], remove: Leaf[], { now = Date.now(), authenticatedData }: CommitOptions = {}) {
+  async commit(
+    add: Uint8Array[],
+    remove: Leaf[],
+    { now = Date.now(), authenticatedData, oldGroupInfo }: CommitOptions = {},
+  ) {
     const { suite, config } = this.#setup
     // A commit may remove a leaf only once: by reference if there is a proposal, otherwise by value.
     const proposed = new Set<number>()
@@ -78,7 +82,8 @@ export class TsMlsGroup implements Group {
       { state: { ...this.#epoch.with([]), unappliedProposals, clientConfig: at(config, now) }, cipherSuite: suite },
       { extraProposals, ratchetTreeExtension: true, wireAsPublicMessage: true, authenticatedData },
     )
-    return toCommit(this.#setup, newState, commit, welcome)
+    const clientConfig = oldGroupInfo ? { ...config, needsOldExternalPub: () => true } : config
+    return toCommit(this.#setup, { ...newState, clientConfig }, commit, welcome)
   }
 
   async process(bytes: Uint8Array, { skipped }: ProcessOptions = {}): Promise<Processed> {
