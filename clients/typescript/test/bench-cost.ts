@@ -9,7 +9,7 @@ import type { Cluster } from './support/cluster.js'
 import { RELEASE, releasedUrl } from './support/released.js'
 
 const MESSAGES = 100
-const SENDERS = 40
+const SENDERS = 20
 const PENDING = 150
 const COMMAND_TIMEOUT_MS = 180_000
 
