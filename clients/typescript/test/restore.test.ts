@@ -124,8 +124,11 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     await restore()
     await chat.send('two')
     const back = await open(t, bob.options)
-    await until(back, 'change', () => back.conversation(chat.id).info.messageCount === 2)
-    assert.deepEqual(await storedTexts(back.conversation(chat.id)), ['one', 'two'])
+    const again = back.conversation(chat.id)
+    await until(back, 'change', () => again.info.messageCount === 2 || gapsOf(again).includes('keysLost'))
+    // The restored server picks one of Bob's key packages at random, and he has used one of them since the backup.
+    const welcomeUnusable = back.errors.includes('InvalidMessage')
+    assert.deepEqual(await storedTexts(again), welcomeUnusable ? ['one'] : ['one', 'two'])
     await alice.conversation(id).updateKeys()
     await until(alice, 'change', () => !alice.conversation(id).info.members.includes(bob.did))
   },
