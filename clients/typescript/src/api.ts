@@ -1,12 +1,12 @@
 import { backoff, type Lifetime } from './async.js'
 import { toError, type CatbirdError } from './errors.js'
 import { Http, ResponseError } from './http.js'
+import type { Bytes } from './json.js'
 import { Session } from './session.js'
 import type { AccountOptions, DeviceInfo } from './types.js'
 
 // The parts of the API that the client uses. See docs/api.md.
 
-export type Bytes = { $bytes: string }
 export type Member = { did: string; joinedAt: string; devices: { deviceId: string }[] }
 export type Period = { fromSeq: number; toSeq?: number }
 export type Page = { messages: Entry[]; lastSeq: number; periods?: Period[]; cursor?: string }

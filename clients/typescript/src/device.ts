@@ -1,9 +1,10 @@
 import { Api, type ConvoView } from './api.js'
 import { Deferred, Lifetime, Task, within } from './async.js'
-import { fromBase64, fromUtf8, importKey, seal, toBase64, toUtf8, unseal } from './bytes.js'
+import { fromUtf8, importKey, seal, toBase64, toUtf8, unseal } from './bytes.js'
 import type { Context, WorkerContext } from './context.js'
 import type { Group, Signer } from './engine.js'
 import { CatbirdError, hasCode, ignore, toData, toError } from './errors.js'
+import { bytesOf } from './json.js'
 import { KeyPackages } from './keypackages.js'
 import { Lookups } from './lookups.js'
 import { migrate } from './migrations.js'
@@ -165,7 +166,7 @@ export class Device implements Operations, Backend {
         return this.context.emit({ kind: 'read', convoId: worker.id, seq: event.seq })
       case 'ephemeral':
         // Payloads from another epoch cannot be decrypted.
-        this.#receiveEphemeral(worker, event.sender, fromBase64(event.payload.$bytes)).catch(() => {})
+        this.#receiveEphemeral(worker, event.sender, bytesOf(event.payload)).catch(() => {})
     }
   }
 

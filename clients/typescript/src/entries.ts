@@ -1,11 +1,12 @@
 import type { Entry } from './api.js'
-import { equal, fromBase64 } from './bytes.js'
+import { equal } from './bytes.js'
 import type { WorkerContext } from './context.js'
 import type { Group, Leaf, Processed } from './engine.js'
 import { dropGroup, enterEpoch } from './epochs.js'
 import { toError } from './errors.js'
 import { messageIdOf, parseHeader, type Header } from './header.js'
 import type { Holds } from './holds.js'
+import { bytesOf } from './json.js'
 import { nameOf } from './lookups.js'
 import type { Outbox } from './outbox.js'
 import { duplicateKey } from './rewind.js'
@@ -35,7 +36,7 @@ export class Entries {
   async apply(entry: Entry): Promise<void> {
     const { context, state } = this
     const { group, pending } = state.current
-    const message = fromBase64(entry.ciphertext.$bytes)
+    const message = bytesOf(entry.ciphertext)
     const mark = { seq: entry.seq, createdAt: entry.createdAt }
     const read: Patch = { seq: entry.seq, anchor: mark }
     if (pending && equal(pending.message, message)) return this.applyOwn(pending, mark, read)

@@ -1,5 +1,7 @@
 import { Deferred, type Lifetime } from './async.js'
+import { toUtf8 } from './bytes.js'
 import { CatbirdError } from './errors.js'
+import { parseObject, stringify } from './json.js'
 import type { AccountOptions } from './types.js'
 
 export const PREFIX = 'blue.catbird.mls.'
@@ -7,7 +9,7 @@ export const PREFIX = 'blue.catbird.mls.'
 const SILENCE_TIMEOUT_MS = 60_000
 // fetch does not report the progress of an upload, so a large one gets the time that a slow connection needs.
 const UPLOAD_BYTES_PER_MS = 20
-const MAX_RESPONSE_LENGTH = 64 << 20
+const MAX_RESPONSE_BYTES = 64 << 20
 // How long a proxy must keep refusing the size of a request before that counts as its setting, not as a fault.
 const TOO_LARGE_PATIENCE_MS = 30_000
 
@@ -92,7 +94,7 @@ export class Http {
   async request<T>(method: string, input: object, token: string): Promise<T> {
     const url = this.url(method)
     const headers = new Headers({ authorization: `Bearer ${token}` })
-    const body = /^(get|list)/.test(method) ? undefined : JSON.stringify(input)
+    const body = /^(get|list)/.test(method) ? undefined : stringify(input)
     if (body) headers.set('content-type', 'application/json')
     else {
       for (const [name, values] of Object.entries<unknown>({ ...input })) {
@@ -103,6 +105,8 @@ export class Http {
       headers,
       cache: 'no-store',
       ...(body && { method: 'POST', body }),
+      // Unless both are set, fetch keeps a copy of the body for a redirect or a login prompt.
+      ...(body instanceof Uint8Array && { redirect: 'error', window: null }),
     })
     const length = body?.length ?? 0
     if (!response.ok) throw this.#toError(response, json, length)
@@ -123,7 +127,7 @@ export class Http {
     return new CatbirdError('MessageTooLarge', `a proxy refuses requests of ${length} bytes`)
   }
 
-  async #exchange(url: URL, init: RequestInit & { body?: string }) {
+  async #exchange(url: URL, init: RequestInit & { body?: string | Uint8Array<ArrayBuffer> }) {
     const { fetch = globalThis.fetch } = this.options
     const controller = new AbortController()
     const aborted = new Deferred<never>()
@@ -138,7 +142,7 @@ export class Http {
     }
     const send = async () => {
       const response = await fetch(url, { ...init, signal: controller.signal })
-      return { response, json: parseObject(await readText(response, MAX_RESPONSE_LENGTH, onProgress)) }
+      return { response, json: await readObject(response, MAX_RESPONSE_BYTES, onProgress) }
     }
     try {
       return await this.lifetime.during(() => Promise.race([send(), aborted.promise]), abort)
@@ -148,28 +152,26 @@ export class Http {
   }
 }
 
-/** Returns the body, or throws if it has more than `maxLength` characters. */
-export async function readText(response: Response, maxLength: number, onProgress?: () => void): Promise<string> {
+/** Returns the body if it is a JSON object. Throws if it has more than `maxBytes`. */
+export async function readObject(response: Response, maxBytes: number, onProgress?: () => void) {
   const reader = response.body?.getReader()
-  if (!reader) return response.text()
-  const decoder = new TextDecoder()
-  let text = ''
+  if (!reader) return parseObject(toUtf8(await response.text()))
+  let buffer = new Uint8Array(Math.min(Number(response.headers.get('content-length')) || 0, maxBytes))
+  let length = 0
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
     onProgress?.()
-    text += decoder.decode(chunk.value, { stream: true })
-    if (text.length <= maxLength) continue
-    await reader.cancel()
-    throw new Error(`the response of ${response.url} is too large`)
+    const needed = length + chunk.value.length
+    if (needed > maxBytes) {
+      await reader.cancel()
+      throw new Error(`the response of ${response.url} is too large`)
+    }
+    if (needed > buffer.length) {
+      const larger = new Uint8Array(Math.min(2 * needed, maxBytes))
+      larger.set(buffer.subarray(0, length))
+      buffer = larger
+    }
+    buffer.set(chunk.value, length)
+    length = needed
   }
-  return text
-}
-
-/** Returns undefined unless the text is a JSON object. */
-export function parseObject(text: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined
-  } catch {
-    return undefined
-  }
+  return parseObject(buffer.subarray(0, length))
 }

@@ -1,6 +1,6 @@
 import { equal, sha256, toBase64, toUtf8 } from './bytes.js'
 import type { DeviceKey } from './engine.js'
-import { parseObject, readText } from './http.js'
+import { readObject } from './http.js'
 
 /**
  * Decides which devices belong to an account. The client never encrypts a message to a rejected
@@ -77,7 +77,7 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
       cache: 'no-store',
       signal: AbortSignal.timeout(LOOKUP_TIMEOUT_MS),
     })
-    const json = parseObject(await readText(response, MAX_RESPONSE_LENGTH))
+    const json = await readObject(response, MAX_RESPONSE_LENGTH)
     if (response.ok && json) return json as T
     if (response.status < 500 && json?.error === 'RecordNotFound') return undefined
     throw new Error(`${url} returned ${response.status} ${JSON.stringify(json?.error ?? '').slice(0, 80)}`)

@@ -5,7 +5,7 @@ import type { AccountOptions, Options } from './types.js'
 
 const MAX_DID_LENGTH = 512
 const MAX_NAME_LENGTH = 128
-// The server's limit of 10 MiB includes the framing, signature and padding of MLS.
+// The server's limit of 10 MiB includes the framing and the signature of MLS.
 const MAX_CONTENT_BYTES = (10 << 20) - 256
 
 const invalid = (message: string) => new CatbirdError('InvalidRequest', message)

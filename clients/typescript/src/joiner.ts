@@ -4,6 +4,7 @@ import type { Commit, CommitOptions } from './engine.js'
 import type { Entries } from './entries.js'
 import { enterEpoch } from './epochs.js'
 import { CatbirdError, ignore, toError } from './errors.js'
+import { bytesOf } from './json.js'
 import type { Log } from './log.js'
 import { afterWelcome } from './rotation.js'
 import type { Pending, State } from './state.js'
@@ -56,7 +57,7 @@ export class Joiner {
     const found = await api
       .call('getCommits', { convoId: this.state.id, fromEpoch: epoch, toEpoch: epoch })
       .catch(ignore('NotMember', 'ConvoNotFound'))
-    const own = found?.commits.find(c => equal(fromBase64(c.commitData.$bytes), pending.message))
+    const own = found?.commits.find(c => equal(bytesOf(c.commitData), pending.message))
     if (!own || !(await this.log.skipTo(own.seq))) return
     const mark = { seq: own.seq, createdAt: own.createdAt }
     await this.entries.applyOwn(pending, mark, { seq: own.seq, anchor: mark })

@@ -1,11 +1,11 @@
 import type { ConvoView, Entry, Page, Period } from './api.js'
-import { fromBase64 } from './bytes.js'
 import type { WorkerContext } from './context.js'
 import type { Entries } from './entries.js'
 import { ignore } from './errors.js'
 import { whileMember } from './gaps.js'
 import { parseHeader } from './header.js'
 import type { Holds } from './holds.js'
+import { bytesOf } from './json.js'
 import { contradicts, rewind } from './rewind.js'
 import type { State } from './state.js'
 
@@ -165,7 +165,7 @@ export class Log {
   async #adoptAnchor(entry?: Entry): Promise<void> {
     if (entry?.seq !== this.state.current.seq) return
     const anchor = { seq: entry.seq, createdAt: entry.createdAt }
-    const header = parseHeader(fromBase64(entry.ciphertext.$bytes))
+    const header = parseHeader(bytesOf(entry.ciphertext))
     await this.state.update({
       anchor,
       ...(entry.messageType === 'commit' && { epochStart: anchor, ...this.entries.noteLoss(header) }),

@@ -1,10 +1,11 @@
 // Finds out what the server has lost after its database went back in time, and what this device has to repeat.
 import type { Entry, Page, Period } from './api.js'
-import { fromBase64, randomId } from './bytes.js'
+import { randomId } from './bytes.js'
 import { dropGroup, readersOf } from './epochs.js'
 import { whileMember } from './gaps.js'
 import { messageIdOf } from './header.js'
 import type { Holds } from './holds.js'
+import { bytesOf } from './json.js'
 import type { Item, Mark, Patch, Queued, Snapshot, State } from './state.js'
 
 const PAGE = 100
@@ -60,7 +61,7 @@ class ServerLog {
       this.#periods.push(...(page.periods ?? (page.lastSeq > 0 ? [{ fromSeq: 0 }] : [])))
       for (const { seq, createdAt, epoch, sender, ciphertext } of page.messages) {
         this.#entries.set(seq, { createdAt, epoch })
-        this.ids.add(duplicateKey(sender, await messageIdOf(fromBase64(ciphertext.$bytes))))
+        this.ids.add(duplicateKey(sender, await messageIdOf(bytesOf(ciphertext))))
       }
       since = page.cursor ? page.messages.at(-1)?.seq : undefined
     }

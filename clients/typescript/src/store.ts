@@ -61,8 +61,24 @@ export function indexedDBStore(name: string): Store {
 /** The time after which an operation of the store counts as failed. */
 export const STORE_TIMEOUT_MS = 120_000
 
-/** Encodes a value as Records stores it. */
-export const pack = (value: unknown): Uint8Array => encode(value, { ignoreUndefined: true }).slice()
+const LARGE_BYTES = 1 << 16
+const BIN_32 = 0xc6
+
+/** Encodes a value as Records stores it. The result fills its buffer, because IndexedDB stores the whole buffer. */
+export function pack(value: unknown): Uint8Array {
+  const fields = typeof value === 'object' && value?.constructor === Object ? Object.entries<unknown>({ ...value }) : []
+  const [name, large] = fields.find(([, field]) => field instanceof Uint8Array && field.length > LARGE_BYTES) ?? []
+  if (!(large instanceof Uint8Array)) return encode(value, { ignoreUndefined: true }).slice()
+
+  // To copy a message only once, encode it last, as an empty value of two bytes, and replace those.
+  const start = pack(Object.fromEntries([...fields.filter(field => field[0] !== name), [name, new Uint8Array()]]))
+  const bytes = new Uint8Array(start.length + 3 + large.length)
+  bytes.set(start)
+  bytes[start.length - 2] = BIN_32
+  new DataView(bytes.buffer).setUint32(start.length - 1, large.length)
+  bytes.set(large, start.length + 3)
+  return bytes
+}
 
 /**
  * Encodes and encrypts the values of a store. Operations run in the order of the calls.

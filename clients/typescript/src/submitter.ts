@@ -1,5 +1,4 @@
 import { isWorthRepeating, MAX_ATTEMPTS } from './api.js'
-import { toBase64 } from './bytes.js'
 import type { WorkerContext } from './context.js'
 import type { Entries } from './entries.js'
 import { CatbirdError, toError } from './errors.js'
@@ -78,7 +77,7 @@ export class Submitter {
       return {}
     }
     const { epoch, idempotencyKey } = request.method === 'send' ? request : request.input
-    const ciphertext = { $bytes: toBase64(message) }
+    const ciphertext = { $bytes: message }
     const input = { convoId: this.state.id, epoch, idempotencyKey, ciphertext }
     const { seq, receivedAt: createdAt } = await api.call('sendMessage', input, 1)
     this.log.notify(seq, { seq, epoch, createdAt, sender: signer.did, messageType: 'app', ciphertext })

@@ -1,6 +1,7 @@
-import type { Bytes, Entry } from './api.js'
+import type { Entry } from './api.js'
 import { backoff, Deferred } from './async.js'
 import type { WorkerContext } from './context.js'
+import type { Bytes } from './json.js'
 
 export type ServerEvent =
   | { kind: 'ready'; heartbeatMs?: number }

@@ -2,6 +2,7 @@
 import './engine.test.js'
 import './conversation.test.js'
 import './identity.test.js'
+import './json.test.js'
 import './store.test.js'
 import './released.test.js'
 import './restore.test.js'
