@@ -39,9 +39,8 @@ export class Account {
 /** Runs `work` with a session that belongs to no device. */
 export async function withAccount<T>(given: AccountOptions, work: (account: Account) => Promise<T>): Promise<T> {
   const options = checkAccountOptions(given)
-  const { service, did, fetch } = options
   const lifetime = new Lifetime()
-  const api = new Api({ service, did, fetch, token: lxm => options.token(lxm) }, lifetime)
+  const api = new Api(options, lifetime)
   try {
     return await work(new Account(options, api, lifetime))
   } finally {

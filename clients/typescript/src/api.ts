@@ -26,6 +26,7 @@ export interface ConvoView {
   id: string
   lastSeq: number
   lastEntryAt?: string
+  creator: string
   accepted: boolean
   members?: { did: string; joinedAt: string }[]
   metadata?: { name?: string }

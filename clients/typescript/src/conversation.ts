@@ -52,7 +52,7 @@ export class Conversation {
 
   /**
    * Yields the stored messages, skipping the first `from`, and then new ones, including your own.
-   * It ends when the conversation is removed or replaced, the client closes, or the signal aborts.
+   * It ends when the conversation is removed or replaced and holds no message, the client closes, or the signal aborts.
    */
   async *messages({ from = 0, signal }: { from?: number; signal?: AbortSignal } = {}): AsyncGenerator<Message, void> {
     checkCount('from', from)
@@ -69,7 +69,7 @@ export class Conversation {
             from++
             yield { ...message, text: fromUtf8(message.data) }
           }
-        } else if (this.#info.status === 'removed' || this.#info.status === 'replaced') {
+        } else if ((this.#info.status === 'removed' || this.#info.status === 'replaced') && !this.#info.held) {
           return
         } else {
           changed = new Deferred()

@@ -4,6 +4,7 @@ import { fromUtf8, importKey, seal, toBase64, toUtf8, unseal } from './bytes.js'
 import type { Context, WorkerContext } from './context.js'
 import type { Group, Signer } from './engine.js'
 import { CatbirdError, hasCode, ignore, toData, toError } from './errors.js'
+import type { Loss } from './header.js'
 import { bytesOf } from './json.js'
 import { KeyPackages } from './keypackages.js'
 import { Lookups } from './lookups.js'
@@ -81,6 +82,14 @@ export class Device implements Operations, Backend {
       await this.#saveIndex()
       throw error
     }
+  }
+
+  /** Makes the next commit of a conversation report a loss in its predecessor. */
+  async reportLoss(convoId: string, loss: Loss): Promise<void> {
+    await this.#ensureWorkers([convoId])
+    const worker = this.#worker(convoId)
+    await worker.state.update({ loss: { ...loss, after: loss.until - 1, notice: 'due' } })
+    worker.task.wake()
   }
 
   history(convoId: string, from: number) {

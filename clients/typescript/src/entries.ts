@@ -9,7 +9,7 @@ import type { Holds } from './holds.js'
 import { bytesOf } from './json.js'
 import { nameOf } from './lookups.js'
 import type { Outbox } from './outbox.js'
-import { duplicateKey } from './rewind.js'
+import { afterRejoin, duplicateKey } from './rewind.js'
 import { afterRotation } from './rotation.js'
 import type { Item, Mark, Missing, Patch, Pending, Queued, State } from './state.js'
 import type { Trust } from './trust.js'
@@ -44,7 +44,7 @@ export class Entries {
     const header = parseHeader(message)
     // An earlier attempt was stored, but the device has lost its record of it.
     const own = entry.sender === context.signer.did ? this.outbox.find(header?.messageId) : undefined
-    if (own) {
+    if (own && !(own.kind === 'resend' && own.forRejoined)) {
       const repair = state.current.repair ?? 'commit'
       return this.#complete(own, mark, message, {
         ...read,
@@ -54,7 +54,7 @@ export class Entries {
     }
     const isCommit = entry.messageType === 'commit'
     let patch: Patch | undefined
-    if (!group) patch = isCommit ? this.noteLoss(header) : await this.#skipMessage(entry, message, header)
+    if (!group) patch = isCommit ? await this.#noteCommit(header) : await this.#skipMessage(entry, message, header)
     else if (entry.epoch !== group.epoch + (isCommit ? 1 : 0)) patch = undefined
     else if (isCommit) patch = await this.#applyCommit(group, mark, message, header)
     else patch = await this.#applyMessage(group, entry, message, header)
@@ -71,6 +71,11 @@ export class Entries {
       if (pending.rotates) Object.assign(patch, afterRotation())
       // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
       if (loss?.notice === 'due' && pending.announces) patch.loss = { ...loss, notice: 'sent' }
+    }
+    const header = pending.next && parseHeader(pending.message)
+    if (header?.loss && header.isExternalCommit) {
+      const { duplicates } = await afterRejoin(state, this.holds, header.loss, context.api.session.now())
+      patch.duplicates = duplicates
     }
     const change = this.outbox.find(pending.completes)
     await (change ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
@@ -117,12 +122,18 @@ export class Entries {
   async #applyCommit(group: Group, mark: Mark, message: Uint8Array, header?: Header): Promise<Patch | undefined> {
     const result = await this.#process(group, message)
     if (result?.kind !== 'commit') return undefined
-    return { ...enterEpoch(this.state.current, result.group, mark), ...this.noteLoss(header) }
+    return { ...(await this.#noteCommit(header)), ...enterEpoch(this.state.current, result.group, mark) }
+  }
+
+  async #noteCommit(header?: Header): Promise<Patch> {
+    if (!header?.loss || !header.isExternalCommit) return this.noteLoss(header)
+    const patch = await afterRejoin(this.state, this.holds, header.loss, this.context.api.session.now())
+    return { ...patch, ...this.noteLoss(header) }
   }
 
   async #applyMessage(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
     const id = await messageIdOf(message, header)
-    if (this.#isDuplicate(entry, id)) {
+    if (this.#isDuplicate(entry, id, header)) {
       const result = await group.process(message).catch(() => undefined)
       return result?.kind === 'application' ? { group: result.group } : {}
     }
@@ -153,13 +164,13 @@ export class Entries {
 
   async #skipMessage(entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
     if (header?.isProposal || Date.parse(entry.createdAt) < this.context.registration.since) return {}
-    return this.#isDuplicate(entry, await messageIdOf(message, header)) ? {} : missing('keysLost', entry)
+    return this.#isDuplicate(entry, await messageIdOf(message, header), header) ? {} : missing('keysLost', entry)
   }
 
-  #isDuplicate({ sender }: Entry, id: string): boolean {
+  #isDuplicate({ sender }: Entry, id: string, header?: Header): boolean {
     const list = this.state.current.duplicates
     if (this.#duplicates.list !== list) this.#duplicates = { list, set: new Set(list) }
-    return this.#duplicates.set.has(duplicateKey(sender, id))
+    return [id, header?.firstSent ?? id].some(key => this.#duplicates.set.has(duplicateKey(sender, key)))
   }
 
   #process(group: Group, message: Uint8Array): Promise<Processed | undefined> {

@@ -7,6 +7,8 @@ const PRIVATE_MESSAGE = 2
 const PROPOSAL = 2
 const MESSAGE_ID = 1
 const LOSS = 2
+const FIRST_SENT = 3
+const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
 const LOSS_BYTES = 24
 
@@ -22,15 +24,21 @@ export interface Header {
   isProposal: boolean
   /** Stays the same when the sender repeats the message with another key. */
   messageId?: string
+  /** For a repeated message, the createdAt of the original in milliseconds. */
+  firstSent?: number
   loss?: Loss
+  isExternalCommit?: boolean
 }
 
-export const encodeMessageId = (id: string) => Uint8Array.of(MESSAGE_ID, ID_BYTES, ...fromHex(id))
+export const encodeMessageId = (id: string, firstSent?: number) =>
+  Uint8Array.of(MESSAGE_ID, ID_BYTES, ...fromHex(id), ...(firstSent ? encodeIntegers(FIRST_SENT, [firstSent]) : []))
 
-export function encodeLoss({ fromSeq, toSeq, until }: Loss): Uint8Array {
-  const bytes = Uint8Array.of(LOSS, LOSS_BYTES, ...new Uint8Array(LOSS_BYTES))
+export const encodeLoss = ({ fromSeq, toSeq, until }: Loss) => encodeIntegers(LOSS, [fromSeq, toSeq, until])
+
+function encodeIntegers(type: number, values: number[]): Uint8Array {
+  const bytes = Uint8Array.of(type, 8 * values.length, ...new Uint8Array(8 * values.length))
   const view = new DataView(bytes.buffer, 2)
-  for (const [i, value] of [fromSeq, toSeq, until].entries()) view.setBigUint64(8 * i, BigInt(value))
+  for (const [i, value] of values.entries()) view.setBigUint64(8 * i, BigInt(value))
   return bytes
 }
 
@@ -49,8 +57,10 @@ export function parseHeader(message: Uint8Array): Header | undefined {
     reader.bytes(8) // the epoch
     if (format === PRIVATE_MESSAGE)
       return { isProposal: reader.integer(1) === PROPOSAL, ...parseFields(reader.vector()) }
-    if (reader.integer(1) <= 2) reader.bytes(4) // Members and external senders have an index.
-    return { ...parseFields(reader.vector()), isProposal: reader.integer(1) === PROPOSAL }
+    const sender = reader.integer(1)
+    if (sender <= 2) reader.bytes(4) // Members and external senders have an index.
+    const fields = parseFields(reader.vector())
+    return { ...fields, isProposal: reader.integer(1) === PROPOSAL, isExternalCommit: sender === NEW_MEMBER_COMMIT }
   } catch {
     return undefined
   }
@@ -62,6 +72,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     const [type, length = 0] = data.subarray(at, at + 2)
     const value = data.subarray(at + 2, (at += 2 + length))
     if (type === MESSAGE_ID && value.length === ID_BYTES) fields.messageId = toHex(value)
+    if (type === FIRST_SENT && value.length === 8) fields.firstSent = new Reader(value).integer(8)
     if (type === LOSS && value.length === LOSS_BYTES) {
       const reader = new Reader(value)
       fields.loss = { fromSeq: reader.integer(8), toSeq: reader.integer(8), until: reader.integer(8) }

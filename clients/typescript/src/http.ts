@@ -42,10 +42,11 @@ export const REFUSALS: Record<number, string[] | undefined> = {
   429: ['KeyPackageLimit'],
 }
 
-/** A field that each response of the method has. It tells a result from the JSON of a captive portal. */
+/** A field that each response of the method has. It tells a result from a captive portal's JSON. Other results are empty. */
 const RESULT_FIELDS: Record<string, string | undefined> = {
   addMembers: 'newEpoch',
   commit: 'newEpoch',
+  confirmWelcome: 'confirmed',
   createConvo: 'id',
   createSession: 'accessToken',
   getCommits: 'commits',
@@ -111,7 +112,9 @@ export class Http {
     const length = body?.length ?? 0
     if (!response.ok) throw this.#toError(response, json, length)
     const field = RESULT_FIELDS[method]
-    if (!json || (field && !(field in json))) throw new Error(`the response to ${method} is not from Catbird`)
+    const isResult =
+      json && (field ? field in json : Object.keys(json).length === 0 || response.headers.has('x-request-id'))
+    if (!isResult) throw new Error(`the response to ${method} is not from Catbird`)
     if (this.#tooLarge && length >= this.#tooLarge.length) this.#tooLarge = undefined
     return json as T
   }

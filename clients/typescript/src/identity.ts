@@ -1,5 +1,6 @@
 import { equal, sha256, toBase64, toUtf8 } from './bytes.js'
 import type { DeviceKey } from './engine.js'
+import { CatbirdError } from './errors.js'
 import { readObject } from './http.js'
 
 /**
@@ -44,6 +45,7 @@ export function trustOnFirstUse(): Identity {
 }
 
 const COLLECTION = 'blue.catbird.mls.device'
+const RESOLVABLE_DID = /^did:(plc|web):([a-z0-9.-]+)$/
 const LOOKUP_TIMEOUT_MS = 10_000
 const MAX_RESPONSE_LENGTH = 65_536
 
@@ -84,7 +86,7 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
   }
 
   async function findPds(did: string): Promise<string | undefined> {
-    const [, method, id] = /^did:(plc|web):([a-z0-9.-]+)$/.exec(did) ?? []
+    const [, method, id] = RESOLVABLE_DID.exec(did) ?? []
     if (!method) return undefined
     const document = await lookUp<{ id: string; service?: { id: string; serviceEndpoint: string }[] }>(
       method === 'plc' ? new URL(`/${did}`, plcDirectory) : `https://${id}/.well-known/did.json`,
@@ -110,6 +112,8 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
     },
 
     async publish({ did, deviceId, signatureKey }) {
+      if (!RESOLVABLE_DID.test(did))
+        throw new CatbirdError('InvalidRequest', `nobody can verify ${did}: use a did:plc or did:web in lower case`)
       const record: DeviceRecord = {
         $type: COLLECTION,
         signatureKey: { $bytes: encodeKey(signatureKey) },

@@ -73,12 +73,22 @@ export function checkCount(name: string, value: unknown): number {
   throw invalid(`${name} must be an integer that is not negative`)
 }
 
-export function checkAccountOptions<O extends AccountOptions>(options: O): O {
+/** Returns a copy, because the app's object may be frozen or have getters. */
+export function checkAccountOptions(options: AccountOptions): AccountOptions {
   const service = trim(String(options.service))
   if (!/^https?:/i.test(service) || !URL.canParse(service))
     throw invalid(`service must be a URL such as https://chat.example.com, not ${quote(options.service)}`)
   if (typeof options.token !== 'function') throw invalid('token must be a function')
-  return inherit(options, { service, did: checkDid(options.did) })
+  return {
+    service,
+    did: checkDid(options.did),
+    identity: options.identity,
+    token: lxm => options.token(lxm),
+    fetch(input, init) {
+      const { fetch = globalThis.fetch } = options
+      return fetch(input, init)
+    },
+  }
 }
 
 export function checkOptions(options: Options): Options {
@@ -88,9 +98,12 @@ export function checkOptions(options: Options): Options {
     throw invalid('identity must be an Identity, such as repositoryIdentity()')
   if (typeof storeKey === 'string' || (storeKey instanceof Uint8Array && ![16, 24, 32].includes(storeKey.length)))
     throw invalid('storeKey must be 32 random bytes or an AES-GCM key')
-  return inherit(checkAccountOptions(options), { deviceId: checkDeviceId(options.deviceId) })
+  return {
+    ...checkAccountOptions(options),
+    deviceId: checkDeviceId(options.deviceId),
+    store,
+    storeKey,
+    identity,
+    engine: options.engine,
+  }
 }
-
-// The options may be an instance of a class whose token() uses private fields, which a copy would lose.
-const inherit = <O extends AccountOptions>(options: O, changes: object): O =>
-  Object.assign(Object.create(options) as O, changes, { token: (lxm: string) => options.token(lxm) })

@@ -80,7 +80,8 @@ export class Joiner {
     const { context, state } = this
     const { api, engine, keyPackages, signer } = context
     await this.log.confirm()
-    const afterSeq = state.current.anchor?.seq ?? state.current.seq
+    const { anchor, seq } = state.current
+    const afterSeq = anchor && !anchor.loose ? anchor.seq : seq
     const found = await api
       .call('getWelcome', { convoId: state.id, deviceId: signer.deviceId, afterSeq })
       .catch(ignore(...NO_WELCOME))

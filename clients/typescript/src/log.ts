@@ -7,7 +7,7 @@ import { parseHeader } from './header.js'
 import type { Holds } from './holds.js'
 import { bytesOf } from './json.js'
 import { contradicts, rewind } from './rewind.js'
-import type { State } from './state.js'
+import type { Mark, State } from './state.js'
 
 const MAX_BUFFERED = 100
 /** A new device reads this many entries before its own commit, to see whether it has already missed a message. */
@@ -25,6 +25,8 @@ export class Log {
   /** The value of api.interruptions at which the log was last found to agree with the device. */
   #confirmedAt = -1
   #suspect = false
+  /** Set if getConvos has named another time for the anchor's seq. */
+  #reused?: { anchor: Mark; createdAt: string }
 
   constructor(
     private readonly context: WorkerContext,
@@ -49,6 +51,9 @@ export class Log {
   /** Compares the end of the log with a view that was requested when api.interruptions had the given value. */
   observe({ lastSeq, lastEntryAt }: ConvoView, interruptions: number): void {
     const { seq, anchor } = this.state.current
+    const isCurrent = interruptions === this.context.api.interruptions
+    if (isCurrent && anchor?.seq === lastSeq && lastEntryAt && lastEntryAt !== anchor.createdAt)
+      this.#reused = { anchor, createdAt: lastEntryAt }
     if (lastSeq > seq || seq === 0) return this.notify(lastSeq)
     if (lastSeq !== seq || anchor?.seq !== seq || anchor.createdAt !== lastEntryAt) return this.doubt()
     if (!this.#suspect && !this.#confirmed) this.#confirm(interruptions)
@@ -142,11 +147,15 @@ export class Log {
         this.#confirmedAt = -1
         this.#suspect = true
         this.#lastSeq = 0
-        await state.update(await rewind(state, this.holds, since => this.#page(since), context.api.session.now()))
+        await state.update(
+          await rewind(state, this.holds, since => this.#page(since), context.signer.did, context.api.session.now()),
+        )
         continue
       }
       if (!confirmed) this.#confirm(interruptions)
-      if (!anchor) await this.#adoptAnchor(page.messages[0])
+      if (!anchor || anchor.loose) await this.#adoptAnchor(page.messages.find(entry => entry.seq === seq))
+      if (!confirmed && this.#reused?.anchor === anchor && page.messages[0]?.seq !== anchor?.seq)
+        await this.#reportReuse()
       return page
     }
   }
@@ -159,6 +168,20 @@ export class Log {
     if (entry?.seq === epochStart.seq) return entry.createdAt !== epochStart.createdAt
     // The commit may have expired too, but then nothing after it is from an earlier epoch or starts the same one.
     return entry !== undefined && entry.epoch - (entry.messageType === 'commit' ? 1 : 0) < group.epoch
+  }
+
+  /** The entries that replaced the lost ones have expired, so neither can be told from the rest of the epoch. */
+  async #reportReuse(): Promise<void> {
+    if (!this.#reused) return
+    const { anchor, createdAt } = this.#reused
+    const range = { fromSeq: (this.state.current.epochStart?.seq ?? 0) + 1, toSeq: anchor.seq }
+    const until = Date.parse(anchor.createdAt)
+    this.#reused = undefined
+    await this.state.update({
+      anchor: { seq: anchor.seq, createdAt },
+      loss: { ...range, after: until - 1, until, notice: 'due' },
+      missing: [{ ...range, reason: 'restored' }],
+    })
   }
 
   /** A welcome names the position of its commit, but not its time. */

@@ -6,7 +6,7 @@ import type { Signer } from './engine.js'
 import { CatbirdError } from './errors.js'
 import { trim } from './input.js'
 import { Parts } from './parts.js'
-import { emptySnapshot, toParts, WHOLE_GROUP, type Pending, type Snapshot } from './state.js'
+import { emptySnapshot, toParts, WHOLE_GROUP, type Mark, type Pending, type Snapshot } from './state.js'
 import type { Records } from './store.js'
 import type { Change, Options } from './types.js'
 
@@ -57,11 +57,14 @@ async function splitConversations(records: Records): Promise<void> {
     const { group, pending, welcome, ...rest } = stored
     const empty = emptySnapshot(id)
     const outbox = stored.outbox.map(change => ({ ...change, key: randomId() }))
+    const { messageCount } = stored.info
+    const last = messageCount > 0 ? await records.get<Mark>(`message/${id}/${messageCount - 1}`) : undefined
     const snapshot: Snapshot = {
       ...empty,
       ...rest,
       info: { ...empty.info, ...stored.info },
       outbox,
+      anchor: last && { seq: last.seq, createdAt: last.createdAt, loose: last.seq !== stored.seq },
       welcome: welcome && { seq: stored.seq, keyPackage: welcome.keyPackage },
       pending: pending && {
         request: pending.request,

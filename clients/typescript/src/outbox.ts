@@ -57,7 +57,7 @@ export class Outbox {
       const untold = error && change.kind === 'resend' && loss?.notice === 'needless'
       await this.state.update({
         ...patch,
-        redo: redo.filter(c => c !== change),
+        redo: redo.filter(c => c.key !== change.key),
         ...(untold && { loss: { ...loss, notice: 'due' } }),
       })
       return false

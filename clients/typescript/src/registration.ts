@@ -2,7 +2,7 @@ import { Account } from './account.js'
 import type { Devices } from './api.js'
 import { Deferred, Task, within } from './async.js'
 import type { Context } from './context.js'
-import { CatbirdError, toError } from './errors.js'
+import { CatbirdError, hasCode, toError } from './errors.js'
 import type { KeyPackages } from './keypackages.js'
 import { PATIENCE_MS, publicPart } from './lookups.js'
 import type { Options } from './types.js'
@@ -59,7 +59,6 @@ export class Registration {
     const { api, signer } = this.context
     const found = await api.call('getDevices', { deviceId: signer.deviceId }, attempts)
     await this.#stopIfRemoved(found)
-    if (found.status === 'unknown') await this.keyPackages.publish()
     for (const { deviceId, registeredAt = '', at } of this.#stored.removals) {
       if (api.session.now() - at > REMEMBER_REMOVALS_MS) continue
       const listed = found.devices.find(device => device.deviceId === deviceId)
@@ -68,6 +67,7 @@ export class Registration {
         : (await api.call('getDevices', { deviceId }, attempts)).status === 'unknown'
       if (lost) await api.call('removeDevice', { deviceId }, attempts)
     }
+    if (found.status === 'unknown') await this.#registerAgain()
   }
 
   /** Waits briefly for the first check of the device's record, because others drop messages that they cannot verify. */
@@ -101,7 +101,8 @@ export class Registration {
       const cure = 'list them with Catbird.listDevices, and remove one with Catbird.removeDevice'
       throw new CatbirdError('TooManyDevices', `the account already has ${devices.length} devices: ${cure}`)
     }
-    const since = known?.registeredAt ? Date.parse(known.registeredAt) : api.session.now()
+    const registeredAt = known?.registeredAt ? Date.parse(known.registeredAt) : api.session.now()
+    const since = this.#stored.tracked ? this.#stored.since : registeredAt
     await this.#publishRecord()
     await this.keyPackages.publish().catch(async (error: unknown) => {
       if (!known && !toError(error).temporary) await this.account.unpublish(signer.deviceId).catch(this.context.report)
@@ -110,6 +111,17 @@ export class Registration {
     await this.#save({ since, tracked: status !== undefined })
     await records.set('registered', true)
     this.#recordChecked.resolve()
+  }
+
+  /** If the restore has brought back the device that made room for this one, the app must make room again. */
+  async #registerAgain(): Promise<void> {
+    const { lifetime, records } = this.context
+    await this.keyPackages.publish().catch(async (error: unknown) => {
+      if (!hasCode(error, 'TooManyDevices')) throw error
+      await records.delete('registered')
+      lifetime.end(toError(error))
+      throw error
+    })
   }
 
   async #stopIfRemoved({ devices, status }: Devices): Promise<void> {
@@ -130,6 +142,9 @@ export class Registration {
       if (!this.options.identity.publish || (await lookups.ask(signer))) return
       await this.check() // A removed device must not publish its key again.
       await this.#publishRecord()
+    } catch (error) {
+      if (toError(error).temporary) throw error
+      this.context.report(error)
     } finally {
       checked.resolve()
     }

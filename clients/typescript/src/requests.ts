@@ -2,6 +2,7 @@ import type { Request } from './api.js'
 import { randomId, toBase64 } from './bytes.js'
 import type { WorkerContext } from './context.js'
 import type { Commit, CommitOptions, Group, Leaf } from './engine.js'
+import { readersOf } from './epochs.js'
 import { CatbirdError, hasCode, toError } from './errors.js'
 import { encodeLoss, encodeMessageId } from './header.js'
 import { fetchKeyPackages, type Invitation } from './invitees.js'
@@ -37,11 +38,15 @@ export class Requests {
     const { repair, loss } = state.current
     if (unwanted.length > 0 || group.hasProposals || repair || loss?.notice === 'due' || isRotationDue(state.current)) {
       await this.#commit(group, unwanted)
-    } else if (change.kind === 'resend' && !this.#couldAllRead(group, change.position)) {
-      await this.outbox.finish(change, {}, new CatbirdError('NotAuthorized', 'the group has other members now'))
+    } else if (change.kind === 'resend' && !this.#couldAllRead(group, change)) {
+      const refusal = new CatbirdError('NotAuthorized', 'the group has other members now')
+      await this.outbox.finish(change, {}, change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
     } else {
       const data = change.kind === 'send' ? change.data : (await state.readMessage(change.position)).data
-      const { group: after, message } = await group.encrypt(data, encodeMessageId(change.key))
+      const { group: after, message } = await group.encrypt(
+        data,
+        encodeMessageId(change.key, change.lostAt ? Date.parse(change.lostAt) : undefined),
+      )
       const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId() } as const
       // The message's key is used up, whether or not the server stores the message.
       await state.update({ group: after, pending: { request, message, completes: change.key } })
@@ -127,8 +132,8 @@ export class Requests {
   }
 
   /** A restore can bring back a removed member, who must not receive what was sent after its removal. */
-  #couldAllRead(group: Group, position: number): boolean {
-    const readers = new Map(this.state.current.readers)
+  #couldAllRead(group: Group, { position, forRejoined }: Of<'resend'>): boolean {
+    const readers = new Map(forRejoined ? readersOf(this.state.current) : this.state.current.readers)
     return group.peers.every(({ did }) => did === this.context.signer.did || (readers.get(did) ?? Infinity) <= position)
   }
 

@@ -3,7 +3,7 @@ import type { Entry, Page, Period } from './api.js'
 import { randomId } from './bytes.js'
 import { dropGroup, readersOf } from './epochs.js'
 import { whileMember } from './gaps.js'
-import { messageIdOf } from './header.js'
+import { messageIdOf, type Loss } from './header.js'
 import type { Holds } from './holds.js'
 import { bytesOf } from './json.js'
 import type { Item, Mark, Patch, Queued, Snapshot, State } from './state.js'
@@ -12,15 +12,28 @@ const PAGE = 100
 const MAX_COMPARED = 10_000
 // Receivers recognize the last MAX_COMPARED messages of all senders, so only the latest ones are repeated.
 const MAX_REPEATED = 1000
+const MAX_REPEATED_FOR_REJOINED = 100
+const REPEAT_FOR_REJOINED_MS = 7 * 86_400_000
+const ADDED_AT_ONCE = 50
 
 export type ReadPage = (sinceSeq: number, limit?: number) => Promise<Page>
 
-export const duplicateKey = (sender: string, id: string) => `${sender} ${id}`
+/** Identifies a message by its id or, in a store of version 1, by the time when it was first sent. */
+export const duplicateKey = (sender: string, id: string | number) => `${sender} ${id}`
+
+const keyOf = ({ sender, id, createdAt }: Omit<Item, 'data'>) => duplicateKey(sender, id ?? Date.parse(createdAt))
 
 /** Reports whether a page that starts at the device's anchor contradicts what the device has read. */
-export function contradicts({ seq, anchor }: Snapshot, { lastSeq, messages, periods }: Page): boolean {
+export function contradicts({ seq, anchor, group }: Snapshot, { lastSeq, messages, periods }: Page): boolean {
   if (lastSeq < seq) return true
   if (!anchor) return false
+  if (anchor.loose) {
+    const differs = (entry: Entry) =>
+      entry.seq === anchor.seq
+        ? entry.createdAt !== anchor.createdAt
+        : entry.seq === seq && entry.epoch !== (group ?? entry).epoch
+    return messages.some(differs)
+  }
   if (whileMember(anchor.seq, anchor.seq, periods).length === 0) return true
   return messages.some(entry => entry.seq <= seq && (entry.seq !== anchor.seq || entry.createdAt !== anchor.createdAt))
 }
@@ -28,7 +41,7 @@ export function contradicts({ seq, anchor }: Snapshot, { lastSeq, messages, peri
 /** The server's log from some point on, without the ciphertexts. It is loaded backwards as needed. */
 class ServerLog {
   readonly ids = new Set<string>()
-  readonly #entries = new Map<number, Pick<Entry, 'createdAt' | 'epoch'>>()
+  readonly #entries = new Map<number, Pick<Entry, 'createdAt' | 'epoch' | 'messageType'>>()
   readonly #periods: Period[] = []
   #lastSeq = 0
   #loadedAfter = Infinity
@@ -49,6 +62,18 @@ class ServerLog {
     return seq <= this.#lastSeq && whileMember(seq, seq, this.#periods).length > 0
   }
 
+  /** Returns the commit that has started an epoch, if it is loaded and older than `time`. */
+  startOf(epoch: number | undefined, time = ''): Mark | undefined {
+    for (const [seq, entry] of this.#entries)
+      if (entry.messageType === 'commit' && entry.epoch === epoch && entry.createdAt <= time)
+        return { seq, createdAt: entry.createdAt }
+    return undefined
+  }
+
+  get isEmpty(): boolean {
+    return this.#lastSeq === 0
+  }
+
   /** Reports whether the account has been a member from `seq` until now. */
   isMemberSince(seq: number): boolean {
     return this.#periods.some(period => period.fromSeq <= seq && period.toSeq === undefined)
@@ -59,8 +84,8 @@ class ServerLog {
       const page: Page = await this.readPage(since)
       this.#lastSeq = page.lastSeq
       this.#periods.push(...(page.periods ?? (page.lastSeq > 0 ? [{ fromSeq: 0 }] : [])))
-      for (const { seq, createdAt, epoch, sender, ciphertext } of page.messages) {
-        this.#entries.set(seq, { createdAt, epoch })
+      for (const { seq, createdAt, epoch, messageType, sender, ciphertext } of page.messages) {
+        this.#entries.set(seq, { createdAt, epoch, messageType })
         this.ids.add(duplicateKey(sender, await messageIdOf(bytesOf(ciphertext))))
       }
       since = page.cursor ? page.messages.at(-1)?.seq : undefined
@@ -72,20 +97,22 @@ class ServerLog {
 type Lost = Omit<Item, 'data'> & { position: number }
 
 /** Compares the stored messages with the log, from the newest back to the first one that the server has kept. */
-async function compareMessages(state: State, log: ServerLog): Promise<{ common?: Mark; lost: Lost[] }> {
+async function compareMessages(state: State, log: ServerLog) {
   const { messageCount } = state.current.info
   const lost: Lost[] = []
+  const known: string[] = [] // All messages after the common one, which the device may read again.
   for (let position = messageCount - 1; position >= Math.max(0, messageCount - MAX_COMPARED); position--) {
     const { seq, createdAt, sender, deviceId, id, repeatable, late } = await state.readMessage(position)
-    if (!(await log.keeps({ seq, createdAt })))
-      lost.unshift({ seq, createdAt, sender, deviceId, id, repeatable, position })
-    else if (!late) return { common: { seq, createdAt }, lost }
+    const message = { seq, createdAt, sender, deviceId, id, repeatable, position }
+    if (!(await log.keeps(message))) lost.unshift(message)
+    else if (!late) return { common: { seq, createdAt }, lost, known }
+    known.unshift(keyOf(message))
   }
-  return { lost }
+  return { common: undefined, lost, known }
 }
 
 /** Returns this device's lost changes of the members, unless a later change, also lost, has undone them. */
-async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number) {
+async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, self: string) {
   const members = new Set(readersOf(before).map(([did]) => did))
   const kept: Snapshot['journal'] = []
   const redo: (Queued & { position: number })[] = []
@@ -100,6 +127,22 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number) {
     if (change.kind === 'create' || change.kind === 'add')
       redo.push({ ...change, ...again, dids: change.dids.filter(did => members.has(did)), allowMissing: true })
   }
+  // The role may have passed to this account, or another of its devices may have created the conversation.
+  if (log.isEmpty && before.creator === self && members.size > 0 && !redo.some(change => change.kind === 'create')) {
+    const again = () => ({
+      id: randomId(),
+      key: randomId(),
+      lostAt: before.anchor?.createdAt ?? '0',
+      position: 0,
+      allowMissing: true,
+    })
+    const dids = [...members]
+    const changes: typeof redo = [
+      { ...again(), kind: 'create', name: before.info.name, dids: dids.splice(0, ADDED_AT_ONCE) },
+    ]
+    while (dids.length > 0) changes.push({ ...again(), kind: 'add', dids: dids.splice(0, ADDED_AT_ONCE) })
+    redo.unshift(...changes)
+  }
   return { journal: kept, redo }
 }
 
@@ -109,23 +152,23 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number) {
  * The MLS state never goes back, because that would use keys twice. If the server still has the commit of the
  * device's epoch, the device continues in that epoch. Otherwise it drops its keys and joins again.
  */
-export async function rewind(state: State, holds: Holds, readPage: ReadPage, now: number): Promise<Patch> {
+export async function rewind(state: State, holds: Holds, readPage: ReadPage, did: string, now: number): Promise<Patch> {
   const before = state.current
-  const { group, epochStart } = before
+  const { group } = before
   const log = new ServerLog(readPage)
   await log.entry(before.seq)
-  if (epochStart) await log.entry(epochStart.seq)
-  const { common, lost } = await compareMessages(state, log)
+  if (before.epochStart) await log.entry(before.epochStart.seq)
+  const { common, lost, known } = await compareMessages(state, log)
+  const epochStart = before.epochStart ?? log.startOf(group?.epoch, before.anchor?.createdAt)
   const epochKept = epochStart
     ? (await log.entry(epochStart.seq))?.createdAt === epochStart.createdAt
     : common !== undefined && (await log.entry(common.seq))?.epoch === group?.epoch
   const fork = epochKept && epochStart && epochStart.seq > (common?.seq ?? 0) ? epochStart : common
   const forkSeq = fork?.seq ?? 0
 
-  const known = lost.flatMap(({ sender, id }) => (id ? [duplicateKey(sender, id)] : []))
   let heldLost = false
   for await (const held of holds.messages()) {
-    if (held.id && held.seq > forkSeq) known.push(duplicateKey(held.sender, held.id))
+    if (held.seq > forkSeq) known.push(keyOf(held))
     heldLost ||= !(await log.keeps(held))
   }
   const absent = lost.filter(({ sender, id = '' }) => !log.ids.has(duplicateKey(sender, id)))
@@ -134,7 +177,7 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, now
       repeatable && id ? [{ kind: 'resend' as const, id, key: id, position, lostAt }] : [],
     )
     .slice(-MAX_REPEATED)
-  const changes = await lostChanges(before, log, forkSeq)
+  const changes = await lostChanges(before, log, forkSeq, did)
   const redo = [...changes.redo, ...resends].sort((a, b) => a.position - b.position)
 
   const range = { fromSeq: forkSeq + 1, toSeq: before.seq }
@@ -162,5 +205,32 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, now
     },
     // Only members can read the notices of those who had received more.
     missing: stillMember ? [] : [{ reason: 'restored', ...range }],
+  }
+}
+
+/**
+ * Returns the patch for a device that has rejoined because the restore lost its epoch. It could not read what was
+ * sent since then, so the senders repeat that, and everybody else must recognize the repetitions.
+ *
+ * Any member can claim a loss. So a device repeats messages only if it has seen the restore itself, and recently.
+ */
+export async function afterRejoin(state: State, holds: Holds, notice: Loss, now: number): Promise<Patch> {
+  const { info, loss } = state.current
+  const known: string[] = []
+  const own: Queued[] = []
+  for (let position = info.messageCount - 1; position >= Math.max(0, info.messageCount - MAX_COMPARED); position--) {
+    const message = await state.readMessage(position)
+    const { id, repeatable, late, createdAt: lostAt } = message
+    if (Date.parse(lostAt) <= notice.until && !late) break
+    known.unshift(keyOf(message))
+    if (id && repeatable) own.unshift({ kind: 'resend', id, key: id, position, lostAt, forRejoined: true })
+  }
+  for await (const held of holds.messages()) known.push(keyOf(held))
+  const witnessed = loss !== undefined && loss.after <= notice.until && now - loss.until < REPEAT_FOR_REJOINED_MS
+  const again = witnessed ? own.slice(-MAX_REPEATED_FOR_REJOINED) : []
+  const { duplicates, redo } = state.current
+  return {
+    duplicates: [...new Set([...duplicates, ...known])].slice(-MAX_COMPARED),
+    redo: [...redo.filter(change => !again.some(({ key }) => key === change.key)), ...again],
   }
 }

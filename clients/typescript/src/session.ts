@@ -1,6 +1,8 @@
 import type { Lifetime } from './async.js'
+import { fromBase64 } from './bytes.js'
 import { CatbirdError, toError } from './errors.js'
 import { PREFIX, ResponseError, type Http } from './http.js'
+import { parseObject } from './json.js'
 import type { AccountOptions } from './types.js'
 
 const TOKEN_TIMEOUT_MS = 30_000
@@ -35,7 +37,7 @@ export class Session {
   #clockOffset?: number
 
   constructor(
-    private readonly options: Pick<AccountOptions, 'token'> & { deviceId?: string },
+    private readonly options: Pick<AccountOptions, 'did' | 'token'> & { deviceId?: string },
     private readonly http: Http,
     private readonly lifetime: Lifetime,
   ) {}
@@ -95,6 +97,9 @@ export class Session {
         onTimeout,
       )
       if (!token) throw new CatbirdError('SignedOut', 'the result is empty')
+      // After a switch of accounts, the server would seem to have lost this device and its conversations.
+      const issuer = issuerOf(token) ?? this.options.did
+      if (issuer !== this.options.did) throw new CatbirdError('SignedOut', `the token is for ${JSON.stringify(issuer)}`)
       return token
     } catch (cause) {
       this.lifetime.throwIfEnded()
@@ -119,4 +124,14 @@ function meansSignedOut(error: unknown, depth = 4): boolean {
   const { status, code, name, error: xrpcName, cause } = error as Record<string, unknown>
   const names = [code, name, xrpcName, (error.constructor as { name?: string } | undefined)?.name]
   return status === 401 || SIGNED_OUT.some(known => names.includes(known)) || meansSignedOut(cause, depth - 1)
+}
+
+/** Returns the account that a JWT names, without verifying it. */
+function issuerOf(token: string): string | undefined {
+  try {
+    const { iss } = parseObject(fromBase64((token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'))) ?? {}
+    return typeof iss === 'string' ? iss : undefined
+  } catch {
+    return undefined // The server refuses it.
+  }
 }

@@ -7,8 +7,11 @@ import type { Loss } from './header.js'
 import { Parts } from './parts.js'
 import type { Change, ConversationInfo, Gap, StoredMessage } from './types.js'
 
+/** `forRejoined` is set if the server has the message, but a device that has rejoined after a restore could not read it. */
+type Resend = { kind: 'resend'; id: string; position: number; forRejoined?: boolean }
+
 /** A change in the outbox. `key` is random; for a message, it is the id in its header. */
-export type Queued = ((Change & { allowMissing?: boolean }) | { kind: 'resend'; id: string; position: number }) & {
+export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   key: string
   /** Set if the change is repeated because the server has lost it. It holds the original's createdAt. */
   lostAt?: string
@@ -54,8 +57,11 @@ export interface Snapshot {
   group?: Group
   /** The last processed entry of the log. */
   seq: number
-  /** The last entry that the device has read. It is before `seq` if the entries in between had expired. */
-  anchor?: Mark
+  /**
+   * The last entry that the device has read. It is before `seq` if the entries in between had expired.
+   * A store of version 1 knows only its last message, which is `loose` if commits have followed it.
+   */
+  anchor?: Mark & { loose?: boolean }
   /** The commit that started the group's epoch. */
   epochStart?: Mark
   /** The number of entries of this epoch that expired unread. */
@@ -89,6 +95,8 @@ export interface Snapshot {
   journal: (Mark & { change: Change; position: number })[]
   /** The messageCount at the time when each account entered the group, for those that came after this device. */
   entered: [did: string, position: number][]
+  /** The account that the server last named as the creator. It creates the conversation again if the server loses it. */
+  creator?: string
   /** The joinedAt of the membership that this device has left. */
   left?: string
   /** The value of `seq` when the server last reported an accepted conversation as a new invitation. */

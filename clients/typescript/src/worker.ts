@@ -6,6 +6,7 @@ import type { Group } from './engine.js'
 import { Entries } from './entries.js'
 import { dropGroup } from './epochs.js'
 import { CatbirdError, hasCode, ignore, toError } from './errors.js'
+import type { Loss } from './header.js'
 import { Holds } from './holds.js'
 import { Joiner } from './joiner.js'
 import { Latecomers } from './latecomers.js'
@@ -60,7 +61,7 @@ export class Worker {
 
   constructor(
     private readonly context: WorkerContext,
-    private readonly device: Pick<Operations, 'change'>,
+    private readonly device: Pick<Operations, 'change'> & { reportLoss(convoId: string, loss: Loss): Promise<void> },
     readonly id: string,
   ) {
     const state = (this.state = new State(context, id))
@@ -90,6 +91,7 @@ export class Worker {
     const members = info.members.length === 0 && info.status !== 'removed' ? listed : info.members
     this.log.observe(view, interruptions)
     this.#checkReplacement ||= info.replacedBy !== undefined && view.replacedBy === undefined
+    if (view.creator !== this.state.current.creator) await this.state.update({ creator: view.creator })
     if (info.accepted && !view.accepted) await this.state.update({ acceptedUntil: this.state.current.seq })
     await this.state.updateInfo({
       name: view.metadata?.name ?? '',
@@ -149,6 +151,9 @@ export class Worker {
       if (change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'ConvoReplaced') && !change) {
       return // The event about the replacement follows.
+    } else if (hasCode(error, 'ConvoAlreadyExists') && change?.lostAt) {
+      await this.outbox.finish(change) // Another device has created it again.
+      return this.checkMembers()
     } else if (!change) {
       throw error
     }
@@ -190,6 +195,15 @@ export class Worker {
   async #end(status: 'removed' | 'replaced'): Promise<void> {
     const { current } = this.state
     if (current.info.status === status) return
+    const { info, loss, redo } = current
+    // Lost messages cannot be repeated in a read-only conversation.
+    if (
+      status === 'replaced' &&
+      info.replacedBy &&
+      loss &&
+      (loss.notice === 'due' || redo.some(c => c.kind === 'resend'))
+    )
+      await this.device.reportLoss(info.replacedBy, loss)
     this.#trust.clear()
     const accepted = status === 'replaced' && current.info.accepted
     await this.state.update({ ...dropGroup(current), trusted: [], info: { status, accepted } })

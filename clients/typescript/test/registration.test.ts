@@ -15,6 +15,7 @@ import {
   pair,
   reaches,
   shiftClock,
+  until,
 } from './support/clients.js'
 import { assertLeaves, engine } from './support/mls.js'
 
@@ -145,4 +146,29 @@ test('invalid arguments are refused and change nothing, and pasted ones work', a
   await (await joined(carol, id)).send('hello')
   await assertTexts(bobChat, 'hello')
   await assertLeaves(id, alice, bob, { did, deviceId: 'laptop' })
+})
+
+test('options may be frozen, and the token of another account counts as a sign-out', async t => {
+  const { alice, bob, bobChat, id } = await pair(t)
+  await alice.close()
+  await assert.rejects(open(t, { token: bob.options.token }), { code: 'SignedOut' })
+  await assert.rejects(open(t, { did: 'did:key:z6Mk' }), { code: 'InvalidRequest' })
+  let account = bob.did
+  const back = await Catbird.open(Object.freeze({ ...alice.options, token: () => cluster.token(account) }))
+  t.after(() => back.close())
+  const sent = back.conversation(id).send('kept')
+  await until(back, 'signedOut', () => back.signedOut)
+  account = alice.did
+  await sent
+  await assertTexts(bobChat, 'kept')
+})
+
+test("a captive portal's JSON does not count as the removal of a device", async t => {
+  let intercepted = 0
+  const portal: typeof fetch = async (url, init) =>
+    methodOf(url) === 'removeDevice' && intercepted++ === 0 ? Response.json({ status: 'ok' }) : fetch(url, init)
+  const alice = await open(t, { fetch: portal })
+  await open(t, { did: alice.did, deviceId: 'phone' })
+  await alice.removeDevice('phone')
+  assert.deepEqual(await alice.devices(), ['laptop'])
 })

@@ -3,8 +3,9 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { decode, encode } from '@msgpack/msgpack'
+import type { Message } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
-import { cluster, newDirectory, open, reaches, storedTexts, texts } from './support/clients.js'
+import { cluster, methodOf, newDirectory, open, reaches, storedTexts, texts } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 import { importClient, releasedUrl } from './support/released.js'
 
@@ -30,6 +31,18 @@ function recorded(name: keyof typeof stores) {
   }
 }
 
+/** The replayed messages get new times, by which the clients would take the server for a restored one. */
+const withRecordedTimes: typeof fetch = async (url, init) => {
+  const response = await fetch(url, init)
+  if (methodOf(url) !== 'getMessages' || !response.ok) return response
+  const page = await response.json()
+  for (const [name, content] of Object.entries(stores.alice)) {
+    const stored = name.startsWith('message') && (decode(Buffer.from(content, 'base64')) as Message)
+    for (const entry of page.messages) if (stored && entry.seq === stored.seq) entry.createdAt = stored.createdAt
+  }
+  return Response.json(page)
+}
+
 test('the stores of 21f0b9e open, finish their pending changes and continue to chat', async t => {
   for (const { did, method, body } of requests) {
     const headers = { authorization: `Bearer ${await cluster.token(did)}` }
@@ -38,7 +51,7 @@ test('the stores of 21f0b9e open, finish their pending changes and continue to c
   }
   const chats = []
   for (const name of ['alice', 'bob', 'carol'] as const) {
-    const client = await open(t, recorded(name))
+    const client = await open(t, { ...recorded(name), fetch: withRecordedTimes })
     const chat = await reaches(client, convoId, 'active')
     await chat.send(name)
     assert.deepEqual([chat.info.name, client.errors], ['Frozen', []])

@@ -1,7 +1,7 @@
 // One side goes back in time: the server's database, or a device's store.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import type { Conversation } from '@catbird/client'
+import { Catbird, memoryStore, type Conversation } from '@catbird/client'
 import { Deferred } from '../src/async.js'
 import {
   assertTexts,
@@ -18,7 +18,9 @@ import {
   until,
   type Client,
 } from './support/clients.js'
-import { assertLeaves } from './support/mls.js'
+import { LONG } from './support/cluster.js'
+import { assertLeaves, engine } from './support/mls.js'
+import { importClient, releasedUrl } from './support/released.js'
 
 /** All scenarios share one backup and one restore, because those are slow. */
 interface Steps {
@@ -100,6 +102,99 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     assert.deepEqual(await storedTexts(await reaches(carol, id, 'removed')), [])
     await assertLeaves(id, alice, bob, dave)
   },
+
+  async 'a device whose epoch was lost receives what was sent before it rejoined'(t, { backup, restore }) {
+    const { bob, carol, aliceChat, bobChat, id } = await trio(t)
+    await carol.close()
+    await backup()
+    await bobChat.updateKeys()
+    await bob.close()
+    await aliceChat.updateKeys()
+    await restore()
+    await sendAll(aliceChat, '1', '2')
+    const [carolChat, back] = [await reopen(t, carol, id), await reopen(t, bob, id)]
+    await assertTexts(back, '1', '2')
+    await aliceChat.send('end')
+    for (const chat of [aliceChat, back, carolChat]) await assertTexts(chat, '1', '2', 'end')
+  },
+
+  async 'a lost conversation whose creator has left is created again'(t, { backup, restore }) {
+    const [alice, bob, carol] = await Promise.all([open(t), open(t), open(t)])
+    await backup()
+    const chat = await alice.create({ members: [bob.did] })
+    await chat.add(carol.did)
+    const [bobChat] = [await joined(bob, chat.id), await joined(carol, chat.id)]
+    await chat.leave()
+    await until(bob, 'change', () => !bobChat.info.members.includes(alice.did))
+    await bobChat.updateKeys()
+    await carol.close()
+    await restore()
+    await bobChat.updateKeys()
+    await (await reopen(t, carol, chat.id)).updateKeys()
+    await assertLeaves(chat.id, bob, carol)
+  },
+
+  async 'a loss is reported although the entries that replaced it have expired'(t, { backup, restore }) {
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    await backup()
+    await aliceChat.send('lost')
+    await alice.close()
+    await restore()
+    const back = await open(t, bob.options)
+    await back.conversation(id).send('expired')
+    await cluster.expire(id, 100)
+    for (const client of [await open(t, alice.options), back])
+      await until(client, 'change', () => gapsOf(client.conversation(id)).includes('restored'))
+  },
+
+  async 'a loss in a replaced conversation is reported in its successor'(t, { backup, restore }) {
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    await backup()
+    await aliceChat.send('lost')
+    await alice.close()
+    await restore()
+    const back = await open(t, bob.options)
+    const successor = await back.conversation(id).replace()
+    await open(t, alice.options)
+    await until(back, 'change', () => gapsOf(successor).includes('restored'))
+  },
+
+  async 'a device for which the restore leaves no room stops, and can be opened again'(t, { backup, restore }) {
+    const first = await open(t, { deviceId: 'first' })
+    const keyPackages = [{ keyPackage: 'AA', cipherSuite: engine.cipherSuite }]
+    for (let i = 1; i < 10; i++)
+      await cluster.call(first.did, 'publishKeyPackages', { deviceId: `old-${i}`, keyPackages })
+    await backup()
+    await Catbird.removeDevice(first.options, 'old-1')
+    const phone = await open(t, { did: first.did, deviceId: 'phone' })
+    const closed = next(phone, 'close')
+    await restore()
+    assert.equal((await closed)[0].code, 'TooManyDevices')
+    await assert.rejects(open(t, phone.options), { code: 'TooManyDevices' })
+    await Catbird.removeDevice(first.options, 'old-1')
+    await (await open(t, phone.options)).create()
+  },
+
+  ...(LONG && {
+    async 'a store of 21f0b9e notices the restore and shows nothing twice'(t, { backup, restore }) {
+      const released = await importClient(releasedUrl())
+      const [alice, bob] = await Promise.all([open(t), open(t)])
+      const options = { ...bob.options, deviceId: 'old', store: memoryStore() }
+      const old = await released.Catbird.open(options)
+      const chat = await alice.create({ members: [bob.did] })
+      const oldChat = await joined(old, chat.id)
+      await bob.close()
+      await backup()
+      await chat.send('1')
+      await oldChat.send('2')
+      await old.close()
+      await restore()
+      await sendAll(chat, '3', '4')
+      await assertTexts((await open(t, options)).conversation(chat.id), '1', '2', '3', '4')
+    },
+  }),
 
   async 'a message is not repeated to a member whom the restore has brought back'(t, { backup, restore }) {
     const { alice, carol, aliceChat, bobChat, id } = await trio(t)
