@@ -112,7 +112,7 @@ func (c *Cluster) build() error {
 	c.hooks.Add("session", 0, c.endSession)
 
 	dispatchConfig := dispatch.Config{
-		Store: cfg.Store, Policy: cfg.Policy, Flags: cfg.Flags, Cluster: c,
+		Node: cfg.Node, Store: cfg.Store, Policy: cfg.Policy, Flags: cfg.Flags, Cluster: c,
 		Session: c.sessionID, Trusted: c.trusted, Renewed: c.Session.RenewedSince,
 		RequestContext: cfg.RequestContext, TracerProvider: cfg.TracerProvider, Logger: cfg.Logger, Registerer: cfg.Registerer,
 	}

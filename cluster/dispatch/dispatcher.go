@@ -53,6 +53,7 @@ type Peers interface {
 
 // Config configures a Dispatcher. Store, Policy, Session and Logger are required.
 type Config struct {
+	Node   string // the name of this node
 	Store  Store
 	Policy conversation.Policy
 	Flags  Flags

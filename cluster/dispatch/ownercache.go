@@ -47,3 +47,22 @@ func (d *Dispatcher) likelyOwner(convo string) (owner persistence.Owner, ok bool
 	owner, self, ok := d.cfg.Cluster.Owner(convo)
 	return owner, ok && !self
 }
+
+// OwnerName returns the name of the node that probably owns a conversation, which may be this node.
+// It returns "" if no actor serves the conversation or there is no cluster. It does no I/O.
+func (d *Dispatcher) OwnerName(convo string) string {
+	if d.cfg.Peers == nil || !d.UsesActor(convo) {
+		return ""
+	}
+	if d.actors.Has(convo) {
+		return d.cfg.Node
+	}
+	if owner, ok := d.owners.get(convo); ok {
+		return owner.Node
+	}
+	owner, self, _ := d.cfg.Cluster.Owner(convo)
+	if self {
+		return d.cfg.Node
+	}
+	return owner.Node
+}
