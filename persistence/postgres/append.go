@@ -212,38 +212,33 @@ func (st *statements) queueWrites(b *pgx.Batch, writes []*write) {
 }
 
 func (st *statements) queueAppend(b *pgx.Batch, writes []*write, dids, hashes []string, uses useColumns) {
-	cols, keys, rows := newBatchColumns(writes), keyColumns{}, newRowColumns(writes)
-	var recorded, logged changeColumns
+	c := &appendColumns{batches: newBatchColumns(writes), rows: newRowColumns(writes), packageDIDs: dids, packageHashes: hashes, uses: uses}
 	for i, w := range writes {
 		n := int32(i + 1)
-		cols.add(w)
-		w.addIDs(n, &recorded, &logged)
-		keys.add(n, w.batch)
+		w.atBase, w.stored, w.repeated, w.overLimit, w.batch.Rev = false, false, false, false, 0 // from an earlier attempt
+		c.batches.add(n, w)
+		w.addIDs(n, &c.recorded, &c.logged)
+		c.keys.add(n, w.batch)
 		for j := range w.batch.Rows {
-			rows.add(n, &w.batch.Rows[j])
+			c.rows.add(n, &w.batch.Rows[j])
 		}
 	}
-	sql := appendMessagesSQL
-	args := append(append(cols.args(), logged.batch, logged.id), rows.args()...)
-	if len(recorded.id)+len(keys.key)+len(dids) > 0 {
-		sql = st.appendChanges
-		args = append(args, recorded.batch, recorded.id, keys.batch, keys.convo, keys.caller, keys.endpoint, keys.key, dids, hashes,
-			uses.caller, uses.owner, uses.packages)
+	statement := &st.appendMessages
+	if len(c.recorded.id)+len(c.keys.key)+len(dids) > 0 {
+		statement = &st.appendChanges
 	}
-	// The ciphertexts come last, because pgx copies what it has encoded when a later
-	// argument needs a larger buffer.
-	b.Queue(sql, append(args, rows.ciphertext)...).Query(eachRow(func(r pgx.Rows) error {
+	statement.queue(b, c).Query(eachRow(func(r pgx.Rows) error {
 		var n int32
-		var atBase, stored, repeated, allowed bool
+		var stored, repeated, overLimit bool
 		var rev int64
-		if err := r.Scan(&n, &atBase, &stored, &repeated, &allowed, &rev); err != nil {
+		if err := r.Scan(&n, &stored, &repeated, &overLimit, &rev); err != nil {
 			return err
 		}
 		if n < 1 || int(n) > len(writes) {
 			return fmt.Errorf("unexpected result for batch %d of %d", n, len(writes))
 		}
 		w := writes[n-1]
-		w.atBase, w.stored, w.repeated, w.overLimit = atBase, stored, repeated, !allowed
+		w.atBase, w.stored, w.repeated, w.overLimit = !repeated, stored, repeated, overLimit
 		w.batch.Rev = rev
 		return nil
 	}))

@@ -11,6 +11,7 @@ import (
 // An append sends its rows as arrays, one for each column.
 
 type batchColumns struct {
+	n                                                []int32 // from 1
 	convo                                            []string
 	baseEpoch, baseSeq, baseFence, epoch, seq, fence []int64
 	mls, release                                     []bool
@@ -22,6 +23,7 @@ func newBatchColumns(writes []*write) batchColumns {
 	ints := make([]int64, 6*n)
 	part := func(i int) []int64 { return ints[i*n : i*n : (i+1)*n] }
 	return batchColumns{
+		n:         make([]int32, 0, n),
 		convo:     make([]string, 0, n),
 		baseEpoch: part(0), baseSeq: part(1), baseFence: part(2), epoch: part(3), seq: part(4), fence: part(5),
 		mls: make([]bool, 0, n), release: make([]bool, 0, n),
@@ -29,23 +31,17 @@ func newBatchColumns(writes []*write) batchColumns {
 	}
 }
 
-func (c *batchColumns) add(w *write) {
+func (c *batchColumns) add(n int32, w *write) {
 	wb := w.batch
 	var active time.Time
 	if len(wb.Rows) > 0 {
 		active = wb.Rows[len(wb.Rows)-1].At
 	}
-	c.convo = append(c.convo, wb.Convo)
+	c.n, c.convo = append(c.n, n), append(c.convo, wb.Convo)
 	c.baseEpoch, c.baseSeq, c.baseFence = append(c.baseEpoch, w.base.Epoch), append(c.baseSeq, w.base.Seq), append(c.baseFence, w.base.Fence)
 	c.epoch, c.seq, c.fence = append(c.epoch, wb.Epoch), append(c.seq, wb.Seq), append(c.fence, w.fence)
 	c.mls, c.release = append(c.mls, wb.MLS), append(c.release, w.release)
 	c.changed, c.active, c.lastMessage = append(c.changed, timeOrNull(wb.At)), append(c.active, timeOrNull(active)), append(c.lastMessage, timeOrNull(wb.LastMessage))
-}
-
-func (c *batchColumns) args() []any {
-	return []any{
-		c.convo, c.baseEpoch, c.baseSeq, c.baseFence, c.epoch, c.seq, c.fence, c.mls, c.release, c.changed, c.active, c.lastMessage,
-	}
 }
 
 type changeColumns struct {
@@ -113,13 +109,6 @@ func (c *rowColumns) add(n int32, r *conversation.Row) {
 	if c.embedType != nil {
 		c.embedType, c.embedURI = append(c.embedType, textOrNull(r.EmbedType)), append(c.embedURI, textOrNull(r.EmbedURI))
 		c.clientID = append(c.clientID, textOrNull(r.ClientID))
-	}
-}
-
-// args returns all columns but the ciphertexts.
-func (c *rowColumns) args() []any {
-	return []any{
-		c.batch, c.id, c.sender, c.kind, c.epoch, c.seq, c.at, c.expires, c.embedType, c.embedURI, c.clientID,
 	}
 }
 

@@ -11,7 +11,8 @@ type statements struct {
 	legacy             bool // whether the legacy server uses the database, too
 	lockKeyPackages    string
 	consumeKeyPackages string
-	appendChanges      string
+	appendChanges      appendStatement
+	appendMessages     appendStatement
 	upsertMembers      string
 	changeCreator      string
 	insertWelcomes     string
@@ -39,7 +40,8 @@ func newStatements(sch schema, legacy bool) *statements {
 		legacy:             legacy,
 		lockKeyPackages:    sch.lockKeyPackagesSQL(),
 		consumeKeyPackages: sch.consumeKeyPackagesSQL(),
-		appendChanges:      sch.appendChangesSQL(),
+		appendChanges:      sch.newAppendStatement(true),
+		appendMessages:     sch.newAppendStatement(false),
 		upsertMembers:      sch.upsertMembersSQL(),
 		changeCreator:      sch.changeCreatorSQL(),
 		insertWelcomes:     sch.insertWelcomesSQL(legacy),

@@ -21,7 +21,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 		sql  string
 		args int
 	}{
-		"lock": {lockSQL, 1}, "core": {st.appendChanges, 38}, "messages": {appendMessagesSQL, 26}, "claim": {claimSQL, 2}, "release": {releaseSQL, 3},
+		"lock": {lockSQL, 1}, "core": {st.appendChanges.sql, len(st.appendChanges.parameters)}, "messages": {st.appendMessages.sql, len(st.appendMessages.parameters)}, "claim": {claimSQL, 2}, "release": {releaseSQL, 3},
 		"state": {stateByLogSQL, 1}, "members": {activeMembersSQL, 1}, "mls": {legacyMLSSQL, 1}, "lookup": {lookupSQL, 5},
 		"lock for unread": {lockForUnreadSQL, 1}, "update unread": {updateUnreadSQL, 1}, "read": {markReadSQL, 3},
 		"recount": {recountByConvoSQL, 1}, "recount by member": {recountByMemberSQL, 1}, "counted": {listCountFormsSQL, 2},
@@ -60,7 +60,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 	for name, c := range map[string]struct {
 		sql  string
 		args int
-	}{"append": {st.appendChanges, 38}, "append messages": {appendMessagesSQL, 26}, "claim": {claimSQL, 2}, "release": {releaseSQL, 3}, "update unread": {updateUnreadSQL, 1}, "update unread by member": {updateUnreadByMemberSQL, 1}} {
+	}{"append": {st.appendChanges.sql, len(st.appendChanges.parameters)}, "append messages": {st.appendMessages.sql, len(st.appendMessages.parameters)}, "claim": {claimSQL, 2}, "release": {releaseSQL, 3}, "update unread": {updateUnreadSQL, 1}, "update unread by member": {updateUnreadByMemberSQL, 1}} {
 		if plan := explain(t, conn.Conn(), c.sql, c.args); strings.Count(plan, "Tid Scan") != 1 {
 			t.Errorf("%s does not find its conversations by ctid:\n%s", name, plan)
 		}
