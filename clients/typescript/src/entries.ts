@@ -167,7 +167,9 @@ export class Entries {
     return this.#isDuplicate(entry, await messageIdOf(message, header), header) ? {} : missing('keysLost', entry)
   }
 
+  /** A repetition is also of no concern to a device that is newer than the original. */
   #isDuplicate({ sender }: Entry, id: string, header?: Header): boolean {
+    if ((header?.firstSent ?? Infinity) < this.context.registration.since) return true
     const list = this.state.current.duplicates
     if (this.#duplicates.list !== list) this.#duplicates = { list, set: new Set(list) }
     return [id, header?.firstSent ?? id].some(key => this.#duplicates.set.has(duplicateKey(sender, key)))

@@ -143,7 +143,10 @@ export class Log {
         },
       )
       if (confirmed && interruptions !== context.api.interruptions) continue
-      if (contradicts(state.current, page) || (!confirmed && (await this.#epochWasLost(page)))) {
+      if (
+        page.lastSeq < seq ||
+        (!confirmed && (contradicts(state.current, page) || (await this.#epochWasLost(page))))
+      ) {
         this.#confirmedAt = -1
         this.#suspect = true
         this.#lastSeq = 0

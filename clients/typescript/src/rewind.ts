@@ -24,8 +24,7 @@ export const duplicateKey = (sender: string, id: string | number) => `${sender} 
 const keyOf = ({ sender, id, createdAt }: Omit<Item, 'data'>) => duplicateKey(sender, id ?? Date.parse(createdAt))
 
 /** Reports whether a page that starts at the device's anchor contradicts what the device has read. */
-export function contradicts({ seq, anchor, group }: Snapshot, { lastSeq, messages, periods }: Page): boolean {
-  if (lastSeq < seq) return true
+export function contradicts({ seq, anchor, group }: Snapshot, { messages, periods }: Page): boolean {
   if (!anchor) return false
   if (anchor.loose) {
     const differs = (entry: Entry) =>

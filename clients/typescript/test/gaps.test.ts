@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { tsMls, type Engine, type Group } from '@catbird/client'
+import { Deferred } from '../src/async.js'
 import {
   assertTexts,
   cluster,
+  copyableStore,
   gapsOf,
   joined,
   methodOf,
@@ -121,3 +123,38 @@ test('a message whose response was lost is not sent again after it has expired',
   await chat.send('end')
   await assertTexts(bob.conversation(id), 'once', 'end')
 })
+
+test(
+  'a device that stops after each step does not take the time between two periods for a restore',
+  { skip: !LONG },
+  async t => {
+    const { bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    await aliceChat.remove(bob.did)
+    await aliceChat.send('secret')
+    await aliceChat.add(bob.did)
+    const store = await copyableStore().open()
+    for (let active = false; !active;) {
+      let steps = 1
+      const set: typeof store.set = (key, value) =>
+        key === `conversation/${id}` && steps-- <= 0 ? Promise.reject(new Error('full')) : store.set(key, value)
+      // Connecting counts as an interruption, after which the device would start at its anchor again.
+      const online = new Deferred<unknown>()
+      let commits = 0
+      const afterConnecting: typeof fetch = async (url, init) => {
+        if (methodOf(url) !== 'commit' || commits++ > 0) return fetch(url, init)
+        await online.promise
+        throw new Error('try again')
+      }
+      const options = { did: bob.did, deviceId: 'phone', fetch: afterConnecting }
+      const phone = await open(t, { ...options, store: { open: async () => ({ ...store, set }) } })
+      phone.on('online', online.resolve)
+      active = await Promise.race([
+        next(phone, 'close').then(() => false),
+        reaches(phone, id, 'active').then(() => true),
+      ])
+      assert.deepEqual(phone.conversations().flatMap(gapsOf), [])
+      await phone.close()
+    }
+  },
+)

@@ -67,11 +67,14 @@ const changeMembers: Action = (world, random) => {
   const membership = joining ?? random.pick(certain.length > 2 ? certain.filter(m => m.period?.member) : [])
   if (!membership) return undefined
   const { account } = membership
+  // A restore may lose the addition before the removal arrives.
+  const isRefusal = (code: string) =>
+    isGone(code) || (code === 'TargetNotMember' && world.ledger.causes.some(c => c.kind === 'restore'))
   const stored = joining
     ? world.call(device, `adds ${account.name} to ${chat.id}`, inviteRefusals(world, [account]), () =>
         chat.add(account.did),
       )
-    : world.call(device, `removes ${account.name} from ${chat.id}`, isGone, () => chat.remove(account.did))
+    : world.call(device, `removes ${account.name} from ${chat.id}`, isRefusal, () => chat.remove(account.did))
   return membership.change(device, Boolean(joining), stored)
 }
 

@@ -108,7 +108,7 @@ export class Ledger {
   #isSecondChance(m: Sent, view: View): boolean {
     const wasUnreadable =
       !this.#isOwed(m, view) || view.gaps.some(g => g.reason !== 'restored' && this.#covers(g, m, view))
-    return this.#isLost(m) && wasUnreadable
+    return this.#mayBeRepeated(m) && wasUnreadable
   }
 
   // A store that goes back in time may send a message again, with another outcome.
@@ -145,7 +145,7 @@ export class Ledger {
     if ((period.devices.get(view.device) ?? Infinity) < m.from) return true
     return view.messages.some(({ text }) => {
       const earlier = this.sent.get(text)
-      return earlier && earlier.to < m.from && earlier.from > period.from && !this.#isLost(earlier)
+      return earlier && earlier.to < m.from && earlier.from > period.from && !this.#mayBeRepeated(earlier)
     })
   }
 
@@ -196,6 +196,11 @@ export class Ledger {
   /** Reports whether a restore may have lost the message, or its repetition after an earlier restore. */
   #isLost(m: Sent): boolean {
     return this.#causes('restore').some(restore => overlaps(restore, m))
+  }
+
+  /** Senders repeat lost messages, and later ones for a device that has rejoined after the restore. */
+  #mayBeRepeated(m: Sent): boolean {
+    return this.#isLost(m) || (m.seqs.size > 1 && this.#causes('restore').some(restore => restore.from <= m.to))
   }
 
   #periodOf(m: Sent, account: string): Period | undefined {
