@@ -55,7 +55,7 @@ func (rt *Router) receiveBody(r *request, b *bytes.Buffer) error {
 	if length < 0 { // unknown
 		length = limit + 1
 	}
-	body := http.MaxBytesReader(r.writer, r.http.Body, limit)
+	body := http.MaxBytesReader(r.connectionWriter(), r.http.Body, limit)
 	for chunk := int64(firstChunk); ; chunk = 3 * int64(b.Len()) {
 		chunk = min(chunk, length-int64(b.Len()))
 		if err := rt.inFlight.reserve(r, int64(b.Len())+chunk); err != nil {

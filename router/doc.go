@@ -3,7 +3,8 @@
 //
 // # How a request is served
 //
-// [Router.ServeHTTP] runs every request through the same steps:
+// gin routes requests to the endpoints (routes.go). Its middleware and the last handler run every
+// request through the same steps:
 //
 //  1. Verify the bearer token ([auth.Verifier]).
 //  2. Apply the account's rate limit and the limits on requests in flight.

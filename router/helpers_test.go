@@ -175,11 +175,20 @@ func (e *env) serve(r *http.Request) response {
 	rec := httptest.NewRecorder()
 	e.rt.ServeHTTP(rec, r)
 	a := readResponse(e.t, rec.Result())
-	if endpoint := e.rt.endpoints[r.URL.Path]; endpoint != nil && a.code() != "" {
-		checkErrorIsDocumented(e.t, endpoint.name, a.code())
+	if name, ok := endpointNames()[r.URL.Path]; ok && a.code() != "" {
+		checkErrorIsDocumented(e.t, name, a.code())
 	}
 	return a
 }
+
+// endpointNames returns the names of the endpoints by path.
+var endpointNames = sync.OnceValue(func() map[string]string {
+	names := map[string]string{}
+	for _, e := range endpoints() {
+		names["/xrpc/"+e.nsid] = e.name
+	}
+	return names
+})
 
 func readResponse(t testing.TB, resp *http.Response) response {
 	t.Helper()

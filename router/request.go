@@ -31,48 +31,12 @@ type request struct {
 	mayHaveWritten bool   // the endpoint may have changed something
 	reserved       int64  // bytes reserved in inFlight
 
+	owner   [1]string         // the value of HeaderOwner, kept here to save an allocation
 	status  int               // HTTP status; statusClientGone if the client disconnected
 	written bool              // the response has been written
 	err     error             // the error that the response reports
 	code    conversation.Code // the error's code in the response
 	missed  *missedCommits    // only with EpochMismatch
-}
-
-// ServeHTTP serves one request of the API.
-func (rt *Router) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
-	e := rt.endpoints[hr.URL.Path]
-	if e == nil {
-		e = &unknownEndpoint
-	} else if e.method != hr.Method {
-		w.Header().Set("Allow", e.method)
-		e = &wrongMethod
-	}
-	r := &request{endpoint: e, http: hr, writer: w, start: rt.config.Clock()}
-	rt.startTracing(r)
-	w.Header()[headerRequestID] = []string{r.tracing.id}
-	if rt.config.Draining() {
-		w.Header()["Connection"] = connectionClose // the client's next request goes to another node
-	}
-	// The runtime keeps the stopped timer of r.ctx for a while, and r with it. It must not keep
-	// the buffers of net/http, which a WebSocket no longer needs.
-	defer func() { r.http, r.writer = nil, nil }()
-	defer rt.finish(r)
-	r.setTimeout(rt.config.RequestTimeout)
-	defer func() { r.cancel() }()
-	defer rt.inFlight.release(r)
-
-	var output any
-	err := rt.admit(r)
-	if err == nil {
-		output, err = e.serve(rt, r)
-	}
-	if err == nil && !r.written { // a WebSocket responds itself
-		r.status = http.StatusOK
-		err = r.respond(http.StatusOK, output)
-	}
-	if err != nil {
-		rt.respondError(r, err)
-	}
 }
 
 // setTimeout sets the request's deadline, counted from now.

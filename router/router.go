@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/gin-gonic/gin"
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
@@ -94,6 +95,9 @@ type Config struct {
 	// Draining reports whether this node is shutting down. Responses then ask clients
 	// to close the connection. Nil means never.
 	Draining func() bool
+	// OwnerName returns the name of the node that probably owns a conversation, for [HeaderOwner].
+	// It must not block. If it is nil or returns "", responses name no owner.
+	OwnerName func(convo string) string
 
 	TracerProvider trace.TracerProvider  // creates one span per request; nil: no tracing
 	Clock          func() time.Time      // nil: time.Now
@@ -111,7 +115,7 @@ const (
 // Router is the http.Handler of the client API. It is safe for concurrent use.
 type Router struct {
 	config           Config
-	endpoints        map[string]*endpoint // by path
+	engine           *gin.Engine
 	inFlight         *inFlight
 	accountLimiter   *auth.RateLimiter[string]   // nil: no limit
 	addressLimiter   *auth.RateLimiter[[16]byte] // for requests without a valid token; nil: no limit
@@ -134,7 +138,6 @@ func New(c Config) (*Router, error) {
 	c.setDefaults()
 	rt := &Router{
 		config:           c,
-		endpoints:        map[string]*endpoint{},
 		inFlight:         newInFlight(int64(c.MaxInFlight), c.MaxInFlightBytes),
 		accountLimiter:   auth.NewRateLimiter[string](c.RateLimit, c.RateBurst, c.Clock),
 		addressLimiter:   auth.NewRateLimiter[[16]byte](c.RateLimit, c.RateBurst, c.Clock),
@@ -148,9 +151,7 @@ func New(c Config) (*Router, error) {
 	}
 	table := endpoints()
 	rt.metrics = newMetrics(c.Registerer, table, rt.inFlight)
-	for i := range table {
-		rt.endpoints["/xrpc/"+table[i].nsid] = &table[i]
-	}
+	rt.engine = rt.newEngine(table)
 	return rt, nil
 }
 

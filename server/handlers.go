@@ -57,6 +57,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		RequestTimeout: s.cfg.Limits.RequestTimeout, MaxInFlight: s.cfg.Limits.MaxInFlight,
 		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies,
 		Draining:       func() bool { return s.State() >= Leaving },
+		OwnerName:      s.cluster.Dispatcher.OwnerName,
 		TracerProvider: s.traces.Provider(),
 		Logger:         log, Registerer: s.registry,
 	})
@@ -67,8 +68,8 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	if origins := s.cfg.Server.CORSOrigins; len(origins) > 0 {
 		s.api = cors.New(cors.Options{
 			AllowedOrigins: origins, AllowedMethods: []string{http.MethodGet, http.MethodPost},
-			AllowedHeaders: []string{"Authorization", "Content-Type", "X-Request-Id"},
-			ExposedHeaders: []string{"RateLimit-Limit", "RateLimit-Remaining", "RateLimit-Reset", "Retry-After", "X-Request-Id"},
+			AllowedHeaders: []string{"Authorization", "Content-Type", "X-Request-Id", router.HeaderOwner},
+			ExposedHeaders: []string{"RateLimit-Limit", "RateLimit-Remaining", "RateLimit-Reset", "Retry-After", "X-Request-Id", router.HeaderOwner},
 			MaxAge:         int(time.Hour / time.Second),
 		}).Handler(api)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/bluesky-social/indigo/atproto/identity"
@@ -57,7 +58,7 @@ func TestCORS(t *testing.T) {
 				req.Header.Set("Origin", test.origin)
 				if method == http.MethodOptions { // a preflight request
 					req.Header.Set("Access-Control-Request-Method", http.MethodPost)
-					req.Header.Set("Access-Control-Request-Headers", "authorization,content-type")
+					req.Header.Set("Access-Control-Request-Headers", "authorization,catbird-owner,content-type")
 				}
 				resp, err := http.DefaultClient.Do(req)
 				if err != nil {
@@ -66,6 +67,9 @@ func TestCORS(t *testing.T) {
 				resp.Body.Close()
 				if got := resp.Header.Get("Access-Control-Allow-Origin"); got != test.want {
 					t.Errorf("%s: Access-Control-Allow-Origin is %q, want %q", method, got, test.want)
+				}
+				if got := resp.Header.Get("Access-Control-Expose-Headers"); method == http.MethodPost && test.want != "" && !strings.Contains(got, catbird.HeaderOwner) {
+					t.Errorf("Access-Control-Expose-Headers is %q, want it to include %s", got, catbird.HeaderOwner)
 				}
 			}
 			http.DefaultClient.CloseIdleConnections()

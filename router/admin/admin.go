@@ -39,9 +39,9 @@ const (
 
 // API is the http.Handler of the admin API. It is safe for concurrent use.
 type API struct {
-	cfg Config
-	log *slog.Logger
-	mux *http.ServeMux
+	cfg    Config
+	log    *slog.Logger
+	routes http.Handler
 	// statuses lets concurrent GET /cluster requests share their calls to other nodes.
 	statuses singleflight.Group
 	// integritySlot is full while an integrity check runs. Only one may run at a time,
@@ -51,42 +51,14 @@ type API struct {
 
 // New returns an API.
 func New(cfg Config) *API {
-	a := &API{
-		cfg: cfg, log: cfg.Logger.With("component", "operator"), mux: http.NewServeMux(),
-		integritySlot: make(chan struct{}, 1),
-	}
-	a.handle("GET /node", a.getNode)
-	a.handle("GET /cluster", a.getCluster)
-	a.handle("GET /cluster/owner", a.getOwner)
-	a.handle("GET /flags", a.getFlags)
-	a.handle("PUT /flags", a.putFlags)
-	a.handle("GET /actors", a.getActors)
-	a.handle("GET /integrity", a.getIntegrity)
-	a.handle("GET /conversations/{convoId}", a.getConversation)
-	a.handle("POST /drain", a.postDrain)
-	a.handle("/", func(*http.Request) (int, any, error) {
-		return 0, nil, conversation.NewError(conversation.MethodNotFound, "there is no such method")
-	})
+	a := &API{cfg: cfg, log: cfg.Logger.With("component", "operator"), integritySlot: make(chan struct{}, 1)}
+	a.routes = a.newRoutes()
 	return a
 }
 
 // ServeHTTP implements http.Handler.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	a.mux.ServeHTTP(w, r)
-}
-
-// handler returns a status and a body, or an error.
-type handler func(r *http.Request) (status int, body any, err error)
-
-func (a *API) handle(pattern string, h handler) {
-	a.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		status, body, err := h(r)
-		if err != nil {
-			a.respondError(w, r, err)
-			return
-		}
-		a.respond(w, status, body)
-	})
+	a.routes.ServeHTTP(w, r)
 }
 
 func (a *API) getFlags(*http.Request) (int, any, error) {

@@ -60,7 +60,7 @@ var restrictedImports = []struct {
 	{"github.com/jackc/pgx/...", []string{"persistence/postgres/...", "test/..."}, "PostgreSQL is used in one place"},
 	{"modernc.org/sqlite/...", []string{"persistence/sqlite/..."}, "SQLite is used in one place"},
 	{"github.com/redis/...", []string{"persistence/redis/...", "test/..."}, "Redis is used in one place"},
-	{"github.com/gin-gonic/gin/...", []string{"test/bench/..."}, "gin is only a reference for benchmarks"},
+	{"github.com/gin-gonic/gin/...", []string{"router", "router/admin", "test/bench/..."}, "gin serves the client API and the admin API"},
 	{"github.com/alecthomas/kong/...", []string{"cmd/...", "server/config/...", "test/...", "tools/..."}, "flags are read in one place"},
 	{"go.opentelemetry.io/otel/sdk/...", []string{"server/telemetry/..."}, "spans are exported in one place"},
 	{"go.opentelemetry.io/otel/exporters/...", []string{"server/telemetry/..."}, "spans are exported in one place"},
