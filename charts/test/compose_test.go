@@ -93,6 +93,10 @@ func TestBalancerMatchesTheNodes(t *testing.T) {
 	for _, s := range servers {
 		if _, ok := all[s[2]]; !ok {
 			t.Errorf("%s is not a service", s[2])
+			continue
+		}
+		if rule := "use-server " + s[1] + " if { req.hdr(Catbird-Owner) -m str " + *all[s[2]].Environment["NODE_NAME"] + " }"; !strings.Contains(config, rule) {
+			t.Errorf("the load balancer lacks the rule %q", rule)
 		}
 	}
 	check := regexp.MustCompile(`check inter (\S+) fall (\d)`).FindStringSubmatch(config)

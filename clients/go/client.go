@@ -29,6 +29,10 @@ type Config struct {
 	// BaseURLs are the addresses of the nodes or of a load balancer, such as
 	// http://127.0.0.1:8080. Requests, and the attempts of each request, use them in turn.
 	BaseURLs []string
+	// OwnerURL, if not nil, routes requests as a load balancer does with [HeaderOwner]. It returns
+	// the one of BaseURLs, without a trailing slash, that leads to the named node. Any other result
+	// selects the next URL in turn. It must be safe for concurrent use.
+	OwnerURL func(node string) string
 	// Token returns the service tokens with which the client creates a session for each
 	// caller.
 	Token TokenSource
@@ -78,6 +82,7 @@ type Client struct {
 	http           *http.Client
 	ownedTransport *http.Transport // nil if Config.HTTP was set
 	next           atomic.Uint32   // counts requests, to use the nodes in turn
+	owners         owners
 
 	mu       sync.Mutex
 	sessions map[string]*session // by DID
@@ -105,7 +110,7 @@ func New(cfg Config) (*Client, error) {
 	cfg.MaxWait = cmp.Or(cfg.MaxWait, DefaultMaxWait)
 	cfg.AttemptTimeout = cmp.Or(cfg.AttemptTimeout, DefaultAttemptTimeout)
 
-	c := &Client{cfg: cfg, sessions: map[string]*session{}}
+	c := &Client{cfg: cfg, owners: newOwners(), sessions: map[string]*session{}}
 	var base http.Client
 	if cfg.HTTP != nil {
 		base = *cfg.HTTP

@@ -43,7 +43,7 @@ func (a *Caller) PublishKeyPackages(ctx context.Context, packages []NewKeyPackag
 	key := rand.Text()
 	in := map[string]any{"deviceId": a.c.cfg.DeviceID, "keyPackages": append([]NewKeyPackage{}, packages...), "replace": replace, "idempotencyKey": key}
 	var out struct{ Supply []Supply }
-	err := a.change(ctx, "publishKeyPackages", in, key, nil, &out)
+	err := a.change(ctx, "publishKeyPackages", "", in, key, nil, &out)
 	return out.Supply, err
 }
 

@@ -9,37 +9,37 @@ import (
 )
 
 // change sends a change, which is idempotent if it has an idempotency key.
-func (a *Caller) change(ctx context.Context, endpoint string, in any, key string, expectedEpoch *int64, out any) error {
+func (a *Caller) change(ctx context.Context, endpoint, convo string, in any, key string, expectedEpoch *int64, out any) error {
 	return a.c.do(ctx, request{
-		endpoint: endpoint, did: a.did, body: in, idempotent: key != "", expectedEpoch: expectedEpoch,
+		endpoint: endpoint, did: a.did, convo: convo, body: in, idempotent: key != "", expectedEpoch: expectedEpoch,
 	}, out)
 }
 
 func (a *Caller) query(ctx context.Context, endpoint string, q url.Values, out any) error {
-	return a.c.do(ctx, request{endpoint: endpoint, did: a.did, query: q, idempotent: true}, out)
+	return a.c.do(ctx, request{endpoint: endpoint, did: a.did, convo: q.Get("convoId"), query: q, idempotent: true}, out)
 }
 
 // CreateConvo creates a conversation.
 func (a *Caller) CreateConvo(ctx context.Context, in CreateConvo) (out Convo, err error) {
-	err = a.change(ctx, "createConvo", in, in.IdempotencyKey, nil, &out)
+	err = a.change(ctx, "createConvo", in.GroupID, in, in.IdempotencyKey, nil, &out)
 	return out, err
 }
 
 // AddMembers adds members to a conversation.
 func (a *Caller) AddMembers(ctx context.Context, in AddMembers) (out ChangeResult, err error) {
-	err = a.change(ctx, "addMembers", in, in.IdempotencyKey, in.ExpectedEpoch, &out)
+	err = a.change(ctx, "addMembers", in.ConvoID, in, in.IdempotencyKey, in.ExpectedEpoch, &out)
 	return out, err
 }
 
 // LeaveConvo removes the caller or another member from a conversation.
 func (a *Caller) LeaveConvo(ctx context.Context, in LeaveConvo) (out ChangeResult, err error) {
-	err = a.change(ctx, "leaveConvo", in, in.IdempotencyKey, in.ExpectedEpoch, &out)
+	err = a.change(ctx, "leaveConvo", in.ConvoID, in, in.IdempotencyKey, in.ExpectedEpoch, &out)
 	return out, err
 }
 
 // Commit stores an MLS commit that neither adds nor removes members.
 func (a *Caller) Commit(ctx context.Context, in SubmitCommit) (out ChangeResult, err error) {
-	err = a.change(ctx, "commit", in, in.IdempotencyKey, in.ExpectedEpoch, &out)
+	err = a.change(ctx, "commit", in.ConvoID, in, in.IdempotencyKey, in.ExpectedEpoch, &out)
 	return out, err
 }
 
@@ -53,7 +53,7 @@ func (a *Caller) AcceptConvo(ctx context.Context, convoID string) error {
 // created. If the conversation already has another successor, the error is ConvoReplaced.
 func (a *Caller) ReplaceConvo(ctx context.Context, convoID, newConvoID string) error {
 	in := map[string]string{"convoId": convoID, "newConvoId": newConvoID, "idempotencyKey": newConvoID}
-	return a.change(ctx, "replaceConvo", in, newConvoID, nil, nil)
+	return a.change(ctx, "replaceConvo", convoID, in, newConvoID, nil, nil)
 }
 
 // SendMessage stores a message.
@@ -68,7 +68,7 @@ func (a *Caller) SendMessage(ctx context.Context, in SendMessage) (out SendResul
 		SendMessage
 		Ciphertext ciphertext `json:"ciphertext"`
 	}{in, ciphertext{in.Ciphertext}}
-	err = a.change(ctx, "sendMessage", body, key, &in.Epoch, &out)
+	err = a.change(ctx, "sendMessage", in.ConvoID, body, key, &in.Epoch, &out)
 	return out, err
 }
 
@@ -79,7 +79,7 @@ func (a *Caller) SendEphemeral(ctx context.Context, convoID string, payload []by
 		ConvoID string `json:"convoId"`
 		Payload Bytes  `json:"payload"`
 	}{convoID, payload}
-	return a.c.do(ctx, request{endpoint: "sendEphemeral", did: a.did, body: in}, nil)
+	return a.c.do(ctx, request{endpoint: "sendEphemeral", did: a.did, convo: convoID, body: in}, nil)
 }
 
 // GetMessages returns a page of a conversation's log, and marks the conversation as read unless

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -31,6 +32,7 @@ const (
 type request struct {
 	endpoint string
 	did      string     // the caller
+	convo    string     // the conversation that the request is about, or ""
 	query    url.Values // parameters of a query
 	body     any        // input of a change; nil for a query
 	// idempotent means that executing the request twice has the same effect as once.
@@ -39,6 +41,7 @@ type request struct {
 	expectedEpoch *int64
 
 	payload []byte   // body as JSON
+	owner   string   // the value of HeaderOwner in the current attempt, or ""
 	session *session // if not nil, overrides the caller's current session
 }
 
@@ -55,8 +58,8 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 	first := int(c.next.Add(1) - 1)
 	maybeStored := false // by any of the attempts
 	for n := 1; ; n++ {
-		node := c.cfg.BaseURLs[(first+n-1)%len(c.cfg.BaseURLs)]
-		failure, err := c.try(ctx, &r, node, n, out)
+		r.owner = c.owners.hint(&r, n)
+		failure, err := c.try(ctx, &r, c.chooseNode(r.owner, first+n-1), n, out)
 		if err == nil {
 			return nil
 		}
@@ -74,6 +77,16 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 		}
 		return err
 	}
+}
+
+// chooseNode returns the base URL of owner if there is one, and otherwise the URL whose turn it is.
+func (c *Client) chooseNode(owner string, turn int) string {
+	if owner != "" && c.cfg.OwnerURL != nil {
+		if node := c.cfg.OwnerURL(owner); slices.Contains(c.cfg.BaseURLs, node) {
+			return node
+		}
+	}
+	return c.cfg.BaseURLs[turn%len(c.cfg.BaseURLs)]
 }
 
 // failure describes what a failed attempt means for the next one.
@@ -206,6 +219,9 @@ func (c *Client) newHTTPRequest(ctx context.Context, r *request, node, token str
 	if r.isChange() {
 		req.Header.Set("Content-Type", "application/json")
 	}
+	if r.owner != "" {
+		req.Header.Set(HeaderOwner, r.owner)
+	}
 	req.Header.Set("Authorization", "Bearer "+token)
 	return req, nil
 }
@@ -214,9 +230,11 @@ func (c *Client) newHTTPRequest(ctx context.Context, r *request, node, token str
 func (c *Client) send(req *http.Request, r *request, node string, out any) (status int, err error) {
 	resp, err := c.http.Do(req)
 	if err != nil {
+		c.owners.update(r, "")
 		return 0, &ConnectionError{Endpoint: r.endpoint, Node: node, Sent: !isDialError(err), Err: withoutURL(err)}
 	}
 	defer resp.Body.Close()
+	c.owners.update(r, resp.Header.Get(HeaderOwner))
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse+1))
 	switch {
 	case err != nil:

@@ -23,6 +23,8 @@ type loadCmd struct {
 	Rate     float64       `name:"rate" placeholder:"N" help:"Operations per second, evenly spaced (open loop); latency is then measured from each operation's scheduled time. Without it, each client starts an operation when its previous one finishes (closed loop)."`
 	Clients  int           `name:"clients" placeholder:"N" help:"Maximum number of concurrent operations. The default is 16 in a closed loop and 256 in an open loop."`
 
+	FollowOwner bool `name:"follow-owner" help:"With the URLs of several nodes, send changes and getEpoch to the node that owns the conversation, as a load balancer does with the header Catbird-Owner."`
+
 	Conversations int              `name:"conversations" default:"100" help:"Conversations to create."`
 	Members       int              `name:"members" default:"5" help:"Members of each conversation. Membership changes keep a conversation between half and twice that size."`
 	Mix           string           `name:"mix" placeholder:"OPERATION=WEIGHT,…" help:"How often to run sendMessage, commit, addMembers, leaveConvo, getEpoch, getMessages, getCommits and getConvos. The default is mostly sendMessage and getMessages."`
@@ -123,7 +125,7 @@ func (c *loadCmd) engine(t *tool, progress func(workload.Progress)) (*workload.E
 	cfg := workload.Config{
 		BaseURLs: c.URL, Conversations: c.Conversations, Members: c.Members, Mix: mix, Payload: c.Payload, MessageBytes: c.Size,
 		Clients: c.Clients, Rate: c.Rate, Duration: c.Duration, Seed: c.Seed, Timeout: t.timeout, AttemptTimeout: c.AttemptTimeout,
-		Attempts: c.Attempts, VerifyTimeout: c.VerifyTimeout, EventsFile: c.Events, Progress: progress,
+		Attempts: c.Attempts, VerifyTimeout: c.VerifyTimeout, EventsFile: c.Events, Progress: progress, FollowOwner: c.FollowOwner,
 		HTTP: &http.Client{Transport: workload.NewTransport()},
 	}
 	switch accounts, err := c.accounts(); {

@@ -51,6 +51,10 @@ type Config struct {
 	// BaseURLs are the nodes, or load balancers in front of them; requests go to them in turn. At
 	// least one is required.
 	BaseURLs []string
+	// FollowOwner sends changes and getEpoch to the node that owns the conversation, as a load
+	// balancer does with [catbird.HeaderOwner]. During the load, the engine reads the names and the
+	// readiness of the nodes at BaseURLs every second.
+	FollowOwner bool
 	// Token returns the service tokens of the accounts. Required.
 	Token catbird.TokenSource
 	// ServiceTokens authenticates each request with a service token, without sessions.

@@ -36,6 +36,7 @@ type Engine struct {
 	cfg       Config
 	client    *catbird.Client
 	transport *http.Transport // nil if Config.HTTP is set
+	nodes     *readyNodes
 	payloads  *payloads
 	ledger    *Ledger
 	recorder  *recorder
@@ -80,10 +81,11 @@ func (e *Engine) connect() (err error) {
 		e.transport.MaxIdleConns = 0 // MaxIdleConnsPerHost is sufficient
 		httpClient = &http.Client{Transport: e.transport}
 	}
+	e.nodes = &readyNodes{http: httpClient, urls: e.cfg.BaseURLs}
 	reachability := newReachability(e.events)
 	e.client, err = catbird.New(catbird.Config{
 		BaseURLs: e.cfg.BaseURLs, Token: e.cfg.Token, ServiceTokens: e.cfg.ServiceTokens, HTTP: httpClient,
-		Attempts: e.cfg.Attempts, AttemptTimeout: e.cfg.AttemptTimeout,
+		Attempts: e.cfg.Attempts, AttemptTimeout: e.cfg.AttemptTimeout, OwnerURL: e.nodes.url,
 		Observe: func(o catbird.Observation) {
 			reachability.observe(o)
 			e.recorder.recordAttempt(o)
@@ -250,6 +252,9 @@ func (e *Engine) progress() Progress {
 // Load runs the operations until Config.Duration has passed or [Engine.Stop] is called, and
 // reads new rows back meanwhile. [Engine.Prepare] must have returned.
 func (e *Engine) Load(ctx context.Context) {
+	if e.cfg.FollowOwner {
+		defer e.nodes.watch(ctx)()
+	}
 	e.enter(Loading)
 	start := time.Now()
 	e.recorder.begin(start)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	catbird "catbird/clients/go"
 )
 
 // Transport sends requests with fasthttp, which takes about half the CPU time of net/http: the load
@@ -65,8 +67,10 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		StatusCode: res.StatusCode(), Header: http.Header{}, Request: r, ContentLength: int64(len(res.Body())),
 		Body: &body{Reader: bytes.NewReader(res.Body()), res: res},
 	}
-	if after := res.Header.Peek("Retry-After"); len(after) > 0 { // the only header that the client package reads
-		out.Header.Set("Retry-After", string(after))
+	for _, name := range [...]string{"Retry-After", catbird.HeaderOwner} { // the client package reads no others
+		if value := res.Header.Peek(name); len(value) > 0 {
+			out.Header[name] = []string{string(value)}
+		}
 	}
 	return out, nil
 }

@@ -23,6 +23,7 @@ func TestTransport(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		default:
 			w.Header().Set("Retry-After", "7")
+			w.Header().Set("Catbird-Owner", "b")
 			w.WriteHeader(http.StatusServiceUnavailable)
 			_, _ = w.Write([]byte(r.Method + " " + r.RequestURI + " " + r.Header.Get("Authorization") + " " + string(body)))
 		}
@@ -47,7 +48,7 @@ func TestTransport(t *testing.T) {
 	}
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
-	if want := "POST /a?b=c%2Fd Bearer x abc"; err != nil || string(body) != want || res.StatusCode != 503 || res.Header.Get("Retry-After") != "7" {
+	if want := "POST /a?b=c%2Fd Bearer x abc"; err != nil || string(body) != want || res.StatusCode != 503 || res.Header.Get("Retry-After") != "7" || res.Header.Get("Catbird-Owner") != "b" {
 		t.Errorf("status %d, header %v, body %q, %v; want %q", res.StatusCode, res.Header, body, err, want)
 	}
 	if _, err := send(s.URL + "/silent"); !errors.Is(err, context.DeadlineExceeded) {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	catbird "catbird/clients/go"
 	"catbird/internal/ctxwait"
 )
 
@@ -21,8 +22,8 @@ const readinessTimeout = time.Second
 var errNoNode = errors.New("no node is ready")
 
 // Balancer is an in-process load balancer. It probes the readiness of nodes and distributes
-// requests round-robin among the ready ones. It is an http.RoundTripper and does not retry. Its
-// methods are safe for concurrent use.
+// requests round-robin among the ready ones, unless a request names a ready node as the owner. It is
+// an http.RoundTripper and does not retry. Its methods are safe for concurrent use.
 type Balancer struct {
 	base  *http.Transport
 	mu    sync.Mutex
@@ -153,9 +154,21 @@ func (b *Balancer) Next() string {
 	return hosts[b.next.Add(1)%uint64(len(hosts))]
 }
 
-// RoundTrip sends the request to the next node that is ready.
+// choose returns the address of the named node if it is ready, and otherwise that of the next one.
+func (b *Balancer) choose(name string) string {
+	b.mu.Lock()
+	t := b.nodes[name]
+	ready := t != nil && t.ready
+	b.mu.Unlock()
+	if ready {
+		return t.host
+	}
+	return b.Next()
+}
+
+// RoundTrip sends the request to a node that is ready.
 func (b *Balancer) RoundTrip(req *http.Request) (*http.Response, error) {
-	host := b.Next()
+	host := b.choose(req.Header.Get(catbird.HeaderOwner))
 	if host == "" {
 		return nil, errNoNode
 	}

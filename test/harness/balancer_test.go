@@ -99,3 +99,23 @@ func TestNextIsRoundRobin(t *testing.T) {
 		t.Errorf("the next nodes are %q, %q, %q, want two alternating nodes", first, second, third)
 	}
 }
+
+func TestBalancerFollowsTheOwnerWhileItIsReady(t *testing.T) {
+	b := NewBalancer(time.Millisecond)
+	t.Cleanup(b.Close)
+	a := addFakeNode(t, b, "a")
+	addFakeNode(t, b, "b")
+	awaitReadyNodes(t, b, 2)
+	host := b.choose("a")
+	if again := b.choose("a"); again != host {
+		t.Errorf("requests for a went to %s and %s", host, again)
+	}
+	if first, second := b.choose("unknown"), b.choose("unknown"); first == second {
+		t.Errorf("both requests for an unknown node went to %s", first)
+	}
+	a.Store(false)
+	awaitReadyNodes(t, b, 1)
+	if got := b.choose("a"); got == host || got == "" {
+		t.Errorf("while a is not ready: got %q, want the address of b", got)
+	}
+}
