@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -16,7 +17,7 @@ type Store struct {
 	hub *Hub
 	// OnMessageStored is called for each stored application message, at least once. It must not block, and
 	// may be nil.
-	OnMessageStored func(convo, sender string, seq int64)
+	OnMessageStored func(convo, sender string, seq int64, at time.Time)
 
 	mu    sync.Mutex
 	nodes map[string]bool // the sessions that were live when they were last read
@@ -196,7 +197,7 @@ func (s *Store) publish(batches ...*conversation.WriteBatch) {
 func (s *Store) notifyOthers(wb *conversation.WriteBatch) {
 	for i := range wb.Rows {
 		if r := &wb.Rows[i]; s.OnMessageStored != nil && r.Kind == conversation.KindApp {
-			s.OnMessageStored(wb.Convo, r.Sender, r.Seq)
+			s.OnMessageStored(wb.Convo, r.Sender, r.Seq, r.At)
 		}
 	}
 	if wb.ReplacedBy != "" { // the successor has changed, too
@@ -226,7 +227,7 @@ func (s *Store) republish(ctx context.Context, convo, caller string, op conversa
 	switch op {
 	case conversation.OpSend:
 		if s.OnMessageStored != nil {
-			s.OnMessageStored(convo, caller, seq)
+			s.OnMessageStored(convo, caller, seq, time.Now())
 		}
 	case conversation.OpCreate, conversation.OpAddMembers: // new members do not receive the conversation's channel yet
 		view, err := s.Convo(ctx, convo, caller)

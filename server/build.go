@@ -14,7 +14,6 @@ import (
 	"catbird/cluster/membership"
 	"catbird/cluster/transport"
 	"catbird/events"
-	"catbird/events/push"
 	"catbird/internal/ctxwait"
 	"catbird/persistence/redis"
 	"catbird/router"
@@ -120,25 +119,6 @@ func (s *Server) watchDatabase() {
 		stop()
 		return nil
 	})
-}
-
-// buildPush starts reporting unread messages, if a webhook is configured.
-func (s *Server) buildPush(log *slog.Logger) error {
-	if s.cfg.Push.URL == "" {
-		return nil
-	}
-	webhook, err := push.NewWebhook(s.cfg.Push.URL.Reveal(), s.cfg.Push.Secret.Reveal())
-	if err != nil {
-		return fmt.Errorf("PUSH_WEBHOOK_SECRET: %w", err)
-	}
-	notifier := push.Start(push.Config{Store: s.store, Send: webhook.Send, Logger: log.With("component", "events"), Registerer: s.registry})
-	s.eventStore.OnMessageStored = notifier.Add
-	s.hooks.Add("push notifications", s.cfg.Drain.Timeout/3, func(ctx context.Context) error {
-		notifier.Stop(ctx)
-		webhook.Close()
-		return nil
-	})
-	return nil
 }
 
 func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) error {

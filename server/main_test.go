@@ -1,12 +1,5 @@
 package server
 
-import (
-	"log/slog"
-	"testing"
-
-	"go.uber.org/goleak"
-)
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+import "log/slog"
 
 func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -16,6 +16,7 @@ import (
 	"catbird/cluster"
 	"catbird/cluster/transport"
 	"catbird/events"
+	"catbird/events/push"
 	"catbird/internal/shutdown"
 	"catbird/persistence/redis"
 	"catbird/server/config"
@@ -52,7 +53,8 @@ type Server struct {
 	store       Store
 	redis       *redis.Client // nil without REDIS_URL
 	events      *events.Hub
-	eventStore  *events.Store // wraps store and publishes each change
+	eventStore  *events.Store  // wraps store and publishes each change
+	push        *push.Recovery // nil without a webhook
 	cluster     *cluster.Cluster
 	cleaner     *cleaner
 	probe       *dbProbe

@@ -84,6 +84,7 @@ func (s *Server) join(ctx context.Context) error {
 	if err := s.cluster.Start(ctx); err != nil {
 		return err
 	}
+	s.beginPushRecovery(ctx)
 	if s.state.CompareAndSwap(int32(Joining), int32(Ready)) { // unless it is already draining
 		s.log.Info("node ready")
 	}

@@ -7,7 +7,8 @@
 //
 // Each account has at most one waiting notification for each conversation: a newer one replaces it.
 // Throttling and a failing webhook therefore delay notifications but do not drop them. They are
-// kept in memory. A node sends them immediately when it shuts down, and loses them if it is killed.
+// kept in memory. A node sends them immediately when it shuts down. If it is killed, the
+// [Recovery] of another node finds them again.
 package push
 
 import (
@@ -75,19 +76,27 @@ type Notifier struct {
 
 	mu     sync.Mutex
 	convos map[string]*convo
+	// waitingSince is the time of the oldest message behind a waiting notification, or earlier.
+	waitingSince time.Time
 
 	// These fields are used only by run, and by Stop after run has returned.
-	waiting   map[recipient]Notification
+	waiting   map[recipient]waitingNotification
 	throttled map[string]time.Time // end of the throttling period, by DID
 }
 
 type recipient struct{ did, convo string }
+
+type waitingNotification struct {
+	Notification
+	since time.Time // its message is not older
+}
 
 // convo is a conversation with new messages.
 type convo struct {
 	recent   []period       // oldest first
 	due      newestMessages // messages that are older than readDelay
 	lastRead time.Time
+	newlyDue time.Time // like due.since, for the messages that became due after dueConvos
 }
 
 // period contains the messages of one tick.
@@ -101,12 +110,14 @@ type period struct {
 type newestMessages struct {
 	sender        string
 	seq, otherSeq int64
+	since         time.Time // of the oldest message in the set
 }
 
 func (l *newestMessages) merge(other newestMessages) {
 	if other.seq > l.seq {
 		*l, other = other, *l
 	}
+	l.since = earliest(l.since, other.since)
 	l.otherSeq = max(l.otherSeq, other.lastSeqFromOthers(l.sender))
 }
 
@@ -122,6 +133,7 @@ func (l *newestMessages) lastSeqFromOthers(did string) int64 {
 func (c *convo) age(now time.Time) {
 	for len(c.recent) > 0 && now.Sub(c.recent[0].end) >= readDelay {
 		c.due.merge(c.recent[0].newestMessages)
+		c.newlyDue = earliest(c.newlyDue, c.recent[0].since)
 		c.recent = c.recent[1:]
 	}
 }
@@ -135,7 +147,7 @@ func Start(cfg Config) *Notifier {
 	n := &Notifier{
 		cfg: cfg, cancel: cancel,
 		sent: outcomes.WithLabelValues("sent"), failed: outcomes.WithLabelValues("failed"), dropped: outcomes.WithLabelValues("dropped"),
-		convos: map[string]*convo{}, waiting: map[recipient]Notification{}, throttled: map[string]time.Time{},
+		convos: map[string]*convo{}, waiting: map[recipient]waitingNotification{}, throttled: map[string]time.Time{},
 	}
 	n.running.Go(func() { n.run(ctx) })
 	return n
@@ -146,12 +158,13 @@ func (n *Notifier) Stop(ctx context.Context) {
 	n.cancel()
 	n.running.Wait()
 	if err := n.report(ctx, time.Now().Add(readDelay+accountInterval)); err != nil {
-		n.cfg.Logger.Warn("push notifications lost at shutdown", "error", err)
+		n.cfg.Logger.Warn("push notifications left to other nodes at shutdown", "error", err)
 	}
 }
 
-// Add records a stored application message. It never waits for the database or the webhook.
-func (n *Notifier) Add(convoID, sender string, seq int64) {
+// Add records a stored application message with the time at. It never waits for the database or the
+// webhook.
+func (n *Notifier) Add(convoID, sender string, seq int64, at time.Time) {
 	now := time.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -168,7 +181,28 @@ func (n *Notifier) Add(convoID, sender string, seq int64) {
 	if len(c.recent) == 0 || now.After(c.recent[len(c.recent)-1].end) {
 		c.recent = append(c.recent, period{end: now.Add(tick)})
 	}
-	c.recent[len(c.recent)-1].merge(newestMessages{sender: sender, seq: seq})
+	c.recent[len(c.recent)-1].merge(newestMessages{sender: sender, seq: seq, since: at})
+}
+
+// unreportedSince returns a time that no message precedes that may still have to be reported, or the
+// zero time if there is no such message.
+func (n *Notifier) unreportedSince() time.Time {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	since := n.waitingSince
+	for _, c := range n.convos {
+		since = earliest(since, c.due.since)
+		for _, p := range c.recent {
+			since = earliest(since, p.since)
+		}
+	}
+	return since
+}
+
+func (n *Notifier) waitingConvos() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.convos)
 }
 
 func (n *Notifier) run(ctx context.Context) {
@@ -197,7 +231,15 @@ func (n *Notifier) report(ctx context.Context, now time.Time) error {
 		}
 		err = n.read(ctx, ids, due, now)
 	}
-	return errors.Join(err, n.send(ctx, now))
+	err = errors.Join(err, n.send(ctx, now))
+	var since time.Time
+	for _, w := range n.waiting {
+		since = earliest(since, w.since)
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.waitingSince = since
+	return err
 }
 
 // dueConvos returns the conversations to read, and forgets those without new messages.
@@ -210,7 +252,7 @@ func (n *Notifier) dueConvos(now time.Time) map[string]newestMessages {
 		if c.due.seq == 0 && len(c.recent) == 0 {
 			delete(n.convos, id)
 		} else if c.due.seq > 0 && now.Sub(c.lastRead) >= readDelay {
-			due[id] = c.due
+			due[id], c.newlyDue = c.due, time.Time{}
 		}
 	}
 	return due
@@ -232,15 +274,21 @@ func (n *Notifier) read(ctx context.Context, ids []string, due map[string]newest
 		messages := due[u.Convo]
 		if seq := messages.lastSeqFromOthers(u.DID); seq > 0 {
 			to := recipient{u.DID, u.Convo} // a retry may have added an older message again
-			n.waiting[to] = Notification{DID: u.DID, ConvoID: u.Convo, Seq: max(seq, n.waiting[to].Seq), Unread: u.Count}
+			old := n.waiting[to]
+			n.waiting[to] = waitingNotification{
+				Notification{DID: u.DID, ConvoID: u.Convo, Seq: max(seq, old.Seq), Unread: u.Count}, earliest(old.since, messages.since),
+			}
 		}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, id := range ids {
+		n.waitingSince = earliest(n.waitingSince, due[id].since)
 		c := n.convos[id]
-		if c.lastRead = now; c.due == due[id] { // otherwise more messages became due during the read
+		if c.lastRead = now; c.newlyDue.IsZero() {
 			c.due = newestMessages{}
+		} else { // more messages became due during the read
+			c.due.since = c.newlyDue
 		}
 	}
 	return nil
@@ -252,7 +300,7 @@ func (n *Notifier) send(ctx context.Context, now time.Time) error {
 	var ready []Notification
 	for to, notification := range n.waiting {
 		if _, throttled := n.throttled[to.did]; !throttled {
-			ready = append(ready, notification)
+			ready = append(ready, notification.Notification)
 		}
 	}
 	for batch := range slices.Chunk(ready, sendBatch) {

@@ -80,10 +80,10 @@ func withNotifier(t *testing.T, f func(*testing.T, *Notifier, *fakeBackend)) {
 
 func TestMessagesOfOthersAreReportedAfterFiveSeconds(t *testing.T) {
 	withNotifier(t, func(t *testing.T, n *Notifier, b *fakeBackend) {
-		n.Add("a", "alice", 1)
-		n.Add("b", "alice", 1)
-		n.Add("b", "bob", 2)
-		n.Add("b", "bob", 3)
+		n.Add("a", "alice", 1, time.Now())
+		n.Add("b", "alice", 1, time.Now())
+		n.Add("b", "bob", 2, time.Now())
+		n.Add("b", "bob", 3, time.Now())
 		b.expect(t, 4999*time.Millisecond)
 		b.expect(t, time.Second, "alice:b:3", "bob:a:1", "bob:b:1")
 		b.expect(t, time.Hour)
@@ -92,12 +92,12 @@ func TestMessagesOfOthersAreReportedAfterFiveSeconds(t *testing.T) {
 
 func TestThrottlingDelaysTheLatestNotification(t *testing.T) {
 	withNotifier(t, func(t *testing.T, n *Notifier, b *fakeBackend) {
-		n.Add("a", "alice", 1)
+		n.Add("a", "alice", 1, time.Now())
 		b.expect(t, 2*time.Second)
-		n.Add("a", "alice", 2)
-		n.Add("b", "alice", 7)
+		n.Add("a", "alice", 2, time.Now())
+		n.Add("b", "alice", 7, time.Now())
 		b.expect(t, 4*time.Second, "bob:a:1")
-		n.Add("a", "alice", 3)
+		n.Add("a", "alice", 3, time.Now())
 		b.expect(t, 9*time.Second)
 		b.expect(t, time.Second, "bob:a:3", "bob:b:7")
 	})
@@ -106,7 +106,7 @@ func TestThrottlingDelaysTheLatestNotification(t *testing.T) {
 func TestFailuresDelayNotifications(t *testing.T) {
 	withNotifier(t, func(t *testing.T, n *Notifier, b *fakeBackend) {
 		b.fail(persistence.ErrUnavailable, nil)
-		n.Add("a", "alice", 1)
+		n.Add("a", "alice", 1, time.Now())
 		b.expect(t, time.Minute)
 		b.fail(nil, errors.New("status 500"))
 		b.expect(t, 10*time.Minute)
@@ -121,7 +121,7 @@ func TestFailuresDelayNotifications(t *testing.T) {
 func TestBusyConversationIsReadRarely(t *testing.T) {
 	withNotifier(t, func(t *testing.T, n *Notifier, b *fakeBackend) {
 		for seq := range int64(6000) {
-			n.Add("a", "alice", seq+1)
+			n.Add("a", "alice", seq+1, time.Now())
 			<-time.After(10 * time.Millisecond)
 		}
 		n.Stop(t.Context())

@@ -47,7 +47,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 	}
 	for _, named := range []string{
 		st.convosByID.members, insertPeriodsSQL, nextWelcomeSQL, st.confirmWelcomes, allPendingWelcomesSQL, deviceSeenSQL, wasDeviceRemovedSQL,
-		keepProposalsSQL, deleteUsedKeyPackagesSQL,
+		keepProposalsSQL, deleteUsedKeyPackagesSQL, savePushMarkSQL, deletePushMarkSQL, pageEndSQL, recentMessagesSQL,
 	} {
 		sql, args, err := pgx.NamedArgs{}.RewriteQuery(timeout(t), nil, named, nil)
 		if err != nil {

@@ -90,6 +90,6 @@ func tests() []test {
 		appendTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,
-		concurrencyTests, transcriptTests, periodTests, deviceHistoryTests, retentionTests, propertyTests,
+		concurrencyTests, transcriptTests, periodTests, deviceHistoryTests, retentionTests, pushTests, propertyTests,
 	)
 }

@@ -1,0 +1,78 @@
+package postgres
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/persistence"
+)
+
+const savePushMarkSQL = `UPDATE catbird_sessions SET push_since = @since, push_expires_at = now() + @ttl::interval WHERE id = @session`
+
+// SavePushMark stores a mark in the row of its session.
+func (s *Store) SavePushMark(ctx context.Context, m persistence.PushMark, ttl time.Duration) error {
+	return s.changePushMark(ctx, "save the push mark", savePushMarkSQL, pgx.NamedArgs{"session": m.Session, "since": m.Since, "ttl": ttl})
+}
+
+const deletePushMarkSQL = `UPDATE catbird_sessions SET push_since = NULL, push_expires_at = NULL WHERE id = @session`
+
+// DeletePushMark deletes the mark of a session.
+func (s *Store) DeletePushMark(ctx context.Context, session string) error {
+	return s.changePushMark(ctx, "delete a push mark", deletePushMarkSQL, pgx.NamedArgs{"session": session})
+}
+
+func (s *Store) changePushMark(ctx context.Context, operation, sql string, args pgx.NamedArgs) error {
+	if _, err := s.requirePrepared(); err != nil {
+		return err
+	}
+	return s.pipeline(ctx, s.main, operation, changes, func(b *pgx.Batch) { b.Queue(sql, args) })
+}
+
+// takePushMarksSQL skips the marks that another node is taking.
+const takePushMarksSQL = `
+UPDATE catbird_sessions SET push_expires_at = now() + @ttl::interval
+WHERE id = ANY(ARRAY(SELECT id FROM catbird_sessions WHERE ended AND push_expires_at <= now() FOR UPDATE SKIP LOCKED))
+RETURNING id, push_since`
+
+// TakePushMarks returns and extends the expired marks of ended sessions.
+func (s *Store) TakePushMarks(ctx context.Context, ttl time.Duration) ([]persistence.PushMark, error) {
+	return selectAll[persistence.PushMark](ctx, s, "take push marks", changes, takePushMarksSQL, pgx.NamedArgs{"ttl": ttl})
+}
+
+// pageEndSQL returns the last ID of a page of conversations. Pages go by ID, because an index by
+// time would have to be updated for every message.
+const pageEndSQL = `SELECT coalesce(max(id), '') FROM (SELECT id FROM conversations WHERE id > @after ORDER BY id LIMIT @limit) page`
+
+// recentMessagesSQL reads the logs of only those conversations that have a recent message.
+const recentMessagesSQL = `
+SELECT c.id, m.sender_did, m.seq, m.created_at FROM conversations c
+CROSS JOIN LATERAL (
+	SELECT g.sender_did, g.seq, g.created_at FROM messages g
+	WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' ORDER BY g.seq DESC LIMIT 1
+) newest
+CROSS JOIN LATERAL (
+	SELECT newest.sender_did, newest.seq, newest.created_at
+	UNION ALL
+	(SELECT g.sender_did, g.seq, g.created_at FROM messages g
+	WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.sender_did <> newest.sender_did
+		AND g.seq < newest.seq AND g.seq >= newest.seq - @depth::bigint
+	ORDER BY g.seq DESC LIMIT 1)
+) m
+WHERE c.id > @after AND c.id <= @last AND c.catbird_last_message_at >= @since AND m.created_at >= @since AND m.sender_did IS NOT NULL`
+
+// RecentMessages returns the newest messages of one page of conversations.
+func (s *Store) RecentMessages(ctx context.Context, since time.Time, after string, limit int) ([]persistence.RecentMessage, string, error) {
+	const operation = "read recent messages"
+	end, err := selectAll[struct{ ID string }](ctx, s, operation, reads, pageEndSQL, pgx.NamedArgs{"after": after, "limit": limit})
+	if err != nil || end[0].ID == "" {
+		return nil, "", err
+	}
+	found, err := selectAll[persistence.RecentMessage](ctx, s, operation, reads, recentMessagesSQL,
+		pgx.NamedArgs{"after": after, "last": end[0].ID, "since": since, "depth": persistence.RecentMessagesDepth})
+	if err != nil {
+		return nil, "", err
+	}
+	return found, end[0].ID, nil
+}

@@ -1,0 +1,81 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"catbird/persistence"
+)
+
+// SavePushMark stores a mark in the row of its session.
+func (s *Store) SavePushMark(ctx context.Context, m persistence.PushMark, ttl time.Duration) error {
+	return s.write(ctx, "save the push mark", func(c *conn) error {
+		_, err := c.exec(`UPDATE catbird_sessions SET push_since = ?2, push_expires_at = ?3 WHERE id = ?1`,
+			m.Session, micros(m.Since), micros(time.Now().Add(ttl)))
+		return err
+	})
+}
+
+// DeletePushMark deletes the mark of a session.
+func (s *Store) DeletePushMark(ctx context.Context, session string) error {
+	return s.write(ctx, "delete a push mark", func(c *conn) error {
+		_, err := c.exec(`UPDATE catbird_sessions SET push_since = NULL, push_expires_at = NULL WHERE id = ?1`, session)
+		return err
+	})
+}
+
+// TakePushMarks returns and extends the expired marks of ended sessions.
+func (s *Store) TakePushMarks(ctx context.Context, ttl time.Duration) ([]persistence.PushMark, error) {
+	var out []persistence.PushMark
+	err := s.write(ctx, "take push marks", func(c *conn) error {
+		out = nil
+		now := time.Now()
+		return c.eachRow(func(rows *sql.Rows) error {
+			var session string
+			var since int64
+			err := rows.Scan(&session, &since)
+			out = append(out, persistence.PushMark{Session: session, Since: fromMicros(since)})
+			return err
+		}, `UPDATE catbird_sessions SET push_expires_at = ?2 WHERE ended = 1 AND push_expires_at <= ?1 RETURNING id, push_since`,
+			micros(now), micros(now.Add(ttl)))
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// recentMessages reads the logs of only those conversations that have a message since ?3. Their IDs
+// are above ?1 and up to ?2.
+const recentMessages = `
+	WITH newest AS MATERIALIZED (
+		SELECT m.catbird_no, m.convo_id, m.sender_did, m.seq FROM conversations c CROSS JOIN messages m ON m.catbird_no = (
+			SELECT g.catbird_no FROM messages g WHERE g.convo_id = c.id AND g.message_type = 'app' ORDER BY g.seq DESC LIMIT 1)
+		WHERE c.id > ?1 AND c.id <= ?2 AND c.catbird_last_message_at >= ?3)
+	SELECT m.convo_id, m.sender_did, m.seq, m.created_at FROM newest n CROSS JOIN messages m ON m.catbird_no IN (n.catbird_no, (
+		SELECT g.catbird_no FROM messages g WHERE g.convo_id = n.convo_id AND g.message_type = 'app' AND g.sender_did <> n.sender_did
+			AND g.seq < n.seq AND g.seq >= n.seq - ?4 ORDER BY g.seq DESC LIMIT 1))
+	WHERE m.created_at >= ?3 AND m.sender_did IS NOT NULL`
+
+// RecentMessages returns the newest messages of one page of conversations.
+func (s *Store) RecentMessages(ctx context.Context, since time.Time, after string, limit int) (found []persistence.RecentMessage, next string, err error) {
+	err = s.query(ctx, "read recent messages", func(c *conn) error {
+		err := c.row(`SELECT coalesce(max(id), '') FROM (SELECT id FROM conversations WHERE id > ?1 ORDER BY id LIMIT ?2)`, after, limit).scan(&next)
+		if err != nil {
+			return err
+		}
+		return c.eachRow(func(rows *sql.Rows) error {
+			var m persistence.RecentMessage
+			var at int64
+			err := rows.Scan(&m.Convo, &m.Sender, &m.Seq, &at)
+			m.At = fromMicros(at)
+			found = append(found, m)
+			return err
+		}, recentMessages, after, next, micros(since), persistence.RecentMessagesDepth)
+	})
+	if err != nil {
+		return nil, "", err
+	}
+	return found, next, nil
+}
