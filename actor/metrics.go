@@ -73,9 +73,9 @@ func newMetrics(reg prometheus.Registerer, r *Registry) *metrics {
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 	}, []string{"message_type"})
 	reg.MustRegister(messages, duration)
-	for _, op := range []conversation.Op{conversation.OpAddMembers, conversation.OpLeave, conversation.OpCommit, conversation.OpSend, conversation.OpReplace} {
-		m.messages[op] = messages.WithLabelValues(string(op))
-		m.duration[op] = duration.WithLabelValues(string(op))
+	for _, c := range conversation.Commands() {
+		m.messages[c.Op] = messages.WithLabelValues(string(c.Op))
+		m.duration[c.Op] = duration.WithLabelValues(string(c.Op))
 	}
 	gauge("actor_registry_active_actors", "Actors in memory.", func() float64 { return float64(r.Active()) })
 	gauge("actor_mailbox_size", "Requests that wait in all mailboxes.", func() float64 { return float64(r.queued.Load()) })

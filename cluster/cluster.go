@@ -127,7 +127,7 @@ func (c *Cluster) build() error {
 	}
 	if cfg.Redis != nil {
 		c.connect()
-		dispatchConfig.Peers, actorConfig.Lease = c.client, c.leases
+		dispatchConfig.Peers, dispatchConfig.Paused, actorConfig.Lease = c, c.hasLegacyMember, c.leases
 	}
 	c.Dispatcher = dispatch.New(dispatchConfig)
 	actorConfig.UsesActor = c.Dispatcher.UsesActor
@@ -332,6 +332,18 @@ func (c *Cluster) Owner(convo string) (owner persistence.Owner, self, ok bool) {
 	}
 	return persistence.Owner{Node: name, Address: m.InternalAddress}, false, true
 }
+
+// Call implements [dispatch.Peers].
+func (c *Cluster) Call(ctx context.Context, node, address string, r transport.Request) (transport.Response, error) {
+	if m, ok := c.Members.View().Member(node); ok && m.Legacy {
+		return transport.Response{}, fmt.Errorf("%w: %w", transport.ErrUnreachable, transport.ErrUnsupported)
+	}
+	return c.client.Call(ctx, node, address, r)
+}
+
+// hasLegacyMember reports whether a member cannot call this node. That member would wait for seconds
+// for each conversation that this node owns, so this node owns none meanwhile.
+func (c *Cluster) hasLegacyMember() bool { return c.Members.View().HasLegacy() }
 
 // Draining implements [dispatch.Cluster].
 func (c *Cluster) Draining() bool { return c.draining.Load() }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -30,6 +31,11 @@ const (
 
 // Command is a change that a client requests: [AddMembers], [Leave], [Commit], [Send] or
 // [Replace].
+//
+// A command is a struct, followed by a call of declare. Each field has the tag
+// cbor:"N,keyasint,omitzero", where N is its number in calls between nodes. Never change or reuse a
+// released number. The zero value of a new field must mean the earlier behavior: it is not sent, so
+// a node of an earlier version serves the request. That node refuses any other value.
 type Command interface {
 	Op() Op
 	// Size returns the approximate size in bytes.
@@ -95,48 +101,56 @@ func DigestOf(v any) []byte {
 
 // AddMembers adds members to a conversation. An MLS group requires a commit.
 type AddMembers struct {
-	DIDs          []string
-	Commit        []byte // optional
-	Welcome       []byte // optional
-	KeyPackages   []KeyPackageRef
-	ExpectedEpoch *int64 // the epoch that the client expects; nil skips the check
-	GroupInfo     []byte `digest:"omitempty"` // for the new epoch; optional
+	DIDs          []string        `cbor:"1,keyasint,omitzero"`
+	Commit        []byte          `cbor:"2,keyasint,omitzero"` // optional
+	Welcome       []byte          `cbor:"3,keyasint,omitzero"` // optional
+	KeyPackages   []KeyPackageRef `cbor:"4,keyasint,omitzero"`
+	ExpectedEpoch *int64          `cbor:"5,keyasint,omitzero"`                    // the epoch that the client expects; nil skips the check
+	GroupInfo     []byte          `cbor:"6,keyasint,omitzero" digest:"omitempty"` // for the new epoch; optional
 }
+
+var _ = declare[AddMembers]("AddMembers", func(r Result) string { return fmt.Sprintf("Members added, new epoch: %d", r.Epoch) })
+
+// Op returns OpAddMembers.
+func (AddMembers) Op() Op { return OpAddMembers }
 
 // Leave removes Target from a conversation: the caller or another member. When the last
 // member leaves, the conversation is closed: every later command is refused with
 // NotMember, and its id cannot be used again.
 type Leave struct {
-	Target        string // "" means the caller
-	Commit        []byte
-	ExpectedEpoch *int64
-	GroupInfo     []byte `digest:"omitempty"` // for the new epoch; optional
+	Target        string `cbor:"1,keyasint,omitzero"` // "" means the caller
+	Commit        []byte `cbor:"2,keyasint,omitzero"`
+	ExpectedEpoch *int64 `cbor:"3,keyasint,omitzero"`
+	GroupInfo     []byte `cbor:"4,keyasint,omitzero" digest:"omitempty"` // for the new epoch; optional
 }
 
-// Commit appends an MLS commit that does not change the list of members.
-type Commit struct {
-	Commit        []byte
-	ExpectedEpoch *int64
-	GroupInfo     []byte `digest:"omitempty"` // for the new epoch; optional
-}
-
-// Send appends an application message or a proposal to the log.
-type Send struct {
-	Ciphertext []byte
-	Epoch      int64
-	ClientID   string // the client's msgId, "" for none
-	EmbedType  string
-	EmbedURI   string
-}
-
-// Op returns OpAddMembers.
-func (AddMembers) Op() Op { return OpAddMembers }
+var _ = declare[Leave]("LeaveConvo", func(r Result) string { return fmt.Sprintf("Member left, new epoch: %d", r.Epoch) })
 
 // Op returns OpLeave.
 func (Leave) Op() Op { return OpLeave }
 
+// Commit appends an MLS commit that does not change the list of members.
+type Commit struct {
+	Commit        []byte `cbor:"1,keyasint,omitzero"`
+	ExpectedEpoch *int64 `cbor:"2,keyasint,omitzero"`
+	GroupInfo     []byte `cbor:"3,keyasint,omitzero" digest:"omitempty"` // for the new epoch; optional
+}
+
+var _ = declare[Commit]("Commit", func(r Result) string { return fmt.Sprintf("Commit stored, new epoch: %d", r.Epoch) })
+
 // Op returns OpCommit.
 func (Commit) Op() Op { return OpCommit }
+
+// Send appends an application message or a proposal to the log.
+type Send struct {
+	Ciphertext []byte `cbor:"1,keyasint,omitzero"`
+	Epoch      int64  `cbor:"2,keyasint,omitzero"`
+	ClientID   string `cbor:"3,keyasint,omitzero"` // the client's msgId, "" for none
+	EmbedType  string `cbor:"4,keyasint,omitzero"`
+	EmbedURI   string `cbor:"5,keyasint,omitzero"`
+}
+
+var _ = declare[Send]("SendMessage", func(r Result) string { return fmt.Sprintf("Message stored, seq: %d", r.Seq) })
 
 // Op returns OpSend.
 func (Send) Op() Op { return OpSend }

@@ -2,7 +2,11 @@ package conversation
 
 // Replace makes a conversation read-only and names its successor. The router has checked that the
 // caller created NewConvo.
-type Replace struct{ NewConvo string }
+type Replace struct {
+	NewConvo string `cbor:"1,keyasint,omitzero"`
+}
+
+var _ = declare[Replace]("ReplaceConvo", func(Result) string { return "Conversation replaced" })
 
 // Op returns OpReplace.
 func (Replace) Op() Op { return OpReplace }

@@ -90,8 +90,8 @@ type Recipient struct {
 
 // KeyPackageRef identifies a key package that a change consumes.
 type KeyPackageRef struct {
-	DID  string
-	Hash []byte // SHA-256 of the key package's bytes
+	DID  string `cbor:"1,keyasint,omitzero"`
+	Hash []byte `cbor:"2,keyasint,omitzero"` // SHA-256 of the key package's bytes
 }
 
 // Result is the result of a change. It is also the response to a repeated request.

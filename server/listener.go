@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -101,17 +100,8 @@ func (l *listener) connClosed() {
 	}
 }
 
-// attach passes the connections of other nodes to t. The limiter does not close them to make room. Call
-// attach before serve.
-func (l *listener) attach(t *transport.Server) {
-	t.Attach(l.http)
-	serve := l.http.TLSNextProto[transport.Protocol]
-	l.http.TLSNextProto[transport.Protocol] = func(h *http.Server, c *tls.Conn, handler http.Handler) {
-		if limitedConnOf(c).markActive() {
-			serve(h, c, handler)
-		}
-	}
-}
+// attach passes the calls of other nodes to t. Call it before serve.
+func (l *listener) attach(t *transport.Server) { l.handler = t.Attach(l.http, l.handler) }
 
 // closeAll closes the port and all its connections immediately.
 func (l *listener) closeAll() {

@@ -50,6 +50,7 @@ type attempt struct {
 	// if it has no address.
 	unreachable      string
 	unreachableSince time.Time
+	unsupported      string // the node that does not support the request
 	releaseRequested string // the session that was asked to release the conversation
 }
 
@@ -72,7 +73,7 @@ func (d *Dispatcher) Execute(ctx context.Context, r *conversation.Request) (conv
 		}
 		if err == nil {
 			if d.log.Enabled(ctx, slog.LevelDebug) {
-				d.logRequest(ctx, slog.LevelDebug, successMessage(r.Command.Op(), res),
+				d.logRequest(ctx, slog.LevelDebug, declarationOf(r.Command).LogLine(res),
 					slog.String("convo", r.Convo), slog.Int64("epoch", res.Epoch), slog.Int64("seq", res.Seq))
 			}
 			return res, nil
@@ -171,6 +172,12 @@ func (a *attempt) executeRemote(ctx context.Context, owner persistence.Owner, cl
 		return conversation.Result{}, err
 	case errors.Is(err, transport.ErrBusy): // the node is alive and still owns the conversation
 		return conversation.Result{}, conversation.NewError(conversation.Overloaded, "the node that serves this conversation has too many requests waiting")
+	case errors.Is(err, transport.ErrUnsupported):
+		a.unsupported, a.runLocally = owner.Node, true
+		if claimed {
+			return conversation.Result{}, &persistence.OwnedElsewhereError{Owner: owner}
+		}
+		return conversation.Result{}, errRedirected
 	case err != nil: // the database decides whether that node owns the conversation
 		a.d.owners.remove(r.Convo)
 		a.runLocally = true
@@ -225,9 +232,14 @@ func (a *attempt) redirect(from, to persistence.Owner, claimed bool) error {
 }
 
 // followClaim sends the next try to the owner that the database has named. If the owner is alive but
-// cannot be reached, followClaim requests the release through the database. It returns whether to
-// wait before the next try.
+// cannot be reached, or does not support the request, followClaim requests the release through the
+// database. It returns whether to wait before the next try.
 func (a *attempt) followClaim(ctx context.Context, owner persistence.Owner) (wait bool) {
+	if a.unsupported != "" && a.unsupported == owner.Node { // waiting for the owner would not help
+		a.runLocally = true
+		a.requestRelease(ctx, owner)
+		return true
+	}
 	callable := owner.Address != "" && a.d.cfg.Peers != nil
 	if callable && a.unreachable != owner.Address {
 		a.owner = &owner
@@ -277,7 +289,7 @@ func (d *Dispatcher) executeLocal(ctx context.Context, r *conversation.Request, 
 		d.countPath(ctx, r.Command.Op(), r.Convo, true)
 	}
 	if d.log.Enabled(ctx, slog.LevelDebug) {
-		d.logRequest(ctx, slog.LevelDebug, "Sending "+messageName(r.Command.Op())+" message to actor", slog.String("convo", r.Convo))
+		d.logRequest(ctx, slog.LevelDebug, "Sending "+declarationOf(r.Command).Name+" message to actor", slog.String("convo", r.Convo))
 	}
 	spanCtx, span := d.span(ctx, spanActor, trace.SpanKindInternal, r.Command.Op(), r.Convo)
 	res, err := d.actors.Execute(spanCtx, r)

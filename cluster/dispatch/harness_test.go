@@ -64,6 +64,7 @@ const (
 	linkRequestLost       // the request does not arrive, but its outcome is unknown to the caller
 	linkResponseLost      // the request arrives, but not the response
 	linkBusy
+	linkUnsupported // the other node runs an earlier version
 )
 
 // node is one server with its session, actors and dispatcher.
@@ -109,7 +110,7 @@ func (tc *testCluster) startNode(name string, s nodeOptions) *node {
 	}
 	n.sessions = session.NewManager(session.Config{Store: tc.store, Node: name, Address: name, TTL: ttl, Logger: logger})
 	cfg := dispatch.Config{
-		Store: tc.store, Policy: conversation.DefaultPolicy(), Flags: s.flags, Logger: logger, Renewed: n.sessions.RenewedSince,
+		Node: name, Store: tc.store, Policy: conversation.DefaultPolicy(), Flags: s.flags, Logger: logger, Renewed: n.sessions.RenewedSince,
 		Trusted: func() bool {
 			s := n.sessions.Current()
 			return s != nil && s.Trusted(time.Now())
@@ -209,6 +210,8 @@ func (n *node) Call(ctx context.Context, node, address string, req transport.Req
 	switch {
 	case target == nil || l == linkDown:
 		return transport.Response{}, transport.ErrUnreachable
+	case l == linkUnsupported:
+		return transport.Response{}, errors.Join(transport.ErrUnreachable, transport.ErrUnsupported)
 	case l == linkBusy:
 		return transport.Response{}, transport.ErrBusy
 	case l == linkRequestLost:

@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 
 	"catbird/conversation"
@@ -58,34 +57,8 @@ func (d *Dispatcher) countPath(ctx context.Context, op conversation.Op, convo st
 	}
 }
 
-// messageName returns the name of an operation in log lines about actors.
-func messageName(op conversation.Op) string {
-	switch op {
-	case conversation.OpAddMembers:
-		return "AddMembers"
-	case conversation.OpLeave:
-		return "LeaveConvo"
-	case conversation.OpCommit:
-		return "Commit"
-	case conversation.OpReplace:
-		return "ReplaceConvo"
-	default:
-		return "SendMessage"
-	}
-}
-
-// successMessage returns the log line for a successful change.
-func successMessage(op conversation.Op, res conversation.Result) string {
-	switch op {
-	case conversation.OpAddMembers:
-		return fmt.Sprintf("Members added, new epoch: %d", res.Epoch)
-	case conversation.OpLeave:
-		return fmt.Sprintf("Member left, new epoch: %d", res.Epoch)
-	case conversation.OpCommit:
-		return fmt.Sprintf("Commit stored, new epoch: %d", res.Epoch)
-	case conversation.OpReplace:
-		return "Conversation replaced"
-	default:
-		return fmt.Sprintf("Message stored, seq: %d", res.Seq)
-	}
+// declarationOf returns the declaration of c. Every command has one.
+func declarationOf(c conversation.Command) conversation.Declaration {
+	d, _ := conversation.CommandOf(c.Op())
+	return d
 }

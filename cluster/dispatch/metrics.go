@@ -74,10 +74,11 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	paths := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "delivery_operations_total", Help: "Operations by the path they took.",
 	}, []string{"op", "path"})
-	for _, op := range []conversation.Op{
-		conversation.OpAddMembers, conversation.OpLeave, conversation.OpCommit, conversation.OpSend, conversation.OpReplace,
-		conversation.OpGetEpoch, conversation.OpGetMessages,
-	} {
+	ops := []conversation.Op{conversation.OpGetEpoch, conversation.OpGetMessages}
+	for _, c := range conversation.Commands() {
+		ops = append(ops, c.Op)
+	}
+	for _, op := range ops {
 		m.paths[op] = &[2]pathCounter{
 			{operations: paths.WithLabelValues(string(op), "direct")}, {operations: paths.WithLabelValues(string(op), "actor")},
 		}

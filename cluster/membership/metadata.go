@@ -26,12 +26,17 @@ const (
 	tagInternal = 6 // text, host:port
 	tagVersion  = 7 // text
 
-	flagActors      = 1 << 0
-	flagUnconfirmed = 1 << 1
-	maxName         = 128
-	maxAddress      = 255
-	maxVersion      = 64
-	maxMetadata     = 512
+	// Legacy nodes read only the first two flags. To them, other nodes have no actors, so they
+	// neither forward requests nor offer conversations to those nodes.
+	flagLegacyActors = 1 << 0
+	flagUnconfirmed  = 1 << 1
+	flagHTTP         = 1 << 2 // not a legacy node
+	flagActors       = 1 << 3
+
+	maxName     = 128
+	maxAddress  = 255
+	maxVersion  = 64
+	maxMetadata = 512
 )
 
 // incarnation is one run of a node, as described by its metadata.
@@ -53,8 +58,13 @@ func (i incarnation) encode() []byte {
 	b[0] = metadataMarker
 	field := func(tag byte, v ...byte) { b = append(append(b, tag, byte(len(v))), v...) }
 	var flags byte
-	if i.ActorsEnabled {
-		flags |= flagActors
+	switch {
+	case i.Legacy && i.ActorsEnabled:
+		flags = flagLegacyActors
+	case i.ActorsEnabled:
+		flags = flagHTTP | flagActors
+	case !i.Legacy:
+		flags = flagHTTP
 	}
 	if i.unconfirmed {
 		flags |= flagUnconfirmed
@@ -122,7 +132,8 @@ func (i *incarnation) setByte(tag, v byte) {
 			i.State = Joining // also for states that a newer version may add
 		}
 	case tagFlags:
-		i.ActorsEnabled, i.unconfirmed = v&flagActors != 0, v&flagUnconfirmed != 0
+		i.ActorsEnabled, i.unconfirmed = v&(flagActors|flagLegacyActors) != 0, v&flagUnconfirmed != 0
+		i.Legacy = v&flagHTTP == 0
 	case tagRollout:
 		i.RolloutPercent = int(min(v, 100))
 	}

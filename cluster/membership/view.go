@@ -46,6 +46,8 @@ type Member struct {
 	ActorsEnabled   bool
 	RolloutPercent  int // 0 to 100
 	Version         string
+	// Legacy is true for a node of release 21f0b9e, which neither sends nor serves calls over HTTP.
+	Legacy bool
 }
 
 // View is an immutable list of the members, this node included.
@@ -53,6 +55,7 @@ type View struct {
 	self    string
 	members []Member // sorted by name
 	ready   []string // sorted by name
+	legacy  bool
 }
 
 // newView takes ownership of members, which have distinct names.
@@ -60,6 +63,7 @@ func newView(self string, members []Member) *View {
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
 	v := &View{self: self, members: members}
 	for _, m := range members {
+		v.legacy = v.legacy || m.Legacy
 		if m.State == Ready {
 			v.ready = append(v.ready, m.Name)
 		}
@@ -73,6 +77,9 @@ func (v *View) Members() []Member { return v.members }
 // Ready returns the names of the members that may own conversations, in order. The
 // caller must not change the slice.
 func (v *View) Ready() []string { return v.ready }
+
+// HasLegacy reports whether any member, in any state, is [Member.Legacy].
+func (v *View) HasLegacy() bool { return v.legacy }
 
 // Member returns the member with that name.
 func (v *View) Member(name string) (Member, bool) {

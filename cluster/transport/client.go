@@ -17,12 +17,12 @@ import (
 )
 
 // Protocol is the ALPN protocol of calls between nodes.
-const Protocol = "catbird/1"
+const Protocol = "http/1.1"
 
 const (
-	// largeRequest is the size in bytes above which requests use the second connection.
+	// largeRequest is the size in bytes above which a call gets an HTTP request of its own.
 	largeRequest = 64 << 10
-	// maxPeers bounds the connections that a client remembers.
+	// maxPeers bounds the nodes that a client remembers.
 	maxPeers = 4096
 )
 
@@ -41,7 +41,8 @@ type Client struct {
 	log     *slog.Logger
 	metrics *clientMetrics
 
-	// maxCalls and maxBytes limit the calls in progress on one connection.
+	// maxCalls and maxBytes limit the calls in progress to one node. Large calls have their own
+	// maxBytes.
 	maxCalls, maxBytes int64
 
 	ctx        context.Context // canceled when Close aborts the calls in progress
@@ -54,12 +55,8 @@ type Client struct {
 	peers  map[target]*peer
 }
 
-// target identifies a connection: a node, its address, and whether it is the one
-// for large requests.
-type target struct {
-	node, address string
-	large         bool
-}
+// target identifies another node.
+type target struct{ node, address string }
 
 // NewClient returns a client without connections.
 func NewClient(cfg ClientConfig) *Client {
@@ -85,7 +82,7 @@ func (c *Client) Call(ctx context.Context, node, address string, r Request) (Res
 	}
 	m := c.metrics.of(node)
 	var resp Response
-	p, err := c.acquire(target{node, address, size > largeRequest}, m)
+	p, err := c.acquire(target{node, address}, m)
 	if err == nil {
 		resp, err = p.call(ctx, &r, int64(size))
 		c.calls.Done()
@@ -154,5 +151,5 @@ func outcomeUnknown(cause error) error {
 	return fmt.Errorf("%w: %w", persistence.ErrOutcomeUnknown, cause)
 }
 
-// errNotSent means that the connection was closed before the request was written to it.
+// errNotSent means that the stream was closed before the request was written to it.
 var errNotSent = errors.New("not sent")

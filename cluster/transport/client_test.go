@@ -63,6 +63,8 @@ func TestRequestsArriveUnchanged(t *testing.T) {
 			DIDs: []string{"did:plc:bob", "did:web:carol.example"}, Commit: object, Welcome: object,
 			KeyPackages: []conversation.KeyPackageRef{{DID: "did:plc:bob", Hash: bytes.Repeat([]byte{9}, 32)}}, ExpectedEpoch: &expected,
 		}),
+		"no fields":      change(conversation.Leave{}),
+		"replace":        change(conversation.Replace{NewConvo: "00bb"}),
 		"leave":          change(conversation.Leave{Target: "did:plc:bob"}),
 		"empty, not nil": change(conversation.Leave{Commit: []byte{}}),
 		"commit":         change(conversation.Commit{Commit: []byte{1}, ExpectedEpoch: &expected}),
@@ -123,7 +125,7 @@ func TestThousandsOfConcurrentCalls(t *testing.T) {
 			}
 			size := i
 			if i%100 == 0 {
-				size = 100 * i // some over the other connection
+				size = 100 * i // some in a request of their own
 			}
 			r, err = c.Call(testContext(t), "b", n.address, newSendRequest(strconv.Itoa(i), size))
 			if err != nil || r.Result.ID != strconv.Itoa(i) || r.Result.Seq != int64(size) {
@@ -257,7 +259,7 @@ func TestRequestsThatCannotBeSent(t *testing.T) {
 	c := newTestClient(t, nil)
 	unknown := newSendRequest("unknown", 1) // as if the other node did not support the command
 	unknown.Change.Command = nil
-	for name, r := range map[string]Request{"too large": newSendRequest("huge", maxFrame), "unknown command": unknown} {
+	for name, r := range map[string]Request{"too large": newSendRequest("huge", maxRequest), "unknown command": unknown} {
 		if _, err := c.Call(testContext(t), "b", n.address, r); !errors.Is(err, ErrUnreachable) {
 			t.Errorf("%s: %v, want %v", name, err, ErrUnreachable)
 		}

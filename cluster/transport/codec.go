@@ -3,7 +3,6 @@ package transport
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -13,62 +12,25 @@ import (
 )
 
 // The types below number the fields of a message. Never reuse a number that has appeared in a
-// release. Some types mirror a type of another package and are converted to it, so adding a field
-// to only one of them is a compile error.
+// release. A field of a request is omitted if it has its zero value, so that earlier versions refuse
+// only the requests that use it. Commands declare their own fields; see [conversation.Command].
 
-type requestMessage struct {
+// requestMessage is a Request. C is the command when it is sent, and encoded when it is received.
+type requestMessage[C any] struct {
 	Request
-	Timeout time.Duration  `cbor:"8,keyasint,omitempty"` // time left until the deadline; 0 if there is none
-	Change  *changeMessage `cbor:"9,keyasint,omitempty"`
+	Timeout time.Duration     `cbor:"8,keyasint,omitzero"` // time left until the deadline; 0 if there is none
+	Change  *changeMessage[C] `cbor:"9,keyasint,omitzero"`
 }
 
 // changeMessage is a conversation.Request. Its conversation and caller are those
 // of the requestMessage.
-type changeMessage struct {
-	ID     string `cbor:"1,keyasint,omitempty"`
-	Key    string `cbor:"2,keyasint,omitempty"`
-	Digest []byte `cbor:"3,keyasint"`
-	Retry  bool   `cbor:"4,keyasint,omitempty"`
-	// The command is one of these.
-	AddMembers *addMembersMessage `cbor:"5,keyasint,omitempty"`
-	Leave      *leaveMessage      `cbor:"6,keyasint,omitempty"`
-	Commit     *commitMessage     `cbor:"7,keyasint,omitempty"`
-	Send       *sendMessage       `cbor:"8,keyasint,omitempty"`
-	Replace    *replaceMessage    `cbor:"9,keyasint,omitempty"`
-}
-
-type replaceMessage struct {
-	NewConvo string `cbor:"1,keyasint"`
-}
-
-type addMembersMessage struct {
-	DIDs          []string                     `cbor:"1,keyasint"`
-	Commit        []byte                       `cbor:"2,keyasint"`
-	Welcome       []byte                       `cbor:"3,keyasint"`
-	KeyPackages   []conversation.KeyPackageRef `cbor:"4,keyasint"` // encoded with field names
-	ExpectedEpoch *int64                       `cbor:"5,keyasint"`
-	GroupInfo     []byte                       `cbor:"6,keyasint"`
-}
-
-type leaveMessage struct {
-	Target        string `cbor:"1,keyasint,omitempty"`
-	Commit        []byte `cbor:"2,keyasint"`
-	ExpectedEpoch *int64 `cbor:"3,keyasint"`
-	GroupInfo     []byte `cbor:"4,keyasint"`
-}
-
-type commitMessage struct {
-	Commit        []byte `cbor:"1,keyasint"`
-	ExpectedEpoch *int64 `cbor:"2,keyasint"`
-	GroupInfo     []byte `cbor:"3,keyasint"`
-}
-
-type sendMessage struct {
-	Ciphertext []byte `cbor:"1,keyasint"`
-	Epoch      int64  `cbor:"2,keyasint,omitempty"`
-	ClientID   string `cbor:"3,keyasint,omitempty"`
-	EmbedType  string `cbor:"4,keyasint,omitempty"`
-	EmbedURI   string `cbor:"5,keyasint,omitempty"`
+type changeMessage[C any] struct {
+	ID      string          `cbor:"1,keyasint,omitzero"`
+	Key     string          `cbor:"2,keyasint,omitzero"`
+	Digest  []byte          `cbor:"3,keyasint,omitzero"`
+	Retry   bool            `cbor:"4,keyasint,omitzero"`
+	Op      conversation.Op `cbor:"5,keyasint,omitzero"`
+	Command C               `cbor:"6,keyasint,omitzero"`
 }
 
 type responseMessage struct {
@@ -97,6 +59,8 @@ type errorMessage struct {
 var (
 	encoding = must(cbor.EncOptions{}.UserBufferEncMode())
 	decoding = must(cbor.DecOptions{}.DecMode())
+	// strictDecoding is for requests. It fails on a field that this version does not have.
+	strictDecoding = must(cbor.DecOptions{ExtraReturnErrors: cbor.ExtraDecErrorUnknownField}.DecMode())
 )
 
 func must[T any](v T, err error) T {
@@ -108,59 +72,44 @@ func must[T any](v T, err error) T {
 
 // newRequestMessage returns r as it is sent. timeout is the time to the deadline, or 0 if there is
 // none.
-func newRequestMessage(r *Request, timeout time.Duration) *requestMessage {
-	m := &requestMessage{Request: *r, Timeout: timeout}
-	if r.Change == nil {
-		return m
-	}
-	m.Convo, m.Caller = r.Change.Convo, r.Change.Caller
-	m.Change = &changeMessage{ID: r.Change.ID, Key: r.Change.Key, Digest: r.Change.Digest, Retry: r.Change.Retry}
-	switch c := r.Change.Command.(type) {
-	case conversation.AddMembers:
-		m.Change.AddMembers = (*addMembersMessage)(&c)
-	case conversation.Leave:
-		m.Change.Leave = (*leaveMessage)(&c)
-	case conversation.Commit:
-		m.Change.Commit = (*commitMessage)(&c)
-	case conversation.Replace:
-		m.Change.Replace = (*replaceMessage)(&c)
-	case conversation.Send:
-		m.Change.Send = (*sendMessage)(&c)
+func newRequestMessage(r *Request, timeout time.Duration) *requestMessage[any] {
+	m := &requestMessage[any]{Request: *r, Timeout: timeout}
+	if c := r.Change; c != nil {
+		m.Convo, m.Caller = c.Convo, c.Caller
+		m.Change = &changeMessage[any]{ID: c.ID, Key: c.Key, Digest: c.Digest, Retry: c.Retry, Command: c.Command}
+		if c.Command != nil {
+			m.Change.Op = c.Command.Op()
+		}
 	}
 	return m
 }
 
-// request returns m as the handler receives it. A command that this version does
-// not support is nil.
-func (m *requestMessage) request() Request {
-	r := m.Request
-	if m.Change == nil {
-		return r
+// decodeRequest returns a request and the time that it may take. It fails unless this version
+// supports every part of the request. The result does not refer to body.
+func decodeRequest(body []byte) (r Request, timeout time.Duration, err error) {
+	var m requestMessage[encoded]
+	if err := strictDecoding.Unmarshal(body, &m); err != nil {
+		return Request{}, 0, err
+	}
+	r, timeout = m.Request, maxDuration
+	if m.Timeout > 0 {
+		timeout = min(m.Timeout, maxDuration)
+	}
+	c := m.Change
+	if c == nil {
+		return r, timeout, nil
+	}
+	declaration, ok := conversation.CommandOf(c.Op)
+	if !ok {
+		return Request{}, 0, fmt.Errorf("unknown command %q", c.Op)
+	}
+	command, err := declaration.Decode(c.Command, strictDecoding.Unmarshal)
+	if err != nil {
+		return Request{}, 0, err
 	}
 	r.Convo, r.Caller = "", ""
-	r.Change = &conversation.Request{
-		ID: m.Change.ID, Convo: m.Convo, Caller: m.Caller, Key: m.Change.Key, Digest: m.Change.Digest, Retry: m.Change.Retry,
-	}
-	switch c := m.Change; {
-	case c.AddMembers != nil:
-		r.Change.Command = conversation.AddMembers(*c.AddMembers)
-	case c.Leave != nil:
-		r.Change.Command = conversation.Leave(*c.Leave)
-	case c.Commit != nil:
-		r.Change.Command = conversation.Commit(*c.Commit)
-	case c.Replace != nil:
-		r.Change.Command = conversation.Replace(*c.Replace)
-	case c.Send != nil:
-		r.Change.Command = conversation.Send(*c.Send)
-	}
-	return r
-}
-
-// sampled reports whether the trace that m belongs to is recorded: whether the
-// lowest bit of its traceparent's last hexadecimal digit is set.
-func (m *requestMessage) sampled() bool {
-	const length = len("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")
-	return len(m.Traceparent) == length && strings.IndexByte("13579bdf", m.Traceparent[length-1]) >= 0
+	r.Change = &conversation.Request{ID: c.ID, Convo: m.Convo, Caller: m.Caller, Key: c.Key, Digest: c.Digest, Retry: c.Retry, Command: command}
+	return r, timeout, nil
 }
 
 func newResponseMessage(r *Response) *responseMessage {

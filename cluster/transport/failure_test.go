@@ -161,11 +161,11 @@ func TestUnsentRequestsUseTheNextConnection(t *testing.T) {
 	sent := call("sent", 30_000)
 	<-first.blocked
 	waiting := call("waiting", 1)
-	p := c.peers[target{"b", n.address, false}]
+	p := c.peers[target{"b", n.address}]
 	for unsent := int64(0); unsent == 0; { // until it waits behind the write
-		p.conn.mu.Lock()
-		unsent = p.conn.unsentLocked()
-		p.conn.mu.Unlock()
+		p.stream.mu.Lock()
+		unsent = p.stream.unsentLocked()
+		p.stream.mu.Unlock()
 	}
 	_ = first.Conn.Close()
 	close(first.gate)
@@ -229,6 +229,22 @@ func TestLargeRequestsDoNotBlockSmallOnes(t *testing.T) {
 	}
 	close(gate)
 	<-result // whether it is in time depends on the machine
+}
+
+func TestLargeRequestToAFrozenNode(t *testing.T) {
+	inVirtualTime(t, &fakeHandler{}, func(t *testing.T, call func(Request) error, network *pipeNetwork, _ *Server) {
+		if err := call(newSendRequest("1", 2*largeRequest)); err != nil {
+			t.Fatal(err)
+		}
+		network.set(func(n *pipeNetwork) { n.frozen = true })
+		start := time.Now()
+		if err := call(newSendRequest("2", 2*largeRequest)); !errors.Is(err, persistence.ErrOutcomeUnknown) || !errors.Is(err, errUnresponsive) {
+			t.Errorf("got %v, want an unknown outcome caused by errUnresponsive", err)
+		}
+		if took := time.Since(start); took > pingTimeout+4*pingInterval {
+			t.Errorf("noticed after %v", took)
+		}
+	})
 }
 
 func TestRefusedConnectionFailsFast(t *testing.T) {

@@ -82,7 +82,7 @@ func serveNode(t testing.TB, l net.Listener, h Handler, edit func(*Server)) *tes
 		Handler:   http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }),
 		TLSConfig: credentials.ServerConfig(), ReadHeaderTimeout: 5 * time.Second, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0),
 	}}
-	s.Attach(n.http)
+	n.http.Handler = s.Attach(n.http, n.http.Handler)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -31,6 +32,13 @@ type Request struct {
 	RequestID string `cbor:"6,keyasint,omitempty"`
 	// Traceparent is the W3C traceparent header. It may be empty.
 	Traceparent string `cbor:"7,keyasint,omitempty"`
+}
+
+// sampled reports whether the trace that r belongs to is recorded: whether the
+// lowest bit of its traceparent's last hexadecimal digit is set.
+func (r *Request) sampled() bool {
+	const length = len("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")
+	return len(r.Traceparent) == length && strings.IndexByte("13579bdf", r.Traceparent[length-1]) >= 0
 }
 
 // ConvoID returns the conversation that r is about.
@@ -95,8 +103,9 @@ var (
 	ErrBusy = errors.New("node busy")
 	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("client closed")
-
-	errUnsupported = errors.New("the version of the node does not support this request")
+	// ErrUnsupported accompanies ErrUnreachable if the other node runs a version that does not
+	// support all of the request. Repeating the call does not help.
+	ErrUnsupported = errors.New("the version of the node does not support this request")
 )
 
 // Handler serves the requests of other nodes. Its methods are called concurrently.
@@ -107,6 +116,6 @@ type Handler interface {
 	Serve(ctx context.Context, r Request) Response
 	// TryEpoch answers an epoch query from memory. If ok is false, Serve handles the query. Queries
 	// that belong to a sampled trace always go to Serve. TryEpoch must not block, because the next
-	// request of the connection is read after it returns.
+	// request of the stream is read after it returns.
 	TryEpoch(convo, caller string) (r Response, ok bool)
 }

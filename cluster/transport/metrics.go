@@ -42,7 +42,7 @@ func outcomeOf(s Status, err error) int {
 		return int(s - Served)
 	case errors.Is(err, ErrBusy):
 		return int(statusBusy - Served)
-	case errors.Is(err, errUnsupported):
+	case errors.Is(err, ErrUnsupported):
 		return int(statusUnsupported - Served)
 	case errors.Is(err, persistence.ErrOutcomeUnknown):
 		return outcomeLost

@@ -2,9 +2,12 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,49 +17,54 @@ const (
 	dialTimeout = time.Second // includes the handshake
 	minBackoff  = 50 * time.Millisecond
 	maxBackoff  = time.Second
-	// maxAttempts is how many connections a request may try. It moves on to the next one only if it
+	// maxAttempts is how many streams a request may try. It moves on to the next one only if it
 	// was never written.
 	maxAttempts = 3
 )
 
-// peer is another node as a client sees it: a connection that is opened on demand, with backoff
+// peer is another node as a client sees it: a stream that is opened on demand, with backoff
 // after failed attempts.
 type peer struct {
 	client *Client
 	target
 	metrics *peerMetrics
 	calls   atomic.Int64 // in progress
-	bytes   atomic.Int64 // of their requests
+	// smallBytes and largeBytes are the sizes of their requests.
+	smallBytes, largeBytes atomic.Int64
 
 	mu      sync.Mutex
-	conn    *conn // for new calls; may be nil
-	dialing *dial // the attempt in progress, or nil
+	stream  *stream // for new calls; may be nil
+	dialing *dial   // the attempt in progress, or nil
 	backoff time.Duration
 	retryAt time.Time
 	failure error // of the last dial, until retryAt
 }
 
-// dial is an attempt to connect. conn and err are set when done is closed.
+// dial is an attempt to connect. stream and err are set when done is closed.
 type dial struct {
-	done chan struct{}
-	conn *conn
-	err  error
+	done   chan struct{}
+	stream *stream
+	err    error
 }
 
-// call sends r over the connection and waits for the response. size is the
+// call sends r to the node and waits for the response. size is the
 // approximate size of the request in bytes.
 func (p *peer) call(ctx context.Context, r *Request, size int64) (Response, error) {
-	calls, bytes := p.calls.Add(1), p.bytes.Add(size)
+	total := &p.smallBytes
+	if size > largeRequest {
+		total = &p.largeBytes
+	}
+	calls, bytes := p.calls.Add(1), total.Add(size)
 	defer func() {
 		p.calls.Add(-1)
-		p.bytes.Add(-size)
+		total.Add(-size)
 	}()
-	if calls > p.client.maxCalls || calls > 1 && bytes > p.client.maxBytes {
+	if calls > p.client.maxCalls || bytes > size && bytes > p.client.maxBytes {
 		return Response{}, fmt.Errorf("%w: %d calls with %d bytes in progress", ErrBusy, calls-1, bytes-size)
 	}
 	err := errNotSent
 	for attempt := 0; attempt < maxAttempts && errors.Is(err, errNotSent); attempt++ {
-		var c *conn
+		var c *stream
 		if c, err = p.connect(ctx); err != nil {
 			return Response{}, notReceived(err)
 		}
@@ -68,14 +76,14 @@ func (p *peer) call(ctx context.Context, r *Request, size int64) (Response, erro
 	return Response{}, err
 }
 
-// connect returns the connection, opening it if there is none. It fails immediately during the
+// connect returns the stream, opening it if there is none. It fails immediately during the
 // backoff after a failed attempt.
-func (p *peer) connect(ctx context.Context) (*conn, error) {
+func (p *peer) connect(ctx context.Context) (*stream, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 	p.mu.Lock()
-	c, d := p.conn, p.dialing
+	c, d := p.stream, p.dialing
 	if c == nil && d == nil {
 		if time.Now().Before(p.retryAt) {
 			defer p.mu.Unlock()
@@ -91,7 +99,7 @@ func (p *peer) connect(ctx context.Context) (*conn, error) {
 	}
 	select {
 	case <-d.done:
-		return d.conn, d.err
+		return d.stream, d.err
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -101,16 +109,16 @@ func (p *peer) dial(d *dial) {
 	defer close(d.done)
 	ctx, cancel := context.WithTimeout(p.client.ctx, dialTimeout)
 	defer cancel()
-	d.conn, d.err = p.open(ctx)
+	d.stream, d.err = p.open(ctx)
 	p.metrics.connected(d.err)
 	log := p.client.log.With("peer", p.node, "address", p.address)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.dialing = nil
 	if d.err == nil {
-		p.conn, p.backoff = d.conn, 0
-		p.client.goroutines.Go(d.conn.run)
-		log.Info("connected to node", "large", p.large)
+		p.stream, p.backoff = d.stream, 0
+		p.client.goroutines.Go(d.stream.run)
+		log.Info("connected to node")
 		return
 	}
 	if p.backoff == 0 {
@@ -120,46 +128,54 @@ func (p *peer) dial(d *dial) {
 	p.failure, p.retryAt = d.err, time.Now().Add(p.backoff/2+rand.N(p.backoff/2))
 }
 
-// open connects and waits until the server is ready.
-func (p *peer) open(ctx context.Context) (*conn, error) {
+// handshake connects to the node and verifies its name.
+func (p *peer) handshake(ctx context.Context) (*tls.Conn, error) {
 	raw, err := p.client.cfg.Dial(ctx, "tcp", p.address)
 	if err != nil {
 		return nil, err
 	}
-	t, err := p.client.cfg.Credentials.Handshake(ctx, raw, p.node, Protocol)
+	return p.client.cfg.Credentials.Handshake(ctx, raw, p.node, Protocol)
+}
+
+// newPost returns a request to the node. size is -1 for a body of unknown length.
+func (p *peer) newPost(ctx context.Context, path, contentType string, body io.Reader, size int) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+serverName+path, body)
 	if err != nil {
 		return nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // interrupts the read below
-	frames := newFrameReader(t)
-	kind, _, size, err := frames.header()
-	if err == nil {
-		err = frames.skip(size)
-	}
-	switch {
-	case !stop():
-		return nil, context.Cause(ctx)
-	case err == nil && kind == frameReady:
-		return newConn(p, t, frames), nil
-	case err == nil:
-		err = fmt.Errorf("%w: frame of kind %d", errMalformed, kind)
-	}
-	_ = raw.Close()
-	return nil, fmt.Errorf("connection refused by the node: %w", err)
+	req.ContentLength = int64(size)
+	req.Header.Set("Content-Type", contentType)
+	return req, nil
 }
 
-// drop makes new calls use a connection other than c.
-func (p *peer) drop(c *conn) {
+// errRefused means that the node has refused an HTTP request without acting on its body.
+var errRefused = errors.New("refused by the node")
+
+func checkStatus(resp *http.Response) error {
+	switch resp.StatusCode {
+	case http.StatusOK:
+		return nil
+	case http.StatusNotFound: // the node has only the admin API
+		return fmt.Errorf("%w: %w", errRefused, ErrUnsupported)
+	case http.StatusServiceUnavailable, http.StatusBadRequest:
+		return fmt.Errorf("%w: %s", errRefused, resp.Status)
+	default:
+		return fmt.Errorf("unexpected response: %s", resp.Status)
+	}
+}
+
+// drop makes new calls use a stream other than c.
+func (p *peer) drop(c *stream) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.conn == c {
-		p.conn = nil
+	if p.stream == c {
+		p.stream = nil
 	}
 }
 
-// unused reports whether the peer has neither calls nor a connection.
+// unused reports whether the peer has neither calls nor a stream.
 func (p *peer) unused() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.calls.Load() == 0 && p.conn == nil && p.dialing == nil
+	return p.calls.Load() == 0 && p.stream == nil && p.dialing == nil
 }

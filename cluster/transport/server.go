@@ -33,9 +33,10 @@ type ServerConfig struct {
 
 // Server serves the requests of other nodes. Its methods are safe for concurrent use.
 type Server struct {
-	cfg     ServerConfig
-	log     *slog.Logger
-	metrics *serverMetrics
+	cfg      ServerConfig
+	log      *slog.Logger
+	metrics  *serverMetrics
+	features features // announced to clients
 
 	maxConns int   // of all clients together
 	maxBytes int64 // of the requests in progress of all clients together
@@ -43,11 +44,11 @@ type Server struct {
 
 	ctx     context.Context // canceled when Stop aborts the requests in progress
 	cancel  context.CancelCauseFunc
-	serving sync.WaitGroup // connections
+	serving sync.WaitGroup // streams and large requests
 
 	mu       sync.Mutex
 	stopping bool
-	conns    map[*serverConn]struct{}
+	conns    map[*serverStream]struct{}
 }
 
 var errStopping = errors.New("node is stopping")
@@ -56,18 +57,51 @@ var errStopping = errors.New("node is stopping")
 func NewServer(cfg ServerConfig) *Server {
 	s := &Server{
 		cfg: cfg, log: cfg.Logger.With("component", "peer"), metrics: newServerMetrics(cfg.Registerer),
-		maxConns: 8192, maxBytes: 256 << 20, conns: map[*serverConn]struct{}{},
+		features: supported, maxConns: 8192, maxBytes: 256 << 20, conns: map[*serverStream]struct{}{},
 	}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s
 }
 
-// Attach configures h to pass connections from other nodes to s. h must use the TLS configuration
-// from [Credentials.ServerConfig]. Call Attach before h starts serving.
-func (s *Server) Attach(h *http.Server) {
-	h.TLSConfig.NextProtos = []string{Protocol, "http/1.1"}
-	h.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){
-		Protocol: func(_ *http.Server, t *tls.Conn, _ http.Handler) { s.serve(t) },
+// legacyProtocol is the ALPN protocol of release 21f0b9e. Its connections complete the handshake and
+// are then closed, so that they are not mistaken for those of a client with a wrong secret.
+const legacyProtocol = "catbird/1"
+
+// connKey is the context key of a request's connection.
+type connKey struct{}
+
+// Attach configures h for calls from other nodes. It returns the handler that h must use, which
+// passes all other requests to rest. h must use the TLS configuration from
+// [Credentials.ServerConfig]. Call Attach before h starts serving.
+func (s *Server) Attach(h *http.Server, rest http.Handler) http.Handler {
+	h.TLSConfig.NextProtos = []string{Protocol, legacyProtocol}
+	h.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){} // no HTTP/2
+	s.watchConnections(h)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch post := r.Method == http.MethodPost; {
+		case post && r.URL.Path == streamPath:
+			s.serveStream(w, r)
+		case post && r.URL.Path == callPath:
+			s.serveLarge(w, r)
+		default:
+			rest.ServeHTTP(w, r)
+		}
+	})
+}
+
+// abort closes the connection of r, which interrupts its reads and writes.
+func abort(r *http.Request) {
+	_ = r.Context().Value(connKey{}).(*tls.Conn).NetConn().Close() // it may be closed already
+}
+
+// watchConnections makes the connections of h available to abort and checkHandshake.
+func (s *Server) watchConnections(h *http.Server) {
+	base := h.ConnContext
+	h.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
+		if base != nil {
+			ctx = base(ctx, c)
+		}
+		return context.WithValue(ctx, connKey{}, c)
 	}
 	next := h.ConnState
 	h.ConnState = func(c net.Conn, state http.ConnState) {
@@ -94,12 +128,14 @@ func (s *Server) checkHandshake(t *tls.Conn) {
 	s.log.Warn("refused a connection to the internal port", "remote", t.RemoteAddr(), "error", err)
 }
 
-// serve serves the connection of another node until it ends.
-func (s *Server) serve(t *tls.Conn) {
-	c := newServerConn(s, t)
+// serveStream serves a request to streamPath until the client closes it.
+func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) {
+	c := newServerStream(s, w, r)
+	defer c.cancel(nil)
 	if reason := s.admit(c); reason != "" {
 		s.metrics.refused[reason].Inc()
-		return // without frameReady, the client treats the connection as refused
+		http.Error(w, reason, http.StatusServiceUnavailable)
+		return
 	}
 	c.run()
 	s.mu.Lock()
@@ -110,7 +146,7 @@ func (s *Server) serve(t *tls.Conn) {
 }
 
 // admit registers c, or returns the reason to refuse it.
-func (s *Server) admit(c *serverConn) (refused string) {
+func (s *Server) admit(c *serverStream) (refused string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -125,7 +161,19 @@ func (s *Server) admit(c *serverConn) (refused string) {
 	return ""
 }
 
-// Stop refuses new connections and makes clients close the existing ones. Requests that were
+// admitLarge counts a large request in serving. While the server is stopping, only clients that
+// still have a stream send such requests.
+func (s *Server) admitLarge() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stopping && len(s.conns) == 0 {
+		return false
+	}
+	s.serving.Add(1)
+	return true
+}
+
+// Stop refuses new streams and makes clients close the existing ones. Requests that were
 // already sent are served until ctx is done, and aborted after that. Stop returns when all
 // goroutines have exited, and may be called twice. If it aborts a request, it returns the error of
 // ctx.
@@ -133,7 +181,7 @@ func (s *Server) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopping = true
 	for c := range s.conns {
-		c.send(frameGoAway, 0)
+		c.send(itemGoAway, 0)
 	}
 	s.mu.Unlock()
 	err := ctxwait.Group(ctx, &s.serving)
@@ -159,6 +207,8 @@ func (s *Server) release(n int) { s.bytes.Add(-int64(n)) }
 
 // handle calls the handler. If the handler panics, only this request fails.
 func (s *Server) handle(ctx context.Context, r *Request) (resp Response) {
+	s.metrics.inFlight.Inc()
+	defer s.metrics.inFlight.Dec()
 	defer func() {
 		if p := recover(); p != nil {
 			s.log.Error("handler panicked", "convo", r.ConvoID(), "request_id", r.RequestID, "panic", p, "stack", string(debug.Stack()))

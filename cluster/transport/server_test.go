@@ -7,6 +7,7 @@ import (
 	"io"
 	"reflect"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -212,113 +213,69 @@ func TestConnectionsAreBounded(t *testing.T) {
 	}
 }
 
-// rawConn is a client's end of a connection for tests that write frames themselves.
-type rawConn struct {
-	t testing.TB
-	*conn
-}
-
-func openConn(t *testing.T, n *testNode) rawConn {
+// openStream opens a stream to which the test writes items itself.
+func openStream(t *testing.T, n *testNode) *stream {
 	t.Helper()
-	p := &peer{client: newTestClient(t, nil), target: target{node: "b", address: n.address}}
-	c, err := p.open(testContext(t))
+	c := newTestClient(t, nil)
+	p := &peer{client: c, target: target{node: "b", address: n.address}, metrics: c.metrics.of("b")}
+	s, err := p.open(testContext(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = c.conn.Close() }) // the test may have closed it
-	return rawConn{t, c}
+	t.Cleanup(func() { s.closeWithError(errUnneeded) })
+	return s
 }
 
-// write writes one frame for each body, with ids from 1 on.
-func (c rawConn) write(kind frameKind, bodies ...any) {
-	c.t.Helper()
-	var batch bytes.Buffer
+// write writes one item for each body, with ids from 1 on.
+func write(t *testing.T, s *stream, kind itemKind, bodies ...any) {
+	t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for i, body := range bodies {
-		if err := c.appendLocked(kind, uint64(i+1), body); err != nil {
-			c.t.Fatal(err)
-		}
-	}
-	c.take(&batch)
-	if err := c.frameWriter.write(batch.Bytes()); err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-func (c rawConn) next() (frameKind, uint64, []byte, error) {
-	kind, id, size, err := c.frames.header()
-	if err != nil {
-		return 0, 0, nil, err
-	}
-	body, err := c.frames.read(size)
-	return kind, id, body, err
-}
-
-// A later version may send frames, fields and commands that this one does not support.
-func TestUnknownFramesFieldsAndCommands(t *testing.T) {
-	n := startNode(t, &fakeHandler{}, nil)
-	c := openConn(t, n)
-	type fields map[int]any
-	c.write(99, fields{1: "an unknown frame"}, make([]byte, 3*recordSize))
-	c.write(frameRequest,
-		fields{1: "00aa", 2: "did:plc:alice", 99: "an unknown field"},
-		fields{1: "00aa", 2: "did:plc:alice", 9: fields{1: "id", 99: fields{1: "an unknown command"}}},
-	)
-	want := map[uint64]Status{1: Served, 2: statusUnsupported}
-	for range len(want) { // in any order
-		kind, got, body, err := c.next()
-		if err != nil || kind != frameResponse {
-			t.Fatalf("got frame %d, %v", kind, err)
-		}
-		if r, err := decodeResponse(body); err != nil || r.Status != want[got] {
-			t.Errorf("request %d: got %+v, %v; want %s", got, r, err, want[got])
-		}
-		delete(want, got)
-	}
-	if left := n.server.bytes.Load(); left != 0 {
-		t.Errorf("%d bytes stay reserved, want 0", left)
-	}
-}
-
-func TestMalformedFramesEndTheConnection(t *testing.T) {
-	n := startNode(t, &fakeHandler{}, nil)
-	for name, write := range map[string]func(c rawConn) error{
-		"no request": func(c rawConn) error {
-			c.write(frameRequest, "text")
-			return nil
-		},
-		"oversized frame": func(c rawConn) error {
-			_, err := c.conn.conn.Write(bytes.Repeat([]byte{0xff}, headerSize))
-			return err
-		},
-	} {
-		c := openConn(t, n)
-		if err := write(c); err != nil {
+		if err := s.appendLocked(kind, uint64(i+1), body); err != nil {
 			t.Fatal(err)
 		}
-		if kind, _, _, err := c.next(); err == nil {
-			t.Errorf("%s: got frame %d", name, kind)
-		}
 	}
-	n.kill()
-	if left := n.server.bytes.Load(); left != 0 {
-		t.Errorf("%d bytes stay reserved, want 0", left)
+	notify(s.wake)
+}
+
+func TestMalformedItemsEndTheStream(t *testing.T) {
+	n := startNode(t, &fakeHandler{}, nil)
+	for name, data := range map[string][]byte{
+		"not CBOR":    {0xff},
+		"not an item": {0x01},
+		"oversized":   append([]byte{0x5a, 0x10, 0, 0, 0}, make([]byte, 4*maxItem)...),
+	} {
+		s := openStream(t, n)
+		s.mu.Lock()
+		s.out.Write(data)
+		s.mu.Unlock()
+		notify(s.wake)
+		if item, err := s.items.next(); err == nil {
+			t.Errorf("%s: got an item of kind %d", name, item.Kind)
+		}
 	}
 }
 
 func TestLargeRequestThatNeverArrives(t *testing.T) {
 	n := startNode(t, &fakeHandler{}, nil)
-	c := openConn(t, n)
-	if err := c.appendLocked(frameRequest, 1, newRequestMessage(new(newSendRequest("1", 1<<20)), 0)); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.frameWriter.write(c.out.Bytes()[:1<<19]); err != nil {
+	body, w := io.Pipe()
+	s, failed := openStream(t, n), make(chan error)
+	go func() {
+		_, err := s.post(testContext(t), body, 1<<20)
+		failed <- err
+	}()
+	if _, err := w.Write(make([]byte, 1<<19)); err != nil {
 		t.Fatal(err)
 	}
 	for n.server.bytes.Load() == 0 { // until the node has begun to read it
 		runtime.Gosched()
 	}
-	_ = c.conn.conn.Close()
-	n.kill() // waits for the connection's end
+	_ = w.Close()
+	if err := <-failed; err == nil {
+		t.Error("half of a request was answered")
+	}
+	n.kill() // waits for the request's end
 	if left := n.server.bytes.Load(); left != 0 {
 		t.Errorf("%d bytes stay reserved, want 0", left)
 	}
@@ -326,20 +283,13 @@ func TestLargeRequestThatNeverArrives(t *testing.T) {
 
 // The node stops reading from a client that does not read its responses.
 func TestClientThatDoesNotRead(t *testing.T) {
-	var served atomic.Int64
 	n := startNode(t, &fakeHandler{tryEpoch: func(string, string) (Response, bool) {
-		served.Add(1)
 		return Response{Status: Served, Accepted: []string{string(make([]byte, 100_000))}}, true
 	}}, nil)
-	c := openConn(t, n)
-	go func() {
-		for range 1000 {
-			_ = c.appendLocked(frameRequest, 1, newRequestMessage(new(newEpochRequest("1")), 0)) // this message always encodes
-		}
-		_ = c.frameWriter.write(c.out.Bytes()) // fails when the test ends
-	}()
+	c := openStream(t, n)
+	write(t, c, itemRequest, slices.Repeat([]any{newRequestMessage(new(newEpochRequest("1")), 0)}, 1000)...)
 	// The node continues only as fast as its responses are read.
-	if _, err := io.CopyN(io.Discard, c.conn.conn, 1_000_000); err != nil {
+	if _, err := io.CopyN(io.Discard, c.items.body, 1_000_000); err != nil {
 		t.Fatal(err)
 	}
 	n.server.mu.Lock()
@@ -408,10 +358,8 @@ func FuzzDecode(f *testing.F) {
 		f.Add(b.Bytes())
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		var m requestMessage
-		if decoding.Unmarshal(body, &m) == nil {
-			r := m.request()
-			_ = r.ConvoID()
+		if r, _, err := decodeRequest(body); err == nil && r.Change != nil && r.Change.Command == nil {
+			t.Errorf("decoded %+v", r)
 		}
 		if r, err := decodeResponse(body); err == nil && (r.Status < Served || r.Status == Refused && r.Refusal == nil) {
 			t.Errorf("decoded %+v", r)

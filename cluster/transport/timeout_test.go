@@ -160,9 +160,11 @@ func TestSlowNetworkKeepsTheConnection(t *testing.T) {
 		if err := call(newSendRequest("2", 1<<20)); err != nil {
 			t.Errorf("got %v, want no error", err)
 		}
-		if dials, _ := network.state(); dials != 1 {
-			t.Errorf("%d connections, want 1", dials)
+		if dials, _ := network.state(); dials != 2 {
+			t.Errorf("%d connections, want the stream and one more", dials)
 		}
+		network.set(func(n *pipeNetwork) { n.pause = 0 })
+		time.Sleep(time.Second) // until the last ping has been written
 	})
 }
 
@@ -232,12 +234,12 @@ func TestSilentClientIsDisconnected(t *testing.T) {
 			t.Fatal(err)
 		}
 		start := time.Now()
-		if _, _, _, err := conn.frames.header(); err == nil {
-			t.Error("got a frame")
+		if _, err := conn.items.next(); err == nil {
+			t.Error("got an item")
 		}
 		if took := time.Since(start); took != readTimeout {
 			t.Errorf("cut off after %v, want %v", took, readTimeout)
 		}
-		_ = conn.conn.Close()
+		conn.closeWithError(errUnneeded)
 	})
 }

@@ -3,6 +3,8 @@
    Node 1 owns the conversation, and both nodes have requests for it all the time. Node 0 requests the release through the database (table
    catbird_wants). claim.pml covers that they never serve the conversation from memory at the same time.
 
+   Node 0 may make the request at any moment. This includes an owner that does not support a request, which is asked without delay.
+
    Property: requests to both nodes are served infinitely often. Each M_* macro removes a safeguard.
 
    The reply to a query for release requests can be lost once, and the request with it. The minute for which both nodes serve the conversation

@@ -47,7 +47,7 @@ func TestInternalPortRequiresACertificate(t *testing.T) {
 		"another cluster's":         nodeCredentials(t, otherSecret).ServerConfig().Certificates,
 		"of nodes without a secret": nodeCredentials(t, "").ServerConfig().Certificates,
 	} {
-		for _, protocol := range []string{"http/1.1", transport.Protocol} {
+		for _, protocol := range []string{transport.Protocol, "catbird/1"} {
 			c := tls.Client(dial(t, n.InternalAddr()), &tls.Config{
 				InsecureSkipVerify: true, Certificates: certificates, NextProtos: []string{protocol},
 			})
