@@ -12,6 +12,9 @@ const UPLOAD_BYTES_PER_MS = 20
 const MAX_RESPONSE_BYTES = 64 << 20
 // How long a proxy must keep refusing the size of a request before that counts as its setting, not as a fault.
 const TOO_LARGE_PATIENCE_MS = 30_000
+// Names the node that owns a conversation. A load balancer sends a request that repeats it to that node.
+const OWNER_HEADER = 'catbird-owner'
+export const MAX_OWNERS = 1000
 
 /** The errors with which Catbird refuses a request for good, by status. Any other response may come from a proxy. */
 export const REFUSALS: Record<number, string[] | undefined> = {
@@ -82,6 +85,8 @@ export class ResponseError extends CatbirdError {
 export class Http {
   /** When a proxy first and last refused a request for its size, and the length of the smallest such request. */
   #tooLarge?: { first: number; last: number; length: number }
+  /** The owners of conversations by id, least recently used first. */
+  readonly #owners = new Map<string, string>()
 
   constructor(
     private readonly options: Pick<AccountOptions, 'service' | 'fetch'>,
@@ -102,13 +107,21 @@ export class Http {
         for (const value of [values ?? []].flat()) url.searchParams.append(name, `${value as string | number}`)
       }
     }
+    const { convoId, groupId } = input as { convoId?: string; groupId?: string }
+    const convo = convoId ?? groupId
+    const owner = convo && this.#owners.get(convo)
+    if (owner && (body || method === 'getEpoch')) headers.set(OWNER_HEADER, owner)
     const { response, json } = await this.#exchange(url, {
       headers,
       cache: 'no-store',
       ...(body && { method: 'POST', body }),
       // Unless both are set, fetch keeps a copy of the body for a redirect or a login prompt.
       ...(body instanceof Uint8Array && { redirect: 'error', window: null }),
+    }).catch((error: unknown) => {
+      this.#setOwner(convo, null)
+      throw error
     })
+    this.#setOwner(convo, response.headers.get(OWNER_HEADER))
     const length = body?.length ?? 0
     if (!response.ok) throw this.#toError(response, json, length)
     const field = RESULT_FIELDS[method]
@@ -117,6 +130,15 @@ export class Http {
     if (!isResult) throw new Error(`the response to ${method} is not from Catbird`)
     if (this.#tooLarge && length >= this.#tooLarge.length) this.#tooLarge = undefined
     return json as T
+  }
+
+  /** Records the owner that the latest response named. Without a valid name, as after a failure, it forgets the owner. */
+  #setOwner(convo: string | undefined, name: string | null): void {
+    if (!convo) return
+    this.#owners.delete(convo)
+    if (name && /^[!-~]{1,63}$/.test(name)) this.#owners.set(convo, name)
+    const [oldest] = this.#owners.keys()
+    if (oldest && this.#owners.size > MAX_OWNERS) this.#owners.delete(oldest)
   }
 
   // A proxy's limit on size would otherwise block the queue behind the request for ever.
