@@ -3,9 +3,7 @@ package conversation
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -72,31 +70,6 @@ func (r *Request) BodyDigest() []byte {
 		return DigestOf(r.Command)
 	}
 	return r.Digest
-}
-
-// DigestOf returns the digest of a decoded request: a command or a [CreateConvo]. It does
-// not depend on how the client formatted the JSON. Fields of type []byte, which may be
-// large, are hashed without encoding them. Fields that are added later have the tag
-// digest:"omitempty", so that a retry still has the same digest after an upgrade.
-func DigestOf(v any) []byte {
-	h := sha256.New()
-	encoder := json.NewEncoder(h)
-	fields := reflect.ValueOf(v)
-	for i := range fields.NumField() {
-		if fields.Field(i).IsZero() && fields.Type().Field(i).Tag.Get("digest") == "omitempty" {
-			continue
-		}
-		field := fields.Field(i).Interface()
-		b, isBytes := field.([]byte)
-		if isBytes {
-			field = [2]any{b != nil, len(b)}
-		}
-		if err := encoder.Encode(field); err != nil {
-			panic("conversation: encoding a command: " + err.Error()) // impossible for these structs
-		}
-		h.Write(b) // never fails
-	}
-	return h.Sum(nil)
 }
 
 // AddMembers adds members to a conversation. An MLS group requires a commit.

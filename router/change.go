@@ -27,6 +27,7 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 		// of the key is needed.
 		err = checkKey(key)
 		change = &conversation.Request{ID: conversation.KeyedID(convo, r.caller, key, rt.now()), Convo: convo, Caller: r.caller, Key: key}
+		change.Retry = rt.config.MessageRecords != nil && rt.config.MessageRecords()
 	} else {
 		change, err = r.newChange(convo, key, command)
 	}
@@ -35,6 +36,10 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 	}
 	change.Command = command
 	result, err := rt.config.Dispatcher.Execute(r.ctx, change)
+	if conversation.CodeOf(err) == conversation.IdempotencyConflict {
+		prior, err := rt.replayFirstRelease(r, change, command.Op(), command, err)
+		return prior.Result, err
+	}
 	var apiError *conversation.Error
 	if errors.As(err, &apiError) && apiError.Code == conversation.EpochMismatch {
 		r.missed = rt.missedCommits(r, convo, apiError)

@@ -44,6 +44,16 @@ func (rt *Router) createConvo(r *request, in *createConvoInput) (json.RawMessage
 	if err != nil {
 		return nil, err
 	}
+	response, err := rt.create(r, change, creation)
+	if err != nil {
+		prior, err := rt.replayFirstRelease(r, change, conversation.OpCreate, creation, err)
+		return prior.Response, err
+	}
+	return response, nil
+}
+
+// create stores a valid conversation and returns the response.
+func (rt *Router) create(r *request, change *conversation.Request, creation conversation.CreateConvo) (json.RawMessage, error) {
 	env := conversation.Env{Now: rt.now(), Policy: rt.config.Policy}
 	state, batch, err := creation.Create(env, change)
 	if err != nil { // the policy may have changed since the first attempt
@@ -51,7 +61,7 @@ func (rt *Router) createConvo(r *request, in *createConvoInput) (json.RawMessage
 		return prior.Response, err
 	}
 	var view bytes.Buffer
-	if err := encode(&view, viewCreation(convo, creation, state, env)); err != nil {
+	if err := encode(&view, viewCreation(change.Convo, creation, state, env)); err != nil {
 		return nil, err
 	}
 	response, _, err := rt.config.Store.Create(r.ctx, persistence.CreateRequest{

@@ -98,6 +98,7 @@ func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) err
 		}
 		if !expires.After(now) { // a retry may arrive after the expiration
 			_, err := rt.priorResult(r, change, conversation.OpPublishKeyPackage, conversation.NewError(conversation.InvalidRequest, "expires: must be in the future"))
+			_, err = rt.replayFirstRelease(r, change, conversation.OpPublishKeyPackage, body, err)
 			return err
 		}
 		if k.LastResort && slices.ContainsFunc(p.Packages, func(o persistence.KeyPackage) bool { return o.LastResort && o.CipherSuite == k.CipherSuite }) {
@@ -109,6 +110,7 @@ func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) err
 		})
 	}
 	_, err = rt.config.Store.PublishKeyPackages(r.ctx, p)
+	_, err = rt.replayFirstRelease(r, change, conversation.OpPublishKeyPackage, body, err)
 	return err
 }
 

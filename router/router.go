@@ -98,6 +98,9 @@ type Config struct {
 	// OwnerName returns the name of the node that probably owns a conversation, for [HeaderOwner].
 	// It must not block. If it is nil or returns "", responses name no owner.
 	OwnerName func(convo string) string
+	// MessageRecords reports whether the store may contain idempotency records of messages. If so,
+	// each message with a key is looked up before it is stored. Nil means never.
+	MessageRecords func() bool
 
 	TracerProvider trace.TracerProvider  // creates one span per request; nil: no tracing
 	Clock          func() time.Time      // nil: time.Now

@@ -58,6 +58,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies,
 		Draining:       func() bool { return s.State() >= Leaving },
 		OwnerName:      s.cluster.Dispatcher.OwnerName,
+		MessageRecords: func() bool { return !s.noMessageRecords.Load() },
 		TracerProvider: s.traces.Provider(),
 		Logger:         log, Registerer: s.registry,
 	})

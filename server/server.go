@@ -65,6 +65,8 @@ type Server struct {
 	clients  *listener
 	internal *listener
 
+	noMessageRecords atomic.Bool // see awaitNoMessageRecords
+
 	hooks         *shutdown.Hooks
 	state         atomic.Int32
 	databaseReady atomic.Bool   // the schema has been migrated

@@ -70,6 +70,7 @@ func (s *Server) start(ctx context.Context) error {
 			}
 			return
 		}
+		background.Go(func() { s.awaitNoMessageRecords(run) })
 		s.cleaner.run(run)
 	})
 	return nil

@@ -19,6 +19,8 @@ type Store interface {
 	persistence.Store
 	// Prepare migrates the database. After an error it may be called again.
 	Prepare(ctx context.Context) error
+	// HasMessageRecords reports whether the idempotency key of any message has a record.
+	HasMessageRecords(ctx context.Context) (bool, error)
 }
 
 var (

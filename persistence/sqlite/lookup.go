@@ -87,3 +87,14 @@ func scanPriorResult(r row) (*conversation.PriorResult, error) {
 	e.Result.At = fromMicros(at)
 	return &e, nil
 }
+
+// HasMessageRecords reports whether the idempotency key of any message has a record. It may read
+// all records.
+func (s *Store) HasMessageRecords(ctx context.Context) (found bool, err error) {
+	err = s.snapshot(ctx, "look for records of messages", func(c *conn) (err error) {
+		var id string
+		found, err = c.row(`SELECT id FROM catbird_requests WHERE endpoint = ?1 AND key IS NOT NULL LIMIT 1`, string(conversation.OpSend)).found(&id)
+		return err
+	})
+	return found, err
+}
