@@ -18,7 +18,8 @@ RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache
     version="${VERSION:-$(sh tools/version.sh partial)}" && test -n "$version" && \
     GOOS=${TARGETOS} GOARCH=${TARGETARCH} go build -trimpath -buildvcs=false \
     -ldflags "-s -w -X catbird/server/telemetry.version=$version" \
-    -o /rootfs/usr/local/bin/ ./cmd/catbird-server ./cmd/catbirdctl
+    -o /rootfs/usr/local/bin/ ./cmd/catbird-server ./cmd/catbirdctl && \
+    ln -s catbirdctl /rootfs/usr/local/bin/catbird-load
 
 # The binaries need CA certificates, a user, and DATA_DIR for the embedded database.
 RUN mkdir -p /rootfs/etc/ssl/certs /rootfs/data \

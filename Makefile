@@ -34,9 +34,10 @@ help: ## List all targets
 run: build ## Run a cluster in one process and show what clients notice when nodes fail
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo && exec $(BIN)/demo
 
-build: ## Build catbird-server and catbirdctl into bin/
+build: ## Build catbird-server, catbirdctl and catbird-load into bin/
 	@mkdir -p $(BIN)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
+	ln -sf catbirdctl $(BIN)/catbird-load
 
 # With -short, tests skip repetitions and rare combinations of faults.
 test: export GOGC = 400

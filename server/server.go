@@ -157,6 +157,9 @@ func (s *Server) Addr() string { return s.clients.addr() }
 // InternalAddr returns the address of the internal port, or "" before Start.
 func (s *Server) InternalAddr() string { return s.internal.addr() }
 
+// GossipAddr returns the address at which other nodes join this one, once it is ready.
+func (s *Server) GossipAddr() string { return s.cluster.Members.View().Self().GossipAddress }
+
 // Ready returns a channel that is closed when the node first becomes ready.
 func (s *Server) Ready() <-chan struct{} { return s.ready }
 

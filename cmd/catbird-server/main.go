@@ -27,6 +27,7 @@ const (
 
 type cli struct {
 	Serve   serveCmd         `cmd:"" default:"withargs" help:"Run a node. This is the default command."`
+	Dev     devCmd           `cmd:"" help:"Run a development server: development tokens, actors, temporary data, and CORS for localhost."`
 	Migrate migrateCmd       `cmd:"" help:"Migrate the database, and exit."`
 	Print   versionCmd       `cmd:"" name:"version" help:"Print the version."`
 	Version kong.VersionFlag `name:"version" help:"Print the version."`

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"runtime/debug"
@@ -40,7 +41,15 @@ type loadCmd struct {
 	HTML      string `name:"html" placeholder:"FILE" help:"Also write the report as an HTML page with plots."`
 	Events    string `name:"events" placeholder:"FILE" help:"Events to mark in the plots: JSON lines {\"time\":…,\"text\":…}. The file may grow during the load."`
 	Quiet     bool   `name:"quiet" short:"q" help:"Do not show progress."`
+
+	jsonCopy io.Writer // if not nil, it also receives the report, as JSON
 }
+
+// loadError reports that a load with valid flags could not run.
+type loadError struct{ error }
+
+// Unwrap returns the cause.
+func (e loadError) Unwrap() error { return e.error }
 
 // loadFlags maps the fields of workload.Config to their flags.
 var loadFlags = map[string]string{
@@ -74,7 +83,7 @@ func (c *loadCmd) Run(ctx context.Context, t *tool) (err error) {
 	report, err := engine.Run(context.WithoutCancel(ctx))
 	progress.clear()
 	if err != nil {
-		return err
+		return loadError{err}
 	}
 	report.Tool = telemetry.Version()
 	write := report.Write
@@ -83,6 +92,11 @@ func (c *loadCmd) Run(ctx context.Context, t *tool) (err error) {
 	}
 	if err := write(t.out); err != nil {
 		return err
+	}
+	if c.jsonCopy != nil {
+		if err := report.WriteJSON(c.jsonCopy); err != nil {
+			return err
+		}
 	}
 	if page != nil {
 		if err := report.WriteHTML(page); err != nil {

@@ -13,6 +13,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -81,7 +82,11 @@ type tool struct {
 }
 
 func main() {
-	os.Exit(run(os.Args[1:], streams{out: os.Stdout, err: os.Stderr, tty: "/dev/tty"}, os.Exit))
+	command := run
+	if filepath.Base(os.Args[0]) == loadAlias {
+		command = runLoadAlias
+	}
+	os.Exit(command(os.Args[1:], streams{out: os.Stdout, err: os.Stderr, tty: "/dev/tty"}, os.Exit))
 }
 
 // run runs the command in args and returns the exit code. It calls exit after --help.

@@ -97,7 +97,7 @@ func (c *Config) validateServer() error {
 		return fmt.Errorf("PUBLIC_URL: %q is not an origin such as https://chat.example.org", u)
 	}
 	for _, origin := range s.CORSOrigins {
-		if origin != "*" && !isOrigin(origin) {
+		if origin != "*" && !isOrigin(strings.TrimSuffix(origin, ":*")) { // :* stands for any port
 			return fmt.Errorf("CORS_ORIGINS: %q is neither * nor an origin such as https://app.example.org", origin)
 		}
 	}

@@ -161,7 +161,7 @@ var serverCallPattern = regexp.MustCompile(`catbird-server ((?:[a-z]+|--[a-z-]+)
 // Flags that are not settings, and commands.
 var (
 	serverFlags    = map[string]bool{"help": true, "version": true, "timeout": true}
-	serverCommands = map[string]bool{"serve": true, "migrate": true, "version": true}
+	serverCommands = map[string]bool{"serve": true, "dev": true, "migrate": true, "version": true}
 )
 
 // A test in cmd/catbirdctl checks the commands of that binary.

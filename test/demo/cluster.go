@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"time"
 
+	"catbird/internal/embeddedredis"
 	"catbird/test/harness"
 )
 
@@ -24,7 +25,7 @@ type cluster struct {
 	ports     map[string][]string // settings of each node
 	tokenKey  string              // JWT_SECRET
 	adminKey  string              // CLUSTER_SECRET, "" for a single node
-	redis     *harness.EmbeddedRedis
+	redis     *embeddedredis.Server
 	addresses map[string]addresses
 }
 
@@ -44,7 +45,7 @@ func startCluster(ctx context.Context, f *flags, out io.Writer) (*cluster, error
 	}
 	if f.Nodes > 1 {
 		var err error
-		if c.redis, err = harness.StartEmbeddedRedis(); err != nil {
+		if c.redis, err = embeddedredis.Start(); err != nil {
 			return c, err
 		}
 		secret := make([]byte, 32)

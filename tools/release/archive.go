@@ -20,6 +20,7 @@ type entry struct {
 	file string // source file, unless data is set
 	data []byte
 	mode int64
+	link string // if set, the entry is a symbolic link to this name
 }
 
 // writeArchive writes entries to a gzipped tar file, in this order. All entries get the
@@ -44,6 +45,9 @@ func writeArchive(target string, entries []entry, at time.Time) (err error) {
 }
 
 func (e entry) write(t *tar.Writer, at time.Time) error {
+	if e.link != "" {
+		return t.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: e.name, Linkname: e.link, Mode: e.mode, ModTime: at, Format: tar.FormatUSTAR})
+	}
 	data, err := e.data, error(nil)
 	if data == nil {
 		data, err = os.ReadFile(e.file)

@@ -48,6 +48,7 @@ func archiveEntries(directory, root, version string, binaries []string) ([]entry
 	for _, b := range binaries {
 		all = append(all, entry{name: directory + "/" + filepath.Base(b), file: b, mode: 0o755})
 	}
+	all = append(all, entry{name: directory + "/catbird-load", link: "catbirdctl", mode: 0o755})
 	files, err := documents(root)
 	if err != nil {
 		return nil, err

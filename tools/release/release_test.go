@@ -154,6 +154,10 @@ func readArchive(t *testing.T, file string) (names []string, data map[string][]b
 		if err != nil {
 			t.Fatal(err)
 		}
+		if h.Typeflag == tar.TypeSymlink {
+			names, data[h.Name] = append(names, h.Name), data[filepath.Join(filepath.Dir(h.Name), h.Linkname)]
+			continue
+		}
 		if program := slices.Contains(commands, filepath.Base(h.Name)); program != (h.Mode&0o111 != 0) || h.Mode&0o444 != 0o444 {
 			t.Errorf("%s has mode %o", h.Name, h.Mode)
 		}
@@ -173,6 +177,9 @@ func TestArchiveContents(t *testing.T) {
 		if len(data[directory+"/"+name]) == 0 {
 			t.Errorf("the archive does not contain %s", name)
 		}
+	}
+	if !bytes.Equal(data[directory+"/catbird-load"], data[directory+"/catbirdctl"]) {
+		t.Error("catbird-load is not a link to catbirdctl")
 	}
 	if !bytes.Contains(data[directory+"/catbirdctl"], []byte(version)) {
 		t.Error("the binaries do not contain their version")

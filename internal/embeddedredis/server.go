@@ -1,4 +1,5 @@
-package harness
+// Package embeddedredis runs a Redis server in this process, for development clusters.
+package embeddedredis
 
 import (
 	"context"
@@ -14,9 +15,9 @@ import (
 // redisTick is how often keys are checked for expiry, which miniredis does not do itself.
 const redisTick = 20 * time.Millisecond
 
-// EmbeddedRedis is a Redis server in this process. It listens on a free port of the loopback
+// Server is a Redis server in this process. It listens on a free port of the loopback
 // interface and requires a password.
-type EmbeddedRedis struct {
+type Server struct {
 	// URL includes the password.
 	URL string
 
@@ -25,10 +26,10 @@ type EmbeddedRedis struct {
 	wg     sync.WaitGroup
 }
 
-// StartEmbeddedRedis starts a server. The caller must close it.
-func StartEmbeddedRedis() (*EmbeddedRedis, error) {
+// Start starts a server. The caller must close it.
+func Start() (*Server, error) {
 	password := rand.Text()
-	r := &EmbeddedRedis{server: miniredis.NewMiniRedis()}
+	r := &Server{server: miniredis.NewMiniRedis()}
 	r.server.RequireAuth(password)
 	if err := r.server.StartAddr("127.0.0.1:0"); err != nil {
 		return nil, fmt.Errorf("start the embedded Redis: %w", err)
@@ -41,7 +42,7 @@ func StartEmbeddedRedis() (*EmbeddedRedis, error) {
 }
 
 // expireKeys advances the clock of miniredis, so that keys expire. It runs until ctx is canceled.
-func (r *EmbeddedRedis) expireKeys(ctx context.Context) {
+func (r *Server) expireKeys(ctx context.Context) {
 	t := time.NewTicker(redisTick)
 	defer t.Stop()
 	for last := time.Now(); ; {
@@ -57,7 +58,7 @@ func (r *EmbeddedRedis) expireKeys(ctx context.Context) {
 }
 
 // Close stops the server.
-func (r *EmbeddedRedis) Close() {
+func (r *Server) Close() {
 	r.stop()
 	r.wg.Wait()
 	r.server.Close()
