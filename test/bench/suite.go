@@ -40,7 +40,8 @@ func startSuite(ctx context.Context, o options) (*suite, error) {
 	s := &suite{options: o, dir: dir, postgres: os.Getenv("TEST_DATABASE_URL")}
 	err = s.build(ctx, "", dir+"/", "catbird/cmd/...")
 	if err == nil && o.Base != "" {
-		s.baseDir, err = s.buildCommit(ctx, o.Base)
+		s.baseDir = s.path("base")
+		err = harness.BuildCommit(ctx, o.Base, s.baseDir)
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.close())
@@ -68,20 +69,6 @@ func (s *suite) path(name string) string { return filepath.Join(s.dir, name) }
 func (s *suite) build(ctx context.Context, dir, out, packages string) error {
 	_, err := commandOutput(ctx, dir, []string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-o", out, packages)
 	return err
-}
-
-// buildCommit builds the binaries of a commit in a temporary git worktree, and returns their directory.
-func (s *suite) buildCommit(ctx context.Context, commit string) (dir string, err error) {
-	tree := s.path("tree")
-	if _, err := commandOutput(ctx, "", nil, "git", "worktree", "add", "--detach", tree, commit); err != nil {
-		return "", err
-	}
-	defer func() {
-		_, removeErr := commandOutput(context.WithoutCancel(ctx), "", nil, "git", "worktree", "remove", "--force", tree)
-		err = errors.Join(err, removeErr)
-	}()
-	dir = s.path("base")
-	return dir, s.build(ctx, tree, dir+"/", "./cmd/...")
 }
 
 // commandOutput runs a command in dir and returns its standard output.

@@ -62,6 +62,8 @@ type Config struct {
 type NodeConfig struct {
 	Name string
 	Env  []string // overrides [Config.Env]
+	// Program overrides [Config.Program], so that a cluster can mix builds.
+	Program string
 	// OnHost, if set, runs the function that starts the node's process. Use network.Host.Do to start
 	// the node on a simulated host.
 	OnHost func(func() error) error
@@ -166,10 +168,10 @@ func (c *Cluster) launch(ctx context.Context, nc NodeConfig) (*Node, error) {
 		}
 	}
 	var err error
-	if c.cfg.Program == "" {
+	if program := cmp.Or(nc.Program, c.cfg.Program); program == "" {
 		n.run, err = startLocal(ctx, n, nc, &c.store)
 	} else {
-		n.run, err = startProcess(n, c.cfg.Program, nc)
+		n.run, err = startProcess(n, program, nc)
 	}
 	if err != nil && n.logFile != nil {
 		n.logFile.Close()
