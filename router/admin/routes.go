@@ -21,20 +21,28 @@ func (a *API) newRoutes() http.Handler {
 	engine.UseEscapedPath = true      // an escaped slash does not separate segments
 	engine.UnescapePathValues = false // gin would turn "+" into a space
 	engine.Use(a.reportErrors)
-	read := []string{http.MethodGet, http.MethodHead}
-	engine.Match(read, "/node", a.handle(a.getNode))
-	engine.Match(read, "/cluster", a.handle(a.getCluster))
-	engine.Match(read, "/cluster/owner", a.handle(a.getOwner))
-	engine.Match(read, "/flags", a.handle(a.getFlags))
-	engine.PUT("/flags", a.handle(a.putFlags))
-	engine.Match(read, "/actors", a.handle(a.getActors))
-	engine.Match(read, "/integrity", a.handle(a.getIntegrity))
-	engine.Match(read, "/conversations/:convoId", a.handle(a.getConversation))
-	engine.POST("/drain", a.handle(a.postDrain))
+	a.route(engine, "GET /node", a.getNode)
+	a.route(engine, "GET /cluster", a.getCluster)
+	a.route(engine, "GET /cluster/owner", a.getOwner)
+	a.route(engine, "GET /flags", a.getFlags)
+	a.route(engine, "PUT /flags", a.putFlags)
+	a.route(engine, "GET /actors", a.getActors)
+	a.route(engine, "GET /integrity", a.getIntegrity)
+	a.route(engine, "GET /conversations/{convoId}", a.getConversation)
+	a.route(engine, "POST /drain", a.postDrain)
 	engine.NoRoute(a.handle(func(*http.Request) (int, any, error) {
 		return 0, nil, conversation.NewError(conversation.MethodNotFound, "there is no such method")
 	}))
 	return normalizePaths(engine)
+}
+
+// route adds a route such as "GET /conversations/{convoId}". A route for GET also serves HEAD.
+func (a *API) route(engine *gin.Engine, pattern string, h handler) {
+	method, path, _ := strings.Cut(strings.NewReplacer("{", ":", "}", "").Replace(pattern), " ")
+	engine.Handle(method, path, a.handle(h))
+	if method == http.MethodGet {
+		engine.HEAD(path, a.handle(h))
+	}
 }
 
 // normalizePaths redirects paths with "//", "." or "..", and decodes needless escape sequences.

@@ -205,7 +205,7 @@ func TestReferenceTablesMatchTheCode(t *testing.T) {
 		inDocument    string // matches a name in the first column
 		inCode        string // matches the definition of a name
 	}{
-		{"Admin API", "router/admin/admin.go", "`([A-Z]+ /[^?`]+)", `a\.handle\("([A-Z]+ [^"]+)"`},
+		{"Admin API", "router/admin/routes.go", "`([A-Z]+ /[^?`]+)", `a\.route\(engine, "([A-Z]+ [^"]+)"`},
 		{"Health", "server/handlers.go", "`(/health[^`]*)", `case "(/health[^"]*)"`},
 		{"Traces", "cluster/dispatch/tracing.go", "`(delivery[^`]+)", `span\w+ += "([^"]+)"`},
 		{"catbirdctl", "cmd/catbirdctl/main.go", `(\d+)`, `exit\w+ += ([1-9])`},
