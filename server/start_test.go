@@ -11,7 +11,7 @@ import (
 )
 
 type unreadyStore struct {
-	persistence.Store
+	Store
 	attempts []time.Time
 	failures int
 }
