@@ -9,6 +9,7 @@ import type { Holds } from './holds.js'
 import { bytesOf } from './json.js'
 import { nameOf } from './lookups.js'
 import type { Outbox } from './outbox.js'
+import { Repetitions } from './repetitions.js'
 import { afterRejoin, duplicateKey } from './rewind.js'
 import { afterRotation } from './rotation.js'
 import type { Item, Mark, Missing, Patch, Pending, Queued, State } from './state.js'
@@ -23,6 +24,7 @@ const missing = (reason: Missing['reason'], { seq }: Mark): Patch => ({
 /** Applies single entries of the log. Each one ends up stored, held, or recorded as missing. */
 export class Entries {
   #duplicates = { list: [] as string[], set: new Set<string>() }
+  readonly #repetitions: Repetitions
 
   constructor(
     private readonly context: WorkerContext,
@@ -30,7 +32,9 @@ export class Entries {
     private readonly outbox: Outbox,
     private readonly trust: Trust,
     private readonly holds: Holds,
-  ) {}
+  ) {
+    this.#repetitions = new Repetitions(state, holds)
+  }
 
   /** Applies the next entry. If the device's keys do not fit it, it drops them instead, and the entry stays unread. */
   async apply(entry: Entry): Promise<void> {
@@ -72,11 +76,6 @@ export class Entries {
       // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
       if (loss?.notice === 'due' && pending.announces) patch.loss = { ...loss, notice: 'sent' }
     }
-    const header = pending.next && parseHeader(pending.message)
-    if (header?.loss && header.isExternalCommit) {
-      const { duplicates } = await afterRejoin(state, this.holds, header.loss, context.api.session.now())
-      patch.duplicates = duplicates
-    }
     const change = this.outbox.find(pending.completes)
     await (change ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
   }
@@ -102,6 +101,7 @@ export class Entries {
         const id = await messageIdOf(message)
         const item: Item = { ...mark, sender: did, deviceId, data: change.data, id, repeatable: id === change.key }
         Object.assign(info, { messageCount: await this.state.writeMessage(item), accepted: true })
+        this.#repetitions.add(item)
         break
       }
       case 'create':
@@ -127,13 +127,13 @@ export class Entries {
 
   async #noteCommit(header?: Header): Promise<Patch> {
     if (!header?.loss || !header.isExternalCommit) return this.noteLoss(header)
-    const patch = await afterRejoin(this.state, this.holds, header.loss, this.context.api.session.now())
+    const patch = await afterRejoin(this.state, header.loss, this.context.api.session.now())
     return { ...patch, ...this.noteLoss(header) }
   }
 
   async #applyMessage(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
     const id = await messageIdOf(message, header)
-    if (this.#isDuplicate(entry, id, header)) {
+    if (await this.#isDuplicate(entry, id, header)) {
       const result = await group.process(message).catch(() => undefined)
       return result?.kind === 'application' ? { group: result.group } : {}
     }
@@ -156,23 +156,27 @@ export class Entries {
     const fromCopy =
       nameOf(sender) === nameOf(context.signer) && equal(sender.signatureKey, context.signer.signatureKey)
     const trusted = fromCopy || (this.holds.has(sender) ? undefined : await this.trust.checkSender(sender))
-    if (trusted === undefined) return this.holds.add(sender, item)
-    if (!trusted) return missing('untrusted', item)
+    if (trusted === false) return missing('untrusted', item)
+    this.#repetitions.add(item)
+    if (!trusted) return this.holds.add(sender, item)
     const messageCount = await state.writeMessage(item)
     return { info: { messageCount }, ...(fromCopy && { repair: state.current.repair ?? 'commit' }) }
   }
 
   async #skipMessage(entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
     if (header?.isProposal || Date.parse(entry.createdAt) < this.context.registration.since) return {}
-    return this.#isDuplicate(entry, await messageIdOf(message, header), header) ? {} : missing('keysLost', entry)
+    return (await this.#isDuplicate(entry, await messageIdOf(message, header), header))
+      ? {}
+      : missing('keysLost', entry)
   }
 
   /** A repetition is also of no concern to a device that is newer than the original. */
-  #isDuplicate({ sender }: Entry, id: string, header?: Header): boolean {
-    if ((header?.firstSent ?? Infinity) < this.context.registration.since) return true
+  async #isDuplicate({ sender }: Entry, id: string, { firstSent }: Pick<Header, 'firstSent'> = {}): Promise<boolean> {
+    if (firstSent !== undefined && firstSent < this.context.registration.since) return true
+    if (firstSent !== undefined && (await this.#repetitions.has(sender, id, firstSent))) return true
     const list = this.state.current.duplicates
     if (this.#duplicates.list !== list) this.#duplicates = { list, set: new Set(list) }
-    return [id, header?.firstSent ?? id].some(key => this.#duplicates.set.has(duplicateKey(sender, key)))
+    return [id, firstSent ?? id].some(key => this.#duplicates.set.has(duplicateKey(sender, key)))
   }
 
   #process(group: Group, message: Uint8Array): Promise<Processed | undefined> {

@@ -9,7 +9,7 @@ import { bytesOf } from './json.js'
 import type { Item, Mark, Patch, Queued, Snapshot, State } from './state.js'
 
 const PAGE = 100
-const MAX_COMPARED = 10_000
+export const MAX_COMPARED = 10_000
 // Receivers recognize the last MAX_COMPARED messages of all senders, so only the latest ones are repeated.
 const MAX_REPEATED = 1000
 const MAX_REPEATED_FOR_REJOINED = 100
@@ -21,7 +21,8 @@ export type ReadPage = (sinceSeq: number, limit?: number) => Promise<Page>
 /** Identifies a message by its id or, in a store of version 1, by the time when it was first sent. */
 export const duplicateKey = (sender: string, id: string | number) => `${sender} ${id}`
 
-const keyOf = ({ sender, id, createdAt }: Omit<Item, 'data'>) => duplicateKey(sender, id ?? Date.parse(createdAt))
+export const keyOf = ({ sender, id, createdAt }: Omit<Item, 'data'>) =>
+  duplicateKey(sender, id ?? Date.parse(createdAt))
 
 /** Reports whether a page that starts at the device's anchor contradicts what the device has read. */
 export function contradicts({ seq, anchor, group }: Snapshot, { messages, periods }: Page): boolean {
@@ -209,27 +210,19 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
 
 /**
  * Returns the patch for a device that has rejoined because the restore lost its epoch. It could not read what was
- * sent since then, so the senders repeat that, and everybody else must recognize the repetitions.
+ * sent since then, so the senders repeat that.
  *
  * Any member can claim a loss. So a device repeats messages only if it has seen the restore itself, and recently.
  */
-export async function afterRejoin(state: State, holds: Holds, notice: Loss, now: number): Promise<Patch> {
+export async function afterRejoin(state: State, notice: Loss, now: number): Promise<Patch> {
   const { info, loss } = state.current
-  const known: string[] = []
+  if (!loss || loss.after > notice.until || now - loss.until >= REPEAT_FOR_REJOINED_MS) return {}
   const own: Queued[] = []
   for (let position = info.messageCount - 1; position >= Math.max(0, info.messageCount - MAX_COMPARED); position--) {
-    const message = await state.readMessage(position)
-    const { id, repeatable, late, createdAt: lostAt } = message
+    const { id, repeatable, late, createdAt: lostAt } = await state.readMessage(position)
     if (Date.parse(lostAt) <= notice.until && !late) break
-    known.unshift(keyOf(message))
     if (id && repeatable) own.unshift({ kind: 'resend', id, key: id, position, lostAt, forRejoined: true })
   }
-  for await (const held of holds.messages()) known.push(keyOf(held))
-  const witnessed = loss !== undefined && loss.after <= notice.until && now - loss.until < REPEAT_FOR_REJOINED_MS
-  const again = witnessed ? own.slice(-MAX_REPEATED_FOR_REJOINED) : []
-  const { duplicates, redo } = state.current
-  return {
-    duplicates: [...new Set([...duplicates, ...known])].slice(-MAX_COMPARED),
-    redo: [...redo.filter(change => !again.some(({ key }) => key === change.key)), ...again],
-  }
+  const again = own.slice(-MAX_REPEATED_FOR_REJOINED)
+  return { redo: [...state.current.redo.filter(change => !again.some(({ key }) => key === change.key)), ...again] }
 }

@@ -18,7 +18,9 @@ import {
   next,
   open,
   pair,
+  reaches,
   shiftClock,
+  texts,
   unreachable,
   until,
 } from './support/clients.js'
@@ -91,6 +93,15 @@ test('the messages of a deactivated account are held, across a restart, and bloc
   deactivated.delete(alice.did)
   await assertTexts(second.conversation(id), 'carol', 'alice 1', 'alice 2')
   assert.deepEqual([second.conversation(id).info.held, gapsOf(second.conversation(id))], [0, []])
+})
+
+test('messages() of a removed account ends only after the held messages', async t => {
+  const { alice, bob, aliceChat, id } = await unread(t)
+  await aliceChat.remove(bob.did)
+  deactivated.add(alice.did)
+  const all = texts(await reaches(await open(t, bob.options), id, 'removed'))
+  deactivated.delete(alice.did)
+  assert.deepEqual(await all, ['carol', 'alice 1', 'alice 2'])
 })
 
 test('a PDS that never responds blocks nobody else, and its messages are given up after 30 days', async t => {

@@ -7,6 +7,7 @@ import {
   assertTexts,
   cluster,
   copyableStore,
+  deactivated,
   gapsOf,
   joined,
   next,
@@ -116,6 +117,42 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     await assertTexts(back, '1', '2')
     await aliceChat.send('end')
     for (const chat of [aliceChat, back, carolChat]) await assertTexts(chat, '1', '2', 'end')
+  },
+
+  async 'a message that is repeated twice for a rejoined device appears once'(t, { backup, restore }) {
+    const store = copyableStore()
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t, { store })
+    await backup()
+    await bobChat.updateKeys()
+    await bob.close()
+    await aliceChat.updateKeys()
+    await restore()
+    await aliceChat.send('1')
+    const copy = store.copy()
+    const back = await reopen(t, bob, id)
+    await assertTexts(back, '1')
+    await alice.close()
+    await (await open(t, { ...alice.options, store: copy })).conversation(id).send('end')
+    await assertTexts(back, '1', 'end')
+  },
+
+  async 'a held message that was shown late does not hide the lost ones before it'(t, { backup, restore }) {
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+    const carol = await open(t)
+    await carol.close()
+    await aliceChat.add(carol.did)
+    await aliceChat.send('held')
+    await backup()
+    await bobChat.send('lost')
+    deactivated.add(alice.did)
+    const carolChat = await joined(await open(t, carol.options), id)
+    await assertTexts(carolChat, 'lost')
+    deactivated.delete(alice.did)
+    await assertTexts(carolChat, 'lost', 'held')
+    await restore()
+    await bob.conversation(id).send('end')
+    await assertTexts(carolChat, 'lost', 'held', 'end')
+    assert.deepEqual(gapsOf(carolChat), [])
   },
 
   async 'a lost conversation whose creator has left is created again'(t, { backup, restore }) {
