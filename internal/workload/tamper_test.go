@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -172,12 +173,12 @@ func TestWrongResponsesAreDetected(t *testing.T) {
 		}},
 		{"changes the order", []workload.FindingKind{workload.Misplaced}, func() func(*exchange) {
 			return func(x *exchange) {
-				for i, row := range x.rows() {
-					if i > 0 && intField(row.(object), "seq")%4 == 0 {
-						a, b := row.(object), x.rows()[i-1].(object)
-						for _, name := range []string{"id", "ciphertext", "sender"} {
-							a[name], b[name] = b[name], a[name]
-						}
+				// A commit's acknowledgement has no seq, so only messages can be found in the wrong place.
+				messages := slices.DeleteFunc(slices.Clone(x.rows()), func(row any) bool { return row.(object)["messageType"] != "app" })
+				if len(messages) > 1 {
+					a, b := messages[0].(object), messages[1].(object)
+					for _, name := range []string{"id", "ciphertext", "sender"} {
+						a[name], b[name] = b[name], a[name]
 					}
 				}
 			}
