@@ -3,13 +3,14 @@ package actor
 import (
 	"context"
 	"sync"
+	"time"
 
 	"catbird/internal/ctxwait"
 )
 
-// batcher combines requests from many goroutines into few calls. It uses no timer:
-// everything that is queued during one call is sent with the next. While nothing
-// is queued, it has no goroutine.
+// batcher combines requests from many goroutines into few calls. Everything that is
+// queued during one call is sent with the next. While nothing is queued, it has no
+// goroutine.
 type batcher[Req, Resp any] struct {
 	// call returns one response for each request, in order. Up to workers calls run concurrently.
 	call    func(batch []Req) ([]Resp, error)
@@ -23,12 +24,17 @@ type batcher[Req, Resp any] struct {
 	// retryAlone reports whether, after err, each request of the batch is sent
 	// again on its own, so that one bad request does not fail the others.
 	retryAlone func(err error) bool
+	// pacer, if not nil, lets a busy worker wait for a larger batch. It is guarded by mu.
+	pacer *pacer
 
 	mu      sync.Mutex
 	queue   []*pendingCall[Req, Resp]
 	queued  int // rows in queue
 	running int // workers
 	wg      sync.WaitGroup
+	// While a worker waits, filled is closed when the queue reaches goal rows.
+	filled chan struct{}
+	goal   int
 }
 
 type pendingCall[Req, Resp any] struct {
@@ -46,6 +52,10 @@ func (b *batcher[Req, Resp]) submit(req Req) (Resp, error) {
 	b.mu.Lock()
 	b.queue = append(b.queue, c)
 	b.queued += rows
+	if b.filled != nil && b.queued >= b.goal {
+		close(b.filled)
+		b.filled = nil
+	}
 	if b.running == 0 || b.running < b.workers && b.queued > b.backlog {
 		b.running++
 		b.wg.Go(b.run)
@@ -62,7 +72,9 @@ func (b *batcher[Req, Resp]) run() {
 		for i, c := range batch {
 			reqs[i] = c.req
 		}
+		start := time.Now()
 		resps, err := b.call(reqs)
+		b.observe(time.Since(start))
 		alone := err != nil && len(batch) > 1 && b.retryAlone(err)
 		for i, c := range batch {
 			c.err = err
@@ -77,7 +89,45 @@ func (b *batcher[Req, Resp]) run() {
 			close(c.done)
 		}
 		clear(batch) // the rest of the array stays in use
+		b.pace()
 	}
+}
+
+func (b *batcher[Req, Resp]) observe(call time.Duration) {
+	if b.pacer == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.pacer.observe(call, b.queued)
+}
+
+// pace waits for more requests if the pacer expects them soon.
+func (b *batcher[Req, Resp]) pace() {
+	if b.pacer == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.running > 1 {
+		return
+	}
+	goal, limit := b.pacer.plan(b.queued)
+	if goal == 0 {
+		return
+	}
+	filled := make(chan struct{})
+	b.filled, b.goal = filled, goal
+	b.mu.Unlock()
+	timer := time.NewTimer(limit)
+	select {
+	case <-filled:
+	case <-timer.C:
+	}
+	timer.Stop()
+	b.mu.Lock()
+	b.pacer.adapt(b.queued, b.filled == nil)
+	b.filled = nil
 }
 
 // next takes the next batch from the queue. If it returns nil, the worker must stop.

@@ -71,6 +71,7 @@ func (j *journal) init(ctx context.Context, cfg Config, m *metrics) {
 	j.appends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,
 		maxRows: maxRows, maxBytes: maxBytes, workers: 2, backlog: appendBacklog, retryAlone: isRejection,
+		pacer: &pacer{},
 	}
 	j.largeAppends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,
