@@ -118,7 +118,7 @@ func (p *peer) dial(d *dial) {
 	if d.err == nil {
 		p.stream, p.backoff = d.stream, 0
 		p.client.goroutines.Go(d.stream.run)
-		log.Info("connected to node")
+		log.Info("connected to node", "large", false)
 		return
 	}
 	if p.backoff == 0 {
