@@ -118,9 +118,9 @@ func (*suite) epochInProcess(ctx context.Context) ([]result, error) {
 	close(requests)
 	ns, other := float64(ours.T.Nanoseconds())/float64(ours.N), float64(channel.T.Nanoseconds())/float64(channel.N)
 	return []result{{
-		Name: "P4 getEpoch on the owner, in process / channel round trip", Ratio: ns / other, Target: "< 100 ns, 0 allocations",
+		Name: "P4 getEpoch on the owner, in process / channel round trip", Ratio: ns / other, Target: "<= 0.3, 0 allocations",
 		Catbird: fmt.Sprintf("%.0f ns, %d allocs", ns, ours.AllocsPerOp()), Baseline: fmt.Sprintf("%.0f ns", other),
-		Met: ns < 100 && ours.AllocsPerOp() == 0,
+		Met: ns/other <= .3 && ours.AllocsPerOp() == 0,
 	}}, nil
 }
 

@@ -33,6 +33,8 @@ var benchmarks = []benchmark{
 	{"P15", onCluster((*suite).eventLatency, "a")},
 	{"P16", (*suite).publishingCost},
 	{"P17", (*suite).listingBuffers},
+	{"P18", (*suite).threeNodes},
+	{"P19", (*suite).threeNodesWithSubscribers},
 	{"growth-members", (*suite).growMembers},
 	{"growth-conversations", (*suite).growConvos},
 	{"growth-messages", (*suite).growMessages},

@@ -75,12 +75,15 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 	}
 	defer api.Close()
 	const warmUp = 15 * time.Second // lets the heaps of the nodes reach their full size
-	var acknowledged, received timestamps
+	var sent, acknowledged, received timestamps
 	load, err := workload.New(workload.Config{
 		BaseURLs: []string{"http://" + sender.ClientAddr()}, Token: catbird.HS256([]byte(harness.Secret), ""),
 		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: warmUp + time.Duration(s.Rounds)*s.For,
 		Clients: 64, HTTP: &http.Client{Transport: workload.NewTransport()}, // like catbirdctl load in P1
-		Observe: func(o workload.Operation) { acknowledged.add(o.Convo, o.Seq, o.Done) },
+		Observe: func(o workload.Operation) {
+			sent.add(o.Convo, o.Seq, o.Sent)
+			acknowledged.add(o.Convo, o.Seq, o.Done)
+		},
 	})
 	if err != nil {
 		return nil, err
@@ -115,12 +118,16 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 	load.Load(ctx)
 	ctxwait.Sleep(ctx, time.Second) // later events count as missing
 	delays, missing := received.since(&acknowledged, from)
+	latencies, _ := acknowledged.since(&sent, from)
+	ratio := quantile(delays, .99) / quantile(latencies, .99)
 	rate := float64(len(delays)) / (float64(s.Rounds) * s.For.Seconds())
 	return []result{{
-		Name: "P15 from the response to the event at another node, 1,000 messages a second", Target: "p99 < 10 ms",
-		Catbird: fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", median(delays), quantile(delays, .99)),
-		Met:     rate >= 990 && missing == 0 && quantile(delays, .99) < 10,
-		Notes:   fmt.Sprintf("%.0f messages a second, %d missing", rate, missing),
+		Name:  "P15 from the response to the event at another node, 1,000 messages a second / the request",
+		Ratio: ratio, Target: "<= 1",
+		Baseline: fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", median(latencies), quantile(latencies, .99)),
+		Catbird:  fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", median(delays), quantile(delays, .99)),
+		Met:      rate >= 990 && missing == 0 && ratio <= 1,
+		Notes:    fmt.Sprintf("%.0f messages a second, %d missing", rate, missing),
 	}}, nil
 }
 
@@ -191,17 +198,19 @@ func (s *suite) publishingCost(ctx context.Context) ([]result, error) {
 			return sample{rate: float64(messages) / (processCPUTime() - before).Seconds()}, nil
 		}
 	}
-	sides, err := s.alternate(ctx, appendTo(discardStore{}), appendTo(events.NewStore(discardStore{}, localHub)), appendTo(events.NewStore(discardStore{}, redisHub)))
+	sides, err := s.alternate(ctx, appendTo(discardStore{}), appendTo(events.NewStore(discardStore{}, localHub)), appendTo(events.NewStore(discardStore{}, redisHub)),
+		s.loadSide(sendLoad{conversations: 1000, members: 10}))
 	if err != nil {
 		return nil, err
 	}
+	whole := 1e6 * float64(runtime.NumCPU()) / median(sides[3].rates)
 	var rows []result
 	for i, where := range []string{"on a single node", "through Redis"} {
 		with, without := 1e6/median(sides[i+1].rates), 1e6/median(sides[0].rates)
 		rows = append(rows, result{
-			Name:    "P16 CPU time of a message while nobody is subscribed, events " + where + " / none",
-			Catbird: fmt.Sprintf("%.1f µs", with), Baseline: fmt.Sprintf("%.1f µs", without),
-			Target: "<= 10 µs more", Met: with-without <= 10,
+			Name:    "P16 CPU time that events " + where + " add while nobody is subscribed / a message of P1",
+			Catbird: fmt.Sprintf("%.1f µs", with-without), Baseline: fmt.Sprintf("%.0f µs", whole),
+			Ratio: (with - without) / whole, Target: "<= 0.05", Met: with-without <= whole/20,
 		})
 	}
 	return rows, nil

@@ -64,7 +64,7 @@ func (s *suite) getConvosCPU(ctx context.Context) (results []result, err error) 
 	}
 	return []result{{
 		Name: "P13 CPU time of getConvos, 50 conversations of 20, without members / with " + s.Base, Catbird: sides[0].String(), Baseline: sides[1].String(),
-		Ratio: sides[0].total() / sides[1].total(), Target: "<= 0.6 ms", Met: sides[0].total() <= .6,
+		Ratio: sides[0].total() / sides[1].total(), Target: "<= 0.25", Met: sides[0].total() <= sides[1].total()/4,
 	}}, nil
 }
 
