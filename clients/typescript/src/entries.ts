@@ -171,12 +171,14 @@ export class Entries {
   }
 
   /** A repetition is also of no concern to a device that is newer than the original. */
-  async #isDuplicate({ sender }: Entry, id: string, { firstSent }: Pick<Header, 'firstSent'> = {}): Promise<boolean> {
-    if (firstSent !== undefined && firstSent < this.context.registration.since) return true
-    if (firstSent !== undefined && (await this.#repetitions.has(sender, id, firstSent))) return true
+  async #isDuplicate({ sender }: Entry, id: string, header?: Header): Promise<boolean> {
+    if ((header?.firstSent ?? Infinity) < this.context.registration.since) return true
+    const keys = [id, header?.firstSent ?? id].map(key => duplicateKey(sender, key))
+    const since = header?.firstSent ?? header?.mayRepeatSince
+    if (since !== undefined && (await this.#repetitions.has(keys, since))) return true
     const list = this.state.current.duplicates
     if (this.#duplicates.list !== list) this.#duplicates = { list, set: new Set(list) }
-    return [id, firstSent ?? id].some(key => this.#duplicates.set.has(duplicateKey(sender, key)))
+    return keys.some(key => this.#duplicates.set.has(key))
   }
 
   #process(group: Group, message: Uint8Array): Promise<Processed | undefined> {

@@ -8,6 +8,7 @@ const PROPOSAL = 2
 const MESSAGE_ID = 1
 const LOSS = 2
 const FIRST_SENT = 3
+const MAY_REPEAT = 4
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
 const LOSS_BYTES = 24
@@ -26,12 +27,20 @@ export interface Header {
   messageId?: string
   /** For a repeated message, the createdAt of the original in milliseconds. */
   firstSent?: number
+  /** The sender cannot tell whether it has sent the message before. If so, that was at this time or later. */
+  mayRepeatSince?: number
   loss?: Loss
   isExternalCommit?: boolean
 }
 
-export const encodeMessageId = (id: string, firstSent?: number) =>
-  Uint8Array.of(MESSAGE_ID, ID_BYTES, ...fromHex(id), ...(firstSent ? encodeIntegers(FIRST_SENT, [firstSent]) : []))
+export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?: number) =>
+  Uint8Array.of(
+    MESSAGE_ID,
+    ID_BYTES,
+    ...fromHex(id),
+    ...(firstSent ? encodeIntegers(FIRST_SENT, [firstSent]) : []),
+    ...(mayRepeatSince === undefined ? [] : encodeIntegers(MAY_REPEAT, [mayRepeatSince])),
+  )
 
 export const encodeLoss = ({ fromSeq, toSeq, until }: Loss) => encodeIntegers(LOSS, [fromSeq, toSeq, until])
 
@@ -73,6 +82,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     const value = data.subarray(at + 2, (at += 2 + length))
     if (type === MESSAGE_ID && value.length === ID_BYTES) fields.messageId = toHex(value)
     if (type === FIRST_SENT && value.length === 8) fields.firstSent = new Reader(value).integer(8)
+    if (type === MAY_REPEAT && value.length === 8) fields.mayRepeatSince = new Reader(value).integer(8)
     if (type === LOSS && value.length === LOSS_BYTES) {
       const reader = new Reader(value)
       fields.loss = { fromSeq: reader.integer(8), toSeq: reader.integer(8), until: reader.integer(8) }

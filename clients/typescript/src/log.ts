@@ -200,18 +200,20 @@ export class Log {
 
   /** Moves on to `seq`, because the server has nothing to read up to there. */
   async #skipExpired(seq: number, periods?: Period[]): Promise<void> {
-    const { anchor, group, pending, repair, seq: read, skipped } = this.state.current
+    const { anchor, group, outbox, pending, repair, seq: read, skipped } = this.state.current
     if (seq <= read) return
     const existed =
       group !== undefined || (anchor ? Date.parse(anchor.createdAt) >= this.context.registration.since : read > 0)
     const ranges = existed ? whileMember(read + 1, seq, periods) : []
     if (ranges.length === 0) return this.state.update({ seq })
+    const mayRepeatSince = anchor ? Date.parse(anchor.createdAt) : 0
     await this.state.update({
       seq,
       missing: ranges.map(range => ({ ...range, reason: 'expired' })),
       skipped: skipped + seq - read,
       // A copy of this device's store may have sent some of them.
       repair: repair ?? 'commit',
+      outbox: outbox.map(change => (change.kind === 'send' ? { mayRepeatSince, ...change } : change)),
       pending: pending && { ...pending, mayHaveExpired: true },
     })
   }

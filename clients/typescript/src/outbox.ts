@@ -65,7 +65,7 @@ export class Outbox {
     // After a temporary error, the same id can be tried again.
     const outcome = error?.temporary ? [] : [{ id: change.id, error: error && toData(error) }]
     const finished = [...this.state.current.finished, ...outcome].slice(-MAX_FINISHED)
-    await this.state.update({ ...patch, outbox: outbox.filter(c => c !== change), finished })
+    await this.state.update({ ...patch, outbox: outbox.filter(c => c.key !== change.key), finished })
     const waiter = this.#waiters.get(change.id)
     if (error) waiter?.reject(error)
     else waiter?.resolve()

@@ -1,5 +1,5 @@
 import type { Holds } from './holds.js'
-import { duplicateKey, keyOf, MAX_COMPARED } from './rewind.js'
+import { keyOf, MAX_COMPARED } from './rewind.js'
 import type { Item, State } from './state.js'
 
 /** The keys of the held messages and of the stored ones from `position` on. No earlier one is newer than `olderThan`. */
@@ -23,17 +23,17 @@ export class Repetitions {
     if (this.#known && this.#known.keys.add(keyOf(message)).size > 3 * MAX_COMPARED) this.#known = undefined
   }
 
-  /** Reports whether the device has the message, which was first sent at the time `firstSent`. */
-  async has(sender: string, id: string, firstSent: number): Promise<boolean> {
+  /** Reports whether the device has a message with one of the keys. It looks for those sent at `since` or later. */
+  async has(keys: string[], since: number): Promise<boolean> {
     const known = (this.#known ??= await this.#start())
     const oldest = Math.max(0, this.state.current.info.messageCount - MAX_COMPARED)
-    while (known.position > oldest && known.olderThan >= firstSent) {
+    while (known.position > oldest && known.olderThan >= since) {
       const message = await this.state.readMessage(known.position - 1)
       known.position--
       known.keys.add(keyOf(message))
       if (!message.late) known.olderThan = Date.parse(message.createdAt)
     }
-    return [id, firstSent].some(key => known.keys.has(duplicateKey(sender, key)))
+    return keys.some(key => known.keys.has(key))
   }
 
   async #start(): Promise<Known> {

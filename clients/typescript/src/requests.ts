@@ -45,7 +45,7 @@ export class Requests {
       const data = change.kind === 'send' ? change.data : (await state.readMessage(change.position)).data
       const { group: after, message } = await group.encrypt(
         data,
-        encodeMessageId(change.key, change.lostAt ? Date.parse(change.lostAt) : undefined),
+        encodeMessageId(change.key, change.lostAt ? Date.parse(change.lostAt) : undefined, change.mayRepeatSince),
       )
       const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId() } as const
       // The message's key is used up, whether or not the server stores the message.

@@ -15,6 +15,8 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   key: string
   /** Set if the change is repeated because the server has lost it. It holds the original's createdAt. */
   lostAt?: string
+  /** Set if entries since this time have expired unread. A copy of the store may have sent the message among them. */
+  mayRepeatSince?: number
 }
 
 /** A request that the server may or may not have stored. */

@@ -356,9 +356,13 @@ export class Worker {
     await this.roster.refresh()
     const { name, members } = this.state.current.info
     await this.device.change(successor, { kind: 'create', id, name, dids: [] })
+    const link = () =>
+      this.context.api.call('replaceConvo', { convoId: this.id, newConvoId: successor, idempotencyKey: id })
     try {
-      if (this.state.current.info.replacedBy !== successor) {
-        await this.context.api.call('replaceConvo', { convoId: this.id, newConvoId: successor, idempotencyKey: id })
+      if (this.state.current.info.replacedBy !== successor && !(await link().catch(ignore('ConvoNotFound')))) {
+        // A restore may have lost the successor. Its next change waits until it has been created again.
+        await this.device.change(successor, { kind: 'updateKeys', id: randomId() })
+        await link()
       }
     } catch (error) {
       if (!toError(error).temporary) await this.device.change(successor, { kind: 'leave', id: `${id}-leave` })

@@ -1,7 +1,8 @@
 // Faults that the simulation has found.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { assertTexts, cluster, open, pair, until } from '../support/clients.js'
+import { Deferred } from '../../src/async.js'
+import { assertTexts, cluster, copyableStore, joined, methodOf, open, pair, until } from '../support/clients.js'
 
 test('a device notices a restore even if the entries that took the place of its last ones have expired', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await pair(t)
@@ -27,4 +28,41 @@ test('a device notices a restore even if the entries that took the place of its 
     [[3, 4]],
   )
   await assertTexts(chat, 'expired 1', 'expired 2', 'lost 1', 'lost 2')
+})
+
+test('a restored store sends its queued messages again after they have expired, and each appears once', async t => {
+  const store = copyableStore()
+  let copy = store
+  const copyAtFirstSend: typeof fetch = (url, init) => {
+    if (methodOf(url) === 'sendMessage' && copy === store) copy = store.copy()
+    return fetch(url, init)
+  }
+  const { alice, aliceChat, bobChat, id } = await pair(t, { store, fetch: copyAtFirstSend })
+  await Promise.all(['pending', 'queued'].map(text => aliceChat.send(text)))
+  await assertTexts(bobChat, 'pending', 'queued')
+  await alice.close()
+  await cluster.expire(id, 100)
+  await (await open(t, { ...alice.options, store: copy })).conversation(id).send('end')
+  await assertTexts(bobChat, 'pending', 'queued', 'end')
+})
+
+test('replace() succeeds although a restore loses the successor halfway', async t => {
+  const refused = new Deferred()
+  let lost = false
+  const restoreFirst: typeof fetch = async (url, init) => {
+    if (methodOf(url) === 'createConvo' && lost) await refused.promise
+    if (methodOf(url) !== 'replaceConvo') return fetch(url, init)
+    if (!lost) {
+      lost = true
+      await cluster.restore(backup)
+    }
+    const response = await fetch(url, init)
+    if (response.status === 404) refused.resolve()
+    return response
+  }
+  const { bob, aliceChat } = await pair(t, { fetch: restoreFirst })
+  const backup = await cluster.backup()
+  const successor = await aliceChat.replace()
+  await successor.send('hello')
+  await assertTexts(await joined(bob, successor.id), 'hello')
 })
