@@ -26,11 +26,14 @@ type batcher[Req, Resp any] struct {
 	retryAlone func(err error) bool
 	// pacer, if not nil, lets a busy worker wait for a larger batch. It is guarded by mu.
 	pacer *pacer
+	// stallAfter, if not 0, is how long a call may take before another worker takes the queue.
+	stallAfter time.Duration
 
 	mu      sync.Mutex
 	queue   []*pendingCall[Req, Resp]
 	queued  int // rows in queue
 	running int // workers
+	stalled int // workers whose call has exceeded stallAfter
 	wg      sync.WaitGroup
 	// While a worker waits, filled is closed when the queue reaches goal rows.
 	filled chan struct{}
@@ -56,13 +59,41 @@ func (b *batcher[Req, Resp]) submit(req Req) (Resp, error) {
 		close(b.filled)
 		b.filled = nil
 	}
-	if b.running == 0 || b.running < b.workers && b.queued > b.backlog {
-		b.running++
-		b.wg.Go(b.run)
-	}
+	b.addWorkerLocked()
 	b.mu.Unlock()
 	<-c.done
 	return c.resp, c.err
+}
+
+// addWorkerLocked starts a worker if the queue needs one.
+func (b *batcher[Req, Resp]) addWorkerLocked() {
+	if len(b.queue) > 0 && b.running < b.workers && (b.running == b.stalled || b.queued > b.backlog) {
+		b.running++
+		b.wg.Go(b.run)
+	}
+}
+
+// callWatched makes a call. If it stalls, such as on a locked row, the queue goes on without it.
+func (b *batcher[Req, Resp]) callWatched(reqs []Req) ([]Resp, error) {
+	if b.stallAfter == 0 {
+		return b.call(reqs)
+	}
+	counted := make(chan struct{})
+	timer := time.AfterFunc(b.stallAfter, func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.stalled++
+		b.addWorkerLocked()
+		close(counted)
+	})
+	resps, err := b.call(reqs)
+	if !timer.Stop() {
+		<-counted
+		b.mu.Lock()
+		b.stalled--
+		b.mu.Unlock()
+	}
+	return resps, err
 }
 
 // run is a worker: it sends batches until next returns none.
@@ -72,14 +103,13 @@ func (b *batcher[Req, Resp]) run() {
 		for i, c := range batch {
 			reqs[i] = c.req
 		}
-		start := time.Now()
-		resps, err := b.call(reqs)
-		b.observe(time.Since(start))
+		resps, err := b.callWatched(reqs)
+		b.observe(reqs)
 		alone := err != nil && len(batch) > 1 && b.retryAlone(err)
 		for i, c := range batch {
 			c.err = err
 			if alone {
-				resps, c.err = b.call(reqs[i : i+1])
+				resps, c.err = b.callWatched(reqs[i : i+1])
 				if c.err == nil {
 					c.resp = resps[0]
 				}
@@ -93,13 +123,18 @@ func (b *batcher[Req, Resp]) run() {
 	}
 }
 
-func (b *batcher[Req, Resp]) observe(call time.Duration) {
+func (b *batcher[Req, Resp]) observe(sent []Req) {
 	if b.pacer == nil {
 		return
 	}
+	total := 0
+	for _, req := range sent {
+		rows, _ := b.measure(req)
+		total += rows
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.pacer.observe(call, b.queued)
+	b.pacer.observe(total + b.queued)
 }
 
 // pace waits for more requests if the pacer expects them soon.
@@ -109,24 +144,26 @@ func (b *batcher[Req, Resp]) pace() {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.running > 1 {
+	if b.running-b.stalled > 1 {
 		return
 	}
-	goal, limit := b.pacer.plan(b.queued)
+	goal := b.pacer.goal(b.queued)
 	if goal == 0 {
 		return
 	}
 	filled := make(chan struct{})
 	b.filled, b.goal = filled, goal
 	b.mu.Unlock()
-	timer := time.NewTimer(limit)
+	timer := time.NewTimer(maxPace)
 	select {
 	case <-filled:
 	case <-timer.C:
 	}
 	timer.Stop()
 	b.mu.Lock()
-	b.pacer.adapt(b.queued, b.filled == nil)
+	if b.filled != nil {
+		b.pacer.timedOut(b.queued)
+	}
 	b.filled = nil
 }
 
@@ -139,7 +176,7 @@ func (b *batcher[Req, Resp]) next() []*pendingCall[Req, Resp] {
 		b.running--
 		return nil
 	}
-	if b.running > 1 && b.queued <= b.backlog { // another worker takes the rest
+	if b.running-b.stalled > 1 && b.queued <= b.backlog { // another worker takes the rest
 		b.running--
 		return nil
 	}

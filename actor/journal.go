@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
+	"time"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -71,7 +72,7 @@ func (j *journal) init(ctx context.Context, cfg Config, m *metrics) {
 	j.appends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,
 		maxRows: maxRows, maxBytes: maxBytes, workers: 2, backlog: appendBacklog, retryAlone: isRejection,
-		pacer: &pacer{},
+		pacer: &pacer{}, stallAfter: 100 * time.Millisecond,
 	}
 	j.largeAppends = batcher[*conversation.WriteBatch, persistence.AppendOutcome]{
 		call: j.sendAppends, measure: (*conversation.WriteBatch).Size,

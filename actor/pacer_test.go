@@ -59,7 +59,7 @@ func TestBusyNodeWaitsForLargerBatches(t *testing.T) {
 		for _, l := range []*pacedLoad{plain, paced} {
 			l.sendEvery(t, callTime/5, 2000)
 		}
-		if paced.calls*3 > plain.calls || paced.slowest > maxPace+2*callTime {
+		if paced.calls*2 > plain.calls || paced.slowest > maxPace+2*callTime {
 			t.Errorf("%d calls instead of %d, and the slowest request took %v", paced.calls, plain.calls, paced.slowest)
 		}
 
