@@ -37,6 +37,11 @@ func TestEveryCommandIsDeclared(t *testing.T) {
 			t.Errorf("%s needs an Op, a name and a log line", d.Type)
 		}
 		checkWireForm(t, d.Type)
+		for f := range d.Type.Fields() {
+			if f.Tag.Get("digest") == unnamedField && f.Name != "GroupInfo" {
+				t.Errorf("%s.%s needs a name in its digest tag, or it could be mistaken for another field", d.Type, f.Name)
+			}
+		}
 	}
 	slices.Sort(implemented)
 	slices.Sort(declared)

@@ -19,7 +19,7 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 		return conversation.Result{}, err
 	}
 	if err := command.Validate(); err != nil {
-		return conversation.Result{}, err
+		return rt.replayOversized(r, convo, key, command, err)
 	}
 	var change *conversation.Request
 	if key != "" && command.Op() == conversation.OpSend && rt.config.Policy.RetentionCoversIdempotency() {

@@ -24,6 +24,20 @@ func (rt *Router) replayFirstRelease(r *request, change *conversation.Request, o
 	return rt.priorResult(r, retry, op, err)
 }
 
+// replayOversized handles the refusal of an invalid command. Release 471b7d8 accepted larger commits
+// and welcomes, so an addMembers that is too large now may be the retry of a stored one.
+func (rt *Router) replayOversized(r *request, convo, key string, command conversation.Command, refusal error) (conversation.Result, error) {
+	if key == "" || command.Op() != conversation.OpAddMembers || conversation.CodeOf(refusal) != conversation.MessageTooLarge {
+		return conversation.Result{}, refusal
+	}
+	retry := &conversation.Request{Convo: convo, Caller: r.caller, Key: key, Digest: firstReleaseDigest(command)}
+	if retry.Digest == nil || checkKey(key) != nil {
+		return conversation.Result{}, refusal
+	}
+	prior, err := rt.priorResult(r, retry, command.Op(), refusal)
+	return prior.Result, err
+}
+
 // firstReleaseDigest returns the digest that release 471b7d8 stored for input: the hash of its JSON
 // form. It returns nil if that release had no such request, or if input sets a later field.
 func firstReleaseDigest(input any) []byte {

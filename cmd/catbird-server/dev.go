@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -38,6 +40,8 @@ func (c *devCmd) Run(ctx context.Context, s streams) (err error) {
 	if c.Nodes < 1 || c.Nodes > maxDevNodes {
 		return &usageError{fmt.Errorf("--nodes: must be between 1 and %d", maxDevNodes)}
 	}
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP) // the terminal was closed
+	defer stop()
 	cfg := c.config()
 	if c.Data == "" {
 		if cfg.Database.DataDir, err = os.MkdirTemp("", "catbird-dev-"); err != nil {
