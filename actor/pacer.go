@@ -6,9 +6,9 @@ const (
 	// fullBatch is the number of rows from which a transaction's fixed cost is a minor part of its total.
 	fullBatch = 20
 	// minGoal is the smallest batch that is worth a wait.
-	minGoal = 8
+	minGoal = 7
 	// maxPace is the longest pause between two calls.
-	maxPace = 20 * time.Millisecond
+	maxPace = 40 * time.Millisecond
 	// goalShare is the part of the concurrent rows that a worker waits for. Clients that wait for
 	// their responses send no more, so a wait for all of them would usually run out.
 	goalShare = .75
@@ -18,8 +18,8 @@ const (
 //
 // A transaction costs PostgreSQL as much as a dozen rows. The more nodes share a load, the fewer rows
 // arrive at each during one transaction, so without waiting every additional node would make each
-// message more expensive. A pacer waits only while many rows are in progress at once, and never
-// with a single row.
+// message more expensive. A pacer waits only while many rows are in progress at once. A row
+// that arrives between two calls, while nothing is queued, never waits.
 type pacer struct {
 	peak float64   // the most rows that were in progress during a recent call; decays with each call
 	last time.Time // when the last call ended
@@ -28,16 +28,16 @@ type pacer struct {
 // observe records the end of a call. rows counts those of the call and those that are queued.
 func (p *pacer) observe(rows int) {
 	now := time.Now()
-	if now.Sub(p.last) > 5*maxPace {
+	if now.Sub(p.last) > 2*maxPace {
 		p.peak = 0
 	}
-	p.peak, p.last = max(float64(min(rows, 2*fullBatch)), p.peak*31/32), now
+	p.peak, p.last = max(float64(min(rows, 2*fullBatch)), p.peak*.99), now
 }
 
 // goal returns the number of rows to wait for, or 0 if the worker must not wait.
 func (p *pacer) goal(queued int) int {
 	rows := min(int(p.peak*goalShare), fullBatch)
-	if queued < 2 || queued >= rows || rows < minGoal {
+	if queued == 0 || queued >= rows || rows < minGoal {
 		return 0
 	}
 	return rows

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"path/filepath"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,6 +54,7 @@ func (s *suite) compareClusters(ctx context.Context, name string, load clusterLo
 			return nil, err
 		}
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
 	load.round = max(s.For, minClusterRound)
 	hinted := load
 	hinted.followOwner = true
@@ -107,6 +110,7 @@ type clusterSide struct {
 	bed         *testbed
 	db          *pgx.Conn
 	engine      *workload.Engine
+	api         *catbird.Client // opens the subscriptions
 	subscribers []*catbird.Events
 	readers     sync.WaitGroup
 
@@ -143,8 +147,12 @@ func (c *clusterSide) start(ctx context.Context, binary string, nodes int, load 
 		BaseURLs: urls, Token: catbird.HS256([]byte(harness.Secret), ""), FollowOwner: load.followOwner,
 		Conversations: 1000, Members: load.members, Mix: workload.Mix{workload.SendMessage: 1},
 		Clients: 64, Duration: load.round, Observe: c.observe,
+		HTTP: &http.Client{Transport: workload.NewTransport()}, // like catbirdctl load
 	})
 	if err != nil {
+		return err
+	}
+	if c.api, err = catbird.New(catbird.Config{BaseURLs: urls, Token: reusableToken}); err != nil {
 		return err
 	}
 	if err := c.engine.Prepare(ctx); err != nil {
@@ -164,7 +172,7 @@ func (c *clusterSide) join(ctx context.Context, g *workload.Group, subscribed bo
 		return err
 	}
 	for _, did := range g.Members {
-		conn, err := c.engine.Client().As(did).OpenEvents(context.WithoutCancel(ctx))
+		conn, err := c.api.As(did).OpenEvents(context.WithoutCancel(ctx))
 		if err != nil {
 			return fmt.Errorf("subscribe: %w", err)
 		}
@@ -236,6 +244,9 @@ func (c *clusterSide) close() (err error) {
 		conn.Close()
 	}
 	c.readers.Wait()
+	if c.api != nil {
+		c.api.Close()
+	}
 	if c.engine != nil {
 		c.engine.Close()
 	}

@@ -123,10 +123,10 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 	rate := float64(len(delays)) / (float64(s.Rounds) * s.For.Seconds())
 	return []result{{
 		Name:  "P15 from the response to the event at another node, 1,000 messages a second / the request",
-		Ratio: ratio, Target: "<= 1",
+		Ratio: ratio, Target: "<= 0.4",
 		Baseline: fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", median(latencies), quantile(latencies, .99)),
 		Catbird:  fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", median(delays), quantile(delays, .99)),
-		Met:      rate >= 990 && missing == 0 && ratio <= 1,
+		Met:      rate >= 990 && missing == 0 && ratio <= .4,
 		Notes:    fmt.Sprintf("%.0f messages a second, %d missing", rate, missing),
 	}}, nil
 }

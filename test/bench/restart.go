@@ -64,9 +64,9 @@ func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) 
 	usual, slow := quantile(before, .99), quantile(during, .99)
 	ratio := slow / usual
 	return []result{{
-		Name: "P9 rolling restart of 3 nodes, p99 during / before", Ratio: ratio, Target: "no failed request, < 5, handoff < loading",
+		Name: "P9 rolling restart of 3 nodes, p99 during / before", Ratio: ratio, Target: "no failed request, < 5, handoff < 0.3 x loading",
 		Catbird: fmt.Sprintf("p99 %.1f ms", slow), Baseline: fmt.Sprintf("p99 %.1f ms", usual),
-		Met: failed == 0 && ratio < 5 && slowest < loading,
+		Met: failed == 0 && ratio < 5 && slowest < loading*3/10,
 		Notes: fmt.Sprintf("%d active, %d requests, %d failed %s; slowest handoff of one node %v (at most %d moved), loading all %v",
 			active, len(requests), failed, firstErr, slowest.Round(time.Millisecond), moved, loading.Round(time.Millisecond)),
 	}}, nil

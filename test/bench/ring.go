@@ -128,10 +128,10 @@ func (*suite) largeRing(context.Context) ([]result, error) {
 		return nil, err
 	}
 	return []result{{
-		Name: "P11 ring of 1,000 nodes, 10,000,000 conversations", Ratio: r.MaxLoad, Target: "<= 1.25, < 1.5, a change < a new ring",
+		Name: "P11 ring of 1,000 nodes, 10,000,000 conversations", Ratio: r.MaxLoad, Target: "<= 1.25, < 1.5, a change < 0.005 x a new ring",
 		Catbird:  fmt.Sprintf("busiest node %.3f of the mean", r.MaxLoad),
 		Baseline: fmt.Sprintf("a join moves %.2f of the ideal", r.Moved),
-		Met:      r.MaxLoad <= 1.25 && r.Moved < 1.5 && r.Change < r.Build,
+		Met:      r.MaxLoad <= 1.25 && r.Moved < 1.5 && r.Change < r.Build/200,
 		Notes: fmt.Sprintf("worst join %.2f, a change %v (slowest %v), built in %v", r.WorstMoved, r.Change.Round(time.Millisecond),
 			r.WorstChange.Round(time.Millisecond), r.Build.Round(10*time.Millisecond)),
 	}}, nil
