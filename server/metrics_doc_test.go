@@ -19,7 +19,7 @@ import (
 	"catbird/test/servers"
 )
 
-const operationsDoc = "../docs/operations.md"
+const operationsDoc = "../docs/monitoring.md"
 
 // seriesPattern matches a metric with its labels, such as http_requests_total{op,status}.
 var seriesPattern = regexp.MustCompile("`([a-z_]+)(?:\\{([a-z_,]+)\\})?`")

@@ -50,7 +50,7 @@ func TestPostgresFailover(t *testing.T) {
 }
 
 // multiHostURL returns a URL that lists both servers and selects the one that accepts writes, as
-// described in docs/operations.md.
+// described in docs/postgresql.md.
 func multiHostURL(t *testing.T, primary, standby string) string {
 	t.Helper()
 	u, err := url.Parse(primary)

@@ -15,7 +15,10 @@ import (
 )
 
 // manuals are the documents for operators and app developers.
-var manuals = []string{"docs/quickstart.md", "docs/operations.md", "docs/migration.md", runbooksFile}
+var manuals = []string{
+	"docs/quickstart.md", "docs/operations.md", "docs/migration.md", runbooksFile,
+	"docs/install.md", "docs/settings.md", "docs/push.md", "docs/postgresql.md", "docs/backup.md", "docs/sizing.md", "docs/admin.md", "docs/monitoring.md",
+}
 
 // documents returns all Markdown files, except those of installed dependencies.
 func documents(t *testing.T) (names []string) {
@@ -197,7 +200,7 @@ func TestServerCommandsInManuals(t *testing.T) {
 	}
 }
 
-// The reference tables of docs/operations.md list exactly what the code defines. Tests in package
+// The reference tables of the manual list exactly what the code defines. Tests in package
 // server check the tables of metrics.
 func TestReferenceTablesMatchTheCode(t *testing.T) {
 	for _, table := range []struct {
@@ -210,7 +213,7 @@ func TestReferenceTablesMatchTheCode(t *testing.T) {
 		{"Traces", "cluster/dispatch/tracing.go", "`(delivery[^`]+)", `span\w+ += "([^"]+)"`},
 		{"catbirdctl", "cmd/catbirdctl/main.go", `(\d+)`, `exit\w+ += ([1-9])`},
 	} {
-		_, section, _ := strings.Cut(readFile(t, "docs/operations.md"), "\n## "+table.section+"\n")
+		_, section, _ := strings.Cut(readFile(t, "docs/admin.md")+"\n"+readFile(t, "docs/monitoring.md"), "\n## "+table.section+"\n")
 		section, _, _ = strings.Cut(section, "\n## ")
 		firstColumn := strings.Join(findAll(`(?m)^\|([^|]+)`, section), "\n")
 		documented, defined := findAll(table.inDocument, firstColumn), findAll(table.inCode, readFile(t, table.file))

@@ -24,7 +24,7 @@ import (
 
 // injectionPoint is a part of an admin API request that can carry arbitrary text.
 type injectionPoint struct {
-	endpoint string // as docs/operations.md names it
+	endpoint string // as docs/admin.md names it
 	// request returns a path with query and a body that contain text.
 	request func(text string) (target, body string)
 	// check describes what is wrong with a successful response, or returns "". If check is nil, the
@@ -58,7 +58,7 @@ func checkUnowned(text string, response map[string]any) string {
 	return ""
 }
 
-// injectionPoints covers every input in docs/operations.md, and some undocumented ones.
+// injectionPoints covers every input in docs/admin.md, and some undocumented ones.
 var injectionPoints = []injectionPoint{
 	{"GET /conversations/{convoId}", inPath("/conversations/%s"), nil},
 	{"GET /cluster/owner", inQuery("/cluster/owner?convoId=%s"), checkUnowned},
@@ -175,9 +175,9 @@ func TestInjectionThroughTheAdminAPI(t *testing.T) {
 	})
 }
 
-// The test above covers every endpoint in docs/operations.md.
+// The test above covers every endpoint in docs/admin.md.
 func TestAdminEndpointsAreCovered(t *testing.T) {
-	raw, err := os.ReadFile("../../docs/operations.md")
+	raw, err := os.ReadFile("../../docs/admin.md")
 	if err != nil {
 		t.Fatal(err)
 	}

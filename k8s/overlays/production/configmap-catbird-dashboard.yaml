@@ -5,7 +5,7 @@ data:
     {
      "uid": "catbird",
      "title": "Catbird",
-     "description": "Health of a Catbird cluster, from overview to details. docs/operations.md explains every metric.",
+     "description": "Health of a Catbird cluster, from overview to details. docs/monitoring.md explains every metric.",
      "tags": [
       "catbird"
      ],
