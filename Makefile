@@ -98,10 +98,11 @@ vet:
 	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
 	go vet $(GOTESTFLAGS) $(PACKAGES)
 
-lint: vet tools ## Run gofmt, go vet, staticcheck and gofumpt
+lint: vet tools ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint and ESLint
 	go vet $(GOTESTFLAGS) ./test/bench
 	GOFLAGS='$(GOTESTFLAGS)' $(TOOLS)/staticcheck ./...
 	@out="$$($(TOOLS)/gofumpt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
+	sh tools/lint/run.sh
 
 fmt: $(TOOLS)/gofumpt ## Format the code
 	$(TOOLS)/gofumpt -w $$(git ls-files '*.go')
