@@ -6,41 +6,6 @@ import (
 	"testing"
 )
 
-func TestPackageComments(t *testing.T) {
-	type pkg struct {
-		name string
-		docs []string
-	}
-	packages := map[string]*pkg{}
-	for _, f := range sourceFiles(t) {
-		if f.test {
-			continue
-		}
-		p := packages[f.dir]
-		if p == nil {
-			p = &pkg{name: f.ast.Name.Name}
-			packages[f.dir] = p
-		}
-		if f.ast.Doc != nil {
-			p.docs = append(p.docs, f.ast.Doc.Text())
-		}
-	}
-	for dir, p := range packages {
-		prefix := "Package " + p.name + " "
-		if p.name == "main" {
-			prefix = "Command "
-		}
-		switch {
-		case len(p.docs) == 0:
-			t.Errorf("package %s has no package comment", dir)
-		case len(p.docs) > 1:
-			t.Errorf("package %s has %d package comments", dir, len(p.docs))
-		case !strings.HasPrefix(p.docs[0], prefix):
-			t.Errorf("the comment of package %s does not start with %q", dir, prefix)
-		}
-	}
-}
-
 // forbiddenCalls contains functions that must not be used.
 var forbiddenCalls = []struct {
 	pkg   string

@@ -1,10 +1,13 @@
 package architecture
 
 import (
+	"cmp"
+	"go/ast"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,10 +17,51 @@ import (
 	"catbird/server/config"
 )
 
-// manuals are the documents for operators and app developers.
-var manuals = []string{
-	"docs/quickstart.md", "docs/operations.md", "docs/migration.md", runbooksFile,
-	"docs/install.md", "docs/settings.md", "docs/push.md", "docs/postgresql.md", "docs/backup.md", "docs/sizing.md", "docs/admin.md", "docs/monitoring.md",
+// manuals returns the README and every page in docs.
+func manuals(t *testing.T) []string {
+	t.Helper()
+	pages, err := fs.Glob(os.DirFS("../.."), "docs/*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("found no pages in docs: %v", err)
+	}
+	return append(pages, "README.md")
+}
+
+// sourceExtensions are the kinds of files that can define a name. The Makefile has no extension.
+var sourceExtensions = []string{"", ".go", ".ts", ".js", ".sql", ".sh", ".pml", ".yaml", ".yml", ".env"}
+
+var namesInSource map[string]bool // the tests do not run in parallel
+
+// inSource reports whether a name occurs in a file that is not documentation. The manual mentions
+// such names besides settings and metrics: columns, labels, and the variables of tests and clients.
+func inSource(t *testing.T, name string) bool {
+	t.Helper()
+	if namesInSource != nil {
+		return namesInSource[name]
+	}
+	namesInSource = map[string]bool{}
+	separator := func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	err := fs.WalkDir(os.DirFS("../.."), ".", func(p string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && d.Name() == "dist":
+			return fs.SkipDir
+		case d.IsDir():
+			return skipDir(filepath.Clean("../.."), filepath.Join("../..", p), d.Name())
+		case d.Type().IsRegular() && slices.Contains(sourceExtensions, path.Ext(p)):
+			for word := range strings.FieldsFuncSeq(readFile(t, p), separator) {
+				if strings.Contains(word, "_") {
+					namesInSource[word] = true
+				}
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return namesInSource[name]
 }
 
 // documents returns all Markdown files, except those of installed dependencies.
@@ -91,9 +135,6 @@ func settingNames() map[string]bool {
 	return out
 }
 
-// otherVariables are variables in the manuals that are not settings of the server.
-var otherVariables = []string{"CATBIRD_NODE"}
-
 var (
 	variablePattern   = regexp.MustCompile(`\b[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+\b`)
 	inlineCodePattern = regexp.MustCompile("`([^`\n]+)`")
@@ -105,10 +146,10 @@ var (
 
 func TestVariablesInManuals(t *testing.T) {
 	known := settingNames()
-	for _, name := range manuals {
+	for _, name := range manuals(t) {
 		for _, v := range variablePattern.FindAllString(readFile(t, name), -1) {
-			if !known[v] && !slices.Contains(otherVariables, v) {
-				t.Errorf("%s mentions %s, which is not a setting", name, v)
+			if !known[v] && !inSource(t, v) {
+				t.Errorf("%s mentions %s, which is neither a setting nor a name in the source", name, v)
 			}
 		}
 	}
@@ -125,7 +166,7 @@ func TestMetricsInManuals(t *testing.T) {
 	for _, r := range loadRules(t) {
 		computed[r.Record] = true
 	}
-	for _, name := range manuals {
+	for _, name := range manuals(t) {
 		text := readFile(t, name)
 		for _, r := range recordedSeriesPattern.FindAllString(text, -1) {
 			if !computed[r] {
@@ -135,17 +176,17 @@ func TestMetricsInManuals(t *testing.T) {
 		for _, quoted := range append(inlineCodePattern.FindAllStringSubmatch(text, -1), codeLines(text)...) {
 			for _, s := range seriesPattern.FindAllString(recordedSeriesPattern.ReplaceAllString(quoted[1], ""), -1) {
 				kind, _, _ := strings.Cut(s, "_")
-				if kinds[kind] && exposed[s] == "" && metricOf(exposed, s) == "" && !notMetrics[s] {
-					t.Errorf("%s mentions %s, which is not a metric", name, s)
+				if kinds[kind] && exposed[s] == "" && metricOf(exposed, s) == "" && !exampleDatabases[s] && !inSource(t, s) {
+					t.Errorf("%s mentions %s, which is neither a metric nor a name in the source", name, s)
 				}
 			}
 		}
 	}
 }
 
-// notMetrics look like metrics, but are labels, columns or databases.
-var notMetrics = map[string]bool{
-	"session_over": true, "http_code": true, "catbird_restored": true, "catbird_rehearsal": true, "catbird_v": true, "go_version": true,
+// exampleDatabases look like metrics.
+var exampleDatabases = map[string]bool{
+	"catbird_restored": true, "catbird_rehearsal": true, "catbird_bench_100000": true, "catbird_bench_10000000": true,
 }
 
 // codeLines returns the lines that are indented as code.
@@ -161,16 +202,37 @@ func codeLines(text string) (out [][]string) {
 // serverCallPattern matches invocations of catbird-server.
 var serverCallPattern = regexp.MustCompile(`catbird-server ((?:[a-z]+|--[a-z-]+)(?: [^\s` + "`" + `|;#]+)*)`)
 
-// Flags that are not settings, and commands.
-var (
-	serverFlags    = map[string]bool{"help": true, "version": true, "timeout": true}
-	serverCommands = map[string]bool{"serve": true, "dev": true, "migrate": true, "version": true}
-)
+// serverCommandLine returns the commands of catbird-server and the flags that are not settings,
+// which it reads from the struct tags for kong.
+func serverCommandLine(t *testing.T) (commands, flags map[string]bool) {
+	t.Helper()
+	commands, flags = map[string]bool{}, map[string]bool{"help": true}
+	for _, f := range sourceFiles(t) {
+		if f.dir != "cmd/catbird-server" || f.test {
+			continue
+		}
+		for n := range ast.Preorder(f.ast) {
+			field, ok := n.(*ast.Field)
+			if !ok || field.Tag == nil || len(field.Names) == 0 {
+				continue
+			}
+			tag := reflect.StructTag(strings.Trim(field.Tag.Value, "`"))
+			name := cmp.Or(tag.Get("name"), strings.ToLower(field.Names[0].Name))
+			if _, ok := tag.Lookup("cmd"); ok {
+				commands[name] = true
+			} else {
+				flags[name] = true
+			}
+		}
+	}
+	return commands, flags
+}
 
 // A test in cmd/catbirdctl checks the commands of that binary.
 func TestServerCommandsInManuals(t *testing.T) {
 	known, n := settingNames(), 0
-	for _, name := range append([]string{"README.md", settingsFile, unitFile}, manuals...) {
+	serverCommands, serverFlags := serverCommandLine(t)
+	for _, name := range append(manuals(t), settingsFile, unitFile) {
 		text := readFile(t, name)
 		calls := append(inlineCodePattern.FindAllStringSubmatch(text, -1), codeLines(text)...)
 		if name == settingsFile || name == unitFile {

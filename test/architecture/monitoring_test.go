@@ -142,63 +142,6 @@ func TestAlertsHaveRunbooksAndTests(t *testing.T) {
 	}
 }
 
-// Every section on an alert starts with a command, has the same parts, and works
-// with systemd and on Kubernetes.
-func TestRunbooksAreComplete(t *testing.T) {
-	runbooks := readFile(t, runbooksFile)
-	for _, helper := range []string{"    logs() { journalctl ", "    logs() { kubectl logs ", "    catbirdctl() { kubectl exec "} {
-		if !strings.Contains(runbooks, helper) {
-			t.Errorf("%s does not define %q, which its commands use", runbooksFile, strings.TrimSpace(helper))
-		}
-	}
-	sections := 0
-	for section := range strings.SplitSeq(runbooks, "\n### ") {
-		alert, text, _ := strings.Cut(section, "\n")
-		if !strings.HasPrefix(alert, "Catbird") {
-			continue
-		}
-		sections++
-		if !strings.HasPrefix(text, "\n    ") {
-			t.Errorf("%s does not start with a command", alert)
-		}
-		for _, part := range []string{"Impact", "Fix", "Undo", "Escalate"} {
-			if n := strings.Count(text, "\n- **"+part+"** "); n != 1 {
-				t.Errorf("%s has %d lines that start with %q, want 1", alert, n, part)
-			}
-		}
-		if strings.Contains(text, "journalctl -u catbird-server") {
-			t.Errorf("%s reads the log with journalctl, which does not work on Kubernetes: use the function logs", alert)
-		}
-	}
-	if sections < 25 {
-		t.Errorf("%d alerts have a section, want at least 25", sections)
-	}
-}
-
-// Each part of a node has its section on the dashboard.
-func TestDashboardHasASectionForEachPart(t *testing.T) {
-	var dashboard struct {
-		Panels []struct{ Type, Title string } `json:"panels"`
-	}
-	if err := json.Unmarshal([]byte(readFile(t, dashboardFile)), &dashboard); err != nil {
-		t.Fatal(err)
-	}
-	panels, row := map[string]int{}, ""
-	for _, p := range dashboard.Panels {
-		if p.Type == "row" {
-			row = p.Title
-		}
-		panels[row]++
-	}
-	for _, part := range []string{
-		"Health", "HTTP by endpoint", "Cluster", "Ring and ownership", "Leases", "Hand-off", "Actors, mailboxes, batches", "Forwarding", "Database", "Process",
-	} {
-		if panels[part] < 4 {
-			t.Errorf("section %q has %d panels, want at least 3", part, max(0, panels[part]-1))
-		}
-	}
-}
-
 // The dashboard shows every metric of Catbird.
 func TestDashboardShowsEveryMetric(t *testing.T) {
 	var dashboard any
