@@ -20,7 +20,7 @@ import (
 var errCheckFailed = errors.New("a check failed")
 
 type checkCmd struct {
-	Database config.Secret `name:"database" env:"DATABASE_URL" help:"Check this database directly: postgresql://… or the directory of an embedded database whose node is stopped. If empty, a running node does the check."`
+	Database config.Secret `name:"database" env:"DATABASE_URL" help:"Check this database directly: postgresql://…, host=… dbname=… or the directory of an embedded database whose node is stopped. If empty, a running node does the check."`
 	Since    string        `name:"since" help:"Check only data newer than this, such as 48h or 7d. By default, check all data."`
 }
 
@@ -60,13 +60,13 @@ type database interface {
 	Integrity(ctx context.Context, since time.Time) (persistence.Integrity, error)
 }
 
-// withDatabase opens a database without migrating it, and calls f. location is a URL or a
-// directory. timeout limits the whole call.
+// withDatabase opens a database without migrating it, and calls f. location is a connection
+// string or a directory. timeout limits the whole call.
 func withDatabase(ctx context.Context, timeout time.Duration, location config.Secret, f func(context.Context, database) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cfg := config.Default()
-	if strings.Contains(location.Reveal(), "://") {
+	if isConnectionString(location.Reveal()) {
 		cfg.Database.URL, cfg.Database.MaxConnections = location, 4
 	} else {
 		cfg.Database.DataDir = location.Reveal()
@@ -81,4 +81,13 @@ func withDatabase(ctx context.Context, timeout time.Duration, location config.Se
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	return f(ctx, db)
+}
+
+// isConnectionString reports whether location is a URL or key=value pairs, and not a directory.
+func isConnectionString(location string) bool {
+	if strings.Contains(location, "://") {
+		return true
+	}
+	_, err := os.Stat(location)
+	return err != nil && strings.Contains(location, "=")
 }

@@ -36,7 +36,7 @@ type Server struct {
 
 // Database selects the database.
 type Database struct {
-	URL            Secret `name:"database-url" env:"DATABASE_URL" help:"postgresql://… If empty, the node uses an embedded SQLite database in DATA_DIR."`
+	URL            Secret `name:"database-url" env:"DATABASE_URL" help:"PostgreSQL database: postgresql://… or host=… dbname=… If empty, the node uses an embedded SQLite database in DATA_DIR."`
 	MaxConnections int    `name:"database-max-connections" env:"DATABASE_MAX_CONNECTIONS" default:"20" help:"Maximum number of connections to PostgreSQL."`
 	LegacyServer   Switch `name:"legacy-server" env:"LEGACY_SERVER" default:"false" help:"Also maintain the columns that only the legacy server reads. Set it on all nodes while both use the same database."`
 	DataDir        string `name:"data-dir" env:"DATA_DIR" default:"./data" help:"Directory of the embedded database."`
@@ -98,7 +98,7 @@ type Limits struct {
 // Push configures the webhook that receives reports of unread messages.
 type Push struct {
 	URL    Secret `name:"push-webhook-url" env:"PUSH_WEBHOOK_URL" help:"Webhook that is called when a message is still unread after 5 seconds. If empty, nothing is reported."`
-	Secret Secret `name:"push-webhook-secret" env:"PUSH_WEBHOOK_SECRET" help:"Key that signs the requests: 32 random bytes in base64, as printed by catbirdctl secret. Required with PUSH_WEBHOOK_URL."`
+	Secret Secret `name:"push-webhook-secret" env:"PUSH_WEBHOOK_SECRET" help:"Key that signs the requests: 32 random bytes in base64, as printed by catbirdctl secret, or a whsec_… secret. Required with PUSH_WEBHOOK_URL."`
 }
 
 // Drain configures the graceful shutdown.

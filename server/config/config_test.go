@@ -164,7 +164,7 @@ func TestInvalidValues(t *testing.T) {
 		"SERVER_PORT":              {"http", "-1", "65536"},
 		"INTERNAL_PORT":            {"8080", "99999"},
 		"SERVER_HOST":              {"a b", "http://x", "x:80"},
-		"DATABASE_URL":             {"mysql://u:hunter2@h/d", "host=x password=hunter2", "postgres:/hunter2"},
+		"DATABASE_URL":             {"mysql://u:hunter2@h/d", "host=x hunter2", "postgres:/hunter2"},
 		"DATABASE_MAX_CONNECTIONS": {"0", "2", "many"},
 		"REDIS_URL":                {"http://:hunter2@h"},
 		"ACTOR_ROLLOUT_PERCENT":    {"-1", "101", "half"},

@@ -115,7 +115,7 @@ func (c *Config) validateDatabase() error {
 		return errors.New("DATA_DIR: must be set when DATABASE_URL is not")
 	}
 	return cmp.Or(
-		checkScheme("DATABASE_URL", d.URL, "postgres", "postgresql"),
+		checkDatabaseURL(d.URL),
 		checkRange("DATABASE_MAX_CONNECTIONS", d.MaxConnections, 3, 10_000),
 	)
 }
@@ -388,8 +388,13 @@ func (c *Config) validatePush() error {
 	if u, err := url.Parse(c.Push.URL.Reveal()); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return errors.New("PUSH_WEBHOOK_URL: must begin with https:// or http:// and a host")
 	}
-	if key, err := base64.StdEncoding.DecodeString(c.Push.Secret.Reveal()); err != nil || len(key) < 32 {
-		return errors.New("PUSH_WEBHOOK_SECRET: must be at least 32 bytes in base64; catbirdctl secret prints one")
+	text, prefixed := strings.CutPrefix(c.Push.Secret.Reveal(), "whsec_")
+	minBytes := minSecretBytes
+	if prefixed {
+		minBytes = 24 // the shortest key that Standard Webhooks allows
+	}
+	if key, err := base64.StdEncoding.DecodeString(text); err != nil || len(key) < minBytes {
+		return errors.New("PUSH_WEBHOOK_SECRET: must be at least 32 bytes in base64, or whsec_ and at least 24; catbirdctl secret prints one")
 	}
 	return nil
 }
