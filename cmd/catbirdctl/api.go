@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"catbird/internal/printable"
 )
 
 type apiCmd struct {
@@ -27,6 +29,6 @@ func (c *apiCmd) Run(ctx context.Context, t *tool) error {
 	if err != nil {
 		return err
 	}
-	_, err = t.out.Write(data)
+	_, err = printable.NewWriter(t.out).Write(data)
 	return err
 }

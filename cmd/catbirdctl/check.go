@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"catbird/internal/printable"
 	"catbird/persistence"
 	"catbird/router/admin"
 	"catbird/server"
@@ -74,7 +75,7 @@ func withDatabase(ctx context.Context, timeout time.Duration, location config.Se
 	if err := cfg.CheckDatabase(); err != nil {
 		return err
 	}
-	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	log := slog.New(slog.NewTextHandler(printable.NewWriter(os.Stderr), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	db, err := server.OpenExisting(ctx, &cfg, log)
 	if err != nil {
 		return err

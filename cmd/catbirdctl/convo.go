@@ -10,7 +10,7 @@ import (
 
 type convoCmd struct {
 	ID       string        `arg:"" help:"The conversation's id."`
-	Database config.Secret `name:"database" help:"Read this database directly instead of asking a node: postgresql://… or the directory of an embedded database."`
+	Database config.Secret `name:"database" help:"Read this database directly instead of asking a node: postgresql://…, host=… dbname=… or the directory of an embedded database."`
 }
 
 // Run shows one conversation.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -56,7 +55,7 @@ func countMembers(v admin.ClusterView) (t totals) {
 func (s snapshot) line() string {
 	at := s.At.UTC().Format(time.RFC3339)
 	if s.Err != nil {
-		return at + " error=" + strconv.Quote(s.Err.Error())
+		return at + " error=" + sanitize(strconv.Quote(s.Err.Error()))
 	}
 	t := countMembers(s.View)
 	var b strings.Builder
@@ -80,7 +79,7 @@ func (s snapshot) writeJSON(w io.Writer) error {
 	} else {
 		out.Cluster = &s.View
 	}
-	return json.NewEncoder(w).Encode(out)
+	return newJSONEncoder(w).Encode(out)
 }
 
 // barWidth is the width of the longest bar, in characters.

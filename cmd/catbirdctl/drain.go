@@ -37,8 +37,7 @@ func (c *drainCmd) Run(ctx context.Context, t *tool) error {
 		d, err := node.Drain(ctx)
 		return drainResult{m.Name, d}, err
 	}, func(w io.Writer, d drainResult) error {
-		_, err := fmt.Fprintf(w, "%s is leaving\n", d.Node)
-		return err
+		return printLine(w, "%s is leaving", d.Node)
 	})
 }
 

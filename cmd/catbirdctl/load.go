@@ -13,6 +13,7 @@ import (
 	"time"
 
 	catbird "catbird/clients/go"
+	"catbird/internal/printable"
 	"catbird/internal/workload"
 	"catbird/server/telemetry"
 )
@@ -90,11 +91,11 @@ func (c *loadCmd) Run(ctx context.Context, t *tool) (err error) {
 	if t.json {
 		write = report.WriteJSON
 	}
-	if err := write(t.out); err != nil {
+	if err := write(printable.NewWriter(t.out)); err != nil {
 		return err
 	}
 	if c.jsonCopy != nil {
-		if err := report.WriteJSON(c.jsonCopy); err != nil {
+		if err := report.WriteJSON(printable.NewWriter(c.jsonCopy)); err != nil {
 			return err
 		}
 	}

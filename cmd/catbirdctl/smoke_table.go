@@ -32,7 +32,7 @@ func writeSmokeReport(w io.Writer, r workload.SmokeReport) error {
 	}
 	convoNote := "no conversation without tokens"
 	if r.Convo != "" {
-		convoNote = "conversation " + r.Convo
+		convoNote = "conversation " + sanitize(r.Convo)
 		switch {
 		case endpointPassed(r, "leaveConvo"):
 			convoNote += " is closed: both members have left"

@@ -7,15 +7,18 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 
+	"catbird/internal/printable"
 	"catbird/persistence"
 	"catbird/router/admin"
 )
 
+// newJSONEncoder returns an encoder that escapes invisible characters.
+func newJSONEncoder(w io.Writer) *json.Encoder { return json.NewEncoder(printable.NewWriter(w)) }
+
 // writeJSON writes v as indented JSON.
 func writeJSON(w io.Writer, v any) error {
-	e := json.NewEncoder(w)
+	e := newJSONEncoder(w)
 	e.SetIndent("", "  ")
 	return e.Encode(v)
 }
@@ -33,14 +36,13 @@ func (t table) row(cells ...any) {
 	fmt.Fprintln(t, strings.Join(texts, "\t"))
 }
 
-// sanitize replaces control characters, which could be commands to the terminal.
-func sanitize(s string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return '\ufffd'
-		}
-		return r
-	}, s)
+// sanitize replaces invisible characters, which could be commands to the terminal or reorder the text.
+func sanitize(s string) string { return printable.Line(s) }
+
+// printLine writes a formatted line, sanitized.
+func printLine(w io.Writer, format string, args ...any) error {
+	_, err := fmt.Fprintln(w, sanitize(fmt.Sprintf(format, args...)))
+	return err
 }
 
 // writeIntegrity writes the number of findings of each kind, and examples.
@@ -147,7 +149,7 @@ func writeActors(w io.Writer, p admin.ActorsPage) error {
 		return err
 	}
 	if p.Cursor != "" {
-		fmt.Fprintf(w, "\nThere are more: use --cursor %s\n", p.Cursor)
+		fmt.Fprintf(w, "\nThere are more: use --cursor %s\n", sanitize(p.Cursor))
 	}
 	return nil
 }

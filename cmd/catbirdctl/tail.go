@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 
 	catbird "catbird/clients/go"
 )
@@ -49,22 +47,20 @@ func (t *tool) printEvent(e catbird.Event) error {
 		e.Message.Ciphertext = nil
 	}
 	if t.json {
-		return json.NewEncoder(t.out).Encode(struct {
+		return newJSONEncoder(t.out).Encode(struct {
 			Kind string `json:"$type"`
 			catbird.Event
 		}{e.Kind, e})
 	}
-	var err error
 	switch e.Kind {
 	case catbird.EventMessage:
 		m := e.Message
-		_, err = fmt.Fprintf(t.out, "%-9s %s seq %d epoch %d: %s, %d bytes from %s\n", e.Kind, e.ConvoID, m.Seq, m.Epoch, m.MessageType, size, m.Sender)
+		return printLine(t.out, "%-9s %s seq %d epoch %d: %s, %d bytes from %s", e.Kind, e.ConvoID, m.Seq, m.Epoch, m.MessageType, size, m.Sender)
 	case catbird.EventRead:
-		_, err = fmt.Fprintf(t.out, "%-9s %s up to seq %d\n", e.Kind, e.ConvoID, e.Seq)
+		return printLine(t.out, "%-9s %s up to seq %d", e.Kind, e.ConvoID, e.Seq)
 	case catbird.EventEphemeral:
-		_, err = fmt.Fprintf(t.out, "%-9s %s %d bytes from %s\n", e.Kind, e.ConvoID, len(e.Payload), e.Sender)
+		return printLine(t.out, "%-9s %s %d bytes from %s", e.Kind, e.ConvoID, len(e.Payload), e.Sender)
 	default:
-		_, err = fmt.Fprintf(t.out, "%-9s %s\n", e.Kind, e.ConvoID)
+		return printLine(t.out, "%-9s %s", e.Kind, e.ConvoID)
 	}
-	return err
 }

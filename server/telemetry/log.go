@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+
+	"catbird/internal/printable"
 )
 
 // LevelTrace is below debug, for events about single messages.
@@ -107,7 +109,9 @@ func (l Levels) lowest() slog.Level {
 }
 
 // NewLogger returns a logger that writes to w in the given format. An unknown format means JSON.
+// Control characters and other invisible characters are escaped.
 func NewLogger(w io.Writer, levels Levels, format string) *slog.Logger {
+	w = printable.NewWriter(w)
 	opts := &slog.HandlerOptions{Level: levels.lowest()}
 	if levels.lowest() <= LevelTrace { // replacing attributes makes every line slower
 		opts.ReplaceAttr = replaceTraceLevel
