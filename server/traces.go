@@ -17,6 +17,9 @@ const flushTimeout = 5 * time.Second
 // stop.
 func (s *Server) buildTraces(ctx context.Context, log *slog.Logger) error {
 	t := s.cfg.Traces
+	if t.SDKDisabledIsInvalid() {
+		log.With(telemetry.ComponentKey, "traces").Warn("OTEL_SDK_DISABLED is ignored: it must be true or false", "value", t.SDKDisabled)
+	}
 	c := telemetry.TracesConfig{
 		URL: t.URL(), Service: t.ServiceName, Version: s.version, Node: s.cfg.Cluster.NodeName, Logger: log, Registerer: s.registry,
 	}

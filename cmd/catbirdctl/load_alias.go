@@ -48,7 +48,7 @@ func runLoadAlias(args []string, s streams, exit func(int)) int {
 	if errors.Is(err, errCheckFailed) {
 		return exitCheckFailed
 	}
-	fmt.Fprintln(s.err, loadAlias+": error:", strings.ReplaceAll(err.Error(), "\n", "; "))
+	fmt.Fprintln(s.err, loadAlias+": error:", sanitize(strings.ReplaceAll(err.Error(), "\n", "; ")))
 	if errors.As(err, new(loadError)) {
 		return exitCheckFailed
 	}
@@ -63,7 +63,7 @@ func (c *loadAliasCLI) parse(args []string, s streams, exit func(int)) error {
 		kong.Name(loadAlias),
 		kong.Description("Another name of catbirdctl load: put load on a cluster, measure latencies, and verify that every acknowledged change is stored."),
 		kong.Vars{"version": telemetry.Version()},
-		kong.ValueFormatter(config.Help),
+		kong.ValueFormatter(config.Help), config.DecimalNumbers(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
 		kong.Writers(s.out, s.err), kong.Exit(exit),
 	)

@@ -28,7 +28,7 @@ func load(t *testing.T, args ...string) (Config, error) {
 		return Config{}, err
 	}
 	var c Config
-	k, err := kong.New(&c, kong.Exit(func(int) {}))
+	k, err := kong.New(&c, DecimalNumbers(), kong.Exit(func(int) {}))
 	if err != nil {
 		t.Fatalf("the declaration does not parse: %v", err)
 	}
@@ -57,7 +57,7 @@ func TestVariables(t *testing.T) {
 		"MAX_CONNECTIONS": "10000", "MAX_IN_FLIGHT": "2048", "REQUEST_TIMEOUT": "30s",
 		"RATE_LIMIT_RPS": "50", "RATE_LIMIT_BURST": "0", "TRUSTED_PROXIES": "",
 		"OTEL_EXPORTER_OTLP_ENDPOINT": "", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT": "", "OTEL_SERVICE_NAME": "",
-		"OTEL_TRACES_SAMPLER": "parentbased_always_on", "OTEL_TRACES_SAMPLER_ARG": "",
+		"OTEL_TRACES_SAMPLER": "parentbased_always_on", "OTEL_TRACES_SAMPLER_ARG": "", "OTEL_SDK_DISABLED": "false",
 	}
 	var c Config
 	k, err := kong.New(&c)

@@ -23,7 +23,7 @@ func Help(v *kong.Value) string {
 // Default returns the default settings. It ignores the environment.
 func Default() Config {
 	var c Config
-	k, err := kong.New(&c, kong.Exit(func(int) {}))
+	k, err := kong.New(&c, DecimalNumbers(), kong.Exit(func(int) {}))
 	if err != nil {
 		panic("config: the declaration does not parse: " + err.Error()) // a test parses it
 	}
@@ -39,7 +39,7 @@ func Default() Config {
 // Vars returns the names of all variables, in the order of their declaration.
 func Vars() []string {
 	var c Config
-	k, err := kong.New(&c, kong.Exit(func(int) {}))
+	k, err := kong.New(&c, DecimalNumbers(), kong.Exit(func(int) {}))
 	if err != nil {
 		panic("config: the declaration does not parse: " + err.Error())
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
+	"strings"
 
 	"catbird/server/telemetry"
 )
@@ -16,10 +17,23 @@ type Traces struct {
 	ServiceName    string `name:"otel-service-name" env:"OTEL_SERVICE_NAME" help:"Name of the service in traces. If empty, catbird."`
 	Sampler        string `name:"otel-traces-sampler" env:"OTEL_TRACES_SAMPLER" default:"parentbased_always_on" help:"Which requests are traced: always_on, always_off or traceidratio. With the prefix parentbased_, the decision of the client takes precedence."`
 	SamplerArg     string `name:"otel-traces-sampler-arg" env:"OTEL_TRACES_SAMPLER_ARG" help:"Share of requests for traceidratio, 0 to 1. If empty, 1."`
+	SDKDisabled    string `name:"otel-sdk-disabled" env:"OTEL_SDK_DISABLED" default:"false" help:"true turns traces off, whatever the other settings are. Any other value has no effect. Logs and /metrics stay on."`
+}
+
+// disabled reads OTEL_SDK_DISABLED as OpenTelemetry specifies: only "true", in any case, is true.
+func (t Traces) disabled() bool { return strings.EqualFold(t.SDKDisabled, "true") }
+
+// SDKDisabledIsInvalid reports whether OTEL_SDK_DISABLED is neither true, false nor empty.
+// OpenTelemetry specifies a warning for such a value, not an error.
+func (t Traces) SDKDisabledIsInvalid() bool {
+	return t.SDKDisabled != "" && !t.disabled() && !strings.EqualFold(t.SDKDisabled, "false")
 }
 
 // URL returns the URL that receives the traces, or "" if traces are disabled.
 func (t Traces) URL() string {
+	if t.disabled() {
+		return ""
+	}
 	if t.TracesEndpoint != "" {
 		return t.TracesEndpoint
 	}

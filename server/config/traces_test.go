@@ -33,3 +33,20 @@ func TestSamplerIsCheckedOnlyWithTraces(t *testing.T) {
 		})
 	}
 }
+
+func TestSDKDisabled(t *testing.T) {
+	for _, c := range []struct {
+		value             string
+		disabled, ignored bool
+	}{{"true", true, false}, {"TRUE", true, false}, {"False", false, false}, {"", false, false}, {"1", false, true}, {"yes", false, true}} {
+		t.Setenv("OTEL_SDK_DISABLED", c.value)
+		cfg, err := load(t, "--otel-exporter-otlp-endpoint=http://127.0.0.1:4318")
+		if err != nil || (cfg.Traces.URL() == "") != c.disabled || cfg.Traces.SDKDisabledIsInvalid() != c.ignored {
+			t.Errorf("%q: URL %q, invalid %v, %v", c.value, cfg.Traces.URL(), cfg.Traces.SDKDisabledIsInvalid(), err)
+		}
+	}
+	t.Setenv("OTEL_SDK_DISABLED", "true")
+	if _, err := load(t, "--otel-exporter-otlp-endpoint=collector:4317", "--otel-traces-sampler=xray"); err != nil {
+		t.Errorf("the other settings are checked although the SDK is disabled: %v", err)
+	}
+}

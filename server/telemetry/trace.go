@@ -147,7 +147,7 @@ func parseRatio(arg string) (float64, error) {
 		return 1, nil
 	}
 	ratio, err := strconv.ParseFloat(arg, 64)
-	if err != nil || !(ratio >= 0 && ratio <= 1) { // also rejects NaN
+	if err != nil || strings.ContainsAny(arg, "xX") || !(ratio >= 0 && ratio <= 1) { // also rejects hexadecimal and NaN
 		return 0, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG: %q is not a ratio from 0 to 1", arg)
 	}
 	return ratio, nil

@@ -1,0 +1,65 @@
+package config
+
+import (
+	"fmt"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// DecimalNumbers makes a parser read the numbers in all flags and variables as decimal. Without it,
+// kong reads 050 as 40 and 0x10 as 16. Every command must pass it to [kong.New].
+func DecimalNumbers() kong.Option {
+	return kong.OptionFunc(func(k *kong.Kong) error {
+		for _, kind := range []reflect.Kind{
+			reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
+			reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64,
+			reflect.Float32, reflect.Float64,
+		} {
+			if err := kong.KindMapper(kind, kong.MapperFunc(decodeDecimal)).Apply(k); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// decimalNumber matches a number whose digits may be grouped by underscores, as in 100_000.
+var decimalNumber = regexp.MustCompile(`^[+-]?(\d+(_\d+)*)?(\.(\d+(_\d+)*)?)?([eE][+-]?\d+)?$`)
+
+func decodeDecimal(ctx *kong.DecodeContext, target reflect.Value) error {
+	token, err := ctx.Scan.PopValue("number")
+	if err != nil {
+		return err
+	}
+	text := token.String()
+	if decimalNumber.MatchString(text) && setNumber(target, strings.ReplaceAll(text, "_", "")) {
+		return nil
+	}
+	if target.CanFloat() {
+		return fmt.Errorf("%q is not a decimal number such as 2.5", text)
+	}
+	return fmt.Errorf("%q is not a whole decimal number, or is out of range", text)
+}
+
+// setNumber parses text into target, and reports whether the type of target can hold it.
+func setNumber(target reflect.Value, text string) bool {
+	bits := target.Type().Bits()
+	switch {
+	case target.CanInt():
+		n, err := strconv.ParseInt(text, 10, bits)
+		target.SetInt(n)
+		return err == nil
+	case target.CanUint():
+		n, err := strconv.ParseUint(text, 10, bits)
+		target.SetUint(n)
+		return err == nil
+	default:
+		n, err := strconv.ParseFloat(text, bits)
+		target.SetFloat(n)
+		return err == nil
+	}
+}
