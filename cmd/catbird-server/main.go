@@ -15,6 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"catbird/internal/printable"
 	"catbird/server/config"
 	"catbird/server/telemetry"
 )
@@ -49,7 +50,7 @@ func run(args []string, s streams, exit func(int)) int {
 		kong.Name("catbird-server"),
 		kong.Description("Delivery service for end-to-end encrypted group chat (MLS). Each flag can also be set with the environment variable at the end of its description."),
 		kong.Vars{"version": telemetry.Version()},
-		kong.ValueFormatter(config.Help),
+		kong.ValueFormatter(config.Help), config.DecimalNumbers(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, FlagsLast: true}),
 		kong.Writers(s.out, s.err), kong.Exit(exit),
 	)
@@ -81,7 +82,7 @@ type usageError struct{ error }
 func (e *usageError) Unwrap() error { return e.error }
 
 func fail(s streams, code int, err error) int {
-	fmt.Fprintln(s.err, "catbird-server: error:", strings.ReplaceAll(err.Error(), "\n", "; "))
+	fmt.Fprintln(printable.NewWriter(s.err), "catbird-server: error:", strings.ReplaceAll(err.Error(), "\n", "; "))
 	return code
 }
 

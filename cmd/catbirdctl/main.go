@@ -96,7 +96,7 @@ func run(args []string, s streams, exit func(int)) int {
 		kong.Name("catbirdctl"),
 		kong.Description("The command line for operators of Catbird. The exit code is 0 for success, 1 if check, smoke or load failed, 2 for an error, and 3 if no node responded."),
 		kong.Vars{"version": telemetry.Version()},
-		kong.ValueFormatter(config.Help),
+		kong.ValueFormatter(config.Help), config.DecimalNumbers(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, FlagsLast: true}),
 		kong.Writers(s.out, s.err), kong.Exit(exit),
 	)
@@ -141,7 +141,7 @@ func (t *tool) timeoutOr(fallback time.Duration) time.Duration {
 }
 
 func fail(w io.Writer, err error) int {
-	fmt.Fprintln(w, "catbirdctl: error:", strings.ReplaceAll(err.Error(), "\n", "; "))
+	fmt.Fprintln(w, "catbirdctl: error:", sanitize(strings.ReplaceAll(err.Error(), "\n", "; ")))
 	var unreachable *admin.UnreachableError
 	if errors.As(err, &unreachable) {
 		return exitUnreachable

@@ -8,6 +8,7 @@ import (
 	"runtime/pprof"
 	"time"
 
+	"catbird/server/config"
 	"catbird/test/harness"
 
 	"github.com/alecthomas/kong"
@@ -22,7 +23,7 @@ func main() { os.Exit(run()) }
 
 func run() int {
 	var cli commands
-	command := kong.Parse(&cli, kong.Name("bench"), kong.Description("Measures Catbird."))
+	command := kong.Parse(&cli, config.DecimalNumbers(), kong.Name("bench"), kong.Description("Measures Catbird."))
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	command.BindTo(ctx, (*context.Context)(nil))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"catbird/server/config"
 	"catbird/test/faults"
 )
 
@@ -60,7 +61,7 @@ func execute(args []string, out, errOut io.Writer) int {
 }
 
 func parse(args []string, out, errOut io.Writer) (opt Options, err error) {
-	parser, err := kong.New(&opt, kong.Name("chaos"), kong.Writers(out, errOut),
+	parser, err := kong.New(&opt, config.DecimalNumbers(), kong.Name("chaos"), kong.Writers(out, errOut),
 		kong.Description("Causes faults in a cluster while simulated clients use it, and checks its guarantees."))
 	if err != nil {
 		return opt, err

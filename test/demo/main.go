@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
+
+	"catbird/server/config"
 )
 
 const maxNodes = 9
@@ -47,7 +49,7 @@ func main() {
 // run runs the demo until it is complete or, without --once, until ctx is canceled.
 func run(ctx context.Context, args []string, out io.Writer) (err error) {
 	var f flags
-	parser, err := kong.New(&f, kong.Name("demo"), kong.Description("Runs a Catbird cluster in one process and shows what clients notice when nodes fail."))
+	parser, err := kong.New(&f, config.DecimalNumbers(), kong.Name("demo"), kong.Description("Runs a Catbird cluster in one process and shows what clients notice when nodes fail."))
 	if err != nil {
 		return err
 	}

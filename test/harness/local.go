@@ -52,7 +52,7 @@ func startLocal(ctx context.Context, n *Node, nc NodeConfig, store *localStore) 
 
 // parseEnv returns the settings that a node reads from env.
 func parseEnv(env []string) (cfg config.Config, err error) {
-	parser, err := kong.New(&cfg, kong.Exit(func(int) {}))
+	parser, err := kong.New(&cfg, config.DecimalNumbers(), kong.Exit(func(int) {}))
 	if err != nil {
 		return cfg, err
 	}

@@ -34,7 +34,7 @@ func Main(m *testing.M) {
 // serveNode runs a node until SIGTERM, with settings from the environment.
 func serveNode() error {
 	var c config.Config
-	parser, err := kong.New(&c)
+	parser, err := kong.New(&c, config.DecimalNumbers())
 	if err != nil {
 		return err
 	}
