@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-const architectureFile = "../../docs/architecture.md"
+const invariantsFile = "../../docs/invariants.md"
 
 // invariant is a row of the table of invariants.
 type invariant struct {
@@ -29,13 +29,13 @@ func inBackticks(cell string) (out []string) {
 // readInvariants reads the table of invariants.
 func readInvariants(t *testing.T) []invariant {
 	t.Helper()
-	text, err := os.ReadFile(architectureFile)
+	text, err := os.ReadFile(invariantsFile)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, after, ok := strings.Cut(string(text), "| invariant | code | model | test |\n")
 	if !ok {
-		t.Fatal("docs/architecture.md has no table of invariants")
+		t.Fatal("docs/invariants.md has no table of invariants")
 	}
 	var out []invariant
 	for line := range strings.Lines(after) {
@@ -103,7 +103,7 @@ func receiver(d *ast.FuncDecl) string {
 	return ""
 }
 
-// The code, model runs and tests of each invariant in docs/architecture.md exist.
+// The code, model runs and tests of each invariant in docs/invariants.md exist.
 func TestInvariants(t *testing.T) {
 	code, tests := map[string]bool{}, map[string]bool{}
 	var stores strings.Builder
