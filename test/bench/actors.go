@@ -37,7 +37,7 @@ type fixedSession struct{ session actor.Session }
 func (f fixedSession) Current() actor.Session { return f.session }
 
 // claimOnlyStore grants every claim, with a conversation of ten members, and stores nothing. That
-// is enough for P4 and P7.
+// is enough for epoch-local and actor-memory.
 type claimOnlyStore struct{}
 
 func (claimOnlyStore) Claim(_ context.Context, _ string, ids []string) ([]persistence.ClaimResult, error) {
@@ -84,7 +84,7 @@ func newLoadedRegistry(ctx context.Context, n int) (*actor.Registry, error) {
 
 func convoID(i int) string { return fmt.Sprintf("%032x", i) }
 
-// epochInProcess measures P4: getEpoch on the owner.
+// epochInProcess measures getEpoch on the owner.
 func (*suite) epochInProcess(ctx context.Context) ([]result, error) {
 	r, err := newLoadedRegistry(ctx, 1000)
 	if err != nil {
@@ -118,13 +118,13 @@ func (*suite) epochInProcess(ctx context.Context) ([]result, error) {
 	close(requests)
 	ns, other := float64(ours.T.Nanoseconds())/float64(ours.N), float64(channel.T.Nanoseconds())/float64(channel.N)
 	return []result{{
-		Name: "P4 getEpoch on the owner, in process / channel round trip", Ratio: ns / other, Target: "<= 0.3, 0 allocations",
+		Name: "getEpoch on the owner, in process / channel round trip", Ratio: ns / other, Target: "<= 0.3, 0 allocations",
 		Catbird: fmt.Sprintf("%.0f ns, %d allocs", ns, ours.AllocsPerOp()), Baseline: fmt.Sprintf("%.0f ns", other),
 		Met: ns/other <= .3 && ours.AllocsPerOp() == 0,
 	}}, nil
 }
 
-// memoryPerActor measures P7: the memory of an idle conversation of ten members.
+// memoryPerActor measures the memory of an idle conversation of ten members.
 func (s *suite) memoryPerActor(ctx context.Context) ([]result, error) {
 	n := s.Actors
 	heap := func() uint64 {
@@ -142,7 +142,7 @@ func (s *suite) memoryPerActor(ctx context.Context) ([]result, error) {
 	after, running := heap(), runtime.NumGoroutine()
 	per := float64(after-before) / float64(n)
 	row := result{
-		Name: "P7 memory of an idle active conversation of 10", Target: "< 1024 B", Ratio: per / 1024,
+		Name: "memory of an idle active conversation of 10", Target: "< 1024 B", Ratio: per / 1024,
 		Catbird: fmt.Sprintf("%.0f B", per), Baseline: "1 KiB", Met: per < 1024 && r.Active() == n,
 		Notes: fmt.Sprintf("%d in one process, %d additional goroutines", r.Active(), running-goroutines),
 	}
@@ -151,7 +151,7 @@ func (s *suite) memoryPerActor(ctx context.Context) ([]result, error) {
 	return []result{row}, r.Stop(stop)
 }
 
-// appendThroughActors measures P3: messages appended through actors in this process, compared with
+// appendThroughActors measures messages appended through actors in this process, compared with
 // a plain batched INSERT of the same rows.
 func (s *suite) appendThroughActors(ctx context.Context) (results []result, err error) {
 	defer runtime.KeepAlive(make([]byte, serverBallast))
@@ -179,7 +179,7 @@ func (s *suite) appendThroughActors(ctx context.Context) (results []result, err 
 	if err != nil {
 		return nil, err
 	}
-	return []result{compare("P3 rows of 1 KiB through the actors / plain batched insert", .7, sides[0], sides[1])}, nil
+	return []result{compare("rows of 1 KiB through the actors / plain batched insert", .7, sides[0], sides[1])}, nil
 }
 
 var kibibyte = bytes.Repeat([]byte{0x5a}, 1024)

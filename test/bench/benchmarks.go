@@ -11,37 +11,39 @@ import (
 
 // benchmark is one named measurement.
 type benchmark struct {
-	name string
+	name  string
+	alias string // also selects it; "" if there is none
 	run  func(*suite, context.Context) ([]result, error)
 }
 
 var benchmarks = []benchmark{
-	{"P1", (*suite).sendToMany},
-	{"P2", (*suite).sendToOne},
-	{"P3", (*suite).appendThroughActors},
-	{"P4", (*suite).epochInProcess},
-	{"P5", (*suite).epochOverHTTP},
-	{"P6", onCluster((*suite).epochThroughNonOwner, "a", "b")},
-	{"P7", (*suite).memoryPerActor},
-	{"P8", onCluster((*suite).idleTraffic, "a")},
-	{"P9", onCluster((*suite).rollingRestart, "a", "b", "c")},
-	{"P10", onCluster((*suite).crashRecovery, "a", "b", "c")},
-	{"P11", (*suite).largeRing},
-	{"P12", (*suite).storageSize},
-	{"P13", (*suite).getConvosCPU},
-	{"P14", (*suite).fanOut},
-	{"P15", onCluster((*suite).eventLatency, "a")},
-	{"P16", (*suite).publishingCost},
-	{"P17", (*suite).listingBuffers},
-	{"P18", (*suite).threeNodes},
-	{"P19", (*suite).threeNodesWithSubscribers},
-	{"growth-members", (*suite).growMembers},
-	{"growth-conversations", (*suite).growConvos},
-	{"growth-messages", (*suite).growMessages},
+	{"send-many", "P1", (*suite).sendToMany},
+	{"send-one", "P2", (*suite).sendToOne},
+	{"append", "P3", (*suite).appendThroughActors},
+	{"epoch-local", "P4", (*suite).epochInProcess},
+	{"epoch-http", "P5", (*suite).epochOverHTTP},
+	{"epoch-forwarded", "P6", onCluster((*suite).epochThroughNonOwner, "a", "b")},
+	{"actor-memory", "P7", (*suite).memoryPerActor},
+	{"idle-traffic", "P8", onCluster((*suite).idleTraffic, "a")},
+	{"rolling-restart", "P9", onCluster((*suite).rollingRestart, "a", "b", "c")},
+	{"crash-recovery", "P10", onCluster((*suite).crashRecovery, "a", "b", "c")},
+	{"ring", "P11", (*suite).largeRing},
+	{"storage", "P12", (*suite).storageSize},
+	{"list-cpu", "P13", (*suite).getConvosCPU},
+	{"fan-out", "P14", (*suite).fanOut},
+	{"event-latency", "P15", onCluster((*suite).eventLatency, "a")},
+	{"publishing", "P16", (*suite).publishingCost},
+	{"list-pages", "P17", (*suite).listingBuffers},
+	{"cluster-send", "P18", (*suite).threeNodes},
+	{"cluster-events", "P19", (*suite).threeNodesWithSubscribers},
+	{"growth-members", "", (*suite).growMembers},
+	{"growth-conversations", "", (*suite).growConvos},
+	{"growth-messages", "", (*suite).growMessages},
 }
 
-// selectBenchmarks returns the benchmarks with these names. "growth" selects all growth
-// benchmarks, which are slow. An empty list selects all others.
+// selectBenchmarks returns the benchmarks with these names or aliases. The first word of a name,
+// such as "send", selects all that start with it. An empty list selects all except the growth
+// benchmarks, which are slow.
 func selectBenchmarks(names []string) (selected []benchmark, err error) {
 	if len(names) == 0 {
 		return slices.DeleteFunc(slices.Clone(benchmarks), func(b benchmark) bool { return strings.HasPrefix(b.name, "growth-") }), nil
@@ -49,15 +51,22 @@ func selectBenchmarks(names []string) (selected []benchmark, err error) {
 	for _, name := range names {
 		before := len(selected)
 		for _, b := range benchmarks {
-			if b.name == name || strings.HasPrefix(b.name, name+"-") {
+			if b.name == name || b.alias != "" && b.alias == name || strings.HasPrefix(b.name, name+"-") {
 				selected = append(selected, b)
 			}
 		}
 		if len(selected) == before {
-			return nil, fmt.Errorf("there is no benchmark %q", name)
+			return nil, fmt.Errorf("there is no benchmark %q; choose from %s", name, strings.Join(benchmarkNames(), ", "))
 		}
 	}
 	return selected, nil
+}
+
+func benchmarkNames() (names []string) {
+	for _, b := range benchmarks {
+		names = append(names, b.name)
+	}
+	return names
 }
 
 // runBenchmarks runs the benchmarks that o selects, one after another.
@@ -77,7 +86,10 @@ func runBenchmarks(ctx context.Context, o options) (results []result, err error)
 		if err != nil {
 			return results, fmt.Errorf("%s: %w", b.name, err)
 		}
-		results = append(results, more...)
+		for _, r := range more {
+			r.Name = b.name + ": " + r.Name
+			results = append(results, r)
+		}
 	}
 	return results, nil
 }

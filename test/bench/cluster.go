@@ -21,21 +21,21 @@ import (
 )
 
 const (
-	// lastRelease is the commit that P18 and P19 compare with, unless Base is set.
+	// lastRelease is the commit that cluster-send and cluster-events compare with, unless Base is set.
 	lastRelease = "21f0b9e"
 	// A round includes at least one update of the unread counts.
 	minClusterRound  = 15 * time.Second
 	maxClusterRounds = 3
 )
 
-// threeNodes measures P18: one node against three.
+// threeNodes measures one node against three.
 func (s *suite) threeNodes(ctx context.Context) ([]result, error) {
-	return s.compareClusters(ctx, "P18", clusterLoad{members: 10})
+	return s.compareClusters(ctx, clusterLoad{members: 10})
 }
 
-// threeNodesWithSubscribers measures P19: the same while every member receives live events at some node.
+// threeNodesWithSubscribers measures the same while every member receives live events at some node.
 func (s *suite) threeNodesWithSubscribers(ctx context.Context) ([]result, error) {
-	return s.compareClusters(ctx, "P19", clusterLoad{members: 3, subscribed: true})
+	return s.compareClusters(ctx, clusterLoad{members: 3, subscribed: true})
 }
 
 // clusterLoad is 64 clients that send 1 KiB messages to 1,000 conversations, at all nodes in turn.
@@ -46,7 +46,7 @@ type clusterLoad struct {
 	round       time.Duration
 }
 
-func (s *suite) compareClusters(ctx context.Context, name string, load clusterLoad) (results []result, err error) {
+func (s *suite) compareClusters(ctx context.Context, load clusterLoad) (results []result, err error) {
 	base, baseDir := cmp.Or(s.Base, lastRelease), s.baseDir
 	if baseDir == "" {
 		baseDir = s.path("release")
@@ -85,12 +85,12 @@ func (s *suite) compareClusters(ctx context.Context, name string, load clusterLo
 	}
 	one, three, direct, old := sides[0], sides[1], sides[2], sides[3]
 	return []result{
-		compare(name+" three nodes / three of "+base, 1, three.samples, old.samples),
-		compare(name+" three nodes / one", 0, three.samples, one.samples),
-		compare(name+" three nodes with Catbird-Owner / one", .8, direct.samples, one.samples),
-		compareDatabaseCPU(name+" PostgreSQL's CPU per message, three nodes / one", 1.5, three, one),
-		compareDatabaseCPU(name+" the same with Catbird-Owner", 1.5, direct, one),
-		compareDatabaseCPU(name+" the same for three of "+base, 0, old, one),
+		compare("three nodes / three of "+base, 1, three.samples, old.samples),
+		compare("three nodes / one", 0, three.samples, one.samples),
+		compare("three nodes with Catbird-Owner / one", .8, direct.samples, one.samples),
+		compareDatabaseCPU("PostgreSQL's CPU per message, three nodes / one", 1.5, three, one),
+		compareDatabaseCPU("the same with Catbird-Owner", 1.5, direct, one),
+		compareDatabaseCPU("the same for three of "+base, 0, old, one),
 	}, nil
 }
 

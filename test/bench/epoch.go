@@ -24,7 +24,7 @@ import (
 
 const getEpochPath = "/xrpc/" + catbird.Prefix + "getEpoch"
 
-// epochOverHTTP measures P5: getEpoch compared with a gin handler that returns a constant response.
+// epochOverHTTP measures getEpoch compared with a gin handler that returns a constant response.
 func (s *suite) epochOverHTTP(ctx context.Context) (results []result, err error) {
 	defer runtime.KeepAlive(make([]byte, serverBallast))
 	n, err := startLocalNode(ctx)
@@ -46,10 +46,10 @@ func (s *suite) epochOverHTTP(ctx context.Context) (results []result, err error)
 	if err != nil {
 		return nil, err
 	}
-	return []result{compare("P5 getEpoch over HTTP / empty gin handler", .8, sides[0], sides[1])}, nil
+	return []result{compare("getEpoch over HTTP / empty gin handler", .8, sides[0], sides[1])}, nil
 }
 
-// epochThroughNonOwner measures P6: getEpoch through a node that does not own the conversation,
+// epochThroughNonOwner measures getEpoch through a node that does not own the conversation,
 // compared with the owner itself and with a reverse proxy in front of the owner.
 func (s *suite) epochThroughNonOwner(ctx context.Context, c *testbed) ([]result, error) {
 	g, err := workload.CreateGroup(ctx, c.api, 10)
@@ -80,8 +80,8 @@ func (s *suite) epochThroughNonOwner(ctx context.Context, c *testbed) ([]result,
 		return nil, err
 	}
 	return []result{
-		compare("P6 getEpoch through a non-owner / the owner", .5, sides[0], sides[1]),
-		compare("P6 the same / a reverse proxy in front of the owner", 2, sides[0], sides[2]),
+		compare("getEpoch through a non-owner / the owner", .5, sides[0], sides[1]),
+		compare("the same / a reverse proxy in front of the owner", 2, sides[0], sides[2]),
 	}, nil
 }
 

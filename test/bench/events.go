@@ -24,7 +24,7 @@ import (
 	"catbird/test/servers"
 )
 
-// fanOut measures P14: memory per subscriber and deliveries per second, compared with centrifuge.
+// fanOut measures memory per subscriber and deliveries per second, compared with centrifuge.
 func (s *suite) fanOut(ctx context.Context) ([]result, error) {
 	binary, err := s.buildModule(ctx, "fanout")
 	if err != nil {
@@ -53,15 +53,15 @@ func (s *suite) fanOut(ctx context.Context) ([]result, error) {
 	}
 	return []result{
 		{
-			Name: "P14 memory of each of 10,000 idle connections / centrifuge", Catbird: fmt.Sprintf("%.0f B", ours.Bytes), Baseline: fmt.Sprintf("%.0f B", other.Bytes),
+			Name: "memory of each of 10,000 idle connections / centrifuge", Catbird: fmt.Sprintf("%.0f B", ours.Bytes), Baseline: fmt.Sprintf("%.0f B", other.Bytes),
 			Ratio: ours.Bytes / other.Bytes, Target: "<= 0.5", Met: ours.Bytes <= other.Bytes/2,
 		},
-		compare("P14 deliveries to 1,000 subscribers / centrifuge", 1, rates[0], rates[1]),
-		compare("P14 deliveries to 500 pairs / centrifuge", 1, rates[2], rates[3]),
+		compare("deliveries to 1,000 subscribers / centrifuge", 1, rates[0], rates[1]),
+		compare("deliveries to 500 pairs / centrifuge", 1, rates[2], rates[3]),
 	}, nil
 }
 
-// eventLatency measures P15: the time from the response to sendMessage to the event. Node a
+// eventLatency measures the time from the response to sendMessage to the event. Node a
 // owns the conversations and receives the requests, and the subscribers connect to node b.
 func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error) {
 	sender := bed.Nodes()[0]
@@ -79,7 +79,7 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 	load, err := workload.New(workload.Config{
 		BaseURLs: []string{"http://" + sender.ClientAddr()}, Token: catbird.HS256([]byte(harness.Secret), ""),
 		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: warmUp + time.Duration(s.Rounds)*s.For,
-		Clients: 64, HTTP: &http.Client{Transport: workload.NewTransport()}, // like catbirdctl load in P1
+		Clients: 64, HTTP: &http.Client{Transport: workload.NewTransport()}, // like catbirdctl load in send-many
 		Observe: func(o workload.Operation) {
 			sent.add(o.Convo, o.Seq, o.Sent)
 			acknowledged.add(o.Convo, o.Seq, o.Done)
@@ -122,7 +122,7 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 	ratio := quantile(delays, .99) / quantile(latencies, .99)
 	rate := float64(len(delays)) / (float64(s.Rounds) * s.For.Seconds())
 	return []result{{
-		Name:  "P15 from the response to the event at another node, 1,000 messages a second / the request",
+		Name:  "from the response to the event at another node, 1,000 messages a second / the request",
 		Ratio: ratio, Target: "<= 0.4",
 		Baseline: fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", median(latencies), quantile(latencies, .99)),
 		Catbird:  fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", median(delays), quantile(delays, .99)),
@@ -162,8 +162,8 @@ func (t *timestamps) since(start *timestamps, from time.Time) (delays []float64,
 	return delays, missing
 }
 
-// publishingCost measures P16: the CPU time that publishing adds to a message without
-// subscribers. It appends 32 messages every 5 ms, about the rate of P1, but stores nothing, because
+// publishingCost measures the CPU time that publishing adds to a message without
+// subscribers. It appends 32 messages every 5 ms, about the rate of send-many, but stores nothing, because
 // the noise of a database would hide the difference.
 func (s *suite) publishingCost(ctx context.Context) ([]result, error) {
 	server, err := servers.StartRedis()
@@ -208,7 +208,7 @@ func (s *suite) publishingCost(ctx context.Context) ([]result, error) {
 	for i, where := range []string{"on a single node", "through Redis"} {
 		with, without := 1e6/median(sides[i+1].rates), 1e6/median(sides[0].rates)
 		rows = append(rows, result{
-			Name:    "P16 CPU time that events " + where + " add while nobody is subscribed / a message of P1",
+			Name:    "CPU time that events " + where + " add while nobody is subscribed / a message of send-many",
 			Catbird: fmt.Sprintf("%.1f µs", with-without), Baseline: fmt.Sprintf("%.0f µs", whole),
 			Ratio: (with - without) / whole, Target: "<= 0.05", Met: with-without <= whole/20,
 		})

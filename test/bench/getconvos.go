@@ -17,7 +17,7 @@ import (
 	"catbird/test/harness"
 )
 
-// getConvosCPU measures P13: the CPU time that the server and PostgreSQL need to list an account's
+// getConvosCPU measures the CPU time that the server and PostgreSQL need to list an account's
 // 50 conversations of 20 members each, with and without the member lists. If Base is set, the side
 // with member lists runs the server of that commit.
 func (s *suite) getConvosCPU(ctx context.Context) (results []result, err error) {
@@ -63,12 +63,12 @@ func (s *suite) getConvosCPU(ctx context.Context) (results []result, err error) 
 		}
 	}
 	return []result{{
-		Name: "P13 CPU time of getConvos, 50 conversations of 20, without members / with " + s.Base, Catbird: sides[0].String(), Baseline: sides[1].String(),
+		Name: "CPU time of getConvos, 50 conversations of 20, without members / with " + s.Base, Catbird: sides[0].String(), Baseline: sides[1].String(),
 		Ratio: sides[0].total() / sides[1].total(), Target: "<= 0.25", Met: sides[0].total() <= sides[1].total()/4,
 	}}, nil
 }
 
-// listReader is one side of P13.
+// listReader is one side of list-cpu.
 type listReader struct {
 	address string
 	db      *pgx.Conn

@@ -28,7 +28,7 @@ func (s *suite) compareSizes(ctx context.Context, names []string, loads ...sendL
 	rows := make([]result, len(out))
 	for i, got := range out {
 		rows[i] = result{
-			Name: "growth: " + names[i], Catbird: got.String(), Baseline: out[0].String(), Ratio: median(got.rates) / median(out[0].rates),
+			Name: names[i], Catbird: got.String(), Baseline: out[0].String(), Ratio: median(got.rates) / median(out[0].rates),
 			Target: ">= 0.8", Notes: fmt.Sprintf("errors %d %s", got.errors, got.firstErr),
 		}
 		rows[i].Met = got.errors == 0 && rows[i].Ratio >= .8

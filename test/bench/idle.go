@@ -14,10 +14,10 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// idleDuration is how long P8 measures. It includes one cleanup, which runs once a minute.
+// idleDuration is how long idle-traffic measures. It includes one cleanup, which runs once a minute.
 const idleDuration = 70 * time.Second
 
-// idleTraffic measures P8: the Redis commands and database statements of a node with active
+// idleTraffic measures the Redis commands and database statements of a node with active
 // conversations but without requests.
 func (*suite) idleTraffic(ctx context.Context, c *testbed) ([]result, error) {
 	const active = 100_000
@@ -53,7 +53,7 @@ func (*suite) idleTraffic(ctx context.Context, c *testbed) ([]result, error) {
 	}
 	perSecond := func(n float64) float64 { return n / idleDuration.Seconds() }
 	return []result{{
-		Name: "P8 idle node: Redis commands and database statements", Target: "< 10/s each",
+		Name: "idle node: Redis commands and database statements", Target: "< 10/s each",
 		Catbird: fmt.Sprintf("%.1f/s", perSecond(commands)), Baseline: fmt.Sprintf("%.1f/s", perSecond(statements)),
 		Met:   perSecond(commands) < 10 && perSecond(statements) < 10 && actors >= float64(active),
 		Notes: fmt.Sprintf("%.0f active actors, over %v; most frequent statement: %s", actors, idleDuration, top),

@@ -13,7 +13,7 @@ import (
 	"catbird/test/servers"
 )
 
-// listingSizes are the numbers of conversations of the two accounts of P17.
+// listingSizes are the numbers of conversations of the two accounts of list-pages.
 var listingSizes = [2]int{500, 5000}
 
 // listingCost is the number of buffers that listing each account's conversations reads.
@@ -26,7 +26,7 @@ func (c listingCost) String() string {
 	return fmt.Sprintf("%.0f and %.0f (%.1f x)", c[0], c[1], c.growth())
 }
 
-// listingBuffers measures P17: the buffers that PostgreSQL reads to list all pages of 500 and of
+// listingBuffers measures the buffers that PostgreSQL reads to list all pages of 500 and of
 // 5,000 conversations. If Base is set, the server of that commit then lists the same database.
 func (s *suite) listingBuffers(ctx context.Context) ([]result, error) {
 	postgres, err := servers.StartPostgresWith("shared_preload_libraries=pg_stat_statements", "fsync=off", "autovacuum=off")
@@ -50,7 +50,7 @@ func (s *suite) listingBuffers(ctx context.Context) ([]result, error) {
 		return nil, err
 	}
 	r := result{
-		Name: "P17 PostgreSQL buffers to list 500 and 5,000 conversations", Catbird: ours.String(), Baseline: "-",
+		Name: "PostgreSQL buffers to list 500 and 5,000 conversations", Catbird: ours.String(), Baseline: "-",
 		Target: "<= 15 x apart", Met: ours.growth() <= 15,
 	}
 	if s.baseDir != "" {

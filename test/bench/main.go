@@ -43,9 +43,9 @@ type options struct {
 	Rounds  int           `default:"5" help:"Number of rounds for each side of a comparison."`
 	For     time.Duration `default:"4s" help:"Duration of one round."`
 	Profile string        `help:"Write a CPU profile of this process to the file."`
-	Actors  int           `default:"1000000" help:"Number of conversations in memory for P7."`
-	Base    string        `placeholder:"COMMIT" help:"Compare P1, P2, P13 and P17 with the server and the load generator of this commit."`
-	Names   []string      `arg:"" optional:"" name:"benchmarks" help:"Benchmarks to run, such as P1 P4. Default: all except growth."`
+	Actors  int           `default:"1000000" help:"Number of conversations in memory for actor-memory."`
+	Base    string        `placeholder:"COMMIT" help:"Compare the send, list and cluster benchmarks with the server and the load generator of this commit."`
+	Names   []string      `arg:"" optional:"" name:"benchmarks" help:"Benchmarks to run, such as send-many ring. P1 to P19 also work. Default: all except growth."`
 }
 
 // Run runs the selected benchmarks and sets passed if all of them meet their targets.

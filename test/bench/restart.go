@@ -9,7 +9,7 @@ import (
 	"catbird/test/harness"
 )
 
-// rollingRestart measures P9: a rolling restart under load, with active conversations in memory.
+// rollingRestart measures a rolling restart under load, with active conversations in memory.
 func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) {
 	const active = 10_000
 	ids, err := c.insertConvos(ctx, active-loadConvos)
@@ -64,7 +64,7 @@ func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) 
 	usual, slow := quantile(before, .99), quantile(during, .99)
 	ratio := slow / usual
 	return []result{{
-		Name: "P9 rolling restart of 3 nodes, p99 during / before", Ratio: ratio, Target: "no failed request, < 5, handoff < 0.3 x loading",
+		Name: "rolling restart of 3 nodes, p99 during / before", Ratio: ratio, Target: "no failed request, < 5, handoff < 0.3 x loading",
 		Catbird: fmt.Sprintf("p99 %.1f ms", slow), Baseline: fmt.Sprintf("p99 %.1f ms", usual),
 		Met: failed == 0 && ratio < 5 && slowest < loading*3/10,
 		Notes: fmt.Sprintf("%d active, %d requests, %d failed %s; slowest handoff of one node %v (at most %d moved), loading all %v",
@@ -72,7 +72,7 @@ func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) 
 	}}, nil
 }
 
-// crashRecovery measures P10: the time from SIGKILL of a node until the last failed or slow request.
+// crashRecovery measures the time from SIGKILL of a node until the last failed or slow request.
 func (*suite) crashRecovery(ctx context.Context, c *testbed) ([]result, error) {
 	stop, err := c.startLoad(ctx, 64)
 	if err != nil {
@@ -103,7 +103,7 @@ func (*suite) crashRecovery(ctx context.Context, c *testbed) ([]result, error) {
 		}
 	}
 	return []result{{
-		Name: "P10 last failed or slow (1 s) request after SIGKILL", Ratio: last.Seconds() / leaseTTL.Seconds(),
+		Name: "last failed or slow (1 s) request after SIGKILL", Ratio: last.Seconds() / leaseTTL.Seconds(),
 		Target: "within LEASE_TTL + 1 s", Catbird: last.Round(time.Millisecond).String(), Baseline: leaseTTL.String(),
 		Met:   last <= leaseTTL+time.Second,
 		Notes: fmt.Sprintf("%d requests, %d failed, %d failed or slow", len(requests), failed, failedOrSlow),

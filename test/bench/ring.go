@@ -121,14 +121,14 @@ func (l partitionLoad) moved(before, after []string) float64 {
 	return float64(n)
 }
 
-// largeRing measures P11: the balance of a ring of 1,000 nodes, and the time to change it.
+// largeRing measures the balance of a ring of 1,000 nodes, and the time to change it.
 func (*suite) largeRing(context.Context) ([]result, error) {
 	r, err := measureRing(1000, 10_000_000)
 	if err != nil {
 		return nil, err
 	}
 	return []result{{
-		Name: "P11 ring of 1,000 nodes, 10,000,000 conversations", Ratio: r.MaxLoad, Target: "<= 1.25, < 1.5, a change < 0.005 x a new ring",
+		Name: "ring of 1,000 nodes, 10,000,000 conversations", Ratio: r.MaxLoad, Target: "<= 1.25, < 1.5, a change < 0.005 x a new ring",
 		Catbird:  fmt.Sprintf("busiest node %.3f of the mean", r.MaxLoad),
 		Baseline: fmt.Sprintf("a join moves %.2f of the ideal", r.Moved),
 		Met:      r.MaxLoad <= 1.25 && r.Moved < 1.5 && r.Change < r.Build/200,

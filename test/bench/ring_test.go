@@ -2,7 +2,7 @@ package main
 
 import "testing"
 
-// This is a small version of P11, which measures 1,000 nodes.
+// This is a small version of the ring benchmark, which measures 1,000 nodes.
 func TestRingIsBalanced(t *testing.T) {
 	t.Parallel()
 	r, err := measureRing(30, 300_000)

@@ -12,9 +12,9 @@ func (s *suite) loadSide(l sendLoad) side {
 	return func(ctx context.Context, d time.Duration) (sample, error) { return s.runLoad(ctx, l, d) }
 }
 
-// sendToMany measures P1: messages to many conversations.
+// sendToMany measures messages to many conversations.
 func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
-	const name = "P1 sendMessage, 1,000 conversations of 10"
+	const name = "sendMessage, 1,000 conversations of 10"
 	load := sendLoad{conversations: 1000, members: 10}
 	if s.Base != "" {
 		return s.compareWithBase(ctx, name, load)
@@ -34,15 +34,15 @@ func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
 	}
 	return []result{
 		compare(name+" / NATS JetStream", 1.5, sides[0], sides[1]),
-		compare("P1 the same, actors on / off", 0, sides[0], sides[2]),
-		compare("P1 20 conversations of 500 / 1,000 of 10", .8, sides[3], sides[0]),
-		compare("P1 200 conversations of 500 / 1,000 of 10", .8, sides[4], sides[0]),
+		compare("the same, actors on / off", 0, sides[0], sides[2]),
+		compare("20 conversations of 500 / 1,000 of 10", .8, sides[3], sides[0]),
+		compare("200 conversations of 500 / 1,000 of 10", .8, sides[4], sides[0]),
 	}, nil
 }
 
-// sendToOne measures P2: messages to one conversation.
+// sendToOne measures messages to one conversation.
 func (s *suite) sendToOne(ctx context.Context) ([]result, error) {
-	const name = "P2 sendMessage, one conversation of 10"
+	const name = "sendMessage, one conversation of 10"
 	load := sendLoad{conversations: 1, members: 10, settings: []string{"RATE_LIMIT_RPS=0"}} // ten senders would exceed the default limit
 	if s.Base != "" {
 		return s.compareWithBase(ctx, name, load)

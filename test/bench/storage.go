@@ -13,7 +13,7 @@ import (
 	"catbird/internal/workload"
 )
 
-// The amount of data that P12 stores.
+// The amount of data that storageSize stores.
 const (
 	storageGroups       = 1200
 	storageMembers      = 10
@@ -21,7 +21,7 @@ const (
 	storageMessageBytes = 1024
 )
 
-// storageSize measures P12: the size of messages, idempotency records and conversations in
+// storageSize measures the size of messages, idempotency records and conversations in
 // PostgreSQL, with indexes, after a VACUUM.
 func (*suite) storageSize(ctx context.Context) (results []result, err error) {
 	n, err := startLocalNode(ctx)
@@ -69,7 +69,7 @@ func (*suite) storageSize(ctx context.Context) (results []result, err error) {
 	records := (after["catbird_requests"] - before["catbird_requests"]) / storageMessages
 	size := per(after, "messages", storageMessages) + records
 	return []result{{
-		Name:    "P12 bytes of a message of 1 KiB with its idempotency key",
+		Name:    "bytes of a message of 1 KiB with its idempotency key",
 		Catbird: fmt.Sprint(size),
 		Baseline: fmt.Sprintf("a conversation %d, a member %d, its idempotency record %d",
 			per(before, "conversations", storageGroups), per(before, "members", storageGroups*storageMembers), per(before, "catbird_requests", storageGroups)),

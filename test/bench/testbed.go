@@ -44,7 +44,7 @@ func onCluster(measure func(*suite, context.Context, *testbed) ([]result, error)
 // startTestbed starts one node for each name and waits until they agree on the ring. The caller
 // must close the testbed.
 func startTestbed(ctx context.Context, binary string, names ...string) (*testbed, error) {
-	postgres, err := servers.StartPostgresWith("shared_preload_libraries=pg_stat_statements") // for P8
+	postgres, err := servers.StartPostgresWith("shared_preload_libraries=pg_stat_statements") // for idle-traffic
 	if err != nil {
 		return nil, fmt.Errorf("start PostgreSQL: %w", err)
 	}
