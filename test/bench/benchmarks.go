@@ -13,7 +13,7 @@ import (
 type benchmark struct {
 	name  string
 	alias string // also selects it; "" if there is none
-	run  func(*suite, context.Context) ([]result, error)
+	run   func(*suite, context.Context) ([]result, error)
 }
 
 var benchmarks = []benchmark{
