@@ -383,6 +383,9 @@ type CleanupCounts struct {
 	UnreadUpdates                                                                               int64
 	// More reports whether a batch was full, in which case there may be more to delete.
 	More bool
+	// Backlog is about how long ago the oldest of the remaining expired messages expired. It is 0
+	// unless the batch of messages was full.
+	Backlog time.Duration
 	// Busy reports whether the call did nothing because another cleanup was running.
 	Busy bool
 }

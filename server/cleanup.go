@@ -23,11 +23,15 @@ const (
 	keepPendingWelcomes = conversation.MaxKeyPackageLife
 )
 
-// The cleaner deletes a batch of each kind of row, then pauses: briefly if there is more to
-// delete, and for cleanupInterval if there is not.
+// The cleaner deletes a batch of each kind of row. If there is no more to delete, it pauses for
+// cleanupInterval. Otherwise it pauses for as long as the batch took, and not at all while it is
+// more than cleanupBehind behind. Writes to a conversation wait for a batch that touches it, so
+// batches grow only while they take less than cleanupSlice.
 const (
 	cleanupBatch    = 500
-	cleanupPause    = 250 * time.Millisecond
+	maxCleanupBatch = 16_000
+	cleanupSlice    = 400 * time.Millisecond
+	cleanupBehind   = 2 * cleanupInterval
 	cleanupInterval = time.Minute
 	cleanupTimeout  = 30 * time.Second
 )
@@ -45,6 +49,8 @@ type cleaner struct {
 	log       *slog.Logger
 	runs      *prometheus.CounterVec
 	removed   *prometheus.CounterVec
+	backlog   prometheus.Gauge
+	batch     int
 }
 
 func newCleaner(store cleanupStore, commits time.Duration, log *slog.Logger, reg prometheus.Registerer) (*cleaner, error) {
@@ -59,12 +65,16 @@ func newCleaner(store cleanupStore, commits time.Duration, log *slog.Logger, reg
 		removed: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "housekeeping_removed_total", Help: "Expired rows that this node deleted, and conversations whose messages it counted, by kind.",
 		}, []string{"kind"}),
+		backlog: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "housekeeping_backlog_seconds", Help: "How long ago the oldest stored message expired, while this node deletes expired messages.",
+		}),
+		batch: cleanupBatch,
 	}
 	for _, outcome := range []string{"ok", "busy", "error"} {
 		c.runs.WithLabelValues(outcome)
 	}
 	c.count(persistence.CleanupCounts{})
-	for _, m := range []prometheus.Collector{c.runs, c.removed} {
+	for _, m := range []prometheus.Collector{c.runs, c.removed, c.backlog} {
 		if err := reg.Register(m); err != nil {
 			return nil, fmt.Errorf("registering the metrics of the cleanup: %w", err)
 		}
@@ -83,38 +93,56 @@ func (c *cleaner) run(ctx context.Context) {
 			return
 		case <-t.C:
 		}
-		wait = cleanupInterval
-		if c.deleteBatch(ctx) {
-			wait = cleanupPause
-		}
+		start := time.Now()
+		removed := c.deleteBatch(ctx)
+		wait = c.adapt(removed, time.Since(start))
 	}
 }
 
-// deleteBatch deletes one batch of each kind and reports whether there is more.
-func (c *cleaner) deleteBatch(ctx context.Context) (more bool) {
+// adapt sets the size of the next batch, and returns the pause before it.
+func (c *cleaner) adapt(removed persistence.CleanupCounts, took time.Duration) time.Duration {
+	switch {
+	case !removed.More:
+		c.batch = cleanupBatch
+		return cleanupInterval
+	case took > cleanupSlice:
+		c.batch = max(c.batch/2, cleanupBatch)
+	case took < cleanupSlice/2:
+		c.batch = min(c.batch*2, maxCleanupBatch)
+	}
+	if removed.Backlog > cleanupBehind {
+		return 0
+	}
+	return took
+}
+
+// deleteBatch deletes one batch of each kind and returns the counts, which are empty after an error.
+func (c *cleaner) deleteBatch(ctx context.Context) persistence.CleanupCounts {
 	call, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
-	removed, err := c.store.DeleteExpired(call, c.retention, cleanupBatch)
+	removed, err := c.store.DeleteExpired(call, c.retention, c.batch)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return false
+		return persistence.CleanupCounts{}
 	case errors.Is(err, persistence.ErrUnavailable):
 		c.runs.WithLabelValues("error").Inc()
 		c.log.Debug("cleanup postponed: the database is unreachable", "error", err)
-		return false
+		return persistence.CleanupCounts{}
 	case err != nil:
 		c.runs.WithLabelValues("error").Inc()
 		c.log.Warn("cleanup failed", "error", err)
-		return false
+		return persistence.CleanupCounts{}
 	case removed.Busy:
 		c.runs.WithLabelValues("busy").Inc()
-		return false
+		c.backlog.Set(0) // the node that is working reports it
+		return persistence.CleanupCounts{}
 	}
 	c.runs.WithLabelValues("ok").Inc()
+	c.backlog.Set(removed.Backlog.Seconds())
 	if n := c.count(removed); n > 0 {
 		c.log.Debug("deleted expired rows", "rows", n, "more", removed.More)
 	}
-	return removed.More
+	return removed
 }
 
 func (c *cleaner) count(r persistence.CleanupCounts) (total int64) {

@@ -10,19 +10,19 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"catbird/internal/ctxwait"
 	"catbird/persistence"
 )
 
 type fakeCleanupStore struct {
 	calls     []time.Time
+	batch     int
 	retention persistence.Retention
 	respond   func(call int) (persistence.CleanupCounts, error)
 }
 
 func (f *fakeCleanupStore) DeleteExpired(_ context.Context, r persistence.Retention, batch int) (persistence.CleanupCounts, error) {
-	if batch != cleanupBatch {
-		panic("unexpected batch size")
-	}
+	f.batch = batch
 	f.calls, f.retention = append(f.calls, time.Now()), r
 	return f.respond(len(f.calls))
 }
@@ -40,9 +40,11 @@ func newTestCleaner(t *testing.T, f *fakeCleanupStore) *cleaner {
 // for the full interval.
 func TestCleanupPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const took = 10 * time.Millisecond
 		f := &fakeCleanupStore{respond: func(call int) (persistence.CleanupCounts, error) {
 			switch call {
 			case 1, 2:
+				ctxwait.Sleep(t.Context(), took)
 				return persistence.CleanupCounts{Messages: 500, More: true}, nil
 			case 3:
 				return persistence.CleanupCounts{Messages: 7}, nil
@@ -62,7 +64,7 @@ func TestCleanupPauses(t *testing.T) {
 		if first := f.calls[0].Sub(start); first >= cleanupInterval {
 			t.Errorf("the first batch was deleted after %v, want less than %v", first, cleanupInterval)
 		}
-		want := []time.Duration{cleanupPause, cleanupPause, cleanupInterval, cleanupInterval, cleanupInterval}
+		want := []time.Duration{2 * took, 2 * took, cleanupInterval, cleanupInterval, cleanupInterval}
 		for i, d := range want {
 			if got := f.calls[i+1].Sub(f.calls[i]); got != d {
 				t.Errorf("pause %d was %v, want %v", i+1, got, d)
@@ -75,6 +77,37 @@ func TestCleanupPauses(t *testing.T) {
 		}
 		if got := testutil.ToFloat64(c.removed.WithLabelValues("messages")); got != 1007 {
 			t.Errorf("%v messages counted, want 1007", got)
+		}
+	})
+}
+
+// With a backlog, the cleaner works without pauses, in batches that take a bounded time.
+func TestCleanupAdaptsToTheBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rows, perRow = 1_000_000, 50 * time.Microsecond
+		ctx, cancel := context.WithCancel(t.Context())
+		f := &fakeCleanupStore{}
+		c := newTestCleaner(t, f)
+		left, largest, backlog := rows, 0, 0.0
+		f.respond = func(int) (persistence.CleanupCounts, error) {
+			n := min(f.batch, left)
+			ctxwait.Sleep(t.Context(), time.Duration(n) * perRow)
+			largest, backlog = max(largest, n), testutil.ToFloat64(c.backlog)
+			if left -= n; left == 0 {
+				cancel()
+				return persistence.CleanupCounts{Messages: int64(n)}, nil
+			}
+			return persistence.CleanupCounts{Messages: int64(n), More: true, Backlog: time.Hour}, nil
+		}
+		c.run(ctx)
+		if took := time.Since(f.calls[0]); took != rows*perRow {
+			t.Errorf("the cleanup took %v, want %v", took, rows*perRow)
+		}
+		if d := time.Duration(largest) * perRow; d < cleanupSlice/2 || d > cleanupSlice {
+			t.Errorf("the largest batch took %v, want a little less than %v", d, cleanupSlice)
+		}
+		if after := testutil.ToFloat64(c.backlog); backlog != 3600 || after != 0 {
+			t.Errorf("the backlog was %v s and then %v s, want 3600 and 0", backlog, after)
 		}
 	})
 }

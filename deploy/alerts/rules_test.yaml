@@ -374,6 +374,18 @@ tests:
     eval_time: 3h
     exp_samples:
     - {labels: '{alertname="CatbirdHousekeepingFails"}', value: 1}
+- name: 'cleanup falls behind'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'housekeeping_backlog_seconds{job="catbird",instance="a"}'
+    values: '0+20x900'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 3h
+    exp_samples:
+    - {labels: '{alertname="CatbirdHousekeepingBehind"}', value: 1}
 - name: 'a session is renewed late'
   interval: 30s
   input_series:

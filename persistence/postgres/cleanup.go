@@ -3,8 +3,6 @@ package postgres
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -22,7 +20,7 @@ const cleanupLock = 0x63617462697265 // migrationLock + 1
 const defaultBatch = 500
 
 // sweepFactor is the number of conversations that a call checks for each row that it may
-// delete.
+// delete, up to defaultBatch rows.
 const sweepFactor = 10
 
 // DeleteExpired deletes one batch of each kind of expired rows. It also checks the next
@@ -94,104 +92,6 @@ func (c *cleanup) setMoreIfFull(n int64) {
 	if n >= int64(c.batch) {
 		c.counts.More = true
 	}
-}
-
-const (
-	expiredSQL = `
-SELECT m.id, m.convo_id, m.catbird_v IS NOT NULL
-		AND m.seq > (SELECT coalesce(c.catbird_folded_seq, 0) FROM conversations c WHERE c.id = m.convo_id),
-	CASE WHEN m.catbird_v IS NOT NULL THEN substring(m.ciphertext from 1 for 4096) END
-FROM messages m WHERE m.expires_at IS NOT NULL AND m.message_type = 'app' AND m.expires_at <= now()
-ORDER BY m.expires_at LIMIT $1`
-
-	// expiresWithCommit is [conversation.ExpiresWithCommit].
-	expiresWithCommit = `'9999-01-01 00:00:00+00'::timestamptz`
-
-	// keepProposalsSQL keeps proposals that an earlier version stored with the expiry of a message,
-	// unless the commit that ended their epoch is already deleted.
-	keepProposalsSQL = `
-UPDATE messages p SET expires_at = ` + expiresWithCommit + ` WHERE p.id = ANY(@ids::text[]) AND (
-	p.epoch >= (SELECT c.current_epoch FROM conversations c WHERE c.id = p.convo_id)
-	OR (SELECT true FROM messages g WHERE g.convo_id = p.convo_id AND g.catbird_v IS NOT NULL AND g.message_type = 'commit' AND g.epoch = p.epoch + 1))`
-
-	// trimSQL deletes messages that are included in unread counts, and records the highest seq, so
-	// that the gap is not reported as damage. It finds the rows by ID, because the index on
-	// expires_at would scan all expired rows.
-	trimSQL = `
-WITH gone AS (
-	DELETE FROM messages m WHERE m.id = ANY($1::text[]) AND m.convo_id = ANY($2::text[]) AND {due}
-	RETURNING m.convo_id, coalesce(m.seq, 0) AS seq
-), top AS (
-	SELECT convo_id, max(seq) AS seq FROM gone GROUP BY convo_id
-), noted AS (
-	UPDATE conversations c SET catbird_trimmed_seq = greatest(c.catbird_trimmed_seq, top.seq)
-	FROM top WHERE c.id = top.convo_id AND c.id = ANY($2::text[])
-)
-SELECT count(*) FROM gone`
-)
-
-var (
-	trimExpiredSQL = fill(trimSQL, "due", `m.message_type = 'app' AND coalesce(m.expires_at, 'infinity') <= now() AND (m.catbird_v IS NULL
-		OR coalesce(m.seq <= (SELECT coalesce(c.catbird_folded_seq, 0) FROM conversations c WHERE c.id = m.convo_id), true))`)
-	trimCommitsSQL = fill(trimSQL, "due", `m.message_type = 'commit' AND m.created_at <= now() - make_interval(secs => $3)
-		AND m.epoch < (SELECT `+newestCommit+` FROM conversations c WHERE c.id = m.convo_id)`)
-)
-
-// deleteMessages deletes expired messages. It first includes them in the unread counts.
-func (c *cleanup) deleteMessages() error {
-	var ids, uncounted, proposals []string
-	var convos map[string]bool
-	err := c.sendWithRetry("find expired messages", func(b *pgx.Batch) {
-		ids, uncounted, proposals, convos = nil, nil, nil, map[string]bool{}
-		behind := map[string]bool{}
-		b.Queue(expiredSQL, c.batch).Query(eachRow(func(rows pgx.Rows) error {
-			var id, convo string
-			var outdated *bool
-			var prefix []byte
-			if err := rows.Scan(&id, &convo, &outdated, &prefix); err != nil {
-				return err
-			}
-			if conversation.IsProposal(prefix) {
-				proposals = append(proposals, id)
-			}
-			ids, convos[convo] = append(ids, id), true
-			if outdated != nil && *outdated && !behind[convo] {
-				behind[convo] = true
-				uncounted = append(uncounted, convo)
-			}
-			return nil
-		}))
-	})
-	if err != nil || len(ids) == 0 {
-		return err
-	}
-	if err := c.updateUnread(uncounted); err != nil {
-		return err
-	}
-	if err := c.keepProposals(proposals); err != nil {
-		return err
-	}
-	n, err := c.deleteRows(trimExpiredSQL, ids, convos)
-	c.counts.Messages = n
-	c.setMoreIfFull(n + int64(len(proposals)))
-	return err
-}
-
-func (c *cleanup) keepProposals(ids []string) error {
-	if len(ids) == 0 {
-		return nil
-	}
-	return c.sendWithRetry("keep proposals", func(b *pgx.Batch) { b.Queue(keepProposalsSQL, pgx.NamedArgs{"ids": ids}) })
-}
-
-// deleteRows deletes rows of the log while their conversations are locked.
-func (c *cleanup) deleteRows(sql string, ids []string, convos map[string]bool, more ...any) (n int64, err error) {
-	locked := slices.Collect(maps.Keys(convos))
-	err = c.sendWithRetry("delete old messages", func(b *pgx.Batch) {
-		b.Queue(lockSQL, locked)
-		b.Queue(sql, append([]any{ids, locked}, more...)...).QueryRow(func(row pgx.Row) error { return row.Scan(&n) })
-	})
-	return n, err
 }
 
 func (c *cleanup) updateUnread(convos []string) error {
@@ -283,7 +183,7 @@ func (c *cleanup) sweep() error {
 	c.s.sweepMu.Lock()
 	from := c.s.sweepAt
 	c.s.sweepMu.Unlock()
-	limit := c.batch * sweepFactor
+	limit := min(c.batch, defaultBatch) * sweepFactor
 	var ids, outdated []string
 	err := c.sendWithRetry("check conversations", func(b *pgx.Batch) {
 		ids, outdated = nil, nil
@@ -345,7 +245,7 @@ func (c *cleanup) deleteCommits(convos []string) (done bool, err error) {
 	if err != nil || len(ids) == 0 {
 		return true, err
 	}
-	n, err := c.deleteRows(trimCommitsSQL, ids, affected, c.retention.Commits.Seconds())
+	n, err := c.deleteRows(trimCommitsSQL, affected, pgx.NamedArgs{"ids": ids, "seconds": c.retention.Commits.Seconds()})
 	c.counts.Commits = n
 	c.setMoreIfFull(n)
 	return len(ids) < c.batch, err

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -28,9 +29,10 @@ type Store struct {
 	orders orderCache
 
 	// Where the next DeleteExpired continues.
-	sweepMu    sync.Mutex
-	sweepAt    string // among conversations
-	welcomesAt string // among welcomes
+	sweepMu     sync.Mutex
+	sweepAt     string    // among conversations
+	welcomesAt  string    // among welcomes
+	expiredFrom time.Time // among expired messages
 }
 
 var _ persistence.Store = (*Store)(nil)

@@ -41,7 +41,13 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 			if err := keepProposals(c, micros(now), batch); err != nil {
 				return 0, err
 			}
-			return deleteLogRows(c, deleteExpiredMessages, micros(now), batch)
+			n, err := deleteLogRows(c, deleteExpiredMessages, micros(now), batch)
+			if err == nil && n == int64(batch) {
+				var oldest int64
+				err = c.row(oldestExpiry, micros(now)).scan(&oldest)
+				out.Backlog = time.Duration(micros(now)-oldest) * time.Microsecond
+			}
+			return n, err
 		}},
 		{"delete old commits", &out.Commits, func(c *conn) (int64, error) {
 			if r.Commits == 0 {
@@ -80,6 +86,7 @@ const (
 			ORDER BY m.expires_at LIMIT ?2`
 	deleteExpiredMessages = `DELETE FROM messages WHERE catbird_no IN (SELECT m.catbird_no ` + expiredMessages + `)
 		RETURNING convo_id, coalesce(seq, 0)`
+	oldestExpiry     = `SELECT coalesce((SELECT expires_at FROM messages WHERE expires_at <= ?1 AND message_type = 'app' ORDER BY expires_at LIMIT 1), ?1)`
 	deleteOldCommits = `DELETE FROM messages WHERE catbird_no IN (
 			SELECT catbird_no FROM messages m WHERE created_at <= ?1 AND message_type = 'commit'
 				AND epoch < (SELECT max(epoch) FROM messages WHERE convo_id = m.convo_id AND message_type = 'commit')

@@ -106,9 +106,11 @@ func deleteExpiredInBatches(t *testing.T, f *fixture) {
 	got := f.deleteExpired(persistence.Retention{Requests: time.Hour}, 2)
 	equal(f, got.Messages, 2, "messages deleted first")
 	equal(f, got.More, true, "more to do")
+	equal(f, got.Backlog.Round(time.Hour), time.Hour, "backlog")
 	f.deleteExpired(persistence.Retention{Requests: time.Hour}, 2)
 	got = f.deleteExpired(persistence.Retention{Requests: time.Hour}, 2)
 	equal(f, got.Messages, 1, "messages deleted last")
+	equal(f, got.Backlog, 0, "backlog at the end")
 	equal(f, got.More, false, "more to do")
 	equal(f, f.executeDirect(convo, alice, send(0, "next")).Seq, 6, "next seq")
 }

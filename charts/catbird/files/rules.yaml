@@ -158,6 +158,14 @@ groups:
       summary: Expired rows are not being deleted
       description: No node of {{ $labels.job }} has deleted expired rows for two hours. The database is growing.
       runbook_url: docs/runbooks.md#catbirdhousekeepingfails
+  - alert: CatbirdHousekeepingBehind
+    expr: max by (namespace, job) (max_over_time(housekeeping_backlog_seconds{job=~".*catbird.*"}[5m])) > 3600
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: Expired messages are deleted too slowly
+      description: '{{ $labels.job }} still stores messages that expired {{ $value | humanizeDuration }} ago.'
+      runbook_url: docs/runbooks.md#catbirdhousekeepingbehind
 
 - name: catbird-nodes
   rules:

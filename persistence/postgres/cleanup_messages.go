@@ -1,0 +1,138 @@
+package postgres
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/conversation"
+)
+
+const (
+	// expiredSQL finds the messages that expired first. Starting at @from skips the index entries of
+	// the rows that earlier batches deleted, which stay until the next vacuum.
+	expiredSQL = `
+SELECT m.id, m.convo_id, m.expires_at, now(),
+	m.catbird_v IS NOT NULL AND m.seq > (SELECT coalesce(c.catbird_folded_seq, 0) FROM conversations c WHERE c.id = m.convo_id),
+	CASE WHEN m.catbird_v IS NOT NULL THEN substring(m.ciphertext from 1 for 4096) END
+FROM messages m WHERE m.expires_at IS NOT NULL AND m.message_type = 'app' AND m.expires_at BETWEEN @from AND now()
+ORDER BY m.expires_at LIMIT @limit`
+
+	// expiresWithCommit is [conversation.ExpiresWithCommit].
+	expiresWithCommit = `'9999-01-01 00:00:00+00'::timestamptz`
+
+	// keepProposalsSQL keeps proposals that an earlier version stored with the expiry of a message,
+	// unless the commit that ended their epoch is already deleted.
+	keepProposalsSQL = `
+UPDATE messages p SET expires_at = ` + expiresWithCommit + ` WHERE p.id = ANY(@ids::text[]) AND (
+	p.epoch >= (SELECT c.current_epoch FROM conversations c WHERE c.id = p.convo_id)
+	OR (SELECT true FROM messages g WHERE g.convo_id = p.convo_id AND g.catbird_v IS NOT NULL AND g.message_type = 'commit' AND g.epoch = p.epoch + 1))`
+
+	// trimExpiredSQL deletes messages that are included in unread counts. It finds the rows by ID,
+	// because the index on expires_at would scan all expired rows.
+	trimExpiredSQL = `
+WITH gone AS (
+	DELETE FROM messages m WHERE m.id = ANY(@ids::text[]) AND m.message_type = 'app' AND coalesce(m.expires_at, 'infinity') <= now()
+		AND (m.catbird_v IS NULL
+			OR coalesce(m.seq <= (SELECT coalesce(c.catbird_folded_seq, 0) FROM conversations c WHERE c.id = m.convo_id), true))
+	RETURNING m.convo_id, coalesce(m.seq, 0) AS seq
+), ` + noteTrimmed
+
+	// trimCommitsSQL deletes old commits, except the newest one of a conversation.
+	trimCommitsSQL = `
+WITH gone AS (
+	DELETE FROM messages m WHERE m.id = ANY(@ids::text[]) AND m.message_type = 'commit'
+		AND m.created_at <= now() - make_interval(secs => @seconds)
+		AND m.epoch < (SELECT ` + newestCommit + ` FROM conversations c WHERE c.id = m.convo_id)
+	RETURNING m.convo_id, coalesce(m.seq, 0) AS seq
+), ` + noteTrimmed
+
+	// noteTrimmed records the highest deleted seq, so that the gap is not reported as damage. The
+	// array rules out a hash or merge join, which would read all conversations.
+	noteTrimmed = `noted AS (
+	UPDATE conversations c SET catbird_trimmed_seq = greatest(c.catbird_trimmed_seq, top.seq)
+	FROM (SELECT convo_id, max(seq) AS seq FROM gone GROUP BY convo_id) top WHERE c.id = ANY(ARRAY[top.convo_id])
+)
+SELECT count(*) FROM gone`
+)
+
+// expiredMessages is a batch of expired messages.
+type expiredMessages struct {
+	ids, proposals []string
+	convos         map[string]bool
+	uncounted      map[string]bool // conversations whose unread counts do not include all of them
+	until          time.Time       // when the last one expired
+	overdue        time.Duration   // how long ago that was
+}
+
+func (e *expiredMessages) scan(rows pgx.Rows) error {
+	var id, convo string
+	var now time.Time
+	var uncounted *bool
+	var prefix []byte
+	if err := rows.Scan(&id, &convo, &e.until, &now, &uncounted, &prefix); err != nil {
+		return err
+	}
+	e.ids, e.convos[convo], e.overdue = append(e.ids, id), true, now.Sub(e.until)
+	if conversation.IsProposal(prefix) {
+		e.proposals = append(e.proposals, id)
+	}
+	if uncounted != nil && *uncounted {
+		e.uncounted[convo] = true
+	}
+	return nil
+}
+
+// deleteMessages deletes expired messages. It first includes them in the unread counts.
+func (c *cleanup) deleteMessages() error {
+	from := c.s.swapExpiredFrom(time.Time{})
+	var found expiredMessages
+	err := c.sendWithRetry("find expired messages", func(b *pgx.Batch) {
+		found = expiredMessages{convos: map[string]bool{}, uncounted: map[string]bool{}}
+		b.Queue(expiredSQL, pgx.NamedArgs{"from": from, "limit": c.batch}).Query(eachRow(found.scan))
+	})
+	if err != nil || len(found.ids) == 0 {
+		return err
+	}
+	if err := c.updateUnread(slices.Collect(maps.Keys(found.uncounted))); err != nil {
+		return err
+	}
+	if err := c.keepProposals(found.proposals); err != nil {
+		return err
+	}
+	c.counts.Messages, err = c.deleteRows(trimExpiredSQL, found.convos, pgx.NamedArgs{"ids": found.ids})
+	if err == nil && len(found.ids) == c.batch {
+		c.counts.Backlog = found.overdue
+		if c.counts.Messages > 0 || len(found.proposals) > 0 {
+			c.counts.More = true
+			c.s.swapExpiredFrom(found.until)
+		}
+	}
+	return err
+}
+
+// swapExpiredFrom sets where the next batch of expired messages starts, and returns the earlier value.
+func (s *Store) swapExpiredFrom(next time.Time) (from time.Time) {
+	s.sweepMu.Lock()
+	defer s.sweepMu.Unlock()
+	from, s.expiredFrom = s.expiredFrom, next
+	return from
+}
+
+func (c *cleanup) keepProposals(ids []string) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	return c.sendWithRetry("keep proposals", func(b *pgx.Batch) { b.Queue(keepProposalsSQL, pgx.NamedArgs{"ids": ids}) })
+}
+
+// deleteRows deletes rows of the log while their conversations are locked.
+func (c *cleanup) deleteRows(sql string, convos map[string]bool, args pgx.NamedArgs) (n int64, err error) {
+	err = c.sendWithRetry("delete old messages", func(b *pgx.Batch) {
+		b.Queue(lockSQL, slices.Collect(maps.Keys(convos)))
+		b.Queue(sql, args).QueryRow(func(row pgx.Row) error { return row.Scan(&n) })
+	})
+	return n, err
+}
