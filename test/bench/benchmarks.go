@@ -36,6 +36,7 @@ var benchmarks = []benchmark{
 	{"list-pages", "P17", (*suite).listingBuffers},
 	{"cluster-send", "P18", (*suite).threeNodes},
 	{"cluster-events", "P19", (*suite).threeNodesWithSubscribers},
+	{"cleanup", "", (*suite).cleanupUnderLoad},
 	{"growth-members", "", (*suite).growMembers},
 	{"growth-conversations", "", (*suite).growConvos},
 	{"growth-messages", "", (*suite).growMessages},
