@@ -10,4 +10,7 @@
 // Running statements are not interrupted; the size limits on requests keep them short. The store
 // checks the context of a call before it takes a connection, between the steps of long operations,
 // and before a commit.
+//
+// [Backup] reads a snapshot without the lock, so it can run in a second process next to a node.
+// [Restore] and [OpenExport] take the lock.
 package sqlite
