@@ -27,11 +27,14 @@ const (
 )
 
 type cli struct {
-	Serve   serveCmd         `cmd:"" default:"withargs" help:"Run a node. This is the default command."`
-	Dev     devCmd           `cmd:"" help:"Run a development server: development tokens, actors, temporary data, and CORS for localhost."`
-	Migrate migrateCmd       `cmd:"" help:"Migrate the database, and exit."`
-	Print   versionCmd       `cmd:"" name:"version" help:"Print the version."`
-	Version kong.VersionFlag `name:"version" help:"Print the version."`
+	Serve    serveCmd         `cmd:"" default:"withargs" help:"Run a node. This is the default command."`
+	Dev      devCmd           `cmd:"" help:"Run a development server: development tokens, actors, temporary data, and CORS for localhost."`
+	Migrate  migrateCmd       `cmd:"" help:"Migrate the database, and exit."`
+	Backup   backupCmd        `cmd:"" help:"Write a backup of the embedded database to a new file. The node can keep running."`
+	Restore  restoreCmd       `cmd:"" help:"Create the embedded database from a backup."`
+	Transfer transferCmd      `cmd:"" help:"Copy the embedded database to an empty PostgreSQL database, and verify the copy. Run it again to resume."`
+	Print    versionCmd       `cmd:"" name:"version" help:"Print the version."`
+	Version  kong.VersionFlag `name:"version" help:"Print the version."`
 }
 
 // streams holds a command's standard output and standard error.

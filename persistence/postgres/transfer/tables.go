@@ -1,0 +1,126 @@
+package transfer
+
+import (
+	"fmt"
+	"strings"
+)
+
+// table describes the copy of a table, which has the same name in both databases. Times and
+// booleans are integers in SQLite, and are converted according to the column's type in PostgreSQL.
+type table struct {
+	name string
+	// order is the key by which SQLite stores the rows, so that reading them needs no sort.
+	order string
+	// same lists the columns whose values are copied unchanged, separated by white space.
+	same string
+	// computed are the other columns that get a value in PostgreSQL.
+	computed []computedColumn
+	// omitted lists the columns of SQLite whose values are not needed.
+	omitted string
+	// serial is true if a sequence in PostgreSQL generates the column id.
+	serial bool
+}
+
+// computedColumn is a column of PostgreSQL, and an SQLite expression over the row t.
+type computedColumn struct{ name, expression string }
+
+// tables are in an order that satisfies the foreign keys.
+var tables = []table{
+	{
+		name: "conversations", order: "id",
+		same: `id creator_did current_epoch created_at updated_at catbird_cipher_suite catbird_seq catbird_fence catbird_claim catbird_mls
+			catbird_folded_seq catbird_trimmed_seq catbird_last_message_at catbird_last_activity catbird_messages catbird_rev`,
+		computed: []computedColumn{
+			{"catbird_name", "nullif(catbird_name, '')"},
+			{"catbird_description", "nullif(catbird_description, '')"},
+			{"catbird_replaced_by", "nullif(catbird_replaced_by, '')"},
+			{"catbird_replaces", "nullif(catbird_replaces, '')"},
+			{"catbird_legacy_rows", "false"},
+		},
+		// group_id equals id. catbird_last_no serves SQLite's cursors.
+		omitted: "group_id catbird_last_no",
+	},
+	{
+		// An empty catbird_added_by stays empty: in PostgreSQL, NULL would imply the device "".
+		name: "members", order: "convo_id, member_did",
+		same: `convo_id member_did joined_at left_at catbird_joined_seq catbird_left_seq catbird_own catbird_read
+			catbird_added_by catbird_invited`,
+		computed: []computedColumn{{"catbird_counted_seq", "catbird_joined_seq"}},
+		// They follow from member_did and the conversation's creator_did.
+		omitted: "user_did is_admin",
+	},
+	{
+		name: "catbird_periods", order: "convo_id, member_did, from_seq",
+		same: "convo_id member_did from_seq to_seq",
+		// SQLite does not store when a period ended. PostgreSQL compares that time only with rows
+		// of the legacy server, so the start of the latest period is close enough.
+		computed: []computedColumn{{"left_at", "(SELECT m.joined_at FROM members m WHERE m.convo_id = t.convo_id AND m.member_did = t.member_did)"}},
+	},
+	{
+		name: "messages", order: "catbird_no",
+		same: `id convo_id sender_did message_type epoch seq created_at expires_at catbird_embed_type catbird_embed_uri
+			catbird_client_id ciphertext`,
+		computed: []computedColumn{{"catbird_v", "1"}},
+		omitted:  "catbird_no",
+	},
+	{name: "catbird_group_infos", order: "convo_id", same: "convo_id epoch data"},
+	{name: "catbird_welcomes", order: "id", same: "id data"},
+	{
+		name: "welcome_messages", order: "id",
+		same: `id convo_id recipient_did key_package_hash created_at consumed consumed_at catbird_epoch catbird_seq
+			catbird_fetched_at catbird_welcome catbird_device`,
+		computed: []computedColumn{{"catbird_past", "nullif(catbird_past, false)"}, {"welcome_data", "x''"}},
+	},
+	{name: "catbird_devices", order: "did, id", same: "account did id registered_at last_seen_at"},
+	{
+		name: "catbird_removed_devices", order: "account, did, id",
+		same: "account did id",
+		// Both columns only order the removals of an account. The numbers become times in 1970.
+		computed: []computedColumn{{"removed_at", "number"}},
+		omitted:  "number",
+	},
+	{
+		name: "catbird_key_packages", order: "id", serial: true,
+		same: `id did cipher_suite key_package_hash created_at expires_at consumed consumed_at key_data catbird_device
+			catbird_last_resort`,
+	},
+	{
+		name: "catbird_used_key_packages", order: "did, hash",
+		same: "did deleted_at", computed: []computedColumn{{"hash", "unhex(hash)"}},
+	},
+	{name: "catbird_key_package_uses", order: "id", serial: true, same: "id caller owner packages used_at"},
+	{name: "catbird_access_tokens", order: "hash", same: "hash account did device expires_at"},
+	{name: "catbird_requests", order: "id", same: "id convo_id caller endpoint key digest epoch seq at created_at response"},
+	{
+		// No node uses the source, so all its sessions are over, also that of a killed node. The
+		// next node takes their conversations at once, and sends the notifications that they owe.
+		name: "catbird_sessions", order: "id",
+		same:     "id node address ttl_ms counter started_at push_since push_expires_at",
+		computed: []computedColumn{{"ended", "true"}, {"ended_at", "coalesce(ended_at, push_expires_at, started_at)"}},
+		omitted:  "ended",
+	},
+	{name: "catbird_wants", order: "session, convo_id", same: "session convo_id created_at"},
+}
+
+// columns returns the names of the columns that get a value in PostgreSQL.
+func (t table) columns() []string {
+	names := strings.Fields(t.same)
+	for _, c := range t.computed {
+		names = append(names, c.name)
+	}
+	return names
+}
+
+// sourceSQL returns the SQLite statement for the values of t.columns, without the first skip rows.
+func (t table) sourceSQL(skip int64) string {
+	values := strings.Fields(t.same)
+	for _, c := range t.computed {
+		values = append(values, c.expression)
+	}
+	return fmt.Sprintf("SELECT %s FROM %s t ORDER BY %s LIMIT -1 OFFSET %d", strings.Join(values, ", "), t.name, t.order, skip)
+}
+
+// targetSQL returns the PostgreSQL statement that reads t.columns.
+func (t table) targetSQL() string {
+	return fmt.Sprintf("SELECT %s FROM %s", strings.Join(t.columns(), ", "), t.name)
+}

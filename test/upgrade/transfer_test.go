@@ -1,0 +1,195 @@
+package upgrade
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"catbird/persistence/postgres/transfer"
+	"catbird/router"
+	"catbird/server/config"
+	"catbird/test/harness"
+	"catbird/test/servers"
+)
+
+func reusableTokens(c *config.Config) { c.Auth.EnforceJTI, c.Auth.EnforceLXM = false, false }
+
+// transferred copies the embedded database in dir, which must stay unchanged, to PostgreSQL.
+func transferred(t *testing.T, dir string) harness.Option {
+	t.Helper()
+	url, file := servers.Postgres(t), filepath.Join(dir, "catbird.db")
+	before := must(os.ReadFile(file))
+	if _, err := transfer.Run(t.Context(), transfer.Config{Dir: dir, URL: url}); err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Equal(before, must(os.ReadFile(file))) {
+		t.Error("the transfer changed its source")
+	}
+	for _, entry := range must(os.ReadDir(dir)) {
+		if entry.IsDir() {
+			t.Errorf("the transfer left %s behind", entry.Name())
+		}
+	}
+	return harness.Postgres(url)
+}
+
+func dataDirOf(database harness.Option) string {
+	var c config.Config
+	database(&c)
+	return c.Database.DataDir
+}
+
+func TestTransferOfReleasedDatabases(t *testing.T) {
+	for _, release := range releases {
+		t.Run(release, func(t *testing.T) {
+			f := openFixture(t, release, "sqlite")
+			n := harness.Start(t, transferred(t, dataDirOf(f.database)), harness.Actors(true), reusableTokens)
+			f.check(t, n.URL)
+			checkNewWrites(t, n.URL)
+			checkIntegrity(t, n.Admin(t))
+		})
+	}
+}
+
+// post returns a request without an idempotency key.
+func post(caller, endpoint string, body object) exchange {
+	return exchange{Caller: caller, Endpoint: endpoint, Body: body}
+}
+
+func publishFor(caller, device, keyPackage string) exchange {
+	return post(caller, "publishKeyPackages", object{"deviceId": device, "keyPackages": []object{{"keyPackage": b64(keyPackage), "cipherSuite": suite}}})
+}
+
+// historyWrites continues the script with earlier periods of membership, past and confirmed
+// welcomes, consent, partly read logs and removed devices.
+func historyWrites() []exchange {
+	add := func(key, keyPackage string) exchange {
+		return write(alice, "addMembers", key, object{
+			"convoId": "aa05", "didList": []string{erin}, "commit": b64(key), "welcomeMessage": b64(key), "keyPackageHashes": keyPackageRef(erin, keyPackage),
+		}, nil)
+	}
+	return []exchange{
+		publishFor(erin, "tablet", "erin 3"), publishFor(erin, "tablet", "erin 4"), publishFor(erin, "stolen", "erin 5"),
+		post(erin, "removeDevice", object{"deviceId": "stolen"}),
+		post(dave, "removeDevice", object{"deviceId": ""}),
+		write(alice, "createConvo", "c5", object{"groupId": "aa05", "cipherSuite": suite}, nil),
+		add("first period", "erin 3"),
+		message(alice, "aa05", "in the first period", 1),
+		write(alice, "leaveConvo", "l5", object{"convoId": "aa05", "targetDid": erin, "commit": b64("removal")}, nil),
+		message(alice, "aa05", "between the periods", 2),
+		add("second period", "erin 4"),
+		message(alice, "aa05", "read", 3), message(alice, "aa05", "unread", 3),
+		post(erin, "updateRead", object{"convoId": "aa05", "seq": 6}),
+		post(erin, "acceptConvo", object{"convoId": "aa05"}),
+		post(carol, "confirmWelcome", object{"convoId": "aa01", "success": true}),
+	}
+}
+
+// allReads returns every query for every account, conversation and device of the script.
+func allReads(t *testing.T) (reads []exchange) {
+	t.Helper()
+	queries := []string{"getConvos", "getConvos?accepted=true", "getConvos?accepted=false", "getDevices"}
+	devices := []string{"", "deviceId=phone", "deviceId=tablet", "deviceId=stolen"}
+	for _, device := range devices {
+		queries = append(queries, "getDevices?"+device, "listKeyPackages?"+device, "getWelcomes?"+device, "getWelcomes?former=true&"+device)
+	}
+	for i := 1; i <= 5; i++ {
+		convo := fmt.Sprintf("convoId=aa%02d", i)
+		for _, q := range []string{"getMessages?markRead=false&", "getEpoch?", "getCommits?fromEpoch=0&", "getMembers?", "getGroupInfo?"} {
+			queries = append(queries, q+convo)
+		}
+		for _, device := range devices[:3] {
+			queries = append(queries, "getWelcome?"+convo+"&"+device, "getWelcome?afterSeq=0&"+convo+"&"+device)
+		}
+	}
+	for _, did := range []string{alice, bob, carol, dave, erin} {
+		reads = append(reads, exchange{Caller: alice, Endpoint: "getKeyPackages?dids=" + did})
+		for _, q := range queries {
+			reads = append(reads, exchange{Caller: did, Endpoint: q})
+		}
+	}
+	return reads
+}
+
+// checkCoverage fails if the API has a query that none of the reads calls with success.
+func checkCoverage(t *testing.T, reads []exchange) {
+	t.Helper()
+	for _, e := range router.Describe().Methods {
+		if e.HTTPMethod == http.MethodGet && e.Name != "subscribeEvents" && !slices.ContainsFunc(reads, func(read exchange) bool {
+			name, _, _ := strings.Cut(read.Endpoint, "?")
+			return name == e.Name && read.Response.(object)["error"] == nil
+		}) {
+			t.Errorf("%s is not compared: add it to allReads", e.Name)
+		}
+	}
+}
+
+// callWithToken returns the response of getDevices for an access token.
+func callWithToken(t *testing.T, url, token string) (status int, body string) {
+	t.Helper()
+	r := must(http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/xrpc/blue.catbird.mls.getDevices", nil))
+	r.Header.Set("Authorization", "Bearer "+token)
+	r.Close = true
+	resp := must((&http.Client{Timeout: harness.DefaultTimeout}).Do(r))
+	defer resp.Body.Close()
+	return resp.StatusCode, string(must(io.ReadAll(resp.Body)))
+}
+
+func TestTransferKeepsEveryAnswer(t *testing.T) {
+	embedded := harness.SQLite(t)
+	old := harness.Start(t, embedded, harness.Actors(true), reusableTokens)
+	writes, _ := script(releases[len(releases)-1])
+	writes = append(writes, historyWrites()...)
+	for _, e := range writes {
+		delete(e.Body, "expires") // the answers must not depend on the time
+		e.succeed(t, old.URL)
+	}
+	retries := slices.DeleteFunc(writes, func(e exchange) bool { return e.Body["idempotencyKey"] == nil })
+	for i, e := range retries {
+		retries[i].Response = e.succeed(t, old.URL)
+	}
+	token := post(erin, "createSession", object{"deviceId": "phone"}).succeed(t, old.URL).(object)["accessToken"].(string)
+	reads := allReads(t)
+	for i, e := range reads {
+		_, reads[i].Response = e.call(t, old.URL)
+	}
+	checkCoverage(t, reads)
+	t.Logf("comparing %d reads and %d retries", len(reads), len(retries))
+	if err := old.Server.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	n := harness.Start(t, transferred(t, dataDirOf(embedded)), harness.Actors(true), reusableTokens)
+	for _, e := range slices.Concat(retries, reads) { // the reads also show that no retry was stored
+		if _, got := e.call(t, n.URL); !reflect.DeepEqual(got, e.Response) {
+			t.Errorf("%s: %s:\n got %s\nwant %s", e.Caller, e.Endpoint, must(json.Marshal(got)), must(json.Marshal(e.Response)))
+		}
+	}
+	if status, body := callWithToken(t, n.URL, token); status != http.StatusOK || !strings.Contains(body, "phone") {
+		t.Errorf("with the access token from before the transfer: got %d %s", status, body)
+	}
+	checkNewWrites(t, n.URL)
+	checkKeyPackagesAfterTransfer(t, n.URL)
+	checkIntegrity(t, n.Admin(t))
+}
+
+// checkKeyPackagesAfterTransfer publishes and uses a key package, which needs new ids from both
+// sequences. A key package that was used before the transfer cannot be published again.
+func checkKeyPackagesAfterTransfer(t *testing.T, url string) {
+	t.Helper()
+	var f fixture
+	publishFor(erin, "tablet", "erin 3").succeed(t, url)
+	f.checkResponse(t, url, exchange{Caller: erin, Endpoint: "listKeyPackages?deviceId=tablet", Response: object{"keyPackages": []any{}}})
+	publishFor(erin, "tablet", "erin 6").succeed(t, url)
+	post(alice, "addMembers", object{
+		"convoId": "aa02", "didList": []string{erin}, "commit": b64("new"), "welcomeMessage": b64("new"), "keyPackageHashes": keyPackageRef(erin, "erin 6"),
+	}).succeed(t, url)
+}
