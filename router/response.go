@@ -2,13 +2,12 @@ package router
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"math"
 	"strconv"
 	"sync"
 	"time"
-
-	"github.com/segmentio/encoding/json"
 )
 
 const (
@@ -36,9 +35,8 @@ func putBuffer(b *bytes.Buffer) {
 	}
 }
 
-// encode writes v as JSON, without the escape sequences that only HTML needs. The library is
-// faster than encoding/json, but mishandles omitzero and embedded pointers.
-// TestEncodeEqualsTheStandardLibrary compares the two for every output.
+// encode writes v as JSON, without the escape sequences that only HTML needs. Stored digests depend
+// on the exact output; see firstReleaseDigest.
 func encode(b *bytes.Buffer, v any) error {
 	e := json.NewEncoder(b)
 	e.SetEscapeHTML(false)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
-	fastjson "github.com/segmentio/encoding/json"
 )
 
 // The kinds of events.
@@ -124,7 +123,7 @@ func (e *Events) Next() (Event, error) {
 	if err != nil {
 		return Event{}, fmt.Errorf("receive an event: %w", err)
 	}
-	if err := fastjson.Unmarshal(text, &frame); err != nil {
+	if err := decodeJSON(text, &frame); err != nil {
 		return Event{}, fmt.Errorf("decode an event: %w", err)
 	}
 	event := frame.Payload.Event

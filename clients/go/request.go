@@ -15,8 +15,6 @@ import (
 	"strconv"
 	"time"
 
-	fastjson "github.com/segmentio/encoding/json" // only to decode: it ignores omitzero
-
 	"catbird/conversation"
 )
 
@@ -246,7 +244,7 @@ func (c *Client) send(req *http.Request, r *request, node string, out any) (stat
 	case out == nil:
 		return resp.StatusCode, nil
 	default:
-		if err = fastjson.Unmarshal(body, out); err == nil {
+		if err = decodeJSON(body, out); err == nil {
 			return resp.StatusCode, nil
 		}
 		err = fmt.Errorf("decode the response: %w", err)
@@ -280,7 +278,7 @@ func decodeError(endpoint string, resp *http.Response, body []byte) *Error {
 		Commits      []Commit          `json:"commits"`
 		More         bool              `json:"more"`
 	}
-	if fastjson.Unmarshal(body, &in) != nil { // the response of a proxy: only the status is known
+	if decodeJSON(body, &in) != nil { // the response of a proxy: only the status is known
 		return e
 	}
 	e.Name, e.Message = in.Error, in.Message

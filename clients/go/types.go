@@ -7,20 +7,19 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	fastjson "github.com/segmentio/encoding/json"
 )
 
 // Bytes is a value of the AT Protocol's type bytes: {"$bytes": base64}.
 type Bytes []byte
 
+const bytesHead, bytesTail = `{"$bytes":"`, `"}`
+
 // MarshalJSON implements json.Marshaler.
 func (b Bytes) MarshalJSON() ([]byte, error) {
-	const head, tail = `{"$bytes":"`, `"}`
-	out := make([]byte, 0, len(head)+base64.StdEncoding.EncodedLen(len(b))+len(tail))
-	out = append(out, head...)
+	out := make([]byte, 0, len(bytesHead)+base64.StdEncoding.EncodedLen(len(b))+len(bytesTail))
+	out = append(out, bytesHead...)
 	out = base64.StdEncoding.AppendEncode(out, b)
-	return append(out, tail...), nil
+	return append(out, bytesTail...), nil
 }
 
 // UnmarshalJSON accepts base64 with or without padding.
@@ -28,10 +27,14 @@ func (b *Bytes) UnmarshalJSON(data []byte) error {
 	if bytes.Equal(data, []byte("null")) {
 		return nil
 	}
+	if raw, ok := decodeCompactBytes(data); ok {
+		*b = raw
+		return nil
+	}
 	var in struct {
 		Bytes *string `json:"$bytes"`
 	}
-	if err := fastjson.Unmarshal(data, &in); err != nil {
+	if err := decodeJSON(data, &in); err != nil {
 		return err
 	}
 	if in.Bytes == nil {
@@ -43,6 +46,17 @@ func (b *Bytes) UnmarshalJSON(data []byte) error {
 	}
 	*b = raw
 	return nil
+}
+
+// decodeCompactBytes decodes the form that the server writes, without parsing JSON a second time.
+func decodeCompactBytes(data []byte) (raw []byte, ok bool) {
+	text, hasHead := bytes.CutPrefix(data, []byte(bytesHead))
+	text, hasTail := bytes.CutSuffix(text, []byte(bytesTail))
+	if !hasHead || !hasTail {
+		return nil, false
+	}
+	raw, err := base64.StdEncoding.AppendDecode([]byte{}, text)
+	return raw, err == nil
 }
 
 // KeyPackageHash identifies a key package that a change uses.

@@ -1,9 +1,12 @@
 package xrpc
 
 import (
+	"bytes"
 	"fmt"
 	"reflect"
 	"strconv"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // MaxListLength is the maximum number of elements of a list in a body.
@@ -20,25 +23,23 @@ func NewBodyDecoder[T any]() BodyDecoder[T] {
 }
 
 // Decode decodes data, which must contain exactly one JSON object, into v, which must be
-// the zero value. It overwrites data; v does not share memory with it. Errors are of type
+// the zero value. It may overwrite data; v does not share memory with it. Errors are of type
 // *[FieldError].
 func (d BodyDecoder[T]) Decode(data []byte, v *T) error {
-	r := valueReader{scanner{data: data}}
-	r.skipSpace()
+	r := readers.Get().(*valueReader)
+	defer r.release()
+	r.reset(data)
 	if err := r.object(d.info, reflect.ValueOf(v).Elem()); err != nil {
 		if err.Field == "" { // the body is not an object
 			err.Field = wholeBody
 		}
 		return err
 	}
-	if r.skipSpace(); r.pos < len(r.data) {
+	if len(bytes.TrimLeft(data[r.tokens.InputOffset():], " \t\r\n")) > 0 {
 		return &FieldError{wholeBody, "has more data after the JSON object"}
 	}
 	return nil
 }
-
-// valueReader reads Go values from JSON. Each method reads the next value.
-type valueReader struct{ scanner }
 
 // object reads an object into v, a struct that info describes.
 func (r *valueReader) object(info *structInfo, v reflect.Value) *FieldError {
@@ -46,14 +47,7 @@ func (r *valueReader) object(info *structInfo, v reflect.Value) *FieldError {
 		return err
 	}
 	var seen, given uint64 // one bit for each field; null counts as seen, but not as given
-	for first := true; ; first = false {
-		done, err := r.next('}', first)
-		if err != nil {
-			return err
-		}
-		if done {
-			return info.checkRequired(given)
-		}
+	for r.tokens.PeekKind() != '}' {
 		name, err := r.fieldName()
 		if err != nil {
 			return err
@@ -70,7 +64,10 @@ func (r *valueReader) object(info *structInfo, v reflect.Value) *FieldError {
 			return &FieldError{f.name, "is given twice"}
 		}
 		seen |= bit
-		if r.literal("null") {
+		if r.tokens.PeekKind() == 'n' {
+			if err := r.token(); err != nil {
+				return err
+			}
 			continue
 		}
 		given |= bit
@@ -78,6 +75,10 @@ func (r *valueReader) object(info *structInfo, v reflect.Value) *FieldError {
 			return inField(f.name, err)
 		}
 	}
+	if err := r.token(); err != nil {
+		return err
+	}
+	return info.checkRequired(given)
 }
 
 // value reads a value into the struct field v. object describes the struct that v points
@@ -125,18 +126,15 @@ func (r *valueReader) list(element func(i int) *FieldError) *FieldError {
 	if err := r.open('[', "must be a list"); err != nil {
 		return err
 	}
-	for i := 0; ; i++ {
-		done, err := r.next(']', i == 0)
-		if err != nil || done {
-			return err
-		}
-		if i == MaxListLength {
+	for i := 0; r.tokens.PeekKind() != ']'; i++ {
+		if i == MaxListLength && r.tokens.PeekKind() != jsontext.KindInvalid {
 			return valueError(fmt.Sprintf("must have at most %d elements", MaxListLength))
 		}
 		if err := element(i); err != nil {
 			return inElement(i, err)
 		}
 	}
+	return r.token()
 }
 
 func (r *valueReader) string(to *string) *FieldError {
@@ -152,24 +150,20 @@ func (r *valueReader) string(to *string) *FieldError {
 }
 
 func (r *valueReader) bool(to *bool) *FieldError {
-	switch {
-	case r.literal("true"):
-		*to = true
-	case r.literal("false"):
-		*to = false
-	default:
+	kind := r.tokens.PeekKind()
+	if kind != 't' && kind != 'f' {
 		return r.wrongType("must be true or false")
 	}
-	return nil
+	*to = kind == 't'
+	return r.token()
 }
 
 func (r *valueReader) int(to *int64) *FieldError {
-	start := r.pos
-	if !r.number() {
-		r.pos = start
-		return r.wrongType("must be an integer")
+	raw, err := r.raw('0', "must be an integer")
+	if err != nil {
+		return err
 	}
-	n, problem := parseInt(string(r.data[start:r.pos]))
+	n, problem := parseInt(string(raw))
 	if problem != "" {
 		return valueError(problem)
 	}
@@ -204,19 +198,14 @@ func (r *valueReader) time(to **Time) *FieldError {
 	return nil
 }
 
-// base64 reads a base64 string. It does not call text, because checking megabytes for control
-// characters is unnecessary: DecodeBase64 rejects them.
+// base64 reads a base64 string. problem is the error if the value is not a string.
 func (r *valueReader) base64(to *[]byte, problem string) *FieldError {
-	raw, escaped, ok := r.quoted()
-	if !ok {
-		return r.wrongType(problem)
+	text, err := r.text(problem)
+	if err != nil {
+		return err
 	}
-	if escaped {
-		if raw, ok = unescape(raw); !ok {
-			return errNotJSON
-		}
-	}
-	if *to, ok = DecodeBase64(raw); !ok {
+	var ok bool
+	if *to, ok = DecodeBase64(text); !ok {
 		return valueError("must be valid base64")
 	}
 	return nil
@@ -230,7 +219,7 @@ type bytesInput struct {
 var bytesInputInfo = newStructInfo(reflect.TypeFor[bytesInput]())
 
 func (r *valueReader) bytes(to *Bytes) *FieldError {
-	if r.peek() != '{' {
+	if r.tokens.PeekKind() != '{' {
 		return r.base64((*[]byte)(to), `must be {"$bytes": base64}`)
 	}
 	var in bytesInput

@@ -122,6 +122,7 @@ func TestDecodeInvalidBody(t *testing.T) {
 		"surrogates in wrong order":     {`{"text":"\ude00\ud83d"}`, "text: must be valid Unicode"},
 		"not utf-8":                     {"{\"text\":\"\xff\"}", "text: must be valid Unicode"},
 		"control character":             {"{\"text\":\"a\nb\"}", "body: is not valid JSON"},
+		"newline in base64":             {"{\"text\":\"a\",\"object\":\"\n\"}", "body: is not valid JSON"},
 		"control in a name":             {"{\"te\nxt\":\"a\"}", "body: is not valid JSON"},
 		"unknown escape":                {`{"text":"\x41"}`, "body: is not valid JSON"},
 		"escape cut off":                {`{"text":"\u00"}`, "body: is not valid JSON"},

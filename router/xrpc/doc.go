@@ -15,6 +15,6 @@
 // [BodyDecoder] is stricter than encoding/json, because inputs are stored and shown to
 // other users. It matches field names exactly, and rejects duplicate fields, invalid
 // Unicode, NUL characters (databases reject them), deep nesting and data after the
-// body. Every error names the field. Unknown fields are ignored. It is also several times
-// faster than encoding/json, which matters for bodies of several megabytes.
+// body. Every error names the field. Unknown fields are ignored. Package jsontext checks
+// the syntax.
 package xrpc
