@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"catbird/internal/ctxwait"
+	"catbird/persistence/postgres"
 )
 
 const (
@@ -105,7 +106,7 @@ func (s *Server) openPort(ctx context.Context, name, variable, host string, port
 }
 
 // migrateWithRetry migrates the database. It retries while the database is unreachable, and
-// fails only when ctx is done.
+// fails when ctx is done or the database is set up wrongly.
 func migrateWithRetry(ctx context.Context, store Store, log *slog.Logger) error {
 	wait := minBackoff
 	for attempt := 1; ; attempt++ {
@@ -113,6 +114,10 @@ func migrateWithRetry(ctx context.Context, store Store, log *slog.Logger) error 
 		if err == nil {
 			log.Info("database ready", "attempts", attempt)
 			return nil
+		}
+		var setup *postgres.SetupError
+		if errors.As(err, &setup) {
+			return fmt.Errorf("DATABASE_URL: %w", setup)
 		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)

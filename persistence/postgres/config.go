@@ -5,20 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"strconv"
+	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // Config configures a Store. URL is required; a zero value of any other field means its
 // default.
 type Config struct {
-	// URL is postgresql://user:password@host:port/database with the options of libpq. A connection
-	// pooler in front of the database must be in session mode, because the store uses prepared
-	// statements, session settings and session locks. The application_name is kept, with a suffix
-	// that identifies the process.
+	// URL is postgresql://user:password@host:port/database or key=value pairs, with the options of
+	// libpq. A connection pooler in front of the database must be in session mode, because the store
+	// uses prepared statements, session settings and session locks. The application_name is kept,
+	// with a suffix that identifies the process.
 	URL string
 	// MaxConnections limits the connections of all pools together: 20 by default, at least
 	// 3.
@@ -83,38 +83,39 @@ func (c Config) validate() error {
 	return nil
 }
 
-// parse returns the settings that all pools share.
+// parse returns the configuration that all connections share.
 func (c Config) parse() (*pgxpool.Config, error) {
 	p, err := pgxpool.ParseConfig(c.URL)
 	if err != nil {
-		return nil, fmt.Errorf("parse the database URL: %w", err) // pgx omits the password
+		return nil, fmt.Errorf("parse the database URL: %s", parseFailure(err))
 	}
 	p.ConnConfig.ConnectTimeout = c.ConnectTimeout
-	maps.Copy(p.ConnConfig.RuntimeParams, map[string]string{
-		"application_name":                    uniqueApplicationName(p.ConnConfig.RuntimeParams["application_name"]),
-		"timezone":                            "UTC",
-		"default_transaction_isolation":       "read committed",
-		"synchronous_commit":                  "on",
-		"idle_in_transaction_session_timeout": "1000",
-		"statement_timeout":                   milliseconds(c.StatementTimeout),
-		"lock_timeout":                        milliseconds(c.LockTimeout),
-		// If a client is cut off while its statements are still being sent, it holds its locks
-		// until the server notices.
-		"tcp_keepalives_idle":     "5",
-		"tcp_keepalives_interval": "2",
-		"tcp_keepalives_count":    "3",
-		// Every statement finds its rows by key. A plan that was made while a table was small
-		// must not scan the table when it is large, and planning or compiling for each call
-		// costs more than it saves.
-		"enable_seqscan":  "off",
-		"plan_cache_mode": "force_generic_plan",
-		"jit":             "off",
-	})
+	params := p.ConnConfig.RuntimeParams
+	name := uniqueApplicationName(params["application_name"])
+	for overridden := range c.poolSettings(name) {
+		delete(params, overridden)
+	}
+	params["application_name"] = name
 	p.MinConns, p.MinIdleConns = 0, 0
 	p.MaxConnLifetimeJitter = 5 * time.Minute
 	return p, nil
 }
 
-func milliseconds(d time.Duration) string {
-	return strconv.FormatInt(max(1, d.Milliseconds()), 10)
+// parseFailure describes why a connection string is invalid. It quotes neither the string nor a
+// syntax error, because in a malformed string any part may be the password.
+func parseFailure(err error) string {
+	var parse *pgconn.ParseConfigError
+	if !errors.As(err, &parse) {
+		return err.Error()
+	}
+	anonymous := *parse
+	anonymous.ConnString = ""
+	reason := strings.TrimPrefix(anonymous.Error(), "cannot parse ``: ")
+	switch {
+	case strings.HasPrefix(reason, "failed to parse as URL"):
+		return "expected postgresql://user:password@host:port/database, with special characters percent-encoded"
+	case strings.HasPrefix(reason, "failed to parse as keyword/value"):
+		return "expected postgresql://… or key=value pairs, with single quotes around a value that has spaces"
+	}
+	return reason
 }

@@ -61,8 +61,9 @@ func create(ctx context.Context, conn *pgx.Conn, st *statements, c persistence.C
 	r, created := c.Request, false
 	var prior []*conversation.PriorResult
 	key := persistence.RequestKey{ID: r.ID, Caller: r.Caller, Endpoint: conversation.OpCreate, Key: r.Key}
+	_, size := c.Batch.Size()
 	err = send(ctx, conn, func(b *pgx.Batch) {
-		b.Queue("BEGIN")
+		queueBegin(ctx, b, size+len(c.Response))
 		b.Queue(st.insertConversation, r.Convo, c.Convo.Creator, c.Batch.At, c.Convo.CipherSuite, c.Convo.Name,
 			c.Convo.Description, string(conversation.OpCreate), r.Key).Query(eachRow(func(pgx.Rows) error {
 			created = true

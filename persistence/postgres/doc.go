@@ -10,7 +10,8 @@
 //   - An append is one pipeline: a transaction whose statements are sent together,
 //     so that no row stays locked during a round trip. ExecuteDirect and Create need
 //     two pipelines, because they decide between reading and writing. The server
-//     aborts such a transaction after one second without a statement.
+//     aborts such a transaction after one second without a statement. A large
+//     write gets as long as its caller waits.
 //   - Later statements of a transaction recognize a conversation that an earlier one
 //     has changed by its xmin, which is the transaction's own ID.
 //

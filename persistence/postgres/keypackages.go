@@ -72,9 +72,12 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 	r, account := p.Request, conversation.Account(p.Request.Caller)
 	var prior []*conversation.PriorResult
 	var devices []persistence.Device
-	var siblings, count int
+	var siblings, count, size int
+	for _, k := range p.Packages {
+		size += len(k.Data)
+	}
 	err := send(ctx, conn, func(b *pgx.Batch) {
-		b.Queue("BEGIN")
+		queueBegin(ctx, b, size)
 		b.Queue(lockAccountSQL, account)
 		prior = queueLookup(b, []string{""}, []persistence.RequestKey{{Caller: r.Caller, Endpoint: conversation.OpPublishKeyPackage, Key: r.Key}})
 		b.Queue(st.listDevices, []string{r.Caller}).Query(collectInto(&devices))

@@ -9,8 +9,6 @@ import (
 	"io/fs"
 	"slices"
 
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/pressly/goose/v3"
 	"github.com/pressly/goose/v3/database"
 	"github.com/pressly/goose/v3/lock"
@@ -30,13 +28,20 @@ const migrationLock = 0x63617462697264 // "catbird"
 // Prepare migrates the database and prepares the store. With [Config.LegacyServer] it also fills
 // the columns that the legacy server reads. Until it succeeds, methods that use the tables return
 // ErrUnavailable. It is idempotent, and several nodes may call it concurrently. It returns an error
-// while the database is unreachable; the caller should retry.
+// while the database is unreachable; the caller should retry unless it is a [SetupError].
 func (s *Store) Prepare(ctx context.Context) error {
+	return asSetupError(s.prepare(ctx))
+}
+
+func (s *Store) prepare(ctx context.Context) error {
 	if err := s.Migrate(ctx); err != nil {
 		return err
 	}
 	sch, err := s.inspect(ctx)
 	if err != nil {
+		return err
+	}
+	if err := s.checkPrivileges(ctx, sch); err != nil {
 		return err
 	}
 	if s.cfg.LegacyServer {
@@ -53,22 +58,22 @@ func (s *Store) Prepare(ctx context.Context) error {
 
 // Migrate updates the tables. It only adds nullable columns, tables and indexes, so that
 // the legacy server continues to work, and builds indexes without blocking writes. It
-// waits while another node migrates, until ctx is done.
-func (s *Store) Migrate(ctx context.Context) (err error) {
-	defer func() {
-		if err != nil {
-			var pg *pgconn.PgError
-			err = translate("migrate the database", reads, !errors.As(err, &pg), err)
-		}
-	}()
-	cfg := s.base.ConnConfig.Copy()
-	cfg.RuntimeParams["statement_timeout"] = "0"
-	cfg.RuntimeParams["idle_in_transaction_session_timeout"] = "0"
-	delete(cfg.RuntimeParams, "enable_seqscan")
-	db := stdlib.OpenDB(*cfg)
-	defer func() { err = errors.Join(err, db.Close()) }()
-	db.SetMaxOpenConns(2) // one holds the lock
+// waits while another node migrates or a transaction uses a table, until ctx is done.
+func (s *Store) Migrate(ctx context.Context) error {
+	err := asSetupError(s.migrate(ctx))
+	var setup *SetupError
+	if errors.As(err, &setup) {
+		return err
+	}
+	return translate("migrate the database", reads, codeOf(err) == "", err)
+}
 
+func (s *Store) migrate(ctx context.Context) (err error) {
+	db := s.openMigrationDB()
+	defer func() { err = errors.Join(err, db.Close()) }()
+	if err := checkBeforeMigration(ctx, db); err != nil {
+		return err
+	}
 	p, err := s.provider(db)
 	if err != nil {
 		return err
@@ -175,10 +180,6 @@ func buildIndexes(ctx context.Context, db *sql.DB) error {
 		return err
 	}
 	defer conn.Close()
-	// CREATE INDEX CONCURRENTLY waits for older transactions.
-	if _, err := conn.ExecContext(ctx, "SET lock_timeout = 0"); err != nil {
-		return err
-	}
 	all := slices.Clone(indexes)
 	tables, err := keyPackageTables(ctx, conn)
 	if err != nil {

@@ -24,20 +24,20 @@ type pool struct {
 	views atomic.Pointer[[]string]
 }
 
-func newPool(base *pgxpool.Config, size int, wait time.Duration, b *breaker, waits *atomic.Int64, id *identity) (*pool, error) {
-	c := base.Copy()
+func (s *Store) newPool(size int, b *breaker) (*pool, error) {
+	c, id, values := s.base.Copy(), &s.identity, s.cfg.poolSettings(s.applicationName())
 	c.MaxConns = int32(size)
 	// connAlive replaces the ping. It needs no round trip and detects connections that a
 	// restart of the server has closed.
 	c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
 	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		registerBlobs(conn.TypeMap())
-		if _, err := conn.Exec(ctx, transactionTimeoutSQL, pgx.QueryExecModeExec, transactionTimeout, false); err != nil {
+		if err := s.setUp(ctx, conn, values); err != nil {
 			return err
 		}
 		return id.read(ctx, conn)
 	}
-	out := &pool{wait: wait, breaker: b, waits: waits}
+	out := &pool{wait: s.cfg.AcquireTimeout, breaker: b, waits: &s.waits}
 	c.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
 		if views := out.views.Load(); views != nil {
 			if err := createViews(ctx, conn, *views); err != nil {

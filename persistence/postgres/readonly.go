@@ -34,7 +34,7 @@ var addedColumns = map[string]map[string]string{
 func (s *Store) PrepareReadOnly(ctx context.Context) error {
 	sch, err := s.inspect(ctx)
 	if err != nil {
-		return err
+		return asSetupError(err)
 	}
 	var views []string
 	for _, table := range slices.Sorted(maps.Keys(addedColumns)) {

@@ -23,6 +23,7 @@ type Store struct {
 	journal, main, session *pool
 	waits                  atomic.Int64
 	identity               identity
+	poolerChecked          atomic.Bool
 
 	statements atomic.Pointer[statements] // nil until Prepare has succeeded
 
@@ -60,13 +61,13 @@ func (s *Store) openPools() (err error) {
 	journal := min(journalConnections, (s.cfg.MaxConnections-sessionConnections)/2)
 	rest := s.cfg.MaxConnections - sessionConnections - journal
 	b := &breaker{}
-	if s.session, err = newPool(s.base, sessionConnections, s.cfg.AcquireTimeout, nil, &s.waits, &s.identity); err != nil {
+	if s.session, err = s.newPool(sessionConnections, nil); err != nil {
 		return err
 	}
-	if s.journal, err = newPool(s.base, journal, s.cfg.AcquireTimeout, b, &s.waits, &s.identity); err != nil {
+	if s.journal, err = s.newPool(journal, b); err != nil {
 		return err
 	}
-	s.main, err = newPool(s.base, rest, s.cfg.AcquireTimeout, b, &s.waits, &s.identity)
+	s.main, err = s.newPool(rest, b)
 	return err
 }
 

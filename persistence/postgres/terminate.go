@@ -39,27 +39,39 @@ func uniqueApplicationName(name string) string {
 // terminateSQL terminates the connections that a process opened before its last session
 // ended. It excludes the caller's own connections ($1), and those of processes that have
 // another live session or have reconnected since. It can only terminate connections of
-// roles of which the caller is a member.
+// roles of which the caller is a member, and returns NULL for the others. It returns false for a
+// connection that has closed in the meantime.
 const terminateSQL = `
-SELECT pg_terminate_backend(a.pid) FROM pg_stat_activity a
+SELECT CASE WHEN pg_has_role(a.usesysid, 'USAGE') THEN pg_terminate_backend(a.pid) END FROM pg_stat_activity a
 JOIN (
 	SELECT s.application_name, max(s.ended_at) AS ended_at FROM catbird_sessions s
 	WHERE s.application_name <> $1 GROUP BY s.application_name HAVING bool_and(s.ended)
 ) s ON s.application_name = a.application_name
-WHERE a.datname = current_database() AND pg_has_role(a.usesysid, 'USAGE') AND a.backend_start < s.ended_at`
+WHERE a.datname = current_database() AND (a.backend_start < s.ended_at) IS NOT FALSE`
 
 // terminateEnded terminates the connections of processes whose sessions have ended. It is
 // idempotent, and cleanup calls it too, because a node may crash between ending a session and this
 // call. Errors are only logged, because the session has ended regardless.
 func (s *Store) terminateEnded(ctx context.Context, p *pool) {
-	n := 0
+	var n, denied int
 	err := s.queryRows(ctx, p, "terminate the connections of ended sessions", terminateSQL, []any{s.applicationName()},
-		func() { n = 0 }, func(pgx.Rows) error { n++; return nil })
+		func() { n, denied = 0, 0 }, func(rows pgx.Rows) error {
+			var terminated *bool
+			err := rows.Scan(&terminated)
+			if terminated == nil {
+				denied++
+			} else if *terminated {
+				n++
+			}
+			return err
+		})
 	switch {
 	case isUnavailable(err):
 		s.log.DebugContext(ctx, "connections of ended sessions not terminated", "error", err)
 	case err != nil:
 		s.log.WarnContext(ctx, "connections of ended sessions not terminated: a stopped node may keep its row locks", "error", err)
+	case denied > 0:
+		s.log.WarnContext(ctx, "connections of ended sessions not terminated: all nodes must use the same role", "connections", denied)
 	case n > 0:
 		s.log.InfoContext(ctx, "terminated the connections of ended sessions", "connections", n)
 	}

@@ -1,4 +1,4 @@
-// Package servers starts PostgreSQL and Redis for tests and test tools.
+// Package servers starts PostgreSQL, PgBouncer and Redis for tests and test tools.
 //
 // [Postgres] returns an empty database and [Redis] the URL of a Redis that other tests share. Both
 // use the server that TEST_DATABASE_URL or TEST_REDIS_URL names. Without one, they start a server
@@ -6,7 +6,7 @@
 // it is never skipped.
 //
 // A test that stops, kills or freezes a server starts its own [Server] with
-// [StartPostgres] or [StartRedis].
+// [StartPostgres] or [StartRedis]. [PgBouncer] puts a pooler in front of a database.
 //
 // Servers never outlive the process that started them, even after SIGKILL: a shell
 // between the two stops the server and removes its data when its standard input

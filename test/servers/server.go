@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// Server is a PostgreSQL or Redis server. Its methods are safe for concurrent use.
+// Server is a PostgreSQL, PgBouncer or Redis server. Its methods are safe for concurrent use.
 type Server struct {
 	name       string
 	url        string
@@ -51,7 +51,7 @@ wait $pid
 [ "$word" = keep ] || rm -rf "$DIR"
 `
 
-// account is the user that runs PostgreSQL, which refuses to run as root.
+// account is the user that runs PostgreSQL and PgBouncer, which refuse to run as root.
 type account struct{ uid, gid uint32 }
 
 // unprivilegedAccount returns an account without privileges, or nil if this process does not run as
