@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -23,12 +24,21 @@ import (
 
 var (
 	side        = flag.String("side", "catbird", "catbird or centrifuge")
-	connections = flag.Int("connections", 1000, "number of subscribers")
-	members     = flag.Int("members", 2, "subscribers of each conversation")
-	burst       = flag.Int("burst", 1, "messages for each conversation before waiting for their delivery")
+	connections = decimalFlag("connections", 1000, "number of subscribers")
+	members     = decimalFlag("members", 2, "subscribers of each conversation")
+	burst       = decimalFlag("burst", 1, "messages for each conversation before waiting for their delivery")
 	duration    = flag.Duration("duration", time.Second, "how long to publish")
 	isServer    = flag.Bool("serve", false, "run as the server and read commands from standard input")
 )
+
+// decimalFlag is like flag.Int, but does not read 010 as octal.
+func decimalFlag(name string, value int, usage string) *int {
+	flag.Func(name, fmt.Sprintf("%s (default %d)", usage, value), func(text string) (err error) {
+		value, err = strconv.Atoi(text)
+		return err
+	})
+	return &value
+}
 
 func main() {
 	flag.Parse()
