@@ -61,9 +61,14 @@ export class Holds {
     }
     this.#verdicts.set(id, 'waiting')
     lookups.verify(sender).then(
-      trusted => decide(trusted ? 'trusted' : 'untrusted'),
+      trusted => {
+        decide(trusted ? 'trusted' : 'untrusted')
+      },
       () => {
-        if (Date.now() - since > MAX_HOLD_MS) return decide('unverified')
+        if (Date.now() - since > MAX_HOLD_MS) {
+          decide('unverified')
+          return
+        }
         this.#verdicts.delete(id)
         this.task.wakeWithin(lookups.retryIn(sender))
       },
@@ -95,6 +100,6 @@ export class Holds {
   }
 
   #key(hold: Hold, n: number): string {
-    return `held/${this.state.id}/${hold.id}/${n}`
+    return `held/${this.state.id}/${hold.id}/${String(n)}`
   }
 }

@@ -74,7 +74,7 @@ export class ResponseError extends CatbirdError {
   constructor({ status, headers }: Response, { error, message }: Record<string, unknown> = {}) {
     const refused = typeof error === 'string' && REFUSALS[status]?.includes(error) === true
     const named = typeof error === 'string' && (refused || status >= 500 || status === 401 || status === 429)
-    const text = named && typeof message === 'string' ? message : `HTTP status ${status}`
+    const text = named && typeof message === 'string' ? message : `HTTP status ${String(status)}`
     super(named ? error : 'NetworkError', text, { temporary: !refused })
     this.status = status
     this.retryAfterMs = Math.min(Number(headers.get('retry-after')) * 1000 || 0, SILENCE_TIMEOUT_MS)
@@ -104,7 +104,7 @@ export class Http {
     if (body) headers.set('content-type', 'application/json')
     else {
       for (const [name, values] of Object.entries<unknown>({ ...input })) {
-        for (const value of [values ?? []].flat()) url.searchParams.append(name, `${value as string | number}`)
+        for (const value of [values ?? []].flat() as (string | number)[]) url.searchParams.append(name, String(value))
       }
     }
     const { convoId, groupId } = input as { convoId?: string; groupId?: string }
@@ -149,7 +149,7 @@ export class Http {
     const earlier = this.#tooLarge && now - this.#tooLarge.last < 2 * SILENCE_TIMEOUT_MS ? this.#tooLarge : undefined
     this.#tooLarge = { first: earlier?.first ?? now, last: now, length: Math.min(length, earlier?.length ?? length) }
     if (now - this.#tooLarge.first < TOO_LARGE_PATIENCE_MS) return error
-    return new CatbirdError('MessageTooLarge', `a proxy refuses requests of ${length} bytes`)
+    return new CatbirdError('MessageTooLarge', `a proxy refuses requests of ${String(length)} bytes`)
   }
 
   async #exchange(url: URL, init: RequestInit & { body?: string | Uint8Array<ArrayBuffer> }) {

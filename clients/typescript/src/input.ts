@@ -29,7 +29,7 @@ export function checkDids(values: Iterable<unknown>, max: number, members: strin
     throw invalid('members must be a list of DIDs')
   const dids = [...new Set(Array.from(values, value => checkDid(value)))]
   if (dids.filter(did => !members.includes(did)).length > max)
-    throw new CatbirdError('TooManyDids', `at most ${max} accounts can be added at once`)
+    throw new CatbirdError('TooManyDids', `at most ${String(max)} accounts can be added at once`)
   return dids
 }
 
@@ -44,7 +44,7 @@ export const checkListedDeviceId = (value: unknown) => (value === '' ? value : c
 export function checkName(value: unknown): string {
   if (typeof value === 'string' && value.length <= 2 * MAX_NAME_LENGTH && Array.from(value).length <= MAX_NAME_LENGTH)
     return value
-  throw invalid(`name must be a string of at most ${MAX_NAME_LENGTH} characters`)
+  throw invalid(`name must be a string of at most ${String(MAX_NAME_LENGTH)} characters`)
 }
 
 /** Returns a copy, so that the caller can reuse its buffer. */
@@ -55,7 +55,7 @@ export function checkContent(content: unknown): Uint8Array {
   else if (content instanceof ArrayBuffer || isByteList(content)) data = new Uint8Array(content)
   else throw invalid(`a message must be a string or a Uint8Array, not ${quote(content)}`)
   if (data.length > MAX_CONTENT_BYTES)
-    throw new CatbirdError('MessageTooLarge', `a message has at most ${MAX_CONTENT_BYTES} bytes`)
+    throw new CatbirdError('MessageTooLarge', `a message has at most ${String(MAX_CONTENT_BYTES)} bytes`)
   return typeof content === 'string' ? data : data.slice()
 }
 
@@ -75,7 +75,8 @@ export function checkCount(name: string, value: unknown): number {
 
 /** Returns a copy, because the app's object may be frozen or have getters. */
 export function checkAccountOptions(options: AccountOptions): AccountOptions {
-  const service = trim(String(options.service))
+  const given: unknown = options.service // JavaScript apps may pass anything, such as a URL object.
+  const service = trim(String(given))
   if (!/^https?:/i.test(service) || !URL.canParse(service))
     throw invalid(`service must be a URL such as https://chat.example.com, not ${quote(options.service)}`)
   if (typeof options.token !== 'function') throw invalid('token must be a function')

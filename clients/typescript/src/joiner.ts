@@ -94,9 +94,10 @@ export class Joiner {
     // Using a welcome twice would reuse the keys of its epoch.
     const isNew = !usedWelcomes.includes(hash) && found.epoch > welcomeEpoch
     const join = () =>
-      engine
-        .join(welcome, keyPackages.stored)
-        .catch((error: unknown) => void context.report(toError(error, 'InvalidMessage'), state.id))
+      engine.join(welcome, keyPackages.stored).catch((error: unknown) => {
+        context.report(toError(error, 'InvalidMessage'), state.id)
+        return undefined
+      })
     const joined = isNew ? await join() : undefined
     const position = { seq: found.seq, anchor: undefined }
     if (joined?.group.id !== state.id || joined.group.epoch !== found.epoch) {

@@ -42,7 +42,7 @@ export function parseObject(json: Uint8Array): Record<string, unknown> | undefin
     for (let start = 0; json.length > LARGE_BYTES && (start = indexAfterOpening(json, start)) > 0;) {
       const value = json.subarray(start, Math.max(start, json.indexOf(QUOTE, start)))
       if (value.length > LARGE_BYTES && !value.includes(BACKSLASH)) {
-        text += `${fromUtf8(json.subarray(copied, start - 1))}${large.length}`
+        text += `${fromUtf8(json.subarray(copied, start - 1))}${String(large.length)}`
         large.push(decodeInPlace(value))
         copied = start + value.length + 1
       }

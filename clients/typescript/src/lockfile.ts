@@ -18,7 +18,7 @@ export const errno = (error: unknown) => (error as NodeJS.ErrnoException).code
  * together may both fail, but cannot both succeed, even while they clean up after a crash.
  */
 export async function lock(directory: string): Promise<string> {
-  const own = join(directory, `${process.pid}_${performance.timeOrigin}_${randomId()}.lock`)
+  const own = join(directory, `${String(process.pid)}_${String(performance.timeOrigin)}_${randomId()}.lock`)
   try {
     await writeFile(own, (await inspect(process.pid)).start ?? '')
     for (const name of await readdir(directory)) {
@@ -65,15 +65,15 @@ async function inspect(pid: number): Promise<ProcessInfo> {
   try {
     if (process.platform === 'linux') {
       const boot = await readFile('/proc/sys/kernel/random/boot_id', 'utf8')
-      const stat = await readFile(`/proc/${pid}/stat`, 'utf8')
+      const stat = await readFile(`/proc/${String(pid)}/stat`, 'utf8')
       const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ') // from the third one on
       const ticks = Number(fields[19])
       const notBefore = bootedAt + (1000 * ticks) / TICKS_PER_SECOND
-      return { start: `${boot.trim()} ${ticks}`, notBefore, exited: fields[0] === 'Z' }
+      return { start: `${boot.trim()} ${String(ticks)}`, notBefore, exited: fields[0] === 'Z' }
     }
     if (process.platform !== 'win32') {
       const options = { env: { ...process.env, LC_ALL: 'C', TZ: 'UTC' }, timeout: 5000 }
-      const start = (await promisify(execFile)('ps', ['-o', 'lstart=', '-p', `${pid}`], options)).stdout.trim()
+      const start = (await promisify(execFile)('ps', ['-o', 'lstart=', '-p', String(pid)], options)).stdout.trim()
       return { start, notBefore: Date.parse(`${start} UTC`) || bootedAt }
     }
   } catch {

@@ -19,7 +19,7 @@ const STORE_VERSION = migrations.length + 1
 export async function migrate(records: Records, { did, deviceId }: Pick<Options, 'did' | 'deviceId'>): Promise<void> {
   const version = (await records.get<number>('version')) ?? 1
   if (version > STORE_VERSION) {
-    const message = `the store has version ${version}, but this client reads up to ${STORE_VERSION}: update the client`
+    const message = `the store has version ${String(version)}, but this client reads up to ${String(STORE_VERSION)}: update the client`
     throw new CatbirdError('StoreTooNew', message)
   }
   if (!Number.isInteger(version) || version < 1)
@@ -58,7 +58,7 @@ async function splitConversations(records: Records): Promise<void> {
     const empty = emptySnapshot(id)
     const outbox = stored.outbox.map(change => ({ ...change, key: randomId() }))
     const { messageCount } = stored.info
-    const last = messageCount > 0 ? await records.get<Mark>(`message/${id}/${messageCount - 1}`) : undefined
+    const last = messageCount > 0 ? await records.get<Mark>(`message/${id}/${String(messageCount - 1)}`) : undefined
     const snapshot: Snapshot = {
       ...empty,
       ...rest,

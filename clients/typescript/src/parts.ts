@@ -41,7 +41,7 @@ export class Parts {
     }
     for (const [name, slot] of Object.entries(head.slots)) {
       this.#slots.set(name, slot)
-      this.#values[name] = await this.records.require(this.#recordKey(`${name}/${slot}`))
+      this.#values[name] = await this.records.require(this.#recordKey(`${name}/${String(slot)}`))
     }
     for (const record of head.obsolete) await this.records.delete(this.#recordKey(record))
     return this.#values
@@ -56,7 +56,7 @@ export class Parts {
       const slot = before.get(name) === 0 ? 1 : 0
       this.#inline.delete(name)
       this.#slots.set(name, slot)
-      writes.push(this.records.setPacked(this.#recordKey(`${name}/${slot}`), bytes))
+      writes.push(this.records.setPacked(this.#recordKey(`${name}/${String(slot)}`), bytes))
     }
     for (const name of changed) {
       this.#inline.delete(name)

@@ -26,7 +26,9 @@ export class Registration {
   /** Publishes the device's key again if others could not verify it. */
   readonly repairRecord = new Task(
     () => this.#repairRecord(),
-    error => this.context.report(error),
+    error => {
+      this.context.report(error)
+    },
   )
   #stored: Stored = { since: 0, tracked: false, removals: [] }
   #recordChecked = new Deferred()
@@ -72,7 +74,9 @@ export class Registration {
 
   /** Waits briefly for the first check of the device's record, because others drop messages that they cannot verify. */
   async awaitRecord(): Promise<void> {
-    await within(2 * PATIENCE_MS, this.#recordChecked.promise, () => this.#recordChecked.resolve())
+    await within(2 * PATIENCE_MS, this.#recordChecked.promise, () => {
+      this.#recordChecked.resolve()
+    })
   }
 
   /** Checks the record again. The others remove a device whose record is wrong. */
@@ -99,13 +103,16 @@ export class Registration {
     const known = devices.find(device => device.deviceId === signer.deviceId)
     if (!known && devices.length >= MAX_DEVICES) {
       const cure = 'list them with Catbird.listDevices, and remove one with Catbird.removeDevice'
-      throw new CatbirdError('TooManyDevices', `the account already has ${devices.length} devices: ${cure}`)
+      throw new CatbirdError('TooManyDevices', `the account already has ${String(devices.length)} devices: ${cure}`)
     }
     const registeredAt = known?.registeredAt ? Date.parse(known.registeredAt) : api.session.now()
     const since = this.#stored.tracked ? this.#stored.since : registeredAt
     await this.#publishRecord()
     await this.keyPackages.publish().catch(async (error: unknown) => {
-      if (!known && !toError(error).temporary) await this.account.unpublish(signer.deviceId).catch(this.context.report)
+      if (!known && !toError(error).temporary)
+        await this.account.unpublish(signer.deviceId).catch((cause: unknown) => {
+          this.context.report(cause)
+        })
       throw error
     })
     await this.#save({ since, tracked: status !== undefined })

@@ -82,7 +82,10 @@ export class Requests {
     this.roster.invalidate() // A cached member may have just left.
     const remove = await this.roster.unwantedInCommit(group)
     const didList = [...new Set(change.dids)].filter(did => !this.state.current.info.members.includes(did))
-    if (didList.length === 0) return void (await this.outbox.finish(change))
+    if (didList.length === 0) {
+      await this.outbox.finish(change)
+      return undefined
+    }
     const { messages, hashes } = change.withoutWelcome
       ? { messages: [], hashes: [] }
       : await this.#invite(change, { dids: didList, required: didList, group, remove })
@@ -97,7 +100,10 @@ export class Requests {
     const unlisted = await this.roster.unlisted(group)
     // Since the restore, somebody may have removed the account or added it again.
     const joinedAt = this.roster.joinedAt(change.did)
-    if (change.lostAt && (!joinedAt || joinedAt > change.lostAt)) return void (await this.outbox.finish(change))
+    if (change.lostAt && (!joinedAt || joinedAt > change.lostAt)) {
+      await this.outbox.finish(change)
+      return undefined
+    }
     const remove = group.peers.filter(leaf => leaf.did === change.did || unlisted.includes(leaf))
     const commit = await group.commit([], remove, this.commitOptions())
     const input = { convoId: this.state.id, targetDid: change.did, ...commitInput(commit) }

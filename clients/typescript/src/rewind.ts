@@ -19,7 +19,7 @@ const ADDED_AT_ONCE = 50
 export type ReadPage = (sinceSeq: number, limit?: number) => Promise<Page>
 
 /** Identifies a message by its id or, in a store of version 1, by the time when it was first sent. */
-export const duplicateKey = (sender: string, id: string | number) => `${sender} ${id}`
+export const duplicateKey = (sender: string, id: string | number) => `${sender} ${String(id)}`
 
 export const keyOf = ({ sender, id, createdAt }: Omit<Item, 'data'>) =>
   duplicateKey(sender, id ?? Date.parse(createdAt))

@@ -88,7 +88,7 @@ export class Session {
 
   async #serviceToken(): Promise<string> {
     const onTimeout = () => {
-      throw new TokenTimeout(`no result after ${TOKEN_TIMEOUT_MS / 1000} s`)
+      throw new TokenTimeout(`no result after ${String(TOKEN_TIMEOUT_MS / 1000)} s`)
     }
     try {
       const token = await this.lifetime.limit(

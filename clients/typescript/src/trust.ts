@@ -76,7 +76,9 @@ export class Trust {
 
   #start(peers: Leaf[]): Round {
     const round: Round = { peers, startedAt: performance.now(), result: Promise.resolve().then(() => this.#run(round)) }
-    round.result.catch((error: unknown) => this.context.report(error, this.state.id))
+    round.result.catch((error: unknown) => {
+      this.context.report(error, this.state.id)
+    })
     return (this.#round = round)
   }
 

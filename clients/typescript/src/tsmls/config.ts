@@ -37,9 +37,9 @@ export interface Setup {
 export async function createSetup(oldGroupInfo: boolean): Promise<Setup> {
   const suite = await mls.getCiphersuiteImpl(mls.getCiphersuiteFromName(CIPHER_SUITE))
   // A commit hashes hundreds of short inputs. For those, JavaScript is faster than calling Web Crypto.
-  suite.hash.digest = async data => sha256(data)
-  suite.kdf.extract = async (salt, secret) => extract(sha256, secret, salt)
-  suite.kdf.expand = async (key, info, length) => expand(sha256, key, info, length)
+  suite.hash.digest = data => promised(() => sha256(data))
+  suite.kdf.extract = (salt, secret) => promised(() => extract(sha256, secret, salt))
+  suite.kdf.expand = (key, info, length) => promised(() => expand(sha256, key, info, length))
   const config: Config = {
     ...defaultClientConfig,
     // The log is ordered, so old keys are never needed. TsMlsGroup drops those of past epochs.
@@ -78,4 +78,11 @@ export function isOldLeaf({ capabilities: c }: mls.LeafNode) {
     only(c.ciphersuites, CIPHER_SUITE) &&
     only(c.credentials, 'basic')
   )
+}
+
+/** Calls `compute` at once. An exception becomes a rejection. */
+function promised<T>(compute: () => T): Promise<T> {
+  return new Promise(resolve => {
+    resolve(compute())
+  })
 }

@@ -138,7 +138,10 @@ export class TsMlsGroup implements Group {
 
   /** Returns the state of ts-mls without its ratchets. An app may have wrapped the group in an object of its own. */
   static stateOf(group: Group): mls.GroupState {
-    return #epoch in group ? group.#epoch.with([]) : mls.decodeGroupState(group.encode(), 0)![0]
+    if (#epoch in group) return group.#epoch.with([])
+    const decoded = mls.decodeGroupState(group.encode(), 0)
+    if (!decoded) throw new TypeError('the group does not encode a state of ts-mls')
+    return decoded[0]
   }
 }
 

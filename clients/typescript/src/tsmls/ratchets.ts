@@ -11,7 +11,7 @@ const RECORD_BYTES = 4 + 32 // The generation and the secret.
 const MIN_LEAVES_PER_PART = 16
 const MAX_PARTS = 64
 const HANDSHAKE = 'h'
-const applicationPart = (index: number) => `a${index}`
+const applicationPart = (index: number) => `a${String(index)}`
 
 const leavesPerPart = (width: number) => Math.min(width, Math.max(MIN_LEAVES_PER_PART, width / MAX_PARTS))
 
@@ -59,7 +59,7 @@ export class Ratchets {
       node % 2 === 1
         ? { handshake: empty, application: empty }
         : {
-            handshake: { ...readRecord(this.parts[HANDSHAKE]!, node / 2), unusedGenerations: {} },
+            handshake: { ...readRecord(this.#part(HANDSHAKE), node / 2), unusedGenerations: {} },
             application: { ...this.application(node / 2), unusedGenerations: {} },
           },
     )
@@ -67,20 +67,26 @@ export class Ratchets {
 
   application(leaf: number): Ratchet {
     const { name, index } = this.#locate(leaf)
-    return readRecord(this.parts[name]!, index)
+    return readRecord(this.#part(name), index)
   }
 
   withApplication(leaf: number, ratchet: Ratchet): Ratchets {
     const { name, index } = this.#locate(leaf)
-    const part = new Uint8Array(this.parts[name]!)
+    const part = new Uint8Array(this.#part(name))
     writeRecord(part, index, ratchet)
     return new Ratchets(this.width, { ...this.parts, [name]: part })
   }
 
   /** Takes the handshake ratchets from `tree`, which belongs to the same epoch. */
   withHandshakes(tree: mls.SecretTree): Ratchets {
-    const part = Ratchets.fromSecretTree(tree).parts[HANDSHAKE]!
+    const part = Ratchets.fromSecretTree(tree).#part(HANDSHAKE)
     return new Ratchets(this.width, { ...this.parts, [HANDSHAKE]: part })
+  }
+
+  #part(name: string): Uint8Array {
+    const part = this.parts[name]
+    if (!part) throw new TypeError(`the ratchets have no part ${name}`)
+    return part
   }
 
   #locate(leaf: number) {
@@ -91,7 +97,9 @@ export class Ratchets {
 
 function encodeRecords(ratchets: Ratchet[]) {
   const part = new Uint8Array(ratchets.length * RECORD_BYTES)
-  ratchets.forEach((ratchet, index) => writeRecord(part, index, ratchet))
+  ratchets.forEach((ratchet, index) => {
+    writeRecord(part, index, ratchet)
+  })
   return part
 }
 
