@@ -102,7 +102,7 @@ lint: vet tools ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint and ES
 	go vet $(GOTESTFLAGS) ./test/bench
 	GOFLAGS='$(GOTESTFLAGS)' $(TOOLS)/staticcheck ./...
 	@out="$$($(TOOLS)/gofumpt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
-	sh tools/lint/run.sh
+	LINT_GOFLAGS='$(GOTESTFLAGS)' sh tools/lint/run.sh
 
 fmt: $(TOOLS)/gofumpt ## Format the code
 	$(TOOLS)/gofumpt -w $$(git ls-files '*.go')
@@ -168,7 +168,7 @@ version: ## Print the version
 	@echo $(VERSION)
 
 clean: ## Remove build artifacts
-	rm -rf $(BIN) $(TOOLS) dist coverage.out $(addprefix clients/typescript/,build dist node_modules)
+	rm -rf $(BIN) $(TOOLS) dist coverage.out tools/lint/node_modules $(addprefix clients/typescript/,build dist node_modules)
 
 # The tools have a separate module, so that the service does not depend on them.
 tools: $(TOOLS)/staticcheck $(TOOLS)/gofumpt
