@@ -18,6 +18,12 @@ func TestConformanceWithLegacyServer(t *testing.T) {
 	runConformance(t, fullLegacySchema, withLegacyServer)
 }
 
+// linguisticCollationSQL orders names as most databases do. The servers of tests compare bytes.
+const linguisticCollationSQL = `
+ALTER TABLE members ALTER member_did TYPE text COLLATE "und-x-icu";
+ALTER TABLE catbird_devices ALTER id TYPE text COLLATE "und-x-icu";
+ALTER TABLE catbird_key_packages ALTER catbird_device TYPE text COLLATE "und-x-icu"`
+
 // runConformance runs the suite on databases that initially have the given legacy tables.
 func runConformance(t *testing.T, legacyTables string, change ...func(*Config)) {
 	original := servers.Postgres(t)
@@ -25,6 +31,9 @@ func runConformance(t *testing.T, legacyTables string, change ...func(*Config)) 
 	run(t, conn, legacyTables)
 	conn.Close(timeout(t))
 	prepare(t, original).Close()
+	conn = connect(t, original)
+	run(t, conn, linguisticCollationSQL)
+	conn.Close(timeout(t))
 	storetest.Run(t, func(t testing.TB) storetest.Harness {
 		url := servers.CopyPostgres(t, original)
 		s := prepare(t, url, change...)

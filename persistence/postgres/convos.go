@@ -33,7 +33,7 @@ func (sch schema) viewSQL(members bool, welcomes string) string {
 	if members {
 		lists = `(SELECT ROW(array_agg(a.did), array_agg(a.joined), array_agg(a.added_by)) FROM (
 		SELECT a.member_did AS did, coalesce(a.joined_at, 'epoch') AS joined, coalesce(a.catbird_added_by, '') AS added_by FROM members a
-		WHERE a.convo_id = c.id AND a.left_at IS NULL ORDER BY a.joined_at, a.member_did) a)`
+		WHERE a.convo_id = c.id AND a.left_at IS NULL ORDER BY a.joined_at, a.member_did COLLATE "C") a)`
 	}
 	lastMessage := fill(`CASE WHEN {legacy_may_write} THEN greatest(c.catbird_last_message_at, {newest}) ELSE c.catbird_last_message_at END`,
 		"legacy_may_write", legacyMayWrite, "newest", newestLegacyMessage)

@@ -39,7 +39,7 @@ RETURNING id, catbird_rev`
 
 func (sch schema) listDevicesSQL() string {
 	return `
-SELECT d.did, d.id FROM catbird_devices d WHERE d.did = ANY($1::text[]) AND NOT d.removed
+SELECT d.did COLLATE "C", d.id COLLATE "C" FROM catbird_devices d WHERE d.did = ANY($1::text[]) AND NOT d.removed
 UNION ALL
 SELECT u.did, '' FROM unnest($1::text[]) u (did)
 WHERE (SELECT true FROM catbird_devices d WHERE d.did = u.did AND d.id = '') IS NULL
@@ -60,7 +60,7 @@ func (s *Store) ListDevices(ctx context.Context, dids []string) ([]persistence.D
 func (sch schema) deviceDetailsSQL() string {
 	return `
 SELECT l.id, d.registered_at, d.last_seen_at FROM (` + sch.listDevicesSQL() + `) l (did, id)
-LEFT JOIN catbird_devices d ON d.did = ANY($1::text[]) AND d.id = l.id ORDER BY l.id`
+LEFT JOIN catbird_devices d ON d.did = ANY($1::text[]) AND d.id = l.id COLLATE "default" ORDER BY l.id`
 }
 
 // DeviceDetails returns the devices of did with their times.

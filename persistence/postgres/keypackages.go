@@ -151,7 +151,7 @@ WITH found AS MATERIALIZED (
 	SELECT coalesce(sum(octet_length(found.key_data)), 0) <= $3 AS fits FROM found
 )
 SELECT size.fits, f.did, f.cipher_suite, CASE WHEN size.fits THEN f.key_data END, f.expires_at, f.device, f.last_resort
-FROM size CROSS JOIN found f ORDER BY f.n, f.device, f.cipher_suite`
+FROM size CROSS JOIN found f ORDER BY f.n, f.device COLLATE "C", f.cipher_suite COLLATE "C"`
 }
 
 // FindKeyPackages returns one key package for each device and cipher suite.

@@ -165,7 +165,7 @@ func memberViews(c *conn, convo string) ([]persistence.MemberView, error) {
 		m.JoinedAt = fromMicros(joined)
 		out = append(out, m)
 		return err
-	}, `SELECT member_did, joined_at, catbird_added_by FROM members WHERE convo_id = ?1 AND left_at IS NULL ORDER BY member_did`, convo)
+	}, `SELECT member_did, joined_at, catbird_added_by FROM members WHERE convo_id = ?1 AND left_at IS NULL ORDER BY joined_at, member_did`, convo)
 	return out, err
 }
 

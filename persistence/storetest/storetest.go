@@ -88,7 +88,7 @@ func Run(t *testing.T, open Open) {
 func tests() []test {
 	return slices.Concat(
 		appendTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
-		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests,
+		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,
 		concurrencyTests, transcriptTests, periodTests, deviceHistoryTests, retentionTests, pushTests, propertyTests,
 	)
