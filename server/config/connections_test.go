@@ -2,6 +2,7 @@ package config
 
 import (
 	"encoding/base64"
+	"os"
 	"strings"
 	"testing"
 )
@@ -44,6 +45,22 @@ func TestWebhookSecrets(t *testing.T) {
 		t.Setenv("PUSH_WEBHOOK_SECRET", secret)
 		if _, err := load(t); (err == nil) != valid {
 			t.Errorf("%q: err = %v, want valid = %v", secret, err, valid)
+		}
+	}
+}
+
+func TestDataDirWithStrayCharacters(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, dir := range []string{"data\r", "data ", `"data"`} {
+		t.Setenv("DATA_DIR", dir)
+		if _, err := load(t); err == nil || !strings.HasPrefix(err.Error(), "DATA_DIR:") {
+			t.Errorf("%q: err = %v, want one that names DATA_DIR", dir, err)
+		}
+		if err := os.Mkdir(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := load(t); err != nil {
+			t.Errorf("%q, which exists: %v", dir, err)
 		}
 	}
 }

@@ -116,6 +116,7 @@ func (c *Config) validateDatabase() error {
 	}
 	return cmp.Or(
 		checkDatabaseURL(d.URL),
+		c.checkDataDir(),
 		checkRange("DATABASE_MAX_CONNECTIONS", d.MaxConnections, 3, 10_000),
 	)
 }

@@ -200,6 +200,7 @@ func TestParseSampler(t *testing.T) {
 		{"traceidratio", "2", "OTEL_TRACES_SAMPLER_ARG:"},
 		{"traceidratio", "-1", "OTEL_TRACES_SAMPLER_ARG:"},
 		{"traceidratio", "NaN", "OTEL_TRACES_SAMPLER_ARG:"},
+		{"traceidratio", "0x1p-1", "OTEL_TRACES_SAMPLER_ARG:"},
 		{"parentbased_traceidratio", "half", "OTEL_TRACES_SAMPLER_ARG:"},
 	} {
 		if s, err := ParseSampler(c.name, c.arg); err == nil || !strings.HasPrefix(err.Error(), c.variable) {
