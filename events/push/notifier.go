@@ -13,6 +13,7 @@ package push
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"maps"
@@ -62,7 +63,7 @@ type Store interface {
 // Config configures a Notifier. Only Registerer may be nil.
 type Config struct {
 	Store      Store
-	Send       func(context.Context, []Notification) error // see [Webhook.Send]
+	Send       func(ctx context.Context, id string, batch []Notification) error // see [Webhook.Send]
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
@@ -80,8 +81,16 @@ type Notifier struct {
 	waitingSince time.Time
 
 	// These fields are used only by run, and by Stop after run has returned.
-	waiting   map[recipient]waitingNotification
-	throttled map[string]time.Time // end of the throttling period, by DID
+	waiting     map[recipient]waitingNotification
+	throttled   map[string]time.Time // end of the throttling period, by DID
+	unconfirmed request              // the request that failed last; its notifications are still waiting
+}
+
+// request is one call of the webhook. Receivers drop a request whose id they have seen, so a retry
+// has the same id and the same notifications.
+type request struct {
+	id    string
+	batch []Notification
 }
 
 type recipient struct{ did, convo string }
@@ -294,24 +303,53 @@ func (n *Notifier) read(ctx context.Context, ids []string, due map[string]newest
 	return nil
 }
 
-// send sends the waiting notifications of the accounts that are not throttled.
+// send repeats the request that failed, and then sends the waiting notifications of the accounts
+// that are not throttled.
 func (n *Notifier) send(ctx context.Context, now time.Time) error {
 	maps.DeleteFunc(n.throttled, func(_ string, until time.Time) bool { return !until.After(now) })
-	var ready []Notification
+	var reported []Notification
+	defer func() { // not earlier, so that a retry does not delay the newer notifications of its accounts
+		for _, sent := range reported {
+			n.throttled[sent.DID] = now.Add(accountInterval)
+		}
+	}()
+	if retry := n.unconfirmed; retry.id != "" {
+		if err := n.post(ctx, retry); err != nil {
+			return err
+		}
+		reported = retry.batch
+	}
+	for batch := range slices.Chunk(n.unthrottled(), sendBatch) {
+		if err := n.post(ctx, request{rand.Text(), batch}); err != nil {
+			return err
+		}
+		reported = append(reported, batch...)
+	}
+	return nil
+}
+
+func (n *Notifier) unthrottled() (ready []Notification) {
 	for to, notification := range n.waiting {
 		if _, throttled := n.throttled[to.did]; !throttled {
 			ready = append(ready, notification.Notification)
 		}
 	}
-	for batch := range slices.Chunk(ready, sendBatch) {
-		if err := n.cfg.Send(ctx, batch); err != nil {
-			n.failed.Add(float64(len(batch)))
-			return err
-		}
-		n.sent.Add(float64(len(batch)))
-		for _, sent := range batch {
-			delete(n.waiting, recipient{sent.DID, sent.ConvoID})
-			n.throttled[sent.DID] = now.Add(accountInterval)
+	return ready
+}
+
+// post calls the webhook. After a success, the notifications no longer wait, unless newer ones have
+// replaced them.
+func (n *Notifier) post(ctx context.Context, r request) error {
+	if err := n.cfg.Send(ctx, r.id, r.batch); err != nil {
+		n.failed.Add(float64(len(r.batch)))
+		n.unconfirmed = request{r.id, slices.Clone(r.batch)}
+		return err
+	}
+	n.unconfirmed = request{}
+	n.sent.Add(float64(len(r.batch)))
+	for _, sent := range r.batch {
+		if to := (recipient{sent.DID, sent.ConvoID}); n.waiting[to].Notification == sent {
+			delete(n.waiting, to)
 		}
 	}
 	return nil

@@ -38,7 +38,7 @@ func (b *fakeBackend) Unread(_ context.Context, convos []string, seqs []int64) (
 	return out, b.readErr
 }
 
-func (b *fakeBackend) send(_ context.Context, batch []Notification) error {
+func (b *fakeBackend) send(_ context.Context, _ string, batch []Notification) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.calls++; b.sendErr != nil {

@@ -3,7 +3,6 @@ package push
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,7 +22,8 @@ type Webhook struct {
 	client *http.Client
 }
 
-// NewWebhook returns a Webhook. secret is the signing key in base64. The caller must call Close.
+// NewWebhook returns a Webhook. secret is the signing key in base64, with or without the prefix
+// whsec_. The caller must call Close.
 func NewWebhook(endpoint, secret string) (*Webhook, error) {
 	signer, err := standardwebhooks.NewWebhook(secret)
 	if err != nil {
@@ -36,13 +36,13 @@ func NewWebhook(endpoint, secret string) (*Webhook, error) {
 	}}, nil
 }
 
-// Send posts one batch. It fails unless the response has a status of 2xx.
-func (w *Webhook) Send(ctx context.Context, batch []Notification) error {
+// Send posts one batch with id as its Webhook-Id. It fails unless the response has a status of 2xx.
+func (w *Webhook) Send(ctx context.Context, id string, batch []Notification) error {
 	body, err := json.Marshal(map[string][]Notification{"notifications": batch})
 	if err != nil {
 		return fmt.Errorf("encode notifications: %w", err)
 	}
-	id, now := rand.Text(), time.Now()
+	now := time.Now()
 	signature, err := w.signer.Sign(id, now, body)
 	if err != nil {
 		return fmt.Errorf("sign notifications: %w", err)
