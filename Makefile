@@ -55,7 +55,7 @@ test-clusters: test-client
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint model test-chart test-client-long test-simulation test-lexicons ## Also run what make test skips: staticcheck, the models, the chart, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: cc lint model test-chart test-client-long test-simulation test-lexicons $(TOOLS)/goreleaser ## Also run what make test skips: the linters, the models, the chart, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -110,11 +110,11 @@ fmt: $(TOOLS)/gofumpt ## Format the code
 bench: ## Run the benchmarks and compare the results with their targets (FIGURES="P1 P4": only those; FIGURES=growth, growth-members, growth-conversations or growth-messages: larger conversations and databases; BASE=commit: compare P1, P2, P13 and P17 with that commit)
 	go run ./test/bench $(if $(BASE),--base=$(BASE)) $(FIGURES)
 
-# Files in a release get the commit's timestamp, so that builds are reproducible.
-SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
-release: ## Build archives for four platforms, SBOMs, the chart and checksums into dist/
+# The first release takes several minutes longer, because it compiles GoReleaser.
+GORELEASER ?= $(TOOLS)/goreleaser
+release: $(GORELEASER) ## Build archives for four platforms, SBOMs, the chart and checksums into dist/
 	rm -rf dist
-	SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) go run ./tools/release
+	sh tools/release.sh '$(GORELEASER)'
 
 smoke: ## Test a deployment through its client port (URL=https://…, with JWT_SECRET, KEYS=file or TOKEN=file; HEALTH=no: without /health)
 	@test -n "$(URL)" || { echo "set URL to the client port: make smoke URL=https://…"; exit 2; }
@@ -176,3 +176,8 @@ tools: $(TOOLS)/staticcheck $(TOOLS)/gofumpt
 $(TOOLS)/staticcheck $(TOOLS)/gofumpt: tools/lint/go.mod tools/lint/go.sum
 	go -C tools/lint build -o $(CURDIR)/$(TOOLS)/ tool
 	@touch $(TOOLS)/staticcheck $(TOOLS)/gofumpt
+
+# Without optimizations, GoReleaser compiles faster.
+$(TOOLS)/goreleaser: tools/goreleaser/go.mod tools/goreleaser/go.sum
+	CGO_ENABLED=0 go -C tools/goreleaser build -trimpath '-gcflags=all=-N -l -dwarf=false' -gcflags=std= -ldflags=-w -o $(CURDIR)/$(TOOLS)/ tool
+	@touch $@

@@ -1,4 +1,4 @@
-package main
+package release
 
 import (
 	"context"
@@ -14,7 +14,11 @@ import (
 // The versions in the tag, the chart, the changelog and the documents of this module are consistent.
 func TestVersionsAgree(t *testing.T) {
 	version := versionIn(t, moduleRoot)
-	if err := checkVersions(t.Context(), moduleRoot, version); err != nil {
+	documents := publishedDocuments(t, moduleRoot, version)
+	for name := range documents {
+		documents[name] = readRepoFile(t, name) // with the versions of the source
+	}
+	if err := checkVersions(t.Context(), moduleRoot, version, documents); err != nil {
 		t.Error(err)
 	}
 	// The version must be valid as the tag of an image and as a Kubernetes label.
@@ -212,20 +216,17 @@ func TestMisspelledTags(t *testing.T) {
 }
 
 func TestDocumentsWithAnotherVersion(t *testing.T) {
-	root := smallModule(t)
-	chart := regexp.MustCompile(`(?m)^version: (.*)$`).FindStringSubmatch(readRepoFile(t, chartFile))[1]
-	repo := repository{t, root}
 	for text, wantErr := range map[string]bool{
-		"catbird:" + chart: false, "catbird_" + chart + "_linux_amd64.tar.gz": false, "catbird-nodes and catbird:100": false,
-		"registry.example.org/catbird:v" + chart: true, "catbird-99.0.0.tgz": true,
+		"catbird:1.2.3": false, "catbird_1.2.3_linux_amd64.tar.gz": false, "catbird-nodes and catbird:100": false,
+		"registry.example.org/catbird:v1.2.3": true, "catbird-99.0.0.tgz": true,
 	} {
-		repo.write("docs/manual.md", "# Manual\n\n"+text+"\n")
-		if err := checkDocuments(root, chart); (err != nil) != wantErr || wantErr && !strings.Contains(err.Error(), "docs/manual.md:3 mentions") {
+		err := checkDocuments(map[string]string{"docs/manual.md": "# Manual\n\n" + text + "\n"}, "1.2.3")
+		if (err != nil) != wantErr || wantErr && !strings.Contains(err.Error(), "docs/manual.md:3 mentions") {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
-	repo.write("docs/manual.md", "# Manual\n")
-	if err := checkDocuments(root, "99.0.0"); err == nil || !strings.Contains(err.Error(), "run `make chart`") {
+	err := checkDocuments(map[string]string{"k8s/base/pod.yaml": "image: catbird:1.2.3"}, "99.0.0")
+	if err == nil || !strings.Contains(err.Error(), "run `make chart`") {
 		t.Errorf("manifests with another version: %v", err)
 	}
 }

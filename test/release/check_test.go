@@ -1,4 +1,4 @@
-package main
+package release
 
 import (
 	"bytes"
@@ -47,8 +47,8 @@ func runCommand(ctx context.Context, dir, program string, args ...string) (strin
 }
 
 // checkVersions returns an error if the version differs from the versions in the chart, the
-// changelog or the documentation in root.
-func checkVersions(ctx context.Context, root, version string) error {
+// changelog or the published documents of root.
+func checkVersions(ctx context.Context, root, version string, documents map[string]string) error {
 	chart, err := os.ReadFile(filepath.Join(root, chartFile))
 	if err != nil {
 		return fmt.Errorf("reading the chart's version: %w", err)
@@ -61,7 +61,7 @@ func checkVersions(ctx context.Context, root, version string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(checkDocuments(root, chartVersion), checkTags(ctx, root))
+	return errors.Join(checkDocuments(documents, chartVersion), checkTags(ctx, root))
 }
 
 var (
@@ -128,17 +128,10 @@ var versionMention = regexp.MustCompile(`\bcatbird[:_-](v?\d+\.\d+\.\d+)\b`)
 
 // checkDocuments returns an error if the published documents mention an image or archive whose
 // version differs from chartVersion.
-func checkDocuments(root, chartVersion string) error {
-	files, err := documents(root)
-	if err != nil {
-		return err
-	}
+func checkDocuments(documents map[string]string, chartVersion string) error {
 	var errs []error
-	for _, name := range files {
-		text, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(name)))
-		if err != nil {
-			return fmt.Errorf("checking the versions in documents: %w", err)
-		}
+	for name, document := range documents {
+		text := []byte(document)
 		if name == changelogFile || !utf8.Valid(text) { // the changelog mentions all versions; images mention none
 			continue
 		}

@@ -1,13 +1,14 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"debug/buildinfo"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -56,7 +57,7 @@ type dependency struct {
 
 // writeBOM writes the SBOM of the binaries. It contains the modules that the linker recorded in
 // them, so dependencies of tests are not included.
-func writeBOM(target, version string, binaries []string, at time.Time) error {
+func writeBOM(target, version string, binaries []binary, at time.Time) error {
 	root := component{Type: "application", Ref: "catbird", Name: "catbird", Version: version}
 	list := bom{
 		Format: "CycloneDX", Spec: "1.5", Version: 1,
@@ -65,14 +66,11 @@ func writeBOM(target, version string, binaries []string, at time.Time) error {
 	seen := map[string]bool{}
 	needs := []string{}
 	for _, file := range binaries {
-		info, err := buildinfo.ReadFile(file)
+		info, err := buildinfo.Read(bytes.NewReader(file.data))
 		if err != nil {
-			return fmt.Errorf("reading the build information of %s: %w", filepath.Base(file), err)
+			return fmt.Errorf("reading the build information of %s: %w", file.name, err)
 		}
-		program, err := binaryComponent(file, version)
-		if err != nil {
-			return err
-		}
+		program := binaryComponent(file, version)
 		list.Components = append(list.Components, program)
 		parts := modulesOf(info)
 		refs := []string{}
@@ -95,16 +93,12 @@ func writeBOM(target, version string, binaries []string, at time.Time) error {
 	return os.WriteFile(target, append(data, '\n'), 0o644)
 }
 
-func binaryComponent(file, version string) (component, error) {
-	sum, err := sha256File(file)
-	if err != nil {
-		return component{}, err
-	}
-	name := filepath.Base(file)
+func binaryComponent(file binary, version string) component {
+	sum := sha256.Sum256(file.data)
 	return component{
-		Type: "application", Ref: name, Name: name, Version: version,
-		Hashes: []hash{{Algorithm: "SHA-256", Content: hex.EncodeToString(sum)}},
-	}, nil
+		Type: "application", Ref: file.name, Name: file.name, Version: version,
+		Hashes: []hash{{Algorithm: "SHA-256", Content: hex.EncodeToString(sum[:])}},
+	}
 }
 
 // modulesOf returns the standard library and the modules, by name.
