@@ -1,5 +1,5 @@
-# An example for production, with external PostgreSQL and Redis, an ingress controller, Prometheus
-# and Grafana. Create the secrets first:
+# An example for production, with external PostgreSQL and Redis, a Gateway, Prometheus and
+# Grafana. Create the secrets first:
 #
 #   kubectl create secret generic catbird-database --from-literal=url='postgresql://catbird:…@db:5432/catbird?sslmode=verify-full'
 #   kubectl create secret generic catbird-redis --from-literal=url='rediss-sentinel://:…@sentinel-0:26379,sentinel-1:26379,sentinel-2:26379/catbird'
@@ -52,25 +52,22 @@ spread:
   host: ScheduleAnyway
 priorityClassName: production
 
-ingress:
+# The Gateway terminates TLS. It must allow WebSockets and request bodies of 18 MiB, and its request
+# timeout must be longer than REQUEST_TIMEOUT. For an ingress controller, set `ingress` instead.
+httpRoute:
   enabled: true
-  className: nginx
-  annotations:
-    nginx.ingress.kubernetes.io/proxy-body-size: 18m
-    nginx.ingress.kubernetes.io/proxy-read-timeout: "60"
-    # Retry on another node if a connection fails. nginx never retries a POST.
-    nginx.ingress.kubernetes.io/proxy-next-upstream: error
-    nginx.ingress.kubernetes.io/proxy-next-upstream-tries: "3"
-  hosts: [chat.example.com]
-  tls:
-    - hosts: [chat.example.com]
-      secretName: chat-example-com
+  parentRefs:
+    - name: public
+      namespace: gateway
+      sectionName: https
+  hostnames: [chat.example.com]
 
 networkPolicy:
+  # The namespaces in which the Gateway's proxies and Prometheus run.
   clients:
     - namespaceSelector:
         matchLabels:
-          kubernetes.io/metadata.name: ingress-nginx
+          kubernetes.io/metadata.name: gateway
     - namespaceSelector:
         matchLabels:
           kubernetes.io/metadata.name: monitoring

@@ -55,7 +55,7 @@ func Generate(c *chart.Chart, root string) (map[string]string, error) {
 }
 
 // Expected returns the objects of a layer: the rendered chart with the values of the base and
-// the layer, without hooks and without the labels of Helm.
+// the layer, without hooks, the labels of Helm and the dashboard.
 func Expected(c *chart.Chart, root string, l Layer) ([]chart.Object, error) {
 	values := chart.Values{}
 	for _, file := range slices.Compact([]string{Base.Values, l.Values}) {
@@ -65,6 +65,9 @@ func Expected(c *chart.Chart, root string, l Layer) ([]chart.Object, error) {
 		}
 		values = chart.Merge(values, more)
 	}
+	// kustomize cannot read the chart's dashboard from another directory, and a copy would have
+	// thousands of lines. The README of the manifests shows how to create the ConfigMap.
+	values = chart.Merge(values, chart.Values{"dashboard": chart.Values{"enabled": false}})
 	r, err := c.Render(values, chart.Options{})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", l.Dir, err)

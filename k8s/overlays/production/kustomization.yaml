@@ -8,8 +8,7 @@ patches:
 - path: patch-statefulset-catbird.yaml
 resources:
 - ../../base
-- configmap-catbird-dashboard.yaml
 - horizontalpodautoscaler-catbird.yaml
-- ingress-catbird.yaml
+- httproute-catbird.yaml
 - prometheusrule-catbird.yaml
 - servicemonitor-catbird.yaml

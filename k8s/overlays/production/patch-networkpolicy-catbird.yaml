@@ -13,7 +13,7 @@ spec:
           app.kubernetes.io/name: catbird
     - namespaceSelector:
         matchLabels:
-          kubernetes.io/metadata.name: ingress-nginx
+          kubernetes.io/metadata.name: gateway
     - namespaceSelector:
         matchLabels:
           kubernetes.io/metadata.name: monitoring

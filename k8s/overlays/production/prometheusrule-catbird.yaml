@@ -200,6 +200,17 @@ spec:
       for: 1h
       labels:
         severity: warning
+    - alert: CatbirdHousekeepingBehind
+      annotations:
+        description: '{{ $labels.job }} still stores messages that expired {{ $value
+          | humanizeDuration }} ago.'
+        runbook_url: docs/runbooks.md#catbirdhousekeepingbehind
+        summary: Expired messages are deleted too slowly
+      expr: max by (namespace, job) (max_over_time(housekeeping_backlog_seconds{job=~".*catbird.*"}[5m]))
+        > 3600
+      for: 30m
+      labels:
+        severity: warning
   - name: catbird-nodes
     rules:
     - alert: CatbirdNodeDown
