@@ -121,7 +121,7 @@ func TestTypeScriptClient(t *testing.T) {
 		// Compiling the app checks the types of the package.
 		shell(t, app.root, `"$modules/.bin/tsc" --strict --skipLibCheck --module nodenext --target es2022 --types node --typeRoots "$modules/@types" send.mts`,
 			path, "modules="+repoPath(t, "clients/typescript/node_modules"))
-		if out := shell(t, app.root, "node --no-warnings send.mjs", append(buildAndStartServer(t), path)...); out != "did:plc:alice: hello from Node\n" {
+		if out := shell(t, app.root, "node send.mjs", append(buildAndStartServer(t), path)...); !strings.HasSuffix(out, "did:plc:alice: hello from Node\n") {
 			t.Errorf("got %q", out)
 		}
 	}

@@ -58,7 +58,7 @@ func TestRelease(t *testing.T) {
 
 	unpacked := t.TempDir()
 	shell(t, unpacked, `for file in "$dist"/*gz; do tar -xzpf "$file"; done`, "dist="+filepath.Join(repo.root, "dist"))
-	directory, documents := filepath.Join(unpacked, name), publishedDocuments(t, moduleRoot, version)
+	directory, documents := filepath.Join(unpacked, name), publishedDocuments(t, repo.root, version)
 	t.Run("contents", func(t *testing.T) { checkArchive(t, directory, version, documents) })
 	t.Run("SBOM", func(t *testing.T) { checkBOM(t, directory, dist[name+".cdx.json"]) })
 	t.Run("quickstart", func(t *testing.T) { checkQuickstart(t, directory) })
@@ -68,7 +68,9 @@ func TestRelease(t *testing.T) {
 		}
 	})
 	t.Run("reproducible", func(t *testing.T) {
-		if other := copyForRelease(t).release("TZ=Asia/Tokyo", "mask=077"); !maps.Equal(dist, other) {
+		clone := repository{t, t.TempDir()}
+		clone.git("clone", "-q", repo.root, ".")
+		if other := clone.release("TZ=Asia/Tokyo", "mask=077"); !maps.Equal(dist, other) {
 			t.Errorf("two builds differ:\n%s\n%s", dist["SHA256SUMS"], other["SHA256SUMS"])
 		}
 	})
