@@ -1,7 +1,12 @@
-# For those who have golangci-lint at hand. `make lint` needs none of it: vet,
-# staticcheck and gofumpt, pinned in tools/, are what a change must pass. Few
-# linters, each for a fault that has bitten services like this one.
+# `make lint` runs golangci-lint with this file, through tools/lint/run.sh. The script reports
+# findings only in files that commit 21f0b9e does not have, including tests.
 version: "2"
+run:
+  timeout: 30m
+  allow-serial-runners: true # wait for another run instead of failing
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
 linters:
   default: none
   enable:
@@ -25,9 +30,12 @@ linters:
     - usestdlibvars
   exclusions:
     rules:
-      - path: (^cmd/|_test\.go$)
+      - path: (^cmd/|/main\.go$|_test\.go$)
         linters: [forbidigo]
         text: os\.Exit
+      # `if err := f(); err != nil` shadows err on purpose. Other names are still checked.
+      - linters: [govet]
+        text: '^shadow: declaration of "err" '
   settings:
     depguard:
       rules:
@@ -39,6 +47,19 @@ linters:
           deny:
             - pkg: log$
               desc: log/slog is what is used here
+    errcheck:
+      exclude-functions:
+        # A command cannot report that its own output is broken.
+        - fmt.Fprint
+        - fmt.Fprintf
+        - fmt.Fprintln
+        # Closing these loses no data. Files and other writers are still checked.
+        - (io.ReadCloser).Close
+        - (net.Conn).Close
+        - (net.Listener).Close
+        - (*database/sql.DB).Close
+        - (*database/sql.Rows).Close
+        - (*github.com/jackc/pgx/v5.Conn).Close
     forbidigo:
       forbid:
         - pattern: ^time\.Sleep$
@@ -56,3 +77,6 @@ linters:
 formatters:
   enable:
     - gofumpt
+  settings:
+    gofumpt:
+      module-path: catbird # without a dot, it would count as the standard library
