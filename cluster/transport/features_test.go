@@ -89,13 +89,13 @@ func TestEveryFieldOfAChangeIsSent(t *testing.T) {
 
 // A node of release 21f0b9e serves only the admin API over HTTP.
 func TestNodeWithoutTheRoutesIsUnsupported(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	h := &http.Server{Handler: http.NotFoundHandler(), TLSConfig: nodeCredentials(t, testSecrets, "b").ServerConfig()}
 	go func() { _ = h.ServeTLS(l, "", "") }() // always http.ErrServerClosed
-	defer h.Close()
+	defer func() { _ = h.Close() }()
 	if _, err := newTestClient(t, nil).Call(testContext(t), "b", l.Addr().String(), newSendRequest("1", 1)); !errors.Is(err, ErrUnsupported) {
 		t.Errorf("got %v, want %v", err, ErrUnsupported)
 	}
@@ -103,7 +103,7 @@ func TestNodeWithoutTheRoutesIsUnsupported(t *testing.T) {
 
 func TestLegacyClientIsNotUnauthorized(t *testing.T) {
 	n := startNode(t, &fakeHandler{}, nil)
-	raw, err := net.Dial("tcp", n.address)
+	raw, err := new(net.Dialer).DialContext(t.Context(), "tcp", n.address)
 	if err != nil {
 		t.Fatal(err)
 	}

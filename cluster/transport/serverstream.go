@@ -31,7 +31,7 @@ type serverStream struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
 
-	ctx      context.Context // canceled when the stream ends
+	ctx      context.Context //nolint:containedctx // it is the lifetime of the stream, not of one call
 	cancel   context.CancelCauseFunc
 	handlers sync.WaitGroup
 

@@ -44,7 +44,8 @@ type stream struct {
 	large   *http.Transport // for large calls
 	active  atomic.Bool     // the node has made progress since the last check
 
-	ctx    context.Context // canceled, with the reason, when the stream is closed
+	// ctx is canceled, with the reason, when the stream is closed.
+	ctx    context.Context //nolint:containedctx // it is the lifetime of the stream, not of one call
 	cancel context.CancelCauseFunc
 
 	// Guarded by the queue's mu.

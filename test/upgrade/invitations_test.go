@@ -100,8 +100,11 @@ func change[In any](ctx context.Context, v *invitations, as *catbird.Caller,
 		return err
 	}
 	got, err := as.GetGroupInfo(ctx, convo)
-	if err != nil || got.Epoch != want.Epoch || !bytes.Equal(got.GroupInfo, want.GroupInfo) {
-		return fmt.Errorf("GroupInfo after %T: got %q at epoch %d, %v; want %q at epoch %d", in, got.GroupInfo, got.Epoch, err, want.GroupInfo, want.Epoch)
+	if err != nil {
+		return fmt.Errorf("GroupInfo after %T: %w", in, err)
+	}
+	if got.Epoch != want.Epoch || !bytes.Equal(got.GroupInfo, want.GroupInfo) {
+		return fmt.Errorf("GroupInfo after %T: got %q at epoch %d, want %q at epoch %d", in, got.GroupInfo, got.Epoch, want.GroupInfo, want.Epoch)
 	}
 	return nil
 }
@@ -115,8 +118,12 @@ func remember[In any, Out comparable](ctx context.Context, v *invitations, send 
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.retries = append(v.retries, func(ctx context.Context) error {
-		if again, err := send(ctx, in); err != nil || again != first {
-			return fmt.Errorf("retry of %T: got %+v, %v; want %+v", in, again, err, first)
+		again, err := send(ctx, in)
+		if err != nil {
+			return fmt.Errorf("retry of %T: %w", in, err)
+		}
+		if again != first {
+			return fmt.Errorf("retry of %T: got %+v, want %+v", in, again, first)
 		}
 		return nil
 	})
@@ -141,9 +148,12 @@ func (v *invitations) retryAll(t *testing.T) {
 func (v *invitations) checkWelcome(ctx context.Context, guest string, welcome []byte) error {
 	for _, device := range []*catbird.Client{v.phone, v.laptop} {
 		got, err := device.As(guest).GetWelcomes(ctx, 10, "")
+		if err != nil {
+			return fmt.Errorf("welcomes of a device: %w", err)
+		}
 		found := slices.ContainsFunc(got.Welcomes, func(w catbird.Welcome) bool { return bytes.Equal(w.Welcome, welcome) })
-		if isPhone := device == v.phone; err != nil || found != isPhone {
-			return fmt.Errorf("welcomes of a device (the invited one: %v): got %+v, %v", isPhone, got, err)
+		if isPhone := device == v.phone; found != isPhone {
+			return fmt.Errorf("welcomes of a device (the invited one: %v): got %+v", isPhone, got)
 		}
 	}
 	return nil
