@@ -12,7 +12,7 @@ func TestDatabaseIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, before, after := newEnv(t), &fakeConn{}, &fakeConn{}
 		defer e.stop()
-		if e.hub.SetDatabase(1) || e.hub.SetDatabase(1) {
+		if first, again := e.hub.SetDatabase(1), e.hub.SetDatabase(1); first || again {
 			t.Error("the first database counts as a replacement")
 		}
 		defer e.subscribe(alice, before).Close()
@@ -36,7 +36,7 @@ func TestDatabaseIsReplaced(t *testing.T) {
 		next(1, 11, 6)
 		wantEvents(t, after, "ready")
 		e.s.publish(e.db.write())
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) //nolint:forbidigo // advances the clock of synctest
 		wantEvents(t, after, "message:6")
 		wantEvents(t, before, "")
 	})

@@ -91,7 +91,7 @@ func TestCleanupAdaptsToTheBacklog(t *testing.T) {
 		left, largest, backlog := rows, 0, 0.0
 		f.respond = func(int) (persistence.CleanupCounts, error) {
 			n := min(f.batch, left)
-			ctxwait.Sleep(t.Context(), time.Duration(n) * perRow)
+			ctxwait.Sleep(t.Context(), time.Duration(n)*perRow)
 			largest, backlog = max(largest, n), testutil.ToFloat64(c.backlog)
 			if left -= n; left == 0 {
 				cancel()

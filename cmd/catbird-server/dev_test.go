@@ -49,7 +49,7 @@ func startDev(t *testing.T, env []string, args ...string) (summary string, stop 
 }
 
 func TestDev(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	taken, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,11 +86,14 @@ func TestDev(t *testing.T) {
 		}
 	}
 	dialer := websocket.Dialer{Subprotocols: []string{"xrpc.v1.json", "bearer." + find(`bob=(\S+)`)}}
-	socket, _, err := dialer.DialContext(t.Context(), "ws://"+second+".subscribeEvents", nil)
+	socket, handshake, err := dialer.DialContext(t.Context(), "ws://"+second+".subscribeEvents", nil)
 	if err != nil {
 		t.Fatalf("subscribing as in the quickstart: %v", err)
 	}
-	socket.Close()
+	handshake.Body.Close()
+	if err := socket.Close(); err != nil {
+		t.Error(err)
+	}
 	checkDevCluster(t, find(`CATBIRD_NODE=(\S+)`), find(`CLUSTER_SECRET=(\S+)`))
 	stop()
 	if left, _ := os.ReadDir(tmp); len(left) > 0 {

@@ -135,7 +135,7 @@ func installPgBouncer(missing error) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", missing, err)
 	}
-	defer lock.Close()
+	defer func() { _ = lock.Close() }()
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return fmt.Errorf("%w: %w", missing, err)
 	}

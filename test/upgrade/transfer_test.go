@@ -138,7 +138,10 @@ func callWithToken(t *testing.T, url, token string) (status int, body string) {
 	r := must(http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/xrpc/blue.catbird.mls.getDevices", nil))
 	r.Header.Set("Authorization", "Bearer "+token)
 	r.Close = true
-	resp := must((&http.Client{Timeout: harness.DefaultTimeout}).Do(r))
+	resp, err := (&http.Client{Timeout: harness.DefaultTimeout}).Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer resp.Body.Close()
 	return resp.StatusCode, string(must(io.ReadAll(resp.Body)))
 }

@@ -18,7 +18,7 @@ type sourceRows struct {
 
 // readSource returns the rows of t after the first skip. The caller closes them.
 func readSource(ctx context.Context, source *sqlite.Export, t table, skip int64) (*sourceRows, error) {
-	rows, err := source.Query(ctx, t.sourceSQL(skip))
+	rows, err := source.Query(ctx, t.sourceSQL(skip)) //nolint:rowserrcheck // sourceRows.close checks it
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ func (t table) covers(column string) bool {
 func TestEveryColumnOfSQLiteIsCovered(t *testing.T) {
 	source, err := sqlite.OpenExport(t.Context(), sqlitetest.Dir(t))
 	check(t, err)
-	defer source.Close()
+	defer func() { check(t, source.Close()) }()
 	rows, err := source.Query(t.Context(), `
 		SELECT t.name, group_concat(c.name, ' ') FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table' GROUP BY t.name`)
 	check(t, err)
