@@ -88,7 +88,7 @@ test-simulation: client ## Check that clients lose no message under random fault
 bench-client: client ## Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation page": only those)
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@NEED_CHROMIUM=1 $(NPM) run --silent bench
-	go run ./test/bench --base=21f0b9e P17
+	go run ./test/bench --base=21f0b9e list-pages
 
 # The chart is outside the Go module of its tests, so test results must not be cached.
 test-chart: $(TOOLS)/staticcheck ## Test the Helm chart, the Kubernetes manifests, and the alerts and dashboard (3 minutes)
@@ -107,7 +107,7 @@ lint: vet tools ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint and ES
 fmt: $(TOOLS)/gofumpt ## Format the code
 	$(TOOLS)/gofumpt -w $$(git ls-files '*.go')
 
-bench: ## Run the benchmarks and compare the results with their targets (FIGURES="P1 P4": only those; FIGURES=growth, growth-members, growth-conversations or growth-messages: larger conversations and databases; BASE=commit: compare P1, P2, P13 and P17 with that commit)
+bench: ## Run the benchmarks and compare the results with their targets (FIGURES="send-many ring": only those, see docs/performance.md; FIGURES=growth: larger conversations and databases; BASE=commit: compare send, list and cluster with that commit)
 	go run ./test/bench $(if $(BASE),--base=$(BASE)) $(FIGURES)
 
 # The first release takes several minutes longer, because it compiles GoReleaser.
