@@ -47,6 +47,9 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err := registerPoolMetrics(s.registry, s.store.Stats); err != nil {
 		return err
 	}
+	if err := s.registerDatabaseRejections(); err != nil {
+		return err
+	}
 	s.buildEvents(log)
 	if err := s.buildPush(log); err != nil {
 		return err
@@ -79,12 +82,21 @@ func (s *Server) openStores(ctx context.Context, log *slog.Logger) (err error) {
 		s.hooks.Add("store", 0, func(ctx context.Context) error { return ctxwait.Call(ctx, s.store.Close) })
 	}
 	if s.cfg.Clustered() {
-		if s.redis, err = redis.New(redis.Config{URL: s.cfg.Cluster.RedisURL.Reveal(), Logger: log, Registerer: s.registry}); err != nil {
+		if err := s.openRedis(ctx, log); err != nil {
 			return fmt.Errorf("REDIS_URL: %w", err)
 		}
-		s.hooks.Add("redis", 0, func(context.Context) error { return s.redis.Close() })
 	}
 	return nil
+}
+
+// openRedis fails if Redis is set up wrongly, but not if it is down.
+func (s *Server) openRedis(ctx context.Context, log *slog.Logger) (err error) {
+	s.redis, err = redis.New(redis.Config{URL: s.cfg.Cluster.RedisURL.Reveal(), Label: s.cfg.Cluster.Label, Logger: log, Registerer: s.registry})
+	if err != nil {
+		return err
+	}
+	s.hooks.Add("redis", 0, func(context.Context) error { return s.redis.Close() })
+	return s.redis.Verify(ctx)
 }
 
 // buildEvents starts the event hub. The hub stops after the cluster, so it publishes every stored

@@ -32,7 +32,10 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	}
 	var usedTokens auth.UsedTokenStore // nil on a single node
 	if s.redis != nil {
-		usedTokens = redis.UsedTokens{Client: s.redis, Label: s.cfg.Cluster.Label}
+		usedTokens = redis.UsedTokens{
+			Client: s.redis, Label: s.cfg.Cluster.Label,
+			PerAccount: redis.TokensPerAccount(s.cfg.Limits.RateRPS, time.Duration(s.cfg.Auth.JTITTL)*time.Second),
+		}
 	}
 	if s.cfg.Auth.DevTokens && s.cfg.Auth.JWTSecret == "" {
 		secret := rand.Text() + rand.Text()

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"catbird/internal/rejection"
 )
 
 const (
@@ -58,13 +60,20 @@ type health struct {
 	Node     string       `json:"node"`
 	State    string       `json:"state"`
 	Checks   healthChecks `json:"checks"`
+	// Problems says why the database or Redis rejects commands, and how to fix that.
+	Problems []string `json:"problems,omitempty"`
 }
+
+// rejectingStore is a store whose server can respond to pings and still reject statements.
+type rejectingStore interface{ Rejections() *rejection.Tracker }
 
 type healthChecks struct {
 	Database string       `json:"database"`
 	Redis    string       `json:"redis"`
 	Cluster  string       `json:"cluster"`
 	Actors   actorsHealth `json:"actors"`
+
+	problems []string
 }
 
 type actorsHealth struct {
@@ -86,7 +95,11 @@ func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
 		State: s.State().String(), Checks: s.checks(r.Context()),
 	}
 	status := http.StatusOK
-	if h.Checks.Database != healthy {
+	// Rejections affect all nodes alike and leave other requests working, so the status code stays 200.
+	if h.Problems = h.Checks.problems; len(h.Problems) > 0 {
+		h.Status = "degraded"
+	}
+	if h.Checks.Database == unhealthy {
 		h.Database = "disconnected"
 	}
 	if h.Database != "connected" || s.State() == Joining {
@@ -100,6 +113,7 @@ const (
 	healthy     = "healthy"
 	unhealthy   = "unhealthy"
 	unreachable = "unreachable"
+	rejecting   = "rejecting"
 )
 
 // checks returns the health of this node's dependencies. It takes at most probeTimeout.
@@ -109,11 +123,14 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 		Database: healthy, Redis: "not configured", Cluster: "alone",
 		Actors: actorsHealth{flags.ActorSystem, flags.RolloutPercent, s.cluster.Actors.Active(), s.cfg.Actors.Max},
 	}
+	if db, ok := s.store.(rejectingStore); ok {
+		c.Database = c.addProblems(db.Rejections().Problems())
+	}
 	if s.probe.check(ctx) != nil {
 		c.Database = unhealthy
 	}
 	if s.redis != nil {
-		c.Redis = healthy
+		c.Redis = c.addProblems(s.redis.Problems())
 		if !s.redis.Up() { // the node stays ready, because requests work without Redis
 			c.Redis = unreachable
 		}
@@ -122,6 +139,15 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 		c.Cluster = fmt.Sprintf("%d members", n)
 	}
 	return c
+}
+
+// addProblems adds the problems of one dependency, and returns the result of its check.
+func (c *healthChecks) addProblems(problems []string) string {
+	if len(problems) == 0 {
+		return healthy
+	}
+	c.problems = append(c.problems, problems...)
+	return rejecting
 }
 
 // serveXRPCHealth serves the health check of AT Protocol services. It is public, so it contains

@@ -29,6 +29,18 @@ func registerPoolMetrics(reg prometheus.Registerer, stats func() persistence.Poo
 	return nil
 }
 
+// registerDatabaseRejections registers the metric of rejected statements, if the store has one.
+func (s *Server) registerDatabaseRejections() error {
+	db, ok := s.store.(rejectingStore)
+	if !ok {
+		return nil
+	}
+	if err := s.registry.Register(db.Rejections()); err != nil {
+		return fmt.Errorf("registering the metric of rejected statements: %w", err)
+	}
+	return nil
+}
+
 // Describe implements prometheus.Collector.
 func (c *poolCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{c.active, c.idle, c.max, c.waits} {

@@ -155,7 +155,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 		if _, err := c.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte{1}}); err != nil {
 			t.Fatal(err)
 		}
-		checkDocumented(t, exposedMetrics(t, nodes[0]), append(always, clustered, traced)...)
+		checkDocumented(t, exposedMetrics(t, nodes[0]), append(always, clustered, traced, sections["Only with PostgreSQL"])...)
 		all := scrapeMetrics(t, alone)
 		maps.Copy(all, scrapeMetrics(t, nodes[0]))
 		checkMetricsList(t, all)

@@ -40,10 +40,14 @@ func health(m admin.Member) string {
 	switch c := m.Checks; {
 	case c == nil:
 		return noResponse
+	case c.Database == "rejecting":
+		return "database rejects"
 	case c.Database != healthy:
 		return "no database"
 	case c.Redis == "unreachable":
 		return "no redis"
+	case c.Redis == "rejecting":
+		return "redis rejects"
 	default:
 		return healthy
 	}

@@ -610,6 +610,35 @@ tests:
     eval_time: 3m
     exp_samples:
     - {labels: '{alertname="CatbirdRedisOutOfReach"}', value: 1}
+- name: 'PostgreSQL and Redis reject commands'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'db_rejections_total{job="catbird",instance="a",cause="privilege"}'
+    values: '0 0 1x40'
+  - series: 'redis_rejections_total{job="catbird",instance="a",cause="memory"}'
+    values: '0+30x12 360x30'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 4m
+    exp_samples:
+    - {labels: '{alertname="CatbirdDatabaseRejects"}', value: 1}
+    - {labels: '{alertname="CatbirdRedisRejects"}', value: 1}
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 10m
+    exp_samples: []
+- name: 'Redis is read-only during a failover'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'redis_rejections_total{job="catbird",instance="a",cause="read_only"}'
+    values: '0 0 20x40'
+  promql_expr_test:
+  - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[10m]))
+    eval_time: 10m
+    exp_samples: []
 - name: 'events and push notifications fail'
   interval: 30s
   input_series:

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"catbird/internal/rejection"
 	"catbird/persistence"
 )
 
@@ -28,6 +29,8 @@ type Store struct {
 	statements atomic.Pointer[statements] // nil until Prepare has succeeded
 
 	orders orderCache
+
+	rejections *rejection.Tracker
 
 	// Where the next DeleteExpired continues.
 	sweepMu     sync.Mutex
@@ -50,6 +53,7 @@ func Open(_ context.Context, cfg Config) (*Store, error) {
 		return nil, fmt.Errorf("open PostgreSQL: %w", err)
 	}
 	s := &Store{cfg: cfg, log: cfg.Logger.With("component", "postgres"), base: base}
+	s.traceRejections()
 	if err := s.openPools(); err != nil {
 		_ = s.Close()
 		return nil, fmt.Errorf("open PostgreSQL: %w", err)

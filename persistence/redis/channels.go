@@ -40,8 +40,10 @@ type Channels struct {
 // NewChannels returns channels whose names begin with label, which separates clusters that
 // share one Redis.
 func NewChannels(client *Client, label string) *Channels {
-	return &Channels{client: client, prefix: label + ":events:", joined: map[string]struct{}{}, waiting: map[string]chan struct{}{}}
+	return &Channels{client: client, prefix: channelPrefix(label), joined: map[string]struct{}{}, waiting: map[string]chan struct{}{}}
 }
+
+func channelPrefix(label string) string { return label + ":events:" }
 
 // Publish sends one message to each channel, in order. received reports whether any channel had a
 // receiver.
@@ -62,7 +64,7 @@ func (c *Channels) Publish(ctx context.Context, channels []string, messages [][]
 // NoReceivers reports whether none of the channels has a receiver. It returns false if that is not
 // known: after an error, and on a Redis Cluster, where each server counts only its own receivers.
 func (c *Channels) NoReceivers(ctx context.Context, channels []string) bool {
-	if _, cluster := c.client.client.(*redis.ClusterClient); cluster {
+	if c.client.isCluster() {
 		return false
 	}
 	var receivers int64
@@ -157,6 +159,7 @@ func (c *Channels) Run(ctx context.Context, receive func(message []byte), connec
 		if ctx.Err() != nil {
 			return
 		}
+		c.client.recordError("subscribe", err)
 		c.client.log.DebugContext(ctx, "connection for events lost", "error", err)
 		if time.Since(began) > maxProbeWait {
 			wait = minProbeWait

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +13,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
+
+	"catbird/internal/ctxwait"
+	"catbird/internal/rejection"
 )
 
 // ErrUnavailable means that Redis does not respond, or responds that it cannot
@@ -31,6 +33,9 @@ type Config struct {
 	//
 	// Replace redis with rediss to use TLS.
 	URL string
+	// Label is the beginning of the node's keys and channels. If it is set, the client checks that it
+	// may use them, and watches for evicted keys.
+	Label string
 	// CallTimeout limits each call, including a pipeline of 256 commands; 0 means
 	// 300 ms.
 	CallTimeout time.Duration
@@ -64,23 +69,26 @@ func (discardLogger) Printf(context.Context, string, ...any) {}
 
 // Client is a connection to Redis that never slows its callers down for long. Each call has a
 // timeout and is not retried. After two failures in a row, Redis is considered unreachable: calls
-// fail immediately with [ErrUnavailable] until Redis responds to a ping, which the client sends at
-// least once a second.
+// fail immediately with [ErrUnavailable] until Redis responds to a check, which the client sends at
+// least once a second. Every error reply is counted, logged and listed by [Client.Problems].
 //
 // All methods are safe for concurrent use.
 type Client struct {
-	client  redis.UniversalClient
-	timeout time.Duration
-	log     *slog.Logger
-	metrics *clientMetrics
+	client     redis.UniversalClient
+	timeout    time.Duration
+	log        *slog.Logger
+	metrics    *clientMetrics
+	label      string
+	rejections *rejection.Tracker
 
 	down   atomic.Bool
-	ctx    context.Context // of the probe
+	ctx    context.Context // of the background work
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
 	mu       sync.Mutex
 	failures int // consecutive
+	probing  bool
 	closed   bool
 }
 
@@ -91,6 +99,7 @@ func New(cfg Config) (*Client, error) {
 		return nil, err
 	}
 	r := &Client{timeout: cfg.CallTimeout, log: cfg.Logger.With("component", "cluster"), metrics: newClientMetrics(cfg.Registerer)}
+	r.label, r.rejections = cfg.Label, newRejections(cfg.Registerer, r.log)
 	if r.timeout <= 0 {
 		r.timeout = defaultCallTimeout
 	}
@@ -99,6 +108,9 @@ func New(cfg Config) (*Client, error) {
 	o.Dialer = cfg.dial
 	r.client = redis.NewUniversalClient(o)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	if r.label != "" {
+		r.wg.Go(r.watchEvictions)
+	}
 	return r, nil
 }
 
@@ -119,6 +131,14 @@ func setLimits(o *redis.UniversalOptions, timeout time.Duration) {
 
 // Up reports whether Redis is considered reachable.
 func (r *Client) Up() bool { return !r.down.Load() }
+
+// Problems returns why Redis has recently rejected commands, and how to fix that.
+func (r *Client) Problems() []string { return r.rejections.Problems() }
+
+func (r *Client) isCluster() bool {
+	_, cluster := r.client.(*redis.ClusterClient)
+	return cluster
+}
 
 // Ping checks that Redis responds. It sends the ping even if Redis is considered unreachable.
 func (r *Client) Ping(ctx context.Context) error {
@@ -161,37 +181,42 @@ func (r *Client) try(ctx context.Context, op string, f func(context.Context, red
 	err := f(callCtx, r.client)
 	r.metrics.seconds.WithLabelValues(op).Observe(time.Since(start).Seconds())
 	if err == nil {
-		r.recordSuccess()
+		r.recordResponse()
 		return nil
 	}
 	if ctx.Err() != nil { // the caller canceled; Redis may be healthy
 		return fmt.Errorf("redis %s: %w", op, context.Cause(ctx))
 	}
-	r.metrics.errors.WithLabelValues(op).Inc()
+	r.recordError(op, err)
 	if !isUnavailable(err) {
-		r.recordSuccess()
+		r.recordResponse()
 		return fmt.Errorf("redis %s: %w", op, err)
 	}
 	r.recordFailure(err)
 	return fmt.Errorf("redis %s: %w: %w", op, ErrUnavailable, err)
 }
 
-// unavailableErrors are prefixes of the errors of a server that responds but
-// cannot serve requests.
-var unavailableErrors = []string{
-	"LOADING", "READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS",
-	"BUSY", "NOAUTH", "WRONGPASS", "max number of clients",
-}
-
 // isUnavailable reports whether err means that Redis cannot serve requests, rather
 // than that it rejected one command.
 func isUnavailable(err error) bool {
-	var reply redis.Error
-	return !errors.As(err, &reply) ||
-		slices.ContainsFunc(unavailableErrors, func(prefix string) bool { return redis.HasErrorPrefix(reply, prefix) })
+	c, rejected := causeOf(err)
+	return !rejected || c.outage
 }
 
-func (r *Client) recordSuccess() {
+// recordError counts a failed call, and reports it if Redis has rejected it.
+func (r *Client) recordError(op string, err error) {
+	r.metrics.errors.WithLabelValues(op).Inc()
+	c, rejected := causeOf(err)
+	if !rejected {
+		return
+	}
+	r.rejections.Record(c.Cause, fmt.Errorf("redis %s: %w", op, err))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.startProbe()
+}
+
+func (r *Client) recordResponse() {
 	r.mu.Lock()
 	r.failures = 0
 	recovered := r.down.Swap(false)
@@ -208,7 +233,7 @@ func (r *Client) recordFailure(err error) {
 	lost := r.failures >= maxFailures && !r.closed && !r.down.Load()
 	if lost {
 		r.down.Store(true)
-		r.wg.Go(r.probe)
+		r.startProbe()
 	}
 	r.mu.Unlock()
 	if lost {
@@ -218,16 +243,28 @@ func (r *Client) recordFailure(err error) {
 	}
 }
 
-// probe pings Redis until it responds.
+// startProbe starts the probe unless it runs. The caller must hold r.mu.
+func (r *Client) startProbe() {
+	if !r.probing && !r.closed {
+		r.probing = true
+		r.wg.Go(r.probe)
+	}
+}
+
+// probe checks Redis until it is reachable and rejects nothing. This keeps a problem visible on a
+// node without traffic, and finds those of a server that was down when the node started.
 func (r *Client) probe() {
-	for wait := minProbeWait; ; wait = min(2*wait, maxProbeWait) {
-		select {
-		case <-time.After(wait):
-		case <-r.ctx.Done():
-			return
-		}
-		if r.Up() || r.Ping(r.ctx) == nil {
+	for wait := minProbeWait; ctxwait.Sleep(r.ctx, wait); wait = min(2*wait, maxProbeWait) {
+		if r.check(r.ctx) == nil && r.endProbe() {
 			return
 		}
 	}
+}
+
+// endProbe reports whether the probe may end. It may not if Redis was lost again after its check.
+func (r *Client) endProbe() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.probing = r.down.Load()
+	return !r.probing
 }

@@ -5,4 +5,7 @@
 // Redis may be slow, unreachable or emptied at any time. Every call has a short
 // timeout, and after two failures in a row calls fail immediately with
 // [ErrUnavailable] until Redis responds to a probe.
+//
+// Redis may also respond and reject commands. [Client.Verify] finds a wrong setup before a node
+// starts, and [Client.Problems] lists the causes of recent rejections.
 package redis

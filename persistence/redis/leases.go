@@ -3,7 +3,6 @@ package redis
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -221,7 +220,7 @@ func (l *Leases) Find(ctx context.Context, convo string) (owner persistence.Owne
 func (l *Leases) get(ctx context.Context, op, key string) (value string, err error) {
 	err = l.redis.call(ctx, op, func(ctx context.Context, c redis.UniversalClient) (err error) {
 		value, err = c.Get(ctx, key).Result()
-		if errors.Is(err, redis.Nil) {
+		if err == redis.Nil { //nolint:errorlint // a wrapped Nil means that the Sentinels have no such master
 			return nil
 		}
 		return err

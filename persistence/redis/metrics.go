@@ -1,10 +1,13 @@
 package redis
 
 import (
+	"log/slog"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"catbird/internal/rejection"
 )
 
 type clientMetrics struct {
@@ -36,11 +39,21 @@ func newClientMetrics(reg prometheus.Registerer) *clientMetrics {
 		}, []string{"op"}),
 	}
 	m.up.Set(1)
-	for _, op := range []string{"ping", "renew", "end", "acquire", "fence", "find", "alive", "release", "touch", "replay", "publish"} {
+	for _, op := range []string{"ping", "renew", "end", "acquire", "fence", "find", "alive", "release", "touch", "replay", "publish", "subscribe", "check"} {
 		m.errors.WithLabelValues(op)
 		m.seconds.WithLabelValues(op)
 	}
 	return m
+}
+
+func newRejections(reg prometheus.Registerer, log *slog.Logger) *rejection.Tracker {
+	t := rejection.NewTracker(prometheus.CounterOpts{
+		Name: "redis_rejections_total", Help: "Calls that Redis answered with an error, and checks that found evicted keys, by cause.",
+	}, log, allCauses()...)
+	if reg != nil {
+		reg.MustRegister(t)
+	}
+	return t
 }
 
 type leaseMetrics struct {

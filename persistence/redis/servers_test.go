@@ -11,15 +11,21 @@ import (
 	"catbird/test/servers"
 )
 
-// startServer starts a redis-server that is stopped when the test ends, and returns its port.
-func startServer(t *testing.T, args ...string) string {
+// newServer starts a redis-server that is stopped when the test ends.
+func newServer(t *testing.T, args ...string) *servers.Server {
 	t.Helper()
 	s, err := servers.StartRedisWith(args...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.Close)
-	u, err := url.Parse(s.URL())
+	return s
+}
+
+// startServer is newServer, but returns the port.
+func startServer(t *testing.T, args ...string) string {
+	t.Helper()
+	u, err := url.Parse(newServer(t, args...).URL())
 	if err != nil {
 		t.Fatal(err)
 	}

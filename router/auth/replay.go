@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"sync"
 	"time"
 
@@ -14,8 +15,9 @@ import (
 
 // UsedTokenStore records the IDs of used tokens for all nodes of a cluster.
 type UsedTokenStore interface {
-	// Add records id for ttl and reports whether it was new.
-	Add(ctx context.Context, id string, ttl time.Duration) (added bool, err error)
+	// Add records id for ttl and reports whether it was new. An error of type *[conversation.Error]
+	// rejects the token. Any other error means that the store is unreachable.
+	Add(ctx context.Context, account, id string, ttl time.Duration) (added bool, err error)
 }
 
 const (
@@ -27,7 +29,7 @@ const (
 )
 
 // replayCache allows each token to be used once. In a cluster, the nodes share a
-// UsedTokenStore; while it is unavailable, and on a single node, a token can be used
+// UsedTokenStore; while it is unreachable, and on a single node, a token can be used
 // once per node.
 //
 // The in-memory record takes about 60 bytes per token. Its size is limited, and it never forgets a
@@ -72,7 +74,7 @@ func newReplayCache(shared UsedTokenStore, size int, clock func() time.Time, reg
 // use marks the token with the given key as used for ttl, and reports whether this
 // was the first time. The first accountPrefix characters of key identify the
 // account. It returns Overloaded if the account has used too many tokens to
-// remember another, and an error if ctx is done.
+// remember another, the shared store's rejection, and an error if ctx is done.
 func (r *replayCache) use(ctx context.Context, key string, ttl time.Duration) (fresh bool, err error) {
 	sum := sha256.Sum256([]byte(key))
 	var account accountID
@@ -83,7 +85,8 @@ func (r *replayCache) use(ctx context.Context, key string, ttl time.Duration) (f
 		return false, nil
 	}
 	if r.shared != nil {
-		added, err := r.shared.Add(ctx, hex.EncodeToString(sum[:16]), ttl)
+		added, err := r.shared.Add(ctx, string(account[:]), hex.EncodeToString(sum[:16]), ttl)
+		var rejection *conversation.Error
 		switch {
 		case err == nil && !added:
 			r.metrics.replays.Inc()
@@ -94,6 +97,8 @@ func (r *replayCache) use(ctx context.Context, key string, ttl time.Duration) (f
 				r.metrics.forgotten.Inc()
 			}
 			return true, nil
+		case errors.As(err, &rejection):
+			return false, rejection
 		case ctx.Err() != nil:
 			return false, ctx.Err()
 		}

@@ -22,7 +22,7 @@ type fakeTokenStore struct {
 }
 
 // Add implements UsedTokenStore.
-func (f *fakeTokenStore) Add(ctx context.Context, id string, _ time.Duration) (bool, error) {
+func (f *fakeTokenStore) Add(ctx context.Context, _, id string, _ time.Duration) (bool, error) {
 	f.Lock()
 	defer f.Unlock()
 	if ctx.Err() != nil {

@@ -140,6 +140,14 @@ groups:
       summary: A Catbird node cannot reach its database
       description: '{{ $labels.instance }} cannot renew its session in the database, and does not serve conversations from memory until it can.'
       runbook_url: docs/runbooks.md#catbirddatabaseoutofreach
+  - alert: CatbirdDatabaseRejects
+    expr: sum by (namespace, job, cause) (increase(db_rejections_total{job=~".*catbird.*"}[5m])) > 0
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: PostgreSQL rejects statements of Catbird
+      description: 'PostgreSQL responds, but has rejected statements of {{ $labels.job }} with the cause {{ $labels.cause }}. The log names the fix.'
+      runbook_url: docs/runbooks.md#catbirddatabaserejects
   - alert: CatbirdDatabasePoolExhausted
     expr: sum by (namespace, job, instance) (rate(db_pool_waits_total{job=~".*catbird.*"}[5m])) > 1
     for: 10m
@@ -311,6 +319,14 @@ groups:
       summary: A Catbird node cannot reach Redis
       description: '{{ $labels.instance }} continues without Redis. All requests work, but live events are delayed, and each node detects reused tokens on its own.'
       runbook_url: docs/runbooks.md#catbirdredisoutofreach
+  - alert: CatbirdRedisRejects
+    expr: sum by (namespace, job, cause) (rate(redis_rejections_total{job=~".*catbird.*"}[2m])) > 0
+    for: 3m
+    labels: {severity: critical}
+    annotations:
+      summary: Redis rejects commands of Catbird
+      description: 'Redis responds, but keeps rejecting commands of {{ $labels.job }} with the cause {{ $labels.cause }}. Service tokens or live events may not work. /health names the fix.'
+      runbook_url: docs/runbooks.md#catbirdredisrejects
   - alert: CatbirdEventsLost
     expr: rate(events_lost_notifications_total{job=~".*catbird.*"}[2m]) > 0
     for: 5m
