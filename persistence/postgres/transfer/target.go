@@ -46,10 +46,11 @@ type attempt struct {
 	finished bool
 }
 
-// visibleTablesSQL lists the tables in the search path, except those of PostgreSQL and extensions.
+// visibleTablesSQL lists the tables of the current schema, except those of extensions. A node would
+// also use the legacy server's key_packages from another schema in the search path.
 const visibleTablesSQL = `
-SELECT c.relname::text FROM pg_class c
-WHERE c.relkind IN ('r', 'p') AND pg_table_is_visible(c.oid) AND c.relnamespace <> 'pg_catalog'::regnamespace
+SELECT c.relname::text FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE c.relkind IN ('r', 'p') AND pg_table_is_visible(c.oid) AND (n.nspname = current_schema() OR c.relname = 'key_packages')
 	AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e')
 ORDER BY 1`
 
