@@ -50,6 +50,9 @@ func dataDirOf(database harness.Option) string {
 func TestTransferOfReleasedDatabases(t *testing.T) {
 	for _, release := range releases {
 		t.Run(release, func(t *testing.T) {
+			if testing.Short() && release != releases[0] {
+				t.Skip("the oldest release needs the most migrations; the others run in make test-long")
+			}
 			f := openFixture(t, release, "sqlite")
 			n := harness.Start(t, transferred(t, dataDirOf(f.database)), harness.Actors(true), reusableTokens)
 			f.check(t, n.URL)
