@@ -184,7 +184,9 @@ func TestConformanceBehindPgBouncer(t *testing.T) {
 		t.Skip("repeats the whole suite: make test-long")
 	}
 	original := servers.Postgres(t)
-	prepare(t, original).Close()
+	if err := prepare(t, original).Close(); err != nil {
+		t.Fatal(err)
+	}
 	storetest.Run(t, func(t testing.TB) storetest.Harness {
 		url := servers.CopyPostgres(t, original)
 		return storetest.Harness{Store: prepare(t, servers.PgBouncer(t, url)), Raw: rawWriter{url}}

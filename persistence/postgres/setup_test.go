@@ -101,7 +101,7 @@ func TestMissingPrivileges(t *testing.T) {
 	role, roleURL := newRole(t, url)
 	try := func() error {
 		s := openStore(t, roleURL)
-		defer s.Close()
+		defer func() { _ = s.Close() }()
 		return s.Prepare(timeout(t))
 	}
 	run(t, conn, "REVOKE ALL ON SCHEMA public FROM PUBLIC")
