@@ -35,7 +35,7 @@ func checkBeforeMigration(ctx context.Context, db *sql.DB) error {
 			return err
 		}
 	}
-	return nil
+	return checkTransfer(ctx, db)
 }
 
 // serverSQL returns the version, the role, the schema in which migrations create tables, and whether

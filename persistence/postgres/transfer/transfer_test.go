@@ -143,8 +143,8 @@ func TestDifferencesAreDetected(t *testing.T) {
 
 	changeTarget(t, cfg, `UPDATE messages SET ciphertext = '\x01' WHERE seq = 2`)
 	expectError(t, cfg, ErrMismatch)
-	if prepareNode(t, cfg) == nil {
-		t.Error("a node accepts a copy that failed the verification")
+	if setup, ok := errors.AsType[*postgres.SetupError](prepareNode(t, cfg)); !ok || !strings.Contains(setup.Cure, "transfer") {
+		t.Errorf("after a failed verification, a node got %v, want an error that names the transfer", setup)
 	}
 }
 
