@@ -1,6 +1,5 @@
-# `make release` runs GoReleaser with this file, through tools/release.sh, which sets VERSION and
-# RELEASE_TIME and prepares .tools/release-files. The same commit and Go version always produce the
-# same files.
+# `make release` runs GoReleaser with this file, through tools/release.sh, which sets the variables
+# and prepares .tools/release-files. The same commit and Go version always produce the same files.
 version: 2
 project_name: catbird
 
@@ -17,6 +16,8 @@ builds:
     env: [CGO_ENABLED=0, GOFLAGS=, GOTOOLCHAIN=local]
     flags: [-trimpath, -buildvcs=false]
     ldflags: ["-s -w -buildid= -X catbird/server/telemetry.version={{ .Version }}"]
+    # GoReleaser ignores the mtime in builds_info.
+    mod_timestamp: "{{ .Env.SOURCE_DATE_EPOCH }}"
   - <<: *build
     id: catbirdctl
     binary: catbirdctl
