@@ -99,7 +99,7 @@ func TestGoModuleCanBeDownloaded(t *testing.T) {
 func TestGoClientFromGit(t *testing.T) {
 	skipIfShort(t)
 	app, env := repository{t, t.TempDir()}, goEnvironment(t, copyRepository(t))
-	app.write("go.mod", "module app\n")
+	shell(t, app.root, "go mod init app")
 	app.write("go.sum", readRepoFile(t, "go.sum")) // so that the checksum database is not needed
 	app.write("main.go", readFile(t, "testdata", "send.go.txt"))
 	shell(t, app.root, documentedCommands(t, readRepoFile(t, "docs/install.md"), "go mod edit")+"go build", env...)
