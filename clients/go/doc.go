@@ -34,9 +34,10 @@
 //
 // # Import
 //
-// The module path cannot be fetched with go get. To use the client in another module, clone the
-// repository and add a replace directive:
+// The module path cannot be fetched with go get. To use the client in another module, replace the
+// path with the URL of the repository, as docs/install.md explains, or with a clone:
 //
+//	go mod edit -require=catbird@v0.0.0 -replace=catbird=git.example.com/chat/catbird.git@main
 //	go mod edit -require=catbird@v0.0.0 -replace=catbird=../catbird
 //
 // Import "catbird/clients/go", then run go mod tidy. No server package is compiled. The only
