@@ -176,6 +176,17 @@ spec:
       for: 1m
       labels:
         severity: critical
+    - alert: CatbirdDatabaseRejects
+      annotations:
+        description: PostgreSQL responds, but has rejected statements of {{ $labels.job
+          }} with the cause {{ $labels.cause }}. The log names the fix.
+        runbook_url: docs/runbooks.md#catbirddatabaserejects
+        summary: PostgreSQL rejects statements of Catbird
+      expr: sum by (namespace, job, cause) (increase(db_rejections_total{job=~".*catbird.*"}[5m]))
+        > 0
+      for: 1m
+      labels:
+        severity: warning
     - alert: CatbirdDatabasePoolExhausted
       annotations:
         description: On {{ $labels.instance }}, {{ $value | humanize }} requests per
@@ -393,6 +404,18 @@ spec:
       for: 1m
       labels:
         severity: warning
+    - alert: CatbirdRedisRejects
+      annotations:
+        description: Redis responds, but keeps rejecting commands of {{ $labels.job
+          }} with the cause {{ $labels.cause }}. Service tokens or live events may
+          not work. /health names the fix.
+        runbook_url: docs/runbooks.md#catbirdredisrejects
+        summary: Redis rejects commands of Catbird
+      expr: sum by (namespace, job, cause) (rate(redis_rejections_total{job=~".*catbird.*"}[2m]))
+        > 0
+      for: 3m
+      labels:
+        severity: critical
     - alert: CatbirdEventsLost
       annotations:
         description: Messages that {{ $labels.instance }} stores reach clients of
