@@ -86,7 +86,7 @@ func (r *Client) queueCheck(ctx context.Context, p redis.Pipeliner) {
 
 func (r *Client) checkSubscribe(ctx context.Context, c redis.UniversalClient) error {
 	conn := c.Subscribe(ctx)
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	for _, command := range []func(context.Context, ...string) error{conn.Subscribe, conn.Unsubscribe} {
 		if err := command(ctx, channelPrefix(r.label)+checkChannel); err != nil {
 			return err
