@@ -35,7 +35,7 @@ type batcher[Req, Resp any] struct {
 	running int // workers
 	stalled int // workers whose call has exceeded stallAfter
 	wg      sync.WaitGroup
-	// While a worker waits, filled is closed when the queue reaches goal rows.
+	// While a worker waits, filled is closed when the queue has goal requests or a full batch.
 	filled chan struct{}
 	goal   int
 }
@@ -55,7 +55,7 @@ func (b *batcher[Req, Resp]) submit(req Req) (Resp, error) {
 	b.mu.Lock()
 	b.queue = append(b.queue, c)
 	b.queued += rows
-	if b.filled != nil && b.queued >= b.goal {
+	if b.filled != nil && (len(b.queue) >= b.goal || b.queued >= fullBatch) {
 		close(b.filled)
 		b.filled = nil
 	}
@@ -104,7 +104,7 @@ func (b *batcher[Req, Resp]) run() {
 			reqs[i] = c.req
 		}
 		resps, err := b.callWatched(reqs)
-		b.observe(reqs)
+		queued := b.queueLen() // before the callers can submit again
 		alone := err != nil && len(batch) > 1 && b.retryAlone(err)
 		for i, c := range batch {
 			c.err = err
@@ -119,35 +119,23 @@ func (b *batcher[Req, Resp]) run() {
 			close(c.done)
 		}
 		clear(batch) // the rest of the array stays in use
-		b.pace()
+		b.pace(len(reqs), queued)
 	}
 }
 
-func (b *batcher[Req, Resp]) observe(sent []Req) {
-	if b.pacer == nil {
-		return
-	}
-	total := 0
-	for _, req := range sent {
-		rows, _ := b.measure(req)
-		total += rows
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.pacer.observe(total + b.queued)
-}
-
-// pace waits for more requests if the pacer expects them soon.
-func (b *batcher[Req, Resp]) pace() {
+// pace waits for more requests if the pacer expects them soon. When the last call ended, it had sent
+// requests, and queued more were waiting.
+func (b *batcher[Req, Resp]) pace(sent, queued int) {
 	if b.pacer == nil {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.running-b.stalled > 1 {
+	b.pacer.observe(sent + queued)
+	if b.running-b.stalled > 1 || b.queued >= fullBatch {
 		return
 	}
-	goal := b.pacer.goal(b.queued)
+	goal := b.pacer.goal(len(b.queue))
 	if goal == 0 {
 		return
 	}
@@ -162,7 +150,7 @@ func (b *batcher[Req, Resp]) pace() {
 	timer.Stop()
 	b.mu.Lock()
 	if b.filled != nil {
-		b.pacer.timedOut(b.queued)
+		b.pacer.timedOut(len(b.queue))
 	}
 	b.filled = nil
 }

@@ -9,41 +9,42 @@ const (
 	minGoal = 7
 	// maxPace is the longest pause between two calls.
 	maxPace = 40 * time.Millisecond
-	// goalShare is the part of the concurrent rows that a worker waits for. Clients that wait for
+	// goalShare is the part of the concurrent requests that a worker waits for. Clients that wait for
 	// their responses send no more, so a wait for all of them would usually run out.
 	goalShare = .75
 )
 
-// pacer decides how long a worker waits for more rows before it starts the next call.
+// pacer decides how long a worker waits for more requests before it starts the next call.
 //
 // A transaction costs PostgreSQL as much as a dozen rows. The more nodes share a load, the fewer rows
 // arrive at each during one transaction, so without waiting every additional node would make each
-// message more expensive. A pacer waits only while many rows are in progress at once. A row
-// that arrives between two calls, while nothing is queued, never waits.
+// message more expensive. A pacer waits only while many requests are in progress at once. It does
+// not count their rows, because an actor has only one request at a time. A request that arrives
+// between two calls, while nothing is queued, never waits.
 type pacer struct {
-	peak float64   // the most rows that were in progress during a recent call; decays with each call
+	peak float64   // the most requests that were in progress during a recent call; decays with each call
 	last time.Time // when the last call ended
 }
 
-// observe records the end of a call. rows counts those of the call and those that are queued.
-func (p *pacer) observe(rows int) {
+// observe records the end of a call. requests counts those of the call and those that are queued.
+func (p *pacer) observe(requests int) {
 	now := time.Now()
 	if now.Sub(p.last) > 2*maxPace {
 		p.peak = 0
 	}
-	p.peak, p.last = max(float64(min(rows, 2*fullBatch)), p.peak*.99), now
+	p.peak, p.last = max(float64(min(requests, 2*fullBatch)), p.peak*.99), now
 }
 
-// goal returns the number of rows to wait for, or 0 if the worker must not wait.
+// goal returns the number of requests to wait for, or 0 if the worker must not wait.
 func (p *pacer) goal(queued int) int {
-	rows := min(int(p.peak*goalShare), fullBatch)
-	if queued == 0 || queued >= rows || rows < minGoal {
+	goal := min(int(p.peak*goalShare), fullBatch)
+	if queued == 0 || queued >= goal || goal < minGoal {
 		return 0
 	}
-	return rows
+	return goal
 }
 
-// timedOut records that a wait has yielded only queued rows, and moves the goal halfway there.
+// timedOut records that a wait has yielded only queued requests, and moves the goal halfway there.
 func (p *pacer) timedOut(queued int) {
 	p.peak = min(p.peak, (p.peak+float64(queued)/goalShare)/2)
 }

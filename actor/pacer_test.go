@@ -71,6 +71,28 @@ func TestBusyNodeWaitsForLargerBatches(t *testing.T) {
 	})
 }
 
+// An actor submits its next batch only after the last one, so waiting for more would be in vain.
+func TestBusyConversationsAreNotPaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newPacedLoad(t, &pacer{})
+		l.measure = func(struct{}) (int, int) { return fullBatch / 2, 0 }
+		var wg sync.WaitGroup
+		for range 2 {
+			wg.Go(func() {
+				for range 100 {
+					l.send()
+					ctxwait.Sleep(t.Context(), callTime/2)
+				}
+			})
+			ctxwait.Sleep(t.Context(), callTime/4)
+		}
+		wg.Wait()
+		if l.slowest > 2*callTime {
+			t.Errorf("the slowest request took %v, want at most two calls", l.slowest)
+		}
+	})
+}
+
 func TestLightLoadIsNotPaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newPacedLoad(t, &pacer{})
