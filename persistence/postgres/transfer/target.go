@@ -42,7 +42,7 @@ func (r *run) transaction(ctx context.Context, f func(pgx.Tx) error) error {
 
 // attempt is the record of an earlier transfer.
 type attempt struct {
-	source   string // its fingerprint
+	source   string // its fingerprint, or "" until it has been read
 	finished bool
 }
 
@@ -107,9 +107,10 @@ CREATE TABLE catbird_transfer (
 	started_at  timestamptz NOT NULL DEFAULT now(),
 	finished_at timestamptz
 );
+INSERT INTO catbird_transfer (source) VALUES ('');
 ALTER TABLE catbird_goose_version RENAME version_id TO hidden_by_catbird_transfer`
 
-// begin migrates the target and reserves it for the source.
+// begin migrates the target and closes it to nodes.
 func (r *run) begin(ctx context.Context) error {
 	if err := r.migrateTarget(ctx); err != nil {
 		return err
@@ -122,10 +123,18 @@ func (r *run) begin(ctx context.Context) error {
 		if err := requireEmpty(ctx, tx, tableNames()); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, beginSQL); err != nil {
-			return err
+		_, err := tx.Exec(ctx, beginSQL)
+		return err
+	})
+}
+
+// recordSource reserves the target for the source, unless another transfer has been faster.
+func (r *run) recordSource(ctx context.Context) error {
+	return r.transaction(ctx, func(tx pgx.Tx) error {
+		tag, err := tx.Exec(ctx, `UPDATE catbird_transfer SET source = @source WHERE source IN ('', @source)`, pgx.NamedArgs{"source": fingerprint(r.sums)})
+		if err == nil && tag.RowsAffected() == 0 {
+			return fmt.Errorf("%w: %s", ErrSourceChanged, useNewDatabase)
 		}
-		_, err := tx.Exec(ctx, `INSERT INTO catbird_transfer (source) VALUES (@source)`, pgx.NamedArgs{"source": fingerprint(r.sums)})
 		return err
 	})
 }

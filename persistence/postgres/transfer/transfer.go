@@ -92,12 +92,18 @@ func (r *run) transfer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if earlier == nil { // before reading, which takes long enough for a node to start
+		if err := r.begin(ctx); err != nil {
+			return err
+		}
+		earlier = &attempt{}
+	}
 	if err := r.eachTable(ctx, Reading, r.readTable); err != nil {
 		return err
 	}
 	switch {
-	case earlier == nil:
-		if err := r.begin(ctx); err != nil {
+	case earlier.source == "":
+		if err := r.recordSource(ctx); err != nil {
 			return err
 		}
 	case earlier.source != fingerprint(r.sums):

@@ -106,6 +106,9 @@ func TestResume(t *testing.T) {
 	check(t, err)
 
 	interrupt(t, cfg, Reading, 100)
+	if prepareNode(t, cfg) == nil {
+		t.Error("nodes accept the target of a transfer that was interrupted while reading")
+	}
 	copied := interrupt(t, cfg, Copying, 200).Copied
 	if copied != 201 || prepareNode(t, cfg) == nil {
 		t.Errorf("copied %d rows, want 201 and a target that nodes refuse", copied)
