@@ -69,9 +69,7 @@ func (s *Store) setUp(ctx context.Context, conn *pgx.Conn, values settings) erro
 	defer cancel()
 	var err error
 	if !s.poolerChecked.Load() {
-		if err = checkPooler(ctx, conn); err == nil {
-			s.poolerChecked.Store(true)
-		}
+		err = s.adaptToPooler(ctx, conn)
 	}
 	if err == nil {
 		err = values.apply(ctx, conn)
@@ -80,8 +78,33 @@ func (s *Store) setUp(ctx context.Context, conn *pgx.Conn, values settings) erro
 		// The caller has usually stopped waiting and does not receive the error.
 		s.log.WarnContext(ctx, "a new database connection does not respond: if there is a pooler, raise its pool size (PgBouncer: default_pool_size)",
 			"waited", s.cfg.ConnectTimeout)
+		s.rejections.Record(rejectedPooler, err)
+		s.main.p.Reset() // its idle connections may be what the other pools are waiting for
 	}
 	return err
+}
+
+// Behind a pooler, the default pools have these sizes, so that three nodes fit into the 20
+// connections that PgBouncer allows by default.
+const pooledJournal, pooledMain = 2, 3
+
+// adaptToPooler checks the pooler, if there is one, and limits the default pools.
+func (s *Store) adaptToPooler(ctx context.Context, conn *pgx.Conn) error {
+	own, err := backendPID(ctx, conn)
+	if err != nil {
+		return err
+	}
+	if own != conn.PgConn().PID() { // a pooler announces a PID that it has made up
+		if err = checkPooler(ctx, conn, own); err != nil {
+			return err
+		}
+		if s.cfg.MaxConnections == defaultConnections {
+			s.journal.limit(pooledJournal)
+			s.main.limit(pooledMain)
+		}
+	}
+	s.poolerChecked.Store(true)
+	return nil
 }
 
 var errSharedConnections = &SetupError{
@@ -93,16 +116,12 @@ var errSharedConnections = &SetupError{
 // pooler out. The others allow for traffic that takes a process away between two statements.
 const poolerRounds = 10
 
-// checkPooler returns errSharedConnections unless conn has a server process of its own. Settings,
+// checkPooler returns errSharedConnections unless conn keeps its server process, own. Settings,
 // prepared statements and advisory locks all belong to that process.
 //
 // A pooler that shares processes either reuses the one that became free last, and gives the process
 // of conn to a second connection, or takes turns, and gives conn another process.
-func checkPooler(ctx context.Context, conn *pgx.Conn) (err error) {
-	own, err := backendPID(ctx, conn)
-	if err != nil || own == conn.PgConn().PID() { // a pooler announces a PID that it has made up
-		return err
-	}
+func checkPooler(ctx context.Context, conn *pgx.Conn, own uint32) (err error) {
 	other, err := pgx.ConnectConfig(ctx, conn.Config())
 	if err != nil {
 		return err

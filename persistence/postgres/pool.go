@@ -22,6 +22,8 @@ type pool struct {
 	// views are the statements that create temporary views. They run on each connection before its
 	// first use.
 	views atomic.Pointer[[]string]
+	// slots, once set, has one element for each connection in use, and limits their number.
+	slots atomic.Pointer[chan struct{}]
 }
 
 func (s *Store) newPool(size int, b *breaker) (*pool, error) {
@@ -65,10 +67,14 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	if s := p.p.Stat(); s.IdleConns() == 0 && s.TotalConns() == s.MaxConns() {
 		p.waits.Add(1)
 	}
+	if err := p.takeSlot(ctx); err != nil {
+		return nil, fmt.Errorf("%w: no connection: %w", persistence.ErrUnavailable, err)
+	}
 	conn, err := p.p.Acquire(ctx)
 	if err == nil {
 		return conn, nil
 	}
+	p.freeSlot()
 	// The failure does not count if all connections are in use, or if the caller did not
 	// wait long enough.
 	waitedLongEnough := parent.Err() == nil || time.Since(start) > breakerPause
@@ -86,6 +92,46 @@ func (p *pool) release(conn *pgxpool.Conn, err error) {
 		p.breaker.succeeded()
 	}
 	conn.Release()
+	p.freeSlot()
+}
+
+// limit lowers the number of connections that can be in use. pgxpool cannot change its size.
+func (p *pool) limit(n int) {
+	slots := make(chan struct{}, n)
+	p.slots.CompareAndSwap(nil, &slots)
+}
+
+// size returns the number of connections that can be in use.
+func (p *pool) size() int {
+	if slots := p.slots.Load(); slots != nil {
+		return cap(*slots)
+	}
+	return int(p.p.Stat().MaxConns())
+}
+
+func (p *pool) takeSlot(ctx context.Context) error {
+	slots := p.slots.Load()
+	if slots == nil {
+		return nil
+	}
+	if len(*slots) == cap(*slots) {
+		p.waits.Add(1)
+	}
+	select {
+	case *slots <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (p *pool) freeSlot() {
+	if slots := p.slots.Load(); slots != nil {
+		select {
+		case <-*slots:
+		default: // the connection was acquired before the limit was set
+		}
+	}
 }
 
 // breaker is a circuit breaker. After a few failures in a row it allows only one call

@@ -144,6 +144,50 @@ func TestPgBouncerRefusesTheLogin(t *testing.T) {
 }
 
 // A pooler without a free connection makes new clients wait, by default for two minutes.
+// Each store has more callers than its default pools have connections.
+func TestThreeStoresShareTheDefaultPoolOfPgBouncer(t *testing.T) {
+	pooled := servers.PgBouncer(t, servers.Postgres(t))
+	var callers sync.WaitGroup
+	defer callers.Wait()
+	defaults := func(c *Config) { c.MaxConnections, c.AcquireTimeout = defaultConnections, 20*time.Second }
+	for _, s := range []*Store{prepare(t, pooled, defaults), prepare(t, pooled, defaults), prepare(t, pooled, defaults)} {
+		for _, p := range s.pools() {
+			for range defaultConnections {
+				callers.Go(func() {
+					conn, err := p.acquire(t.Context())
+					if err == nil {
+						_, err = conn.Exec(t.Context(), "SELECT pg_sleep(0.005)")
+						p.release(conn, err)
+					}
+					if err != nil {
+						t.Error(err)
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestFullPoolOfPgBouncerIsReported(t *testing.T) {
+	pooled := servers.PgBouncer(t, servers.Postgres(t), "default_pool_size = 5")
+	s := openStore(t, pooled, func(c *Config) {
+		c.MaxConnections, c.ConnectTimeout, c.AcquireTimeout = 10, time.Second, 10*time.Second
+	})
+	if err := s.Prepare(timeout(t)); err != nil {
+		t.Fatal(err)
+	}
+	for range 6 {
+		if conn, err := s.main.acquire(t.Context()); err == nil {
+			defer s.main.release(conn, nil)
+		} else {
+			break
+		}
+	}
+	if problems := s.Rejections().Problems(); len(problems) != 1 || !strings.Contains(problems[0], "default_pool_size") {
+		t.Errorf("problems: %q", problems)
+	}
+}
+
 func TestPgBouncerWithAFullPool(t *testing.T) {
 	pooled := servers.PgBouncer(t, servers.Postgres(t), "default_pool_size = 1")
 	run(t, connect(t, pooled), "SELECT 1")

@@ -19,7 +19,9 @@ var (
 	rejectedDiskFull  = rejection.Cause{Name: "disk_full", Problem: "the disk of PostgreSQL is full: free or add space"}
 	rejectedResources = rejection.Cause{Name: "resources", Problem: "PostgreSQL is out of memory or connections: raise the limit that the log names"}
 	rejectedSchema    = rejection.Cause{Name: "schema", Problem: "a table, column or function is missing in PostgreSQL: restore the one that the log names"}
-	rejectedStorage   = rejection.Cause{Name: "storage", Problem: "PostgreSQL cannot read or write its files: see its log"}
+	rejectedPooler    = rejection.Cause{Name: "pooler", Problem: "new connections to PostgreSQL do not respond: " +
+		"raise the pooler's pool size (PgBouncer: default_pool_size), or lower DATABASE_MAX_CONNECTIONS"}
+	rejectedStorage = rejection.Cause{Name: "storage", Problem: "PostgreSQL cannot read or write its files: see its log"}
 )
 
 // rejectionCauses has the SQLSTATEs that need an operator. Conflicts and timeouts pass by themselves.
@@ -41,7 +43,7 @@ func (s *Store) Rejections() *rejection.Tracker { return s.rejections }
 func (s *Store) traceRejections() {
 	s.rejections = rejection.NewTracker(prometheus.CounterOpts{
 		Name: "db_rejections_total", Help: "Statements and connections that PostgreSQL rejected for a reason that needs an operator, by cause.",
-	}, s.log, slices.Collect(maps.Values(rejectionCauses))...)
+	}, s.log, append(slices.Collect(maps.Values(rejectionCauses)), rejectedPooler)...)
 	s.base.ConnConfig.Tracer = rejectionTracer{s}
 }
 

@@ -95,7 +95,7 @@ func (s *Store) Stats() persistence.PoolStats {
 		st := p.p.Stat()
 		out.Active += int(st.AcquiredConns())
 		out.Idle += int(st.IdleConns())
-		out.Max += int(st.MaxConns())
+		out.Max += p.size()
 	}
 	return out
 }
