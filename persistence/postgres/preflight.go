@@ -31,6 +31,9 @@ func checkBeforeMigration(ctx context.Context, db *sql.DB) error {
 		return err
 	}
 	for _, table := range slices.Sorted(maps.Keys(legacyColumns)) {
+		if err := checkNoType(ctx, db, table); err != nil {
+			return err
+		}
 		if err := checkLegacyTable(ctx, db, table); err != nil {
 			return err
 		}
@@ -91,10 +94,30 @@ func checkLegacyTable(ctx context.Context, db *sql.DB, table string) error {
 	case missing != "":
 		return &SetupError{
 			Cause: fmt.Sprintf("table %s belongs to another application (it lacks %s)", name, missing),
-			Cure:  "give Catbird a database or a schema of its own",
+			Cure:  cureForeign,
 		}
 	}
 	return nil
+}
+
+// foreignTypeSQL returns the qualified name of a type in the current schema, unless it is the row
+// type of a table or a view.
+const foreignTypeSQL = `
+SELECT format('%I.%I', n.nspname, t.typname)
+FROM pg_type t JOIN pg_namespace n ON n.oid = t.typnamespace LEFT JOIN pg_class c ON c.oid = t.typrelid
+WHERE n.nspname = current_schema() AND t.typname = @table AND (c.oid IS NULL OR c.relkind = 'c')`
+
+// checkNoType returns a SetupError if a type has the name of a table, which then cannot be created.
+func checkNoType(ctx context.Context, db *sql.DB, table string) error {
+	var name string
+	err := db.QueryRowContext(ctx, foreignTypeSQL, pgx.NamedArgs{"table": table}).Scan(&name)
+	switch {
+	case errors.Is(err, sql.ErrNoRows):
+		return nil
+	case err != nil:
+		return fmt.Errorf("inspect %s: %w", table, err)
+	}
+	return &SetupError{Cause: fmt.Sprintf("type %s belongs to another application, and Catbird needs its name for a table", name), Cure: cureForeign}
 }
 
 // missingPrivilegesSQL returns the role, and those of the store's tables and sequences on which it

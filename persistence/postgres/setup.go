@@ -3,6 +3,7 @@ package postgres
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -23,6 +24,8 @@ const (
 	cureDatabase  = "correct the name of the database, or create it (createdb) and add it to the pooler if there is one"
 	curePrivilege = "connect as the owner of the database and of its tables, or grant this privilege to the role"
 	cureParameter = "remove this parameter from the connection string, and use ALTER ROLE ... SET if you need it"
+	cureTLS       = "turn TLS on in PostgreSQL or the pooler, or set sslmode=disable if you trust the network"
+	cureForeign   = "give Catbird a database or a schema of its own"
 )
 
 // asSetupError returns a SetupError if err shows that the set-up is wrong, and otherwise err.
@@ -31,16 +34,29 @@ func asSetupError(err error) error {
 	if errors.As(err, &setup) {
 		return setup
 	}
+	connect, connecting := errors.AsType[*pgconn.ConnectError](err)
+	if connecting && lacksRequiredTLS(connect) {
+		return &SetupError{Cause: "the connection string requires TLS, and the server does not offer it", Cure: cureTLS}
+	}
 	var pg *pgconn.PgError
 	if !errors.As(err, &pg) {
 		return err
 	}
-	var connect *pgconn.ConnectError
-	cure := cureFor(pg, errors.As(err, &connect))
+	cure := cureFor(pg, connecting)
 	if cure == "" {
 		return err
 	}
 	return &SetupError{Cause: fmt.Sprintf("%s (SQLSTATE %s)", strings.Join(strings.Fields(pg.Message), " "), pg.Code), Cure: cure}
+}
+
+// lacksRequiredTLS reports whether every host has refused TLS, and sslmode allows nothing else.
+func lacksRequiredTLS(err *pgconn.ConnectError) bool {
+	others := err.Config.Fallbacks
+	if slices.ContainsFunc(others, func(f *pgconn.FallbackConfig) bool { return f.TLSConfig == nil }) {
+		return false
+	}
+	// pgx has no type for this error.
+	return err.Config.TLSConfig != nil && strings.Count(err.Error(), "server refused TLS connection") > len(others)
 }
 
 // cureFor returns what an operator can do about an error of the server, or "" if the error may go

@@ -158,6 +158,29 @@ func TestForeignTablesAreNotTouched(t *testing.T) {
 	}
 }
 
+func TestForeignTypes(t *testing.T) {
+	url := servers.Postgres(t)
+	conn := connect(t, url)
+	for _, definition := range []string{"TYPE messages AS ENUM ('a')", "DOMAIN messages AS text", "TYPE messages AS (id int)"} {
+		run(t, conn, "CREATE "+definition)
+		wantSetupError(t, openStore(t, url).Prepare(timeout(t)), "type public.messages belongs to another application", "schema of its own")
+		if n := value[int](t, conn, "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'"); n != 0 {
+			t.Fatalf("%s: %d tables were created, want none", definition, n)
+		}
+		run(t, conn, "DROP TYPE messages")
+	}
+}
+
+func TestServerWithoutTLS(t *testing.T) {
+	url := servers.Postgres(t)
+	withMode := func(mode string) string { return strings.Replace(url, "sslmode=disable", "sslmode="+mode, 1) }
+	s := openStore(t, withMode("require"))
+	wantSetupError(t, s.Prepare(timeout(t)), "requires TLS", "sslmode=disable")
+	wantSetupError(t, s.PrepareReadOnly(timeout(t)), "requires TLS", "sslmode=disable")
+	// The refusal is not the cause if the connection may do without TLS.
+	wantSetupError(t, openStore(t, withMode("prefer")+"&dbname=unknown").Prepare(timeout(t)), "unknown", "createdb")
+}
+
 func TestKeywordConnectionString(t *testing.T) {
 	c, err := pgx.ParseConfig(servers.Postgres(t))
 	if err != nil {
