@@ -80,6 +80,12 @@ var (
 		Cause:  rejection.Cause{Name: "sentinel", Problem: "the Sentinels monitor no master of this name: correct it in REDIS_URL"},
 		outage: true,
 	}
+	// A proxy in front of a Redis that is still starting looks the same.
+	causeHandshake = cause{
+		Cause: rejection.Cause{Name: "handshake", Problem: "the server accepts connections but does not respond as Redis: " +
+			"check the port and the scheme in REDIS_URL (rediss:// with TLS, redis:// without), and the server's certificate"},
+		outage: true,
+	}
 	causeEviction = cause{
 		Cause: rejection.Cause{Name: "eviction", Problem: "Redis evicts keys, so used tokens can be used again: " +
 			"raise maxmemory, and set maxmemory-policy to noeviction"},
@@ -88,7 +94,7 @@ var (
 )
 
 func allCauses() (all []rejection.Cause) {
-	for _, c := range slices.Concat(causes, []cause{causeSentinelLogin, causeUnknownMaster, causeEviction, causeOther}) {
+	for _, c := range slices.Concat(causes, []cause{causeSentinelLogin, causeUnknownMaster, causeHandshake, causeEviction, causeOther}) {
 		all = append(all, c.Cause)
 	}
 	return all

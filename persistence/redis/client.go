@@ -80,6 +80,7 @@ type Client struct {
 	metrics    *clientMetrics
 	label      string
 	rejections *rejection.Tracker
+	handshakes handshakes
 
 	down   atomic.Bool
 	ctx    context.Context // of the background work
@@ -106,6 +107,7 @@ func New(cfg Config) (*Client, error) {
 	disableLibraryLog()
 	setLimits(o, r.timeout)
 	o.Dialer = cfg.dial
+	r.handshakes.watch(o)
 	r.client = redis.NewUniversalClient(o)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if r.label != "" {
@@ -193,6 +195,9 @@ func (r *Client) try(ctx context.Context, op string, f func(context.Context, red
 		return fmt.Errorf("redis %s: %w", op, err)
 	}
 	r.recordFailure(err)
+	if _, rejected := causeOf(err); !rejected && !r.Up() && r.handshakes.neverComplete() {
+		r.rejections.Record(causeHandshake.Cause, fmt.Errorf("redis %s: %w", op, err))
+	}
 	return fmt.Errorf("redis %s: %w: %w", op, ErrUnavailable, err)
 }
 
@@ -217,6 +222,7 @@ func (r *Client) recordError(op string, err error) {
 }
 
 func (r *Client) recordResponse() {
+	r.handshakes.responded.Store(true)
 	r.mu.Lock()
 	r.failures = 0
 	recovered := r.down.Swap(false)
