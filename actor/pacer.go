@@ -11,7 +11,7 @@ const (
 	maxPace = 40 * time.Millisecond
 	// goalShare is the part of the concurrent requests that a worker waits for. Clients that wait for
 	// their responses send no more, so a wait for all of them would usually run out.
-	goalShare = .75
+	goalShare = .8
 )
 
 // pacer decides how long a worker waits for more requests before it starts the next call.
