@@ -21,6 +21,14 @@ function step<T>(result: T): T {
   return result
 }
 
+// An update is stored by its last write. The scenarios of these operations start from a stored change.
+let counting = !['remove', 'leave', 'replace'].includes(job.operation)
+
+function afterWrite(key: string): void {
+  counting ||= !key.startsWith('part/')
+  if (counting) step(undefined)
+}
+
 const store = await fileStore(job.directory).open()
 const me: Catbird = await Catbird.open({
   service: job.service,
@@ -28,7 +36,7 @@ const me: Catbird = await Catbird.open({
   deviceId: 'laptop',
   token: () => new DevServer(job.service).token(job.did),
   identity: { verify: async () => true },
-  store: { open: async () => ({ ...store, set: (key, value) => store.set(key, value).then(step) }) },
+  store: { open: async () => ({ ...store, set: (key, value) => store.set(key, value).then(() => afterWrite(key)) }) },
   fetch: (url, init) =>
     init?.body && !String(url).endsWith('createSession') ? fetch(url, init).then(step) : fetch(url, init),
 })
