@@ -17,6 +17,7 @@ var layers = []string{
 	"events/...",
 	"persistence/...",
 	"conversation",
+	"mls/...",
 }
 
 // ban forbids imports from lower layers. Patterns match import paths, which have no prefix for
@@ -34,6 +35,7 @@ var (
 
 var bans = []ban{
 	{"conversation", slices.Concat(httpPackages, []string{"log/slog", "context", "os", "net"}), "the domain is pure: no I/O and no waiting"},
+	{"mls/...", slices.Concat(httpPackages, []string{"log/slog", "context", "os", "net"}), "validation is pure: no I/O and no waiting"},
 	{"persistence/...", httpPackages, "a store does not depend on how a request arrived"},
 	{"actor", slices.Concat(sqlPackages, httpPackages), "an actor uses any store through its interface"},
 	{"events", slices.Concat(sqlPackages, httpPackages), "events do not depend on how they are delivered or what stores them"},
@@ -55,6 +57,7 @@ var restrictedImports = []struct {
 }{
 	{"test/...", []string{"test/..."}, "binaries that users run contain no test tooling"},
 	{"persistence/storetest", nil, "the conformance suite is for tests only"},
+	{"mls/mlstest", []string{"test/...", "persistence/storetest"}, "groups without secrets are for tests only"},
 	{"internal/workload/...", []string{"cmd/catbirdctl", "test/...", "persistence/storetest"}, "nodes contain no simulated clients"},
 	{"server", []string{"cmd/...", "test/..."}, "only binaries build whole nodes"},
 	{"github.com/jackc/pgx/...", []string{"persistence/postgres/...", "test/..."}, "PostgreSQL is used in one place"},
@@ -121,6 +124,20 @@ func TestDomainImportsOnlyTheStandardLibrary(t *testing.T) {
 		for _, p := range f.imports(t) {
 			if first, _, _ := strings.Cut(p, "/"); first == module || strings.Contains(first, ".") {
 				t.Errorf("%s imports %s, which is not in the standard library", f.path, p)
+			}
+		}
+	}
+}
+
+// Package mls must remain usable outside Catbird.
+func TestMLSIsSelfContained(t *testing.T) {
+	for _, f := range sourceFiles(t) {
+		if f.dir != "mls" || f.test {
+			continue
+		}
+		for _, p := range f.imports(t) {
+			if first, _, _ := strings.Cut(p, "/"); p != "golang.org/x/crypto/cryptobyte" && (first == module || strings.Contains(first, ".")) {
+				t.Errorf("%s imports %s, which is neither cryptobyte nor in the standard library", f.path, p)
 			}
 		}
 	}
