@@ -63,16 +63,20 @@ test-long: cc lint model test-chart test-client-long test-simulation test-lexico
 
 # tools/npm.sh runs npm in clients/typescript, after installing what is missing.
 NPM := sh tools/npm.sh
-.PHONY: chat client test-client test-client-long test-simulation bench-client
+.PHONY: chat client test-client test-client-long test-simulation bench-client mlscheck
 
 client: ## Build the TypeScript client and the web chat
 	@$(NPM) run --silent build
+
+# The TypeScript tests and benchmarks use package mls through this program.
+mlscheck:
+	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/mlscheck ./test/mlscheck
 
 chat: client ## Run three nodes and an encrypted web chat on 127.0.0.1
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@exec $(BIN)/demo --chat=clients/typescript/build/chat --port=0 --internal-port=0
 
-test-client: client ## Test the TypeScript client against three nodes
+test-client: client mlscheck ## Test the TypeScript client against three nodes
 	@$(NPM) run --silent lint
 	go build $(GOTESTFLAGS) -o $(BIN)/demo-race ./test/demo
 	DEMO=$(abspath $(BIN))/demo-race $(NPM) test
@@ -85,7 +89,7 @@ test-simulation: client ## Check that clients lose no message under random fault
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@$(NPM) run --silent simulate
 
-bench-client: client ## Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation page": only those)
+bench-client: client mlscheck ## Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation page": only those)
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@NEED_CHROMIUM=1 $(NPM) run --silent bench
 	go run ./test/bench --base=21f0b9e list-pages

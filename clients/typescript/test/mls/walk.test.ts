@@ -5,14 +5,18 @@ import { pathToFileURL } from 'node:url'
 import { tsMls, type Engine } from '@catbird/client'
 import { EngineMember, type Member } from './member.js'
 import { createOpenMlsMember } from './openmls.js'
-import { engine, GROUP_ID, LONG, newSigner } from './support.js'
+import { createGroup, engine, GROUP_ID, LONG, newSigner } from './support.js'
+import { Validator } from './validator.js'
 import { Walk } from './walk.js'
 
 const OPERATIONS = ['add', 'welcome', 'external join', 'update', 'removal', 'blank root']
 
 /** Runs a walk, and checks that both kinds of members have done everything. */
 async function walk(t: TestContext, seed: number, steps: number, kind: string, create: () => Promise<Member>) {
-  const run = new Walk(seed, create)
+  // The server validates no group with a leaf of 21f0b9e, whose GroupInfo differs from RFC 9420.
+  const validator = kind === 'released' ? undefined : new Validator()
+  t.after(() => validator?.close())
+  const run = new Walk(seed, create, validator)
   await run.run(steps)
   t.diagnostic(
     [...run.counts]
@@ -32,6 +36,18 @@ async function releasedEngine(): Promise<Engine> {
 
 // With this seed, a short walk covers all operations.
 test('a short random walk with OpenMLS in the group', t => walk(t, 4, 25, 'openmls', createOpenMlsMember))
+
+test("the walk's validator refuses a commit with the GroupInfo of another commit", async t => {
+  const validator = new Validator()
+  t.after(() => {
+    validator.close()
+  })
+  const { groups, groupInfo } = await createGroup(2)
+  const [first, second] = [await groups[0].commit([], []), await groups[1].commit([], [])]
+  await validator.check({ groupInfo })
+  await assert.rejects(validator.check({ commit: first.message, groupInfo: second.groupInfo }), /another tree hash/)
+  assert.equal((await validator.check({ commit: first.message, groupInfo: first.groupInfo })).epoch, 2)
+})
 
 for (const seed of [1, 2, 3, 4, 5])
   test(`1,000 random steps with OpenMLS in the group, seed ${seed}`, { skip: !LONG }, t =>

@@ -3,12 +3,16 @@ import { ratchetTreeFromExtension } from 'ts-mls/groupInfo.js'
 import { toUtf8 } from '../../src/bytes.js'
 import { EngineMember, type Change, type Member } from './member.js'
 import { decodeAs, engine } from './support.js'
+import type { Validator } from './validator.js'
 
 const MAX_MEMBERS = 9
 
 const treeOf = (change: Change) => ratchetTreeFromExtension(decodeAs('mls_group_info', change.groupInfo).groupInfo)!
 
-/** Applies random changes to a group of current devices and others. After each, a message must reach everybody. */
+/**
+ * Applies random changes to a group of current devices and others. After each, a message must reach everybody.
+ * The validator must accept each commit, and each GroupInfo as the start of a group.
+ */
 export class Walk {
   /** How often each kind of member has done what, such as "add by current". */
   readonly counts = new Map<string, number>()
@@ -19,6 +23,7 @@ export class Walk {
   constructor(
     private seed: number,
     private readonly createOther: () => Promise<Member>,
+    private readonly validator?: Validator,
   ) {}
 
   async run(steps: number) {
@@ -27,6 +32,7 @@ export class Walk {
     await creator.createGroup()
     this.#members = [creator]
     this.#last = await creator.commit([], [])
+    await this.validator?.check({ groupInfo: this.#last.groupInfo })
     for (let step = 1; step <= steps; step++) {
       try {
         this.#doing = 'choosing a change'
@@ -103,6 +109,8 @@ export class Walk {
 
   async #deliver(by: Member, change: Change) {
     this.#last = change
+    await this.validator?.check({ commit: change.message, groupInfo: change.groupInfo })
+    await this.validator?.check({ groupInfo: change.groupInfo })
     for (const member of this.#members) if (member !== by) await member.process(change.message)
   }
 
