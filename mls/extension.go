@@ -61,16 +61,18 @@ func appendExtensions(b []byte, list []Extension) []byte {
 	return appendOpaque(b, content)
 }
 
-// requirements contains what the extensions of a group context demand of every leaf.
+// requirements contains what a group demands of every leaf (RFC 9420, section 11.1).
 type requirements struct {
+	suite                              Suite // 0 if neither a suite nor a version is required
 	extensions, proposals, credentials []uint16
 }
 
 // parseRequirements validates the extensions of a group context and returns their requirements.
-func parseRequirements(list []Extension) (required requirements, err error) {
+func parseRequirements(suite Suite, list []Extension) (required requirements, err error) {
+	required.suite = suite
 	if data, found := FindExtension(list, ExtensionRequiredCapabilities); found {
 		required, err = decode(data, func(r *reader) requirements {
-			return requirements{readCapabilityList(r), readCapabilityList(r), readCapabilityList(r)}
+			return requirements{suite, readCapabilityList(r), readCapabilityList(r), readCapabilityList(r)}
 		})
 		if err != nil {
 			return required, err
@@ -88,6 +90,9 @@ func parseRequirements(list []Extension) (required requirements, err error) {
 }
 
 func (q requirements) check(leaf *LeafNode) error {
+	if c := &leaf.Capabilities; q.suite != 0 && (!slices.Contains(c.Versions, protocolVersion) || !slices.Contains(c.Suites, uint16(q.suite))) {
+		return refuse(MissingCapability, "a leaf does not support MLS 1.0 with cipher suite %d", q.suite)
+	}
 	for _, t := range q.extensions {
 		if !leaf.Supports(t) {
 			return refuse(MissingCapability, "a leaf does not support extension %#04x", t)

@@ -71,7 +71,7 @@ func assembleGroup(c GroupContext, t *tree, confirmationTag []byte) (*Group, err
 	if g.context, err = decode(g.encodedContext, readContext); err != nil {
 		return nil, err
 	}
-	if g.required, err = parseRequirements(c.Extensions); err != nil {
+	if g.required, err = parseRequirements(c.Suite, c.Extensions); err != nil {
 		return nil, err
 	}
 	return g, nil

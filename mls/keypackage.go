@@ -56,10 +56,12 @@ func (k *KeyPackage) Verify(now time.Time) error {
 	case bytes.Equal(k.InitKey, k.Leaf.EncryptionKey):
 		return refuse(InvalidKeyPackage, "the init key equals the leaf's encryption key")
 	}
+	own := requirements{suite: k.Suite}
 	for _, e := range k.Extensions {
-		if !k.Leaf.Supports(e.Type) {
-			return refuse(MissingCapability, "the key package does not support its own extension %#04x", e.Type)
-		}
+		own.extensions = append(own.extensions, e.Type)
+	}
+	if err := own.check(k.Leaf); err != nil {
+		return err
 	}
 	if err := k.Leaf.Lifetime.check(now); err != nil {
 		return err

@@ -143,9 +143,6 @@ func (l *LeafNode) verify(suite Suite, groupID []byte, index uint32, invalid Rea
 	if err := own.check(l); err != nil {
 		return err
 	}
-	if !slices.Contains(l.Capabilities.Versions, protocolVersion) || !slices.Contains(l.Capabilities.Suites, uint16(suite)) {
-		return refuse(MissingCapability, "a leaf does not support MLS 1.0 with cipher suite %d", suite)
-	}
 	var position []byte
 	if l.Source != SourceKeyPackage {
 		position = binary.BigEndian.AppendUint32(appendOpaque(nil, groupID), index)

@@ -165,7 +165,7 @@ func (g *Group) checkProposal(p *Proposal, now time.Time) error {
 			return refuse(InvalidProposal, "the KEM output of ExternalInit is not valid for the cipher suite")
 		}
 	case ProposalGroupContextExtensions:
-		_, err := parseRequirements(p.Extensions)
+		_, err := parseRequirements(g.context.Suite, p.Extensions)
 		return err
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -116,9 +117,7 @@ func checkReport(t *testing.T, before, after *mls.Group, c *mls.Commit) {
 	if !maps.Equal(leaves, maps.Collect(after.Leaves())) || c.External != (c.SenderLeaf == nil) {
 		t.Fatalf("epoch %d: the report does not explain the new leaves", after.Epoch())
 	}
-	old, _ := mls.FindExtension(before.Context().Extensions, supported)
-	data, _ := mls.FindExtension(after.Context().Extensions, supported)
-	if c.ExtensionsChanged == bytes.Equal(old, data) {
+	if c.ExtensionsChanged == reflect.DeepEqual(before.Context().Extensions, after.Context().Extensions) {
 		t.Fatalf("epoch %d: ExtensionsChanged is %v", after.Epoch(), c.ExtensionsChanged)
 	}
 }
