@@ -8,6 +8,14 @@ import type { Trust } from './trust.js'
 
 const MAX_HELD_PER_DEVICE = 10_000
 const MAX_HOLD_MS = 30 * 86_400_000
+/** What one invitation can store in total. */
+const MAX_DORMANT = { senders: 1000, messages: 10_000, bytes: 64 << 20 }
+
+/** A hold is dormant if it began in an invitation that is not accepted yet. It causes no lookup, and does not expire. */
+type Kept = Hold & { dormant?: { bytes: number } }
+
+const count = (holds: Hold[]) => holds.reduce((sum, hold) => sum + hold.next - hold.first, 0)
+const patchFor = (holds: Kept[]): Patch => ({ holds, info: { held: count(holds.filter(hold => !hold.dormant)) } })
 
 type Verdict = 'trusted' | 'untrusted' | 'unverified'
 
@@ -30,11 +38,15 @@ export class Holds {
   /** Writes a held message, and returns the patch that the caller must store. */
   async add(sender: DeviceKey, message: Item): Promise<Patch> {
     const id = (await sha256(toUtf8(fingerprint(sender)))).slice(0, 16)
-    const hold = this.#find(sender) ?? { id, sender: publicPart(sender), first: 0, next: 0, since: Date.now() }
-    if (hold.next - hold.first >= MAX_HELD_PER_DEVICE)
+    const hold: Kept = this.#find(sender) ?? {
+      ...{ id, sender: publicPart(sender), first: 0, next: 0, since: Date.now() },
+      ...(!this.trust.mayLookUp && { dormant: { bytes: 0 } }),
+    }
+    if (count([hold]) >= MAX_HELD_PER_DEVICE || (hold.dormant && !this.#hasRoomFor(hold, message)))
       return { missing: [{ reason: 'unverified', fromSeq: message.seq, toSeq: message.seq }] }
     await this.context.records.set(this.#key(hold, hold.next), message)
-    return this.#replace({ ...hold, next: hold.next + 1 })
+    const dormant = hold.dormant && { bytes: hold.dormant.bytes + message.data.length }
+    return this.#replace({ ...hold, next: hold.next + 1, dormant })
   }
 
   /** Yields all held messages. */
@@ -46,11 +58,27 @@ export class Holds {
 
   /** Shows or drops the messages of devices whose lookup has finished, and starts the lookups that are due. */
   async review(): Promise<void> {
-    for (const hold of this.state.current.holds) {
+    if (this.trust.mayLookUp && this.#all.some(hold => hold.dormant)) {
+      const awake = this.#all.map(hold => (hold.dormant ? { ...hold, dormant: undefined, since: Date.now() } : hold))
+      await this.state.update(patchFor(awake))
+    }
+    for (const hold of this.#all) {
+      if (hold.dormant && !this.trust.has(hold.sender)) continue
       const verdict = this.trust.has(hold.sender) ? 'trusted' : this.#verdicts.get(hold.id)
       if (verdict === undefined) this.#lookUp(hold)
       else if (verdict !== 'waiting') await this.#release(hold, verdict)
     }
+  }
+
+  get #all(): Kept[] {
+    return this.state.current.holds
+  }
+
+  #hasRoomFor(hold: Hold, message: Item): boolean {
+    const dormant = this.#all.filter(other => other.dormant)
+    const bytes = dormant.reduce((sum, other) => sum + (other.dormant?.bytes ?? 0), message.data.length)
+    const hasPlace = dormant.includes(hold) || dormant.length < MAX_DORMANT.senders
+    return hasPlace && count(dormant) < MAX_DORMANT.messages && bytes <= MAX_DORMANT.bytes
   }
 
   #lookUp({ id, sender, since }: Hold): void {
@@ -90,9 +118,8 @@ export class Holds {
     this.#verdicts.delete(hold.id)
   }
 
-  #replace(hold: Hold): Patch {
-    const holds = [...this.state.current.holds.filter(h => h.id !== hold.id), hold].filter(h => h.first < h.next)
-    return { holds, info: { held: holds.reduce((sum, h) => sum + h.next - h.first, 0) } }
+  #replace(hold: Kept): Patch {
+    return patchFor([...this.#all.filter(h => h.id !== hold.id), hold].filter(h => h.first < h.next))
   }
 
   #find(sender: DeviceKey): Hold | undefined {

@@ -4,6 +4,7 @@ import type { Context } from './context.js'
 import type { DeviceKey } from './engine.js'
 import { CatbirdError } from './errors.js'
 import type { Identity, IdentityStore } from './identity.js'
+import { Verdicts } from './verdicts.js'
 
 export const IDENTITY_TIMEOUT_MS = 30_000
 /** How long a lookup may delay a conversation. */
@@ -31,6 +32,7 @@ interface Lookup {
 
 /** Calls Identity.verify for all conversations: once at a time for each key, and with backoff after a failure. */
 export class Lookups {
+  readonly verdicts: Verdicts
   readonly #lookups = new Map<string, Lookup>()
   readonly #store: IdentityStore
 
@@ -38,6 +40,7 @@ export class Lookups {
     private readonly identity: Identity,
     private readonly context: Pick<Context, 'lifetime' | 'records' | 'report'>,
   ) {
+    this.verdicts = new Verdicts(context.records)
     this.#store = {
       get: key => context.records.get(`identity/${key}`),
       set: (key, value) => context.records.set(`identity/${key}`, value),
@@ -74,12 +77,19 @@ export class Lookups {
     }
   }
 
+  /** Like ask, but stores the result for all conversations. */
+  async askAndRecord(device: DeviceKey): Promise<boolean> {
+    const verified = await this.ask(device)
+    await this.verdicts.record(device, verified)
+    return verified
+  }
+
   #lookUp(device: DeviceKey): Lookup {
     const key = fingerprint(device)
     const known = this.#lookups.get(key)
     if (known && performance.now() < known.retryAt) return known
     const lookup = {
-      result: this.ask(device),
+      result: this.askAndRecord(device),
       startedAt: performance.now(),
       failures: known?.failures ?? 0,
       retryAt: Infinity,

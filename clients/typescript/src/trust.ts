@@ -34,6 +34,12 @@ export class Trust {
     private readonly task: Task,
   ) {}
 
+  /** Whether the user has accepted the conversation, which sending also does. Lookups reveal the device to the inviter. */
+  get mayLookUp(): boolean {
+    const { info, outbox } = this.state.current
+    return info.accepted || outbox.some(change => change.kind === 'send')
+  }
+
   has(device: DeviceKey): boolean {
     return this.#keys.has(fingerprint(device))
   }
@@ -41,7 +47,10 @@ export class Trust {
   /** Reports whether the sender's key is genuine, or returns undefined if that cannot be found out quickly. */
   async checkSender(sender: DeviceKey): Promise<boolean | undefined> {
     if (this.has(sender)) return true
-    const trusted = await this.context.lookups.verifyPromptly(sender)
+    const { lookups } = this.context
+    const trusted = this.mayLookUp
+      ? await lookups.verifyPromptly(sender)
+      : (await lookups.verdicts.find(sender))?.verified || undefined
     if (trusted) await this.accept(sender)
     return trusted
   }
@@ -53,11 +62,12 @@ export class Trust {
 
   /** Starts to look up the new leaves of an epoch, while their keys are still published. */
   prefetch(peers: Leaf[]): void {
-    if (this.#round?.peers !== peers) this.#start(peers)
+    if (this.mayLookUp && this.#round?.peers !== peers) this.#start(peers)
   }
 
   /** Checks all peers. If that is slow, it returns undefined and wakes the task when it is done. */
   async checkPeers(peers: Leaf[]): Promise<Doubts | undefined> {
+    if (!this.mayLookUp) return { rejected: [], unknown: peers.filter(leaf => !this.has(leaf)) }
     const current = this.#round?.peers === peers && performance.now() < (this.#round.validUntil ?? Infinity)
     const round = (current && this.#round) || this.#start(peers)
     const patience = Math.max(0, round.startedAt + PATIENCE_MS - performance.now())
@@ -87,7 +97,7 @@ export class Trust {
     const doubts: Doubts = { rejected: [], unknown: [] }
     const queue = round.peers.filter(leaf => !this.has(leaf))
     const lookUp = async () => {
-      for (let leaf; this.#round === round && (leaf = queue.pop());) {
+      for (let leaf; this.#round === round && this.mayLookUp && (leaf = queue.pop());) {
         const trusted = await lookups.verify(leaf).catch(() => undefined)
         if (trusted) this.#keys.add(fingerprint(leaf))
         else doubts[trusted === false ? 'rejected' : 'unknown'].push(leaf)

@@ -2,6 +2,7 @@
 import './engine.test.js'
 import './conversation.test.js'
 import './identity.test.js'
+import './invitations.test.js'
 import './json.test.js'
 import './reference.test.js'
 import './owners.test.js'

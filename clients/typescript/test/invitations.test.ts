@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { assertTexts, gapsOf, open, reaches, shiftClock, texts, unreachable, until } from './support/clients.js'
+import { recordLookups } from './support/lookups.js'
+
+/** Bob was offline while Alice invited him to a plain conversation and wrote to him. */
+async function invited(t: TestContext) {
+  const { identity, lookups } = recordLookups()
+  const [alice, offline] = await Promise.all([open(t), open(t, { identity })])
+  await offline.close()
+  const aliceChat = await alice.create({ members: [offline.did] })
+  await aliceChat.send('hello')
+  const bob = await open(t, offline.options)
+  const bobChat = await reaches(bob, aliceChat.id, 'active')
+  return { alice, bob, aliceChat, bobChat, lookupsOfAlice: () => lookups.filter(key => key.did === alice.did) }
+}
+
+test('an invitation causes no lookup, and its messages do not keep a reader waiting after a removal', async t => {
+  const { bob, aliceChat, bobChat, lookupsOfAlice } = await invited(t)
+  await aliceChat.remove(bob.did)
+  await reaches(bob, bobChat.id, 'removed')
+  assert.deepEqual(await texts(bobChat), [])
+  assert.deepEqual(lookupsOfAlice(), [])
+})
+
+test('the messages of an old invitation appear after accept(), even if the first lookup fails', async t => {
+  const { alice, bob, bobChat } = await invited(t)
+  shiftClock(t, 31 * 86_400_000)
+  unreachable.add(alice.did)
+  await bobChat.accept()
+  await until(bob, 'change', () => bobChat.info.held === 1)
+  unreachable.delete(alice.did)
+  await assertTexts(bobChat, 'hello')
+  assert.deepEqual(gapsOf(bobChat), [])
+})
