@@ -1,6 +1,7 @@
 package mls_test
 
 import (
+	"fmt"
 	"runtime"
 	"testing"
 
@@ -52,6 +53,29 @@ func BenchmarkLoadGroup(b *testing.B) {
 	}
 	b.Run("new", run(mls.NewGroup))
 	b.Run("restore", run(mls.RestoreGroup))
+}
+
+// BenchmarkLimits measures the largest commit, which fills the tree, and the validation of that tree.
+func BenchmarkLimits(b *testing.B) {
+	g := buildGroup(1, mls.MaxLeaves-mls.MaxProposals, 1000)
+	var largest change
+	for i := range mls.MaxProposals {
+		largest.Add = append(largest.Add, newClient(1, fmt.Sprint("new ", i)).KeyPackage())
+	}
+	public, commit := publicGroup(b, g), g.Commit(g.Members()[1], largest)
+	info := parseInfo(b, commit.Next.GroupInfo(true))
+	b.Run("commit", func(b *testing.B) {
+		for b.Loop() {
+			_, _, err := public.ApplyCommit(commit.Message, nil, now)
+			wantReason(b, err, "")
+		}
+	})
+	b.Run("tree", func(b *testing.B) {
+		for b.Loop() {
+			_, err := mls.NewGroup(info, nil)
+			wantReason(b, err, "")
+		}
+	})
 }
 
 func TestSizeIsCloseToHeapUsage(t *testing.T) {
