@@ -1,0 +1,118 @@
+// Catbird clients share conversations with devices that follow only the documentation.
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync } from 'node:fs'
+import { describe, test, type TestContext } from 'node:test'
+import { repositoryIdentity, type Conversation } from '@catbird/client'
+import { cluster, joined, newDid, next, open, texts } from '../support/clients.js'
+import { Device, type Account } from './device/device.js'
+import type { Library } from './device/library.js'
+import { FIXED_LABEL, OpenMls } from './device/openmls.js'
+import { TsMls } from './device/tsmls.js'
+
+const records: Account['records'] = new Map()
+const uri = (...parts: unknown[]) => `at://${parts.join('/')}`
+
+/** Connects the Catbird clients to `records`, through a simulated PLC directory and PDS. */
+const identity = repositoryIdentity({
+  plcDirectory: 'https://plc.example',
+  putRecord: ({ repo, collection, rkey, record }) => Promise.resolve(records.set(uri(repo, collection, rkey), record)),
+  fetch: input => Promise.resolve(lookUp(new URL(new Request(input).url))),
+})
+
+function lookUp({ host, pathname, searchParams }: URL) {
+  const service = [{ id: '#atproto_pds', serviceEndpoint: 'https://pds.example' }]
+  if (host === 'plc.example') return Response.json({ id: pathname.slice(1), service })
+  const value = records.get(uri(...['repo', 'collection', 'rkey'].map(name => searchParams.get(name))))
+  return value ? Response.json({ value }) : Response.json({ error: 'RecordNotFound' }, { status: 400 })
+}
+
+const client = (t: TestContext, did = newDid()) => open(t, { did, identity })
+
+async function device<L extends Library>(
+  t: TestContext,
+  library: (id: string) => Promise<L>,
+  did = newDid(),
+  id = 'phone',
+) {
+  const account = { did, service: cluster.url, serviceToken: await cluster.token(did), records }
+  const registered = await Device.register(account, id, library)
+  t.after(() => registered.library.close?.())
+  return registered
+}
+
+/** Everybody sends a message, and all others must receive it. */
+async function talk(round: string, chats: [did: string, chat: Conversation][], devices: Device[]) {
+  const senders = [...chats, ...devices.map(d => [d.did, d] as const)]
+  for (const [i, [did, sender]] of senders.entries()) {
+    const text = `${round} ${String(i)}`
+    await sender.send(text)
+    for (const [, chat] of chats) assert.equal((await texts(chat, text)).at(-1), text)
+    for (const receiver of devices.filter(d => d !== sender)) {
+      await receiver.sync()
+      assert.equal(receiver.received.at(-1), `${did}: ${text}`)
+    }
+  }
+}
+
+const identities = async ({ library }: Device) => (await library.leaves()).map(leaf => leaf.identity).sort()
+
+test('the test devices import nothing from the client', () => {
+  const files = readdirSync('test/mls/device').map(name => `test/mls/device/${name}`)
+  for (const file of [...files, 'test/mls/corecrypto.ts'])
+    for (const [, path = ''] of readFileSync(file, 'utf8').matchAll(/from '(.*)'/g))
+      assert.match(path, /^(\.\/\w+\.js|\.\.\/corecrypto\.js|node:.*|ws|ts-mls.*|@wireapp\/.*)$/, file)
+})
+
+describe('a device on OpenMLS', () => {
+  test('is invited, changes the members, and adds a device by external commit', async t => {
+    const [alice, bob, carol] = await Promise.all([client(t), device(t, OpenMls.open), client(t)])
+    const chat = await alice.create({ members: [bob.did] })
+    await bob.accept(chat.id)
+    await talk('invited', [[alice.did, chat]], [bob])
+
+    await bob.updateKeys()
+    await chat.updateKeys()
+    await bob.add(carol.did)
+    const carolChat = await joined(carol, chat.id)
+    const tablet = await device(t, OpenMls.open, bob.did, 'tablet')
+    await tablet.joinExternally(chat.id)
+    await talk(
+      'joined',
+      [
+        [alice.did, chat],
+        [carol.did, carolChat],
+      ],
+      [bob, tablet],
+    )
+
+    await carolChat.leave()
+    await bob.send('removes the leaf of Carol')
+    assert.deepEqual(await identities(bob), [`${alice.did}#laptop`, `${bob.did}#phone`, `${bob.did}#tablet`].sort())
+    await talk('left', [[alice.did, chat]], [bob, tablet])
+    assert.deepEqual([alice.errors, carol.errors], [[], []])
+  })
+
+  test('creates a group, and removes a member', async t => {
+    const [alice, bob] = await Promise.all([device(t, OpenMls.open), device(t, OpenMls.open)])
+    await alice.create([bob.did])
+    await bob.accept(alice.convoId)
+    await talk('created', [], [alice, bob])
+    await alice.remove(bob.did)
+    assert.deepEqual(await identities(alice), [`${alice.did}#phone`])
+    // The groups of core-crypto require the credential type x509, which Catbird clients do not support.
+    await assert.rejects(alice.add((await client(t)).did), /Credentials are not acceptable/)
+  })
+})
+
+// core-crypto cannot derive the key of typing indicators, so it shows only that its exporter is the same function.
+test('a test device exchanges typing indicators, and has the same exporter as OpenMLS', async t => {
+  const [alice, bob, carol] = await Promise.all([client(t), device(t, TsMls.open), device(t, OpenMls.open)])
+  const chat = await alice.create({ members: [bob.did, carol.did] })
+  for (const invitee of [bob, carol]) await invitee.accept(chat.id)
+  await talk('invited', [[alice.did, chat]], [bob, carol])
+  assert.equal(await bob.receiveTyping(chat.typing.bind(chat)), alice.did)
+  const [[, typist]] = await Promise.all([next(alice, 'typing'), bob.sendTyping()])
+  assert.equal(typist, bob.did)
+  assert.deepEqual(await carol.library.exportKey(FIXED_LABEL), await bob.library.exportKey(FIXED_LABEL))
+  assert.equal(bob.library.roles, undefined, 'a conversation with a device that lacks 0xF0C1 stays plain')
+})
