@@ -55,6 +55,13 @@ async function create(cluster: Cluster, did: string, packages: Package[]) {
   return created
 }
 
+/** Registers this many devices, and returns their accounts. */
+export async function registerAccounts(cluster: Cluster, devices: number): Promise<string[]> {
+  const dids = Array.from({ length: Math.ceil(devices / DEVICES_PER_ACCOUNT) }, newDid)
+  for (let i = 0; i < devices; i++) await register(cluster, dids[i % dids.length]!, `device-${i}`)
+  return dids
+}
+
 /** A new account invites these accounts to a new conversation. */
 export async function invite(cluster: Cluster, dids: string[]): Promise<void> {
   const did = newDid()

@@ -1,6 +1,7 @@
 // Runs the benchmarks of the client: all of them, or those that FIGURES names.
 import { cpu, invitation, join, memory, stored } from './bench-cost.js'
 import { page } from './bench-page.js'
+import { validation } from './bench-validation.js'
 import { Cluster } from './support/cluster.js'
 
 // A child process starts with its parent's peak memory, so `memory` runs while this process is small.
@@ -10,6 +11,7 @@ const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   cpu,
   join,
   invitation,
+  validation,
   page,
 }
 const chosen = process.env.FIGURES?.match(/\S+/g) ?? Object.keys(figures)
