@@ -222,6 +222,10 @@ func (b *batch) appended(snap *snapshot, justLoaded bool, d decision, result per
 		}
 		d.outcomes[d.find(d.write.IDs[0])].err = refusal // such a change is stored alone
 		b.replyIfCurrent(snap, justLoaded, d)
+	case persistence.Refused:
+		b.a.snap.Store(snap)
+		d.outcomes[d.find(d.write.IDs[0])].err = d.write.Refusal // such a change is stored alone
+		b.replyIfCurrent(snap, justLoaded, d)
 	case persistence.Conflict, persistence.Repeated:
 		if result == persistence.Repeated {
 			b.a.snap.Store(snap)

@@ -33,8 +33,8 @@ func (d *decision) find(id string) int {
 
 // decideAll decides messages in order, each on the state after the previous one.
 // prior holds the results of earlier attempts, or is nil. decideAll stops when the
-// write is full. A change that uses key packages is written alone, because the
-// database can refuse it. If oneAtATime is true, every change is written alone.
+// write is full. A change that the database can refuse is written
+// alone. If oneAtATime is true, every change is written alone.
 func decideAll(policy conversation.Policy, snap *snapshot, convo string, messages []*message, prior []*conversation.PriorResult, oneAtATime bool) decision {
 	d := decision{
 		write:    conversation.NewWriteBatch(convo, snap.state, snap.fence),
@@ -58,7 +58,7 @@ func decideAll(policy conversation.Policy, snap *snapshot, convo string, message
 				o.err = err
 				break
 			}
-			alone := oneAtATime || len(change.KeyPackages) > 0
+			alone := oneAtATime || change.Refusable()
 			if alone && !d.write.Empty() {
 				return d
 			}

@@ -57,7 +57,7 @@ func newMetrics(reg prometheus.Registerer, r *Registry) *metrics {
 		errors: vec("actor_errors_total", "Errors in actors, by type.", "error_type",
 			"mailbox_full", "overloaded", "conflict", "append_failed", "database_unavailable", "outcome_unknown", "panic"),
 		claims:        vec("actor_claims_total", "Claims by outcome.", "outcome", "granted", "held", "not_found"),
-		appends:       vec("actor_appends_total", "Writes that the database answered, by outcome.", "outcome", "appended", "conflict", "repeated", "key_package_gone", "key_package_limit", "failed"),
+		appends:       vec("actor_appends_total", "Writes that the database answered, by outcome.", "outcome", "appended", "conflict", "repeated", "key_package_gone", "key_package_limit", "refused", "failed"),
 		batch:         sizes("actor_batch_size", "Changes in one write of an actor."),
 		writes:        sizes("journal_batch_units", "Writes of different actors in one database transaction."),
 		unreadUpdates: counter("actor_unread_folds_total", "Conversations whose unread counts were updated."),
@@ -108,6 +108,8 @@ func appendLabel(o persistence.AppendOutcome) string {
 		return "key_package_gone"
 	case persistence.KeyPackageLimit:
 		return "key_package_limit"
+	case persistence.Refused:
+		return "refused"
 	default:
 		return "failed"
 	}

@@ -186,6 +186,9 @@ func startEpoch(env Env, s State, r *Request, commit, groupInfo []byte) (Change,
 // record.
 func (c *Change) finish(env Env, r *Request, next State, op Op) {
 	c.KeyPackageUses = keyPackageUses(r.Caller, c.KeyPackages)
+	if op == OpCreate || op == OpAddMembers {
+		c.InvitationLimits = env.Policy.Invitations
+	}
 	c.Result = Result{ID: r.ID, Epoch: next.Epoch, Seq: next.Seq, At: env.Now}
 	if (r.Key != "" && !r.Keyed()) || c.Row == nil {
 		c.Record = &IdempotencyRecord{ID: r.ID, Caller: r.Caller, Endpoint: op, Key: r.Key, Digest: r.Digest, Result: c.Result}

@@ -48,6 +48,8 @@ type Policy struct {
 	AnyMemberRemoves bool
 	// Retention is how long application messages are kept. Zero means forever.
 	Retention time.Duration
+	// Invitations limits invitations. Nil means no limit.
+	Invitations *InvitationLimits
 }
 
 // RetentionCoversIdempotency reports whether messages are kept at least as long as idempotency

@@ -127,6 +127,8 @@ type Change struct {
 	Result      Result
 
 	KeyPackageUses []KeyPackageUse // KeyPackages, counted by account
+
+	InvitationLimits *InvitationLimits // nil unless the change adds members and the policy has limits
 }
 
 // ChangesEpochOrMembers reports whether the change affects the epoch or the members.

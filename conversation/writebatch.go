@@ -39,6 +39,11 @@ type WriteBatch struct {
 	// when it stores the batch.
 	Rev int64
 
+	// InvitationLimits are the limits that the store applies, or nil.
+	InvitationLimits *InvitationLimits
+	// Refusal is set by a store that refuses the batch.
+	Refusal *Error
+
 	At          time.Time // time of the newest change
 	LastMessage time.Time // time of the newest application message, if any
 
@@ -81,6 +86,7 @@ func (b *WriteBatch) Add(c Change, next State) {
 	b.Welcomes = append(b.Welcomes, c.Welcomes...)
 	b.KeyPackages = append(b.KeyPackages, c.KeyPackages...)
 	b.KeyPackageUses = append(b.KeyPackageUses, c.KeyPackageUses...)
+	b.InvitationLimits = cmp.Or(b.InvitationLimits, c.InvitationLimits)
 	if c.Record != nil {
 		b.Records = append(b.Records, *c.Record)
 	}

@@ -158,6 +158,60 @@ paths:
         - TooManyMembers
         - KeyPackageNotFound
         - KeyPackageLimit
+        - InvitationLimit
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
+  /xrpc/blue.catbird.mls.blockAccount:
+    post:
+      description: 'Blocks an account: it gets none of your key packages, and its invitations are hidden.'
+      operationId: blockAccount
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                did:
+                  maxLength: 512
+                  pattern: ^did:[!-~]+$
+                  type: string
+              required:
+                - did
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - TooManyBlocks
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -428,6 +482,7 @@ paths:
         - TooManyMembers
         - KeyPackageNotFound
         - KeyPackageLimit
+        - InvitationLimit
         - ConvoAlreadyExists
         - InvalidCipherSuite
         - InvalidCommit
@@ -555,6 +610,65 @@ paths:
         - Draining
         - MessageTooLarge
         - OutcomeUnknown
+  /xrpc/blue.catbird.mls.getBlocks:
+    get:
+      description: Lists the accounts that you have blocked.
+      operationId: getBlocks
+      parameters:
+        - in: query
+          name: limit
+          required: false
+          schema:
+            default: 50
+            format: int64
+            maximum: 100
+            minimum: 1
+            type: integer
+        - in: query
+          name: cursor
+          required: false
+          schema:
+            description: Continues after a page. The last page has none.
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  blocks:
+                    items:
+                      $ref: '#/components/schemas/blockView'
+                    type: array
+                  cursor:
+                    description: Continues after a page. The last page has none.
+                    type: string
+                required:
+                  - blocks
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
+        - InvalidCursor
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
   /xrpc/blue.catbird.mls.getCommits:
     get:
       description: Returns the commits that started these epochs, at most 500.
@@ -1914,6 +2028,58 @@ paths:
         - Overloaded
         - Unavailable
         - Draining
+  /xrpc/blue.catbird.mls.unblockAccount:
+    post:
+      description: Ends a block. The account's pending invitations appear again.
+      operationId: unblockAccount
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                did:
+                  maxLength: 512
+                  pattern: ^did:[!-~]+$
+                  type: string
+              required:
+                - did
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
   /xrpc/blue.catbird.mls.updateRead:
     post:
       description: Marks messages up to `seq` as read.
@@ -1995,6 +2161,7 @@ components:
                   - InvalidEpochRange
                   - InvalidKeyPackage
                   - InvalidRequest
+                  - TooManyBlocks
                   - TooManyDevices
                   - TooManyDids
                   - TooManyKeyPackages
@@ -2014,6 +2181,7 @@ components:
         - InvalidEpochRange: `fromEpoch` exceeds `toEpoch`.
         - InvalidKeyPackage: Empty or oversized key package.
         - InvalidRequest: The message names a missing or invalid field.
+        - TooManyBlocks: More than 10000 per account.
         - TooManyDevices: More than 10 per account.
         - TooManyDids: Too many DIDs in one request.
         - TooManyKeyPackages: More than 100 per device and cipher suite.
@@ -2225,6 +2393,7 @@ components:
             properties:
               error:
                 enum:
+                  - InvitationLimit
                   - KeyPackageLimit
                   - RateLimitExceeded
                 type: string
@@ -2235,6 +2404,7 @@ components:
               - message
             type: object
       description: |
+        - InvitationLimit: Too many recent invitations were not accepted.
         - KeyPackageLimit: You reached the daily limit for an account.
         - RateLimitExceeded: Too many requests.
       headers:
@@ -2275,6 +2445,17 @@ components:
           schema:
             type: string
   schemas:
+    blockView:
+      properties:
+        createdAt:
+          format: date-time
+          type: string
+        did:
+          type: string
+      required:
+        - did
+        - createdAt
+      type: object
     changeResult:
       properties:
         newEpoch:

@@ -19,6 +19,7 @@ type Store interface {
 	Writes
 	Reads
 	Devices
+	Blocks
 	AccessTokens
 	PushMarks
 	Operations

@@ -75,6 +75,9 @@ const (
 	KeyPackageLimit
 	// Failed means that the database rejected the batch unexpectedly.
 	Failed
+	// Refused means that the batch exceeds a limit of invitations, or that its successor is not
+	// free. The batch's Refusal has the error.
+	Refused
 )
 
 // RequestKey identifies a request by its ID and, unless Key is empty, by its idempotency key.
@@ -277,6 +280,7 @@ type GroupInfo struct {
 
 // KeyPackagesQuery requests key packages for the given DIDs. An empty CipherSuite means any.
 type KeyPackagesQuery struct {
+	Caller      string // finds no key packages of the accounts that have blocked it
 	DIDs        []string
 	CipherSuite string
 	MaxBytes    int

@@ -197,7 +197,7 @@ func (rt *Router) replaceConvo(r *request, in *replaceConvoInput) (replaceConvoO
 }
 
 // checkSuccessor checks that the caller has created successor, and that it is not linked to any
-// conversation other than convo.
+// conversation other than convo. The store checks the links again while it writes them.
 func (rt *Router) checkSuccessor(r *request, convo, successor string) error {
 	// As for every change, NotMember and ConvoReplaced come before other errors. A replacement
 	// is permanent, so the command itself returns ConvoReplaced.
@@ -215,7 +215,7 @@ func (rt *Router) checkSuccessor(r *request, convo, successor string) error {
 	case v.Creator != r.caller || inherited:
 		return conversation.NewError(conversation.NotAuthorized, "newConvoId: must be a conversation that the caller has created")
 	case v.ReplacedBy != "" || v.Replaces != "" && v.Replaces != convo:
-		return conversation.NewError(conversation.InvalidRequest, "newConvoId: was replaced itself, or replaces another conversation")
+		return conversation.ErrSuccessorTaken
 	}
 	return nil
 }

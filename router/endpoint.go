@@ -41,6 +41,9 @@ func endpoints() []endpoint {
 		query("getWelcomes", (*Router).getWelcomes),
 		procedure("acceptConvo", maxBodyDefault, (*Router).acceptConvo),
 		procedure("replaceConvo", maxBodyDefault, (*Router).replaceConvo),
+		procedure("blockAccount", maxBodyDefault, (*Router).blockAccount),
+		procedure("unblockAccount", maxBodyDefault, (*Router).unblockAccount),
+		query("getBlocks", (*Router).getBlocks),
 		procedure("sendEphemeral", maxBodyDefault, (*Router).sendEphemeral),
 		subscription("subscribeEvents", (*Router).subscribeEvents),
 	}

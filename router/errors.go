@@ -57,6 +57,9 @@ func (rt *Router) respondError(r *request, err error) {
 	if e.Code == conversation.KeyPackageLimit {
 		h.Set("Retry-After", seconds(conversation.KeyPackageWindow))
 	}
+	if e.Code == conversation.InvitationLimit {
+		h.Set("Retry-After", seconds(conversation.InvitationWindow))
+	}
 	switch status {
 	case http.StatusServiceUnavailable:
 		h.Set("Retry-After", seconds(retryAfter))

@@ -77,6 +77,9 @@ var errorTests = map[conversation.Code]errorTest{
 		},
 		call: postCall(bob, "publishKeyPackage", obj{"keyPackage": base64Of("one more"), "cipherSuite": suite}),
 	},
+	conversation.TooManyBlocks: {
+		configure: func(c *Config) { c.Store = fullBlocksStore{c.Store} }, call: postCall(alice, "blockAccount", obj{"did": bob}),
+	},
 	conversation.TooManyDevices: {call: func(e *env) response {
 		for _, device := range numberStrings(conversation.MaxDevices) {
 			e.publish(bob, device).want(e.t, "")
@@ -137,6 +140,12 @@ var errorTests = map[conversation.Code]errorTest{
 		}
 		return e.post(alice, "createConvo", obj{"groupId": group, "cipherSuite": suite, "initialMembers": []string{bob}, "keyPackageHashes": refs})
 	}},
+	conversation.InvitationLimit: {
+		configure: func(c *Config) {
+			c.Policy = conversation.Policy{MaxMembers: 2, Invitations: &conversation.InvitationLimits{}}
+		},
+		call: postCall(alice, "createConvo", obj{"groupId": group, "cipherSuite": suite, "initialMembers": []string{bob}}),
+	},
 	conversation.MailboxFull:         {configure: dispatcherError(conversation.NewError(conversation.MailboxFull, "x")), call: getEpochCall(alice, group)},
 	conversation.Overloaded:          {configure: dispatcherError(conversation.NewError(conversation.Overloaded, "x")), call: getEpochCall(alice, group)},
 	conversation.Unavailable:         {configure: dispatcherError(fmt.Errorf("read: %w", persistence.ErrUnavailable)), call: getEpochCall(alice, group)},
@@ -293,6 +302,10 @@ func TestInvalidInputErrorsNameTheField(t *testing.T) {
 		{"removeDevice", obj{}, "deviceId"},
 		{"removeDevice", obj{"deviceId": "é"}, "deviceId"},
 		{"addMembers", add("groupInfo", "AQ=="), "groupInfo"},
+		{"blockAccount", obj{"did": "bob"}, "did"},
+		{"blockAccount", obj{"did": alice + "#phone"}, "did"},
+		{"unblockAccount", obj{}, "did"},
+		{"getBlocks", []string{"limit", "101"}, "limit"},
 		{"acceptConvo", obj{"convoId": "a b"}, "convoId"},
 		{"replaceConvo", obj{"convoId": group, "newConvoId": "a b"}, "newConvoId"},
 		{"replaceConvo", obj{"convoId": group, "newConvoId": "aa", "idempotencyKey": long}, "idempotencyKey"},

@@ -164,7 +164,7 @@ func (rt *Router) getKeyPackages(r *request, in *getKeyPackagesInput) (getKeyPac
 		return getKeyPackagesOutput{}, err
 	}
 	found, err := rt.config.Store.FindKeyPackages(r.ctx, persistence.KeyPackagesQuery{
-		DIDs: dids, CipherSuite: in.CipherSuite, MaxBytes: conversation.MaxResponseBytes,
+		Caller: r.caller, DIDs: dids, CipherSuite: in.CipherSuite, MaxBytes: conversation.MaxResponseBytes,
 	})
 	if err != nil {
 		return getKeyPackagesOutput{}, err

@@ -36,6 +36,7 @@ type Dispatcher interface {
 // [persistence.Store] documents them.
 type Store interface {
 	persistence.Devices
+	persistence.Blocks
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 	Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error)
 	ResetUnread(ctx context.Context, convo, caller string, seq int64) error

@@ -34,8 +34,8 @@ type write struct {
 	overLimit      bool // it uses too many key packages of one account
 }
 
-// Append stores the batches whose conversations have not changed. Batches that use key
-// packages depend on other rows, so each of them gets its own transaction.
+// Append stores the batches whose conversations have not changed. Refusable
+// batches depend on other rows, so each of them gets its own transaction.
 func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	st, err := s.requirePrepared()
 	if err != nil {
@@ -44,7 +44,7 @@ func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) 
 	out := make([]persistence.AppendOutcome, len(batches))
 	var shared, separate []int
 	for i, wb := range batches {
-		if len(wb.KeyPackages) > 0 {
+		if wb.Refusable() {
 			separate = append(separate, i)
 		} else {
 			shared = append(shared, i)
@@ -62,6 +62,10 @@ func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) 
 	for n, i := range separate {
 		err := s.appendTransaction(ctx, st, batches, []int{i}, true, out)
 		if err == nil {
+			continue
+		}
+		if refusal := (*conversation.Error)(nil); errors.As(err, &refusal) {
+			out[i] = refusedOutcome(batches[i], refusal)
 			continue
 		}
 		if isUnavailable(err) {
@@ -189,6 +193,7 @@ func (st *statements) queueWrites(b *pgx.Batch, writes []*write) {
 	st.queueAppend(b, writes, dids, hashes, uses)
 	queuePeriods(b, writes)
 	st.queueMembers(b, writes)
+	queueChecks(b, writes)
 	st.queueWelcomes(b, writes)
 	queueRequests(b, writes)
 	if len(dids) > 0 {

@@ -128,6 +128,11 @@ func (c *cleanup) deleteWithoutLock() error {
 			[]any{pgx.NamedArgs{"seconds": conversation.MaxKeyPackageLife.Seconds(), "limit": c.batch}},
 			new(int64),
 		},
+		{
+			"delete records of invitations", deleteInvitationsSQL,
+			[]any{pgx.NamedArgs{"seconds": conversation.InvitationRecordLife.Seconds(), "limit": c.batch}},
+			new(int64),
+		},
 		{"delete uses of key packages", deleteKeyPackageUsesSQL, []any{conversation.KeyPackageWindow.Seconds(), c.batch}, new(int64)},
 		{
 			"delete welcomes", deleteWelcomesSQL,

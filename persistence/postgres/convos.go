@@ -104,8 +104,8 @@ func (r *viewRow) scan(rows pgx.Rows) (persistence.ConvoView, error) {
 func (sch schema) convoSQL() string {
 	return fill(`
 SELECT {view}, m.member_did IS NOT NULL
-FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = $2 AND m.left_at IS NULL
-WHERE c.id = $1`, "view", sch.viewSQL(true, "w.convo_id = $1 AND w.recipient_did = $2"))
+FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = $2 AND m.left_at IS NULL AND {visible}
+WHERE c.id = $1`, "visible", memberVisible("$2"), "view", sch.viewSQL(true, "w.convo_id = $1 AND w.recipient_did = $2"))
 }
 
 // Convo returns a conversation to an active member.
@@ -141,8 +141,9 @@ func (sch schema) convosByIDSQL(members bool) string {
 SELECT {view} FROM unnest(@ids::text[]) WITH ORDINALITY u (id, n)
 CROSS JOIN LATERAL (SELECT * FROM members m WHERE m.convo_id = u.id AND m.member_did = @caller OFFSET 0) m
 CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = u.id OFFSET 0) c
-WHERE m.left_at IS NULL AND (@accepted::boolean IS NULL OR @accepted <> {invited})
-ORDER BY u.n`, "view", sch.viewSQL(members, "w.convo_id = ANY(@ids::text[]) AND w.recipient_did = @caller"), "invited", memberInvited)
+WHERE m.left_at IS NULL AND {visible} AND (@accepted::boolean IS NULL OR @accepted <> {invited})
+ORDER BY u.n`, "visible", memberVisible("@caller"),
+		"view", sch.viewSQL(members, "w.convo_id = ANY(@ids::text[]) AND w.recipient_did = @caller"), "invited", memberInvited)
 }
 
 func (s *Store) convosByID(ctx context.Context, st *statements, q persistence.ConvosQuery, ids []string) (views []persistence.ConvoView, err error) {
@@ -167,8 +168,8 @@ SELECT {view},
 	CASE WHEN c.catbird_messages IS NULL THEN 'infinity' ELSE greatest(c.created_at, c.catbird_last_activity, 'epoch') END AS activity,
 	(SELECT pg_current_snapshot()::text), now()
 FROM members m CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
-WHERE m.member_did = $1 AND m.left_at IS NULL ORDER BY activity DESC, c.id DESC LIMIT $2`,
-		"view", sch.viewSQL(members, "w.recipient_did = $1")), legacyMayWrite, "false")
+WHERE m.member_did = $1 AND m.left_at IS NULL AND {visible} ORDER BY activity DESC, c.id DESC LIMIT $2`,
+		"visible", memberVisible("$1"), "view", sch.viewSQL(members, "w.recipient_did = $1")), legacyMayWrite, "false")
 }
 
 // convoOrderSQL returns the positions of a member's conversations by (activity, id), descending,
@@ -202,13 +203,13 @@ WITH snap AS MATERIALIZED (
 			{newest_old}, {newest_old_commit}) END) AS activity
 	FROM snap CROSS JOIN members m
 	CROSS JOIN LATERAL (SELECT c.xmin, c.* FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
-	WHERE m.member_did = $1 AND m.left_at IS NULL AND ($7::boolean IS NULL OR $7 <> {invited})
+	WHERE m.member_did = $1 AND m.left_at IS NULL AND {visible} AND ($7::boolean IS NULL OR $7 <> {invited})
 )
 SELECT page.*, snap.at::text, snap.began FROM snap CROSS JOIN (
 	SELECT array_agg(p.id) AS ids, array_agg(p.activity) AS activities FROM (
 		SELECT * FROM mine WHERE $2::timestamptz IS NULL OR (mine.activity, mine.id) < ($2, $3) ORDER BY activity DESC, id DESC LIMIT $6) p
 ) page`,
-		"legacy_may_write", legacyMayWrite, "invited", memberInvited, "seen_convo", fill(seen, "row", "c"),
+		"visible", memberVisible("$1"), "legacy_may_write", legacyMayWrite, "invited", memberInvited, "seen_convo", fill(seen, "row", "c"),
 		"seen_newest", fill(`(SELECT {seen} FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL ORDER BY g.seq DESC LIMIT 1)`,
 			"seen", seenRow("g")),
 		"newest_ours", newest("g.catbird_v IS NOT NULL", "g.seq DESC"),
@@ -326,7 +327,8 @@ SELECT m.member_did, c.id,
 	CASE WHEN m.left_at IS NULL THEN {seq} ELSE coalesce(m.catbird_left_seq, 0) END,
 	coalesce(c.catbird_rev, 0), m.left_at IS NOT NULL, {invited}
 FROM members m CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
-WHERE m.member_did = ANY($1::text[]) AND {where}`, "epoch", currentEpoch, "seq", currentSeq, "invited", memberInvited, "where", where)
+WHERE m.member_did = ANY($1::text[]) AND {where} AND {visible}`,
+		"visible", memberVisible("m.member_did"), "epoch", currentEpoch, "seq", currentSeq, "invited", memberInvited, "where", where)
 }
 
 var (

@@ -34,6 +34,9 @@ func translate(operation string, e effect, lost bool, err error) error {
 	if isTranslated(err) {
 		return err
 	}
+	if refusal := refusalOf(err); refusal != nil {
+		return refusal
+	}
 	var pg *pgconn.PgError
 	switch {
 	case pgconn.SafeToRetry(err): // nothing was sent

@@ -147,6 +147,7 @@ WITH found AS MATERIALIZED (
 		FROM ` + sch.keyPackages + ` k WHERE k.did = d.did AND ($2 = '' OR k.cipher_suite = $2) AND ` + keyPackageUsable + `
 		ORDER BY device, k.cipher_suite, last_resort, random()
 	) k
+	WHERE (SELECT true FROM catbird_blocks b WHERE b.account = ` + accountOf("d.did") + ` AND b.blocked = $4) IS NULL
 ), size AS MATERIALIZED (
 	SELECT coalesce(sum(octet_length(found.key_data)), 0) <= $3 AS fits FROM found
 )
@@ -165,7 +166,7 @@ func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQu
 	}
 	var out []persistence.KeyPackage
 	fits := true
-	err = s.queryRows(ctx, s.main, "find key packages", st.findKeyPackages, []any{q.DIDs, q.CipherSuite, q.MaxBytes},
+	err = s.queryRows(ctx, s.main, "find key packages", st.findKeyPackages, []any{q.DIDs, q.CipherSuite, q.MaxBytes, conversation.Account(q.Caller)},
 		func() { out, fits = nil, true }, func(r pgx.Rows) error {
 			var k persistence.KeyPackage
 			if err := r.Scan(&fits, &k.DID, &k.CipherSuite, &k.Data, (*utcTime)(&k.Expires), &k.Device, &k.LastResort); err != nil {
@@ -227,5 +228,5 @@ func (w *write) rejection() error {
 	if w.overLimit {
 		return conversation.NewKeyPackageLimitError()
 	}
-	return conversation.NewError(conversation.KeyPackageNotFound, "a key package that the change uses is gone")
+	return errKeyPackageGone
 }

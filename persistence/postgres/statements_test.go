@@ -30,7 +30,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 		"consume": {st.consumeKeyPackages, 3}, "use key packages": {insertKeyPackageUsesSQL, 4}, "newest": {messagesText(newestPage, 51), 2}, "after seq": {messagesText(afterSeq, 51), 3},
 		"after id": {messagesText(afterID, 51), 3}, "commits": {commitsText(101), 5}, "epoch": {epochSQL, 2},
 		"convo": {st.convo, 2}, "convos": {st.convoOrder, 7}, "first convos": {st.firstConvos.members, 2}, "first convos alone": {st.firstConvos.noMembers, 2}, "fetch": {st.fetchWelcome, 3}, "confirm": {st.confirmWelcome, 4},
-		"publish": {st.insertKeyPackage, 7}, "find": {st.findKeyPackages, 3},
+		"publish": {st.insertKeyPackage, 7}, "find": {st.findKeyPackages, 4},
 		"sweep": {sweepText, 3}, "old commits": {oldCommitsSQL, 3},
 		"delete requests": {deleteRequestsSQL, 2}, "delete key packages": {st.deleteKeyPackages, 1}, "delete uses": {deleteKeyPackageUsesSQL, 2}, "delete welcomes": {deleteWelcomesSQL, 3},
 		"unused welcomes": {unusedWelcomesSQL, 2}, "delete welcome data": {deleteWelcomeDataSQL, 1}, "legacy welcomes": {fillLegacyWelcomesSQL, 1},
@@ -47,6 +47,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 	}
 	for _, named := range []string{
 		st.convosByID.members, insertPeriodsSQL, nextWelcomeSQL, st.confirmWelcomes, allPendingWelcomesSQL, deviceSeenSQL, wasDeviceRemovedSQL,
+		checkBlocksSQL, checkSuccessorSQL, checkInvitationsSQL, insertInvitationsSQL, deleteInvitationsSQL, insertBlockSQL, listBlocksSQL, invitationsFromSQL,
 		expiredSQL, trimExpiredSQL, trimCommitsSQL,
 		keepProposalsSQL, deleteUsedKeyPackagesSQL, savePushMarkSQL, deletePushMarkSQL, pageEndSQL, recentMessagesSQL,
 	} {

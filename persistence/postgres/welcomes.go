@@ -68,8 +68,8 @@ func (sch schema) fetchWelcomeSQL() string {
 UPDATE welcome_messages w SET catbird_fetched_at = coalesce(w.catbird_fetched_at, now()){set}
 WHERE w.id = (SELECT n.id FROM welcome_messages n WHERE n.convo_id = $1 AND n.recipient_did = $2 AND coalesce(n.catbird_device, '') = $3 AND n.consumed IS NOT TRUE
 		ORDER BY n.created_at DESC, n.id DESC LIMIT 1)
-	AND EXISTS (SELECT FROM members m WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL)
-RETURNING {data}, {epoch}, {seq}`, "set", set, "data", welcomeData, "epoch", welcomeEpoch, "seq", welcomeSeq)
+	AND EXISTS (SELECT FROM members m WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL) AND {visible}
+RETURNING {data}, {epoch}, {seq}`, "visible", notHidden("$1", "$2"), "set", set, "data", welcomeData, "epoch", welcomeEpoch, "seq", welcomeSeq)
 }
 
 // Welcome returns a device's newest unconsumed welcome and marks it as fetched.
@@ -92,9 +92,10 @@ func (s *Store) Welcome(ctx context.Context, convo, caller, device string) (pers
 	return v, welcomeError(err, memberErr, found)
 }
 
-const pendingWelcomesSQL = `
+var pendingWelcomesSQL = `
 SELECT ARRAY(SELECT DISTINCT w.convo_id FROM welcome_messages w
-	WHERE w.recipient_did = $1 AND coalesce(w.catbird_device, '') = $2 AND w.consumed IS NOT TRUE AND w.convo_id > $3 ORDER BY w.convo_id LIMIT $4)`
+	WHERE w.recipient_did = $1 AND coalesce(w.catbird_device, '') = $2 AND w.consumed IS NOT TRUE AND w.convo_id > $3
+		AND ` + notHidden("w.convo_id", "$1") + ` ORDER BY w.convo_id LIMIT $4)`
 
 // PendingWelcomes returns the conversations with an unconsumed welcome for a device.
 func (s *Store) PendingWelcomes(ctx context.Context, caller, device, after string, limit int) (convos []string, err error) {

@@ -23,7 +23,7 @@ LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = $2 WHERE c.id = $1`
 
 var nextWelcomeSQL = `
 SELECT ` + welcomeData + `, ` + welcomeEpoch + `, ` + welcomeSeq + ` AS position FROM welcome_messages w
-WHERE ` + unconfirmedWelcome + ` AND ` + welcomeSeq + ` > @after::bigint
+WHERE ` + unconfirmedWelcome + ` AND ` + welcomeSeq + ` > @after::bigint AND ` + notHidden("@convo", "@caller") + `
 ORDER BY position, w.created_at DESC, w.id LIMIT 1`
 
 // NextWelcome returns a device's oldest unconfirmed welcome after a seq.
@@ -72,13 +72,15 @@ func (s *Store) ConfirmWelcomes(ctx context.Context, convo, caller, device strin
 }
 
 // allPendingWelcomesSQL has one branch for each partial index.
-const allPendingWelcomesSQL = `
+var allPendingWelcomesSQL = `
 SELECT ARRAY(
 	(SELECT DISTINCT w.convo_id FROM welcome_messages w WHERE w.consumed IS NOT TRUE
-		AND w.recipient_did = @caller AND coalesce(w.catbird_device, '') = @device AND w.convo_id > @after ORDER BY 1 LIMIT @limit)
+		AND w.recipient_did = @caller AND coalesce(w.catbird_device, '') = @device AND w.convo_id > @after
+		AND ` + notHidden("w.convo_id", "@caller") + ` ORDER BY 1 LIMIT @limit)
 	UNION
 	(SELECT DISTINCT w.convo_id FROM welcome_messages w WHERE w.catbird_past
-		AND w.recipient_did = @caller AND coalesce(w.catbird_device, '') = @device AND w.convo_id > @after ORDER BY 1 LIMIT @limit)
+		AND w.recipient_did = @caller AND coalesce(w.catbird_device, '') = @device AND w.convo_id > @after
+		AND ` + notHidden("w.convo_id", "@caller") + ` ORDER BY 1 LIMIT @limit)
 	ORDER BY 1 LIMIT @limit)`
 
 // AllPendingWelcomes returns the conversations with an unconfirmed welcome of any period.

@@ -48,7 +48,7 @@ func appendBatch(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcom
 	if ok, err := noneStored(c, wb); err != nil || !ok {
 		return persistence.Repeated, err
 	}
-	if outcome, err := checkKeyPackages(c, wb); err != nil || outcome != persistence.Appended {
+	if outcome, err := checkBatch(c, wb); err != nil || outcome != persistence.Appended {
 		return outcome, err
 	}
 	return persistence.Appended, apply(c, wb)

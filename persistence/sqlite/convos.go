@@ -80,8 +80,8 @@ func convosPage(c *conn, q persistence.ConvosQuery) (persistence.ConvosPage, err
 
 // oneConvoPage returns a page with the conversation q.Convo if it matches q, or an empty page.
 func oneConvoPage(c *conn, q persistence.ConvosQuery) (p persistence.ConvosPage, err error) {
-	found, err := c.row(`SELECT 1 FROM members WHERE convo_id = ?1 AND member_did = ?2 AND left_at IS NULL AND catbird_invited IS NOT ?3`,
-		q.Convo, q.Caller, q.Accepted).found(new(int))
+	found, err := c.row(`SELECT 1 FROM members m WHERE member_did = ?1 AND convo_id = ?2 AND left_at IS NULL AND catbird_invited IS NOT ?3
+		AND NOT `+hiddenFromCaller, q.Caller, q.Convo, q.Accepted).found(new(int))
 	if found {
 		p.Convos, err = convoViews(c, q.Caller, []cursor{{ID: q.Convo}}, !q.NoMembers)
 	}
@@ -102,7 +102,7 @@ func listConvos(c *conn, q persistence.ConvosQuery, after cursor) ([]cursor, err
 				(SELECT t.created_at FROM messages t WHERE t.convo_id = c.id AND t.catbird_no <= ?2 ORDER BY t.seq DESC LIMIT 1),
 				c.created_at) END AS active
 			FROM members m JOIN conversations c ON c.id = m.convo_id
-			WHERE m.member_did = ?1 AND m.left_at IS NULL AND m.catbird_invited IS NOT ?6)
+			WHERE m.member_did = ?1 AND m.left_at IS NULL AND m.catbird_invited IS NOT ?6 AND NOT `+hiddenFromCaller+`)
 		SELECT id, active FROM mine WHERE ?3 = '' OR (active, id) < (?4, ?3) ORDER BY active DESC, id DESC LIMIT ?5`,
 		q.Caller, after.No, after.ID, after.Active, q.Limit+1, q.Accepted)
 	return out, err
@@ -113,6 +113,9 @@ func (s *Store) Convo(ctx context.Context, convo, caller string) (persistence.Co
 	var v []persistence.ConvoView
 	err := s.snapshot(ctx, "read conversation", func(c *conn) (err error) {
 		if err := checkActive(c, convo, caller); err != nil {
+			return err
+		}
+		if err := checkVisible(c, convo, caller, notMember); err != nil {
 			return err
 		}
 		v, err = convoViews(c, caller, []cursor{{ID: convo}}, true)
@@ -185,7 +188,8 @@ func (s *Store) Memberships(ctx context.Context, dids, convos []string) ([]persi
 				coalesce(m.catbird_left_seq, c.catbird_seq), c.catbird_rev, m.left_at IS NOT NULL, m.catbird_invited
 			FROM members m JOIN conversations c ON c.id = m.convo_id
 			WHERE m.member_did IN (SELECT value FROM json_each(?1))
-				AND (?2 AND m.left_at IS NULL OR c.id IN (SELECT value FROM json_each(?3)))`, jsonList(dids), convos == nil, jsonList(convos))
+				AND (?2 AND m.left_at IS NULL OR c.id IN (SELECT value FROM json_each(?3)))
+				AND NOT `+hiddenFromMember, jsonList(dids), convos == nil, jsonList(convos))
 	})
 	if err != nil {
 		return nil, err

@@ -82,11 +82,14 @@ func notMember() error {
 	return conversation.NewError(conversation.NotMember, "the caller is not a member of this conversation")
 }
 
-// requireKeyPackages returns an error if the batch may not use all of its key packages.
+// requireKeyPackages returns an error if the batch may not use all of its key packages, or
+// fails another check of checkBatch.
 func requireKeyPackages(c *conn, wb *conversation.WriteBatch) error {
-	switch outcome, err := checkKeyPackages(c, wb); {
+	switch outcome, err := checkBatch(c, wb); {
 	case err != nil:
 		return err
+	case outcome == persistence.Refused:
+		return wb.Refusal
 	case outcome == persistence.KeyPackageLimit:
 		return conversation.NewKeyPackageLimitError()
 	case outcome == persistence.KeyPackageGone:

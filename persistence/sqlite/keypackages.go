@@ -104,8 +104,9 @@ func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQu
 				return err
 			}, `SELECT cipher_suite, key_data, key_package_hash, expires_at, catbird_device, catbird_last_resort FROM catbird_key_packages JOIN (
 					SELECT id, row_number() OVER (PARTITION BY catbird_device, cipher_suite ORDER BY catbird_last_resort, random()) AS place FROM catbird_key_packages
-					WHERE did = ?1 AND consumed = 0 AND expires_at > ?2 AND (?3 = '' OR cipher_suite = ?3))
-				USING (id) WHERE place = 1 ORDER BY catbird_device, cipher_suite`, did, at, q.CipherSuite)
+					WHERE did = ?1 AND consumed = 0 AND expires_at > ?2 AND (?3 = '' OR cipher_suite = ?3)
+						AND NOT EXISTS (SELECT 1 FROM catbird_blocks WHERE account = ?4 AND blocked = ?5))
+				USING (id) WHERE place = 1 ORDER BY catbird_device, cipher_suite`, did, at, q.CipherSuite, conversation.Account(did), conversation.Account(q.Caller))
 			if err != nil {
 				return err
 			}

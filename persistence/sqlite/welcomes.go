@@ -18,6 +18,9 @@ func (s *Store) Welcome(ctx context.Context, convo, caller, device string) (pers
 		if err := checkActive(c, convo, caller); err != nil {
 			return err
 		}
+		if err := checkVisible(c, convo, caller, noWelcome); err != nil {
+			return err
+		}
 		found, err := c.row(`
 			SELECT w.id, d.data, w.catbird_epoch, w.catbird_seq, w.catbird_fetched_at IS NOT NULL
 			FROM welcome_messages w JOIN catbird_welcomes d ON d.id = w.catbird_welcome
@@ -72,8 +75,9 @@ func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller, device string
 // PendingWelcomes returns the conversations with an unconsumed welcome for a device.
 func (s *Store) PendingWelcomes(ctx context.Context, caller, device, after string, limit int) (convos []string, err error) {
 	err = s.query(ctx, "list welcomes", func(c *conn) error {
-		convos, err = selectAll(c, func(id *string) []any { return []any{id} }, `SELECT DISTINCT convo_id FROM welcome_messages
-			WHERE recipient_did = ?1 AND catbird_device = ?2 AND consumed = 0 AND convo_id > ?3 ORDER BY convo_id LIMIT ?4`, caller, device, after, limit)
+		convos, err = selectAll(c, func(id *string) []any { return []any{id} }, `SELECT DISTINCT convo_id FROM welcome_messages w
+			WHERE recipient_did = ?1 AND catbird_device = ?2 AND consumed = 0 AND convo_id > ?3 AND `+welcomeVisible+`
+			ORDER BY convo_id LIMIT ?4`, caller, device, after, limit)
 		return err
 	})
 	return convos, err

@@ -19,6 +19,9 @@ func (s *Store) NextWelcome(ctx context.Context, convo, caller, device string, a
 		if err := checkEverMember(c, convo, caller); err != nil {
 			return err
 		}
+		if err := checkVisible(c, convo, caller, noWelcome); err != nil {
+			return err
+		}
 		found, err := c.row(`
 			SELECT d.data, catbird_epoch, catbird_seq FROM welcome_messages JOIN catbird_welcomes d ON d.id = catbird_welcome
 			WHERE `+unconfirmedWelcome+` AND catbird_seq > ?4 ORDER BY catbird_seq LIMIT 1`, convo, caller, device, afterSeq).
@@ -47,9 +50,9 @@ func (s *Store) ConfirmWelcomes(ctx context.Context, convo, caller, device strin
 func (s *Store) AllPendingWelcomes(ctx context.Context, caller, device, after string, limit int) (convos []string, err error) {
 	err = s.query(ctx, "list welcomes", func(c *conn) error {
 		convos, err = selectAll(c, func(id *string) []any { return []any{id} }, `
-			SELECT convo_id FROM welcome_messages WHERE recipient_did = ?1 AND catbird_device = ?2 AND consumed = 0 AND convo_id > ?3
+			SELECT convo_id FROM welcome_messages w WHERE recipient_did = ?1 AND catbird_device = ?2 AND consumed = 0 AND convo_id > ?3 AND `+welcomeVisible+`
 			UNION
-			SELECT convo_id FROM welcome_messages WHERE recipient_did = ?1 AND catbird_device = ?2 AND catbird_past AND convo_id > ?3
+			SELECT convo_id FROM welcome_messages w WHERE recipient_did = ?1 AND catbird_device = ?2 AND catbird_past AND convo_id > ?3 AND `+welcomeVisible+`
 			ORDER BY 1 LIMIT ?4`, caller, device, after, limit)
 		return err
 	})

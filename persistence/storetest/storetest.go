@@ -89,6 +89,7 @@ func tests() []test {
 	return slices.Concat(
 		appendTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
+		blockTests, invitationTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,
 		concurrencyTests, transcriptTests, periodTests, deviceHistoryTests, retentionTests, pushTests, propertyTests,
 	)

@@ -92,6 +92,7 @@ func historyWrites() []exchange {
 		message(alice, "aa05", "read", 3), message(alice, "aa05", "unread", 3),
 		post(erin, "updateRead", object{"convoId": "aa05", "seq": 6}),
 		post(erin, "acceptConvo", object{"convoId": "aa05"}),
+		post(erin, "blockAccount", object{"did": alice}), post(carol, "blockAccount", object{"did": alice}),
 		post(carol, "confirmWelcome", object{"convoId": "aa01", "success": true}),
 	}
 }
@@ -99,7 +100,7 @@ func historyWrites() []exchange {
 // allReads returns every query for every account, conversation and device of the script.
 func allReads(t *testing.T) (reads []exchange) {
 	t.Helper()
-	queries := []string{"getConvos", "getConvos?accepted=true", "getConvos?accepted=false", "getDevices"}
+	queries := []string{"getConvos", "getConvos?accepted=true", "getConvos?accepted=false", "getDevices", "getBlocks"}
 	devices := []string{"", "deviceId=phone", "deviceId=tablet", "deviceId=stolen"}
 	for _, device := range devices {
 		queries = append(queries, "getDevices?"+device, "listKeyPackages?"+device, "getWelcomes?"+device, "getWelcomes?former=true&"+device)

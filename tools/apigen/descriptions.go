@@ -17,7 +17,7 @@ const (
 	actorErrors   = memberErrors + " MailboxFull"
 	changeErrors  = actorErrors + " ConvoReplaced IdempotencyConflict"
 	commitErrors  = changeErrors + " EpochMismatch InvalidCommit"
-	addErrors     = "TooManyMembers KeyPackageNotFound KeyPackageLimit"
+	addErrors     = "TooManyMembers KeyPackageNotFound KeyPackageLimit InvitationLimit"
 	publishErrors = "InvalidCipherSuite InvalidKeyPackage ExpirationTooFar TooManyKeyPackages TooManyDevices IdempotencyConflict"
 )
 
@@ -53,6 +53,9 @@ var methods = map[string]struct{ text, errors string }{
 	"getGroupInfo":       {"Returns the current epoch's GroupInfo.", memberErrors + " GroupInfoNotFound"},
 	"acceptConvo":        {"Accepts an invitation.", memberErrors},
 	"replaceConvo":       {"Makes a conversation read-only and names its successor.", changeErrors + " NotAuthorized"},
+	"blockAccount":       {"Blocks an account: it gets none of your key packages, and its invitations are hidden.", "TooManyBlocks"},
+	"unblockAccount":     {"Ends a block. The account's pending invitations appear again.", ""},
+	"getBlocks":          {"Lists the accounts that you have blocked.", "InvalidCursor"},
 	"sendEphemeral":      {"Sends an encrypted payload to connected members without storing it. An account can send 5 per second, in bursts of 20.", actorErrors},
 	"subscribeEvents":    {"Streams the events of your conversations over a WebSocket with the subprotocol xrpc.v1.json.", ""},
 }
@@ -82,6 +85,7 @@ var errorTexts = map[string]string{
 	"TooManyMembers":         fmt.Sprintf("More than %d members, by default.", conversation.DefaultPolicy().MaxMembers),
 	"TooManyDids":            "Too many DIDs in one request.",
 	"TooManyKeyPackages":     fmt.Sprintf("More than %d per device and cipher suite.", conversation.MaxKeyPackages),
+	"TooManyBlocks":          fmt.Sprintf("More than %d per account.", conversation.MaxBlocks),
 	"TooManyDevices":         fmt.Sprintf("More than %d per account.", conversation.MaxDevices),
 	"AuthenticationRequired": "The token is missing.",
 	"InvalidToken":           "Wrong format, signature or claims.",
@@ -103,6 +107,7 @@ var errorTexts = map[string]string{
 	"MessageTooLarge":        "Oversized field or body.",
 	"RateLimitExceeded":      "Too many requests.",
 	"KeyPackageLimit":        "You reached the daily limit for an account.",
+	"InvitationLimit":        "Too many recent invitations were not accepted.",
 	"InternalServerError":    "A bug in the service.",
 	"MailboxFull":            "The conversation is overloaded.",
 	"Overloaded":             "Too many requests in progress.",

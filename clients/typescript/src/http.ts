@@ -26,6 +26,7 @@ export const REFUSALS: Record<number, string[] | undefined> = {
     'InvalidEpochRange',
     'InvalidKeyPackage',
     'InvalidRequest',
+    'TooManyBlocks',
     'TooManyDevices',
     'TooManyDids',
     'TooManyKeyPackages',
@@ -42,7 +43,7 @@ export const REFUSALS: Record<number, string[] | undefined> = {
     'TargetNotMember',
   ],
   413: ['MessageTooLarge'],
-  429: ['KeyPackageLimit'],
+  429: ['InvitationLimit', 'KeyPackageLimit'],
 }
 
 /** A field that each response of the method has. It tells a result from a captive portal's JSON. Other results are empty. */
@@ -52,6 +53,7 @@ const RESULT_FIELDS: Record<string, string | undefined> = {
   confirmWelcome: 'confirmed',
   createConvo: 'id',
   createSession: 'accessToken',
+  getBlocks: 'blocks',
   getCommits: 'commits',
   getConvos: 'conversations',
   getDevices: 'devices',

@@ -88,6 +88,11 @@ var tables = []table{
 		name: "catbird_used_key_packages", order: "did, hash",
 		same: "did deleted_at", computed: []computedColumn{{"hash", "unhex(hash)"}},
 	},
+	{name: "catbird_blocks", order: "account, blocked", same: "account blocked created_at"},
+	{
+		name: "catbird_invitations", order: "invitee, convo_id, member_did, joined_seq",
+		same: "invitee convo_id member_did joined_seq inviter ended created_at",
+	},
 	{name: "catbird_key_package_uses", order: "id", serial: true, same: "id caller owner packages used_at"},
 	{name: "catbird_access_tokens", order: "hash", same: "hash account did device expires_at"},
 	{name: "catbird_requests", order: "id", same: "id convo_id caller endpoint key digest epoch seq at created_at response"},

@@ -1,0 +1,75 @@
+package postgres
+
+import (
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+// Some changes depend on rows outside their conversation: blocks, invitations, and the successor.
+// Their checks follow the append in the same pipeline, and roll the transaction back by calling
+// catbird_refuse. Such a change is therefore alone in its transaction. Each check applies only if
+// the append has stored the batch, so a repeated request is never refused.
+
+// refusedState is the SQLSTATE that catbird_refuse raises.
+const refusedState = "CB001"
+
+// checkBlocksSQL refuses the key packages of accounts that have blocked the caller.
+const checkBlocksSQL = `
+SELECT catbird_refuse('key package', '') FROM conversations c
+WHERE c.id = @convo AND ` + convoWritten + `
+	AND EXISTS (SELECT FROM catbird_blocks b WHERE b.account = ANY(@owners::text[]) AND b.blocked = @caller)`
+
+// checkSuccessorSQL refuses a successor that is replaced or has another predecessor. Both rows are
+// locked. The last link of a cycle would lead to a replaced conversation, so none can form.
+const checkSuccessorSQL = `
+SELECT catbird_refuse('successor', '') FROM conversations c JOIN conversations s ON s.id = @successor
+WHERE c.id = @convo AND ` + convoWritten + ` AND (s.catbird_replaced_by IS NOT NULL OR s.catbird_replaces <> c.id)`
+
+// queueChecks queues the checks of writes, after their members are written. Blocks come first,
+// because the append reports a missing key package before any other check runs.
+func queueChecks(b *pgx.Batch, writes []*write) {
+	for _, w := range writes {
+		wb := w.batch
+		if uses := newUseColumns(wb.KeyPackageUses); len(uses.caller) > 0 {
+			b.Queue(checkBlocksSQL, pgx.NamedArgs{"convo": wb.Convo, "owners": uses.owner, "caller": uses.caller[0]})
+		}
+		if wb.ReplacedBy != "" {
+			b.Queue(checkSuccessorSQL, pgx.NamedArgs{"convo": wb.Convo, "successor": wb.ReplacedBy})
+		}
+		queueInvitations(b, wb)
+	}
+}
+
+// refusalOf returns the client's error for a call of catbird_refuse, or nil if err is anything else.
+func refusalOf(err error) *conversation.Error {
+	var pg *pgconn.PgError
+	if !errors.As(err, &pg) || pg.Code != refusedState {
+		return nil
+	}
+	switch pg.Message {
+	case "key package":
+		return errKeyPackageGone
+	case "successor":
+		return conversation.ErrSuccessorTaken
+	case "invitation":
+		return conversation.NewInvitationLimitError(pg.Detail)
+	default:
+		return nil
+	}
+}
+
+var errKeyPackageGone = conversation.NewError(conversation.KeyPackageNotFound, "a key package that the change uses is gone")
+
+// refusedOutcome returns the outcome of a batch whose transaction ended with refusal.
+func refusedOutcome(wb *conversation.WriteBatch, refusal *conversation.Error) persistence.AppendOutcome {
+	if refusal.Code == conversation.KeyPackageNotFound {
+		return persistence.KeyPackageGone
+	}
+	wb.Refusal = refusal
+	return persistence.Refused
+}

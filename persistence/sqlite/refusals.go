@@ -1,0 +1,46 @@
+package sqlite
+
+import (
+	"errors"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+// checkBatch checks what a batch needs from rows outside its conversation. It returns
+// [persistence.Appended] if the batch may be written.
+func checkBatch(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome, error) {
+	if !wb.Refusable() {
+		return persistence.Appended, nil
+	}
+	if outcome, err := checkKeyPackages(c, wb); err != nil || outcome != persistence.Appended {
+		return outcome, err
+	}
+	for _, use := range wb.KeyPackageUses {
+		if blocked, err := isBlocked(c, use.Owner, use.Caller); blocked || err != nil {
+			return persistence.KeyPackageGone, err
+		}
+	}
+	err := checkSuccessor(c, wb)
+	if err == nil {
+		err = checkInvitations(c, wb)
+	}
+	if errors.As(err, &wb.Refusal) {
+		return persistence.Refused, nil
+	}
+	return persistence.Appended, err
+}
+
+// checkSuccessor refuses a successor that is replaced or has another predecessor. The last link of
+// a cycle would lead to a replaced conversation, so none can form.
+func checkSuccessor(c *conn, wb *conversation.WriteBatch) error {
+	if wb.ReplacedBy == "" {
+		return nil
+	}
+	taken, err := c.row(`SELECT 1 FROM conversations WHERE id = ?1 AND (catbird_replaced_by <> '' OR catbird_replaces NOT IN ('', ?2))`,
+		wb.ReplacedBy, wb.Convo).found(new(int))
+	if taken {
+		return conversation.ErrSuccessorTaken
+	}
+	return err
+}
