@@ -44,12 +44,14 @@ type WelcomeInput = CommitInput & { welcomeMessage?: string; keyPackageHashes: {
 interface Methods {
   acceptConvo: [InConvo, unknown]
   addMembers: [InConvo & WelcomeInput & { didList: string[] }, unknown]
+  blockAccount: [{ did: string }, unknown]
   commit: [InConvo & CommitInput, unknown]
   confirmWelcome: [InConvo & OfDevice & { success: boolean; seq: number }, unknown]
   createConvo: [
     WelcomeInput & { groupId: string; cipherSuite: string; initialMembers: string[]; metadata: { name: string } },
     unknown,
   ]
+  getBlocks: [{ limit: number; cursor?: string }, { blocks: { did: string }[]; cursor?: string }]
   getCommits: [
     InConvo & { fromEpoch: number; toEpoch: number },
     { commits: { seq: number; createdAt: string; commitData: Bytes }[] },
@@ -79,6 +81,7 @@ interface Methods {
   replaceConvo: [InConvo & Keyed & { newConvoId: string }, unknown]
   sendEphemeral: [InConvo & { payload: Bytes }, unknown]
   sendMessage: [InConvo & Keyed & { ciphertext: Bytes; epoch: number }, { seq: number; receivedAt: string }]
+  unblockAccount: [{ did: string }, unknown]
   updateRead: [InConvo & { seq: number }, unknown]
 }
 

@@ -3,7 +3,7 @@ import { randomId } from './bytes.js'
 import { Conversation, type Owner } from './conversation.js'
 import { Device } from './device.js'
 import { CatbirdError, fromData } from './errors.js'
-import { checkDids, checkListedDeviceId, checkName, checkOptions } from './input.js'
+import { checkDid, checkDids, checkListedDeviceId, checkName, checkOptions } from './input.js'
 import { SharedDevice } from './tabs.js'
 import type { AccountOptions, Backend, ConversationInfo, DeviceEvent, DeviceInfo, Gap, Options } from './types.js'
 
@@ -108,6 +108,24 @@ export class Catbird {
     const dids = checkDids(members, MAX_INVITED, [this.did])
     await this.#backend.call('change', id, { kind: 'create', id, name: checkName(name), dids })
     return this.conversation(id)
+  }
+
+  /**
+   * Blocks an account on all devices. It cannot tell, but can no longer invite this account, and its pending
+   * invitations become `removed`. Accepted conversations continue.
+   */
+  async block(did: string): Promise<void> {
+    await this.#backend.call('block', checkDid(did, { fragment: true }))
+  }
+
+  /** Ends a block. The account's pending invitations appear again. */
+  async unblock(did: string): Promise<void> {
+    await this.#backend.call('unblock', checkDid(did, { fragment: true }))
+  }
+
+  /** Returns the DIDs of the blocked accounts. */
+  blocks(): Promise<string[]> {
+    return this.#backend.call('blocks')
   }
 
   /** Returns the ids of the account's devices. */

@@ -1,5 +1,6 @@
 import { Api, type ConvoView } from './api.js'
 import { Deferred, Lifetime, Task, within } from './async.js'
+import { listBlocks } from './blocks.js'
 import { fromUtf8, importKey, seal, toBase64, toUtf8, unseal } from './bytes.js'
 import type { Context, WorkerContext } from './context.js'
 import type { Group, Signer } from './engine.js'
@@ -111,6 +112,18 @@ export class Device implements Operations, Backend {
     if (!group) return
     const payload = await seal(await ephemeralKey(group), this.context.signer.did, toUtf8(TYPING))
     await this.context.api.call('sendEphemeral', { convoId, payload: { $bytes: toBase64(payload) } }, 1)
+  }
+
+  async block(did: string) {
+    await this.context.api.call('blockAccount', { did })
+  }
+
+  async unblock(did: string) {
+    await this.context.api.call('unblockAccount', { did })
+  }
+
+  blocks() {
+    return listBlocks(this.context.api)
   }
 
   async devices() {

@@ -106,6 +106,9 @@ export interface Operations {
   accept(convoId: string): Promise<void>
   markRead(convoId: string, seq?: number): Promise<void>
   typing(convoId: string): Promise<void>
+  block(did: string): Promise<void>
+  unblock(did: string): Promise<void>
+  blocks(): Promise<string[]>
   devices(): Promise<string[]>
   listDevices(): Promise<DeviceInfo[]>
   removeDevice(deviceId: string): Promise<void>

@@ -1,6 +1,7 @@
 // The tests run in one process, so that they share a cluster.
 import './engine.test.js'
 import './conversation.test.js'
+import './blocks.test.js'
 import './identity.test.js'
 import './invitations.test.js'
 import './json.test.js'
