@@ -92,7 +92,7 @@ func historyWrites() []exchange {
 		message(alice, "aa05", "read", 3), message(alice, "aa05", "unread", 3),
 		post(erin, "updateRead", object{"convoId": "aa05", "seq": 6}),
 		post(erin, "acceptConvo", object{"convoId": "aa05"}),
-		post(erin, "blockAccount", object{"did": alice}), post(carol, "blockAccount", object{"did": alice}),
+		post(erin, "blockAccount", object{"did": dave}), post(carol, "blockAccount", object{"did": alice}),
 		post(carol, "confirmWelcome", object{"convoId": "aa01", "success": true}),
 	}
 }
