@@ -566,7 +566,7 @@ paths:
         - OutcomeUnknown
   /xrpc/blue.catbird.mls.deleteSession:
     post:
-      description: Ends this session, on all nodes within a minute. With a service token, ends all sessions of the account.
+      description: Ends this session, on all nodes within a minute. With a service token, ends all sessions of the account, and revokes its earlier tokens.
       operationId: deleteSession
       requestBody:
         content:
@@ -1666,7 +1666,7 @@ paths:
         - OutcomeUnknown
   /xrpc/blue.catbird.mls.removeDevice:
     post:
-      description: Deletes a device with its key packages, welcomes and sessions.
+      description: Deletes a device with its key packages, welcomes and sessions, and revokes the account's earlier tokens.
       operationId: removeDevice
       requestBody:
         content:
@@ -1999,6 +1999,12 @@ paths:
           required: false
           schema:
             description: 'Requests #heartbeat events, for clients that cannot see pings.'
+            type: boolean
+        - in: query
+          name: devices
+          required: false
+          schema:
+            description: 'Requests #devices events.'
             type: boolean
       responses:
         "101":
@@ -2776,6 +2782,15 @@ components:
                 $type:
                   enum:
                     - blue.catbird.mls.subscribeEvents#heartbeat
+                  type: string
+              required:
+                - $type
+              type: object
+            - description: Your account has a new device, or one has replaced its key packages. Call getDevices. Sent with `devices=true`.
+              properties:
+                $type:
+                  enum:
+                    - blue.catbird.mls.subscribeEvents#devices
                   type: string
               required:
                 - $type

@@ -265,6 +265,8 @@ func (h *Hub) receiveForAccount(n *notification) {
 	subscriptions := h.accounts[n.DID]
 	switch {
 	case len(subscriptions) == 0:
+	case n.Kind == Devices:
+		h.deliverDevices(subscriptions)
 	case n.Session != nil:
 		for _, s := range subscriptions {
 			if bytes.Equal(s.session, n.Session) {

@@ -136,7 +136,11 @@ func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []b
 
 // PublishKeyPackages implements [persistence.Devices].
 func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.KeyPackageUpload) (persistence.DeviceChange, error) {
-	return s.publishDevices(s.Store.PublishKeyPackages(ctx, p))
+	change, err := s.publishDevices(s.Store.PublishKeyPackages(ctx, p))
+	if err == nil && (change.Registered || p.Replace) {
+		s.announceDevices(p.Request.Caller)
+	}
+	return change, err
 }
 
 // RemoveDevice implements [persistence.Devices].

@@ -29,8 +29,9 @@ type Subscription struct {
 	did     string
 	session []byte
 	// Hub.mu guards these.
-	convos     map[*convo]consent
-	registered bool
+	convos         map[*convo]consent
+	registered     bool
+	watchesDevices bool
 
 	mu        sync.Mutex
 	conn      Conn // nil before Start

@@ -21,6 +21,7 @@ type Store interface {
 	Devices
 	Blocks
 	AccessTokens
+	Revocations
 	PushMarks
 	Operations
 }
@@ -139,7 +140,7 @@ type Devices interface {
 	// PublishKeyPackages registers a device and stores its key packages, all or none. Key packages
 	// that were already published are left unchanged, and used ones are ignored. It returns TooManyDevices or
 	// TooManyKeyPackages if a limit would be exceeded. If p.Request has an idempotency key, a retry
-	// has no effect.
+	// has no effect. It checks p.Origin against the account's revocation in the same transaction.
 	PublishKeyPackages(ctx context.Context, p KeyPackageUpload) (DeviceChange, error)
 	// ListKeyPackages returns the usable key packages of a device, oldest first, without data.
 	ListKeyPackages(ctx context.Context, did, device string) ([]KeyPackage, error)
@@ -167,7 +168,7 @@ type AccessTokens interface {
 	// AddAccessToken stores a token for did that is valid for lifetime, and returns when it
 	// expires. An account keeps its newest max tokens across all of its devices; older ones are
 	// deleted.
-	AddAccessToken(ctx context.Context, hash []byte, did, device string, lifetime time.Duration, max int) (expires time.Time, err error)
+	AddAccessToken(ctx context.Context, hash []byte, did, device string, origin TokenOrigin, lifetime time.Duration, max int) (expires time.Time, err error)
 	// FindAccessToken returns the DID that a token was stored for, and how much longer the
 	// token is valid. did is "" if there is no valid token.
 	FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error)

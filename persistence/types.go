@@ -246,6 +246,7 @@ type KeyPackageUpload struct {
 	Packages []KeyPackage // DID and Device are ignored
 	Replace  bool         // delete the device's other key packages
 	Limit    int          // maximum usable key packages per cipher suite, excluding the last resort
+	Origin   *TokenOrigin // of the request's token
 }
 
 // Device is a device of an account.
@@ -264,6 +265,7 @@ type DeviceChange struct {
 	// notification is detected.
 	Convos        []Revision
 	DeletedTokens []AccessToken
+	Registered    bool // the device is new
 }
 
 // Revision is the revision of a conversation. See [conversation.WriteBatch].

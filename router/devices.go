@@ -88,13 +88,19 @@ type removeDeviceOutput struct{}
 // such change causes work for the members of all the account's conversations.
 const removalRate = 0.1
 
-// removeDevice deletes one of the caller's devices. It succeeds if there is no such device.
+// removeDevice deletes one of the caller's devices, and revokes the account's earlier tokens. It
+// succeeds if there is no such device.
 func (rt *Router) removeDevice(r *request, in *removeDeviceInput) (removeDeviceOutput, error) {
-	if err := cmp.Or(conversation.CheckDeviceID(in.DeviceID), rt.recheckSession(r)); err != nil {
+	origin, err := rt.config.Verifier.Origin(r.ctx, r.token)
+	if err := cmp.Or(conversation.CheckDeviceID(in.DeviceID), err); err != nil {
 		return removeDeviceOutput{}, err
 	}
 	if quota := rt.removalLimiter.Take(conversation.Account(r.caller)); rt.accountLimiter != nil && !quota.OK {
 		return removeDeviceOutput{}, rateLimitError(r, quota)
+	}
+	// The revocation comes first, so that the device cannot register again in between.
+	if err := rt.config.Verifier.Revoke(r.ctx, r.caller, origin); err != nil {
+		return removeDeviceOutput{}, err
 	}
 	change, err := rt.config.Store.RemoveDevice(r.ctx, r.caller, in.DeviceID)
 	for _, t := range change.DeletedTokens {

@@ -84,6 +84,10 @@ type fakeVerifier struct {
 	err      error
 }
 
+func (fakeVerifier) Origin(context.Context, string) (*persistence.TokenOrigin, error) {
+	return &persistence.TokenOrigin{}, nil
+}
+
 func (v fakeVerifier) Verify(_ context.Context, token, _ string, admit func(string) error) (string, error) {
 	switch {
 	case v.err != nil:

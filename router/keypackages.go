@@ -80,14 +80,15 @@ func (rt *Router) publishKeyPackages(r *request, in *publishKeyPackagesInput) (p
 // publish validates and stores key packages. body is the input as the client sent it.
 func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) error {
 	change, err := r.newChange("", in.IdempotencyKey, body)
-	if err := cmp.Or(err, conversation.CheckDeviceID(in.DeviceID), rt.recheckSession(r)); err != nil {
+	origin, originErr := rt.config.Verifier.Origin(r.ctx, r.token)
+	if err := cmp.Or(err, conversation.CheckDeviceID(in.DeviceID), originErr); err != nil {
 		return err
 	}
 	if len(in.KeyPackages) > conversation.MaxKeyPackages*2+len(conversation.CipherSuites) { // bounds the transaction
 		return conversation.NewError(conversation.TooManyKeyPackages, "keyPackages: publish the supply of at most two cipher suites at once")
 	}
 	now := rt.now()
-	p := persistence.KeyPackageUpload{Request: change, Device: in.DeviceID, Replace: in.Replace, Limit: conversation.MaxKeyPackages}
+	p := persistence.KeyPackageUpload{Request: change, Device: in.DeviceID, Replace: in.Replace, Limit: conversation.MaxKeyPackages, Origin: origin}
 	for _, k := range in.KeyPackages {
 		if err := k.validate(now); err != nil {
 			return err

@@ -59,8 +59,11 @@ type Store interface {
 // methods.
 type Verifier interface {
 	Verify(ctx context.Context, token, nsid string, admit func(caller string) error) (caller string, err error)
-	CreateAccessToken(ctx context.Context, caller, device string) (token string, expires time.Time, err error)
+	CreateAccessToken(ctx context.Context, caller, device string, origin persistence.TokenOrigin) (token string, expires time.Time, err error)
 	DeleteAccessTokens(ctx context.Context, caller, token string) error
+	Origin(ctx context.Context, token string) (*persistence.TokenOrigin, error)
+	CheckRevocation(ctx context.Context, caller string, origin *persistence.TokenOrigin) error
+	Revoke(ctx context.Context, caller string, origin *persistence.TokenOrigin) error
 	Forget(hash [sha256.Size]byte)
 }
 

@@ -1,7 +1,7 @@
 package router
 
 import (
-	"crypto/sha256"
+	"time"
 
 	"catbird/conversation"
 	"catbird/router/auth"
@@ -30,8 +30,26 @@ func (rt *Router) createSession(r *request, in *createSessionInput) (createSessi
 	if err := conversation.CheckDeviceID(in.DeviceID); err != nil {
 		return createSessionOutput{}, err
 	}
-	token, expires, err := rt.config.Verifier.CreateAccessToken(r.ctx, r.caller, in.DeviceID)
+	token, expires, err := rt.startSession(r, in.DeviceID)
 	return createSessionOutput{AccessToken: token, ExpiresAt: xrpc.Time{Time: expires}, ServerTime: viewTime(rt.now())}, err
+}
+
+// startSession checks the revocation before it stores the session, so that a revoked token cannot
+// displace other sessions. It checks again afterwards, because a concurrent deleteSession may have
+// missed the new one.
+func (rt *Router) startSession(r *request, device string) (token string, expires time.Time, err error) {
+	verifier := rt.config.Verifier
+	origin, err := verifier.Origin(r.ctx, r.token)
+	if err != nil {
+		return "", time.Time{}, err
+	}
+	if err := verifier.CheckRevocation(r.ctx, r.caller, origin); err != nil {
+		return "", time.Time{}, err
+	}
+	if token, expires, err = verifier.CreateAccessToken(r.ctx, r.caller, device, *origin); err != nil {
+		return "", time.Time{}, err
+	}
+	return token, expires, verifier.CheckRevocation(r.ctx, r.caller, origin)
 }
 
 type deleteSessionInput struct{}
@@ -39,16 +57,16 @@ type deleteSessionInput struct{}
 type deleteSessionOutput struct{}
 
 // deleteSession ends the session of the access token that the request was sent with, or all
-// sessions of the account if it was sent with a service token.
+// sessions of the account if it was sent with a service token. That also revokes earlier service tokens.
 func (rt *Router) deleteSession(r *request, _ *deleteSessionInput) (deleteSessionOutput, error) {
-	return deleteSessionOutput{}, rt.config.Verifier.DeleteAccessTokens(r.ctx, r.caller, r.token)
-}
-
-// recheckSession verifies the request's access token without the cache. Otherwise a device that
-// was just removed could subscribe, register again, or remove other devices.
-func (rt *Router) recheckSession(r *request) error {
-	if auth.IsAccessToken(r.token) {
-		rt.config.Verifier.Forget(sha256.Sum256([]byte(r.token)))
+	if !auth.IsAccessToken(r.token) {
+		origin, err := rt.config.Verifier.Origin(r.ctx, r.token)
+		if err != nil {
+			return deleteSessionOutput{}, err
+		}
+		if err := rt.config.Verifier.Revoke(r.ctx, r.caller, origin); err != nil {
+			return deleteSessionOutput{}, err
+		}
 	}
-	return rt.checkSession(r.ctx, r.token)
+	return deleteSessionOutput{}, rt.config.Verifier.DeleteAccessTokens(r.ctx, r.caller, r.token)
 }

@@ -45,6 +45,7 @@ const (
 
 type subscribeEventsInput struct {
 	Heartbeat bool `json:"heartbeat"`
+	Devices   bool `json:"devices"`
 }
 
 var upgrader = websocket.Upgrader{
@@ -62,14 +63,17 @@ func (rt *Router) subscribeEvents(r *request, in *subscribeEventsInput) error {
 	if !websocket.IsWebSocketUpgrade(r.http) {
 		return conversation.NewError(conversation.InvalidRequest, "subscribeEvents needs a WebSocket")
 	}
-	session := sha256.Sum256([]byte(r.token))
-	s, err := rt.config.Events.Subscribe(r.ctx, r.caller, session[:])
+	s, err := rt.config.Events.Subscribe(r.ctx, r.caller, sessionOf(r.token))
 	if err != nil {
 		return err
 	}
-	if err := rt.recheckSession(r); err != nil { // from here on, the hub notices when the session ends
+	check, err := rt.watchSession(r) // from here on, the hub notices when the session ends
+	if err != nil {
 		s.Close()
 		return err
+	}
+	if in.Devices {
+		s.WatchDevices()
 	}
 	ws, err := upgrader.Upgrade(r.writer, r.http, http.Header{headerRequestID: {r.tracing.id}})
 	if err != nil {
@@ -77,12 +81,12 @@ func (rt *Router) subscribeEvents(r *request, in *subscribeEventsInput) error {
 		return conversation.NewError(conversation.InvalidRequest, "%s", err.Error())
 	}
 	r.status, r.written = http.StatusSwitchingProtocols, true
-	go rt.serveSubscription(ws, s, r.token, in.Heartbeat) // return, so that net/http frees the request's buffers
+	go rt.serveSubscription(ws, s, check, in.Heartbeat) // return, so that net/http frees the request's buffers
 	return nil
 }
 
 // serveSubscription serves a connection until it ends. Clients only send control frames.
-func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, token string, heartbeat bool) {
+func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, checkSession func(context.Context) error, heartbeat bool) {
 	defer s.Close()
 	defer ws.Close()
 	ws.SetReadLimit(maxClientFrame)
@@ -95,7 +99,7 @@ func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, 
 		ctx, cancel := context.WithTimeout(context.Background(), eventTimeout)
 		defer cancel()
 		switch {
-		case conversation.CodeOf(rt.checkSession(ctx, token)) == conversation.ExpiredToken:
+		case conversation.CodeOf(checkSession(ctx)) == conversation.ExpiredToken:
 			s.Reconnect(0)
 		case time.Since(opened) > maxConnectionAge:
 			s.Reconnect(pingInterval)
@@ -117,13 +121,32 @@ func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, 
 	}
 }
 
-// checkSession returns ExpiredToken for an access token that has expired or was deleted.
-func (rt *Router) checkSession(ctx context.Context, token string) error {
+// sessionOf returns the name under which the hub ends the subscriptions of a token.
+func sessionOf(token string) []byte {
 	if !auth.IsAccessToken(token) {
-		return nil
+		return []byte(events.ServiceTokens)
 	}
-	_, err := rt.config.Verifier.Verify(ctx, token, Prefix+"subscribeEvents", nil)
-	return err
+	hash := sha256.Sum256([]byte(token))
+	return hash[:]
+}
+
+// watchSession checks the request's token against the store. It returns a function that repeats the
+// check, in case a notification is lost. Both return ExpiredToken for an access token that has
+// expired or was deleted, and for a revoked service token.
+func (rt *Router) watchSession(r *request) (check func(context.Context) error, err error) {
+	verifier, token, caller := rt.config.Verifier, r.token, r.caller
+	origin, err := verifier.Origin(r.ctx, token)
+	if err != nil {
+		return nil, err
+	}
+	if auth.IsAccessToken(token) {
+		return func(ctx context.Context) error {
+			_, err := verifier.Verify(ctx, token, Prefix+"subscribeEvents", nil)
+			return err
+		}, nil
+	}
+	check = func(ctx context.Context) error { return verifier.CheckRevocation(ctx, caller, origin) }
+	return check, check(r.ctx)
 }
 
 // eventConn is the [events.Conn] of a WebSocket. It writes frames that are encoded once for
@@ -217,7 +240,7 @@ type (
 		Type        eventType `json:"$type"`
 		HeartbeatMs int64     `json:"heartbeatMs,omitempty"`
 	}
-	heartbeatEvent struct {
+	heartbeatEvent struct { // also for devices
 		Type eventType `json:"$type"`
 	}
 	messageEvent struct {
@@ -291,7 +314,7 @@ func eventPayload(e events.Event) any {
 		return ephemeralEvent{name, e.Convo, e.Sender, xrpc.NewBytesObject(e.Payload)}
 	case events.Reconnect:
 		return reconnectEvent{name, e.After.Milliseconds()}
-	case events.Heartbeat:
+	case events.Heartbeat, events.Devices:
 		return heartbeatEvent{name}
 	default:
 		return readyEvent{name, e.After.Milliseconds()}

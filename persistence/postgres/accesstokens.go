@@ -14,10 +14,10 @@ const (
 	addAccessTokenSQL = `
 WITH surplus AS (
 	DELETE FROM catbird_access_tokens WHERE hash IN (
-		SELECT hash FROM catbird_access_tokens WHERE account = $2 ORDER BY expires_at DESC OFFSET $5)
+		SELECT hash FROM catbird_access_tokens WHERE account = @account ORDER BY expires_at DESC OFFSET @keep)
 )
-INSERT INTO catbird_access_tokens (hash, account, did, expires_at, device)
-VALUES ($1, $2, $3, now() + make_interval(secs => $4), $6) RETURNING expires_at`
+INSERT INTO catbird_access_tokens (hash, account, did, expires_at, device, issued, earliest, ahead_ms)
+VALUES (@hash, @account, @did, now() + make_interval(secs => @lifetime), @device, @issued, @earliest, @ahead_ms) RETURNING expires_at`
 
 	findAccessTokenSQL = `
 SELECT did, extract(epoch FROM expires_at - now())::float8 FROM catbird_access_tokens WHERE hash = $1 AND expires_at > now()`
@@ -30,14 +30,16 @@ SELECT did, extract(epoch FROM expires_at - now())::float8 FROM catbird_access_t
 
 // AddAccessToken stores a token. Tokens that are added concurrently may exceed the
 // maximum until the next one is added.
-func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device string, lifetime time.Duration, limit int) (expires time.Time, err error) {
+func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device string, origin persistence.TokenOrigin, lifetime time.Duration, limit int) (expires time.Time, err error) {
 	if _, err := s.requirePrepared(); err != nil {
 		return time.Time{}, err
 	}
 	err = s.pipeline(ctx, s.main, "add an access token", changes, func(b *pgx.Batch) {
 		b.Queue(deviceSeenSQL, pgx.NamedArgs{"did": did, "device": device}) // RemoveDevice also locks the device before the tokens
-		b.Queue(addAccessTokenSQL, hash, conversation.Account(did), did, lifetime.Seconds(), limit-1, device).
-			QueryRow(func(row pgx.Row) error { return row.Scan((*utcTime)(&expires)) })
+		b.Queue(addAccessTokenSQL, pgx.NamedArgs{
+			"hash": hash, "account": conversation.Account(did), "did": did, "device": device, "lifetime": lifetime.Seconds(), "keep": limit - 1,
+			"issued": origin.Issued, "earliest": origin.Earliest, "ahead_ms": origin.AheadMs,
+		}).QueryRow(func(row pgx.Row) error { return row.Scan((*utcTime)(&expires)) })
 	})
 	return expires, err
 }

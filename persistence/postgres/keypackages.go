@@ -73,6 +73,7 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 	var prior []*conversation.PriorResult
 	var devices []persistence.Device
 	var siblings, count, size int
+	var revokedUntil int64
 	for _, k := range p.Packages {
 		size += len(k.Data)
 	}
@@ -80,16 +81,21 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 		queueBegin(ctx, b, size)
 		b.Queue(lockAccountSQL, account)
 		prior = queueLookup(b, []string{""}, []persistence.RequestKey{{Caller: r.Caller, Endpoint: conversation.OpPublishKeyPackage, Key: r.Key}})
+		queueRevokedUntil(b, account, &revokedUntil)
 		b.Queue(st.listDevices, []string{r.Caller}).Query(collectInto(&devices))
 		b.Queue(siblingDevicesSQL, account, r.Caller).QueryRow(func(row pgx.Row) error { return row.Scan(&siblings) })
 	})
 	known := slices.Contains(devices, persistence.Device{DID: r.Caller, ID: p.Device})
+	revoked := p.Origin.CheckUpload(revokedUntil, known)
+	change.Registered = !known
 	switch {
 	case err != nil:
 		return &uncommittedError{reads, err}
 	case prior[0] != nil:
 		_, err := conversation.ReplayResult(r, *prior[0])
 		return err
+	case revoked != nil:
+		return revoked
 	case !known && len(devices)+siblings >= conversation.MaxDevices:
 		return conversation.ErrTooManyDevices
 	}

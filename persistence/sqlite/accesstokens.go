@@ -9,15 +9,16 @@ import (
 )
 
 // AddAccessToken stores a token and deletes the oldest ones above the limit.
-func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device string, lifetime time.Duration, limit int) (expires time.Time, err error) {
+func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device string, origin persistence.TokenOrigin, lifetime time.Duration, limit int) (expires time.Time, err error) {
 	account := conversation.Account(did)
 	err = s.write(ctx, "add access token", func(c *conn) error {
 		if _, err := markDeviceSeen(c, did, device); err != nil {
 			return err
 		}
 		expires = fromMicros(micros(time.Now().Add(lifetime)))
-		_, err := c.exec(`INSERT INTO catbird_access_tokens (hash, account, did, expires_at, device) VALUES (?1, ?2, ?3, ?4, ?5)`,
-			hash, account, did, micros(expires), device)
+		_, err := c.exec(`INSERT INTO catbird_access_tokens (hash, account, did, expires_at, device, issued, earliest, ahead_ms)
+			VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)`,
+			hash, account, did, micros(expires), device, origin.Issued, origin.Earliest, origin.AheadMs)
 		if err != nil {
 			return err
 		}

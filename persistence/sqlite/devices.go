@@ -55,12 +55,9 @@ func insertDevice(c *conn, did, device string) (bool, error) {
 	return n > 0, err
 }
 
-// addDevice registers a device. If it is new, addDevice returns the account's conversations.
+// addDevice registers a new device, and returns the account's conversations.
 func addDevice(c *conn, did, device string) ([]persistence.Revision, error) {
 	account := conversation.Account(did)
-	if known, err := markDeviceSeen(c, did, device); err != nil || known {
-		return nil, err
-	}
 	if _, err := insertDevice(c, did, device); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.KeyPackage
 			_, err := conversation.ReplayResult(r, *prior)
 			return err
 		}
-		if change.Convos, err = addDevice(c, r.Caller, p.Device); err != nil {
+		if change, err = admitDevice(c, p); err != nil {
 			return err
 		}
 		if err := publish(c, p); err != nil || r.Key == "" {

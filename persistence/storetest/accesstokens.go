@@ -12,6 +12,7 @@ import (
 var accessTokensTests = []test{
 	{name: "AccessTokenIsFoundUntilItExpires", run: accessTokenIsFoundUntilItExpires},
 	{name: "AccessTokensOfAccountAreLimited", run: accessTokensOfAccountAreLimited},
+	{name: "RevokedTokensCannotPublish", run: revokedTokensCannotPublish},
 	{name: "DeleteAccessTokens", run: deleteAccessTokens},
 	{name: "DeleteExpiredAccessTokens", ownStore: true, run: deleteExpiredAccessTokens},
 }
@@ -22,7 +23,7 @@ const tokensPerAccount = 3
 func (f *fixture) addAccessToken(did string, lifetime time.Duration) []byte {
 	f.t.Helper()
 	hash := sha256.Sum256([]byte(newID()))
-	expires, err := f.Store.AddAccessToken(f.ctx, hash[:], did, "", lifetime, tokensPerAccount)
+	expires, err := f.Store.AddAccessToken(f.ctx, hash[:], did, "", persistence.TokenOrigin{}, lifetime, tokensPerAccount)
 	f.ok(err, "add an access token")
 	if d := time.Until(expires) - lifetime; d.Abs() > time.Minute {
 		f.t.Fatalf("an access token for %v expires at %v", lifetime, expires)

@@ -45,7 +45,7 @@ func deviceTimes(_ *testing.T, f *fixture) {
 		f.publishFor(bob, device, "2")
 		second := f.onlyDevice(bob)
 		equal(f, second.LastSeenAt.After(first.LastSeenAt), true, "seen when publishing")
-		_, err := f.Store.AddAccessToken(f.ctx, []byte(newID()), bob, device, time.Hour, 10)
+		_, err := f.Store.AddAccessToken(f.ctx, []byte(newID()), bob, device, persistence.TokenOrigin{}, time.Hour, 10)
 		f.ok(err, "add a token")
 		third := f.onlyDevice(bob)
 		equal(f, third.LastSeenAt.After(second.LastSeenAt), true, "seen when creating a token")

@@ -164,7 +164,7 @@ func removeDevice(_ *testing.T, f *fixture) {
 		kept := f.publishFor(bob, "laptop", "1", "2")
 		convo := f.invite(alice, bob, kept[0], f.publishFor(bob, lost, "1", "2", "last")[0])
 		for _, device := range []string{lost, "laptop"} {
-			_, err := f.Store.AddAccessToken(f.ctx, sum([]byte(bob+device)), bob, device, time.Hour, 10)
+			_, err := f.Store.AddAccessToken(f.ctx, sum([]byte(bob+device)), bob, device, persistence.TokenOrigin{}, time.Hour, 10)
 			f.ok(err, "add a token")
 		}
 		change, err := f.Store.RemoveDevice(f.ctx, bob, lost)

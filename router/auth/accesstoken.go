@@ -15,7 +15,8 @@ import (
 // AccessTokenStore stores the hashes of access tokens for all nodes.
 // [persistence.AccessTokens] documents its methods.
 type AccessTokenStore interface {
-	AddAccessToken(ctx context.Context, hash []byte, did, device string, lifetime time.Duration, max int) (expires time.Time, err error)
+	persistence.Revocations
+	AddAccessToken(ctx context.Context, hash []byte, did, device string, origin persistence.TokenOrigin, lifetime time.Duration, max int) (expires time.Time, err error)
 	FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error)
 	DeleteAccessTokens(ctx context.Context, account string, hash []byte) ([]persistence.AccessToken, error)
 }
@@ -38,12 +39,12 @@ func IsAccessToken(token string) bool { return len(token) == accessTokenLength }
 
 // CreateAccessToken returns a new access token, with which caller can call every method on every
 // node until it expires. If the account has too many tokens, the oldest one is revoked.
-func (v *Verifier) CreateAccessToken(ctx context.Context, caller, device string) (token string, expires time.Time, err error) {
+func (v *Verifier) CreateAccessToken(ctx context.Context, caller, device string, origin persistence.TokenOrigin) (token string, expires time.Time, err error) {
 	var random [accessTokenBytes]byte
 	rand.Read(random[:]) // never fails
 	token = base64.RawURLEncoding.EncodeToString(random[:])
 	hash := sha256.Sum256([]byte(token))
-	expires, err = v.config.AccessTokens.AddAccessToken(ctx, hash[:], caller, device, accessTokenLifetime, accessTokensPerOwner)
+	expires, err = v.config.AccessTokens.AddAccessToken(ctx, hash[:], caller, device, origin, accessTokenLifetime, accessTokensPerOwner)
 	if err != nil {
 		return "", time.Time{}, fmt.Errorf("store an access token: %w", err)
 	}
@@ -94,7 +95,7 @@ func (v *Verifier) verifyAccessToken(ctx context.Context, token string) (caller 
 	case err != nil:
 		return "", fmt.Errorf("find an access token: %w", err)
 	case caller == "":
-		return "", conversation.NewError(conversation.ExpiredToken, "the access token has expired or its session was deleted")
+		return "", errSessionEnded
 	}
 	v.accessTokens.add(sum, &claims{Issuer: caller}, v.config.Clock().Add(min(valid, accessTokenCacheTTL)))
 	return caller, nil

@@ -15,6 +15,8 @@ import (
 
 // fakeAccessTokenStore is an in-memory AccessTokenStore.
 type fakeAccessTokenStore struct {
+	persistence.Revocations // nil
+
 	clock func() time.Time
 
 	mu      sync.Mutex
@@ -29,7 +31,7 @@ type tokenRecord struct {
 	expires time.Time
 }
 
-func (r *fakeAccessTokenStore) AddAccessToken(_ context.Context, hash []byte, did, _ string, lifetime time.Duration, _ int) (time.Time, error) {
+func (r *fakeAccessTokenStore) AddAccessToken(_ context.Context, hash []byte, did, _ string, _ persistence.TokenOrigin, lifetime time.Duration, _ int) (time.Time, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.records == nil {
@@ -77,7 +79,7 @@ func newTokenNodes(t testing.TB) (a, b *Verifier, store *fakeAccessTokenStore, n
 
 func createToken(t testing.TB, v *Verifier, caller string) string {
 	t.Helper()
-	token, _, err := v.CreateAccessToken(t.Context(), caller, "")
+	token, _, err := v.CreateAccessToken(t.Context(), caller, "", persistence.TokenOrigin{})
 	if err != nil || !IsAccessToken(token) {
 		t.Fatalf("token %q, error %v", token, err)
 	}
@@ -98,7 +100,7 @@ func wantCaller(t testing.TB, v *Verifier, token, want string) {
 func TestAccessTokensAreValidAtAllNodesForAnHour(t *testing.T) {
 	t.Parallel()
 	a, b, store, now := newTokenNodes(t)
-	token, expires, err := a.CreateAccessToken(t.Context(), alice+"#phone", "")
+	token, expires, err := a.CreateAccessToken(t.Context(), alice+"#phone", "", persistence.TokenOrigin{})
 	if err != nil || !expires.Equal(now.Now().Add(time.Hour)) {
 		t.Fatalf("expires at %v, error %v", expires, err)
 	}
@@ -189,7 +191,7 @@ func TestAccessTokensWithoutTheirStore(t *testing.T) {
 	if _, err := v.Verify(t.Context(), token, nsid, nil); !errors.Is(err, store.err) {
 		t.Errorf("got error %v, want the store's error", err)
 	}
-	if _, _, err := v.CreateAccessToken(t.Context(), alice, ""); !errors.Is(err, store.err) {
+	if _, _, err := v.CreateAccessToken(t.Context(), alice, "", persistence.TokenOrigin{}); !errors.Is(err, store.err) {
 		t.Errorf("got error %v, want the store's error", err)
 	}
 	if err := v.DeleteAccessTokens(t.Context(), alice, token); !errors.Is(err, store.err) {

@@ -18,6 +18,10 @@
 // An access token is a random string that a Verifier has created for a caller. It is valid
 // for an hour, for all methods and on all nodes. An [AccessTokenStore] contains its hash.
 //
+// [Verifier.Revoke] revokes an account's tokens by the time at which they were issued. Verify
+// does not read revocations: the methods that start a session, open a socket or publish key
+// packages do.
+//
 // Claims are checked before a DID document is fetched, and the signature before the token
 // is recorded as used. So forged tokens cause few fetches, and cannot invalidate the
 // tokens of others.

@@ -1,0 +1,58 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+const (
+	revokeTokensSQL = `
+INSERT INTO catbird_revocations AS r (account, revoked_until) VALUES (@account, @until)
+ON CONFLICT (account) DO UPDATE SET revoked_until = greatest(r.revoked_until, excluded.revoked_until)`
+
+	revokedUntilSQL = `SELECT coalesce((SELECT revoked_until FROM catbird_revocations WHERE account = @account), 0)`
+
+	// accessTokenOriginSQL uses the start of the session, an hour before its end, for rows without an origin.
+	accessTokenOriginSQL = `
+SELECT coalesce(issued, started), coalesce(earliest, started), coalesce(ahead_ms, 0)
+FROM catbird_access_tokens, LATERAL (SELECT floor(extract(epoch FROM expires_at))::bigint - 3600 AS started) s
+WHERE hash = @hash AND expires_at > now()`
+)
+
+// RevokeTokens records a revocation. It waits for uploads of key packages that have read the previous one.
+func (s *Store) RevokeTokens(ctx context.Context, did string, until int64) error {
+	if _, err := s.requirePrepared(); err != nil {
+		return err
+	}
+	account := conversation.Account(did)
+	return s.pipeline(ctx, s.main, "revoke tokens", changes, func(b *pgx.Batch) {
+		b.Queue(lockAccountSQL, account)
+		b.Queue(revokeTokensSQL, pgx.NamedArgs{"account": account, "until": until})
+	})
+}
+
+// RevokedUntil returns the last revoked second of an account.
+func (s *Store) RevokedUntil(ctx context.Context, account string) (until int64, err error) {
+	if _, err := s.requirePrepared(); err != nil {
+		return 0, err
+	}
+	err = s.pipeline(ctx, s.main, "find a revocation", reads, func(b *pgx.Batch) { queueRevokedUntil(b, account, &until) })
+	return until, err
+}
+
+func queueRevokedUntil(b *pgx.Batch, account string, until *int64) {
+	b.Queue(revokedUntilSQL, pgx.NamedArgs{"account": account}).QueryRow(func(row pgx.Row) error { return row.Scan(until) })
+}
+
+// AccessTokenOrigin returns the origin of a valid access token.
+func (s *Store) AccessTokenOrigin(ctx context.Context, hash []byte) (*persistence.TokenOrigin, error) {
+	found, err := selectAll[persistence.TokenOrigin](ctx, s, "find an access token", reads, accessTokenOriginSQL, pgx.NamedArgs{"hash": hash})
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	return &found[0], nil
+}

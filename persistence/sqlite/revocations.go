@@ -1,0 +1,67 @@
+package sqlite
+
+import (
+	"context"
+	"time"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+// RevokeTokens records a revocation.
+func (s *Store) RevokeTokens(ctx context.Context, did string, until int64) error {
+	return s.write(ctx, "revoke tokens", func(c *conn) error {
+		_, err := c.exec(`INSERT INTO catbird_revocations (account, revoked_until) VALUES (?1, ?2)
+			ON CONFLICT (account) DO UPDATE SET revoked_until = max(revoked_until, ?2)`, conversation.Account(did), until)
+		return err
+	})
+}
+
+// RevokedUntil returns the last revoked second of an account.
+func (s *Store) RevokedUntil(ctx context.Context, account string) (until int64, err error) {
+	err = s.query(ctx, "find revocation", func(c *conn) error {
+		until, err = revokedUntil(c, account)
+		return err
+	})
+	return until, err
+}
+
+func revokedUntil(c *conn, account string) (until int64, err error) {
+	_, err = c.row(`SELECT revoked_until FROM catbird_revocations WHERE account = ?1`, account).found(&until)
+	return until, err
+}
+
+// AccessTokenOrigin returns the origin of a valid access token. For a row without one, it uses the
+// start of the session, an hour before its end.
+func (s *Store) AccessTokenOrigin(ctx context.Context, hash []byte) (origin *persistence.TokenOrigin, err error) {
+	err = s.query(ctx, "find access token", func(c *conn) error {
+		var o persistence.TokenOrigin
+		found, err := c.row(`
+			SELECT coalesce(issued, expires_at / 1000000 - 3600), coalesce(earliest, expires_at / 1000000 - 3600), coalesce(ahead_ms, 0)
+			FROM catbird_access_tokens WHERE hash = ?1 AND expires_at > ?2`, hash, micros(time.Now())).found(&o.Issued, &o.Earliest, &o.AheadMs)
+		if found {
+			origin = &o
+		}
+		return err
+	})
+	return origin, err
+}
+
+// admitDevice registers the device of an upload, unless the upload's token is revoked.
+func admitDevice(c *conn, p persistence.KeyPackageUpload) (change persistence.DeviceChange, err error) {
+	did := p.Request.Caller
+	until, err := revokedUntil(c, conversation.Account(did))
+	if err != nil {
+		return change, err
+	}
+	known, err := markDeviceSeen(c, did, p.Device)
+	if err != nil {
+		return change, err
+	}
+	if err := p.Origin.CheckUpload(until, known); err != nil || known {
+		return change, err
+	}
+	change.Registered = true
+	change.Convos, err = addDevice(c, did, p.Device)
+	return change, err
+}

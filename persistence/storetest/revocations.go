@@ -1,0 +1,48 @@
+package storetest
+
+import (
+	"testing"
+	"time"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+func revokedTokensCannotPublish(t *testing.T, f *fixture) {
+	bob := f.did("bob")
+	upload := func(device string, origin persistence.TokenOrigin) (persistence.DeviceChange, error) {
+		return f.Store.PublishKeyPackages(f.ctx, persistence.KeyPackageUpload{
+			Request: &conversation.Request{ID: newID(), Caller: bob}, Device: device, Limit: 1, Origin: &origin,
+		})
+	}
+	change, err := upload("laptop", persistence.TokenOrigin{Issued: 1, Earliest: 1})
+	f.ok(err, "register before a revocation")
+	equal(f, change.Registered, true, "registered")
+	f.ok(f.Store.RevokeTokens(f.ctx, bob+"#phone", 100), "revoke")
+	f.ok(f.Store.RevokeTokens(f.ctx, bob, 50), "revoke less")
+	until, err := f.Store.RevokedUntil(f.ctx, bob)
+	f.ok(err, "read the revocation")
+	equal(f, until, int64(100), "revoked until")
+
+	uncertain := persistence.TokenOrigin{Issued: 101, Earliest: 100, AheadMs: 7}
+	for device, origin := range map[string]persistence.TokenOrigin{"laptop": {Issued: 100, Earliest: 100}, "phone": uncertain} {
+		if _, err := upload(device, origin); conversation.CodeOf(err) != conversation.ExpiredToken {
+			t.Errorf("%s with %+v: got %v, want ExpiredToken", device, origin, err)
+		}
+	}
+	change, err = upload("laptop", uncertain)
+	f.ok(err, "publish for a registered device")
+	equal(f, change.Registered, false, "registered again")
+	_, err = upload("phone", persistence.TokenOrigin{Issued: 101, Earliest: 101})
+	f.ok(err, "register with a newer token")
+
+	hash := []byte(newID())
+	_, err = f.Store.AddAccessToken(f.ctx, hash, bob, "", uncertain, time.Hour, tokensPerAccount)
+	f.ok(err, "add an access token")
+	if got, err := f.Store.AccessTokenOrigin(f.ctx, hash); err != nil || got == nil || *got != uncertain {
+		t.Errorf("origin %+v, %v, want %+v", got, err, uncertain)
+	}
+	if got, err := f.Store.AccessTokenOrigin(f.ctx, []byte("x")); err != nil || got != nil {
+		t.Errorf("origin of an unknown token: %+v, %v", got, err)
+	}
+}
