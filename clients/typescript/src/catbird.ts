@@ -5,7 +5,16 @@ import { Device } from './device.js'
 import { CatbirdError, fromData } from './errors.js'
 import { checkDid, checkDids, checkListedDeviceId, checkName, checkOptions } from './input.js'
 import { SharedDevice } from './tabs.js'
-import type { AccountOptions, Backend, ConversationInfo, DeviceEvent, DeviceInfo, Gap, Options } from './types.js'
+import type {
+  AccountOptions,
+  Backend,
+  ConversationInfo,
+  DeviceEvent,
+  DeviceInfo,
+  Gap,
+  NewDevice,
+  Options,
+} from './types.js'
 
 const MAX_INVITED = 99
 
@@ -22,6 +31,8 @@ export interface Events {
   /** A device of this account has read up to `seq`. */
   read: [conversation: Conversation, seq: number]
   typing: [conversation: Conversation, did: string]
+  /** This account or a member of an accepted conversation has a new device, or a device has a new key. */
+  device: [device: NewDevice]
   online: [online: boolean]
   /** The user must sign in, or has done so. The client keeps its queued changes, and resumes once token() works. */
   signedOut: [signedOut: boolean]
@@ -175,6 +186,8 @@ export class Catbird {
         return this.#update(event.info)
       case 'gap':
         return conversation && this.#emit('gap', conversation, event.gap)
+      case 'device':
+        return this.#emit('device', event.device)
       case 'signedOut':
         if (this.#signedOut !== event.signedOut) this.#emit('signedOut', event.signedOut)
         this.#signedOut = event.signedOut

@@ -1,5 +1,6 @@
 import type { Api } from './api.js'
 import type { Lifetime } from './async.js'
+import type { Directory } from './directory.js'
 import type { Engine, Signer } from './engine.js'
 import type { KeyPackages } from './keypackages.js'
 import type { Lookups } from './lookups.js'
@@ -17,6 +18,7 @@ export interface Context {
   /** Whether the device is connected and receives live events. */
   online: boolean
   lookups: Lookups
+  directory: Directory
   emit(event: DeviceEvent): void
   /** Emits an error event for a failure in background work. */
   report(error: unknown, convoId?: string): void

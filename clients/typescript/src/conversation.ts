@@ -2,7 +2,7 @@ import { Deferred } from './async.js'
 import { fromUtf8, randomId } from './bytes.js'
 import { CatbirdError, ignore } from './errors.js'
 import { checkChangeId, checkContent, checkCount, checkDid, checkDids } from './input.js'
-import type { Backend, ConversationInfo, Intent, Message } from './types.js'
+import type { Backend, ConversationInfo, Intent, MemberDevice, Message } from './types.js'
 
 const TYPING_INTERVAL_MS = 2000
 const MAX_ADDED = 50
@@ -114,6 +114,16 @@ export class Conversation {
     const successor = randomId()
     await this.#change({ kind: 'replace', successor })
     return this.#owner.conversation(successor)
+  }
+
+  /** Returns the devices of an account that messages are encrypted to. */
+  async devices(did: string): Promise<MemberDevice[]> {
+    return this.#owner.call('memberDevices', this.id, checkDid(did))
+  }
+
+  /** Returns 60 digits that are the same for both accounts if they see the same devices and keys of each other. */
+  async safetyNumber(did: string): Promise<string> {
+    return this.#owner.call('safetyNumber', this.id, checkDid(did))
   }
 
   /** Marks the messages up to `seq` as read, by default all that this device has received. */

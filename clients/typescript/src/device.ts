@@ -3,6 +3,7 @@ import { Deferred, Lifetime, Task, within } from './async.js'
 import { listBlocks } from './blocks.js'
 import { fromUtf8, importKey, seal, toBase64, toUtf8, unseal } from './bytes.js'
 import type { Context, WorkerContext } from './context.js'
+import { Directory } from './directory.js'
 import type { Group, Signer } from './engine.js'
 import { CatbirdError, hasCode, ignore, toData, toError } from './errors.js'
 import type { Loss } from './header.js'
@@ -11,6 +12,7 @@ import { KeyPackages } from './keypackages.js'
 import { Lookups } from './lookups.js'
 import { migrate } from './migrations.js'
 import { Registration } from './registration.js'
+import { devicesIn, safetyNumberIn } from './safety.js'
 import { Records, STORE_TIMEOUT_MS } from './store.js'
 import { subscribe, type ServerEvent } from './subscription.js'
 import { tsMls } from './tsmls.js'
@@ -134,6 +136,14 @@ export class Device implements Operations, Backend {
     return this.context.registration.account.listDevices()
   }
 
+  memberDevices(convoId: string, did: string) {
+    return devicesIn(this.context, this.#worker(convoId).state.current, did)
+  }
+
+  safetyNumber(convoId: string, did: string) {
+    return safetyNumberIn(this.context, this.#worker(convoId).state.current, did)
+  }
+
   async removeDevice(deviceId: string) {
     try {
       await this.context.registration.removeDevice(deviceId)
@@ -160,6 +170,7 @@ export class Device implements Operations, Backend {
     await lifetime.during(() => ended.promise, ended.resolve)
     this.#list.stop()
     keyPackages.refill.stop()
+    this.context.directory.stop()
     registration.repairRecord.stop()
     for (const worker of this.#workers.values()) worker.task.stop()
     await records.close().catch(error => emit({ kind: 'error', error: toData(toError(error, 'StoreFailed')) }))
@@ -335,7 +346,8 @@ async function createContext(
   const api = new Api(options, lifetime)
   api.session.onChange = () => emit({ kind: 'signedOut', signedOut: api.session.signedOut })
   const lookups = new Lookups(options.identity, { lifetime, records, report })
-  const context: Context = { api, engine, lifetime, lookups, records, signer, online: false, emit, report }
+  const base = { api, engine, lifetime, lookups, records, signer, online: false, emit, report }
+  const context: Context = Object.assign(base, { directory: new Directory(base) })
   const keyPackages = new KeyPackages(context)
   return Object.assign(context, { keyPackages, registration: new Registration(context, options, keyPackages) })
 }

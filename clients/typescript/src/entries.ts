@@ -122,6 +122,8 @@ export class Entries {
   async #applyCommit(group: Group, mark: Mark, message: Uint8Array, header?: Header): Promise<Patch | undefined> {
     const result = await this.#process(group, message)
     if (result?.kind !== 'commit') return undefined
+    this.trust.notePeers(group.peers)
+    this.trust.notePeers(result.group.peers)
     return { ...(await this.#noteCommit(header)), ...enterEpoch(this.state.current, result.group, mark) }
   }
 

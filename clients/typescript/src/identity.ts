@@ -9,8 +9,8 @@ import { readObject } from './http.js'
  */
 export interface Identity {
   /**
-   * Reports whether the key belongs to the device. A conversation remembers an accepted key while
-   * it is in the group. Throw if the key cannot be checked now: the client holds the device's messages
+   * Reports whether the key belongs to the device. The client asks again daily, and when the
+   * account's devices change. Throw if the key cannot be checked now: the client holds the device's messages
    * and tries again. A call that takes more than 30 seconds counts as failed.
    */
   verify(device: DeviceKey, store: IdentityStore): Promise<boolean>

@@ -5,4 +5,13 @@ export { CatbirdError, type ClientErrorCode, type ErrorCode } from './errors.js'
 export * from './identity.js'
 export { indexedDBStore, memoryStore, type OpenStore, type Store } from './store.js'
 export { tsMls } from './tsmls.js'
-export type { AccountOptions, ConversationInfo, DeviceInfo, Gap, Message, Options } from './types.js'
+export type {
+  AccountOptions,
+  ConversationInfo,
+  DeviceInfo,
+  Gap,
+  MemberDevice,
+  Message,
+  NewDevice,
+  Options,
+} from './types.js'

@@ -15,6 +15,9 @@ const MAX_FAILED = 10_000
 export const nameOf = ({ did, deviceId }: Omit<DeviceKey, 'signatureKey'>) => `${did}#${deviceId}`
 export const fingerprint = (device: DeviceKey) => `${nameOf(device)} ${toBase64(device.signatureKey)}`
 
+export const untrusted = (device: DeviceKey) =>
+  new CatbirdError('UntrustedDevice', `the key of ${JSON.stringify(nameOf(device))} is not trusted`)
+
 /** Returns a copy without the private key, for the app's Identity. */
 export const publicPart = ({ did, deviceId, signatureKey }: DeviceKey): DeviceKey => ({
   did,
@@ -102,8 +105,7 @@ export class Lookups {
     lookup.result.then(
       trusted => {
         this.#lookups.delete(key)
-        const message = `the key of ${JSON.stringify(nameOf(device))} is not trusted`
-        if (!trusted) this.context.report(new CatbirdError('UntrustedDevice', message))
+        if (!trusted) this.context.report(untrusted(device))
       },
       (error: unknown) => {
         lookup.retryAt = performance.now() + backoff(++lookup.failures, MAX_RETRY_MS)

@@ -1,6 +1,7 @@
 import { Account } from './account.js'
 import type { Devices } from './api.js'
 import { Deferred, Task, within } from './async.js'
+import { randomId } from './bytes.js'
 import type { Context } from './context.js'
 import { CatbirdError, hasCode, toError } from './errors.js'
 import type { KeyPackages } from './keypackages.js'
@@ -94,6 +95,7 @@ export class Registration {
       const others = this.#stored.removals.filter(r => r.deviceId !== deviceId)
       await this.#save({ removals: [...others, removal].slice(-MAX_REMOVALS) })
     })
+    this.context.directory.rechecks.request(this.context.signer.did, randomId())
   }
 
   // The record is published first, so that nobody receives a key package that cannot be verified.
@@ -115,6 +117,7 @@ export class Registration {
         })
       throw error
     })
+    await this.context.directory.noteListed(signer.did, known ? devices : [...devices, signer])
     await this.#save({ since, tracked: status !== undefined })
     await records.set('registered', true)
     this.#recordChecked.resolve()

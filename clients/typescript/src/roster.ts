@@ -61,6 +61,7 @@ export class Roster {
       throw new CatbirdError('Unavailable', 'the server had lost the registration of this device', { temporary: true })
     }
     this.#members = members
+    this.trust.noteMembers(members)
     this.#listed = listed
     this.#allListed = this.#absent = undefined
     this.#fetchedVersion = version

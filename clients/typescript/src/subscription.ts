@@ -5,7 +5,7 @@ import type { Bytes } from './json.js'
 
 export type ServerEvent =
   | { kind: 'ready'; heartbeatMs?: number }
-  | { kind: 'heartbeat' | 'reconnect' | 'disconnected' }
+  | { kind: 'heartbeat' | 'devices' | 'reconnect' | 'disconnected' }
   | { kind: 'message'; convoId: string; message: Omit<Entry, 'ciphertext'> & Partial<Entry> }
   | { kind: 'changed'; convoId: string; lastSeq: number }
   | { kind: 'convo' | 'welcome'; convoId: string }
@@ -26,6 +26,7 @@ export async function subscribe(context: WorkerContext, onEvent: (event: ServerE
       await registration.check(2)
       await connect(context, event => {
         if (event.kind === 'ready') failures = 0
+        if (event.kind === 'ready' || event.kind === 'devices') context.directory.refreshOwn.wake()
         onEvent(event)
       })
     } catch (error) {
@@ -38,7 +39,7 @@ export async function subscribe(context: WorkerContext, onEvent: (event: ServerE
 
 async function connect({ api, lifetime }: WorkerContext, onEvent: (event: ServerEvent) => void): Promise<void> {
   const Socket = globalThis.WebSocket ?? (await import('ws')).default
-  const url = `${api.http.url('subscribeEvents').href.replace(/^http/, 'ws')}?heartbeat=true`
+  const url = `${api.http.url('subscribeEvents').href.replace(/^http/, 'ws')}?heartbeat=true&devices=true`
   const socket = new Socket(url, ['xrpc.v1.json', `bearer.${await api.session.accessToken()}`])
   const ended = new Deferred()
   const end = () => ended.resolve()

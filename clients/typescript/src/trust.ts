@@ -1,12 +1,17 @@
+import type { Member } from './api.js'
 import { within, type Task } from './async.js'
 import type { Context } from './context.js'
 import type { DeviceKey, Leaf } from './engine.js'
-import { fingerprint, PATIENCE_MS } from './lookups.js'
+import { fingerprint, PATIENCE_MS, untrusted } from './lookups.js'
+import { PeerWatch } from './peerwatch.js'
+import type { Watcher } from './rechecks.js'
 import type { State } from './state.js'
 
 const CONCURRENT_LOOKUPS = 8
 // A device repairs its own record, so only a recent rejection justifies removing it.
 const REJECTION_VALID_MS = 10_000
+/** A new device joins all conversations of its account within a short time, and they share one lookup. */
+const SHARED_MS = 60_000
 
 /** The leaves of a group that the Identity has not accepted. */
 export interface Doubts {
@@ -24,15 +29,22 @@ interface Round {
 }
 
 /** Remembers which keys of a conversation the Identity has accepted, and looks up the others in the background. */
-export class Trust {
+export class Trust implements Watcher {
   #accepted?: Set<string>
   #round?: Round
+  #prefetched?: Leaf[]
+  /** The value of Verdicts.revocations up to which rejected keys were dropped. */
+  #revocations?: number
+  #dropping?: Promise<void>
+  readonly #watch: PeerWatch
 
   constructor(
     private readonly context: Context,
     private readonly state: State,
     private readonly task: Task,
-  ) {}
+  ) {
+    this.#watch = new PeerWatch(context, state.id)
+  }
 
   /** Whether the user has accepted the conversation, which sending also does. Lookups reveal the device to the inviter. */
   get mayLookUp(): boolean {
@@ -42,6 +54,27 @@ export class Trust {
 
   has(device: DeviceKey): boolean {
     return this.#keys.has(fingerprint(device))
+  }
+
+  verifiedPeers(): DeviceKey[] {
+    return this.mayLookUp ? (this.state.current.group?.peers.filter(leaf => this.has(leaf)) ?? []) : []
+  }
+
+  wake(): void {
+    this.task.wake()
+  }
+
+  /** Takes note of the server's list of members and their devices. */
+  noteMembers(members: Member[]): void {
+    this.#watch.setMembers(members)
+    if (this.mayLookUp) this.#watch.report()
+  }
+
+  /** Takes note of the leaves of an epoch, which may have ended by the time the log is read to its end. */
+  notePeers(peers: Leaf[]): void {
+    if (!this.mayLookUp) return
+    this.context.directory.rechecks.watch(this)
+    this.#watch.report(peers)
   }
 
   /** Reports whether the sender's key is genuine, or returns undefined if that cannot be found out quickly. */
@@ -60,14 +93,24 @@ export class Trust {
     if (!this.#round || this.#round.validUntil !== undefined) await this.#save() // Otherwise the round saves it.
   }
 
-  /** Starts to look up the new leaves of an epoch, while their keys are still published. */
+  /**
+   * Starts to look up the new leaves of an epoch, while their keys are still published. Call it after reading
+   * the log: keys that were rejected since their last lookup stay valid for the entries up to here.
+   */
   prefetch(peers: Leaf[]): void {
-    if (this.mayLookUp && this.#round?.peers !== peers) this.#start(peers)
+    this.notePeers(peers)
+    this.#dropRevoked(peers).catch((error: unknown) => this.context.report(error, this.state.id))
+    if (!this.mayLookUp || this.#prefetched === peers) return
+    this.#prefetched = peers
+    if (this.#round?.peers !== peers) this.#start(peers)
   }
 
   /** Checks all peers. If that is slow, it returns undefined and wakes the task when it is done. */
   async checkPeers(peers: Leaf[]): Promise<Doubts | undefined> {
     if (!this.mayLookUp) return { rejected: [], unknown: peers.filter(leaf => !this.has(leaf)) }
+    this.notePeers(peers)
+    await this.#watch.settle()
+    await this.#dropRevoked(peers)
     const current = this.#round?.peers === peers && performance.now() < (this.#round.validUntil ?? Infinity)
     const round = (current && this.#round) || this.#start(peers)
     const patience = Math.max(0, round.startedAt + PATIENCE_MS - performance.now())
@@ -77,7 +120,38 @@ export class Trust {
   /** Forgets all keys, because the device has left the group. The caller stores that. */
   clear(): void {
     this.#accepted = new Set()
-    this.#round = undefined
+    this.#round = this.#prefetched = undefined
+    this.context.directory.rechecks.unwatch(this)
+  }
+
+  async #dropRevoked(peers: Leaf[]): Promise<void> {
+    const { verdicts } = this.context.lookups
+    const drop = async () => {
+      for (const leaf of peers) {
+        if (!this.has(leaf) || (await verdicts.find(leaf))?.verified !== false) continue
+        this.#keys.delete(fingerprint(leaf))
+        this.#round = undefined
+        await this.#save()
+      }
+    }
+    if (this.#revocations !== verdicts.revocations) {
+      this.#revocations = verdicts.revocations
+      this.#dropping = Promise.all([this.#dropping, drop()]).then(() => undefined)
+    }
+    await this.#dropping
+  }
+
+  /** Returns the Identity's answer, which may be a recent one from another conversation, or undefined if there is none. */
+  async #verify(leaf: Leaf): Promise<boolean | undefined> {
+    const { lookups } = this.context
+    const verdict = await lookups.verdicts.find(leaf)
+    const age = Math.abs(Date.now() - (verdict?.checkedAt ?? 0))
+    if (verdict?.verified && age < SHARED_MS && verdict.dueAt > Date.now()) return true
+    if (verdict?.verified !== false) return lookups.verify(leaf).catch(() => undefined)
+    // A key that was withdrawn stays rejected until the Identity accepts it again.
+    const restored = age >= REJECTION_VALID_MS && (await lookups.askAndRecord(leaf).catch(() => false))
+    if (!restored && !this.#watch.isUnlisted(leaf)) this.context.report(untrusted(leaf))
+    return restored
   }
 
   get #keys(): Set<string> {
@@ -98,7 +172,7 @@ export class Trust {
     const queue = round.peers.filter(leaf => !this.has(leaf))
     const lookUp = async () => {
       for (let leaf; this.#round === round && this.mayLookUp && (leaf = queue.pop());) {
-        const trusted = await lookups.verify(leaf).catch(() => undefined)
+        const trusted = await this.#verify(leaf)
         if (trusted) this.#keys.add(fingerprint(leaf))
         else doubts[trusted === false ? 'rejected' : 'unknown'].push(leaf)
       }

@@ -33,6 +33,22 @@ export interface DeviceInfo {
   lastSeenAt?: string
 }
 
+/** A device that this one had not seen before, or not with this key. */
+export interface NewDevice {
+  did: string
+  deviceId: string
+  /** Missing if the device has neither joined a conversation nor published a readable key package. */
+  signatureKey?: Uint8Array
+}
+
+/** A device in a conversation's group. */
+export interface MemberDevice {
+  deviceId: string
+  signatureKey: Uint8Array
+  /** Whether the Identity has accepted the key at its latest lookup. */
+  verified: boolean
+}
+
 export interface Message {
   /** The position in the conversation's log. The server uses numbers again after a restore from a backup. */
   seq: number
@@ -112,6 +128,8 @@ export interface Operations {
   devices(): Promise<string[]>
   listDevices(): Promise<DeviceInfo[]>
   removeDevice(deviceId: string): Promise<void>
+  memberDevices(convoId: string, did: string): Promise<MemberDevice[]>
+  safetyNumber(convoId: string, did: string): Promise<string>
 }
 
 export type Result<M extends keyof Operations> = Awaited<ReturnType<Operations[M]>>
@@ -125,6 +143,7 @@ export interface Backend {
 export type DeviceEvent =
   | { kind: 'info'; info: ConversationInfo }
   | { kind: 'gap'; convoId: string; gap: Gap }
+  | { kind: 'device'; device: NewDevice }
   | { kind: 'signedOut'; signedOut: boolean }
   | { kind: 'read'; convoId: string; seq: number }
   | { kind: 'typing'; convoId: string; did: string }

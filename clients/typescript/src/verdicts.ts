@@ -40,10 +40,10 @@ export class Verdicts {
   /** Stores the result of a lookup. The next one is due at a random time, so that those of a large group spread out. */
   async record(device: DeviceKey, verified: boolean): Promise<void> {
     const before = await this.find(device)
-    if (!verified && !before?.verified) return
+    if (!verified && !before) return
     const checkedAt = Date.now()
     await this.put(device, { verified, checkedAt, dueAt: checkedAt + (12 + 11 * Math.random()) * HOUR_MS })
-    if (verified) return
+    if (verified || !before?.verified) return
     this.revocations++
     this.onRevoked?.(device)
   }
