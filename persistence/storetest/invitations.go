@@ -16,6 +16,7 @@ var invitationTests = []test{
 	{name: "InvitationsOfOneInviteeAreLimited", run: invitationsOfOneInviteeAreLimited},
 	{name: "ReplacementExceedsInvitationLimits", run: replacementExceedsInvitationLimits},
 	{name: "RefusalLeavesOtherBatchesAlone", run: refusalLeavesOtherBatchesAlone},
+	{name: "RecordsOfInvitationsExpire", ownStore: true, run: recordsOfInvitationsExpire},
 }
 
 func limitedEnv(at time.Time) conversation.Env {
@@ -135,4 +136,18 @@ func refusalLeavesOtherBatchesAlone(_ *testing.T, f *fixture) {
 	for _, h := range convos[1:4] {
 		h.execute(alice, send(0, "nothing has changed"))
 	}
+}
+
+// A block hides an invitation that has ended for as long as the store has its record.
+func recordsOfInvitationsExpire(_ *testing.T, f *fixture) {
+	bob, eve := f.did("bob"), f.did("eve")
+	old, recent := f.convoAt(now().Add(-conversation.InvitationRecordLife-time.Hour), eve, bob), f.convo(eve, bob)
+	f.executeDirect(old, bob, conversation.Leave{})
+	f.executeDirect(recent, bob, conversation.Leave{})
+	f.block(bob, eve)
+	_, err := f.Store.DeleteExpired(f.ctx, persistence.Retention{}, 100)
+	f.ok(err, "delete expired rows")
+	found, err := f.Store.Memberships(f.ctx, []string{bob}, []string{old, recent})
+	f.ok(err, "read memberships")
+	equal(f, len(found) == 1 && found[0].Convo == old, true, "only the old record is gone")
 }

@@ -3,6 +3,7 @@ package security
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -138,5 +139,28 @@ func TestRepeatedInvitationsEnd(t *testing.T) {
 			t.Errorf("after %d declines: %d %v, want InvitationLimit", limit, status, out)
 		}
 		e.mustSucceed(alice, "createConvo", invitation(limit))
+	})
+}
+
+// Nobody accepts, which is the worst case for the limits.
+func TestLimitsAllowLargeGroups(t *testing.T) {
+	if testing.Short() {
+		t.Skip("adds 3,000 members; runs in make test-long")
+	}
+	harness.ForEachCombination(t, func(t *testing.T, node harness.Option) {
+		e := newLimitedFixture(t, node)
+		var dids []string
+		for i := range conversation.DefaultPolicy().MaxMembers - 1 {
+			dids = append(dids, harness.DID("member", i))
+		}
+		for _, convo := range []string{"01", "02", "03"} {
+			e.mustSucceed(alice, "createConvo", object{"groupId": convo, "cipherSuite": suite})
+			if convo == "03" {
+				e.mustSucceed(alice, "replaceConvo", object{"convoId": "02", "newConvoId": convo})
+			}
+			for part := range slices.Chunk(dids, conversation.MaxAddMembers) {
+				e.mustSucceed(alice, "addMembers", object{"convoId": convo, "didList": part})
+			}
+		}
 	})
 }
