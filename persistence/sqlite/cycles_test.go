@@ -18,7 +18,7 @@ func TestMigrationRepairsCycles(t *testing.T) {
 	}
 	s, err := Open(t.Context(), Config{Dir: t.TempDir()})
 	check(err)
-	defer s.Close()
+	defer func() { check(s.Close()) }()
 	db, err := openDB(s.path)
 	check(err)
 	defer db.Close()

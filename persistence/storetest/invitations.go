@@ -129,7 +129,7 @@ func refusalLeavesOtherBatchesAlone(_ *testing.T, f *fixture) {
 	got, err := f.Store.Append(f.ctx, batches)
 	f.ok(err, "append")
 	const ok, refused = persistence.Appended, persistence.Refused
-	equal(f, fmt.Sprint(got), fmt.Sprint([]persistence.AppendOutcome{ok, refused, refused, refused, ok, ok}), "outcomes")
+	equal(f, [6]persistence.AppendOutcome(got), [6]persistence.AppendOutcome{ok, refused, refused, refused, ok, ok}, "outcomes")
 	equal(f, batches[1].Refusal, conversation.ErrSuccessorTaken, "refusal of a cycle")
 	equal(f, batches[2].Refusal, conversation.ErrSuccessorTaken, "refusal of a shared successor")
 	equal(f, batches[3].Refusal.Code, conversation.InvitationLimit, "refusal of an invitation")
