@@ -34,6 +34,10 @@ type batch struct {
 	oneAtATime      bool       // store one change at a time, to find the one that fails
 	conflicts       int        // consecutive conflicts
 	unknownOutcomes int
+
+	group        *conversation.Group // of the current snapshot; nil until a message needs it
+	loaded       bool                // the conversation was claimed after the messages arrived
+	consentFresh bool                // the snapshot's consent was read after the messages arrived
 }
 
 // run processes a's mailbox, one batch after another, until it is empty or the actor has stopped.
@@ -63,7 +67,8 @@ func (r *Registry) run(a *actor) {
 		}
 		for len(b.messages) > 0 {
 			snap, justLoaded, ok := b.load()
-			if !ok || !b.process(snap, justLoaded) {
+			b.loaded = b.loaded || justLoaded
+			if !ok || !b.process(snap, b.loaded) {
 				return
 			}
 		}
@@ -83,6 +88,8 @@ func (b *batch) load() (s *snapshot, justLoaded, ok bool) {
 		return s, false, true
 	}
 	b.a.invalidate()
+	b.r.groups.drop(b.a)
+	b.group, b.consentFresh = nil, false
 	claim, err := b.r.journal.claims.submit(claimRequest{session.ID(), b.a.convo})
 	if err != nil || claim.Outcome != persistence.ClaimGranted {
 		b.claimFailed(claim, err)
@@ -129,7 +136,13 @@ func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 	if err != nil {
 		return b.storeFailed(err)
 	}
-	d := decideAll(b.r.cfg.Policy, snap, b.a.convo, b.messages, prior, b.oneAtATime)
+	d := b.decideAll(snap, prior)
+	if d.need != nil && len(d.outcomes) == 0 {
+		if err := b.supply(snap, d.need); err != nil {
+			return b.storeFailed(err)
+		}
+		return true
+	}
 	if !b.lookUpAll && b.refusesKeyedMessage(d) {
 		b.lookUpAll = true
 		return true
@@ -207,6 +220,10 @@ func (b *batch) appended(snap *snapshot, justLoaded bool, d decision, result per
 	b.r.metrics.appends.WithLabelValues(appendLabel(result)).Inc()
 	switch result {
 	case persistence.Appended:
+		if d.write.Group != nil {
+			b.r.groups.put(b.a, d.state.Group)
+		}
+		b.group, d.state.Group, b.consentFresh = d.state.Group, nil, false
 		b.a.snap.Store(&snapshot{state: d.state, fence: snap.fence, session: snap.session})
 		b.conflicts = 0
 		b.r.metrics.batch.Observe(float64(len(d.write.IDs)))

@@ -19,6 +19,8 @@ type Store interface {
 	Release(ctx context.Context, session string, claims []persistence.Claim) error
 	Append(ctx context.Context, writes []*conversation.WriteBatch) ([]persistence.AppendOutcome, error)
 	Lookup(ctx context.Context, convos []string, keys []persistence.RequestKey) ([]*conversation.PriorResult, error)
+	LoadGroup(ctx context.Context, convo string) (conversation.GroupSource, error)
+	LoadConsent(ctx context.Context, convo string) (conversation.Consent, error)
 	UpdateUnread(ctx context.Context, convos []string) error
 }
 
@@ -78,6 +80,10 @@ type Config struct {
 	NodeMessages int           // requests in progress on the node, default 65,536
 	NodeBytes    int           // their size, default 256 MiB
 	IdleTimeout  time.Duration // default 1 h
+	// GroupBytes and GroupIdleTimeout limit the groups of protected conversations that stay in
+	// memory; default 128 MiB and 1 min.
+	GroupBytes       int
+	GroupIdleTimeout time.Duration
 	// StoreTimeout limits each store call; default 5 s.
 	StoreTimeout time.Duration
 	// UnreadInterval is how long the unread counts in the database may be behind;
@@ -92,6 +98,8 @@ func (c Config) withDefaults() Config {
 	c.NodeMessages = cmp.Or(c.NodeMessages, 1<<16)
 	c.NodeBytes = cmp.Or(c.NodeBytes, 256<<20)
 	c.IdleTimeout = cmp.Or(c.IdleTimeout, time.Hour)
+	c.GroupBytes = cmp.Or(c.GroupBytes, 128<<20)
+	c.GroupIdleTimeout = cmp.Or(c.GroupIdleTimeout, time.Minute)
 	c.StoreTimeout = cmp.Or(c.StoreTimeout, 5*time.Second)
 	c.UnreadInterval = cmp.Or(c.UnreadInterval, 10*time.Second)
 	c.Policy = cmp.Or(c.Policy, conversation.DefaultPolicy())

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -13,6 +14,8 @@ type decision struct {
 	write    *conversation.WriteBatch
 	state    conversation.State // after the write
 	outcomes []outcome
+	// need is what the next message needs before it can be decided, or nil.
+	need error
 }
 
 // outcome is the response that a message receives once the write is stored.
@@ -33,15 +36,17 @@ func (d *decision) find(id string) int {
 
 // decideAll decides messages in order, each on the state after the previous one.
 // prior holds the results of earlier attempts, or is nil. decideAll stops when the
-// write is full. A change that the database can refuse is written
+// write is full, or a message needs something that is not loaded. A change that the database can refuse is written
 // alone. If oneAtATime is true, every change is written alone.
-func decideAll(policy conversation.Policy, snap *snapshot, convo string, messages []*message, prior []*conversation.PriorResult, oneAtATime bool) decision {
+func (b *batch) decideAll(snap *snapshot, prior []*conversation.PriorResult) decision {
+	messages := b.messages
 	d := decision{
-		write:    conversation.NewWriteBatch(convo, snap.state, snap.fence),
+		write:    conversation.NewWriteBatch(b.a.convo, snap.state, snap.fence),
 		state:    snap.state,
 		outcomes: make([]outcome, 0, len(messages)),
 	}
-	env := conversation.Env{Now: time.Now().UTC().Truncate(time.Microsecond), Policy: policy}
+	env := conversation.Env{Now: time.Now().UTC().Truncate(time.Microsecond), Policy: b.r.cfg.Policy, ConsentCached: !b.consentFresh}
+	d.state.Group = b.group
 	seen := duplicateFinder{batchSize: len(messages)}
 	for i, m := range messages {
 		o := outcome{duplicateOf: -1}
@@ -54,11 +59,15 @@ func decideAll(policy conversation.Policy, snap *snapshot, convo string, message
 			o.duplicateOf = seen.find(m.req)
 		default:
 			change, next, err := conversation.Decide(env, d.state, m.req)
+			if errors.Is(err, conversation.ErrNeedsGroup) || errors.Is(err, conversation.ErrNeedsConsent) {
+				d.need = err
+				return d
+			}
 			if err != nil {
 				o.err = err
 				break
 			}
-			alone := oneAtATime || change.Refusable()
+			alone := b.oneAtATime || change.Refusable()
 			if alone && !d.write.Empty() {
 				return d
 			}

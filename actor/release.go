@@ -120,6 +120,7 @@ func (r *Registry) retire(a *actor) {
 // on another node may change the conversation.
 func (r *Registry) detach(a *actor, reason string) (c ownClaim, ok bool) {
 	s := a.snap.Swap(nil)
+	r.groups.drop(a)
 	r.remove(a)
 	r.metrics.stops.WithLabelValues(reason).Inc()
 	r.log.Info("Removing actor for conversation "+a.convo, "convo", a.convo, "reason", reason)

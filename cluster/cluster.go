@@ -345,6 +345,9 @@ func (c *Cluster) Call(ctx context.Context, node, address string, r transport.Re
 // for each conversation that this node owns, so this node owns none meanwhile.
 func (c *Cluster) hasLegacyMember() bool { return c.Members.View().HasLegacy() }
 
+// SupportsProtected reports whether all nodes validate protected conversations.
+func (c *Cluster) SupportsProtected() bool { return !c.hasLegacyMember() }
+
 // Draining implements [dispatch.Cluster].
 func (c *Cluster) Draining() bool { return c.draining.Load() }
 

@@ -264,7 +264,7 @@ func (c CreateConvo) Validate(convo string) error {
 // Create returns the state of the new conversation and the changes that create it. Their
 // Base is the zero Version.
 func (c CreateConvo) Create(env Env, r *Request) (State, *WriteBatch, error) {
-	members := Members{}.With(env.Now, append([]string{c.Creator}, c.InitialMembers...)...)
+	members := Members{}.withAdded(env.Now, c.Creator, append([]string{c.Creator}, c.InitialMembers...)...)
 	if members.Len() > env.Policy.MaxMembers {
 		return State{}, nil, NewError(TooManyMembers, "a conversation has at most %d members", env.Policy.MaxMembers)
 	}
@@ -283,6 +283,10 @@ func (c CreateConvo) Create(env Env, r *Request) (State, *WriteBatch, error) {
 	ch.Welcomes = newWelcomes(c.Welcome, c.Creator, c.InitialMembers, c.KeyPackages, s, env.Now)
 	ch.KeyPackages = c.KeyPackages
 	ch.finish(env, r, s, OpCreate)
+	ch, s, err := c.protect(env, r.Convo, ch, s)
+	if err != nil {
+		return State{}, nil, err
+	}
 	batch := NewWriteBatch(r.Convo, State{Creator: c.Creator}, 0)
 	batch.Add(ch, s)
 	return s, batch, nil

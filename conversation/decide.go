@@ -10,6 +10,9 @@ type Env struct {
 	// Now is the time of the change, in UTC, with microsecond precision.
 	Now    time.Time
 	Policy Policy
+	// ConsentCached reports that invitees of the state may have accepted since it was read. Decide
+	// then returns [ErrNeedsConsent] instead of a result that depends on it.
+	ConsentCached bool
 	// Stored, if not nil, is called with the batch after a direct write has been stored. Decide
 	// does not use it.
 	Stored func(*WriteBatch)
@@ -20,8 +23,8 @@ type Env struct {
 // arguments give the same result. The caller has validated the command and, for a retry,
 // has checked that it is not stored yet.
 //
-// If several checks fail, the API reports the first in this order: membership, replacement, epoch,
-// all others.
+// If several checks fail, the API reports the first in this order: membership, replacement, consent,
+// epoch, all others.
 func Decide(env Env, s State, r *Request) (Change, State, error) {
 	if !s.Members.Has(r.Caller) {
 		return Change{}, s, NewError(NotMember, "the caller is not a member of this conversation")
@@ -29,8 +32,16 @@ func Decide(env Env, s State, r *Request) (Change, State, error) {
 	if err := checkWritable(s, r); err != nil {
 		return Change{}, s, err
 	}
+	if err := s.checkCreatorKnown(env); err != nil {
+		return Change{}, s, err
+	}
 	current := s
 	current.Creator = s.currentCreator()
+	if s.Protected {
+		if err := current.checkProtected(env, r); err != nil {
+			return Change{}, s, err
+		}
+	}
 	c, next, err := r.Command.decide(env, r.Convo, current, r)
 	if err != nil {
 		return Change{}, s, err
@@ -38,20 +49,11 @@ func Decide(env Env, s State, r *Request) (Change, State, error) {
 	return c, next, nil
 }
 
-// currentCreator returns the creator, or the earliest member if the creator has left. The
-// legacy server does not reassign the role.
-func (s State) currentCreator() string {
-	if s.Members.Has(s.Creator) || s.Members.Len() == 0 {
-		return s.Creator
-	}
-	return s.Members.First()
-}
-
 func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, State, error) {
 	if err := checkKeyPackageOwners(r.Caller, c.DIDs, c.KeyPackages); err != nil {
 		return Change{}, s, err
 	}
-	if s.MLS && len(c.Commit) == 0 {
+	if s.MLS && !s.Protected && len(c.Commit) == 0 {
 		return Change{}, s, NewError(InvalidCommit, "commit: is required, because this conversation is an MLS group")
 	}
 	if err := checkEpoch(convo, s, c.Commit, c.ExpectedEpoch); err != nil {
@@ -66,14 +68,16 @@ func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, 
 		return Change{}, s, NewError(TooManyMembers, "a conversation has at most %d members", env.Policy.MaxMembers)
 	}
 	ch, next := startEpoch(env, s, r, c.Commit, c.GroupInfo)
-	next.Members = s.Members.With(env.Now, c.DIDs...)
+	next.Members = s.Members.withAdded(env.Now, r.Caller, c.DIDs...)
 	for _, did := range c.DIDs {
 		ch.Members = append(ch.Members, MemberChange{DID: did, Joined: true, AddedBy: r.Caller, JoinedSeq: next.Seq, At: env.Now})
 	}
 	ch.Welcomes = newWelcomes(c.Welcome, r.Caller, c.DIDs, c.KeyPackages, next, env.Now)
 	ch.KeyPackages = c.KeyPackages
 	ch.finish(env, r, next, OpAddMembers)
-	return ch, next, nil
+	return submission{
+		convo: convo, caller: r.Caller, commit: c.Commit, info: c.GroupInfo, welcome: c.Welcome, keyPackages: c.KeyPackages, added: c.DIDs,
+	}.protect(env, s, ch, next)
 }
 
 func (c Leave) decide(env Env, convo string, s State, r *Request) (Change, State, error) {
@@ -90,15 +94,25 @@ func (c Leave) decide(env Env, convo string, s State, r *Request) (Change, State
 	if !s.Members.Has(target) {
 		return Change{}, s, NewError(TargetNotMember, "%s is not a member", target)
 	}
-	if target != r.Caller && s.Creator != r.Caller && !env.Policy.AnyMemberRemoves {
-		return Change{}, s, NewError(NotAuthorized, "only the creator can remove other members")
+	if target != r.Caller {
+		if err := s.checkMayRemove(env, r.Caller, target); err != nil {
+			return Change{}, s, err
+		}
 	}
 	ch, next := startEpoch(env, s, r, c.Commit, c.GroupInfo)
 	next.Members = s.Members.Without(target)
-	next.Creator = next.currentCreator()
+	if err := next.checkCreatorKnown(env); err != nil {
+		return Change{}, s, err
+	}
 	ch.Members = []MemberChange{{DID: target, Left: true, LeftSeq: next.Seq, At: env.Now}}
 	ch.finish(env, r, next, OpLeave)
-	return ch, next, nil
+	if len(c.Commit) > 0 {
+		var err error
+		if ch, next, err = (submission{convo: convo, caller: r.Caller, commit: c.Commit, info: c.GroupInfo}).protect(env, s, ch, next); err != nil {
+			return Change{}, s, err
+		}
+	}
+	return ch, next.withCreator(), nil
 }
 
 func (c Commit) decide(env Env, convo string, s State, r *Request) (Change, State, error) {
@@ -107,7 +121,7 @@ func (c Commit) decide(env Env, convo string, s State, r *Request) (Change, Stat
 	}
 	ch, next := startEpoch(env, s, r, c.Commit, c.GroupInfo)
 	ch.finish(env, r, next, OpCommit)
-	return ch, next, nil
+	return submission{convo: convo, caller: r.Caller, commit: c.Commit, info: c.GroupInfo}.protect(env, s, ch, next)
 }
 
 func (c Send) decide(env Env, convo string, s State, r *Request) (Change, State, error) {
@@ -137,6 +151,13 @@ func (c Send) decide(env Env, convo string, s State, r *Request) (Change, State,
 	}
 	ch := Change{Row: row}
 	ch.finish(env, r, next, OpSend)
+	if s.Protected {
+		return c.protect(env, r.Caller, header.Content, ch, next)
+	}
+	if !s.Members.Accepted(r.Caller) { // sending counts as consent
+		next.Members = s.Members.withAccepted(r.Caller)
+		next.Creator = next.currentCreator()
+	}
 	return ch, next, nil
 }
 
@@ -144,7 +165,7 @@ func (c Send) decide(env Env, convo string, s State, r *Request) (Change, State,
 // already checked the commit itself.
 func checkEpoch(convo string, s State, commit []byte, expected *int64) error {
 	_, hasHeader := ParseHeader(commit)
-	if s.MLS && len(commit) > 0 && !hasHeader {
+	if s.MLS && !s.Protected && len(commit) > 0 && !hasHeader {
 		return NewError(InvalidCommit, "commit: is not an MLS commit, but this conversation is an MLS group")
 	}
 	if expected != nil && *expected != s.Epoch {
@@ -152,6 +173,9 @@ func checkEpoch(convo string, s State, commit []byte, expected *int64) error {
 	}
 	if err := checkHeaderEpoch(s, commit); err != nil {
 		return err
+	}
+	if s.Protected { // package mls checks the rest, and names a reason
+		return nil
 	}
 	return checkGroup(convo, commit, InvalidCommit, "commit")
 }

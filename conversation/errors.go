@@ -3,6 +3,7 @@ package conversation
 import (
 	"errors"
 	"fmt"
+	"time"
 )
 
 // Code is an error code of the client API. Package router maps it to an HTTP status.
@@ -28,6 +29,7 @@ const (
 	ReplayDetected         Code = "ReplayDetected"
 	NotMember              Code = "NotMember"
 	NotAuthorized          Code = "NotAuthorized"
+	NotAccepted            Code = "NotAccepted"
 	ConvoNotFound          Code = "ConvoNotFound"
 	WelcomeNotFound        Code = "WelcomeNotFound"
 	KeyPackageNotFound     Code = "KeyPackageNotFound"
@@ -60,6 +62,10 @@ type Error struct {
 	// Expected and Current are set with EpochMismatch: the epoch in the request, and that of
 	// the conversation.
 	Expected, Current int64
+	// Reason names the rule that an MLS message breaks, or is "".
+	Reason string
+	// RetryAfter is set if the commit limit refuses a request.
+	RetryAfter time.Duration
 }
 
 // Error returns the code and the message.

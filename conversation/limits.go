@@ -38,6 +38,26 @@ const (
 	MaxMissedBytes      = 4 << 20
 )
 
+// Limits of protected conversations. A group within them is within the limits of package mls, so no
+// member can fill it up to where the others cannot commit or join.
+const (
+	MaxLeaf             = 1 << 10
+	MaxAccountLeaves    = 32
+	MaxGroupLeaves      = 6000
+	ReservedLeaves      = 4         // that an account can have by external commits, even in a full group
+	MaxRoles            = 256 << 10 // the extension
+	MaxCommitData       = 128 << 10 // the authenticated data of a commit
+	MaxProposal         = 4 << 10
+	MaxPendingProposals = 256
+	MaxCatchUp          = 1000 // rows; see GroupSource
+	MaxCatchUpBytes     = 32 << 20
+
+	// An account can store CommitBurst commits and proposals at once, and then one per interval.
+	CommitBurst           = 100
+	CommitInterval        = time.Second
+	CommitIntervalPerLeaf = 5 * time.Millisecond
+)
+
 // Policy contains the settings for conversations. The zero value is not useful: start with
 // [DefaultPolicy].
 type Policy struct {
@@ -46,6 +66,8 @@ type Policy struct {
 	// AnyMemberRemoves allows every member to remove others, as MLS does. If it is false, only the
 	// creator may.
 	AnyMemberRemoves bool
+	// NoCommitLimit lets members of protected conversations commit as often as they like.
+	NoCommitLimit bool
 	// Retention is how long application messages are kept. Zero means forever.
 	Retention time.Duration
 	// Invitations limits invitations. Nil means no limit.

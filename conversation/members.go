@@ -11,6 +11,8 @@ import (
 type Member struct {
 	DID      string
 	JoinedAt time.Time // in UTC, to the microsecond
+	// Invited reports that the member had not accepted the conversation when that was last read.
+	Invited bool
 }
 
 // Members is a compact, immutable set of members. It stores the sorted DIDs in one string, with the
@@ -18,8 +20,11 @@ type Member struct {
 type Members struct {
 	packed string
 	ends   []uint32
-	joined []int64 // in microseconds since 1970
+	joined []int64 // twice the microseconds since 1970, plus invitedBit
 }
+
+// invitedBit marks an invitee in Members.joined, so that consent needs no memory of its own.
+const invitedBit = 1
 
 // NewMembers returns a set of the given members. The arguments may be unsorted and contain
 // duplicates.
@@ -38,7 +43,11 @@ func NewMembers(members ...Member) Members {
 	m := Members{ends: make([]uint32, 0, len(sorted)), joined: make([]int64, 0, len(sorted))}
 	for _, member := range sorted {
 		b.WriteString(member.DID)
-		m.ends, m.joined = append(m.ends, uint32(b.Len())), append(m.joined, member.JoinedAt.UnixMicro())
+		joined := member.JoinedAt.UnixMicro() << 1
+		if member.Invited {
+			joined |= invitedBit
+		}
+		m.ends, m.joined = append(m.ends, uint32(b.Len())), append(m.joined, joined)
 	}
 	m.packed = b.String()
 	return m
@@ -59,7 +68,22 @@ func (m Members) at(i int) string {
 const maxScan = 16
 
 // Has reports whether did is in the set. It does not allocate.
-func (m Members) Has(did string) bool {
+func (m Members) Has(did string) bool { return m.index(did) >= 0 }
+
+// Accepted reports whether did is in the set and not an invitee.
+func (m Members) Accepted(did string) bool {
+	i := m.index(did)
+	return i >= 0 && !m.invited(i)
+}
+
+func (m Members) invited(i int) bool { return m.joined[i]&invitedBit != 0 }
+
+func (m Members) hasInvitees() bool {
+	return slices.ContainsFunc(m.joined, func(at int64) bool { return at&invitedBit != 0 })
+}
+
+// index returns the position of did, or -1.
+func (m Members) index(did string) int {
 	if len(m.ends) <= maxScan && did != "" {
 		return m.scan(did)
 	}
@@ -68,36 +92,37 @@ func (m Members) Has(did string) bool {
 		mid := int(uint(lo+hi) >> 1)
 		switch c := strings.Compare(m.at(mid), did); {
 		case c == 0:
-			return true
+			return mid
 		case c < 0:
 			lo = mid + 1
 		default:
 			hi = mid
 		}
 	}
-	return false
+	return -1
 }
 
 // scan searches linearly and compares only DIDs with the same length and last character.
-func (m Members) scan(did string) bool {
+func (m Members) scan(did string) int {
 	last, start := did[len(did)-1], uint32(0)
-	for _, end := range m.ends {
+	for i, end := range m.ends {
 		if int(end-start) == len(did) && m.packed[end-1] == last && m.packed[start:end] == did {
-			return true
+			return i
 		}
 		start = end
 	}
-	return false
+	return -1
 }
 
-// First returns the member who joined first, breaking ties by DID. It returns "" for the empty set.
+// First returns the member who joined first, breaking ties by DID. It returns an invitee only if
+// nobody has accepted, and "" for the empty set.
 func (m Members) First() string {
 	if m.Len() == 0 {
 		return ""
 	}
 	first := 0
 	for i, at := range m.joined {
-		if at < m.joined[first] {
+		if m.invited(first) && !m.invited(i) || m.invited(first) == m.invited(i) && at < m.joined[first] {
 			first = i
 		}
 	}
@@ -117,7 +142,7 @@ func (m Members) List() []string {
 func (m Members) All() []Member {
 	out := make([]Member, m.Len())
 	for i := range out {
-		out[i] = Member{DID: m.at(i), JoinedAt: time.UnixMicro(m.joined[i]).UTC()}
+		out[i] = Member{DID: m.at(i), JoinedAt: time.UnixMicro(m.joined[i] >> 1).UTC(), Invited: m.invited(i)}
 	}
 	return out
 }
@@ -129,6 +154,38 @@ func (m Members) With(at time.Time, dids ...string) Members {
 		all = append(all, Member{DID: did, JoinedAt: at})
 	}
 	return NewMembers(all...)
+}
+
+// withAdded returns the set with members that an account has added. Other accounts are invitees.
+func (m Members) withAdded(at time.Time, by string, dids ...string) Members {
+	all := m.All()
+	for _, did := range dids {
+		all = append(all, Member{DID: did, JoinedAt: at, Invited: Account(did) != Account(by)})
+	}
+	return NewMembers(all...)
+}
+
+// withAccepted returns the set in which did, a member, has accepted.
+func (m Members) withAccepted(did string) Members {
+	if i := m.index(did); m.invited(i) {
+		m.joined = slices.Clone(m.joined)
+		m.joined[i] &^= invitedBit
+	}
+	return m
+}
+
+// withOnlyInvitees returns the set in which exactly the given members are invitees.
+func (m Members) withOnlyInvitees(dids []string) Members {
+	m.joined = slices.Clone(m.joined)
+	for i := range m.joined {
+		m.joined[i] &^= invitedBit
+	}
+	for _, did := range dids {
+		if i := m.index(did); i >= 0 {
+			m.joined[i] |= invitedBit
+		}
+	}
+	return m
 }
 
 // Without returns the set without did.

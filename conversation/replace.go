@@ -29,8 +29,8 @@ func (c Replace) decide(env Env, convo string, s State, r *Request) (Change, Sta
 	if c.NewConvo == convo {
 		return Change{}, s, NewError(InvalidRequest, "newConvoId: a conversation cannot replace itself")
 	}
-	if s.Creator != r.Caller && !env.Policy.AnyMemberRemoves {
-		return Change{}, s, NewError(NotAuthorized, "only the creator can replace the conversation")
+	if err := s.checkMayReplace(env, r.Caller); err != nil {
+		return Change{}, s, err
 	}
 	s.ReplacedBy = c.NewConvo
 	ch := Change{ReplacedBy: c.NewConvo}

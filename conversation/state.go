@@ -11,6 +11,8 @@ type State struct {
 	// MLS reports that the conversation is an MLS group, because a commit, a message or the welcome
 	// was an MLS message. From then on, only MLS commits change the epoch.
 	MLS bool
+	// Protected reports that the members and roles are part of the MLS state. It never changes back.
+	Protected bool
 	// Creator may remove other members. When the creator leaves, another member becomes the
 	// creator.
 	Creator string
@@ -18,6 +20,8 @@ type State struct {
 	Members Members
 	// ReplacedBy is the successor of a read-only conversation, otherwise "".
 	ReplacedBy string
+	// Group is the group of a protected conversation, or nil until it is loaded; see [ErrNeedsGroup].
+	Group *Group
 }
 
 // Kind is the kind of a row of the log.
@@ -62,6 +66,11 @@ type MemberChange struct {
 	Left    bool
 	LeftSeq int64
 	At      time.Time
+}
+
+// Declined reports whether another account added the member, who left again in the same batch.
+func (m *MemberChange) Declined() bool {
+	return m.Joined && m.Left && Account(m.AddedBy) != Account(m.DID)
 }
 
 // Invited reports whether another account added the member, who then has to accept the
@@ -121,7 +130,8 @@ type Change struct {
 	Members     []MemberChange
 	Welcomes    []Welcome
 	KeyPackages []KeyPackageRef
-	GroupInfo   []byte // of the epoch that the change starts
+	GroupInfo   []byte       // of the epoch that the change starts
+	Group       *StoredGroup // the new state of a protected group
 	ReplacedBy  string
 	Record      *IdempotencyRecord
 	Result      Result

@@ -24,6 +24,8 @@ type WriteBatch struct {
 	Creator string
 	// GroupInfo belongs to Epoch. It is empty unless the last commit of the batch came with one.
 	GroupInfo []byte
+	// Group is the new state of a protected group, or nil if it does not change.
+	Group *StoredGroup
 	// ReplacedBy is the successor, if the batch replaces the conversation.
 	ReplacedBy     string
 	IDs            []string // of all changes, with and without a row
@@ -66,6 +68,9 @@ func (b *WriteBatch) Add(c Change, next State) {
 	if next.Epoch != b.Epoch || len(c.GroupInfo) > 0 {
 		b.GroupInfo = c.GroupInfo
 	}
+	if c.Group != nil {
+		b.addGroup(*c.Group)
+	}
 	b.ReplacedBy = cmp.Or(b.ReplacedBy, c.ReplacedBy)
 	b.Epoch, b.Seq, b.MLS = next.Epoch, next.Seq, next.MLS
 	if next.Creator != b.creator {
@@ -91,6 +96,15 @@ func (b *WriteBatch) Add(c Change, next State) {
 		b.Records = append(b.Records, *c.Record)
 	}
 	b.addSize(&c)
+}
+
+// addGroup keeps the commit of an earlier change if g only adds a proposal.
+func (b *WriteBatch) addGroup(g StoredGroup) {
+	b.size += len(g.Info) + len(g.Tree) + len(g.Proposals)
+	if old := b.Group; old != nil && len(g.Info) == 0 {
+		g.Epoch, g.Seq, g.Info, g.Tree, g.Admins = old.Epoch, old.Seq, old.Info, old.Tree, old.Admins
+	}
+	b.Group = &g
 }
 
 // addMember merges m with an earlier change of the same member, because one statement

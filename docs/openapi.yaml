@@ -150,10 +150,12 @@ paths:
         - ConvoNotFound
         - NotMember
         - MailboxFull
+        - NotAccepted
         - ConvoReplaced
         - IdempotencyConflict
         - EpochMismatch
         - InvalidCommit
+        - NotAuthorized
         - AlreadyMember
         - TooManyMembers
         - KeyPackageNotFound
@@ -291,10 +293,12 @@ paths:
         - ConvoNotFound
         - NotMember
         - MailboxFull
+        - NotAccepted
         - ConvoReplaced
         - IdempotencyConflict
         - EpochMismatch
         - InvalidCommit
+        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -527,6 +531,11 @@ paths:
                   expiresAt:
                     format: date-time
                     type: string
+                  features:
+                    description: 'Optional behaviors of this service: protectedConversations, anyMemberRemoves.'
+                    items:
+                      type: string
+                    type: array
                   serverTime:
                     description: The current time on the node.
                     format: date-time
@@ -535,6 +544,7 @@ paths:
                   - accessToken
                   - expiresAt
                   - serverTime
+                  - features
                 type: object
           description: OK
         "400":
@@ -732,6 +742,7 @@ paths:
       x-errors:
         - ConvoNotFound
         - NotMember
+        - NotAccepted
         - InvalidEpochRange
         - InvalidRequest
         - AuthenticationRequired
@@ -965,6 +976,10 @@ paths:
                     contentEncoding: base64
                     description: The MLS GroupInfo after the commit, with the extensions ratchet_tree and external_pub. Base64.
                     type: string
+                  ratchetTree:
+                    contentEncoding: base64
+                    description: The ratchet tree of a protected conversation, if the GroupInfo does not contain it. Base64.
+                    type: string
                 required:
                   - convoId
                   - groupInfo
@@ -988,6 +1003,7 @@ paths:
       x-errors:
         - ConvoNotFound
         - NotMember
+        - NotAccepted
         - GroupInfoNotFound
         - InvalidRequest
         - AuthenticationRequired
@@ -1221,6 +1237,7 @@ paths:
       x-errors:
         - ConvoNotFound
         - NotMember
+        - NotAccepted
         - InvalidCursor
         - InvalidRequest
         - AuthenticationRequired
@@ -1440,12 +1457,13 @@ paths:
         - ConvoNotFound
         - NotMember
         - MailboxFull
+        - NotAccepted
         - ConvoReplaced
         - IdempotencyConflict
         - EpochMismatch
         - InvalidCommit
-        - TargetNotMember
         - NotAuthorized
+        - TargetNotMember
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -1775,6 +1793,7 @@ paths:
         - ConvoNotFound
         - NotMember
         - MailboxFull
+        - NotAccepted
         - ConvoReplaced
         - IdempotencyConflict
         - NotAuthorized
@@ -1853,6 +1872,7 @@ paths:
         - ConvoNotFound
         - NotMember
         - MailboxFull
+        - NotAccepted
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -1973,10 +1993,12 @@ paths:
         - ConvoNotFound
         - NotMember
         - MailboxFull
+        - NotAccepted
         - ConvoReplaced
         - IdempotencyConflict
         - EpochMismatch
         - InvalidCommit
+        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -2175,6 +2197,8 @@ components:
                 type: string
               message:
                 type: string
+              reason:
+                type: string
             required:
               - error
               - message
@@ -2224,6 +2248,8 @@ components:
               more:
                 description: 'With EpochMismatch: getCommits returns further commits.'
                 type: boolean
+              reason:
+                type: string
             required:
               - error
               - message
@@ -2247,17 +2273,21 @@ components:
             properties:
               error:
                 enum:
+                  - NotAccepted
                   - NotAuthorized
                   - NotMember
                 type: string
               message:
+                type: string
+              reason:
                 type: string
             required:
               - error
               - message
             type: object
       description: |
-        - NotAuthorized: Only the creator can do this.
+        - NotAccepted: You have not accepted this protected conversation.
+        - NotAuthorized: Your role does not permit this.
         - NotMember: You are not a member.
       headers:
         X-Request-Id:
@@ -2274,6 +2304,8 @@ components:
                   - OutcomeUnknown
                 type: string
               message:
+                type: string
+              reason:
                 type: string
             required:
               - error
@@ -2296,6 +2328,8 @@ components:
                   - InternalServerError
                 type: string
               message:
+                type: string
+              reason:
                 type: string
             required:
               - error
@@ -2323,6 +2357,8 @@ components:
                 type: string
               message:
                 type: string
+              reason:
+                type: string
             required:
               - error
               - message
@@ -2349,6 +2385,8 @@ components:
                 type: string
               message:
                 type: string
+              reason:
+                type: string
             required:
               - error
               - message
@@ -2373,6 +2411,8 @@ components:
                   - Unavailable
                 type: string
               message:
+                type: string
+              reason:
                 type: string
             required:
               - error
@@ -2405,6 +2445,8 @@ components:
                 type: string
               message:
                 type: string
+              reason:
+                type: string
             required:
               - error
               - message
@@ -2435,6 +2477,8 @@ components:
                   - ReplayDetected
                 type: string
               message:
+                type: string
+              reason:
                 type: string
             required:
               - error
@@ -2552,6 +2596,9 @@ components:
           type: array
         metadata:
           $ref: '#/components/schemas/metadataView'
+        protected:
+          description: True if the members and roles are part of the MLS state.
+          type: boolean
         replacedBy:
           description: The id of the successor. This conversation is read-only.
           type: string
@@ -2879,9 +2926,15 @@ components:
       type: object
     memberDevicesView:
       properties:
+        accepted:
+          description: False while the member is only invited.
+          type: boolean
         addedBy:
           description: The DID that added this member, if known.
           type: string
+        admin:
+          description: True for an admin of a protected conversation, and for the creator of a plain one.
+          type: boolean
         devices:
           items:
             $ref: '#/components/schemas/deviceView'
@@ -2895,6 +2948,7 @@ components:
         - did
         - joinedAt
         - devices
+        - accepted
       type: object
     memberView:
       properties:
@@ -3084,6 +3138,9 @@ components:
       type: object
     welcomeView:
       properties:
+        accepted:
+          description: Whether you accepted your latest membership, even if it has ended.
+          type: boolean
         convoId:
           description: The MLS group id in lower-case hexadecimal.
           type: string
@@ -3104,6 +3161,7 @@ components:
         - welcome
         - epoch
         - seq
+        - accepted
       type: object
   securitySchemes:
     bearer:

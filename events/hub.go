@@ -203,11 +203,15 @@ func (h *Hub) Subscribe(ctx context.Context, did string, session []byte) (*Subsc
 }
 
 // SendEphemeral sends a member's payload to the subscribers of a conversation. The payload is not
-// stored, and may be lost. It returns an error if the database is unavailable.
+// stored, and may be lost. It returns an error if the database is unavailable, or if the sender
+// is an invitee of a protected conversation.
 func (h *Hub) SendEphemeral(ctx context.Context, convo, sender string, payload []byte) error {
 	found, err := h.cfg.Store.Memberships(ctx, []string{sender}, []string{convo})
 	if err != nil {
 		return fmt.Errorf("send an ephemeral payload: %w", err)
+	}
+	if len(found) > 0 && found[0].Protected && found[0].Invited {
+		return conversation.ErrNotAccepted
 	}
 	if len(found) > 0 && !found[0].Ended {
 		h.publisher.add(notification{Convo: convo, Rev: found[0].Rev, Sender: sender, Payload: payload})

@@ -72,6 +72,10 @@ type Writes interface {
 	// Lookup returns the results of earlier requests, or nil for requests that were not executed.
 	// convos[i] is the conversation of requests[i].
 	Lookup(ctx context.Context, convos []string, requests []RequestKey) ([]*conversation.PriorResult, error)
+	// LoadGroup reads the group of a protected conversation; see [conversation.ErrNeedsGroup].
+	LoadGroup(ctx context.Context, convo string) (conversation.GroupSource, error)
+	// LoadConsent reads who has not accepted a conversation; see [conversation.ErrNeedsConsent].
+	LoadConsent(ctx context.Context, convo string) (conversation.Consent, error)
 	// ExecuteDirect executes a request in one transaction, without a claim: it locks
 	// the conversation, looks for the result of an earlier attempt, loads the state,
 	// decides and appends. It returns an *OwnedElsewhereError if a live session owns
@@ -91,7 +95,8 @@ type Writes interface {
 
 // Reads contains the methods that need neither an owner nor a lock on the conversation. Each call
 // sees one consistent snapshot. Callers who are not members get NotMember. Current and former members
-// can read the log of every period of their membership.
+// can read the log of every period of their membership. Invitees of a protected conversation get
+// NotAccepted from Messages, Commits and GroupInfo.
 type Reads interface {
 	// Epoch returns the current epoch.
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
@@ -110,6 +115,10 @@ type Reads interface {
 	Unread(ctx context.Context, convos []string, seqs []int64) ([]UnreadCount, error)
 	// Convo returns a conversation as the caller sees it.
 	Convo(ctx context.Context, convo, caller string) (ConvoView, error)
+	// Roster returns the members of a conversation with their roles.
+	Roster(ctx context.Context, convo, caller string) (Roster, error)
+	// Accepted reports whether a current or former member has accepted its latest membership.
+	Accepted(ctx context.Context, convo, caller string) (bool, error)
 	// GroupInfo returns the GroupInfo of the current epoch, or GroupInfoNotFound.
 	GroupInfo(ctx context.Context, convo, caller string) (GroupInfo, error)
 	// PendingWelcomes returns the sorted IDs of conversations that have an unconsumed welcome for a
@@ -130,7 +139,7 @@ type Reads interface {
 	// membership. It succeeds if there are none.
 	ConfirmWelcomes(ctx context.Context, convo, caller, device string, seq int64) error
 	// Accept records that a member consents to the conversation. Sending a message has the same
-	// effect. It writes only the member's row.
+	// effect in a plain conversation. If an invitee has the creator's role, it passes to the caller.
 	Accept(ctx context.Context, convo, caller string) error
 }
 

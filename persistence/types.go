@@ -113,6 +113,8 @@ type MessagesQuery struct {
 	// returns the newest page.
 	SinceSeq *int64
 	SinceID  string
+	// PositionOnly marks a query that reads no messages, which invitees may also make.
+	PositionOnly bool
 }
 
 // MessagesPage is a page of the log, oldest first.
@@ -171,6 +173,7 @@ type ConvoView struct {
 	// Invited reports whether another account added the member and the member has not yet accepted
 	// the conversation.
 	Invited              bool
+	Protected            bool
 	ReplacedBy, Replaces string // IDs of the successor and predecessor; "" if there is none
 }
 
@@ -181,6 +184,21 @@ type MemberView struct {
 	AddedBy  string // "" if unknown
 }
 
+// Roster is the list of a conversation's active members, in the order in which they joined.
+type Roster struct {
+	Epoch     int64
+	Creator   string
+	Protected bool
+	Admins    []string // as listed in the extension of a protected conversation
+	Members   []RosterMember
+}
+
+// RosterMember is an active member with its consent.
+type RosterMember struct {
+	MemberView
+	Invited bool
+}
+
 // Membership is an account's membership in a conversation, with the conversation's state at the
 // time of the read.
 type Membership struct {
@@ -189,6 +207,7 @@ type Membership struct {
 	Rev        int64 // see [conversation.WriteBatch]
 	Ended      bool
 	Invited    bool // see [ConvoView]
+	Protected  bool
 }
 
 // UnreadCount is a member's total number of unread messages in a conversation.
@@ -278,6 +297,10 @@ type Revision struct {
 type GroupInfo struct {
 	Epoch int64
 	Data  []byte
+	// Protected reports that the server knows the ratchet tree. Tree contains it, unless Data does or
+	// the stored group is behind Epoch.
+	Protected bool
+	Tree      []byte
 }
 
 // KeyPackagesQuery requests key packages for the given DIDs. An empty CipherSuite means any.

@@ -96,6 +96,9 @@ func (rt *Router) missedCommits(r *request, convo string, mismatch *conversation
 		Convo: convo, Caller: r.caller, From: mismatch.Expected + 1, To: &mismatch.Current,
 		Limit: conversation.MaxMissedCommits, MaxBytes: conversation.MaxMissedBytes,
 	})
+	if conversation.CodeOf(err) == conversation.NotAccepted {
+		return missed
+	}
 	if err == nil && len(page.Commits) == 1 && len(page.Commits[0].Ciphertext) > conversation.MaxMissedBytes {
 		page.Commits, page.More = nil, true // stores return at least one commit, however large
 	}

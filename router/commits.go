@@ -64,9 +64,10 @@ type getGroupInfoInput struct {
 }
 
 type getGroupInfoOutput struct {
-	ConvoID   string `json:"convoId"`
-	GroupInfo []byte `json:"groupInfo"` // encoded as base64
-	Epoch     int64  `json:"epoch"`
+	ConvoID     string `json:"convoId"`
+	GroupInfo   []byte `json:"groupInfo"` // encoded as base64
+	Epoch       int64  `json:"epoch"`
+	RatchetTree []byte `json:"ratchetTree,omitempty"` // encoded as base64
 }
 
 // getGroupInfo returns what a member's device needs to join by an external commit.
@@ -79,5 +80,15 @@ func (rt *Router) getGroupInfo(r *request, in *getGroupInfoInput) (getGroupInfoO
 	if err != nil {
 		return getGroupInfoOutput{}, err
 	}
-	return getGroupInfoOutput{ConvoID: convo, GroupInfo: info.Data, Epoch: info.Epoch}, rt.inFlight.reserve(r, int64(len(info.Data))*responseCopies)
+	if info.Protected && len(info.Tree) == 0 && !conversation.HasTree(info.Data) { // a node of an earlier version stored the commit
+		source, err := rt.config.Store.LoadGroup(r.ctx, convo)
+		if err != nil {
+			return getGroupInfoOutput{}, err
+		}
+		if info.Tree = source.Restore().TreeAt(info.Epoch); info.Tree == nil {
+			return getGroupInfoOutput{}, persistence.ErrNoGroupInfo
+		}
+	}
+	out := getGroupInfoOutput{ConvoID: convo, GroupInfo: info.Data, Epoch: info.Epoch, RatchetTree: info.Tree}
+	return out, rt.inFlight.reserve(r, int64(len(info.Data)+len(info.Tree))*responseCopies)
 }

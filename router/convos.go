@@ -88,7 +88,7 @@ func (in *createConvoInput) command(creator string) conversation.CreateConvo {
 func viewCreation(convo string, creation conversation.CreateConvo, s conversation.State, env conversation.Env) convoView {
 	v := persistence.ConvoView{
 		ID: convo, GroupID: convo, Creator: creation.Creator, Epoch: s.Epoch, CipherSuite: creation.CipherSuite,
-		CreatedAt: env.Now, LastSeq: s.Seq, Name: creation.Name, Description: creation.Description,
+		CreatedAt: env.Now, LastSeq: s.Seq, Name: creation.Name, Description: creation.Description, Protected: s.Protected,
 	}
 	if s.Seq > 0 {
 		v.LastEntryAt = env.Now
@@ -201,7 +201,8 @@ func (rt *Router) replaceConvo(r *request, in *replaceConvoInput) (replaceConvoO
 func (rt *Router) checkSuccessor(r *request, convo, successor string) error {
 	// As for every change, NotMember and ConvoReplaced come before other errors. A replacement
 	// is permanent, so the command itself returns ConvoReplaced.
-	if old, err := rt.config.Store.Convo(r.ctx, convo, r.caller); err != nil || old.ReplacedBy != "" {
+	old, err := rt.config.Store.Convo(r.ctx, convo, r.caller)
+	if err != nil || old.ReplacedBy != "" {
 		return err
 	}
 	v, err := rt.config.Store.Convo(r.ctx, successor, r.caller)
@@ -212,10 +213,14 @@ func (rt *Router) checkSuccessor(r *request, convo, successor string) error {
 		return m.DID == r.caller && m.AddedBy != "" && m.AddedBy != r.caller
 	})
 	switch {
+	case old.Protected && old.Invited:
+		return conversation.ErrNotAccepted
 	case v.Creator != r.caller || inherited:
 		return conversation.NewError(conversation.NotAuthorized, "newConvoId: must be a conversation that the caller has created")
 	case v.ReplacedBy != "" || v.Replaces != "" && v.Replaces != convo:
 		return conversation.ErrSuccessorTaken
+	case old.Protected && !v.Protected:
+		return conversation.NewError(conversation.InvalidRequest, "newConvoId: must be protected, like the conversation that it replaces")
 	}
 	return nil
 }

@@ -23,6 +23,7 @@ var errPanic = errors.New("panic")
 type errorBody struct {
 	Error   conversation.Code `json:"error"`
 	Message string            `json:"message"`
+	Reason  string            `json:"reason,omitempty"`
 }
 
 // mismatchBody is the body of an EpochMismatch.
@@ -60,6 +61,9 @@ func (rt *Router) respondError(r *request, err error) {
 	if e.Code == conversation.InvitationLimit {
 		h.Set("Retry-After", seconds(conversation.InvitationWindow))
 	}
+	if e.RetryAfter > 0 {
+		h.Set("Retry-After", seconds(e.RetryAfter))
+	}
 	switch status {
 	case http.StatusServiceUnavailable:
 		h.Set("Retry-After", seconds(retryAfter))
@@ -68,9 +72,9 @@ func (rt *Router) respondError(r *request, err error) {
 	case http.StatusRequestEntityTooLarge:
 		h["Connection"] = connectionClose // so that net/http does not read the rest of the body
 	}
-	var body any = errorBody{e.Code, e.Message}
+	var body any = errorBody{e.Code, e.Message, e.Reason}
 	if r.missed != nil {
-		body = mismatchBody{errorBody{e.Code, e.Message}, *r.missed}
+		body = mismatchBody{errorBody{Error: e.Code, Message: e.Message}, *r.missed}
 	}
 	if err := r.respond(status, body); err != nil {
 		panic("router: " + err.Error()) // impossible: the struct has only plain fields

@@ -44,6 +44,7 @@ func createTwoMemberConvo(e *env) { e.createConvo(bob) }
 // errorTests provoke every error of the API.
 var errorTests = map[conversation.Code]errorTest{
 	conversation.InvalidRequest: {call: getEpochCall(alice, "")},
+	conversation.NotAccepted:    {setUp: createProtectedConvo, call: func(e *env) response { return e.send(bob, 1, "x") }},
 	conversation.InvalidCursor: {setUp: createTwoMemberConvo, call: func(e *env) response {
 		return e.get(alice, "getMessages", "convoId", group, "sinceMessage", "0198c0de-0000-7000-8000-000000000000")
 	}},

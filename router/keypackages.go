@@ -102,6 +102,9 @@ func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) err
 			_, err = rt.replayFirstRelease(r, change, conversation.OpPublishKeyPackage, body, err)
 			return err
 		}
+		if err := conversation.CheckKeyPackage(k.KeyPackage, k.CipherSuite, r.caller, in.DeviceID, now); err != nil {
+			return err
+		}
 		if k.LastResort && slices.ContainsFunc(p.Packages, func(o persistence.KeyPackage) bool { return o.LastResort && o.CipherSuite == k.CipherSuite }) {
 			return conversation.NewError(conversation.InvalidRequest, "keyPackages: must have at most one last resort for each cipher suite")
 		}

@@ -1,7 +1,10 @@
 package router
 
 import (
+	"slices"
+
 	"catbird/conversation"
+	"catbird/persistence"
 	"catbird/router/xrpc"
 )
 
@@ -49,6 +52,8 @@ type memberDevicesView struct {
 	JoinedAt xrpc.Time    `json:"joinedAt"`
 	AddedBy  string       `json:"addedBy,omitempty"`
 	Devices  []deviceView `json:"devices"`
+	Admin    bool         `json:"admin,omitempty"`
+	Accepted bool         `json:"accepted"`
 }
 
 type getMembersOutput struct {
@@ -63,7 +68,7 @@ func (rt *Router) getMembers(r *request, in *getMembersInput) (getMembersOutput,
 	if err != nil {
 		return getMembersOutput{}, err
 	}
-	v, err := rt.config.Store.Convo(r.ctx, convo, r.caller)
+	v, err := rt.config.Store.Roster(r.ctx, convo, r.caller)
 	if err != nil {
 		return getMembersOutput{}, err
 	}
@@ -72,9 +77,20 @@ func (rt *Router) getMembers(r *request, in *getMembersInput) (getMembersOutput,
 		dids[i] = m.DID
 	}
 	devices, err := rt.devicesOf(r, dids...)
-	out := getMembersOutput{Epoch: v.Epoch}
+	out, admins := getMembersOutput{Epoch: v.Epoch}, adminsOf(v)
 	for _, m := range v.Members {
-		out.Members = append(out.Members, memberDevicesView{DID: m.DID, JoinedAt: viewTime(m.JoinedAt), AddedBy: m.AddedBy, Devices: devices[m.DID]})
+		out.Members = append(out.Members, memberDevicesView{
+			DID: m.DID, JoinedAt: viewTime(m.JoinedAt), AddedBy: m.AddedBy, Devices: devices[m.DID],
+			Admin: slices.Contains(admins, m.DID), Accepted: !m.Invited,
+		})
 	}
 	return out, err
+}
+
+func adminsOf(r persistence.Roster) []string {
+	members := make([]conversation.Member, len(r.Members))
+	for i, m := range r.Members {
+		members[i] = conversation.Member{DID: m.DID, JoinedAt: m.JoinedAt, Invited: m.Invited}
+	}
+	return conversation.State{Creator: r.Creator, Protected: r.Protected, Members: conversation.NewMembers(members...)}.Admins(r.Admins)
 }

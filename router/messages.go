@@ -154,7 +154,7 @@ func (rt *Router) updateRead(r *request, in *updateReadInput) (updateReadOutput,
 		return updateReadOutput{}, err
 	}
 	end := int64(math.MaxInt64) // reads the position without messages
-	page, err := rt.config.Store.Messages(r.ctx, persistence.MessagesQuery{Convo: convo, Caller: r.caller, Limit: 1, SinceSeq: &end})
+	page, err := rt.config.Store.Messages(r.ctx, persistence.MessagesQuery{Convo: convo, Caller: r.caller, Limit: 1, SinceSeq: &end, PositionOnly: true})
 	if err != nil || !page.Unread {
 		return updateReadOutput{}, err
 	}

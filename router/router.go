@@ -44,6 +44,9 @@ type Store interface {
 	Convos(ctx context.Context, q persistence.ConvosQuery) (persistence.ConvosPage, error)
 	Convo(ctx context.Context, convo, caller string) (persistence.ConvoView, error)
 	Accept(ctx context.Context, convo, caller string) error
+	Accepted(ctx context.Context, convo, caller string) (bool, error)
+	Roster(ctx context.Context, convo, caller string) (persistence.Roster, error)
+	LoadGroup(ctx context.Context, convo string) (conversation.GroupSource, error)
 	GroupInfo(ctx context.Context, convo, caller string) (persistence.GroupInfo, error)
 	PendingWelcomes(ctx context.Context, caller, device, after string, limit int) ([]string, error)
 	Welcome(ctx context.Context, convo, caller, device string) (persistence.WelcomeView, error)
@@ -105,6 +108,8 @@ type Config struct {
 	// MessageRecords reports whether the store may contain idempotency records of messages. If so,
 	// each message with a key is looked up before it is stored. Nil means never.
 	MessageRecords func() bool
+	// SupportsProtected reports whether all nodes validate protected conversations. Nil means always.
+	SupportsProtected func() bool
 
 	TracerProvider trace.TracerProvider  // creates one span per request; nil: no tracing
 	Clock          func() time.Time      // nil: time.Now

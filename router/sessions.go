@@ -19,6 +19,7 @@ type createSessionOutput struct {
 	AccessToken string    `json:"accessToken"`
 	ExpiresAt   xrpc.Time `json:"expiresAt"`
 	ServerTime  xrpc.Time `json:"serverTime"`
+	Features    []string  `json:"features"`
 }
 
 // createSession exchanges a service token for an access token. An access token cannot create
@@ -31,7 +32,7 @@ func (rt *Router) createSession(r *request, in *createSessionInput) (createSessi
 		return createSessionOutput{}, err
 	}
 	token, expires, err := rt.startSession(r, in.DeviceID)
-	return createSessionOutput{AccessToken: token, ExpiresAt: xrpc.Time{Time: expires}, ServerTime: viewTime(rt.now())}, err
+	return createSessionOutput{AccessToken: token, ExpiresAt: xrpc.Time{Time: expires}, ServerTime: viewTime(rt.now()), Features: rt.features()}, err
 }
 
 // startSession checks the revocation before it stores the session, so that a revoked token cannot

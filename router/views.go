@@ -38,6 +38,7 @@ type convoView struct {
 	WelcomePending bool          `json:"welcomePending"`
 	Metadata       *metadataView `json:"metadata,omitempty"`
 	Accepted       bool          `json:"accepted"`
+	Protected      bool          `json:"protected,omitempty"`
 	ReplacedBy     string        `json:"replacedBy,omitempty"`
 	Replaces       string        `json:"replaces,omitempty"`
 }
@@ -68,7 +69,7 @@ func viewConvo(v persistence.ConvoView) convoView {
 		ID: v.ID, GroupID: v.GroupID, Creator: v.Creator, Members: make([]memberView, len(v.Members)),
 		Epoch: v.Epoch, CipherSuite: v.CipherSuite, CreatedAt: viewTime(v.CreatedAt),
 		LastSeq: v.LastSeq, UnreadCount: v.Unread, WelcomePending: v.WelcomePending, Metadata: viewMetadata(v.Name, v.Description),
-		Accepted: !v.Invited, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
+		Accepted: !v.Invited, Protected: v.Protected, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
 		LastMessageAt: viewKnownTime(v.LastMessageAt), LastEntryAt: viewKnownTime(v.LastEntryAt),
 	}
 	for i, m := range v.Members {

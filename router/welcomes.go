@@ -18,10 +18,11 @@ type getWelcomeInput struct {
 const beforeAllWelcomes int64 = -1
 
 type welcomeView struct {
-	ConvoID string `json:"convoId"`
-	Welcome []byte `json:"welcome"` // encoded as base64
-	Epoch   int64  `json:"epoch"`
-	Seq     int64  `json:"seq"`
+	ConvoID  string `json:"convoId"`
+	Welcome  []byte `json:"welcome"` // encoded as base64
+	Epoch    int64  `json:"epoch"`
+	Seq      int64  `json:"seq"`
+	Accepted bool   `json:"accepted"`
 }
 
 // getWelcome returns a device's newest MLS Welcome message, or the oldest one after a seq.
@@ -48,7 +49,8 @@ func (rt *Router) getWelcome(r *request, in *getWelcomeInput) (welcomeView, erro
 	if err := rt.inFlight.reserve(r, int64(len(w.Data))*responseCopies); err != nil {
 		return welcomeView{}, err
 	}
-	return welcomeView{ConvoID: convo, Welcome: emptyIfNil(w.Data), Epoch: w.Epoch, Seq: w.Seq}, nil
+	accepted, err := rt.config.Store.Accepted(r.ctx, convo, r.caller)
+	return welcomeView{ConvoID: convo, Welcome: emptyIfNil(w.Data), Epoch: w.Epoch, Seq: w.Seq, Accepted: accepted}, err
 }
 
 type getWelcomesInput struct {

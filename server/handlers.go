@@ -59,11 +59,12 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		Dispatcher: s.cluster.Dispatcher, Store: s.eventStore, Events: s.events, Verifier: verifier, Policy: s.cfg.ConversationPolicy(),
 		RequestTimeout: s.cfg.Limits.RequestTimeout, MaxInFlight: s.cfg.Limits.MaxInFlight,
 		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies,
-		Draining:       func() bool { return s.State() >= Leaving },
-		OwnerName:      s.cluster.Dispatcher.OwnerName,
-		MessageRecords: func() bool { return !s.noMessageRecords.Load() },
-		TracerProvider: s.traces.Provider(),
-		Logger:         log, Registerer: s.registry,
+		Draining:          func() bool { return s.State() >= Leaving },
+		OwnerName:         s.cluster.Dispatcher.OwnerName,
+		MessageRecords:    func() bool { return !s.noMessageRecords.Load() },
+		SupportsProtected: s.cluster.SupportsProtected,
+		TracerProvider:    s.traces.Provider(),
+		Logger:            log, Registerer: s.registry,
 	})
 	if err != nil {
 		return fmt.Errorf("building the client API: %w", err)

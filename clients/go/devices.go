@@ -109,8 +109,9 @@ func (a *Caller) GetMembers(ctx context.Context, convoID string) (out Members, e
 
 // GroupInfo is the MLS GroupInfo of an epoch.
 type GroupInfo struct {
-	GroupInfo []byte `json:"groupInfo"`
-	Epoch     int64  `json:"epoch"`
+	GroupInfo   []byte `json:"groupInfo"`
+	Epoch       int64  `json:"epoch"`
+	RatchetTree []byte `json:"ratchetTree"` // of a protected conversation, if GroupInfo lacks it
 }
 
 // GetGroupInfo returns the GroupInfo of the current epoch, with which a device of a member joins

@@ -164,7 +164,7 @@ func TestEndpoints(t *testing.T) {
 			"getWelcome",
 			func(ctx context.Context, a *Caller) (any, error) { return a.GetWelcome(ctx, "c") },
 			"convoId=c", "", `{"convoId":"c","welcome":"AQ==","epoch":4,"seq":6}`,
-			Welcome{"c", []byte{1}, 4, 6},
+			Welcome{ConvoID: "c", Welcome: []byte{1}, Epoch: 4, Seq: 6},
 		},
 		{
 			"confirmWelcome",

@@ -18,6 +18,7 @@ type Error struct {
 	// come from a Catbird node, such as an error page of a load balancer.
 	Name    conversation.Code
 	Message string
+	Reason  string // the rule that an MLS message of a protected conversation breaks, or ""
 
 	// These fields are set for EpochMismatch. CurrentEpoch is the conversation's epoch, and Commits
 	// are the commits that the caller missed. If More is true, call GetCommits for the rest.

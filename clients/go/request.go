@@ -274,6 +274,7 @@ func decodeError(endpoint string, resp *http.Response, body []byte) *Error {
 	var in struct {
 		Error        conversation.Code `json:"error"`
 		Message      string            `json:"message"`
+		Reason       string            `json:"reason"`
 		CurrentEpoch int64             `json:"currentEpoch"`
 		Commits      []Commit          `json:"commits"`
 		More         bool              `json:"more"`
@@ -281,7 +282,7 @@ func decodeError(endpoint string, resp *http.Response, body []byte) *Error {
 	if decodeJSON(body, &in) != nil { // the response of a proxy: only the status is known
 		return e
 	}
-	e.Name, e.Message = in.Error, in.Message
+	e.Name, e.Message, e.Reason = in.Error, in.Message, in.Reason
 	if len(e.Message) > maxErrorMessage {
 		e.Message = e.Message[:maxErrorMessage]
 	}

@@ -161,7 +161,8 @@ type Convo struct {
 	UnreadCount    int64      `json:"unreadCount"`
 	WelcomePending bool       `json:"welcomePending"`
 	Metadata       *Metadata  `json:"metadata"`
-	Accepted       bool       `json:"accepted"`   // see [Caller.AcceptConvo]
+	Accepted       bool       `json:"accepted"` // see [Caller.AcceptConvo]
+	Protected      bool       `json:"protected"`
 	ReplacedBy     string     `json:"replacedBy"` // see [Caller.ReplaceConvo]
 	Replaces       string     `json:"replaces"`
 }
@@ -171,7 +172,9 @@ type Member struct {
 	DID      string    `json:"did"`
 	JoinedAt time.Time `json:"joinedAt"`
 	AddedBy  string    `json:"addedBy"`
-	Devices  []Device  `json:"devices"` // only from GetMembers
+	Devices  []Device  `json:"devices"`  // only from GetMembers
+	Admin    bool      `json:"admin"`    // only from GetMembers
+	Accepted bool      `json:"accepted"` // only from GetMembers
 }
 
 // Convos is a page of the caller's conversations. Cursor is "" on the last page.
@@ -243,6 +246,8 @@ type Welcome struct {
 	Welcome []byte `json:"welcome"`
 	Epoch   int64  `json:"epoch"`
 	Seq     int64  `json:"seq"`
+	// Accepted reports whether the account accepted its latest membership, even if that has ended.
+	Accepted bool `json:"accepted"`
 }
 
 // ConfirmWelcome is the input of [Caller.ConfirmWelcome].

@@ -50,10 +50,12 @@ type resultMessage struct {
 }
 
 type errorMessage struct {
-	Code     conversation.Code `cbor:"1,keyasint"`
-	Message  string            `cbor:"2,keyasint,omitempty"`
-	Expected int64             `cbor:"3,keyasint,omitempty"`
-	Current  int64             `cbor:"4,keyasint,omitempty"`
+	Code       conversation.Code `cbor:"1,keyasint"`
+	Message    string            `cbor:"2,keyasint,omitempty"`
+	Expected   int64             `cbor:"3,keyasint,omitempty"`
+	Current    int64             `cbor:"4,keyasint,omitempty"`
+	Reason     string            `cbor:"5,keyasint,omitempty"`
+	RetryAfter time.Duration     `cbor:"6,keyasint,omitempty"`
 }
 
 var (

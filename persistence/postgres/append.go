@@ -207,6 +207,7 @@ func (st *statements) queueWrites(b *pgx.Batch, writes []*write) {
 		if len(w.batch.GroupInfo) > 0 {
 			b.Queue(upsertGroupInfoSQL, w.batch.Convo, w.batch.GroupInfo)
 		}
+		queueGroup(b, w.batch)
 		if w.batch.ReplacedBy != "" {
 			replaced, successors = append(replaced, w.batch.Convo), append(successors, w.batch.ReplacedBy)
 		}
@@ -295,6 +296,8 @@ func (st *statements) queueMembers(b *pgx.Batch, writes []*write) {
 	}
 	if len(newCreatorConvos) > 0 {
 		b.Queue(st.changeCreator, newCreatorConvos, creators)
+		// A member may have accepted since the decision.
+		b.Queue(st.settleCreator, pgx.NamedArgs{"convos": newCreatorConvos, "append": true})
 	}
 }
 

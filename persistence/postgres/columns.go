@@ -137,5 +137,5 @@ type memberColumns struct {
 func (c *memberColumns) add(convo string, m conversation.MemberChange) {
 	c.convo, c.did, c.at = append(c.convo, convo), append(c.did, m.DID), append(c.at, m.At)
 	c.joinedSeq, c.leftSeq, c.gone = append(c.joinedSeq, m.JoinedSeq), append(c.leftSeq, m.LeftSeq), append(c.gone, m.Left)
-	c.addedBy, c.invited = append(c.addedBy, m.AddedBy), append(c.invited, m.Invited())
+	c.addedBy, c.invited = append(c.addedBy, m.AddedBy), append(c.invited, m.Invited() || m.Declined())
 }

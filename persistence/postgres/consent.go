@@ -1,6 +1,12 @@
 package postgres
 
-import "context"
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/conversation"
+)
 
 // memberInvited is true if m, a row of members, has not accepted c, its conversation. A member's
 // first message counts as acceptance, but m is not written until the next update of the unread
@@ -14,18 +20,86 @@ const memberInvited = `(m.catbird_invited IS TRUE AND CASE WHEN ` + legacyMayWri
 
 const sentByMember = `g.message_type = 'app' AND g.sender_did = m.member_did`
 
-// Accept records that a member consents to a conversation.
+// memberLocked is true if m is an invitee of c, a protected conversation.
+const memberLocked = `(c.catbird_protected IS TRUE AND m.left_at IS NULL AND ` + memberInvited + `)`
+
+// settleCreatorSQL passes the creator's role of locked conversations to the earliest member who has
+// accepted, unless such a member has it. Within an append, it skips batches that were not stored.
+func (sch schema) settleCreatorSQL() string {
+	admins := ""
+	if sch.columns["members"]["is_admin"] == "boolean" {
+		admins = `, admins AS (
+	UPDATE members m SET is_admin = m.member_did = p.heir FROM passed p
+	WHERE m.convo_id = p.id AND m.convo_id = ANY(@convos::text[]) AND m.member_did IN (p.heir, p.former)
+)`
+	}
+	return fill(`
+WITH passed AS MATERIALIZED (
+	SELECT c.id, c.creator_did AS former, h.member_did AS heir FROM conversations c
+	CROSS JOIN LATERAL (SELECT m.member_did FROM members m WHERE m.convo_id = c.id AND m.left_at IS NULL AND NOT {invited}
+		ORDER BY m.joined_at NULLS FIRST, m.member_did COLLATE "C" LIMIT 1) h
+	WHERE c.id = ANY(@convos::text[]) AND (NOT @append::boolean OR {written})
+		AND (SELECT true FROM members m WHERE m.convo_id = c.id AND m.member_did = c.creator_did AND m.left_at IS NULL AND NOT {invited}) IS NULL
+){admins}
+UPDATE conversations c SET creator_did = p.heir FROM passed p WHERE c.id = p.id AND c.id = ANY(@convos::text[])`,
+		"admins", admins, "invited", memberInvited, "written", convoWritten)
+}
+
+const acceptSQL = `UPDATE members SET catbird_invited = false WHERE convo_id = @convo AND member_did = @caller AND left_at IS NULL`
+
+// Accept records that a member consents to a conversation. It locks the conversation, so that a
+// concurrent change of the creator sees the consent.
 func (s *Store) Accept(ctx context.Context, convo, caller string) error {
-	active, err := selectAll[struct{ Member bool }](ctx, s, "accept a conversation", changes, `
-WITH accepted AS (UPDATE members SET catbird_invited = false WHERE convo_id = $1 AND member_did = $2 AND left_at IS NULL RETURNING 1)
-SELECT EXISTS (SELECT FROM accepted) FROM conversations WHERE id = $1`, convo, caller)
+	st, err := s.requirePrepared()
+	if err != nil {
+		return err
+	}
+	var memberErr *error
+	settle := pgx.NamedArgs{"convos": []string{convo}, "append": false}
+	err = s.pipeline(ctx, s.main, "accept a conversation", changes, func(b *pgx.Batch) {
+		b.Queue(lockSQL, []string{convo})
+		memberErr = queueMembershipCheck(b, membershipSQL, convo, caller)
+		b.Queue(st.settleCreator, settle) // an earlier acceptance comes first
+		b.Queue(acceptSQL, pgx.NamedArgs{"convo": convo, "caller": caller})
+		b.Queue(st.settleCreator, settle)
+	})
+	if err != nil {
+		return err
+	}
+	return *memberErr
+}
+
+const consentSQL = `
+SELECT coalesce(c.creator_did, ''), ARRAY(SELECT m.member_did FROM members m WHERE m.convo_id = c.id AND m.left_at IS NULL AND ` + memberInvited + `)
+FROM conversations c WHERE c.id = @convo`
+
+func queueLoadConsent(b *pgx.Batch, convo string, c *conversation.Consent) {
+	b.Queue(consentSQL, pgx.NamedArgs{"convo": convo}).QueryRow(func(row pgx.Row) error { return row.Scan(&c.Creator, &c.Invitees) })
+}
+
+// LoadConsent reads who has not accepted a conversation.
+func (s *Store) LoadConsent(ctx context.Context, convo string) (c conversation.Consent, err error) {
+	if _, err := s.requirePrepared(); err != nil {
+		return c, err
+	}
+	err = s.pipeline(ctx, s.main, "read consent", reads, func(b *pgx.Batch) { queueLoadConsent(b, convo, &c) })
+	return c, err
+}
+
+const acceptedSQL = `
+SELECT m.member_did IS NOT NULL, CASE WHEN m.left_at IS NULL THEN NOT ` + memberInvited + ` ELSE m.catbird_declined IS NOT TRUE END
+FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = @caller WHERE c.id = @convo`
+
+// Accepted reports whether a current or former member has accepted its latest membership.
+func (s *Store) Accepted(ctx context.Context, convo, caller string) (bool, error) {
+	rows, err := selectAll[struct{ Member, Accepted bool }](ctx, s, "read consent", reads, acceptedSQL, pgx.NamedArgs{"convo": convo, "caller": caller})
 	switch {
 	case err != nil:
-		return err
-	case len(active) == 0:
-		return convoNotFound()
-	case !active[0].Member:
-		return notMember()
+		return false, err
+	case len(rows) == 0:
+		return false, convoNotFound()
+	case !rows[0].Member:
+		return false, notMember()
 	}
-	return nil
+	return rows[0].Accepted, nil
 }

@@ -43,7 +43,7 @@ func (sch schema) viewSQL(members bool, welcomes string) string {
 	greatest({last_seq}, 0), greatest({unread}, 0),
 	c.id IN (SELECT w.convo_id FROM welcome_messages w WHERE {welcomes} AND w.consumed IS NOT TRUE),
 	coalesce(c.catbird_name, ''), coalesce(c.catbird_description, ''), {lists},
-	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, ''), {last_entry}`,
+	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, ''), {last_entry}, c.catbird_protected IS TRUE`,
 		"group", group, "suite", suite, "current_epoch", currentEpoch, "last_message", lastMessage, "last_seq", currentSeq, "unread", memberUnread,
 		"welcomes", welcomes, "last_entry", lastEntryAt, "lists", lists, "invited", memberInvited)
 }
@@ -78,7 +78,7 @@ func newViewRow(members bool, more ...any) *viewRow {
 	r.columns = append([]any{
 		&v.ID, &v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, (*utcTime)(&v.CreatedAt), &r.last,
 		&v.LastSeq, &v.Unread, &v.WelcomePending, &v.Name, &v.Description, lists, &v.Invited, &v.ReplacedBy, &v.Replaces,
-		(*utcTime)(&v.LastEntryAt),
+		(*utcTime)(&v.LastEntryAt), &v.Protected,
 	}, more...)
 	return r
 }
@@ -325,7 +325,7 @@ SELECT m.member_did, c.id,
 	CASE WHEN m.left_at IS NULL THEN {epoch} ELSE coalesce((SELECT g.epoch FROM messages g
 		WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.seq <= m.catbird_left_seq ORDER BY g.seq DESC LIMIT 1), 0) END,
 	CASE WHEN m.left_at IS NULL THEN {seq} ELSE coalesce(m.catbird_left_seq, 0) END,
-	coalesce(c.catbird_rev, 0), m.left_at IS NOT NULL, {invited}
+	coalesce(c.catbird_rev, 0), m.left_at IS NOT NULL, {invited}, c.catbird_protected IS TRUE
 FROM members m CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
 WHERE m.member_did = ANY($1::text[]) AND {where} AND {visible}`,
 		"visible", memberVisible("m.member_did"), "epoch", currentEpoch, "seq", currentSeq, "invited", memberInvited, "where", where)

@@ -29,7 +29,7 @@ const stateSQL = `
 SELECT c.id, coalesce(c.creator_did, ''), coalesce(c.current_epoch, 0)::bigint, coalesce(c.catbird_seq, 0),
 	coalesce(c.catbird_fence, 0), coalesce(c.catbird_folded_seq, 0), c.catbird_mls IS TRUE, c.catbird_messages IS NULL,
 	coalesce(c.catbird_claim, ''), s.id IS NOT NULL AND NOT s.ended, coalesce(s.node, ''), coalesce(s.address, ''),
-	{epoch}, {seq}, coalesce(c.catbird_replaced_by, '')
+	{epoch}, {seq}, coalesce(c.catbird_replaced_by, ''), c.catbird_protected IS TRUE
 FROM unnest($1::text[]) u (id)
 CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = u.id OFFSET 0) c
 LEFT JOIN catbird_sessions s ON s.id = c.catbird_claim`
@@ -41,9 +41,11 @@ var (
 	stateByRowSQL = fill(stateSQL, "epoch", "coalesce(c.current_epoch, 0)::bigint", "seq", "coalesce(c.catbird_seq, 0)")
 )
 
+// activeMembersSQL may report a member as invited who has accepted by sending; see memberInvited.
 const activeMembersSQL = `
-SELECT u.id, m.dids, m.joined FROM unnest($1::text[]) u (id)
-CROSS JOIN LATERAL (SELECT array_agg(m.member_did) AS dids, array_agg(coalesce(m.joined_at, 'epoch')) AS joined
+SELECT u.id, m.dids, m.joined, m.invited FROM unnest($1::text[]) u (id)
+CROSS JOIN LATERAL (SELECT array_agg(m.member_did) AS dids, array_agg(coalesce(m.joined_at, 'epoch')) AS joined,
+	array_agg(m.catbird_invited IS TRUE) AS invited
 	FROM members m WHERE m.convo_id = u.id AND m.left_at IS NULL) m
 WHERE m.dids IS NOT NULL`
 
@@ -66,7 +68,7 @@ func queueLoad(b *pgx.Batch, sql string, ids []string) map[string]*loadedConvo {
 		l := &loadedConvo{}
 		var id string
 		err := rows.Scan(&id, &l.state.Creator, &l.row.Epoch, &l.row.Seq, &l.row.Fence, &l.unreadSeq, &l.mls, &l.byMember,
-			&l.claim, &l.ownerAlive, &l.owner.Node, &l.owner.Address, &l.state.Epoch, &l.state.Seq, &l.state.ReplacedBy)
+			&l.claim, &l.ownerAlive, &l.owner.Node, &l.owner.Address, &l.state.Epoch, &l.state.Seq, &l.state.ReplacedBy, &l.state.Protected)
 		l.owner.Session, l.owner.Fence = l.claim, l.row.Fence
 		found[id] = l
 		return err
@@ -75,12 +77,13 @@ func queueLoad(b *pgx.Batch, sql string, ids []string) map[string]*loadedConvo {
 		var id string
 		var dids []string
 		var joined []time.Time
-		if err := rows.Scan(&id, &dids, &joined); err != nil {
+		var invited []bool
+		if err := rows.Scan(&id, &dids, &joined, &invited); err != nil {
 			return err
 		}
 		if l := found[id]; l != nil {
 			for i, did := range dids {
-				l.members = append(l.members, conversation.Member{DID: did, JoinedAt: joined[i]})
+				l.members = append(l.members, conversation.Member{DID: did, JoinedAt: joined[i], Invited: invited[i]})
 			}
 		}
 		return nil

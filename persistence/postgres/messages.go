@@ -25,7 +25,8 @@ SELECT c.id, {legacy_rows} AS legacy, m.member_did IS NOT NULL AS known, m.left_
 			ORDER BY g.seq DESC LIMIT 1),
 		(SELECT coalesce(g.seq, 0) FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NULL AND g.created_at <= m.left_at
 			ORDER BY coalesce(g.seq, 0) DESC LIMIT 1), 0)) END AS last,
-	m.member_did IS NOT NULL AND m.left_at IS NULL AND {unread} > 0 AS unread
+	m.member_did IS NOT NULL AND m.left_at IS NULL AND {unread} > 0 AS unread,
+	` + memberLocked + ` AS locked
 FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = $2
 WHERE c.id = $1`
 
@@ -36,7 +37,7 @@ const messagesSQL = `
 WITH h AS MATERIALIZED ({head}), since AS MATERIALIZED ({since}), periods AS MATERIALIZED (
 	SELECT * FROM ({periods}) s WHERE s.last >= {start} OR s.first = (SELECT first FROM h)
 )
-SELECT h.known, h.last, h.unread, (SELECT count(*) FROM since), p.id, coalesce(p.sender_did, ''), coalesce(p.message_type, ''),
+SELECT h.known, h.locked, h.last, h.unread, (SELECT count(*) FROM since), p.id, coalesce(p.sender_did, ''), coalesce(p.message_type, ''),
 	coalesce(p.epoch, 0), coalesce(p.place, 0), CASE WHEN p.n = 1 OR p.total <= {bytes} THEN coalesce(p.ciphertext, ''::bytea) END,
 	p.created_at, coalesce(p.catbird_embed_type, ''), coalesce(p.catbird_embed_uri, ''),
 	CASE WHEN coalesce(p.n, 1) = 1 THEN ARRAY(SELECT ARRAY[s.first, s.last, (s.left_at IS NULL)::int] FROM periods s ORDER BY s.first) END
@@ -126,14 +127,14 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 		kind, args = afterSeq, append(args, *q.SinceSeq)
 	}
 	var page persistence.MessagesPage
-	var exists, isMember bool
+	var exists, isMember, locked bool
 	var since int
 	var rows []messageRow
 	err := s.queryRows(ctx, s.main, "read messages", messagesTexts[kind].of(limit+1), args,
 		func() { page, exists, rows = persistence.MessagesPage{}, false, nil }, func(r pgx.Rows) error {
 			var m messageRow
 			var periods [][]int64
-			err := r.Scan(&isMember, &page.LastSeq, &page.Unread, &since, &m.id, &m.Sender, &m.kind, &m.Epoch, &m.Seq, &m.Ciphertext,
+			err := r.Scan(&isMember, &locked, &page.LastSeq, &page.Unread, &since, &m.id, &m.Sender, &m.kind, &m.Epoch, &m.Seq, &m.Ciphertext,
 				&m.at, &m.EmbedType, &m.EmbedURI, &periods)
 			exists = true
 			if len(periods) > 0 {
@@ -152,6 +153,8 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 		return persistence.MessagesPage{}, convoNotFound()
 	case !isMember:
 		return persistence.MessagesPage{}, notMember()
+	case locked && !q.PositionOnly:
+		return persistence.MessagesPage{}, conversation.ErrNotAccepted
 	case since == 0:
 		return persistence.MessagesPage{}, conversation.NewError(conversation.InvalidCursor, "sinceMessage: is not a message of this conversation")
 	}
@@ -229,7 +232,7 @@ func (s *Store) Epoch(ctx context.Context, convo, caller string) (int64, error) 
 // commitsSQL returns commits by epoch. It merges Catbird's rows and legacy rows.
 const commitsSQL = `
 WITH h AS MATERIALIZED ({head}), periods AS MATERIALIZED ({periods})
-SELECT h.known, p.id, coalesce(p.sender_did, ''), coalesce(p.epoch, 0), coalesce(p.seq, 0),
+SELECT h.known, h.locked, p.id, coalesce(p.sender_did, ''), coalesce(p.epoch, 0), coalesce(p.seq, 0),
 	CASE WHEN p.n = 1 OR p.total <= $5 THEN coalesce(p.ciphertext, ''::bytea) END, p.created_at
 FROM h LEFT JOIN LATERAL (
 	SELECT x.*, row_number() OVER (ORDER BY epoch, seq, created_at, id) AS n,
@@ -271,14 +274,14 @@ func (s *Store) Commits(ctx context.Context, q persistence.CommitsQuery) (persis
 		return persistence.CommitsPage{}, conversation.NewError(conversation.InvalidEpochRange, "fromEpoch: is after toEpoch")
 	}
 	var page persistence.CommitsPage
-	var exists, isMember bool
+	var exists, isMember, locked bool
 	n, complete := 0, true
 	err := s.queryRows(ctx, s.main, "read commits", commitsTexts.of(limit+1), []any{q.Convo, q.Caller, q.From, to, q.MaxBytes},
 		func() { page, exists, n, complete = persistence.CommitsPage{}, false, 0, true }, func(r pgx.Rows) error {
 			m := persistence.Message{Kind: conversation.KindCommit}
 			var id *string
 			var at pgtype.Timestamptz
-			if err := r.Scan(&isMember, &id, &m.Sender, &m.Epoch, &m.Seq, &m.Ciphertext, &at); err != nil {
+			if err := r.Scan(&isMember, &locked, &id, &m.Sender, &m.Epoch, &m.Seq, &m.Ciphertext, &at); err != nil {
 				return err
 			}
 			exists = true
@@ -301,6 +304,8 @@ func (s *Store) Commits(ctx context.Context, q persistence.CommitsQuery) (persis
 		return persistence.CommitsPage{}, convoNotFound()
 	case !isMember:
 		return persistence.CommitsPage{}, notMember()
+	case locked:
+		return persistence.CommitsPage{}, conversation.ErrNotAccepted
 	}
 	return page, nil
 }

@@ -15,6 +15,7 @@ type statements struct {
 	appendMessages     appendStatement
 	upsertMembers      string
 	changeCreator      string
+	settleCreator      string
 	insertWelcomes     string
 	retireWelcomes     string
 	confirmWelcomes    string
@@ -44,6 +45,7 @@ func newStatements(sch schema, legacy bool) *statements {
 		appendMessages:     sch.newAppendStatement(false),
 		upsertMembers:      sch.upsertMembersSQL(),
 		changeCreator:      sch.changeCreatorSQL(),
+		settleCreator:      sch.settleCreatorSQL(),
 		insertWelcomes:     sch.insertWelcomesSQL(legacy),
 		insertConversation: sch.insertConversationSQL(legacy),
 		convo:              sch.convoSQL(),

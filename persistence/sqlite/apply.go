@@ -25,13 +25,16 @@ func apply(c *conn, wb *conversation.WriteBatch) error {
 			return err
 		}
 	}
-	for _, step := range []func(*conn, *conversation.WriteBatch) error{insertInvitations, acceptBySending, storeGroupInfo, linkSuccessor} {
+	for _, step := range []func(*conn, *conversation.WriteBatch) error{insertInvitations, acceptBySending, storeGroupInfo, storeGroup, linkSuccessor} {
 		if err := step(c, wb); err != nil {
 			return err
 		}
 	}
 	if wb.Creator != "" {
 		if err := changeCreator(c, wb.Convo, wb.Creator); err != nil {
+			return err
+		}
+		if err := settleCreator(c, wb.Convo); err != nil { // a member may have accepted since the decision
 			return err
 		}
 	}
@@ -103,13 +106,14 @@ var insertMember = `
 func applyMember(c *conn, convo string, m *conversation.MemberChange) error {
 	if m.Joined {
 		user, _, _ := strings.Cut(m.DID, "#")
-		_, err := c.exec(insertMember, convo, m.DID, user, micros(m.At), m.JoinedSeq, m.AddedBy, m.Invited())
+		_, err := c.exec(insertMember, convo, m.DID, user, micros(m.At), m.JoinedSeq, m.AddedBy, m.Invited() || m.Declined())
 		if err != nil {
 			return err
 		}
 	}
 	if m.Left {
-		_, err := c.exec(`UPDATE members SET left_at = ?3, catbird_left_seq = ?4, catbird_invited = 0 WHERE convo_id = ?1 AND member_did = ?2`,
+		_, err := c.exec(`UPDATE members SET left_at = ?3, catbird_left_seq = ?4, catbird_declined = catbird_invited, catbird_invited = 0
+			WHERE convo_id = ?1 AND member_did = ?2`,
 			convo, m.DID, micros(m.At), m.LeftSeq)
 		if err != nil {
 			return err

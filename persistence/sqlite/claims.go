@@ -23,10 +23,11 @@ func load(c *conn, convo string) (l loadedConvo, found bool, err error) {
 	found, err = c.row(`
 		SELECT c.current_epoch, c.catbird_seq,
 			max(c.catbird_seq, coalesce((SELECT max(seq) FROM messages WHERE convo_id = c.id), 0)),
-			c.catbird_mls, c.creator_did, c.catbird_fence, c.catbird_folded_seq, s.id, s.node, s.address, c.catbird_replaced_by
+			c.catbird_mls, c.creator_did, c.catbird_fence, c.catbird_folded_seq, s.id, s.node, s.address, c.catbird_replaced_by, c.catbird_protected
 		FROM conversations c LEFT JOIN catbird_sessions s ON s.id = c.catbird_claim AND s.ended = 0
 		WHERE c.id = ?1`, convo).
-		found(&l.state.Epoch, &l.rowSeq, &l.state.Seq, &l.state.MLS, &l.state.Creator, &l.fence, &l.unreadSeq, &session, &node, &address, &l.state.ReplacedBy)
+		found(&l.state.Epoch, &l.rowSeq, &l.state.Seq, &l.state.MLS, &l.state.Creator, &l.fence, &l.unreadSeq, &session, &node, &address, &l.state.ReplacedBy,
+			&l.state.Protected)
 	if session.Valid {
 		l.owner = persistence.Owner{Session: session.String, Node: node.String, Address: address.String, Fence: l.fence}
 	}
@@ -39,11 +40,11 @@ func activeMembers(c *conn, convo string) (conversation.Members, error) {
 	err := c.eachRow(func(rows *sql.Rows) error {
 		var m conversation.Member
 		var joined int64
-		err := rows.Scan(&m.DID, &joined)
+		err := rows.Scan(&m.DID, &joined, &m.Invited)
 		m.JoinedAt = fromMicros(joined)
 		members = append(members, m)
 		return err
-	}, `SELECT member_did, joined_at FROM members WHERE convo_id = ?1 AND left_at IS NULL ORDER BY member_did`, convo)
+	}, `SELECT member_did, joined_at, catbird_invited FROM members WHERE convo_id = ?1 AND left_at IS NULL ORDER BY member_did`, convo)
 	return conversation.NewMembers(members...), err
 }
 

@@ -140,11 +140,12 @@ func convoViews(c *conn, caller string, cursors []cursor, members bool) ([]persi
 				CASE WHEN m.catbird_joined_seq IS NULL OR c.catbird_last_message_at >= m.joined_at THEN c.catbird_last_message_at END,
 				c.catbird_name, c.catbird_description, c.catbird_seq, `+memberUnread+`,
 				EXISTS (SELECT 1 FROM welcome_messages w WHERE w.convo_id = c.id AND w.recipient_did = ?2 AND w.consumed = 0),
-				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces, CASE WHEN c.catbird_seq > 0 THEN c.catbird_last_activity END
+				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces, CASE WHEN c.catbird_seq > 0 THEN c.catbird_last_activity END,
+				c.catbird_protected
 			FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
 			WHERE c.id = ?1`, cur.ID, caller).
 			scan(&v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, &created, &last, &v.Name, &v.Description, &v.LastSeq, &v.Unread, &v.WelcomePending,
-				&v.Invited, &v.ReplacedBy, &v.Replaces, &lastEntry)
+				&v.Invited, &v.ReplacedBy, &v.Replaces, &lastEntry, &v.Protected)
 		if err != nil {
 			return nil, err
 		}
@@ -178,14 +179,14 @@ func (s *Store) Memberships(ctx context.Context, dids, convos []string) ([]persi
 	err := s.query(ctx, "read memberships", func(c *conn) error {
 		return c.eachRow(func(rows *sql.Rows) error {
 			var m persistence.Membership
-			err := rows.Scan(&m.DID, &m.Convo, &m.Epoch, &m.Seq, &m.Rev, &m.Ended, &m.Invited)
+			err := rows.Scan(&m.DID, &m.Convo, &m.Epoch, &m.Seq, &m.Rev, &m.Ended, &m.Invited, &m.Protected)
 			out = append(out, m)
 			return err
 		}, `
 			SELECT m.member_did, c.id,
 				CASE WHEN m.left_at IS NULL THEN c.current_epoch ELSE coalesce(
 					(SELECT epoch FROM messages WHERE convo_id = c.id AND seq <= m.catbird_left_seq ORDER BY seq DESC LIMIT 1), 0) END,
-				coalesce(m.catbird_left_seq, c.catbird_seq), c.catbird_rev, m.left_at IS NOT NULL, m.catbird_invited
+				coalesce(m.catbird_left_seq, c.catbird_seq), c.catbird_rev, m.left_at IS NOT NULL, m.catbird_invited, c.catbird_protected
 			FROM members m JOIN conversations c ON c.id = m.convo_id
 			WHERE m.member_did IN (SELECT value FROM json_each(?1))
 				AND (?2 AND m.left_at IS NULL OR c.id IN (SELECT value FROM json_each(?3)))

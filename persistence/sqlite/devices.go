@@ -101,9 +101,12 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change pe
 	return change, err
 }
 
-// touchConvos increases the revisions of a member's conversations.
+// touchConvos increases the revisions of a member's conversations. An invitee of a protected
+// conversation causes no events in it.
 func touchConvos(c *conn, did string) ([]persistence.Revision, error) {
 	return selectAll(c, func(r *persistence.Revision) []any { return []any{&r.Convo, &r.Rev} }, `
 		UPDATE conversations SET catbird_rev = catbird_rev + 1
-		WHERE id IN (SELECT convo_id FROM members WHERE member_did = ?1 AND left_at IS NULL) RETURNING id, catbird_rev`, did)
+		WHERE id IN (SELECT convo_id FROM members WHERE member_did = ?1 AND left_at IS NULL)
+			AND NOT (catbird_protected AND (SELECT m.catbird_invited FROM members m WHERE m.convo_id = conversations.id AND m.member_did = ?1))
+		RETURNING id, catbird_rev`, did)
 }

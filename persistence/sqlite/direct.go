@@ -49,13 +49,13 @@ func executeDirect(c *conn, r *conversation.Request, env conversation.Env) (conv
 	if l.state.Members, err = activeMembers(c, r.Convo); err != nil {
 		return conversation.Result{}, nil, err
 	}
-	change, next, err := conversation.Decide(env, l.state, r)
+	result, wb, err := persistence.Decide(env, l.state, l.fence, r,
+		func() (conversation.GroupSource, error) { return loadGroup(c, r.Convo) },
+		func() (conversation.Consent, error) { return loadConsent(c, r.Convo) })
 	if err != nil {
 		return conversation.Result{}, nil, err
 	}
-	wb := conversation.NewWriteBatch(r.Convo, l.state, l.fence)
-	wb.Add(change, next)
-	return change.Result, wb, writeDirect(c, wb)
+	return result, wb, writeDirect(c, wb)
 }
 
 // writeDirect writes a batch and updates the unread counts. It removes the expired claim

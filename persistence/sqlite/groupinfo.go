@@ -21,12 +21,23 @@ func (s *Store) GroupInfo(ctx context.Context, convo, caller string) (info persi
 		if err := checkActive(c, convo, caller); err != nil {
 			return err
 		}
-		found, err := c.row(`SELECT i.epoch, i.data FROM catbird_group_infos i
-			JOIN conversations c ON c.id = i.convo_id AND c.current_epoch = i.epoch WHERE c.id = ?1`, convo).found(&info.Epoch, &info.Data)
-		if err == nil && !found {
+		var invited bool
+		err := c.row(`
+			SELECT c.current_epoch, i.data, c.catbird_protected, g.tree, m.catbird_invited
+			FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
+			LEFT JOIN catbird_group_infos i ON i.convo_id = c.id AND i.epoch = c.current_epoch
+			LEFT JOIN catbird_groups g ON g.convo_id = c.id AND g.epoch = c.current_epoch
+			WHERE c.id = ?1`, convo, caller).scan(&info.Epoch, &info.Data, &info.Protected, &info.Tree, &invited)
+		switch {
+		case err == nil && info.Protected && invited:
+			return conversation.ErrNotAccepted
+		case err == nil && info.Data == nil:
 			return persistence.ErrNoGroupInfo
 		}
 		return err
 	})
-	return info, err
+	if err != nil {
+		return persistence.GroupInfo{}, err
+	}
+	return info, nil
 }

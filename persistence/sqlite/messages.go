@@ -30,6 +30,9 @@ func messagesPage(c *conn, q persistence.MessagesQuery) (persistence.MessagesPag
 	if err != nil {
 		return persistence.MessagesPage{}, err
 	}
+	if a.locked && !q.PositionOnly {
+		return persistence.MessagesPage{}, conversation.ErrNotAccepted
+	}
 	p := persistence.MessagesPage{LastSeq: a.last, Unread: a.unread > 0}
 	b := pageBuilder{limit: q.Limit, bytes: conversation.MaxResponseBytes}
 	newest := q.SinceSeq == nil && q.SinceID == ""
@@ -126,6 +129,9 @@ func commitsPage(c *conn, q persistence.CommitsQuery) (persistence.CommitsPage, 
 	a, err := readAccess(c, q.Convo, q.Caller)
 	if err != nil {
 		return persistence.CommitsPage{}, err
+	}
+	if a.locked {
+		return persistence.CommitsPage{}, conversation.ErrNotAccepted
 	}
 	to := int64(math.MaxInt64)
 	if q.To != nil {

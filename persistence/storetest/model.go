@@ -52,6 +52,7 @@ func newModel(f *fixture) *model {
 	at := now()
 	m.convo = f.convoAt(at, initial[0], initial[1:]...)
 	m.state = conversation.State{Creator: initial[0], Members: conversation.Members{}.With(at, initial...)}
+	m.state = m.state.WithConsent(conversation.Consent{Creator: initial[0], Invitees: initial[1:]})
 	for _, did := range initial {
 		m.members[did] = &modelMember{active: true}
 	}
@@ -216,6 +217,9 @@ func (m *model) claim(t *rapid.T) {
 	equal(f, c.State.Seq, m.state.Seq, "seq")
 	equal(f, c.State.MLS, m.state.MLS, "an MLS group")
 	equal(f, c.State.Creator, m.state.Creator, "creator")
+	consent, err := f.Store.LoadConsent(f.ctx, m.convo)
+	f.ok(err, "read consent")
+	c.State = c.State.WithConsent(consent)
 	if got, want := c.State.Members.All(), m.state.Members.All(); !slices.Equal(got, want) {
 		t.Fatalf("members: got %v, want %v", got, want)
 	}

@@ -27,6 +27,7 @@ var Statuses = map[conversation.Code]int{
 	conversation.ReplayDetected:         http.StatusUnauthorized,
 	conversation.NotMember:              http.StatusForbidden,
 	conversation.NotAuthorized:          http.StatusForbidden,
+	conversation.NotAccepted:            http.StatusForbidden,
 	conversation.ConvoNotFound:          http.StatusNotFound,
 	conversation.WelcomeNotFound:        http.StatusNotFound,
 	conversation.KeyPackageNotFound:     http.StatusNotFound,

@@ -116,13 +116,13 @@ func anyMatch(patterns []string, p string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return matches(pattern, p) })
 }
 
-func TestDomainImportsOnlyTheStandardLibrary(t *testing.T) {
+func TestDomainImportsOnlyTheStandardLibraryAndMLS(t *testing.T) {
 	for _, f := range sourceFiles(t) {
 		if f.dir != "conversation" || f.test {
 			continue
 		}
 		for _, p := range f.imports(t) {
-			if first, _, _ := strings.Cut(p, "/"); first == module || strings.Contains(first, ".") {
+			if first, _, _ := strings.Cut(p, "/"); p != module+"/mls" && (first == module || strings.Contains(first, ".")) {
 				t.Errorf("%s imports %s, which is not in the standard library", f.path, p)
 			}
 		}

@@ -38,7 +38,9 @@ func (f fixedSession) Current() actor.Session { return f.session }
 
 // claimOnlyStore grants every claim, with a conversation of ten members, and stores nothing. That
 // is enough for epoch-local and actor-memory.
-type claimOnlyStore struct{}
+type claimOnlyStore struct {
+	actor.Store // nil; its other methods are never called
+}
 
 func (claimOnlyStore) Claim(_ context.Context, _ string, ids []string) ([]persistence.ClaimResult, error) {
 	out := make([]persistence.ClaimResult, len(ids))

@@ -105,6 +105,7 @@ func (s *Store) append(wb *conversation.WriteBatch) persistence.AppendOutcome {
 // contains.
 func stateAfter(s conversation.State, wb *conversation.WriteBatch) conversation.State {
 	s.Epoch, s.Seq, s.MLS = wb.Epoch, wb.Seq, wb.MLS
+	s.Protected = s.Protected || wb.Group != nil
 	s.ReplacedBy = cmp.Or(s.ReplacedBy, wb.ReplacedBy)
 	if wb.Creator != "" {
 		s.Creator = wb.Creator
@@ -113,10 +114,10 @@ func stateAfter(s conversation.State, wb *conversation.WriteBatch) conversation.
 		if m.Left {
 			s.Members = s.Members.Without(m.DID)
 		} else if m.Joined {
-			s.Members = s.Members.Without(m.DID).With(m.At, m.DID)
+			s.Members = conversation.NewMembers(append(s.Members.Without(m.DID).All(), conversation.Member{DID: m.DID, JoinedAt: m.At, Invited: m.Invited()})...)
 		}
 	}
-	return s
+	return acceptBySending(s, wb)
 }
 
 // checkKeyPackages returns [persistence.Appended] if the batch may use all of its key
@@ -183,20 +184,20 @@ func (s *Store) direct(r *conversation.Request, env conversation.Env) (conversat
 	if e := c.lookup(persistence.RequestKeyOf(r)); e != nil {
 		return conversation.ReplayResult(r, *e)
 	}
-	change, next, err := conversation.Decide(env, c.state, r)
+	result, wb, err := persistence.Decide(env, c.state, c.fence, r,
+		func() (conversation.GroupSource, error) { return c.groupSource(), nil },
+		func() (conversation.Consent, error) { return consentOf(c.state), nil })
 	if err != nil {
 		return conversation.Result{}, err
 	}
-	wb := conversation.NewWriteBatch(r.Convo, c.state, c.fence)
-	wb.Add(change, next)
 	if err := s.requireKeyPackages(wb); err != nil {
 		return conversation.Result{}, err
 	}
 	c.session = ""
 	c.fence++
-	s.apply(r.Convo, c, wb, next)
+	s.apply(r.Convo, c, wb, stateAfter(c.state, wb))
 	c.unreadSeq = c.state.Seq
-	return change.Result, nil
+	return result, nil
 }
 
 // Create stores a new conversation.

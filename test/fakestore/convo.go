@@ -11,6 +11,7 @@ import (
 // convo is a conversation with its log, its members and its idempotency records.
 type convo struct {
 	state     conversation.State
+	group     conversation.StoredGroup
 	session   string // the session that has claimed it; "" for none
 	fence     int64
 	unreadSeq int64 // the seq up to which unread counts are complete
@@ -89,6 +90,7 @@ func (s *Store) apply(id string, c *convo, wb *conversation.WriteBatch, next con
 		c.unreadSeq = wb.Seq
 	}
 	c.state = next
+	c.storeGroup(wb.Group)
 	if !s.discards {
 		c.remember(wb)
 	}

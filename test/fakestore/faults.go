@@ -29,11 +29,13 @@ const (
 	Create            Op = "create"
 	UpdateUnread      Op = "update unread"
 	ResetUnread       Op = "reset unread"
+	LoadGroup         Op = "load group"
+	LoadConsent       Op = "load consent"
 	Epoch             Op = "epoch"
 )
 
 // reads are the methods that change nothing. A lost reply does not leave their outcome unknown.
-var reads = map[Op]bool{LiveSessions: true, Lookup: true, Epoch: true}
+var reads = map[Op]bool{LiveSessions: true, Lookup: true, Epoch: true, LoadGroup: true, LoadConsent: true}
 
 // Call describes a statement that is about to be sent.
 type Call struct {

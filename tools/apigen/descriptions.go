@@ -15,8 +15,8 @@ const (
 
 	memberErrors  = "ConvoNotFound NotMember"
 	actorErrors   = memberErrors + " MailboxFull"
-	changeErrors  = actorErrors + " ConvoReplaced IdempotencyConflict"
-	commitErrors  = changeErrors + " EpochMismatch InvalidCommit"
+	changeErrors  = actorErrors + " NotAccepted ConvoReplaced IdempotencyConflict"
+	commitErrors  = changeErrors + " EpochMismatch InvalidCommit NotAuthorized"
 	addErrors     = "TooManyMembers KeyPackageNotFound KeyPackageLimit InvitationLimit"
 	publishErrors = "InvalidCipherSuite InvalidKeyPackage ExpirationTooFar TooManyKeyPackages TooManyDevices IdempotencyConflict"
 )
@@ -29,16 +29,16 @@ var methods = map[string]struct{ text, errors string }{
 		addErrors + " ConvoAlreadyExists InvalidCipherSuite InvalidCommit IdempotencyConflict",
 	},
 	"addMembers":  {"Adds accounts.", commitErrors + " AlreadyMember " + addErrors},
-	"leaveConvo":  {"Removes `targetDid`, or the caller.", commitErrors + " TargetNotMember NotAuthorized"},
+	"leaveConvo":  {"Removes `targetDid`, or the caller.", commitErrors + " TargetNotMember"},
 	"commit":      {"Stores a commit that adds or removes no account.", commitErrors},
 	"sendMessage": {"Appends an application message or a proposal.", commitErrors},
 	"getMessages": {
 		"Returns the log, oldest first: after `sinceSeq`, or the newest page. Marks the conversation as read unless `markRead` is false.",
-		memberErrors + " InvalidCursor",
+		memberErrors + " NotAccepted InvalidCursor",
 	},
 	"updateRead":         {"Marks messages up to `seq` as read.", memberErrors},
 	"getEpoch":           {"Returns the current epoch.", actorErrors},
-	"getCommits":         {fmt.Sprintf("Returns the commits that started these epochs, at most %d.", conversation.MaxCommits), memberErrors + " InvalidEpochRange"},
+	"getCommits":         {fmt.Sprintf("Returns the commits that started these epochs, at most %d.", conversation.MaxCommits), memberErrors + " NotAccepted InvalidEpochRange"},
 	"getConvos":          {"Lists your conversations, most recently active first. `members=false` is several times faster.", "InvalidCursor"},
 	"getWelcome":         {"Returns a device's newest unconfirmed welcome, or with `afterSeq` the oldest one after it.", memberErrors + " WelcomeNotFound"},
 	"getWelcomes":        {"Lists a device's unconfirmed welcomes.", "InvalidCursor"},
@@ -50,13 +50,13 @@ var methods = map[string]struct{ text, errors string }{
 	"getDevices":         {"Lists your devices. With `deviceId`, also returns that device's `status`.", ""},
 	"removeDevice":       {"Deletes a device with its key packages, welcomes and sessions, and revokes the account's earlier tokens.", ""},
 	"getMembers":         {"Lists members with their devices.", memberErrors},
-	"getGroupInfo":       {"Returns the current epoch's GroupInfo.", memberErrors + " GroupInfoNotFound"},
+	"getGroupInfo":       {"Returns the current epoch's GroupInfo.", memberErrors + " NotAccepted GroupInfoNotFound"},
 	"acceptConvo":        {"Accepts an invitation.", memberErrors},
 	"replaceConvo":       {"Makes a conversation read-only and names its successor.", changeErrors + " NotAuthorized"},
 	"blockAccount":       {"Blocks an account: it gets none of your key packages, and its invitations are hidden.", "TooManyBlocks"},
 	"unblockAccount":     {"Ends a block. The account's pending invitations appear again.", ""},
 	"getBlocks":          {"Lists the accounts that you have blocked.", "InvalidCursor"},
-	"sendEphemeral":      {"Sends an encrypted payload to connected members without storing it. An account can send 5 per second, in bursts of 20.", actorErrors},
+	"sendEphemeral":      {"Sends an encrypted payload to connected members without storing it. An account can send 5 per second, in bursts of 20.", actorErrors + " NotAccepted"},
 	"subscribeEvents":    {"Streams the events of your conversations over a WebSocket with the subprotocol xrpc.v1.json.", ""},
 }
 
@@ -93,7 +93,8 @@ var errorTexts = map[string]string{
 	"ExpiredToken":           "The token or session has ended.",
 	"ReplayDetected":         "The service token was used before.",
 	"NotMember":              "You are not a member.",
-	"NotAuthorized":          "Only the creator can do this.",
+	"NotAuthorized":          "Your role does not permit this.",
+	"NotAccepted":            "You have not accepted this protected conversation.",
 	"ConvoNotFound":          "Unknown conversation.",
 	"WelcomeNotFound":        "The device has no welcome.",
 	"KeyPackageNotFound":     "A key package is used or expired.",
@@ -125,6 +126,10 @@ const didPattern = "^did:[!-~]+$"
 // by ".name" for all other owners.
 var fields = map[string]field{
 	".accepted":               {text: "False if another account added you, until you call acceptConvo or send a message."},
+	".protected":              {text: "True if the members and roles are part of the MLS state."},
+	".admin":                  {text: "True for an admin of a protected conversation, and for the creator of a plain one."},
+	".ratchetTree":            {text: "The ratchet tree of a protected conversation, if the GroupInfo does not contain it."},
+	".features":               {text: "Optional behaviors of this service: protectedConversations, anyMemberRemoves."},
 	".accessToken":            {text: "A bearer token for all methods."},
 	".addedBy":                {text: "The DID that added this member, if known."},
 	".afterSeq":               {text: "Returns the oldest unconfirmed welcome with a higher seq, from any period of membership, also to former members. -1 includes a welcome at seq 0."},
@@ -185,24 +190,26 @@ var fields = map[string]field{
 	".welcomeMessage":         {text: "The MLS Welcome for the added devices.", max: conversation.MaxWelcome},
 	".welcomePending":         {text: "Whether any of your devices has an unconfirmed welcome."},
 
-	"commitView.epoch":         {text: "The epoch that the commit started."},
-	"confirmWelcome.seq":       {text: "Confirms all of the device's welcomes up to this seq, if any, also for former members. With success false, nothing changes."},
-	"getConvos.convoId":        {text: "Returns only this conversation, or an empty list if you are not a member.", max: 2 * conversation.MaxGroupID, pattern: "^[!-~]+$"},
-	"getDevices.status":        {text: "With deviceId. A device is unknown if the service has no record of it, for example after a restore from a backup.", values: []string{"registered", "removed", "unknown"}},
-	"periodView.fromSeq":       {text: "The first seq that you can read."},
-	"periodView.toSeq":         {text: "The last seq that you can read. Missing while you are a member."},
-	"convoView.members":        {text: "Missing if getConvos was called with members=false."},
-	"createConvo.currentEpoch": {text: "1 if the creator has already committed the initial members.", max: 1},
-	"getConvos.accepted":       {text: "Returns only accepted conversations, or only invitations. By default, both."},
-	"getConvos.members":        {text: "False leaves out the lists of members.", fallback: true},
-	"messageView.epoch":        {text: "For a commit, the epoch that it started."},
-	"missedCommits.commits":    {text: fmt.Sprintf("With EpochMismatch: the missed commits, at most %d and %d MiB.", conversation.MaxMissedCommits, conversation.MaxMissedBytes>>20)},
-	"missedCommits.more":       {text: "With EpochMismatch: getCommits returns further commits."},
-	"sendMessage.epoch":        {text: "The epoch in which the message was encrypted. It must be the current one."},
-	"supplyView.lastResort":    {text: "Whether the device has a last-resort key package."},
-	"updateRead.seq":           {text: "A lower value than before has no effect. A value beyond the log means its end."},
-	"welcomeView.epoch":        {text: "The epoch at which the device joins."},
-	"welcomeView.seq":          {text: "The seq of the commit that added the device."},
+	"commitView.epoch":           {text: "The epoch that the commit started."},
+	"confirmWelcome.seq":         {text: "Confirms all of the device's welcomes up to this seq, if any, also for former members. With success false, nothing changes."},
+	"getConvos.convoId":          {text: "Returns only this conversation, or an empty list if you are not a member.", max: 2 * conversation.MaxGroupID, pattern: "^[!-~]+$"},
+	"getDevices.status":          {text: "With deviceId. A device is unknown if the service has no record of it, for example after a restore from a backup.", values: []string{"registered", "removed", "unknown"}},
+	"periodView.fromSeq":         {text: "The first seq that you can read."},
+	"periodView.toSeq":           {text: "The last seq that you can read. Missing while you are a member."},
+	"convoView.members":          {text: "Missing if getConvos was called with members=false."},
+	"createConvo.currentEpoch":   {text: "1 if the creator has already committed the initial members.", max: 1},
+	"getConvos.accepted":         {text: "Returns only accepted conversations, or only invitations. By default, both."},
+	"getConvos.members":          {text: "False leaves out the lists of members.", fallback: true},
+	"messageView.epoch":          {text: "For a commit, the epoch that it started."},
+	"missedCommits.commits":      {text: fmt.Sprintf("With EpochMismatch: the missed commits, at most %d and %d MiB.", conversation.MaxMissedCommits, conversation.MaxMissedBytes>>20)},
+	"missedCommits.more":         {text: "With EpochMismatch: getCommits returns further commits."},
+	"sendMessage.epoch":          {text: "The epoch in which the message was encrypted. It must be the current one."},
+	"supplyView.lastResort":      {text: "Whether the device has a last-resort key package."},
+	"updateRead.seq":             {text: "A lower value than before has no effect. A value beyond the log means its end."},
+	"welcomeView.accepted":       {text: "Whether you accepted your latest membership, even if it has ended."},
+	"memberDevicesView.accepted": {text: "False while the member is only invited."},
+	"welcomeView.epoch":          {text: "The epoch at which the device joins."},
+	"welcomeView.seq":            {text: "The seq of the commit that added the device."},
 }
 
 // deviceRecord is stored in the account's repository, not in Catbird.

@@ -83,6 +83,7 @@ func (a *api) errorResponses() object {
 		body := value{kind: "object", fields: []value{
 			{name: "error", kind: "string", required: true, field: field{values: codes}},
 			{name: "message", kind: "string", required: true},
+			{name: "reason", kind: "string"},
 		}}
 		headers := object{"X-Request-Id": object{"description": "The request's id in the server's log.", "schema": object{"type": "string"}}}
 		switch status {

@@ -32,7 +32,7 @@ export const REFUSALS: Record<number, string[] | undefined> = {
     'TooManyKeyPackages',
     'TooManyMembers',
   ],
-  403: ['NotAuthorized', 'NotMember'],
+  403: ['NotAccepted', 'NotAuthorized', 'NotMember'],
   404: ['ConvoNotFound', 'GroupInfoNotFound', 'KeyPackageNotFound', 'MethodNotFound', 'WelcomeNotFound'],
   409: [
     'AlreadyMember',

@@ -35,6 +35,7 @@ var tables = []table{
 			{"catbird_description", "nullif(catbird_description, '')"},
 			{"catbird_replaced_by", "nullif(catbird_replaced_by, '')"},
 			{"catbird_replaces", "nullif(catbird_replaces, '')"},
+			{"catbird_protected", "nullif(catbird_protected, false)"},
 			{"catbird_legacy_rows", "false"},
 		},
 		// group_id equals id. catbird_last_no serves SQLite's cursors.
@@ -45,7 +46,7 @@ var tables = []table{
 		name: "members", order: "convo_id, member_did",
 		same: `convo_id member_did joined_at left_at catbird_joined_seq catbird_left_seq catbird_own catbird_read
 			catbird_added_by catbird_invited`,
-		computed: []computedColumn{{"catbird_counted_seq", "catbird_joined_seq"}},
+		computed: []computedColumn{{"catbird_counted_seq", "catbird_joined_seq"}, {"catbird_declined", "nullif(catbird_declined, false)"}},
 		// They follow from member_did and the conversation's creator_did.
 		omitted: "user_did is_admin",
 	},
@@ -64,6 +65,7 @@ var tables = []table{
 		omitted:  "catbird_no",
 	},
 	{name: "catbird_group_infos", order: "convo_id", same: "convo_id epoch data"},
+	{name: "catbird_groups", order: "convo_id", same: "convo_id epoch seq admins budget proposals info tree"},
 	{name: "catbird_welcomes", order: "id", same: "id data"},
 	{
 		name: "welcome_messages", order: "id",

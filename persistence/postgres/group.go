@@ -1,0 +1,115 @@
+package postgres
+
+import (
+	"context"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+const (
+	// storeGroupSQL stores the group after a commit, if the batch was stored.
+	storeGroupSQL = `
+WITH marked AS (
+	UPDATE conversations c SET catbird_protected = true WHERE c.id = @convo AND c.catbird_protected IS NOT TRUE AND ` + convoWritten + `
+)
+INSERT INTO catbird_groups (convo_id, epoch, seq, admins, budget, proposals, info, tree)
+SELECT c.id, @epoch, @seq, @admins, @budget, @proposals, @info, @tree FROM conversations c WHERE c.id = @convo AND ` + convoWritten + `
+ON CONFLICT (convo_id) DO UPDATE SET epoch = excluded.epoch, seq = excluded.seq, admins = excluded.admins, budget = excluded.budget,
+	proposals = excluded.proposals, info = excluded.info, tree = excluded.tree`
+
+	// storeProposalsSQL stores the group after a proposal, if the batch was stored.
+	storeProposalsSQL = `
+UPDATE catbird_groups g SET budget = @budget, proposals = @proposals
+FROM conversations c WHERE g.convo_id = @convo AND c.id = @convo AND ` + convoWritten
+
+	// loadGroupSQL reads a group. If it is behind its conversation, the statement also reads the
+	// current GroupInfo, and the commits and proposals that the group lacks.
+	loadGroupSQL = `
+SELECT now.epoch, g.epoch, g.seq, g.admins, g.budget, g.proposals, g.info, g.tree,
+	(SELECT i.data FROM catbird_group_infos i WHERE i.convo_id = c.id AND i.epoch = now.epoch AND i.epoch <> g.epoch),
+	CASE WHEN now.epoch <> g.epoch THEN ARRAY(
+		SELECT l.ciphertext FROM (
+			SELECT m.seq, m.ciphertext, sum(octet_length(m.ciphertext)) OVER (ORDER BY m.seq) AS total FROM messages m
+			WHERE m.convo_id = c.id AND m.catbird_v IS NOT NULL AND m.seq > g.seq AND (m.message_type = 'commit' OR m.expires_at = @with_commit)
+			ORDER BY m.seq LIMIT @max_rows
+		) l WHERE l.total <= @max_bytes::bigint ORDER BY l.seq) END
+FROM conversations c JOIN catbird_groups g ON g.convo_id = c.id
+CROSS JOIN LATERAL (SELECT ` + currentEpoch + ` AS epoch) now
+WHERE c.id = @convo`
+)
+
+// rosterSQL returns a row for each active member, and one without a member if there are none.
+var rosterSQL = `
+SELECT (SELECT ` + currentEpoch + ` FROM conversations c WHERE c.id = @convo), coalesce(c.creator_did, ''), c.catbird_protected IS TRUE,
+	CASE WHEN m.member_did = @caller AND ` + memberVisible("@caller") + ` THEN coalesce((SELECT g.admins FROM catbird_groups g WHERE g.convo_id = @convo), '') END,
+	coalesce(m.member_did, ''), coalesce(m.joined_at, 'epoch'), coalesce(m.catbird_added_by, ''), ` + memberInvited + `
+FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.left_at IS NULL
+WHERE c.id = @convo ORDER BY m.joined_at, m.member_did COLLATE "C"`
+
+// queueGroup queues the statement that stores the group of a protected conversation.
+func queueGroup(b *pgx.Batch, wb *conversation.WriteBatch) {
+	g := wb.Group
+	if g == nil {
+		return
+	}
+	sql := storeGroupSQL
+	if len(g.Info) == 0 {
+		sql = storeProposalsSQL
+	}
+	b.Queue(sql, pgx.NamedArgs{
+		"convo": wb.Convo, "epoch": g.Epoch, "seq": g.Seq, "admins": strings.Join(g.Admins, " "),
+		"budget": nonNilBytes(g.Budget), "proposals": nonNilBytes(g.Proposals), "info": g.Info, "tree": nonNilBytes(g.Tree),
+	})
+}
+
+func queueLoadGroup(b *pgx.Batch, convo string, src *conversation.GroupSource) {
+	b.Queue(loadGroupSQL, pgx.NamedArgs{
+		"convo": convo, "with_commit": conversation.ExpiresWithCommit, "max_rows": conversation.MaxCatchUp, "max_bytes": conversation.MaxCatchUpBytes,
+	}).Query(eachRow(func(rows pgx.Rows) error {
+		var admins string
+		err := rows.Scan(&src.CurrentEpoch, &src.Epoch, &src.Seq, &admins, &src.Budget, &src.Proposals, &src.Info, &src.Tree, &src.CurrentInfo, &src.Later)
+		src.Admins = strings.Fields(admins)
+		return err
+	}))
+}
+
+// LoadGroup reads the group of a protected conversation.
+func (s *Store) LoadGroup(ctx context.Context, convo string) (src conversation.GroupSource, err error) {
+	if _, err := s.requirePrepared(); err != nil {
+		return src, err
+	}
+	err = s.pipeline(ctx, s.main, "read a group", reads, func(b *pgx.Batch) { queueLoadGroup(b, convo, &src) })
+	return src, err
+}
+
+// Roster returns the members of a conversation to an active member.
+func (s *Store) Roster(ctx context.Context, convo, caller string) (r persistence.Roster, err error) {
+	if _, err := s.requirePrepared(); err != nil {
+		return r, err
+	}
+	var member bool
+	err = s.queryRows(ctx, s.main, "read members", rosterSQL, []any{pgx.NamedArgs{"convo": convo, "caller": caller}},
+		func() { r, member = persistence.Roster{}, false }, func(rows pgx.Rows) error {
+			var m persistence.RosterMember
+			var admins *string // only in the caller's row
+			err := rows.Scan(&r.Epoch, &r.Creator, &r.Protected, &admins, &m.DID, (*utcTime)(&m.JoinedAt), &m.AddedBy, &m.Invited)
+			if admins != nil {
+				r.Admins, member = strings.Fields(*admins), true
+			}
+			r.Members = append(r.Members, m)
+			return err
+		})
+	switch {
+	case err != nil:
+		return persistence.Roster{}, err
+	case len(r.Members) == 0:
+		return persistence.Roster{}, convoNotFound()
+	case !member:
+		return persistence.Roster{}, notMember()
+	}
+	return r, nil
+}

@@ -1,0 +1,87 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"strings"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+// storeGroup stores the group of a protected conversation.
+func storeGroup(c *conn, wb *conversation.WriteBatch) error {
+	g := wb.Group
+	if g == nil {
+		return nil
+	}
+	if len(g.Info) == 0 {
+		_, err := c.exec(`UPDATE catbird_groups SET proposals = ?2, budget = ?3 WHERE convo_id = ?1`, wb.Convo, blob(g.Proposals), blob(g.Budget))
+		return err
+	}
+	_, err := c.exec(`REPLACE INTO catbird_groups (convo_id, epoch, seq, admins, budget, proposals, info, tree) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)`,
+		wb.Convo, g.Epoch, g.Seq, strings.Join(g.Admins, " "), blob(g.Budget), blob(g.Proposals), g.Info, blob(g.Tree))
+	if err != nil {
+		return err
+	}
+	_, err = c.exec(`UPDATE conversations SET catbird_protected = 1 WHERE id = ?1 AND NOT catbird_protected`, wb.Convo)
+	return err
+}
+
+// LoadGroup reads the group of a protected conversation.
+func (s *Store) LoadGroup(ctx context.Context, convo string) (src conversation.GroupSource, err error) {
+	err = s.snapshot(ctx, "read group", func(c *conn) error {
+		src, err = loadGroup(c, convo)
+		return err
+	})
+	return src, err
+}
+
+func loadGroup(c *conn, convo string) (src conversation.GroupSource, err error) {
+	var admins string
+	found, err := c.row(`
+		SELECT c.current_epoch, g.epoch, g.seq, g.admins, g.budget, g.proposals, g.info, g.tree,
+			(SELECT i.data FROM catbird_group_infos i WHERE i.convo_id = c.id AND i.epoch = c.current_epoch AND i.epoch <> g.epoch)
+		FROM catbird_groups g JOIN conversations c ON c.id = g.convo_id WHERE g.convo_id = ?1`, convo).
+		found(&src.CurrentEpoch, &src.Epoch, &src.Seq, &admins, &src.Budget, &src.Proposals, &src.Info, &src.Tree, &src.CurrentInfo)
+	src.Admins = strings.Fields(admins)
+	if err != nil || !found || src.Epoch == src.CurrentEpoch {
+		return src, err
+	}
+	b := pageBuilder{limit: conversation.MaxCatchUp, bytes: conversation.MaxCatchUpBytes}
+	err = c.eachRow(b.add, selectMessage+`WHERE convo_id = ?1 AND seq > ?2 AND (message_type = 'commit' OR expires_at = ?3) ORDER BY seq`,
+		convo, src.Seq, micros(conversation.ExpiresWithCommit))
+	for i := range b.messages {
+		src.Later = append(src.Later, b.messages[i].Ciphertext)
+	}
+	return src, err
+}
+
+// Roster returns the members of a conversation to an active member.
+func (s *Store) Roster(ctx context.Context, convo, caller string) (r persistence.Roster, err error) {
+	err = s.snapshot(ctx, "read members", func(c *conn) error {
+		if err := checkActive(c, convo, caller); err != nil {
+			return err
+		}
+		if err := checkVisible(c, convo, caller, notMember); err != nil {
+			return err
+		}
+		var admins string
+		err := c.row(`SELECT c.current_epoch, c.creator_did, c.catbird_protected, coalesce(g.admins, '')
+			FROM conversations c LEFT JOIN catbird_groups g ON g.convo_id = c.id WHERE c.id = ?1`, convo).scan(&r.Epoch, &r.Creator, &r.Protected, &admins)
+		if err != nil {
+			return err
+		}
+		r.Admins, r.Members = strings.Fields(admins), nil
+		return c.eachRow(func(rows *sql.Rows) error {
+			var m persistence.RosterMember
+			var joined int64
+			err := rows.Scan(&m.DID, &joined, &m.AddedBy, &m.Invited)
+			m.JoinedAt = fromMicros(joined)
+			r.Members = append(r.Members, m)
+			return err
+		}, `SELECT member_did, joined_at, catbird_added_by, catbird_invited FROM members
+			WHERE convo_id = ?1 AND left_at IS NULL ORDER BY joined_at, member_did`, convo)
+	})
+	return r, err
+}

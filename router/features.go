@@ -1,0 +1,13 @@
+package router
+
+// features returns the optional behaviors of this service that clients can rely on.
+func (rt *Router) features() []string {
+	features := []string{}
+	if rt.config.SupportsProtected == nil || rt.config.SupportsProtected() {
+		features = append(features, "protectedConversations")
+	}
+	if rt.config.Policy.AnyMemberRemoves {
+		features = append(features, "anyMemberRemoves")
+	}
+	return features
+}
