@@ -1,13 +1,17 @@
 package conversation
 
 // Replace makes a conversation read-only and names its successor. The router has checked that the
-// caller created NewConvo. The store checks that NewConvo is free when it links the two.
+// caller created NewConvo. The store checks that NewConvo is free, and protected if necessary,
+// when it links the two.
 type Replace struct {
 	NewConvo string `cbor:"1,keyasint,omitzero"`
 }
 
 // ErrSuccessorTaken refuses a replacement that could form a cycle or share a successor.
 var ErrSuccessorTaken = NewError(InvalidRequest, "newConvoId: was replaced itself, or replaces another conversation")
+
+// ErrSuccessorPlain refuses a replacement that would end the protection of a conversation.
+var ErrSuccessorPlain = NewError(InvalidRequest, "newConvoId: must be protected, like the conversation that it replaces")
 
 var _ = declare[Replace]("ReplaceConvo", func(Result) string { return "Conversation replaced" })
 

@@ -1754,7 +1754,7 @@ paths:
                   maxLength: 256
                   type: string
                 newConvoId:
-                  description: A conversation that the caller created, that was not replaced, and that replaces no other.
+                  description: A conversation that the caller created, that was not replaced, and that replaces no other. It must be protected if convoId is.
                   type: string
               required:
                 - convoId

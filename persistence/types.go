@@ -76,7 +76,7 @@ const (
 	// Failed means that the database rejected the batch unexpectedly.
 	Failed
 	// Refused means that the batch exceeds a limit of invitations, or that its successor is not
-	// free. The batch's Refusal has the error.
+	// suitable. The batch's Refusal has the error.
 	Refused
 )
 

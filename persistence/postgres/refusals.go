@@ -24,11 +24,14 @@ SELECT catbird_refuse('key package', '') FROM conversations c
 WHERE c.id = @convo AND ` + convoWritten + `
 	AND EXISTS (SELECT FROM catbird_blocks b WHERE b.account = ANY(@owners::text[]) AND b.blocked = @caller)`
 
-// checkSuccessorSQL refuses a successor that is replaced or has another predecessor. Both rows are
-// locked. The last link of a cycle would lead to a replaced conversation, so none can form.
+// checkSuccessorSQL refuses a successor that is replaced or has another predecessor, and a plain
+// successor of a protected conversation. Both rows are locked. The last link of a cycle would lead
+// to a replaced conversation, so none can form.
 const checkSuccessorSQL = `
-SELECT catbird_refuse('successor', '') FROM conversations c JOIN conversations s ON s.id = @successor
-WHERE c.id = @convo AND ` + convoWritten + ` AND (s.catbird_replaced_by IS NOT NULL OR s.catbird_replaces <> c.id)`
+SELECT CASE
+	WHEN s.catbird_replaced_by IS NOT NULL OR s.catbird_replaces <> c.id THEN catbird_refuse('successor', '')
+	WHEN c.catbird_protected AND s.catbird_protected IS NOT TRUE THEN catbird_refuse('plain successor', '') END
+FROM conversations c JOIN conversations s ON s.id = @successor WHERE c.id = @convo AND ` + convoWritten
 
 // queueChecks queues the checks of writes, after their members are written. Blocks come first,
 // because the append reports a missing key package before any other check runs.
@@ -56,6 +59,8 @@ func refusalOf(err error) *conversation.Error {
 		return errKeyPackageGone
 	case "successor":
 		return conversation.ErrSuccessorTaken
+	case "plain successor":
+		return conversation.ErrSuccessorPlain
 	case "invitation":
 		return conversation.NewInvitationLimitError(pg.Detail)
 	default:

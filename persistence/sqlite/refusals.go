@@ -31,16 +31,22 @@ func checkBatch(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome
 	return persistence.Appended, err
 }
 
-// checkSuccessor refuses a successor that is replaced or has another predecessor. The last link of
-// a cycle would lead to a replaced conversation, so none can form.
+// checkSuccessor refuses a successor that is replaced or has another predecessor, and a plain
+// successor of a protected conversation. The last link of a cycle would lead to a replaced
+// conversation, so none can form.
 func checkSuccessor(c *conn, wb *conversation.WriteBatch) error {
 	if wb.ReplacedBy == "" {
 		return nil
 	}
-	taken, err := c.row(`SELECT 1 FROM conversations WHERE id = ?1 AND (catbird_replaced_by <> '' OR catbird_replaces NOT IN ('', ?2))`,
-		wb.ReplacedBy, wb.Convo).found(new(int))
-	if taken {
+	var taken, plain bool
+	_, err := c.row(`SELECT s.catbird_replaced_by <> '' OR s.catbird_replaces NOT IN ('', c.id), c.catbird_protected AND NOT s.catbird_protected
+		FROM conversations c, conversations s WHERE c.id = ?1 AND s.id = ?2`, wb.Convo, wb.ReplacedBy).found(&taken, &plain)
+	switch {
+	case taken:
 		return conversation.ErrSuccessorTaken
+	case plain:
+		return conversation.ErrSuccessorPlain
+	default:
+		return err
 	}
-	return err
 }

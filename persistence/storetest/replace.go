@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 var replaceTests = []test{
 	{name: "FirstReplacementWins", run: firstReplacementWins},
+	{name: "SuccessorStaysProtected", run: successorStaysProtected},
 }
 
 func firstReplacementWins(_ *testing.T, f *fixture) {
@@ -28,4 +30,23 @@ func firstReplacementWins(_ *testing.T, f *fixture) {
 	f.claim(f.session().ID, first).execute(alice, conversation.Replace{NewConvo: second})
 	equal(f, f.viewOf(first, bob).Replaces+f.viewOf(first, bob).ReplacedBy, old+second, "both links")
 	equal(f, f.viewOf(second, bob).Replaces, first, "predecessor")
+}
+
+// A store does not parse groups, so any bytes make a conversation protected for it.
+func successorStaysProtected(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	old, successor := f.newClaimed(alice), f.newClaimed(alice)
+	protect := func(h *claimedConvo) {
+		wb, next := h.batch(env(), f.request(h.convo, alice, conversation.Commit{Commit: []byte("c")}))
+		wb.Group = &conversation.StoredGroup{Epoch: wb.Epoch, Seq: wb.Seq, Info: []byte("info"), Admins: []string{alice}}
+		equal(f, f.appendOne(wb), persistence.Appended, "outcome of the upgrade")
+		h.state = next
+	}
+	protect(old)
+	wb, _ := old.batch(env(), f.request(old.convo, alice, conversation.Replace{NewConvo: successor.convo}))
+	equal(f, f.appendOne(wb), persistence.Refused, "outcome with a plain successor")
+	equal(f, wb.Refusal, conversation.ErrSuccessorPlain, "refusal")
+	equal(f, f.viewOf(old.convo, alice).ReplacedBy, "", "successor after the refusal")
+	protect(successor)
+	equal(f, f.appendOne(wb), persistence.Appended, "outcome with a protected successor")
 }

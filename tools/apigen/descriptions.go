@@ -174,7 +174,7 @@ var fields = map[string]field{
 	".missing":                {text: "The DIDs without key packages."},
 	".msgId":                  {text: "The client's id of the message, and the default idempotencyKey.", max: conversation.MaxClientID},
 	".name":                   {text: "Not encrypted.", max: conversation.MaxName},
-	".newConvoId":             {text: "A conversation that the caller created, that was not replaced, and that replaces no other."},
+	".newConvoId":             {text: "A conversation that the caller created, that was not replaced, and that replaces no other. It must be protected if convoId is."},
 	".payload":                {text: "Encrypted by the client.", max: router.MaxEphemeral},
 	".replace":                {text: "Deletes the device's other key packages."},
 	".replacedBy":             {text: "The id of the successor. This conversation is read-only."},
