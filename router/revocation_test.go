@@ -118,7 +118,7 @@ func subscribeWith(t *testing.T, server *httptest.Server, token, query string) (
 	if err != nil {
 		return nil, resp.StatusCode
 	}
-	t.Cleanup(func() { ws.Close() })
+	t.Cleanup(func() { _ = ws.Close() })
 	if err := ws.SetReadDeadline(time.Now().Add(10 * time.Second)); err != nil {
 		t.Fatal(err)
 	}

@@ -33,3 +33,15 @@ test('the messages of an old invitation appear after accept(), even if the first
   await assertTexts(bobChat, 'hello')
   assert.deepEqual(gapsOf(bobChat), [])
 })
+
+test('an invitation shows the messages of a key that was verified before, without a lookup', async t => {
+  const { alice, bob, bobChat, lookupsOfAlice } = await invited(t)
+  await bobChat.accept()
+  await assertTexts(bobChat, 'hello')
+  await bob.close()
+  const second = await alice.create({ members: [bob.did] })
+  await second.send('again')
+  const before = lookupsOfAlice().length
+  await assertTexts(await reaches(await open(t, bob.options), second.id, 'active'), 'again')
+  assert.equal(lookupsOfAlice().length, before)
+})
