@@ -87,6 +87,7 @@ func (s *script) steps() []step {
 		{stepClose, "leaveConvo", []string{stepBobLeave}, s.close},
 		{"alice may not read it any more", "getEpoch", []string{stepClose}, s.checkClosed},
 		{"bob removes the device", "removeDevice", []string{stepDevice}, s.removeDevice},
+		{"bob blocks an account, and unblocks it", "blockAccount", []string{stepPublish}, s.block},
 		{"both end their sessions", "deleteSession", []string{stepCreate}, s.endSessions},
 	}
 }
@@ -148,6 +149,17 @@ func (s *script) replace(ctx context.Context) error {
 func (s *script) removeDevice(ctx context.Context) error {
 	devices, err := s.bob.GetDevices(ctx)
 	return cmp.Or(err, checkEqual("listed", slices.Contains(devices, catbird.Device{DeviceID: smokeDevice}), true), s.bob.RemoveDevice(ctx, smokeDevice))
+}
+
+// block uses an account that does not exist, so that an interrupted run leaves no real one blocked.
+func (s *script) block(ctx context.Context) error {
+	const nobody = "did:example:catbirdctl-smoke"
+	if err := s.bob.BlockAccount(ctx, nobody); err != nil {
+		return err
+	}
+	got, err := s.bob.GetBlocks(ctx, conversation.MaxPage, "")
+	listed := slices.ContainsFunc(got.Blocks, func(b catbird.Block) bool { return b.DID == nobody })
+	return cmp.Or(err, checkEqual("listed", listed, true), s.bob.UnblockAccount(ctx, nobody))
 }
 
 func (s *script) create(ctx context.Context) error {
