@@ -139,10 +139,12 @@ func ReadTokens(r io.Reader) (*Identities, error) {
 		if token, _ := general.take(); token != "" {
 			return token, nil
 		}
-		return "", fmt.Errorf("there is no token of %s for %s", did, nsid)
+		return "", fmt.Errorf("%w of %s for %s", errMissingToken, did, nsid)
 	}
 	return out, nil
 }
+
+var errMissingToken = errors.New("there is no token")
 
 // tokenList hands out the tokens of one account for one endpoint in turn. A nil
 // list is empty.

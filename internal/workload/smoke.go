@@ -3,6 +3,7 @@ package workload
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -36,7 +37,7 @@ type StepResult string
 const (
 	Passed  StepResult = "passed"
 	Failed  StepResult = "failed"
-	Skipped StepResult = "skipped" // a step that this one depends on failed
+	Skipped StepResult = "skipped" // a step that this one depends on failed, or the step is optional
 )
 
 // SmokeStep reports one step of a smoke test.
@@ -107,7 +108,7 @@ func Smoke(ctx context.Context, cfg SmokeConfig) (SmokeReport, error) {
 	for _, s := range steps {
 		result := r.runStep(ctx, s, passed)
 		passed[s.name] = result.Result == Passed
-		report.Passed = report.Passed && result.Result == Passed
+		report.Passed = report.Passed && result.Result != Failed
 		report.Steps = append(report.Steps, result)
 	}
 	report.At, report.Seconds = start.UTC(), time.Since(start).Seconds()
@@ -147,5 +148,11 @@ func (r *smokeRun) runStep(ctx context.Context, s step, passed map[string]bool) 
 	if err != nil {
 		out.Result, out.Error = Failed, strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
+	if errors.Is(err, errOptional) {
+		out.Result = Skipped
+	}
 	return out
 }
+
+// errOptional marks the error of a step that could not run, and does not fail the test.
+var errOptional = errors.New("optional step")

@@ -154,7 +154,9 @@ func (s *script) removeDevice(ctx context.Context) error {
 // block uses an account that does not exist, so that an interrupted run leaves no real one blocked.
 func (s *script) block(ctx context.Context) error {
 	const nobody = "did:example:catbirdctl-smoke"
-	if err := s.bob.BlockAccount(ctx, nobody); err != nil {
+	if err := s.bob.BlockAccount(ctx, nobody); errors.Is(err, errMissingToken) { // older token files lack it
+		return fmt.Errorf("%w: %w", errOptional, err)
+	} else if err != nil {
 		return err
 	}
 	got, err := s.bob.GetBlocks(ctx, conversation.MaxPage, "")

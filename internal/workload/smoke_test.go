@@ -290,8 +290,12 @@ func TestSmokeWithTokens(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := smokeAs(t, accounts, n.URL); !r.Passed {
+		r := smokeAs(t, accounts, n.URL)
+		if !r.Passed {
 			t.Errorf("failed: %q", stepsWithResult(r, workload.Failed))
+		}
+		if got := stepsWithResult(r, workload.Skipped); len(got) != 1 || !strings.Contains(got[0], "blockAccount") {
+			t.Errorf("skipped: %q; want the step for which the file has no token", got)
 		}
 	})
 	t.Run("too few", func(t *testing.T) {
