@@ -79,6 +79,16 @@ describe(`clients of ${RELEASE} and current ones`, { skip: !LONG && 'runs in mak
     await phone.send('hello')
     await assertTexts(chat, 'hello')
   })
+  test('let the release remove a device and register it again at once', async t => {
+    const released = await importClient(releasedUrl())
+    const laptop = await open(t, released)
+    await (await open(t, released, laptop.did, 'phone')).close()
+    await laptop.removeDevice('phone')
+    const phone = await open(t, released, laptop.did, 'phone')
+    const chat = await laptop.create()
+    await chat.send('hello')
+    await assertTexts(await joined(phone, chat.id), 'hello')
+  })
   test('share a group that a current client created', async t =>
     shareGroup(t, current, await importClient(releasedUrl())))
 })
