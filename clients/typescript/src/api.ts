@@ -7,7 +7,13 @@ import type { AccountOptions, DeviceInfo } from './types.js'
 
 // The parts of the API that the client uses. See docs/api.md.
 
-export type Member = { did: string; joinedAt: string; devices: { deviceId: string }[] }
+export type Member = {
+  did: string
+  joinedAt: string
+  addedBy?: string
+  admin?: boolean
+  devices: { deviceId: string }[]
+}
 export type Period = { fromSeq: number; toSeq?: number }
 export type Page = { messages: Entry[]; lastSeq: number; periods?: Period[]; cursor?: string }
 export type Devices = { devices: DeviceInfo[]; status?: 'registered' | 'removed' | 'unknown' }
@@ -28,6 +34,7 @@ export interface ConvoView {
   lastEntryAt?: string
   creator: string
   accepted: boolean
+  protected?: boolean
   members?: { did: string; joinedAt: string }[]
   metadata?: { name?: string }
   replacedBy?: string
@@ -48,7 +55,7 @@ interface Methods {
   commit: [InConvo & CommitInput, unknown]
   confirmWelcome: [InConvo & OfDevice & { success: boolean; seq: number }, unknown]
   createConvo: [
-    WelcomeInput & { groupId: string; cipherSuite: string; initialMembers: string[]; metadata: { name: string } },
+    WelcomeInput & { groupId: string; cipherSuite: string; initialMembers: string[]; metadata?: { name: string } },
     unknown,
   ]
   getBlocks: [{ limit: number; cursor?: string }, { blocks: { did: string }[]; cursor?: string }]
@@ -58,17 +65,17 @@ interface Methods {
   ]
   getConvos: [{ limit?: number; cursor?: string } & Partial<InConvo>, { conversations: ConvoView[]; cursor?: string }]
   getDevices: [Partial<OfDevice>, Devices]
-  getGroupInfo: [InConvo, { groupInfo: string; epoch: number }]
+  getGroupInfo: [InConvo, { groupInfo: string; ratchetTree?: string; epoch: number }]
   getKeyPackages: [
     { dids: string[]; cipherSuite: string },
     { keyPackages: (OfDevice & { did: string; keyPackage: string; keyPackageHash: string })[] },
   ]
   getMembers: [InConvo, { members: Member[]; epoch: number }]
   getMessages: [InConvo & { sinceSeq: number; limit: number; markRead: boolean }, Page]
-  getWelcome: [InConvo & OfDevice & { afterSeq: number }, { welcome: string; seq: number; epoch: number }]
+  getWelcome: [InConvo & OfDevice & { afterSeq?: number }, { welcome: string; seq: number; epoch: number }]
   getWelcomes: [
     OfDevice & { former: boolean; limit: number; cursor?: string },
-    { welcomes: InConvo[]; cursor?: string },
+    { welcomes: (InConvo & { accepted?: boolean })[]; cursor?: string },
   ]
   leaveConvo: [InConvo & Keyed & Partial<CommitInput> & { targetDid?: string }, unknown]
   listKeyPackages: [OfDevice, { keyPackages: { keyPackageHash: string; expires: string; lastResort: boolean }[] }]

@@ -3,7 +3,7 @@ import { randomId } from './bytes.js'
 import { Conversation, type Owner } from './conversation.js'
 import { Device } from './device.js'
 import { CatbirdError, fromData } from './errors.js'
-import { checkDid, checkDids, checkListedDeviceId, checkName, checkOptions } from './input.js'
+import { checkDid, checkDids, checkListedDeviceId, checkOptions, checkPolicy, checkProfile } from './input.js'
 import { SharedDevice } from './tabs.js'
 import type {
   AccountOptions,
@@ -13,6 +13,7 @@ import type {
   DeviceInfo,
   Gap,
   NewDevice,
+  CreateOptions,
   Options,
 } from './types.js'
 
@@ -113,11 +114,17 @@ export class Catbird {
     return conversation
   }
 
-  /** Creates a conversation with up to 99 other accounts. Each must have opened a client before. */
-  async create({ name = '', members = [] }: { name?: string; members?: string[] } = {}): Promise<Conversation> {
+  /**
+   * Creates a conversation with up to 99 other accounts. Each must have opened a client before.
+   * With a description, a picture or a policy, it is protected even if that leaves out older devices.
+   */
+  async create({ members = [], policy, ...profile }: CreateOptions = {}): Promise<Conversation> {
     const id = randomId()
     const dids = checkDids(members, MAX_INVITED, [this.did])
-    await this.#backend.call('change', id, { kind: 'create', id, name: checkName(name), dids })
+    const { name = '', description, picture } = checkProfile(profile)
+    const extras = { description, picture: picture ?? undefined, policy: policy && checkPolicy(policy) }
+    const protect = Object.values(extras).some(Boolean) || undefined
+    await this.#backend.call('change', id, { kind: 'create', id, name, dids, protect, ...extras })
     return this.conversation(id)
   }
 

@@ -6,7 +6,7 @@ import type { KeyPackages } from './keypackages.js'
 import type { Lookups } from './lookups.js'
 import type { Registration } from './registration.js'
 import type { Records } from './store.js'
-import type { DeviceEvent } from './types.js'
+import type { DeviceEvent, Protection } from './types.js'
 
 /** The dependencies that all components of a device share. */
 export interface Context {
@@ -19,6 +19,7 @@ export interface Context {
   online: boolean
   lookups: Lookups
   directory: Directory
+  protection: Protection
   emit(event: DeviceEvent): void
   /** Emits an error event for a failure in background work. */
   report(error: unknown, convoId?: string): void

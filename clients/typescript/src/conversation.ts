@@ -1,8 +1,8 @@
 import { Deferred } from './async.js'
 import { fromUtf8, randomId } from './bytes.js'
 import { CatbirdError, ignore } from './errors.js'
-import { checkChangeId, checkContent, checkCount, checkDid, checkDids } from './input.js'
-import type { Backend, ConversationInfo, Intent, MemberDevice, Message } from './types.js'
+import { checkChangeId, checkContent, checkCount, checkDid, checkDids, checkPolicy, checkProfile } from './input.js'
+import type { Backend, ConversationInfo, Intent, MemberDevice, Message, Policy, ProfileChange } from './types.js'
 
 const TYPING_INTERVAL_MS = 2000
 const MAX_ADDED = 50
@@ -104,15 +104,55 @@ export class Conversation {
     return this.#owner.call('accept', this.id)
   }
 
+  /** Declines an invitation. With `block`, the account that has sent it cannot invite this one again. */
+  async decline({ block = false }: { block?: boolean } = {}): Promise<void> {
+    const inviter = block ? await this.#owner.call('inviter', this.id) : undefined
+    await this.leave()
+    if (inviter && inviter !== this.#owner.did) await this.#owner.call('block', inviter)
+  }
+
+  /** Changes the name, description or picture of a protected conversation. */
+  async setProfile(profile: ProfileChange): Promise<void> {
+    await this.#change({ kind: 'configure', profile: checkProfile(profile) })
+  }
+
+  /** Changes who may add, remove, or change the profile. */
+  async setPolicy(policy: Partial<Policy>): Promise<void> {
+    await this.#change({ kind: 'configure', policy: checkPolicy(policy) })
+  }
+
+  /** Makes a member who has accepted the conversation an admin. */
+  async appoint(did: string): Promise<void> {
+    await this.#change({ kind: 'configure', appoint: checkDid(did) })
+  }
+
+  /** Ends an admin's role, unless it is the last one. */
+  async dismiss(did: string): Promise<void> {
+    await this.#change({ kind: 'configure', dismiss: checkDid(did) })
+  }
+
+  /** Accepts what the user has seen in `info.unconfirmed`, on this device. Pass the value that the app has shown. */
+  async approve(shown = this.#info.unconfirmed): Promise<void> {
+    if (!shown) return
+    const { members, admins, permissions } = shown
+    if (![members, admins, permissions].every(list => Array.isArray(list)))
+      throw new CatbirdError('InvalidRequest', 'pass the value of info.unconfirmed')
+    await this.#owner.call('approve', this.id, { members, admins, permissions })
+  }
+
   /** Replaces this device's encryption keys in the group now. The client also does that at least once a week. */
   updateKeys(): Promise<void> {
     return this.#change({ kind: 'updateKeys' })
   }
 
-  /** Moves all members to a new group and makes this one read-only. Throws ConvoReplaced if it is already replaced. */
-  async replace(): Promise<Conversation> {
+  /**
+   * Moves all members, except those in `without`, to a new group, and makes this one read-only.
+   * Throws ConvoReplaced if it is already replaced.
+   */
+  async replace({ without = [] }: { without?: string[] } = {}): Promise<Conversation> {
+    if (!Array.isArray(without)) throw new CatbirdError('InvalidRequest', 'without must be a list of DIDs')
     const successor = randomId()
-    await this.#change({ kind: 'replace', successor })
+    await this.#change({ kind: 'replace', successor, without: without.map(did => checkDid(did, { fragment: true })) })
     return this.#owner.conversation(successor)
   }
 

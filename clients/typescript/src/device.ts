@@ -16,7 +16,7 @@ import { devicesIn, safetyNumberIn } from './safety.js'
 import { Records, STORE_TIMEOUT_MS } from './store.js'
 import { subscribe, type ServerEvent } from './subscription.js'
 import { tsMls } from './tsmls.js'
-import type { Backend, Change, DeviceEvent, Operations, Options, Result } from './types.js'
+import type { Backend, Change, DeviceEvent, Operations, Options, Result, Unconfirmed } from './types.js'
 import { Worker } from './worker.js'
 
 // Typing indicators are not MLS messages, because each would use up a generation of the ratchet.
@@ -100,9 +100,21 @@ export class Device implements Operations, Backend {
   }
 
   async accept(convoId: string) {
-    await this.context.api.call('acceptConvo', { convoId })
-    await this.#worker(convoId).state.updateInfo({ accepted: true })
-    this.#worker(convoId).task.wake()
+    await this.#worker(convoId).accept()
+  }
+
+  approve(convoId: string, shown: Unconfirmed) {
+    return this.#worker(convoId).guard.approve(shown)
+  }
+
+  async inviter(convoId: string) {
+    const { roster } = this.#worker(convoId)
+    await roster.refresh().catch(ignore('NotMember', 'ConvoNotFound'))
+    return roster.addedBy(this.context.signer.did)?.split('#')[0]
+  }
+
+  refetch(convoId: string): void {
+    this.#fetchLater(convoId)
   }
 
   async markRead(convoId: string, seq = this.#worker(convoId).state.current.seq) {
@@ -110,8 +122,8 @@ export class Device implements Operations, Backend {
   }
 
   async typing(convoId: string) {
-    const { group } = this.#worker(convoId).state.current
-    if (!group) return
+    const { group, info } = this.#worker(convoId).state.current
+    if (!group || !info.accepted) return
     const payload = await seal(await ephemeralKey(group), this.context.signer.did, toUtf8(TYPING))
     await this.context.api.call('sendEphemeral', { convoId, payload: { $bytes: toBase64(payload) } }, 1)
   }
@@ -256,14 +268,14 @@ export class Device implements Operations, Backend {
   }
 
   async #fetchPage(query: { convoId?: string; limit?: number; cursor?: string }) {
-    const { interruptions } = this.context.api
+    const asOf = { interruptions: this.context.api.interruptions, time: performance.now() }
     const page = await this.context.api.call('getConvos', query)
     await this.#ensureWorkers(page.conversations.map(view => view.id))
-    for (const view of page.conversations) await this.#observe(view, interruptions)
+    for (const view of page.conversations) await this.#observe(view, asOf)
     return page
   }
 
-  async #observe(view: ConvoView, interruptions: number): Promise<void> {
+  async #observe(view: ConvoView, asOf: Parameters<Worker['observe']>[1]): Promise<void> {
     const worker = this.#worker(view.id)
     const { info, anchor } = worker.state.current
     // Consent carries over to the successor of a conversation. It also holds if a restore has undone it, which is
@@ -271,8 +283,18 @@ export class Device implements Operations, Backend {
     const joinedAt = view.members?.find(member => member.did === this.context.signer.did)?.joinedAt
     const undone = info.accepted && joinedAt !== undefined && joinedAt <= (anchor?.createdAt ?? '')
     const inherited = view.replaces !== undefined && this.#workers.get(view.replaces)?.state.current.info.accepted
-    await worker.observe(view, interruptions)
-    if (!view.accepted && (undone || inherited)) await this.accept(view.id).catch(ignore('NotMember', 'ConvoReplaced'))
+    await this.#inherit(view.replaces, view.id)
+    await this.#inherit(view.id, view.replacedBy)
+    if (!view.accepted && (undone || inherited)) await worker.renewConsent().catch(ignore('NotMember', 'ConvoReplaced'))
+    await worker.observe(view, asOf)
+  }
+
+  /** The server must not be able to bring in a reader through a successor, whichever side it links. */
+  async #inherit(predecessor?: string, successor?: string): Promise<void> {
+    const before = this.#workers.get(predecessor ?? '')?.state.current
+    if (!before?.proven || successor === undefined) return
+    await this.#ensureWorkers([successor])
+    await this.#worker(successor).guard.inherit(before)
   }
 
   /** Finds the conversations to which the account was added, and from which it was removed, while this device was away. */
@@ -284,6 +306,8 @@ export class Device implements Operations, Backend {
       const ids = page.welcomes.map(welcome => welcome.convoId)
       const past = ids.filter(id => (this.#workers.get(id)?.state.current.info.status ?? 'removed') === 'removed')
       await this.#ensureWorkers(past)
+      for (const { convoId, accepted } of page.welcomes)
+        if (accepted && past.includes(convoId)) await this.#worker(convoId).state.updateInfo({ accepted })
       for (const id of past) this.#worker(id).checkMembers()
       cursor = page.cursor
     } while (cursor)
@@ -346,7 +370,8 @@ async function createContext(
   const api = new Api(options, lifetime)
   api.session.onChange = () => emit({ kind: 'signedOut', signedOut: api.session.signedOut })
   const lookups = new Lookups(options.identity, { lifetime, records, report })
-  const base = { api, engine, lifetime, lookups, records, signer, online: false, emit, report }
+  const { protection = 'preferred' } = options
+  const base = { api, engine, lifetime, lookups, records, signer, online: false, protection, emit, report }
   const context: Context = Object.assign(base, { directory: new Directory(base) })
   const keyPackages = new KeyPackages(context)
   return Object.assign(context, { keyPackages, registration: new Registration(context, options, keyPackages) })

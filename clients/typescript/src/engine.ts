@@ -22,7 +22,7 @@ export interface KeyPackage {
 export interface Commit {
   message: Uint8Array
   welcome?: Uint8Array
-  /** Includes the ratchet tree and allows external commits. */
+  /** Allows external commits. It includes the ratchet tree, unless `omitTree` is set. */
   groupInfo: Uint8Array
   /** The state after the commit. */
   group: Group
@@ -35,6 +35,38 @@ export interface CommitOptions {
   authenticatedData?: Uint8Array
   /** Writes the GroupInfo for a device whose key package `Engine.needsOldGroupInfo` has recognized. */
   oldGroupInfo?: boolean
+  /** New data for the extension of a protected conversation. The commit then also sets required_capabilities. */
+  extension?: Uint8Array
+  /** The data of the extension 0xF0C2 in the welcome's GroupInfo. */
+  welcomeExtension?: Uint8Array
+  /** Leaves the ratchet tree out of the GroupInfo if the group is protected, because the server has it. */
+  omitTree?: boolean
+  /** For an external commit, the encoded tree if the GroupInfo has none. */
+  ratchetTree?: Uint8Array
+}
+
+export interface Joined {
+  group: Group
+  /** The leaf that has signed the welcome. */
+  signer?: Leaf
+  /** See `CommitOptions.welcomeExtension`. */
+  extension?: Uint8Array
+}
+
+/** What everybody can see of an epoch. */
+export interface PublicView {
+  leaves: Leaf[]
+  /** See `Group.extension`. */
+  extension?: Uint8Array
+}
+
+export interface Followed {
+  /** The argument of the next call of `Engine.follow`. */
+  state: Uint8Array
+  /** The leaf whose signature was verified. An external commit has none. */
+  sender?: Leaf
+  before: PublicView
+  after: PublicView
 }
 
 export interface ProcessOptions {
@@ -67,6 +99,12 @@ export interface Group {
   /** All leaves except this device's own. All states of an epoch share this array: do not change it. */
   readonly peers: Leaf[]
   readonly hasProposals: boolean
+  /** The data of the extension that makes a conversation protected. */
+  readonly extension?: Uint8Array
+  /** Whether all leaves support that extension. Without this property, the device protects no conversation. */
+  readonly canProtect?: boolean
+  /** Returns the state of the epoch without any secret, for `Engine.follow`. */
+  observe?(): Uint8Array
   /** `authenticatedData` is signed with the message, but not encrypted. */
   encrypt(data: Uint8Array, authenticatedData?: Uint8Array): Promise<{ message: Uint8Array; group: Group }>
   /** Adds key packages and removes leaves. It must not commit pending proposals that add or change a leaf. */
@@ -99,6 +137,10 @@ export interface Engine {
   keyPackageOwner(message: Uint8Array): DeviceKey
   /** Reports whether the key package is from a device of release 21f0b9e, which cannot read a standard GroupInfo. */
   needsOldGroupInfo?(message: Uint8Array): boolean
+  /** Reports whether the key package can be added to a protected conversation. */
+  supportsProtection?(message: Uint8Array): boolean
+  /** Verifies the signature of a public commit or proposal, and applies it to the result of `Group.observe` or of an earlier call. */
+  follow?(state: Uint8Array, message: Uint8Array): Promise<Followed>
   /**
    * Returns for each key package the reason why it cannot be added, or undefined. A package must not share
    * a key or its identity with a remaining leaf or an earlier valid package. A commit of the valid ones succeeds.
@@ -106,7 +148,7 @@ export interface Engine {
   checkKeyPackages?(messages: Uint8Array[], options: KeyPackageCheck): Promise<(string | undefined)[]>
   createGroup(signer: Signer, id: string, now?: number): Promise<Group>
   /** Joins with the key package that the welcome is encrypted to, and returns that package. */
-  join<K extends KeyPackage>(welcome: Uint8Array, keyPackages: K[]): Promise<{ group: Group; used: K }>
+  join<K extends KeyPackage>(welcome: Uint8Array, keyPackages: K[]): Promise<Joined & { used: K }>
   /**
    * Creates an external commit, which replaces the leaf with the same identity if there is one.
    * Throws if another leaf has the signer's signature key.

@@ -9,6 +9,9 @@ import type { Holds } from './holds.js'
 import { bytesOf } from './json.js'
 import { nameOf } from './lookups.js'
 import type { Outbox } from './outbox.js'
+import type { Guard } from './protection/guard.js'
+import { listedIn } from './protection/info.js'
+import type { Rejoins } from './rejoins.js'
 import { Repetitions } from './repetitions.js'
 import { afterRejoin, duplicateKey } from './rewind.js'
 import { afterRotation } from './rotation.js'
@@ -32,6 +35,8 @@ export class Entries {
     private readonly outbox: Outbox,
     private readonly trust: Trust,
     private readonly holds: Holds,
+    private readonly guard: Guard,
+    private readonly rejoins: Rejoins,
   ) {
     this.#repetitions = new Repetitions(state, holds)
   }
@@ -60,8 +65,10 @@ export class Entries {
     let patch: Patch | undefined
     if (!group) patch = isCommit ? await this.#noteCommit(header) : await this.#skipMessage(entry, message, header)
     else if (entry.epoch !== group.epoch + (isCommit ? 1 : 0)) patch = undefined
-    else if (isCommit) patch = await this.#applyCommit(group, mark, message, header)
+    else if (isCommit) patch = await this.#applyCommit(group, entry, message, header)
     else patch = await this.#applyMessage(group, entry, message, header)
+    if (patch && (header?.isProposal || (isCommit && !group)))
+      Object.assign(patch, await this.guard.notePublic(message, header))
     await state.update(patch ? { ...read, ...patch } : { ...dropGroup(state.current), info: { status: 'joining' } })
   }
 
@@ -70,8 +77,18 @@ export class Entries {
     const { context, state } = this
     const patch: Patch = { ...read, pending: undefined, info: { status: 'active' } }
     if (pending.next) {
-      const { loss } = state.current
-      Object.assign(patch, enterEpoch(state.current, context.engine.decode(pending.next), mark))
+      const { group: before, loss } = state.current
+      const group = context.engine.decode(pending.next)
+      const evidence =
+        before && pending.request.method !== 'createConvo' && !parseHeader(pending.message)?.isExternalCommit
+          ? await this.guard.noteCommit(before, group, pending.message)
+          : this.guard.noteEntry(group, pending.request.method === 'createConvo')
+      Object.assign(
+        patch,
+        enterEpoch(state.current, group, mark),
+        evidence,
+        pending.profile && { profile: pending.profile },
+      )
       if (pending.rotates) Object.assign(patch, afterRotation())
       // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
       if (loss?.notice === 'due' && pending.announces) patch.loss = { ...loss, notice: 'sent' }
@@ -94,7 +111,8 @@ export class Entries {
 
   async #complete(change: Queued, mark: Mark, message: Uint8Array, patch: Patch): Promise<void> {
     const { did, deviceId } = this.context.signer
-    const { members, messageCount: position } = this.state.current.info
+    const members = listedIn(this.state.current)
+    const position = this.state.current.info.messageCount
     const info = { ...patch.info }
     switch (change.kind) {
       case 'send': {
@@ -106,6 +124,7 @@ export class Entries {
       }
       case 'create':
         Object.assign(info, { name: change.name, members: [...new Set([did, ...change.dids])], accepted: true })
+        patch.creator = did
         break
       case 'add':
         info.members = [...new Set([...members, ...change.dids])]
@@ -114,17 +133,22 @@ export class Entries {
         info.members = members.filter(member => member !== change.did)
         break
     }
-    if (change.kind === 'create' || change.kind === 'add' || change.kind === 'remove')
+    if (change.kind === 'create' || change.kind === 'add' || change.kind === 'remove' || change.kind === 'configure')
       patch.journal = [...this.state.current.journal, { ...mark, change, position }].slice(-MAX_JOURNAL)
     await this.outbox.finish(change, { ...patch, info })
   }
 
-  async #applyCommit(group: Group, mark: Mark, message: Uint8Array, header?: Header): Promise<Patch | undefined> {
+  async #applyCommit(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch | undefined> {
     const result = await this.#process(group, message)
+    if (!result) this.rejoins.lockedOut()
     if (result?.kind !== 'commit') return undefined
     this.trust.notePeers(group.peers)
     this.trust.notePeers(result.group.peers)
-    return { ...(await this.#noteCommit(header)), ...enterEpoch(this.state.current, result.group, mark) }
+    return {
+      ...(await this.#noteCommit(header)),
+      ...(await this.guard.noteCommit(group, result.group, message, entry.sender)),
+      ...enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
+    }
   }
 
   async #noteCommit(header?: Header): Promise<Patch> {
@@ -144,12 +168,13 @@ export class Entries {
     if (result?.kind !== 'application') {
       if (header?.isProposal) return {}
       // The sender's ratchet is out of reach, or the device's state differs from that of the others.
-      return { ...missing('undecryptable', entry), ...(header && { repair: 'rejoin' }) }
+      return { ...missing('undecryptable', entry), ...(header && !this.rejoins.recent && { repair: 'rejoin' }) }
     }
     const { seq, createdAt } = entry
     const { did, deviceId } = result.sender
     const item: Item = { seq, createdAt, sender: did, deviceId, data: result.data, id }
-    return { group: result.group, ...(await this.#deliver(result.sender, item)) }
+    const delivered = await this.#deliver(result.sender, item)
+    return { group: result.group, ...delivered, ...this.guard.noteMessage(result.sender, header) }
   }
 
   async #deliver(sender: Leaf, item: Item): Promise<Patch> {

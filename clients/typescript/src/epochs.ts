@@ -15,7 +15,7 @@ export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch 
   const entered: Snapshot['entered'] = unchanged
     ? before.entered
     : [...stayed, ...added.map((did): [string, number] => [did, messageCount])]
-  return { group, epochStart: start, skipped: 0, repair: undefined, entered }
+  return { group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered }
 }
 
 /** Returns the accounts that were last known to be in the group, each with the first position that it could read. */
@@ -29,5 +29,6 @@ export function readersOf({ group, entered, readers }: Snapshot): Snapshot['read
 export const dropGroup = (before: Snapshot): Patch => ({
   group: undefined,
   repair: undefined,
+  observed: before.observed ?? (before.proven && before.group?.observe?.()),
   readers: before.redo.length > 0 ? before.readers : readersOf(before),
 })

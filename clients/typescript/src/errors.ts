@@ -9,6 +9,7 @@ export type ClientErrorCode =
   | 'InvalidRequest' // The message names an invalid argument.
   | 'NetworkError'
   | 'NoKeyPackages' // The account has no trusted device that can be added.
+  | 'NotProtected' // The call needs a protected conversation.
   | 'OutcomeUnknown' // The response was lost, and the message would have expired by now. It is not sent again.
   | 'QueueFull'
   | 'SignedOut' // The user must sign in again. Queued changes are kept.
@@ -16,6 +17,7 @@ export type ClientErrorCode =
   | 'StoreLocked' // Another process uses the store.
   | 'StoreTooNew' // A later version of this package has written the store. It was not changed.
   | 'TokenUnavailable' // Options.token threw an error or did not return.
+  | 'UnconfirmedMembers' // The group has an account that no member is known to have added. See Conversation.approve.
   | 'Unexpected'
   | 'UntrustedDevice' // Identity.verify has rejected a device.
 

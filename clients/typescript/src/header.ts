@@ -1,6 +1,7 @@
 // Reads the unencrypted start of an MLS message (RFC 9420, section 6), and writes the client's authenticated data.
 // The authenticated data is a list of fields, each a type byte, a length byte and a value. Unknown fields are ignored.
 import { fromHex, sha256, toHex } from './bytes.js'
+import { concat, Reader } from './tls.js'
 
 const PUBLIC_MESSAGE = 1
 const PRIVATE_MESSAGE = 2
@@ -9,9 +10,18 @@ const MESSAGE_ID = 1
 const LOSS = 2
 const FIRST_SENT = 3
 const MAY_REPEAT = 4
+const SEALED_PROFILE = 5
+const ASKS = 6
+const CONFIRMS = 7
+const MEMBER = 1
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
 const LOSS_BYTES = 24
+const MAX_FIELD_BYTES = 255
+
+/** The bits of `Header.asks`. */
+export const ASK_PROFILE = 1
+export const ASK_CONFIRMATION = 2
 
 /** Entries that the server lost when it was restored from a backup. */
 export interface Loss {
@@ -31,6 +41,13 @@ export interface Header {
   mayRepeatSince?: number
   loss?: Loss
   isExternalCommit?: boolean
+  /** The leaf of the member who has sent a public message. */
+  senderIndex?: number
+  sealedProfile?: Uint8Array
+  /** What the sender of a commit needs from other members. */
+  asks?: number
+  /** The sender has proof for all members and roles. */
+  confirms?: boolean
 }
 
 export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?: number) =>
@@ -43,6 +60,16 @@ export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?:
   )
 
 export const encodeLoss = ({ fromSeq, toSeq, until }: Loss) => encodeIntegers(LOSS, [fromSeq, toSeq, until])
+
+export function encodeProtection(fields: Pick<Header, 'sealedProfile' | 'asks' | 'confirms'>): Uint8Array {
+  const { sealedProfile = new Uint8Array(), asks, confirms } = fields
+  const parts: ArrayLike<number>[] = [asks ? [ASKS, 1, asks] : [], confirms ? [CONFIRMS, 0] : []]
+  for (let at = 0; at < sealedProfile.length; at += MAX_FIELD_BYTES) {
+    const piece = sealedProfile.subarray(at, at + MAX_FIELD_BYTES)
+    parts.push([SEALED_PROFILE, piece.length], piece)
+  }
+  return concat(parts)
+}
 
 function encodeIntegers(type: number, values: number[]): Uint8Array {
   const bytes = Uint8Array.of(type, 8 * values.length, ...new Uint8Array(8 * values.length))
@@ -67,8 +94,8 @@ export function parseHeader(message: Uint8Array): Header | undefined {
     if (format === PRIVATE_MESSAGE)
       return { isProposal: reader.integer(1) === PROPOSAL, ...parseFields(reader.vector()) }
     const sender = reader.integer(1)
-    if (sender <= 2) reader.bytes(4) // Members and external senders have an index.
-    const fields = parseFields(reader.vector())
+    const index = sender <= 2 ? reader.integer(4) : undefined // Members and external senders have an index.
+    const fields = { ...parseFields(reader.vector()), senderIndex: sender === MEMBER ? index : undefined }
     return { ...fields, isProposal: reader.integer(1) === PROPOSAL, isExternalCommit: sender === NEW_MEMBER_COMMIT }
   } catch {
     return undefined
@@ -77,38 +104,20 @@ export function parseHeader(message: Uint8Array): Header | undefined {
 
 function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
   const fields: Omit<Header, 'isProposal'> = {}
+  const pieces: Uint8Array[] = []
   for (let at = 0; at + 2 <= data.length;) {
     const [type, length = 0] = data.subarray(at, at + 2)
     const value = data.subarray(at + 2, (at += 2 + length))
     if (type === MESSAGE_ID && value.length === ID_BYTES) fields.messageId = toHex(value)
     if (type === FIRST_SENT && value.length === 8) fields.firstSent = new Reader(value).integer(8)
     if (type === MAY_REPEAT && value.length === 8) fields.mayRepeatSince = new Reader(value).integer(8)
+    if (type === SEALED_PROFILE) pieces.push(value)
+    if (type === ASKS) fields.asks = value[0]
+    if (type === CONFIRMS) fields.confirms = true
     if (type === LOSS && value.length === LOSS_BYTES) {
       const reader = new Reader(value)
       fields.loss = { fromSeq: reader.integer(8), toSeq: reader.integer(8), until: reader.integer(8) }
     }
   }
-  return fields
-}
-
-class Reader {
-  #at = 0
-
-  constructor(private readonly data: Uint8Array) {}
-
-  bytes(length: number): Uint8Array {
-    if (this.#at + length > this.data.length) throw new RangeError('the message is truncated')
-    return this.data.subarray(this.#at, (this.#at += length))
-  }
-
-  integer(length: number): number {
-    return this.bytes(length).reduce((value, byte) => value * 256 + byte, 0)
-  }
-
-  /** The first two bits give the size of the length (RFC 9420, section 2.1.2). */
-  vector(): Uint8Array {
-    const first = this.integer(1)
-    const more = (1 << (first >> 6)) - 1
-    return this.bytes((first & 0x3f) * 256 ** more + this.integer(more))
-  }
+  return pieces.length > 0 ? { ...fields, sealedProfile: concat(pieces) } : fields
 }

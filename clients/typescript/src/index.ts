@@ -6,6 +6,14 @@ export * from './identity.js'
 export { indexedDBStore, memoryStore, type OpenStore, type Store } from './store.js'
 export { tsMls } from './tsmls.js'
 export type {
+  CreateOptions,
+  Permission,
+  Picture,
+  Policy,
+  Profile,
+  ProfileChange,
+  Protection,
+  Unconfirmed,
   AccountOptions,
   ConversationInfo,
   DeviceInfo,

@@ -1,10 +1,11 @@
 // Checks the arguments of the public API before they are stored. The limits are those of the server.
 import { toUtf8 } from './bytes.js'
 import { CatbirdError } from './errors.js'
-import type { AccountOptions, Options } from './types.js'
+import { ACTIONS } from './protection/extension.js'
+import { MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PICTURE_TYPES } from './protection/profile.js'
+import type { AccountOptions, Options, Picture, Policy, ProfileChange } from './types.js'
 
 const MAX_DID_LENGTH = 512
-const MAX_NAME_LENGTH = 128
 // The server's limit of 10 MiB includes the framing and the signature of MLS.
 const MAX_CONTENT_BYTES = (10 << 20) - 256
 
@@ -41,10 +42,40 @@ export function checkDeviceId(value: unknown): string {
 /** Like checkDeviceId, but also accepts "", the default device of clients that name none. */
 export const checkListedDeviceId = (value: unknown) => (value === '' ? value : checkDeviceId(value))
 
-export function checkName(value: unknown): string {
-  if (typeof value === 'string' && value.length <= 2 * MAX_NAME_LENGTH && Array.from(value).length <= MAX_NAME_LENGTH)
-    return value
-  throw invalid(`name must be a string of at most ${String(MAX_NAME_LENGTH)} characters`)
+function checkText(field: string, value: unknown, max: number): string {
+  if (typeof value === 'string' && value.length <= 2 * max && Array.from(value).length <= max) return value
+  throw invalid(`${field} must be a string of at most ${String(max)} characters`)
+}
+
+function checkPicture(picture: unknown): Picture {
+  const { type, data } = Object(picture) as Record<string, unknown>
+  const normal = typeof type === 'string' ? trim(type).toLowerCase() : ''
+  if (!PICTURE_TYPES.includes(normal)) throw invalid(`picture.type must be one of ${PICTURE_TYPES.join(', ')}`)
+  const isBinary = ArrayBuffer.isView(data) || data instanceof ArrayBuffer
+  if (!isBinary || data.byteLength === 0) throw invalid('picture.data must be a Uint8Array that is not empty')
+  if (data.byteLength > MAX_PICTURE_BYTES)
+    throw new CatbirdError('MessageTooLarge', `a picture has at most ${String(MAX_PICTURE_BYTES)} bytes: scale it down`)
+  return { type: normal, data: checkContent(data) }
+}
+
+/** Returns only the fields that are set. */
+export function checkProfile(profile: unknown): ProfileChange {
+  if (typeof profile !== 'object' || profile === null) throw invalid('the profile must be an object such as { name }')
+  const { name, description, picture } = profile as Record<string, unknown>
+  return {
+    ...(name !== undefined && { name: checkText('name', name, MAX_NAME_LENGTH) }),
+    ...(description !== undefined && { description: checkText('description', description, MAX_DESCRIPTION_LENGTH) }),
+    ...(picture !== undefined && { picture: picture === null ? null : checkPicture(picture) }),
+  }
+}
+
+/** A misspelled action is refused, because ignoring it would leave that action open. */
+export function checkPolicy(policy: unknown): Partial<Policy> {
+  const entries = typeof policy === 'object' && policy !== null ? Object.entries(policy) : [['', '']]
+  const set = entries.filter(([, who]) => who !== undefined)
+  if (set.every(([action, who]) => ACTIONS.some(known => known === action) && (who === 'members' || who === 'admins')))
+    return Object.fromEntries(set) as Partial<Policy>
+  throw invalid(`a policy sets ${ACTIONS.join(', ')} to "members" or "admins"`)
 }
 
 /** Returns a copy, so that the caller can reuse its buffer. */
@@ -99,8 +130,12 @@ export function checkOptions(options: Options): Options {
     throw invalid('identity must be an Identity, such as repositoryIdentity()')
   if (typeof storeKey === 'string' || (storeKey instanceof Uint8Array && ![16, 24, 32].includes(storeKey.length)))
     throw invalid('storeKey must be 32 random bytes or an AES-GCM key')
+  const { protection = 'preferred' } = options
+  if (!['off', 'preferred', 'required', 'strict'].includes(protection))
+    throw invalid('protection must be "off", "preferred", "required" or "strict"')
   return {
     ...checkAccountOptions(options),
+    protection,
     deviceId: checkDeviceId(options.deviceId),
     store,
     storeKey,

@@ -15,6 +15,8 @@ export interface Invitation {
   remove: Leaf[]
   /** Leaves out devices that cannot be verified now, instead of throwing IdentityUnavailable. */
   skipUnverified: boolean
+  /** Leaves out devices that cannot be in a protected conversation. */
+  protect: boolean
 }
 
 interface Candidate {
@@ -53,6 +55,8 @@ export async function fetchKeyPackages(context: Context, invitation: Invitation)
       const owner = ownerOf(context, candidate.message)
       if (!owner || nameOf(owner) !== nameOf(candidate))
         reject(candidate, 'its key package is malformed or names another device')
+      else if (invitation.protect && !engine.supportsProtection?.(candidate.message))
+        reject(candidate, 'its app must be updated for protected conversations')
       else candidate.fault = await identityFault(context, owner, invitation.skipUnverified)
     }
   }

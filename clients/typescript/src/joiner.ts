@@ -6,6 +6,8 @@ import { enterEpoch } from './epochs.js'
 import { CatbirdError, ignore, toError } from './errors.js'
 import { bytesOf } from './json.js'
 import type { Log } from './log.js'
+import type { Guard } from './protection/guard.js'
+import { listedIn } from './protection/info.js'
 import { afterWelcome } from './rotation.js'
 import type { Pending, State } from './state.js'
 
@@ -19,6 +21,7 @@ export class Joiner {
     private readonly state: State,
     private readonly log: Log,
     private readonly entries: Entries,
+    private readonly guard: Guard,
   ) {}
 
   /**
@@ -38,8 +41,9 @@ export class Joiner {
     const { api, engine, signer } = this.context
     const found = await api.call('getGroupInfo', { convoId: this.state.id }).catch(ignore('GroupInfoNotFound'))
     if (!found) throw new CatbirdError('GroupBroken', 'the last commit has no GroupInfo')
+    const ratchetTree = found.ratchetTree === undefined ? undefined : fromBase64(found.ratchetTree)
     const commit = await engine
-      .joinExternally(signer, fromBase64(found.groupInfo), { ...options, now: api.session.now() })
+      .joinExternally(signer, fromBase64(found.groupInfo), { ...options, now: api.session.now(), ratchetTree })
       .catch((cause: unknown) => {
         throw new CatbirdError('GroupBroken', `cannot join with the GroupInfo: ${String(cause)}`, { cause })
       })
@@ -90,7 +94,7 @@ export class Joiner {
 
     const welcome = fromBase64(found.welcome)
     const hash = (await sha256(welcome)).slice(0, 32)
-    const { usedWelcomes, welcomeEpoch, info } = state.current
+    const { usedWelcomes, welcomeEpoch } = state.current
     // Using a welcome twice would reuse the keys of its epoch.
     const isNew = !usedWelcomes.includes(hash) && found.epoch > welcomeEpoch
     const join = () =>
@@ -107,14 +111,15 @@ export class Joiner {
     const { group, used } = joined
     // The server shows the members only to a current member.
     const members =
-      info.members.length > 0 ? info.members : [...new Set([signer, ...group.peers].map(leaf => leaf.did))]
+      listedIn(state.current).length > 0 ? undefined : [...new Set([signer, ...group.peers].map(leaf => leaf.did))]
     await state.update({
       ...position,
       ...enterEpoch(state.current, group),
+      ...this.guard.noteWelcome(joined),
       ...afterWelcome(group.peers.length + 1),
       usedWelcomes: [...usedWelcomes, hash].slice(-MAX_USED_WELCOMES),
       welcome: { seq: found.seq, keyPackage: used.hash },
-      info: { status: 'active', ...(members !== info.members && { members }) },
+      info: { status: 'active', ...(members && { members }) },
     })
     return true
   }

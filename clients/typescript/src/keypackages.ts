@@ -74,12 +74,13 @@ export class KeyPackages {
     }
   }
 
-  /** A package is faulty if its private key was lost, or if it was made with a wrong clock or another identity. */
+  /** A package is faulty if its private key was lost, or if it was made with a wrong clock, identity or version. */
   async #isValid(hash: string): Promise<boolean> {
     const { api, engine, signer } = this.context
     const stored = this.stored.find(k => k.hash === hash)
     if (!stored) return false
     if (this.#valid.has(stored)) return true
+    if (engine.supportsProtection?.(stored.message) === false) return false
     const now = api.session.now()
     for (const time of [now, now + RENEW_BEFORE_MS]) {
       if ((await engine.checkKeyPackages?.([stored.message], { now: time }))?.[0]) return false

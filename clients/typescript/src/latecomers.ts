@@ -31,7 +31,7 @@ export class Latecomers {
   /** Reports whether this device should make that commit now. */
   async awaitCommit(group: Group): Promise<boolean> {
     const { api, engine } = this.context
-    const absent = engine.needsOldGroupInfo ? this.roster.absent(group) : []
+    const absent = engine.needsOldGroupInfo && !group.extension ? this.roster.absent(group) : []
     const names = absent.map(nameOf).join()
     if (names !== this.#seen?.names) {
       const delay = MIN_DELAY_MS + Math.random() * Math.min(group.peers.length * 250, 60_000)

@@ -1,6 +1,6 @@
 import { Deferred, type Lifetime } from './async.js'
 import { randomId } from './bytes.js'
-import { CatbirdError, fromData, toData } from './errors.js'
+import { CatbirdError, fromData, hasCode, toData } from './errors.js'
 import type { Patch, Queued, State } from './state.js'
 import type { Change } from './types.js'
 
@@ -62,8 +62,11 @@ export class Outbox {
       })
       return false
     }
-    // After a temporary error, the same id can be tried again.
-    const outcome = error?.temporary ? [] : [{ id: change.id, error: error && toData(error) }]
+    // After an error that can pass, the same id can be tried again.
+    const outcome =
+      error?.temporary || hasCode(error, 'NotAccepted', 'NotProtected', 'UnconfirmedMembers')
+        ? []
+        : [{ id: change.id, error: error && toData(error) }]
     const finished = [...this.state.current.finished, ...outcome].slice(-MAX_FINISHED)
     await this.state.update({ ...patch, outbox: outbox.filter(c => c.key !== change.key), finished })
     const waiter = this.#waiters.get(change.id)

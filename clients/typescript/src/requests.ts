@@ -1,138 +1,278 @@
 import type { Request } from './api.js'
+import type { Task } from './async.js'
 import { randomId, toBase64 } from './bytes.js'
 import type { WorkerContext } from './context.js'
 import type { Commit, CommitOptions, Group, Leaf } from './engine.js'
 import { readersOf } from './epochs.js'
 import { CatbirdError, hasCode, toError } from './errors.js'
-import { encodeLoss, encodeMessageId } from './header.js'
+import { encodeLoss, encodeMessageId, encodeProtection } from './header.js'
 import { fetchKeyPackages, type Invitation } from './invitees.js'
+import type { Joiner } from './joiner.js'
 import type { Latecomers } from './latecomers.js'
 import type { Outbox } from './outbox.js'
+import type { Amendment, Amendments } from './protection/amendments.js'
+import { notProtected, type Guard } from './protection/guard.js'
+import { listedIn } from './protection/info.js'
+import { encodeProfile } from './protection/profile.js'
 import type { Roster } from './roster.js'
 import { isRotationDue } from './rotation.js'
 import type { Pending, Queued, State } from './state.js'
+import { concat } from './tls.js'
 
 /** How long adding an account waits for its PDS. The changes behind it in the outbox wait too. */
 const INVITATION_PATIENCE_MS = 10_000
+/** How long a change waits for a confirmation, or for a removal that a restore has undone. */
+const PROOF_PATIENCE_MS = 5000
 
+type Effects = Pick<Pending, 'completes' | 'rotates' | 'profile'>
 type Of<K extends Queued['kind']> = Extract<Queued, { kind: K }>
 
 /** Turns changes into requests for the current epoch, and stores each as the pending one. */
 export class Requests {
   #invitation?: { change: Queued; startedAt: number }
+  #doubtSince?: number
+  /** The need that this device's commits have last stated. */
+  #askedFor = ''
+  /** The peers of the epoch in which this device has last tried an upgrade. */
+  #upgraded?: Leaf[]
 
   constructor(
     private readonly context: WorkerContext,
     private readonly state: State,
-    private readonly roster: Roster,
-    private readonly outbox: Outbox,
-    private readonly latecomers: Latecomers,
+    private readonly parts: {
+      roster: Roster
+      outbox: Outbox
+      latecomers: Latecomers
+      guard: Guard
+      amendments: Amendments
+    },
+    private readonly task: Task,
   ) {}
+
+  /** Whether this device lacks something that it has not asked the other members for. */
+  get hasNewNeed(): boolean {
+    const { bits, key } = this.parts.amendments.needs
+    return bits !== 0 && key !== this.#askedFor
+  }
 
   /** Prepares the message, or a commit that must come before it. Returns false if it has to wait for a lookup. */
   async send(group: Group, change: Of<'send' | 'resend'>): Promise<boolean> {
     const { state } = this
+    const { guard, outbox } = this.parts
     await this.context.registration.awaitRecord()
-    const unwanted = await this.roster.unwantedInMessage(group)
-    if (!unwanted) return false
+    if (!(await this.#clearReaders(group))) return state.current.pending !== undefined
     const { repair, loss } = state.current
-    if (unwanted.length > 0 || group.hasProposals || repair || loss?.notice === 'due' || isRotationDue(state.current)) {
-      await this.#commit(group, unwanted)
+    if (group.hasProposals || repair || loss?.notice === 'due' || isRotationDue(state.current)) {
+      await this.#commit(group, [])
     } else if (change.kind === 'resend' && !this.#couldAllRead(group, change)) {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members now')
-      await this.outbox.finish(change, {}, change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
-    } else {
+      await outbox.finish(change, {}, change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
+    } else if (await this.#isProven(group, 'message')) {
       const data = change.kind === 'send' ? change.data : (await state.readMessage(change.position)).data
+      const id = encodeMessageId(
+        change.key,
+        change.lostAt ? Date.parse(change.lostAt) : undefined,
+        change.mayRepeatSince,
+      )
       const { group: after, message } = await group.encrypt(
         data,
-        encodeMessageId(change.key, change.lostAt ? Date.parse(change.lostAt) : undefined, change.mayRepeatSince),
+        concat([id, encodeProtection({ confirms: guard.confirms })]),
       )
       const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId() } as const
       // The message's key is used up, whether or not the server stores the message.
       await state.update({ group: after, pending: { request, message, completes: change.key } })
+    } else {
+      return state.current.pending !== undefined
     }
     return true
   }
 
   /** Prepares a commit that replaces this device's leaf key. */
   async updateKeys(group: Group, change?: Queued): Promise<void> {
-    await this.#commit(group, await this.roster.unwantedInCommit(group), change)
+    await this.#commit(group, await this.parts.roster.unwantedInCommit(group), change)
   }
 
   async create(change: Of<'create'>): Promise<void> {
-    const { api, engine, signer } = this.context
+    const { api, engine, protection, signer } = this.context
+    const { amendments } = this.parts
+    const { proven, profile: known } = this.state.current
     const initialMembers = [...new Set(change.dids)].filter(did => did !== signer.did)
-    await api.session.accessToken() // for the server's time
+    await api.session.accessToken() // for the server's time and features
     const group = await engine.createGroup(signer, this.state.id, api.session.now())
+    const insists =
+      change.protect === true || proven !== undefined || protection === 'required' || protection === 'strict'
+    if (insists && !amendments.supported(group))
+      throw notProtected('the server or the engine does not support protection')
     const invitation = { dids: [signer.did, ...initialMembers], required: initialMembers, group, remove: [] }
-    const { messages, hashes } = await this.#invite(change, invitation)
-    const commit = await group.commit(messages, [], this.commitOptions(change))
+    const { messages, hashes } = await this.#invite(change, { ...invitation, protect: insists })
+    // A conversation that is created again, or replaces a plain one, may still have older devices to add.
+    const prefers = protection !== 'off' && change.protect !== false && !change.lostAt && amendments.supported(group)
+    const protect = insists || (prefers && messages.every(message => engine.supportsProtection?.(message)))
+    const profile = protect ? (known ?? encodeProfile({ ...change, description: change.description ?? '' })) : undefined
+    const others = {
+      added: initialMembers,
+      withLeaf: hashes.map(({ did }) => did),
+      policy: proven?.policy ?? change.policy,
+    }
+    const options = this.#options(profile && (await amendments.protect(group, others, profile)), change)
+    const commit = await group.commit(messages, [], options)
     const input = {
       groupId: this.state.id,
       cipherSuite: engine.cipherSuite,
       initialMembers,
-      metadata: { name: change.name },
+      metadata: protect ? undefined : { name: change.name },
       keyPackageHashes: hashes,
       ...commitInput(commit),
     }
-    await this.#stage(commit, { method: 'createConvo', input }, { completes: change.key, rotates: true })
+    await this.#stage(commit, { method: 'createConvo', input }, { completes: change.key, rotates: true, profile })
   }
 
-  async add(group: Group, change: Of<'add'>): Promise<void> {
-    this.roster.invalidate() // A cached member may have just left.
-    const remove = await this.roster.unwantedInCommit(group)
+  /** Returns false if it has to wait. */
+  async add(group: Group, change: Of<'add'>): Promise<boolean> {
+    const { amendments, outbox, roster } = this.parts
+    roster.invalidate() // A cached member may have just left.
+    const remove = await roster.unwantedInCommit(group)
+    if (roster.departed(group).length > 0) return this.#commit(group, remove).then(() => true)
     const didList = [...new Set(change.dids)].filter(did => !this.state.current.info.members.includes(did))
-    if (didList.length === 0) {
-      await this.outbox.finish(change)
-      return undefined
-    }
+    if (didList.length === 0) return outbox.finish(change).then(() => true)
+    if (!(await this.#isProven(group, 'invitation'))) return this.state.current.pending !== undefined
+    amendments.requireRight(group, 'add')
     const { messages, hashes } = change.withoutWelcome
       ? { messages: [], hashes: [] }
-      : await this.#invite(change, { dids: didList, required: didList, group, remove })
-    const commit = await group.commit(messages, remove, this.commitOptions(change))
+      : await this.#invite(change, {
+          dids: didList,
+          required: didList,
+          group,
+          remove,
+          protect: group.extension !== undefined,
+        })
+    const amendment = { added: didList, withLeaf: hashes.map(({ did }) => did) }
+    const commit = await group.commit(
+      messages,
+      remove,
+      this.#options(await amendments.options(group, remove, amendment), change),
+    )
     const input = { convoId: this.state.id, didList, keyPackageHashes: hashes, ...commitInput(commit) }
     await this.#stage(commit, { method: 'addMembers', input }, { completes: change.key })
+    return true
   }
 
   // A removal reveals nothing, and must work while several accounts cannot be verified.
   async remove(group: Group, change: Of<'remove'>): Promise<void> {
-    if (change.lostAt) this.roster.invalidate()
-    const unlisted = await this.roster.unlisted(group)
+    const { amendments, outbox, roster } = this.parts
+    if (change.lostAt) roster.invalidate()
+    const unlisted = await roster.unlisted(group)
     // Since the restore, somebody may have removed the account or added it again.
-    const joinedAt = this.roster.joinedAt(change.did)
+    const joinedAt = roster.joinedAt(change.did)
     if (change.lostAt && (!joinedAt || joinedAt > change.lostAt)) {
-      await this.outbox.finish(change)
+      await outbox.finish(change)
       return undefined
     }
     const remove = group.peers.filter(leaf => leaf.did === change.did || unlisted.includes(leaf))
-    const commit = await group.commit([], remove, this.commitOptions())
+    const amendment = { removed: change.did }
+    if (change.eviction || roster.departed(group).includes(change.did))
+      return this.#commit(group, remove, change, amendment)
+    const commit = await group.commit([], remove, this.#options(await amendments.options(group, remove, amendment)))
     const input = { convoId: this.state.id, targetDid: change.did, ...commitInput(commit) }
-    this.roster.invalidate()
+    roster.invalidate()
     await this.#stage(commit, { method: 'leaveConvo', input }, { completes: change.key, rotates: true })
   }
 
-  /** Stores a commit that adds and removes no account. */
-  stageCommit(commit: Commit, change?: Queued): Promise<void> {
-    const input = { convoId: this.state.id, ...commitInput(commit) }
-    return this.#stage(commit, { method: 'commit', input }, { completes: change?.key, rotates: true })
+  /** Prepares a change of the roles or the profile. Returns false if it has to wait. */
+  async configure(group: Group, change: Of<'configure'>): Promise<boolean> {
+    const { amendments, roster } = this.parts
+    roster.invalidate()
+    const remove = await roster.unwantedInCommit(group)
+    if (roster.departed(group).length > 0) await this.#commit(group, remove)
+    else if (!group.extension && (await this.upgrade(group)) === 0) return true
+    else if (!change.profile) await this.#commit(group, remove, change, amendments.configure(group, change))
+    else if ((await this.#clearReaders(group)) && (await this.#isProven(group, 'message')))
+      await this.#commit(group, [], change, amendments.configure(group, change))
+    return this.state.current.pending !== undefined
+  }
+
+  /** Prepares the answer to other devices' requests, or a commit that must come before it. */
+  async answer(group: Group, answer: Amendment): Promise<void> {
+    if (await this.#clearReaders(group)) await this.#commit(group, [], undefined, answer)
+  }
+
+  /** Returns 0 if it has prepared a commit towards protecting a plain group, or else the milliseconds until it can. */
+  async upgrade(group: Group): Promise<number> {
+    const { amendments, roster } = this.parts
+    const wait = this.#upgraded === group.peers ? Infinity : await amendments.timeToUpgrade(group)
+    if (wait > 0) return wait
+    this.#upgraded = group.peers
+    const remove = await roster.unwantedInCommit(group)
+    if (remove.length > 0) return this.#commit(group, remove).then(() => 0)
+    const { info, proven, profile: known } = this.state.current
+    const profile = known ?? encodeProfile(info)
+    const options = await amendments.protect(
+      group,
+      { added: listedIn(this.state.current), policy: proven?.policy },
+      profile,
+    )
+    await this.#stageCommit(await group.commit([], [], this.#options(options)), { profile })
+    return 0
+  }
+
+  /** Prepares an external commit. */
+  async join(joiner: Joiner): Promise<void> {
+    await this.#stageCommit(await joiner.createExternalCommit(this.#options(this.parts.amendments.joinOptions())))
+  }
+
+  /** Reports whether all leaves may read what follows. Otherwise it prepares their removal, or wakes the task in time. */
+  async #clearReaders(group: Group): Promise<boolean> {
+    const { guard, roster } = this.parts
+    const unwanted = await roster.unwantedInMessage(group)
+    if (!unwanted) return false
+    const mustCommit = unwanted.length + roster.departed(group).length > 0
+    if (!mustCommit && !(await guard.settle())) return false
+    const remove = [...new Set([...unwanted, ...guard.barred(group)])]
+    if (!mustCommit && remove.length === 0) return true
+    await this.#commit(group, remove)
+    return false
+  }
+
+  /** Throws if the group must not receive this. It first tries for a while to get the proof or the protection. */
+  async #isProven(group: Group, purpose: 'message' | 'invitation'): Promise<boolean> {
+    const { guard } = this.parts
+    if (!(await guard.settle())) return false
+    const objection = guard.objection(purpose)
+    if (!objection) this.#doubtSince = undefined
+    if (!objection) return true
+    if (!group.extension && (await this.upgrade(group)) === 0) return false
+    if (this.hasNewNeed) return this.updateKeys(group).then(() => false)
+    const wait = (this.#doubtSince ??= performance.now()) + PROOF_PATIENCE_MS - performance.now()
+    if (wait <= 0 || !this.state.current.proven) throw objection
+    this.task.wakeWithin(wait)
+    return false
   }
 
   /** The next commit reports a loss. So does a repeated addition, because new members cannot read earlier commits. */
-  commitOptions(addition?: Queued): CommitOptions {
+  #options(protection: CommitOptions = {}, addition?: Queued): CommitOptions {
     const { loss } = this.state.current
     const announce = loss !== undefined && (loss.notice === 'due' || addition?.lostAt !== undefined)
     return {
+      ...protection,
       now: this.context.api.session.now(),
-      authenticatedData: announce ? encodeLoss(loss) : undefined,
-      oldGroupInfo: this.latecomers.needOldForm,
+      authenticatedData: concat([announce ? encodeLoss(loss) : [], protection.authenticatedData ?? []]),
+      oldGroupInfo: this.parts.latecomers.needOldForm,
     }
   }
 
-  async #commit(group: Group, remove: Leaf[], change?: Queued): Promise<void> {
-    await this.stageCommit(await group.commit([], remove, this.commitOptions()), change)
+  async #commit(group: Group, remove: Leaf[], change?: Queued, amendment?: Amendment): Promise<void> {
+    const options = this.#options(await this.parts.amendments.options(group, remove, amendment))
+    this.#askedFor = this.parts.amendments.needs.key
+    await this.#stageCommit(await group.commit([], remove, options), { completes: change?.key })
   }
 
-  #stage({ message, group }: Commit, request: Request, effects: Pick<Pending, 'completes' | 'rotates'>): Promise<void> {
+  /** Stores a commit that adds and removes no listed account. */
+  #stageCommit(commit: Commit, effects?: Effects): Promise<void> {
+    const input = { convoId: this.state.id, ...commitInput(commit) }
+    return this.#stage(commit, { method: 'commit', input }, { ...effects, rotates: true })
+  }
+
+  #stage({ message, group }: Commit, request: Request, effects: Effects): Promise<void> {
     const announces = this.state.current.loss?.notice === 'due'
     return this.state.update({ pending: { request, message, next: group.encode(), announces, ...effects } })
   }
@@ -152,7 +292,7 @@ export class Requests {
       const required = optional ? [] : invitation.required
       return await fetchKeyPackages(this.context, { ...invitation, required, skipUnverified: optional && overdue })
     } catch (error) {
-      if (overdue && hasCode(error, 'IdentityUnavailable')) await this.outbox.finish(change, {}, toError(error))
+      if (overdue && hasCode(error, 'IdentityUnavailable')) await this.parts.outbox.finish(change, {}, toError(error))
       throw error
     }
   }

@@ -6,6 +6,7 @@ import { whileMember } from './gaps.js'
 import { messageIdOf, type Loss } from './header.js'
 import type { Holds } from './holds.js'
 import { bytesOf } from './json.js'
+import { both } from './protection/extension.js'
 import type { Item, Mark, Patch, Queued, Snapshot, State } from './state.js'
 
 const PAGE = 100
@@ -124,6 +125,7 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, se
     const { change, position, createdAt } = record
     const again = { key: randomId(), lostAt: createdAt, position }
     if (change.kind === 'remove' && !members.has(change.did)) redo.push({ ...change, ...again })
+    if (change.kind === 'configure') redo.push({ ...change, ...again })
     if (change.kind === 'create' || change.kind === 'add')
       redo.push({ ...change, ...again, dids: change.dids.filter(did => members.has(did)), allowMissing: true })
   }
@@ -136,7 +138,7 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, se
       position: 0,
       allowMissing: true,
     })
-    const dids = [...members]
+    const dids = before.proven ? both([...members], before.proven.members) : [...members]
     const changes: typeof redo = [
       { ...again(), kind: 'create', name: before.info.name, dids: dids.splice(0, ADDED_AT_ONCE) },
     ]
@@ -178,7 +180,10 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
     )
     .slice(-MAX_REPEATED)
   const changes = await lostChanges(before, log, forkSeq, did)
-  const redo = [...changes.redo, ...resends].sort((a, b) => a.position - b.position)
+  // A protected group takes no message and no addition while a removed account is back.
+  const order = (change: { kind: string; position: number }) =>
+    before.proven && change.kind === 'remove' && !log.isEmpty ? -1 : change.position
+  const redo = [...changes.redo, ...resends].sort((a, b) => order(a) - order(b))
 
   const range = { fromSeq: forkSeq + 1, toSeq: before.seq }
   const allRepeated = epochKept && !heldLost && resends.length === absent.length && before.loss?.notice !== 'due'

@@ -4,6 +4,7 @@ import type { WorkerContext } from './context.js'
 import type { Group, Leaf } from './engine.js'
 import { CatbirdError } from './errors.js'
 import { nameOf } from './lookups.js'
+import { charterOf } from './protection/extension.js'
 import type { State } from './state.js'
 import type { Trust } from './trust.js'
 
@@ -50,6 +51,23 @@ export class Roster {
     return this.#members.find(member => member.did === did)?.joinedAt
   }
 
+  /** The admins according to the last refresh(). */
+  get admins(): string[] {
+    return this.#members.filter(member => member.admin).map(member => member.did)
+  }
+
+  /** Returns the account that has added `did`, according to the last refresh(). */
+  addedBy(did: string): string | undefined {
+    return this.#members.find(member => member.did === did)?.addedBy
+  }
+
+  /** Returns the members of a protected group that the last refresh() has not listed. Call unlisted() first. */
+  departed(group: Group): string[] {
+    if (this.#allListed === group.peers) return []
+    const listed = new Set(this.#members.map(member => member.did))
+    return charterOf(group, this.context.signer.did)?.members.filter(did => !listed.has(did)) ?? []
+  }
+
   /** Fetches the server's list, and returns its epoch. */
   async refresh(): Promise<number> {
     const { api, registration, signer } = this.context
@@ -71,15 +89,20 @@ export class Roster {
   }
 
   /** Returns the leaves that the server does not list, or throws EpochMismatch if `group` is out of date. */
-  async unlisted({ peers, epoch }: Group): Promise<Leaf[]> {
+  async unlisted(group: Group): Promise<Leaf[]> {
+    const { peers, epoch } = group
     const find = () => (this.#allListed === peers ? [] : peers.filter(leaf => !this.#listed.has(nameOf(leaf))))
     // Only a fresh list justifies a removal: a leaf may be newer than the cached list.
-    if (this.#fetchedVersion !== this.#version || !this.context.online || find().length > 0) {
+    if (
+      this.#fetchedVersion !== this.#version ||
+      !this.context.online ||
+      find().length + this.departed(group).length > 0
+    ) {
       if ((await this.refresh()) !== epoch)
         throw new CatbirdError('EpochMismatch', 'the conversation is at another epoch')
     }
     const unlisted = find()
-    if (unlisted.length === 0) this.#allListed = peers
+    if (unlisted.length + this.departed(group).length === 0) this.#allListed = peers
     return unlisted
   }
 

@@ -28,6 +28,8 @@ class TokenTimeout extends Error {}
 export class Session {
   /** Whether the user must sign in before the device can connect. */
   signedOut = false
+  /** What the server supports, according to the last session. */
+  features: string[] = []
   /** Called when `signedOut` has changed. */
   onChange?: () => void
   /** Called with each new access token before its first use. */
@@ -68,8 +70,8 @@ export class Session {
 
   async #create(): Promise<string> {
     const token = await this.#serviceToken()
-    const { accessToken, serverTime } = await this.http
-      .request<{ accessToken: string; serverTime?: string }>(
+    const { accessToken, serverTime, features } = await this.http
+      .request<{ accessToken: string; serverTime?: string; features?: string[] }>(
         'createSession',
         { deviceId: this.options.deviceId },
         token,
@@ -80,6 +82,7 @@ export class Session {
         throw error
       })
     if (serverTime) this.#clockOffset = Date.parse(serverTime) - performance.now()
+    this.features = features ?? []
     this.#refusals = 0
     this.#setSignedOut(false)
     await this.admit?.(accessToken)

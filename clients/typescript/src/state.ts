@@ -5,6 +5,10 @@ import { CatbirdError, type ErrorData } from './errors.js'
 import { addGap } from './gaps.js'
 import type { Loss } from './header.js'
 import { Parts } from './parts.js'
+import type { Standing } from './protection/extension.js'
+import { deriveInfo, listedIn } from './protection/info.js'
+import { decodeProfile, type EncodedProfile } from './protection/profile.js'
+import type { Claim, Proven } from './protection/proof.js'
 import type { Change, ConversationInfo, Gap, StoredMessage } from './types.js'
 
 /** `forRejoined` is set if the server has the message, but a device that has rejoined after a restore could not read it. */
@@ -17,6 +21,8 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   lostAt?: string
   /** Set if entries since this time have expired unread. A copy of the store may have sent the message among them. */
   mayRepeatSince?: number
+  /** For a removal, whether the server was asked to end the membership without a commit. */
+  eviction?: 'started' | 'done'
 }
 
 /** A request that the server may or may not have stored. */
@@ -35,6 +41,8 @@ export interface Pending {
   announces?: boolean
   /** Whether entries have expired since the request was prepared, so that it may be among them. */
   mayHaveExpired?: boolean
+  /** The profile with which the commit protects the conversation. */
+  profile?: EncodedProfile
 }
 
 /** Identifies an entry of the log, even after a restore, when the server uses its seq again. */
@@ -113,6 +121,26 @@ export interface Snapshot {
   duplicates: string[]
   /** The latest loss that this device has noticed. It had read all lost entries from the time `after` on. */
   loss?: Loss & { after: number; notice: 'needless' | 'due' | 'sent' }
+
+  /** The accounts that the server lists, unless they are `info.members`. Set `info.members` in a patch to change it. */
+  listed?: string[]
+  /** Whether the server reports the conversation as protected. That proves nothing. */
+  guarded?: boolean
+  /** Whether the server refuses the log until the account accepts. */
+  locked?: boolean
+  /** The roles in the welcome of such an invitation. */
+  preview?: Omit<Standing, 'members'>
+  /** Set once the conversation is protected, and never cleared. */
+  proven?: Proven
+  /** The changes that `proven` does not include yet. */
+  claims: Claim[]
+  /** The conversation from which `proven` was taken over. */
+  inherited?: string
+  /** The public state of the group, while the device has no keys or the epoch has proposals. */
+  observed?: Uint8Array
+  profile?: EncodedProfile
+  /** What other devices have requested, and the account of the last one. */
+  asked?: { did: string; bits: number }
 }
 
 export type Patch = Partial<Omit<Snapshot, 'info'>> & { info?: Partial<ConversationInfo>; missing?: Missing[] }
@@ -130,6 +158,11 @@ const LARGE = [
   'redo',
   'readers',
   'duplicates',
+  'listed',
+  'proven',
+  'claims',
+  'observed',
+  'profile',
 ] as const
 const GROUP = 'g.'
 const CHANGE = 'c.'
@@ -138,7 +171,20 @@ const HISTORY_PAGE_BYTES = 16 << 20
 
 export function emptySnapshot(id: string): Snapshot {
   return {
-    info: { id, name: '', members: [], status: 'joining', accepted: false, messageCount: 0, held: 0, gaps: [] },
+    claims: [],
+    info: {
+      id,
+      name: '',
+      description: '',
+      protected: false,
+      members: [],
+      admins: [],
+      status: 'joining',
+      accepted: false,
+      messageCount: 0,
+      held: 0,
+      gaps: [],
+    },
     seq: 0,
     skipped: 0,
     welcomeEpoch: 0,
@@ -157,7 +203,7 @@ export function emptySnapshot(id: string): Snapshot {
 
 /** Splits a snapshot into the values that Parts stores. Empty lists are left out. */
 export function toParts(snapshot: Snapshot, group: Record<string, Uint8Array> = {}): Record<string, unknown> {
-  const { members, gaps, ...info } = snapshot.info
+  const { members, gaps, unconfirmed, picture: _inProfile, ...info } = snapshot.info
   const main: Record<string, unknown> = { ...snapshot, info, group: undefined, outbox: snapshot.outbox.map(c => c.key) }
   const parts: Record<string, unknown> = {}
   const set = (name: string, value: unknown) => {
@@ -168,9 +214,19 @@ export function toParts(snapshot: Snapshot, group: Record<string, Uint8Array> = 
   for (const [name, bytes] of Object.entries(group)) parts[GROUP + name] = bytes
   set('members', members)
   set('gaps', gaps)
+  set('unconfirmed', unconfirmed)
   for (const change of snapshot.outbox) parts[CHANGE + change.key] = change
   return { ...parts, main }
 }
+
+const SOURCES = ['creator', 'preview', 'proven', 'claims', 'profile'] as const
+
+/** Most updates are messages, which change nothing that deriveInfo reads. */
+const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) =>
+  listed !== listedIn(before) ||
+  next.group?.peers !== before.group?.peers ||
+  next.info.accepted !== before.info.accepted ||
+  SOURCES.some(name => next[name] !== before[name])
 
 /** The name of the only part of a group whose engine does not split it. */
 export const WHOLE_GROUP = '-'
@@ -201,27 +257,42 @@ export class State {
       ...this.current,
       ...main,
       ...pick(...LARGE),
-      info: { ...this.current.info, ...main.info, ...pick('members', 'gaps') },
+      info: { ...this.current.info, ...main.info, ...pick('members', 'gaps', 'unconfirmed') },
       outbox: main.outbox.map(key => parts[CHANGE + key] as Queued),
       group: groupParts.length > 0 ? this.#decode(Object.fromEntries(groupParts)) : undefined,
     }
+    const { info, profile } = this.current
+    const derived = deriveInfo(this.current, this.current, listedIn(this.current), this.context.signer.did)
+    this.current = { ...this.current, info: { ...info, ...derived, ...(profile && decodeProfile(profile)) } }
   }
 
   /** Applies the patch in memory immediately, and resolves when it is stored. */
   async update({ missing = [], ...patch }: Patch): Promise<void> {
     const position = this.current.info.messageCount
     const gaps = missing.map(range => ({ ...range, position }))
-    const info = { ...this.current.info, ...patch.info, gaps: gaps.reduce(addGap, this.current.info.gaps) }
-    this.current = { ...this.current, ...patch, info }
+    const before = this.current
+    const { members: listed = listedIn(before), ...given } = patch.info ?? {}
+    const next = {
+      ...before,
+      ...patch,
+      info: { ...before.info, ...given, gaps: gaps.reduce(addGap, before.info.gaps) },
+    }
+    const derived = affectsInfo(before, next, listed)
+      ? deriveInfo(next, before, listed, this.context.signer.did)
+      : undefined
+    const info = { ...next.info, ...derived }
+    const unlike = derived ? listed.length !== info.members.length : before.listed !== undefined
+    this.current = { ...next, info, listed: unlike ? listed : undefined }
     await this.#parts.save(toParts(this.current, this.#encode()))
-    if (patch.info || gaps.length > 0) this.announce(info)
+    if (patch.info || gaps.length > 0 || Object.keys(derived ?? {}).length > 0) this.announce(info)
     for (const gap of gaps.reduce(addGap, [])) this.context.emit({ kind: 'gap', convoId: this.id, gap })
   }
 
   /** Like update, but skips the write if nothing differs. */
   async updateInfo(info: Partial<ConversationInfo>): Promise<void> {
+    const current = { ...this.current.info, members: listedIn(this.current) }
     const differs = ([name, value]: [string, unknown]) =>
-      JSON.stringify(value) !== JSON.stringify(this.current.info[name as keyof ConversationInfo])
+      JSON.stringify(value) !== JSON.stringify(current[name as keyof ConversationInfo])
     const changes = Object.entries(info).filter(differs)
     if (changes.length > 0) await this.update({ info: Object.fromEntries(changes) })
   }

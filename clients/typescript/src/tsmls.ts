@@ -1,13 +1,23 @@
 import { decode, encode } from '@msgpack/msgpack'
 import * as mls from 'ts-mls'
 import { ratchetTreeFromExtension } from 'ts-mls/groupInfo.js'
+import { decodeRatchetTree } from 'ts-mls/ratchetTree.js'
 import { makeKeyPackageRef } from 'ts-mls/keyPackage.js'
 import { equal, fromHex, randomId } from './bytes.js'
 import type { Engine, Group, Signer } from './engine.js'
 import { CatbirdError, toError } from './errors.js'
-import { at, CIPHER_SUITE, createSetup, isOldLeaf } from './tsmls/config.js'
+import {
+  at,
+  CIPHER_SUITE,
+  createSetup,
+  findExtension,
+  isOldLeaf,
+  supportsProtection,
+  WELCOME_DATA,
+} from './tsmls/config.js'
 import { toCommit, TsMlsGroup } from './tsmls/group.js'
 import { checkKeyPackages, generateKeyPackage } from './tsmls/keypackages.js'
+import { follow } from './tsmls/observer.js'
 import { deviceOf, identityOf, invalid, leavesOf, pack, unpack } from './tsmls/wire.js'
 
 export interface TsMlsOptions {
@@ -56,6 +66,10 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
       }
     },
 
+    supportsProtection: message => supportsProtection(unpack(message, 'mls_key_package').keyPackage.leafNode),
+
+    follow: (state, message) => follow(suite, state, message),
+
     async checkKeyPackages(messages, { now, group, remove = [] }) {
       const state = group ? TsMlsGroup.stateOf(group) : await createState(await createSigner('', randomId()), '', now)
       return checkKeyPackages(suite, { ...state, clientConfig: at(config, now) }, messages, group ? remove : [])
@@ -70,16 +84,20 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
         const ref = await makeKeyPackageRef(keyPackage, suite.hash)
         if (!welcome.secrets.some(s => equal(s.newMember, ref))) continue
         const secrets = decode(used.secrets) as mls.PrivateKeyPackage
-        const state = await mls.joinGroup(welcome, keyPackage, secrets, mls.emptyPskIndex, suite)
-        return { group: TsMlsGroup.fromState(setup, state), used }
+        const joined = await mls.joinGroupWithExtensions(welcome, keyPackage, secrets, mls.emptyPskIndex, suite)
+        const [state, extensions, index] = joined as [...typeof joined, signer?: number]
+        const group = TsMlsGroup.fromState(setup, state)
+        const signer = group.peers.find(leaf => leaf.index === index)
+        return { group, used, signer, extension: findExtension(extensions, WELCOME_DATA) }
       }
       throw invalid('the welcome matches no key package of this device')
     },
 
-    async joinExternally(signer, message, { now, authenticatedData } = {}) {
+    async joinExternally(signer, message, { now, authenticatedData, ratchetTree, omitTree } = {}) {
       const { groupInfo } = unpack(message, 'mls_group_info')
       const { publicPackage, privatePackage } = await generateKeyPackage(suite, signer, now)
-      const leaves = leavesOf(ratchetTreeFromExtension(groupInfo) ?? [])
+      const tree = ratchetTreeFromExtension(groupInfo) ?? (ratchetTree && decodeRatchetTree(ratchetTree, 0)?.[0])
+      const leaves = leavesOf(tree ?? [])
       const former = leaves.find(leaf => identityOf(leaf) === identityOf(publicPackage.leafNode))
       const twin = leaves.find(leaf => leaf !== former && equal(leaf.signaturePublicKey, signer.signatureKey))
       if (twin) throw invalid(`${identityOf(twin)} has the signature key of this device`)
@@ -91,11 +109,11 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
         privatePackage,
         resync,
         suite,
-        undefined,
+        tree,
         config,
         authenticatedData,
       )
-      return toCommit(setup, newState, { wireformat: 'mls_public_message', publicMessage })
+      return toCommit(setup, newState, { wireformat: 'mls_public_message', publicMessage }, { omitTree })
     },
 
     decode: bytes =>

@@ -21,6 +21,53 @@ export interface Options {
   /** Default: tsMls(). */
   engine?: Engine
   fetch?: typeof fetch
+  /**
+   * - `off`: creates only plain conversations, and upgrades none.
+   * - `preferred` (default): protects a conversation if all its devices support that.
+   * - `required`: also refuses to create or send to a plain one.
+   * - `strict`: also asks for a confirmation when this device first joins without a welcome.
+   */
+  protection?: Protection
+}
+
+export type Protection = 'off' | 'preferred' | 'required' | 'strict'
+
+export type Permission = 'members' | 'admins'
+
+/** Who may add accounts, remove accounts, and change the profile. */
+export interface Policy {
+  add: Permission
+  remove: Permission
+  profile: Permission
+}
+
+export interface Picture {
+  /** image/png, image/jpeg or image/webp. */
+  type: string
+  /** At most 64 KiB. */
+  data: Uint8Array
+}
+
+export interface Profile {
+  name: string
+  description: string
+  picture?: Picture
+}
+
+/** Fields that are left out stay as they are. `null` removes the picture. */
+export type ProfileChange = Partial<Omit<Profile, 'picture'>> & { picture?: Picture | null }
+
+export interface CreateOptions extends Partial<Profile> {
+  members?: string[]
+  policy?: Partial<Policy>
+}
+
+/** What a protected conversation grants, without proof that its members have decided so. */
+export interface Unconfirmed {
+  members: string[]
+  admins: string[]
+  /** The actions that are open to all members. */
+  permissions: (keyof Policy)[]
 }
 
 /** The options that are needed to manage an account's devices without opening one. */
@@ -82,14 +129,20 @@ export interface Gap {
   position: number
 }
 
-export interface ConversationInfo {
+export interface ConversationInfo extends Profile {
   id: string
-  /** Not encrypted. */
-  name: string
+  /** Whether the members and roles are agreed inside MLS. Otherwise they are the server's word, and the name is not encrypted. */
+  protected: boolean
   members: string[]
+  /** In a plain conversation, the creator. */
+  admins: string[]
+  /** Only a protected conversation has one. */
+  policy?: Policy
+  /** This device encrypts nothing to these members until there is proof or the user approves them. */
+  unconfirmed?: Unconfirmed
   /** A `broken` conversation has an MLS group that this device cannot join. */
   status: 'joining' | 'active' | 'broken' | 'replaced' | 'removed'
-  /** False for an invitation, which receives no live messages until accept() or send(). */
+  /** False for an invitation, which shows no messages until accept() or send(). */
   accepted: boolean
   replacedBy?: string
   replaces?: string
@@ -103,11 +156,12 @@ export interface ConversationInfo {
 
 /** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
 export type Intent =
-  | { kind: 'create'; name: string; dids: string[] }
+  | ({ kind: 'create'; name: string; dids: string[]; protect?: boolean } & Omit<CreateOptions, 'members'>)
+  | { kind: 'configure'; appoint?: string; dismiss?: string; policy?: Partial<Policy>; profile?: ProfileChange }
   | { kind: 'send'; data: Uint8Array }
   | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean }
   | { kind: 'remove'; did: string }
-  | { kind: 'replace'; successor: string }
+  | { kind: 'replace'; successor: string; without?: string[] }
   | { kind: 'updateKeys' }
   | { kind: 'leave' }
 
@@ -120,6 +174,9 @@ export interface Operations {
   change(convoId: string, change: Change): Promise<void>
   history(convoId: string, from: number): Promise<StoredMessage[]>
   accept(convoId: string): Promise<void>
+  approve(convoId: string, shown: Unconfirmed): Promise<void>
+  /** Returns the account that has added this one, according to the server. */
+  inviter(convoId: string): Promise<string | undefined>
   markRead(convoId: string, seq?: number): Promise<void>
   typing(convoId: string): Promise<void>
   block(did: string): Promise<void>

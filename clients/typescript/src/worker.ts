@@ -1,31 +1,37 @@
 import type { ConvoView } from './api.js'
-import { backoff, Task } from './async.js'
+import { backoff, Deferred, Task } from './async.js'
 import { randomId } from './bytes.js'
 import type { WorkerContext } from './context.js'
 import type { Group } from './engine.js'
 import { Entries } from './entries.js'
 import { dropGroup } from './epochs.js'
 import { CatbirdError, hasCode, ignore, toError } from './errors.js'
+import { evict } from './evictions.js'
 import type { Loss } from './header.js'
 import { Holds } from './holds.js'
+import { Invitation } from './invitation.js'
 import { Joiner } from './joiner.js'
 import { Latecomers } from './latecomers.js'
 import { Log } from './log.js'
 import { Outbox } from './outbox.js'
+import { Amendments } from './protection/amendments.js'
+import { Guard } from './protection/guard.js'
+import { listedIn } from './protection/info.js'
+import { Upkeep } from './protection/upkeep.js'
+import { Rejoins } from './rejoins.js'
+import { replace } from './replacement.js'
 import { Requests } from './requests.js'
 import { Roster } from './roster.js'
 import { postponeIfLate, timeToRotation } from './rotation.js'
-import { State, type Queued } from './state.js'
+import { State, type Queued, type Snapshot } from './state.js'
 import { Submitter } from './submitter.js'
 import { Trust } from './trust.js'
-import type { Operations } from './types.js'
+import type { ConversationInfo, Operations } from './types.js'
 
 /** The limit for conflicts in a row that reading the log does not explain. */
 const MAX_CONFLICTS = 100
 const CONFLICTS_UNTIL_REJOIN = 5
-const MAX_ADDED_AT_ONCE = 50
-// A device that others distrust would otherwise rejoin as fast as they remove it.
-const REJOIN_INTERVAL_MS = 60_000
+const JOIN_PATIENCE_MS = 10_000
 // Timers stand still while a computer sleeps.
 const MAX_SLEEP_MS = 3_600_000
 
@@ -44,10 +50,14 @@ export class Worker {
   readonly outbox: Outbox
   readonly log: Log
   readonly task = new Task(
-    () => this.#run(),
+    () => this.#step(),
     error => this.context.report(error, this.id),
   )
+  readonly guard: Guard
   readonly #trust: Trust
+  readonly #invitation: Invitation
+  readonly #rejoins = new Rejoins()
+  readonly #upkeep: Upkeep
   readonly #holds: Holds
   readonly #joiner: Joiner
   readonly #latecomers: Latecomers
@@ -56,12 +66,15 @@ export class Worker {
   #checkMembers = false
   #checkReplacement = false
   #conflicts = { total: 0, unexplained: 0, seq: 0 }
-  #rejoinAfter = 0
+  #joined?: Deferred
   #repairAt?: number
 
   constructor(
     private readonly context: WorkerContext,
-    private readonly device: Pick<Operations, 'change'> & { reportLoss(convoId: string, loss: Loss): Promise<void> },
+    private readonly device: Pick<Operations, 'change'> & {
+      reportLoss(convoId: string, loss: Loss): Promise<void>
+      refetch(convoId: string): void
+    },
     readonly id: string,
   ) {
     const state = (this.state = new State(context, id))
@@ -69,44 +82,132 @@ export class Worker {
     this.#trust = new Trust(context, state, this.task)
     this.#holds = new Holds(context, state, this.#trust, this.task)
     this.roster = new Roster(context, state, this.#trust, this.task)
-    const entries = new Entries(context, state, this.outbox, this.#trust, this.#holds)
+    this.#invitation = new Invitation(context, state)
+    this.guard = new Guard(context, state, this.#trust, this.task)
+    const entries = new Entries(context, state, this.outbox, this.#trust, this.#holds, this.guard, this.#rejoins)
     this.log = new Log(context, state, entries, this.#holds)
-    this.#joiner = new Joiner(context, state, this.log, entries)
+    this.#joiner = new Joiner(context, state, this.log, entries, this.guard)
     this.#latecomers = new Latecomers(context, this.roster, this.task)
-    this.#requests = new Requests(context, state, this.roster, this.outbox, this.#latecomers)
+    const { roster, outbox, guard } = this
+    const parts = { roster, outbox, guard, amendments: new Amendments(context, state, roster, guard) }
+    this.#requests = new Requests(context, state, { ...parts, latecomers: this.#latecomers }, this.task)
+    this.#upkeep = new Upkeep(context, state, { ...parts, requests: this.#requests }, this.task)
     this.#submitter = new Submitter(context, state, this.log, entries, this.#joiner, this.outbox)
   }
 
   /** Fetches the members in the background. */
   checkMembers(): void {
     this.#checkMembers = true
+    this.#rejoins.reset()
     this.roster.invalidate()
     this.task.wake()
   }
 
   /** Merges an entry from getConvos, which may be older than the stored state. */
-  async observe(view: ConvoView, interruptions: number): Promise<void> {
-    const { info } = this.state.current
-    const listed = view.members?.map(m => m.did) ?? info.members
-    const members = info.members.length === 0 && info.status !== 'removed' ? listed : info.members
-    this.log.observe(view, interruptions)
+  async observe(view: ConvoView, asOf: { interruptions: number; time: number }): Promise<void> {
+    const { state } = this
+    const { info: consent, ...invitation } = await this.#invitation.observe(view, asOf.time)
+    const { info, proven, profile } = state.current
+    const known = listedIn(state.current)
+    const listed = view.members?.map(m => m.did) ?? known
+    const members = known.length === 0 && info.status !== 'removed' ? listed : known
+    this.log.observe(view, asOf.interruptions)
     this.#checkReplacement ||= info.replacedBy !== undefined && view.replacedBy === undefined
-    if (view.creator !== this.state.current.creator) await this.state.update({ creator: view.creator })
-    if (info.accepted && !view.accepted) await this.state.update({ acceptedUntil: this.state.current.seq })
-    await this.state.updateInfo({
-      name: view.metadata?.name ?? '',
+    const patch = { ...invitation, creator: view.creator }
+    const changed = Object.entries(patch).some(([name, value]) => value !== state.current[name as keyof Snapshot])
+    const update: Partial<ConversationInfo> = {
+      name: (patch.profile ?? profile ?? proven) ? info.name : (view.metadata?.name ?? ''),
       members,
-      accepted: view.accepted,
+      ...consent,
       replacedBy: view.replacedBy ?? info.replacedBy,
       replaces: view.replaces ?? info.replaces,
-    })
+    }
+    await (changed ? state.update({ ...patch, info: update }) : state.updateInfo(update))
     if (info.status === 'removed' || listed.join() !== members.join()) this.checkMembers()
     else this.task.wake()
+  }
+
+  /** Accepts the invitation, and gives the device a moment to join. */
+  async accept(): Promise<void> {
+    const { info, holds } = this.state.current
+    // Of an invitation that has ended, only the held messages are left. Accepting it allows their lookups.
+    const ended = info.status === 'removed' && holds.length > 0
+    await (ended ? this.state.updateInfo({ accepted: true }) : this.#invitation.accept())
+    const joined = (this.#joined ??= new Deferred())
+    this.task.wake()
+    await this.context.lifetime.limit(
+      JOIN_PATIENCE_MS,
+      () => joined.promise,
+      () => undefined,
+    )
+    if (ended && this.state.current.info.status === 'removed') await this.state.updateInfo({ accepted: false })
+  }
+
+  /** Accepts without waiting, because the account has consented before. */
+  async renewConsent(): Promise<void> {
+    await this.#invitation.accept()
+  }
+
+  async #step(): Promise<void> {
+    const joined = this.#joined
+    this.#joined = undefined
+    try {
+      await (this.state.current.locked ? this.#runLocked() : this.#run())
+    } catch (error) {
+      if (!hasCode(error, 'NotAccepted')) throw error
+      // The account was added again, or a restore has undone its consent.
+      await this.state.update({ locked: true })
+      this.checkMembers()
+      this.device.refetch(this.id)
+    } finally {
+      joined?.resolve()
+    }
+  }
+
+  /** Takes the next step for an invitation to a protected conversation. */
+  async #runLocked(): Promise<void> {
+    const { state } = this
+    const change = this.outbox.first
+    const notMember = ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced')
+    if (change?.kind === 'leave') await this.#leave(change)
+    else if (change?.kind === 'send' || change?.lostAt || state.current.lostConsent) {
+      // If that fails, the usual steps find out why.
+      await this.#invitation.accept().catch(notMember)
+      if (state.current.locked && state.current.info.replacedBy) await this.#refuseLocked(change)
+      else await state.update({ locked: undefined })
+    } else if (this.#checkMembers) {
+      this.#checkMembers = false
+      const epoch = await this.roster.refresh().catch((error: unknown) => {
+        this.#checkMembers ||= toError(error).temporary
+        return notMember(error)
+      })
+      if (epoch === undefined) await this.#endMembership()
+    } else if (state.current.info.accepted) {
+      return // The next entry of getConvos decides.
+    } else if (change) {
+      await this.#refuseLocked(change)
+    } else {
+      return state.updateInfo({ status: state.current.info.replacedBy ? 'replaced' : 'active' })
+    }
+    this.task.wake()
+  }
+
+  async #refuseLocked(change?: Queued): Promise<void> {
+    const { replacedBy } = this.state.current.info
+    const error = replacedBy
+      ? new CatbirdError('ConvoReplaced', `the conversation was replaced by ${replacedBy}`)
+      : new CatbirdError('NotAccepted', 'accept the invitation first')
+    const patch = { pending: undefined, lostConsent: undefined }
+    await (change ? this.outbox.finish(change, patch, error) : this.state.update(patch))
   }
 
   async #run(): Promise<void> {
     const { state } = this
     await this.#holds.review()
+    const { group, repair, info, outbox } = state.current
+    const obstructed =
+      this.#conflicts.total > 0 || !group || repair === 'rejoin' || outbox.some(c => c.eviction === 'started')
+    if (obstructed && info.accepted && !info.replacedBy) await evict(this.context, state, this.outbox, this.roster)
     const { pending } = state.current
     const change = this.outbox.first
     let waiting = false
@@ -117,7 +218,7 @@ export class Worker {
     } catch (cause) {
       const error = toError(cause)
       // A change never fails while the server may have stored it.
-      if (error.temporary || state.current.pending) throw error
+      if (error.temporary || state.current.pending || error.code === 'NotAccepted') throw error
       if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && (await this.#retryAfterConflict())) return
       await this.#fail(error, change)
     } finally {
@@ -148,6 +249,10 @@ export class Worker {
       if (!(await this.#endMembership()) || change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'GroupBroken')) {
       await this.state.updateInfo({ status: 'broken' })
+      if (change?.kind === 'remove' && !change.lostAt) {
+        await evict(this.context, this.state, this.outbox, this.roster)
+        if (this.outbox.find(change.key)?.eviction) return void (await this.outbox.finish(change))
+      }
       if (change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'ConvoReplaced') && !change) {
       return // The event about the replacement follows.
@@ -166,7 +271,7 @@ export class Worker {
     await this.#submitter.submit()
     const rejoined = pending?.request.method === 'commit' && (!group || repair === 'rejoin')
     if (rejoined && this.state.current.group && !this.state.current.repair) {
-      this.#rejoinAfter = performance.now() + REJOIN_INTERVAL_MS
+      this.#rejoins.rejoined()
     }
   }
 
@@ -181,12 +286,13 @@ export class Worker {
 
   /** Marks the conversation as removed. Returns false if the account is a member again, or this device can make it one. */
   async #endMembership(): Promise<boolean> {
-    await this.#readToEnd()
+    await this.#readToEnd().catch(ignore('NotAccepted'))
     if (this.outbox.first?.kind === 'create' && this.outbox.first.lostAt) return false
     if ((await this.roster.refresh().catch(ignore('NotMember', 'ConvoNotFound'))) !== undefined) {
       this.task.wake()
       return false
     }
+    if (this.state.current.locked) await this.state.update({ locked: undefined })
     await this.#end('removed')
     return true
   }
@@ -194,7 +300,8 @@ export class Worker {
   /** Deletes the group's keys. */
   async #end(status: 'removed' | 'replaced'): Promise<void> {
     const { current } = this.state
-    if (current.info.status === status) return
+    if (current.info.status === status)
+      return status === 'removed' ? this.state.updateInfo({ accepted: false }) : undefined
     const { info, loss, redo } = current
     // Lost messages cannot be repeated in a read-only conversation.
     if (
@@ -206,7 +313,7 @@ export class Worker {
       await this.device.reportLoss(info.replacedBy, loss)
     this.#trust.clear()
     const accepted = status === 'replaced' && current.info.accepted
-    await this.state.update({ ...dropGroup(current), trusted: [], info: { status, accepted } })
+    await this.state.update({ ...dropGroup(current), observed: undefined, trusted: [], info: { status, accepted } })
   }
 
   /** Brings the device up to date. It may leave an external commit pending. */
@@ -221,7 +328,8 @@ export class Worker {
     await this.#joiner.readWithWelcomes()
     const { group } = state.current
     if (group) this.#trust.prefetch(group.peers)
-    if (group && state.current.lostConsent) await this.#acceptAgain()
+    if (state.current.lostConsent) await this.#invitation.accept() // A restore may have undone that.
+    if (!state.current.info.accepted) return state.updateInfo({ status: 'active' })
     if (!group || (state.current.repair === 'rejoin' && this.outbox.first)) await this.#rejoin()
   }
 
@@ -243,12 +351,6 @@ export class Worker {
     await state.update(lost ? { redo: [...redo, leave] } : { left: undefined })
   }
 
-  /** After a restore, the account is invited again to a conversation that it had accepted. */
-  async #acceptAgain(): Promise<void> {
-    await this.context.api.call('acceptConvo', { convoId: this.id })
-    await this.state.update({ lostConsent: undefined, info: { accepted: true } })
-  }
-
   /** If a restore has undone the replacement, members who never learned of it still write here. */
   async #undoLostReplacement(): Promise<void> {
     const { conversations } = await this.context.api.call('getConvos', { convoId: this.id })
@@ -262,12 +364,12 @@ export class Worker {
   /** Prepares an external commit. A device that has keys reads on with them until its commit is in the log. */
   async #rejoin(): Promise<void> {
     const { context, state } = this
-    const wait = this.#rejoinAfter - performance.now()
+    const { wait } = this.#rejoins
     if (wait > 0 && !this.outbox.first) return this.task.wakeWithin(wait)
     await this.roster.refresh()
     if (state.current.seq > 0) await context.registration.recheckRecord()
     try {
-      await this.#requests.stageCommit(await this.#joiner.createExternalCommit(this.#requests.commitOptions()))
+      await this.#requests.join(this.#joiner)
     } catch (error) {
       if (!state.current.group || !hasCode(error, 'GroupBroken')) throw error
       await state.update({ repair: 'commit' })
@@ -278,8 +380,9 @@ export class Worker {
   async #maintain(): Promise<void> {
     const { context, state } = this
     await this.#sync()
+    await this.guard.settle()
     const { group, pending, info, repair, loss } = state.current
-    if (!group || pending || this.outbox.first || !context.online) return
+    if (!group || pending || this.outbox.first || !context.online || !info.accepted) return
     const leaves = group.peers.length + 1
     if (repair === 'rejoin' || loss?.notice === 'due') {
       // Many devices have the same reason at the same time, and the first one's commit usually serves them all.
@@ -288,7 +391,7 @@ export class Worker {
       return repair === 'rejoin' ? this.#rejoin() : this.#updateKeys(group)
     }
     this.#repairAt = undefined
-    if (!info.accepted) return
+    if (await this.#upkeep.run(group)) return
     if (await this.#latecomers.awaitCommit(group)) return this.#updateKeys(group)
     const postponed = postponeIfLate(state.current, leaves)
     if (postponed) await state.update(postponed)
@@ -311,10 +414,13 @@ export class Worker {
     if (!this.context.online) this.log.doubt()
     await this.log.confirm()
     if (change !== this.outbox.first) return true
-    const mustAnnounce =
-      state.current.loss?.notice === 'due' && ['active', 'joining'].includes(state.current.info.status)
+    const { accepted, status, replacedBy } = state.current.info
+    const isOpen = status === 'active' || status === 'joining'
+    // Whatever the user does with an invitation, other than declining it, accepts it.
+    if (!accepted && isOpen && !replacedBy && change.kind !== 'leave') await this.#invitation.accept()
+    const mustAnnounce = state.current.loss?.notice === 'due' && isOpen && (accepted || state.current.lostConsent)
     if (change.kind === 'leave' && !mustAnnounce) return this.#leave(change).then(() => true)
-    if (change.kind === 'replace') return this.#replace(change, change.successor).then(() => true)
+    if (change.kind === 'replace') return this.#replace(change).then(() => true)
 
     await this.#sync()
     const { group, info, pending, repair } = state.current
@@ -323,13 +429,15 @@ export class Worker {
       throw new CatbirdError('NotMember', 'the account is not a member of this conversation')
     if (info.status === 'replaced' && change.kind !== 'leave')
       throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${info.replacedBy}`)
-    if (!group || repair === 'rejoin') return true // The device is still joining.
+    if (!group || repair === 'rejoin' || !info.accepted) return true // The device is still joining.
     switch (change.kind) {
       case 'send':
       case 'resend':
         return this.#requests.send(group, change)
       case 'add':
-        return this.#requests.add(group, change).then(() => true)
+        return this.#requests.add(group, change)
+      case 'configure':
+        return this.#requests.configure(group, change)
       case 'remove':
         return this.#requests.remove(group, change).then(() => true)
       default:
@@ -350,33 +458,9 @@ export class Worker {
     await this.outbox.finish(change)
   }
 
-  // Members are added last, so that a caller who loses the race has invited nobody.
-  async #replace(change: Queued, successor: string): Promise<void> {
-    const { id } = change
+  async #replace(change: Extract<Queued, { kind: 'replace' }>): Promise<void> {
     await this.roster.refresh()
-    const { name, members } = this.state.current.info
-    await this.device.change(successor, { kind: 'create', id, name, dids: [] })
-    const link = () =>
-      this.context.api.call('replaceConvo', { convoId: this.id, newConvoId: successor, idempotencyKey: id })
-    try {
-      if (this.state.current.info.replacedBy !== successor && !(await link().catch(ignore('ConvoNotFound')))) {
-        // A restore may have lost the successor. Its next change waits until it has been created again.
-        await this.device.change(successor, { kind: 'updateKeys', id: randomId() })
-        await link()
-      }
-    } catch (error) {
-      if (!toError(error).temporary) await this.device.change(successor, { kind: 'leave', id: `${id}-leave` })
-      throw error
-    }
-    await this.state.updateInfo({ replacedBy: successor })
-    for (let i = 0; i < members.length; i += MAX_ADDED_AT_ONCE) {
-      // The old conversation is read-only by now, so every member must be added. Members without a
-      // welcome join by an external commit.
-      const add = { kind: 'add', dids: members.slice(i, i + MAX_ADDED_AT_ONCE), allowMissing: true } as const
-      await this.device
-        .change(successor, { ...add, id: randomId() })
-        .catch(() => this.device.change(successor, { ...add, id: randomId(), withoutWelcome: true }))
-    }
+    await replace(this.context, this.state, this.device, change)
     await this.#readToEnd()
     await this.#end('replaced')
     await this.outbox.finish(change)

@@ -2,6 +2,8 @@
 import './engine.test.js'
 import './conversation.test.js'
 import './blocks.test.js'
+import './groups.test.js'
+import './lying.test.js'
 import './identity.test.js'
 import './invitations.test.js'
 import './json.test.js'

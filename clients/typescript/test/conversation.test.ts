@@ -93,9 +93,7 @@ test('a device that was removed and added while offline joins again', async t =>
   await aliceChat.send('secret')
   await aliceChat.add(bob.did)
   await aliceChat.send('again')
-  const bobChat = (await open(t, { ...bob.options, fetch })).conversation(id)
-  await bobChat.accept()
-  await assertTexts(bobChat, 'again')
+  await assertTexts(await joined(await open(t, { ...bob.options, fetch }), id), 'again')
 })
 
 test('messages arrive exactly once despite lost responses, a deleted session, junk and a large message', async t => {

@@ -97,12 +97,12 @@ test('the messages of a deactivated account are held, across a restart, and bloc
 
 test('messages() of a removed account ends only after the held messages', async t => {
   const { alice, bob, aliceChat, id } = await unread(t)
-  deactivated.add(alice.did)
-  const first = await open(t, bob.options)
-  await assertTexts(await joined(first, id), 'carol')
-  await first.close()
   await aliceChat.remove(bob.did)
-  const all = texts(await reaches(await open(t, bob.options), id, 'removed'))
+  deactivated.add(alice.did)
+  const chat = await reaches(await open(t, bob.options), id, 'removed')
+  assert.deepEqual(await texts(chat), [])
+  await chat.accept()
+  const all = texts(chat)
   deactivated.delete(alice.did)
   assert.deepEqual(await all, ['carol', 'alice 1', 'alice 2'])
 })

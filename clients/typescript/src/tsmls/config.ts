@@ -11,11 +11,14 @@ export const RATCHET_STEPS = 10_000
 
 /** A private extension type without content. It distinguishes our leaves from those of release 21f0b9e. */
 const STANDARD_FORMS = 0xf0c0
+/** The group context extension of a protected conversation, and the GroupInfo extension of its welcomes. */
+const PROTECTED = 0xf0c1
+export const WELCOME_DATA = 0xf0c2
 
 export const capabilities: mls.Capabilities = {
   versions: ['mls10'],
   ciphersuites: [CIPHER_SUITE],
-  extensions: [STANDARD_FORMS],
+  extensions: [STANDARD_FORMS, PROTECTED],
   proposals: [],
   credentials: ['basic'],
 }
@@ -65,6 +68,26 @@ export const at = (config: Config, now: number): Config => ({
   ...config,
   lifetimeConfig: { ...config.lifetimeConfig, now },
 })
+
+export const findExtension = (extensions: mls.Extension[], type: number) =>
+  extensions.find(extension => extension.extensionType === type)?.extensionData
+
+export const charterIn = (context: mls.GroupContext) => findExtension(context.extensions, PROTECTED)
+
+export const supportsProtection = (leaf: mls.LeafNode) => leaf.capabilities.extensions.includes(PROTECTED)
+
+export function charterProposal(extensionData: Uint8Array): mls.Proposal {
+  const required = mls.encodeRequiredCapabilities({
+    extensionTypes: [PROTECTED],
+    proposalTypes: [],
+    credentialTypes: [],
+  })
+  const extensions: mls.Extension[] = [
+    { extensionType: 'required_capabilities', extensionData: required },
+    { extensionType: PROTECTED, extensionData },
+  ]
+  return { proposalType: 'group_context_extensions', groupContextExtensions: { extensions } }
+}
 
 const hasOldLeaf = (tree: mls.RatchetTree) => leavesOf(tree).some(isOldLeaf)
 

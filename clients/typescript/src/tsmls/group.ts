@@ -1,10 +1,11 @@
 import * as mls from 'ts-mls'
 import type { Commit, CommitOptions, Group, Leaf, Processed, ProcessOptions } from '../engine.js'
 import { decryptApplication, encryptApplication, stepLimit } from './application.js'
-import { at, type Setup } from './config.js'
+import { at, charterIn, charterProposal, supportsProtection, WELCOME_DATA, type Setup } from './config.js'
 import { Epoch } from './epoch.js'
+import { observe } from './observer.js'
 import { Ratchets } from './ratchets.js'
-import { addProposal, invalid, pack, removeProposal, unpack } from './wire.js'
+import { addProposal, invalid, leavesOf, pack, removeProposal, unpack } from './wire.js'
 
 type Handshake = Extract<mls.MlsMessageContent, { wireformat: 'mls_private_message' | 'mls_public_message' }>
 
@@ -44,6 +45,18 @@ export class TsMlsGroup implements Group {
     return Object.keys(this.#epoch.state.unappliedProposals).length > 0
   }
 
+  get extension() {
+    return charterIn(this.#epoch.state.groupContext)
+  }
+
+  get canProtect() {
+    return leavesOf(this.#epoch.state.ratchetTree).every(supportsProtection)
+  }
+
+  observe() {
+    return observe(this.#epoch.state)
+  }
+
   async encrypt(data: Uint8Array, authenticatedData: Uint8Array = new Uint8Array()) {
     if (this.hasProposals) throw new Error('cannot send an application message while proposals are pending')
     const { message, ratchets } = await encryptApplication(
@@ -59,7 +72,7 @@ export class TsMlsGroup implements Group {
   async commit(
     add: Uint8Array[],
     remove: Leaf[],
-    { now = Date.now(), authenticatedData, oldGroupInfo }: CommitOptions = {},
+    { now = Date.now(), authenticatedData, oldGroupInfo, extension, welcomeExtension, omitTree }: CommitOptions = {},
   ) {
     const { suite, config } = this.#setup
     // A commit may remove a leaf only once: by reference if there is a proposal, otherwise by value.
@@ -75,15 +88,19 @@ export class TsMlsGroup implements Group {
     const extraProposals = [
       ...remove.filter(leaf => !proposed.has(leaf.index)).map(leaf => removeProposal(leaf.index)),
       ...add.map(message => addProposal(unpack(message, 'mls_key_package').keyPackage)),
+      ...(extension ? [charterProposal(extension)] : []),
     ]
+    const groupInfoExtensions = welcomeExtension
+      ? [{ extensionType: WELCOME_DATA, extensionData: welcomeExtension }]
+      : []
     // Commits are public: ts-mls would reuse the key of an encrypted commit that the server has
     // refused, and the GroupInfo reveals the tree anyway. A public message needs no ratchets.
     const { newState, commit, welcome } = await mls.createCommit(
       { state: { ...this.#epoch.with([]), unappliedProposals, clientConfig: at(config, now) }, cipherSuite: suite },
-      { extraProposals, ratchetTreeExtension: true, wireAsPublicMessage: true, authenticatedData },
+      { extraProposals, ratchetTreeExtension: true, wireAsPublicMessage: true, authenticatedData, groupInfoExtensions },
     )
     const clientConfig = oldGroupInfo ? { ...config, needsOldExternalPub: () => true } : config
-    return toCommit(this.#setup, { ...newState, clientConfig }, commit, welcome)
+    return toCommit(this.#setup, { ...newState, clientConfig }, commit, { welcome, omitTree })
   }
 
   async process(bytes: Uint8Array, { skipped }: ProcessOptions = {}): Promise<Processed> {
@@ -149,9 +166,14 @@ export async function toCommit(
   setup: Setup,
   state: mls.ClientState,
   commit: mls.MlsMessageContent,
-  welcome?: mls.Welcome,
+  { welcome, omitTree }: { welcome?: mls.Welcome; omitTree?: boolean },
 ): Promise<Commit> {
-  const groupInfo = await mls.createGroupInfoWithExternalPubAndRatchetTree(state, [], setup.suite)
+  const isProtected = charterIn(state.groupContext) !== undefined
+  // No device of release 21f0b9e can join a protected group, so it never needs the old form.
+  const clientConfig = isProtected ? { ...setup.config, needsOldExternalPub: () => false } : state.clientConfig
+  const create =
+    isProtected && omitTree ? mls.createGroupInfoWithExternalPub : mls.createGroupInfoWithExternalPubAndRatchetTree
+  const groupInfo = await create({ ...state, clientConfig }, [], setup.suite)
   return {
     message: pack(commit),
     welcome: welcome && pack({ wireformat: 'mls_welcome', welcome }),

@@ -17,6 +17,9 @@ import {
 import { randomId } from '../../src/bytes.js'
 import { Cluster } from './cluster.js'
 
+/** How long a test waits for an event, in milliseconds. */
+const PATIENCE = Number(process.env.PATIENCE ?? 60_000)
+
 export let cluster: Cluster
 const root = mkdtempSync(join(tmpdir(), 'catbird-client-'))
 before(async () => void (cluster = await Cluster.start()))
@@ -90,7 +93,7 @@ export function until<T>(client: Catbird, event: keyof Events, condition: () => 
       resolve(value)
     }
     const off = client.on(event, check)
-    const timer = setTimeout(reject, 60_000, timeout).unref()
+    const timer = setTimeout(reject, PATIENCE, timeout).unref()
     check()
   })
 }
@@ -114,7 +117,7 @@ export async function pair(t: TestContext, aliceOptions: Partial<Options> = {}) 
 /** Returns the texts up to `last`, or up to the end of the conversation. */
 export async function texts(chat: Conversation, last?: string): Promise<string[]> {
   const all = []
-  const signal = AbortSignal.timeout(60_000)
+  const signal = AbortSignal.timeout(PATIENCE)
   for await (const { text } of chat.messages({ signal })) {
     all.push(text)
     if (text === last) break

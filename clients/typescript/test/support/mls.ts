@@ -1,15 +1,22 @@
 import assert from 'node:assert/strict'
-import { tsMls } from '@catbird/client'
+import { tsMls, type Signer } from '@catbird/client'
 import { fromBase64 } from '../../src/bytes.js'
 import { cluster } from './clients.js'
 
 export const engine = await tsMls()
 
-/** Builds an external commit with a new key for any identity, from the GroupInfo that `member` can read. */
-export async function forgeJoin(member: string, convoId: string, did: string, deviceId: string) {
-  const { groupInfo } = await cluster.call<{ groupInfo: string }>(member, 'getGroupInfo', { convoId })
-  return engine.joinExternally(await engine.createSigner(did, deviceId), fromBase64(groupInfo))
+/** Builds an external commit from the GroupInfo that `member` can read. */
+export async function joinFromServer(signer: Signer, member: string, convoId: string) {
+  type Found = { groupInfo: string; ratchetTree?: string }
+  const { groupInfo, ratchetTree } = await cluster.call<Found>(member, 'getGroupInfo', { convoId })
+  return engine.joinExternally(signer, fromBase64(groupInfo), {
+    ratchetTree: ratchetTree ? fromBase64(ratchetTree) : undefined,
+  })
 }
+
+/** The same with a new key for any identity. */
+export const forgeJoin = async (member: string, convoId: string, did: string, deviceId: string) =>
+  joinFromServer(await engine.createSigner(did, deviceId), member, convoId)
 
 /** Asserts that the MLS group has exactly these devices. The first one must belong to a member. */
 export async function assertLeaves(convoId: string, ...expected: { did: string; deviceId: string }[]) {

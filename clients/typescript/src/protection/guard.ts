@@ -1,0 +1,267 @@
+import type { Task } from '../async.js'
+import type { WorkerContext } from '../context.js'
+import type { DeviceKey, Group, Joined, Leaf } from '../engine.js'
+import { CatbirdError } from '../errors.js'
+import { ASK_CONFIRMATION, ASK_PROFILE, parseHeader, type Header } from '../header.js'
+import { fingerprint, publicPart } from '../lookups.js'
+import type { Patch, Snapshot, State } from '../state.js'
+import type { Trust } from '../trust.js'
+import type { Unconfirmed } from '../types.js'
+import { charterOf, may, minus, readCharter, union, type Charter } from './extension.js'
+import { matchProfile, openProfile } from './profile.js'
+import {
+  applyClaim,
+  approve,
+  changesOf,
+  provenFrom,
+  statementOf,
+  unconfirmedIn,
+  type Claim,
+  type Proven,
+} from './proof.js'
+
+const MAX_CLAIMS = 200
+/** How long a claim waits for its author's PDS. Then it counts as unproven. */
+const MAX_WAIT_MS = 5 * 60_000
+
+/** The stored state that a Guard changes. */
+type Evidence = Pick<Snapshot, 'proven' | 'claims' | 'profile' | 'asked'>
+
+/**
+ * Keeps messages of a protected conversation from accounts that no member has added.
+ *
+ * The MLS state follows every valid commit, because refusing one would cut the device off from the group. Each
+ * change becomes a claim, and claims are applied in order once their authors are verified. The methods that
+ * start with "note" return a patch, which the caller stores together with the new MLS state.
+ */
+export class Guard {
+  #compared?: { charter: Charter; proven: Proven; unconfirmed?: Unconfirmed; agrees: boolean }
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly trust: Trust,
+    private readonly task: Task,
+  ) {}
+
+  charter(group = this.state.current.group): Charter | undefined {
+    return charterOf(group, this.#self)
+  }
+
+  /** What the group grants without proof. */
+  get unconfirmed(): Unconfirmed | undefined {
+    return this.#compare()?.unconfirmed
+  }
+
+  /** Whether this device can confirm the members and roles to others. */
+  get confirms(): boolean {
+    const { proven, claims } = this.state.current
+    return this.#compare() !== undefined && !this.unconfirmed && !proven?.assumed && claims.length === 0
+  }
+
+  /** Notes a commit that needed the keys of `before`. `account` is its sender according to the server, unless it is this device. */
+  async noteCommit(before: Group, after: Group, message: Uint8Array, account?: string): Promise<Patch> {
+    const own = account === undefined
+    const [from, to] = [this.charter(before), this.charter(after)]
+    if (!to) return {}
+    const header = parseHeader(message)
+    const by = own ? this.context.signer : before.peers.find(leaf => leaf.index === header?.senderIndex)
+    const opened = header?.sealedProfile && (await openProfile(before, header.sealedProfile))
+    const evidence = this.#noteChange(from, to, by, header, opened)
+    return { ...evidence, asked: this.#noteRequests(to, account, header) }
+  }
+
+  /** Notes the external commit of this device, or its creation of the group. */
+  noteEntry(group: Group, created: boolean): Patch {
+    const charter = this.charter(group)
+    const { proven, claims } = this.state.current
+    if (!charter) return {}
+    if (created) return { proven: provenFrom(charter), claims: [] }
+    if (proven) return this.#add([this.#statement('jump', charter, { proven, claims })])
+    const alone = { ...charter, members: [this.#self], admins: [] }
+    return {
+      proven: this.context.protection === 'strict' ? provenFrom(alone) : { ...provenFrom(charter), assumed: true },
+    }
+  }
+
+  noteWelcome({ group, signer, extension }: Joined): Patch {
+    const charter = this.charter(group)
+    if (!charter) return {}
+    const confirms = extension?.[0] === 1
+    const current = this.state.current
+    const inviter = signer ? [signer.did] : []
+    const proven = current.proven ?? {
+      ...provenFrom({ members: union([this.#self], inviter), admins: inviter, policy: charter.policy }),
+      assumed: confirms ? undefined : true,
+    }
+    const evidence = { ...current, proven }
+    const profile = matchProfile(charter.profileHash, extension?.subarray(1))
+    const claim: Claim =
+      confirms || !current.proven
+        ? { ...this.#statement('welcome', charter, evidence, signer), profile }
+        : this.#statement('jump', charter, evidence)
+    return this.#add([claim], evidence)
+  }
+
+  /** Notes an application message of the current epoch. */
+  noteMessage(sender: Leaf, header?: Header): Patch {
+    const { proven, claims } = this.state.current
+    const compared = header?.confirms ? this.#compare() : undefined
+    if (!compared || !proven) return {}
+    const needed = !compared.agrees || claims.length > 0 || (proven.assumed === true && sender.did === this.#self)
+    const recent = claims.slice(claims.map(claim => claim.kind === 'confirmation').lastIndexOf(false) + 1)
+    if (
+      !needed ||
+      claims.length >= MAX_CLAIMS / 2 ||
+      recent.some(c => c.by && fingerprint(c.by) === fingerprint(sender))
+    )
+      return {}
+    return this.#add([this.#statement('confirmation', compared.charter, { proven, claims }, sender)])
+  }
+
+  /** Notes a commit that the device has no keys for, or a proposal, which such a commit may refer to. */
+  async notePublic(message: Uint8Array, header?: Header): Promise<Patch> {
+    const { group, observed, proven } = this.state.current
+    const from = proven && (observed ?? group?.observe?.())
+    // After a restore, the log has commits of other epochs.
+    const followed = from && (await this.context.engine.follow?.(from, message).catch(() => undefined))
+    if (!followed) return {}
+    const to = header?.isProposal ? undefined : readCharter(followed.after)
+    const evidence = to && this.#noteChange(readCharter(followed.before), to, followed.sender, header)
+    return { ...evidence, observed: followed.state }
+  }
+
+  /** Makes the proven state of a replaced conversation the start of this one, once. */
+  async inherit(predecessor: Snapshot): Promise<void> {
+    const { proven: own, inherited } = this.state.current
+    const { proven } = predecessor
+    if (!proven || inherited === predecessor.info.id) return
+    const charter = this.charter()
+    const agrees = own && charter && !unconfirmedIn(charter, proven)
+    await this.state.update({ proven: agrees ? own : proven, inherited: predecessor.info.id })
+  }
+
+  async approve(shown: Unconfirmed): Promise<void> {
+    const { proven } = this.state.current
+    const charter = this.charter()
+    if (proven && charter) await this.state.update({ proven: approve(proven, charter, shown) })
+    this.task.wake()
+  }
+
+  /** Applies the claims whose authors can be checked now. Reports whether none is left, or wakes the task in time. */
+  async settle(): Promise<boolean> {
+    const { context, state } = this
+    for (let claim; (claim = state.current.claims[0]) && this.trust.mayLookUp;) {
+      const verified = claim.by && (await this.trust.checkSender(claim.by))
+      if (claim.by && verified === undefined && Math.abs(Date.now() - claim.at) < MAX_WAIT_MS) {
+        this.task.wakeWithin(Math.min(1000, Math.max(100, context.lookups.retryIn(claim.by))))
+        return false
+      }
+      const [, ...rest] = state.current.claims
+      await state.update(
+        this.#add([], { ...state.current, claims: [{ ...claim, verified: verified === true }, ...rest] }),
+      )
+    }
+    return state.current.claims.length === 0
+  }
+
+  /** Returns the leaves that must go before a message is sent, because their accounts were added without the right to. */
+  barred({ peers }: Group): Leaf[] {
+    const barred = this.state.current.proven?.barred ?? []
+    return barred.length > 0 ? peers.filter(leaf => barred.includes(leaf.did)) : []
+  }
+
+  /** Returns why the group must not receive this, if so. An `invitation` also passes on the members that have no leaf. */
+  objection(purpose: 'message' | 'invitation'): CatbirdError | undefined {
+    const { proven } = this.state.current
+    if (!this.charter()) {
+      if (proven) return notProtected('the conversation has lost its protection')
+      const insists = this.context.protection === 'required' || this.context.protection === 'strict'
+      return insists ? notProtected('the conversation is plain until all its devices support protection') : undefined
+    }
+    const doubtful = minus(this.unconfirmed?.members ?? [], purpose === 'message' ? (proven?.barred ?? []) : [])
+    if (doubtful.length === 0) return undefined
+    const names = JSON.stringify(doubtful.slice(0, 3)) + (doubtful.length > 3 ? ' and others' : '')
+    return new CatbirdError('UnconfirmedMembers', `there is no proof that a member has added ${names}`)
+  }
+
+  /** Ranks how much a confirmation by `did` proves to a device of the account `asker`. 0 is nothing. */
+  weight(charter: Charter, did: string, asker: string): number {
+    return did === asker ? 3 : charter.admins.includes(did) ? 2 : Number(may(charter, did, 'add'))
+  }
+
+  get #self(): string {
+    return this.context.signer.did
+  }
+
+  #compare() {
+    const { proven } = this.state.current
+    const charter = this.charter()
+    if (!proven || !charter) return undefined
+    if (this.#compared?.charter !== charter || this.#compared.proven !== proven) {
+      const unconfirmed = unconfirmedIn(charter, proven)
+      const agrees = !unconfirmed && !unconfirmedIn({ ...charter, ...proven }, provenFrom(charter))
+      this.#compared = { charter, proven, unconfirmed, agrees }
+    }
+    return this.#compared
+  }
+
+  #noteChange(from: Charter | undefined, to: Charter, by?: DeviceKey, header?: Header, profile?: Uint8Array): Patch {
+    const { current } = this.state
+    // A conversation is protected from its upgrade on, with the members that it has then.
+    const evidence = { ...current, proven: current.proven ?? provenFrom(to) }
+    const changes = changesOf(from ?? to, to, knownIn(evidence))
+    const offered = profile !== undefined || changes.newProfileHash !== undefined
+    const claim: Claim = { ...this.#claim('commit', by), ...changes }
+    if (offered && to.profileHash !== current.profile?.hash) claim.profile = matchProfile(to.profileHash, profile)
+    const idle = from && !offered && isIdle(claim, from)
+    const confirmation = header?.confirms && by ? [this.#statement('confirmation', to, evidence, by)] : []
+    return this.#add([...(idle ? [] : [claim]), ...confirmation], evidence)
+  }
+
+  /** Keeps the requests of other devices until a commit answers them at least as well as this device could. */
+  #noteRequests(charter: Charter, sender?: string, header?: Header): Snapshot['asked'] {
+    const { asked } = this.state.current
+    let bits = asked?.bits ?? 0
+    if (header?.sealedProfile) bits &= ~ASK_PROFILE
+    const weight = (did = this.#self) => this.weight(charter, did, asked?.did ?? '')
+    if (header?.confirms && weight(sender) >= weight()) bits &= ~ASK_CONFIRMATION
+    if (header?.asks && sender) return { did: sender, bits: bits | header.asks }
+    return asked && bits !== 0 ? { ...asked, bits } : undefined
+  }
+
+  #claim(kind: Claim['kind'], by?: DeviceKey) {
+    const known = by && (by === this.context.signer || this.trust.has(by))
+    return { kind, by: by && publicPart(by), verified: by ? known === true || undefined : false, at: Date.now() }
+  }
+
+  #statement(kind: Claim['kind'], charter: Charter, evidence: Known, by?: DeviceKey): Claim {
+    return { ...this.#claim(kind, by), ...statementOf(charter, evidence.proven, knownIn(evidence)) }
+  }
+
+  /** Queues claims, and applies those at the front that need no lookup. */
+  #add(claims: Claim[], evidence: Evidence = this.state.current): Patch {
+    let { proven, profile } = evidence
+    const queue = [...evidence.claims, ...claims]
+    for (let claim; proven && (claim = queue[0]); queue.shift()) {
+      const genuine = applyClaim(proven, claim, claim.by?.did, this.#self)
+      const forged = applyClaim(proven, claim, undefined, this.#self)
+      const matters = genuine.profile !== undefined || JSON.stringify(genuine.proven) !== JSON.stringify(forged.proven)
+      if (claim.verified === undefined && matters && queue.length <= MAX_CLAIMS) break
+      const result = claim.verified ? genuine : forged
+      if (JSON.stringify(result.proven) !== JSON.stringify(proven)) proven = result.proven
+      profile = result.profile ?? profile
+    }
+    return { proven, profile, claims: queue.length + evidence.claims.length === 0 ? evidence.claims : queue }
+  }
+}
+
+type Known = { proven: Proven; claims: Claim[] }
+
+const knownIn = ({ proven, claims }: Known) => union(proven.members, proven.barred, ...claims.map(c => c.added))
+
+const isIdle = ({ added, removed, appointed, admins, policy }: Claim, before: Charter) =>
+  added.length + removed.length + appointed.length + Object.keys(policy).length === 0 &&
+  admins.length === before.admins.length
+
+export const notProtected = (message: string) => new CatbirdError('NotProtected', message)

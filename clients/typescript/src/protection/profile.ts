@@ -1,0 +1,55 @@
+// The name, description and picture of a protected conversation. Only their hash is public. See docs/protocol.md.
+import { sha256 } from '@noble/hashes/sha2.js'
+import { fromUtf8, importKey, seal, toHex, toUtf8, unseal } from '../bytes.js'
+import type { Group } from '../engine.js'
+import { concat, Reader, vector } from '../tls.js'
+import type { Profile } from '../types.js'
+
+export const MAX_NAME_LENGTH = 128
+export const MAX_DESCRIPTION_LENGTH = 512
+export const MAX_PICTURE_BYTES = 64 << 10
+export const PICTURE_TYPES = ['image/png', 'image/jpeg', 'image/webp']
+
+const SALT_BYTES = 16
+const MAX_ENCODED_BYTES = MAX_PICTURE_BYTES + 4096
+
+/** An encoded profile and its hash. Both are empty if a conversation has no profile. */
+export type EncodedProfile = { bytes: Uint8Array; hash: string }
+
+export const NO_PROFILE: EncodedProfile = { bytes: new Uint8Array(), hash: '' }
+
+export function encodeProfile({ name, description, picture }: Profile): EncodedProfile {
+  if (!name && !description && !picture) return NO_PROFILE
+  const fields = [toUtf8(name), toUtf8(description), toUtf8(picture?.type ?? ''), picture?.data ?? new Uint8Array()]
+  const bytes = concat([crypto.getRandomValues(new Uint8Array(SALT_BYTES)), ...fields.map(vector)])
+  return { bytes, hash: toHex(sha256(bytes)) }
+}
+
+/** Cuts text to its limit, and leaves out a picture that breaks the rules. A malformed profile is empty. */
+export function decodeProfile({ bytes }: EncodedProfile): Profile {
+  const reader = new Reader(bytes)
+  const text = (max: number) => Array.from(fromUtf8(reader.vector())).slice(0, max).join('')
+  try {
+    reader.bytes(SALT_BYTES)
+    const [name, description] = [text(MAX_NAME_LENGTH), text(MAX_DESCRIPTION_LENGTH)]
+    const [type, data] = [fromUtf8(reader.vector()), reader.vector().slice()]
+    const valid = PICTURE_TYPES.includes(type) && data.length <= MAX_PICTURE_BYTES
+    return { name, description, picture: valid ? { type, data } : undefined }
+  } catch {
+    return { name: '', description: '', picture: undefined }
+  }
+}
+
+/** Returns the profile if `bytes` is the one with this hash. */
+export function matchProfile(hash: string, bytes?: Uint8Array): EncodedProfile | undefined {
+  if (hash === '') return NO_PROFILE
+  return bytes && bytes.length <= MAX_ENCODED_BYTES && toHex(sha256(bytes)) === hash ? { bytes, hash } : undefined
+}
+
+const keyOf = async (group: Group) => importKey(await group.exportSecret('blue.catbird.mls.profile'))
+
+/** Encrypts the profile for the leaves of the group's epoch. */
+export const sealProfile = async (group: Group, { bytes }: EncodedProfile) => seal(await keyOf(group), '', bytes)
+
+export const openProfile = async (group: Group, sealed: Uint8Array) =>
+  unseal(await keyOf(group), '', sealed).catch(() => undefined)

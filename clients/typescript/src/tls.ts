@@ -1,0 +1,45 @@
+// The encoding of MLS structures (RFC 9420, section 2.1).
+
+/** Reads values in order. Each method throws a RangeError if the data is truncated. */
+export class Reader {
+  #at = 0
+
+  constructor(private readonly data: Uint8Array) {}
+
+  get done(): boolean {
+    return this.#at === this.data.length
+  }
+
+  bytes(length: number): Uint8Array {
+    if (this.#at + length > this.data.length) throw new RangeError('the message is truncated')
+    return this.data.subarray(this.#at, (this.#at += length))
+  }
+
+  integer(length: number): number {
+    return this.bytes(length).reduce((value, byte) => value * 256 + byte, 0)
+  }
+
+  /** The first two bits give the size of the length (RFC 9420, section 2.1.2). */
+  vector(): Uint8Array {
+    const first = this.integer(1)
+    const more = (1 << (first >> 6)) - 1
+    return this.bytes((first & 0x3f) * 256 ** more + this.integer(more))
+  }
+}
+
+export function concat(parts: ArrayLike<number>[]): Uint8Array {
+  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
+  let at = 0
+  for (const part of parts) {
+    bytes.set(part, at)
+    at += part.length
+  }
+  return bytes
+}
+
+/** Prefixes the data with its length, in the shortest form. */
+export function vector(data: Uint8Array): Uint8Array {
+  const n = data.length
+  if (n < 1 << 6) return concat([[n], data])
+  return concat([n < 1 << 14 ? [0x40 | (n >> 8), n] : [0x80 | (n >> 24), n >> 16, n >> 8, n], data])
+}

@@ -1,0 +1,85 @@
+// A dishonest server. Requests go to the real one, but it never sees a GroupInfo, and so takes every conversation for
+// plain and stores any commit. The test then writes to the log in the name of any account, and rewrites responses.
+import type { TestContext } from 'node:test'
+import type { Commit, Group, Options, Signer } from '@catbird/client'
+import { fromBase64, fromUtf8, toBase64 } from '../../src/bytes.js'
+import { cluster, identity, joined, methodOf, open } from './clients.js'
+import { engine } from './mls.js'
+
+const hide = (groupInfo: string) => `AAAA${groupInfo}`
+
+export class Liar {
+  /** Functions that change the response of a method in place. */
+  readonly lies: Record<string, ((body: any) => void) | undefined> = {}
+  /** Without this feature, clients upload the tree, which this server does not compute. */
+  #validates = true
+
+  readonly fetch: typeof fetch = async (url, init) => {
+    const input = init?.body ? JSON.parse(await new Response(init.body).text()) : undefined
+    if (input?.groupInfo) input.groupInfo = hide(input.groupInfo)
+    const response = await fetch(url, { ...init, body: input && JSON.stringify(input) })
+    if (!response.ok) return response
+    const body = await response.json()
+    const method = methodOf(url)!
+    if (method === 'createSession' && !this.#validates) body.features = []
+    if (method === 'getGroupInfo') body.groupInfo = body.groupInfo.slice(4)
+    this.lies[method]?.(body)
+    return Response.json(body)
+  }
+
+  open(t: TestContext, options: Partial<Options> = {}) {
+    return open(t, { ...options, fetch: this.fetch })
+  }
+
+  /** Returns a protected conversation of Alice and Bob, and Mallory: a real account that works with the server. */
+  static async start(t: TestContext, policy = {}) {
+    const liar = new Liar()
+    const founder = await liar.open(t)
+    liar.#validates = false
+    const [bob, accomplice] = await Promise.all([liar.open(t), open(t)])
+    const { id } = await founder.create({ name: 'Climbing', members: [bob.did], policy })
+    await Promise.all([founder.close(), accomplice.close()])
+    const alice = await liar.open(t, founder.options)
+    const mallory = await engine.createSigner(accomplice.did, accomplice.deviceId)
+    await identity.publish!(mallory)
+    const chats = { aliceChat: alice.conversation(id), bobChat: await joined(bob, id) }
+    await chats.aliceChat.send('before')
+    return { liar, alice, bob, mallory, id, ...chats }
+  }
+}
+
+/** Makes an external commit for any key, as only the server and members can. */
+export async function enter(signer: Signer, member: string, convoId: string): Promise<Commit> {
+  const { groupInfo } = await cluster.call<{ groupInfo: string }>(member, 'getGroupInfo', { convoId })
+  return engine.joinExternally(signer, fromBase64(groupInfo.slice(4)))
+}
+
+/** Stores a commit in the name of `member`. With `added`, the server also lists that account from then on. */
+export async function store(
+  member: string,
+  convoId: string,
+  commit: Pick<Commit, 'message' | 'groupInfo' | 'welcome'>,
+  added?: string,
+) {
+  const input = { convoId, commit: toBase64(commit.message), groupInfo: hide(toBase64(commit.groupInfo)) }
+  await cluster.call(member, added ? 'addMembers' : 'commit', { ...input, didList: added && [added] })
+}
+
+/** Returns a member's commit with a wrong membership tag, which no device can process. */
+export const damaged = (commit: Commit): Commit => ({
+  ...commit,
+  message: commit.message.map((byte, i) => (i === commit.message.length - 1 ? byte ^ 1 : byte)),
+})
+
+/** Returns all texts in the log that the holder of `group` can decrypt. */
+export async function readableWith(group: Group, member: string): Promise<string[]> {
+  type Page = { messages: { ciphertext: { $bytes: string } }[] }
+  const { messages } = await cluster.call<Page>(member, 'getMessages', { convoId: group.id, sinceSeq: 0, limit: 100 })
+  const texts = []
+  for (const { ciphertext } of messages) {
+    const result = await group.process(fromBase64(ciphertext.$bytes)).catch(() => undefined)
+    if (result && result.kind !== 'removed') group = result.group
+    if (result?.kind === 'application') texts.push(fromUtf8(result.data))
+  }
+  return texts
+}
