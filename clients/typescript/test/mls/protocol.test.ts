@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, test, type TestContext } from 'node:test'
 import { repositoryIdentity, type Conversation } from '@catbird/client'
-import { cluster, joined, newDid, next, open, texts } from '../support/clients.js'
+import { cluster, joined, newDid, next, open, texts, until } from '../support/clients.js'
 import { Device, type Account } from './device/device.js'
+import { encodeProfile, safetyNumber } from './device/formats.js'
 import type { Library } from './device/library.js'
 import { FIXED_LABEL, OpenMls } from './device/openmls.js'
 import { TsMls } from './device/tsmls.js'
@@ -89,7 +90,7 @@ describe('a device on OpenMLS', () => {
     await bob.send('removes the leaf of Carol')
     assert.deepEqual(await identities(bob), [`${alice.did}#laptop`, `${bob.did}#phone`, `${bob.did}#tablet`].sort())
     await talk('left', [[alice.did, chat]], [bob, tablet])
-    assert.deepEqual([alice.errors, carol.errors], [[], []])
+    assert.deepEqual([chat.info.protected, alice.errors, carol.errors], [false, [], []])
   })
 
   test('creates a group, and removes a member', async t => {
@@ -114,5 +115,96 @@ test('a test device exchanges typing indicators, and has the same exporter as Op
   const [[, typist]] = await Promise.all([next(alice, 'typing'), bob.sendTyping()])
   assert.equal(typist, bob.did)
   assert.deepEqual(await carol.library.exportKey(FIXED_LABEL), await bob.library.exportKey(FIXED_LABEL))
-  assert.equal(bob.library.roles, undefined, 'a conversation with a device that lacks 0xF0C1 stays plain')
+  assert.deepEqual([chat.info.protected, bob.library.roles], [false, undefined], 'OpenMLS does not list 0xF0C1')
+})
+
+describe('a test device in a protected conversation', () => {
+  // The picture needs several fields of the authenticated data.
+  const picture = { type: 'image/png', data: Uint8Array.from({ length: 700 }, (_, i) => i) }
+  const profile = { name: 'Climbing', description: 'Jeudi à midi', pictureType: picture.type, picture: picture.data }
+
+  async function invite(t: TestContext) {
+    const [alice, bob] = await Promise.all([client(t), device(t, TsMls.open)])
+    const chat = await alice.create({
+      members: [bob.did],
+      name: profile.name,
+      description: profile.description,
+      picture,
+      policy: { add: 'members', remove: 'admins' },
+    })
+    await bob.accept(chat.id)
+    await talk('invited', [[alice.did, chat]], [bob])
+    return { alice, bob, chat }
+  }
+
+  test('reads the roles and the profile, and their changes', async t => {
+    const { alice, bob, chat } = await invite(t)
+    const roles = () => ({ ...bob.library.roles, profileHash: undefined })
+    const initial = { admins: [alice.did], deviceless: [], ...chat.info.policy, profileHash: undefined }
+    assert.deepEqual([roles(), bob.library.profile], [initial, profile])
+
+    await chat.setProfile({ name: 'Bouldering' })
+    await chat.setPolicy({ add: 'admins' })
+    await chat.appoint(bob.did)
+    await talk('changed', [[alice.did, chat]], [bob])
+    assert.deepEqual(roles(), { ...initial, admins: [alice.did, bob.did].sort(), add: 'admins' })
+    assert.deepEqual(bob.library.profile, { ...profile, name: 'Bouldering' })
+    assert.deepEqual(alice.errors, [])
+  })
+
+  test('adds an account, and cannot remove one without the role', async t => {
+    const { alice, bob, chat } = await invite(t)
+    const carol = await client(t)
+    await bob.add(carol.did)
+    const carolChat = await joined(carol, chat.id)
+    assert.deepEqual(
+      [carolChat.info.protected, carolChat.info.name, carolChat.info.picture],
+      [true, profile.name, picture],
+    )
+    await bob.updateKeys()
+    await talk(
+      'added',
+      [
+        [alice.did, chat],
+        [carol.did, carolChat],
+      ],
+      [bob],
+    )
+    await assert.rejects(bob.remove(carol.did), { code: 'NotAuthorized' })
+    assert.deepEqual([chat.info.unconfirmed, alice.errors, carol.errors], [undefined, [], []])
+  })
+
+  test('joins by external commit with ratchetTree, asks for the profile, and computes the safety number', async t => {
+    const { alice, bob, chat } = await invite(t)
+    await bob.updateKeys()
+    const tablet = await device(t, TsMls.open, bob.did, 'tablet')
+    assert(await tablet.joinExternally(chat.id), 'getGroupInfo returned no ratchetTree')
+    await tablet.syncUntil(() => tablet.library.profile)
+    assert.deepEqual(tablet.library.profile, profile)
+    await talk('joined', [[alice.did, chat]], [bob, tablet])
+    assert.equal(await chat.safetyNumber(bob.did), safetyNumber([alice.did, bob.did], await tablet.library.leaves()))
+    assert.deepEqual(alice.errors, [])
+  })
+
+  test('creates the conversation, and removes an account', async t => {
+    const [alice, bob, carol] = await Promise.all([device(t, TsMls.open), client(t), client(t)])
+    await alice.create([bob.did, carol.did], encodeProfile('Chess', 'On Fridays'))
+    const [chat, carolChat] = [await joined(bob, alice.convoId), await joined(carol, alice.convoId)]
+    await talk(
+      'created',
+      [
+        [bob.did, chat],
+        [carol.did, carolChat],
+      ],
+      [alice],
+    )
+    const { name, description, admins, policy } = chat.info
+    assert.deepEqual([chat.info.protected, name, description, admins], [true, 'Chess', 'On Fridays', [alice.did]])
+    assert.deepEqual(policy, { add: 'members', remove: 'admins', profile: 'admins' })
+
+    await alice.remove(carol.did)
+    await until(carol, 'change', () => carolChat.info.status === 'removed')
+    await talk('removed', [[bob.did, chat]], [alice])
+    assert.deepEqual(bob.errors, [])
+  })
 })

@@ -5,7 +5,11 @@ import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:
 export const CIPHER_SUITE = 'MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519'
 export const EXTENSION = { standardForms: 0xf0c0, group: 0xf0c1, profile: 0xf0c2 }
 export const FIELD = { profile: 5, requests: 6 }
-export const LABEL = { typing: 'blue.catbird.mls.ephemeral', profile: 'blue.catbird.mls.profile' }
+export const LABEL = {
+  typing: 'blue.catbird.mls.ephemeral',
+  profile: 'blue.catbird.mls.profile',
+  safetyNumber: 'blue.catbird.mls.safetyNumber',
+}
 
 const PERMISSIONS = ['members', 'admins'] as const
 type Permission = (typeof PERMISSIONS)[number]
@@ -121,4 +125,21 @@ export function unseal(key: Uint8Array, sealed: Uint8Array, associatedData = '')
   const cipher = createDecipheriv('aes-256-gcm', key, sealed.subarray(0, 12))
   cipher.setAAD(utf8(associatedData)).setAuthTag(sealed.subarray(-16))
   return concat(cipher.update(sealed.subarray(12, -16)), cipher.final())
+}
+
+export function safetyNumber(dids: [string, string], leaves: { identity: string; signatureKey: Uint8Array }[]) {
+  const withLength = (bytes: Uint8Array) => {
+    const length = Buffer.alloc(4)
+    length.writeUInt32BE(bytes.length)
+    return concat(length, bytes)
+  }
+  const half = (did: string) => {
+    const encoded = leaves
+      .filter(leaf => accountOf(leaf.identity) === did)
+      .map(leaf => concat(withLength(utf8(leaf.identity.slice(did.length + 1))), withLength(leaf.signatureKey)))
+      .sort((a, b) => Buffer.compare(a, b))
+    const hash = Buffer.from(sha256(concat(withLength(utf8(LABEL.safetyNumber)), withLength(utf8(did)), ...encoded)))
+    return Array.from({ length: 6 }, (_, i) => String(hash.readUIntBE(5 * i, 5) % 100_000).padStart(5, '0')).join(' ')
+  }
+  return dids.map(half).sort().join(' ')
 }

@@ -6,6 +6,7 @@ import { decryptSenderData } from 'ts-mls/privateMessage.js'
 import { decodeRatchetTree, encodeRatchetTree } from 'ts-mls/ratchetTree.js'
 import {
   CIPHER_SUITE,
+  concat,
   decodeProfile,
   decodeRoles,
   encodeRoles,
@@ -24,6 +25,7 @@ import type { Library, Submit } from './library.js'
 
 const DAY = 86_400n
 const ASK_FOR_PROFILE = Uint8Array.of(FIELD.requests, 1, 1)
+const NO_CONFIRMATION = Uint8Array.of(0)
 const suite = await mls.getCiphersuiteImpl(mls.getCiphersuiteFromName(CIPHER_SUITE))
 
 // ts-mls takes the data of external_pub for a key, although it has a length prefix.
@@ -93,7 +95,7 @@ export class TsMls implements Library {
       if (!welcome.secrets.some(secret => ref.equals(secret.newMember))) continue
       const joined = await mls.joinGroupWithExtensions(welcome, publicPackage, privatePackage, mls.emptyPskIndex, suite)
       this.#state = joined[0]
-      this.#profile = find(joined[1], EXTENSION.profile)
+      this.#profile = find(joined[1], EXTENSION.profile)?.slice(1)
       return
     }
     assert.fail('the welcome is for another device')
@@ -128,8 +130,8 @@ export class TsMls implements Library {
         return { proposalType: 'add', add: { keyPackage: message.keyPackage } }
       }),
     ]
-    const profile = this.#currentProfile()
-    const groupInfoExtensions = profile ? [{ extensionType: EXTENSION.profile, extensionData: profile }] : []
+    const extensionData = concat(NO_CONFIRMATION, this.#currentProfile() ?? new Uint8Array())
+    const groupInfoExtensions = this.roles ? [{ extensionType: EXTENSION.profile, extensionData }] : []
     const { commit, welcome, newState } = await mls.createCommit(
       { state: this.#state, cipherSuite: suite },
       { extraProposals, groupInfoExtensions, wireAsPublicMessage: true, ratchetTreeExtension: true },
@@ -168,6 +170,7 @@ export class TsMls implements Library {
     return Promise.resolve(
       leaves.map(node => ({
         identity: identityOf(node),
+        signatureKey: node.leaf.signaturePublicKey,
         hasKey: (key: Uint8Array) => Buffer.from(key).equals(node.leaf.signaturePublicKey),
       })),
     )
