@@ -27,6 +27,8 @@ type state struct {
 	// creators are the possible creators. There can be several if members were added concurrently,
 	// until a response shows who the creator is.
 	creators uint64
+	// invitees were added since the start of the history, and have not accepted by sending a message.
+	invitees uint64
 	replaced bool
 	log      *entry
 	left     *departure
@@ -168,6 +170,9 @@ func (m *model) change(s state, c *call) (response, state) {
 	if c.op.Kind == LeaveConvo && s.creators&c.targets != 0 {
 		next.creators = s.creators&^c.targets | m.successors(next)
 	}
+	if c.op.Kind == SendMessage && s.creators&s.invitees != 0 { // nobody had accepted
+		next.creators = s.creators&^s.invitees | bit(c.caller)
+	}
 	return response{epoch: next.epoch, seq: next.seq}, next
 }
 
@@ -199,14 +204,17 @@ func (m *model) checkMembership(s state, c *call) (conversation.Code, state) {
 // successors returns the possible creators after the creator has left: the member who joined first,
 // or the first by DID of those who joined with one request. There can be several if members were
 // added concurrently: the time of joining is when a node began to process the request, and a
-// delayed request is stored after later ones.
+// delayed request is stored after later ones. Invitees count only if nobody has accepted.
 func (m *model) successors(s state) (out uint64) {
 	type group struct {
 		who uint64
 		by  *call
 	}
 	var groups []group // of members who joined together, the newest first
-	rest := s.members
+	rest := s.members &^ s.invitees
+	if rest == 0 {
+		rest = s.members
+	}
 	for a := s.joined; a != nil; a = a.before {
 		if who := rest & a.who; who != 0 {
 			groups = append(groups, group{who, a.call})
@@ -251,8 +259,11 @@ func (s state) after(c *call) state {
 		s.log.row.Payload = ""
 	}
 	switch c.op.Kind {
+	case SendMessage:
+		s.invitees &^= bit(c.caller)
 	case AddMembers:
 		s.members |= c.targets
+		s.invitees |= c.targets
 		s.joined = &arrival{s.joined, c.targets, s.seq, c}
 	case LeaveConvo:
 		s.members &^= c.targets
