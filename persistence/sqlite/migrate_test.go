@@ -7,13 +7,14 @@ import (
 	"github.com/pressly/goose/v3"
 )
 
-// Migration 7 changes how unread counts are stored, but not their values.
-func TestMigrationKeepsUnreadCounts(t *testing.T) {
+// migratedFrom runs statements on a database of an earlier version, and returns its prepared store.
+func migratedFrom(t *testing.T, version int64, statements string) *Store {
+	t.Helper()
 	s, err := Open(t.Context(), Config{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.Close()
+	t.Cleanup(func() { s.Close() })
 	db, err := openDB(s.path)
 	if err != nil {
 		t.Fatal(err)
@@ -27,23 +28,28 @@ func TestMigrationKeepsUnreadCounts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.UpTo(t.Context(), 6); err != nil {
+	if _, err := p.UpTo(t.Context(), version); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := db.ExecContext(t.Context(), statements); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Prepare(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// Migration 7 changes how unread counts are stored, but not their values.
+func TestMigrationKeepsUnreadCounts(t *testing.T) {
 	// Of bob's unread messages, 3 are counted. One of the last two messages is his own.
-	_, err = db.ExecContext(t.Context(), `
+	s := migratedFrom(t, 6, `
 		INSERT INTO conversations (id, creator_did, created_at, updated_at, group_id, catbird_last_activity, catbird_seq, catbird_folded_seq)
 			VALUES ('aa', 'alice', 1, 1, 'aa', 1, 6, 4);
 		INSERT INTO members (convo_id, member_did, user_did, joined_at, unread_count, catbird_counted_seq)
 			VALUES ('aa', 'alice', 'alice', 1, 0, 5), ('aa', 'bob', 'bob', 1, 3, 4);
 		INSERT INTO messages (id, convo_id, sender_did, message_type, epoch, seq, created_at, ciphertext)
 			SELECT value, 'aa', iif(value = 6, 'bob', 'alice'), 'app', 0, value, 1, x'' FROM json_each('[1, 2, 3, 4, 5, 6]')`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Prepare(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 	unread := func(when string, want map[string]int64) {
 		t.Helper()
 		for did, n := range want {
@@ -57,4 +63,18 @@ func TestMigrationKeepsUnreadCounts(t *testing.T) {
 		t.Fatal(err)
 	}
 	unread("after bob has read up to 3", map[string]int64{"alice": 1, "bob": 2})
+}
+
+// Release 21f0b9e could give the creator's role to an invitee.
+func TestMigrationPassesCreatorToAcceptedMember(t *testing.T) {
+	s := migratedFrom(t, 16, `
+		INSERT INTO conversations (id, creator_did, created_at, updated_at, group_id, catbird_last_activity)
+			VALUES ('aa', 'bob', 1, 1, 'aa', 1), ('bb', 'bob', 1, 1, 'bb', 1);
+		INSERT INTO members (convo_id, member_did, user_did, joined_at, catbird_invited)
+			VALUES ('aa', 'bob', 'bob', 1, 1), ('aa', 'carol', 'carol', 3, 0), ('aa', 'dave', 'dave', 2, 0), ('bb', 'bob', 'bob', 1, 1)`)
+	for convo, want := range map[string]string{"aa": "dave", "bb": "bob"} {
+		if v, err := s.Convo(t.Context(), convo, "bob"); err != nil || v.Creator != want {
+			t.Errorf("%s: got the creator %s, %v; want %s", convo, v.Creator, err, want)
+		}
+	}
 }

@@ -126,22 +126,23 @@ func (*suite) epochInProcess(ctx context.Context) ([]result, error) {
 	}}, nil
 }
 
+func liveHeap() uint64 {
+	runtime.GC()
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return m.HeapAlloc
+}
+
 // memoryPerActor measures the memory of an idle conversation of ten members.
 func (s *suite) memoryPerActor(ctx context.Context) ([]result, error) {
 	n := s.Actors
-	heap := func() uint64 {
-		runtime.GC()
-		runtime.GC()
-		var m runtime.MemStats
-		runtime.ReadMemStats(&m)
-		return m.HeapAlloc
-	}
-	before, goroutines := heap(), runtime.NumGoroutine()
+	before, goroutines := liveHeap(), runtime.NumGoroutine()
 	r, err := newLoadedRegistry(ctx, n)
 	if err != nil {
 		return nil, err
 	}
-	after, running := heap(), runtime.NumGoroutine()
+	after, running := liveHeap(), runtime.NumGoroutine()
 	per := float64(after-before) / float64(n)
 	row := result{
 		Name: "memory of an idle active conversation of 10", Target: "< 1024 B", Ratio: per / 1024,

@@ -37,6 +37,8 @@ var benchmarks = []benchmark{
 	{"cluster-send", "P18", (*suite).threeNodes},
 	{"cluster-events", "P19", (*suite).threeNodesWithSubscribers},
 	{"cleanup", "", (*suite).cleanupUnderLoad},
+	{"protected-send", "", (*suite).protectedSend},
+	{"protected-memory", "", (*suite).protectedMemory},
 	{"growth-members", "", (*suite).growMembers},
 	{"growth-conversations", "", (*suite).growConvos},
 	{"growth-messages", "", (*suite).growMessages},

@@ -54,24 +54,27 @@ func testInviteeCausesNoEvents(t *testing.T, api *catbird.Client) {
 	w, ctx := newInvited(t, api), t.Context()
 	events := harness.Subscribe(t, api, w.alice.DID())
 	defer events.Close()
-	w.ok(w.send(w.alice, w.message(private, conversation.ContentApplication)))
-	for e, _ := events.Next(); e.Kind != catbird.EventMessage && e.Kind != catbird.EventChanged; e, _ = events.Next() {
-		if ctx.Err() != nil || e.Kind == "" {
-			t.Fatal("the subscription ended")
+	// sendAndAwait returns the kinds of events up to the new message.
+	sendAndAwait := func(seq int64) (kinds []string) {
+		w.ok(w.send(w.alice, w.message(private, conversation.ContentApplication)))
+		for {
+			e, ok := events.Next()
+			if !ok {
+				t.Fatal("the subscription ended")
+			}
+			if e.Message != nil && e.Message.Seq == seq || e.LastSeq == seq {
+				return kinds
+			}
+			kinds = append(kinds, e.Kind)
 		}
 	}
+	sendAndAwait(2)
 	w.ok(w.bob.UpdateRead(ctx, w.id, 2))
 	w.ok(errorOf(w.bob.ConfirmWelcome(ctx, catbird.ConfirmWelcome{ConvoID: w.id, Success: true})))
 	w.fails(w.bob.SendEphemeral(ctx, w.id, []byte("typing")), conversation.NotAccepted, "")
 	w.ok(w.bob.RemoveDevice(ctx, "phone"))
-	w.ok(w.send(w.alice, w.message(private, conversation.ContentApplication)))
-	for e, _ := events.Next(); e.Kind != catbird.EventMessage || e.Message.Seq != 3; e, _ = events.Next() {
-		if e.Kind == catbird.EventChanged && e.LastSeq == 3 {
-			break
-		}
-		if e.Kind != catbird.EventMessage {
-			t.Fatalf("got the event %+v, want only messages", e)
-		}
+	if kinds := sendAndAwait(3); len(kinds) > 0 {
+		t.Errorf("got the events %v", kinds)
 	}
 }
 
