@@ -1,6 +1,7 @@
 package conversation
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -89,10 +90,16 @@ func (src *GroupSource) catchUp(stored *mls.Group) *mls.Group {
 	if g := replay(stored, src.Later); usable(g) {
 		return g
 	}
-	if info, err := mls.ParseGroupInfo(src.CurrentInfo); err == nil {
-		if g, _ := mls.NewGroup(info, nil); usable(g) {
-			return g
-		}
+	info, err := mls.ParseGroupInfo(src.CurrentInfo)
+	if err != nil || stored == nil || !bytes.Equal(info.Context.GroupID, stored.Context().GroupID) {
+		return nil
+	}
+	// Any member can make up a GroupInfo, so it must not appoint an admin.
+	if roles, err := parseRoles(info.Context.Extensions); err != nil || len(without(roles.Admins, src.Admins)) > 0 {
+		return nil
+	}
+	if g, _ := mls.NewGroup(info, nil); usable(g) {
+		return g
 	}
 	return nil
 }

@@ -49,6 +49,14 @@ var groupTests = []test{
 		p.storeUnchecked(commit)
 		f.executeDirect(p.convo, p.alice, p.commit(mlstest.Change{}, false))
 	}},
+	{name: "UncheckedGroupInfoAppointsNobody", run: func(_ *testing.T, f *fixture) {
+		p := f.protected()
+		f.ok(f.Store.Accept(f.ctx, p.convo, p.bob), "accept")
+		commit := p.commit(mlstest.Change{Extensions: conversation.Roles{Admins: []string{p.bob}, Deviceless: []string{p.bob}}.Extensions()}, true)
+		commit.Commit = mlsCommit(p.convo, 1)
+		p.storeUnchecked(commit)
+		f.failsWith(f.tryExecuteDirect(p.convo, p.bob, conversation.Leave{Target: p.alice}), conversation.NotAuthorized, "remove the admin")
+	}},
 	{name: "LostGroupIsRepairedByAdmin", run: func(_ *testing.T, f *fixture) {
 		p := f.protected()
 		f.ok(f.Store.Accept(f.ctx, p.convo, p.bob), "accept")

@@ -27,6 +27,11 @@ func runScenarios(t *testing.T, api *catbird.Client) {
 }
 
 func TestOneNode(t *testing.T) {
+	if testing.Short() { // TestCluster covers actors and PostgreSQL
+		t.Parallel()
+		runScenarios(t, newClient(t, harness.Start(t, harness.SQLite(t), harness.Actors(false)).URL))
+		return
+	}
 	harness.ForEachCombination(t, func(t *testing.T, node harness.Option) {
 		runScenarios(t, newClient(t, harness.Start(t, node).URL))
 	})
