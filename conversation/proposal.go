@@ -32,7 +32,7 @@ func (g *Group) withProposal(env Env, caller string, message []byte) (*Group, er
 	case len(g.pending) >= MaxPendingProposals:
 		return nil, invalid(mls.TooLarge, "an epoch has at most %d proposals; send a commit", MaxPendingProposals)
 	}
-	budget, err := g.budget.spend(env, caller, rosterOf(g.public, g.roles).leaves())
+	remaining, err := g.budget.spend(env, caller, rosterOf(g.public, g.roles).leaves())
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func (g *Group) withProposal(env Env, caller string, message []byte) (*Group, er
 		return nil, err
 	}
 	next := *g
-	next.budget = budget
+	next.budget = remaining
 	next.addProposal(p, message)
 	return &next, nil
 }

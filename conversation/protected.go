@@ -92,7 +92,7 @@ var errTooManyLeaves = invalid(mls.TooLarge, "the group would have more than %d 
 func (sub submission) advance(env Env, s, next State) (*Group, error) {
 	g := s.Group
 	before := rosterOf(g.public, g.roles)
-	budget, err := g.budget.spend(env, sub.caller, before.leaves())
+	remaining, err := g.budget.spend(env, sub.caller, before.leaves())
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (sub submission) advance(env Env, s, next State) (*Group, error) {
 			return nil, err
 		}
 	}
-	return &Group{public: public, roles: roles, budget: budget}, nil
+	return &Group{public: public, roles: roles, budget: remaining}, nil
 }
 
 // parseGroupInfo refuses a GroupInfo with which some device could not join.

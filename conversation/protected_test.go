@@ -2,6 +2,7 @@ package conversation
 
 import (
 	"bytes"
+	"errors"
 	"testing"
 	"time"
 
@@ -61,7 +62,8 @@ func TestBudget(t *testing.T) {
 	spend := func(account string, wait time.Duration) {
 		t.Helper()
 		next, err := decodeBudget(b.encode()).spend(env, account, leaves)
-		if e, refused := err.(*Error); refused != (wait > 0) || refused && (e.Code != RateLimitExceeded || e.RetryAfter != wait) {
+		var e *Error
+		if refused := errors.As(err, &e); refused != (wait > 0) || refused && (e.Code != RateLimitExceeded || e.RetryAfter != wait) {
 			t.Fatalf("got %#v, want a wait of %v", err, wait)
 		}
 		if err == nil {

@@ -23,8 +23,8 @@ func createProtectedConvo(e *env) {
 func TestSessionListsFeatures(t *testing.T) {
 	t.Parallel()
 	for want, configure := range map[string]func(*Config){
-		"[protectedConversations]":                  nil,
-		"[]":                                        func(c *Config) { c.SupportsProtected = func() bool { return false } },
+		"[protectedConversations]": nil,
+		"[]":                       func(c *Config) { c.SupportsProtected = func() bool { return false } },
 		"[protectedConversations anyMemberRemoves]": func(c *Config) { c.Policy = conversation.Policy{MaxMembers: 2, AnyMemberRemoves: true} },
 	} {
 		if got := newEnv(t, configure).post(alice, "createSession", obj{}).want(t, "").body["features"]; fmt.Sprint(got) != want {

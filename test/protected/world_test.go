@@ -220,13 +220,13 @@ func (w *world) ok(err error) {
 }
 
 // fails checks the name of an error and its reason, which may be "".
-func (w *world) fails(err error, code conversation.Code, reason mls.Reason) *catbird.Error {
+func (w *world) fails(err error, code conversation.Code, reason mls.Reason) catbird.Error {
 	w.t.Helper()
 	var e *catbird.Error
 	if !errors.As(err, &e) || e.Name != code || e.Reason != string(reason) || !strings.HasPrefix(e.Message, e.Reason) {
 		w.t.Fatalf("got %v, want %s %s", err, code, reason)
 	}
-	return e
+	return *e
 }
 
 func (w *world) view(u *user) catbird.Convo {
