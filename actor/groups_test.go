@@ -60,7 +60,7 @@ func TestGroupIsLoadedByCommitsAndEvictedWhenIdle(t *testing.T) {
 		h.checkOK(h.start(p.commit(), request(p.id, alice, send(2, "text")), p.commit(), p.commit()))
 		h.wantGroupLoads(1)
 
-		<-time.After(2 * time.Minute) // on the clock of synctest
+		time.Sleep(2 * time.Minute) //nolint:forbidigo // advances the clock of synctest
 		if !h.reg.Has(p.id) || h.reg.GroupBytes() != 0 || h.reg.find(p.id).snap.Load().state.Group != nil {
 			t.Fatalf("got actor %v with %d bytes of groups, want an actor without its group", h.reg.Has(p.id), h.reg.GroupBytes())
 		}
