@@ -33,6 +33,7 @@ export interface ConvoView {
   lastSeq: number
   lastEntryAt?: string
   creator: string
+  createdAt: string
   accepted: boolean
   protected?: boolean
   members?: { did: string; joinedAt: string }[]

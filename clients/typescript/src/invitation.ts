@@ -32,7 +32,7 @@ export class Invitation {
   async observe(view: ConvoView, requestedAt: number): Promise<Patch> {
     const isNew = () => !view.accepted && this.#acceptedAt < requestedAt
     const { locked: wasLocked, info: before } = this.state.current
-    const preview = view.protected && isNew() && (!wasLocked || before.accepted) ? await this.#preview() : {}
+    const preview = view.protected && isNew() && (!wasLocked || before.accepted) ? await this.#preview(view) : {}
     const accepted = !isNew()
     const { info, seq, acceptedUntil } = this.state.current
     return {
@@ -45,23 +45,21 @@ export class Invitation {
   }
 
   /** Reads the profile and the roles from the newest welcome, which stays unused. */
-  async #preview(): Promise<Patch> {
+  async #preview(view: ConvoView): Promise<Patch> {
     const { api, engine, keyPackages, signer } = this.context
     const found = await api
-      .call('getWelcome', { convoId: this.state.id, deviceId: signer.deviceId })
+      .call('getWelcome', { convoId: view.id, deviceId: signer.deviceId })
       .catch(ignore('WelcomeNotFound', 'NotMember', 'ConvoNotFound'))
-    if (!found) return {}
-    keyPackages.check()
-    const joined = await engine.join(fromBase64(found.welcome), keyPackages.stored).catch(() => undefined)
-    const charter = joined?.group.id === this.state.id ? charterOf(joined.group, signer.did) : undefined
-    if (!charter) return {}
-    const { seq, info, acceptedUntil, profile, lostConsent } = this.state.current
-    // A welcome from a part of the log that the device has already read means that a restore has repeated an addition.
-    const undone = found.seq <= seq && (info.accepted || acceptedUntil === seq)
+    if (found) keyPackages.check()
+    const joined = found && (await engine.join(fromBase64(found.welcome), keyPackages.stored).catch(() => undefined))
+    const charter = joined?.group.id === view.id ? charterOf(joined.group, signer.did) : undefined
+    const { seq, anchor, info, acceptedUntil, profile, lostConsent } = this.state.current
+    // If the log has gone back, the invitation only repeats an addition that a restore has lost.
+    const wentBack = view.lastSeq < seq || (found?.seq ?? Infinity) <= seq || view.createdAt > (anchor ?? view).createdAt
     return {
-      preview: { admins: charter.admins, policy: charter.policy },
-      profile: matchProfile(charter.profileHash, joined?.extension?.subarray(1)) ?? profile,
-      lostConsent: undone || lostConsent,
+      preview: charter && { admins: charter.admins, policy: charter.policy },
+      profile: (charter && matchProfile(charter.profileHash, joined?.extension?.subarray(1))) ?? profile,
+      lostConsent: (wentBack && (info.accepted || acceptedUntil === seq)) || lostConsent,
     }
   }
 }

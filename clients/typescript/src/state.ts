@@ -219,7 +219,7 @@ export function toParts(snapshot: Snapshot, group: Record<string, Uint8Array> = 
   return { ...parts, main }
 }
 
-const SOURCES = ['creator', 'preview', 'proven', 'claims', 'profile'] as const
+const SOURCES = ['creator', 'guarded', 'preview', 'proven', 'claims', 'profile'] as const
 
 /** Most updates are messages, which change nothing that deriveInfo reads. */
 const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) =>

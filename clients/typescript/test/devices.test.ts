@@ -63,7 +63,7 @@ async function rejoin(t: TestContext) {
 }
 
 async function replacedGroup(t: TestContext) {
-  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t, { protection: 'off' })
   await aliceChat.send('old')
   const { message } = await forgeJoin(bob.did, id, bob.did, 'faulty')
   await cluster.call(bob.did, 'commit', { convoId: id, commit: toBase64(message.fill(0, -16)) })

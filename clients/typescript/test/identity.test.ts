@@ -45,7 +45,7 @@ test('an untrusted key is refused in a key package, in a commit and in a welcome
   const byCommit = await bob.create({ members: [alice.did] })
   await byCommit.add(impostor.did)
   for (const { id } of [byWelcome, byCommit]) {
-    await assertLeaves(id, alice, bob, impostor)
+    await assertLeaves(id, bob, alice, impostor)
     await (await joined(alice, id)).send('secret')
     await assertLeaves(id, alice, bob)
   }

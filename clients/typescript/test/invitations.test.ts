@@ -6,7 +6,7 @@ import { recordLookups } from './support/lookups.js'
 /** Bob was offline while Alice invited him to a plain conversation and wrote to him. */
 async function invited(t: TestContext) {
   const { identity, lookups } = recordLookups()
-  const [alice, offline] = await Promise.all([open(t), open(t, { identity })])
+  const [alice, offline] = await Promise.all([open(t, { protection: 'off' }), open(t, { identity })])
   await offline.close()
   const aliceChat = await alice.create({ members: [offline.did] })
   await aliceChat.send('hello')

@@ -44,8 +44,11 @@ test('a device with a wrong clock can be invited', async t => {
 test('a faulty key package is named and left out, and its device replaces it', async t => {
   const early: Engine = { ...engine, createKeyPackage: signer => engine.createKeyPackage(signer, Date.now() + 2 * DAY) }
   const [alice, bob] = await Promise.all([open(t), open(t)])
-  const tablet = await open(t, { did: bob.did, deviceId: 'tablet', engine: early })
+  await assert.rejects(open(t, { did: bob.did, deviceId: 'early', engine: early }), { code: 'InvalidKeyPackage' })
+  const tablet = await open(t, { did: bob.did, deviceId: 'tablet' })
   await tablet.close()
+  const keyPackages = [{ keyPackage: 'AA', cipherSuite: engine.cipherSuite }]
+  await cluster.call(bob.did, 'publishKeyPackages', { deviceId: 'tablet', replace: true, keyPackages })
   const messages: string[] = []
   alice.on('error', error => messages.push(`${error.code}: ${error.message}`))
   await assertLeaves((await alice.create({ members: [bob.did] })).id, alice, bob)
@@ -70,6 +73,7 @@ test("a device with another one's signature key breaks neither the group nor its
   const first = await alice.create({ members: [did, carol.did] })
   for (const round of [0, 1]) {
     const chat = round === 0 ? first : await first.replace()
+    if (round === 0) await joined(twins[0]!, chat.id)
     await reaches(twins[1]!, chat.id, 'broken')
     await chat.send('hello')
     for (const client of [carol, twins[0]!]) await assertTexts(await joined(client, chat.id), 'hello')

@@ -187,6 +187,7 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
 
   async 'a loss in a replaced conversation is reported in its successor'(t, { backup, restore }) {
     const { alice, bob, aliceChat, id } = await pair(t)
+    await aliceChat.appoint(bob.did)
     await bob.close()
     await backup()
     await aliceChat.send('lost')
@@ -241,6 +242,8 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     await alice.close()
     await bobChat.send('secret')
     await restore()
+    await assert.rejects(bobChat.send('public'), { code: 'UnconfirmedMembers' })
+    await bobChat.approve()
     await bobChat.send('public')
     await assertTexts(await reopen(t, carol, id), 'public')
   },

@@ -28,7 +28,7 @@ export function deriveInfo(
       ? unconfirmedIn({ ...charter, members, admins: both(charter.admins, members) }, proven)
       : undefined
   const derived: Partial<ConversationInfo> = {
-    protected: charter !== undefined || (next.group === undefined && (proven ?? next.preview) !== undefined),
+    protected: charter !== undefined || (next.group === undefined && (proven ?? next.guarded) !== undefined),
     members,
     admins: admins.length > 0 ? admins : both([creator ?? ''], members),
     policy: roles?.policy,
