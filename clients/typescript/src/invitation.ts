@@ -55,7 +55,8 @@ export class Invitation {
     const charter = joined?.group.id === view.id ? charterOf(joined.group, signer.did) : undefined
     const { seq, anchor, info, acceptedUntil, profile, lostConsent } = this.state.current
     // If the log has gone back, the invitation only repeats an addition that a restore has lost.
-    const wentBack = view.lastSeq < seq || (found?.seq ?? Infinity) <= seq || view.createdAt > (anchor ?? view).createdAt
+    const wentBack =
+      view.lastSeq < seq || (found?.seq ?? Infinity) <= seq || view.createdAt > (anchor ?? view).createdAt
     return {
       preview: charter && { admins: charter.admins, policy: charter.policy },
       profile: (charter && matchProfile(charter.profileHash, joined?.extension?.subarray(1))) ?? profile,

@@ -87,9 +87,7 @@ test('a device reads every period of a membership that began and ended while it 
   await aliceChat.send('third')
   const back = await open(t, bob.options)
   await assertTexts(await joined(back, id), 'first', 'second', 'third')
-  const ended = await reaches(back, brief.id, 'removed')
-  await ended.accept()
-  assert.deepEqual(await texts(ended), ['first', 'second'])
+  assert.deepEqual(await storedTexts(await reaches(back, brief.id, 'removed')), ['first', 'second'])
   assert.deepEqual([back.conversations().flatMap(gapsOf), back.errors], [[], []])
 })
 
