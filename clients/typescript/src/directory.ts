@@ -46,7 +46,9 @@ export class Directory {
     this.rechecks = new Rechecks(context)
     this.refreshOwn = new Task(
       () => this.#refreshOwn(),
-      error => context.report(error),
+      error => {
+        context.report(error)
+      },
     )
   }
 
@@ -67,7 +69,9 @@ export class Directory {
     const added = listed.filter(id => !known.listed?.includes(id))
     void this.#announceListed(did, added)
       .then(() => this.#accounts.update(did, (now = known) => ({ ...now, listed, version: now.version + 1 })))
-      .catch((error: unknown) => this.context.report(error))
+      .catch((error: unknown) => {
+        this.context.report(error)
+      })
       .finally(() => this.#updating.delete(change))
   }
 

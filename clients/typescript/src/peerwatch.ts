@@ -70,7 +70,9 @@ export class PeerWatch {
   #enqueue(work: () => Promise<void>): void {
     const done: Promise<void> = (this.#pending?.done ?? Promise.resolve())
       .then(work)
-      .catch((error: unknown) => this.context.report(error, this.convoId))
+      .catch((error: unknown) => {
+        this.context.report(error, this.convoId)
+      })
       .finally(() => {
         if (this.#pending?.done === done) this.#pending = undefined
       })

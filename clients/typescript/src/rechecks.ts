@@ -40,7 +40,9 @@ export class Rechecks {
   constructor(private readonly context: Pick<Context, 'lifetime' | 'lookups' | 'report'>) {
     this.#daily = new Task(
       () => this.#scan(),
-      error => context.report(error),
+      error => {
+        context.report(error)
+      },
     )
     context.lookups.verdicts.onRevoked = device => {
       for (const watcher of this.#watchers) if (watcher.has(device)) watcher.wake()
@@ -76,7 +78,9 @@ export class Rechecks {
     if (this.#urgent.get(did)?.started === false) return
     const run = async () => {
       entry.started = true
-      await this.#checkAccount(did).catch((error: unknown) => this.context.report(error))
+      await this.#checkAccount(did).catch((error: unknown) => {
+        this.context.report(error)
+      })
       if (this.#urgent.get(did) === entry) this.#urgent.delete(did)
     }
     const entry = {

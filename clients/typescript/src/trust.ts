@@ -99,7 +99,9 @@ export class Trust implements Watcher {
    */
   prefetch(peers: Leaf[]): void {
     this.notePeers(peers)
-    this.#dropRevoked(peers).catch((error: unknown) => this.context.report(error, this.state.id))
+    this.#dropRevoked(peers).catch((error: unknown) => {
+      this.context.report(error, this.state.id)
+    })
     if (!this.mayLookUp || this.#prefetched === peers) return
     this.#prefetched = peers
     if (this.#round?.peers !== peers) this.#start(peers)

@@ -2,9 +2,9 @@ import type { ConvoView } from './api.js'
 import { backoff, Deferred, Task } from './async.js'
 import { randomId } from './bytes.js'
 import type { WorkerContext } from './context.js'
+import { Departure } from './departure.js'
 import type { Group } from './engine.js'
 import { Entries } from './entries.js'
-import { dropGroup } from './epochs.js'
 import { CatbirdError, hasCode, ignore, toError } from './errors.js'
 import { evict } from './evictions.js'
 import type { Loss } from './header.js'
@@ -55,6 +55,7 @@ export class Worker {
   )
   readonly guard: Guard
   readonly #trust: Trust
+  readonly #departure: Departure
   readonly #invitation: Invitation
   readonly #rejoins = new Rejoins()
   readonly #upkeep: Upkeep
@@ -92,6 +93,16 @@ export class Worker {
     const parts = { roster, outbox, guard, amendments: new Amendments(context, state, roster, guard) }
     this.#requests = new Requests(context, state, { ...parts, latecomers: this.#latecomers }, this.task)
     this.#upkeep = new Upkeep(context, state, { ...parts, requests: this.#requests }, this.task)
+    const reportLoss = (convoId: string, loss: Loss) => device.reportLoss(convoId, loss)
+    const { log, task } = this
+    this.#departure = new Departure(context, state, {
+      ...parts,
+      log,
+      task,
+      joiner: this.#joiner,
+      trust: this.#trust,
+      reportLoss,
+    })
     this.#submitter = new Submitter(context, state, this.log, entries, this.#joiner, this.outbox)
   }
 
@@ -169,7 +180,7 @@ export class Worker {
     const { state } = this
     const change = this.outbox.first
     const notMember = ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced')
-    if (change?.kind === 'leave') await this.#leave(change)
+    if (change?.kind === 'leave') await this.#departure.leave(change)
     else if (change?.kind === 'send' || change?.lostAt || state.current.lostConsent) {
       // If that fails, the usual steps find out why.
       await this.#invitation.accept().catch(notMember)
@@ -181,7 +192,7 @@ export class Worker {
         this.#checkMembers ||= toError(error).temporary
         return notMember(error)
       })
-      if (epoch === undefined) await this.#endMembership()
+      if (epoch === undefined) await this.#departure.endMembership()
     } else if (state.current.info.accepted) {
       return // The next entry of getConvos decides.
     } else if (change) {
@@ -246,7 +257,7 @@ export class Worker {
 
   async #fail(error: CatbirdError, change?: Queued): Promise<void> {
     if (hasCode(error, 'NotMember', 'ConvoNotFound')) {
-      if (!(await this.#endMembership()) || change?.lostAt || change?.kind === 'leave') return
+      if (!(await this.#departure.endMembership()) || change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'GroupBroken')) {
       await this.state.updateInfo({ status: 'broken' })
       if (change?.kind === 'remove' && !change.lostAt) {
@@ -275,47 +286,6 @@ export class Worker {
     }
   }
 
-  /** Reads everything that the account may still read. Afterwards the device's keys are of no use. */
-  async #readToEnd(): Promise<void> {
-    this.log.doubt()
-    await this.log.catchUp()
-    const { lastSeq } = this.log // Any welcome up to here is found below. A later one must not be skipped.
-    await this.#joiner.readWithWelcomes()
-    if (!this.state.current.group) await this.log.skipTo(lastSeq + 1)
-  }
-
-  /** Marks the conversation as removed. Returns false if the account is a member again, or this device can make it one. */
-  async #endMembership(): Promise<boolean> {
-    await this.#readToEnd().catch(ignore('NotAccepted'))
-    if (this.outbox.first?.kind === 'create' && this.outbox.first.lostAt) return false
-    if ((await this.roster.refresh().catch(ignore('NotMember', 'ConvoNotFound'))) !== undefined) {
-      this.task.wake()
-      return false
-    }
-    if (this.state.current.locked) await this.state.update({ locked: undefined })
-    await this.#end('removed')
-    return true
-  }
-
-  /** Deletes the group's keys. */
-  async #end(status: 'removed' | 'replaced'): Promise<void> {
-    const { current } = this.state
-    if (current.info.status === status)
-      return status === 'removed' ? this.state.updateInfo({ accepted: false }) : undefined
-    const { info, loss, redo } = current
-    // Lost messages cannot be repeated in a read-only conversation.
-    if (
-      status === 'replaced' &&
-      info.replacedBy &&
-      loss &&
-      (loss.notice === 'due' || redo.some(c => c.kind === 'resend'))
-    )
-      await this.device.reportLoss(info.replacedBy, loss)
-    this.#trust.clear()
-    const accepted = status === 'replaced' && current.info.accepted
-    await this.state.update({ ...dropGroup(current), observed: undefined, trusted: [], info: { status, accepted } })
-  }
-
   /** Brings the device up to date. It may leave an external commit pending. */
   async #sync(): Promise<void> {
     const { state } = this
@@ -324,7 +294,7 @@ export class Worker {
     if (state.current.info.status === 'removed') return
     await this.log.catchUp()
     if (state.current.info.status === 'replaced' || this.outbox.first?.kind === 'create') return
-    if (state.current.info.replacedBy) return this.#readToEnd().then(() => this.#end('replaced'))
+    if (state.current.info.replacedBy) return this.#departure.readToEnd().then(() => this.#departure.end('replaced'))
     await this.#joiner.readWithWelcomes()
     const { group } = state.current
     if (group) this.#trust.prefetch(group.peers)
@@ -419,7 +389,7 @@ export class Worker {
     // Whatever the user does with an invitation, other than declining it, accepts it.
     if (!accepted && isOpen && !replacedBy && change.kind !== 'leave') await this.#invitation.accept()
     const mustAnnounce = state.current.loss?.notice === 'due' && isOpen && (accepted || state.current.lostConsent)
-    if (change.kind === 'leave' && !mustAnnounce) return this.#leave(change).then(() => true)
+    if (change.kind === 'leave' && !mustAnnounce) return this.#departure.leave(change).then(() => true)
     if (change.kind === 'replace') return this.#replace(change).then(() => true)
 
     await this.#sync()
@@ -445,24 +415,11 @@ export class Worker {
     }
   }
 
-  // MLS does not let a member commit its own removal. The next sender removes the unlisted leaves.
-  async #leave(change: Queued): Promise<void> {
-    const { context, state } = this
-    const notMember = ignore('NotMember', 'ConvoNotFound')
-    if ((await this.roster.refresh().catch(notMember)) !== undefined) {
-      const joinedAt = this.roster.joinedAt(context.signer.did)
-      await context.api.call('leaveConvo', { convoId: this.id, idempotencyKey: change.id }).catch(notMember)
-      await state.update({ left: joinedAt })
-    }
-    await this.#endMembership()
-    await this.outbox.finish(change)
-  }
-
   async #replace(change: Extract<Queued, { kind: 'replace' }>): Promise<void> {
     await this.roster.refresh()
     await replace(this.context, this.state, this.device, change)
-    await this.#readToEnd()
-    await this.#end('replaced')
+    await this.#departure.readToEnd()
+    await this.#departure.end('replaced')
     await this.outbox.finish(change)
   }
 }

@@ -55,7 +55,7 @@ test('a server that lists an account and lets it join gets nothing encrypted to 
 test('an account that is only on the list of the server is no member', async t => {
   const { liar, alice, bob, mallory, aliceChat, bobChat } = await Liar.start(t)
   const entry = { did: mallory.did, joinedAt: new Date().toISOString(), devices: [{ deviceId: mallory.deviceId }] }
-  liar.lies.getMembers = body => body.members.push(entry)
+  liar.lies.getMembers = (body: { members: object[] }) => body.members.push(entry)
   await aliceChat.setPolicy({ profile: 'members' }) // It fetches the list again.
   await until(bob, 'change', () => bobChat.info.policy?.profile === 'members')
   assert.deepEqual(aliceChat.info.members.sort(), [alice.did, bob.did].sort())

@@ -10,7 +10,7 @@ const hide = (groupInfo: string) => `AAAA${groupInfo}`
 
 export class Liar {
   /** Functions that change the response of a method in place. */
-  readonly lies: Record<string, ((body: any) => void) | undefined> = {}
+  readonly lies: Record<string, ((body: never) => void) | undefined> = {}
   /** Without this feature, clients upload the tree, which this server does not compute. */
   #validates = true
 
@@ -23,7 +23,7 @@ export class Liar {
     const method = methodOf(url)!
     if (method === 'createSession' && !this.#validates) body.features = []
     if (method === 'getGroupInfo') body.groupInfo = body.groupInfo.slice(4)
-    this.lies[method]?.(body)
+    this.lies[method]?.(body as never)
     return Response.json(body)
   }
 
