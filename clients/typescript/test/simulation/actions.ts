@@ -1,8 +1,9 @@
 // What users do. An action returns undefined if it is not possible at the moment.
+import type { Conversation, Policy } from '@catbird/client'
 import type { Account } from './account.js'
 import type { Device } from './device.js'
 import type { Random } from './random.js'
-import type { World } from './world.js'
+import type { Group, World } from './world.js'
 
 export type Action = (world: World, random: Random) => Promise<unknown> | undefined
 
@@ -18,8 +19,36 @@ function pickChat(world: World, random: Random) {
       return chat && !['removed', 'replaced'].includes(chat.info.status) ? [{ device, group, chat }] : []
     }),
   )
-  return random.pick(choices)
+  const choice = random.pick(choices)
+  if (choice) world.consent.give(choice.device.account, choice.group.id)
+  return choice
 }
+
+/** Returns the errors that any change of this conversation may have. */
+export function refusals(world: World, device: Device, chat: Conversation): (code: string) => boolean {
+  const { ledger } = world
+  const wasInvitation = !chat.info.accepted
+  return code =>
+    isGone(code) ||
+    // The app has not accepted yet, or the account may have been invited again in the meantime.
+    (code === 'NotAccepted' && (wasInvitation || !device.chat(chat.id)?.info.accepted)) ||
+    (code === 'GroupBroken' && world.hostile !== undefined && ledger.breakable.has(chat.id))
+}
+
+/** Returns a check whether the device has lacked a right, either now or when the check is called. */
+function lacksRight({ account }: Device, chat: Conversation, action?: keyof Policy, target = ''): () => boolean {
+  const lacks = () => {
+    const { admins, policy } = chat.info
+    const isOpen = action !== undefined && policy?.[action] !== 'admins' && !(policy && admins.includes(target))
+    return !isOpen && !admins.includes(account.did)
+  }
+  const before = lacks()
+  return () => before || lacks()
+}
+
+/** After a restore, or while an accomplice is in the group, there is no proof for all members. */
+const mayLackProof = (world: World) =>
+  world.wasRestored || world.ledger.causes.some(c => c.kind === 'attack' && c.name === 'addAccomplice')
 
 /** Inviting may also fail if one of the accounts has no device that was sound all along, or if a PDS is down. */
 function inviteRefusals(world: World, accounts: Account[]): (code: string) => boolean {
@@ -38,10 +67,19 @@ export const send: Action = (world, random) => {
   return Promise.all(Array.from({ length: random.between(1, 2) }, () => choice.device.send(choice.group.id)))
 }
 
-export function createGroup(world: World, device: Device, others: Account[]): Promise<boolean> {
+export function createGroup(
+  world: World,
+  device: Device,
+  others: Account[],
+  hostile: Account[] = [],
+): Promise<boolean> {
   const from = world.ledger.now()
+  world.consent.give(device.account)
   return world.call(device, 'creates a conversation', inviteRefusals(world, others), async () => {
-    const { id } = await device.client!.create({ members: others.map(account => account.did) })
+    const { id } = await device.client!.create({
+      name: 'Climbing',
+      members: [...others, ...hostile].map(account => account.did),
+    })
     world.addGroup(id, device, [device.account, ...others], from)
   })
 }
@@ -67,36 +105,70 @@ const changeMembers: Action = (world, random) => {
   const membership = joining ?? random.pick(certain.length > 2 ? certain.filter(m => m.period?.member) : [])
   if (!membership) return undefined
   const { account } = membership
-  // A restore may lose the addition before the removal arrives.
+  const [usual, ofInvitation] = [refusals(world, device, chat), inviteRefusals(world, [account])]
+  const lacked = lacksRight(device, chat, joining ? 'add' : 'remove', account.did)
   const isRefusal = (code: string) =>
-    isGone(code) || (code === 'TargetNotMember' && world.ledger.causes.some(c => c.kind === 'restore'))
+    usual(code) ||
+    (code === 'NotAuthorized' && lacked()) ||
+    (joining
+      ? ofInvitation(code) || (code === 'UnconfirmedMembers' && mayLackProof(world))
+      : code === 'TargetNotMember' && world.wasRestored) // A restore may lose the addition before the removal arrives.
   const stored = joining
-    ? world.call(device, `adds ${account.name} to ${chat.id}`, inviteRefusals(world, [account]), () =>
-        chat.add(account.did),
-      )
+    ? world.call(device, `adds ${account.name} to ${chat.id}`, isRefusal, () => chat.add(account.did))
     : world.call(device, `removes ${account.name} from ${chat.id}`, isRefusal, () => chat.remove(account.did))
   return membership.change(device, Boolean(joining), stored)
 }
 
 const updateKeys: Action = (world, random) => {
   const choice = pickChat(world, random)
-  return (
-    choice && world.call(choice.device, `updates its keys in ${choice.chat.id}`, isGone, () => choice.chat.updateKeys())
-  )
+  if (!choice) return undefined
+  const { device, chat } = choice
+  return world.call(device, `updates its keys in ${chat.id}`, refusals(world, device, chat), () => chat.updateKeys())
+}
+
+/** Changes the admins, the policy or the profile. Mostly an admin tries that. */
+const configure: Action = (world, random) => {
+  const choices = [pickChat(world, random), pickChat(world, random)]
+  const choice = choices.find(c => c?.chat.info.admins.includes(c.device.account.did)) ?? choices[0]
+  if (!choice) return undefined
+  const { device, chat } = choice
+  const { did, name } = random.pick(world.accounts)!
+  const policy = { [random.pick(['add', 'remove', 'profile'])!]: random.pick(['members', 'admins'] as const) }
+  const profile = { [random.pick(['name', 'description'])!]: `text ${world.step}` }
+  const [what, change, ...codes] = random.pick<[string, () => Promise<void>, ...string[]]>([
+    [`appoints ${name}`, () => chat.appoint(did), 'TargetNotMember', 'InvalidCommit'], // It may not have accepted.
+    [`dismisses ${name}`, () => chat.dismiss(did), 'InvalidRequest'], // It may be the last admin.
+    [`sets the policy ${JSON.stringify(policy)}`, () => chat.setPolicy(policy)],
+    [`sets the profile ${JSON.stringify(profile)}`, () => chat.setProfile(profile)],
+  ])!
+  const usual = refusals(world, device, chat)
+  const lacked = lacksRight(device, chat, what.includes('sets the profile') ? 'profile' : undefined)
+  const wasProtected = chat.info.protected
+  const isRefusal = (code: string) =>
+    usual(code) ||
+    codes.includes(code) ||
+    (code === 'NotAuthorized' && lacked()) ||
+    (code === 'UnconfirmedMembers' && world.wasRestored) ||
+    (code === 'NotProtected' && world.kind !== 'protected' && (!wasProtected || world.wasRestored))
+  return world.call(device, `${what} in ${chat.id}`, isRefusal, change)
 }
 
 const replace: Action = (world, random) => {
   const choice = pickChat(world, random)
-  if (!choice || choice.group.replaced) return undefined
-  const { device, group, chat } = choice
+  if (!choice || choice.group.replaced || [...choice.group.memberships.values()].some(m => !m.period)) return undefined
+  return replaceGroup(world, choice.device, choice.group, choice.chat)
+}
+
+export function replaceGroup(world: World, device: Device, group: Group, chat: Conversation, without?: string[]) {
   const memberships = [...group.memberships.values()]
-  if (memberships.some(m => !m.period)) return undefined
   const members = memberships.filter(m => m.period?.member).map(m => m.account)
   const from = world.ledger.now()
+  const usual = refusals(world, device, chat)
   group.replaced = true
   world.ledger.causes.push({ kind: 'replace', convo: group.id })
-  return world.call(device, `replaces ${chat.id}`, isGone, async () =>
-    world.addGroup((await chat.replace()).id, device, members, from),
+  const isRefusal = (code: string) => code !== 'GroupBroken' && usual(code)
+  return world.call(device, `replaces ${chat.id}`, isRefusal, async () =>
+    world.addGroup((await chat.replace({ without })).id, device, members, from),
   )
 }
 
@@ -126,4 +198,16 @@ const removeDevice: Action = (world, random) => {
 }
 
 /** An action that is listed several times is chosen more often. */
-export const actions = [create, changeMembers, changeMembers, changeMembers, updateKeys, replace, install, removeDevice]
+export const actions = [
+  create,
+  changeMembers,
+  changeMembers,
+  changeMembers,
+  configure,
+  configure,
+  configure,
+  updateKeys,
+  replace,
+  install,
+  removeDevice,
+]

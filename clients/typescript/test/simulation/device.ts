@@ -1,13 +1,17 @@
 import { Catbird, CatbirdError, type Conversation, type Message, type Store } from '@catbird/client'
 import type { Account } from './account.js'
 import { Clock, inRealTime } from './clock.js'
-import type { Sent } from './ledger.js'
+import type { Gap, Sent } from './ledger.js'
 import { Link, type Exchange } from './link.js'
 import type { World } from './world.js'
 
 export const codeOf = (error: unknown) => (error instanceof CatbirdError ? error.code : String(error))
 /** After these errors, a stored change continues when the client is opened again. */
 export const INTERRUPTED = ['Closed', 'StoreFailed']
+
+/** How long the user looks at unconfirmed members before approving them, by the device's clock. */
+const APPROVAL_MS = 3000
+const MAX_LISTED_GAPS = 100
 
 /** One installation of an app: it keeps its client open, accepts invitations, and repeats interrupted sends. */
 export class Device {
@@ -30,6 +34,8 @@ export class Device {
   readonly #url: Promise<string>
   readonly #unsent = new Set<Sent>()
   readonly #busy = new Set<Conversation>()
+  readonly #gaps = new Map<string, Gap[]>()
+  readonly #doubtSince = new Map<string, number>()
   #impaired = false
   #opening?: Promise<void>
   #closing?: Promise<void>
@@ -46,6 +52,12 @@ export class Device {
 
   chat(id: string): Conversation | undefined {
     return this.client?.conversations().find(c => c.id === id)
+  }
+
+  /** A conversation lists only its latest gaps. Earlier ones were events. */
+  gaps(id: string): Gap[] {
+    const listed = this.chat(id)?.info.gaps ?? []
+    return listed.length < MAX_LISTED_GAPS ? listed : [...(this.#gaps.get(id) ?? []), ...listed]
   }
 
   /** Does what the app has left to do: opens the client, and accepts invitations. */
@@ -85,6 +97,7 @@ export class Device {
     const holder = { device: this.name, account: this.account.name }
     const message: Sent = { text, convo, ...holder, ...span, outcome: 'pending', seqs: new Set(), fresh }
     ledger.sent.set(text, message)
+    this.world.consent.give(this.account, convo)
     this.#unsent.add(message)
     this.world.note(`${this.name} sends ${text} to ${convo}`)
     return this.#submit(message)
@@ -102,13 +115,19 @@ export class Device {
 
   async #open(): Promise<void> {
     const { world, account, name } = this
+    const identity = account.identity(world.everybody)
+    const verify: typeof identity.verify = (device, store) => {
+      world.consent.noteLookup(this, device.did)
+      return identity.verify(device, store)
+    }
     const options = {
       service: await this.#url,
       did: account.did,
       deviceId: name,
       token: () => this.#token(),
       store: this.#store(),
-      identity: account.identity(world.accounts),
+      identity: { ...identity, verify },
+      protection: world.protection,
       fetch: this.link.fetch,
     }
     try {
@@ -126,13 +145,18 @@ export class Device {
     this.shown = new Map()
     client.on('change', chat => {
       if (chat.info.status === 'active') world.groups.get(chat.id)?.memberships.get(this.account)?.joined(this)
+      if (chat.info.protected) world.seenProtected.add(chat.id)
+      else if (world.kind !== 'protected') world.ledger.breakable.add(chat.id)
       void this.#attend(chat)
     })
     client.on(
       'error',
       (error, chat) => error.temporary || world.trace(`${name} ${chat?.id}: ${error.code} ${error.message}`),
     )
-    client.on('gap', (chat, gap) => world.trace(`${name} ${chat.id}: gap ${JSON.stringify(gap)}`))
+    client.on('gap', (chat, gap) => {
+      this.#gaps.set(chat.id, [...(this.#gaps.get(chat.id) ?? []), gap])
+      world.trace(`${name} ${chat.id}: gap ${JSON.stringify(gap)}`)
+    })
     client.on('close', ({ code, message }) => {
       if (code === 'Closed') return
       world.trace(`${name} stops: ${code}`)
@@ -166,10 +190,27 @@ export class Device {
         if (shown.push(message) >= chat.info.messageCount) break
       }
     }
-    if (!chat.info.accepted && chat.info.status === 'active') await chat.accept()
+    await this.#approve(chat)
+    const { world, account } = this
+    const hesitates = world.step < world.random(`hesitation of ${account.name}`).between(-6, 6)
+    if (chat.info.accepted || chat.info.status !== 'active' || hesitates) return
+    world.consent.give(account, chat.id)
+    await chat.accept()
   }
 
-  #observe({ method, input, status, output }: Exchange): void {
+  /** The server is honest and keeps all commits, so only a restore justifies asking the user. */
+  async #approve(chat: Conversation): Promise<void> {
+    const { unconfirmed } = chat.info
+    if (!unconfirmed || !this.world.wasRestored) return void this.#doubtSince.delete(chat.id)
+    if (!this.#doubtSince.has(chat.id)) this.#doubtSince.set(chat.id, performance.now())
+    if (performance.now() - this.#doubtSince.get(chat.id)! < APPROVAL_MS) return
+    this.world.trace(`${this.name} approves ${JSON.stringify(unconfirmed)} in ${chat.id}`)
+    await chat.approve(unconfirmed)
+  }
+
+  #observe(exchange: Exchange): void {
+    const { method, input, status, output } = exchange
+    this.world.consent.noteRequest(this, exchange)
     const { ledger } = this.world
     if (status === 200) this.world.responses++
     if (method === 'sendMessage' && status === 200) {

@@ -1,5 +1,6 @@
 // What goes wrong. A fault that lasts returns the function that ends it.
-import { fromBase64, toBase64 } from '../../src/bytes.js'
+import { tsMls } from '@catbird/client'
+import { toBase64 } from '../../src/bytes.js'
 import type { Device } from './device.js'
 import type { Random } from './random.js'
 import type { World } from './world.js'
@@ -66,19 +67,16 @@ const expiry: Fault = async (world, _, random) => {
   world.trace(`${entry.convo} expires up to ${entry.seq}`)
 }
 
-/** Replaces a device's key packages with one whose signature is wrong. */
+/** Replaces a device's key packages with one whose key the PDS does not have. */
 const badKeyPackages: Fault = async (world, device) => {
   const { cluster } = world
   const { did } = device.account
-  type Found = { keyPackages: { deviceId: string; keyPackage: string }[] }
-  const { keyPackages } = await cluster.call<Found>(did, 'getKeyPackages', { dids: did })
-  const found = keyPackages.find(k => k.deviceId === device.name)
-  if (!found) return
-  const bytes = fromBase64(found.keyPackage)
-  bytes[bytes.length - 1]! ^= 1
+  if (!device.client) return // It may not be registered.
+  const engine = await tsMls()
+  const { message } = await engine.createKeyPackage(await engine.createSigner(did, device.name))
   world.ledger.causes.push({ kind: 'badKeyPackages', device: device.name })
   device.impair()
-  const bad = { keyPackage: toBase64(bytes), cipherSuite: CIPHER_SUITE, lastResort: true }
+  const bad = { keyPackage: toBase64(message), cipherSuite: CIPHER_SUITE, lastResort: true }
   await cluster.call(did, 'publishKeyPackages', { deviceId: device.name, replace: true, keyPackages: [bad] })
   return () => void device.close() // A client repairs its key packages and its record when it opens.
 }

@@ -22,6 +22,8 @@ export interface Period extends Span {
   convo: string
   account: string
   member: boolean
+  /** When the call began that has added the account. */
+  invitedAt?: number
   /** The time since which each device certainly was in the group. */
   devices: Map<string, number>
 }
@@ -33,6 +35,7 @@ export type Cause =
   | { kind: 'newDevice' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
   | { kind: 'outage'; account: string }
   | { kind: 'replace'; convo: string }
+  | { kind: 'attack'; convo: string; name: string }
 
 /** What one device has of one conversation at the end. */
 export interface View extends Holder {
@@ -53,6 +56,10 @@ export class Ledger {
   readonly causes: Cause[] = []
   /** The server's responses to sendMessage, including those that were lost. */
   readonly stored: { device: string; convo: string; seq: number; at: number }[] = []
+  /** The requests with which accounts have accepted conversations. */
+  readonly accepted: { account: string; convo: string; at: number }[] = []
+  /** The conversations that a hostile member can break, because they were plain. */
+  readonly breakable = new Set<string>()
   #time = 0
 
   now(): number {
@@ -76,6 +83,8 @@ export class Ledger {
       NotMember: !this.#periodOf(m, m.account)?.member,
       ConvoNotFound: !this.#periodOf(m, m.account)?.member,
       ConvoReplaced: this.#causes('replace').some(c => c.convo === m.convo),
+      UnconfirmedMembers: this.#causes('restore').length > 0,
+      GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo),
       OutcomeUnknown: this.#causes('expiry').some(c => c.convo === m.convo) || this.#befell('rollback', m.device),
     }
     return acceptable[m.outcome] ? [] : [`${m.device} in ${m.convo}: the outcome of ${m.text} is ${m.outcome}`]
@@ -141,12 +150,24 @@ export class Ledger {
   #isOwed(m: Sent, view: View): boolean {
     if (m.device === view.device) return true
     const period = this.#periodOf(m, view.account)
-    if (!period?.member) return false
+    if (!period?.member || !this.#wasAccepted(period)) return false
     if ((period.devices.get(view.device) ?? Infinity) < m.from) return true
     return view.messages.some(({ text }) => {
       const earlier = this.sent.get(text)
       return earlier && earlier.to < m.from && earlier.from > period.from && !this.#mayBeRepeated(earlier)
     })
+  }
+
+  /** An invitation shows no messages, so one that ends before the account has accepted it is owed none. */
+  #wasAccepted({ account, convo, invitedAt }: Period): boolean {
+    if (invitedAt === undefined) return true
+    const next = this.periods.find(p => p.account === account && p.convo === convo && (p.invitedAt ?? 0) > invitedAt)
+    const end = next?.member ? next.invitedAt! : (next?.from ?? Infinity)
+    return this.accepted.some(a => a.account === account && a.convo === convo && invitedAt < a.at && a.at < end)
+  }
+
+  #wasAttacked(convo: string): boolean {
+    return this.#causes('attack').some(c => c.convo === convo)
   }
 
   /** Reports whether nothing is left from which the device could learn of the message. */
@@ -173,6 +194,9 @@ export class Ledger {
   #hasCause(gap: Gap, view: View, sender?: Holder): boolean {
     const restored = this.#causes('restore').length > 0
     const outage = (account?: string) => this.#causes('outage').some(c => !account || c.account === account)
+    // A hostile member can take a device's keys. Only its own messages can be untrusted.
+    const byAttack = ['keysLost', 'undecryptable', ...(sender ? [] : ['untrusted'])].includes(gap.reason)
+    if (byAttack && this.#wasAttacked(view.convo)) return true
     switch (gap.reason) {
       case 'expired':
         return this.#causes('expiry').some(c => c.convo === view.convo && c.upToSeq >= gap.fromSeq)

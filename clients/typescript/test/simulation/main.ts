@@ -22,10 +22,12 @@ async function runHere(seeds: number[]): Promise<boolean> {
   const failed: number[] = []
   for (const seed of seeds) {
     try {
-      const { ledger, views } = await simulate(cluster, seed, STEPS)
+      const { ledger, views, kind, attacks } = await simulate(cluster, seed, STEPS)
       const reasons = new Set(views.flatMap(view => view.gaps.map(gap => gap.reason)))
       const shown = views.reduce((sum, view) => sum + view.messages.length, 0)
-      console.log(`seed ${seed}: ${ledger.sent.size} sent, ${shown} shown, gaps: ${[...reasons].join(', ') || 'none'}`)
+      console.log(
+        `seed ${seed} (${kind}${attacks === undefined ? '' : `, ${attacks} attacks`}): ${ledger.sent.size} sent, ${shown} shown, gaps: ${[...reasons].join(', ') || 'none'}`,
+      )
     } catch (error) {
       failed.push(seed)
       console.log(`\n${error instanceof Error ? error.message : error}\n`)

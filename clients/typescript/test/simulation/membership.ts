@@ -83,6 +83,7 @@ export class Membership {
     const { ledger } = this.world
     const span = { from: ledger.now(), to: Infinity }
     this.period = { convo: this.convo, account: this.account.name, member: this.#intended, ...span, devices: new Map() }
+    this.period.invitedAt = this.#changes.at(-1)?.from
     ledger.periods.push(this.period)
     return this.period
   }

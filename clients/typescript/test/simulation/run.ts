@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../support/cluster.js'
-import { actions, createGroup, send } from './actions.js'
+import { actions, createGroup, refusals, replaceGroup, send } from './actions.js'
+import { disagreements } from './agreement.js'
 import { faults, type End } from './faults.js'
+import type { Hostile } from './hostile.js'
 import type { View } from './ledger.js'
 import { World } from './world.js'
 
@@ -20,7 +22,10 @@ export async function simulate(cluster: Cluster, seed: number, steps: number) {
   try {
     await populate(world)
     await play(world, steps)
-    return { ledger: world.ledger, views: await settle(world) }
+    await finishCalls(world)
+    if (world.hostile) await expel(world, world.hostile)
+    const views = await settle(world)
+    return { ledger: world.ledger, views, kind: world.kind, attacks: world.hostile?.successes }
   } catch (error) {
     throw new Error(report(world, error), { cause: error })
   } finally {
@@ -32,7 +37,8 @@ export async function simulate(cluster: Cluster, seed: number, steps: number) {
 async function populate(world: World): Promise<void> {
   const [creator] = [...world.accounts, world.accounts[1]!].map(account => world.install(account))
   await until(world, () => world.devices.filter(d => !d.client).map(d => `${d.name} does not open`))
-  await createGroup(world, creator!, world.accounts.slice(1))
+  await world.hostile?.register()
+  await createGroup(world, creator!, world.accounts.slice(1), world.hostile && [world.hostile.mallory])
   await world.tend()
 }
 
@@ -41,7 +47,7 @@ async function play(world: World, steps: number): Promise<void> {
   const choose = world.random('faults')
   const kinds = FAULTS ?? Object.keys(faults).filter(() => choose.chance(0.35))
   for (const kind of kinds) if (!(kind in faults)) throw new Error(`unknown fault ${kind}`)
-  world.note(`faults: ${kinds.join(', ')}`)
+  world.note(`${world.kind}, with the faults: ${kinds.join(', ')}`)
   const lasting: { name: string; until: number; end: End }[] = []
   const endFaults = async (step: number) => {
     for (const fault of lasting.filter(f => f.until <= step)) {
@@ -52,6 +58,9 @@ async function play(world: World, steps: number): Promise<void> {
   }
   for (let step = 0; step < steps; step++) {
     const random = world.random(`step ${step}`)
+    world.step = step
+    if (world.kind === 'upgraded' && step === Math.floor(steps / 3)) turnOnProtection(world)
+    const attack = world.hostile && random.chance(0.5) ? world.hostile.attack() : undefined
     const kind = random.chance(0.45) && random.pick(kinds)
     if (kind) {
       const device = random.pick(world.remaining)!
@@ -62,10 +71,18 @@ async function play(world: World, steps: number): Promise<void> {
     }
     const call = (random.chance(0.35) && random.pick(actions)!(world, random)) || send(world, random)
     if (random.chance(0.8)) await whileBusy(world, call)
+    await attack
     await endFaults(step)
     await world.tend()
   }
+  world.step = Infinity
   await endFaults(Infinity)
+}
+
+function turnOnProtection(world: World): void {
+  world.note('the apps turn protection on')
+  world.protection = 'preferred'
+  for (const device of world.devices) void device.close()
 }
 
 async function whileBusy(world: World, call: Promise<unknown> | undefined): Promise<void> {
@@ -76,8 +93,7 @@ async function whileBusy(world: World, call: Promise<unknown> | undefined): Prom
   }
 }
 
-/** Waits until the devices have caught up, sends fresh messages between all of them, and checks the ledger. */
-async function settle(world: World): Promise<View[]> {
+async function finishCalls(world: World): Promise<void> {
   world.note('all faults have ended')
   for (const device of world.devices.filter(d => d.retired)) {
     device.running = false
@@ -85,6 +101,55 @@ async function settle(world: World): Promise<View[]> {
     await device.close()
   }
   await until(world, () => unfinished(world))
+}
+
+/** Checks that the others can go on beside a hostile member, and then gets rid of it while it keeps trying. */
+async function expel(world: World, hostile: Hostile): Promise<void> {
+  const isProtected = world.kind === 'protected'
+  if (isProtected) await exchangeMessages(world)
+  await hostile.during(async () => {
+    if (isProtected) await sendEverywhere(world, false)
+    for (const id of await world.writableBy(hostile.mallory)) await removeFrom(world, id, hostile)
+  })
+}
+
+async function removeFrom(world: World, id: string, { accounts }: Hostile): Promise<void> {
+  const members = []
+  for (const device of world.remaining) if (await world.isMember(device.account, id)) members.push(device)
+  const admin = members.find(device => device.chat(id)?.info.admins.includes(device.account.did))
+  const device = admin ?? members[0]
+  const chat = device?.chat(id)
+  if (!device || !chat) return
+  world.consent.give(device.account, id)
+  for (const account of admin ? accounts : []) {
+    if (!(await world.isMember(account, id))) continue
+    const isRefusal = refusals(world, device, chat)
+    const mayFail = (code: string) => code !== 'GroupBroken' && isRefusal(code)
+    void world.call(device, `removes ${account.name} from ${id}`, mayFail, () => chat.remove(account.did))
+    await until(world, () => unfinished(world))
+  }
+  if (admin && !world.ledger.breakable.has(id)) return
+  // A plain group may be broken for good, and Mallory may have succeeded the last admin.
+  if (!world.groups.has(id)) world.addGroup(id, device, [], world.ledger.now())
+  void replaceGroup(
+    world,
+    device,
+    world.groups.get(id)!,
+    chat,
+    accounts.map(account => account.did),
+  )
+  await until(world, () => unfinished(world))
+}
+
+/** Checks the ledger, and that all devices agree. */
+async function settle(world: World): Promise<View[]> {
+  await exchangeMessages(world)
+  await until(world, () => disagreements(world))
+  return collectViews(world)
+}
+
+/** Waits until the devices have caught up, sends fresh messages between all of them, and checks the ledger. */
+async function exchangeMessages(world: World): Promise<void> {
   // A device has repaired a conversation by the time it can send there. Repairs may change the members.
   let listed = await listConversations(world)
   for (let before = ''; before !== JSON.stringify([...listed]); listed = await listConversations(world)) {
@@ -93,7 +158,7 @@ async function settle(world: World): Promise<View[]> {
   }
   await sendEverywhere(world, true)
   await until(world, async () => [...world.problems, ...world.ledger.check(await collectViews(world))])
-  return collectViews(world)
+  for (const message of world.ledger.sent.values()) message.fresh = false
 }
 
 function unfinished(world: World): string[] {
@@ -144,8 +209,8 @@ async function collectViews(world: World): Promise<View[]> {
       account: device.account.name,
       known: Boolean(device.chat(convo)),
       member: listed.get(device.account.name)!.some(c => c.id === convo),
-      messages: device.shown.get(convo) ?? [],
-      gaps: device.chat(convo)?.info.gaps ?? [],
+      messages: (device.shown.get(convo) ?? []).filter(m => m.sender !== world.hostile?.mallory.did),
+      gaps: device.gaps(convo),
     })),
   )
 }
@@ -165,13 +230,9 @@ async function until(world: World, problems: () => string[] | Promise<string[]>)
 }
 
 function report(world: World, error: unknown): string {
-  let text = [
-    ...world.steps,
-    '',
-    `Seed ${world.seed} failed. Repeat it with make test-simulation SEED=${world.seed}`,
-    error,
-  ].join('\n')
+  const failure = ['', `Seed ${world.seed} failed. Repeat it with make test-simulation SEED=${world.seed}`, error]
+  let text = [...world.steps, ...failure].join('\n')
   for (const [i, id] of [...world.groups.keys()].entries()) text = text.replaceAll(id, `chat${i + 1}`)
-  for (const { did, name } of world.accounts) text = text.replaceAll(did, name)
+  for (const { did, name } of world.everybody) text = text.replaceAll(did, name)
   return text
 }

@@ -1,10 +1,15 @@
 import type { Cluster } from '../support/cluster.js'
 import { Account } from './account.js'
 import { inRealTime } from './clock.js'
+import { Consent } from './consent.js'
 import { codeOf, Device, INTERRUPTED } from './device.js'
+import { Hostile } from './hostile.js'
 import { Ledger } from './ledger.js'
 import { Membership } from './membership.js'
 import { Random } from './random.js'
+
+/** `upgraded` starts like `plain`, and the apps turn protection on during the run. */
+const KINDS = ['protected', 'plain', 'upgraded', 'protected'] as const
 
 export interface Group {
   id: string
@@ -17,6 +22,16 @@ export interface Group {
 export class World {
   readonly ledger = new Ledger()
   readonly accounts = ['alice', 'bob', 'carol'].map(name => new Account(name))
+  readonly kind: (typeof KINDS)[number]
+  protection: 'off' | 'preferred'
+  readonly hostile?: Hostile
+  /** The accounts, including hostile ones. */
+  readonly everybody: Account[]
+  readonly consent = new Consent(this)
+  /** The conversations that a device has reported as protected. */
+  readonly seenProtected = new Set<string>()
+  /** The number of the current step. It is infinite after the last one. */
+  step = 0
   readonly devices: Device[] = []
   readonly groups = new Map<string, Group>()
   /** Violations that the ledger does not check. */
@@ -33,7 +48,27 @@ export class World {
   constructor(
     readonly cluster: Cluster,
     readonly seed: number,
-  ) {}
+  ) {
+    this.kind = KINDS[seed % KINDS.length]!
+    this.protection = this.kind === 'protected' ? 'preferred' : 'off'
+    if (seed % 5 === 0 || process.env.ATTACKS) this.hostile = new Hostile(this)
+    this.everybody = [...this.accounts, ...(this.hostile?.accounts ?? [])]
+  }
+
+  get wasRestored(): boolean {
+    return this.ledger.causes.some(cause => cause.kind === 'restore')
+  }
+
+  mustBeProtected(convo: string): boolean {
+    return this.kind === 'protected' || this.seenProtected.has(convo)
+  }
+
+  /** Returns the account's conversations that are not replaced, according to the server. */
+  async writableBy({ did }: Account): Promise<string[]> {
+    type Listed = { conversations: { id: string; replacedBy?: string }[] }
+    const { conversations } = await this.cluster.call<Listed>(did, 'getConvos', {})
+    return conversations.flatMap(({ id, replacedBy }) => (replacedBy ? [] : [id]))
+  }
 
   /** Each use has its own sequence, so that timing changes as few choices as possible. */
   random(use: string): Random {

@@ -1,0 +1,40 @@
+import type { Account } from './account.js'
+import type { Device } from './device.js'
+import type { Exchange } from './link.js'
+import type { World } from './world.js'
+
+/** Checks that a device sends no commit and looks up nobody before its user has accepted an invitation. */
+export class Consent {
+  readonly #given = new Map<Account, Set<string>>()
+  readonly #predecessors = new Map<string, string>()
+
+  constructor(private readonly world: World) {}
+
+  /** Records that the user accepts a conversation, or does something in it. Without `convo`, the user creates one. */
+  give(account: Account, convo = ''): void {
+    this.#given.set(account, (this.#given.get(account) ?? new Set<string>()).add(convo))
+  }
+
+  /** Consent carries over to a successor. */
+  has(account: Account, convo: string | undefined): boolean {
+    if (convo === undefined) return false
+    return this.#given.get(account)?.has(convo) || this.has(account, this.#predecessors.get(convo))
+  }
+
+  noteRequest({ account, name }: Device, { method, input, status }: Exchange): void {
+    if (!input.startsWith('{')) return
+    const { ledger, problems } = this.world
+    const { groupId, convoId: convo = groupId, newConvoId, commit } = JSON.parse(input)
+    if (method === 'createConvo') this.give(account, convo)
+    if (method === 'replaceConvo') this.#predecessors.set(newConvoId, convo)
+    if (commit && !this.has(account, convo)) problems.push(`${name} in ${convo}: ${method} before the user accepted`)
+    if (status === 200 && ['acceptConvo', 'createConvo', 'sendMessage'].includes(method))
+      ledger.accepted.push({ account: account.name, convo, at: ledger.now() })
+  }
+
+  /** A lookup names no conversation, so it is a fault only while the account has accepted none. */
+  noteLookup({ account, name }: Device, did: string): void {
+    if (did !== account.did && !this.#given.has(account))
+      this.world.problems.push(`${name} looks up ${did} before the user accepted`)
+  }
+}
