@@ -135,8 +135,10 @@ export class Amendments {
 
   /** Returns the answer to the requests of other devices, if this one has any. */
   get answer(): Amendment | undefined {
-    const { asked } = this.state.current
+    const { asked, group } = this.state.current
     const charter = this.guard.charter()
+    // Every answer begins with the removal of barred leaves, after which the other device can send again.
+    if (asked && group && asked.bits & ASK_CONFIRMATION && this.guard.barred(group).length > 0) return {}
     if (!asked || !charter || this.guard.unconfirmed?.members.length) return undefined
     const profile = asked.bits & ASK_PROFILE && charter.profileHash ? this.#profile(charter) : undefined
     const { did } = this.context.signer

@@ -7,7 +7,7 @@ import { fingerprint, publicPart } from '../lookups.js'
 import type { Patch, Snapshot, State } from '../state.js'
 import type { Trust } from '../trust.js'
 import type { Unconfirmed } from '../types.js'
-import { charterOf, may, minus, readCharter, union, type Charter } from './extension.js'
+import { accountsOf, charterOf, may, minus, readCharter, union, type Charter } from './extension.js'
 import { matchProfile, openProfile } from './profile.js'
 import {
   applyClaim,
@@ -162,7 +162,21 @@ export class Guard {
         this.#add([], { ...state.current, claims: [{ ...claim, verified: verified === true }, ...rest] }),
       )
     }
-    return state.current.claims.length === 0
+    if (state.current.claims.length > 0) return false
+    await this.#barLeafless()
+    return true
+  }
+
+  /**
+   * An unproven account without a leaf receives nothing, so it need not hold up messages. That is how a device that
+   * has missed the addition finds an account which the others have barred.
+   */
+  async #barLeafless(): Promise<void> {
+    const { proven, group } = this.state.current
+    const doubtful = minus(this.unconfirmed?.members ?? [], proven?.barred ?? [])
+    if (!proven || !group || doubtful.length === 0) return
+    const leafless = minus(doubtful, accountsOf(group.peers))
+    if (leafless.length > 0) await this.state.update({ proven: { ...proven, barred: union(proven.barred, leafless) } })
   }
 
   /** Returns the leaves that must go before a message is sent, because their accounts were added without the right to. */

@@ -6,7 +6,7 @@ import type { EncodedProfile } from './profile.js'
 
 /** The members and roles for which a device has proof. */
 export interface Proven extends Standing {
-  /** Accounts that the device saw being added without the right to. It keeps their leaves out of the group. */
+  /** Accounts that the device saw being added without the right to, or without proof and leaf. It keeps their leaves out. */
   barred: string[]
   /** Set if the device has started from a state that nobody has confirmed. It then confirms nothing itself. */
   assumed?: boolean

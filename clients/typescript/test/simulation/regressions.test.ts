@@ -1,8 +1,21 @@
 // Faults that the simulation has found.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { Commit } from '@catbird/client'
 import { Deferred } from '../../src/async.js'
-import { assertTexts, cluster, copyableStore, joined, methodOf, open, pair, until } from '../support/clients.js'
+import { fromBase64, toBase64 } from '../../src/bytes.js'
+import {
+  assertTexts,
+  cluster,
+  copyableStore,
+  joined,
+  methodOf,
+  open,
+  pair,
+  reaches,
+  until,
+} from '../support/clients.js'
+import { forgeJoin } from '../support/mls.js'
 
 test('a device notices a restore even if the entries that took the place of its last ones have expired', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await pair(t)
@@ -65,4 +78,34 @@ test('replace() succeeds although a restore loses the successor halfway', async 
   const successor = await aliceChat.replace()
   await successor.send('hello')
   await assertTexts(await joined(bob, successor.id), 'hello')
+})
+
+test('a member who was away when an accomplice was added can send without asking the user', async t => {
+  const { alice, bob, aliceChat, bobChat, id: convoId } = await pair(t)
+  const [mallory, trudy] = await Promise.all([open(t), open(t)])
+  await aliceChat.add(mallory.did)
+  await joined(mallory, convoId)
+  await Promise.all([mallory.close(), trudy.close(), bobChat.leave()])
+  await aliceChat.updateKeys()
+
+  const store = (method: string, { message, groupInfo, welcome }: Commit, input = {}) =>
+    cluster.call(mallory.did, method, {
+      ...{ convoId, commit: toBase64(message), groupInfo: toBase64(groupInfo) },
+      ...{ welcomeMessage: welcome && toBase64(welcome), ...input },
+    })
+  const entry = await forgeJoin(mallory.did, convoId, mallory.did, mallory.deviceId)
+  await store('commit', entry)
+  type Found = { keyPackages: [{ keyPackage: string; keyPackageHash: string }] }
+  const [found] = (await cluster.call<Found>(mallory.did, 'getKeyPackages', { dids: trudy.did })).keyPackages
+  const added = { didList: [trudy.did], keyPackageHashes: [{ did: trudy.did, hash: found.keyPackageHash }] }
+  await store('addMembers', await entry.group.commit([fromBase64(found.keyPackage)], []), added)
+  await until(alice, 'change', () => aliceChat.info.unconfirmed)
+
+  // A new device takes the members as it finds them, and so it can add Bob.
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  await (await reaches(phone, convoId, 'active')).add(bob.did)
+  await phone.close()
+  await (await joined(bob, convoId)).send('back')
+  await assertTexts(aliceChat, 'back')
+  assert.deepEqual([bobChat.info.unconfirmed?.members, await bobChat.devices(trudy.did)], [[trudy.did], []])
 })
