@@ -148,7 +148,7 @@ const configure: Action = (world, random) => {
     usual(code) ||
     codes.includes(code) ||
     (code === 'NotAuthorized' && lacked()) ||
-    (code === 'UnconfirmedMembers' && world.wasRestored) ||
+    (code === 'UnconfirmedMembers' && mayLackProof(world)) ||
     (code === 'NotProtected' && world.kind !== 'protected' && (!wasProtected || world.wasRestored))
   return world.call(device, `${what} in ${chat.id}`, isRefusal, change)
 }
@@ -163,10 +163,16 @@ export function replaceGroup(world: World, device: Device, group: Group, chat: C
   const memberships = [...group.memberships.values()]
   const members = memberships.filter(m => m.period?.member).map(m => m.account)
   const from = world.ledger.now()
-  const usual = refusals(world, device, chat)
+  const [usual, lacked] = [refusals(world, device, chat), lacksRight(device, chat)]
+  const cause = { kind: 'replace', convo: group.id } as const
   group.replaced = true
-  world.ledger.causes.push({ kind: 'replace', convo: group.id })
-  const isRefusal = (code: string) => code !== 'GroupBroken' && usual(code)
+  world.ledger.causes.push(cause)
+  const isRefusal = (code: string) => {
+    if (code !== 'NotAuthorized') return code !== 'GroupBroken' && usual(code)
+    group.replaced = false
+    world.ledger.causes.splice(world.ledger.causes.indexOf(cause), 1)
+    return lacked()
+  }
   return world.call(device, `replaces ${chat.id}`, isRefusal, async () =>
     world.addGroup((await chat.replace({ without })).id, device, members, from),
   )

@@ -24,7 +24,8 @@ export async function disagreements(world: World): Promise<string[]> {
       expect('the members are', sorted(info.members), sorted(members.map(m => m.did)))
       expect('the admins are', sorted(info.admins), sorted(members.filter(m => m.admin).map(m => m.did)))
       expect('having an admin is', info.admins.length > 0, true)
-      expect('unconfirmed is', JSON.stringify(info.unconfirmed), undefined)
+      if (!members.some(m => m.did === world.hostile?.accomplice.did))
+        expect('unconfirmed is', JSON.stringify(info.unconfirmed), undefined)
       if (world.kind === 'plain') expect('protected is', info.protected, false)
       else if (world.mustBeProtected(id)) expect('protected is', info.protected, true)
     }

@@ -148,8 +148,8 @@ export class Hostile {
   readonly mallory = new Account('mallory')
   readonly accomplice = new Account('trudy')
   readonly accounts = [this.mallory, this.accomplice]
-  /** The number of attacks that the server has accepted in full. */
-  successes = 0
+  /** The kinds of attacks that the server has accepted in full. */
+  readonly successes = new Set<string>()
   readonly #random: Random
   readonly #kinds: string[]
   #signer?: Signer
@@ -173,12 +173,12 @@ export class Hostile {
     const kind = this.#random.pick(this.#kinds)!
     const id = this.#random.pick(await world.writableBy(mallory))
     if (!id) return
-    world.ledger.causes.push({ kind: 'attack', convo: id, name: kind })
+    world.ledger.causes.push({ kind: 'attack', convo: id, name: kind, at: world.ledger.now() })
     const target = new Target(world, this.#signer!, this.accomplice.did, id)
     try {
       await target.call('acceptConvo')
       await attacks[kind]!(target, this.#random)
-      this.successes++
+      this.successes.add(kind)
       world.note(`mallory attacks ${id}: ${kind}`)
     } catch (error) {
       world.note(`mallory attacks ${id}: ${kind} fails, ${String(error).slice(0, 160)}`)

@@ -35,7 +35,7 @@ export type Cause =
   | { kind: 'newDevice' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
   | { kind: 'outage'; account: string }
   | { kind: 'replace'; convo: string }
-  | { kind: 'attack'; convo: string; name: string }
+  | { kind: 'attack'; convo: string; name: string; at: number }
 
 /** What one device has of one conversation at the end. */
 export interface View extends Holder {
@@ -83,7 +83,7 @@ export class Ledger {
       NotMember: !this.#periodOf(m, m.account)?.member,
       ConvoNotFound: !this.#periodOf(m, m.account)?.member,
       ConvoReplaced: this.#causes('replace').some(c => c.convo === m.convo),
-      UnconfirmedMembers: this.#causes('restore').length > 0,
+      UnconfirmedMembers: this.#causes('restore').length > 0 || (!m.fresh && this.#missedAccomplice(m)),
       GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo),
       OutcomeUnknown: this.#causes('expiry').some(c => c.convo === m.convo) || this.#befell('rollback', m.device),
     }
@@ -164,6 +164,12 @@ export class Ledger {
     const next = this.periods.find(p => p.account === account && p.convo === convo && (p.invitedAt ?? 0) > invitedAt)
     const end = next?.member ? next.invitedAt! : (next?.from ?? Infinity)
     return this.accepted.some(a => a.account === account && a.convo === convo && invitedAt < a.at && a.at < end)
+  }
+
+  /** An account that was away when an accomplice came has to wait for a member who saw that, and may find none. */
+  #missedAccomplice({ convo, account }: Sent): boolean {
+    const attacks = this.#causes('attack').filter(c => c.convo === convo && c.name === 'addAccomplice')
+    return this.periods.some(p => p.convo === convo && p.account === account && attacks.some(c => c.at < p.from))
   }
 
   #wasAttacked(convo: string): boolean {

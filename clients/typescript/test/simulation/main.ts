@@ -26,7 +26,7 @@ async function runHere(seeds: number[]): Promise<boolean> {
       const reasons = new Set(views.flatMap(view => view.gaps.map(gap => gap.reason)))
       const shown = views.reduce((sum, view) => sum + view.messages.length, 0)
       console.log(
-        `seed ${seed} (${kind}${attacks === undefined ? '' : `, ${attacks} attacks`}): ${ledger.sent.size} sent, ${shown} shown, gaps: ${[...reasons].join(', ') || 'none'}`,
+        `seed ${seed} (${kind}${[...(attacks ?? [])].map(name => `, ${name}`).join('')}): ${ledger.sent.size} sent, ${shown} shown, gaps: ${[...reasons].join(', ') || 'none'}`,
       )
     } catch (error) {
       failed.push(seed)

@@ -128,8 +128,8 @@ async function removeFrom(world: World, id: string, { accounts }: Hostile): Prom
     void world.call(device, `removes ${account.name} from ${id}`, mayFail, () => chat.remove(account.did))
     await until(world, () => unfinished(world))
   }
-  if (admin && !world.ledger.breakable.has(id)) return
-  // A plain group may be broken for good, and Mallory may have succeeded the last admin.
+  // A plain group may be broken for good. Mallory stays in a protected one if she has succeeded the last admin.
+  if (chat.info.protected) return
   if (!world.groups.has(id)) world.addGroup(id, device, [], world.ledger.now())
   void replaceGroup(
     world,
