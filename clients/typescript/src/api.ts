@@ -12,6 +12,7 @@ export type Member = {
   joinedAt: string
   addedBy?: string
   admin?: boolean
+  accepted?: boolean
   devices: { deviceId: string }[]
 }
 export type Period = { fromSeq: number; toSeq?: number }

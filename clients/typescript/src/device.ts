@@ -289,12 +289,16 @@ export class Device implements Operations, Backend {
     await worker.observe(view, asOf)
   }
 
-  /** The server must not be able to bring in a reader through a successor, whichever side it links. */
+  /** The server must not be able to bring in a reader through a successor, whichever side it links, and in whatever order. */
   async #inherit(predecessor?: string, successor?: string): Promise<void> {
     const before = this.#workers.get(predecessor ?? '')?.state.current
     if (!before?.proven || successor === undefined) return
     await this.#ensureWorkers([successor])
-    await this.#worker(successor).guard.inherit(before)
+    const { guard, state } = this.#worker(successor)
+    if (!(await guard.inherit(before))) return
+    const later = [...this.#workers.values()].filter(worker => worker.state.current.info.replaces === successor)
+    for (const id of [state.current.info.replacedBy, ...later.map(worker => worker.id)])
+      await this.#inherit(successor, id)
   }
 
   /** Finds the conversations to which the account was added, and from which it was removed, while this device was away. */

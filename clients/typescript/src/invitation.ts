@@ -22,6 +22,7 @@ export class Invitation {
     const { context, state } = this
     await context.api.call('acceptConvo', { convoId: state.id })
     this.#acceptedAt = performance.now()
+    context.keyPackages.topUp()
     const { group, info } = state.current
     if (info.accepted && !state.current.locked && !state.current.lostConsent) return
     const status = info.status === 'active' && !group ? 'joining' : info.status
@@ -50,7 +51,6 @@ export class Invitation {
     const found = await api
       .call('getWelcome', { convoId: view.id, deviceId: signer.deviceId })
       .catch(ignore('WelcomeNotFound', 'NotMember', 'ConvoNotFound'))
-    if (found) keyPackages.check()
     const joined = found && (await engine.join(fromBase64(found.welcome), keyPackages.stored).catch(() => undefined))
     const charter = joined?.group.id === view.id ? charterOf(joined.group, signer.did) : undefined
     const { seq, anchor, info, acceptedUntil, profile, lostConsent } = this.state.current

@@ -74,6 +74,7 @@ export class Joiner {
     const { welcome } = this.state.current
     if (!welcome) return
     if (welcome.keyPackage) await keyPackages.consume(welcome.keyPackage)
+    if (this.state.current.info.accepted) keyPackages.topUp()
     const input = { convoId: this.state.id, deviceId: signer.deviceId, seq: welcome.seq, success: true }
     await api.call('confirmWelcome', input).catch(ignore(...NO_WELCOME))
     await this.state.update({ welcome: undefined })

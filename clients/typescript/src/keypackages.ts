@@ -11,16 +11,22 @@ const MAX_RETIRED = 50
 
 type Stored = KeyPackage & { hash: string; lastResort: boolean }
 
-/** Keeps the server supplied with this device's key packages, and holds their private keys. */
+/**
+ * Keeps the server supplied with this device's key packages, and holds their private keys.
+ *
+ * Packages that invitations have used are replaced only once the user accepts one. Anybody can watch the supply,
+ * so an earlier upload would show a stranger that the device has come online. The last resort covers the wait.
+ */
 export class KeyPackages {
   readonly refill = new Task(
     () => this.#refill(),
     error => this.context.report(error),
   )
   stored: Stored[] = []
-  /** The number of packages to replace, or undefined if only the server's list can tell. */
-  #used?: number
-  /** The packages that the server was last known to offer. One that it had already handed out was replaced then. */
+  /** The number of packages that the supply is known to lack. */
+  #used = 0
+  #due = { check: false, topUp: false }
+  /** The packages that the server was last known to offer. One that it had already handed out was counted then. */
   #offered = new Set<string>()
   readonly #valid = new WeakSet<Stored>()
   #last: Promise<unknown> = Promise.resolve()
@@ -33,11 +39,17 @@ export class KeyPackages {
 
   /** Calls publish() in the background. */
   check(): void {
-    this.#used = undefined
+    this.#due.check = true
     this.refill.wake()
   }
 
-  /** Compares the server's packages with the stored ones, replaces them if one is faulty, and fills the supply. */
+  /** Replaces the used packages in the background. */
+  topUp(): void {
+    this.#due.topUp = true
+    this.refill.wake()
+  }
+
+  /** Compares the server's packages with the stored ones, and replaces faulty and old ones. */
   publish(): Promise<void> {
     return this.#inTurn(async () => {
       const { api, signer } = this.context
@@ -48,7 +60,11 @@ export class KeyPackages {
       this.#offered = new Set(usable.map(k => k.keyPackageHash))
       const dropped = this.stored.filter(s => !listed.some(k => k.keyPackageHash === s.hash)).slice(0, -MAX_RETIRED)
       this.stored = this.stored.filter(s => !dropped.includes(s))
-      await this.#upload(SUPPLY - usable.filter(k => !k.lastResort).length, !usable.some(k => k.lastResort), replace)
+      const lacking = SUPPLY - usable.filter(k => !k.lastResort).length
+      const needsLastResort = !usable.some(k => k.lastResort)
+      const renew = needsLastResort || usable.length < listed.length
+      this.#used = renew ? 0 : lacking
+      if (renew) await this.#upload(lacking, needsLastResort, replace)
     })
   }
 
@@ -58,20 +74,25 @@ export class KeyPackages {
     if (!used) return
     if (used.lastResort) return this.check()
     await this.#save(this.stored.filter(k => k !== used))
-    if (this.#offered.delete(hash) && this.#used !== undefined) this.#used++
-    this.refill.wake()
+    if (this.#offered.delete(hash)) this.#used++
   }
 
   async #refill(): Promise<void> {
-    const used = this.#used
-    this.#used = 0
+    const { check, topUp } = this.#due
+    this.#due = { check: false, topUp: false }
     try {
-      if (used === undefined) await this.publish()
-      else await this.#inTurn(() => this.#upload(used, false, false))
+      if (check) await this.publish()
+      if (topUp) await this.#inTurn(() => this.#upload(this.#takeUsed(), false, false))
     } catch (error) {
-      this.#used = undefined
+      this.#due = { check: true, topUp: topUp || this.#due.topUp }
       throw error
     }
+  }
+
+  #takeUsed(): number {
+    const used = this.#used
+    this.#used = 0
+    return used
   }
 
   /** A package is faulty if its private key was lost, or if it was made with a wrong clock, identity or version. */

@@ -68,6 +68,11 @@ export class Lookups {
     return Math.min(Math.max(0, retryAt - performance.now()), MAX_RETRY_MS)
   }
 
+  /** Reports whether the key's lookup is running or has failed. */
+  isOpen(device: DeviceKey): boolean {
+    return this.#lookups.has(fingerprint(device))
+  }
+
   /** Calls Identity.verify without sharing or emitting the result. */
   async ask(device: DeviceKey): Promise<boolean> {
     try {

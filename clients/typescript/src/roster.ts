@@ -5,6 +5,7 @@ import type { Group, Leaf } from './engine.js'
 import { CatbirdError } from './errors.js'
 import { nameOf } from './lookups.js'
 import { charterOf } from './protection/extension.js'
+import { Stalls } from './stalls.js'
 import type { State } from './state.js'
 import type { Trust } from './trust.js'
 
@@ -12,6 +13,7 @@ import type { Trust } from './trust.js'
 const MAX_BLOCKED_MS = 5 * 60_000
 // `blockedSince` may be from an earlier process, so this one must also have seen the failure persist.
 const MIN_BLOCKED_HERE_MS = 5000
+const STALL_CHECK_MS = 1000
 
 type Device = Pick<Leaf, 'did' | 'deviceId'>
 
@@ -33,6 +35,7 @@ export class Roster {
   #allListed?: Leaf[]
   #absent?: { peers: Leaf[]; devices: Device[] }
   #blockedHereSince?: number
+  readonly #stalls = new Stalls()
 
   constructor(
     private readonly context: WorkerContext,
@@ -129,12 +132,32 @@ export class Roster {
     const unlisted = await this.unlisted(group)
     if (unlisted.length > 0) return this.unwantedInCommit(group)
     const doubts = await this.trust.checkPeers(group.peers)
+    if (doubts?.rejected.length) return doubts.rejected
+    const stalling = group.extension && doubts?.unknown.length !== 0 ? await this.#stalling(group) : []
+    if (stalling.length > 0) return stalling
     if (!doubts) return undefined
-    if (doubts.rejected.length > 0) return doubts.rejected
     if (doubts.unknown.length > 0) return this.#giveUpOn(doubts.unknown)
+    this.#stalls.end()
     this.#blockedHereSince = undefined
     if (this.state.current.blockedSince !== undefined) await this.state.update({ blockedSince: undefined })
     return []
+  }
+
+  /** Returns the leaves of a protected group whose lookups have delayed messages for too long. */
+  async #stalling({ peers }: Group): Promise<Leaf[]> {
+    const open = peers.filter(leaf => !this.trust.has(leaf) && this.context.lookups.isOpen(leaf))
+    const overdue = this.#stalls.note(open, did => this.#members.find(m => m.did === did)?.accepted === false)
+    this.task.wakeWithin(STALL_CHECK_MS)
+    return overdue.length > 0 && (await this.#canLookUp()) ? overdue : []
+  }
+
+  /** If its own key cannot be looked up either, the fault may be on this device's side, and removing others would not help. */
+  #canLookUp(): Promise<boolean> {
+    const { lookups, signer } = this.context
+    return lookups.ask(signer).then(
+      () => true,
+      () => false,
+    )
   }
 
   async #giveUpOn(unknown: Leaf[]): Promise<Leaf[] | undefined> {
@@ -148,15 +171,7 @@ export class Roster {
     const overdue =
       Math.abs(Date.now() - (state.current.blockedSince ?? 0)) > MAX_BLOCKED_MS &&
       performance.now() - this.#blockedHereSince > MIN_BLOCKED_HERE_MS
-    // If its own key cannot be looked up either, the fault may be on this device's side, and removing others would not help.
-    if (
-      overdue &&
-      (await context.lookups.ask(context.signer).then(
-        () => true,
-        () => false,
-      ))
-    )
-      return unknown
+    if (overdue && (await this.#canLookUp())) return unknown
     this.task.wakeWithin(
       unknown.reduce((ms, leaf) => Math.min(ms, Math.max(100, context.lookups.retryIn(leaf))), Infinity),
     )

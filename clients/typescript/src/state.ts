@@ -134,8 +134,8 @@ export interface Snapshot {
   proven?: Proven
   /** The changes that `proven` does not include yet. */
   claims: Claim[]
-  /** The conversation from which `proven` was taken over. */
-  inherited?: string
+  /** The predecessors from which `proven` was taken over. */
+  ancestors?: string[]
   /** The public state of the group, while the device has no keys or the epoch has proposals. */
   observed?: Uint8Array
   profile?: EncodedProfile

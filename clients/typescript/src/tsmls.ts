@@ -66,7 +66,13 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
       }
     },
 
-    supportsProtection: message => supportsProtection(unpack(message, 'mls_key_package').keyPackage.leafNode),
+    supportsProtection(message) {
+      try {
+        return supportsProtection(unpack(message, 'mls_key_package').keyPackage.leafNode)
+      } catch {
+        return false
+      }
+    },
 
     follow: (state, message) => follow(suite, state, message),
 

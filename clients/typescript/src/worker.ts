@@ -31,6 +31,8 @@ import type { ConversationInfo, Operations } from './types.js'
 /** The limit for conflicts in a row that reading the log does not explain. */
 const MAX_CONFLICTS = 100
 const CONFLICTS_UNTIL_REJOIN = 5
+/** How often one message waits for other devices to rejoin. */
+const MAX_DELAYS = 3
 const JOIN_PATIENCE_MS = 10_000
 // Timers stand still while a computer sleeps.
 const MAX_SLEEP_MS = 3_600_000
@@ -68,6 +70,7 @@ export class Worker {
   #checkReplacement = false
   #conflicts = { total: 0, unexplained: 0, seq: 0 }
   #joined?: Deferred
+  #delayed = 0
   #repairAt?: number
 
   constructor(
@@ -236,6 +239,7 @@ export class Worker {
       if (!this.context.lifetime.reason) await this.#holds.review()
     }
     const moved = change !== this.outbox.first
+    if (moved) this.#delayed = 0
     if (moved) this.#conflicts = { total: 0, unexplained: 0, seq: 0 }
     if (!waiting && (pending || change || moved || state.current.pending)) this.task.wake()
   }
@@ -400,6 +404,11 @@ export class Worker {
     if (info.status === 'replaced' && change.kind !== 'leave')
       throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${info.replacedBy}`)
     if (!group || repair === 'rejoin' || !info.accepted) return true // The device is still joining.
+    const grace = change.kind === 'send' && this.#delayed < MAX_DELAYS ? this.#rejoins.takeGrace() : 0
+    if (grace > 0) {
+      this.#delayed++
+      return this.context.lifetime.sleep(grace).then(() => true)
+    }
     switch (change.kind) {
       case 'send':
       case 'resend':

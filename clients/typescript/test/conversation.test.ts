@@ -135,7 +135,7 @@ test('the last-resort key package is used when others run out, and they are refi
       return response
     },
   })
-  for (const { id } of chats) await assertTexts(await reaches(back, id, 'active'), 'hello')
+  for (const { id } of chats) await assertTexts(await joined(back, id), 'hello')
   await published.promise
   assert.equal(await supply(), 11)
 })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Identity, Signer } from '@catbird/client'
+import { Deferred } from '../src/async.js'
 import { fromBase64, toBase64, toUtf8 } from '../src/bytes.js'
 import {
   assertTexts,
@@ -13,6 +14,7 @@ import {
   pair,
   reaches,
   texts,
+  unreachable,
   until,
 } from './support/clients.js'
 import { LONG } from './support/cluster.js'
@@ -129,6 +131,37 @@ for (const protection of ['preferred', 'off'] as const) {
     await assertTexts(aliceChat, 'hello', 'from the phone')
   })
 }
+
+test('an invitee publishes no key package before it accepts', async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  await bob.close()
+  const { id } = await alice.create({ members: [bob.did] })
+  const [listed, published] = [new Deferred(), new Deferred()]
+  let accepted = false
+  const watch: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init)
+    if (methodOf(url) === 'listKeyPackages') listed.resolve()
+    if (methodOf(url) === 'publishKeyPackages') published[accepted ? 'resolve' : 'reject'](undefined)
+    return response
+  }
+  const back = await open(t, { ...bob.options, fetch: watch })
+  const [chat] = await Promise.all([reaches(back, id, 'active'), listed.promise])
+  await back.create()
+  accepted = true
+  await chat.accept()
+  await published.promise
+})
+
+test('an invitee whose PDS is down holds up messages only for seconds', async t => {
+  const { bob, aliceChat, id } = await pair(t)
+  const mallory = await open(t)
+  await bob.close()
+  await aliceChat.add(mallory.did)
+  unreachable.add(mallory.did)
+  await (await open(t, bob.options)).conversation(id).send('through')
+  await assertTexts(aliceChat, 'through')
+  assert(aliceChat.info.members.includes(mallory.did))
+})
 
 test('declining can block the inviter', async t => {
   const [alice, bob] = await Promise.all([open(t), open(t)])

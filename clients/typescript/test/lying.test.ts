@@ -220,6 +220,34 @@ test('a server cannot bring in a reader through a successor', long, async t => {
   assert.deepEqual(await readableWith(fake.group, bob.did), [])
 })
 
+test('a chain of successors that is linked late brings in no reader either', async t => {
+  const { liar, alice, bob, mallory, bobChat, id } = await Liar.start(t)
+  await alice.close()
+  await assertTexts(bobChat, 'before')
+  const chain = [randomId(), randomId()]
+  let group!: Group
+  for (const groupId of chain) {
+    const fake = await counterfeit(mallory, groupId, 1, [alice.did])
+    const input = { groupId, cipherSuite: engine.cipherSuite, commit: toBase64(fake.message) }
+    const groupInfo = `AAAA${toBase64(fake.groupInfo)}`
+    await cluster.call(alice.did, 'createConvo', { ...input, initialMembers: [bob.did, mallory.did], groupInfo })
+    await (await joined(bob, groupId)).updateKeys()
+    group = fake.group
+  }
+  await cluster.call(alice.did, 'replaceConvo', { convoId: chain[0], newConvoId: chain[1] })
+  await reaches(bob, chain[0]!, 'replaced')
+  await bob.close()
+  liar.lies.getConvos = (body: { conversations: { id: string; replacedBy?: string }[] }) => {
+    for (const view of body.conversations) if (view.id === id) view.replacedBy = chain[0]
+  }
+  const again = await liar.open(t, bob.options)
+  await reaches(again, id, 'replaced')
+  const last = again.conversation(chain[1]!)
+  assert.deepEqual(last.info.unconfirmed?.members, [mallory.did])
+  await assert.rejects(last.send('secret'), { code: 'UnconfirmedMembers' })
+  assert.deepEqual(await readableWith(group, bob.did), [])
+})
+
 test('a strict new device takes the members only from another device of its account', long, async t => {
   const { liar, alice, bob, mallory, id } = await Liar.start(t)
   const phone = await liar.open(t, { did: bob.did, deviceId: 'phone', protection: 'strict' })

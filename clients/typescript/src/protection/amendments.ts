@@ -1,7 +1,9 @@
+import { fromBase64 } from '../bytes.js'
 import type { WorkerContext } from '../context.js'
 import type { CommitOptions, Group, Leaf } from '../engine.js'
 import { CatbirdError } from '../errors.js'
 import { ASK_CONFIRMATION, ASK_PROFILE, encodeProtection } from '../header.js'
+import { nameOf } from '../lookups.js'
 import type { Roster } from '../roster.js'
 import type { Queued, State } from '../state.js'
 import { concat } from '../tls.js'
@@ -13,6 +15,7 @@ import { decodeProfile, encodeProfile, NO_PROFILE, sealProfile, type EncodedProf
 
 /** How long a conversation that may be a successor stays plain, so that its creator can still add older devices. */
 const FILLING_MS = 10 * 60_000
+const MAX_DIDS = 100
 
 type Configure = Extract<Queued, { kind: 'configure' }>
 
@@ -33,6 +36,8 @@ const notAuthorized = (message: string) => new CatbirdError('NotAuthorized', mes
 
 /** Works out what the commits of this device carry in a protected conversation. */
 export class Amendments {
+  #absent?: { devices: unknown; canJoin: boolean }
+
   constructor(
     private readonly context: WorkerContext,
     private readonly state: State,
@@ -79,12 +84,8 @@ export class Amendments {
     if (!wanted || group.extension || !this.supported(group)) return Infinity
     const unlisted = await this.roster.unlisted(group)
     const listed = listedIn(this.state.current)
-    if (
-      this.roster.admins[0] !== signer.did ||
-      this.roster.absent(group).length > 0 ||
-      listed.some(did => did.includes('#'))
-    )
-      return Infinity
+    if (this.roster.admins[0] !== signer.did || listed.some(did => did.includes('#'))) return Infinity
+    if (!(await this.#absentCanJoin(group))) return Infinity
     // After a restore, only accounts that were proven before become members of the protected group again.
     if (proven && minus(listed, proven.members).length > 0) return Infinity
     if (unlisted.length > 0 || proven || (listed.length > 1 && !info.replaces)) return 0
@@ -165,6 +166,20 @@ export class Amendments {
     if (admins.length === 0)
       throw new CatbirdError('InvalidRequest', 'appoint another admin before you dismiss the last one')
     return { admins, policy: { ...charter.policy, ...policy } }
+  }
+
+  /** Reports whether the devices without a leaf could still join once the group is protected. */
+  async #absentCanJoin(group: Group): Promise<boolean> {
+    const { api, engine } = this.context
+    const absent = this.roster.absent(group)
+    const dids = accountsOf(absent)
+    if (dids.length === 0 || dids.length > MAX_DIDS) return dids.length === 0
+    if (this.#absent?.devices !== absent) {
+      const { keyPackages } = await api.call('getKeyPackages', { dids, cipherSuite: engine.cipherSuite })
+      const able = keyPackages.filter(k => engine.supportsProtection?.(fromBase64(k.keyPackage))).map(nameOf)
+      this.#absent = { devices: absent, canJoin: minus(absent.map(nameOf), able).length === 0 }
+    }
+    return this.#absent.canJoin
   }
 
   #profile(charter: Charter): EncodedProfile | undefined {

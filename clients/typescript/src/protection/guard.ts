@@ -8,7 +8,7 @@ import type { Patch, Snapshot, State } from '../state.js'
 import type { Trust } from '../trust.js'
 import type { Unconfirmed } from '../types.js'
 import { accountsOf, charterOf, may, minus, readCharter, union, type Charter } from './extension.js'
-import { matchProfile, openProfile } from './profile.js'
+import { matchProfile, NO_PROFILE, openProfile, type EncodedProfile } from './profile.js'
 import {
   applyClaim,
   approve,
@@ -22,7 +22,7 @@ import {
 
 const MAX_CLAIMS = 200
 /** How long a claim waits for its author's PDS. Then it counts as unproven. */
-const MAX_WAIT_MS = 5 * 60_000
+const MAX_WAIT_MS = 30_000
 
 /** The stored state that a Guard changes. */
 type Evidence = Pick<Snapshot, 'proven' | 'claims' | 'profile' | 'asked'>
@@ -108,7 +108,11 @@ export class Guard {
     const { proven, claims } = this.state.current
     const compared = header?.confirms ? this.#compare() : undefined
     if (!compared || !proven) return {}
-    const needed = !compared.agrees || claims.length > 0 || (proven.assumed === true && sender.did === this.#self)
+    const needed =
+      !compared.agrees ||
+      this.#emptied(compared.charter) !== undefined ||
+      claims.length > 0 ||
+      (proven.assumed === true && sender.did === this.#self)
     const recent = claims.slice(claims.map(claim => claim.kind === 'confirmation').lastIndexOf(false) + 1)
     if (
       !needed ||
@@ -131,14 +135,19 @@ export class Guard {
     return { ...evidence, observed: followed.state }
   }
 
-  /** Makes the proven state of a replaced conversation the start of this one, once. */
-  async inherit(predecessor: Snapshot): Promise<void> {
-    const { proven: own, inherited } = this.state.current
+  /**
+   * Makes the proven state of a replaced conversation the start of this one. It does that again whenever the chain of
+   * predecessors has grown, and reports whether it did.
+   */
+  async inherit(predecessor: Snapshot): Promise<boolean> {
+    const { proven: own, ancestors = [] } = this.state.current
     const { proven } = predecessor
-    if (!proven || inherited === predecessor.info.id) return
+    const further = minus([predecessor.info.id, ...(predecessor.ancestors ?? [])], ancestors)
+    if (!proven || further.length === 0) return false
     const charter = this.charter()
     const agrees = own && charter && !unconfirmedIn(charter, proven)
-    await this.state.update({ proven: agrees ? own : proven, inherited: predecessor.info.id })
+    await this.state.update({ proven: agrees ? own : proven, ancestors: [...ancestors, ...further] })
+    return true
   }
 
   async approve(shown: Unconfirmed): Promise<void> {
@@ -250,7 +259,13 @@ export class Guard {
   }
 
   #statement(kind: Claim['kind'], charter: Charter, evidence: Known, by?: DeviceKey): Claim {
-    return { ...this.#claim(kind, by), ...statementOf(charter, evidence.proven, knownIn(evidence)) }
+    const statement = statementOf(charter, evidence.proven, knownIn(evidence))
+    return { ...this.#claim(kind, by), ...statement, profile: this.#emptied(charter) }
+  }
+
+  /** Returns the empty profile if the group has none, but this device still has one. Nobody passes that on. */
+  #emptied({ profileHash }: Charter): EncodedProfile | undefined {
+    return profileHash === '' && this.state.current.profile?.hash ? NO_PROFILE : undefined
   }
 
   /** Queues claims, and applies those at the front that need no lookup. */
