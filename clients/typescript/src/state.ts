@@ -134,6 +134,8 @@ export interface Snapshot {
   proven?: Proven
   /** The changes that `proven` does not include yet. */
   claims: Claim[]
+  /** Claims that were passed over because their author could not be checked. They are tried again. */
+  parked: Claim[]
   /** The predecessors from which `proven` was taken over. */
   ancestors?: string[]
   /** The public state of the group, while the device has no keys or the epoch has proposals. */
@@ -161,6 +163,7 @@ const LARGE = [
   'listed',
   'proven',
   'claims',
+  'parked',
   'observed',
   'profile',
 ] as const
@@ -172,6 +175,7 @@ const HISTORY_PAGE_BYTES = 16 << 20
 export function emptySnapshot(id: string): Snapshot {
   return {
     claims: [],
+    parked: [],
     info: {
       id,
       name: '',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Deferred } from '../src/async.js'
-import { assertTexts, cluster, joined, newDid, next, open, pair, reaches, texts, until } from './support/clients.js'
+import { assertTexts, cluster, joined, newDid, next, open, pair, texts, until } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 import { assertLeaves } from './support/mls.js'
 

@@ -13,6 +13,7 @@ import {
   open,
   pair,
   reaches,
+  shiftClock,
   texts,
   unreachable,
   until,
@@ -161,6 +162,20 @@ test('an invitee whose PDS is down holds up messages only for seconds', async t 
   await (await open(t, bob.options)).conversation(id).send('through')
   await assertTexts(aliceChat, 'through')
   assert(aliceChat.info.members.includes(mallory.did))
+})
+
+test("a welcome counts as proof once the inviter's PDS is back, however late", async t => {
+  const [alice, bob, carol] = await Promise.all([open(t), open(t), open(t)])
+  const { id } = await alice.create({ members: [bob.did, carol.did] })
+  await alice.close()
+  unreachable.add(alice.did)
+  const chat = await joined(bob, id)
+  shiftClock(t, 3_600_000)
+  await until(bob, 'change', () => chat.info.unconfirmed)
+  unreachable.delete(alice.did)
+  await until(bob, 'change', () => !chat.info.unconfirmed)
+  await chat.send('hello')
+  await assertTexts(await joined(carol, id), 'hello')
 })
 
 test('declining can block the inviter', async t => {

@@ -14,6 +14,7 @@ import {
   approve,
   changesOf,
   provenFrom,
+  remainderOf,
   statementOf,
   unconfirmedIn,
   type Claim,
@@ -21,11 +22,12 @@ import {
 } from './proof.js'
 
 const MAX_CLAIMS = 200
-/** How long a claim waits for its author's PDS. Then it counts as unproven. */
+const MAX_PARKED = 20
+/** How long a claim waits for its author's PDS. Then later claims pass it, and it is parked. */
 const MAX_WAIT_MS = 30_000
 
 /** The stored state that a Guard changes. */
-type Evidence = Pick<Snapshot, 'proven' | 'claims' | 'profile' | 'asked'>
+type Evidence = Pick<Snapshot, 'proven' | 'claims' | 'parked' | 'profile'>
 
 /**
  * Keeps messages of a protected conversation from accounts that no member has added.
@@ -74,10 +76,10 @@ export class Guard {
   /** Notes the external commit of this device, or its creation of the group. */
   noteEntry(group: Group, created: boolean): Patch {
     const charter = this.charter(group)
-    const { proven, claims } = this.state.current
+    const { proven } = this.state.current
     if (!charter) return {}
-    if (created) return { proven: provenFrom(charter), claims: [] }
-    if (proven) return this.#add([this.#statement('jump', charter, { proven, claims })])
+    if (created) return { proven: provenFrom(charter), claims: [], parked: [] }
+    if (proven) return this.#add([this.#statement('jump', charter, { ...this.state.current, proven })])
     const alone = { ...charter, members: [this.#self], admins: [] }
     return {
       proven: this.context.protection === 'strict' ? provenFrom(alone) : { ...provenFrom(charter), assumed: true },
@@ -120,7 +122,7 @@ export class Guard {
       recent.some(c => c.by && fingerprint(c.by) === fingerprint(sender))
     )
       return {}
-    return this.#add([this.#statement('confirmation', compared.charter, { proven, claims }, sender)])
+    return this.#add([this.#statement('confirmation', compared.charter, { ...this.state.current, proven }, sender)])
   }
 
   /** Notes a commit that the device has no keys for, or a proposal, which such a commit may refer to. */
@@ -167,13 +169,33 @@ export class Guard {
         return false
       }
       const [, ...rest] = state.current.claims
-      await state.update(
-        this.#add([], { ...state.current, claims: [{ ...claim, verified: verified === true }, ...rest] }),
-      )
+      const { parked: before } = state.current
+      const parked = claim.by && verified === undefined ? [...before, claim].slice(0, MAX_PARKED) : before
+      const claims = [{ ...claim, verified: verified === true }, ...rest]
+      await state.update(this.#add([], { ...state.current, claims, parked }))
     }
     if (state.current.claims.length > 0) return false
+    await this.#retryParked()
     await this.#barLeafless()
     return true
+  }
+
+  async #retryParked(): Promise<void> {
+    const { context, state } = this
+    const charter = this.charter()
+    if (!charter || !this.trust.mayLookUp) return
+    for (let i = 0, claim; (claim = state.current.parked[i]);) {
+      const needed = this.unconfirmed !== undefined || charter.profileHash !== (state.current.profile?.hash ?? '')
+      const verified = needed && claim.by ? await this.trust.checkSender(claim.by) : false
+      if (verified === undefined && claim.by) {
+        this.task.wakeWithin(Math.max(100, context.lookups.retryIn(claim.by)))
+        i++
+        continue
+      }
+      const parked = state.current.parked.filter((_, index) => index !== i)
+      const late = verified ? [{ ...remainderOf(claim, charter), verified }] : []
+      await state.update(this.#add(late, { ...state.current, parked }))
+    }
   }
 
   /**
@@ -270,7 +292,7 @@ export class Guard {
 
   /** Queues claims, and applies those at the front that need no lookup. */
   #add(claims: Claim[], evidence: Evidence = this.state.current): Patch {
-    let { proven, profile } = evidence
+    let { proven, profile, parked } = evidence
     const queue = [...evidence.claims, ...claims]
     for (let claim; proven && (claim = queue[0]); queue.shift()) {
       const genuine = applyClaim(proven, claim, claim.by?.did, this.#self)
@@ -280,14 +302,18 @@ export class Guard {
       const result = claim.verified ? genuine : forged
       if (JSON.stringify(result.proven) !== JSON.stringify(proven)) proven = result.proven
       profile = result.profile ?? profile
+      const { removed } = claim
+      if (removed.length > 0 && parked.length > 0)
+        parked = parked.map(old => ({ ...old, added: minus(old.added, removed) }))
     }
-    return { proven, profile, claims: queue.length + evidence.claims.length === 0 ? evidence.claims : queue }
+    return { proven, profile, parked, claims: queue.length + evidence.claims.length === 0 ? evidence.claims : queue }
   }
 }
 
-type Known = { proven: Proven; claims: Claim[] }
+type Known = { proven: Proven; claims: Claim[]; parked: Claim[] }
 
-const knownIn = ({ proven, claims }: Known) => union(proven.members, proven.barred, ...claims.map(c => c.added))
+const knownIn = ({ proven, claims, parked }: Known) =>
+  union(proven.members, proven.barred, ...[...claims, ...parked].map(claim => claim.added))
 
 const isIdle = ({ added, removed, appointed, admins, policy }: Claim, before: Charter) =>
   added.length + removed.length + appointed.length + Object.keys(policy).length === 0 &&

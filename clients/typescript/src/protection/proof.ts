@@ -87,6 +87,21 @@ export function applyClaim(proven: Proven, claim: Claim, author: string | undefi
   return { proven: next, profile: showsProfile ? claim.profile : undefined }
 }
 
+/** Returns the part of an earlier claim that the charter still has. */
+export function remainderOf(claim: Claim, charter: Charter): Claim {
+  const current = ACTIONS.filter(action => claim.policy[action] === charter.policy[action])
+  const isCurrent = claim.profile?.hash === charter.profileHash
+  return {
+    ...claim,
+    added: both(claim.added, charter.members),
+    removed: [],
+    admins: charter.admins,
+    policy: Object.fromEntries(current.map(action => [action, charter.policy[action]])),
+    newProfileHash: isCurrent ? claim.newProfileHash : undefined,
+    profile: isCurrent ? claim.profile : undefined,
+  }
+}
+
 /** Returns what the charter grants without proof, or undefined if that is nothing. */
 export function unconfirmedIn(charter: Charter, proven: Proven): Unconfirmed | undefined {
   const members = minus(charter.members, proven.members)
