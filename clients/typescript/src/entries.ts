@@ -13,7 +13,7 @@ import type { Guard } from './protection/guard.js'
 import { listedIn } from './protection/info.js'
 import type { Rejoins } from './rejoins.js'
 import { Repetitions } from './repetitions.js'
-import { afterRejoin, duplicateKey } from './rewind.js'
+import { afterRejoin, duplicateKey, hasRead } from './rewind.js'
 import { afterRotation } from './rotation.js'
 import type { Item, Mark, Missing, Patch, Pending, Queued, State } from './state.js'
 import type { Trust } from './trust.js'
@@ -63,7 +63,8 @@ export class Entries {
     }
     const isCommit = entry.messageType === 'commit'
     let patch: Patch | undefined
-    if (!group) patch = isCommit ? await this.#noteCommit(header) : await this.#skipMessage(entry, message, header)
+    if (!group)
+      patch = isCommit ? await this.#noteCommit(entry, header) : await this.#skipMessage(entry, message, header)
     else if (entry.epoch !== group.epoch + (isCommit ? 1 : 0)) patch = undefined
     else if (isCommit) patch = await this.#applyCommit(group, entry, message, header)
     else patch = await this.#applyMessage(group, entry, message, header)
@@ -91,21 +92,21 @@ export class Entries {
       )
       if (pending.rotates) Object.assign(patch, afterRotation())
       // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
-      if (loss?.notice === 'due' && pending.announces) patch.loss = { ...loss, notice: 'sent' }
+      if (loss?.notice === 'due' && pending.announces)
+        patch.loss = { ...loss, notice: 'sent', handledAt: mark.createdAt }
     }
     const change = this.outbox.find(pending.completes)
     await (change ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
   }
 
   /** Returns the patch for a commit that reports entries which the server has lost. */
-  noteLoss({ loss: notice }: Pick<Header, 'loss'> = {}): Patch {
+  async noteLoss({ createdAt }: Mark, { loss: notice }: Pick<Header, 'loss'> = {}): Promise<Patch> {
     if (!notice) return {}
+    const concerned = notice.until >= this.context.registration.since && !(await hasRead(this.state, notice))
     const { loss } = this.state.current
-    const hasRead = loss !== undefined && loss.after < notice.until && notice.until <= loss.until
-    const concerned = !hasRead && notice.until >= this.context.registration.since
     return {
       missing: concerned ? [{ reason: 'restored', fromSeq: notice.fromSeq, toSeq: notice.toSeq }] : [],
-      ...(loss?.until === notice.until && { loss: { ...loss, notice: 'sent' } }),
+      ...(loss?.until === notice.until && { loss: { ...loss, notice: 'sent', handledAt: createdAt } }),
     }
   }
 
@@ -120,6 +121,11 @@ export class Entries {
         const item: Item = { ...mark, sender: did, deviceId, data: change.data, id, repeatable: id === change.key }
         Object.assign(info, { messageCount: await this.state.writeMessage(item), accepted: true })
         this.#repetitions.add(item)
+        break
+      }
+      case 'resend': {
+        const { loss } = this.state.current
+        if (loss && !change.forRejoined) patch.loss = { ...loss, handledAt: mark.createdAt }
         break
       }
       case 'create':
@@ -145,16 +151,16 @@ export class Entries {
     this.trust.notePeers(group.peers)
     this.trust.notePeers(result.group.peers)
     return {
-      ...(await this.#noteCommit(header)),
+      ...(await this.#noteCommit(entry, header)),
       ...(await this.guard.noteCommit(group, result.group, message, entry.sender)),
       ...enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
     }
   }
 
-  async #noteCommit(header?: Header): Promise<Patch> {
-    if (!header?.loss || !header.isExternalCommit) return this.noteLoss(header)
+  async #noteCommit(entry: Entry, header?: Header): Promise<Patch> {
+    if (!header?.loss || !header.isExternalCommit) return this.noteLoss(entry, header)
     const patch = await afterRejoin(this.state, header.loss, this.context.api.session.now())
-    return { ...patch, ...this.noteLoss(header) }
+    return { ...patch, ...(await this.noteLoss(entry, header)) }
   }
 
   async #applyMessage(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {

@@ -194,7 +194,7 @@ export class Log {
     const header = parseHeader(bytesOf(entry.ciphertext))
     await this.state.update({
       anchor,
-      ...(entry.messageType === 'commit' && { epochStart: anchor, ...this.entries.noteLoss(header) }),
+      ...(entry.messageType === 'commit' && { epochStart: anchor, ...(await this.entries.noteLoss(anchor, header)) }),
     })
   }
 

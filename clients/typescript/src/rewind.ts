@@ -7,7 +7,7 @@ import { messageIdOf, type Loss } from './header.js'
 import type { Holds } from './holds.js'
 import { bytesOf } from './json.js'
 import { both } from './protection/extension.js'
-import type { Item, Mark, Patch, Queued, Snapshot, State } from './state.js'
+import type { Item, Mark, Noticed, Patch, Queued, Snapshot, State } from './state.js'
 
 const PAGE = 100
 export const MAX_COMPARED = 10_000
@@ -97,19 +97,55 @@ class ServerLog {
 
 type Lost = Omit<Item, 'data'> & { position: number }
 
-/** Compares the stored messages with the log, from the newest back to the first one that the server has kept. */
-async function compareMessages(state: State, log: ServerLog) {
+/**
+ * Compares the stored messages with the log, from the newest back to the first one that the server has kept, and at
+ * least back to the position `atLeast`.
+ */
+async function compareMessages(state: State, log: ServerLog, atLeast = Infinity) {
   const { messageCount } = state.current.info
   const lost: Lost[] = []
   const known: string[] = [] // All messages after the common one, which the device may read again.
+  let common: Mark | undefined
   for (let position = messageCount - 1; position >= Math.max(0, messageCount - MAX_COMPARED); position--) {
+    if (common && position < atLeast) break
     const { seq, createdAt, sender, deviceId, id, repeatable, late } = await state.readMessage(position)
     const message = { seq, createdAt, sender, deviceId, id, repeatable, position }
     if (!(await log.keeps(message))) lost.unshift(message)
-    else if (!late) return { common: { seq, createdAt }, lost, known }
-    known.unshift(keyOf(message))
+    else if (!late) common ??= { seq, createdAt }
+    if (!common) known.unshift(keyOf(message))
   }
-  return { common: undefined, lost, known }
+  return { common, lost, known }
+}
+
+/** Returns the previous loss, unless the log up to `fork` has everything with which the device has handled it. */
+function unsettledLoss({ loss, redo }: Snapshot, fork?: Mark): Noticed | undefined {
+  if (!loss || !fork || loss.notice === 'due' || redo.some(change => change.kind === 'resend')) return loss
+  return Date.parse(fork.createdAt) < (loss.handledAt ? Date.parse(loss.handledAt) : loss.until) ? loss : undefined
+}
+
+/** The result ends later than any entry that was lost, so that no device takes its notice for one that it has read. */
+const combine = (earlier: Noticed, later: Noticed, now: number): Noticed => ({
+  ...later,
+  fromSeq: Math.min(earlier.fromSeq, later.fromSeq),
+  toSeq: Math.max(earlier.toSeq, later.toSeq),
+  after: Math.min(earlier.after, later.after),
+  until: Math.max(earlier.until + 1, later.until + 1, now),
+  several: true,
+})
+
+/** Reports whether the device had read the entries of a notice before they were lost. */
+export async function hasRead(state: State, notice: Loss): Promise<boolean> {
+  const { info, loss } = state.current
+  if (!loss || loss.several || notice.until <= loss.after || notice.until > loss.until) return false
+  // The device may have missed an earlier restore, and read the entries that have replaced those of the notice.
+  if (notice.toSeq > loss.toSeq) return false
+  for (let position = info.messageCount - 1; position >= Math.max(0, info.messageCount - MAX_COMPARED); position--) {
+    const { seq, createdAt, late } = await state.readMessage(position)
+    const time = Date.parse(createdAt)
+    if (time <= notice.until && !late) break
+    if (notice.until < time && time <= loss.until && seq <= notice.toSeq) return false
+  }
+  return true
 }
 
 /** Returns this device's lost changes of the members, unless a later change, also lost, has undone them. */
@@ -160,13 +196,17 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
   const log = new ServerLog(readPage)
   await log.entry(before.seq)
   if (before.epochStart) await log.entry(before.epochStart.seq)
-  const { common, lost, known } = await compareMessages(state, log)
+  const compared = await compareMessages(state, log)
+  const { common, known } = compared
   const epochStart = before.epochStart ?? log.startOf(group?.epoch, before.anchor?.createdAt)
   const epochKept = epochStart
     ? (await log.entry(epochStart.seq))?.createdAt === epochStart.createdAt
     : common !== undefined && (await log.entry(common.seq))?.epoch === group?.epoch
   const fork = epochKept && epochStart && epochStart.seq > (common?.seq ?? 0) ? epochStart : common
   const forkSeq = fork?.seq ?? 0
+  // A repeated message keeps its place in the store, which can be before messages that the server still has.
+  const earlier = unsettledLoss(before, fork)
+  const { lost } = earlier ? await compareMessages(state, log, earlier.position) : compared
 
   let heldLost = false
   for await (const held of holds.messages()) {
@@ -190,6 +230,13 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
   const stillMember = log.isMemberSince(forkSeq + 1)
   const accepted = before.info.accepted || before.acceptedUntil === before.seq
   const keepsGroup = group !== undefined && epochKept
+  const loss: Noticed = {
+    ...range,
+    after: fork ? Date.parse(fork.createdAt) : 0,
+    until: before.anchor ? Date.parse(before.anchor.createdAt) : now,
+    notice: allRepeated ? 'needless' : 'due',
+    position: lost[0]?.position,
+  }
   return {
     ...(keepsGroup ? { repair: group.hasProposals || !epochStart ? 'rejoin' : before.repair } : dropGroup(before)),
     ...(!keepsGroup && before.info.status === 'active' && { info: { status: 'joining' } }),
@@ -202,12 +249,7 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
     redo: [...redo, ...state.current.redo.filter(old => !redo.some(change => change.key === old.key))],
     readers: readersOf(before),
     duplicates: [...new Set([...before.duplicates, ...known])].slice(-MAX_COMPARED),
-    loss: {
-      ...range,
-      after: fork ? Date.parse(fork.createdAt) : 0,
-      until: before.anchor ? Date.parse(before.anchor.createdAt) : now,
-      notice: allRepeated ? 'needless' : 'due',
-    },
+    loss: earlier ? combine(earlier, loss, now) : loss,
     // Only members can read the notices of those who had received more.
     missing: stillMember ? [] : [{ reason: 'restored', ...range }],
   }

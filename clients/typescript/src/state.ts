@@ -61,6 +61,18 @@ export interface Item extends StoredMessage {
 /** The messages of a device that cannot be verified yet. They have the numbers from `first` to before `next`. */
 export type Hold = { id: string; sender: DeviceKey; first: number; next: number; since: number }
 
+/** A loss that this device has noticed. It had read the lost entries from the time `after` on. */
+export interface Noticed extends Loss {
+  after: number
+  notice: 'needless' | 'due' | 'sent'
+  /** The position of the first lost message. */
+  position?: number
+  /** The createdAt of the last entry that has reported the loss, or with which this device has repeated a message. */
+  handledAt?: string
+  /** Set if it combines the losses of several restores. The device may have missed the end of each. */
+  several?: boolean
+}
+
 /** Everything about a conversation except its messages. Each update is atomic. */
 export interface Snapshot {
   info: ConversationInfo
@@ -119,8 +131,8 @@ export interface Snapshot {
   readers: [did: string, position: number][]
   /** The senders and ids of stored messages that the server has lost, and that may arrive again. */
   duplicates: string[]
-  /** The latest loss that this device has noticed. It had read all lost entries from the time `after` on. */
-  loss?: Loss & { after: number; notice: 'needless' | 'due' | 'sent' }
+  /** The latest loss that this device has noticed. */
+  loss?: Noticed
 
   /** The accounts that the server lists, unless they are `info.members`. Set `info.members` in a patch to change it. */
   listed?: string[]

@@ -1,6 +1,6 @@
 // Faults that the simulation has found.
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import type { Commit } from '@catbird/client'
 import { Deferred } from '../../src/async.js'
 import { fromBase64, toBase64 } from '../../src/bytes.js'
@@ -8,6 +8,7 @@ import {
   assertTexts,
   cluster,
   copyableStore,
+  gapsOf,
   joined,
   methodOf,
   open,
@@ -15,6 +16,7 @@ import {
   reaches,
   until,
 } from '../support/clients.js'
+import { LONG } from '../support/cluster.js'
 import { forgeJoin } from '../support/mls.js'
 
 test('a device notices a restore even if the entries that took the place of its last ones have expired', async t => {
@@ -109,3 +111,103 @@ test('a member who was away when an accomplice was added can send without asking
   await assertTexts(aliceChat, 'back')
   assert.deepEqual([bobChat.info.unconfirmed?.members, await bobChat.devices(trudy.did)], [[trudy.did], []])
 })
+
+test('a repeated message that a second restore loses is repeated again', { skip: !LONG }, async t => {
+  const { alice, bob, aliceChat, id } = await pair(t)
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  await joined(carol, id)
+  await carol.close()
+  const first = await cluster.backup()
+  await bob.close()
+  await aliceChat.send('lost twice')
+  await alice.close()
+  await cluster.restore(first)
+
+  const bobAgain = await open(t, bob.options)
+  await bobAgain.conversation(id).send('kept')
+  await bobAgain.close()
+  const second = await cluster.backup()
+  const aliceAgain = await open(t, alice.options)
+  await aliceAgain.conversation(id).send('lost once')
+  await aliceAgain.close()
+  await cluster.restore(second)
+
+  await (await open(t, alice.options)).conversation(id).send('end')
+  await assertTexts((await open(t, carol.options)).conversation(id), 'kept', 'lost twice', 'lost once', 'end')
+})
+
+for (const count of [1, 3]) {
+  test(`reading ${count} lost messages does not hide the loss of an earlier restore`, { skip: !LONG }, async t => {
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+    const carol = await open(t)
+    await aliceChat.add(carol.did)
+    await joined(carol, id)
+    await carol.close()
+    const first = await cluster.backup()
+    for (const text of ['gone 1', 'gone 2']) await bobChat.send(text)
+    await assertTexts(aliceChat, 'gone 1', 'gone 2')
+    await Promise.all([alice.close(), bob.close()])
+    await cluster.restore(first)
+
+    const second = await cluster.backup()
+    const carolAgain = await open(t, carol.options)
+    for (let i = 0; i < count; i++) await carolAgain.conversation(id).send(`lost ${i}`)
+    await carolAgain.close()
+    await cluster.restore(second)
+
+    await (await open(t, alice.options)).conversation(id).send('end')
+    const last = await open(t, carol.options)
+    await last.conversation(id).send('read')
+    assert.deepEqual(gapsOf(last.conversation(id)), ['restored'])
+  })
+}
+
+/** While Alice is away, Bob's phone adds Carol and is removed. With `witnessed`, Bob's laptop has seen the addition. */
+async function addFromRemovedDevice(t: TestContext, witnessed: boolean) {
+  const { alice, bob, bobChat, id } = await pair(t)
+  await alice.close()
+  if (!witnessed) await bob.close()
+  const [phone, carol] = await Promise.all([open(t, { did: bob.did, deviceId: 'phone' }), open(t)])
+  await (await reaches(phone, id, 'active')).add(carol.did)
+  const carolChat = await joined(carol, id)
+  await phone.close()
+  if (witnessed) await bobChat.updateKeys()
+  await bob.close()
+  const tablet = await open(t, { did: bob.did, deviceId: 'tablet' })
+  await tablet.removeDevice('phone')
+  await tablet.close()
+
+  const reopen = async ({ options }: typeof alice) => {
+    const client = await open(t, options)
+    return { client, chat: client.conversation(id) }
+  }
+  const doubter = await reopen(alice)
+  await until(doubter.client, 'change', () => doubter.chat.info.unconfirmed)
+  await doubter.chat.send('without Carol')
+  assert.deepEqual([doubter.chat.info.unconfirmed?.members, await doubter.chat.devices(carol.did)], [[carol.did], []])
+  return { alice: doubter, bob: await reopen(bob), carolChat }
+}
+
+test('a member who has proof of an addition by a removed device confirms it', { skip: !LONG }, async t => {
+  const { alice, carolChat } = await addFromRemovedDevice(t, true)
+  await until(alice.client, 'change', () => !alice.chat.info.unconfirmed)
+  await carolChat.send('back')
+  await alice.chat.send('with Carol')
+  await assertTexts(carolChat, 'back', 'with Carol')
+})
+
+test(
+  'an addition by a removed device that nobody can prove holds once a user approves it',
+  { skip: !LONG },
+  async t => {
+    const { alice, bob, carolChat } = await addFromRemovedDevice(t, false)
+    await until(bob.client, 'change', () => bob.chat.info.unconfirmed)
+    await alice.chat.approve(alice.chat.info.unconfirmed!)
+    await until(bob.client, 'change', () => !bob.chat.info.unconfirmed)
+    await carolChat.send('back')
+    await bob.chat.send('from Bob')
+    await alice.chat.send('from Alice')
+    await assertTexts(carolChat, 'back', 'from Bob', 'from Alice')
+  },
+)
