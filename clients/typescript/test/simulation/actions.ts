@@ -46,9 +46,11 @@ function lacksRight({ account }: Device, chat: Conversation, action?: keyof Poli
   return () => before || lacks()
 }
 
-/** After a restore, or while an accomplice is in the group, there is no proof for all members. */
-const mayLackProof = (world: World) =>
-  world.wasRestored || world.ledger.causes.some(c => c.kind === 'attack' && c.name === 'addAccomplice')
+/** A restore, an accomplice or the removal of a device can leave members without proof. */
+const mayLackProof = (world: World, { id }: Conversation) =>
+  world.wasRestored ||
+  world.ledger.hasUnprovableGrant(id) ||
+  world.ledger.causes.some(c => c.kind === 'attack' && c.name === 'addAccomplice')
 
 /** Inviting may also fail if one of the accounts has no device that was sound all along, or if a PDS is down. */
 function inviteRefusals(world: World, accounts: Account[]): (code: string) => boolean {
@@ -111,7 +113,7 @@ const changeMembers: Action = (world, random) => {
     usual(code) ||
     (code === 'NotAuthorized' && lacked()) ||
     (joining
-      ? ofInvitation(code) || (code === 'UnconfirmedMembers' && mayLackProof(world))
+      ? ofInvitation(code) || (code === 'UnconfirmedMembers' && mayLackProof(world, chat))
       : code === 'TargetNotMember' && world.wasRestored) // A restore may lose the addition before the removal arrives.
   const stored = joining
     ? world.call(device, `adds ${account.name} to ${chat.id}`, isRefusal, () => chat.add(account.did))
@@ -144,11 +146,13 @@ const configure: Action = (world, random) => {
   const usual = refusals(world, device, chat)
   const lacked = lacksRight(device, chat, what.includes('sets the profile') ? 'profile' : undefined)
   const wasProtected = chat.info.protected
+  if (/^appoints|^sets the policy/.test(what))
+    world.ledger.grants.push({ device: device.name, convo: chat.id, added: [] })
   const isRefusal = (code: string) =>
     usual(code) ||
     codes.includes(code) ||
     (code === 'NotAuthorized' && lacked()) ||
-    (code === 'UnconfirmedMembers' && mayLackProof(world)) ||
+    (code === 'UnconfirmedMembers' && mayLackProof(world, chat)) ||
     (code === 'NotProtected' && world.kind !== 'protected' && (!wasProtected || world.wasRestored))
   return world.call(device, `${what} in ${chat.id}`, isRefusal, change)
 }

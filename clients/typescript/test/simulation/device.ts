@@ -1,6 +1,7 @@
 import { Catbird, CatbirdError, type Conversation, type Message, type Store } from '@catbird/client'
 import type { Account } from './account.js'
 import { Clock, inRealTime } from './clock.js'
+import { needsApproval } from './doubts.js'
 import type { Gap, Sent } from './ledger.js'
 import { Link, type Exchange } from './link.js'
 import type { World } from './world.js'
@@ -198,14 +199,17 @@ export class Device {
     await chat.accept()
   }
 
-  /** The server is honest and keeps all commits, so only a restore justifies asking the user. */
   async #approve(chat: Conversation): Promise<void> {
     const { unconfirmed } = chat.info
-    if (!unconfirmed || !this.world.wasRestored) return void this.#doubtSince.delete(chat.id)
+    if (!unconfirmed || !needsApproval(this.world, this, chat)) return void this.#doubtSince.delete(chat.id)
     if (!this.#doubtSince.has(chat.id)) this.#doubtSince.set(chat.id, performance.now())
     if (performance.now() - this.#doubtSince.get(chat.id)! < APPROVAL_MS) return
-    this.world.trace(`${this.name} approves ${JSON.stringify(unconfirmed)} in ${chat.id}`)
-    await chat.approve(unconfirmed)
+    // After a restore, the user cannot tell who has added the accomplice.
+    const refused = this.world.wasRestored ? undefined : this.world.hostile?.accomplice.did
+    const approved = { ...unconfirmed, members: unconfirmed.members.filter(did => did !== refused) }
+    if (Object.values(approved).flat().length === 0) return
+    this.world.trace(`${this.name} approves ${JSON.stringify(approved)} in ${chat.id}`)
+    await chat.approve(approved)
   }
 
   #observe(exchange: Exchange): void {
@@ -216,6 +220,11 @@ export class Device {
     if (method === 'sendMessage' && status === 200) {
       const { convoId: convo } = JSON.parse(input)
       ledger.stored.push({ device: this.name, convo, seq: JSON.parse(output).seq, at: ledger.now() })
+    }
+    if (['createConvo', 'addMembers'].includes(method) && status === 200) {
+      const { groupId, convoId: convo = groupId, initialMembers, didList = initialMembers } = JSON.parse(input)
+      const added = this.world.accounts.filter(({ did }) => didList.includes(did)).map(({ name }) => name)
+      ledger.grants.push({ device: this.name, convo, added })
     }
     if (!process.env.TRACE) return
     const shorten = (json: string) => json.replace(/"[\w+/=]{40,}"/g, '…').slice(0, 600)

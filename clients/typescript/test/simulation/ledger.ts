@@ -58,6 +58,8 @@ export class Ledger {
   readonly stored: { device: string; convo: string; seq: number; at: number }[] = []
   /** The requests with which accounts have accepted conversations. */
   readonly accepted: { account: string; convo: string; at: number }[] = []
+  /** The changes with which devices may have granted a membership or a right. */
+  readonly grants: { device: string; convo: string; added: string[] }[] = []
   /** The conversations that a hostile member can break, because they were plain. */
   readonly breakable = new Set<string>()
   #time = 0
@@ -76,6 +78,16 @@ export class Ledger {
     return problems
   }
 
+  /** Reports whether a device has added `account`, or granted anything, and has lost its record since. */
+  hasUnprovableGrant(convo: string, account?: string): boolean {
+    return this.grants.some(
+      grant =>
+        grant.convo === convo &&
+        (!account || grant.added.includes(account)) &&
+        (this.#befell('removedDevice', grant.device) || this.#befell('deletedRecord', grant.device)),
+    )
+  }
+
   #checkOutcome(m: Sent): string[] {
     const acceptable: Record<string, boolean> = {
       resolved: true,
@@ -83,7 +95,9 @@ export class Ledger {
       NotMember: !this.#periodOf(m, m.account)?.member,
       ConvoNotFound: !this.#periodOf(m, m.account)?.member,
       ConvoReplaced: this.#causes('replace').some(c => c.convo === m.convo),
-      UnconfirmedMembers: this.#causes('restore').length > 0 || (!m.fresh && this.#missedAccomplice(m)),
+      UnconfirmedMembers:
+        this.#causes('restore').length > 0 ||
+        (!m.fresh && (this.#missedAccomplice(m) || this.hasUnprovableGrant(m.convo))),
       GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo),
       OutcomeUnknown: this.#causes('expiry').some(c => c.convo === m.convo) || this.#befell('rollback', m.device),
     }
@@ -210,6 +224,7 @@ export class Ledger {
         return (
           restored ||
           outage(view.account) ||
+          this.hasUnprovableGrant(view.convo, view.account) ||
           (['rollback', 'badKeyPackages', 'deletedRecord'] as const).some(kind => this.#befell(kind, view.device))
         )
       case 'undecryptable':

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../support/cluster.js'
 import { actions, createGroup, refusals, replaceGroup, send } from './actions.js'
 import { disagreements } from './agreement.js'
+import { doubts } from './doubts.js'
 import { faults, type End } from './faults.js'
 import type { Hostile } from './hostile.js'
 import type { View } from './ledger.js'
@@ -155,6 +156,9 @@ async function exchangeMessages(world: World): Promise<void> {
   for (let before = ''; before !== JSON.stringify([...listed]); listed = await listConversations(world)) {
     before = JSON.stringify([...listed])
     await sendEverywhere(world, false)
+    if ((await doubts(world)).length === 0) continue
+    await until(world, () => doubts(world))
+    before = '' // The devices that were kept out have to join again.
   }
   await sendEverywhere(world, true)
   await until(world, async () => [...world.problems, ...world.ledger.check(await collectViews(world))])
