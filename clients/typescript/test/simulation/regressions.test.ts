@@ -14,6 +14,7 @@ import {
   open,
   pair,
   reaches,
+  texts,
   until,
 } from '../support/clients.js'
 import { LONG } from '../support/cluster.js'
@@ -209,5 +210,33 @@ test(
     await bob.chat.send('from Bob')
     await alice.chat.send('from Alice')
     await assertTexts(carolChat, 'back', 'from Bob', 'from Alice')
+  },
+)
+
+test(
+  'all devices show the same profile after one that lacked it has created the group again',
+  { skip: !LONG },
+  async t => {
+    const backup = await cluster.backup()
+    const { alice, bob, id } = await pair(t)
+    await Promise.all([alice.close(), bob.close()])
+    const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+    await (await reaches(phone, id, 'active')).updateKeys()
+    await phone.close()
+    await cluster.restore(backup)
+
+    const clients = []
+    for (const { options } of [phone, alice, bob]) {
+      const client = await open(t, options)
+      await (await reaches(client, id, 'active')).send(options.deviceId)
+      clients.push(client)
+    }
+    const chats = clients.map(client => client.conversation(id))
+    await chats[0]!.send('end')
+    for (const chat of chats) await texts(chat, 'end')
+    assert.deepEqual(
+      chats.map(chat => chat.info.name),
+      chats.map(() => chats[0]!.info.name),
+    )
   },
 )
