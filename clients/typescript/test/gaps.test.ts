@@ -52,7 +52,8 @@ async function wastefulEngine(waste: { keys: number }): Promise<Engine> {
 test('a sender whose ratchet is out of reach becomes readable again', { skip: !LONG }, async t => {
   const waste = { keys: 0 }
   const { bob, aliceChat, bobChat, id } = await pair(t, { engine: await wastefulEngine(waste) })
-  await bobChat.updateKeys() // His first rotation would otherwise end the epoch while Alice encrypts.
+  // Bob's first rotation would otherwise end the epoch while Alice encrypts.
+  for (const chat of [bobChat, aliceChat]) await chat.updateKeys()
   waste.keys = 10_001
   await aliceChat.send('unreadable')
   await until(bob, 'change', () => gapsOf(bobChat).includes('undecryptable'))

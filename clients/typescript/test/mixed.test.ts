@@ -8,9 +8,23 @@ import { importClient, RELEASE, releasedUrl } from './support/released.js'
 type Version = typeof current
 type Member = { client: current.Catbird; chat: current.Conversation; expected: string[] }
 
-async function open(t: TestContext, { Catbird, memoryStore }: Version, did = newDid(), deviceId = 'laptop') {
+async function open(
+  t: TestContext,
+  { Catbird, memoryStore }: Version,
+  did = newDid(),
+  deviceId = 'laptop',
+  more: Partial<current.Options> = {},
+) {
   const token = () => cluster.token(did)
-  const client = await Catbird.open({ service: cluster.url, did, deviceId, token, store: memoryStore(), identity })
+  const client = await Catbird.open({
+    service: cluster.url,
+    did,
+    deviceId,
+    token,
+    store: memoryStore(),
+    identity,
+    ...more,
+  })
   t.after(() => client.close())
   return client
 }
@@ -72,8 +86,13 @@ async function shareGroup(t: TestContext, first: Version, second: Version): Prom
 describe(`clients of ${RELEASE} and current ones`, { skip: !LONG && 'runs in make test-long' }, () => {
   test('share a group that a released client created', async t =>
     shareGroup(t, await importClient(releasedUrl()), current))
-  test('let a new device of the release join a group of current ones', async t => {
-    const alice = await open(t, current)
+  test('keep the release out of a protected conversation, and say why', async t => {
+    const [alice, bob] = await Promise.all([open(t, current), open(t, await importClient(releasedUrl()))])
+    await assert.rejects((await alice.create()).add(bob.did), { code: 'NoKeyPackages', message: /must be updated/ })
+    assert.equal((await alice.create({ members: [bob.did] })).info.protected, false)
+  })
+  test('let a new device of the release join a plain group of current ones', async t => {
+    const alice = await open(t, current, newDid(), 'laptop', { protection: 'off' })
     const chat = await alice.create()
     const phone = await joined(await open(t, await importClient(releasedUrl()), alice.did, 'phone'), chat.id)
     await phone.send('hello')
