@@ -70,8 +70,8 @@ test("a message that exceeds a proxy's limit is rejected in the end, and does no
 })
 
 /** Returns a conversation in which Alice has written, and which Bob has not read yet. */
-async function unread(t: TestContext, bobIdentity: Identity = identity) {
-  const [alice, bob, carol] = await Promise.all([open(t), open(t, { identity: bobIdentity }), open(t)])
+async function unread(t: TestContext, bobIdentity: Identity = identity, protection?: 'off') {
+  const [alice, bob, carol] = await Promise.all([open(t, { protection }), open(t, { identity: bobIdentity }), open(t)])
   await bob.close()
   const aliceChat = await alice.create({ members: [bob.did, carol.did] })
   const carolChat = await joined(carol, aliceChat.id)
@@ -126,10 +126,10 @@ test('a PDS that never responds blocks nobody else, and its messages are given u
 })
 
 test(
-  'a message waits five minutes for a device that cannot be verified, which then learns of it',
+  'a message of a plain conversation waits five minutes for a device that cannot be verified, which then learns of it',
   { skip: !LONG },
   async t => {
-    const { alice, bob, carol, aliceChat, id } = await unread(t)
+    const { alice, bob, carol, aliceChat, id } = await unread(t, identity, 'off')
     await alice.close()
     deactivated.add(alice.did)
     const back = await open(t, bob.options)
