@@ -60,8 +60,11 @@ type Request struct {
 	Digest []byte
 	// Retry reports that an earlier attempt may have been stored, so ID must be looked up before
 	// the request is refused.
-	Retry   bool
-	Command Command
+	Retry bool
+	// RemovedDevices are the ids of the caller's devices that were removed and have not registered
+	// again. An application message does not need them.
+	RemovedDevices []string
+	Command        Command
 }
 
 // BodyDigest returns Digest, or computes it if it is nil.

@@ -13,6 +13,8 @@ type Env struct {
 	// ConsentCached reports that invitees of the state may have accepted since it was read. Decide
 	// then returns [ErrNeedsConsent] instead of a result that depends on it.
 	ConsentCached bool
+	// RemovedDevices is [Request.RemovedDevices]. Decide sets it.
+	RemovedDevices []string
 	// Stored, if not nil, is called with the batch after a direct write has been stored. Decide
 	// does not use it.
 	Stored func(*WriteBatch)
@@ -35,6 +37,7 @@ func Decide(env Env, s State, r *Request) (Change, State, error) {
 	if err := s.checkCreatorKnown(env); err != nil {
 		return Change{}, s, err
 	}
+	env.RemovedDevices = r.RemovedDevices
 	current := s
 	current.Creator = s.currentCreator()
 	if s.Protected {

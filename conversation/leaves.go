@@ -2,6 +2,7 @@ package conversation
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"time"
 
@@ -80,6 +81,14 @@ func checkLeaf(leaf *mls.LeafNode) error {
 		return invalid(mls.TooLarge, "a leaf has more than %d bytes", MaxLeaf)
 	case leaf.Credential.Type != mls.CredentialBasic || !IsValidDID(account) || CheckDeviceID(device) != nil:
 		return invalid(ReasonInvalidCredential, "a credential is not a basic one with the identity did#deviceId")
+	}
+	return nil
+}
+
+// checkNotRemoved refuses a leaf of the caller that names a removed device.
+func (env Env) checkNotRemoved(leaf *mls.LeafNode) error {
+	if _, device, _ := strings.Cut(string(leaf.Credential.Identity), "#"); slices.Contains(env.RemovedDevices, device) {
+		return invalid(ReasonRemovedDevice, "the device %q was removed, and has not registered again", device)
 	}
 	return nil
 }

@@ -43,6 +43,9 @@ func (g *Group) withProposal(env Env, caller string, message []byte) (*Group, er
 	if err := g.checkProposal(caller, p); err != nil {
 		return nil, err
 	}
+	if err := env.checkNotRemoved(g.public.Leaf(p.Sender.Index)); err != nil {
+		return nil, err
+	}
 	if err := g.checkConflicts(p); err != nil {
 		return nil, err
 	}

@@ -70,7 +70,7 @@ func (sub submission) establish(env Env, next State) (*Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	roles, accounts, err := sub.checkEpoch(public, c, info)
+	roles, accounts, err := sub.checkEpoch(env, public, c, info)
 	switch {
 	case err != nil:
 		return nil, err
@@ -110,7 +110,7 @@ func (sub submission) advance(env Env, s, next State) (*Group, error) {
 	if err := checkReplacedLeaves(c); err != nil {
 		return nil, err
 	}
-	roles, after, err := sub.checkEpoch(public, c, info)
+	roles, after, err := sub.checkEpoch(env, public, c, info)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func parseGroupInfo(b []byte) (*mls.GroupInfo, error) {
 }
 
 // checkEpoch checks the rules that do not depend on the previous epoch. c has led to public.
-func (sub submission) checkEpoch(public *mls.Group, c *mls.Commit, info *mls.GroupInfo) (Roles, roster, error) {
+func (sub submission) checkEpoch(env Env, public *mls.Group, c *mls.Commit, info *mls.GroupInfo) (Roles, roster, error) {
 	switch {
 	case accountOf(public.Leaf(c.Sender)) != sub.caller:
 		return Roles{}, nil, invalid(ReasonWrongSender, "the committer's leaf does not belong to the caller")
@@ -152,6 +152,9 @@ func (sub submission) checkEpoch(public *mls.Group, c *mls.Commit, info *mls.Gro
 		return Roles{}, nil, invalid(mls.TooLarge, "the authenticated data has more than %d bytes", MaxCommitData)
 	case slices.ContainsFunc(c.Proposals, func(p *mls.Proposal) bool { return p.Type == mls.ProposalPSK || p.Type == mls.ProposalReInit }):
 		return Roles{}, nil, invalid(mls.InvalidProposal, "PreSharedKey and ReInit are not allowed")
+	}
+	if err := env.checkNotRemoved(public.Leaf(c.Sender)); err != nil {
+		return Roles{}, nil, err
 	}
 	if err := sub.checkKeyPackages(c.Added); err != nil {
 		return Roles{}, nil, err

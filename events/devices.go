@@ -1,6 +1,10 @@
 package events
 
-import "context"
+import (
+	"context"
+
+	"catbird/persistence"
+)
 
 // ServiceTokens is the session of subscriptions that were opened with a service token.
 const ServiceTokens = "service tokens"
@@ -13,6 +17,24 @@ func (s *Store) RevokeTokens(ctx context.Context, did string, until int64) error
 		s.hub.publisher.add(notification{DID: did, Session: []byte(ServiceTokens)})
 	}
 	return err
+}
+
+// DeleteOtherAccessTokens implements [persistence.Revocations]. It also ends the subscriptions that use
+// the tokens.
+func (s *Store) DeleteOtherAccessTokens(ctx context.Context, account string, keep []byte) ([]persistence.AccessToken, error) {
+	deleted, err := s.Store.DeleteOtherAccessTokens(ctx, account, keep)
+	if err == nil {
+		s.endSessions(deleted)
+	}
+	return deleted, err
+}
+
+// OnSessionEnd sets a function that is called when a session of a subscribed DID has ended on any
+// node, before its subscriptions end. f must not block or call the hub.
+func (h *Hub) OnSessionEnd(f func(did string, session []byte)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.onSessionEnd = f
 }
 
 // announceDevices sends [Devices] to an account. Nodes without that event ignore the notification,

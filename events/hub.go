@@ -59,7 +59,10 @@ type Hub struct {
 	perAccount map[string]int             // number of subscriptions, across all #fragments
 	tasks      tasks
 	closed     bool
-	wake       chan struct{} // wakes reconcileLoop; has a buffer of 1
+
+	onSessionEnd func(did string, session []byte) // may be nil
+
+	wake chan struct{} // wakes reconcileLoop; has a buffer of 1
 
 	stopped    <-chan struct{}
 	stop       context.CancelFunc
@@ -272,6 +275,9 @@ func (h *Hub) receiveForAccount(n *notification) {
 	case n.Kind == Devices:
 		h.deliverDevices(subscriptions)
 	case n.Session != nil:
+		if h.onSessionEnd != nil {
+			h.onSessionEnd(n.DID, n.Session)
+		}
 		for _, s := range subscriptions {
 			if bytes.Equal(s.session, n.Session) {
 				s.finish()

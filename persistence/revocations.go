@@ -15,6 +15,9 @@ type Revocations interface {
 	RevokeTokens(ctx context.Context, did string, until int64) error
 	// RevokedUntil returns the last revoked second of an account, or 0.
 	RevokedUntil(ctx context.Context, account string) (int64, error)
+	// DeleteOtherAccessTokens deletes the access tokens of an account, except the one with the hash
+	// keep, which may be nil. It returns the deleted tokens.
+	DeleteOtherAccessTokens(ctx context.Context, account string, keep []byte) ([]AccessToken, error)
 	// AccessTokenOrigin returns the origin that an access token was stored with, or nil if the token
 	// is not valid.
 	AccessTokenOrigin(ctx context.Context, hash []byte) (*TokenOrigin, error)

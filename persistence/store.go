@@ -166,6 +166,8 @@ type Devices interface {
 	// WasDeviceRemoved reports whether a device is among the account's newest
 	// [conversation.MaxRemovedDevices] removals. It may have registered again since.
 	WasDeviceRemoved(ctx context.Context, did, device string) (bool, error)
+	// RemovedDevices returns the ids of did's devices that were removed and have not registered again.
+	RemovedDevices(ctx context.Context, did string) ([]string, error)
 	// RemoveDevice deletes a device with its key packages, pending welcomes and access tokens. It
 	// records the removal even if the device is not registered.
 	RemoveDevice(ctx context.Context, did, device string) (DeviceChange, error)

@@ -197,6 +197,8 @@ type Roster struct {
 type RosterMember struct {
 	MemberView
 	Invited bool
+	// BlocksCaller is true if the member's block of the caller's account hides the invitation.
+	BlocksCaller bool
 }
 
 // Membership is an account's membership in a conversation, with the conversation's state at the

@@ -35,6 +35,11 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 		return conversation.Result{}, err
 	}
 	change.Command = command
+	if send, ok := command.(conversation.Send); !ok || conversation.IsProposal(send.Ciphertext) {
+		if change.RemovedDevices, err = rt.removedDevices(r); err != nil {
+			return conversation.Result{}, err
+		}
+	}
 	result, err := rt.config.Dispatcher.Execute(r.ctx, change)
 	if conversation.CodeOf(err) == conversation.IdempotencyConflict {
 		prior, err := rt.replayFirstRelease(r, change, command.Op(), command, err)

@@ -54,7 +54,11 @@ func (rt *Router) createConvo(r *request, in *createConvoInput) (json.RawMessage
 
 // create stores a valid conversation and returns the response.
 func (rt *Router) create(r *request, change *conversation.Request, creation conversation.CreateConvo) (json.RawMessage, error) {
-	env := conversation.Env{Now: rt.now(), Policy: rt.config.Policy}
+	removed, err := rt.removedDevices(r)
+	if err != nil {
+		return nil, err
+	}
+	env := conversation.Env{Now: rt.now(), Policy: rt.config.Policy, RemovedDevices: removed}
 	state, batch, err := creation.Create(env, change)
 	if err != nil { // the policy may have changed since the first attempt
 		prior, err := rt.priorResult(r, change, conversation.OpCreate, err)

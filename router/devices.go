@@ -1,7 +1,6 @@
 package router
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"slices"
 
@@ -28,6 +27,15 @@ func (rt *Router) devicesOf(r *request, dids ...string) (map[string][]deviceView
 		out[d.DID] = append(out[d.DID], deviceView{d.ID})
 	}
 	return out, rt.inFlight.reserve(r, int64(len(dids)+len(devices))*memberSize)
+}
+
+// removedDevices returns the caller's removed devices. It must be called before the request changes anything.
+func (rt *Router) removedDevices(r *request) ([]string, error) {
+	ids, err := rt.config.Store.RemovedDevices(r.ctx, r.caller)
+	if err != nil {
+		r.mayHaveWritten = false
+	}
+	return ids, err
 }
 
 type getDevicesInput struct {
@@ -91,15 +99,14 @@ const removalRate = 0.1
 // removeDevice deletes one of the caller's devices, and revokes the account's earlier tokens. It
 // succeeds if there is no such device.
 func (rt *Router) removeDevice(r *request, in *removeDeviceInput) (removeDeviceOutput, error) {
-	origin, err := rt.config.Verifier.Origin(r.ctx, r.token)
-	if err := cmp.Or(conversation.CheckDeviceID(in.DeviceID), err); err != nil {
+	if err := conversation.CheckDeviceID(in.DeviceID); err != nil {
 		return removeDeviceOutput{}, err
 	}
 	if quota := rt.removalLimiter.Take(conversation.Account(r.caller)); rt.accountLimiter != nil && !quota.OK {
 		return removeDeviceOutput{}, rateLimitError(r, quota)
 	}
 	// The revocation comes first, so that the device cannot register again in between.
-	if err := rt.config.Verifier.Revoke(r.ctx, r.caller, origin); err != nil {
+	if err := rt.config.Verifier.Revoke(r.ctx, r.caller, r.token); err != nil {
 		return removeDeviceOutput{}, err
 	}
 	change, err := rt.config.Store.RemoveDevice(r.ctx, r.caller, in.DeviceID)

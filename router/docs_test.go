@@ -39,7 +39,7 @@ func TestDevicesGuide(t *testing.T) {
 	shell := exec.CommandContext(t.Context(), "sh", "-euc", script)
 	shell.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "api=" + server.URL + "/xrpc/blue.catbird.mls",
-		"alice=" + e.createSession("did:plc:alice"), "bob=" + e.createSession("did:plc:bob"),
+		"alice=" + e.createSession("did:plc:alice"), "bob=" + token("did:plc:bob"),
 	}
 	out, err := shell.CombinedOutput()
 	requests, responses := strings.Split(script, "\ncall ")[1:], strings.Split(strings.TrimSpace(string(out)), "\n")

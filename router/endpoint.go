@@ -22,9 +22,9 @@ func endpoints() []endpoint {
 		procedure("addMembers", maxBodyMembers, (*Router).addMembers),
 		procedure("leaveConvo", maxBodyCommit, (*Router).leaveConvo),
 		procedure("commit", maxBodyCommit, (*Router).commit),
-		procedure("sendMessage", maxBodyMessage, (*Router).sendMessage),
+		frequentProcedure("sendMessage", maxBodyMessage, (*Router).sendMessage),
 		query("getMessages", (*Router).getMessages),
-		procedure("updateRead", maxBodyDefault, (*Router).updateRead),
+		frequentProcedure("updateRead", maxBodyDefault, (*Router).updateRead),
 		query("getEpoch", (*Router).getEpoch),
 		query("getCommits", (*Router).getCommits),
 		query("getConvos", (*Router).getConvos),
@@ -44,7 +44,7 @@ func endpoints() []endpoint {
 		procedure("blockAccount", maxBodyDefault, (*Router).blockAccount),
 		procedure("unblockAccount", maxBodyDefault, (*Router).unblockAccount),
 		query("getBlocks", (*Router).getBlocks),
-		procedure("sendEphemeral", maxBodyDefault, (*Router).sendEphemeral),
+		frequentProcedure("sendEphemeral", maxBodyDefault, (*Router).sendEphemeral),
 		subscription("subscribeEvents", (*Router).subscribeEvents),
 	}
 }
@@ -106,8 +106,19 @@ func subscription[In any](name string, f func(*Router, *request, *In) error) end
 }
 
 // procedure returns an endpoint that is called with POST and a JSON body. If In has no
-// required fields, the body may be empty.
+// required fields, the body may be empty. Once the body has arrived, it checks in the store that the
+// token is not revoked.
 func procedure[In, Out any](name string, maxBody int64, f func(*Router, *request, *In) (Out, error)) endpoint {
+	return frequentProcedure(name, maxBody, func(rt *Router, r *request, in *In) (out Out, err error) {
+		if err := rt.recheckToken(r); err != nil {
+			return out, err
+		}
+		return f(rt, r, in)
+	})
+}
+
+// frequentProcedure is like procedure, but relies on the verifier's cache, like a query.
+func frequentProcedure[In, Out any](name string, maxBody int64, f func(*Router, *request, *In) (Out, error)) endpoint {
 	decoder := xrpc.NewBodyDecoder[In]()
 	needsBody := decoder.Decode([]byte("{}"), new(In)) != nil
 	return endpoint{

@@ -57,6 +57,13 @@ func (s fakeStore) Commits(ctx context.Context, q persistence.CommitsQuery) (per
 	return s.Store.Commits(ctx, q)
 }
 
+func (s fakeStore) RemovedDevices(ctx context.Context, did string) ([]string, error) {
+	if s.Store == nil {
+		return nil, nil
+	}
+	return s.Store.RemovedDevices(ctx, did)
+}
+
 func (s fakeStore) ResetUnread(ctx context.Context, convo, caller string, seq int64) error {
 	if s.reset != nil {
 		return s.reset()
@@ -99,3 +106,5 @@ func (v fakeVerifier) Verify(_ context.Context, token, _ string, admit func(stri
 	}
 	return token, admit(token)
 }
+
+func (fakeVerifier) Recheck(context.Context, string, string) error { return nil }

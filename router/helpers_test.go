@@ -100,6 +100,8 @@ func newEnv(t testing.TB, configure func(*Config)) *env {
 // noAccessTokens is a store for verifiers that verify only service tokens.
 type noAccessTokens struct{ auth.AccessTokenStore }
 
+func (noAccessTokens) RevokedUntil(context.Context, string) (int64, error) { return 0, nil }
+
 func newVerifier(t testing.TB, tokens auth.AccessTokenStore) *auth.Verifier {
 	t.Helper()
 	v, err := auth.New(auth.Config{JWTSecret: secret, AccessTokens: tokens, Logger: slog.New(slog.DiscardHandler)})

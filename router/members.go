@@ -79,6 +79,9 @@ func (rt *Router) getMembers(r *request, in *getMembersInput) (getMembersOutput,
 	devices, err := rt.devicesOf(r, dids...)
 	out, admins := getMembersOutput{Epoch: v.Epoch}, adminsOf(v)
 	for _, m := range v.Members {
+		if m.BlocksCaller && err == nil {
+			devices[m.DID] = []deviceView{}
+		}
 		out.Members = append(out.Members, memberDevicesView{
 			DID: m.DID, JoinedAt: viewTime(m.JoinedAt), AddedBy: m.AddedBy, Devices: devices[m.DID],
 			Admin: slices.Contains(admins, m.DID), Accepted: !m.Invited,

@@ -32,6 +32,11 @@ func (rt *Router) sendMessage(r *request, in *sendMessageInput) (sendMessageOutp
 	if in.SenderDID != "" && in.SenderDID != r.caller {
 		return sendMessageOutput{}, conversation.NewError(conversation.InvalidRequest, "senderDid: must be the caller")
 	}
+	if conversation.IsProposal(in.Ciphertext) {
+		if err := rt.recheckToken(r); err != nil {
+			return sendMessageOutput{}, err
+		}
+	}
 	key := in.IdempotencyKey
 	if key == "" {
 		key = in.MsgID

@@ -90,6 +90,15 @@ func (rt *Router) admit(r *request) error {
 	return rt.inFlight.acquire(r, account)
 }
 
+// recheckToken refuses a token that any node has revoked. It must be called before the request changes anything.
+func (rt *Router) recheckToken(r *request) error {
+	err := rt.config.Verifier.Recheck(r.ctx, r.caller, r.token)
+	if err != nil {
+		r.mayHaveWritten = false
+	}
+	return err
+}
+
 // bearerToken returns the request's bearer token, "" if it has none. Browsers send it as a
 // subprotocol when they open a WebSocket.
 func bearerToken(h http.Header) (string, error) {

@@ -81,6 +81,55 @@ func TestEarlierTokensCannotRegisterDevices(t *testing.T) {
 	}
 }
 
+func TestRevocationHoldsForEveryMethod(t *testing.T) {
+	t.Parallel()
+	for _, revoking := range []string{"removeDevice", "deleteSession"} {
+		t.Run(revoking, func(t *testing.T) {
+			t.Parallel()
+			e, pds := newEnv(t, nil), issuer{}
+			other := e.otherNode()
+			kept := []string{pds.token(time.Hour), e.exchange(pds.fresh(), "spare"), e.exchange(pds.fresh(), "")}
+			changes := map[string]string{
+				"removeDevice": `{"deviceId":"laptop"}`, "deleteSession": `{}`,
+				"blockAccount": `{"did":"` + alice + `"}`, "unblockAccount": `{"did":"` + alice + `"}`,
+				"acceptConvo": `{"convoId":"` + group + `"}`, "leaveConvo": `{"convoId":"` + group + `"}`,
+				"commit":       `{"convoId":"` + group + `","commit":"b25l"}`,
+				"addMembers":   `{"convoId":"` + group + `","didList":["` + alice + `"]}`,
+				"createConvo":  `{"groupId":"` + group + `","cipherSuite":"` + suite + `"}`,
+				"replaceConvo": `{"convoId":"` + group + `","newConvoId":"beef"}`,
+				// The header of a proposal.
+				"sendMessage": `{"convoId":"` + group + `","epoch":0,"ciphertext":"AAEAAgAAAAAAAAAAAAI="}`,
+			}
+			nodes := map[string]*env{} // a refusal may clear a cache, so each method gets its own
+			for method := range changes {
+				nodes[method] = &env{t: t}
+				c := other.rt.config
+				c.Verifier, c.Registerer = newVerifier(t, e.store), nil
+				var err error
+				if nodes[method].rt, err = New(c); err != nil {
+					t.Fatal(err)
+				}
+				for _, token := range kept {
+					nodes[method].callWithToken(token, "GET", "getConvos", "").want(t, "")
+					e.callWithToken(token, "GET", "getConvos", "").want(t, "")
+				}
+			}
+
+			e.callWithToken(pds.fresh(), "POST", revoking, `{"deviceId":"phone"}`).want(t, "")
+			for _, token := range kept {
+				for method, body := range changes {
+					nodes[method].callWithToken(token, "POST", method, body).want(t, conversation.ExpiredToken)
+				}
+				for _, endpoint := range endpoints() {
+					e.callWithToken(token, endpoint.method, endpoint.name, "").want(t, conversation.ExpiredToken)
+					other.callWithToken(token, endpoint.method, endpoint.name, "").want(t, conversation.ExpiredToken)
+				}
+			}
+			other.callWithToken(other.exchange(pds.fresh(), "laptop"), "GET", "getConvos", "").want(t, "")
+		})
+	}
+}
+
 func TestTokensWithoutIATCannotRegisterDevices(t *testing.T) {
 	t.Parallel()
 	e, pds := newEnv(t, nil), issuer{withoutIAT: true}

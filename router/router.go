@@ -66,7 +66,9 @@ type Verifier interface {
 	DeleteAccessTokens(ctx context.Context, caller, token string) error
 	Origin(ctx context.Context, token string) (*persistence.TokenOrigin, error)
 	CheckRevocation(ctx context.Context, caller string, origin *persistence.TokenOrigin) error
-	Revoke(ctx context.Context, caller string, origin *persistence.TokenOrigin) error
+	Recheck(ctx context.Context, caller, token string) error
+	Revoke(ctx context.Context, caller, token string) error
+	ForgetRevocation(did string)
 	Forget(hash [sha256.Size]byte)
 }
 
@@ -161,6 +163,7 @@ func New(c Config) (*Router, error) {
 	if c.TracerProvider != nil {
 		rt.tracer = c.TracerProvider.Tracer("catbird/router")
 	}
+	c.Events.OnSessionEnd(rt.forgetSession)
 	table := endpoints()
 	rt.metrics = newMetrics(c.Registerer, table, rt.inFlight)
 	rt.engine = rt.newEngine(table)

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"crypto/sha256"
 	"time"
 
 	"catbird/conversation"
@@ -61,13 +62,16 @@ type deleteSessionOutput struct{}
 // sessions of the account if it was sent with a service token. That also revokes earlier service tokens.
 func (rt *Router) deleteSession(r *request, _ *deleteSessionInput) (deleteSessionOutput, error) {
 	if !auth.IsAccessToken(r.token) {
-		origin, err := rt.config.Verifier.Origin(r.ctx, r.token)
-		if err != nil {
-			return deleteSessionOutput{}, err
-		}
-		if err := rt.config.Verifier.Revoke(r.ctx, r.caller, origin); err != nil {
-			return deleteSessionOutput{}, err
-		}
+		return deleteSessionOutput{}, rt.config.Verifier.Revoke(r.ctx, r.caller, r.token)
 	}
 	return deleteSessionOutput{}, rt.config.Verifier.DeleteAccessTokens(r.ctx, r.caller, r.token)
+}
+
+// forgetSession drops what the verifier has cached about a session that has ended; see sessionOf.
+func (rt *Router) forgetSession(did string, session []byte) {
+	if len(session) == sha256.Size {
+		rt.config.Verifier.Forget([sha256.Size]byte(session))
+	} else {
+		rt.config.Verifier.ForgetRevocation(did)
+	}
 }

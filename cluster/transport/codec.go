@@ -31,6 +31,8 @@ type changeMessage[C any] struct {
 	Retry   bool            `cbor:"4,keyasint,omitzero"`
 	Op      conversation.Op `cbor:"5,keyasint,omitzero"`
 	Command C               `cbor:"6,keyasint,omitzero"`
+
+	RemovedDevices []string `cbor:"7,keyasint,omitempty"`
 }
 
 type responseMessage struct {
@@ -78,7 +80,7 @@ func newRequestMessage(r *Request, timeout time.Duration) *requestMessage[any] {
 	m := &requestMessage[any]{Request: *r, Timeout: timeout}
 	if c := r.Change; c != nil {
 		m.Convo, m.Caller = c.Convo, c.Caller
-		m.Change = &changeMessage[any]{ID: c.ID, Key: c.Key, Digest: c.Digest, Retry: c.Retry, Command: c.Command}
+		m.Change = &changeMessage[any]{ID: c.ID, Key: c.Key, Digest: c.Digest, Retry: c.Retry, RemovedDevices: c.RemovedDevices, Command: c.Command}
 		if c.Command != nil {
 			m.Change.Op = c.Command.Op()
 		}
@@ -110,7 +112,7 @@ func decodeRequest(body []byte) (r Request, timeout time.Duration, err error) {
 		return Request{}, 0, err
 	}
 	r.Convo, r.Caller = "", ""
-	r.Change = &conversation.Request{ID: c.ID, Convo: m.Convo, Caller: m.Caller, Key: c.Key, Digest: c.Digest, Retry: c.Retry, Command: command}
+	r.Change = &conversation.Request{ID: c.ID, Convo: m.Convo, Caller: m.Caller, Key: c.Key, Digest: c.Digest, Retry: c.Retry, RemovedDevices: c.RemovedDevices, Command: command}
 	return r, timeout, nil
 }
 

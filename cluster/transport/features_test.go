@@ -75,7 +75,7 @@ func TestRequestsNeedOnlyTheFeaturesThatTheyUse(t *testing.T) {
 
 // changeMessage must carry every field of a request, or an owner would silently lose it.
 func TestEveryFieldOfAChangeIsSent(t *testing.T) {
-	want := conversation.Request{ID: "i", Convo: "c", Caller: "a", Key: "k", Digest: []byte{1}, Retry: true, Command: conversation.Leave{}}
+	want := conversation.Request{ID: "i", Convo: "c", Caller: "a", Key: "k", Digest: []byte{1}, Retry: true, RemovedDevices: []string{"d"}, Command: conversation.Leave{}}
 	for field, value := range reflect.ValueOf(want).Fields() {
 		if value.IsZero() {
 			t.Errorf("add %s to changeMessage and to this test", field.Name)

@@ -386,7 +386,7 @@ func TestSmokeWithKeys(t *testing.T) {
 	benKey, _ := second.PublicKey()
 	verifier, err := auth.New(auth.Config{
 		Resolver:   staticResolver{"did:web:ann.test": annKey, "did:web:ben.test": benKey},
-		ServiceDID: "did:web:chat.test", EnforceLXM: true, EnforceJTI: true, AccessTokens: struct{ auth.AccessTokenStore }{},
+		ServiceDID: "did:web:chat.test", EnforceLXM: true, EnforceJTI: true, AccessTokens: noRevocations{},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -434,3 +434,8 @@ func TestSmokeNeedsTwoAccounts(t *testing.T) {
 		t.Error("Smoke with one account succeeded, want an error")
 	}
 }
+
+// noRevocations is a store for a verifier of service tokens.
+type noRevocations struct{ auth.AccessTokenStore }
+
+func (noRevocations) RevokedUntil(context.Context, string) (int64, error) { return 0, nil }

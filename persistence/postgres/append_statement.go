@@ -57,7 +57,8 @@ WITH batch AS MATERIALIZED (
 			OR EXISTS (SELECT FROM unnest(@use_caller::text[], @use_owner::text[], @use_packages::bigint[]) u (caller, owner, packages)
 				WHERE u.packages + (SELECT coalesce(sum(k.packages), 0) FROM catbird_key_package_uses k
 					WHERE k.caller = u.caller AND k.owner = u.owner AND k.used_at > now() - {window})
-					> {max_uses} * greatest(1, (SELECT count(*) FROM catbird_devices d WHERE d.account = u.owner AND NOT d.removed)))
+					> {max_uses} * greatest(1, (SELECT count(*) FROM catbird_devices d WHERE d.account = u.owner AND NOT d.removed
+						AND (SELECT true FROM catbird_blocks b WHERE b.account = u.owner AND b.blocked = u.caller) IS NULL)))
 			-- end changes
 		AS over_limit
 	FROM (

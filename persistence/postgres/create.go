@@ -91,6 +91,8 @@ func create(ctx context.Context, conn *pgx.Conn, st *statements, c persistence.C
 		}
 	})
 	switch {
+	case w.overLimit: // comes before a later check's refusal, which could reveal a block
+		return nil, false, w.rejection()
 	case err != nil:
 		return nil, false, err
 	case w.atBase && !w.stored: // the rollback removes the conversation

@@ -46,7 +46,9 @@ WHERE c.id = @convo`
 var rosterSQL = `
 SELECT (SELECT ` + currentEpoch + ` FROM conversations c WHERE c.id = @convo), coalesce(c.creator_did, ''), c.catbird_protected IS TRUE,
 	CASE WHEN m.member_did = @caller AND ` + memberVisible("@caller") + ` THEN coalesce((SELECT g.admins FROM catbird_groups g WHERE g.convo_id = @convo), '') END,
-	coalesce(m.member_did, ''), coalesce(m.joined_at, 'epoch'), coalesce(m.catbird_added_by, ''), ` + memberInvited + `
+	coalesce(m.member_did, ''), coalesce(m.joined_at, 'epoch'), coalesce(m.catbird_added_by, ''), ` + memberInvited + `,
+	CASE WHEN m.catbird_invited AND ` + accountOf("m.catbird_added_by") + ` = ` + accountOf("@caller") + `
+		THEN NOT ` + notHidden("m.convo_id", "m.member_did") + ` ELSE false END
 FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.left_at IS NULL
 WHERE c.id = @convo ORDER BY m.joined_at, m.member_did COLLATE "C"`
 
@@ -96,7 +98,7 @@ func (s *Store) Roster(ctx context.Context, convo, caller string) (r persistence
 		func() { r, member = persistence.Roster{}, false }, func(rows pgx.Rows) error {
 			var m persistence.RosterMember
 			var admins *string // only in the caller's row
-			err := rows.Scan(&r.Epoch, &r.Creator, &r.Protected, &admins, &m.DID, (*utcTime)(&m.JoinedAt), &m.AddedBy, &m.Invited)
+			err := rows.Scan(&r.Epoch, &r.Creator, &r.Protected, &admins, &m.DID, (*utcTime)(&m.JoinedAt), &m.AddedBy, &m.Invited, &m.BlocksCaller)
 			if admins != nil {
 				r.Admins, member = strings.Fields(*admins), true
 			}

@@ -16,6 +16,14 @@ ON CONFLICT (account) DO UPDATE SET revoked_until = greatest(r.revoked_until, ex
 
 	revokedUntilSQL = `SELECT coalesce((SELECT revoked_until FROM catbird_revocations WHERE account = @account), 0)`
 
+	deleteOtherAccessTokensSQL = `DELETE FROM catbird_access_tokens WHERE account = $1 AND hash IS DISTINCT FROM $2::bytea RETURNING hash, did`
+
+	// removedDevicesSQL also reads catbird_devices, where the device "" keeps its row.
+	removedDevicesSQL = `
+SELECT ARRAY(SELECT r.id FROM catbird_removed_devices r WHERE r.account = @account AND r.did = @did
+		AND (SELECT true FROM catbird_devices d WHERE d.did = r.did AND d.id = r.id) IS NULL
+	UNION ALL SELECT id FROM catbird_devices WHERE did = @did AND removed)`
+
 	// accessTokenOriginSQL uses the start of the session, an hour before its end, for rows without an origin.
 	accessTokenOriginSQL = `
 SELECT coalesce(issued, started), coalesce(earliest, started), coalesce(ahead_ms, 0)
@@ -55,4 +63,19 @@ func (s *Store) AccessTokenOrigin(ctx context.Context, hash []byte) (*persistenc
 		return nil, err
 	}
 	return &found[0], nil
+}
+
+// DeleteOtherAccessTokens deletes all tokens of an account but one.
+func (s *Store) DeleteOtherAccessTokens(ctx context.Context, account string, keep []byte) ([]persistence.AccessToken, error) {
+	return selectAll[persistence.AccessToken](ctx, s, "delete access tokens", changes, deleteOtherAccessTokensSQL, account, keep)
+}
+
+// RemovedDevices returns the devices of did that were removed and have not registered again.
+func (s *Store) RemovedDevices(ctx context.Context, did string) (ids []string, err error) {
+	if _, err := s.requirePrepared(); err != nil {
+		return nil, err
+	}
+	args := pgx.NamedArgs{"account": conversation.Account(did), "did": did}
+	err = s.queryRow(ctx, s.main, "list removed devices", reads, removedDevicesSQL, []any{args}, func(r pgx.Row) error { return r.Scan(&ids) })
+	return ids, err
 }

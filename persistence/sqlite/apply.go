@@ -183,7 +183,8 @@ func insertWelcome(c *conn, convo string, w *conversation.Welcome) error {
 func checkKeyPackages(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome, error) {
 	for _, n := range wb.KeyPackageUses {
 		var used, devices int64
-		err := c.row(`SELECT coalesce(sum(packages), 0), (SELECT count(*) FROM catbird_devices WHERE account = ?2)
+		err := c.row(`SELECT coalesce(sum(packages), 0), (SELECT count(*) FROM catbird_devices WHERE account = ?2
+				AND NOT EXISTS (SELECT 1 FROM catbird_blocks WHERE account = ?2 AND blocked = ?1))
 			FROM catbird_key_package_uses WHERE caller = ?1 AND owner = ?2 AND used_at > ?3`,
 			n.Caller, n.Owner, micros(time.Now().Add(-conversation.KeyPackageWindow))).scan(&used, &devices)
 		if err != nil || used+n.Count > conversation.MaxKeyPackageUses*max(1, devices) {

@@ -76,12 +76,13 @@ func (s *Store) Roster(ctx context.Context, convo, caller string) (r persistence
 		return c.eachRow(func(rows *sql.Rows) error {
 			var m persistence.RosterMember
 			var joined int64
-			err := rows.Scan(&m.DID, &joined, &m.AddedBy, &m.Invited)
+			err := rows.Scan(&m.DID, &joined, &m.AddedBy, &m.Invited, &m.BlocksCaller)
 			m.JoinedAt = fromMicros(joined)
 			r.Members = append(r.Members, m)
 			return err
-		}, `SELECT member_did, joined_at, catbird_added_by, catbird_invited FROM members
-			WHERE convo_id = ?1 AND left_at IS NULL ORDER BY joined_at, member_did`, convo)
+		}, `SELECT member_did, joined_at, catbird_added_by, catbird_invited,
+				`+accountOf("m.catbird_added_by")+` = ?2 AND `+hiddenFromMember+`
+			FROM members m WHERE convo_id = ?1 AND left_at IS NULL ORDER BY joined_at, member_did`, convo, conversation.Account(caller))
 	})
 	return r, err
 }

@@ -47,6 +47,26 @@ func (s *Store) AccessTokenOrigin(ctx context.Context, hash []byte) (origin *per
 	return origin, err
 }
 
+// DeleteOtherAccessTokens deletes all tokens of an account but one.
+func (s *Store) DeleteOtherAccessTokens(ctx context.Context, account string, keep []byte) (deleted []persistence.AccessToken, err error) {
+	err = s.write(ctx, "delete access tokens", func(c *conn) error {
+		deleted, err = deleteAccessTokens(c, `account = ?1 AND hash IS NOT ?2`, account, keep)
+		return err
+	})
+	return deleted, err
+}
+
+// RemovedDevices returns the devices of did that were removed and have not registered again.
+func (s *Store) RemovedDevices(ctx context.Context, did string) (ids []string, err error) {
+	err = s.query(ctx, "list removed devices", func(c *conn) error {
+		ids, err = selectAll(c, func(id *string) []any { return []any{id} }, `
+			SELECT r.id FROM catbird_removed_devices r WHERE r.account = ?1 AND r.did = ?2
+				AND NOT EXISTS (SELECT 1 FROM catbird_devices d WHERE d.did = r.did AND d.id = r.id)`, conversation.Account(did), did)
+		return err
+	})
+	return ids, err
+}
+
 // admitDevice registers the device of an upload, unless the upload's token is revoked.
 func admitDevice(c *conn, p persistence.KeyPackageUpload) (change persistence.DeviceChange, err error) {
 	did := p.Request.Caller

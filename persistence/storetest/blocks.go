@@ -13,6 +13,7 @@ var blockTests = []test{
 	{name: "BlocksAreListedAndLimited", run: blocksAreListedAndLimited},
 	{name: "BlockWithholdsKeyPackages", run: blockWithholdsKeyPackages},
 	{name: "BlockHidesInvitations", run: blockHidesInvitations},
+	{name: "BlockHidesDevices", run: blockHidesDevices},
 	{name: "BlockKeepsAcceptedConversations", run: blockKeepsAcceptedConversations},
 }
 
@@ -141,4 +142,25 @@ func blockKeepsAcceptedConversations(_ *testing.T, f *fixture) {
 	f.executeDirect(second, bob, conversation.Leave{})
 	f.executeDirect(second, eve, add(bob))
 	f.expectVisible(second, bob, false)
+}
+
+func blockHidesDevices(_ *testing.T, f *fixture) {
+	alice, bob, eve := f.did("alice"), f.did("bob"), f.did("eve")
+	hidden, accepted := f.convo(eve, alice, bob), f.convo(eve, bob)
+	f.ok(f.Store.Accept(f.ctx, accepted, bob), "accept")
+	f.block(bob, eve)
+	blocks := func(convo, caller string) bool {
+		roster, err := f.Store.Roster(f.ctx, convo, caller)
+		f.ok(err, "read the members")
+		return slices.ContainsFunc(roster.Members, func(m persistence.RosterMember) bool { return m.BlocksCaller })
+	}
+	equal(f, blocks(hidden, eve), true, "hidden from the blocked account")
+	equal(f, blocks(hidden, alice), false, "hidden from another member")
+	equal(f, blocks(accepted, eve), false, "hidden in an accepted conversation")
+	change, err := f.Store.PublishKeyPackages(f.ctx, persistence.KeyPackageUpload{Request: &conversation.Request{Caller: bob}, Device: "phone"})
+	f.ok(err, "register")
+	equal(f, len(change.Convos), 1, "conversations that learn of a new device")
+	change, err = f.Store.RemoveDevice(f.ctx, bob, "phone")
+	f.ok(err, "remove")
+	equal(f, len(change.Convos), 1, "conversations that learn of a removed device")
 }

@@ -55,12 +55,19 @@ func (v *Verifier) CreateAccessToken(ctx context.Context, caller, device string,
 // a service token, it revokes all access tokens of the caller's account. Other nodes that have a
 // token in their cache accept it for up to another minute.
 func (v *Verifier) DeleteAccessTokens(ctx context.Context, caller, token string) error {
-	var hash []byte // nil: all
-	if IsAccessToken(token) {
-		sum := sha256.Sum256([]byte(token))
-		hash = sum[:]
+	return v.forgetDeleted(v.config.AccessTokens.DeleteAccessTokens(ctx, conversation.Account(caller), hashOf(token)))
+}
+
+// hashOf returns the hash of an access token, or nil for a service token.
+func hashOf(token string) []byte {
+	if !IsAccessToken(token) {
+		return nil
 	}
-	deleted, err := v.config.AccessTokens.DeleteAccessTokens(ctx, conversation.Account(caller), hash)
+	sum := sha256.Sum256([]byte(token))
+	return sum[:]
+}
+
+func (v *Verifier) forgetDeleted(deleted []persistence.AccessToken, err error) error {
 	if err != nil {
 		return fmt.Errorf("delete access tokens: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,7 +18,8 @@ import (
 type fakeAccessTokenStore struct {
 	persistence.Revocations // nil
 
-	clock func() time.Time
+	clock        func() time.Time
+	revokedUntil atomic.Int64 // of all accounts
 
 	mu      sync.Mutex
 	records map[string]tokenRecord // by hash
@@ -66,6 +68,10 @@ func (r *fakeAccessTokenStore) DeleteAccessTokens(_ context.Context, account str
 		}
 	}
 	return deleted, r.err
+}
+
+func (r *fakeAccessTokenStore) RevokedUntil(context.Context, string) (int64, error) {
+	return r.revokedUntil.Load(), nil
 }
 
 // newTokenNodes returns the verifiers of two nodes with one store.
@@ -208,4 +214,21 @@ func BenchmarkVerifyAccessToken(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+func TestRevokedServiceTokensEndWithinAMinute(t *testing.T) {
+	t.Parallel()
+	a, b, store, now := newTokenNodes(t)
+	issued := now.Now()
+	kept := func(id string) string {
+		return hs256Token(validClaims(now, object{"lxm": nsid, "jti": id, "iat": issued.Unix()}))
+	}
+	wantCaller(t, a, kept("1"), alice)
+	wantCaller(t, b, kept("1"), alice)
+	store.revokedUntil.Store(issued.Unix())
+	wantCaller(t, a, kept("2"), alice) // the store is not read
+	a.ForgetRevocation(alice + "#phone")
+	wantCaller(t, a, kept("3"), "")
+	now.Add(time.Minute)
+	wantCaller(t, b, kept("2"), "")
 }

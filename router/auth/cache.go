@@ -11,31 +11,31 @@ import (
 // shards is the number of locks in each cache, to reduce contention.
 const shards = 16
 
-// tokenCache is an LRU cache of the claims of valid tokens. Its keys are hashes, so it does
+// tokenCache is an LRU cache of what is known about tokens. Its keys are hashes, so it does
 // not contain the tokens themselves.
-type tokenCache struct {
+type tokenCache[V any] struct {
 	shards [shards]struct {
 		sync.Mutex
-		lru *simplelru.LRU[[sha256.Size]byte, verifiedToken]
+		lru *simplelru.LRU[[sha256.Size]byte, cacheEntry[V]]
 	}
 }
 
-type verifiedToken struct {
-	claims  *claims
+type cacheEntry[V any] struct {
+	value   *V
 	expires time.Time // when the cache entry expires, not the token
 }
 
-func newTokenCache(size int) *tokenCache {
-	c := &tokenCache{}
+func newTokenCache[V any](size int) *tokenCache[V] {
+	c := &tokenCache[V]{}
 	for i := range c.shards {
-		c.shards[i].lru = newLRU[[sha256.Size]byte, verifiedToken](size / shards)
+		c.shards[i].lru = newLRU[[sha256.Size]byte, cacheEntry[V]](size / shards)
 	}
 	return c
 }
 
-// get returns the claims of a token, or nil if it is not in the cache. The caller must
-// check them again: the token may have expired or be for another method.
-func (c *tokenCache) get(sum [sha256.Size]byte, now time.Time) *claims {
+// get returns an entry, or nil if it is not in the cache. The caller must
+// check claims again: the token may have expired or be for another method.
+func (c *tokenCache[V]) get(sum [sha256.Size]byte, now time.Time) *V {
 	s := &c.shards[sum[0]%shards]
 	s.Lock()
 	defer s.Unlock()
@@ -43,21 +43,21 @@ func (c *tokenCache) get(sum [sha256.Size]byte, now time.Time) *claims {
 	if !ok || !now.Before(t.expires) {
 		return nil
 	}
-	return t.claims
+	return t.value
 }
 
-func (c *tokenCache) remove(sum [sha256.Size]byte) {
+func (c *tokenCache[V]) remove(sum [sha256.Size]byte) {
 	s := &c.shards[sum[0]%shards]
 	s.Lock()
 	defer s.Unlock()
 	s.lru.Remove(sum)
 }
 
-func (c *tokenCache) add(sum [sha256.Size]byte, claims *claims, expires time.Time) {
+func (c *tokenCache[V]) add(sum [sha256.Size]byte, value *V, expires time.Time) {
 	s := &c.shards[sum[0]%shards]
 	s.Lock()
 	defer s.Unlock()
-	s.lru.Add(sum, verifiedToken{claims, expires})
+	s.lru.Add(sum, cacheEntry[V]{value, expires})
 }
 
 // newLRU returns a cache for size entries, at least one.

@@ -19,8 +19,7 @@
 // for an hour, for all methods and on all nodes. An [AccessTokenStore] contains its hash.
 //
 // [Verifier.Revoke] revokes an account's tokens by the time at which they were issued. Verify
-// does not read revocations: the methods that start a session, open a socket or publish key
-// packages do.
+// notices that within a minute, and [Verifier.Recheck] at once.
 //
 // Claims are checked before a DID document is fetched, and the signature before the token
 // is recorded as used. So forged tokens cause few fetches, and cannot invalidate the

@@ -54,15 +54,63 @@ func (v *Verifier) CheckRevocation(ctx context.Context, caller string, origin *p
 	if err != nil {
 		return fmt.Errorf("find a revocation: %w", err)
 	}
-	return origin.Check(until)
+	if err = origin.Check(until); err != nil {
+		v.ForgetRevocation(caller)
+	}
+	return err
 }
 
-// Revoke revokes the tokens that were issued for caller's account so far. origin is that of the
-// request's own token, which shows whether the issuer's clock is ahead.
+// Recheck returns ExpiredToken if a verified token is revoked. Unlike Verify, it uses no cache.
+func (v *Verifier) Recheck(ctx context.Context, caller, token string) error {
+	origin, err := v.Origin(ctx, token)
+	if err != nil || IsAccessToken(token) { // Revoke deletes access tokens
+		return err
+	}
+	return v.CheckRevocation(ctx, caller, origin)
+}
+
+// checkCachedRevocation is like CheckRevocation, but reads the store once a minute for each account.
+func (v *Verifier) checkCachedRevocation(ctx context.Context, c *claims) error {
+	key, now := accountKey(c.Issuer), v.config.Clock()
+	until := v.revocations.get(key, now)
+	if until == nil {
+		select {
+		case v.lookups <- struct{}{}:
+			defer func() { <-v.lookups }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		stored, err := v.config.AccessTokens.RevokedUntil(ctx, conversation.Account(c.Issuer))
+		if err != nil {
+			return fmt.Errorf("find a revocation: %w", err)
+		}
+		until = &stored
+		v.revocations.add(key, until, now.Add(accessTokenCacheTTL))
+	}
+	if *until == 0 {
+		return nil
+	}
+	return v.originOf(c).Check(*until)
+}
+
+// ForgetRevocation makes this node read the revocation of did's account again.
+func (v *Verifier) ForgetRevocation(did string) { v.revocations.remove(accountKey(did)) }
+
+func accountKey(did string) [sha256.Size]byte {
+	return sha256.Sum256([]byte(conversation.Account(did)))
+}
+
+// Revoke revokes the tokens that were issued for caller's account so far. token is that of the
+// request, and shows whether the issuer's clock is ahead. If it is an access token, its session
+// continues, so that the caller can repeat the request.
 //
 // Tokens state their time in whole seconds. Revoke therefore first waits until the issuer's next
 // second has begun, for at most two seconds, so that a token that is issued afterwards is valid.
-func (v *Verifier) Revoke(ctx context.Context, caller string, origin *persistence.TokenOrigin) error {
+func (v *Verifier) Revoke(ctx context.Context, caller, token string) error {
+	origin, err := v.Origin(ctx, token)
+	if err != nil {
+		return err
+	}
 	issuerTime := v.config.Clock().Add(time.Duration(origin.AheadMs) * time.Millisecond)
 	until := issuerTime.Unix()
 	if origin.AheadMs > 0 {
@@ -78,5 +126,7 @@ func (v *Verifier) Revoke(ctx context.Context, caller string, origin *persistenc
 	if err := v.config.AccessTokens.RevokeTokens(ctx, caller, until); err != nil {
 		return fmt.Errorf("revoke tokens: %w", err)
 	}
-	return nil
+	v.ForgetRevocation(caller)
+	// This is a later transaction, so a concurrent new session is either deleted or sees the revocation.
+	return v.forgetDeleted(v.config.AccessTokens.DeleteOtherAccessTokens(ctx, conversation.Account(caller), hashOf(token)))
 }

@@ -83,10 +83,11 @@ type Config struct {
 // Verifier verifies tokens. It is safe for concurrent use.
 type Verifier struct {
 	config       Config
-	cache        *tokenCache // of service tokens; nil with EnforceJTI
+	cache        *tokenCache[claims] // of service tokens; nil with EnforceJTI
 	replays      *replayCache
-	accessTokens *tokenCache
-	lookups      chan struct{} // one element for each access token that is being looked up
+	accessTokens *tokenCache[claims]
+	revocations  *tokenCache[int64] // the last revoked second, by the hash of the account
+	lookups      chan struct{}      // one element for each lookup in the store
 	metrics      *verifierMetrics
 	log          *slog.Logger
 }
@@ -118,10 +119,11 @@ func New(c Config) (*Verifier, error) {
 	v := &Verifier{
 		config: c, metrics: newVerifierMetrics(c.Registerer), log: c.Logger.With("component", "auth"),
 		replays:      newReplayCache(c.UsedTokens, defaultReplayCacheSize, c.Clock, c.Registerer),
-		accessTokens: newTokenCache(c.CacheSize), lookups: make(chan struct{}, maxAccessTokenLookups),
+		accessTokens: newTokenCache[claims](c.CacheSize), lookups: make(chan struct{}, maxAccessTokenLookups),
+		revocations: newTokenCache[int64](c.CacheSize),
 	}
 	if !c.EnforceJTI {
-		v.cache = newTokenCache(c.CacheSize)
+		v.cache = newTokenCache[claims](c.CacheSize)
 	}
 	return v, nil
 }
@@ -146,6 +148,9 @@ func (v *Verifier) Verify(ctx context.Context, token, nsid string, admit func(ca
 	c, err := v.verify(ctx, token, nsid)
 	if err == nil && admit != nil {
 		err = admit(c.Issuer)
+	}
+	if err == nil {
+		err = v.checkCachedRevocation(ctx, c)
 	}
 	if err == nil && v.config.EnforceJTI {
 		err = v.useOnce(ctx, c, v.config.Clock())

@@ -286,3 +286,21 @@ func testKeyPackages(t *testing.T, api *catbird.Client) {
 		t.Errorf("got %d key packages, %v; want 2", len(stored), err)
 	}
 }
+
+// The requests have valid tokens, which the client gets after the removal.
+func testRemovedDevice(t *testing.T, api *catbird.Client) {
+	w, ctx := newAccepted(t, api), t.Context()
+	w.ok(w.bob.RemoveDevice(ctx, "phone"))
+	w.fails(w.bob.AcceptConvo(ctx, w.id), conversation.ExpiredToken, "") // the client makes only one attempt
+	rejoin := func() error {
+		return w.request(w.bob, w.group.ExternalCommit(w.bob.newDevice("phone"), mlstest.Change{Remove: []*mlstest.Client{w.bob.device}})).send()
+	}
+	w.fails(w.commit(w.bob, mlstest.Change{}).send(), conversation.InvalidCommit, conversation.ReasonRemovedDevice)
+	w.fails(rejoin(), conversation.InvalidCommit, conversation.ReasonRemovedDevice)
+	update := w.group.Propose(w.bob.device, w.group.Update(w.bob.device))
+	w.fails(w.send(w.bob, update.Message), conversation.InvalidRequest, conversation.ReasonRemovedDevice)
+	w.ok(w.request(w.bob, w.group.ExternalCommit(w.bob.newDevice("laptop"), mlstest.Change{})).send())
+
+	w.ok(errorOf(w.bob.PublishKeyPackages(ctx, nil, false)))
+	w.ok(rejoin())
+}

@@ -14,7 +14,7 @@ import (
 
 var scenarios = map[string]func(*testing.T, *catbird.Client){
 	"Creations": testCreations, "Upgrade": testUpgrade, "Commits": testCommits, "Proposals": testProposals,
-	"ExternalJoin": testExternalJoin, "KeyPackages": testKeyPackages,
+	"ExternalJoin": testExternalJoin, "KeyPackages": testKeyPackages, "RemovedDevice": testRemovedDevice,
 	"Permissions": testPermissions, "Admins": testAdmins, "Succession": testSuccession, "Departures": testDepartures,
 	"Replace": testReplace, "PlainCreator": testPlainCreator,
 	"Invitee": testInvitee, "InviteeCausesNoEvents": testInviteeCausesNoEvents, "WelcomeShowsConsent": testWelcomeShowsConsent,

@@ -31,7 +31,7 @@ func TestBlockedAccountCannotTell(t *testing.T) {
 	harness.ForEachCombination(t, func(t *testing.T, node harness.Option) {
 		e := newLimitedFixture(t, node)
 		e.mustSucceed(bob, "publishKeyPackage", object{"keyPackage": b64("fetched earlier"), "cipherSuite": suite})
-		e.mustSucceed(carol, "publishKeyPackages", object{"keyPackages": []any{}})
+		e.mustSucceed(bob, "publishKeyPackages", object{"deviceId": "laptop", "keyPackages": []any{}})
 		e.mustSucceed(bob+"#phone", "blockAccount", object{"did": mallory + "#a"})
 		blocker, other := e.probe(mallory+"#b", bob, "b0b0"), e.probe(mallory+"#b", carol, "ca01")
 		for i := range blocker {
@@ -66,6 +66,11 @@ func (e *fixture) probe(caller, target, prefix string) (responses []string) {
 	call("createConvo", object{"groupId": convo, "cipherSuite": suite, "initialMembers": dids, "keyPackageHashes": refs})
 	call("createConvo", object{"groupId": convo, "cipherSuite": suite, "initialMembers": dids, "welcomeMessage": b64("w")})
 	call("getMembers", object{"convoId": convo})
+	var many []any // the limit of key packages grows with the number of devices
+	for i := range conversation.MaxKeyPackageUses + 1 {
+		many = append(many, object{"did": target, "hash": fmt.Sprintf("%064x", i)})
+	}
+	call("createConvo", object{"groupId": prefix + "02", "cipherSuite": suite, "initialMembers": dids, "keyPackageHashes": many, "welcomeMessage": b64("w")})
 	call("leaveConvo", object{"convoId": convo, "targetDid": target})
 	call("addMembers", object{"convoId": convo, "didList": dids, "keyPackageHashes": refs})
 	for range conversation.DefaultInvitationLimits().Ended {
