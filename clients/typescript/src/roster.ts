@@ -2,7 +2,7 @@ import type { Member } from './api.js'
 import type { Task } from './async.js'
 import type { WorkerContext } from './context.js'
 import type { Group, Leaf } from './engine.js'
-import { CatbirdError } from './errors.js'
+import { CatbirdError, ignore } from './errors.js'
 import { nameOf } from './lookups.js'
 import { charterOf } from './protection/extension.js'
 import { Stalls } from './stalls.js'
@@ -35,6 +35,8 @@ export class Roster {
   #allListed?: Leaf[]
   #absent?: { peers: Leaf[]; devices: Device[] }
   #blockedHereSince?: number
+  /** The epoch and the members after the last refusal of a commit. */
+  #refusedWith?: string
   readonly #stalls = new Stalls()
 
   constructor(
@@ -89,6 +91,18 @@ export class Roster {
     const { status } = this.state.current.info
     await this.state.updateInfo({ members: members.map(m => m.did), status: status === 'removed' ? 'joining' : status })
     return epoch
+  }
+
+  /**
+   * Reports whether a refused commit deserves another try. Leaving does not change the epoch, so it can make a
+   * prepared commit invalid. A second refusal with the same members is final.
+   */
+  async mayExplainRefusal(): Promise<boolean> {
+    this.invalidate()
+    const epoch = await this.refresh().catch(ignore('NotMember', 'ConvoNotFound'))
+    const before = this.#refusedWith
+    this.#refusedWith = JSON.stringify([epoch, this.#members.map(member => member.did), this.admins])
+    return this.#refusedWith !== before
   }
 
   /** Returns the leaves that the server does not list, or throws EpochMismatch if `group` is out of date. */

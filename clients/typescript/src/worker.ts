@@ -234,6 +234,8 @@ export class Worker {
       // A change never fails while the server may have stored it.
       if (error.temporary || state.current.pending || error.code === 'NotAccepted') throw error
       if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && (await this.#retryAfterConflict())) return
+      const refused = pending?.next && group && hasCode(error, 'InvalidCommit', 'NotAuthorized')
+      if (refused && this.guard.charter() && (await this.roster.mayExplainRefusal())) return this.task.wake()
       await this.#fail(error, change)
     } finally {
       if (!this.context.lifetime.reason) await this.#holds.review()

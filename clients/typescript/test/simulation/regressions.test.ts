@@ -240,3 +240,23 @@ test(
     )
   },
 )
+
+test('a message is sent although a member leaves while the commit before it is under way', async t => {
+  let leaveFirst = false
+  const racing: typeof fetch = async (url, init) => {
+    if (methodOf(url) === 'commit' && leaveFirst) {
+      leaveFirst = false
+      await cluster.call(bob.did, 'leaveConvo', { convoId: id })
+    }
+    return fetch(url, init)
+  }
+  const { alice, bob, id } = await pair(t, { fetch: racing })
+  await bob.close()
+  await alice.close()
+  await cluster.call(bob.did, 'removeDevice', { deviceId: bob.deviceId })
+  // The commit removes Bob's last leaf, and keeps him as a member without one.
+  leaveFirst = true
+  const chat = (await open(t, alice.options)).conversation(id)
+  await chat.send('alone')
+  assert.deepEqual([leaveFirst, chat.info.members], [false, [alice.did]])
+})
