@@ -74,7 +74,10 @@ interface Methods {
   ]
   getMembers: [InConvo, { members: Member[]; epoch: number }]
   getMessages: [InConvo & { sinceSeq: number; limit: number; markRead: boolean }, Page]
-  getWelcome: [InConvo & OfDevice & { afterSeq?: number }, { welcome: string; seq: number; epoch: number }]
+  getWelcome: [
+    InConvo & OfDevice & { afterSeq?: number },
+    { welcome: string; seq: number; epoch: number; accepted?: boolean },
+  ]
   getWelcomes: [
     OfDevice & { former: boolean; limit: number; cursor?: string },
     { welcomes: (InConvo & { accepted?: boolean })[]; cursor?: string },

@@ -39,6 +39,7 @@ export class Departure {
 
   /** Marks the conversation as removed. Returns false if the account is a member again, or this device can make it one. */
   async endMembership(): Promise<boolean> {
+    await this.#learnConsent()
     await this.readToEnd().catch(ignore('NotAccepted'))
     if (this.parts.outbox.first?.kind === 'create' && this.parts.outbox.first.lostAt) return false
     if ((await this.parts.roster.refresh().catch(ignore('NotMember', 'ConvoNotFound'))) !== undefined) {
@@ -80,5 +81,16 @@ export class Departure {
     }
     await this.endMembership()
     await this.parts.outbox.finish(change)
+  }
+
+  /** Another device may have accepted while this one was away. After a removal, only the welcome tells. */
+  async #learnConsent(): Promise<void> {
+    const { context, state } = this
+    const { accepted, status } = state.current.info
+    if (accepted || status === 'removed') return
+    const found = await context.api
+      .call('getWelcome', { convoId: state.id, deviceId: context.signer.deviceId, afterSeq: 0 })
+      .catch(ignore('WelcomeNotFound', 'NotMember', 'ConvoNotFound'))
+    if (found?.accepted) await state.updateInfo({ accepted: true })
   }
 }

@@ -260,3 +260,15 @@ test('a message is sent although a member leaves while the commit before it is u
   await chat.send('alone')
   assert.deepEqual([leaveFirst, chat.info.members], [false, [alice.did]])
 })
+
+test('a device that knows only the invitation shows what its account received until its removal', async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const chat = await alice.create({ members: [bob.did] })
+  await reaches(phone, chat.id, 'active')
+  await phone.close()
+  await joined(bob, chat.id)
+  await chat.send('hello')
+  await chat.remove(bob.did)
+  await assertTexts(await reaches(await open(t, phone.options), chat.id, 'removed'), 'hello')
+})
