@@ -94,6 +94,9 @@ func TestReplayRequiresSuccess(t *testing.T) {
 
 // Every wrong response to a client of a recorded group is detected, and no payload is reported.
 func TestWrongResponsesToReplays(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a replay for each wrong response: make test-long")
+	}
 	n := harness.Start(t, harness.SQLite(t), harness.Actors(true), allowAnyMemberToRemove)
 	list := func(o object, name string) []any {
 		l, _ := o[name].([]any)

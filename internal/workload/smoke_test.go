@@ -140,6 +140,9 @@ type wrongResponse struct {
 }
 
 func TestSmokeDetectsWrongResponses(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs the smoke test once for each wrong response: make test-long")
+	}
 	node := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	const late = "a message for an old epoch is rejected"
 	for _, l := range []wrongResponse{

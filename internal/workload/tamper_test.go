@@ -120,6 +120,9 @@ func succeededAt(x *exchange, endpoint string) bool {
 
 // Every wrong response of a cluster is detected and classified.
 func TestWrongResponsesAreDetected(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a load for each wrong response: make test-long")
+	}
 	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	later := onceAfter(3)
 	for _, test := range []struct {

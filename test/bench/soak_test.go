@@ -13,6 +13,9 @@ import (
 // A short soak test samples every resource. It does not check for growth, because usage still rises
 // shortly after startup.
 func TestSoak(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a node under load: make test-long")
+	}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
