@@ -36,11 +36,18 @@ export function refusals(world: World, device: Device, chat: Conversation): (cod
 }
 
 /** Returns a check whether the device has lacked a right, either now or when the check is called. */
-function lacksRight({ account }: Device, chat: Conversation, action?: keyof Policy, target = ''): () => boolean {
+function lacksRight(
+  world: World,
+  { account }: Device,
+  chat: Conversation,
+  action?: keyof Policy,
+  target = '',
+): () => boolean {
   const lacks = () => {
     const { admins, policy } = chat.info
     const isOpen = action !== undefined && policy?.[action] !== 'admins' && !(policy && admins.includes(target))
-    return !isOpen && !admins.includes(account.did)
+    const undone = world.admins.get(`${chat.id} ${account.did}`) === 'undone'
+    return !isOpen && (undone || !admins.includes(account.did))
   }
   const before = lacks()
   return () => before || lacks()
@@ -108,7 +115,7 @@ const changeMembers: Action = (world, random) => {
   if (!membership) return undefined
   const { account } = membership
   const [usual, ofInvitation] = [refusals(world, device, chat), inviteRefusals(world, [account])]
-  const lacked = lacksRight(device, chat, joining ? 'add' : 'remove', account.did)
+  const lacked = lacksRight(world, device, chat, joining ? 'add' : 'remove', account.did)
   const isRefusal = (code: string) =>
     usual(code) ||
     (code === 'NotAuthorized' && lacked()) ||
@@ -144,7 +151,7 @@ const configure: Action = (world, random) => {
     [`sets the profile ${JSON.stringify(profile)}`, () => chat.setProfile(profile)],
   ])!
   const usual = refusals(world, device, chat)
-  const lacked = lacksRight(device, chat, what.includes('sets the profile') ? 'profile' : undefined)
+  const lacked = lacksRight(world, device, chat, what.includes('sets the profile') ? 'profile' : undefined)
   const wasProtected = chat.info.protected
   if (/^appoints|^sets the policy/.test(what))
     world.ledger.grants.push({ device: device.name, convo: chat.id, added: [] })
@@ -167,7 +174,7 @@ export function replaceGroup(world: World, device: Device, group: Group, chat: C
   const memberships = [...group.memberships.values()]
   const members = memberships.filter(m => m.period?.member).map(m => m.account)
   const from = world.ledger.now()
-  const [usual, lacked] = [refusals(world, device, chat), lacksRight(device, chat)]
+  const [usual, lacked] = [refusals(world, device, chat), lacksRight(world, device, chat)]
   const cause = { kind: 'replace', convo: group.id } as const
   group.replaced = true
   world.ledger.causes.push(cause)

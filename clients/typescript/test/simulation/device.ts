@@ -146,6 +146,8 @@ export class Device {
     this.shown = new Map()
     client.on('change', chat => {
       if (chat.info.status === 'active') world.groups.get(chat.id)?.memberships.get(this.account)?.joined(this)
+      for (const key of chat.info.admins.map(did => `${chat.id} ${did}`))
+        world.admins.set(key, world.admins.get(key) ?? 'seen')
       if (chat.info.protected) world.seenProtected.add(chat.id)
       else if (world.kind !== 'protected') world.ledger.breakable.add(chat.id)
       void this.#attend(chat)

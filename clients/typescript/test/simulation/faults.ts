@@ -43,6 +43,7 @@ const restoreDatabase: Fault = async world => {
     cause.to = ledger.now()
     world.backup = undefined
     world.trace('the database is restored')
+    await world.noteRestoredRoles()
   }
 }
 

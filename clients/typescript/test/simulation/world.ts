@@ -30,6 +30,8 @@ export class World {
   readonly consent = new Consent(this)
   /** The conversations that a device has reported as protected. */
   readonly seenProtected = new Set<string>()
+  /** The admins that a device has reported, by conversation and DID, and whether a restore has undone the role. */
+  readonly admins = new Map<string, 'seen' | 'undone'>()
   /** The number of the current step. It is infinite after the last one. */
   step = 0
   readonly devices: Device[] = []
@@ -64,7 +66,7 @@ export class World {
   }
 
   /** Returns the account's conversations that are not replaced, according to the server. */
-  async writableBy({ did }: Account): Promise<string[]> {
+  async writableBy({ did }: Pick<Account, 'did'>): Promise<string[]> {
     type Listed = { conversations: { id: string; replacedBy?: string }[] }
     const { conversations } = await this.cluster.call<Listed>(did, 'getConvos', {})
     return conversations.flatMap(({ id, replacedBy }) => (replacedBy ? [] : [id]))
@@ -145,6 +147,18 @@ export class World {
     } catch (error) {
       if (/NotMember|ConvoNotFound/.test(String(error))) return false
       throw error
+    }
+  }
+
+  /** Records the roles that the restored database lacks. Devices show the roles that they have proof of for a while. */
+  async noteRestoredRoles(): Promise<void> {
+    type Listed = { members: { did: string; admin?: boolean }[] }
+    for (const { did } of this.accounts) {
+      for (const convoId of await this.writableBy({ did })) {
+        if (!this.admins.has(`${convoId} ${did}`)) continue
+        const listed = await this.cluster.call<Listed>(did, 'getMembers', { convoId }).catch(() => undefined)
+        if (!listed?.members.some(m => m.did === did && m.admin)) this.admins.set(`${convoId} ${did}`, 'undone')
+      }
     }
   }
 
