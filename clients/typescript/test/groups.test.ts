@@ -178,6 +178,18 @@ test("a welcome counts as proof once the inviter's PDS is back, however late", a
   await assertTexts(await joined(carol, id), 'hello')
 })
 
+test('an invitation stays usable if its sender changes to a new device first', async t => {
+  const { alice, aliceChat, bobChat, id } = await pair(t)
+  const dan = await open(t)
+  await aliceChat.add(dan.did)
+  await alice.close()
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  await reaches(phone, id, 'active')
+  await phone.removeDevice(alice.deviceId)
+  await (await joined(dan, id)).send('hello')
+  await assertTexts(bobChat, 'hello')
+})
+
 test('declining can block the inviter', async t => {
   const [alice, bob] = await Promise.all([open(t), open(t)])
   const { id } = await alice.create({ members: [bob.did] })

@@ -149,6 +149,28 @@ test('a forged welcome does not replace the members that a device knows', long, 
   assert.deepEqual(await readableWith(fake.group, bob.did), [])
 })
 
+test('a first welcome in the name of another account proves nothing', long, async t => {
+  const { liar, alice, bob, mallory } = await Liar.start(t)
+  await bob.close()
+  const id = randomId()
+  const impostor = await engine.createSigner(alice.did, 'impostor')
+  const fake = await counterfeit(impostor, id, 1, [alice.did, bob.did])
+  const keyPackage = await engine.createKeyPackage(mallory)
+  const add = await fake.group.commit([keyPackage.message], [])
+  const input = { groupId: id, cipherSuite: engine.cipherSuite, commit: toBase64(fake.message) }
+  await alice.close()
+  await cluster.call(alice.did, 'createConvo', { ...input, initialMembers: [bob.did] })
+  await store(alice.did, id, add, mallory.did)
+  const forge: typeof fetch = async (url, init) =>
+    String(url).includes(`getWelcome?convoId=${id}`)
+      ? Response.json({ welcome: toBase64(fake.welcome!), epoch: 1, seq: 1 })
+      : liar.fetch(url, init)
+  const chat = await joined(await open(t, { ...bob.options, fetch: forge }), id)
+  await chat.send('secret')
+  assert.deepEqual(chat.info.unconfirmed?.members, [mallory.did])
+  assert.deepEqual(await readableWith((await engine.join(add.welcome!, [keyPackage])).group, bob.did), [])
+})
+
 test('a server that withholds a removal and lists the account again does not bring it back', long, async t => {
   const { liar, alice, bob, mallory, aliceChat, bobChat, id } = await Liar.start(t)
   const carol = await liar.open(t)

@@ -69,7 +69,14 @@ export class Guard {
     const header = parseHeader(message)
     const by = own ? this.context.signer : before.peers.find(leaf => leaf.index === header?.senderIndex)
     const opened = header?.sealedProfile && (await openProfile(before, header.sealedProfile))
-    const evidence = this.#noteChange(from, to, by, header, opened)
+    let evidence = this.#noteChange(from, to, by, header, opened)
+    const { proven, ...rest } = { ...this.state.current, ...evidence }
+    if (proven?.inviter !== undefined && header?.isExternalCommit) {
+      const known = new Set(before.peers.map(fingerprint))
+      const joiner = after.peers.find(leaf => leaf.did === proven.inviter && !known.has(fingerprint(leaf)))
+      if (joiner)
+        evidence = this.#add([this.#statement('return', to, { ...rest, proven }, joiner)], { ...rest, proven })
+    }
     return { ...evidence, asked: this.#noteRequests(to, account, header) }
   }
 
@@ -95,6 +102,7 @@ export class Guard {
     const proven = current.proven ?? {
       ...provenFrom({ members: union([this.#self], inviter), admins: inviter, policy: charter.policy }),
       assumed: confirms ? undefined : true,
+      inviter: this.context.protection === 'strict' ? undefined : signer?.did,
     }
     const evidence = { ...current, proven }
     const profile = matchProfile(charter.profileHash, extension?.subarray(1))

@@ -10,14 +10,19 @@ export interface Proven extends Standing {
   barred: string[]
   /** Set if the device has started from a state that nobody has confirmed. It then confirms nothing itself. */
   assumed?: boolean
+  /** The account in whose name the first welcome was signed, until one of its devices has been verified. */
+  inviter?: string
   /** The hash of the last profile that was set without the right to. */
   refusedProfile?: string
 }
 
 /** A change or statement that counts only if its author turns out to be genuine. */
 export interface Claim {
-  /** A `jump` is the difference to a state that came from the server, so it has no author. */
-  kind: 'commit' | 'confirmation' | 'welcome' | 'jump'
+  /**
+   * A `jump` is the difference to a state that came from the server, so it has no author. A `return` is the external
+   * commit of another device of the inviter. It stands in for a first welcome whose signer has been removed since.
+   */
+  kind: 'commit' | 'confirmation' | 'welcome' | 'jump' | 'return'
   by?: DeviceKey
   /** Whether `by` was already verified when the claim was made. */
   verified?: boolean
@@ -64,6 +69,8 @@ export const statementOf = (charter: Charter, proven: Proven, known: string[]): 
  * It also returns the claim's profile if the device can show it.
  */
 export function applyClaim(proven: Proven, claim: Claim, author: string | undefined, self: string) {
+  if (claim.kind === 'return' && (author === undefined || author !== proven.inviter))
+    return { proven, profile: undefined }
   const isMember = author !== undefined && proven.members.includes(author)
   const can = (action: keyof Policy) => author === self || (isMember && may(proven, author, action))
   const isAdmin = author === self || (isMember && proven.admins.includes(author))
@@ -80,7 +87,8 @@ export function applyClaim(proven: Proven, claim: Claim, author: string | undefi
     admins: admins.length > 0 ? admins : both(claim.admins, members),
     policy: setsRoles ? { ...proven.policy, ...claim.policy } : proven.policy,
     barred: minus(barred, members),
-    assumed: author === self && claim.kind === 'confirmation' ? undefined : proven.assumed,
+    assumed: author === self && claim.kind === 'confirmation' ? undefined : claim.kind === 'return' || proven.assumed,
+    inviter: author === proven.inviter && claim.kind !== 'commit' ? undefined : proven.inviter,
     refusedProfile,
   }
   const showsProfile = can('profile') || (isMember && claim.profile?.hash !== refusedProfile)
