@@ -98,6 +98,8 @@ export class Ledger {
       UnconfirmedMembers:
         this.#causes('restore').length > 0 ||
         (!m.fresh && (this.#missedAccomplice(m) || this.hasUnprovableGrant(m.convo))),
+      // A restore can undo an upgrade. Devices that have seen it send nothing until the creator has repeated it.
+      NotProtected: !m.fresh && this.breakable.has(m.convo) && this.#causes('restore').length > 0,
       GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo),
       OutcomeUnknown: this.#causes('expiry').some(c => c.convo === m.convo) || this.#befell('rollback', m.device),
     }
