@@ -55,6 +55,9 @@ func runOperations(t *testing.T, cfg workload.Config, limit int64, change ...fun
 }
 
 func TestLoadOnANode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a node under load: make test-long")
+	}
 	for _, test := range []struct {
 		name    string
 		payload workload.Payload

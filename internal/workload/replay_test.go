@@ -23,6 +23,9 @@ func allowAnyMemberToRemove(c *config.Config) { c.Policy.RemovePolicy = config.R
 // The recorded groups can be replayed through actors and without them. After a restart of the
 // server every member sees the same data.
 func TestReplay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("replays recorded chats on each path: make test-long")
+	}
 	for name, actors := range map[string]bool{"actors": true, "direct": false} {
 		t.Run(name, func(t *testing.T) {
 			dir := harness.SQLite(t)

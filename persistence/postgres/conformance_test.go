@@ -15,6 +15,9 @@ func TestConformance(t *testing.T) { runConformance(t, "") }
 // The suite must also pass on a database of the legacy server, while that server uses
 // it.
 func TestConformanceWithLegacyServer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("repeats the whole suite: make test-long")
+	}
 	runConformance(t, fullLegacySchema, withLegacyServer)
 }
 

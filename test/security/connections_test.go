@@ -95,6 +95,9 @@ func gauge(t *testing.T, address, name string) float64 {
 // Ten thousand connections send nothing, half a header, or one request and then nothing. The node
 // still serves other clients and keeps its limit on open connections.
 func TestTenThousandIdleConnections(t *testing.T) {
+	if testing.Short() {
+		t.Skip("opens ten thousand connections: make test-long")
+	}
 	if runtime.GOOS != "linux" {
 		t.Skip("the number of open files is not available on this system")
 	}

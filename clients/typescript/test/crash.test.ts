@@ -113,7 +113,7 @@ const scenarios: Record<Job['operation'], (scene: Awaited<ReturnType<typeof setU
 }
 
 for (const operation of Object.keys(scenarios) as Job['operation'][]) {
-  test(`SIGKILL after each step of ${operation}`, { skip: !LONG && operation !== 'send' }, async t => {
+  test(`SIGKILL after each step of ${operation}`, { skip: !LONG }, async t => {
     let steps = 0
     for (let killed = true; killed;) {
       const scene = await setUp(t, operation, ++steps)

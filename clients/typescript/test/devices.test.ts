@@ -85,9 +85,9 @@ async function replacedGroup(t: TestContext) {
   }
 }
 
-test('device management works while nodes restart', { concurrency: true }, async t => {
+test('device management works while nodes restart', { concurrency: true, skip: !LONG }, async t => {
   const restarts = await cluster.whileRestarting(async () => {
-    for (let round = 0; round < (LONG ? 5 : 1); round++) {
+    for (let round = 0; round < 5; round++) {
       await Promise.all([
         t.test('two devices share the conversations of an account', twoDevices),
         t.test('a lost device is removed from the group, and stops', lostDevice),

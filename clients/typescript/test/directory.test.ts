@@ -54,7 +54,7 @@ async function twoConversations(t: TestContext) {
 
 test('a withdrawn key is noticed after a day and a restart, with one lookup for all conversations', async t => {
   const { alice, bob, phone, chat, other, lookupsOfPhone } = await twoConversations(t)
-  await alice.close()
+  await Promise.all([alice.close(), bob.close()]) // Bob's next rotation would remove the phone before it sends.
   await phone.conversation(chat.id).send('early')
   await identity.unpublish?.(phone)
   const before = lookupsOfPhone()

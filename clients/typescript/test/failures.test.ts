@@ -107,23 +107,27 @@ test('messages() of a removed account ends only after the held messages', async 
   assert.deepEqual(await all, ['carol', 'alice 1', 'alice 2'])
 })
 
-test('a PDS that never responds blocks nobody else, and its messages are given up after 30 days', async t => {
-  let silent = ''
-  const { alice, bob, id } = await unread(t, {
-    ...identity,
-    verify: (device, store) => (device.did === silent ? never() : identity.verify(device, store)),
-  })
-  silent = alice.did
-  const back = await open(t, bob.options)
-  await assertTexts(await joined(back, id), 'carol')
-  await back.close()
-  silent = ''
-  unreachable.add(alice.did)
-  shiftClock(t, 31 * 86_400_000)
-  const later = await open(t, bob.options)
-  await until(later, 'change', () => later.conversation(id).info.held === 0)
-  assert.deepEqual(later.conversation(id).info.gaps, [{ reason: 'unverified', fromSeq: 2, toSeq: 3, position: 1 }])
-})
+test(
+  'a PDS that never responds blocks nobody else, and its messages are given up after 30 days',
+  { skip: !LONG },
+  async t => {
+    let silent = ''
+    const { alice, bob, id } = await unread(t, {
+      ...identity,
+      verify: (device, store) => (device.did === silent ? never() : identity.verify(device, store)),
+    })
+    silent = alice.did
+    const back = await open(t, bob.options)
+    await assertTexts(await joined(back, id), 'carol')
+    await back.close()
+    silent = ''
+    unreachable.add(alice.did)
+    shiftClock(t, 31 * 86_400_000)
+    const later = await open(t, bob.options)
+    await until(later, 'change', () => later.conversation(id).info.held === 0)
+    assert.deepEqual(later.conversation(id).info.gaps, [{ reason: 'unverified', fromSeq: 2, toSeq: 3, position: 1 }])
+  },
+)
 
 test(
   'a message of a plain conversation waits five minutes for a device that cannot be verified, which then learns of it',

@@ -153,7 +153,7 @@ test('an invitee publishes no key package before it accepts', async t => {
   await published.promise
 })
 
-test('an invitee whose PDS is down holds up messages only for seconds', async t => {
+test('an invitee whose PDS is down holds up messages only for seconds', { skip: !LONG }, async t => {
   const { bob, aliceChat, id } = await pair(t)
   const mallory = await open(t)
   await bob.close()
@@ -164,7 +164,7 @@ test('an invitee whose PDS is down holds up messages only for seconds', async t 
   assert(aliceChat.info.members.includes(mallory.did))
 })
 
-test("a welcome counts as proof once the inviter's PDS is back, however late", async t => {
+test("a welcome counts as proof once the inviter's PDS is back, however late", { skip: !LONG }, async t => {
   const [alice, bob, carol] = await Promise.all([open(t), open(t), open(t)])
   const { id } = await alice.create({ members: [bob.did, carol.did] })
   await alice.close()
@@ -178,7 +178,7 @@ test("a welcome counts as proof once the inviter's PDS is back, however late", a
   await assertTexts(await joined(carol, id), 'hello')
 })
 
-test('an invitation stays usable if its sender changes to a new device first', async t => {
+test('an invitation stays usable if its sender changes to a new device first', { skip: !LONG }, async t => {
   const { alice, aliceChat, bobChat, id } = await pair(t)
   const dan = await open(t)
   await aliceChat.add(dan.did)

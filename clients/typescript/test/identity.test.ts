@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { memoryStore, repositoryIdentity, trustOnFirstUse } from '@catbird/client'
 import { toBase64, toUtf8 } from '../src/bytes.js'
 import { assertTexts, cluster, joined, open, pair, unreachable, until } from './support/clients.js'
+import { LONG } from './support/cluster.js'
 import { assertLeaves, engine, forgeJoin } from './support/mls.js'
 
 /** Trusts every device and publishes no key. */
@@ -73,7 +74,7 @@ for (const end of ['its PDS is back', 'it is removed']) {
   })
 }
 
-test('a replacement includes a member that cannot be verified', async t => {
+test('a replacement includes a member that cannot be verified', { skip: !LONG }, async t => {
   const { bob, aliceChat } = await pair(t)
   unreachable.add(bob.did)
   await joined(bob, (await aliceChat.replace()).id)

@@ -52,7 +52,7 @@ test('a server that lists an account and lets it join gets nothing encrypted to 
   )
 })
 
-test('an account that is only on the list of the server is no member', async t => {
+test('an account that is only on the list of the server is no member', { skip: !LONG }, async t => {
   const { liar, alice, bob, mallory, aliceChat, bobChat } = await Liar.start(t)
   const entry = { did: mallory.did, joinedAt: new Date().toISOString(), devices: [{ deviceId: mallory.deviceId }] }
   liar.lies.getMembers = (body: { members: object[] }) => body.members.push(entry)
@@ -189,7 +189,7 @@ test('a server that withholds a removal and lists the account again does not bri
   assert.deepEqual(await readableWith(fake.group, bob.did), [])
 })
 
-test('a device that is denied the commit of an addition waits until a member confirms it', async t => {
+test('a device that is denied the commit of an addition waits until a member confirms it', { skip: !LONG }, async t => {
   const { liar, alice, bob, aliceChat, bobChat, id } = await Liar.start(t)
   await assertTexts(bobChat, 'before')
   await bob.close()
@@ -242,7 +242,7 @@ test('a server cannot bring in a reader through a successor', long, async t => {
   assert.deepEqual(await readableWith(fake.group, bob.did), [])
 })
 
-test('a chain of successors that is linked late brings in no reader either', async t => {
+test('a chain of successors that is linked late brings in no reader either', { skip: !LONG }, async t => {
   const { liar, alice, bob, mallory, bobChat, id } = await Liar.start(t)
   await alice.close()
   await assertTexts(bobChat, 'before')
