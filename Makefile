@@ -80,7 +80,7 @@ test-client: client mlscheck ## Test the TypeScript client against three nodes
 	@$(NPM) run --silent lint
 	go build $(GOTESTFLAGS) -o $(BIN)/demo-race ./test/demo
 	DEMO=$(abspath $(BIN))/demo-race $(NPM) test
-	@$(NPM) run --silent test:mls
+	@DEMO=$(abspath $(BIN))/demo-race $(NPM) run --silent test:mls
 
 test-client-long: ## Also test the TypeScript client with 20 clients, with SIGKILL at every step, and in Chromium
 	@LONG=1 NEED_CHROMIUM=1 $(MAKE) --no-print-directory test-client
