@@ -32,10 +32,10 @@ function hasSeen({ seen }: Known, { deviceId, signatureKey: key }: Seen): boolea
   return seen.some(s => s.deviceId === deviceId && (!key || (s.signatureKey && equal(s.signatureKey, key))))
 }
 
-/** Follows the devices of the own account and of members. It announces new ones, and has changed accounts verified again. */
+/** Follows the devices of this account and of members. It announces new ones, and has changed accounts verified again. */
 export class Directory {
   readonly rechecks: Rechecks
-  /** Fetches the devices of the own account, which need not join any conversation. */
+  /** Fetches the devices of this account, including those that have joined no conversation. */
   readonly refreshOwn: Task
   readonly #accounts: AccountRecords<Known>
   /** The lists that are being stored, so that many conversations cause one request. */
@@ -138,7 +138,7 @@ export class Directory {
           nameOf({ did, deviceId }) === nameOf(signer) &&
           equal(signatureKey ?? signer.signatureKey, signer.signatureKey)
         if (isSelf || hasSeen(known, device)) continue
-        // The first key of a device that is known only by its id is no news.
+        // The first key of a device that is known only by its id causes no event.
         const others = known.seen.filter(s => s.deviceId !== deviceId || s.signatureKey)
         if (before && others.length === known.seen.length) {
           announced.push(device)

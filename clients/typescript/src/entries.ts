@@ -129,7 +129,8 @@ export class Entries {
         break
       }
       case 'create':
-        Object.assign(info, { name: change.name, members: [...new Set([did, ...change.dids])], accepted: true })
+        Object.assign(info, { members: [...new Set([did, ...change.dids])], accepted: true })
+        if (!patch.profile) info.name = change.name
         patch.creator = did
         break
       case 'add':
@@ -188,7 +189,7 @@ export class Entries {
     // Only a copy of this device's store can have sent with its key. The copy may have used more keys than the log shows.
     const fromCopy =
       nameOf(sender) === nameOf(context.signer) && equal(sender.signatureKey, context.signer.signatureKey)
-    const trusted = fromCopy || (this.holds.has(sender) ? undefined : await this.trust.checkSender(sender))
+    const trusted = fromCopy || (this.holds.delays(sender) ? undefined : await this.trust.checkSender(sender))
     if (trusted === false) return missing('untrusted', item)
     this.#repetitions.add(item)
     if (!trusted) return this.holds.add(sender, item)

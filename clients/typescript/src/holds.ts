@@ -18,6 +18,8 @@ const count = (holds: Hold[]) => holds.reduce((sum, hold) => sum + hold.next - h
 const patchFor = (holds: Kept[]): Patch => ({ holds, info: { held: count(holds.filter(hold => !hold.dormant)) } })
 
 type Verdict = 'trusted' | 'untrusted' | 'unverified'
+/** `seq` is that of the hold's first message. */
+type Decided = { hold: Hold; verdict: Verdict; seq: number }
 
 /** Keeps the decrypted messages of devices that cannot be verified yet, so that the log can go on without them. */
 export class Holds {
@@ -30,9 +32,9 @@ export class Holds {
     private readonly task: Task,
   ) {}
 
-  /** Reports whether the device has held messages. Its later messages must wait behind them. */
-  has(sender: DeviceKey): boolean {
-    return this.#find(sender) !== undefined
+  /** Reports whether the device's next message must wait: behind its own held ones, or behind those of an invitation. */
+  delays(sender: DeviceKey): boolean {
+    return this.#find(sender) !== undefined || this.#all.some(hold => hold.dormant)
   }
 
   /** Writes a held message, and returns the patch that the caller must store. */
@@ -58,16 +60,21 @@ export class Holds {
 
   /** Shows or drops the messages of devices whose lookup has finished, and starts the lookups that are due. */
   async review(): Promise<void> {
-    if (this.trust.mayLookUp && this.#all.some(hold => hold.dormant)) {
+    const dormant = this.#all.filter(hold => hold.dormant)
+    if (this.trust.mayLookUp && dormant.length > 0) {
+      // With all verdicts at hand, the messages appear in the order of the log.
+      await Promise.all(dormant.map(hold => this.trust.checkSender(hold.sender)))
       const awake = this.#all.map(hold => (hold.dormant ? { ...hold, dormant: undefined, since: Date.now() } : hold))
       await this.state.update(patchFor(awake))
     }
+    const decided: Decided[] = []
     for (const hold of this.#all) {
-      if (hold.dormant && !this.trust.has(hold.sender)) continue
+      if (hold.dormant) continue
       const verdict = this.trust.has(hold.sender) ? 'trusted' : this.#verdicts.get(hold.id)
       if (verdict === undefined) this.#lookUp(hold)
-      else if (verdict !== 'waiting') await this.#release(hold, verdict)
+      else if (verdict !== 'waiting') decided.push({ hold, verdict, seq: (await this.#first(hold)).seq })
     }
+    await this.#release(decided)
   }
 
   get #all(): Kept[] {
@@ -103,19 +110,27 @@ export class Holds {
     )
   }
 
-  async #release(hold: Hold, verdict: Verdict): Promise<void> {
+  /** Shows or drops the messages of these holds, merged by seq. */
+  async #release(decided: Decided[]): Promise<void> {
     const { context, state } = this
-    if (verdict === 'trusted') await this.trust.accept(hold.sender)
-    for (let n = hold.first; n < hold.next; n++) {
-      const message = await context.records.require<Item>(this.#key(hold, n))
+    for (const { hold, verdict } of decided) if (verdict === 'trusted') await this.trust.accept(hold.sender)
+    for (let next; (next = decided.sort((a, b) => b.seq - a.seq).pop());) {
+      const { hold, verdict } = next
+      const message = await this.#first(hold)
       const messageCount = verdict === 'trusted' ? await state.writeMessage({ ...message, late: true }) : undefined
-      const patch = this.#replace({ ...hold, first: n + 1 })
+      const rest = { ...hold, first: hold.first + 1 }
+      const patch = this.#replace(rest)
       if (verdict === 'trusted') patch.info = { ...patch.info, messageCount }
       else patch.missing = [{ reason: verdict, fromSeq: message.seq, toSeq: message.seq }]
       await state.update(patch)
-      await context.records.delete(this.#key(hold, n))
+      await context.records.delete(this.#key(hold, hold.first))
+      if (rest.first < rest.next) decided.push({ hold: rest, verdict, seq: (await this.#first(rest)).seq })
+      else this.#verdicts.delete(hold.id)
     }
-    this.#verdicts.delete(hold.id)
+  }
+
+  #first(hold: Hold): Promise<Item> {
+    return this.context.records.require<Item>(this.#key(hold, hold.first))
   }
 
   #replace(hold: Kept): Patch {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { assertTexts, gapsOf, open, reaches, shiftClock, texts, unreachable, until } from './support/clients.js'
+import { assertTexts, gapsOf, joined, open, reaches, shiftClock, texts, unreachable, until } from './support/clients.js'
 import { recordLookups } from './support/lookups.js'
 
 /** Bob was offline while Alice invited him to a plain conversation and wrote to him. */
@@ -44,4 +44,21 @@ test('an invitation shows the messages of a key that was verified before, withou
   const before = lookupsOfAlice().length
   await assertTexts(await reaches(await open(t, bob.options), second.id, 'active'), 'again')
   assert.equal(lookupsOfAlice().length, before)
+})
+
+test('the messages of an invitation appear in the order of the log, whoever has sent them', async t => {
+  const { alice, bob, bobChat } = await invited(t)
+  await bobChat.accept()
+  await assertTexts(bobChat, 'hello') // Bob has now verified Alice, but not Carol and Dave.
+  await bob.close()
+  const [carol, dave] = await Promise.all([open(t), open(t)])
+  const second = await alice.create({ members: [bob.did, carol.did, dave.did] })
+  const chats = [second, await joined(carol, second.id), await joined(dave, second.id)]
+  const all = ['1', '2', '3', '4', '5', '6']
+  for (const [i, text] of all.entries()) await chats[i % 3]!.send(text)
+  const invitation = await reaches(await open(t, bob.options), second.id, 'active')
+  await assertTexts(invitation, '1')
+  await invitation.markRead() // Meanwhile, the device reads the rest of the page.
+  await invitation.accept()
+  await assertTexts(invitation, ...all)
 })

@@ -136,6 +136,18 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     await assertTexts(back, '1', 'end')
   },
 
+  async 'a conversation that is created again keeps its latest name'(t, { backup, restore }) {
+    const [alice, bob] = await Promise.all([open(t), open(t)])
+    await backup()
+    const chat = await alice.create({ name: 'Climbing', members: [bob.did], policy: { profile: 'members' } })
+    await (await joined(bob, chat.id)).setProfile({ name: 'Hiking' })
+    await until(alice, 'change', () => chat.info.name === 'Hiking')
+    await bob.close()
+    await restore()
+    await chat.send('again')
+    assert.equal(chat.info.name, 'Hiking')
+  },
+
   async 'a held message that was shown late does not hide the lost ones before it'(t, { backup, restore }) {
     const { alice, bob, aliceChat, bobChat, id } = await pair(t)
     const carol = await open(t)

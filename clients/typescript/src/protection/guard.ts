@@ -295,7 +295,8 @@ export class Guard {
 
   /** Returns the empty profile if the group has none, but this device still has one. Nobody passes that on. */
   #emptied({ profileHash }: Charter): EncodedProfile | undefined {
-    return profileHash === '' && this.state.current.profile?.hash ? NO_PROFILE : undefined
+    const { profile, info } = this.state.current
+    return profileHash === '' && (profile ? profile.hash : info.name) ? NO_PROFILE : undefined
   }
 
   /** Queues claims, and applies those at the front that need no lookup. */

@@ -3,7 +3,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { inRealTime } from './clock.js'
 import type { Random } from './random.js'
 
-/** A request that has reached the server. `input` is the body or the query. */
+/** A request that may have reached the server. `input` is the body or the query. `status` is 0 if it was cut off. */
 export type Exchange = { method: string; input: string; status: number; output: string }
 
 /** The network between one device and the cluster. */
@@ -44,10 +44,15 @@ export class Link {
     if (this.#offline) throw new TypeError('the device is offline')
     if (this.proxyErrors && this.random.chance(0.6)) return this.#errorPage()
     url.port = this.target.port
-    const response = await fetch(url, init)
-    const body = await response.text()
+    const method = url.pathname.split('.').at(-1)!
     const input = init?.body ? await new Response(init.body).text() : url.search
-    this.onResponse({ method: url.pathname.split('.').at(-1)!, input, status: response.status, output: body })
+    let response, body
+    try {
+      response = await fetch(url, init)
+      body = await response.text()
+    } finally {
+      this.onResponse({ method, input, status: body === undefined ? 0 : response!.status, output: body ?? '' })
+    }
     if (this.#offline || (this.lossy && this.random.chance(init?.method === 'POST' ? 0.7 : 0.2))) {
       if (this.random.chance(0.5)) return this.#errorPage()
       throw new TypeError('the response was lost')
