@@ -9,7 +9,7 @@ import type { Standing } from './protection/extension.js'
 import { deriveInfo, listedIn } from './protection/info.js'
 import { decodeProfile, type EncodedProfile } from './protection/profile.js'
 import type { Claim, Proven } from './protection/proof.js'
-import type { Change, ConversationInfo, Gap, StoredMessage } from './types.js'
+import type { Change, ConversationInfo, Gap, Sending, StoredMessage } from './types.js'
 
 /** `forRejoined` is set if the server has the message, but a device that has rejoined after a restore could not read it. */
 type Resend = { kind: 'resend'; id: string; position: number; forRejoined?: boolean }
@@ -56,6 +56,16 @@ export interface Item extends StoredMessage {
   repeatable?: boolean
   /** Set if the message was held, so that it is stored after later ones. */
   late?: boolean
+  /** Set if `data` is MIMI content whose report tag and sender were checked. */
+  typed?: true
+  /** Set if the sender of a typed message was an admin when this device read it. */
+  byAdmin?: true
+  /** For a typed message that this device has sent, the id of its change. */
+  changeId?: string
+  /** For a typed message that this device has sent, what a repetition needs. */
+  sending?: Sending
+  /** Why `data` is empty. */
+  erased?: 'deleted' | 'expired' | 'cleared'
 }
 
 /** The messages of a device that cannot be verified yet. They have the numbers from `first` to before `next`. */

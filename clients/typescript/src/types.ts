@@ -154,11 +154,23 @@ export interface ConversationInfo extends Profile {
   gaps: Gap[]
 }
 
+/** What the server must do with a typed message. */
+export interface Sending {
+  /** It causes no unread count and no push. */
+  silent?: boolean
+  /** The seconds after which the server deletes it. */
+  expiresIn?: number
+  /** The ids of its uploads. */
+  attachments?: string[]
+  /** The positions of the stored messages that the server must delete together with this change. */
+  erases?: number[]
+}
+
 /** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
 export type Intent =
   | ({ kind: 'create'; name: string; dids: string[]; protect?: boolean } & Omit<CreateOptions, 'members'>)
   | { kind: 'configure'; appoint?: string; dismiss?: string; policy?: Partial<Policy>; profile?: ProfileChange }
-  | { kind: 'send'; data: Uint8Array }
+  | { kind: 'send'; data: Uint8Array; typed?: Sending }
   | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean }
   | { kind: 'remove'; did: string }
   | { kind: 'replace'; successor: string; without?: string[] }
