@@ -1,0 +1,74 @@
+// Package blob stores the encrypted files that are attached to messages.
+//
+// Callers of a [Store] never handle a file's bytes. They sign a URL, and the client sends or fetches the bytes
+// there. [Dir] keeps files in a directory and serves its own URLs. [S3] keeps them in a bucket, which clients reach
+// directly.
+//
+// Both guarantee that an object has the size and the hash that were signed, is never replaced, is visible only when
+// it is complete, and is never served as a page. The package knows nothing about owners, quotas or expiry.
+package blob
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"regexp"
+	"time"
+)
+
+// ErrNotFound means that no object has the key.
+var ErrNotFound = errors.New("blob: object not found")
+
+// Object describes the bytes that a client will upload.
+type Object struct {
+	// Key has at most 255 letters, digits and hyphens, in segments that are separated by slashes.
+	Key    string
+	Size   int64
+	SHA256 [32]byte
+}
+
+// Request is where a client sends its PUT, and the headers that it must send. A URL that starts with a slash is
+// relative to the service.
+type Request struct {
+	URL     string
+	Headers map[string]string
+}
+
+// Entry is a stored object.
+type Entry struct {
+	Key      string
+	Size     int64
+	Modified time.Time
+}
+
+// Store holds objects. It is safe for concurrent use.
+type Store interface {
+	// SignPut allows one upload of exactly these bytes, which must start within ttl. If the object exists, the
+	// upload is answered with status 412.
+	SignPut(ctx context.Context, o Object, ttl time.Duration) (Request, error)
+	// SignGet returns a URL that serves the object as a download of type application/octet-stream for ttl.
+	SignGet(ctx context.Context, key string, ttl time.Duration) (string, error)
+	// Stat returns the object's size, or ErrNotFound.
+	Stat(ctx context.Context, key string) (size int64, err error)
+	// Delete removes the object, if it exists.
+	Delete(ctx context.Context, key string) error
+	// List returns the objects whose keys start with prefix, in no particular order. It ends after an error.
+	// Objects may be deleted during the iteration.
+	List(ctx context.Context, prefix string) iter.Seq2[Entry, error]
+}
+
+const (
+	maxKeyLength = 255
+	contentType  = "application/octet-stream"
+	disposition  = "attachment"
+)
+
+var keyPattern = regexp.MustCompile(`^[A-Za-z0-9-]+(/[A-Za-z0-9-]+)*$`)
+
+func checkKey(key string) error {
+	if len(key) > maxKeyLength || !keyPattern.MatchString(key) {
+		return fmt.Errorf("blob: invalid key %q", key)
+	}
+	return nil
+}
