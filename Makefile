@@ -152,7 +152,7 @@ cover: ## Measure the test coverage of all packages
 	@go tool cover -func=coverage.out | tail -n 1
 
 .PHONY: api test-lexicons
-api: ## Generate the lexicons, docs/openapi.yaml and the tables in docs/api.md from the router's endpoints
+api: ## Generate the lexicons, docs/openapi.yaml, the tables in docs/api.md and the TypeScript types from the router's endpoints
 	go run ./tools/apigen
 
 test-lexicons: ## Check that the AT Protocol's generators for TypeScript and Go accept the lexicons (needs npm)

@@ -1,5 +1,5 @@
-// Command apigen generates the lexicons, docs/openapi.yaml and the tables in docs/api.md. Run it
-// with make api.
+// Command apigen generates the lexicons, docs/openapi.yaml, the tables in docs/api.md and the
+// types of the TypeScript client. Run it with make api.
 //
 // Methods, fields, types and statuses come from the router's endpoint table. descriptions.go adds
 // texts, limits and the errors of each method. Generation fails if a method, event or error has
@@ -19,6 +19,7 @@ const (
 	lexiconDir  = "lexicons/blue/catbird/mls/"
 	openAPIFile = "docs/openapi.yaml"
 	guideFile   = "docs/api.md"
+	typesFile   = "clients/typescript/src/methods.gen.ts"
 )
 
 func main() {
@@ -57,6 +58,7 @@ func generate(root string) (map[string][]byte, error) {
 	if files[openAPIFile], err = a.openAPI(); err != nil {
 		return nil, err
 	}
+	files[typesFile] = a.typeScript()
 	guide, err := os.ReadFile(filepath.Join(root, guideFile))
 	if err != nil {
 		return nil, err

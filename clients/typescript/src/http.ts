@@ -2,7 +2,12 @@ import { Deferred, type Lifetime } from './async.js'
 import { toUtf8 } from './bytes.js'
 import { CatbirdError } from './errors.js'
 import { parseObject, stringify } from './json.js'
+import { VERBS, type Methods } from './methods.gen.js'
 import type { AccountOptions } from './types.js'
+
+export type Method = keyof Methods
+export type Input<M extends Method> = Methods[M]['input']
+export type Output<M extends Method> = Methods[M]['output']
 
 export const PREFIX = 'blue.catbird.mls.'
 
@@ -47,7 +52,7 @@ export const REFUSALS: Record<number, string[] | undefined> = {
 }
 
 /** A field that each response of the method has. It tells a result from a captive portal's JSON. Other results are empty. */
-const RESULT_FIELDS: Record<string, string | undefined> = {
+const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
   addMembers: 'newEpoch',
   commit: 'newEpoch',
   confirmWelcome: 'confirmed',
@@ -99,10 +104,10 @@ export class Http {
     return new URL(`/xrpc/${PREFIX}${method}`, this.options.service)
   }
 
-  async request<T>(method: string, input: object, token: string): Promise<T> {
+  async request<M extends Method>(method: M, input: Input<M>, token: string): Promise<Output<M>> {
     const url = this.url(method)
     const headers = new Headers({ authorization: `Bearer ${token}` })
-    const body = /^(get|list)/.test(method) ? undefined : stringify(input)
+    const body = VERBS[method] === 'GET' ? undefined : stringify(input)
     if (body) headers.set('content-type', 'application/json')
     else {
       for (const [name, values] of Object.entries<unknown>({ ...input })) {
@@ -131,7 +136,7 @@ export class Http {
       json && (field ? field in json : Object.keys(json).length === 0 || response.headers.has('x-request-id'))
     if (!isResult) throw new Error(`the response to ${method} is not from Catbird`)
     if (this.#tooLarge && length >= this.#tooLarge.length) this.#tooLarge = undefined
-    return json as T
+    return json as Output<M>
   }
 
   /** Records the owner that the latest response named. Without a valid name, as after a failure, it forgets the owner. */

@@ -54,7 +54,7 @@ export class Registration {
     if (!(await records.get('registered'))) await this.#register()
     // A removed device must not use a new session: publishing key packages would register it again.
     api.session.admit = async token =>
-      this.#stopIfRemoved(await api.http.request<Devices>('getDevices', { deviceId: signer.deviceId }, token))
+      this.#stopIfRemoved(await api.http.request('getDevices', { deviceId: signer.deviceId }, token))
   }
 
   /** Stops the device if it was removed. If the server has lost its registration or a removal, it repeats them. */

@@ -71,11 +71,7 @@ export class Session {
   async #create(): Promise<string> {
     const token = await this.#serviceToken()
     const { accessToken, serverTime, features } = await this.http
-      .request<{ accessToken: string; serverTime?: string; features?: string[] }>(
-        'createSession',
-        { deviceId: this.options.deviceId },
-        token,
-      )
+      .request('createSession', { deviceId: this.options.deviceId }, token)
       .catch((error: unknown) => {
         const refused = error instanceof ResponseError && error.status === 401 && SIGNED_OUT.includes(error.code)
         if (refused && ++this.#refusals >= REFUSALS_UNTIL_SIGNED_OUT) this.#setSignedOut(true)

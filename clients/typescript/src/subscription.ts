@@ -1,16 +1,10 @@
-import type { Entry } from './api.js'
 import { backoff, Deferred } from './async.js'
 import type { WorkerContext } from './context.js'
-import type { Bytes } from './json.js'
+import type { Events } from './methods.gen.js'
 
-export type ServerEvent =
-  | { kind: 'ready'; heartbeatMs?: number }
-  | { kind: 'heartbeat' | 'devices' | 'reconnect' | 'disconnected' }
-  | { kind: 'message'; convoId: string; message: Omit<Entry, 'ciphertext'> & Partial<Entry> }
-  | { kind: 'changed'; convoId: string; lastSeq: number }
-  | { kind: 'convo' | 'welcome'; convoId: string }
-  | { kind: 'read'; convoId: string; seq: number }
-  | { kind: 'ephemeral'; convoId: string; sender: string; payload: Bytes }
+type Payload<K extends keyof Events> = Events[K] extends Record<string, never> ? unknown : Events[K]
+
+export type ServerEvent = { [K in keyof Events]: { kind: K } & Payload<K> }[keyof Events] | { kind: 'disconnected' }
 
 const CONNECT_TIMEOUT_MS = 20_000
 // Browsers do not expose pings. With a server that sends no heartbeats, an idle connection looks like a broken one.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Lifetime } from '../src/async.js'
-import { Http, MAX_OWNERS } from '../src/http.js'
+import { Http, MAX_OWNERS, type Method } from '../src/http.js'
 
 /** Returns a function that sends a request, lets `respond` answer it, and returns the owner that the request named. */
 function connect() {
@@ -12,7 +12,7 @@ function connect() {
     return next()
   }
   const http = new Http({ service: 'http://127.0.0.1', fetch }, new Lifetime())
-  return async (method: string, convoId: string, respond: () => Response) => {
+  return async (method: Method, convoId: string, respond: () => Response) => {
     next = respond
     await http.request(method, { convoId }, 'token').catch(() => {})
     return sent
