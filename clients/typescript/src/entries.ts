@@ -17,6 +17,7 @@ import { afterRejoin, duplicateKey, hasRead } from './rewind.js'
 import { afterRotation } from './rotation.js'
 import type { Item, Mark, Missing, Patch, Pending, Queued, State } from './state.js'
 import type { Trust } from './trust.js'
+import { isAuthentic } from './typed.js'
 
 const MAX_JOURNAL = 100
 
@@ -119,6 +120,7 @@ export class Entries {
       case 'send': {
         const id = await messageIdOf(message)
         const item: Item = { ...mark, sender: did, deviceId, data: change.data, id, repeatable: id === change.key }
+        if (change.typed) Object.assign(item, await this.#asTyped(did), { changeId: change.id, sending: change.typed })
         Object.assign(info, { messageCount: await this.state.writeMessage(item), accepted: true })
         this.#repetitions.add(item)
         break
@@ -180,8 +182,31 @@ export class Entries {
     const { seq, createdAt } = entry
     const { did, deviceId } = result.sender
     const item: Item = { seq, createdAt, sender: did, deviceId, data: result.data, id }
+    if (header?.reportTag) {
+      if (!isAuthentic(item, header.reportTag, entry.sender, this.state.id))
+        return { group: result.group, ...missing('undecryptable', entry) }
+      Object.assign(item, await this.#asTyped(did))
+    }
     const delivered = await this.#deliver(result.sender, item)
     return { group: result.group, ...delivered, ...this.guard.noteMessage(result.sender, header) }
+  }
+
+  /** Returns the fields of a typed message that `did` has sent in the current epoch. */
+  async #asTyped(did: string): Promise<Pick<Item, 'typed' | 'byAdmin'>> {
+    return (await this.#isAdmin(did)) ? { typed: true, byAdmin: true } : { typed: true }
+  }
+
+  /** Uses the roles of the epoch, so that devices agree however late they read the message. */
+  async #isAdmin(did: string): Promise<boolean> {
+    const { guard, state } = this
+    const charter = guard.charter()
+    if (!charter) return state.current.proven?.admins.includes(did) ?? state.current.creator === did
+    if (!charter.admins.includes(did)) return false
+    const lacksProof = () => guard.unconfirmed?.admins.includes(did) === true
+    // An invitation causes no lookups, so it has no proof of anything.
+    if (!lacksProof() || !this.trust.mayLookUp) return true
+    await guard.settle()
+    return !lacksProof()
   }
 
   async #deliver(sender: Leaf, item: Item): Promise<Patch> {

@@ -13,6 +13,7 @@ const MAY_REPEAT = 4
 const SEALED_PROFILE = 5
 const ASKS = 6
 const CONFIRMS = 7
+const REPORT_TAG = 8
 const MEMBER = 1
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
@@ -48,6 +49,8 @@ export interface Header {
   asks?: number
   /** The sender has proof for all members and roles. */
   confirms?: boolean
+  /** Only a typed message has one. It is not checked, not even for its length. */
+  reportTag?: Uint8Array
 }
 
 export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?: number) =>
@@ -58,6 +61,8 @@ export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?:
     ...(firstSent ? encodeIntegers(FIRST_SENT, [firstSent]) : []),
     ...(mayRepeatSince === undefined ? [] : encodeIntegers(MAY_REPEAT, [mayRepeatSince])),
   )
+
+export const encodeReportTag = (tag: Uint8Array) => Uint8Array.of(REPORT_TAG, tag.length, ...tag)
 
 export const encodeLoss = ({ fromSeq, toSeq, until }: Loss) => encodeIntegers(LOSS, [fromSeq, toSeq, until])
 
@@ -114,6 +119,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     if (type === SEALED_PROFILE) pieces.push(value)
     if (type === ASKS) fields.asks = value[0]
     if (type === CONFIRMS) fields.confirms = true
+    if (type === REPORT_TAG) fields.reportTag ??= value
     if (type === LOSS && value.length === LOSS_BYTES) {
       const reader = new Reader(value)
       fields.loss = { fromSeq: reader.integer(8), toSeq: reader.integer(8), until: reader.integer(8) }

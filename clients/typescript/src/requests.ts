@@ -1,11 +1,12 @@
 import type { Request } from './api.js'
 import type { Task } from './async.js'
 import { randomId, toBase64 } from './bytes.js'
+import { reportTag } from './content/mimi.js'
 import type { WorkerContext } from './context.js'
 import type { Commit, CommitOptions, Group, Leaf } from './engine.js'
 import { readersOf } from './epochs.js'
 import { CatbirdError, hasCode, toError } from './errors.js'
-import { encodeLoss, encodeMessageId, encodeProtection } from './header.js'
+import { encodeLoss, encodeMessageId, encodeProtection, encodeReportTag } from './header.js'
 import { fetchKeyPackages, type Invitation } from './invitees.js'
 import type { Joiner } from './joiner.js'
 import type { Latecomers } from './latecomers.js'
@@ -68,7 +69,7 @@ export class Requests {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members now')
       await outbox.finish(change, {}, change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
     } else if (await this.#isProven(group, 'message')) {
-      const data = change.kind === 'send' ? change.data : (await state.readMessage(change.position)).data
+      const { data, typed } = change.kind === 'send' ? change : await state.readMessage(change.position)
       const id = encodeMessageId(
         change.key,
         change.lostAt ? Date.parse(change.lostAt) : undefined,
@@ -76,7 +77,7 @@ export class Requests {
       )
       const { group: after, message } = await group.encrypt(
         data,
-        concat([id, encodeProtection({ confirms: guard.confirms })]),
+        concat([id, encodeProtection({ confirms: guard.confirms }), typed ? encodeReportTag(reportTag(data)) : []]),
       )
       const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId() } as const
       // The message's key is used up, whether or not the server stores the message.
