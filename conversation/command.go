@@ -216,6 +216,8 @@ type CreateConvo struct {
 	Name        string
 	Description string
 	GroupInfo   []byte `digest:"omitempty"` // for the first epoch; optional
+	// DirectWith is the other account of a direct conversation. It may be added later.
+	DirectWith string `digest:"directWith"`
 }
 
 // Op returns OpCreate.
@@ -239,7 +241,7 @@ func (c CreateConvo) Validate(convo string) error {
 	if len(c.InitialMembers) > MaxInitialMembers {
 		return NewError(InvalidRequest, "initialMembers: more than %d", MaxInitialMembers)
 	}
-	if err := checkDIDs("initialMembers", c.InitialMembers); err != nil {
+	if err := cmp.Or(checkDIDs("initialMembers", c.InitialMembers), c.validateDirect()); err != nil {
 		return err
 	}
 	if c.Epoch != 0 && c.Epoch != 1 {
@@ -271,8 +273,11 @@ func (c CreateConvo) Create(env Env, r *Request) (State, *WriteBatch, error) {
 	if members.Len() > env.Policy.MaxMembers {
 		return State{}, nil, NewError(TooManyMembers, "a conversation has at most %d members", env.Policy.MaxMembers)
 	}
-	s := State{Creator: c.Creator, Members: members, MLS: isMLSWelcome(c.Welcome)}
+	s := State{Creator: c.Creator, Members: members, MLS: isMLSWelcome(c.Welcome), Direct: c.Pair()}
 	ch := Change{GroupInfo: c.GroupInfo}
+	if members.Len() > 1 {
+		ch.Completes = s.Direct
+	}
 	if c.FirstEpoch() == 1 {
 		s.Epoch, s.Seq = 1, 1
 		if _, ok := ParseHeader(c.Commit); ok {

@@ -1,6 +1,7 @@
 package conversation
 
 import (
+	"cmp"
 	"math"
 	"time"
 )
@@ -53,7 +54,7 @@ func Decide(env Env, s State, r *Request) (Change, State, error) {
 }
 
 func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, State, error) {
-	if err := checkKeyPackageOwners(r.Caller, c.DIDs, c.KeyPackages); err != nil {
+	if err := cmp.Or(s.Direct.checkAdded(r.Caller, c.DIDs), checkKeyPackageOwners(r.Caller, c.DIDs, c.KeyPackages)); err != nil {
 		return Change{}, s, err
 	}
 	if s.MLS && !s.Protected && len(c.Commit) == 0 {
@@ -76,7 +77,7 @@ func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, 
 		ch.Members = append(ch.Members, MemberChange{DID: did, Joined: true, AddedBy: r.Caller, JoinedSeq: next.Seq, At: env.Now})
 	}
 	ch.Welcomes = newWelcomes(c.Welcome, r.Caller, c.DIDs, c.KeyPackages, next, env.Now)
-	ch.KeyPackages = c.KeyPackages
+	ch.KeyPackages, ch.Completes = c.KeyPackages, s.Direct
 	ch.finish(env, r, next, OpAddMembers)
 	return submission{
 		convo: convo, caller: r.Caller, commit: c.Commit, info: c.GroupInfo, welcome: c.Welcome, keyPackages: c.KeyPackages, added: c.DIDs,

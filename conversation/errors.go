@@ -40,6 +40,7 @@ const (
 	TargetNotMember        Code = "TargetNotMember"
 	ConvoAlreadyExists     Code = "ConvoAlreadyExists"
 	ConvoReplaced          Code = "ConvoReplaced"
+	DirectConvoExists      Code = "DirectConvoExists"
 	IdempotencyConflict    Code = "IdempotencyConflict"
 	MessageTooLarge        Code = "MessageTooLarge"
 	RateLimitExceeded      Code = "RateLimitExceeded"

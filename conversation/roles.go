@@ -151,7 +151,9 @@ func (s State) Admins(listed []string) []string {
 func (s State) isAdmin(did string) bool { return slices.Contains(s.Admins(s.Group.roles.Admins), did) }
 
 // permits reports whether did has a permission of the group.
-func (s State) permits(p Permission, did string) bool { return p == AllMembers || s.isAdmin(did) }
+func (s State) permits(p Permission, did string) bool {
+	return p == AllMembers || s.Direct != "" || s.isAdmin(did)
+}
 
 // currentCreator returns the member who has the creator's role. If the stored creator has left or
 // has not accepted, that is the earliest member who has accepted. An invitee has the role only
@@ -181,6 +183,8 @@ func (s State) withCreator() State {
 // checkMayRemove checks the caller's right to remove another member.
 func (s State) checkMayRemove(env Env, caller, target string) error {
 	switch {
+	case s.Direct != "":
+		return NewError(NotAuthorized, "nobody can be removed from a direct conversation")
 	case !s.Protected && s.Creator != caller && !env.Policy.AnyMemberRemoves:
 		return NewError(NotAuthorized, "only the creator can remove other members")
 	case s.Protected && !s.permits(s.Group.roles.Remove, caller):
@@ -194,6 +198,7 @@ func (s State) checkMayRemove(env Env, caller, target string) error {
 // checkMayReplace checks the caller's right to replace the conversation.
 func (s State) checkMayReplace(env Env, caller string) error {
 	switch {
+	case s.Direct != "": // either member may
 	case !s.Protected && s.Creator != caller && !env.Policy.AnyMemberRemoves:
 		return NewError(NotAuthorized, "only the creator can replace the conversation")
 	case s.Protected && !s.isAdmin(caller):

@@ -20,6 +20,8 @@ type State struct {
 	Members Members
 	// ReplacedBy is the successor of a read-only conversation, otherwise "".
 	ReplacedBy string
+	// Direct names the two accounts of a direct conversation, who are equals.
+	Direct Pair
 	// Group is the group of a protected conversation, or nil until it is loaded; see [ErrNeedsGroup].
 	Group *Group
 }
@@ -133,6 +135,7 @@ type Change struct {
 	GroupInfo   []byte       // of the epoch that the change starts
 	Group       *StoredGroup // the new state of a protected group
 	ReplacedBy  string
+	Completes   Pair // set if the change makes a direct conversation live
 	Record      *IdempotencyRecord
 	Result      Result
 

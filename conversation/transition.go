@@ -85,12 +85,15 @@ func (t *transition) checkAdmins() error {
 
 func (t *transition) checkPermissions() error {
 	old, roles := t.old.Group.roles, t.roles
+	changesPolicy := old.Add != roles.Add || old.Remove != roles.Remove || old.Profile != roles.Profile
 	switch {
 	case len(t.added) > 0 && !t.old.permits(old.Add, t.caller):
 		return NewError(NotAuthorized, "only an admin can add members")
 	case !bytes.Equal(old.ProfileHash, roles.ProfileHash) && !t.old.permits(old.Profile, t.caller):
 		return NewError(NotAuthorized, "only an admin can change the profile")
-	case (old.Add != roles.Add || old.Remove != roles.Remove || old.Profile != roles.Profile) && !t.old.isAdmin(t.caller):
+	case changesPolicy && t.old.Direct != "":
+		return NewError(NotAuthorized, "the permissions of a direct conversation cannot change")
+	case changesPolicy && !t.old.isAdmin(t.caller):
 		return NewError(NotAuthorized, "only an admin can change permissions")
 	}
 	return nil

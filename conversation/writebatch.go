@@ -37,6 +37,9 @@ type WriteBatch struct {
 	KeyPackageUses []KeyPackageUse // KeyPackages, counted by account
 	Records        []IdempotencyRecord
 
+	// Completes is set if the batch makes a direct conversation of this pair live.
+	Completes Pair
+
 	// Rev is the number of writes to the conversation, this one included. The store sets it
 	// when it stores the batch.
 	Rev int64
@@ -72,6 +75,7 @@ func (b *WriteBatch) Add(c Change, next State) {
 		b.addGroup(*c.Group)
 	}
 	b.ReplacedBy = cmp.Or(b.ReplacedBy, c.ReplacedBy)
+	b.Completes = cmp.Or(b.Completes, c.Completes)
 	b.Epoch, b.Seq, b.MLS = next.Epoch, next.Seq, next.MLS
 	if next.Creator != b.creator {
 		b.Creator, b.creator = next.Creator, next.Creator

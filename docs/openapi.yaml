@@ -157,6 +157,7 @@ paths:
         - InvalidCommit
         - NotAuthorized
         - AlreadyMember
+        - DirectConvoExists
         - TooManyMembers
         - KeyPackageNotFound
         - KeyPackageLimit
@@ -421,6 +422,14 @@ paths:
                   maximum: 1
                   minimum: 0
                   type: integer
+                direct:
+                  description: True for a direct conversation, which has exactly one other member.
+                  type: boolean
+                directWith:
+                  description: The other account of a direct conversation, even if it is not a member now.
+                  maxLength: 512
+                  pattern: ^did:[!-~]+$
+                  type: string
                 groupId:
                   description: The MLS group id in hexadecimal. In lower case, it is the conversation's id.
                   maxLength: 128
@@ -488,6 +497,7 @@ paths:
         - KeyPackageLimit
         - InvitationLimit
         - ConvoAlreadyExists
+        - DirectConvoExists
         - InvalidCipherSuite
         - InvalidCommit
         - IdempotencyConflict
@@ -532,7 +542,7 @@ paths:
                     format: date-time
                     type: string
                   features:
-                    description: 'Optional behaviors of this service: protectedConversations, anyMemberRemoves.'
+                    description: 'Optional behaviors of this service: protectedConversations, directConversations, anyMemberRemoves.'
                     items:
                       type: string
                     type: array
@@ -866,6 +876,50 @@ paths:
                     type: string
                 required:
                   - devices
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+  /xrpc/blue.catbird.mls.getDirect:
+    get:
+      description: Returns your live direct conversation with an account, if there is one.
+      operationId: getDirect
+      parameters:
+        - in: query
+          name: did
+          required: true
+          schema:
+            maxLength: 512
+            pattern: ^did:[!-~]+$
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  convoId:
+                    description: The MLS group id in lower-case hexadecimal.
+                    type: string
                 type: object
           description: OK
         "400":
@@ -1239,6 +1293,70 @@ paths:
         - NotMember
         - NotAccepted
         - InvalidCursor
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+  /xrpc/blue.catbird.mls.getReachable:
+    get:
+      description: Returns those of the accounts that have a key package for you.
+      operationId: getReachable
+      parameters:
+        - in: query
+          name: dids
+          required: true
+          schema:
+            items:
+              type: string
+            maxItems: 100
+            type: array
+        - in: query
+          name: cipherSuite
+          required: false
+          schema:
+            enum:
+              - MLS_128_DHKEMP256_AES128GCM_SHA256_P256
+              - MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519
+              - MLS_128_DHKEMX25519_CHACHA20POLY1305_SHA256_Ed25519
+              - MLS_256_DHKEMP384_AES256GCM_SHA384_P384
+              - MLS_256_DHKEMP521_AES256GCM_SHA512_P521
+              - MLS_256_DHKEMX448_AES256GCM_SHA512_Ed448
+              - MLS_256_DHKEMX448_CHACHA20POLY1305_SHA512_Ed448
+              - MLS_256_XWING_CHACHA20POLY1305_SHA256_Ed25519
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  dids:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - dids
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
+        - TooManyDids
+        - InvalidCipherSuite
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -2239,6 +2357,7 @@ components:
                   - AlreadyMember
                   - ConvoAlreadyExists
                   - ConvoReplaced
+                  - DirectConvoExists
                   - EpochMismatch
                   - IdempotencyConflict
                   - TargetNotMember
@@ -2258,6 +2377,7 @@ components:
         - AlreadyMember: An account is already a member.
         - ConvoAlreadyExists: The group id is taken.
         - ConvoReplaced: The conversation is read-only.
+        - DirectConvoExists: The two accounts already have a live direct conversation. Call getDirect.
         - EpochMismatch: Another commit came first.
         - IdempotencyConflict: The key was used with another body.
         - TargetNotMember: `targetDid` is not a member.
@@ -2569,6 +2689,12 @@ components:
           format: date-time
           type: string
         creator:
+          type: string
+        direct:
+          description: True for a direct conversation, which has exactly one other member.
+          type: boolean
+        directWith:
+          description: The other account of a direct conversation, even if it is not a member now.
           type: string
         epoch:
           format: int64

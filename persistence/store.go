@@ -20,6 +20,7 @@ type Store interface {
 	Reads
 	Devices
 	Blocks
+	Contacts
 	AccessTokens
 	Revocations
 	PushMarks

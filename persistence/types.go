@@ -175,6 +175,7 @@ type ConvoView struct {
 	Invited              bool
 	Protected            bool
 	ReplacedBy, Replaces string // IDs of the successor and predecessor; "" if there is none
+	Direct               conversation.Pair
 }
 
 // MemberView is an active member.
@@ -190,6 +191,7 @@ type Roster struct {
 	Creator   string
 	Protected bool
 	Admins    []string // as listed in the extension of a protected conversation
+	Direct    bool
 	Members   []RosterMember
 }
 

@@ -26,6 +26,8 @@ type createConvoInput struct {
 	CurrentEpoch     int64           `json:"currentEpoch"`
 	Metadata         *metadataInput  `json:"metadata"`
 	IdempotencyKey   string          `json:"idempotencyKey"`
+	Direct           bool            `json:"direct"`
+	DirectWith       string          `json:"directWith"`
 }
 
 // createConvo creates a conversation. The response, a convoView, is stored with it, so
@@ -37,6 +39,9 @@ func (rt *Router) createConvo(r *request, in *createConvoInput) (json.RawMessage
 	}
 	r.convo = convo
 	creation := in.command(r.caller)
+	if in.Direct && creation.DirectWith == "" {
+		return nil, conversation.NewError(conversation.InvalidRequest, "initialMembers: a direct conversation has exactly one other member")
+	}
 	if err := creation.Validate(convo); err != nil {
 		return nil, err
 	}
@@ -81,7 +86,10 @@ func (in *createConvoInput) command(creator string) conversation.CreateConvo {
 		Creator: creator, CipherSuite: in.CipherSuite,
 		InitialMembers: slices.DeleteFunc(in.InitialMembers, func(did string) bool { return did == creator }),
 		Welcome:        in.Welcome, KeyPackages: keyPackageRefs(in.KeyPackageHashes),
-		Commit: in.Commit, Epoch: in.CurrentEpoch, GroupInfo: in.GroupInfo,
+		Commit: in.Commit, Epoch: in.CurrentEpoch, GroupInfo: in.GroupInfo, DirectWith: in.DirectWith,
+	}
+	if in.Direct && in.DirectWith == "" && len(out.InitialMembers) > 0 {
+		out.DirectWith = out.InitialMembers[0]
 	}
 	if in.Metadata != nil {
 		out.Name, out.Description = in.Metadata.Name, in.Metadata.Description
@@ -93,6 +101,7 @@ func viewCreation(convo string, creation conversation.CreateConvo, s conversatio
 	v := persistence.ConvoView{
 		ID: convo, GroupID: convo, Creator: creation.Creator, Epoch: s.Epoch, CipherSuite: creation.CipherSuite,
 		CreatedAt: env.Now, LastSeq: s.Seq, Name: creation.Name, Description: creation.Description, Protected: s.Protected,
+		Direct: s.Direct,
 	}
 	if s.Seq > 0 {
 		v.LastEntryAt = env.Now
@@ -100,7 +109,7 @@ func viewCreation(convo string, creation conversation.CreateConvo, s conversatio
 	for _, did := range s.Members.List() {
 		v.Members = append(v.Members, persistence.MemberView{DID: did, JoinedAt: env.Now, AddedBy: creation.Creator})
 	}
-	return viewConvo(v)
+	return viewConvo(v, creation.Creator)
 }
 
 type getConvosInput struct {
@@ -150,7 +159,7 @@ func (rt *Router) getConvos(r *request, in *getConvosInput) (getConvosOutput, er
 	}
 	out := getConvosOutput{Conversations: make([]convoView, len(page.Convos)), Cursor: page.Cursor}
 	for i, v := range page.Convos {
-		out.Conversations[i] = viewConvo(v)
+		out.Conversations[i] = viewConvo(v, r.caller)
 	}
 	return out, nil
 }
@@ -223,6 +232,8 @@ func (rt *Router) checkSuccessor(r *request, convo, successor string) error {
 		return conversation.NewError(conversation.NotAuthorized, "newConvoId: must be a conversation that the caller has created")
 	case v.ReplacedBy != "" || v.Replaces != "" && v.Replaces != convo:
 		return conversation.ErrSuccessorTaken
+	case old.Direct != v.Direct:
+		return conversation.NewError(conversation.InvalidRequest, "newConvoId: a direct conversation and its successor must be direct, with the same account")
 	case old.Protected && !v.Protected:
 		return conversation.NewError(conversation.InvalidRequest, "newConvoId: must be protected, like the conversation that it replaces")
 	}

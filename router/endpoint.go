@@ -37,6 +37,8 @@ func endpoints() []endpoint {
 		query("getDevices", (*Router).getDevices),
 		procedure("removeDevice", maxBodyDefault, (*Router).removeDevice),
 		query("getMembers", (*Router).getMembers),
+		query("getDirect", (*Router).getDirect),
+		query("getReachable", (*Router).getReachable),
 		query("getGroupInfo", (*Router).getGroupInfo),
 		query("getWelcomes", (*Router).getWelcomes),
 		procedure("acceptConvo", maxBodyDefault, (*Router).acceptConvo),

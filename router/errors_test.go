@@ -114,6 +114,10 @@ var errorTests = map[conversation.Code]errorTest{
 	conversation.AlreadyMember:      {setUp: createTwoMemberConvo, call: postCall(alice, "addMembers", obj{"convoId": group, "didList": []string{bob}})},
 	conversation.TargetNotMember:    {setUp: createTwoMemberConvo, call: postCall(alice, "leaveConvo", obj{"convoId": group, "targetDid": carol})},
 	conversation.ConvoAlreadyExists: {setUp: createTwoMemberConvo, call: postCall(carol, "createConvo", obj{"groupId": strings.ToUpper(group), "cipherSuite": suite})},
+	conversation.DirectConvoExists: {call: func(e *env) response {
+		e.post(alice, "createConvo", obj{"groupId": "aa", "cipherSuite": suite, "direct": true, "initialMembers": []string{bob}}).want(e.t, "")
+		return e.post(bob, "createConvo", obj{"groupId": "bb", "cipherSuite": suite, "direct": true, "initialMembers": []string{alice}})
+	}},
 	conversation.ConvoReplaced: {setUp: createTwoMemberConvo, call: func(e *env) response {
 		e.invite("aa", "w").want(e.t, "")
 		e.post(alice, "replaceConvo", obj{"convoId": group, "newConvoId": "aa"}).want(e.t, "")

@@ -4,7 +4,7 @@ package router
 func (rt *Router) features() []string {
 	features := []string{}
 	if rt.config.SupportsProtected == nil || rt.config.SupportsProtected() {
-		features = append(features, "protectedConversations")
+		features = append(features, "protectedConversations", "directConversations")
 	}
 	if rt.config.Policy.AnyMemberRemoves {
 		features = append(features, "anyMemberRemoves")

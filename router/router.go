@@ -37,6 +37,7 @@ type Dispatcher interface {
 type Store interface {
 	persistence.Devices
 	persistence.Blocks
+	persistence.Contacts
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 	Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error)
 	ResetUnread(ctx context.Context, convo, caller string, seq int64) error

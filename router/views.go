@@ -41,6 +41,8 @@ type convoView struct {
 	Protected      bool          `json:"protected,omitempty"`
 	ReplacedBy     string        `json:"replacedBy,omitempty"`
 	Replaces       string        `json:"replaces,omitempty"`
+	Direct         bool          `json:"direct,omitempty"`
+	DirectWith     string        `json:"directWith,omitempty"`
 }
 
 type messageView struct {
@@ -64,12 +66,13 @@ type commitView struct {
 	CreatedAt  xrpc.Time        `json:"createdAt"`
 }
 
-func viewConvo(v persistence.ConvoView) convoView {
+func viewConvo(v persistence.ConvoView, caller string) convoView {
 	out := convoView{
 		ID: v.ID, GroupID: v.GroupID, Creator: v.Creator, Members: make([]memberView, len(v.Members)),
 		Epoch: v.Epoch, CipherSuite: v.CipherSuite, CreatedAt: viewTime(v.CreatedAt),
 		LastSeq: v.LastSeq, UnreadCount: v.Unread, WelcomePending: v.WelcomePending, Metadata: viewMetadata(v.Name, v.Description),
 		Accepted: !v.Invited, Protected: v.Protected, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
+		Direct: v.Direct != "", DirectWith: v.Direct.Other(caller),
 		LastMessageAt: viewKnownTime(v.LastMessageAt), LastEntryAt: viewKnownTime(v.LastEntryAt),
 	}
 	for i, m := range v.Members {

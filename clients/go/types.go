@@ -84,6 +84,8 @@ type CreateConvo struct {
 	CurrentEpoch     *int64           `json:"currentEpoch,omitempty"`
 	Metadata         *Metadata        `json:"metadata,omitempty"`
 	IdempotencyKey   string           `json:"idempotencyKey,omitempty"`
+	Direct           bool             `json:"direct,omitempty"`     // see [Caller.GetDirect]
+	DirectWith       string           `json:"directWith,omitempty"` // for a direct conversation whose other member is added later
 }
 
 // AddMembers is the input of [Caller.AddMembers].
@@ -165,6 +167,8 @@ type Convo struct {
 	Protected      bool       `json:"protected"`
 	ReplacedBy     string     `json:"replacedBy"` // see [Caller.ReplaceConvo]
 	Replaces       string     `json:"replaces"`
+	Direct         bool       `json:"direct"`
+	DirectWith     string     `json:"directWith"` // the other account, even if it has left
 }
 
 // Member is an active member of a conversation.

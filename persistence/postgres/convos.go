@@ -43,7 +43,8 @@ func (sch schema) viewSQL(members bool, welcomes string) string {
 	greatest({last_seq}, 0), greatest({unread}, 0),
 	c.id IN (SELECT w.convo_id FROM welcome_messages w WHERE {welcomes} AND w.consumed IS NOT TRUE),
 	coalesce(c.catbird_name, ''), coalesce(c.catbird_description, ''), {lists},
-	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, ''), {last_entry}, c.catbird_protected IS TRUE`,
+	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, ''), {last_entry}, c.catbird_protected IS TRUE,
+	coalesce(c.catbird_direct, '')`,
 		"group", group, "suite", suite, "current_epoch", currentEpoch, "last_message", lastMessage, "last_seq", currentSeq, "unread", memberUnread,
 		"welcomes", welcomes, "last_entry", lastEntryAt, "lists", lists, "invited", memberInvited)
 }
@@ -78,7 +79,7 @@ func newViewRow(members bool, more ...any) *viewRow {
 	r.columns = append([]any{
 		&v.ID, &v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, (*utcTime)(&v.CreatedAt), &r.last,
 		&v.LastSeq, &v.Unread, &v.WelcomePending, &v.Name, &v.Description, lists, &v.Invited, &v.ReplacedBy, &v.Replaces,
-		(*utcTime)(&v.LastEntryAt), &v.Protected,
+		(*utcTime)(&v.LastEntryAt), &v.Protected, (*string)(&v.Direct),
 	}, more...)
 	return r
 }

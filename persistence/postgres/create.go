@@ -84,6 +84,9 @@ func create(ctx context.Context, conn *pgx.Conn, st *statements, c persistence.C
 	}
 	w := &write{batch: batchWithRecord(c), mayExist: true}
 	err = send(ctx, conn, func(b *pgx.Batch) {
+		if pair := c.Convo.Pair(); pair != "" {
+			b.Queue(markDirectSQL, pgx.NamedArgs{"convo": r.Convo, "pair": string(pair)})
+		}
 		st.queueWrites(b, []*write{w})
 		b.Queue(readAllSQL, r.Convo)
 		if len(c.Batch.KeyPackages) == 0 {

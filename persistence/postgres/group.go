@@ -45,6 +45,7 @@ WHERE c.id = @convo`
 // rosterSQL returns a row for each active member, and one without a member if there are none.
 var rosterSQL = `
 SELECT (SELECT ` + currentEpoch + ` FROM conversations c WHERE c.id = @convo), coalesce(c.creator_did, ''), c.catbird_protected IS TRUE,
+	c.catbird_direct IS NOT NULL,
 	CASE WHEN m.member_did = @caller AND ` + memberVisible("@caller") + ` THEN coalesce((SELECT g.admins FROM catbird_groups g WHERE g.convo_id = @convo), '') END,
 	coalesce(m.member_did, ''), coalesce(m.joined_at, 'epoch'), coalesce(m.catbird_added_by, ''), ` + memberInvited + `,
 	CASE WHEN m.catbird_invited AND ` + accountOf("m.catbird_added_by") + ` = ` + accountOf("@caller") + `
@@ -98,7 +99,7 @@ func (s *Store) Roster(ctx context.Context, convo, caller string) (r persistence
 		func() { r, member = persistence.Roster{}, false }, func(rows pgx.Rows) error {
 			var m persistence.RosterMember
 			var admins *string // only in the caller's row
-			err := rows.Scan(&r.Epoch, &r.Creator, &r.Protected, &admins, &m.DID, (*utcTime)(&m.JoinedAt), &m.AddedBy, &m.Invited, &m.BlocksCaller)
+			err := rows.Scan(&r.Epoch, &r.Creator, &r.Protected, &r.Direct, &admins, &m.DID, (*utcTime)(&m.JoinedAt), &m.AddedBy, &m.Invited, &m.BlocksCaller)
 			if admins != nil {
 				r.Admins, member = strings.Fields(*admins), true
 			}

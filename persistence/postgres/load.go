@@ -29,7 +29,7 @@ const stateSQL = `
 SELECT c.id, coalesce(c.creator_did, ''), coalesce(c.current_epoch, 0)::bigint, coalesce(c.catbird_seq, 0),
 	coalesce(c.catbird_fence, 0), coalesce(c.catbird_folded_seq, 0), c.catbird_mls IS TRUE, c.catbird_messages IS NULL,
 	coalesce(c.catbird_claim, ''), s.id IS NOT NULL AND NOT s.ended, coalesce(s.node, ''), coalesce(s.address, ''),
-	{epoch}, {seq}, coalesce(c.catbird_replaced_by, ''), c.catbird_protected IS TRUE
+	{epoch}, {seq}, coalesce(c.catbird_replaced_by, ''), c.catbird_protected IS TRUE, coalesce(c.catbird_direct, '')
 FROM unnest($1::text[]) u (id)
 CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = u.id OFFSET 0) c
 LEFT JOIN catbird_sessions s ON s.id = c.catbird_claim`
@@ -68,7 +68,8 @@ func queueLoad(b *pgx.Batch, sql string, ids []string) map[string]*loadedConvo {
 		l := &loadedConvo{}
 		var id string
 		err := rows.Scan(&id, &l.state.Creator, &l.row.Epoch, &l.row.Seq, &l.row.Fence, &l.unreadSeq, &l.mls, &l.byMember,
-			&l.claim, &l.ownerAlive, &l.owner.Node, &l.owner.Address, &l.state.Epoch, &l.state.Seq, &l.state.ReplacedBy, &l.state.Protected)
+			&l.claim, &l.ownerAlive, &l.owner.Node, &l.owner.Address, &l.state.Epoch, &l.state.Seq, &l.state.ReplacedBy, &l.state.Protected,
+			(*string)(&l.state.Direct))
 		l.owner.Session, l.owner.Fence = l.claim, l.row.Fence
 		found[id] = l
 		return err

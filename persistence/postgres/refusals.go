@@ -44,6 +44,7 @@ func queueChecks(b *pgx.Batch, writes []*write) {
 		if wb.ReplacedBy != "" {
 			b.Queue(checkSuccessorSQL, pgx.NamedArgs{"convo": wb.Convo, "successor": wb.ReplacedBy})
 		}
+		queueDirectCheck(b, wb)
 		queueInvitations(b, wb)
 	}
 }
@@ -61,6 +62,8 @@ func refusalOf(err error) *conversation.Error {
 		return conversation.ErrSuccessorTaken
 	case "plain successor":
 		return conversation.ErrSuccessorPlain
+	case "direct":
+		return conversation.ErrDirectExists
 	case "invitation":
 		return conversation.NewInvitationLimitError(pg.Detail)
 	default:

@@ -33,6 +33,7 @@ type statements struct {
 	listKeyPackages    string
 	listDevices        string
 	findKeyPackages    string
+	reachable          string
 	deleteKeyPackages  string
 }
 
@@ -63,6 +64,7 @@ func newStatements(sch schema, legacy bool) *statements {
 		listKeyPackages:    sch.listKeyPackagesSQL(),
 		listDevices:        sch.listDevicesSQL(),
 		findKeyPackages:    sch.findKeyPackagesSQL(),
+		reachable:          fill(reachableSQL, "key_packages", sch.keyPackages),
 		deleteKeyPackages:  sch.deleteKeyPackagesSQL(),
 	}
 }

@@ -23,11 +23,12 @@ func load(c *conn, convo string) (l loadedConvo, found bool, err error) {
 	found, err = c.row(`
 		SELECT c.current_epoch, c.catbird_seq,
 			max(c.catbird_seq, coalesce((SELECT max(seq) FROM messages WHERE convo_id = c.id), 0)),
-			c.catbird_mls, c.creator_did, c.catbird_fence, c.catbird_folded_seq, s.id, s.node, s.address, c.catbird_replaced_by, c.catbird_protected
+			c.catbird_mls, c.creator_did, c.catbird_fence, c.catbird_folded_seq, s.id, s.node, s.address, c.catbird_replaced_by, c.catbird_protected,
+			coalesce(c.catbird_direct, '')
 		FROM conversations c LEFT JOIN catbird_sessions s ON s.id = c.catbird_claim AND s.ended = 0
 		WHERE c.id = ?1`, convo).
 		found(&l.state.Epoch, &l.rowSeq, &l.state.Seq, &l.state.MLS, &l.state.Creator, &l.fence, &l.unreadSeq, &session, &node, &address, &l.state.ReplacedBy,
-			&l.state.Protected)
+			&l.state.Protected, &l.state.Direct)
 	if session.Valid {
 		l.owner = persistence.Owner{Session: session.String, Node: node.String, Address: address.String, Fence: l.fence}
 	}

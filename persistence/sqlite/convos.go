@@ -141,11 +141,11 @@ func convoViews(c *conn, caller string, cursors []cursor, members bool) ([]persi
 				c.catbird_name, c.catbird_description, c.catbird_seq, `+memberUnread+`,
 				EXISTS (SELECT 1 FROM welcome_messages w WHERE w.convo_id = c.id AND w.recipient_did = ?2 AND w.consumed = 0),
 				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces, CASE WHEN c.catbird_seq > 0 THEN c.catbird_last_activity END,
-				c.catbird_protected
+				c.catbird_protected, coalesce(c.catbird_direct, '')
 			FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
 			WHERE c.id = ?1`, cur.ID, caller).
 			scan(&v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, &created, &last, &v.Name, &v.Description, &v.LastSeq, &v.Unread, &v.WelcomePending,
-				&v.Invited, &v.ReplacedBy, &v.Replaces, &lastEntry, &v.Protected)
+				&v.Invited, &v.ReplacedBy, &v.Replaces, &lastEntry, &v.Protected, &v.Direct)
 		if err != nil {
 			return nil, err
 		}

@@ -49,9 +49,9 @@ func insertConvo(c *conn, r persistence.CreateRequest) error {
 	at, n := micros(r.Batch.At), r.Convo
 	_, err := c.exec(`
 		INSERT INTO conversations (id, creator_did, created_at, updated_at, group_id, catbird_cipher_suite, catbird_name,
-			catbird_description, catbird_last_activity)
-		VALUES (?1, ?2, ?3, ?3, ?1, ?4, ?5, ?6, ?3)`,
-		r.Batch.Convo, n.Creator, at, n.CipherSuite, n.Name, n.Description)
+			catbird_description, catbird_last_activity, catbird_direct)
+		VALUES (?1, ?2, ?3, ?3, ?1, ?4, ?5, ?6, ?3, ?7)`,
+		r.Batch.Convo, n.Creator, at, n.CipherSuite, n.Name, n.Description, textOrNull(string(n.Pair())))
 	if err != nil {
 		return err
 	}

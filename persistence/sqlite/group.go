@@ -67,8 +67,8 @@ func (s *Store) Roster(ctx context.Context, convo, caller string) (r persistence
 			return err
 		}
 		var admins string
-		err := c.row(`SELECT c.current_epoch, c.creator_did, c.catbird_protected, coalesce(g.admins, '')
-			FROM conversations c LEFT JOIN catbird_groups g ON g.convo_id = c.id WHERE c.id = ?1`, convo).scan(&r.Epoch, &r.Creator, &r.Protected, &admins)
+		err := c.row(`SELECT c.current_epoch, c.creator_did, c.catbird_protected, c.catbird_direct IS NOT NULL, coalesce(g.admins, '')
+			FROM conversations c LEFT JOIN catbird_groups g ON g.convo_id = c.id WHERE c.id = ?1`, convo).scan(&r.Epoch, &r.Creator, &r.Protected, &r.Direct, &admins)
 		if err != nil {
 			return err
 		}

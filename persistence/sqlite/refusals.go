@@ -23,6 +23,9 @@ func checkBatch(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome
 	}
 	err := checkSuccessor(c, wb)
 	if err == nil {
+		err = checkDirect(c, wb)
+	}
+	if err == nil {
 		err = checkInvitations(c, wb)
 	}
 	if errors.As(err, &wb.Refusal) {

@@ -38,6 +38,7 @@ var Statuses = map[conversation.Code]int{
 	conversation.TargetNotMember:        http.StatusConflict,
 	conversation.ConvoAlreadyExists:     http.StatusConflict,
 	conversation.ConvoReplaced:          http.StatusConflict,
+	conversation.DirectConvoExists:      http.StatusConflict,
 	conversation.IdempotencyConflict:    http.StatusConflict,
 	conversation.MessageTooLarge:        http.StatusRequestEntityTooLarge,
 	conversation.RateLimitExceeded:      http.StatusTooManyRequests,

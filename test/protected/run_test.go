@@ -17,6 +17,8 @@ var scenarios = map[string]func(*testing.T, *catbird.Client){
 	"ExternalJoin": testExternalJoin, "KeyPackages": testKeyPackages, "RemovedDevice": testRemovedDevice,
 	"Permissions": testPermissions, "Admins": testAdmins, "Succession": testSuccession, "Departures": testDepartures,
 	"Replace": testReplace, "PlainCreator": testPlainCreator,
+	"DirectRace": testDirectRace, "DirectInput": testDirectInput, "DirectEquals": testDirectEquals,
+	"DirectSuccessor": testDirectSuccessor, "DirectBlock": testDirectBlock,
 	"Invitee": testInvitee, "InviteeCausesNoEvents": testInviteeCausesNoEvents, "WelcomeShowsConsent": testWelcomeShowsConsent,
 }
 

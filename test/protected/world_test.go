@@ -100,6 +100,7 @@ type request struct {
 	hashes                []catbird.KeyPackageHash
 
 	create   bool
+	direct   bool
 	metadata *catbird.Metadata
 	add      []string // selects addMembers, unless create is set
 	target   string   // selects leaveConvo
@@ -169,7 +170,7 @@ func (r *request) send() (err error) {
 	case r.create:
 		_, err = r.caller.CreateConvo(ctx, catbird.CreateConvo{
 			GroupID: id, CipherSuite: suite, InitialMembers: r.add, Commit: r.commit, GroupInfo: r.info, Welcome: r.welcome,
-			KeyPackageHashes: r.hashes, Metadata: r.metadata,
+			KeyPackageHashes: r.hashes, Metadata: r.metadata, Direct: r.direct,
 		})
 	case r.add != nil:
 		_, err = r.caller.AddMembers(ctx, catbird.AddMembers{

@@ -50,6 +50,10 @@ export interface ConvoView {
   replacedBy?: string
   /** The id of the predecessor. */
   replaces?: string
+  /** True for a direct conversation, which has exactly one other member. */
+  direct?: boolean
+  /** The other account of a direct conversation, even if it is not a member now. */
+  directWith?: string
 }
 
 export interface DeviceView {
@@ -226,7 +230,7 @@ export interface Methods {
       expiresAt: string
       /** The current time on the node. */
       serverTime: string
-      /** Optional behaviors of this service: protectedConversations, anyMemberRemoves. */
+      /** Optional behaviors of this service: protectedConversations, directConversations, anyMemberRemoves. */
       features: string[]
     }
   }
@@ -256,6 +260,10 @@ export interface Methods {
       metadata?: MetadataInput
       /** For 24 hours, a retry with this key does not repeat the change. */
       idempotencyKey?: string
+      /** True for a direct conversation, which has exactly one other member. */
+      direct?: boolean
+      /** The other account of a direct conversation, even if it is not a member now. */
+      directWith?: string
     }
     output: ConvoView
   }
@@ -535,6 +543,26 @@ export interface Methods {
       epoch: number
     }
   }
+  /** Returns your live direct conversation with an account, if there is one. */
+  getDirect: {
+    input: {
+      did: string
+    }
+    output: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId?: string
+    }
+  }
+  /** Returns those of the accounts that have a key package for you. */
+  getReachable: {
+    input: {
+      dids: string[]
+      cipherSuite?: string
+    }
+    output: {
+      dids: string[]
+    }
+  }
   /** Returns the current epoch's GroupInfo. */
   getGroupInfo: {
     input: {
@@ -705,6 +733,8 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   getDevices: 'GET',
   removeDevice: 'POST',
   getMembers: 'GET',
+  getDirect: 'GET',
+  getReachable: 'GET',
   getGroupInfo: 'GET',
   getWelcomes: 'GET',
   acceptConvo: 'POST',

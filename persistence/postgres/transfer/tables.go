@@ -29,7 +29,7 @@ var tables = []table{
 	{
 		name: "conversations", order: "id",
 		same: `id creator_did current_epoch created_at updated_at catbird_cipher_suite catbird_seq catbird_fence catbird_claim catbird_mls
-			catbird_folded_seq catbird_trimmed_seq catbird_last_message_at catbird_last_activity catbird_messages catbird_rev`,
+			catbird_folded_seq catbird_trimmed_seq catbird_last_message_at catbird_last_activity catbird_messages catbird_rev catbird_direct`,
 		computed: []computedColumn{
 			{"catbird_name", "nullif(catbird_name, '')"},
 			{"catbird_description", "nullif(catbird_description, '')"},
