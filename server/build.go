@@ -44,6 +44,9 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err := s.openStores(ctx, log); err != nil {
 		return err
 	}
+	if err := s.openBlobs(log); err != nil {
+		return err
+	}
 	if err := registerPoolMetrics(s.registry, s.store.Stats); err != nil {
 		return err
 	}

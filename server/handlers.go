@@ -13,6 +13,7 @@ import (
 	"github.com/rs/cors"
 
 	"catbird/conversation"
+	"catbird/persistence/blob"
 	"catbird/persistence/redis"
 	"catbird/router"
 	"catbird/router/auth"
@@ -83,6 +84,10 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 
 // serveClient serves the client port.
 func (s *Server) serveClient(w http.ResponseWriter, r *http.Request) {
+	if s.transfers != nil && strings.HasPrefix(r.URL.Path, blob.PathPrefix) {
+		s.transfers.ServeHTTP(w, r)
+		return
+	}
 	if !strings.HasPrefix(r.URL.Path, "/xrpc/") || r.URL.Path == "/xrpc/_health" || r.Method == http.MethodOptions { // CORS preflights need no database
 		s.servePublic(w, r)
 		return

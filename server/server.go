@@ -18,6 +18,7 @@ import (
 	"catbird/events"
 	"catbird/events/push"
 	"catbird/internal/shutdown"
+	"catbird/persistence/blob"
 	"catbird/persistence/redis"
 	"catbird/server/config"
 	"catbird/server/telemetry"
@@ -56,6 +57,8 @@ type Server struct {
 	eventStore  *events.Store  // wraps store and publishes each change
 	push        *push.Recovery // nil without a webhook
 	cluster     *cluster.Cluster
+	blobs       blob.Store // nil if uploads are refused
+	transfers   *transfers // nil unless blobs is a directory
 	cleaner     *cleaner
 	probe       *dbProbe
 	api         http.Handler // for clients

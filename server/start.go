@@ -58,6 +58,9 @@ func (s *Server) start(ctx context.Context) error {
 	if s.clients, err = s.openPort(ctx, "client", "SERVER_PORT", s.cfg.Server.Host, s.cfg.Server.Port, s.clientLimits(), http.HandlerFunc(s.serveClient)); err != nil {
 		return err
 	}
+	if s.transfers != nil {
+		s.clients.http.RegisterOnShutdown(s.transfers.abort)
+	}
 	s.clients.serve(func(err error) { s.failed <- err })
 	if err := s.registerNodeMetrics(); err != nil {
 		return err
@@ -72,6 +75,7 @@ func (s *Server) start(ctx context.Context) error {
 			return
 		}
 		background.Go(func() { s.awaitNoMessageRecords(run) })
+		background.Go(func() { s.checkBucket(run) })
 		s.cleaner.run(run)
 	})
 	return nil

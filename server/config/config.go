@@ -21,6 +21,8 @@ type Config struct {
 	Drain    Drain    `embed:"" group:"Shutdown"`
 	Log      Log      `embed:"" group:"Logs"`
 	Traces   Traces   `embed:"" group:"Traces"`
+
+	Attachments Attachments `embed:"" group:"Attachments"`
 }
 
 // Server contains the addresses on which a node listens. With port 0, the system chooses one.
@@ -39,7 +41,7 @@ type Database struct {
 	URL            Secret `name:"database-url" env:"DATABASE_URL" help:"PostgreSQL database: postgresql://… or host=… dbname=… If empty, the node uses an embedded SQLite database in DATA_DIR."`
 	MaxConnections int    `name:"database-max-connections" env:"DATABASE_MAX_CONNECTIONS" default:"20" help:"Maximum number of connections to PostgreSQL."`
 	LegacyServer   Switch `name:"legacy-server" env:"LEGACY_SERVER" default:"false" help:"Also maintain the columns that only the legacy server reads. Set it on all nodes while both use the same database."`
-	DataDir        string `name:"data-dir" env:"DATA_DIR" default:"./data" help:"Directory of the embedded database."`
+	DataDir        string `name:"data-dir" env:"DATA_DIR" default:"./data" help:"Directory of the embedded database, and of the attachments of a single node."`
 }
 
 // Actors configures the actor system.

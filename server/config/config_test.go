@@ -45,6 +45,8 @@ func load(t *testing.T, args ...string) (Config, error) {
 func TestVariables(t *testing.T) {
 	want := map[string]string{
 		"SERVER_HOST": "0.0.0.0", "SERVER_PORT": "8080", "INTERNAL_HOST": "", "INTERNAL_PORT": "8081", "CORS_ORIGINS": "", "PUBLIC_URL": "",
+		"MAX_UPLOAD_BYTES": "52428800", "UPLOAD_QUOTA_BYTES": "5368709120", "S3_BUCKET": "", "S3_ENDPOINT": "", "S3_PUBLIC_ENDPOINT": "",
+		"S3_REGION": "us-east-1", "S3_ACCESS_KEY_ID": "", "S3_SECRET_ACCESS_KEY": "",
 		"PUSH_WEBHOOK_URL": "", "PUSH_WEBHOOK_SECRET": "",
 		"DATABASE_URL": "", "DATABASE_MAX_CONNECTIONS": "20", "LEGACY_SERVER": "false", "DATA_DIR": "./data", "REDIS_URL": "",
 		"ENABLE_ACTOR_SYSTEM": "false", "ACTOR_ROLLOUT_PERCENT": "100", "ACTOR_IDLE_TIMEOUT": "1h",

@@ -39,6 +39,7 @@ func (c *Config) Complete() error {
 	}
 	c.Cluster.GossipJoin = trimList(c.Cluster.GossipJoin)
 	c.Server.CORSOrigins = trimList(c.Server.CORSOrigins)
+	c.Attachments.trim()
 	return nil
 }
 
@@ -74,7 +75,7 @@ func (c *Config) CheckDatabase() error {
 func (c *Config) CheckWithSharedStore() error {
 	for _, check := range []func() error{
 		c.validateServer, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush,
-		c.validatePolicy, c.validateAuth, c.validateLimits, c.validateLog, c.validateTraces,
+		c.validatePolicy, c.validateAuth, c.validateLimits, c.validateAttachments, c.validateLog, c.validateTraces,
 	} {
 		if err := check(); err != nil {
 			return err

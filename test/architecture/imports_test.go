@@ -36,7 +36,12 @@ var (
 var bans = []ban{
 	{"conversation", slices.Concat(httpPackages, []string{"log/slog", "context", "os", "net"}), "the domain is pure: no I/O and no waiting"},
 	{"mls/...", slices.Concat(httpPackages, []string{"log/slog", "context", "os", "net"}), "validation is pure: no I/O and no waiting"},
-	{"persistence/...", httpPackages, "a store does not depend on how a request arrived"},
+	{"persistence", httpPackages, "a store does not depend on how a request arrived"},
+	{"persistence/postgres/...", httpPackages, "a store does not depend on how a request arrived"},
+	{"persistence/redis/...", httpPackages, "a store does not depend on how a request arrived"},
+	{"persistence/sqlite/...", httpPackages, "a store does not depend on how a request arrived"},
+	{"persistence/storetest", httpPackages, "a store does not depend on how a request arrived"},
+	{"persistence/blob", slices.Concat(sqlPackages, []string{"conversation", "github.com/gin-gonic/gin/..."}), "files have signed URLs, but no owners"},
 	{"actor", slices.Concat(sqlPackages, httpPackages), "an actor uses any store through its interface"},
 	{"events", slices.Concat(sqlPackages, httpPackages), "events do not depend on how they are delivered or what stores them"},
 	{"cluster/dispatch", slices.Concat(sqlPackages, httpPackages), "where a request runs does not depend on how it arrived or what stores it"},

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"catbird/persistence/blob"
 	"catbird/test/harness"
 )
 
@@ -45,13 +46,15 @@ func serveChat(ctx context.Context, c *cluster, f *flags, out io.Writer) error {
 func (s *chatServer) routes(ctx context.Context, f *flags) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", http.FileServer(http.Dir(f.Chat)))
-	mux.Handle("/xrpc/", &httputil.ReverseProxy{
+	nodes := &httputil.ReverseProxy{
 		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme = "http" },
 		Transport: s.cluster.Balancer,
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			http.Error(w, err.Error(), http.StatusBadGateway)
 		},
-	})
+	}
+	mux.Handle("/xrpc/", nodes)
+	mux.Handle(blob.PathPrefix, nodes)
 	mux.HandleFunc("POST /dev/token", s.token)
 	mux.HandleFunc("GET /dev/cluster", s.status)
 	mux.HandleFunc("POST /dev/nodes/{node}/{action}", func(w http.ResponseWriter, r *http.Request) {

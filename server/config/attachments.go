@@ -1,0 +1,86 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// Attachments selects where the files of messages are stored, and limits them.
+type Attachments struct {
+	MaxUploadBytes int64 `name:"max-upload-bytes" env:"MAX_UPLOAD_BYTES" default:"52428800" help:"Maximum size of one file in bytes, before encryption."`
+	QuotaBytes     int64 `name:"upload-quota-bytes" env:"UPLOAD_QUOTA_BYTES" default:"5368709120" help:"Maximum total size in bytes of the stored files of one account."`
+
+	S3Bucket          string `name:"s3-bucket" env:"S3_BUCKET" help:"Bucket for files, which nothing else may use. If empty, a single node stores them in DATA_DIR, and a cluster refuses uploads."`
+	S3Endpoint        string `name:"s3-endpoint" env:"S3_ENDPOINT" help:"Origin of the S3-compatible service, such as https://s3.example.org or https://{bucket}.s3.example.org. If empty, Amazon S3."`
+	S3PublicEndpoint  string `name:"s3-public-endpoint" env:"S3_PUBLIC_ENDPOINT" help:"Origin at which clients reach that service. If empty, S3_ENDPOINT."`
+	S3Region          string `name:"s3-region" env:"S3_REGION" default:"us-east-1" help:"Region of the bucket."`
+	S3AccessKeyID     string `name:"s3-access-key-id" env:"S3_ACCESS_KEY_ID" help:"Access key that may list the bucket and read, write and delete its objects. Required with S3_BUCKET."`
+	S3SecretAccessKey Secret `name:"s3-secret-access-key" env:"S3_SECRET_ACCESS_KEY" help:"Secret of that access key. Required with S3_BUCKET."`
+}
+
+const (
+	// maxUploadBytes leaves room below the 5 GiB that S3 accepts in one request.
+	maxUploadBytes = 4 << 30
+	maxQuotaBytes  = 1 << 50
+)
+
+var (
+	bucketName = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{1,61}[A-Za-z0-9]$`)
+	regionName = regexp.MustCompile(`^[\w-]{0,63}$`)
+)
+
+// trim removes what copying a value often adds: white space, and a slash after an origin.
+func (a *Attachments) trim() {
+	for _, v := range []*string{&a.S3Bucket, &a.S3Region, &a.S3AccessKeyID, (*string)(&a.S3SecretAccessKey)} {
+		*v = strings.TrimSpace(*v)
+	}
+	for _, v := range []*string{&a.S3Endpoint, &a.S3PublicEndpoint} {
+		*v = strings.TrimRight(strings.TrimSpace(*v), "/")
+	}
+}
+
+func (c *Config) validateAttachments() error {
+	a := c.Attachments
+	return cmp.Or(
+		checkBytes("MAX_UPLOAD_BYTES", a.MaxUploadBytes, maxUploadBytes),
+		checkBytes("UPLOAD_QUOTA_BYTES", a.QuotaBytes, maxQuotaBytes),
+		a.checkS3(),
+	)
+}
+
+func (a *Attachments) checkS3() error {
+	switch {
+	case a.S3Bucket == "" && a.S3Endpoint+a.S3PublicEndpoint != "":
+		return errors.New("S3_BUCKET: is required with S3_ENDPOINT or S3_PUBLIC_ENDPOINT")
+	case a.S3Bucket == "":
+		return nil
+	case !bucketName.MatchString(a.S3Bucket):
+		return fmt.Errorf("S3_BUCKET: %q is not the name of a bucket, such as catbird-files", a.S3Bucket)
+	case !regionName.MatchString(a.S3Region):
+		return fmt.Errorf("S3_REGION: %q is not a region such as us-east-1", a.S3Region)
+	case a.S3AccessKeyID == "":
+		return errors.New("S3_ACCESS_KEY_ID: is required with S3_BUCKET")
+	case a.S3SecretAccessKey == "":
+		return errors.New("S3_SECRET_ACCESS_KEY: is required with S3_BUCKET")
+	}
+	return cmp.Or(checkEndpoint("S3_ENDPOINT", a.S3Endpoint), checkEndpoint("S3_PUBLIC_ENDPOINT", a.S3PublicEndpoint))
+}
+
+// checkEndpoint checks the origin of an S3 service. The error does not contain it, because it may include a password.
+func checkEndpoint(name, v string) error {
+	v = strings.ToLower(strings.Replace(v, "://{bucket}.", "://", 1))
+	if v != "" && (!isOrigin(v) || !strings.HasPrefix(v, "https:") && !strings.HasPrefix(v, "http:")) {
+		return fmt.Errorf("%s: must be an origin such as https://s3.example.org, without a path", name)
+	}
+	return nil
+}
+
+func checkBytes(name string, v, high int64) error {
+	if v < 1 || v > high {
+		return fmt.Errorf("%s: %d is not between 1 and %d", name, v, high)
+	}
+	return nil
+}
