@@ -350,11 +350,12 @@ async function openStore({ store }: Options) {
   }
 }
 
-async function createContext(
+export async function createContext(
   options: Options,
   lifetime: Lifetime,
   records: Records,
   emit: Context['emit'],
+  api = new Api(options, lifetime),
 ): Promise<WorkerContext> {
   await migrate(records, options)
   const engine = options.engine ?? (await tsMls())
@@ -371,7 +372,6 @@ async function createContext(
       emit({ kind: 'error', convoId, error: { ...data, temporary: data.temporary && data.code !== 'SignedOut' } })
   }
 
-  const api = new Api(options, lifetime)
   api.session.onChange = () => emit({ kind: 'signedOut', signedOut: api.session.signedOut })
   const lookups = new Lookups(options.identity, { lifetime, records, report })
   const { protection = 'preferred' } = options

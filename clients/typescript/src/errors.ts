@@ -16,6 +16,7 @@ export type ClientErrorCode =
   | 'StoreFailed' // The store cannot be read or written, or the key is wrong.
   | 'StoreLocked' // Another process uses the store.
   | 'StoreTooNew' // A later version of this package has written the store. It was not changed.
+  | 'TimedOut' // readNotification has reached its time limit.
   | 'TokenUnavailable' // Options.token threw an error or did not return.
   | 'UnconfirmedMembers' // The group has an account that no member is known to have added. See Conversation.approve.
   | 'Unexpected'

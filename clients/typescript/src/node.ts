@@ -6,19 +6,21 @@ import type { Store } from './store.js'
 /** Returns a store with one file for each value. Do not share the directory between hosts or running containers. */
 export function fileStore(directory: string): Store {
   const path = (key: string) => join(directory, `${encodeURIComponent(key)}.bin`)
+  async function get(key: string) {
+    try {
+      return new Uint8Array(await readFile(path(key)))
+    } catch (error) {
+      if (errno(error) !== 'ENOENT') throw error
+      return undefined
+    }
+  }
   return {
+    openReadOnly: async () => ({ get, close: async () => {} }),
     async open() {
       await mkdir(directory, { recursive: true, mode: 0o700 })
       const lockFile = await lock(directory)
       return {
-        async get(key) {
-          try {
-            return new Uint8Array(await readFile(path(key)))
-          } catch (error) {
-            if (errno(error) !== 'ENOENT') throw error
-            return undefined
-          }
-        },
+        get,
         async set(key, value) {
           await writeFile(`${path(key)}.new`, value, { mode: 0o600, flush: true }).catch(async (error: unknown) => {
             await rm(`${path(key)}.new`, { force: true }) // On a full disk, the fragment takes the last space.

@@ -10,6 +10,8 @@ export interface Store {
   readonly sharedName?: string
   /** Opens the store for exclusive use, or throws StoreLocked. */
   open(): Promise<OpenStore>
+  /** Opens the store without locking it, even if it is open elsewhere. readNotification prefers it to open(). */
+  openReadOnly?(): Promise<Pick<OpenStore, 'get' | 'close'>>
 }
 
 export interface OpenStore {
@@ -25,6 +27,7 @@ export function memoryStore(): Store {
   const values = new Map<string, Uint8Array>()
   let locked = false
   return {
+    openReadOnly: async () => ({ get: async key => values.get(key)?.slice(), close: async () => {} }),
     async open() {
       if (locked) throw new CatbirdError('StoreLocked', 'the store is already open')
       locked = true

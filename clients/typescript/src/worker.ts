@@ -162,6 +162,17 @@ export class Worker {
     await this.#invitation.accept()
   }
 
+  /** Reads the log once and verifies the messages of `sender`, for a worker whose task is stopped. It sends nothing. */
+  async readOnly(sender: string): Promise<void> {
+    if (this.state.current.group) await this.log.fetch()
+    await this.#joiner.readWithWelcomes()
+    await this.#holds.review()
+    const held = this.state.current.holds.filter(hold => hold.sender.did === sender)
+    await Promise.allSettled(held.map(hold => this.context.lookups.verify(hold.sender)))
+    await this.#holds.review()
+    await this.guard.settle()
+  }
+
   async #step(): Promise<void> {
     const joined = this.#joined
     this.#joined = undefined

@@ -1,0 +1,88 @@
+// The entry point @catbird/client/push. See docs/push.md.
+import { Lifetime, within } from './async.js'
+import { CatbirdError, toError } from './errors.js'
+import { checkOptions, trim } from './input.js'
+import { previewOf } from './push/preview.js'
+import { Reader } from './push/reader.js'
+import { ReadOnlyApi } from './push/readonlyapi.js'
+import type { OpenStore } from './store.js'
+import type { Options } from './types.js'
+
+const DEFAULT_TIMEOUT_MS = 20_000
+const MAX_TIMEOUT_MS = 600_000
+const CLEANUP_MS = 1000
+
+/** The fields of the server's webhook that name a message. Push services often turn `seq` into a string. */
+export interface PushFields {
+  convoId: string
+  seq: number | string
+}
+
+export interface NotifiedMessage {
+  convoId: string
+  /** The name of the conversation, which may be empty. */
+  name: string
+  sender: string
+  text: string
+  /** The number of attachments. */
+  files: number
+}
+
+/**
+ * Decrypts the message that a push notification names, whether or not the app is running. It writes nothing to the
+ * store, and marks nothing as read. It resolves to undefined if there is nothing to show.
+ *
+ * It throws TimedOut after `timeoutMs`, 20 seconds by default. Cleaning up takes at most one more second.
+ */
+export async function readNotification(
+  options: Options,
+  fields: PushFields,
+  { timeoutMs = DEFAULT_TIMEOUT_MS }: { timeoutMs?: number } = {},
+): Promise<NotifiedMessage | undefined> {
+  options = checkOptions(options)
+  const { convoId, seq } = checkFields(fields)
+  if (!(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS))
+    throw new CatbirdError('InvalidRequest', `timeoutMs must be between 1 and ${String(MAX_TIMEOUT_MS)}`)
+
+  const lifetime = new Lifetime()
+  const api = new ReadOnlyApi(options, lifetime)
+  const opening = openForReading(options)
+  const read = async () => {
+    const found = await new Reader(options, api, lifetime, convoId, seq).find(await opening)
+    const preview = found && previewOf(found, convoId, api.session.now())
+    return preview && { convoId, name: found.name, sender: found.item.sender, ...preview }
+  }
+  const cleanup: Promise<unknown>[] = []
+  try {
+    const message = await within(timeoutMs, read(), () => {
+      throw new CatbirdError('TimedOut', `no result after ${String(timeoutMs)} ms`, { temporary: true })
+    })
+    // An account has a limited number of sessions, and these must not displace those of its devices.
+    cleanup.push(api.call('deleteSession', {}, 1))
+    return message
+  } catch (error) {
+    lifetime.end(toError(error))
+    throw toError(error)
+  } finally {
+    cleanup.push(opening.then(store => store.close()))
+    await within<unknown>(CLEANUP_MS, Promise.allSettled(cleanup), () => undefined)
+    lifetime.end(new CatbirdError('Closed', 'the notification was read'))
+  }
+}
+
+async function openForReading({ store }: Options): Promise<Pick<OpenStore, 'get' | 'close'>> {
+  try {
+    return await (store.openReadOnly?.() ?? store.open())
+  } catch (error) {
+    throw toError(error, 'StoreFailed')
+  }
+}
+
+function checkFields(fields: unknown): { convoId: string; seq: number } {
+  const given = Object(fields) as Record<string, unknown>
+  const convoId = typeof given.convoId === 'string' ? trim(given.convoId) : ''
+  const seq = typeof given.seq === 'string' && /^\d+$/.test(trim(given.seq)) ? Number(trim(given.seq)) : given.seq
+  if (convoId === '' || typeof seq !== 'number' || !Number.isSafeInteger(seq) || seq < 1)
+    throw new CatbirdError('InvalidRequest', 'a notification needs the convoId and the seq from the webhook')
+  return { convoId, seq }
+}

@@ -1,0 +1,113 @@
+import type { Api, ConvoView, Entry } from '../api.js'
+import { backoff, type Lifetime } from '../async.js'
+import { importKey } from '../bytes.js'
+import type { WorkerContext } from '../context.js'
+import { createContext } from '../device.js'
+import { CatbirdError, ignore } from '../errors.js'
+import type { Item } from '../state.js'
+import { Records, type OpenStore } from '../store.js'
+import { tsMls } from '../tsmls.js'
+import type { Options } from '../types.js'
+import { Worker } from '../worker.js'
+import { StoreView } from './view.js'
+
+/** A verified message, with the name of its conversation and the messages that follow it, oldest first. */
+export interface Found {
+  name: string
+  item: Item
+  later: Item[]
+}
+
+/** The view was changed while it was being read. */
+const RETRY = Symbol()
+
+const refuse = () => Promise.reject(new CatbirdError('Unexpected', 'a notification must not change a conversation'))
+const NO_DEVICE = { change: refuse, reportLoss: refuse, refetch: () => undefined }
+
+/**
+ * Finds one message with the same code that the app uses to read the log, but on a view of the store.
+ *
+ * No background task runs, so nothing is encrypted and nothing is sent. The app later reads the same entries itself.
+ */
+export class Reader {
+  #onServer?: Promise<{ convo: ConvoView; entry: Entry } | undefined>
+
+  constructor(
+    private readonly options: Options,
+    private readonly api: Api,
+    private readonly lifetime: Lifetime,
+    private readonly convoId: string,
+    private readonly seq: number,
+  ) {}
+
+  async find(store: Pick<OpenStore, 'get'>): Promise<Found | undefined> {
+    const { storeKey } = this.options
+    const key = storeKey instanceof Uint8Array ? await importKey(storeKey) : storeKey
+    const options = { ...this.options, engine: this.options.engine ?? (await tsMls()) }
+    for (let attempt = 0; ; attempt++) {
+      const view = new StoreView(store)
+      const records = new Records(view, this.lifetime, key)
+      const found = await this.#attempt(options, records, view).catch(async (error: unknown): Promise<typeof RETRY> => {
+        if (this.lifetime.reason || !(await view.isStale())) throw error
+        return RETRY
+      })
+      if (found !== RETRY) return found
+      await this.lifetime.sleep(backoff(attempt, 1000) / 10)
+      this.lifetime.throwIfEnded()
+    }
+  }
+
+  async #attempt(options: Options, records: Records, view: StoreView): Promise<Found | undefined | typeof RETRY> {
+    const context = await this.#openContext(options, records)
+    const onServer = await (this.#onServer ??= this.#askServer())
+    if (!onServer) return undefined
+
+    const worker = new Worker(context, NO_DEVICE, this.convoId)
+    worker.task.stop()
+    await worker.state.load()
+    await context.keyPackages.load()
+    if (await view.isStale()) return RETRY
+
+    await worker.observe(onServer.convo, { interruptions: this.api.interruptions, time: performance.now() })
+    await worker.readOnly(onServer.entry.sender)
+    const found = await findItem(worker, onServer.entry)
+    // The app may have used the welcome in the meantime. Then the store has the keys.
+    return found ?? ((await view.isStale()) ? RETRY : undefined)
+  }
+
+  async #openContext(options: Options, records: Records): Promise<WorkerContext> {
+    const context = await createContext(options, this.lifetime, records, () => undefined, this.api)
+    context.directory.stop()
+    context.keyPackages.refill.stop()
+    if (!(await records.get('registered')))
+      throw new CatbirdError('StoreFailed', 'the store has no device: pass the same store as to Catbird.open')
+    await context.registration.load()
+    return context
+  }
+
+  /** Returns undefined unless the account has accepted the conversation and the server still has the message. */
+  async #askServer() {
+    const { api, convoId, seq } = this
+    const { conversations } = await api.call('getConvos', { convoId })
+    const convo = conversations.find(({ id }) => id === convoId)
+    if (!convo?.accepted) return undefined
+    const page = await api
+      .call('getMessages', { convoId, sinceSeq: seq - 1, limit: 1, markRead: false })
+      .catch(ignore('NotMember', 'NotAccepted', 'ConvoNotFound'))
+    const entry = page?.messages.find(entry => entry.seq === seq && entry.messageType === 'app')
+    return entry && { convo, entry }
+  }
+}
+
+/** Searches from the newest message. A seq alone is ambiguous, because a restored server uses it again. */
+async function findItem({ state }: Worker, { seq, createdAt }: Entry): Promise<Found | undefined> {
+  const later: Item[] = []
+  for (let position = state.current.info.messageCount - 1; position >= 0; position--) {
+    const item = await state.readMessage(position)
+    if (item.seq === seq && item.createdAt === createdAt)
+      return { name: state.current.info.name, item, later: later.reverse() }
+    if (item.createdAt < createdAt && item.seq < seq && !item.late) break
+    later.push(item)
+  }
+  return undefined
+}

@@ -1,0 +1,15 @@
+import { Api } from '../api.js'
+import { CatbirdError } from '../errors.js'
+import type { Input, Method, Output } from '../http.js'
+
+const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getWelcome', 'deleteSession']
+
+/** Leaves everything on the server as the app expects to find it. */
+export class ReadOnlyApi extends Api {
+  override async call<M extends Method>(method: M, input: Input<M>, attempts?: number): Promise<Output<M>> {
+    // The welcome must stay available, because the keys that it has yielded here are not stored.
+    if (method === 'confirmWelcome') return { confirmed: true } satisfies Output<'confirmWelcome'>
+    if (!ALLOWED.includes(method)) throw new CatbirdError('Unexpected', `a notification must not call ${method}`)
+    return super.call(method, input, attempts)
+  }
+}

@@ -1,0 +1,51 @@
+import { equal } from '../bytes.js'
+import { CatbirdError } from '../errors.js'
+import type { OpenStore } from '../store.js'
+
+const MAX_BYTES = 256 << 20
+
+type Value = Uint8Array | undefined
+
+/** A private copy of a store that another process may be writing. It reads each value once, and keeps writes in memory. */
+export class StoreView implements OpenStore {
+  readonly #read = new Map<string, Value>()
+  readonly #written = new Map<string, Value>()
+  #bytes = 0
+
+  constructor(private readonly source: Pick<OpenStore, 'get'>) {}
+
+  async get(key: string): Promise<Value> {
+    if (this.#written.has(key)) return this.#written.get(key)?.slice()
+    if (!this.#read.has(key)) this.#keep(this.#read, key, await this.source.get(key))
+    return this.#read.get(key)?.slice()
+  }
+
+  set(key: string, value: Uint8Array): Promise<void> {
+    this.#keep(this.#written, key, value.slice())
+    return Promise.resolve()
+  }
+
+  delete(key: string): Promise<void> {
+    this.#keep(this.#written, key, undefined)
+    return Promise.resolve()
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  /** Reports whether a value that was read has changed since. If none has, the values belong to one state of the store. */
+  async isStale(): Promise<boolean> {
+    for (const [key, before] of [...this.#read]) {
+      const now = await this.source.get(key)
+      if (before && now ? !equal(before, now) : before !== now) return true
+    }
+    return false
+  }
+
+  #keep(values: Map<string, Value>, key: string, value: Value): void {
+    this.#bytes += (value?.length ?? 0) - (values.get(key)?.length ?? 0)
+    if (this.#bytes > MAX_BYTES) throw new CatbirdError('StoreFailed', 'too much has arrived since the app last ran')
+    values.set(key, value)
+  }
+}
