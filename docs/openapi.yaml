@@ -513,6 +513,67 @@ paths:
         - Draining
         - MessageTooLarge
         - OutcomeUnknown
+  /xrpc/blue.catbird.mls.createHistoryRequest:
+    post:
+      description: Asks your other devices for their history, in place of this device's earlier request. It lasts for a day.
+      operationId: createHistoryRequest
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                deviceId:
+                  description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
+                  maxLength: 64
+                  pattern: ^[A-Za-z0-9._~-]*$
+                  type: string
+                requestId:
+                  description: 'The requester''s commitment to its key: a SHA-256 hash in lower-case hexadecimal.'
+                  pattern: ^[0-9a-f]{64}$
+                  type: string
+              required:
+                - requestId
+                - deviceId
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - NotAuthorized
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
   /xrpc/blue.catbird.mls.createSession:
     post:
       description: Exchanges a service token for an access token. An account keeps its newest 100 sessions.
@@ -555,6 +616,58 @@ paths:
                   - expiresAt
                   - serverTime
                   - features
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
+  /xrpc/blue.catbird.mls.deleteHistoryRequest:
+    post:
+      description: Rejects, cancels or completes a history request.
+      operationId: deleteHistoryRequest
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                requestId:
+                  description: 'The requester''s commitment to its key: a SHA-256 hash in lower-case hexadecimal.'
+                  pattern: ^[0-9a-f]{64}$
+                  type: string
+              required:
+                - requestId
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
                 type: object
           description: OK
         "400":
@@ -1059,6 +1172,46 @@ paths:
         - NotMember
         - NotAccepted
         - GroupInfoNotFound
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+  /xrpc/blue.catbird.mls.getHistoryRequests:
+    get:
+      description: Lists the open history requests of your devices.
+      operationId: getHistoryRequests
+      parameters: []
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  requests:
+                    items:
+                      $ref: '#/components/schemas/historyRequestView'
+                    type: array
+                required:
+                  - requests
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -2226,6 +2379,95 @@ paths:
         - Draining
         - MessageTooLarge
         - OutcomeUnknown
+  /xrpc/blue.catbird.mls.updateHistoryRequest:
+    post:
+      description: 'Stores the next step of a history request: the responder''s `key`, the requester''s `key`, or the responder''s `archive`. Out of turn, it has no effect.'
+      operationId: updateHistoryRequest
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                archive:
+                  description: The encrypted list of the archive's uploads. At most 40 KiB before encoding.
+                  oneOf:
+                    - properties:
+                        $bytes:
+                          contentEncoding: base64
+                          description: Base64.
+                          type: string
+                      required:
+                        - $bytes
+                      type: object
+                    - contentEncoding: base64
+                      description: Base64.
+                      type: string
+                deviceId:
+                  description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
+                  maxLength: 64
+                  pattern: ^[A-Za-z0-9._~-]*$
+                  type: string
+                key:
+                  description: The device's one-time public key. At most 0 KiB before encoding.
+                  oneOf:
+                    - properties:
+                        $bytes:
+                          contentEncoding: base64
+                          description: Base64.
+                          type: string
+                      required:
+                        - $bytes
+                      type: object
+                    - contentEncoding: base64
+                      description: Base64.
+                      type: string
+                requestId:
+                  description: 'The requester''s commitment to its key: a SHA-256 hash in lower-case hexadecimal.'
+                  pattern: ^[0-9a-f]{64}$
+                  type: string
+              required:
+                - requestId
+                - deviceId
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - NotAuthorized
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
   /xrpc/blue.catbird.mls.updateRead:
     post:
       description: Marks messages up to `seq` as read.
@@ -2959,7 +3201,7 @@ components:
               required:
                 - $type
               type: object
-            - description: Your account has a new device, or one has replaced its key packages. Call getDevices. Sent with `devices=true`.
+            - description: Your account has a new device, one has replaced its key packages, or a history request has changed. Call getDevices or getHistoryRequests. Sent with `devices=true`.
               properties:
                 $type:
                   enum:
@@ -2971,6 +3213,56 @@ components:
       required:
         - $type
         - payload
+      type: object
+    historyRequestView:
+      properties:
+        archive:
+          properties:
+            $bytes:
+              contentEncoding: base64
+              description: Base64.
+              type: string
+          required:
+            - $bytes
+          type: object
+        createdAt:
+          format: date-time
+          type: string
+        deviceId:
+          description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
+          type: string
+        expiresAt:
+          format: date-time
+          type: string
+        requestId:
+          description: 'The requester''s commitment to its key: a SHA-256 hash in lower-case hexadecimal.'
+          type: string
+        requesterKey:
+          properties:
+            $bytes:
+              contentEncoding: base64
+              description: Base64.
+              type: string
+          required:
+            - $bytes
+          type: object
+        responderId:
+          description: The device that has answered.
+          type: string
+        responderKey:
+          properties:
+            $bytes:
+              contentEncoding: base64
+              description: Base64.
+              type: string
+          required:
+            - $bytes
+          type: object
+      required:
+        - requestId
+        - deviceId
+        - createdAt
+        - expiresAt
       type: object
     keyPackageInput:
       properties:

@@ -20,7 +20,7 @@ const (
 	Ephemeral Kind = "ephemeral" // a member sent a payload that is not stored
 	Reconnect Kind = "reconnect" // the connection is closing; reconnect after Event.After
 	Heartbeat Kind = "heartbeat" // the connection is alive
-	Devices   Kind = "devices"   // the account has a new device, or one has replaced its key packages
+	Devices   Kind = "devices"   // the account has a new device, one has replaced its key packages, or a history request has changed
 )
 
 // MaxCiphertext is the size of the largest ciphertext that an event includes, in bytes.

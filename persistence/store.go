@@ -19,6 +19,7 @@ type Store interface {
 	Writes
 	Reads
 	Devices
+	HistoryRequests
 	Blocks
 	Contacts
 	AccessTokens

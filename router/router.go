@@ -35,6 +35,7 @@ type Dispatcher interface {
 // Store contains the operations that any node may run directly on the database.
 // [persistence.Store] documents them.
 type Store interface {
+	persistence.HistoryRequests
 	persistence.Devices
 	persistence.Blocks
 	persistence.Contacts

@@ -62,6 +62,7 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 		{"delete welcomes", &out.Welcomes, deleteRows(deleteWelcomes, before(r.Welcomes), pending, batch)},
 		{"delete idempotency records", &out.Requests, deleteRows(deleteRequests, before(r.Requests), batch)},
 		{"delete ended sessions", &out.Sessions, deleteRows(deleteSessions, before(r.Sessions), batch)},
+		{"delete history requests", new(int64), deleteRows(deleteExpiredHistoryRequests, sql.Named("now", micros(now)), sql.Named("limit", batch))},
 		{"delete release requests", &out.ReleaseRequests, deleteRows(deleteReleaseRequests, batch)},
 		{"delete access tokens", &out.AccessTokens, deleteRows(deleteExpiredAccessTokens, micros(now), batch)},
 	}

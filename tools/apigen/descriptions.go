@@ -60,6 +60,11 @@ var methods = map[string]struct{ text, errors string }{
 	"getBlocks":          {"Lists the accounts that you have blocked.", "InvalidCursor"},
 	"sendEphemeral":      {"Sends an encrypted payload to connected members without storing it. An account can send 5 per second, in bursts of 20.", actorErrors + " NotAccepted"},
 	"subscribeEvents":    {"Streams the events of your conversations over a WebSocket with the subprotocol xrpc.v1.json.", ""},
+
+	"createHistoryRequest": {"Asks your other devices for their history, in place of this device's earlier request. It lasts for a day.", "NotAuthorized"},
+	"getHistoryRequests":   {"Lists the open history requests of your devices.", ""},
+	"updateHistoryRequest": {"Stores the next step of a history request: the responder's `key`, the requester's `key`, or the responder's `archive`. Out of turn, it has no effect.", "NotAuthorized"},
+	"deleteHistoryRequest": {"Rejects, cancels or completes a history request.", ""},
 }
 
 const frameText = "Each text frame is a JSON object with the `$type` message and the event in `payload`."
@@ -73,7 +78,7 @@ var events = map[string]string{
 	"#read":      "One of your devices read up to `seq`.",
 	"#ephemeral": "From sendEphemeral, such as a typing indicator.",
 	"#reconnect": "The connection closes after `afterMs` milliseconds.",
-	"#devices":   "Your account has a new device, or one has replaced its key packages. Call getDevices. Sent with `devices=true`.",
+	"#devices":   "Your account has a new device, one has replaced its key packages, or a history request has changed. Call getDevices or getHistoryRequests. Sent with `devices=true`.",
 	"#heartbeat": "The connection is alive. Sent every `heartbeatMs` milliseconds with `heartbeat=true`.",
 }
 
@@ -194,6 +199,11 @@ var fields = map[string]field{
 	".unreadCount":            {text: "Unread messages from other members, counted even before you accept the conversation."},
 	".welcomeMessage":         {text: "The MLS Welcome for the added devices.", max: conversation.MaxWelcome},
 	".welcomePending":         {text: "Whether any of your devices has an unconfirmed welcome."},
+
+	".requestId":                   {text: "The requester's commitment to its key: a SHA-256 hash in lower-case hexadecimal.", pattern: "^[0-9a-f]{64}$"},
+	".responderId":                 {text: "The device that has answered."},
+	"updateHistoryRequest.key":     {text: "The device's one-time public key.", max: router.MaxHistoryKey},
+	"updateHistoryRequest.archive": {text: "The encrypted list of the archive's uploads.", max: router.MaxHistoryArchive},
 
 	"commitView.epoch":           {text: "The epoch that the commit started."},
 	"confirmWelcome.seq":         {text: "Confirms all of the device's welcomes up to this seq, if any, also for former members. With success false, nothing changes."},

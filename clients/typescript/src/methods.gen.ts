@@ -80,6 +80,20 @@ export interface EventMessage {
   embedUri?: string
 }
 
+export interface HistoryRequestView {
+  /** The requester's commitment to its key: a SHA-256 hash in lower-case hexadecimal. */
+  requestId: string
+  /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
+  deviceId: string
+  createdAt: string
+  expiresAt: string
+  /** The device that has answered. */
+  responderId?: string
+  responderKey?: Bytes
+  requesterKey?: Bytes
+  archive?: Bytes
+}
+
 export interface KeyPackageInput {
   /** An MLS key package. Base64. At most 64 KiB before encoding. */
   keyPackage: string
@@ -532,6 +546,45 @@ export interface Methods {
     }
     output: Record<string, never>
   }
+  /** Asks your other devices for their history, in place of this device's earlier request. It lasts for a day. */
+  createHistoryRequest: {
+    input: {
+      /** The requester's commitment to its key: a SHA-256 hash in lower-case hexadecimal. */
+      requestId: string
+      /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
+      deviceId: string
+    }
+    output: Record<string, never>
+  }
+  /** Lists the open history requests of your devices. */
+  getHistoryRequests: {
+    input: Record<string, never>
+    output: {
+      requests: HistoryRequestView[]
+    }
+  }
+  /** Stores the next step of a history request: the responder's `key`, the requester's `key`, or the responder's `archive`. Out of turn, it has no effect. */
+  updateHistoryRequest: {
+    input: {
+      /** The requester's commitment to its key: a SHA-256 hash in lower-case hexadecimal. */
+      requestId: string
+      /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
+      deviceId: string
+      /** The device's one-time public key. At most 0 KiB before encoding. */
+      key?: Bytes
+      /** The encrypted list of the archive's uploads. At most 40 KiB before encoding. */
+      archive?: Bytes
+    }
+    output: Record<string, never>
+  }
+  /** Rejects, cancels or completes a history request. */
+  deleteHistoryRequest: {
+    input: {
+      /** The requester's commitment to its key: a SHA-256 hash in lower-case hexadecimal. */
+      requestId: string
+    }
+    output: Record<string, never>
+  }
   /** Lists members with their devices. */
   getMembers: {
     input: {
@@ -707,7 +760,7 @@ export interface Events {
   }
   /** The connection is alive. Sent every `heartbeatMs` milliseconds with `heartbeat=true`. */
   heartbeat: Record<string, never>
-  /** Your account has a new device, or one has replaced its key packages. Call getDevices. Sent with `devices=true`. */
+  /** Your account has a new device, one has replaced its key packages, or a history request has changed. Call getDevices or getHistoryRequests. Sent with `devices=true`. */
   devices: Record<string, never>
 }
 
@@ -732,6 +785,10 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   listKeyPackages: 'GET',
   getDevices: 'GET',
   removeDevice: 'POST',
+  createHistoryRequest: 'POST',
+  getHistoryRequests: 'GET',
+  updateHistoryRequest: 'POST',
+  deleteHistoryRequest: 'POST',
   getMembers: 'GET',
   getDirect: 'GET',
   getReachable: 'GET',

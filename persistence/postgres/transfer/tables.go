@@ -75,6 +75,10 @@ var tables = []table{
 	},
 	{name: "catbird_devices", order: "did, id", same: "account did id registered_at last_seen_at"},
 	{
+		name: "catbird_history_requests", order: "account, did, requester",
+		same: "account did requester id created_at expires_at responder responder_key requester_key archive",
+	},
+	{
 		name: "catbird_removed_devices", order: "account, did, id",
 		same: "account did id",
 		// Both columns only order the removals of an account. The numbers become times in 1970.
