@@ -18,6 +18,7 @@ import type {
 } from './types.js'
 
 const MAX_INVITED = 99
+const MAX_ASKED = 1000
 
 /** The events of a client, and the arguments of their listeners. */
 export interface Events {
@@ -126,6 +127,25 @@ export class Catbird {
     const protect = Object.values(extras).some(Boolean) || undefined
     await this.#backend.call('change', id, { kind: 'create', id, name, dids, protect, ...extras })
     return this.conversation(id)
+  }
+
+  /**
+   * Returns the one conversation of this account and `did`, and creates or accepts it if necessary.
+   * If that account has left, it is invited again. A stored conversation is also returned offline.
+   */
+  async direct(did: string): Promise<Conversation> {
+    const other = checkDid(did)
+    if (other === this.did)
+      throw new CatbirdError('InvalidRequest', 'direct() needs another account; for notes to yourself, use create()')
+    return this.conversation(await this.#backend.call('direct', other))
+  }
+
+  /** Reports for up to 1,000 accounts whether they have a device that this account can invite. */
+  async canMessage(dids: string[]): Promise<Record<string, boolean>> {
+    const asked = checkDids(dids, Infinity, [])
+    if (asked.length > MAX_ASKED) throw new CatbirdError('TooManyDids', `ask for at most ${MAX_ASKED} accounts at once`)
+    const reachable = new Set(await this.#backend.call('reachable', asked))
+    return Object.fromEntries(asked.map(did => [did, reachable.has(did)]))
   }
 
   /**

@@ -3,14 +3,17 @@ import { Deferred, Lifetime, Task, within } from './async.js'
 import { listBlocks } from './blocks.js'
 import { fromUtf8, importKey, seal, toBase64, toUtf8, unseal } from './bytes.js'
 import type { Context, WorkerContext } from './context.js'
+import { Directs } from './direct.js'
 import { Directory } from './directory.js'
 import type { Group, Signer } from './engine.js'
 import { CatbirdError, hasCode, ignore, toData, toError } from './errors.js'
 import type { Loss } from './header.js'
+import { findReachable } from './invitees.js'
 import { bytesOf } from './json.js'
 import { KeyPackages } from './keypackages.js'
 import { Lookups } from './lookups.js'
 import { migrate } from './migrations.js'
+import { checkEquals } from './protection/pair.js'
 import { Registration } from './registration.js'
 import { devicesIn, safetyNumberIn } from './safety.js'
 import { Records, STORE_TIMEOUT_MS } from './store.js'
@@ -35,6 +38,7 @@ export class Device implements Operations, Backend {
   /** The conversations to fetch, or undefined if events may have been lost and all of them must be listed. */
   #changed?: Set<string>
   #closed?: Promise<void>
+  #directs?: Directs
 
   private constructor(private readonly context: WorkerContext) {}
 
@@ -72,6 +76,7 @@ export class Device implements Operations, Backend {
   }
 
   async change(convoId: string, change: Change) {
+    if (change.kind !== 'create') checkEquals(this.#worker(convoId).state.current.info, change, this.context.signer.did)
     if (change.kind !== 'create') return this.#worker(convoId).outbox.add(change)
     await this.#ensureWorkers([convoId])
     const worker = this.#worker(convoId)
@@ -138,6 +143,19 @@ export class Device implements Operations, Backend {
 
   blocks() {
     return listBlocks(this.context.api)
+  }
+
+  direct(did: string) {
+    this.#directs ??= new Directs(this.context, {
+      workers: this.#workers,
+      change: (convoId, change) => this.change(convoId, change),
+      fetch: convoId => this.#fetchPage({ convoId }),
+    })
+    return this.#directs.find(did)
+  }
+
+  reachable(dids: string[]) {
+    return findReachable(this.context, dids)
   }
 
   async devices() {

@@ -199,6 +199,7 @@ export class Entries {
   /** Uses the roles of the epoch, so that devices agree however late they read the message. */
   async #isAdmin(did: string): Promise<boolean> {
     const { guard, state } = this
+    if (state.current.info.directWith !== undefined) return false
     const charter = guard.charter()
     if (!charter) return state.current.proven?.admins.includes(did) ?? state.current.creator === did
     if (!charter.admins.includes(did)) return false

@@ -29,27 +29,30 @@ export class CatbirdError extends Error {
   override readonly name = 'CatbirdError'
   /** Whether the same call may succeed later. */
   readonly temporary: boolean
+  /** With NoKeyPackages, all accounts that have no usable device. */
+  declare readonly dids?: string[]
 
   constructor(
     readonly code: ErrorCode,
     message: string,
-    options: { cause?: unknown; temporary?: boolean } = {},
+    options: { cause?: unknown; temporary?: boolean; dids?: string[] } = {},
   ) {
     super(message, options)
     this.temporary = options.temporary ?? false
+    if (options.dids) this.dids = options.dids
   }
 }
 
 /** An error in a form that can be stored or sent to another tab. */
-export type ErrorData = Pick<CatbirdError, 'code' | 'message' | 'temporary'>
+export type ErrorData = Pick<CatbirdError, 'code' | 'message' | 'temporary' | 'dids'>
 
 export function toError(cause: unknown, code: ErrorCode = 'Unexpected', temporary = false): CatbirdError {
   return cause instanceof CatbirdError ? cause : new CatbirdError(code, String(cause), { cause, temporary })
 }
 
 export function toData(error: unknown): ErrorData {
-  const { code, message, temporary } = toError(error)
-  return { code, message, temporary }
+  const { code, message, temporary, dids } = toError(error)
+  return { code, message, temporary, ...(dids && { dids }) }
 }
 
 export const fromData = (data: ErrorData) => new CatbirdError(data.code, data.message, data)

@@ -5,6 +5,7 @@ import { CatbirdError } from './errors.js'
 import { nameOf } from './lookups.js'
 
 const CONCURRENT_LOOKUPS = 8
+const DIDS_PER_REQUEST = 100
 
 export interface Invitation {
   dids: string[]
@@ -75,9 +76,20 @@ export async function fetchKeyPackages(context: Context, invitation: Invitation)
     throw new CatbirdError(
       'NoKeyPackages',
       [`no trusted device was found for ${missing.join(', ')}`, ...reasons].join('; '),
+      { dids: missing },
     )
   }
   return { messages: usable.map(c => c.message), hashes: usable.map(({ did, hash }) => ({ did, hash })) }
+}
+
+/** Returns the accounts that have a key package for this one. It fetches none, and contacts no PDS. */
+export async function findReachable({ api, engine }: Context, dids: string[]): Promise<string[]> {
+  const found: string[] = []
+  for (let i = 0; i < dids.length; i += DIDS_PER_REQUEST) {
+    const input = { dids: dids.slice(i, i + DIDS_PER_REQUEST), cipherSuite: engine.cipherSuite }
+    found.push(...(await api.call('getReachable', input)).dids)
+  }
+  return found
 }
 
 const describe = (candidate: Candidate) => `${nameOf(candidate)}: ${candidate.fault ?? ''}`

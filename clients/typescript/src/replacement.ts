@@ -15,7 +15,7 @@ export async function replace(
   { id, successor, without = [] }: Extract<Queued, { kind: 'replace' }>,
 ): Promise<void> {
   const { proven, info } = state.current
-  const { name, description, picture, policy } = info
+  const { name, description, picture, policy, directWith } = info
   const members = minus(proven ? both(info.members, proven.members) : info.members, without)
   // The successor of a plain conversation starts plain, because its members may have older devices.
   const protect = proven !== undefined || state.current.guarded === true
@@ -25,6 +25,7 @@ export async function replace(
     name,
     dids: [],
     protect,
+    directWith,
     ...(protect && { description, picture, policy }),
   })
   const link = () => api.call('replaceConvo', { convoId: state.id, newConvoId: successor, idempotencyKey: id })

@@ -14,6 +14,7 @@ import type { Outbox } from './outbox.js'
 import type { Amendment, Amendments } from './protection/amendments.js'
 import { notProtected, type Guard } from './protection/guard.js'
 import { listedIn } from './protection/info.js'
+import { DIRECT_POLICY } from './protection/pair.js'
 import { encodeProfile } from './protection/profile.js'
 import type { Roster } from './roster.js'
 import { isRotationDue } from './rotation.js'
@@ -98,6 +99,8 @@ export class Requests {
     const { amendments } = this.parts
     const { proven, profile: known } = this.state.current
     const initialMembers = [...new Set(change.dids)].filter(did => did !== signer.did)
+    const { directWith = change.directWith } = this.state.current.info
+    await this.state.updateInfo({ directWith })
     await api.session.accessToken() // for the server's time and features
     const group = await engine.createGroup(signer, this.state.id, api.session.now())
     const insists =
@@ -113,7 +116,7 @@ export class Requests {
     const others = {
       added: initialMembers,
       withLeaf: hashes.map(({ did }) => did),
-      policy: proven?.policy ?? change.policy,
+      policy: directWith ? DIRECT_POLICY : (proven?.policy ?? change.policy),
     }
     const options = this.#options(profile && (await amendments.protect(group, others, profile)), change)
     const commit = await group.commit(messages, [], options)
@@ -122,6 +125,7 @@ export class Requests {
       cipherSuite: engine.cipherSuite,
       initialMembers,
       metadata: protect ? undefined : { name: change.name },
+      directWith,
       keyPackageHashes: hashes,
       ...commitInput(commit),
     }
@@ -209,7 +213,7 @@ export class Requests {
     const profile = known ?? encodeProfile(info)
     const options = await amendments.protect(
       group,
-      { added: listedIn(this.state.current), policy: proven?.policy },
+      { added: listedIn(this.state.current), policy: info.directWith ? DIRECT_POLICY : proven?.policy },
       profile,
     )
     await this.#stageCommit(await group.commit([], [], this.#options(options)), { profile })

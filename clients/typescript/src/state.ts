@@ -203,6 +203,7 @@ export function emptySnapshot(id: string): Snapshot {
       name: '',
       description: '',
       protected: false,
+      direct: false,
       members: [],
       admins: [],
       status: 'joining',
@@ -252,6 +253,7 @@ const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) =>
   listed !== listedIn(before) ||
   next.group?.peers !== before.group?.peers ||
   next.info.accepted !== before.info.accepted ||
+  next.info.directWith !== before.info.directWith ||
   SOURCES.some(name => next[name] !== before[name])
 
 /** The name of the only part of a group whose engine does not split it. */

@@ -144,6 +144,12 @@ export interface ConversationInfo extends Profile {
   status: 'joining' | 'active' | 'broken' | 'replaced' | 'removed'
   /** False for an invitation, which shows no messages until accept() or send(). */
   accepted: boolean
+  /** The account that has added this one, according to the server. */
+  invitedBy?: string
+  /** Whether the conversation is from Catbird.direct, and has no third account. */
+  direct: boolean
+  /** The other account of a direct conversation, even if it has left. */
+  directWith?: string
   replacedBy?: string
   replaces?: string
   /** The number of messages in this device's store. */
@@ -168,7 +174,10 @@ export interface Sending {
 
 /** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
 export type Intent =
-  | ({ kind: 'create'; name: string; dids: string[]; protect?: boolean } & Omit<CreateOptions, 'members'>)
+  | ({ kind: 'create'; name: string; dids: string[]; protect?: boolean; directWith?: string } & Omit<
+      CreateOptions,
+      'members'
+    >)
   | { kind: 'configure'; appoint?: string; dismiss?: string; policy?: Partial<Policy>; profile?: ProfileChange }
   | { kind: 'send'; data: Uint8Array; typed?: Sending }
   | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean }
@@ -194,6 +203,9 @@ export interface Operations {
   block(did: string): Promise<void>
   unblock(did: string): Promise<void>
   blocks(): Promise<string[]>
+  /** Returns the id of the direct conversation with an account. */
+  direct(did: string): Promise<string>
+  reachable(dids: string[]): Promise<string[]>
   devices(): Promise<string[]>
   listDevices(): Promise<DeviceInfo[]>
   removeDevice(deviceId: string): Promise<void>

@@ -17,6 +17,7 @@ import { Outbox } from './outbox.js'
 import { Amendments } from './protection/amendments.js'
 import { Guard } from './protection/guard.js'
 import { listedIn } from './protection/info.js'
+import { relationsIn } from './protection/pair.js'
 import { Upkeep } from './protection/upkeep.js'
 import { Rejoins } from './rejoins.js'
 import { replace } from './replacement.js'
@@ -133,6 +134,7 @@ export class Worker {
       name: (patch.profile ?? profile ?? proven) ? info.name : (view.metadata?.name ?? ''),
       members,
       ...consent,
+      ...relationsIn(view, info, this.context.signer.did),
       replacedBy: view.replacedBy ?? info.replacedBy,
       replaces: view.replaces ?? info.replaces,
     }

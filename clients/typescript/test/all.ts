@@ -2,6 +2,7 @@
 import './engine.test.js'
 import './conversation.test.js'
 import './blocks.test.js'
+import './direct.test.js'
 import './groups.test.js'
 import './lying.test.js'
 import './identity.test.js'

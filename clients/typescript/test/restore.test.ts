@@ -43,6 +43,38 @@ async function sendAll(chat: Conversation, ...all: string[]) {
 }
 
 const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>> = {
+  async 'a lost direct conversation comes back as the one of its accounts'(t, { backup, restore }) {
+    const [alice, bob] = await Promise.all([open(t), open(t)])
+    await backup()
+    const aliceChat = await alice.direct(bob.did)
+    const bobChat = await bob.direct(alice.did)
+    await aliceChat.send('before')
+    await texts(bobChat, 'before')
+    await restore()
+    assert.equal(await alice.direct(bob.did), aliceChat)
+    await aliceChat.send('after')
+    assert.equal(await bob.direct(alice.did), bobChat)
+    await assertTexts(bobChat, 'before', 'after')
+    assert.deepEqual(await cluster.call(bob.did, 'getDirect', { did: alice.did }), { convoId: aliceChat.id })
+  },
+
+  async 'a lost direct conversation ends if the other account has started a new one'(t, { backup, restore }) {
+    const [alice, bob] = await Promise.all([open(t), open(t)])
+    await backup()
+    const lost = await alice.direct(bob.did)
+    await (await bob.direct(alice.did)).send('before')
+    await texts(lost, 'before')
+    await alice.close()
+    await restore()
+    await reaches(bob, lost.id, 'removed')
+    const bobChat = await bob.direct(alice.did)
+    await bobChat.send('after')
+    const returned = await open(t, alice.options)
+    await reaches(returned, lost.id, 'removed')
+    await assertTexts(await returned.direct(bob.did), 'after')
+    assert.deepEqual(await storedTexts(returned.conversation(lost.id)), ['before'])
+  },
+
   async 'lost messages are sent again, and everybody has each one once'(t, { backup, restore }) {
     const { carol, aliceChat, bobChat, id } = await trio(t)
     await aliceChat.send('kept')

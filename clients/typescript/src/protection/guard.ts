@@ -8,6 +8,7 @@ import type { Patch, Snapshot, State } from '../state.js'
 import type { Trust } from '../trust.js'
 import type { Unconfirmed } from '../types.js'
 import { accountsOf, charterOf, may, minus, readCharter, union, type Charter } from './extension.js'
+import { strangersIn } from './pair.js'
 import { matchProfile, NO_PROFILE, openProfile, type EncodedProfile } from './profile.js'
 import {
   applyClaim,
@@ -226,7 +227,10 @@ export class Guard {
 
   /** Returns why the group must not receive this, if so. An `invitation` also passes on the members that have no leaf. */
   objection(purpose: 'message' | 'invitation'): CatbirdError | undefined {
-    const { proven } = this.state.current
+    const { proven, group, info } = this.state.current
+    const [stranger] = strangersIn(group, info.directWith, this.#self)
+    if (stranger !== undefined)
+      return new CatbirdError('UnconfirmedMembers', `${JSON.stringify(stranger)} is in this direct conversation`)
     if (!this.charter()) {
       if (proven) return notProtected('the conversation has lost its protection')
       const insists = this.context.protection === 'required' || this.context.protection === 'strict'

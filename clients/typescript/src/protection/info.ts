@@ -1,7 +1,8 @@
 // Derives what an app sees of a conversation's members, roles and profile.
 import type { Snapshot } from '../state.js'
 import type { ConversationInfo } from '../types.js'
-import { both, charterOf } from './extension.js'
+import { both, charterOf, minus } from './extension.js'
+import { strangersIn } from './pair.js'
 import { decodeProfile } from './profile.js'
 import { unconfirmedIn } from './proof.js'
 
@@ -27,12 +28,18 @@ export function deriveInfo(
     charter && proven && claims.length === 0
       ? unconfirmedIn({ ...charter, members, admins: both(charter.admins, members) }, proven)
       : undefined
+  const { directWith } = info
+  const pair = directWith !== undefined && {
+    direct: minus(members, [self, directWith]).length + strangersIn(next.group, directWith, self).length === 0,
+    admins: [],
+  }
   const derived: Partial<ConversationInfo> = {
     protected: charter !== undefined || (next.group === undefined && (proven ?? next.guarded) !== undefined),
     members,
     admins: admins.length > 0 ? admins : both([creator ?? ''], members),
     policy: roles?.policy,
     unconfirmed: doubts,
+    ...pair,
   }
   const differs = ([name, value]: [string, unknown]) =>
     JSON.stringify(value) !== JSON.stringify(info[name as keyof ConversationInfo])

@@ -1,0 +1,38 @@
+// The rules of a direct conversation, which the device applies whatever the server allows.
+import type { ConvoView } from '../api.js'
+import type { Group } from '../engine.js'
+import { CatbirdError } from '../errors.js'
+import type { ConversationInfo, Intent, Policy } from '../types.js'
+import { accountsOf, charterOf, minus } from './extension.js'
+
+/** Either member can change the profile, and add the other again after it has left. */
+export const DIRECT_POLICY: Policy = { add: 'members', remove: 'admins', profile: 'members' }
+
+/** Returns the accounts in the group of a direct conversation that do not belong there. */
+export function strangersIn(group: Group | undefined, other: string | undefined, self: string): string[] {
+  if (!group || other === undefined) return []
+  return minus(charterOf(group, self)?.members ?? accountsOf(group.peers), [self, other])
+}
+
+/** Returns what an entry of getConvos says about the other accounts. The first `directWith` is final. */
+export function relationsIn(view: ConvoView, info: ConversationInfo, self: string): Partial<ConversationInfo> {
+  const addedBy = view.members?.find(member => member.did === self)?.addedBy?.split('#')[0]
+  return {
+    directWith: info.directWith ?? view.directWith,
+    invitedBy: addedBy === self ? undefined : (addedBy ?? info.invitedBy),
+  }
+}
+
+/** Throws if the conversation is direct, and the change would put one member above the other or bring in a third. */
+export function checkEquals({ directWith }: ConversationInfo, change: Intent, self: string): void {
+  const refusal = directWith === undefined ? undefined : refusalOf(change, directWith, self)
+  if (refusal) throw new CatbirdError('NotAuthorized', refusal)
+}
+
+function refusalOf(change: Intent, other: string, self: string): string | undefined {
+  const removes = change.kind === 'remove' ? [change.did] : change.kind === 'replace' ? change.without : []
+  if (removes?.includes(other)) return 'the other member cannot be removed from a direct conversation; leave it instead'
+  if (change.kind === 'add' && minus(change.dids, [self, other]).length > 0)
+    return 'nobody else can be added to a direct conversation; create a group instead'
+  return change.kind === 'configure' && !change.profile ? 'a direct conversation has no roles' : undefined
+}

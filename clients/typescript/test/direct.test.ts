@@ -1,0 +1,177 @@
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import type { Catbird, Options } from '@catbird/client'
+import { CatbirdError, fromData, toData } from '../src/errors.js'
+import { assertTexts, cluster, joined, methodOf, newDid, open, reaches, until } from './support/clients.js'
+import { LONG } from './support/cluster.js'
+
+const long = { skip: !LONG && 'runs with LONG=1' }
+const ids = (client: Catbird) => client.conversations().map(chat => chat.id)
+
+async function couple(t: TestContext, aliceOptions: Partial<Options> = {}) {
+  const [alice, bob] = await Promise.all([open(t, aliceOptions), open(t)])
+  const aliceChat = await alice.direct(bob.did)
+  return { alice, bob, aliceChat, bobChat: await bob.direct(alice.did) }
+}
+
+/** Returns a fetch that lets `edit` change the JSON of each response. */
+function editing(edit: (method: string | undefined, body: Record<string, unknown>) => void): typeof fetch {
+  return async (url, init) => {
+    const response = await fetch(url, init)
+    const body = (await response.json()) as Record<string, unknown>
+    edit(methodOf(url), body)
+    return Response.json(body, { status: response.status, headers: { 'x-request-id': 'edited' } })
+  }
+}
+
+test('direct() gives all devices and calls the same conversation', async t => {
+  for (let round = 0; round < (LONG ? 20 : 1); round++) {
+    const [alice, bob] = await Promise.all([open(t), open(t)])
+    const clients = [alice, bob, await open(t, { did: alice.did, deviceId: 'phone' })]
+    const start = (me: Catbird) => me.direct(me === bob ? ` ${alice.did}\n` : bob.did)
+    const chats = await Promise.all([...clients, ...clients].map(start))
+    const [first] = chats
+    assert.ok(first)
+    await first.send('hello')
+    for (const chat of chats) {
+      await assertTexts(chat, 'hello')
+      assert.deepEqual([chat.info.direct, chat.info.accepted, chat.info.admins], [true, true, []])
+    }
+    for (const client of clients) assert.deepEqual([ids(client), client.errors], [[first.id], []])
+    await Promise.all(clients.map(client => client.close()))
+  }
+})
+
+test('the two members of a direct conversation are equals', async t => {
+  const { alice, bob, aliceChat, bobChat } = await couple(t)
+  assert.deepEqual([aliceChat.info.invitedBy, aliceChat.info.directWith], [undefined, bob.did])
+  assert.deepEqual([bobChat.info.invitedBy, bobChat.info.directWith], [alice.did, alice.did])
+  const refused = { code: 'NotAuthorized' }
+  for (const [chat, other] of [[aliceChat, bob.did] as const, [bobChat, alice.did] as const]) {
+    await assert.rejects(chat.remove(other), refused)
+    await assert.rejects(chat.add(newDid()), refused)
+    await assert.rejects(chat.replace({ without: [other] }), refused)
+    await assert.rejects(chat.setPolicy({ profile: 'admins' }), refused)
+  }
+  await bobChat.setProfile({ name: 'Us' })
+  await until(alice, 'change', () => aliceChat.info.name === 'Us')
+
+  const successor = await bobChat.replace()
+  assert.equal(await bob.direct(alice.did), successor)
+  await (await alice.direct(bob.did)).send('moved')
+  await assertTexts(successor, 'moved')
+})
+
+test('canMessage() and NoKeyPackages name the accounts without a device', async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const dids = [newDid(), newDid()]
+  const many = Array.from({ length: 150 }, newDid)
+  const answers = await alice.canMessage([...many, `${bob.did} `, bob.did])
+  assert.deepEqual(answers, { ...Object.fromEntries(many.map(did => [did, false])), [bob.did]: true })
+  assert.deepEqual(await alice.canMessage([]), {})
+  await assert.rejects(alice.canMessage(Array.from({ length: 1001 }, newDid)), { code: 'TooManyDids' })
+  await assert.rejects(alice.canMessage(['bob.example.com']), { code: 'InvalidRequest' })
+
+  const missing = { code: 'NoKeyPackages', dids, message: new RegExp(dids.join(', ')) }
+  await assert.rejects(alice.create({ members: [bob.did, ...dids] }), missing)
+  await assert.rejects(alice.direct(dids[0] ?? ''), { code: 'NoKeyPackages', dids: dids.slice(0, 1) })
+  await assert.rejects(alice.direct(alice.did), { code: 'InvalidRequest' })
+  assert.deepEqual(ids(alice), [])
+  const notes = await alice.create()
+  assert.equal(notes.info.direct, false)
+  await assert.rejects(notes.add(bob.did, ...dids), missing)
+  const inOtherTab = fromData(structuredClone(toData(new CatbirdError('NoKeyPackages', '', { dids }))))
+  assert.deepEqual(inOtherTab.dids, dids)
+})
+
+for (const protection of ['preferred', 'off'] as const) {
+  test(`direct() continues after one has left, with protection ${protection}`, long, async t => {
+    const { alice, bob, aliceChat, bobChat } = await couple(t, { protection })
+    await aliceChat.send('one')
+    await assertTexts(bobChat, 'one')
+    // Whoever has stayed invites the other to the same conversation, whether or not it is the creator.
+    await bobChat.leave()
+    assert.equal(await alice.direct(bob.did), aliceChat)
+    assert.equal(await bob.direct(alice.did), bobChat)
+    await aliceChat.leave()
+    assert.equal(await bob.direct(alice.did), bobChat)
+    assert.equal(await alice.direct(bob.did), aliceChat)
+    await bobChat.send('two')
+    await assertTexts(aliceChat, 'one', 'two')
+
+    await bobChat.leave()
+    const fresh = await bob.direct(alice.did)
+    assert.notEqual(fresh.id, bobChat.id)
+    await (await alice.direct(bob.did)).send('three')
+    await assertTexts(fresh, 'three')
+    await assert.rejects(aliceChat.add(bob.did), { code: 'DirectConvoExists' })
+  })
+}
+
+test('direct() shows no block, and works again after it', long, async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const chat = await alice.direct(bob.did)
+  await reaches(bob, chat.id, 'active')
+  await bob.block(alice.did)
+  await reaches(bob, chat.id, 'removed')
+  assert.equal(await alice.direct(bob.did), chat)
+  await chat.send('anybody there?')
+  await assert.rejects(bob.direct(alice.did), { code: 'NotAuthorized', message: /unblock/ })
+
+  await bob.unblock(alice.did)
+  const bobChat = await bob.direct(alice.did)
+  await bobChat.send('yes')
+  await assertTexts(chat, 'anybody there?', 'yes')
+})
+
+test('after a decline with a block, the account looks like one without a device', long, async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const chat = await alice.direct(bob.did)
+  await (await reaches(bob, chat.id, 'active')).decline({ block: true })
+  assert.deepEqual(await alice.canMessage([bob.did]), { [bob.did]: false })
+  await assert.rejects(alice.direct(bob.did), { code: 'NoKeyPackages', dids: [bob.did] })
+  await bob.unblock(alice.did)
+  assert.equal(await alice.direct(bob.did), chat)
+  await (await bob.direct(alice.did)).send('sorry')
+  await assertTexts(chat, 'sorry')
+})
+
+test('direct() returns a stored conversation offline, and a new device finds it', long, async t => {
+  const { alice, bob, aliceChat, bobChat } = await couple(t)
+  await alice.close()
+  const offline = await open(t, { ...alice.options, fetch: () => Promise.reject(new Error('offline')) })
+  assert.equal((await offline.direct(bob.did)).id, aliceChat.id)
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  await (await phone.direct(bob.did)).send('new phone')
+  await assertTexts(bobChat, 'new phone')
+})
+
+for (const protection of ['preferred', 'off'] as const) {
+  test(`a group that the server passes off as direct gets no message, with protection ${protection}`, long, async t => {
+    const [bob, mallory] = await Promise.all([open(t), open(t, { protection })])
+    const honest = (members: unknown) => (members as { did: string }[]).filter(({ did }) => did !== mallory.did)
+    let convoId = ''
+    const alice = await open(t, {
+      fetch: editing((method, body) => {
+        if (method === 'getDirect') body.convoId = convoId
+        for (const view of (body.conversations ?? []) as Record<string, unknown>[])
+          Object.assign(view, { direct: true, directWith: bob.did, members: honest(view.members) })
+      }),
+    })
+    convoId = (await mallory.create({ members: [alice.did, bob.did] })).id
+    await assert.rejects(alice.direct(bob.did), { code: 'UnconfirmedMembers' })
+    const chat = await joined(alice, convoId)
+    await assert.rejects(chat.send('secret'), { code: 'UnconfirmedMembers' })
+    assert.equal(chat.info.direct, false)
+  })
+}
+
+test("direct() does not accept a stranger's invitation that the server names", long, async t => {
+  let convoId = ''
+  const fetch = editing((method, body) => method === 'getDirect' && (body.convoId = convoId))
+  const [alice, mallory] = await Promise.all([open(t, { fetch }), open(t)])
+  convoId = (await mallory.direct(alice.did)).id
+  await assert.rejects(alice.direct(newDid()), { code: 'UnconfirmedMembers' })
+  const { conversations } = await cluster.call<{ conversations: { accepted: boolean }[] }>(alice.did, 'getConvos', {})
+  assert.equal(conversations[0]?.accepted, false)
+})
