@@ -603,7 +603,7 @@ paths:
                     format: date-time
                     type: string
                   features:
-                    description: 'Optional behaviors of this service: protectedConversations, directConversations, anyMemberRemoves.'
+                    description: 'Optional behaviors of this service: protectedConversations, directConversations, anyMemberRemoves, attachments.'
                     items:
                       type: string
                     type: array
@@ -633,6 +633,104 @@ paths:
         "504":
           $ref: '#/components/responses/GatewayTimeout'
       x-errors:
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
+  /xrpc/blue.catbird.mls.createUpload:
+    post:
+      description: Reserves quota for an encrypted file, and returns where to PUT it.
+      operationId: createUpload
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                convoId:
+                  description: 'Without it, the upload is private: only your account can download it, for a day.'
+                  maxLength: 256
+                  pattern: ^[!-~]+$
+                  type: string
+                idempotencyKey:
+                  description: For 24 hours, a retry with this key does not repeat the change.
+                  maxLength: 256
+                  type: string
+                sha256:
+                  description: SHA-256 of the encrypted file, in hexadecimal.
+                  pattern: ^[0-9a-fA-F]{64}$
+                  type: string
+                size:
+                  description: The size of the encrypted file in bytes.
+                  format: int64
+                  minimum: 1
+                  type: integer
+              required:
+                - size
+                - sha256
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  expiresAt:
+                    description: The PUT must start before this time. Call again with the same idempotencyKey for a new URL.
+                    format: date-time
+                    type: string
+                  headers:
+                    description: Send these with the PUT, and no Authorization header.
+                    items:
+                      $ref: '#/components/schemas/headerView'
+                    type: array
+                  id:
+                    type: string
+                  url:
+                    description: Relative to the service if it starts with a slash. Status 412 means that an earlier PUT has arrived.
+                    type: string
+                required:
+                  - id
+                  - url
+                  - headers
+                  - expiresAt
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
+        - UploadsDisabled
+        - UploadTooLarge
+        - QuotaExceeded
+        - IdempotencyConflict
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -708,6 +806,61 @@ paths:
               properties: {}
               type: object
         required: false
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
+  /xrpc/blue.catbird.mls.deleteUpload:
+    post:
+      description: Deletes an upload of yours, unless a message has it. An unknown id is ignored.
+      operationId: deleteUpload
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  maxLength: 256
+                  pattern: ^[!-~]+$
+                  type: string
+                id:
+                  type: string
+              required:
+                - id
+              type: object
+        required: true
       responses:
         "200":
           content:
@@ -1046,6 +1199,71 @@ paths:
         "503":
           $ref: '#/components/responses/ServiceUnavailable'
       x-errors:
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+  /xrpc/blue.catbird.mls.getDownload:
+    get:
+      description: Returns where to GET a file that you have uploaded, or whose message you can read.
+      operationId: getDownload
+      parameters:
+        - in: query
+          name: convoId
+          required: false
+          schema:
+            description: The MLS group id in lower-case hexadecimal.
+            maxLength: 256
+            pattern: ^[!-~]+$
+            type: string
+        - in: query
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  expiresAt:
+                    description: The GET must start before this time.
+                    format: date-time
+                    type: string
+                  size:
+                    format: int64
+                    type: integer
+                  url:
+                    description: Relative to the service if it starts with a slash. Send no Authorization header.
+                    type: string
+                required:
+                  - url
+                  - size
+                  - expiresAt
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
+        - UploadNotFound
+        - UploadsDisabled
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -2549,11 +2767,14 @@ components:
                   - InvalidEpochRange
                   - InvalidKeyPackage
                   - InvalidRequest
+                  - QuotaExceeded
                   - TooManyBlocks
                   - TooManyDevices
                   - TooManyDids
                   - TooManyKeyPackages
                   - TooManyMembers
+                  - UploadTooLarge
+                  - UploadsDisabled
                 type: string
               message:
                 type: string
@@ -2571,11 +2792,14 @@ components:
         - InvalidEpochRange: `fromEpoch` exceeds `toEpoch`.
         - InvalidKeyPackage: Empty or oversized key package.
         - InvalidRequest: The message names a missing or invalid field.
+        - QuotaExceeded: Your files would exceed `UPLOAD_QUOTA_BYTES`, or be more than 20000.
         - TooManyBlocks: More than 10000 per account.
         - TooManyDevices: More than 10 per account.
         - TooManyDids: Too many DIDs in one request.
         - TooManyKeyPackages: More than 100 per device and cipher suite.
         - TooManyMembers: More than 1000 members, by default.
+        - UploadTooLarge: The file exceeds `MAX_UPLOAD_BYTES`.
+        - UploadsDisabled: The service has no store for files.
       headers:
         X-Request-Id:
           description: The request's id in the server's log.
@@ -2715,6 +2939,7 @@ components:
                   - GroupInfoNotFound
                   - KeyPackageNotFound
                   - MethodNotFound
+                  - UploadNotFound
                   - WelcomeNotFound
                 type: string
               message:
@@ -2730,6 +2955,7 @@ components:
         - GroupInfoNotFound: The last commit had no `groupInfo`.
         - KeyPackageNotFound: A key package is used or expired.
         - MethodNotFound: Unknown method.
+        - UploadNotFound: The upload is unknown, incomplete or deleted, or you may not use it.
         - WelcomeNotFound: The device has no welcome.
       headers:
         X-Request-Id:
@@ -3213,6 +3439,17 @@ components:
       required:
         - $type
         - payload
+      type: object
+    headerView:
+      properties:
+        name:
+          description: The name of an HTTP header.
+          type: string
+        value:
+          type: string
+      required:
+        - name
+        - value
       type: object
     historyRequestView:
       properties:

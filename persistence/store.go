@@ -25,6 +25,7 @@ type Store interface {
 	AccessTokens
 	Revocations
 	PushMarks
+	Uploads
 	Operations
 }
 

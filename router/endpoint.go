@@ -50,6 +50,9 @@ func endpoints() []endpoint {
 		procedure("blockAccount", maxBodyDefault, (*Router).blockAccount),
 		procedure("unblockAccount", maxBodyDefault, (*Router).unblockAccount),
 		query("getBlocks", (*Router).getBlocks),
+		procedure("createUpload", maxBodyDefault, (*Router).createUpload),
+		query("getDownload", (*Router).getDownload),
+		procedure("deleteUpload", maxBodyDefault, (*Router).deleteUpload),
 		frequentProcedure("sendEphemeral", maxBodyDefault, (*Router).sendEphemeral),
 		subscription("subscribeEvents", (*Router).subscribeEvents),
 	}

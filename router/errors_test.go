@@ -110,6 +110,11 @@ var errorTests = map[conversation.Code]errorTest{
 	conversation.GroupInfoNotFound:  {setUp: createTwoMemberConvo, call: func(e *env) response { return e.get(bob, "getGroupInfo", "convoId", group) }},
 	conversation.MethodNotFound:     {call: postCall(alice, "deleteEverything", obj{})},
 
+	conversation.UploadsDisabled: {call: createUploadCall(1)},
+	conversation.UploadTooLarge:  {configure: limitFiles(1, 1<<20), call: createUploadCall(2 + encryptionOverhead)},
+	conversation.QuotaExceeded:   {configure: limitFiles(1<<20, 1), call: createUploadCall(2)},
+	conversation.UploadNotFound:  {call: func(e *env) response { return e.get(alice, "getDownload", "id", conversation.NewUploadID()) }},
+
 	conversation.EpochMismatch:      {setUp: createTwoMemberConvo, call: func(e *env) response { return e.send(alice, 1, "x") }},
 	conversation.AlreadyMember:      {setUp: createTwoMemberConvo, call: postCall(alice, "addMembers", obj{"convoId": group, "didList": []string{bob}})},
 	conversation.TargetNotMember:    {setUp: createTwoMemberConvo, call: postCall(alice, "leaveConvo", obj{"convoId": group, "targetDid": carol})},

@@ -6,6 +6,9 @@ func (rt *Router) features() []string {
 	if rt.config.SupportsProtected == nil || rt.config.SupportsProtected() {
 		features = append(features, "protectedConversations", "directConversations")
 	}
+	if rt.config.Files.Store != nil {
+		features = append(features, "attachments")
+	}
 	if rt.config.Policy.AnyMemberRemoves {
 		features = append(features, "anyMemberRemoves")
 	}

@@ -39,6 +39,7 @@ type Store interface {
 	persistence.Devices
 	persistence.Blocks
 	persistence.Contacts
+	persistence.Uploads
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 	Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error)
 	ResetUnread(ctx context.Context, convo, caller string, seq int64) error
@@ -84,6 +85,8 @@ type Config struct {
 	// Policy applies to new conversations. The zero value means
 	// [conversation.DefaultPolicy].
 	Policy conversation.Policy
+	// Files configures attachments. The zero value refuses uploads.
+	Files Files
 
 	// RequestTimeout limits the time for receiving a request's body and, separately,
 	// the time for processing it. 0 means 30 s.

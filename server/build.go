@@ -64,6 +64,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if s.cleaner, err = newCleaner(s.store, s.cfg.Policy.CommitRetention, log, s.registry); err != nil {
 		return err
 	}
+	s.fileCleaner = newFileCleaner(s.store, s.blobs, s.cleaner)
 	s.probe = &dbProbe{ping: s.store.Ping, sinceRenewal: s.cluster.Session.SinceRenewal, maxAge: s.cfg.Cluster.LeaseTTL}
 	store, err := newIntegrityMetrics(s.store, s.registry)
 	if err != nil {

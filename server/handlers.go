@@ -64,8 +64,11 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		OwnerName:         s.cluster.Dispatcher.OwnerName,
 		MessageRecords:    func() bool { return !s.noMessageRecords.Load() },
 		SupportsProtected: s.cluster.SupportsProtected,
-		TracerProvider:    s.traces.Provider(),
-		Logger:            log, Registerer: s.registry,
+		Files: router.Files{
+			Store: s.blobs, MaxBytes: s.cfg.Attachments.MaxUploadBytes, Quota: s.cfg.Attachments.QuotaBytes, Deleted: s.fileCleaner.wake,
+		},
+		TracerProvider: s.traces.Provider(),
+		Logger:         log, Registerer: s.registry,
 	})
 	if err != nil {
 		return fmt.Errorf("building the client API: %w", err)

@@ -60,6 +60,7 @@ type Server struct {
 	blobs       blob.Store // nil if uploads are refused
 	transfers   *transfers // nil unless blobs is a directory
 	cleaner     *cleaner
+	fileCleaner *fileCleaner
 	probe       *dbProbe
 	api         http.Handler // for clients
 	admin       http.Handler // for operators

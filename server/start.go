@@ -76,6 +76,8 @@ func (s *Server) start(ctx context.Context) error {
 		}
 		background.Go(func() { s.awaitNoMessageRecords(run) })
 		background.Go(func() { s.checkBucket(run) })
+		background.Go(func() { s.fileCleaner.run(run) })
+		background.Go(func() { s.fileCleaner.runSweeps(run) })
 		s.cleaner.run(run)
 	})
 	return nil

@@ -91,6 +91,7 @@ func tests() []test {
 		appendTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
 		blockTests, invitationTests, groupTests,
+		uploadTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,
 		concurrencyTests, transcriptTests, periodTests, deviceHistoryTests, retentionTests, pushTests, propertyTests,
 	)

@@ -124,10 +124,11 @@ func allReads(t *testing.T) (reads []exchange) {
 }
 
 // checkCoverage fails if the API has a query that none of the reads calls with success.
+// The URLs of getDownload differ in every call, so TestTransferKeepsFiles covers it.
 func checkCoverage(t *testing.T, reads []exchange) {
 	t.Helper()
 	for _, e := range router.Describe().Methods {
-		if e.HTTPMethod == http.MethodGet && e.Name != "subscribeEvents" && !slices.ContainsFunc(reads, func(read exchange) bool {
+		if e.HTTPMethod == http.MethodGet && e.Name != "subscribeEvents" && e.Name != "getDownload" && !slices.ContainsFunc(reads, func(read exchange) bool {
 			name, _, _ := strings.Cut(read.Endpoint, "?")
 			return name == e.Name && read.Response.(object)["error"] == nil
 		}) {

@@ -80,6 +80,12 @@ export interface EventMessage {
   embedUri?: string
 }
 
+export interface HeaderView {
+  /** The name of an HTTP header. */
+  name: string
+  value: string
+}
+
 export interface HistoryRequestView {
   /** The requester's commitment to its key: a SHA-256 hash in lower-case hexadecimal. */
   requestId: string
@@ -244,7 +250,7 @@ export interface Methods {
       expiresAt: string
       /** The current time on the node. */
       serverTime: string
-      /** Optional behaviors of this service: protectedConversations, directConversations, anyMemberRemoves. */
+      /** Optional behaviors of this service: protectedConversations, directConversations, anyMemberRemoves, attachments. */
       features: string[]
     }
   }
@@ -696,6 +702,52 @@ export interface Methods {
       cursor?: string
     }
   }
+  /** Reserves quota for an encrypted file, and returns where to PUT it. */
+  createUpload: {
+    input: {
+      /** Without it, the upload is private: only your account can download it, for a day. */
+      convoId?: string
+      /** The size of the encrypted file in bytes. */
+      size: number
+      /** SHA-256 of the encrypted file, in hexadecimal. */
+      sha256: string
+      /** For 24 hours, a retry with this key does not repeat the change. */
+      idempotencyKey?: string
+    }
+    output: {
+      id: string
+      /** Relative to the service if it starts with a slash. Status 412 means that an earlier PUT has arrived. */
+      url: string
+      /** Send these with the PUT, and no Authorization header. */
+      headers: HeaderView[]
+      /** The PUT must start before this time. Call again with the same idempotencyKey for a new URL. */
+      expiresAt: string
+    }
+  }
+  /** Returns where to GET a file that you have uploaded, or whose message you can read. */
+  getDownload: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId?: string
+      id: string
+    }
+    output: {
+      /** Relative to the service if it starts with a slash. Send no Authorization header. */
+      url: string
+      size: number
+      /** The GET must start before this time. */
+      expiresAt: string
+    }
+  }
+  /** Deletes an upload of yours, unless a message has it. An unknown id is ignored. */
+  deleteUpload: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId?: string
+      id: string
+    }
+    output: Record<string, never>
+  }
   /** Sends an encrypted payload to connected members without storing it. An account can send 5 per second, in bursts of 20. */
   sendEphemeral: {
     input: {
@@ -799,5 +851,8 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   blockAccount: 'POST',
   unblockAccount: 'POST',
   getBlocks: 'GET',
+  createUpload: 'POST',
+  getDownload: 'GET',
+  deleteUpload: 'POST',
   sendEphemeral: 'POST',
 }

@@ -96,6 +96,11 @@ var tables = []table{
 	},
 	{name: "catbird_blocks", order: "account, blocked", same: "account blocked created_at"},
 	{
+		name: "catbird_uploads", order: "account, id",
+		same: "account id convo_id key size sha256 confirmed attached deleted created_at writable_until expires_at",
+	},
+	{name: "catbird_attachments", order: "convo_id, seq, upload_id", same: "convo_id seq upload_id account expires_at"},
+	{
 		name: "catbird_invitations", order: "invitee, convo_id, member_did, joined_seq",
 		same: "invitee convo_id member_did joined_seq inviter ended created_at",
 	},

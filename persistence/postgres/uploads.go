@@ -1,0 +1,164 @@
+package postgres
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+const (
+	// lockUploadsSQL serializes an account's new uploads, so that its quota holds.
+	lockUploadsSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird uploads of ' || @account, 0))`
+
+	// releaseUploadsSQL makes expiry final before the quota is given to another file. A locked upload
+	// may be getting a new message, so it keeps counting.
+	releaseUploadsSQL = `
+UPDATE catbird_uploads SET deleted = true WHERE account = @account AND id = ANY(ARRAY(
+	SELECT id FROM catbird_uploads WHERE account = @account AND NOT deleted AND expires_at <= now() FOR UPDATE SKIP LOCKED))`
+
+	renewUploadSQL = `
+UPDATE catbird_uploads SET writable_until = greatest(writable_until, now() + @writable::interval)
+WHERE account = @account AND convo_id = @convo AND key = @key AND NOT deleted RETURNING id, size, sha256`
+
+	uploadUsageSQL = `
+SELECT coalesce(sum(size) FILTER (WHERE NOT deleted), 0)::bigint, coalesce(sum(size) FILTER (WHERE deleted), 0)::bigint, count(*)
+FROM catbird_uploads WHERE account = @account`
+
+	insertUploadSQL = `
+INSERT INTO catbird_uploads (account, id, convo_id, key, size, sha256, created_at, writable_until, expires_at)
+VALUES (@account, @id, @convo, nullif(@key, ''), @size, @sha256, now(), now() + @writable::interval, now() + @life::interval)`
+)
+
+type earlierUpload struct {
+	ID     string
+	Size   int64
+	SHA256 []byte
+}
+
+// CreateUpload records an upload if the account's limits allow it.
+func (s *Store) CreateUpload(ctx context.Context, u persistence.NewUpload) (id string, err error) {
+	if _, err := s.requirePrepared(); err != nil {
+		return "", err
+	}
+	args := pgx.NamedArgs{
+		"account": u.Account, "id": u.ID, "convo": u.Convo, "key": u.Key, "size": u.Size, "sha256": u.SHA256,
+		"life": u.Life, "writable": u.Writable,
+	}
+	var refusal error
+	err = s.transaction(ctx, "create an upload", func(ctx context.Context, conn *pgx.Conn) error {
+		var earlier []earlierUpload
+		var used []persistence.UploadUsage
+		err := send(ctx, conn, func(b *pgx.Batch) {
+			queueBegin(ctx, b, 0)
+			b.Queue(lockUploadsSQL, args)
+			b.Queue(releaseUploadsSQL, args)
+			b.Queue(renewUploadSQL, args).Query(collectInto(&earlier))
+			b.Queue(uploadUsageSQL, args).Query(collectInto(&used))
+		})
+		if err != nil {
+			return &uncommittedError{reads, err}
+		}
+		if len(earlier) > 0 {
+			id, refusal = earlier[0].ID, u.CheckRepeats(earlier[0].Size, earlier[0].SHA256)
+		} else {
+			id, refusal = u.ID, u.CheckLimits(used[0])
+		}
+		return send(ctx, conn, func(b *pgx.Batch) {
+			if len(earlier) == 0 && refusal == nil {
+				b.Queue(insertUploadSQL, args)
+			}
+			b.Queue("COMMIT")
+		})
+	})
+	if err != nil {
+		return "", err
+	}
+	return id, refusal
+}
+
+const pendingUploadsSQL = `
+SELECT id, size, confirmed FROM catbird_uploads
+WHERE account = @account AND id = ANY(@ids::text[]) AND NOT confirmed AND NOT deleted AND expires_at > now()`
+
+// PendingUploads returns live uploads that are not confirmed.
+func (s *Store) PendingUploads(ctx context.Context, account string, ids []string) ([]persistence.Upload, error) {
+	return selectAll[persistence.Upload](ctx, s, "read pending uploads", reads, pendingUploadsSQL, pgx.NamedArgs{"account": account, "ids": ids})
+}
+
+const confirmUploadsSQL = `UPDATE catbird_uploads SET confirmed = true WHERE account = @account AND id = ANY(@ids::text[])`
+
+// ConfirmUploads records that the bytes of uploads have arrived.
+func (s *Store) ConfirmUploads(ctx context.Context, account string, ids []string) error {
+	return s.changeUploads(ctx, "confirm uploads", confirmUploadsSQL, pgx.NamedArgs{"account": account, "ids": ids})
+}
+
+// findUploadSQL takes the reader's periods from the same statements as a page of the log.
+var findUploadSQL = strings.NewReplacer("$1", "@convo", "$2", "@caller").Replace(fill(`
+WITH h AS MATERIALIZED ({head}), periods AS ({periods})
+SELECT u.id, u.size, u.confirmed FROM catbird_uploads u
+WHERE u.id = @id AND u.convo_id = @convo AND NOT u.deleted AND u.expires_at > now() AND (u.account = @account OR EXISTS (
+	SELECT FROM h, periods p, catbird_attachments a
+	WHERE h.known AND NOT h.locked
+		AND a.account = u.account AND a.upload_id = u.id AND a.expires_at > now() AND a.seq BETWEEN p.first AND p.last))`,
+	"head", fill(headSQL, "current_seq", currentSeq, "unread", "0", "legacy_rows", legacyRows), "periods", periodsSQL))
+
+// FindUpload returns an upload that the caller may download.
+func (s *Store) FindUpload(ctx context.Context, convo, caller, id string) (persistence.Upload, error) {
+	found, err := selectAll[persistence.Upload](ctx, s, "find an upload", reads, findUploadSQL,
+		pgx.NamedArgs{"convo": convo, "caller": caller, "account": conversation.Account(caller), "id": id})
+	if err != nil {
+		return persistence.Upload{}, err
+	}
+	if len(found) == 0 {
+		return persistence.Upload{}, conversation.ErrUploadNotFound
+	}
+	return found[0], nil
+}
+
+const deleteUploadSQL = `
+UPDATE catbird_uploads SET deleted = true, expires_at = created_at
+WHERE account = @account AND id = @id AND convo_id = @convo AND NOT attached AND NOT deleted`
+
+// DeleteUpload ends an upload that no message has.
+func (s *Store) DeleteUpload(ctx context.Context, convo, account, id string) error {
+	return s.changeUploads(ctx, "delete an upload", deleteUploadSQL, pgx.NamedArgs{"convo": convo, "account": account, "id": id})
+}
+
+const takeExpiredUploadsSQL = `
+UPDATE catbird_uploads SET deleted = true, expires_at = now() + @retry::interval
+WHERE id = ANY(ARRAY(SELECT id FROM catbird_uploads WHERE expires_at <= now() ORDER BY expires_at LIMIT @limit FOR UPDATE SKIP LOCKED))
+RETURNING id, writable_until <= now()`
+
+// TakeExpiredUploads returns uploads whose bytes must be deleted.
+func (s *Store) TakeExpiredUploads(ctx context.Context, retry time.Duration, limit int) ([]persistence.ExpiredUpload, error) {
+	return selectAll[persistence.ExpiredUpload](ctx, s, "take expired uploads", reads, takeExpiredUploadsSQL, pgx.NamedArgs{"retry": retry, "limit": limit})
+}
+
+// ForgetUploads deletes the records of deleted uploads.
+func (s *Store) ForgetUploads(ctx context.Context, ids []string) error {
+	return s.changeUploads(ctx, "forget uploads", `DELETE FROM catbird_uploads WHERE id = ANY(@ids::text[]) AND deleted`, pgx.NamedArgs{"ids": ids})
+}
+
+const unknownUploadsSQL = `SELECT i FROM unnest(@ids::text[]) i WHERE (SELECT true FROM catbird_uploads WHERE id = i) IS NULL`
+
+// UnknownUploads returns the ids that have no record.
+func (s *Store) UnknownUploads(ctx context.Context, ids []string) (unknown []string, err error) {
+	rows, err := selectAll[struct{ ID string }](ctx, s, "find unknown uploads", reads, unknownUploadsSQL, pgx.NamedArgs{"ids": ids})
+	for _, r := range rows {
+		unknown = append(unknown, r.ID)
+	}
+	return unknown, err
+}
+
+// changeUploads runs an idempotent statement.
+func (s *Store) changeUploads(ctx context.Context, operation, sql string, args pgx.NamedArgs) error {
+	if _, err := s.requirePrepared(); err != nil {
+		return err
+	}
+	return s.pipeline(ctx, s.main, operation, reads, func(b *pgx.Batch) { b.Queue(sql, args) })
+}

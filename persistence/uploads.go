@@ -1,0 +1,111 @@
+package persistence
+
+import (
+	"bytes"
+	"context"
+	"strings"
+	"time"
+
+	"catbird/conversation"
+)
+
+// Uploads records the files in the blob store: who owns them, who may download them, and when they go.
+//
+// An upload is live until it expires. It expires [conversation.UnattachedLife] after its creation or, once
+// messages have it, when the last of them expires or is deleted. From then on nobody can use it, and it
+// does not count towards the quota. Its record stays until its bytes are gone and no URL can bring them
+// back, so a crash leaves no file behind.
+type Uploads interface {
+	// CreateUpload records an upload and returns its id. If a live upload has the same account, conversation
+	// and key, it returns that one's id, or IdempotencyConflict. It returns QuotaExceeded beyond the limits.
+	CreateUpload(ctx context.Context, u NewUpload) (id string, err error)
+	// PendingUploads returns those of an account's live uploads with these ids that are not confirmed.
+	PendingUploads(ctx context.Context, account string, ids []string) ([]Upload, error)
+	// ConfirmUploads records that the bytes of uploads have arrived. Only then can a message have them.
+	ConfirmUploads(ctx context.Context, account string, ids []string) error
+	// FindUpload returns a live upload if it belongs to the caller's account, or if the caller can read a
+	// message that has it. Otherwise it returns UploadNotFound. convo is "" for a private upload.
+	FindUpload(ctx context.Context, convo, caller, id string) (Upload, error)
+	// DeleteUpload ends an account's upload. It does nothing if there is none, or if a message has it.
+	DeleteUpload(ctx context.Context, convo, account, id string) error
+
+	// TakeExpiredUploads returns uploads whose bytes the caller must delete. It returns each of them again
+	// after retry, until ForgetUploads is called for it.
+	TakeExpiredUploads(ctx context.Context, retry time.Duration, limit int) ([]ExpiredUpload, error)
+	// ForgetUploads deletes the records of uploads that TakeExpiredUploads has returned.
+	ForgetUploads(ctx context.Context, ids []string) error
+	// UnknownUploads returns the ids that have no record.
+	UnknownUploads(ctx context.Context, ids []string) ([]string, error)
+}
+
+// NewUpload is the input of [Uploads.CreateUpload].
+type NewUpload struct {
+	ID, Account string
+	Convo       string // "" for a private upload
+	Key         string // the idempotency key, or ""
+	Size        int64
+	SHA256      []byte
+	// Life is how long the upload lasts without a message, and Writable how long its bytes may still arrive.
+	Life, Writable time.Duration
+	// Quota and MaxCount limit the bytes and the number of the account's uploads.
+	Quota, MaxCount int64
+}
+
+// Upload is a live upload.
+type Upload struct {
+	ID        string
+	Size      int64
+	Confirmed bool
+}
+
+// ExpiredUpload is an upload whose bytes must be deleted. If Final is false, they can arrive again later.
+type ExpiredUpload struct {
+	ID    string
+	Final bool
+}
+
+// UploadUsage is what an account's uploads use.
+type UploadUsage struct {
+	Bytes        int64 // of live uploads
+	DeletedBytes int64 // of the other uploads that still have a record
+	Count        int64 // of both kinds
+}
+
+// minDeletedBytes is how much an account can upload and delete in a short time, however small its quota.
+const minDeletedBytes = 1 << 30
+
+// CheckLimits returns QuotaExceeded unless u fits. Deleted uploads have a limit of their own, because their
+// URLs stay valid for some minutes: without it, an account could store any amount for that long.
+func (u *NewUpload) CheckLimits(used UploadUsage) error {
+	switch {
+	case u.Size > u.Quota-used.Bytes:
+		return conversation.NewError(conversation.QuotaExceeded,
+			"your files use %d of %d bytes, and this one has %d; delete messages with files first", used.Bytes, u.Quota, u.Size)
+	case used.Count >= u.MaxCount:
+		return conversation.NewError(conversation.QuotaExceeded, "an account can have at most %d files, including those deleted in the last hour", u.MaxCount)
+	case used.DeletedBytes > max(u.Quota, minDeletedBytes):
+		return conversation.NewError(conversation.QuotaExceeded, "too many of your deleted files are still being removed; try again in an hour")
+	default:
+		return nil
+	}
+}
+
+// CheckRepeats returns IdempotencyConflict unless u has the size and the hash of an earlier upload.
+func (u *NewUpload) CheckRepeats(size int64, sha256 []byte) error {
+	if size != u.Size || !bytes.Equal(sha256, u.SHA256) {
+		return conversation.NewError(conversation.IdempotencyConflict, "the idempotency key was used for another file")
+	}
+	return nil
+}
+
+// UploadPrefix starts the keys of all uploads in the blob store.
+const UploadPrefix = "uploads/"
+
+// UploadKey returns the key of an upload in the blob store. The middle part keeps directories small.
+func UploadKey(id string) string { return UploadPrefix + id[:2] + "/" + id }
+
+// UploadOfKey is the inverse of [UploadKey]. ok is false for the key of anything else.
+func UploadOfKey(key string) (id string, ok bool) {
+	id = key[strings.LastIndexByte(key, '/')+1:]
+	return id, conversation.IsUploadID(id) && UploadKey(id) == key
+}

@@ -1,0 +1,195 @@
+package router
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"catbird/conversation"
+	"catbird/persistence"
+	"catbird/persistence/blob"
+	"catbird/router/xrpc"
+)
+
+// Files configures attachments.
+type Files struct {
+	// Store holds the bytes. If it is nil, uploads are refused.
+	Store blob.Store
+	// MaxBytes is the largest file before encryption, and Quota what one account's files may use together.
+	MaxBytes, Quota int64
+	// Deleted is called when a request may have ended uploads, so that their bytes go soon. It must not
+	// block, and may be nil.
+	Deleted func()
+}
+
+const (
+	// encryptionOverhead is how much larger than Files.MaxBytes an upload may be.
+	encryptionOverhead = 1 << 10
+	// A PUT must start within uploadURLLife. The cleanup expects it to end within uploadTime more.
+	uploadURLLife   = 10 * time.Minute
+	uploadTime      = 20 * time.Minute
+	downloadURLLife = 5 * time.Minute
+)
+
+var (
+	errUploadsDisabled = conversation.NewError(conversation.UploadsDisabled, "this service has no store for files; its operator must set S3_BUCKET")
+	errFileStore       = conversation.NewError(conversation.Unavailable, "the store for files is unavailable")
+)
+
+type createUploadInput struct {
+	ConvoID        string `json:"convoId"`
+	Size           int64  `json:"size" xrpc:"required"`
+	SHA256         string `json:"sha256" xrpc:"required"`
+	IdempotencyKey string `json:"idempotencyKey"`
+}
+
+type headerView struct {
+	Name  string `json:"name"`
+	Value string `json:"value"`
+}
+
+type createUploadOutput struct {
+	ID        string       `json:"id"`
+	URL       string       `json:"url"`
+	Headers   []headerView `json:"headers"`
+	ExpiresAt xrpc.Time    `json:"expiresAt"`
+}
+
+// createUpload reserves quota for a file, and returns where to send it.
+func (rt *Router) createUpload(r *request, in *createUploadInput) (createUploadOutput, error) {
+	upload, err := rt.newUpload(r, in)
+	if err != nil {
+		return createUploadOutput{}, err
+	}
+	if upload.Convo != "" {
+		if _, err := rt.config.Store.Epoch(r.ctx, upload.Convo, r.caller); err != nil { // checks membership
+			return createUploadOutput{}, err
+		}
+	}
+	id, err := rt.config.Store.CreateUpload(r.ctx, upload)
+	if err != nil {
+		return createUploadOutput{}, err
+	}
+	expires := rt.now().Add(uploadURLLife)
+	object := blob.Object{Key: persistence.UploadKey(id), Size: upload.Size, SHA256: [sha256.Size]byte(upload.SHA256)}
+	put, err := rt.config.Files.Store.SignPut(r.ctx, object, uploadURLLife)
+	if err != nil {
+		return createUploadOutput{}, rt.fileStoreError(r, err)
+	}
+	out := createUploadOutput{ID: id, URL: put.URL, Headers: []headerView{}, ExpiresAt: viewTime(expires)}
+	for _, name := range slices.Sorted(maps.Keys(put.Headers)) {
+		out.Headers = append(out.Headers, headerView{name, put.Headers[name]})
+	}
+	return out, nil
+}
+
+// newUpload validates the input of createUpload.
+func (rt *Router) newUpload(r *request, in *createUploadInput) (u persistence.NewUpload, err error) {
+	files := &rt.config.Files
+	hash, err := hex.DecodeString(in.SHA256)
+	switch {
+	case err != nil || len(hash) != sha256.Size:
+		return u, conversation.NewError(conversation.InvalidRequest, "sha256: must be 64 hexadecimal characters")
+	case in.Size < 1:
+		return u, conversation.NewError(conversation.InvalidRequest, "size: must be at least 1")
+	case files.Store == nil:
+		return u, errUploadsDisabled
+	case in.Size-encryptionOverhead > files.MaxBytes:
+		return u, conversation.NewError(conversation.UploadTooLarge, "size: a file can have at most %d bytes (MAX_UPLOAD_BYTES)", files.MaxBytes)
+	}
+	convo, err := r.setOptionalConvo(in.ConvoID)
+	if err != nil {
+		return u, err
+	}
+	return persistence.NewUpload{
+		ID: conversation.NewUploadID(), Account: conversation.Account(r.caller), Convo: convo, Key: in.IdempotencyKey, Size: in.Size, SHA256: hash,
+		Life: conversation.UnattachedLife, Writable: uploadURLLife + uploadTime, Quota: files.Quota, MaxCount: conversation.MaxUploads,
+	}, checkKey(in.IdempotencyKey)
+}
+
+func (r *request) setOptionalConvo(convoID string) (string, error) {
+	if convoID == "" {
+		return "", nil
+	}
+	return r.setConvo(convoID)
+}
+
+type uploadInput struct {
+	ConvoID string `json:"convoId"`
+	ID      string `json:"id" xrpc:"required"`
+}
+
+type getDownloadOutput struct {
+	URL       string    `json:"url"`
+	Size      int64     `json:"size"`
+	ExpiresAt xrpc.Time `json:"expiresAt"`
+}
+
+// getDownload returns where to fetch a file.
+func (rt *Router) getDownload(r *request, in *uploadInput) (out getDownloadOutput, err error) {
+	convo, err := r.setOptionalConvo(in.ConvoID)
+	switch {
+	case err != nil:
+		return out, err
+	case !conversation.IsUploadID(in.ID):
+		return out, conversation.ErrUploadNotFound
+	}
+	upload, err := rt.config.Store.FindUpload(r.ctx, convo, r.caller, in.ID)
+	switch {
+	case err != nil:
+		return out, err
+	case rt.config.Files.Store == nil:
+		return out, errUploadsDisabled
+	case !upload.Confirmed:
+		if err := rt.checkArrived(r, upload); err != nil {
+			return out, err
+		}
+	}
+	out = getDownloadOutput{Size: upload.Size, ExpiresAt: viewTime(rt.now().Add(downloadURLLife))}
+	if out.URL, err = rt.config.Files.Store.SignGet(r.ctx, persistence.UploadKey(upload.ID), downloadURLLife); err != nil {
+		return out, rt.fileStoreError(r, err)
+	}
+	return out, nil
+}
+
+// checkArrived returns UploadNotFound unless the blob store has the bytes of an upload.
+func (rt *Router) checkArrived(r *request, u persistence.Upload) error {
+	switch size, err := rt.config.Files.Store.Stat(r.ctx, persistence.UploadKey(u.ID)); {
+	case errors.Is(err, blob.ErrNotFound), err == nil && size != u.Size:
+		return conversation.ErrUploadNotFound
+	case err != nil:
+		return rt.fileStoreError(r, err)
+	default:
+		return nil
+	}
+}
+
+// fileStoreError logs a failure of the blob store, and returns the error for the client.
+func (rt *Router) fileStoreError(r *request, err error) error {
+	if r.http.Context().Err() == nil {
+		rt.log.WarnContext(r.ctx, "the store for files failed", "request_id", r.tracing.id, "error", err)
+	}
+	return fmt.Errorf("%w: %s", errFileStore, err.Error())
+}
+
+type deleteUploadOutput struct{}
+
+// deleteUpload removes an upload of the caller's account that no message has.
+func (rt *Router) deleteUpload(r *request, in *uploadInput) (deleteUploadOutput, error) {
+	convo, err := r.setOptionalConvo(in.ConvoID)
+	if err != nil || !conversation.IsUploadID(in.ID) {
+		return deleteUploadOutput{}, err
+	}
+	defer rt.filesDeleted()
+	return deleteUploadOutput{}, rt.config.Store.DeleteUpload(r.ctx, convo, conversation.Account(r.caller), in.ID)
+}
+
+func (rt *Router) filesDeleted() {
+	if rt.config.Files.Deleted != nil {
+		rt.config.Files.Deleted()
+	}
+}

@@ -1,0 +1,163 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"catbird/persistence"
+	"catbird/persistence/blob"
+)
+
+const (
+	fileBatch = 100
+	// fileRetry is the time after which the bytes of an expired upload are deleted again, in case a node
+	// has failed or a PUT has arrived in between.
+	fileRetry = 10 * time.Minute
+	// filePause is the shortest time between two runs, however many requests delete files.
+	filePause = 200 * time.Millisecond
+	// A node looks for files without a record within an hour of its start, and then once a day. It leaves
+	// those that are younger than strayAge.
+	firstSweep    = time.Hour
+	sweepInterval = 24 * time.Hour
+	sweepTimeout  = 6 * time.Hour
+	strayAge      = 24 * time.Hour
+)
+
+// fileCleaner deletes the bytes of expired uploads. Every node runs one, and the database gives each of them
+// different uploads.
+type fileCleaner struct {
+	store   persistence.Uploads
+	blobs   blob.Store
+	log     *slog.Logger
+	removed prometheus.Counter
+	failed  prometheus.Counter
+	wakeups chan struct{}
+}
+
+func newFileCleaner(store persistence.Uploads, blobs blob.Store, c *cleaner) *fileCleaner {
+	return &fileCleaner{
+		store: store, blobs: blobs, log: c.log, wakeups: make(chan struct{}, 1),
+		removed: c.removed.WithLabelValues("files"), failed: c.runs.WithLabelValues("error"),
+	}
+}
+
+// wake starts a run soon. It does not block.
+func (c *fileCleaner) wake() {
+	select {
+	case c.wakeups <- struct{}{}:
+	default:
+	}
+}
+
+// run deletes the bytes of expired uploads until ctx is done.
+func (c *fileCleaner) run(ctx context.Context) {
+	for c.blobs != nil {
+		more, err := c.deleteExpired(ctx)
+		c.report(ctx, err)
+		if !pauseFor(ctx, filePause, nil) || (!more || err != nil) && !pauseFor(ctx, cleanupInterval, c.wakeups) {
+			return
+		}
+	}
+}
+
+// runSweeps deletes files without a record until ctx is done.
+func (c *fileCleaner) runSweeps(ctx context.Context) {
+	for wait := rand.N(firstSweep); c.blobs != nil && pauseFor(ctx, wait, nil); wait = sweepInterval {
+		c.report(ctx, c.sweep(ctx, time.Now().Add(-strayAge)))
+	}
+}
+
+// pauseFor waits for d or for a wakeup. It returns false if ctx is done first.
+func pauseFor(ctx context.Context, d time.Duration, wakeups <-chan struct{}) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-wakeups:
+	case <-time.After(d):
+	}
+	return true
+}
+
+func (c *fileCleaner) report(ctx context.Context, err error) {
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+	c.failed.Inc()
+	level := slog.LevelWarn
+	if errors.Is(err, persistence.ErrUnavailable) {
+		level = slog.LevelDebug
+	}
+	c.log.Log(ctx, level, "cleanup of files failed", "error", err)
+}
+
+// deleteExpired deletes one batch. A record goes only after its bytes, and only if they cannot arrive again.
+func (c *fileCleaner) deleteExpired(ctx context.Context) (more bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, fileRetry/2)
+	defer cancel()
+	uploads, err := c.store.TakeExpiredUploads(ctx, fileRetry, fileBatch)
+	if err != nil {
+		return false, err
+	}
+	var done []string
+	var failure error
+	for _, u := range uploads {
+		if err := c.blobs.Delete(ctx, persistence.UploadKey(u.ID)); err != nil {
+			failure = fmt.Errorf("delete upload %s: %w", u.ID, err)
+		} else if u.Final {
+			done = append(done, u.ID)
+		}
+	}
+	if len(done) > 0 {
+		if err := c.store.ForgetUploads(ctx, done); err != nil {
+			return false, err
+		}
+		c.removed.Add(float64(len(done)))
+	}
+	return len(uploads) == fileBatch, failure
+}
+
+// sweep deletes files from before a time that have no record. They come from a PUT that took very long, or
+// from the time after the backup from which the database was restored.
+func (c *fileCleaner) sweep(ctx context.Context, before time.Time) error {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	var ids []string
+	for entry, err := range c.blobs.List(ctx, persistence.UploadPrefix) {
+		if err != nil {
+			return fmt.Errorf("list files: %w", err)
+		}
+		if id, ok := persistence.UploadOfKey(entry.Key); ok && entry.Modified.Before(before) {
+			ids = append(ids, id)
+		}
+		if len(ids) == fileBatch {
+			if err := c.deleteUnknown(ctx, ids); err != nil {
+				return err
+			}
+			ids = nil
+		}
+	}
+	return c.deleteUnknown(ctx, ids)
+}
+
+func (c *fileCleaner) deleteUnknown(ctx context.Context, ids []string) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	unknown, err := c.store.UnknownUploads(ctx, ids)
+	if err != nil {
+		return err
+	}
+	for _, id := range unknown {
+		if err := c.blobs.Delete(ctx, persistence.UploadKey(id)); err != nil {
+			return fmt.Errorf("delete stray file %s: %w", id, err)
+		}
+		c.removed.Inc()
+	}
+	return nil
+}
