@@ -1,8 +1,10 @@
 import { withAccount } from './account.js'
+import { Lifetime } from './async.js'
 import { randomId } from './bytes.js'
 import { Conversation, type Owner } from './conversation.js'
 import { Device } from './device.js'
 import { CatbirdError, fromData } from './errors.js'
+import type { Link } from './files/transfer.js'
 import { checkDid, checkDids, checkListedDeviceId, checkOptions, checkPolicy, checkProfile } from './input.js'
 import { SharedDevice } from './tabs.js'
 import type {
@@ -49,6 +51,8 @@ export class Catbird {
   readonly #conversations = new Map<string, Conversation>()
   readonly #listeners = new Set<{ event: keyof Events; listener: (...args: never) => void }>()
   readonly #owner: Owner
+  /** @internal */
+  readonly link: Link
   #backend!: Backend
   #online = false
   #signedOut = false
@@ -57,10 +61,14 @@ export class Catbird {
   private constructor(
     readonly did: string,
     readonly deviceId: string,
+    { service, fetch }: Options,
   ) {
+    const call: Backend['call'] = (method, ...args) => this.#backend.call(method, ...args)
+    this.link = { call, options: { service, fetch }, lifetime: new Lifetime() }
     this.#owner = {
       did,
-      call: (method, ...args) => this.#backend.call(method, ...args),
+      link: this.link,
+      call,
       conversation: id => this.conversation(id),
     }
   }
@@ -72,7 +80,7 @@ export class Catbird {
    */
   static async open(options: Options): Promise<Catbird> {
     options = checkOptions(options)
-    const client = new Catbird(options.did, options.deviceId)
+    const client = new Catbird(options.did, options.deviceId, options)
     const receive = (event: DeviceEvent) => client.#receive(event)
     const { sharedName } = options.store
     client.#backend = sharedName ? new SharedDevice(sharedName, options, receive) : await Device.open(options, receive)
@@ -200,6 +208,7 @@ export class Catbird {
   #stop(reason: CatbirdError): void {
     if (this.#closed) return
     this.#closed = true
+    this.link.lifetime.end(reason)
     this.#online = false
     for (const conversation of this.#conversations.values()) conversation.update(conversation.info, reason)
     this.#emit('close', reason)

@@ -1,6 +1,9 @@
 import { Deferred } from './async.js'
 import { fromUtf8, randomId } from './bytes.js'
 import { CatbirdError, ignore } from './errors.js'
+import type { Attachment } from './files/attachment.js'
+import { download, upload, type UploadOptions } from './files/files.js'
+import type { Link, TransferOptions } from './files/transfer.js'
 import { checkChangeId, checkContent, checkCount, checkDid, checkDids, checkPolicy, checkProfile } from './input.js'
 import type { Backend, ConversationInfo, Intent, MemberDevice, Message, Policy, ProfileChange } from './types.js'
 
@@ -11,6 +14,7 @@ const MAX_ADDED = 50
 export interface Owner {
   did: string
   call: Backend['call']
+  link: Link
   conversation(id: string): Conversation
 }
 
@@ -81,6 +85,16 @@ export class Conversation {
       this.#readers.delete(wake)
       signal?.removeEventListener('abort', wake)
     }
+  }
+
+  /** Encrypts and stores a file. Pass the result to post() within a day. */
+  upload(file: Blob | Uint8Array, options: UploadOptions = {}): Promise<Attachment> {
+    return upload(this.#owner.link, this.id, file, options)
+  }
+
+  /** Fetches, verifies and decrypts a file of a message. It never fetches a foreign URL. */
+  download(file: Attachment, options: TransferOptions = {}): Promise<Blob> {
+    return download(this.#owner.link, file, options)
   }
 
   /** Adds up to 50 accounts with all their devices. Existing members are skipped. */

@@ -9,6 +9,7 @@ import type { Group, Signer } from './engine.js'
 import { CatbirdError, hasCode, ignore, toData, toError } from './errors.js'
 import type { Loss } from './header.js'
 import { findReachable } from './invitees.js'
+import type { Input } from './http.js'
 import { bytesOf } from './json.js'
 import { KeyPackages } from './keypackages.js'
 import { Lookups } from './lookups.js'
@@ -131,6 +132,18 @@ export class Device implements Operations, Backend {
     if (!group || !info.accepted) return
     const payload = await seal(await ephemeralKey(group), this.context.signer.did, toUtf8(TYPING))
     await this.context.api.call('sendEphemeral', { convoId, payload: { $bytes: toBase64(payload) } }, 1)
+  }
+
+  createUpload(input: Input<'createUpload'>) {
+    return this.context.api.call('createUpload', input)
+  }
+
+  getDownload(input: Input<'getDownload'>) {
+    return this.context.api.call('getDownload', input)
+  }
+
+  async deleteUpload(input: Input<'deleteUpload'>) {
+    await this.context.api.call('deleteUpload', input)
   }
 
   async block(did: string) {

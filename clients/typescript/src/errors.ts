@@ -2,6 +2,7 @@
 export type ClientErrorCode =
   | 'Closed' // close() was called. Stored changes continue after the next open().
   | 'DeviceRemoved' // The account has removed this device.
+  | 'FileDamaged' // A file does not have the size, the hash or the key that its message states.
   | 'GroupBroken' // The device cannot join the MLS group. See Conversation.replace.
   | 'IdentityUnavailable' // Identity.verify or Identity.publish threw an error.
   | 'InvalidKeyPackage' // The device that the message names was left out, because its key package is faulty.

@@ -1,5 +1,6 @@
 import type { Engine } from './engine.js'
 import type { ErrorData } from './errors.js'
+import type { Input, Output } from './http.js'
 import type { Identity } from './identity.js'
 import type { Store } from './store.js'
 
@@ -200,6 +201,9 @@ export interface Operations {
   inviter(convoId: string): Promise<string | undefined>
   markRead(convoId: string, seq?: number): Promise<void>
   typing(convoId: string): Promise<void>
+  createUpload(input: Input<'createUpload'>): Promise<Output<'createUpload'>>
+  getDownload(input: Input<'getDownload'>): Promise<Output<'getDownload'>>
+  deleteUpload(input: Input<'deleteUpload'>): Promise<void>
   block(did: string): Promise<void>
   unblock(did: string): Promise<void>
   blocks(): Promise<string[]>

@@ -1,0 +1,179 @@
+// Moves bytes to and from the server's store for files. It runs in the calling tab: only URLs come from the device.
+import { backoff, within, type Lifetime } from '../async.js'
+import { randomId, toHex } from '../bytes.js'
+import { CatbirdError, hasCode, ignore, toError } from '../errors.js'
+import type { Backend, Options } from '../types.js'
+import { damaged, get, put, StatusError, unlessAborted, type Exchange } from './exchange.js'
+
+const MAX_ATTEMPTS = 8
+const MAX_PAUSE_MS = 5000
+// How long a canceled upload waits for the release of its quota, which then continues in the background.
+const RELEASE_TIMEOUT_MS = 1000
+/** A file is encrypted in one piece, and WebCrypto accepts less than 2 GiB. */
+export const MAX_BYTES = 2 ** 31 - 1024
+
+/** What a transfer needs from its client. */
+export interface Link {
+  call: Backend['call']
+  options: Pick<Options, 'service' | 'fetch'>
+  /** Ends when the client closes. */
+  lifetime: Lifetime
+}
+
+export interface TransferOptions {
+  /** Cancels the transfer, which then rejects with the signal's reason. */
+  signal?: AbortSignal
+  /** Receives the bytes transferred so far. `done` never falls, and reaches `total` only at the end. */
+  onProgress?: (done: number, total: number) => void
+}
+
+export const digest = async (bytes: Uint8Array<ArrayBuffer>) =>
+  new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))
+
+/** Stores the bytes, and returns the id of the upload. Without `convoId` it is private. A failure frees the quota. */
+export function putBytes(
+  link: Link,
+  content: Uint8Array,
+  options: TransferOptions & { convoId?: string; sha256?: Uint8Array } = {},
+): Promise<string> {
+  const bytes = content as Uint8Array<ArrayBuffer>
+  const { convoId } = options
+  return transfer(link, bytes.length, options, async ({ signal, attempt }) => {
+    const sha256 = toHex(options.sha256 ?? (await digest(bytes)))
+    const input = { convoId, size: bytes.length, sha256, idempotencyKey: randomId() }
+    let reserved: Promise<{ id: string }> | undefined
+    try {
+      for (let failures = 0; ; failures++) {
+        const { id, url, headers } = await unlessAborted(signal, () => {
+          const created = link.call('createUpload', input).catch(explainOldServer)
+          reserved ??= created
+          return created
+        })
+        // If only the response was lost, the bytes need not be sent again.
+        const find = () => link.call('getDownload', { convoId, id }).catch(ignore('UploadNotFound'))
+        if (failures > 0 && (await unlessAborted(signal, find))) return id
+        const fields = new Headers(headers.map(({ name, value }): [string, string] => [name, value]))
+        const send = async (exchange: Exchange) => {
+          checkStored(await put(exchange, fields, bytes))
+        }
+        if (await attempt(url, failures, send)) return id
+      }
+    } catch (error) {
+      await release(link, convoId, reserved)
+      throw error
+    }
+  })
+}
+
+/** Throws if the server would refuse an upload of this size, without needing its bytes. */
+export async function checkRoom(link: Link, convoId: string, size: number, signal?: AbortSignal): Promise<void> {
+  const input = { convoId, size, sha256: '0'.repeat(64), idempotencyKey: randomId() }
+  await unlessAborted(signal, async () => {
+    const { id } = await link.call('createUpload', input).catch(explainOldServer)
+    await link.call('deleteUpload', { convoId, id })
+  })
+}
+
+/** Fetches an upload of `size` bytes. After an interruption, it continues where it has stopped. */
+export function getBytes(
+  link: Link,
+  { convoId, id, size }: { convoId?: string; id: string; size: number },
+  options: TransferOptions = {},
+): Promise<Uint8Array<ArrayBuffer>> {
+  return transfer(link, size, options, async ({ signal, attempt }) => {
+    let bytes: Uint8Array<ArrayBuffer> | undefined
+    let received = 0
+    for (let failures = 0; ; failures++) {
+      const found = await unlessAborted(signal, () => link.call('getDownload', { convoId, id }).catch(explainOldServer))
+      // The size comes from another member, so nothing is allocated until the server has confirmed it.
+      if (found.size !== size) throw damaged('does not have the size that its message states')
+      if (size > MAX_BYTES) throw new CatbirdError('UploadTooLarge', 'the file is too large for this client')
+      const target = (bytes ??= new Uint8Array(size))
+      const before = received
+      const fill = (exchange: Exchange) => {
+        const onProgress = (done: number) => {
+          received = Math.max(received, Math.min(done, size - 1))
+          exchange.onProgress(done)
+        }
+        return get({ ...exchange, onProgress }, target, before).catch(explainMissingFile)
+      }
+      if (await attempt(found.url, failures, fill)) return target
+      if (received - before > size / 100) failures = 0
+    }
+  })
+}
+
+interface Transfer {
+  signal: AbortSignal
+  /** Runs one request. If it should be repeated, this pauses and returns false. */
+  attempt: (url: string, failures: number, request: (exchange: Exchange) => Promise<void>) => Promise<boolean>
+}
+
+/** Runs a transfer with a signal that also aborts when the client closes. */
+async function transfer<T>(
+  { lifetime, options: { service, fetch } }: Link,
+  total: number,
+  options: TransferOptions,
+  work: (transfer: Transfer) => Promise<T>,
+): Promise<T> {
+  options.signal?.throwIfAborted()
+  const controller = new AbortController()
+  const { signal } = controller
+  const abort = () => {
+    controller.abort(options.signal?.aborted ? options.signal.reason : lifetime.reason)
+  }
+  let reported = -1
+  const report = (done: number) => {
+    if (done <= reported || signal.aborted) return
+    reported = done
+    queueMicrotask(() => options.onProgress?.(done, total)) // An exception of the app must not look like a network error.
+  }
+  const onProgress = (done: number) => {
+    if (done < total) report(done)
+  }
+  const attempt: Transfer['attempt'] = async (url, failures, request) => {
+    try {
+      report(0)
+      await request({ url: new URL(url, service), fetch, signal, onProgress })
+      report(total)
+      return true
+    } catch (cause) {
+      signal.throwIfAborted()
+      const error = toError(cause, 'NetworkError', true)
+      if (!error.temporary || failures + 1 >= MAX_ATTEMPTS) throw error
+      await unlessAborted(signal, () => lifetime.sleep(backoff(failures, MAX_PAUSE_MS)))
+      return false
+    }
+  }
+  options.signal?.addEventListener('abort', abort)
+  try {
+    return await lifetime.during(() => work({ signal, attempt }), abort)
+  } finally {
+    options.signal?.removeEventListener('abort', abort)
+  }
+}
+
+function checkStored(status: number): void {
+  if (status === 413) throw new CatbirdError('UploadTooLarge', 'a proxy refuses a file of this size')
+  // 412 means that an earlier attempt has arrived.
+  if (status !== 412 && (status < 200 || status > 299)) throw new StatusError(status)
+}
+
+/** The server deletes an abandoned upload after a day, so a failure here loses nothing. */
+function release(link: Link, convoId: string | undefined, reserved?: Promise<{ id: string }>): Promise<unknown> {
+  const deleted = Promise.resolve(reserved).then(
+    upload => upload && link.call('deleteUpload', { convoId, id: upload.id }),
+  )
+  return within(RELEASE_TIMEOUT_MS, deleted).catch(() => undefined)
+}
+
+function explainOldServer(error: unknown): never {
+  throw hasCode(error, 'MethodNotFound')
+    ? new CatbirdError('UploadsDisabled', 'the server is too old for files')
+    : error
+}
+
+function explainMissingFile(error: unknown): never {
+  const missing = error instanceof StatusError && error.status === 404
+  throw missing ? new CatbirdError('UploadNotFound', 'the store for files does not have the file') : error
+}
