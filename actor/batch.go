@@ -227,7 +227,7 @@ func (b *batch) appended(snap *snapshot, justLoaded bool, d decision, result per
 		b.a.snap.Store(&snapshot{state: d.state, fence: snap.fence, session: snap.session})
 		b.conflicts = 0
 		b.r.metrics.batch.Observe(float64(len(d.write.IDs)))
-		if !d.write.LastMessage.IsZero() {
+		if !d.write.LastMessage.IsZero() || d.write.HasSilent {
 			b.r.unread.add(b.a.convo, len(d.write.Rows))
 		}
 		b.reply(d)

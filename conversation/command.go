@@ -124,6 +124,10 @@ type Send struct {
 	ClientID   string `cbor:"3,keyasint,omitzero"` // the client's msgId, "" for none
 	EmbedType  string `cbor:"4,keyasint,omitzero"`
 	EmbedURI   string `cbor:"5,keyasint,omitzero"`
+	// Silent keeps the message out of unread counts, push notifications and the order of conversations.
+	Silent bool `cbor:"6,keyasint,omitzero" digest:"silent"`
+	// ExpiresIn is the number of seconds until the message disappears, 0 for the normal retention.
+	ExpiresIn int64 `cbor:"7,keyasint,omitzero" digest:"expiresIn"`
 }
 
 var _ = declare[Send]("SendMessage", func(r Result) string { return fmt.Sprintf("Message stored, seq: %d", r.Seq) })
@@ -199,7 +203,7 @@ func (c Send) Validate() error {
 	if h, ok := ParseHeader(c.Ciphertext); ok && h.Content == ContentCommit {
 		return NewError(InvalidCommit, "ciphertext: is an MLS commit, which goes through addMembers, leaveConvo or commit")
 	}
-	return nil
+	return c.checkOptions()
 }
 
 // CreateConvo creates a conversation.

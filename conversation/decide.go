@@ -153,6 +153,7 @@ func (c Send) decide(env Env, convo string, s State, r *Request) (Change, State,
 	} else if env.Policy.Retention > 0 {
 		row.Expires = env.Now.Add(env.Policy.Retention)
 	}
+	c.applyOptions(row, r)
 	ch := Change{Row: row}
 	ch.finish(env, r, next, OpSend)
 	if s.Protected {

@@ -53,6 +53,11 @@ type Row struct {
 	EmbedURI   string
 	// ClientID is the client's msgId, "" for none.
 	ClientID string
+	Silent   bool // see [Send]
+	// KeptUntil is set for a disappearing message. Its tombstone stays from Expires until then.
+	KeptUntil time.Time
+	// Digest is that of a keyed request whose fields the row does not all contain, otherwise nil.
+	Digest []byte
 }
 
 // MemberChange records that one member joined, left, or both.

@@ -50,7 +50,8 @@ type WriteBatch struct {
 	Refusal *Error
 
 	At          time.Time // time of the newest change
-	LastMessage time.Time // time of the newest application message, if any
+	LastMessage time.Time // time of the newest application message that is not silent, if any
+	HasSilent   bool      // one of the rows is silent
 
 	creator    string // after the changes
 	rows, size int    // see Size
@@ -84,7 +85,10 @@ func (b *WriteBatch) Add(c Change, next State) {
 	b.At = c.Result.At
 	if c.Row != nil {
 		b.Rows = append(b.Rows, *c.Row)
-		if c.Row.Kind == KindApp {
+		switch {
+		case c.Row.Silent:
+			b.HasSilent = true
+		case c.Row.Kind == KindApp:
 			b.LastMessage = c.Row.At
 		}
 	}
@@ -139,6 +143,19 @@ func (b *WriteBatch) markWelcomesPast(did string) {
 		}
 	}
 }
+
+// LastActive returns the time of the newest row that is not silent, or the zero time.
+func (b *WriteBatch) LastActive() time.Time {
+	for i := len(b.Rows) - 1; i >= 0; i-- {
+		if !b.Rows[i].Silent {
+			return b.Rows[i].At
+		}
+	}
+	return time.Time{}
+}
+
+// EndsSilently reports whether the newest row is silent.
+func (b *WriteBatch) EndsSilently() bool { return len(b.Rows) > 0 && b.Rows[len(b.Rows)-1].Silent }
 
 // Empty reports whether the batch has no changes.
 func (b *WriteBatch) Empty() bool { return len(b.IDs) == 0 }

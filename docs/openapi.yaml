@@ -603,7 +603,7 @@ paths:
                     format: date-time
                     type: string
                   features:
-                    description: 'Optional behaviors of this service: protectedConversations, directConversations, anyMemberRemoves, attachments.'
+                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments.'
                     items:
                       type: string
                     type: array
@@ -783,6 +783,75 @@ paths:
         "504":
           $ref: '#/components/responses/GatewayTimeout'
       x-errors:
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
+  /xrpc/blue.catbird.mls.deleteMessages:
+    post:
+      description: 'Deletes the content of your messages, or as an admin that of others: all or none. Unknown seqs are ignored.'
+      operationId: deleteMessages
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  maxLength: 256
+                  pattern: ^[!-~]+$
+                  type: string
+                seqs:
+                  description: The seqs of application messages.
+                  items:
+                    format: int64
+                    type: integer
+                  maxItems: 100
+                  minItems: 1
+                  type: array
+              required:
+                - convoId
+                - seqs
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
+        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -1618,6 +1687,12 @@ paths:
             default: true
             description: False leaves the unread count as it is; see updateRead.
             type: boolean
+        - in: query
+          name: deleted
+          required: false
+          schema:
+            description: With deleted=true, the page includes the tombstones of deleted and disappeared messages. They count towards limit.
+            type: boolean
       responses:
         "200":
           content:
@@ -1627,6 +1702,11 @@ paths:
                   cursor:
                     description: Continues after a page. The last page has none.
                     type: string
+                  deleted:
+                    description: With deleted=true, the page includes the tombstones of deleted and disappeared messages. They count towards limit.
+                    items:
+                      $ref: '#/components/schemas/tombstoneView'
+                    type: array
                   lastSeq:
                     description: The seq of the newest entry that you can read.
                     format: int64
@@ -2415,6 +2495,11 @@ paths:
                   format: int64
                   minimum: 0
                   type: integer
+                expiresIn:
+                  description: Seconds until the message is deleted. At most the retention applies.
+                  format: int64
+                  minimum: 1
+                  type: integer
                 idempotencyKey:
                   description: For 24 hours, a retry with this key does not repeat the change.
                   maxLength: 256
@@ -2426,6 +2511,9 @@ paths:
                 senderDid:
                   description: Must be the caller.
                   type: string
+                silent:
+                  description: The message causes no unread count and no push notification, and does not move the conversation up in getConvos.
+                  type: boolean
               required:
                 - convoId
                 - ciphertext
@@ -3267,6 +3355,9 @@ components:
           description: A position in the log, which numbers messages and commits together from 1.
           format: int64
           type: integer
+        silent:
+          description: The message causes no unread count and no push notification, and does not move the conversation up in getConvos.
+          type: boolean
       required:
         - id
         - convoId
@@ -3661,6 +3752,9 @@ components:
           description: A position in the log, which numbers messages and commits together from 1.
           format: int64
           type: integer
+        silent:
+          description: The message causes no unread count and no push notification, and does not move the conversation up in getConvos.
+          type: boolean
       required:
         - id
         - convoId
@@ -3790,6 +3884,27 @@ components:
         - cipherSuite
         - available
         - lastResort
+      type: object
+    tombstoneView:
+      properties:
+        createdAt:
+          format: date-time
+          type: string
+        epoch:
+          format: int64
+          type: integer
+        sender:
+          description: A DID. Empty if the sender is unknown.
+          type: string
+        seq:
+          description: A position in the log, which numbers messages and commits together from 1.
+          format: int64
+          type: integer
+      required:
+        - seq
+        - sender
+        - epoch
+        - createdAt
       type: object
     welcomeView:
       properties:

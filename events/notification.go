@@ -60,6 +60,7 @@ type row struct {
 	EmbedType  string            `cbor:"8,keyasint,omitempty"`
 	EmbedURI   string            `cbor:"9,keyasint,omitempty"`
 	Large      bool              `cbor:"10,keyasint,omitempty"`
+	Silent     bool              `cbor:"11,keyasint,omitempty"`
 }
 
 // member is a member whose membership has changed.
@@ -91,7 +92,7 @@ func notificationOf(wb *conversation.WriteBatch) notification {
 		r := &wb.Rows[i]
 		n.Rows[i] = row{
 			ID: r.ID, Sender: r.Sender, Kind: r.Kind, Epoch: r.Epoch, Seq: r.Seq, Ciphertext: r.Ciphertext,
-			At: r.At.UnixMicro(), EmbedType: r.EmbedType, EmbedURI: r.EmbedURI,
+			At: r.At.UnixMicro(), EmbedType: r.EmbedType, EmbedURI: r.EmbedURI, Silent: r.Silent,
 		}
 		if len(r.Ciphertext) > MaxCiphertext {
 			n.Rows[i].Ciphertext, n.Rows[i].Large = nil, true
@@ -107,7 +108,7 @@ func notificationOf(wb *conversation.WriteBatch) notification {
 func (r *row) event(convo string) Event {
 	return Event{Kind: Message, Convo: convo, Epoch: r.Epoch, Seq: r.Seq, Large: r.Large, Row: &conversation.Row{
 		ID: r.ID, Sender: r.Sender, Kind: r.Kind, Epoch: r.Epoch, Seq: r.Seq, Ciphertext: r.Ciphertext,
-		At: time.UnixMicro(r.At).UTC(), EmbedType: r.EmbedType, EmbedURI: r.EmbedURI,
+		At: time.UnixMicro(r.At).UTC(), EmbedType: r.EmbedType, EmbedURI: r.EmbedURI, Silent: r.Silent,
 	}}
 }
 

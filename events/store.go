@@ -15,8 +15,8 @@ import (
 type Store struct {
 	persistence.Store
 	hub *Hub
-	// OnMessageStored is called for each stored application message, at least once. It must not block, and
-	// may be nil.
+	// OnMessageStored is called for each stored application message that is not silent, at least once,
+	// and for every retry of a message. It must not block, and may be nil.
 	OnMessageStored func(convo, sender string, seq int64, at time.Time)
 
 	mu    sync.Mutex
@@ -200,7 +200,7 @@ func (s *Store) publish(batches ...*conversation.WriteBatch) {
 // the successor's subscribers, and new members.
 func (s *Store) notifyOthers(wb *conversation.WriteBatch) {
 	for i := range wb.Rows {
-		if r := &wb.Rows[i]; s.OnMessageStored != nil && r.Kind == conversation.KindApp {
+		if r := &wb.Rows[i]; s.OnMessageStored != nil && r.Kind == conversation.KindApp && !r.Silent {
 			s.OnMessageStored(wb.Convo, r.Sender, r.Seq, r.At)
 		}
 	}

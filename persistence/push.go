@@ -17,8 +17,8 @@ type PushMarks interface {
 	DeletePushMark(ctx context.Context, session string) error
 	// RecentMessages examines the first limit conversations whose IDs are greater than after. Of
 	// each, it returns the newest application message, and the newest by another sender within
-	// [RecentMessagesDepth] rows before it, unless they are older than since. next is the last ID
-	// that it examined, or "" if there was none.
+	// [RecentMessagesDepth] rows before it, unless they are older than since. It skips silent,
+	// deleted and expired messages. next is the last ID that it examined, or "" if there was none.
 	RecentMessages(ctx context.Context, since time.Time, after string, limit int) (found []RecentMessage, next string, err error)
 }
 

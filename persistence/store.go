@@ -21,6 +21,7 @@ type Store interface {
 	Devices
 	HistoryRequests
 	Blocks
+	Deletions
 	Contacts
 	AccessTokens
 	Revocations

@@ -103,6 +103,8 @@ type Message struct {
 	CreatedAt  time.Time
 	EmbedType  string
 	EmbedURI   string
+	Silent     bool
+	Deleted    bool // the row is a tombstone, and has no ciphertext
 }
 
 // MessagesQuery requests a page of a conversation's log.
@@ -115,6 +117,8 @@ type MessagesQuery struct {
 	SinceID  string
 	// PositionOnly marks a query that reads no messages, which invitees may also make.
 	PositionOnly bool
+	// Tombstones includes the rows of deleted and disappeared messages; see [Deletions].
+	Tombstones bool
 }
 
 // MessagesPage is a page of the log, oldest first.

@@ -23,6 +23,7 @@ func endpoints() []endpoint {
 		procedure("leaveConvo", maxBodyCommit, (*Router).leaveConvo),
 		procedure("commit", maxBodyCommit, (*Router).commit),
 		frequentProcedure("sendMessage", maxBodyMessage, (*Router).sendMessage),
+		procedure("deleteMessages", maxBodyDefault, (*Router).deleteMessages),
 		query("getMessages", (*Router).getMessages),
 		frequentProcedure("updateRead", maxBodyDefault, (*Router).updateRead),
 		query("getEpoch", (*Router).getEpoch),

@@ -4,7 +4,7 @@ package router
 func (rt *Router) features() []string {
 	features := []string{}
 	if rt.config.SupportsProtected == nil || rt.config.SupportsProtected() {
-		features = append(features, "protectedConversations", "directConversations")
+		features = append(features, "protectedConversations", "deletions", "directConversations")
 	}
 	if rt.config.Files.Store != nil {
 		features = append(features, "attachments")

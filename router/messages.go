@@ -18,6 +18,8 @@ type sendMessageInput struct {
 	IdempotencyKey string     `json:"idempotencyKey"`
 	EmbedType      string     `json:"embedType"`
 	EmbedURI       string     `json:"embedUri"`
+	Silent         bool       `json:"silent"`
+	ExpiresIn      *int64     `json:"expiresIn"`
 }
 
 type sendMessageOutput struct {
@@ -37,12 +39,19 @@ func (rt *Router) sendMessage(r *request, in *sendMessageInput) (sendMessageOutp
 			return sendMessageOutput{}, err
 		}
 	}
+	var expiresIn int64
+	if in.ExpiresIn != nil {
+		if expiresIn = *in.ExpiresIn; expiresIn < 1 {
+			return sendMessageOutput{}, conversation.NewError(conversation.InvalidRequest, "expiresIn: must be at least 1")
+		}
+	}
 	key := in.IdempotencyKey
 	if key == "" {
 		key = in.MsgID
 	}
 	result, err := rt.change(r, in.ConvoID, key, conversation.Send{
 		Ciphertext: in.Ciphertext, Epoch: in.Epoch, ClientID: in.MsgID, EmbedType: in.EmbedType, EmbedURI: in.EmbedURI,
+		Silent: in.Silent, ExpiresIn: expiresIn,
 	})
 	return sendMessageOutput{
 		MessageID: result.ID, ReceivedAt: viewTime(result.At), Seq: result.Seq, Epoch: result.Epoch,
@@ -56,13 +65,16 @@ type getMessagesInput struct {
 	SinceMessage string `json:"sinceMessage"`
 	Cursor       string `json:"cursor"`   // from the previous page; equivalent to SinceMessage
 	MarkRead     *bool  `json:"markRead"` // defaults to true
+	// Deleted requests tombstones. Clients that ignore them would not get past a page without messages.
+	Deleted bool `json:"deleted"`
 }
 
 type getMessagesOutput struct {
-	Messages []messageView `json:"messages"`
-	LastSeq  int64         `json:"lastSeq"`
-	Cursor   string        `json:"cursor,omitempty"`
-	Periods  []periodView  `json:"periods,omitempty"`
+	Messages []messageView   `json:"messages"`
+	LastSeq  int64           `json:"lastSeq"`
+	Cursor   string          `json:"cursor,omitempty"`
+	Periods  []periodView    `json:"periods,omitempty"`
+	Deleted  []tombstoneView `json:"deleted,omitempty"`
 }
 
 type periodView struct {
@@ -104,10 +116,12 @@ func (rt *Router) getMessages(r *request, in *getMessagesInput) (getMessagesOutp
 			return getMessagesOutput{}, fmt.Errorf("reset the unread count: %w", err)
 		}
 	}
-	out := getMessagesOutput{Messages: viewMessages(q.Convo, page.Messages), LastSeq: page.LastSeq, Periods: viewPeriods(page.Periods)}
+	out := getMessagesOutput{LastSeq: page.LastSeq, Periods: viewPeriods(page.Periods)}
 	if n := len(page.Messages); n > 0 && page.More {
 		out.Cursor = page.Messages[n-1].ID
 	}
+	messages, deleted := splitTombstones(page.Messages)
+	out.Messages, out.Deleted = viewMessages(q.Convo, messages), deleted
 	return out, nil
 }
 
@@ -134,7 +148,7 @@ func (in *getMessagesInput) query(r *request) (persistence.MessagesQuery, error)
 		return persistence.MessagesQuery{}, conversation.NewError(conversation.InvalidRequest, "sinceSeq: must not be negative")
 	}
 	return persistence.MessagesQuery{
-		Convo: convo, Caller: r.caller, Limit: limit, SinceSeq: in.SinceSeq, SinceID: in.SinceMessage + in.Cursor,
+		Convo: convo, Caller: r.caller, Limit: limit, SinceSeq: in.SinceSeq, SinceID: in.SinceMessage + in.Cursor, Tombstones: in.Deleted,
 	}, nil
 }
 

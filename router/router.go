@@ -42,6 +42,7 @@ type Store interface {
 	persistence.Uploads
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 	Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error)
+	DeleteMessages(ctx context.Context, d persistence.Deletion) error
 	ResetUnread(ctx context.Context, convo, caller string, seq int64) error
 	Commits(ctx context.Context, q persistence.CommitsQuery) (persistence.CommitsPage, error)
 	Convos(ctx context.Context, q persistence.ConvosQuery) (persistence.ConvosPage, error)

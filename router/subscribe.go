@@ -287,6 +287,7 @@ type eventMessage struct {
 	CreatedAt   xrpc.Time         `json:"createdAt"`
 	EmbedType   string            `json:"embedType,omitempty"`
 	EmbedURI    string            `json:"embedUri,omitempty"`
+	Silent      bool              `json:"silent,omitempty"`
 }
 
 // EncodeEvent returns the WebSocket frame of an event.
@@ -326,6 +327,7 @@ func viewEventMessage(e events.Event) eventMessage {
 	m := eventMessage{
 		ID: r.ID, ConvoID: e.Convo, Sender: r.Sender, Epoch: r.Epoch, Seq: r.Seq,
 		MessageType: cmp.Or(r.Kind, conversation.KindApp), CreatedAt: viewTime(r.At), EmbedType: r.EmbedType, EmbedURI: r.EmbedURI,
+		Silent: r.Silent,
 	}
 	if !e.Large {
 		ciphertext := xrpc.NewBytesObject(r.Ciphertext)

@@ -56,6 +56,7 @@ type messageView struct {
 	CreatedAt   xrpc.Time         `json:"createdAt"`
 	EmbedType   string            `json:"embedType,omitempty"`
 	EmbedURI    string            `json:"embedUri,omitempty"`
+	Silent      bool              `json:"silent,omitempty"`
 }
 
 type commitView struct {
@@ -94,6 +95,7 @@ func viewMessages(convo string, messages []persistence.Message) []messageView {
 		out[i] = messageView{
 			ID: m.ID, ConvoID: convo, Sender: m.Sender, Ciphertext: xrpc.NewBytesObject(m.Ciphertext), Epoch: m.Epoch, Seq: m.Seq,
 			MessageType: cmp.Or(m.Kind, conversation.KindApp), CreatedAt: viewTime(m.CreatedAt), EmbedType: m.EmbedType, EmbedURI: m.EmbedURI,
+			Silent: m.Silent,
 		}
 	}
 	return out

@@ -17,7 +17,9 @@ func (s *Server) buildPush(log *slog.Logger) error {
 	if err != nil {
 		return fmt.Errorf("PUSH_WEBHOOK_SECRET: %w", err)
 	}
-	notifier := push.Start(push.Config{Store: s.store, Send: webhook.Send, Logger: log.With("component", "events"), Registerer: s.registry})
+	notifier := push.Start(push.Config{
+		Store: s.store, LatestMessages: s.store.LatestMessages, Send: webhook.Send, Logger: log.With("component", "events"), Registerer: s.registry,
+	})
 	s.eventStore.OnMessageStored = notifier.Add
 	s.push = push.StartRecovery(notifier, s.store, s.cfg.Cluster.LeaseTTL)
 	s.hooks.Add("push notifications", s.cfg.Drain.Timeout/3, func(ctx context.Context) error {

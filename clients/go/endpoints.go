@@ -93,6 +93,9 @@ func (a *Caller) GetMessages(ctx context.Context, in GetMessages) (out Messages,
 	if in.SinceMessage != "" {
 		q.Set("sinceMessage", in.SinceMessage)
 	}
+	if in.Deleted {
+		q.Set("deleted", "true")
+	}
 	if in.KeepUnread {
 		q.Set("markRead", "false")
 	}

@@ -136,6 +136,10 @@ type SendMessage struct {
 	IdempotencyKey string `json:"idempotencyKey,omitempty"`
 	EmbedType      string `json:"embedType,omitempty"`
 	EmbedURI       string `json:"embedUri,omitempty"`
+	// Silent causes no unread count and no push notification.
+	Silent bool `json:"silent,omitempty"`
+	// ExpiresIn is the number of seconds until the message disappears, 0 for the normal retention.
+	ExpiresIn int64 `json:"expiresIn,omitempty"`
 }
 
 // SendResult is the result of [Caller.SendMessage].
@@ -199,6 +203,7 @@ type Message struct {
 	CreatedAt   time.Time `json:"createdAt"`
 	EmbedType   string    `json:"embedType"`
 	EmbedURI    string    `json:"embedUri"`
+	Silent      bool      `json:"silent"`
 }
 
 // GetMessages is the input of [Caller.GetMessages]. The page starts after SinceSeq or after the
@@ -211,15 +216,18 @@ type GetMessages struct {
 	// KeepUnread leaves the unread count as it is, for example when an app synchronizes in the
 	// background.
 	KeepUnread bool
+	// Deleted requests tombstones, which count towards Limit.
+	Deleted bool
 }
 
 // Messages is a page of a conversation's log, oldest first. LastSeq is the sequence number of
 // the last entry that the caller may read. Cursor is "" on the last page.
 type Messages struct {
-	Messages []Message `json:"messages"`
-	LastSeq  int64     `json:"lastSeq"`
-	Cursor   string    `json:"cursor"`
-	Periods  []Period  `json:"periods"` // oldest first; those that end before the page may be missing
+	Messages []Message   `json:"messages"`
+	LastSeq  int64       `json:"lastSeq"`
+	Cursor   string      `json:"cursor"`
+	Periods  []Period    `json:"periods"` // oldest first; those that end before the page may be missing
+	Deleted  []Tombstone `json:"deleted"` // only if requested
 }
 
 // Period is a period of membership, whose entries the caller may read. The bounds are inclusive.

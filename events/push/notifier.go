@@ -60,12 +60,14 @@ type Store interface {
 	Unread(ctx context.Context, convos []string, seqs []int64) ([]persistence.UnreadCount, error)
 }
 
-// Config configures a Notifier. Only Registerer may be nil.
+// Config configures a Notifier. Only Registerer and LatestMessages may be nil.
 type Config struct {
 	Store      Store
 	Send       func(ctx context.Context, id string, batch []Notification) error // see [Webhook.Send]
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+	// LatestMessages finds out which messages still exist; see [persistence.Deletions].
+	LatestMessages func(ctx context.Context, convos []string, seqs []int64) ([][]persistence.RecentMessage, error)
 }
 
 // Notifier finds and reports unread messages. It is safe for concurrent use.
@@ -318,6 +320,9 @@ func (n *Notifier) send(ctx context.Context, now time.Time) error {
 			return err
 		}
 		reported = retry.batch
+	}
+	if err := n.dropWithdrawn(ctx, now); err != nil {
+		return err
 	}
 	for batch := range slices.Chunk(n.unthrottled(), sendBatch) {
 		if err := n.post(ctx, request{rand.Text(), batch}); err != nil {

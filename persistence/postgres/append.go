@@ -229,8 +229,9 @@ func (st *statements) queueAppend(b *pgx.Batch, writes []*write, dids, hashes []
 			c.rows.add(n, &w.batch.Rows[j])
 		}
 	}
+	c.options = newOptionColumns(writes)
 	statement := &st.appendMessages
-	if len(c.recorded.id)+len(c.keys.key)+len(dids) > 0 {
+	if len(c.recorded.id)+len(c.keys.key)+len(dids)+len(c.options.silent) > 0 {
 		statement = &st.appendChanges
 	}
 	statement.queue(b, c).Query(eachRow(func(r pgx.Rows) error {

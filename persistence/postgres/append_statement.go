@@ -14,9 +14,9 @@ import (
 // appendSQL stores batches whose conversations are locked. Each parameter is one column of an
 // array of batches, IDs or rows; [appendParameters] has their values.
 //
-// Most transactions hold only messages whose IDs are derived from their idempotency keys. They run
-// the statement without the lines between "-- begin changes" and "-- end changes", because
-// PostgreSQL sets up every part of a plan for every call.
+// Most transactions hold only messages whose IDs are derived from their idempotency keys, and that
+// are neither silent nor disappearing. They run the statement without the lines between
+// "-- begin changes" and "-- end changes", because PostgreSQL sets up every part of a plan for every call.
 //
 // Arrays are unnested in select lists: in FROM, each would first be copied into a temporary store.
 // Subqueries that return at most one row, and OFFSET 0, make PostgreSQL use an index for each batch
@@ -81,6 +81,10 @@ stored AS (
 		current_epoch = b.epoch, catbird_seq = b.seq, catbird_fence = b.fence, catbird_rev = b.rev, updated_at = b.changed_at,
 		catbird_mls = CASE WHEN b.mls THEN true ELSE c.catbird_mls END,
 		catbird_claim = CASE WHEN b.release THEN NULL ELSE c.catbird_claim END,
+		-- begin changes
+		catbird_silent_seq = CASE WHEN (@silent_at::timestamptz[])[b.n] IS NULL THEN c.catbird_silent_seq ELSE b.seq END,
+		catbird_silent_at = coalesce((@silent_at::timestamptz[])[b.n], c.catbird_silent_at),
+		-- end changes
 		catbird_last_activity = coalesce(b.active_at, c.catbird_last_activity),
 		catbird_last_message_at = coalesce(b.last_message_at, c.catbird_last_message_at)
 	FROM batch b
@@ -91,13 +95,22 @@ stored AS (
 -- has encoded when a later one needs a larger buffer.
 logged AS (
 	INSERT INTO messages (id, convo_id, sender_did, message_type, epoch, seq, ciphertext, created_at, expires_at,
+		-- begin changes
+		catbird_silent, catbird_kept_until, catbird_digest,
+		-- end changes
 		catbird_v, catbird_embed_type, catbird_embed_uri, catbird_client_id)
 	SELECT r.id, (@convo::text[])[r.batch], r.sender, r.kind, r.epoch, r.seq, r.ciphertext, r.at, r.expires_at,
+		-- begin changes
+		nullif(r.silent, false), r.kept_until, r.digest,
+		-- end changes
 		1, r.embed_type, r.embed_uri, r.client_id
 	FROM (
 		SELECT unnest(@row_batch::int[]) AS batch, unnest(@row_id::text[]) AS id, unnest(@row_sender::text[]) AS sender,
 			unnest(@row_kind::text[]) AS kind, unnest(@row_epoch::bigint[]) AS epoch, unnest(@row_seq::bigint[]) AS seq,
 			unnest(@row_at::timestamptz[]) AS at, unnest(@row_expires_at::timestamptz[]) AS expires_at,
+			-- begin changes
+			unnest(@row_silent::boolean[]) AS silent, unnest(@row_kept_until::timestamptz[]) AS kept_until, unnest(@row_digest::bytea[]) AS digest,
+			-- end changes
 			unnest(@row_embed_type::text[]) AS embed_type, unnest(@row_embed_uri::text[]) AS embed_uri,
 			unnest(@row_client_id::text[]) AS client_id, unnest(@row_ciphertext::bytea[]) AS ciphertext
 	) r
@@ -114,6 +127,7 @@ type appendColumns struct {
 	keys                       keyColumns
 	packageDIDs, packageHashes []string
 	uses                       useColumns
+	options                    optionColumns
 }
 
 // appendParameters maps each parameter of appendSQL to its column.
@@ -144,6 +158,11 @@ var appendParameters = map[string]func(*appendColumns) any{
 	"row_embed_uri":  func(c *appendColumns) any { return c.rows.embedURI },
 	"row_client_id":  func(c *appendColumns) any { return c.rows.clientID },
 	"row_ciphertext": func(c *appendColumns) any { return c.rows.ciphertext },
+
+	"silent_at":      func(c *appendColumns) any { return c.options.silentAt },
+	"row_silent":     func(c *appendColumns) any { return c.options.silent },
+	"row_kept_until": func(c *appendColumns) any { return c.options.keptUntil },
+	"row_digest":     func(c *appendColumns) any { return c.options.digest },
 
 	"logged_batch":   func(c *appendColumns) any { return c.logged.batch },
 	"logged_id":      func(c *appendColumns) any { return c.logged.id },

@@ -49,7 +49,7 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 		return persistence.CleanupCounts{Busy: err == nil}, err
 	}
 	defer releaseCleanupLock(ctx, conn)
-	c := &cleanup{ctx: ctx, s: s, st: st, conn: conn.Conn(), retention: r, batch: batch}
+	c := &cleanup{ctx: ctx, s: s, st: st, conn: conn.Conn(), pooled: conn, retention: r, batch: batch}
 	err = c.run()
 	return c.counts, err
 }
@@ -69,13 +69,14 @@ type cleanup struct {
 	s         *Store
 	st        *statements
 	conn      *pgx.Conn
+	pooled    *pgxpool.Conn // of conn
 	retention persistence.Retention
 	batch     int
 	counts    persistence.CleanupCounts
 }
 
 func (c *cleanup) run() error {
-	for _, step := range []func() error{c.deleteMessages, c.deleteWithoutLock, c.deleteUnusedWelcomes, c.sweep} {
+	for _, step := range []func() error{c.deleteMessages, c.deleteTombstones, c.deleteWithoutLock, c.deleteUnusedWelcomes, c.sweep} {
 		if err := step(); err != nil {
 			return err
 		}

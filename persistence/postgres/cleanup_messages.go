@@ -8,15 +8,16 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 const (
 	// expiredSQL finds the messages that expired first. Starting at @from skips the index entries of
-	// the rows that earlier batches deleted, which stay until the next vacuum.
+	// the rows that earlier batches deleted, which stay until the next vacuum. It also skips tombstones.
 	expiredSQL = `
 SELECT m.id, m.convo_id, m.expires_at, now(),
 	m.catbird_v IS NOT NULL AND m.seq > (SELECT coalesce(c.catbird_folded_seq, 0) FROM conversations c WHERE c.id = m.convo_id),
-	CASE WHEN m.catbird_v IS NOT NULL THEN substring(m.ciphertext from 1 for 4096) END
+	CASE WHEN m.catbird_v IS NOT NULL THEN substring(m.ciphertext from 1 for 4096) END, m.catbird_kept_until IS NOT NULL
 FROM messages m WHERE m.expires_at IS NOT NULL AND m.message_type = 'app' AND m.expires_at BETWEEN @from AND now()
 ORDER BY m.expires_at LIMIT @limit`
 
@@ -62,9 +63,11 @@ SELECT count(*) FROM gone`
 type expiredMessages struct {
 	ids, proposals []string
 	convos         map[string]bool
-	uncounted      map[string]bool // conversations whose unread counts do not include all of them
-	until          time.Time       // when the last one expired
-	overdue        time.Duration   // how long ago that was
+	uncounted      map[string]bool     // conversations whose unread counts do not include all of them
+	disappeared    map[string][]string // the IDs of disappearing messages, by conversation; not in ids
+	rows           int
+	until          time.Time     // when the last one expired
+	overdue        time.Duration // how long ago that was
 }
 
 func (e *expiredMessages) scan(rows pgx.Rows) error {
@@ -72,10 +75,16 @@ func (e *expiredMessages) scan(rows pgx.Rows) error {
 	var now time.Time
 	var uncounted *bool
 	var prefix []byte
-	if err := rows.Scan(&id, &convo, &e.until, &now, &uncounted, &prefix); err != nil {
+	var disappeared bool
+	if err := rows.Scan(&id, &convo, &e.until, &now, &uncounted, &prefix, &disappeared); err != nil {
 		return err
 	}
-	e.ids, e.convos[convo], e.overdue = append(e.ids, id), true, now.Sub(e.until)
+	e.rows, e.overdue = e.rows+1, now.Sub(e.until)
+	if disappeared {
+		e.disappeared[convo] = append(e.disappeared[convo], id)
+		return nil
+	}
+	e.ids, e.convos[convo] = append(e.ids, id), true
 	if conversation.IsProposal(prefix) {
 		e.proposals = append(e.proposals, id)
 	}
@@ -88,12 +97,19 @@ func (e *expiredMessages) scan(rows pgx.Rows) error {
 // deleteMessages deletes expired messages. It first includes them in the unread counts.
 func (c *cleanup) deleteMessages() error {
 	from := c.s.swapExpiredFrom(time.Time{})
+	if from.IsZero() {
+		from = persistence.TombstoneExpiry.Add(time.Microsecond)
+	}
 	var found expiredMessages
 	err := c.sendWithRetry("find expired messages", func(b *pgx.Batch) {
-		found = expiredMessages{convos: map[string]bool{}, uncounted: map[string]bool{}}
+		found = expiredMessages{convos: map[string]bool{}, uncounted: map[string]bool{}, disappeared: map[string][]string{}}
 		b.Queue(expiredSQL, pgx.NamedArgs{"from": from, "limit": c.batch}).Query(eachRow(found.scan))
 	})
-	if err != nil || len(found.ids) == 0 {
+	if err != nil || found.rows == 0 {
+		return err
+	}
+	erased, err := c.eraseDisappeared(found.disappeared)
+	if err != nil {
 		return err
 	}
 	if err := c.updateUnread(slices.Collect(maps.Keys(found.uncounted))); err != nil {
@@ -103,7 +119,7 @@ func (c *cleanup) deleteMessages() error {
 		return err
 	}
 	c.counts.Messages, err = c.deleteRows(trimExpiredSQL, found.convos, pgx.NamedArgs{"ids": found.ids})
-	if err == nil && len(found.ids) == c.batch {
+	if c.counts.Messages += erased; err == nil && found.rows == c.batch {
 		c.counts.Backlog = found.overdue
 		if c.counts.Messages > 0 || len(found.proposals) > 0 {
 			c.counts.More = true

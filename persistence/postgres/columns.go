@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -33,10 +34,7 @@ func newBatchColumns(writes []*write) batchColumns {
 
 func (c *batchColumns) add(n int32, w *write) {
 	wb := w.batch
-	var active time.Time
-	if len(wb.Rows) > 0 {
-		active = wb.Rows[len(wb.Rows)-1].At
-	}
+	active := wb.LastActive()
 	c.n, c.convo = append(c.n, n), append(c.convo, wb.Convo)
 	c.baseEpoch, c.baseSeq, c.baseFence = append(c.baseEpoch, w.base.Epoch), append(c.baseSeq, w.base.Seq), append(c.baseFence, w.base.Fence)
 	c.epoch, c.seq, c.fence = append(c.epoch, wb.Epoch), append(c.seq, wb.Seq), append(c.fence, w.fence)
@@ -110,6 +108,42 @@ func (c *rowColumns) add(n int32, r *conversation.Row) {
 		c.embedType, c.embedURI = append(c.embedType, textOrNull(r.EmbedType)), append(c.embedURI, textOrNull(r.EmbedURI))
 		c.clientID = append(c.clientID, textOrNull(r.ClientID))
 	}
+}
+
+// optionColumns describe silent and disappearing messages. They are nil if there are none.
+type optionColumns struct {
+	silentAt  []pgtype.Timestamptz // for each batch: the time of its last row, if that is silent
+	silent    []bool               // this and the following are for each row
+	keptUntil []pgtype.Timestamptz
+	digest    blobs
+}
+
+func newOptionColumns(writes []*write) (c optionColumns) {
+	if !slices.ContainsFunc(writes, hasOptions) {
+		return c
+	}
+	for _, w := range writes {
+		var silentAt time.Time
+		rows := w.batch.Rows
+		if w.batch.EndsSilently() {
+			silentAt = rows[len(rows)-1].At
+		}
+		c.silentAt = append(c.silentAt, timeOrNull(silentAt))
+		for i := range rows {
+			r := &rows[i]
+			c.silent, c.keptUntil, c.digest = append(c.silent, r.Silent), append(c.keptUntil, timeOrNull(r.KeptUntil)), append(c.digest, r.Digest)
+		}
+	}
+	return c
+}
+
+func hasOptions(w *write) bool {
+	for i := range w.batch.Rows {
+		if r := &w.batch.Rows[i]; r.Silent || !r.KeptUntil.IsZero() || r.Digest != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // nonNilBytes returns b, or an empty slice if b is nil: the column may be NOT NULL.

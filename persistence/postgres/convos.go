@@ -45,7 +45,7 @@ func (sch schema) viewSQL(members bool, welcomes string) string {
 	coalesce(c.catbird_name, ''), coalesce(c.catbird_description, ''), {lists},
 	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, ''), {last_entry}, c.catbird_protected IS TRUE,
 	coalesce(c.catbird_direct, '')`,
-		"group", group, "suite", suite, "current_epoch", currentEpoch, "last_message", lastMessage, "last_seq", currentSeq, "unread", memberUnread,
+		"group", group, "suite", suite, "current_epoch", currentEpoch, "last_message", lastMessage, "last_seq", currentSeq, "unread", shownUnread,
 		"welcomes", welcomes, "last_entry", lastEntryAt, "lists", lists, "invited", memberInvited)
 }
 
@@ -57,6 +57,7 @@ const lastEntryAt = `CASE WHEN ` + legacyRows + ` THEN (SELECT g.created_at FROM
 		(SELECT g.seq, g.created_at FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NULL
 			ORDER BY coalesce(g.seq, 0) DESC, g.created_at DESC, g.id DESC LIMIT 1)
 	) g WHERE g.seq >= greatest(c.catbird_seq, 1) ORDER BY g.seq DESC, g.created_at DESC LIMIT 1)
+	WHEN c.catbird_seq = c.catbird_silent_seq THEN c.catbird_silent_at
 	WHEN c.catbird_seq > 0 THEN c.catbird_last_activity END`
 
 // viewRow scans the columns of viewSQL, followed by any extra columns. It is reused for all rows,
@@ -211,9 +212,9 @@ SELECT page.*, snap.at::text, snap.began FROM snap CROSS JOIN (
 		SELECT * FROM mine WHERE $2::timestamptz IS NULL OR (mine.activity, mine.id) < ($2, $3) ORDER BY activity DESC, id DESC LIMIT $6) p
 ) page`,
 		"visible", memberVisible("$1"), "legacy_may_write", legacyMayWrite, "invited", memberInvited, "seen_convo", fill(seen, "row", "c"),
-		"seen_newest", fill(`(SELECT {seen} FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL ORDER BY g.seq DESC LIMIT 1)`,
+		"seen_newest", fill(`(SELECT {seen} FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.catbird_silent IS NULL ORDER BY g.seq DESC LIMIT 1)`,
 			"seen", seenRow("g")),
-		"newest_ours", newest("g.catbird_v IS NOT NULL", "g.seq DESC"),
+		"newest_ours", newest("g.catbird_v IS NOT NULL AND g.catbird_silent IS NULL", "g.seq DESC"),
 		"newest_old", newest("g.catbird_v IS NULL", "coalesce(g.seq, 0) DESC, g.created_at DESC, g.id DESC"),
 		"newest_old_commit", newest("g.catbird_v IS NULL AND g.message_type = 'commit'", "g.epoch DESC, g.created_at DESC, g.id DESC"))
 }

@@ -14,7 +14,7 @@ import (
 
 // lookupSQL finds, for each request, the first of these that exists: the record with its key, the
 // record with its ID, or the log row with its ID. For a message with a key it also returns the
-// content, because no record contains its digest.
+// content, unless the row has a digest or is a tombstone.
 const lookupSQL = `
 SELECT q.n::int, e.* FROM unnest($1::text[], $2::text[], $3::text[], $4::text[], $5::text[])
 	WITH ORDINALITY q (convo, id, caller, endpoint, key, n)
@@ -25,8 +25,9 @@ CROSS JOIN LATERAL (
 	UNION ALL
 	(SELECT r.id, r.epoch, r.seq, r.at, r.digest, r.response, NULL, NULL, NULL, NULL FROM catbird_requests r WHERE r.id = q.id AND r.convo_id = q.convo)
 	UNION ALL
-	(SELECT m.id, m.epoch, coalesce(m.seq, 0), m.created_at, NULL, NULL,
-			CASE WHEN q.key <> '' AND m.message_type = 'app' THEN m.ciphertext END, m.catbird_client_id, m.catbird_embed_type, m.catbird_embed_uri
+	(SELECT m.id, m.epoch, coalesce(m.seq, 0), m.created_at, m.catbird_digest, NULL,
+			CASE WHEN q.key <> '' AND m.message_type = 'app' AND m.catbird_digest IS NULL AND m.expires_at IS DISTINCT FROM ` + tombstoneExpiry + `
+				THEN m.ciphertext END, m.catbird_client_id, m.catbird_embed_type, m.catbird_embed_uri
 		FROM messages m WHERE m.id = q.id AND m.convo_id = q.convo)
 	LIMIT 1
 ) e`

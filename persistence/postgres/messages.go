@@ -39,7 +39,7 @@ WITH h AS MATERIALIZED ({head}), since AS MATERIALIZED ({since}), periods AS MAT
 )
 SELECT h.known, h.locked, h.last, h.unread, (SELECT count(*) FROM since), p.id, coalesce(p.sender_did, ''), coalesce(p.message_type, ''),
 	coalesce(p.epoch, 0), coalesce(p.place, 0), CASE WHEN p.n = 1 OR p.total <= {bytes} THEN coalesce(p.ciphertext, ''::bytea) END,
-	p.created_at, coalesce(p.catbird_embed_type, ''), coalesce(p.catbird_embed_uri, ''),
+	p.created_at, coalesce(p.catbird_embed_type, ''), coalesce(p.catbird_embed_uri, ''), p.catbird_silent IS TRUE, p.deleted IS TRUE,
 	CASE WHEN coalesce(p.n, 1) = 1 THEN ARRAY(SELECT ARRAY[s.first, s.last, (s.left_at IS NULL)::int] FROM periods s ORDER BY s.first) END
 FROM h LEFT JOIN LATERAL (
 	SELECT x.*, row_number() OVER (ORDER BY place {dir}, created_at {dir}, id {dir}) AS n,
@@ -61,7 +61,8 @@ const (
 	// legacyJoined is true for a legacy row from after the start of the period s; it may have no
 	// seq.
 	legacyJoined   = `(coalesce(m.seq, 0) >= s.first OR (coalesce(m.seq, 0) = 0 AND m.created_at >= s.joined_at))`
-	messageColumns = `m.id, m.sender_did, m.message_type, m.epoch, m.ciphertext, m.created_at, m.catbird_embed_type, m.catbird_embed_uri`
+	messageColumns = `m.id, m.sender_did, m.message_type, m.epoch, CASE WHEN ` + notExpired + ` THEN m.ciphertext END AS ciphertext,
+		m.created_at, m.catbird_embed_type, m.catbird_embed_uri, m.catbird_silent, NOT ` + notExpired + ` AS deleted`
 	// notExpired is true unless m is an expired application message.
 	notExpired = `(m.message_type IS DISTINCT FROM 'app' OR m.expires_at IS NULL OR m.expires_at > now())`
 )
@@ -76,7 +77,10 @@ const (
 )
 
 // messagesText returns the statement for a page of n rows.
-func messagesText(kind pageKind, n int) string {
+func messagesText(kind pageKind, n int) string { return pageText(kind, n, notExpired) }
+
+// pageText returns the statement for a page of n rows m that match the condition alive.
+func pageText(kind pageKind, n int, alive string) string {
 	head := fill(headSQL, "current_seq", currentSeq, "unread", memberUnread, "legacy_rows", legacyRows)
 	since, after, legacyAfter, dir := `SELECT 1 AS place`, "true", "true", "DESC"
 	start := "0"
@@ -92,7 +96,7 @@ func messagesText(kind pageKind, n int) string {
 		since = `SELECT coalesce(s.seq, 0) AS place, s.created_at AS at, s.id FROM messages s WHERE s.id = $3 AND s.convo_id = $1`
 	}
 	return fill(messagesSQL, "head", head, "periods", periodsSQL, "start", start, "since", since, "ours_after", after, "old_after", legacyAfter, "dir", dir,
-		"columns", messageColumns, "alive", notExpired, "old_joined", legacyJoined, "limit", strconv.Itoa(n), "bytes", strconv.Itoa(conversation.MaxResponseBytes))
+		"columns", messageColumns, "alive", alive, "old_joined", legacyJoined, "limit", strconv.Itoa(n), "bytes", strconv.Itoa(conversation.MaxResponseBytes))
 }
 
 // messagesTexts holds the statements for each pageKind. The limit is part of the text: only then
@@ -102,6 +106,16 @@ var messagesTexts = [...]*textsByLimit{
 	afterSeq:   newTextsByLimit(conversation.MaxPage+1, func(n int) string { return messagesText(afterSeq, n) }),
 	afterID:    newTextsByLimit(conversation.MaxPage+1, func(n int) string { return messagesText(afterID, n) }),
 }
+
+// tombstonesTexts is like messagesTexts, for pages that include tombstones.
+var tombstonesTexts = func() (texts [len(messagesTexts)]*textsByLimit) {
+	for kind := range pageKind(len(texts)) {
+		texts[kind] = newTextsByLimit(conversation.MaxPage+1, func(n int) string {
+			return pageText(kind, n, `(`+notExpired+` OR m.catbird_kept_until > now())`)
+		})
+	}
+	return texts
+}()
 
 // messageRow is a row of a page. The id is nil if the page is empty.
 type messageRow struct {
@@ -126,16 +140,20 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 	case q.SinceSeq != nil:
 		kind, args = afterSeq, append(args, *q.SinceSeq)
 	}
+	texts := messagesTexts[kind]
+	if q.Tombstones {
+		texts = tombstonesTexts[kind]
+	}
 	var page persistence.MessagesPage
 	var exists, isMember, locked bool
 	var since int
 	var rows []messageRow
-	err := s.queryRows(ctx, s.main, "read messages", messagesTexts[kind].of(limit+1), args,
+	err := s.queryRows(ctx, s.main, "read messages", texts.of(limit+1), args,
 		func() { page, exists, rows = persistence.MessagesPage{}, false, nil }, func(r pgx.Rows) error {
 			var m messageRow
 			var periods [][]int64
 			err := r.Scan(&isMember, &locked, &page.LastSeq, &page.Unread, &since, &m.id, &m.Sender, &m.kind, &m.Epoch, &m.Seq, &m.Ciphertext,
-				&m.at, &m.EmbedType, &m.EmbedURI, &periods)
+				&m.at, &m.EmbedType, &m.EmbedURI, &m.Silent, &m.Deleted, &periods)
 			exists = true
 			if len(periods) > 0 {
 				page.Periods = newPeriods(periods)

@@ -104,6 +104,7 @@ func (s *Store) provider(db *sql.DB) (*goose.Provider, error) {
 			goose.NewGoMigration(8, &goose.GoFunc{RunDB: buildIndexes}, nil), // indexes added since version 2
 			goose.NewGoMigration(10, &goose.GoFunc{RunDB: buildIndexes}, nil),
 			goose.NewGoMigration(13, &goose.GoFunc{RunDB: addKeyPackageColumns}, nil),
+			goose.NewGoMigration(20, &goose.GoFunc{RunDB: addTombstones}, nil),
 		),
 	)
 }

@@ -14,7 +14,7 @@ SELECT c.id, ` + currentEpoch + `, ` + currentSeq + `, coalesce(c.creator_did, '
 FROM conversations c WHERE c.id = $1`
 	overviewMembersSQL = `
 SELECT m.member_did, coalesce(m.joined_at, 'epoch'), m.left_at,
-	CASE WHEN m.left_at IS NULL THEN greatest(` + memberUnread + `, 0) ELSE 0 END
+	CASE WHEN m.left_at IS NULL THEN greatest(` + shownUnread + `, 0) ELSE 0 END
 FROM members m JOIN conversations c ON c.id = m.convo_id WHERE m.convo_id = $1 ORDER BY m.joined_at, m.member_did COLLATE "C"`
 	overviewEpochsSQL = `
 SELECT coalesce(m.epoch, 0), count(*) FILTER (WHERE m.message_type = 'commit'),

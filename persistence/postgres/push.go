@@ -50,13 +50,13 @@ const recentMessagesSQL = `
 SELECT c.id, m.sender_did, m.seq, m.created_at FROM conversations c
 CROSS JOIN LATERAL (
 	SELECT g.sender_did, g.seq, g.created_at FROM messages g
-	WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' ORDER BY g.seq DESC LIMIT 1
+	WHERE g.convo_id = c.id AND ` + notifiable + ` ORDER BY g.seq DESC LIMIT 1
 ) newest
 CROSS JOIN LATERAL (
 	SELECT newest.sender_did, newest.seq, newest.created_at
 	UNION ALL
 	(SELECT g.sender_did, g.seq, g.created_at FROM messages g
-	WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.sender_did <> newest.sender_did
+	WHERE g.convo_id = c.id AND ` + notifiable + ` AND g.sender_did <> newest.sender_did
 		AND g.seq < newest.seq AND g.seq >= newest.seq - @depth::bigint
 	ORDER BY g.seq DESC LIMIT 1)
 ) m

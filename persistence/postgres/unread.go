@@ -15,7 +15,8 @@ import (
 // (catbird_messages). Each member's row contains how many of these the member has sent
 // (catbird_own), and how many by others the member has read (catbird_read). The unread
 // count is the difference, plus the newer messages by others. So UpdateUnread writes
-// only the conversation and the senders.
+// only the conversation and the senders. Silent messages are not counted. A message that is
+// deleted while it is unread counts as read.
 //
 // While the legacy server uses the database, each member's row contains an unread count
 // instead (see unread_legacy.go), and catbird_messages is NULL. A conversation changes
@@ -30,7 +31,7 @@ const countedSeq = `CASE WHEN ` + legacyMayWrite + ` THEN coalesce(m.catbird_cou
 const memberUnread = `(CASE WHEN ` + legacyMayWrite + ` THEN coalesce(m.unread_count, 0)
 		ELSE c.catbird_messages - coalesce(m.catbird_own, 0) - coalesce(m.catbird_read, 0) END
 	+ CASE WHEN c.catbird_seq > ` + countedSeq + ` THEN (SELECT count(*) FROM messages g
-		WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.seq > ` + countedSeq + `
+		WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.seq > ` + countedSeq + ` AND g.catbird_silent IS NULL
 			AND (NOT ` + legacyMayWrite + ` OR m.catbird_counted_seq IS NOT NULL OR g.created_at > m.joined_at)
 			AND g.sender_did IS DISTINCT FROM m.member_did) ELSE 0 END)`
 
@@ -40,11 +41,11 @@ const memberUnread = `(CASE WHEN ` + legacyMayWrite + ` THEN coalesce(m.unread_c
 func othersUpTo(seq, did, own string) string {
 	return fill(`(c.catbird_messages - coalesce({own}, 0) + CASE WHEN {seq} > c.catbird_folded_seq
 		THEN (SELECT count(*) FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app'
-			AND g.seq > c.catbird_folded_seq AND g.seq <= {seq} AND g.sender_did IS DISTINCT FROM {did})
+			AND g.seq > c.catbird_folded_seq AND g.seq <= {seq} AND g.sender_did IS DISTINCT FROM {did} AND g.catbird_silent IS NULL)
 		ELSE -(SELECT count(*) FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app'
-			AND g.seq > {seq} AND g.seq <= c.catbird_folded_seq AND g.sender_did IS DISTINCT FROM {did})
+			AND g.seq > {seq} AND g.seq <= c.catbird_folded_seq AND g.sender_did IS DISTINCT FROM {did} AND g.catbird_silent IS NULL)
 			- CASE WHEN {legacy_rows} THEN (SELECT count(*) FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NULL AND g.message_type = 'app'
-			AND coalesce(g.seq, 0) > {seq} AND coalesce(g.seq, 0) <= c.catbird_folded_seq AND g.sender_did IS DISTINCT FROM {did}) ELSE 0 END
+			AND coalesce(g.seq, 0) > {seq} AND coalesce(g.seq, 0) <= c.catbird_folded_seq AND g.sender_did IS DISTINCT FROM {did} AND g.catbird_silent IS NULL) ELSE 0 END
 		END)`, "seq", seq, "did", did, "own", own, "legacy_rows", legacyRows)
 }
 
@@ -57,9 +58,9 @@ WITH conv AS MATERIALIZED (
 	SELECT c.id, c.ctid AS at, c.catbird_seq AS seq, c.catbird_folded_seq AS folded FROM conversations c
 	WHERE c.id = ANY($1::text[]) AND c.catbird_messages IS NOT NULL AND c.catbird_seq > c.catbird_folded_seq
 ), sent AS MATERIALIZED (
-	SELECT conv.id, g.sender_did AS did, count(*) AS messages, max(g.seq) AS last FROM conv
+	SELECT conv.id, g.sender_did AS did, count(*) FILTER (WHERE g.catbird_silent IS NULL) AS messages, max(g.seq) AS last FROM conv
 	CROSS JOIN LATERAL (
-		SELECT g.sender_did, g.seq FROM messages g
+		SELECT g.sender_did, g.seq, g.catbird_silent FROM messages g
 		WHERE g.convo_id = conv.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.seq > conv.folded AND g.seq <= conv.seq
 		OFFSET 0
 	) g
@@ -190,6 +191,10 @@ WITH upto AS MATERIALIZED (
 )
 SELECT others IS NULL FROM upto`, "others", othersUpTo("$3::bigint", "m.member_did", "m.catbird_own"))
 
+// lockMemberSQL waits for a deletion that is changing the member's count, so that markReadSQL sees
+// its tombstones.
+const lockMemberSQL = `SELECT 1 FROM members WHERE convo_id = $1 AND member_did = $2 FOR NO KEY UPDATE`
+
 // ResetUnread marks messages up to seq as read. It never decreases what the caller has
 // read.
 func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64) error {
@@ -204,6 +209,7 @@ func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64
 				b.Queue(lockForUnreadSQL, []string{convo}).Query(eachRow(func(r pgx.Rows) error { return r.Scan(nil, &byMember) }))
 				b.Queue(markReadByMemberSQL, convo, caller, seq)
 			} else {
+				b.Queue(lockMemberSQL, convo, caller)
 				b.Queue(markReadSQL, convo, caller, seq).Query(eachRow(func(r pgx.Rows) error { return r.Scan(&byMember) }))
 			}
 		})
@@ -221,17 +227,17 @@ func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64
 // messages are always the newest ones. A member therefore has one up to a seq if the unread
 // count exceeds the number of later messages by others.
 const unreadMembersSQL = `
-SELECT x.did, c.id, x.unread::bigint FROM unnest($1::text[], $2::bigint[]) u (id, seq)
+SELECT x.did, c.id, (x.unread - x.disappeared)::bigint FROM unnest($1::text[], $2::bigint[]) u (id, seq)
 CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = u.id OFFSET 0) c
 CROSS JOIN LATERAL (
 	WITH sent AS MATERIALIZED (
-		SELECT g.sender_did AS did, count(*) FILTER (WHERE g.seq > c.catbird_folded_seq) AS uncounted, count(*) FILTER (WHERE g.seq > u.seq) AS later,
-			max(g.seq) AS last
+		SELECT g.sender_did AS did, count(*) FILTER (WHERE g.seq > c.catbird_folded_seq AND g.catbird_silent IS NULL) AS uncounted,
+			count(*) FILTER (WHERE g.seq > u.seq AND g.catbird_silent IS NULL) AS later, max(g.seq) AS last
 		FROM messages g
 		WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.seq > least(u.seq, c.catbird_folded_seq)
 		GROUP BY g.sender_did
 	)
-	SELECT m.member_did AS did, (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0) AS later,
+	SELECT m.member_did AS did, (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0) AS later, ` + disappearedUnread + ` AS disappeared,
 		CASE WHEN ` + legacyMayWrite + ` THEN ` + memberUnread + ` ELSE c.catbird_messages - coalesce(m.catbird_own, 0) - coalesce(m.catbird_read, 0)
 			+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) END AS unread
 	FROM members m LEFT JOIN sent own ON own.did = m.member_did

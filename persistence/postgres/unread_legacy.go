@@ -34,22 +34,22 @@ WITH conv AS MATERIALIZED (
 ), low AS MATERIALIZED (
 	SELECT id, seq, min(counted) AS counted FROM mem GROUP BY id, seq
 ), line AS (
-	SELECT id, seq, counted AS place, did, 0 AS message FROM mem
+	SELECT id, seq, counted AS place, did, 0 AS message, 0 AS counts FROM mem
 	UNION ALL
-	SELECT low.id, low.seq, g.seq, g.sender_did, 1 FROM low
+	SELECT low.id, low.seq, g.seq, g.sender_did, 1, (g.catbird_silent IS NULL)::int FROM low
 	CROSS JOIN LATERAL (
-		SELECT g.seq, g.sender_did FROM messages g
+		SELECT g.seq, g.sender_did, g.catbird_silent FROM messages g
 		WHERE g.convo_id = low.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.seq > low.counted AND g.seq <= low.seq
 		OFFSET 0
 	) g
 ), sums AS MATERIALIZED (
 	SELECT id, seq, did, message,
-		sum(message) OVER (PARTITION BY id ORDER BY place DESC, message ROWS UNBOUNDED PRECEDING) AS total,
-		sum(message) OVER (PARTITION BY id, did ORDER BY place DESC, message ROWS UNBOUNDED PRECEDING) AS own
-	FROM line
+		sum(counts) OVER (PARTITION BY id ORDER BY place DESC, message ROWS UNBOUNDED PRECEDING) AS total,
+		sum(counts) OVER by_sender AS own, sum(message) OVER by_sender AS sent
+	FROM line WINDOW by_sender AS (PARTITION BY id, did ORDER BY place DESC, message ROWS UNBOUNDED PRECEDING)
 ), counted AS (
 	UPDATE members m SET unread_count = coalesce(m.unread_count, 0) + sums.total - sums.own, catbird_counted_seq = sums.seq,
-		catbird_invited = m.catbird_invited AND sums.own = 0
+		catbird_invited = m.catbird_invited AND sums.sent = 0
 	FROM sums WHERE sums.message = 0 AND m.convo_id = sums.id AND m.member_did = sums.did
 )
 UPDATE conversations c SET catbird_folded_seq = conv.seq FROM conv WHERE c.ctid = conv.at`
@@ -66,10 +66,10 @@ UPDATE members m SET unread_count = l.unread, catbird_counted_seq = l.seq, catbi
 FROM (
 	SELECT r.seq, {invited} AS invited, {unread} AS before, (
 		SELECT count(*) FROM messages g WHERE g.convo_id = $1 AND g.catbird_v IS NOT NULL AND g.message_type = 'app'
-			AND g.seq > r.read AND g.sender_did IS DISTINCT FROM $2
+			AND g.seq > r.read AND g.sender_did IS DISTINCT FROM $2 AND g.catbird_silent IS NULL
 	) + (
 		SELECT count(*) FROM messages g WHERE g.convo_id = $1 AND g.catbird_v IS NULL AND g.message_type = 'app'
-			AND coalesce(g.seq, 0) > r.read AND g.sender_did IS DISTINCT FROM $2
+			AND coalesce(g.seq, 0) > r.read AND g.sender_did IS DISTINCT FROM $2 AND g.catbird_silent IS NULL
 	) AS unread
 	FROM conversations c JOIN members m ON m.convo_id = c.id
 	CROSS JOIN LATERAL (SELECT {current_seq} AS seq, greatest($3::bigint, m.catbird_joined_seq) AS read OFFSET 0) r

@@ -54,19 +54,22 @@ func apply(c *conn, wb *conversation.WriteBatch) error {
 	return updateConvoRow(c, wb, no)
 }
 
-// insertRows inserts the rows of the log. It returns the number (catbird_no) of the last one, or 0
-// if there are none.
+// insertRows inserts the rows of the log. It returns the number (catbird_no) of the last one
+// that is not silent, or 0.
 func insertRows(c *conn, wb *conversation.WriteBatch) (no int64, err error) {
 	for i := range wb.Rows {
 		r := &wb.Rows[i]
 		res, err := c.result(`
 			INSERT INTO messages (id, convo_id, sender_did, message_type, epoch, seq, ciphertext, created_at, expires_at,
-				catbird_embed_type, catbird_embed_uri, catbird_client_id)
-			VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)`,
+				catbird_embed_type, catbird_embed_uri, catbird_client_id, catbird_silent, catbird_kept_until, catbird_digest)
+			VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, nullif(?13, false), ?14, nullif(?15, x''))`,
 			r.ID, wb.Convo, r.Sender, string(r.Kind), r.Epoch, r.Seq, blob(r.Ciphertext), micros(r.At), microsOrNull(r.Expires),
-			textOrNull(r.EmbedType), textOrNull(r.EmbedURI), textOrNull(r.ClientID))
+			textOrNull(r.EmbedType), textOrNull(r.EmbedURI), textOrNull(r.ClientID), r.Silent, microsOrNull(r.KeptUntil), r.Digest)
 		if err != nil {
 			return 0, err
+		}
+		if r.Silent {
+			continue
 		}
 		if no, err = res.LastInsertId(); err != nil {
 			return 0, err
@@ -79,8 +82,14 @@ func insertRows(c *conn, wb *conversation.WriteBatch) (no int64, err error) {
 // batch contains no messages, they stay complete.
 func updateConvoRow(c *conn, wb *conversation.WriteBatch, no int64) error {
 	var activeAt, activeNo any
-	if n := len(wb.Rows); n > 0 {
-		activeAt, activeNo = micros(wb.Rows[n-1].At), no
+	if no > 0 {
+		activeAt, activeNo = micros(wb.LastActive()), no
+	}
+	if wb.EndsSilently() {
+		_, err := c.exec(`UPDATE conversations SET catbird_silent_seq = ?2, catbird_silent_at = ?3 WHERE id = ?1`, wb.Convo, wb.Seq, micros(wb.Rows[len(wb.Rows)-1].At))
+		if err != nil {
+			return err
+		}
 	}
 	return c.row(`
 		UPDATE conversations SET current_epoch = ?2, catbird_seq = ?3, catbird_rev = catbird_rev + 1, catbird_mls = ?4, updated_at = ?5,

@@ -30,6 +30,7 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 	}
 
 	var out persistence.CleanupCounts
+	var erased, tombstones int64
 	steps := []struct {
 		operation string
 		count     *int64
@@ -37,6 +38,8 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 	}{
 		// Messages are deleted only after they are included in the unread counts.
 		{"update unread counts", &out.UnreadUpdates, func(c *conn) (int64, error) { return updateUnclaimedUnread(c, batch) }},
+		{"erase disappearing messages", &erased, func(c *conn) (int64, error) { return eraseDisappeared(c, micros(now), batch) }},
+		{"delete old tombstones", &tombstones, func(c *conn) (int64, error) { return deleteLogRows(c, deleteOldTombstones, micros(now), batch) }},
 		{"delete expired messages", &out.Messages, func(c *conn) (int64, error) {
 			if err := keepProposals(c, micros(now), batch); err != nil {
 				return 0, err
@@ -76,6 +79,8 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 		}
 		out.More = out.More || *step.count >= int64(batch)
 	}
+	out.Messages += erased + tombstones
+	out.More = out.More || erased > 0 // a batch also has other expired messages, so it may have been full
 	return out, nil
 }
 
@@ -84,11 +89,11 @@ const (
 	expiresWithCommit = `(unixepoch('9999-01-01') * 1000000)`
 
 	expiredMessages = `FROM messages m JOIN conversations c ON c.id = m.convo_id
-			WHERE m.expires_at <= ?1 AND m.message_type = 'app' AND coalesce(m.seq, 0) <= c.catbird_folded_seq
+			WHERE m.expires_at BETWEEN 1 AND ?1 AND m.catbird_kept_until IS NULL AND m.message_type = 'app' AND coalesce(m.seq, 0) <= c.catbird_folded_seq
 			ORDER BY m.expires_at LIMIT ?2`
 	deleteExpiredMessages = `DELETE FROM messages WHERE catbird_no IN (SELECT m.catbird_no ` + expiredMessages + `)
 		RETURNING convo_id, coalesce(seq, 0)`
-	oldestExpiry     = `SELECT coalesce((SELECT expires_at FROM messages WHERE expires_at <= ?1 AND message_type = 'app' ORDER BY expires_at LIMIT 1), ?1)`
+	oldestExpiry     = `SELECT coalesce((SELECT expires_at FROM messages WHERE expires_at BETWEEN 1 AND ?1 AND message_type = 'app' ORDER BY expires_at LIMIT 1), ?1)`
 	deleteOldCommits = `DELETE FROM messages WHERE catbird_no IN (
 			SELECT catbird_no FROM messages m WHERE created_at <= ?1 AND message_type = 'commit'
 				AND epoch < (SELECT max(epoch) FROM messages WHERE convo_id = m.convo_id AND message_type = 'commit')

@@ -99,7 +99,7 @@ func listConvos(c *conn, q persistence.ConvosQuery, after cursor) ([]cursor, err
 		return err
 	}, `WITH mine AS MATERIALIZED (
 			SELECT c.id, CASE WHEN c.catbird_last_no <= ?2 THEN c.catbird_last_activity ELSE coalesce(
-				(SELECT t.created_at FROM messages t WHERE t.convo_id = c.id AND t.catbird_no <= ?2 ORDER BY t.seq DESC LIMIT 1),
+				(SELECT t.created_at FROM messages t WHERE t.convo_id = c.id AND t.catbird_no <= ?2 AND t.catbird_silent IS NULL ORDER BY t.seq DESC LIMIT 1),
 				c.created_at) END AS active
 			FROM members m JOIN conversations c ON c.id = m.convo_id
 			WHERE m.member_did = ?1 AND m.left_at IS NULL AND m.catbird_invited IS NOT ?6 AND NOT `+hiddenFromCaller+`)
@@ -138,9 +138,10 @@ func convoViews(c *conn, caller string, cursors []cursor, members bool) ([]persi
 		err := c.row(`
 			SELECT c.group_id, c.creator_did, c.current_epoch, c.catbird_cipher_suite, c.created_at,
 				CASE WHEN m.catbird_joined_seq IS NULL OR c.catbird_last_message_at >= m.joined_at THEN c.catbird_last_message_at END,
-				c.catbird_name, c.catbird_description, c.catbird_seq, `+memberUnread+`,
+				c.catbird_name, c.catbird_description, c.catbird_seq, `+shownUnread+`,
 				EXISTS (SELECT 1 FROM welcome_messages w WHERE w.convo_id = c.id AND w.recipient_did = ?2 AND w.consumed = 0),
-				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces, CASE WHEN c.catbird_seq > 0 THEN c.catbird_last_activity END,
+				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces,
+				CASE WHEN c.catbird_seq = c.catbird_silent_seq THEN c.catbird_silent_at WHEN c.catbird_seq > 0 THEN c.catbird_last_activity END,
 				c.catbird_protected, coalesce(c.catbird_direct, '')
 			FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
 			WHERE c.id = ?1`, cur.ID, caller).

@@ -61,16 +61,16 @@ func recordByID(c *conn, convo, id string) (*conversation.PriorResult, error) {
 }
 
 // rowByID finds a row of the log. If the request has an idempotency key (keyed), the digest is
-// computed from the message, because no record contains it.
+// computed from the message, unless the row has one or is a tombstone.
 func rowByID(c *conn, convo, id string, keyed bool) (*conversation.PriorResult, error) {
-	e, err := scanPriorResult(c.row(`SELECT id, epoch, coalesce(seq, 0), created_at, NULL, NULL FROM messages WHERE id = ?1 AND convo_id = ?2`, id, convo))
-	if err != nil || e == nil || !keyed {
+	e, err := scanPriorResult(c.row(`SELECT id, epoch, coalesce(seq, 0), created_at, catbird_digest, NULL FROM messages WHERE id = ?1 AND convo_id = ?2`, id, convo))
+	if err != nil || e == nil || !keyed || e.Digest != nil {
 		return e, err
 	}
 	sent := conversation.Send{Epoch: e.Result.Epoch}
 	found, err := c.row(`
 		SELECT ciphertext, coalesce(catbird_client_id, ''), coalesce(catbird_embed_type, ''), coalesce(catbird_embed_uri, '')
-		FROM messages WHERE id = ?1 AND message_type = 'app'`, id).found(&sent.Ciphertext, &sent.ClientID, &sent.EmbedType, &sent.EmbedURI)
+		FROM messages WHERE id = ?1 AND message_type = 'app' AND expires_at IS NOT 0`, id).found(&sent.Ciphertext, &sent.ClientID, &sent.EmbedType, &sent.EmbedURI)
 	if found {
 		e.Digest = conversation.DigestOf(sent)
 	}

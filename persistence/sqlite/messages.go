@@ -45,9 +45,13 @@ func messagesPage(c *conn, q persistence.MessagesQuery) (persistence.MessagesPag
 	if p.Periods, err = readPeriods(c, q.Convo, q.Caller, a, since); err != nil {
 		return persistence.MessagesPage{}, err
 	}
-	periods, text := slices.All(p.Periods), selectMessage+whereNotExpired+`AND seq > ?5 AND seq <= ?2 ORDER BY seq LIMIT ?4`
+	rows := selectMessage + whereNotExpired
+	if q.Tombstones {
+		rows = selectWithTombstones
+	}
+	periods, text := slices.All(p.Periods), rows+`AND seq > ?5 AND seq <= ?2 ORDER BY seq LIMIT ?4`
 	if newest {
-		periods, text = slices.Backward(p.Periods), selectMessage+whereNotExpired+`AND seq > ?5 AND seq <= ?2 ORDER BY seq DESC LIMIT ?4`
+		periods, text = slices.Backward(p.Periods), rows+`AND seq > ?5 AND seq <= ?2 ORDER BY seq DESC LIMIT ?4`
 	}
 	for _, period := range periods {
 		if err := c.eachRow(b.add, text, q.Convo, period.To, micros(time.Now()), q.Limit+1, max(since, period.From-1)); err != nil {
@@ -80,7 +84,13 @@ func startSeq(c *conn, q persistence.MessagesQuery, last int64) (int64, error) {
 }
 
 const selectMessage = `SELECT id, coalesce(sender_did, ''), message_type, epoch, coalesce(seq, 0), ciphertext, created_at,
-	coalesce(catbird_embed_type, ''), coalesce(catbird_embed_uri, '') FROM messages `
+	coalesce(catbird_embed_type, ''), coalesce(catbird_embed_uri, ''), catbird_silent IS NOT NULL, false FROM messages `
+
+// selectWithTombstones is like selectMessage with whereNotExpired, but includes tombstones.
+const selectWithTombstones = `SELECT id, coalesce(sender_did, ''), message_type, epoch, coalesce(seq, 0), iif(deleted, x'', ciphertext), created_at,
+	coalesce(catbird_embed_type, ''), coalesce(catbird_embed_uri, ''), catbird_silent IS NOT NULL, deleted
+	FROM (SELECT *, message_type = 'app' AND coalesce(expires_at <= ?3, false) AS deleted FROM messages)
+	WHERE convo_id = ?1 AND (NOT deleted OR catbird_kept_until > ?3) `
 
 // pageBuilder collects the rows of selectMessage up to a row limit and a byte limit, but always at
 // least one row. more reports whether rows were left out.
@@ -98,7 +108,7 @@ func (b *pageBuilder) add(rows *sql.Rows) error {
 	}
 	var m persistence.Message
 	var at int64
-	err := rows.Scan(&m.ID, &m.Sender, &m.Kind, &m.Epoch, &m.Seq, &m.Ciphertext, &at, &m.EmbedType, &m.EmbedURI)
+	err := rows.Scan(&m.ID, &m.Sender, &m.Kind, &m.Epoch, &m.Seq, &m.Ciphertext, &at, &m.EmbedType, &m.EmbedURI, &m.Silent, &m.Deleted)
 	if err != nil {
 		return err
 	}

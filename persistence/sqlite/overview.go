@@ -50,7 +50,7 @@ func overviewMembers(c *conn, convo string) ([]persistence.OverviewMember, error
 		}
 		out = append(out, m)
 		return err
-	}, `SELECT m.member_did, m.joined_at, m.left_at, CASE WHEN m.left_at IS NULL THEN `+memberUnread+` ELSE 0 END
+	}, `SELECT m.member_did, m.joined_at, m.left_at, CASE WHEN m.left_at IS NULL THEN `+shownUnread+` ELSE 0 END
 		FROM members m JOIN conversations c ON c.id = m.convo_id WHERE m.convo_id = ?1 ORDER BY m.joined_at, m.member_did`, convo)
 	return out, err
 }

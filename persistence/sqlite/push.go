@@ -51,10 +51,10 @@ func (s *Store) TakePushMarks(ctx context.Context, ttl time.Duration) ([]persist
 const recentMessages = `
 	WITH newest AS MATERIALIZED (
 		SELECT m.catbird_no, m.convo_id, m.sender_did, m.seq FROM conversations c CROSS JOIN messages m ON m.catbird_no = (
-			SELECT g.catbird_no FROM messages g WHERE g.convo_id = c.id AND g.message_type = 'app' ORDER BY g.seq DESC LIMIT 1)
+			SELECT g.catbird_no FROM messages g WHERE g.convo_id = c.id AND ` + notifiable + ` ORDER BY g.seq DESC LIMIT 1)
 		WHERE c.id > ?1 AND c.id <= ?2 AND c.catbird_last_message_at >= ?3)
 	SELECT m.convo_id, m.sender_did, m.seq, m.created_at FROM newest n CROSS JOIN messages m ON m.catbird_no IN (n.catbird_no, (
-		SELECT g.catbird_no FROM messages g WHERE g.convo_id = n.convo_id AND g.message_type = 'app' AND g.sender_did <> n.sender_did
+		SELECT g.catbird_no FROM messages g WHERE g.convo_id = n.convo_id AND ` + notifiable + ` AND g.sender_did <> n.sender_did
 			AND g.seq < n.seq AND g.seq >= n.seq - ?4 ORDER BY g.seq DESC LIMIT 1))
 	WHERE m.created_at >= ?3 AND m.sender_did IS NOT NULL`
 

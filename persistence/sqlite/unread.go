@@ -13,20 +13,21 @@ import (
 // (catbird_messages). Each member's row contains how many of these the member has sent
 // (catbird_own), and how many by others the member has read (catbird_read). The unread
 // count is the difference, plus the newer messages by others. So UpdateUnread writes
-// only the conversation and the senders.
+// only the conversation and the senders. Silent messages are not counted. A message that is
+// deleted while it is unread counts as read.
 
 // memberUnread is the unread count of m, a row of members, in c, its conversation.
 const memberUnread = `(c.catbird_messages - m.catbird_own - m.catbird_read + (SELECT count(*) FROM messages t WHERE t.convo_id = c.id
-	AND t.seq > c.catbird_folded_seq AND t.message_type = 'app' AND t.sender_did IS NOT m.member_did))`
+	AND t.seq > c.catbird_folded_seq AND t.message_type = 'app' AND t.catbird_silent IS NULL AND t.sender_did IS NOT m.member_did))`
 
 // othersUpTo is the number of messages in c not sent by did, up to seq; own is the member's
 // catbird_own. Deleted messages after seq count as if they were before it.
 func othersUpTo(seq, did, own string) string {
 	return strings.NewReplacer("{seq}", seq, "{did}", did, "{own}", own).Replace(`(c.catbird_messages - {own}
 	+ (SELECT count(*) FROM messages t WHERE t.convo_id = c.id
-		AND t.seq > c.catbird_folded_seq AND t.seq <= {seq} AND t.message_type = 'app' AND t.sender_did IS NOT {did})
+		AND t.seq > c.catbird_folded_seq AND t.seq <= {seq} AND t.message_type = 'app' AND t.catbird_silent IS NULL AND t.sender_did IS NOT {did})
 	- (SELECT count(*) FROM messages t WHERE t.convo_id = c.id
-		AND t.seq > {seq} AND t.seq <= c.catbird_folded_seq AND t.message_type = 'app' AND t.sender_did IS NOT {did}))`)
+		AND t.seq > {seq} AND t.seq <= c.catbird_folded_seq AND t.message_type = 'app' AND t.catbird_silent IS NULL AND t.sender_did IS NOT {did}))`)
 }
 
 // UpdateUnread includes new messages in the unread counts.
@@ -53,14 +54,14 @@ func updateUnread(c *conn, convo string) error {
 	_, err = c.exec(`
 		UPDATE members SET catbird_own = catbird_own + sent.messages FROM (
 			SELECT sender_did, count(*) AS messages FROM messages
-			WHERE convo_id = ?1 AND seq > ?2 AND seq <= ?3 AND message_type = 'app' GROUP BY sender_did) AS sent
+			WHERE convo_id = ?1 AND seq > ?2 AND seq <= ?3 AND message_type = 'app' AND catbird_silent IS NULL GROUP BY sender_did) AS sent
 		WHERE convo_id = ?1 AND member_did = sent.sender_did`, convo, folded, seq)
 	if err != nil {
 		return err
 	}
 	_, err = c.exec(`
 		UPDATE conversations SET catbird_folded_seq = ?3, catbird_messages = catbird_messages + (
-			SELECT count(*) FROM messages WHERE convo_id = ?1 AND seq > ?2 AND seq <= ?3 AND message_type = 'app')
+			SELECT count(*) FROM messages WHERE convo_id = ?1 AND seq > ?2 AND seq <= ?3 AND message_type = 'app' AND catbird_silent IS NULL)
 		WHERE id = ?1`, convo, folded, seq)
 	return err
 }
@@ -85,9 +86,9 @@ const unreadMembers = `
 	WITH sent AS MATERIALIZED (
 		SELECT t.sender_did AS did, sum(t.seq > c.catbird_folded_seq) AS uncounted, sum(t.seq > ?2) AS later
 		FROM conversations c JOIN messages t ON t.convo_id = c.id AND t.seq > min(?2, c.catbird_folded_seq)
-		WHERE c.id = ?1 AND t.message_type = 'app' GROUP BY t.sender_did)
+		WHERE c.id = ?1 AND t.message_type = 'app' AND t.catbird_silent IS NULL GROUP BY t.sender_did)
 	SELECT m.member_did, c.catbird_messages - m.catbird_own - m.catbird_read
-		+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) AS unread
+		+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) AS unread, ` + disappearedUnread + `
 	FROM conversations c JOIN members m ON m.convo_id = c.id LEFT JOIN sent own ON own.did = m.member_did
 	WHERE c.id = ?1 AND m.left_at IS NULL AND NOT m.catbird_invited AND unread > (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0)`
 
@@ -97,7 +98,9 @@ func (s *Store) Unread(ctx context.Context, convos []string, seqs []int64) (out 
 		for i, convo := range convos {
 			err := c.eachRow(func(rows *sql.Rows) error {
 				u := persistence.UnreadCount{Convo: convo}
-				err := rows.Scan(&u.DID, &u.Count)
+				var disappeared int64
+				err := rows.Scan(&u.DID, &u.Count, &disappeared)
+				u.Count -= disappeared
 				out = append(out, u)
 				return err
 			}, unreadMembers, convo, seqs[i])

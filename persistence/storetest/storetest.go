@@ -88,7 +88,7 @@ func Run(t *testing.T, open Open) {
 func tests() []test {
 	return slices.Concat(
 		historyRequestTests,
-		appendTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
+		appendTests, deletionTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
 		blockTests, invitationTests, groupTests,
 		uploadTests,

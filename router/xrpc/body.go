@@ -104,6 +104,11 @@ func (r *valueReader) value(object *structInfo, v reflect.Value) *FieldError {
 			*to = append(*to, s)
 			return err
 		})
+	case *[]int64:
+		return r.list(func(int) *FieldError {
+			*to = append(*to, 0)
+			return r.int(&(*to)[len(*to)-1])
+		})
 	case *Base64:
 		return r.base64((*[]byte)(to), "must be a base64 string")
 	case *Bytes:

@@ -68,7 +68,7 @@ func newStructInfo(t reflect.Type) *structInfo {
 
 func objectInfo(parent reflect.Type, f Field) *structInfo {
 	switch reflect.New(f.Type).Interface().(type) {
-	case *string, *bool, **bool, *int64, **int64, *[]string, *Base64, *Bytes, **Time:
+	case *string, *bool, **bool, *int64, **int64, *[]string, *[]int64, *Base64, *Bytes, **Time:
 		return nil
 	}
 	if k := f.Type.Kind(); k == reflect.Slice || k == reflect.Pointer {

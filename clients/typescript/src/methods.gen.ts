@@ -78,6 +78,8 @@ export interface EventMessage {
   embedType?: string
   /** Not encrypted. */
   embedUri?: string
+  /** The message causes no unread count and no push notification, and does not move the conversation up in getConvos. */
+  silent?: boolean
 }
 
 export interface HeaderView {
@@ -166,6 +168,8 @@ export interface MessageView {
   embedType?: string
   /** Not encrypted. */
   embedUri?: string
+  /** The message causes no unread count and no push notification, and does not move the conversation up in getConvos. */
+  silent?: boolean
 }
 
 export interface MetadataInput {
@@ -224,6 +228,15 @@ export interface SupplyView {
   lastResort: boolean
 }
 
+export interface TombstoneView {
+  /** A position in the log, which numbers messages and commits together from 1. */
+  seq: number
+  /** A DID. Empty if the sender is unknown. */
+  sender: string
+  epoch: number
+  createdAt: string
+}
+
 export interface WelcomeView {
   /** The MLS group id in lower-case hexadecimal. */
   convoId: string
@@ -250,7 +263,7 @@ export interface Methods {
       expiresAt: string
       /** The current time on the node. */
       serverTime: string
-      /** Optional behaviors of this service: protectedConversations, directConversations, anyMemberRemoves, attachments. */
+      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments. */
       features: string[]
     }
   }
@@ -362,6 +375,10 @@ export interface Methods {
       embedType?: string
       /** Not encrypted. */
       embedUri?: string
+      /** The message causes no unread count and no push notification, and does not move the conversation up in getConvos. */
+      silent?: boolean
+      /** Seconds until the message is deleted. At most the retention applies. */
+      expiresIn?: number
     }
     output: {
       messageId: string
@@ -371,6 +388,16 @@ export interface Methods {
       /** The epoch in which the message was encrypted. It must be the current one. */
       epoch: number
     }
+  }
+  /** Deletes the content of your messages, or as an admin that of others: all or none. Unknown seqs are ignored. */
+  deleteMessages: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId: string
+      /** The seqs of application messages. */
+      seqs: number[]
+    }
+    output: Record<string, never>
   }
   /** Returns the log, oldest first: after `sinceSeq`, or the newest page. Marks the conversation as read unless `markRead` is false. */
   getMessages: {
@@ -386,6 +413,8 @@ export interface Methods {
       cursor?: string
       /** False leaves the unread count as it is; see updateRead. */
       markRead?: boolean
+      /** With deleted=true, the page includes the tombstones of deleted and disappeared messages. They count towards limit. */
+      deleted?: boolean
     }
     output: {
       messages: MessageView[]
@@ -395,6 +424,8 @@ export interface Methods {
       cursor?: string
       /** Your periods of membership, oldest first. Periods that end before the page may be missing. */
       periods?: PeriodView[]
+      /** With deleted=true, the page includes the tombstones of deleted and disappeared messages. They count towards limit. */
+      deleted?: TombstoneView[]
     }
   }
   /** Marks messages up to `seq` as read. */
@@ -824,6 +855,7 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   leaveConvo: 'POST',
   commit: 'POST',
   sendMessage: 'POST',
+  deleteMessages: 'POST',
   getMessages: 'GET',
   updateRead: 'POST',
   getEpoch: 'GET',

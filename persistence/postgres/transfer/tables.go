@@ -29,7 +29,8 @@ var tables = []table{
 	{
 		name: "conversations", order: "id",
 		same: `id creator_did current_epoch created_at updated_at catbird_cipher_suite catbird_seq catbird_fence catbird_claim catbird_mls
-			catbird_folded_seq catbird_trimmed_seq catbird_last_message_at catbird_last_activity catbird_messages catbird_rev catbird_direct`,
+			catbird_folded_seq catbird_trimmed_seq catbird_last_message_at catbird_last_activity catbird_messages catbird_rev
+			catbird_silent_seq catbird_silent_at catbird_direct`,
 		computed: []computedColumn{
 			{"catbird_name", "nullif(catbird_name, '')"},
 			{"catbird_description", "nullif(catbird_description, '')"},
@@ -60,7 +61,7 @@ var tables = []table{
 	{
 		name: "messages", order: "catbird_no",
 		same: `id convo_id sender_did message_type epoch seq created_at expires_at catbird_embed_type catbird_embed_uri
-			catbird_client_id ciphertext`,
+			catbird_client_id catbird_silent catbird_kept_until catbird_digest catbird_report_tag ciphertext`,
 		computed: []computedColumn{{"catbird_v", "1"}},
 		omitted:  "catbird_no",
 	},
