@@ -297,8 +297,9 @@ func TestSmokeWithTokens(t *testing.T) {
 		if !r.Passed {
 			t.Errorf("failed: %q", stepsWithResult(r, workload.Failed))
 		}
-		if got := stepsWithResult(r, workload.Skipped); len(got) != 1 || !strings.Contains(got[0], "blockAccount") {
-			t.Errorf("skipped: %q; want the step for which the file has no token", got)
+		if got := stepsWithResult(r, workload.Skipped); !strings.Contains(strings.Join(got, " "), "blockAccount") ||
+			slices.ContainsFunc(got, func(step string) bool { return !strings.Contains(step, "there is no token") }) {
+			t.Errorf("skipped: %q; want the steps for which the file has no token", got)
 		}
 	})
 	t.Run("too few", func(t *testing.T) {
