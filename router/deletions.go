@@ -35,7 +35,7 @@ func (rt *Router) deleteMessages(r *request, in *deleteMessagesInput) (deleteMes
 	if err != nil {
 		return deleteMessagesOutput{}, err
 	}
-	if d.Admin = slices.Contains(adminsOf(roster), r.caller); !d.Admin {
+	if d.Admin = !roster.Direct && slices.Contains(adminsOf(roster), r.caller); !d.Admin {
 		return deleteMessagesOutput{}, conversation.ErrNotAuthor
 	}
 	return deleteMessagesOutput{}, rt.config.Store.DeleteMessages(r.ctx, d)

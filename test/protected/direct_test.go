@@ -96,6 +96,10 @@ func testDirectEquals(t *testing.T, api *catbird.Client) {
 		w.fails(w.leave(u, other), conversation.NotAuthorized, "")
 		w.fails(w.adding(u, mlstest.Change{}, w.carol).send(), conversation.NotAuthorized, "")
 		w.fails(w.setRoles(u, conversation.Roles{Admins: dids(w.alice)}).send(), conversation.NotAuthorized, "")
+		w.ok(w.send(other, w.message(private, conversation.ContentApplication)))
+		seq := w.view(u).LastSeq
+		w.fails(u.DeleteMessages(t.Context(), w.id, seq), conversation.NotAuthorized, "")
+		w.ok(other.DeleteMessages(t.Context(), w.id, seq))
 	}
 	w.ok(w.leave(w.bob, w.bob))
 	w.fails(w.adding(w.alice, mlstest.Change{}, w.carol).send(), conversation.NotAuthorized, "")
