@@ -128,6 +128,8 @@ type Send struct {
 	Silent bool `cbor:"6,keyasint,omitzero" digest:"silent"`
 	// ExpiresIn is the number of seconds until the message disappears, 0 for the normal retention.
 	ExpiresIn int64 `cbor:"7,keyasint,omitzero" digest:"expiresIn"`
+	// Attachments are ids of the sender's uploads for this conversation.
+	Attachments []string `cbor:"8,keyasint,omitzero" digest:"attachments"`
 }
 
 var _ = declare[Send]("SendMessage", func(r Result) string { return fmt.Sprintf("Message stored, seq: %d", r.Seq) })
@@ -203,7 +205,7 @@ func (c Send) Validate() error {
 	if h, ok := ParseHeader(c.Ciphertext); ok && h.Content == ContentCommit {
 		return NewError(InvalidCommit, "ciphertext: is an MLS commit, which goes through addMembers, leaveConvo or commit")
 	}
-	return c.checkOptions()
+	return cmp.Or(c.checkOptions(), c.checkAttachments())
 }
 
 // CreateConvo creates a conversation.

@@ -154,6 +154,7 @@ func (c Send) decide(env Env, convo string, s State, r *Request) (Change, State,
 		row.Expires = env.Now.Add(env.Policy.Retention)
 	}
 	c.applyOptions(row, r)
+	c.attach(row, r)
 	ch := Change{Row: row}
 	ch.finish(env, r, next, OpSend)
 	if s.Protected {

@@ -63,10 +63,10 @@ func (b *WriteBatch) Invitations() []MemberChange {
 // Refusable reports whether the store can refuse c because of rows outside its conversation. Such
 // a change must be alone in its batch.
 func (c *Change) Refusable() bool {
-	return len(c.KeyPackages) > 0 || c.ReplacedBy != "" || c.Completes != "" || c.InvitationLimits != nil
+	return len(c.KeyPackages) > 0 || c.ReplacedBy != "" || c.Completes != "" || c.InvitationLimits != nil || c.Row != nil && len(c.Row.Attachments) > 0
 }
 
 // Refusable reports whether the change in b is refusable, see [Change.Refusable].
 func (b *WriteBatch) Refusable() bool {
-	return len(b.KeyPackages) > 0 || b.ReplacedBy != "" || b.Completes != "" || b.InvitationLimits != nil
+	return len(b.KeyPackages) > 0 || b.ReplacedBy != "" || b.Completes != "" || b.InvitationLimits != nil || b.RowWithAttachments() != nil
 }

@@ -56,6 +56,8 @@ type Row struct {
 	Silent   bool // see [Send]
 	// KeptUntil is set for a disappearing message. Its tombstone stays from Expires until then.
 	KeptUntil time.Time
+	// Attachments are distinct ids of uploads. The store refuses the row unless it can have them all.
+	Attachments []string
 	// Digest is that of a keyed request whose fields the row does not all contain, otherwise nil.
 	Digest []byte
 }

@@ -2463,6 +2463,12 @@ paths:
           application/json:
             schema:
               properties:
+                attachments:
+                  description: Ids of your completed uploads for this conversation. Each file lasts as long as any message that has it.
+                  items:
+                    type: string
+                  maxItems: 32
+                  type: array
                 ciphertext:
                   description: An MLS message. At most 10 MiB before encoding.
                   oneOf:
@@ -2576,6 +2582,7 @@ paths:
         - EpochMismatch
         - InvalidCommit
         - NotAuthorized
+        - UploadNotFound
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken

@@ -101,11 +101,11 @@ func (u *NewUpload) CheckRepeats(size int64, sha256 []byte) error {
 // UploadPrefix starts the keys of all uploads in the blob store.
 const UploadPrefix = "uploads/"
 
-// UploadKey returns the key of an upload in the blob store. The middle part keeps directories small.
-func UploadKey(id string) string { return UploadPrefix + id[:2] + "/" + id }
+// UploadKey returns the key of an upload in the blob store.
+func UploadKey(id string) string { return UploadPrefix + id }
 
 // UploadOfKey is the inverse of [UploadKey]. ok is false for the key of anything else.
 func UploadOfKey(key string) (id string, ok bool) {
-	id = key[strings.LastIndexByte(key, '/')+1:]
-	return id, conversation.IsUploadID(id) && UploadKey(id) == key
+	id, ok = strings.CutPrefix(key, UploadPrefix)
+	return id, ok && conversation.IsUploadID(id)
 }

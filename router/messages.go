@@ -20,6 +20,7 @@ type sendMessageInput struct {
 	EmbedURI       string     `json:"embedUri"`
 	Silent         bool       `json:"silent"`
 	ExpiresIn      *int64     `json:"expiresIn"`
+	Attachments    []string   `json:"attachments"`
 }
 
 type sendMessageOutput struct {
@@ -49,10 +50,14 @@ func (rt *Router) sendMessage(r *request, in *sendMessageInput) (sendMessageOutp
 	if key == "" {
 		key = in.MsgID
 	}
-	result, err := rt.change(r, in.ConvoID, key, conversation.Send{
+	send := conversation.Send{
 		Ciphertext: in.Ciphertext, Epoch: in.Epoch, ClientID: in.MsgID, EmbedType: in.EmbedType, EmbedURI: in.EmbedURI,
-		Silent: in.Silent, ExpiresIn: expiresIn,
-	})
+		Silent: in.Silent, ExpiresIn: expiresIn, Attachments: in.Attachments,
+	}
+	if err := rt.confirmAttachments(r, &send); err != nil {
+		return sendMessageOutput{}, err
+	}
+	result, err := rt.change(r, in.ConvoID, key, send)
 	return sendMessageOutput{
 		MessageID: result.ID, ReceivedAt: viewTime(result.At), Seq: result.Seq, Epoch: result.Epoch,
 	}, err

@@ -140,6 +140,8 @@ type SendMessage struct {
 	Silent bool `json:"silent,omitempty"`
 	// ExpiresIn is the number of seconds until the message disappears, 0 for the normal retention.
 	ExpiresIn int64 `json:"expiresIn,omitempty"`
+	// Attachments are ids from [Caller.Upload].
+	Attachments []string `json:"attachments,omitempty"`
 }
 
 // SendResult is the result of [Caller.SendMessage].

@@ -130,6 +130,7 @@ func (e *erasure) commit(ctx context.Context) error {
 	return send(ctx, e.conn, func(b *pgx.Batch) {
 		b.Queue(discountSQL, pgx.NamedArgs{"convo": e.convo, "by_member": e.legacy, "dids": dids, "erased": erased})
 		b.Queue(eraseSQL, pgx.NamedArgs{"ids": ids, "tags": tags})
+		b.Queue(detachSQL, pgx.NamedArgs{"convo": e.convo, "ids": ids})
 		b.Queue("COMMIT")
 	})
 }

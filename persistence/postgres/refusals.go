@@ -10,7 +10,7 @@ import (
 	"catbird/persistence"
 )
 
-// Some changes depend on rows outside their conversation: blocks, invitations, and the successor.
+// Some changes depend on rows outside their conversation: blocks, invitations, uploads, and the successor.
 // Their checks follow the append in the same pipeline, and roll the transaction back by calling
 // catbird_refuse. Such a change is therefore alone in its transaction. Each check applies only if
 // the append has stored the batch, so a repeated request is never refused.
@@ -46,6 +46,7 @@ func queueChecks(b *pgx.Batch, writes []*write) {
 		}
 		queueDirectCheck(b, wb)
 		queueInvitations(b, wb)
+		queueAttachments(b, wb)
 	}
 }
 
@@ -64,6 +65,8 @@ func refusalOf(err error) *conversation.Error {
 		return conversation.ErrSuccessorPlain
 	case "direct":
 		return conversation.ErrDirectExists
+	case "upload":
+		return conversation.ErrUploadNotFound
 	case "invitation":
 		return conversation.NewInvitationLimitError(pg.Detail)
 	default:

@@ -25,7 +25,7 @@ func apply(c *conn, wb *conversation.WriteBatch) error {
 			return err
 		}
 	}
-	for _, step := range []func(*conn, *conversation.WriteBatch) error{insertInvitations, acceptBySending, storeGroupInfo, storeGroup, linkSuccessor} {
+	for _, step := range []func(*conn, *conversation.WriteBatch) error{insertInvitations, acceptBySending, storeGroupInfo, storeGroup, linkSuccessor, attach} {
 		if err := step(c, wb); err != nil {
 			return err
 		}

@@ -66,6 +66,9 @@ func erase(c *conn, convo string, rows []persistence.Erasable) error {
 		return err
 	}
 	for _, row := range rows {
+		if err := detach(c, convo, row.Seq); err != nil {
+			return err
+		}
 		tag, err := row.ReportTag(func() (whole []byte, err error) {
 			err = c.row(`SELECT ciphertext FROM messages WHERE id = ?1`, row.ID).scan(&whole)
 			return whole, err

@@ -28,6 +28,9 @@ func checkBatch(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome
 	if err == nil {
 		err = checkInvitations(c, wb)
 	}
+	if err == nil {
+		err = checkAttachments(c, wb)
+	}
 	if errors.As(err, &wb.Refusal) {
 		return persistence.Refused, nil
 	}

@@ -119,7 +119,8 @@ func canReadAttachment(c *conn, convo, caller, owner, id string) (bool, error) {
 	}
 	for _, p := range periods {
 		found, err := c.row(`
-			SELECT 1 FROM catbird_attachments WHERE account = @owner AND upload_id = @id AND expires_at > @now AND seq BETWEEN @first AND @last LIMIT 1`,
+			SELECT 1 FROM catbird_attachments a WHERE account = @owner AND upload_id = @id AND expires_at > @now AND seq BETWEEN @first AND @last
+				AND EXISTS (SELECT 1 FROM messages g WHERE g.convo_id = a.convo_id AND g.seq = a.seq) LIMIT 1`,
 			sql.Named("owner", owner), sql.Named("id", id), namedNow(), sql.Named("first", p.From), sql.Named("last", p.To)).found(new(int))
 		if found || err != nil {
 			return found, err

@@ -31,7 +31,7 @@ var methods = map[string]struct{ text, errors string }{
 	"addMembers":  {"Adds accounts.", commitErrors + " AlreadyMember DirectConvoExists " + addErrors},
 	"leaveConvo":  {"Removes `targetDid`, or the caller.", commitErrors + " TargetNotMember"},
 	"commit":      {"Stores a commit that adds or removes no account.", commitErrors},
-	"sendMessage": {"Appends an application message or a proposal.", commitErrors},
+	"sendMessage": {"Appends an application message or a proposal.", commitErrors + " UploadNotFound"},
 	"getMessages": {
 		"Returns the log, oldest first: after `sinceSeq`, or the newest page. Marks the conversation as read unless `markRead` is false.",
 		memberErrors + " NotAccepted InvalidCursor",
@@ -241,6 +241,7 @@ var fields = map[string]field{
 	"missedCommits.commits":      {text: fmt.Sprintf("With EpochMismatch: the missed commits, at most %d and %d MiB.", conversation.MaxMissedCommits, conversation.MaxMissedBytes>>20)},
 	"missedCommits.more":         {text: "With EpochMismatch: getCommits returns further commits."},
 	"sendMessage.epoch":          {text: "The epoch in which the message was encrypted. It must be the current one."},
+	"sendMessage.attachments":    {text: "Ids of your completed uploads for this conversation. Each file lasts as long as any message that has it.", max: conversation.MaxAttachments},
 	"supplyView.lastResort":      {text: "Whether the device has a last-resort key package."},
 	"updateRead.seq":             {text: "A lower value than before has no effect. A value beyond the log means its end."},
 	"welcomeView.accepted":       {text: "Whether you accepted your latest membership, even if it has ended."},

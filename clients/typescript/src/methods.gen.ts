@@ -379,6 +379,8 @@ export interface Methods {
       silent?: boolean
       /** Seconds until the message is deleted. At most the retention applies. */
       expiresIn?: number
+      /** Ids of your completed uploads for this conversation. Each file lasts as long as any message that has it. */
+      attachments?: string[]
     }
     output: {
       messageId: string
