@@ -8,7 +8,7 @@ import type { AccountOptions } from './types.js'
 // The types of the API are generated. See docs/api.md.
 
 export type { ConvoView, MemberDevicesView as Member, PeriodView as Period } from './methods.gen.js'
-export type Page = Output<'getMessages'>
+export type Page = Omit<Output<'getMessages'>, 'messages'> & { messages: Entry[] }
 export type Devices = Output<'getDevices'>
 /** An entry of the log. The `epoch` of a commit is the one that it starts. */
 export type Entry = Omit<MessageView, 'id' | 'convoId'>

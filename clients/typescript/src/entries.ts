@@ -3,6 +3,7 @@ import { equal } from './bytes.js'
 import type { WorkerContext } from './context.js'
 import type { Group, Leaf, Processed } from './engine.js'
 import { dropGroup, enterEpoch } from './epochs.js'
+import type { Erasures } from './erasures.js'
 import { toError } from './errors.js'
 import { messageIdOf, parseHeader, type Header } from './header.js'
 import type { Holds } from './holds.js'
@@ -16,6 +17,7 @@ import { Repetitions } from './repetitions.js'
 import { afterRejoin, duplicateKey, hasRead } from './rewind.js'
 import { afterRotation } from './rotation.js'
 import type { Item, Mark, Missing, Patch, Pending, Queued, State } from './state.js'
+import { isTombstone, skipTombstone } from './tombstones.js'
 import type { Trust } from './trust.js'
 import { isAuthentic } from './typed.js'
 
@@ -38,6 +40,7 @@ export class Entries {
     private readonly holds: Holds,
     private readonly guard: Guard,
     private readonly rejoins: Rejoins,
+    private readonly erasures: Erasures,
   ) {
     this.#repetitions = new Repetitions(state, holds)
   }
@@ -49,9 +52,10 @@ export class Entries {
     const message = bytesOf(entry.ciphertext)
     const mark = { seq: entry.seq, createdAt: entry.createdAt }
     const read: Patch = { seq: entry.seq, anchor: mark }
+    const header = parseHeader(message)
+    await this.erasures.noteCopy(entry, header)
     if (pending && equal(pending.message, message)) return this.applyOwn(pending, mark, read)
 
-    const header = parseHeader(message)
     // An earlier attempt was stored, but the device has lost its record of it.
     const own = entry.sender === context.signer.did ? this.outbox.find(header?.messageId) : undefined
     if (own && !(own.kind === 'resend' && own.forRejoined)) {
@@ -64,9 +68,11 @@ export class Entries {
     }
     const isCommit = entry.messageType === 'commit'
     let patch: Patch | undefined
-    if (!group)
+    if (group && entry.epoch !== group.epoch + (isCommit ? 1 : 0)) patch = undefined
+    else if (isTombstone(state.current, entry))
+      patch = skipTombstone(state.current, entry, context.signer.did, context.api.session.now())
+    else if (!group)
       patch = isCommit ? await this.#noteCommit(entry, header) : await this.#skipMessage(entry, message, header)
-    else if (entry.epoch !== group.epoch + (isCommit ? 1 : 0)) patch = undefined
     else if (isCommit) patch = await this.#applyCommit(group, entry, message, header)
     else patch = await this.#applyMessage(group, entry, message, header)
     if (patch && (header?.isProposal || (isCommit && !group)))
@@ -121,6 +127,10 @@ export class Entries {
         const id = await messageIdOf(message)
         const item: Item = { ...mark, sender: did, deviceId, data: change.data, id, repeatable: id === change.key }
         if (change.typed) Object.assign(item, await this.#asTyped(did), { changeId: change.id, sending: change.typed })
+        if (isTombstone(this.state.current, mark)) {
+          const erased = change.typed?.expiresIn === undefined ? 'deleted' : 'expired'
+          Object.assign(item, { data: new Uint8Array(), erased, late: true })
+        }
         Object.assign(info, { messageCount: await this.state.writeMessage(item), accepted: true })
         this.#repetitions.add(item)
         break
@@ -185,7 +195,7 @@ export class Entries {
     if (header?.reportTag) {
       if (!isAuthentic(item, header.reportTag, entry.sender, this.state.id))
         return { group: result.group, ...missing('undecryptable', entry) }
-      Object.assign(item, await this.#asTyped(did))
+      Object.assign(item, await this.#asTyped(did), header.firstSent && { firstSent: header.firstSent })
     }
     const delivered = await this.#deliver(result.sender, item)
     return { group: result.group, ...delivered, ...this.guard.noteMessage(result.sender, header) }

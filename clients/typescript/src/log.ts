@@ -8,6 +8,7 @@ import type { Holds } from './holds.js'
 import { bytesOf } from './json.js'
 import { contradicts, rewind } from './rewind.js'
 import type { Mark, State } from './state.js'
+import { withTombstones } from './tombstones.js'
 
 const MAX_BUFFERED = 100
 /** A new device reads this many entries before its own commit, to see whether it has already missed a message. */
@@ -220,8 +221,8 @@ export class Log {
 
   /** An account that was never a member, as far as the server knows, has an empty log. */
   async #page(sinceSeq: number, limit = 100): Promise<Page> {
-    const input = { convoId: this.state.id, sinceSeq, limit, markRead: false }
+    const input = { convoId: this.state.id, sinceSeq, limit, markRead: false, deleted: true }
     const page = await this.context.api.call('getMessages', input).catch(ignore('NotMember', 'ConvoNotFound'))
-    return page ?? { messages: [], lastSeq: 0 }
+    return page ? withTombstones(page) : { messages: [], lastSeq: 0 }
   }
 }

@@ -20,6 +20,8 @@ import type { Roster } from './roster.js'
 import { isRotationDue } from './rotation.js'
 import type { Pending, Queued, State } from './state.js'
 import { concat } from './tls.js'
+import { isWithdrawn, secondsLeft } from './typed.js'
+import type { Sending } from './types.js'
 
 /** How long adding an account waits for its PDS. The changes behind it in the outbox wait too. */
 const INVITATION_PATIENCE_MS = 10_000
@@ -60,7 +62,8 @@ export class Requests {
   /** Prepares the message, or a commit that must come before it. Returns false if it has to wait for a lookup. */
   async send(group: Group, change: Of<'send' | 'resend'>): Promise<boolean> {
     const { state } = this
-    const { guard, outbox } = this.parts
+    const { outbox } = this.parts
+    if (change.kind === 'resend' && (await this.#dropIfErased(change))) return true
     await this.context.registration.awaitRecord()
     if (!(await this.#clearReaders(group))) return state.current.pending !== undefined
     const { repair, loss } = state.current
@@ -70,19 +73,9 @@ export class Requests {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members now')
       await outbox.finish(change, {}, change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
     } else if (await this.#isProven(group, 'message')) {
-      const { data, typed } = change.kind === 'send' ? change : await state.readMessage(change.position)
-      const id = encodeMessageId(
-        change.key,
-        change.lostAt ? Date.parse(change.lostAt) : undefined,
-        change.mayRepeatSince,
-      )
-      const { group: after, message } = await group.encrypt(
-        data,
-        concat([id, encodeProtection({ confirms: guard.confirms }), typed ? encodeReportTag(reportTag(data)) : []]),
-      )
-      const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId() } as const
-      // The message's key is used up, whether or not the server stores the message.
-      await state.update({ group: after, pending: { request, message, completes: change.key } })
+      await (change.kind === 'send'
+        ? this.#encrypt(group, change, change.data, change.typed)
+        : this.#repeat(group, change))
     } else {
       return state.current.pending !== undefined
     }
@@ -223,6 +216,42 @@ export class Requests {
   /** Prepares an external commit. */
   async join(joiner: Joiner): Promise<void> {
     await this.#stageCommit(await joiner.createExternalCommit(this.#options(this.parts.amendments.joinOptions())))
+  }
+
+  /** Finishes a repetition whose content is gone, and reports whether it did. */
+  async #dropIfErased(change: Of<'resend'>): Promise<boolean> {
+    const item = await this.state.readMessage(change.position)
+    const withdrawn = isWithdrawn(item, this.context.api.session.now())
+    if (!withdrawn && !item.erased) return false
+    const missed = !withdrawn && !change.forRejoined
+    await this.parts.outbox.finish(
+      change,
+      {},
+      missed ? new CatbirdError('InvalidRequest', 'the history was cleared') : undefined,
+    )
+    return true
+  }
+
+  async #repeat(group: Group, change: Of<'resend'>): Promise<void> {
+    const item = await this.state.readMessage(change.position)
+    const expiresIn = secondsLeft(item, this.context.api.session.now())
+    if (item.erased || (expiresIn ?? 1) <= 0) return // The next step drops it.
+    await this.#encrypt(group, change, item.data, item.typed && { ...item.sending, expiresIn })
+  }
+
+  async #encrypt(group: Group, change: Queued, data: Uint8Array, sending?: Sending): Promise<void> {
+    const { key, lostAt, mayRepeatSince } = change
+    const { group: after, message } = await group.encrypt(
+      data,
+      concat([
+        encodeMessageId(key, lostAt ? Date.parse(lostAt) : undefined, mayRepeatSince),
+        encodeProtection({ confirms: this.parts.guard.confirms }),
+        sending ? encodeReportTag(reportTag(data)) : [],
+      ]),
+    )
+    const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId(), sending } as const
+    // The message's key is used up, whether or not the server stores the message.
+    await this.state.update({ group: after, pending: { request, message, completes: key } })
   }
 
   /** Reports whether all leaves may read what follows. Otherwise it prepares their removal, or wakes the task in time. */

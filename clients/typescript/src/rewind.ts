@@ -8,6 +8,7 @@ import type { Holds } from './holds.js'
 import { bytesOf } from './json.js'
 import { both } from './protection/extension.js'
 import type { Item, Mark, Noticed, Patch, Queued, Snapshot, State } from './state.js'
+import { isWithdrawn } from './typed.js'
 
 const PAGE = 100
 export const MAX_COMPARED = 10_000
@@ -108,8 +109,9 @@ async function compareMessages(state: State, log: ServerLog, atLeast = Infinity)
   let common: Mark | undefined
   for (let position = messageCount - 1; position >= Math.max(0, messageCount - MAX_COMPARED); position--) {
     if (common && position < atLeast) break
-    const { seq, createdAt, sender, deviceId, id, repeatable, late } = await state.readMessage(position)
-    const message = { seq, createdAt, sender, deviceId, id, repeatable, position }
+    const { seq, createdAt, sender, deviceId, id, repeatable, late, erased, sending } =
+      await state.readMessage(position)
+    const message = { seq, createdAt, sender, deviceId, id, repeatable, erased, sending, position }
     if (!(await log.keeps(message))) lost.unshift(message)
     else if (!late) common ??= { seq, createdAt }
     if (!common) known.unshift(keyOf(message))
@@ -211,12 +213,12 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
   let heldLost = false
   for await (const held of holds.messages()) {
     if (held.seq > forkSeq) known.push(keyOf(held))
-    heldLost ||= !(await log.keeps(held))
+    heldLost ||= !isWithdrawn(held, now) && !(await log.keeps(held))
   }
-  const absent = lost.filter(({ sender, id = '' }) => !log.ids.has(duplicateKey(sender, id)))
+  const absent = lost.filter(item => !isWithdrawn(item, now) && !log.ids.has(duplicateKey(item.sender, item.id ?? '')))
   const resends = absent
-    .flatMap(({ id, repeatable, position, createdAt: lostAt }) =>
-      repeatable && id ? [{ kind: 'resend' as const, id, key: id, position, lostAt }] : [],
+    .flatMap(({ id, repeatable, position, createdAt: lostAt, erased }) =>
+      repeatable && id && !erased ? [{ kind: 'resend' as const, id, key: id, position, lostAt }] : [],
     )
     .slice(-MAX_REPEATED)
   const changes = await lostChanges(before, log, forkSeq, did)
@@ -247,6 +249,8 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
     lostConsent: accepted || before.lostConsent,
     journal: changes.journal,
     redo: [...redo, ...state.current.redo.filter(old => !redo.some(change => change.key === old.key))],
+    // These must leave the server even if their deletions cannot be repeated.
+    erasing: [...(state.current.erasing ?? []), ...lost.flatMap(({ sending }) => sending?.erases ?? [])],
     readers: readersOf(before),
     duplicates: [...new Set([...before.duplicates, ...known])].slice(-MAX_COMPARED),
     loss: earlier ? combine(earlier, loss, now) : loss,
@@ -266,9 +270,9 @@ export async function afterRejoin(state: State, notice: Loss, now: number): Prom
   if (!loss || loss.after > notice.until || now - loss.until >= REPEAT_FOR_REJOINED_MS) return {}
   const own: Queued[] = []
   for (let position = info.messageCount - 1; position >= Math.max(0, info.messageCount - MAX_COMPARED); position--) {
-    const { id, repeatable, late, createdAt: lostAt } = await state.readMessage(position)
+    const { id, repeatable, late, erased, createdAt: lostAt } = await state.readMessage(position)
     if (Date.parse(lostAt) <= notice.until && !late) break
-    if (id && repeatable) own.unshift({ kind: 'resend', id, key: id, position, lostAt, forRejoined: true })
+    if (id && repeatable && !erased) own.unshift({ kind: 'resend', id, key: id, position, lostAt, forRejoined: true })
   }
   const again = own.slice(-MAX_REPEATED_FOR_REJOINED)
   return { redo: [...state.current.redo.filter(change => !again.some(({ key }) => key === change.key)), ...again] }

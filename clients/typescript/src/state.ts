@@ -28,7 +28,7 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
 /** A request that the server may or may not have stored. */
 export interface Pending {
   /** The request, unless it is sendMessage, which is built from `message` to store the ciphertext only once. */
-  request: Request | { method: 'send'; epoch: number; idempotencyKey: string }
+  request: Request | { method: 'send'; epoch: number; idempotencyKey: string; sending?: Sending }
   /** The MLS message, by which the device recognizes its own entry in the log. */
   message: Uint8Array
   /** For a commit, the encoded group after it. */
@@ -41,6 +41,8 @@ export interface Pending {
   announces?: boolean
   /** Whether entries have expired since the request was prepared, so that it may be among them. */
   mayHaveExpired?: boolean
+  /** The tombstones of this account's messages since the request was prepared. It may be among them. */
+  tombstones?: Mark[]
   /** The profile with which the commit protects the conversation. */
   profile?: EncodedProfile
 }
@@ -64,6 +66,8 @@ export interface Item extends StoredMessage {
   changeId?: string
   /** For a typed message that this device has sent, what a repetition needs. */
   sending?: Sending
+  /** For a typed message that arrived as a repetition, the createdAt of the original in milliseconds. */
+  firstSent?: number
   /** Why `data` is empty. */
   erased?: 'deleted' | 'expired' | 'cleared'
 }
@@ -141,6 +145,10 @@ export interface Snapshot {
   readers: [did: string, position: number][]
   /** The senders and ids of stored messages that the server has lost, and that may arrive again. */
   duplicates: string[]
+  /** The latest tombstones that the device has read instead of their messages. */
+  tombstones?: Mark[]
+  /** The positions of deleted messages that the server may still have. */
+  erasing?: number[]
   /** The latest loss that this device has noticed. */
   loss?: Noticed
 
@@ -182,6 +190,8 @@ const LARGE = [
   'redo',
   'readers',
   'duplicates',
+  'tombstones',
+  'erasing',
   'listed',
   'proven',
   'claims',

@@ -1,11 +1,15 @@
 import { isWorthRepeating, MAX_ATTEMPTS } from './api.js'
 import type { WorkerContext } from './context.js'
 import type { Entries } from './entries.js'
-import { CatbirdError, toError } from './errors.js'
+import type { Erasures } from './erasures.js'
+import { CatbirdError, hasCode, ignore, toError } from './errors.js'
+import type { Input } from './http.js'
 import type { Joiner } from './joiner.js'
 import type { Log } from './log.js'
 import type { Outbox } from './outbox.js'
 import type { Mark, Pending, State } from './state.js'
+import { isTombstone } from './tombstones.js'
+import type { Sending } from './types.js'
 
 /** The server has refused the request, or stored it. For a message, it says where. */
 type Outcome = { refusal?: CatbirdError; stored?: Mark }
@@ -19,6 +23,7 @@ export class Submitter {
     private readonly entries: Entries,
     private readonly joiner: Joiner,
     private readonly outbox: Outbox,
+    private readonly erasures: Erasures,
   ) {}
 
   /** Throws the server's refusal once the request is no longer pending, or a temporary error while it still is. */
@@ -37,7 +42,8 @@ export class Submitter {
     if (!pending) return
 
     const { refusal, stored } = outcome
-    if (stored && pending.mayHaveExpired) return this.entries.applyOwn(pending, stored, {})
+    if (stored && (pending.mayHaveExpired || isTombstone(state.current, stored)))
+      return this.entries.applyOwn(pending, stored, {})
     if (stored && state.current.group)
       throw new CatbirdError('Unavailable', 'the server has lost a message that it had stored', { temporary: true })
     if (stored) return this.entries.applyOwn(pending, stored, {}).then(() => state.updateInfo({ status: 'joining' }))
@@ -70,7 +76,7 @@ export class Submitter {
     }
   }
 
-  async #send({ request, message }: Pending): Promise<Outcome> {
+  async #send({ request, message, completes }: Pending): Promise<Outcome> {
     const { api, signer } = this.context
     if (request.method !== 'send' && request.method !== 'sendMessage') {
       await api.call(request.method, request.input, 1)
@@ -79,8 +85,39 @@ export class Submitter {
     const { epoch, idempotencyKey } = request.method === 'send' ? request : request.input
     const ciphertext = { $bytes: message }
     const input = { convoId: this.state.id, epoch, idempotencyKey, ciphertext }
-    const { seq, receivedAt: createdAt } = await api.call('sendMessage', input, 1)
+    const sending = request.method === 'send' ? request.sending : undefined
+    const { seq, receivedAt: createdAt } = await (sending
+      ? this.#sendTyped(input, sending, this.outbox.find(completes)?.kind === 'resend')
+      : api.call('sendMessage', input, 1))
     this.log.notify(seq, { seq, epoch, createdAt, sender: signer.did, messageType: 'app', ciphertext })
     return { stored: { seq, createdAt } }
+  }
+
+  async #sendTyped(message: Input<'sendMessage'>, sending: Sending, isRepetition: boolean) {
+    const { api } = this.context
+    const { silent, expiresIn, attachments = [], erases = [] } = sending
+    // This comes first, so that a restore which brings the messages back also loses the deletion, and is noticed.
+    if (erases.length > 0) await this.erasures.erase(erases).catch(ignore(...(isRepetition ? ['NotAuthorized'] : [])))
+    await api.session.accessToken()
+    const has = (feature: string) => api.session.features.includes(feature)
+    const input = { ...message, ...(has('deletions') && { silent, expiresIn }) }
+    const send = (ids: string[]) =>
+      api.call('sendMessage', { ...input, ...(ids.length > 0 && { attachments: ids }) }, 1)
+    try {
+      return await send(has('attachments') ? attachments : [])
+    } catch (error) {
+      // The text of a repetition or an edit must arrive even if a file is gone.
+      if (!hasCode(error, 'UploadNotFound') || !(isRepetition || silent)) throw error
+      return send(await this.#remainingUploads(attachments))
+    }
+  }
+
+  async #remainingUploads(ids: string[]): Promise<string[]> {
+    const remaining: string[] = []
+    for (const id of ids) {
+      const input = { convoId: this.state.id, id }
+      if (await this.context.api.call('getDownload', input, 1).catch(ignore('UploadNotFound'))) remaining.push(id)
+    }
+    return remaining
   }
 }

@@ -18,3 +18,11 @@ export function isAuthentic({ data, sender }: Item, tag: Uint8Array, account: st
   const content = contentOf({ typed: true, data })
   return !content || isFrom(content, sender, convoId)
 }
+
+/** Returns the seconds until a message that this device has sent disappears. It is not positive afterwards. */
+export const secondsLeft = ({ sending, createdAt }: Pick<Item, 'sending' | 'createdAt'>, now: number) =>
+  sending?.expiresIn === undefined ? undefined : sending.expiresIn - Math.floor((now - Date.parse(createdAt)) / 1000)
+
+/** Reports whether the message was deleted or has disappeared, so that nobody misses it. */
+export const isWithdrawn = (item: Pick<Item, 'erased' | 'sending' | 'createdAt'>, now: number) =>
+  item.erased === 'deleted' || item.erased === 'expired' || (secondsLeft(item, now) ?? Infinity) <= 0

@@ -5,6 +5,7 @@ import type { WorkerContext } from './context.js'
 import { Departure } from './departure.js'
 import type { Group } from './engine.js'
 import { Entries } from './entries.js'
+import { Erasures } from './erasures.js'
 import { CatbirdError, hasCode, ignore, toError } from './errors.js'
 import { evict } from './evictions.js'
 import type { Loss } from './header.js'
@@ -63,6 +64,7 @@ export class Worker {
   readonly #rejoins = new Rejoins()
   readonly #upkeep: Upkeep
   readonly #holds: Holds
+  readonly #erasures: Erasures
   readonly #joiner: Joiner
   readonly #latecomers: Latecomers
   readonly #requests: Requests
@@ -89,7 +91,17 @@ export class Worker {
     this.roster = new Roster(context, state, this.#trust, this.task)
     this.#invitation = new Invitation(context, state)
     this.guard = new Guard(context, state, this.#trust, this.task)
-    const entries = new Entries(context, state, this.outbox, this.#trust, this.#holds, this.guard, this.#rejoins)
+    const erasures = (this.#erasures = new Erasures(context, state))
+    const entries = new Entries(
+      context,
+      state,
+      this.outbox,
+      this.#trust,
+      this.#holds,
+      this.guard,
+      this.#rejoins,
+      erasures,
+    )
     this.log = new Log(context, state, entries, this.#holds)
     this.#joiner = new Joiner(context, state, this.log, entries, this.guard)
     this.#latecomers = new Latecomers(context, this.roster, this.task)
@@ -107,7 +119,7 @@ export class Worker {
       trust: this.#trust,
       reportLoss,
     })
-    this.#submitter = new Submitter(context, state, this.log, entries, this.#joiner, this.outbox)
+    this.#submitter = new Submitter(context, state, this.log, entries, this.#joiner, this.outbox, erasures)
   }
 
   /** Fetches the members in the background. */
@@ -369,6 +381,7 @@ export class Worker {
   async #maintain(): Promise<void> {
     const { context, state } = this
     await this.#sync()
+    await this.#erasures.eraseQueued()
     await this.guard.settle()
     const { group, pending, info, repair, loss } = state.current
     if (!group || pending || this.outbox.first || !context.online || !info.accepted) return

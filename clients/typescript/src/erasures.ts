@@ -1,0 +1,94 @@
+import type { Api, Entry } from './api.js'
+import { sha256, toUtf8 } from './bytes.js'
+import type { Context } from './context.js'
+import { CatbirdError, hasCode, ignore, toError } from './errors.js'
+import type { Header } from './header.js'
+import { duplicateKey, keyOf } from './rewind.js'
+import type { Mark, State } from './state.js'
+
+const MAX_COPIES = 20
+const MAX_DELETED_AT_ONCE = 100
+
+const tryAgain = (message: string) => new CatbirdError('Unavailable', message, { temporary: true })
+
+/**
+ * Makes one attempt to delete entries of the log, and does nothing if the server cannot delete messages.
+ *
+ * After a restore, a seq can belong to another message. So it compares each entry with the log first, and fails with a
+ * temporary error if contact with the server was interrupted since then.
+ */
+export async function deleteEntries(api: Api, convoId: string, marks: Mark[]): Promise<void> {
+  const session = api.session.accessToken()
+  await session
+  if (!api.session.features.includes('deletions')) return
+  const { interruptions } = api
+  const seqs: number[] = []
+  for (const { seq, createdAt } of marks) {
+    const query = { convoId, sinceSeq: seq - 1, limit: 1, markRead: false, deleted: true }
+    const [entry] = (await api.call('getMessages', query, 1)).messages
+    if (entry?.seq === seq && entry.createdAt === createdAt) seqs.push(seq)
+  }
+  while (seqs.length > 0) {
+    if (interruptions !== api.interruptions) throw tryAgain('the connection was interrupted during a deletion')
+    const input = { convoId, seqs: seqs.splice(0, MAX_DELETED_AT_ONCE) }
+    await api.call('deleteMessages', input, 1).catch((error: unknown) => {
+      if (!hasCode(error, 'MethodNotFound')) throw error
+      api.session.discard(session) // The next session shows whether the server was downgraded.
+      throw tryAgain('a node of the server cannot delete messages')
+    })
+  }
+}
+
+/** Deletes stored messages from the server. A repetition has a seq of its own, so it records where it has seen one. */
+export class Erasures {
+  constructor(
+    private readonly context: Context,
+    private readonly state: State,
+  ) {}
+
+  /** Must be called for each entry that the device reads. */
+  async noteCopy({ sender, seq, createdAt }: Entry, header?: Header): Promise<void> {
+    if (!header?.messageId) return
+    const { group, loss } = this.state.current
+    // The original of a later repetition, which a device that is rejoining after a restore cannot read.
+    const unreadable = !group && loss !== undefined
+    if (!unreadable && (header.firstSent ?? header.mayRepeatSince) === undefined) return
+    const key = duplicateKey(sender, header.messageId)
+    const others = (await this.#copiesOf(key)).filter(copy => copy.seq !== seq)
+    await this.context.records.set(await this.#recordKey(key), [...others, { seq, createdAt }].slice(-MAX_COPIES))
+  }
+
+  /** Makes one attempt to delete the messages at these positions, and their repetitions. */
+  async erase(positions: number[]): Promise<void> {
+    const marks: Mark[] = []
+    for (const position of new Set(positions)) {
+      const item = await this.state.readMessage(position)
+      marks.push({ seq: item.seq, createdAt: item.createdAt }, ...(await this.#copiesOf(keyOf(item))))
+    }
+    await deleteEntries(this.context.api, this.state.id, marks)
+  }
+
+  /** Deletes the messages in `erasing`. No caller waits for that, so a refusal is reported as an event. */
+  async eraseQueued(): Promise<void> {
+    const { context, state } = this
+    const positions = state.current.erasing?.slice(0, MAX_DELETED_AT_ONCE) ?? []
+    if (positions.length === 0) return
+    await this.erase(positions)
+      .catch(ignore('NotMember', 'ConvoNotFound'))
+      .catch((error: unknown) => {
+        if (toError(error).temporary) throw error
+        context.report(error, state.id)
+      })
+    await state.update({ erasing: state.current.erasing?.slice(positions.length) })
+    await this.eraseQueued()
+  }
+
+  async #copiesOf(key: string): Promise<Mark[]> {
+    return (await this.context.records.get<Mark[]>(await this.#recordKey(key))) ?? []
+  }
+
+  // A DID can be too long for the name of a file.
+  async #recordKey(key: string): Promise<string> {
+    return `copies/${this.state.id}/${(await sha256(toUtf8(key))).slice(0, 32)}`
+  }
+}
