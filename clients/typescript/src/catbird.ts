@@ -70,6 +70,7 @@ export class Catbird {
       link: this.link,
       call,
       conversation: id => this.conversation(id),
+      report: (error, conversation) => this.#emit('error', error, conversation),
     }
   }
 
@@ -220,6 +221,8 @@ export class Catbird {
     switch (event.kind) {
       case 'info':
         return this.#update(event.info)
+      case 'timeline':
+        return conversation?.entriesChanged()
       case 'gap':
         return conversation && this.#emit('gap', conversation, event.gap)
       case 'device':

@@ -1,10 +1,14 @@
 import { Deferred } from './async.js'
-import { fromUtf8, randomId } from './bytes.js'
-import { CatbirdError, ignore } from './errors.js'
+import { randomId } from './bytes.js'
+import { checkDraft, checkEmoji, checkMessageId, checkText, composeMessage, type Draft } from './content/compose.js'
+import { toMessage } from './content/message.js'
+import { CatbirdError, ignore, toError } from './errors.js'
 import type { Attachment } from './files/attachment.js'
 import { download, upload, type UploadOptions } from './files/files.js'
 import type { Link, TransferOptions } from './files/transfer.js'
 import { checkChangeId, checkContent, checkCount, checkDid, checkDids, checkPolicy, checkProfile } from './input.js'
+import type { Action, MessageEntry, Timeline, TimelineOptions } from './timeline/types.js'
+import { TimelineWindow } from './timeline/window.js'
 import type { Backend, ConversationInfo, Intent, MemberDevice, Message, Policy, ProfileChange } from './types.js'
 
 const TYPING_INTERVAL_MS = 2000
@@ -16,6 +20,7 @@ export interface Owner {
   call: Backend['call']
   link: Link
   conversation(id: string): Conversation
+  report(error: CatbirdError, conversation: Conversation): void
 }
 
 /**
@@ -26,6 +31,7 @@ export interface Owner {
 export class Conversation {
   readonly #owner: Owner
   readonly #readers = new Set<() => void>()
+  readonly #timelines = new Set<() => void>()
   #info: ConversationInfo
   #closed?: CatbirdError
   #lastTyping = 0
@@ -55,6 +61,66 @@ export class Conversation {
   }
 
   /**
+   * Sends a typed message, and returns its id once the server has stored it. Until then, timelines show it as pending.
+   * If it cannot be sent, the call rejects, and the message stays as a failed entry. `id` works as for send().
+   */
+  async post(draft: string | Draft, options: { id?: string } = {}): Promise<string> {
+    const message = composeMessage({ did: this.#owner.did, convoId: this.id }, checkDraft(draft, this.id))
+    this.#lastTyping = 0
+    return this.#owner.call('post', this.id, checkChangeId(options.id ?? randomId()), message, options.id !== undefined)
+  }
+
+  /** Replaces the text of one of your messages. Its files stay. */
+  async edit(id: string, text: string): Promise<void> {
+    await this.#act({ kind: 'edit', target: checkMessageId(id), text: checkText(text) })
+  }
+
+  /** Deletes one of your messages, or as an admin any message, from all devices and the server. It cannot be undone. */
+  async delete(id: string): Promise<void> {
+    await this.#act({ kind: 'delete', target: checkMessageId(id) })
+  }
+
+  async react(id: string, emoji: string): Promise<void> {
+    await this.#act({ kind: 'react', target: checkMessageId(id), emoji: checkEmoji(emoji) })
+  }
+
+  async unreact(id: string, emoji: string): Promise<void> {
+    await this.#act({ kind: 'unreact', target: checkMessageId(id), emoji: checkEmoji(emoji) })
+  }
+
+  /** Sends a failed message again. It keeps its id. */
+  async retry(id: string): Promise<void> {
+    await this.#act({ kind: 'retry', target: checkMessageId(id) })
+  }
+
+  /** Removes a failed message. */
+  async discard(id: string): Promise<void> {
+    await this.#act({ kind: 'discard', target: checkMessageId(id) })
+  }
+
+  /** Returns the newest entries, which stay up to date until you call close() on the result. */
+  timeline(options: TimelineOptions = {}): Promise<Timeline> {
+    return TimelineWindow.open(
+      {
+        read: query => this.#owner.call('timeline', this.id, query),
+        watchers: this.#timelines,
+        report: error => this.#owner.report(toError(error), this),
+      },
+      options,
+    )
+  }
+
+  /** Returns a message as the timeline shows it, or undefined if the device lacks it or it has expired. */
+  async entry(id: string): Promise<MessageEntry | undefined> {
+    return this.#owner.call('entry', this.id, checkMessageId(id))
+  }
+
+  /** Erases the messages of the conversation and its predecessors from this device. Pending ones are still sent. */
+  clearHistory(): Promise<void> {
+    return this.#owner.call('clearHistory', this.id)
+  }
+
+  /**
    * Yields the stored messages, skipping the first `from`, and then new ones, including your own.
    * It ends when the conversation is removed or replaced and holds no message, the client closes, or the signal aborts.
    */
@@ -71,7 +137,7 @@ export class Conversation {
           for (const message of page ?? []) {
             if (signal?.aborted) return
             from++
-            yield { ...message, text: fromUtf8(message.data) }
+            yield toMessage(message, this.id)
           }
         } else if ((this.#info.status === 'removed' || this.#info.status === 'replaced') && !this.#info.held) {
           return
@@ -197,6 +263,15 @@ export class Conversation {
     this.#info = info
     this.#closed = closed
     for (const wake of this.#readers) wake()
+  }
+
+  /** @internal */
+  entriesChanged(): void {
+    for (const wake of this.#timelines) wake()
+  }
+
+  #act(action: Action): Promise<void> {
+    return this.#owner.call('act', this.id, randomId(), action)
   }
 
   #change(intent: Intent, id = randomId()): Promise<void> {

@@ -2,6 +2,7 @@ import { Api, type ConvoView } from './api.js'
 import { Deferred, Lifetime, Task, within } from './async.js'
 import { listBlocks } from './blocks.js'
 import { fromUtf8, importKey, seal, toBase64, toUtf8, unseal } from './bytes.js'
+import type { Composed } from './content/compose.js'
 import type { Context, WorkerContext } from './context.js'
 import { Directs } from './direct.js'
 import { Directory } from './directory.js'
@@ -19,6 +20,9 @@ import { Registration } from './registration.js'
 import { devicesIn, safetyNumberIn } from './safety.js'
 import { Records, STORE_TIMEOUT_MS } from './store.js'
 import { subscribe, type ServerEvent } from './subscription.js'
+import { adoptArchived } from './timeline/archived.js'
+import { Timelines } from './timeline/timelines.js'
+import type { Action, Archived, ArchivedConversation, Query } from './timeline/types.js'
 import { tsMls } from './tsmls.js'
 import type { Backend, Change, DeviceEvent, Operations, Options, Result, Unconfirmed } from './types.js'
 import { Worker } from './worker.js'
@@ -41,7 +45,14 @@ export class Device implements Operations, Backend {
   #closed?: Promise<void>
   #directs?: Directs
 
-  private constructor(private readonly context: WorkerContext) {}
+  readonly #timelines: Timelines
+
+  private constructor(
+    private readonly context: WorkerContext,
+    { readReceipts = false }: Options,
+  ) {
+    this.#timelines = new Timelines(context, id => this.#worker(id).outbox, readReceipts)
+  }
 
   static async open(options: Options, emit: (event: DeviceEvent) => void): Promise<Device> {
     const key = options.storeKey instanceof Uint8Array ? await importKey(options.storeKey) : options.storeKey
@@ -49,7 +60,11 @@ export class Device implements Operations, Backend {
     const store = await openStore(options)
     const records = new Records(store, lifetime, key)
     try {
-      const device = new Device(await createContext(options, lifetime, records, emit))
+      const observe = (event: DeviceEvent) => {
+        if (event.kind === 'device') device.#timelines.noteDevice(event.device)
+        emit(event)
+      }
+      const device: Device = new Device(await createContext(options, lifetime, records, observe), options)
       await device.#load()
       device.#closed = device.#run()
       return device
@@ -72,6 +87,7 @@ export class Device implements Operations, Backend {
 
   async announce() {
     for (const worker of this.#workers.values()) worker.state.announce()
+    for (const convoId of this.#workers.keys()) this.context.emit({ kind: 'timeline', convoId })
     this.context.emit({ kind: 'online', online: this.context.online })
     this.context.emit({ kind: 'signedOut', signedOut: this.context.api.session.signedOut })
   }
@@ -87,6 +103,7 @@ export class Device implements Operations, Backend {
       this.context.lifetime.throwIfEnded()
       worker.task.stop()
       this.#workers.delete(convoId)
+      await this.#timelines.follower.forget(convoId)
       await worker.state.delete()
       await this.#saveIndex()
       throw error
@@ -103,6 +120,38 @@ export class Device implements Operations, Backend {
 
   history(convoId: string, from: number) {
     return this.#worker(convoId).state.history(from)
+  }
+
+  post(convoId: string, changeId: string, message: Composed, named: boolean) {
+    return this.#timelines.post(convoId, changeId, message, named)
+  }
+
+  act(convoId: string, changeId: string, action: Action) {
+    return this.#timelines.act(convoId, changeId, action)
+  }
+
+  timeline(convoId: string, query: Query) {
+    return this.#timelines.slice(convoId, query)
+  }
+
+  entry(convoId: string, id: string) {
+    return this.#timelines.entry(convoId, id)
+  }
+
+  clearHistory(convoId: string) {
+    return this.#timelines.clear(convoId)
+  }
+
+  exportMessages(convoId: string, cursor?: string) {
+    return this.#timelines.export(convoId, cursor)
+  }
+
+  async importMessages(conversation: ArchivedConversation, messages: Archived[]) {
+    const isNew = !this.#workers.has(conversation.id)
+    const { state } = isNew ? this.#addWorker(conversation.id) : this.#worker(conversation.id)
+    await adoptArchived(state, conversation, this.context.signer.did, isNew)
+    if (isNew) await this.#saveIndex()
+    await this.#timelines.import(conversation.id, messages)
   }
 
   async accept(convoId: string) {
@@ -124,7 +173,7 @@ export class Device implements Operations, Backend {
   }
 
   async markRead(convoId: string, seq = this.#worker(convoId).state.current.seq) {
-    await this.context.api.call('updateRead', { convoId, seq })
+    await this.#timelines.markRead(convoId, seq)
   }
 
   async typing(convoId: string) {
@@ -200,6 +249,7 @@ export class Device implements Operations, Backend {
     await keyPackages.load()
     await registration.load()
     for (const id of (await records.get<string[]>('conversations')) ?? []) await this.#addWorker(id).state.load()
+    await this.#timelines.follower.load()
   }
 
   /** Runs until the lifetime ends, and then releases the store. */
@@ -207,11 +257,13 @@ export class Device implements Operations, Backend {
     const { keyPackages, lifetime, records, registration, emit } = this.context
     void subscribe(this.context, event => this.#receive(event))
     registration.repairRecord.wake()
+    this.#timelines.follower.review()
     for (const worker of this.#workers.values()) worker.task.wake()
 
     const ended = new Deferred()
     await lifetime.during(() => ended.promise, ended.resolve)
     this.#list.stop()
+    this.#timelines.follower.stop()
     keyPackages.refill.stop()
     this.context.directory.stop()
     registration.repairRecord.stop()
@@ -239,6 +291,7 @@ export class Device implements Operations, Backend {
         worker.checkMembers()
         return this.#fetchLater(worker.id)
       case 'read':
+        this.#timelines.noteRead(worker.id, event.seq)
         return this.context.emit({ kind: 'read', convoId: worker.id, seq: event.seq })
       case 'ephemeral':
         // Payloads from another epoch cannot be decrypted.
@@ -262,6 +315,7 @@ export class Device implements Operations, Backend {
     for (const worker of this.#workers.values()) worker.roster.invalidate()
     this.#changed = undefined
     this.#list.wake()
+    this.#timelines.follower.review()
     this.context.keyPackages.check()
   }
 
@@ -317,6 +371,7 @@ export class Device implements Operations, Backend {
     await this.#inherit(view.replaces, view.id)
     await this.#inherit(view.id, view.replacedBy)
     if (!view.accepted && (undone || inherited)) await worker.renewConsent().catch(ignore('NotMember', 'ConvoReplaced'))
+    this.#timelines.observe(view)
     await worker.observe(view, asOf)
   }
 
@@ -357,6 +412,7 @@ export class Device implements Operations, Backend {
   #addWorker(id: string): Worker {
     const worker = new Worker(this.context, this, id)
     this.#workers.set(id, worker)
+    this.#timelines.follower.follow(worker.state)
     return worker
   }
 

@@ -8,6 +8,7 @@ export type ClientErrorCode =
   | 'InvalidKeyPackage' // The device that the message names was left out, because its key package is faulty.
   | 'InvalidMessage' // An entry of the log cannot be processed.
   | 'InvalidRequest' // The message names an invalid argument.
+  | 'MessageNotFound' // The device has no message with this id, or it is deleted or has expired.
   | 'NetworkError'
   | 'NoKeyPackages' // The account has no trusted device that can be added.
   | 'NotProtected' // The call needs a protected conversation.

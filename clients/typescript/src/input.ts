@@ -136,6 +136,7 @@ export function checkOptions(options: Options): Options {
   return {
     ...checkAccountOptions(options),
     protection,
+    readReceipts: options.readReceipts === true,
     deviceId: checkDeviceId(options.deviceId),
     store,
     storeKey,

@@ -1,11 +1,12 @@
 import { Deferred, type Lifetime } from './async.js'
 import { randomId } from './bytes.js'
 import { CatbirdError, fromData, hasCode, toData } from './errors.js'
-import type { Patch, Queued, State } from './state.js'
+import type { Outgoing, Patch, Queued, State } from './state.js'
 import type { Change } from './types.js'
 
 const MAX_QUEUED = 100
 const MAX_FINISHED = 200
+const MAX_FAILED = 100
 
 /** The stored queue of a conversation's changes, and the callers that wait for them. */
 export class Outbox {
@@ -30,8 +31,8 @@ export class Outbox {
   }
 
   /** Queues a change unless its id was used before, and waits for its outcome. */
-  async add(change: Change): Promise<void> {
-    const { outbox, finished } = this.state.current
+  async add(change: Change, retried = change.id): Promise<void> {
+    const { outbox, finished, failed } = this.state.current
     const outcome = finished.find(f => f.id === change.id)
     if (outcome?.error) throw fromData(outcome.error)
     if (outcome) return
@@ -41,12 +42,24 @@ export class Outbox {
     }
     const waiter = this.#waiters.get(change.id) ?? new Deferred()
     this.#waiters.set(change.id, waiter)
-    if (!queued) await this.state.update({ outbox: [...outbox, { ...change, key: randomId() }] })
+    if (!queued) {
+      const entry = { ...change, key: randomId(), ...(change.kind === 'send' && { queuedAt: this.state.now() }) }
+      await this.state.update({ outbox: [...outbox, entry], failed: failed.filter(c => c.id !== retried) })
+    }
     this.onQueued()
     await this.lifetime.during(
       () => waiter.promise,
       () => waiter.reject(this.lifetime.reason),
     )
+  }
+
+  /** Queues a failed message again. It keeps its content, and so the id that other messages refer to. */
+  retry({ id, data, typed }: Outgoing): Promise<void> {
+    return this.add({ kind: 'send', id: randomId(), data, typed }, id)
+  }
+
+  discard({ key }: Outgoing): Promise<void> {
+    return this.state.update({ failed: this.state.current.failed.filter(c => c.key !== key) })
   }
 
   /** Removes a change, in the same write as `patch`. Reports whether a caller was waiting. */
@@ -66,9 +79,22 @@ export class Outbox {
     const outcome =
       error?.temporary || hasCode(error, 'NotAccepted', 'NotProtected', 'UnconfirmedMembers')
         ? []
-        : [{ id: change.id, error: error && toData(error) }]
+        : [
+            {
+              id: change.id,
+              error: error && toData(error),
+              ...('messageId' in change && { messageId: change.messageId }),
+            },
+          ]
     const finished = [...this.state.current.finished, ...outcome].slice(-MAX_FINISHED)
-    await this.state.update({ ...patch, outbox: outbox.filter(c => c.key !== change.key), finished })
+    const kept = error && change.kind === 'send' && change.typed && !change.typed.silent
+    const failed = kept && [...this.state.current.failed, { ...change, error: toData(error) }].slice(-MAX_FAILED)
+    await this.state.update({
+      ...patch,
+      outbox: outbox.filter(c => c.key !== change.key),
+      finished,
+      ...(failed && { failed }),
+    })
     const waiter = this.#waiters.get(change.id)
     if (error) waiter?.reject(error)
     else waiter?.resolve()

@@ -1,4 +1,5 @@
 import type { Request } from './api.js'
+import { hasExpired, idOf, meaningOf } from './content/meaning.js'
 import type { Context } from './context.js'
 import type { DeviceKey, Group } from './engine.js'
 import { CatbirdError, type ErrorData } from './errors.js'
@@ -9,6 +10,7 @@ import type { Standing } from './protection/extension.js'
 import { deriveInfo, listedIn } from './protection/info.js'
 import { decodeProfile, type EncodedProfile } from './protection/profile.js'
 import type { Claim, Proven } from './protection/proof.js'
+import type { Summary } from './timeline/types.js'
 import type { Change, ConversationInfo, Gap, Sending, StoredMessage } from './types.js'
 
 /** `forRejoined` is set if the server has the message, but a device that has rejoined after a restore could not read it. */
@@ -23,7 +25,12 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   mayRepeatSince?: number
   /** For a removal, whether the server was asked to end the membership without a commit. */
   eviction?: 'started' | 'done'
+  /** For a message, when it was written, by the server's clock. */
+  queuedAt?: number
 }
+
+/** A message that the server does not have. `error` is set once it has failed. */
+export type Outgoing = Extract<Queued, { kind: 'send' }> & { error?: ErrorData }
 
 /** A request that the server may or may not have stored. */
 export interface Pending {
@@ -70,6 +77,8 @@ export interface Item extends StoredMessage {
   firstSent?: number
   /** Why `data` is empty. */
   erased?: 'deleted' | 'expired' | 'cleared'
+  /** The id by which other messages refer to this one. It is stored only where `data` may be gone. */
+  messageId?: string
 }
 
 /** The messages of a device that cannot be verified yet. They have the numbers from `first` to before `next`. */
@@ -112,7 +121,9 @@ export interface Snapshot {
   outbox: Queued[]
   pending?: Pending
   /** The outcomes of the latest changes. */
-  finished: { id: string; error?: ErrorData }[]
+  finished: { id: string; error?: ErrorData; messageId?: string }[]
+  /** The messages of post() that could not be sent, until the user retries or discards them. */
+  failed: Outgoing[]
 
   /** The leaves that the Identity has accepted. */
   trusted: string[]
@@ -201,6 +212,7 @@ const LARGE = [
 ] as const
 const GROUP = 'g.'
 const CHANGE = 'c.'
+const FAILED = 'f.'
 const HISTORY_PAGE = 100
 const HISTORY_PAGE_BYTES = 16 << 20
 
@@ -221,12 +233,15 @@ export function emptySnapshot(id: string): Snapshot {
       messageCount: 0,
       held: 0,
       gaps: [],
+      unread: 0,
+      activeAt: new Date().toISOString(),
     },
     seq: 0,
     skipped: 0,
     welcomeEpoch: 0,
     outbox: [],
     finished: [],
+    failed: [],
     trusted: [],
     holds: [],
     usedWelcomes: [],
@@ -253,6 +268,8 @@ export function toParts(snapshot: Snapshot, group: Record<string, Uint8Array> = 
   set('gaps', gaps)
   set('unconfirmed', unconfirmed)
   for (const change of snapshot.outbox) parts[CHANGE + change.key] = change
+  for (const change of snapshot.failed) parts[FAILED + change.key] = change
+  main.failed = snapshot.failed.length > 0 ? snapshot.failed.map(change => change.key) : undefined
   return { ...parts, main }
 }
 
@@ -269,10 +286,22 @@ const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) =>
 /** The name of the only part of a group whose engine does not split it. */
 export const WHOLE_GROUP = '-'
 
+/** Follows what a State writes. */
+export interface Watcher {
+  /** A message is about to be written. It counts only once a snapshot includes it. */
+  written(position: number, message: Item): void
+  stored(snapshot: Snapshot): void
+}
+
 /** The stored state of one conversation. */
 export class State {
   current: Readonly<Snapshot>
+  watcher?: Watcher
   readonly #parts: Parts
+  /** The fields of `info` that follow from the messages. They are never stored, so that no preview is left behind. */
+  #summary: Partial<Summary> = {}
+  #storedInfo?: ConversationInfo
+  #saved: Promise<unknown> = Promise.resolve()
   #encoded?: { group: Group; parts: Record<string, Uint8Array> }
 
   constructor(
@@ -286,7 +315,7 @@ export class State {
   async load(): Promise<void> {
     const parts = await this.#parts.load()
     if (!parts) return
-    const main = parts.main as Omit<Snapshot, 'outbox'> & { outbox: string[] }
+    const main = parts.main as Omit<Snapshot, 'outbox' | 'failed'> & { outbox: string[]; failed?: string[] }
     const pick = (...names: string[]) => Object.fromEntries(names.filter(n => n in parts).map(n => [n, parts[n]]))
     const groupParts = Object.entries(parts).flatMap(([name, bytes]) =>
       name.startsWith(GROUP) ? [[name.slice(GROUP.length), bytes as Uint8Array] as const] : [],
@@ -297,11 +326,13 @@ export class State {
       ...pick(...LARGE),
       info: { ...this.current.info, ...main.info, ...pick('members', 'gaps', 'unconfirmed') },
       outbox: main.outbox.map(key => parts[CHANGE + key] as Queued),
+      failed: (main.failed ?? []).map(key => parts[FAILED + key] as Outgoing),
       group: groupParts.length > 0 ? this.#decode(Object.fromEntries(groupParts)) : undefined,
     }
     const { info, profile } = this.current
     const derived = deriveInfo(this.current, this.current, listedIn(this.current), this.context.signer.did)
     this.current = { ...this.current, info: { ...info, ...derived, ...(profile && decodeProfile(profile)) } }
+    this.#storedInfo = this.current.info
   }
 
   /** Applies the patch in memory immediately, and resolves when it is stored. */
@@ -320,8 +351,10 @@ export class State {
       : undefined
     const info = { ...next.info, ...derived }
     const unlike = derived ? listed.length !== info.members.length : before.listed !== undefined
-    this.current = { ...next, info, listed: unlike ? listed : undefined }
-    await this.#parts.save(toParts(this.current, this.#encode()))
+    const snapshot = (this.current = { ...next, info, listed: unlike ? listed : undefined })
+    await (this.#saved = this.#parts.save(toParts(snapshot, this.#encode())))
+    this.#storedInfo = info
+    this.watcher?.stored(snapshot)
     if (patch.info || gaps.length > 0 || Object.keys(derived ?? {}).length > 0) this.announce(info)
     for (const gap of gaps.reduce(addGap, [])) this.context.emit({ kind: 'gap', convoId: this.id, gap })
   }
@@ -337,7 +370,19 @@ export class State {
 
   /** Emits the conversation's info to the app, once the server has confirmed that it exists. */
   announce(info = this.current.info): void {
-    if (info.members.length > 0) this.context.emit({ kind: 'info', info })
+    if (info.members.length > 0) this.context.emit({ kind: 'info', info: { ...info, ...this.#summary } })
+  }
+
+  /** Sets the fields of `info` that follow from the messages, and announces them if they have changed. */
+  summarize(summary: Partial<Summary>): void {
+    if (JSON.stringify(summary) === JSON.stringify(this.#summary)) return
+    this.#summary = summary
+    if (this.#storedInfo) this.announce(this.#storedInfo)
+  }
+
+  /** Resolves when the updates so far are stored. */
+  async settled(): Promise<void> {
+    await this.#saved
   }
 
   /**
@@ -346,6 +391,7 @@ export class State {
    */
   async writeMessage(message: Item): Promise<number> {
     const { messageCount } = this.current.info
+    this.watcher?.written(messageCount, message)
     await this.context.records.set(`message/${this.id}/${messageCount}`, message)
     return messageCount + 1
   }
@@ -354,15 +400,31 @@ export class State {
     return this.context.records.require<Item>(`message/${this.id}/${position}`)
   }
 
-  async history(from: number): Promise<StoredMessage[]> {
-    const page: StoredMessage[] = []
+  /** Removes the content of a message. It keeps its position. */
+  async eraseMessage(position: number, why: NonNullable<Item['erased']>): Promise<void> {
+    const message = await this.readMessage(position)
+    if (!message.erased) await this.context.records.set(`message/${this.id}/${position}`, this.#erased(message, why))
+  }
+
+  #erased(message: Item, erased: Item['erased']): Item {
+    return { ...message, messageId: idOf(message, this.id), data: new Uint8Array(), erased }
+  }
+
+  async history(from: number): Promise<Item[]> {
+    const page: Item[] = []
     const end = Math.min(from + HISTORY_PAGE, this.current.info.messageCount)
     for (let i = from, bytes = 0; i < end && bytes < HISTORY_PAGE_BYTES; i++) {
-      const { seq, createdAt, sender, deviceId, data } = await this.readMessage(i)
-      page.push({ seq, createdAt, sender, deviceId, data })
-      bytes += data.length
+      const message = await this.readMessage(i)
+      const expired = message.typed && !message.erased && hasExpired(meaningOf(message), this.now())
+      page.push(expired ? this.#erased(message, 'expired') : message)
+      bytes += message.data.length
     }
     return page
+  }
+
+  /** The time by the server's clock. */
+  now(): number {
+    return this.context.api.session.now()
   }
 
   delete(): Promise<void> {

@@ -1,8 +1,11 @@
+import type { Typed } from './content/meaning.js'
 import type { Engine } from './engine.js'
 import type { ErrorData } from './errors.js'
 import type { Input, Output } from './http.js'
 import type { Identity } from './identity.js'
+import type { Item } from './state.js'
 import type { Store } from './store.js'
+import type { LastMessage, TimelineOperations } from './timeline/types.js'
 
 export interface Options {
   /** The URL of the server or its load balancer. */
@@ -29,6 +32,8 @@ export interface Options {
    * - `strict`: also asks for a confirmation when this device first joins without a welcome.
    */
   protection?: Protection
+  /** Whether markRead() also tells the other members which messages were read. Default: false. */
+  readReceipts?: boolean
 }
 
 export type Protection = 'off' | 'preferred' | 'required' | 'strict'
@@ -106,11 +111,17 @@ export interface Message {
   /** When the server received the message. */
   createdAt: string
   data: Uint8Array
-  /** `data` decoded as UTF-8. */
+  /** The text of a typed message, or else `data` decoded as UTF-8. */
   text: string
+  /** The id for replies, reactions, edits and deletions. */
+  id: string
+  /** Set unless the message is from send(), or erased. */
+  typed?: Typed
+  /** Why `data` and `text` are empty. */
+  erased?: 'deleted' | 'expired' | 'cleared'
 }
 
-export type StoredMessage = Omit<Message, 'text'>
+export type StoredMessage = Omit<Message, 'text' | 'id' | 'typed'>
 
 /** Messages that this device will never show. */
 export interface Gap {
@@ -159,6 +170,12 @@ export interface ConversationInfo extends Profile {
   held: number
   /** The latest 100 gaps, oldest first. */
   gaps: Gap[]
+  /** The newest message that is neither deleted nor expired. */
+  lastMessage?: LastMessage
+  /** The number of messages from other accounts that no device of this account has marked as read. */
+  unread: number
+  /** When the newest message was sent, or the account has joined. */
+  activeAt: string
 }
 
 /** What the server must do with a typed message. */
@@ -180,7 +197,7 @@ export type Intent =
       'members'
     >)
   | { kind: 'configure'; appoint?: string; dismiss?: string; policy?: Partial<Policy>; profile?: ProfileChange }
-  | { kind: 'send'; data: Uint8Array; typed?: Sending }
+  | { kind: 'send'; data: Uint8Array; typed?: Sending; messageId?: string }
   | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean }
   | { kind: 'remove'; did: string }
   | { kind: 'replace'; successor: string; without?: string[] }
@@ -190,11 +207,11 @@ export type Intent =
 export type Change = Intent & { id: string }
 
 /** The operations of a device. Each can be repeated safely when another tab takes over. */
-export interface Operations {
+export interface Operations extends TimelineOperations {
   /** Emits the state of the connection and of all conversations. */
   announce(): Promise<void>
   change(convoId: string, change: Change): Promise<void>
-  history(convoId: string, from: number): Promise<StoredMessage[]>
+  history(convoId: string, from: number): Promise<Item[]>
   accept(convoId: string): Promise<void>
   approve(convoId: string, shown: Unconfirmed): Promise<void>
   /** Returns the account that has added this one, according to the server. */
@@ -227,6 +244,7 @@ export interface Backend {
 
 export type DeviceEvent =
   | { kind: 'info'; info: ConversationInfo }
+  | { kind: 'timeline'; convoId: string }
   | { kind: 'gap'; convoId: string; gap: Gap }
   | { kind: 'device'; device: NewDevice }
   | { kind: 'signedOut'; signedOut: boolean }

@@ -1,6 +1,7 @@
 // The tests run in one process, so that they share a cluster.
 import './engine.test.js'
 import './conversation.test.js'
+import './timeline.test.js'
 import './blocks.test.js'
 import './direct.test.js'
 import './groups.test.js'

@@ -1,0 +1,111 @@
+// Checks what the app wants to say, and encodes it.
+import { CatbirdError } from '../errors.js'
+import { toPart, uploadIdOf, type Attachment } from '../files/attachment.js'
+import { checkContent, trim } from '../input.js'
+import type { Sending } from '../types.js'
+import { MAX_EMOJI_LENGTH } from './meaning.js'
+import { Disposition, encodeContent, newContent, textPart, type Content, type Part } from './mimi.js'
+
+const MAX_FILES = 32
+/** Ten years. */
+const MAX_EXPIRES_IN = 315_360_000
+const EACH_BY_ITSELF = 2
+
+/** A message for post(). It needs text or a file. */
+export interface Draft {
+  text?: string
+  /** The id of the message that it answers. */
+  replyTo?: string
+  /** Up to 32 results of upload() in the same conversation. */
+  files?: Attachment[]
+  /** The seconds after which the message disappears, counted from when the server receives it. */
+  expiresIn?: number
+}
+
+export interface Author {
+  did: string
+  convoId: string
+}
+
+/** The fields of a `send` intent. */
+export interface Composed {
+  data: Uint8Array
+  typed: Sending
+}
+
+const invalid = (message: string) => new CatbirdError('InvalidRequest', message)
+
+export function checkMessageId(value: unknown): string {
+  const id = typeof value === 'string' && value.length < 1000 ? trim(value).toLowerCase() : ''
+  if (/^[\da-f]{64}$/.test(id)) return id
+  throw invalid('a message id has 64 hexadecimal digits: pass the id of an entry or a message')
+}
+
+export function checkText(value: unknown): string {
+  if (typeof value !== 'string') throw invalid('text must be a string')
+  checkContent(value)
+  return value
+}
+
+/** Only spaces are trimmed, because the invisible characters that end some flags belong to them. */
+export function checkEmoji(value: unknown): string {
+  const emoji = typeof value === 'string' ? value.trim() : ''
+  if (emoji !== '' && emoji.length <= MAX_EMOJI_LENGTH) return emoji.normalize()
+  throw invalid(`a reaction is a string of 1 to ${String(MAX_EMOJI_LENGTH)} characters, such as an emoji`)
+}
+
+/** Keyboards differ in whether they add a variation selector. */
+export const emojiKey = (emoji: string) => emoji.replaceAll('\ufe0f', '').normalize()
+
+export function checkDraft(value: unknown, convoId: string): Draft {
+  if (typeof value === 'string') return { text: checkText(value) }
+  if (typeof value !== 'object' || value === null) throw invalid('a message is a string or an object such as { text }')
+  const { text, replyTo, files, expiresIn } = value as Record<string, unknown>
+  const isSet = (field: unknown) => field !== undefined && field !== null
+  return {
+    text: checkText(text ?? ''),
+    files: checkFiles(files ?? [], convoId),
+    ...(isSet(replyTo) && { replyTo: checkMessageId(replyTo) }),
+    ...(isSet(expiresIn) && { expiresIn: checkExpiresIn(expiresIn) }),
+  }
+}
+
+function checkExpiresIn(value: unknown): number {
+  if (typeof value === 'number' && value > 0 && value <= MAX_EXPIRES_IN) return Math.ceil(value)
+  throw invalid(`expiresIn must be 1 to ${String(MAX_EXPIRES_IN)} seconds`)
+}
+
+function checkFiles(value: unknown, convoId: string): Attachment[] {
+  if (!Array.isArray(value) || value.length > MAX_FILES)
+    throw invalid(`files must be a list of at most ${String(MAX_FILES)} attachments`)
+  return value.map((file: unknown) => {
+    const { url, key } = Object(file) as Partial<Attachment>
+    if (typeof url === 'string' && key instanceof Uint8Array && uploadIdOf(file as Attachment, convoId) !== undefined)
+      return file as Attachment
+    throw invalid('each file must be a result of upload() in this conversation')
+  })
+}
+
+export function compose(author: Author, fields: Partial<Content> & { part: Part }, typed: Sending): Composed {
+  const { expiresIn } = typed
+  const expires = expiresIn === undefined ? undefined : { relative: true, seconds: expiresIn }
+  return { data: checkContent(encodeContent(newContent(author.did, author.convoId, { ...fields, expires }))), typed }
+}
+
+/** With `replaces`, it is an edit of that message. */
+export function composeMessage(author: Author, draft: Draft, replaces?: string): Composed {
+  const { text = '', files = [], replyTo, expiresIn } = draft
+  const parts = [...(text === '' ? [] : [textPart(text)]), ...files.map(file => toPart(file))]
+  const [first] = parts
+  if (!first) throw invalid('a message needs text or a file')
+  const part: Part =
+    parts.length === 1
+      ? first
+      : { disposition: Disposition.render, language: '', kind: 'multipart', semantics: EACH_BY_ITSELF, parts }
+  // An edit does not bind the files again, because they last as long as the first version.
+  const attachments = [...new Set(files.flatMap(file => uploadIdOf(file, author.convoId) ?? []))]
+  const typed = replaces === undefined ? attachments.length > 0 && { attachments } : { silent: true }
+  return compose(author, { part, replaces, inReplyTo: replyTo }, { ...typed, expiresIn })
+}
+
+export const emptyPart = (disposition: number): Part => ({ disposition, language: '', kind: 'empty' })

@@ -1,0 +1,139 @@
+// Applies edits, deletions, reactions and receipts to the message that they name. The functions are pure.
+// Rows say where content is stored and hold none themselves, except for the emoji of reactions.
+
+/** With the first version, all versions of a message fit into one call of deleteMessages. */
+const MAX_EDITS = 99
+const MAX_REACTIONS_PER_SENDER = 20
+const MAX_WAITING_PER_SENDER = MAX_EDITS + MAX_REACTIONS_PER_SENDER + 1
+
+/** Where the content of a message is. */
+export interface Source {
+  /** The position of a stored message, or the number of a page of imported ones. */
+  position: number
+  /** The place in the page. Only imported messages have it. */
+  offset?: number
+  /** The key of the change, for a message that is still in the outbox. */
+  queued?: string
+  /** Set if the message is in a successor of the row's conversation. */
+  convoId?: string
+  seq: number
+  at: string
+}
+
+export interface Reference {
+  kind: 'edit' | 'deletion' | 'reaction' | 'receipt'
+  id: string
+  sender: string
+  source: Source
+  byAdmin?: boolean
+  emoji?: string
+}
+
+/** A message that the timeline shows. */
+export interface MessageRow {
+  kind: 'message'
+  id: string
+  sender: string
+  source: Source
+  replyTo?: string
+  expiresAt?: number
+  /** Whether it was unread when it arrived. */
+  unread?: boolean
+  /** The later versions, oldest first. */
+  edits?: Source[]
+  /** Where the device has received the same message again. */
+  copies?: Source[]
+  reactions?: Reference[]
+  readBy?: string[]
+  erased?: 'deleted' | 'expired'
+}
+
+/** The references to a message that the device does not have yet. */
+export interface AwaitedRow {
+  kind: 'awaited'
+  id: string
+  references: Reference[]
+}
+
+/** The new row, and the content that must leave the store. */
+export interface Folded<Row> {
+  row: Row
+  erase: Source[]
+}
+
+export const sameSource = (a: Source, b: Source) =>
+  a.position === b.position && a.offset === b.offset && a.convoId === b.convoId && a.queued === b.queued
+
+const hasContent = ({ kind }: Reference) => kind === 'edit' || kind === 'reaction'
+
+export const mayDelete = (deletion: Reference, author: string) =>
+  deletion.sender === author || deletion.byAdmin === true
+
+/** Returns the same row if nothing changes, so a reference can be applied again after a crash. */
+export function fold(row: MessageRow, reference: Reference): Folded<MessageRow> {
+  if (row.erased) return { row, erase: hasContent(reference) ? [reference.source] : [] }
+  const unchanged = { row, erase: [] }
+  switch (reference.kind) {
+    case 'deletion':
+      return mayDelete(reference, row.sender) ? erase(row, 'deleted') : unchanged
+    case 'edit':
+      return reference.sender === row.sender ? addEdit(row, reference.source) : unchanged
+    case 'reaction': {
+      const { reactions = [] } = row
+      const earlier = reactions.filter(other => other.sender === reference.sender)
+      if (earlier.length >= MAX_REACTIONS_PER_SENDER || earlier.some(other => other.id === reference.id))
+        return unchanged
+      return { row: { ...row, reactions: [...reactions, reference] }, erase: [] }
+    }
+    case 'receipt': {
+      const { readBy = [] } = row
+      if (reference.sender === row.sender || readBy.includes(reference.sender)) return unchanged
+      return { row: { ...row, readBy: [...readBy, reference.sender] }, erase: [] }
+    }
+  }
+}
+
+/** Edits are ordered by the server's time, because held and imported ones arrive late, and a restore reuses seqs. */
+function addEdit(row: MessageRow, source: Source): Folded<MessageRow> {
+  const { edits = [] } = row
+  if (edits.some(edit => sameSource(edit, source))) return { row, erase: [] }
+  const all = [...edits, source].sort((a, b) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq)
+  return { row: { ...row, edits: all.slice(-MAX_EDITS) }, erase: all.slice(0, -MAX_EDITS) }
+}
+
+/** Gives up all versions of a message and its reactions, for good. */
+export function erase(row: MessageRow, why: 'deleted' | 'expired'): Folded<MessageRow> {
+  const { edits = [], copies = [], reactions = [] } = row
+  return {
+    row: { ...row, erased: why, reactions: undefined, readBy: undefined, copies: undefined, replyTo: undefined },
+    erase: row.erased ? [] : [row.source, ...edits, ...copies, ...reactions.map(reaction => reaction.source)],
+  }
+}
+
+/** Removes a reaction that was taken back, or a reaction or an edit that has expired. */
+export function withdraw<Row extends MessageRow | AwaitedRow>(row: Row, id: string, source: Source): Row {
+  if (row.kind === 'awaited') return { ...row, references: row.references.filter(other => other.id !== id) }
+  return {
+    ...row,
+    reactions: row.reactions?.filter(reaction => reaction.id !== id),
+    edits: row.edits?.filter(edit => edit.at !== source.at || edit.seq !== source.seq),
+  }
+}
+
+/** Keeps a reference until its target arrives. Edits that a deletion would cover do not wait for that. */
+export function defer(row: AwaitedRow, reference: Reference): Folded<AwaitedRow> {
+  const earlier = row.references.filter(other => other.sender === reference.sender)
+  const isRepeated = earlier.some(other =>
+    hasContent(reference)
+      ? sameSource(other.source, reference.source)
+      : other.kind === reference.kind && other.byAdmin === reference.byAdmin,
+  )
+  if (isRepeated || (hasContent(reference) && earlier.length >= MAX_WAITING_PER_SENDER)) return { row, erase: [] }
+  const all = [...row.references, reference]
+  const deletions = all.filter(other => other.kind === 'deletion')
+  const covered = all.filter(other => other.kind === 'edit' && deletions.some(d => mayDelete(d, other.sender)))
+  return {
+    row: { ...row, references: all.filter(other => !covered.includes(other)) },
+    erase: covered.map(edit => edit.source),
+  }
+}

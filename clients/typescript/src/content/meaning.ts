@@ -1,0 +1,87 @@
+// Says what a stored message is: something to show, or a reference to other messages.
+import { sha256 } from '@noble/hashes/sha2.js'
+import { fromUtf8, toHex, toUtf8 } from '../bytes.js'
+import { fromPart, type Attachment } from '../files/attachment.js'
+import {
+  contentId,
+  decodeContent,
+  Disposition,
+  externalParts,
+  receiptIn,
+  roomUri,
+  textOf,
+  type Content,
+} from './mimi.js'
+
+/** The length of the longest reaction, in UTF-16 code units. */
+export const MAX_EMOJI_LENGTH = 64
+/** The latest time that Date can represent. */
+const MAX_TIME = 8.64e15
+
+/** What a typed message is. Nothing here proves that its sender may edit or delete the target. */
+export interface Typed {
+  kind: 'message' | 'edit' | 'deletion' | 'reaction' | 'receipt' | 'unknown'
+  /** The id of the message that it edits, deletes or reacts to. A deletion also takes back a reaction. */
+  target?: string
+  replyTo?: string
+  /** For a receipt, the ids of the messages that were read. */
+  read?: string[]
+  files: Attachment[]
+  expiresAt?: string
+}
+
+export interface Meaning extends Typed {
+  text: string
+}
+
+/** The fields of a stored message from which its id and its meaning follow. */
+export interface Raw {
+  sender: string
+  createdAt: string
+  data: Uint8Array
+  id?: string
+  typed?: true
+  /** The id of an erased message, which no longer follows from its data. */
+  messageId?: string
+}
+
+/** Returns the id by which other messages refer to this one. */
+export function idOf({ sender, createdAt, data, id, typed, messageId }: Raw, convoId: string): string {
+  if (messageId !== undefined) return messageId
+  if (typed) return contentId(data, sender, roomUri(convoId))
+  return `01${toHex(sha256(toUtf8([sender, convoId, id ?? createdAt].join('\0'))).subarray(0, 31))}`
+}
+
+/** It never throws: malformed content is `unknown`. It decodes at most `maxBytes` of a message of send(). */
+export function meaningOf({ data, typed, createdAt }: Omit<Raw, 'sender'>, maxBytes = Infinity): Meaning {
+  if (!typed) return { kind: 'message', text: fromUtf8(data.subarray(0, maxBytes)), files: [] }
+  try {
+    const content = decodeContent(data)
+    return { ...classify(content), ...expiryOf(content, createdAt) }
+  } catch {
+    return { kind: 'unknown', text: '', files: [] }
+  }
+}
+
+function classify({ part, replaces, inReplyTo }: Content): Meaning {
+  const nothing = { text: '', files: [] }
+  if (replaces !== undefined && part.kind === 'empty') return { ...nothing, kind: 'deletion', target: replaces }
+  const read = receiptIn(part)
+  if (read) return { ...nothing, kind: 'receipt', read }
+  const text = textOf(part)
+  if (part.disposition === Disposition.reaction && replaces === undefined && inReplyTo !== undefined)
+    return { kind: 'reaction', target: inReplyTo, text, files: [] }
+  const files = externalParts(part).map(external => fromPart(external))
+  if (replaces !== undefined) return { kind: 'edit', target: replaces, text, files }
+  const kind = text === '' && files.length === 0 ? 'unknown' : 'message'
+  return { kind, text, files, ...(inReplyTo !== undefined && { replyTo: inReplyTo }) }
+}
+
+function expiryOf({ expires }: Content, createdAt: string): Pick<Typed, 'expiresAt'> {
+  if (!expires) return {}
+  const time = (expires.relative ? Date.parse(createdAt) : 0) + expires.seconds * 1000
+  return time <= MAX_TIME ? { expiresAt: new Date(time).toISOString() } : {}
+}
+
+export const hasExpired = ({ expiresAt }: Pick<Typed, 'expiresAt'>, now: number) =>
+  expiresAt !== undefined && Date.parse(expiresAt) <= now

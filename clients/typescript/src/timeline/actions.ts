@@ -1,0 +1,95 @@
+// Turns what the user does with a message into changes for the outbox.
+import { compose, composeMessage, emojiKey, emptyPart, type Composed } from '../content/compose.js'
+import type { MessageRow, Source } from '../content/fold.js'
+import { Disposition, textPart } from '../content/mimi.js'
+import type { Context } from '../context.js'
+import { CatbirdError, ignore } from '../errors.js'
+import type { History } from './history.js'
+import type { Action } from './types.js'
+import type { Message, View } from './view.js'
+
+const notAllowed = (message: string) => new CatbirdError('NotAuthorized', message)
+
+export const notFound = (id: string) => new CatbirdError('MessageNotFound', `this device has no message ${id}`)
+
+/** Returns the positions of those that are stored in this conversation. */
+const positionsIn = (history: History, owner: History, sources: Source[]) =>
+  sources
+    .filter(source => owner.holderOf(source) === history && source.offset === undefined && source.queued === undefined)
+    .map(source => source.position)
+
+export const versionsOf = ({ source, edits = [] }: MessageRow) => [source, ...edits]
+
+/** Returns the messages that carry out an action. There are none if it is already done. */
+export async function plan(
+  history: History,
+  view: View,
+  message: Message,
+  action: Action,
+  now: number,
+): Promise<Composed[]> {
+  const { owner, row, change } = message
+  const author = { did: history.did, convoId: history.id }
+  const isOwn = row.sender === author.did
+  if (row.erased) {
+    if (action.kind === 'edit' || action.kind === 'react') throw notFound(row.id)
+    return []
+  }
+  // What refers to a disappearing message must not outlast it on the server.
+  const left = row.expiresAt === undefined ? undefined : Math.max(1, Math.ceil((row.expiresAt - now) / 1000))
+  const expiresIn = left ?? change?.typed?.expiresIn
+  const reactionsWith = (emoji: string) =>
+    (row.reactions ?? []).filter(
+      other => other.sender === author.did && emojiKey(other.emoji ?? '') === emojiKey(emoji),
+    )
+  const deletion = (replaces: string, disposition: number, sources: Source[], inReplyTo?: string) =>
+    compose(
+      author,
+      { replaces, inReplyTo, part: emptyPart(disposition) },
+      { silent: true, erases: positionsIn(history, owner, sources) },
+    )
+
+  switch (action.kind) {
+    case 'edit': {
+      if (!isOwn) throw notAllowed('only the author can edit a message')
+      const { text, files } = await view.contentOf(message)
+      if (text === action.text) return []
+      return [composeMessage(author, { text: action.text, files, replyTo: row.replyTo, expiresIn }, row.id)]
+    }
+    case 'delete':
+      if (!isOwn && ![history, owner].every(({ state }) => state.current.info.admins.includes(author.did)))
+        throw notAllowed('only the author or an admin can delete a message')
+      return [deletion(row.id, Disposition.render, versionsOf(row))]
+    case 'react': {
+      if (reactionsWith(action.emoji).length > 0) return []
+      const part = textPart(action.emoji, Disposition.reaction)
+      return [compose(author, { inReplyTo: row.id, part }, { silent: true, expiresIn })]
+    }
+    case 'unreact':
+      return reactionsWith(action.emoji).map(({ id, source }) => deletion(id, Disposition.reaction, [source], row.id))
+    default:
+      return []
+  }
+}
+
+/**
+ * Deletes the versions of a message that its deletion could not name by their position: those that were still in the
+ * outbox, are imported, or are in a predecessor. It compares the time first, because a restore reuses seqs.
+ */
+export async function eraseRest(
+  { api }: Context,
+  history: History,
+  { owner, row }: Message,
+  erased: number[],
+): Promise<void> {
+  if (!api.session.features.includes('deletions')) return
+  const gone = ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted', 'NotAuthorized')
+  for (const source of versionsOf(row)) {
+    if (positionsIn(history, owner, [source]).some(position => erased.includes(position))) continue
+    const convoId = source.convoId ?? owner.id
+    const query = { convoId, sinceSeq: source.seq - 1, limit: 1, markRead: false }
+    const entry = (await api.call('getMessages', query).catch(gone))?.messages[0]
+    if (entry?.seq === source.seq && entry.createdAt === source.at)
+      await api.call('deleteMessages', { convoId, seqs: [source.seq] }).catch(gone)
+  }
+}

@@ -1,0 +1,48 @@
+import type { Source } from '../content/fold.js'
+import type { Item, State } from '../state.js'
+import type { Records } from '../store.js'
+
+export type Erasure = NonNullable<Item['erased']>
+
+/** Reads and erases the content of a conversation's stored and imported messages. */
+export class Contents {
+  /** Neighboring entries are usually in the same page. */
+  #last?: { page: number; items: Item[] }
+
+  constructor(
+    private readonly records: Records,
+    private readonly state: State,
+  ) {}
+
+  async read({ position, offset }: Pick<Source, 'position' | 'offset'>): Promise<Item | undefined> {
+    return offset === undefined ? this.state.readMessage(position) : (await this.imported(position))[offset]
+  }
+
+  async erase({ position, offset }: Source, why: Erasure): Promise<void> {
+    if (offset === undefined) return this.state.eraseMessage(position, why)
+    const items = await this.imported(position)
+    const item = items[offset]
+    if (!item || item.erased) return
+    await this.writeImported(position, items.with(offset, { ...item, data: new Uint8Array(), erased: why }))
+  }
+
+  async imported(page: number): Promise<Item[]> {
+    if (this.#last?.page !== page)
+      this.#last = { page, items: (await this.records.get<Item[]>(this.keyOf(page))) ?? [] }
+    return this.#last.items
+  }
+
+  writeImported(page: number, items: Item[]): Promise<void> {
+    this.forget()
+    return this.records.set(this.keyOf(page), items)
+  }
+
+  /** Frees the memory of the last page. */
+  forget(): void {
+    this.#last = undefined
+  }
+
+  keyOf(page: number): string {
+    return `imported/${this.state.id}/${String(page)}`
+  }
+}

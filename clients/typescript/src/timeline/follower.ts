@@ -1,0 +1,171 @@
+import { Task } from '../async.js'
+import type { Context } from '../context.js'
+import type { State } from '../state.js'
+import { BATCH, History } from './history.js'
+import { Cache } from './rows.js'
+import { lastMessageOf } from './view.js'
+
+const SAVE_DELAY_MS = 10_000
+// Timers stand still while a computer sleeps.
+const MAX_SLEEP_MS = 60_000
+
+/**
+ * Keeps the indexes of all conversations up to date in the background, and erases content when it expires.
+ *
+ * A reference can cross from one conversation into another, so only one piece of work runs at a time. Each is short.
+ */
+export class Follower {
+  readonly histories = new Map<string, History>()
+  readonly #cache: Cache
+  readonly #behind = new Set<History>()
+  readonly #task = new Task(
+    () => this.#run(),
+    error => {
+      this.context.report(error)
+    },
+  )
+  #queue: Promise<unknown> = Promise.resolve()
+  /** When all conversations must be saved and checked for expired messages, by the server's clock. */
+  #reviewAt = Infinity
+  #started = false
+
+  constructor(private readonly context: Context) {
+    this.#cache = new Cache(context.records)
+  }
+
+  follow(state: State): void {
+    const history = new History(this.context, state, this.#cache, this.histories)
+    this.histories.set(state.id, history)
+    state.watcher = {
+      written: (position, item) => {
+        history.written(position, item)
+      },
+      stored: snapshot => {
+        if (history.stored(snapshot)) this.wake(history)
+      },
+    }
+  }
+
+  async forget(id: string): Promise<void> {
+    await this.exclusive(async () => {
+      const history = this.histories.get(id)
+      this.histories.delete(id)
+      if (history) this.#behind.delete(history)
+      await this.context.records.delete(`timeline/${id}`)
+    })
+  }
+
+  /** Loads the indexes after the states. A long backlog, as in a store of an earlier version, is left for later. */
+  async load(): Promise<void> {
+    for (const history of this.histories.values()) {
+      await history.rows.load()
+      history.stored(history.state.current)
+    }
+    for (const history of this.histories.values()) {
+      if (history.backlog <= BATCH && !history.rows.progress.clearing) await this.read(history, () => undefined, 1)
+      else this.#behind.add(history)
+    }
+  }
+
+  wake(history: History): void {
+    this.#behind.add(history)
+    this.#task.wake()
+  }
+
+  /** Starts the background work, or checks all conversations again because the clock may have changed. */
+  review(): void {
+    this.#started = true
+    this.#reviewAt = 0
+    this.#task.wake()
+  }
+
+  stop(): void {
+    this.#task.stop()
+  }
+
+  exclusive<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(work)
+    this.#queue = result.catch(() => undefined)
+    return result
+  }
+
+  /** Runs `work` once the conversation and its first `depth` - 1 predecessors are up to date. */
+  async read<T>(history: History, work: () => T | Promise<T>, depth = Infinity): Promise<T> {
+    for (;;) {
+      const done = await this.exclusive(async () => {
+        for (const owner of history.chain().slice(0, depth).reverse()) if (!(await this.#step(owner))) return undefined
+        const value = await work()
+        await this.#settle(history)
+        return { value }
+      })
+      if (done) return done.value
+    }
+  }
+
+  async #run(): Promise<void> {
+    const isReview = this.#now() >= this.#reviewAt
+    if (isReview) {
+      this.#reviewAt = Infinity
+      for (const history of this.histories.values())
+        if (!history.isSaved || history.rows.nextDue) this.#behind.add(history)
+    }
+    // A conversation that is added again goes to the end, so that each gets its turn.
+    for (const history of this.#behind) {
+      this.#behind.delete(history)
+      await this.exclusive(async () => {
+        if (this.histories.get(history.id) !== history) return
+        if (!(await this.#step(history))) this.#behind.add(history)
+        else if (isReview) await history.save(true)
+      }).catch((error: unknown) => {
+        this.#behind.add(history)
+        throw error
+      })
+    }
+    this.#reviewBy(this.#reviewAt)
+  }
+
+  async #step(history: History): Promise<boolean> {
+    this.context.lifetime.throwIfEnded()
+    const done = await history.step()
+    await this.#settle(history, done)
+    return done
+  }
+
+  /** Saves what is due, and tells the app. Predecessors come first, because a successor can apply its changes again. */
+  async #settle(history: History, publish = true): Promise<void> {
+    const chain = history.chain()
+    for (const owner of chain.toReversed()) await owner.save()
+    if (publish && chain.some(owner => owner.changed)) {
+      const oldest = chain.findLast(owner => owner.changed) ?? history
+      for (const affected of [oldest, ...oldest.successors()]) await this.#publish(affected)
+    }
+    for (const owner of chain) {
+      owner.contents.forget()
+      this.#reviewBy(
+        Math.min(owner.rows.nextDue?.time ?? Infinity, owner.isSaved ? Infinity : this.#now() + SAVE_DELAY_MS),
+      )
+    }
+  }
+
+  async #publish(history: History): Promise<void> {
+    history.changed = false
+    const { reading, activeAt } = history.rows.progress
+    const lastMessage = await lastMessageOf(history)
+    history.state.summarize({
+      lastMessage,
+      unread: reading.count,
+      ...(activeAt > 0 && { activeAt: new Date(activeAt).toISOString() }),
+    })
+    this.context.emit({ kind: 'timeline', convoId: history.id })
+  }
+
+  #reviewBy(time: number): void {
+    this.#reviewAt = Math.min(this.#reviewAt, time)
+    if (this.#started && this.#reviewAt < Infinity)
+      this.#task.wakeWithin(Math.min(this.#reviewAt - this.#now(), MAX_SLEEP_MS))
+  }
+
+  #now(): number {
+    return this.context.api.session.now()
+  }
+}

@@ -1,0 +1,317 @@
+import { randomId } from '../bytes.js'
+import type { Source } from '../content/fold.js'
+import type { Context } from '../context.js'
+import type { Item, Snapshot, State } from '../state.js'
+import type { Gap } from '../types.js'
+import { Contents, type Erasure } from './contents.js'
+import { add, expire, factOf, type Fact } from './indexer.js'
+import { MAIN, Rows, type Cache, type EventRow } from './rows.js'
+import { adopt, type Reading } from './unread.js'
+
+/** The number of messages that one step handles. */
+export const BATCH = 256
+/** After a crash, the device reads at most about this many messages again. */
+const MAX_UNSAVED = 64
+const MAX_FACTS = 16
+const MAX_NOTES = 1000
+const MAX_CHAIN = 100
+
+/** How far the index has come. It is stored together with the rows. */
+export interface Progress {
+  /** The position of the next stored message. */
+  position: number
+  /** The pages of imported messages: the first that exists, the next to index, and the next to write. */
+  imports: { first: number; next: number; end: number; messages: number }
+  /** The lists of imported messages, oldest first, each with the time of its first message. */
+  runs: { list: string; since: number }[]
+  reading: Reading
+  activeAt: number
+  members?: string[]
+  /** Content that the rows have given up, and that may still be in the store. */
+  erasing: { source: Source; why: Erasure }[]
+  /** What clearHistory() has yet to remove: the stored messages in a range, and records. */
+  clearing?: { next: number; end: number; keys: string[] }
+  /** The position up to which the history was cleared, and the gaps that ended it. */
+  cleared?: { position: number; gaps: string[] }
+}
+
+/** A change that belongs before the stored message at `position`. */
+type Note = { position: number; at: string } & ({ members: string[] } | { did: string; deviceId: string })
+
+const gapId = ({ reason, position }: Gap) => `gap/${reason}/${String(position)}`
+const gapVersion = (gap: Gap) => `${gapId(gap)}/${String(gap.fromSeq)}/${String(gap.toSeq)}`
+
+const membersIn = ({ info }: Snapshot, self: string) =>
+  info.status === 'removed' ? info.members.filter(did => did !== self) : info.members
+
+/**
+ * Follows the stored and imported messages of a conversation, and keeps its index up to date.
+ *
+ * The index follows from the messages, so it is saved only now and then. What does not follow from them is saved at
+ * once: events, and the decision to erase content, which is stored before the content goes.
+ */
+export class History {
+  readonly rows: Rows<Progress>
+  readonly contents: Contents
+  /** The latest stored snapshot whose messages are all in the index. */
+  snapshot: Snapshot
+  /** The facts of the latest messages by position, so that they need not be read again. */
+  readonly facts = new Map<number, Fact>()
+  /** Whether something has changed that timelines or the inbox may show. */
+  changed = true
+  /** What the server has last counted as unread. It applies once the device has read that far. */
+  counted?: { lastSeq: number; count: number }
+  #latest: Snapshot
+  #notes: Note[] = []
+  #unsaved = 0
+
+  constructor(
+    private readonly context: Context,
+    readonly state: State,
+    private readonly cache: Cache,
+    private readonly others: Map<string, History>,
+  ) {
+    const reading = { count: 0, marker: 0, seq: 0, lastSeq: 0 }
+    const imports = { first: 0, next: 0, end: 0, messages: 0 }
+    const progress: Progress = { position: 0, imports, runs: [], reading, activeAt: 0, erasing: [] }
+    this.rows = new Rows(cache, `timeline/${state.id}`, progress)
+    this.contents = new Contents(context.records, state)
+    this.snapshot = this.#latest = state.current
+  }
+
+  get id(): string {
+    return this.state.id
+  }
+
+  get did(): string {
+    return this.context.signer.did
+  }
+
+  get isSaved(): boolean {
+    return this.#unsaved === 0
+  }
+
+  /** The number of stored messages that are not in the index yet. */
+  get backlog(): number {
+    return this.#latest.info.messageCount - this.rows.progress.position
+  }
+
+  /** The names of the lists that the timeline shows, oldest first. */
+  get lists(): string[] {
+    return [...this.rows.progress.runs.map(run => run.list), MAIN]
+  }
+
+  /** Returns this conversation and its predecessors, newest first. Both sides of a link must agree. */
+  chain(): History[] {
+    return [this, ...this.#follow('replaces', 'replacedBy')]
+  }
+
+  successors(): History[] {
+    return this.#follow('replacedBy', 'replaces')
+  }
+
+  /** Returns the conversation that has the content. */
+  holderOf({ convoId }: Source): History | undefined {
+    return convoId === undefined ? this : this.others.get(convoId)
+  }
+
+  written(position: number, item: Item): void {
+    this.facts.set(position, factOf(item, this.id))
+    this.facts.delete(position - MAX_FACTS)
+  }
+
+  /** Takes a snapshot that is in the store. Reports whether there is something to do. */
+  stored(snapshot: Snapshot): boolean {
+    const before = this.#latest
+    const { info } = snapshot
+    this.#latest = snapshot
+    const membersChanged = info.members !== before.info.members || info.status !== before.info.status
+    if (membersChanged && info.members.length > 0) this.#note({ members: membersIn(snapshot, this.did) })
+    const isNews =
+      membersChanged ||
+      snapshot.outbox !== before.outbox ||
+      snapshot.failed !== before.failed ||
+      (['messageCount', 'gaps', 'replaces', 'replacedBy'] as const).some(name => info[name] !== before.info[name])
+    this.changed ||= isNews
+    return isNews || this.counted !== undefined
+  }
+
+  noteDevice(did: string, deviceId: string): void {
+    this.#note({ did, deviceId })
+  }
+
+  /** Records a change of the index. With `urgent`, the next save() stores it. */
+  touch(urgent = true): void {
+    this.changed = true
+    this.#unsaved += urgent ? MAX_UNSAVED : 1
+  }
+
+  /** Makes the next save() erase the content. */
+  erase(sources: Source[], why: Erasure): void {
+    for (const source of sources) this.rows.progress.erasing.push({ source, why })
+    if (sources.length > 0) this.touch()
+  }
+
+  /** Does a bounded amount of work. Reports whether the index is up to date. */
+  async step(): Promise<boolean> {
+    const { progress } = this.rows
+    const snapshot = this.#latest
+    if (progress.clearing) await this.#clearSome(progress.clearing)
+    else if (progress.imports.next < progress.imports.end) await this.#indexImported()
+    else if ((await this.#indexStored(snapshot)) && (await this.#expire())) {
+      this.changed ||= this.snapshot.outbox !== snapshot.outbox || this.snapshot.failed !== snapshot.failed
+      this.snapshot = snapshot
+      await this.#adoptCount()
+      return true
+    }
+    return false
+  }
+
+  /** Stores the index if that is due or `force` is set, and then erases the content that it has given up. */
+  async save(force = false): Promise<void> {
+    const { progress } = this.rows
+    const erases = progress.erasing.length > 0
+    if (!erases && this.#unsaved < (force ? 1 : MAX_UNSAVED)) return
+    await this.rows.commit(erases)
+    this.#unsaved = 0
+    if (!erases) return
+    for (const { source, why } of progress.erasing) {
+      const holder = this.holderOf(source)
+      if (source.offset === undefined) holder?.facts.delete(source.position)
+      await holder?.contents.erase(source, why)
+    }
+    progress.erasing = []
+    this.#unsaved++
+  }
+
+  /** Empties the index. The following steps erase the content. */
+  async clear(): Promise<void> {
+    const { progress } = this.rows
+    const { messageCount: end, gaps } = this.#latest.info
+    const { first, end: pages } = progress.imports
+    // A crash may have left a page that is not counted.
+    const imported = Array.from({ length: pages - first + 1 }, (_, i) => this.contents.keyOf(first + i))
+    const keys = [...(progress.clearing?.keys ?? []), ...this.rows.reset(), ...imported]
+    progress.clearing = { next: progress.clearing?.next ?? progress.cleared?.position ?? 0, end, keys }
+    progress.cleared = { position: end, gaps: gaps.filter(gap => gap.position === end).map(gapVersion) }
+    progress.position = end
+    progress.imports = { first: pages + 1, next: pages + 1, end: pages + 1, messages: 0 }
+    progress.runs = []
+    progress.reading = { ...progress.reading, count: 0, marker: 0 }
+    this.facts.clear()
+    this.contents.forget()
+    this.touch()
+    await this.save()
+  }
+
+  async #clearSome(clearing: NonNullable<Progress['clearing']>): Promise<void> {
+    const end = Math.min(clearing.end, clearing.next + BATCH)
+    for (; clearing.next < end; clearing.next++) await this.state.eraseMessage(clearing.next, 'cleared')
+    for (const key of clearing.keys.splice(0, BATCH)) await this.cache.delete(key)
+    if (clearing.next >= clearing.end && clearing.keys.length === 0) this.rows.progress.clearing = undefined
+    this.touch()
+  }
+
+  async #indexImported(): Promise<void> {
+    const { imports } = this.rows.progress
+    const batch: { fact: Fact; position: number; offset: number }[] = []
+    for (; imports.next < imports.end && batch.length < 4 * BATCH; imports.next++)
+      for (const [offset, item] of (await this.contents.imported(imports.next)).entries())
+        batch.push({ fact: factOf(item, this.id), position: imports.next, offset })
+    await this.rows.prefetch(batch.map(({ fact }) => fact.id))
+    for (const { fact, ...place } of batch) await add(this, fact, place)
+    this.touch()
+  }
+
+  async #indexStored({ info }: Snapshot): Promise<boolean> {
+    const { progress } = this.rows
+    const facts: Fact[] = []
+    for (let at = progress.position; at < info.messageCount && facts.length < BATCH; at++)
+      facts.push(this.facts.get(at) ?? factOf(await this.state.readMessage(at), this.id))
+    if (facts.length > MAX_FACTS) await this.rows.prefetch(facts.map(fact => fact.id))
+    for (const fact of facts) {
+      await this.#addEvents(info.gaps, fact.createdAt)
+      await add(this, fact, { position: progress.position++ })
+      this.touch(false)
+    }
+    if (progress.position < info.messageCount) return false
+    await this.#addEvents(info.gaps, this.#now())
+    return true
+  }
+
+  /** Adds the gaps and the notes that come before the next message. */
+  async #addEvents(gaps: Gap[], at: string): Promise<void> {
+    const { position, cleared } = this.rows.progress
+    for (const gap of gaps)
+      if (gap.position === position && !cleared?.gaps.includes(gapVersion(gap))) await this.#addGap(gap, at)
+    for (let note; (note = this.#notes[0]) && note.position <= position; this.#notes.shift()) {
+      if ('members' in note) this.#addMembers(note.members, note.at)
+      else this.#addEvent({ kind: 'device', id: randomId(), at: note.at, did: note.did, deviceId: note.deviceId })
+    }
+  }
+
+  async #addGap(gap: Gap, at: string): Promise<void> {
+    const found = await this.rows.find(gapId(gap))
+    if (!found) this.#addEvent({ kind: 'missing', id: gapId(gap), at, gap })
+    if (found?.row.kind !== 'missing') return
+    const known = found.row.gap
+    const merged = { ...gap, fromSeq: Math.min(known.fromSeq, gap.fromSeq), toSeq: Math.max(known.toSeq, gap.toSeq) }
+    if (gapVersion(merged) === gapVersion(known)) return
+    this.rows.put({ ...found, row: { ...found.row, gap: merged } })
+    this.touch(false)
+  }
+
+  /** The first list of members causes no entries. */
+  #addMembers(members: string[], at: string): void {
+    const { progress } = this.rows
+    const [before, after] = [new Set(progress.members ?? members), new Set(members)]
+    if (!progress.members) this.touch()
+    progress.members = members
+    for (const did of before) if (!after.has(did)) this.#addEvent({ kind: 'left', id: randomId(), at, did })
+    for (const did of after) if (!before.has(did)) this.#addEvent({ kind: 'joined', id: randomId(), at, did })
+  }
+
+  #addEvent(row: EventRow): void {
+    this.rows.append(MAIN, row)
+    this.touch()
+  }
+
+  /** Reports whether nothing was due. */
+  async #expire(): Promise<boolean> {
+    const [due, now] = [this.rows.nextDue, this.context.api.session.now()]
+    if (!due || due.time > now) return true
+    await this.rows.sweep(due.list, due.page, now, found => expire(this, found))
+    this.touch()
+    return false
+  }
+
+  async #adoptCount(): Promise<void> {
+    const { counted } = this
+    if (!counted || this.snapshot.seq < counted.lastSeq) return
+    this.counted = undefined
+    const before = this.rows.progress.reading.count
+    await adopt(this.rows, counted)
+    if (this.rows.progress.reading.count !== before) this.touch()
+  }
+
+  #note(change: { members: string[] } | { did: string; deviceId: string }): void {
+    // A list of members that is left out is made up for by the next one.
+    if (this.#notes.length < MAX_NOTES)
+      this.#notes.push({ ...change, position: this.#latest.info.messageCount, at: this.#now() })
+  }
+
+  #follow(link: 'replaces' | 'replacedBy', back: 'replaces' | 'replacedBy'): History[] {
+    const found: History[] = []
+    for (let { info } = this.state.current; found.length < MAX_CHAIN;) {
+      const next = this.others.get(info[link] ?? '')
+      if (!next || next === this || found.includes(next) || next.state.current.info[back] !== info.id) break
+      found.push(next)
+      info = next.state.current.info
+    }
+    return found
+  }
+
+  #now(): string {
+    return new Date(this.context.api.session.now()).toISOString()
+  }
+}

@@ -1,0 +1,161 @@
+// Turns messages into rows, and applies references to their targets, whichever comes first.
+import { defer, erase, fold, mayDelete, sameSource, withdraw } from '../content/fold.js'
+import type { Folded, MessageRow, Reference, Source } from '../content/fold.js'
+import { idOf, MAX_EMOJI_LENGTH, meaningOf, type Meaning } from '../content/meaning.js'
+import type { Item } from '../state.js'
+import type { History } from './history.js'
+import { HIDDEN, MAIN, type Found, type ReferenceRow, type Row } from './rows.js'
+import { arrive, leave } from './unread.js'
+
+/** A receipt counts for this many messages. */
+export const MAX_RECEIPT = 100
+const PREVIEW_LENGTH = 500
+/** The number of archives that can be put in front of each other. */
+const MAX_RUNS = 16
+const MAX_COPIES = 10
+
+/** What the index needs of a message. It is small, however large the message is. */
+export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, 'files'> {
+  id: string
+  files: number
+}
+
+/** Cuts a text between characters. The result is a copy, which does not keep the whole text in memory. */
+export const preview = (text: string) =>
+  Array.from(text.slice(0, 2 * PREVIEW_LENGTH))
+    .slice(0, PREVIEW_LENGTH)
+    .join('')
+
+export function factOf(item: Item, convoId: string): Fact {
+  const { seq, createdAt, sender, deviceId, late, byAdmin, erased } = item
+  const { text, files, read, ...meaning } = meaningOf(item, 4 * PREVIEW_LENGTH)
+  const short = { text: text.length > PREVIEW_LENGTH ? preview(text) : text, read: read?.slice(-MAX_RECEIPT) }
+  const id = idOf(item, convoId)
+  return { ...meaning, ...short, id, seq, createdAt, sender, deviceId, late, byAdmin, erased, files: files.length }
+}
+
+export function referenceOf(fact: Fact, source: Source): Reference | undefined {
+  const { kind, id, sender, byAdmin, text } = fact
+  if (kind === 'message' || kind === 'unknown') return undefined
+  if (kind !== 'reaction') return { kind, id, sender, source, ...(kind === 'deletion' && { byAdmin }) }
+  return text !== '' && text.length <= MAX_EMOJI_LENGTH ? { kind, id, sender, source, emoji: text } : undefined
+}
+
+/** Adds a stored or an imported message to the index. */
+export async function add(history: History, fact: Fact, place: Pick<Source, 'position' | 'offset'>): Promise<void> {
+  // The index has what it has erased itself. Other messages were erased before they were stored.
+  if (fact.erased) return
+  const { id, sender, kind, target } = fact
+  const source = { ...place, seq: fact.seq, at: fact.createdAt }
+  const expiresAt = fact.expiresAt === undefined ? undefined : Date.parse(fact.expiresAt)
+  const known = await history.rows.find(id)
+  const isNew = !known || known.row.kind === 'awaited'
+  if (known && 'erased' in known.row && known.row.erased) {
+    history.erase([source], known.row.erased)
+    return
+  }
+  if (kind === 'message' || kind === 'unknown') {
+    if (isNew) appendMessage(history, fact, { kind: 'message', id, sender, source, replyTo: fact.replyTo, expiresAt })
+    else addCopy(history, known, source)
+  } else {
+    const isReaction = kind === 'reaction' || undefined
+    const row: ReferenceRow = { kind: 'reference', id, sender, source, target, isReaction, expiresAt }
+    if (isNew) history.rows.append(HIDDEN, row)
+    const reference = referenceOf(fact, source)
+    if (reference) for (const named of fact.read ?? [target ?? '']) await refer(history, named, reference)
+  }
+  if (isNew) await applyAwaited(history, id, known)
+}
+
+function appendMessage(history: History, fact: Fact, row: MessageRow): void {
+  const { progress } = history.rows
+  const time = Date.parse(fact.createdAt)
+  progress.activeAt = Math.max(progress.activeAt, time)
+  if (row.source.offset === undefined) {
+    const unread = arrive(progress.reading, { ...fact, own: fact.sender === history.did })
+    history.rows.append(MAIN, unread ? { ...row, unread } : row)
+    return
+  }
+  // An archive that reaches further back than the earlier ones gets a list in front of theirs.
+  const { runs } = progress
+  let run = runs.findLast(({ since }) => since <= time) ?? (runs.length >= MAX_RUNS ? runs[0] : undefined)
+  if (!run) runs.unshift((run = { list: `import${String(runs.length)}`, since: time }))
+  history.rows.append(run.list, row)
+}
+
+function addCopy(history: History, found: Found, source: Source): void {
+  const { row } = found
+  if (row.kind !== 'message' || sameSource(row.source, source)) return
+  const { copies = [] } = row
+  if (copies.length >= MAX_COPIES) history.erase([source], 'cleared')
+  else history.rows.put({ ...found, row: { ...row, copies: [...copies, source] } })
+}
+
+/** Whoever is an admin only in a successor has no say over the messages of a predecessor. */
+function carry(reference: Reference, from: History, to: History): Reference {
+  if (from === to) return reference
+  const byAdmin = reference.byAdmin && to.state.current.info.admins.includes(reference.sender)
+  return { ...reference, byAdmin, source: { convoId: from.id, ...reference.source } }
+}
+
+/** Returns the message or the reference with this id, from the conversation or a predecessor. */
+export async function locate(history: History, id: string): Promise<(Found & { owner: History }) | undefined> {
+  for (const owner of history.chain()) {
+    const found = await owner.rows.find(id)
+    if (found && found.row.kind !== 'awaited') return { ...found, owner }
+  }
+  return undefined
+}
+
+async function refer(history: History, target: string, reference: Reference): Promise<void> {
+  const found = await locate(history, target)
+  if (found) return apply(found.owner, found, carry(reference, history, found.owner))
+  const awaited =
+    (await history.rows.find(target)) ??
+    history.rows.append<Row>(HIDDEN, { kind: 'awaited', id: target, references: [] })
+  if (awaited.row.kind === 'awaited') store(history, awaited, defer(awaited.row, reference), 'deleted')
+}
+
+async function applyAwaited(history: History, id: string, own?: Found): Promise<void> {
+  for (const from of [history, ...history.successors()]) {
+    const awaited = from === history ? own : await from.rows.find(id)
+    if (awaited?.row.kind !== 'awaited') continue
+    for (const reference of awaited.row.references) {
+      const found = await history.rows.find(id)
+      if (found) await apply(history, found, carry(reference, from, history))
+    }
+    if (from === history) history.rows.put({ ...awaited, row: { ...awaited.row, references: [] } })
+  }
+}
+
+async function apply(history: History, found: Found, reference: Reference): Promise<void> {
+  const { row } = found
+  if (row.kind === 'message') store(history, found, fold(row, reference), row.erased ?? 'deleted')
+  else if (row.kind === 'reference' && row.isReaction && reference.kind === 'deletion' && !row.erased) {
+    if (mayDelete(reference, row.sender)) await retract(history, { ...found, row }, 'deleted')
+  }
+}
+
+function store(history: History, found: Found, { row, erase }: Folded<Row>, why: 'deleted' | 'expired'): void {
+  history.erase(erase, why)
+  if (row === found.row) return
+  if (row.kind === 'message' && row.erased) leave(history.rows.progress.reading, found)
+  history.rows.put({ list: found.list, index: found.index, row })
+  history.touch()
+}
+
+async function retract(history: History, found: Found<ReferenceRow>, why: 'deleted' | 'expired'): Promise<void> {
+  const { row } = found
+  store(history, found, { row: { ...row, erased: why }, erase: [row.source] }, why)
+  for (const owner of history.chain()) {
+    const target = await owner.rows.find(row.target ?? '')
+    if (target?.row.kind === 'message' || target?.row.kind === 'awaited')
+      store(owner, target, { row: withdraw(target.row, row.id, row.source), erase: [] }, why)
+  }
+}
+
+export async function expire(history: History, found: Found): Promise<void> {
+  const { row } = found
+  if (row.kind === 'message') store(history, found, erase(row, 'expired'), 'expired')
+  else if (row.kind === 'reference') await retract(history, { ...found, row }, 'expired')
+}

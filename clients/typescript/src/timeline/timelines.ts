@@ -1,0 +1,195 @@
+import type { ConvoView } from '../api.js'
+import { randomId } from '../bytes.js'
+import { compose, type Composed } from '../content/compose.js'
+import { contentId, encodeReceipt, roomUri } from '../content/mimi.js'
+import type { Context } from '../context.js'
+import { CatbirdError, ignore } from '../errors.js'
+import type { Outbox } from '../outbox.js'
+import type { NewDevice } from '../types.js'
+import { eraseRest, notFound, plan } from './actions.js'
+import { Follower } from './follower.js'
+import type { History } from './history.js'
+import { MAX_RECEIPT } from './indexer.js'
+import { checkArchived, exportPage, importPage } from './transfer.js'
+import type { Action, Archived, ArchivedPage, MessageEntry, Query, Slice } from './types.js'
+import { readUpTo } from './unread.js'
+import { View } from './view.js'
+
+const IMPORT_BATCH = 1024
+
+/** The device's side of typed messages, timelines and unread counts. */
+export class Timelines {
+  readonly follower: Follower
+
+  constructor(
+    private readonly context: Context,
+    private readonly outboxOf: (convoId: string) => Outbox,
+    private readonly readReceipts: boolean,
+  ) {
+    this.follower = new Follower(context)
+  }
+
+  async post(convoId: string, id: string, message: Composed, named: boolean): Promise<string> {
+    const { outbox, finished } = this.#history(convoId).state.current
+    const own = contentId(message.data, this.context.signer.did, roomUri(convoId))
+    const earlier = [...finished, ...outbox].find(change => change.id === id)
+    const messageId = earlier && 'messageId' in earlier ? (earlier.messageId ?? own) : own
+    await this.outboxOf(convoId).add({ kind: 'send', id, ...message, ...(named && { messageId }) })
+    return messageId
+  }
+
+  async act(convoId: string, changeId: string, action: Action): Promise<void> {
+    const history = this.#history(convoId)
+    const { message, sent, erased } = await this.follower.read(history, () => this.#queue(history, changeId, action))
+    await sent
+    const deleted = await this.follower.read(history, () => new View(history).find(message.row.id))
+    if (erased && deleted && !deleted.change) await eraseRest(this.context, history, deleted, erased)
+  }
+
+  slice(convoId: string, query: Query): Promise<Slice> {
+    const history = this.#history(convoId)
+    return this.follower.read(history, () => new View(history).slice(query))
+  }
+
+  entry(convoId: string, id: string): Promise<MessageEntry | undefined> {
+    const history = this.#history(convoId)
+    return this.follower.read(history, async () => {
+      const view = new View(history)
+      const message = await view.find(id)
+      return message && message.row.erased !== 'expired' ? view.entryOf(message) : undefined
+    })
+  }
+
+  async clear(convoId: string): Promise<void> {
+    const history = this.#history(convoId)
+    await this.follower.read(history, async () => {
+      for (const owner of history.chain()) {
+        await owner.clear()
+        if (owner.state.current.failed.length > 0) await owner.state.update({ failed: [] })
+      }
+    })
+    await this.follower.read(history, () => undefined)
+  }
+
+  export(convoId: string, cursor?: string): Promise<ArchivedPage> {
+    const history = this.#history(convoId)
+    return this.follower.read(history, () => exportPage(history, cursor))
+  }
+
+  async import(convoId: string, messages: Archived[]): Promise<void> {
+    const history = this.#history(convoId)
+    checkArchived(messages)
+    for (let at = 0; at < messages.length; at += IMPORT_BATCH) {
+      const batch = messages.slice(at, at + IMPORT_BATCH)
+      await this.follower.read(history, () => importPage(history, batch, this.context.api.session.now()))
+    }
+    await this.follower.read(history, () => undefined)
+  }
+
+  /** The count on this device drops at once. If the server cannot be reached, it gets the position later. */
+  async markRead(convoId: string, seq: number): Promise<void> {
+    const history = this.#history(convoId)
+    const ids = await this.#read(history, seq, true)
+    const { accepted, status } = history.state.current.info
+    // Sending would accept an invitation.
+    if (ids.length > 0 && accepted && status === 'active') {
+      const author = { did: history.did, convoId }
+      const receipt = compose(author, { part: encodeReceipt(ids) }, { silent: true })
+      this.#inBackground(convoId, this.outboxOf(convoId).add({ kind: 'send', id: randomId(), ...receipt }))
+    }
+    await this.#sendRead(history, seq)
+  }
+
+  /** Another device of the account, or this one, has read up to `seq`. */
+  noteRead(convoId: string, seq: number): void {
+    this.#inBackground(convoId, this.#read(this.#history(convoId), seq, false))
+  }
+
+  noteDevice({ did, deviceId }: NewDevice): void {
+    for (const history of this.follower.histories.values()) {
+      const { accepted, status, members } = history.state.current.info
+      if (!accepted || status === 'removed' || status === 'replaced' || !members.includes(did)) continue
+      history.noteDevice(did, deviceId)
+      this.follower.wake(history)
+    }
+  }
+
+  /** Takes from an entry of getConvos what has happened while the device was away, or before it existed. */
+  observe(view: ConvoView): void {
+    const history = this.#history(view.id)
+    const { progress } = history.rows
+    const joinedAt = view.members?.find(member => member.did === history.did)?.joinedAt ?? view.createdAt
+    const isNew = progress.activeAt === 0
+    const activeAt = Math.max(Date.parse(joinedAt), isNew ? Date.parse(view.lastMessageAt ?? joinedAt) : 0)
+    if (activeAt > progress.activeAt) {
+      progress.activeAt = activeAt
+      history.touch(false)
+    }
+    if (progress.reading.unsent) this.#inBackground(view.id, this.#sendRead(history, progress.reading.seq))
+    history.counted = { lastSeq: view.lastSeq, count: view.unreadCount }
+    this.follower.wake(history)
+  }
+
+  /** It runs while the index is locked, so that the next action sees this one in the outbox. */
+  async #queue(history: History, changeId: string, action: Action) {
+    const view = new View(history)
+    const message = await view.find(action.target)
+    if (!message || (message.row.erased === 'expired' && action.kind !== 'delete')) throw notFound(action.target)
+    const { change, owner } = message
+    const outbox = this.outboxOf(owner.id)
+    let sent: Promise<unknown> | undefined
+    let erased: number[] | undefined
+    if (change?.error) {
+      if (action.kind === 'retry') sent = outbox.retry(change)
+      else if (action.kind === 'discard' || action.kind === 'delete') await outbox.discard(change)
+      else throw new CatbirdError('InvalidRequest', 'the message has failed: retry or discard it')
+    } else if (action.kind === 'discard') {
+      throw new CatbirdError('InvalidRequest', 'only a failed message can be discarded: delete it instead')
+    } else if (action.kind === 'retry') {
+      sent = change && outbox.add(change)
+    } else {
+      const messages = await plan(history, view, message, action, this.context.api.session.now())
+      const send = (composed: Composed, i: number) =>
+        this.outboxOf(history.id).add({ kind: 'send', id: `${changeId}/${String(i)}`, ...composed })
+      sent = Promise.all(messages.map(send))
+      if (action.kind === 'delete') erased = messages[0]?.typed.erases
+    }
+    sent?.catch(() => undefined) // The caller awaits it later.
+    await Promise.all([history.state.settled(), owner.state.settled()])
+    return { message, sent, erased }
+  }
+
+  /** Returns the ids for a receipt. */
+  #read(history: History, seq: number, here: boolean): Promise<string[]> {
+    const work = async () => {
+      const { reading } = history.rows.progress
+      const before = { ...reading }
+      const ids = await readUpTo(history.rows, seq, here && this.readReceipts ? MAX_RECEIPT : 0)
+      if (here && reading.seq > before.seq) reading.unsent = true
+      if (reading.count !== before.count) history.touch()
+      else if (reading.seq !== before.seq) history.touch(false)
+      return ids
+    }
+    return this.follower.read(history, work, 1)
+  }
+
+  async #sendRead(history: History, seq: number): Promise<void> {
+    await this.context.api.call('updateRead', { convoId: history.id, seq })
+    const { reading } = history.rows.progress
+    if (!reading.unsent || reading.seq > seq) return
+    reading.unsent = undefined
+    history.touch(false)
+  }
+
+  #inBackground(convoId: string, work: Promise<unknown>): void {
+    work.catch(ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced')).catch((error: unknown) => {
+      this.context.report(error, convoId)
+    })
+  }
+
+  #history(convoId: string): History {
+    const history = this.follower.histories.get(convoId)
+    if (!history) throw new CatbirdError('ConvoNotFound', `this device has no conversation ${convoId}`)
+    return history
+  }
+}

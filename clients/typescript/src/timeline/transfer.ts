@@ -1,0 +1,82 @@
+// Moves the messages of a conversation out of the store and into it, for archives.
+import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
+import { CatbirdError } from '../errors.js'
+import type { Item } from '../state.js'
+import type { History } from './history.js'
+import { locate } from './indexer.js'
+import type { Archived, ArchivedPage } from './types.js'
+
+const EXPORT_PAGE = { messages: 500, bytes: 4 << 20 }
+/** Showing or erasing one imported message reads its whole page. */
+const IMPORT_PAGE = { messages: 128, bytes: 128 << 10 }
+
+const archived = ({ seq, createdAt, sender, deviceId, data, id, typed, byAdmin }: Archived): Archived => ({
+  ...{ seq, createdAt, sender, deviceId, data },
+  ...(id !== undefined && { id }),
+  ...(typed && { typed }),
+  ...(byAdmin && { byAdmin }),
+})
+
+async function isLasting(history: History, item: Item): Promise<boolean> {
+  if (item.erased || !item.typed) return !item.erased
+  const { expiresAt, target } = meaningOf(item)
+  if (expiresAt !== undefined) return false
+  const row = target === undefined ? undefined : (await locate(history, target))?.row
+  return row?.kind !== 'message' || row.expiresAt === undefined
+}
+
+/** The cursor holds the next page of imported messages and the next position. */
+export async function exportPage(history: History, cursor = '0.0'): Promise<ArchivedPage> {
+  if (!/^\d{1,15}\.\d{1,15}$/.test(cursor)) throw new CatbirdError('InvalidRequest', 'the cursor is not from an export')
+  const { imports, cleared, position: end } = history.rows.progress
+  const start = cleared?.position ?? 0
+  let [page = 0, position = 0] = cursor.split('.').map(Number)
+  page = Math.max(page, imports.first)
+  position = Math.max(position, start)
+  const messages: Archived[] = []
+  const hasMore = () => page < imports.end || position < end
+  for (let seen = 0, bytes = 0; hasMore() && seen < EXPORT_PAGE.messages && bytes < EXPORT_PAGE.bytes;) {
+    const items =
+      page < imports.end ? await history.contents.imported(page++) : [await history.state.readMessage(position++)]
+    for (const item of items) {
+      seen++
+      bytes += item.data.length
+      if (await isLasting(history, item)) messages.push(archived(item))
+    }
+  }
+  const total = imports.messages + end - start
+  return { messages, total, ...(hasMore() && { cursor: `${String(page)}.${String(position)}` }) }
+}
+
+export function checkArchived(messages: Archived[]): void {
+  for (const { seq, createdAt, sender, deviceId, data, id = '' } of messages) {
+    const hasTexts = [createdAt, sender, deviceId, id].every(text => typeof text === 'string' && text.length <= 1024)
+    if (!hasTexts || !Number.isSafeInteger(seq) || Number.isNaN(Date.parse(createdAt)) || !(data instanceof Uint8Array))
+      throw new CatbirdError('InvalidRequest', 'the archive has a malformed message')
+  }
+}
+
+/** Stores the messages that the index lacks. The index must be up to date, and takes them up in its next steps. */
+export async function importPage(history: History, messages: Archived[], now: number): Promise<void> {
+  const { rows, contents } = history
+  const byId = new Map(messages.map(message => [idOf(archived(message), history.id), archived(message)]))
+  await rows.prefetch([...byId.keys()])
+  const pages: { items: Item[]; bytes: number }[] = []
+  for (const [messageId, message] of byId) {
+    const known = await rows.find(messageId)
+    if ((known && known.row.kind !== 'awaited') || (message.typed && hasExpired(meaningOf(message), now))) continue
+    let page = pages.at(-1)
+    if (!page || page.items.length >= IMPORT_PAGE.messages || page.bytes + message.data.length > IMPORT_PAGE.bytes)
+      pages.push((page = { items: [], bytes: 0 }))
+    page.items.push({ ...message, messageId })
+    page.bytes += message.data.length
+  }
+  const { imports } = rows.progress
+  for (const { items } of pages) {
+    await contents.writeImported(imports.end++, items)
+    imports.messages += items.length
+    // Each page is counted before the next is written, so that a crash leaves at most one that the index lacks.
+    history.touch()
+    await history.save()
+  }
+}

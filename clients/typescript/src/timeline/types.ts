@@ -1,0 +1,142 @@
+import type { Composed } from '../content/compose.js'
+import type { Attachment } from '../files/attachment.js'
+import type { ConversationInfo, Gap } from '../types.js'
+
+/** A message with its edits, reactions and receipts applied. */
+export interface MessageEntry {
+  kind: 'message'
+  /** Identifies the entry in a list. It stays the same when a pending message is sent. */
+  key: string
+  id: string
+  /** The conversation in which it was sent. That can be a predecessor of the timeline's conversation. */
+  convoId: string
+  /** When the server received the message. Until then, when it was written. */
+  at: string
+  seq?: number
+  sender: string
+  /** Whether this account has sent it, from any device. */
+  own: boolean
+  status: 'pending' | 'sent' | 'failed'
+  error?: { code: string; message: string }
+  text: string
+  files: Attachment[]
+  /** It has no `sender` if the device lacks that message, and no `text` if that is deleted or has expired. */
+  replyTo?: { id: string; sender?: string; text?: string }
+  edited: boolean
+  deleted: boolean
+  /** Whether the content is malformed or of a type that this client cannot show. */
+  unsupported: boolean
+  expiresAt?: string
+  reactions: { emoji: string; senders: string[] }[]
+  /** The accounts that have sent a read receipt for it. */
+  readBy: string[]
+}
+
+export type TimelineEntry =
+  | MessageEntry
+  | { kind: 'joined' | 'left'; key: string; at: string; did: string }
+  | { kind: 'device'; key: string; at: string; did: string; deviceId: string }
+  | { kind: 'missing'; key: string; at: string; gap: Gap }
+
+/** A window of a conversation's entries that keeps itself up to date. */
+export interface Timeline {
+  /** Oldest first. Each change makes a new array, in which unchanged entries keep their identity. */
+  readonly entries: readonly TimelineEntry[]
+  readonly hasOlder: boolean
+  /** True after loadOlder() has dropped the newest entries. New ones then appear only through loadNewer(). */
+  readonly hasNewer: boolean
+  loadOlder(count?: number): Promise<void>
+  loadNewer(count?: number): Promise<void>
+  /** Calls the listener after each change, and returns a function that ends that. */
+  subscribe(listener: () => void): () => void
+  close(): void
+}
+
+export interface TimelineOptions {
+  /** The number of entries to start with, and to load at a time. Default: 50. */
+  limit?: number
+  /** The size of the window. Beyond it, entries at the other end are dropped. Default: 500. */
+  max?: number
+}
+
+export interface LastMessage {
+  id: string
+  sender: string
+  /** The start of the text. */
+  text: string
+  /** The number of files. */
+  files: number
+  at: string
+}
+
+export type Summary = Pick<ConversationInfo, 'lastMessage' | 'unread' | 'activeAt'>
+
+/** A message in an archive. */
+export interface Archived {
+  seq: number
+  createdAt: string
+  sender: string
+  deviceId: string
+  data: Uint8Array
+  id?: string
+  typed?: true
+  byAdmin?: true
+}
+
+export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'name' | 'description' | 'members'> {
+  direct?: boolean
+  replaces?: string
+  replacedBy?: string
+}
+
+export interface ArchivedPage {
+  messages: Archived[]
+  /** Missing after the last page. A page before that can be empty. */
+  cursor?: string
+  /** An upper bound for the number of messages in all pages. */
+  total: number
+}
+
+/** The place of a row. It is void once the history has been cleared, which starts a new generation. */
+export interface Place {
+  convoId: string
+  generation: number
+  list: string
+  index: number
+}
+
+/** Goes `back` entries from `from` or from the end, and reads up to `count` from there. */
+export interface Query {
+  from?: Place
+  back: number
+  count: number
+  /** The versions of the entries that the caller has, by key. */
+  known: Record<string, string>
+}
+
+export interface Slice {
+  /** `entry` is missing if the caller has this version. Unsent messages have the place of the end. */
+  items: { key: string; version: string; place: Place; entry?: TimelineEntry }[]
+  hasOlder: boolean
+  hasNewer: boolean
+}
+
+export type Action = { target: string } & (
+  | { kind: 'edit'; text: string }
+  | { kind: 'react' | 'unreact'; emoji: string }
+  | { kind: 'delete' | 'retry' | 'discard' }
+)
+
+/** The operations of a device that concern the timeline. Each can be repeated safely. */
+export interface TimelineOperations {
+  /** Returns the id of the message. With `named`, the app has chosen `changeId`, and may use it again. */
+  post(convoId: string, changeId: string, message: Composed, named: boolean): Promise<string>
+  act(convoId: string, changeId: string, action: Action): Promise<void>
+  timeline(convoId: string, query: Query): Promise<Slice>
+  entry(convoId: string, id: string): Promise<MessageEntry | undefined>
+  clearHistory(convoId: string): Promise<void>
+  /** Returns a page of messages, oldest first, without erased and disappearing ones. */
+  exportMessages(convoId: string, cursor?: string): Promise<ArchivedPage>
+  /** Adds the messages that the device lacks. It creates a `removed` conversation if the device lacks that too. */
+  importMessages(conversation: ArchivedConversation, messages: Archived[]): Promise<void>
+}

@@ -1,0 +1,68 @@
+// Counts the unread messages of a conversation. A row is unread if it has that flag and is not before the marker.
+import type { MessageRow } from '../content/fold.js'
+import { MAIN, type Found, type Row, type Rows } from './rows.js'
+
+export interface Reading {
+  count: number
+  /** The index in the main list before which everything is read. */
+  marker: number
+  /** The account has read up to this seq, which the device may not have reached yet. */
+  seq: number
+  /** The highest seq of a message. */
+  lastSeq: number
+  /** Set while the server does not have `seq`. */
+  unsent?: boolean
+}
+
+type Index = Rows<{ reading: Reading }>
+
+const counts = (row: Row): row is MessageRow => row.kind === 'message' && row.unread === true && !row.erased
+
+/** Counts a new message of the log, and reports whether it is unread. */
+export function arrive(reading: Reading, { seq, late, own }: { seq: number; late?: boolean; own: boolean }): boolean {
+  if (!late && seq <= reading.lastSeq) {
+    // The server was restored, and uses the seqs again.
+    reading.seq = Math.min(reading.seq, seq - 1)
+    reading.lastSeq = seq
+  }
+  reading.lastSeq = Math.max(reading.lastSeq, seq)
+  const unread = !own && seq > reading.seq
+  if (unread) reading.count++
+  return unread
+}
+
+/** Must be called before a message is deleted or expires. */
+export function leave(reading: Reading, { list, index, row }: Found): void {
+  if (list === MAIN && index >= reading.marker && counts(row)) reading.count--
+}
+
+/** Marks the messages up to `seq` as read. Returns the ids of the newest `wanted` of those that were unread. */
+export async function readUpTo(rows: Index, seq: number, wanted = 0): Promise<string[]> {
+  const { reading } = rows.progress
+  const ids: string[] = []
+  let [marker, count] = [rows.count(MAIN), 0]
+  let passed = false
+  reading.seq = Math.max(reading.seq, seq)
+  for await (const { index, row } of rows.walk(MAIN, marker - 1, -1)) {
+    if (index < reading.marker || reading.count === 0) break
+    if (!counts(row)) continue
+    if (!passed && row.source.seq > seq) [marker, count] = [index, count + 1]
+    else if (ids.length < wanted) passed = ids.unshift(row.id) > 0
+    else break
+  }
+  Object.assign(reading, { marker, count })
+  return ids
+}
+
+/** Catches up with what other devices have read: the server counts `count` unread messages up to `lastSeq`. */
+export async function adopt(rows: Index, { lastSeq, count }: { lastSeq: number; count: number }): Promise<void> {
+  const { reading } = rows.progress
+  if (reading.count <= count) return
+  let left = count
+  for await (const { index, row } of rows.walk(MAIN, rows.count(MAIN) - 1, -1)) {
+    if (index < reading.marker) return
+    if (!counts(row) || row.source.seq > lastSeq || left-- > 0) continue
+    await readUpTo(rows, row.source.seq)
+    return
+  }
+}

@@ -1,0 +1,224 @@
+// Reads entries from the index, with the changes that are still in the outbox applied.
+import { emojiKey } from '../content/compose.js'
+import { fold, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
+import { meaningOf, type Meaning } from '../content/meaning.js'
+import type { Item, Outgoing } from '../state.js'
+import type { History } from './history.js'
+import { factOf, locate, preview, referenceOf, type Fact } from './indexer.js'
+import { MAIN, type EventRow } from './rows.js'
+import type { LastMessage, MessageEntry, Place, Query, Slice, TimelineEntry } from './types.js'
+
+/** A message, and the conversation that it is in. `change` is set until the server has it. */
+export interface Message {
+  owner: History
+  row: MessageRow
+  change?: Outgoing
+}
+
+interface Unsent {
+  change: Outgoing
+  item: Item
+  fact: Fact
+  source: Source
+}
+
+/** An edit in the outbox comes after all that the server has. */
+const END_OF_TIME = '9999-12-31T00:00:00.000Z'
+const NOTHING: Meaning = { kind: 'message', text: '', files: [] }
+const unsentCache = new WeakMap<Outgoing, Unsent>()
+
+function unsentIn(history: History): Unsent[] {
+  const { failed, outbox } = history.snapshot
+  return [...failed, ...outbox.filter(change => change.kind === 'send')].map((change: Outgoing) => {
+    let unsent = unsentCache.get(change)
+    if (!unsent) {
+      const { data, key, typed, queuedAt = Date.now() } = change
+      const createdAt = new Date(queuedAt).toISOString()
+      const item: Item = { seq: 0, createdAt, sender: history.did, deviceId: '', data, id: key, typed: typed && true }
+      const source = { position: -1, queued: key, seq: 0, at: createdAt }
+      unsentCache.set(change, (unsent = { change, item, source, fact: factOf(item, history.id) }))
+    }
+    return unsent
+  })
+}
+
+/** Reads one conversation and its predecessors. It is valid until the index changes. */
+export class View {
+  readonly #chain: History[]
+  readonly #unsent: Unsent[]
+
+  constructor(private readonly history: History) {
+    this.#chain = history.chain()
+    this.#unsent = this.#chain.toReversed().flatMap(unsentIn)
+  }
+
+  async slice({ from, back, count, known }: Query): Promise<Slice> {
+    const { id: convoId, rows } = this.history
+    const end: Place = { convoId, generation: rows.generation, list: MAIN, index: rows.count(MAIN) }
+    const unsent = await this.#unsentMessages()
+    const isValid = this.#chain.some(owner => owner.id === from?.convoId && owner.rows.generation === from.generation)
+    let start = from && isValid ? from : end
+    let left = start === end ? back - unsent.length : back
+    const slice: Slice = { items: [], hasOlder: false, hasNewer: false }
+    for await (const { place } of this.#walk({ ...start, index: start.index - 1 }, -1)) {
+      slice.hasOlder = left-- <= 0
+      if (slice.hasOlder) break
+      start = place
+    }
+    const push = async (place: Place, message: Message) => {
+      const version = await this.#versionOf(message)
+      const entry = known[message.row.id] === version ? undefined : await this.entryOf(message)
+      slice.items.push({ key: message.row.id, version, place, entry })
+    }
+    for await (const { place, owner, row } of this.#walk(start, 1)) {
+      if (slice.items.length >= count) return { ...slice, hasNewer: true }
+      if (row.kind === 'message') await push(place, this.#withUnsent({ owner, row }))
+      else if (row.kind !== 'awaited' && row.kind !== 'reference') slice.items.push(eventItem(place, row, known))
+    }
+    for (const message of unsent) await push(end, message)
+    return slice
+  }
+
+  /** Returns a message that is stored, pending or failed. It may have expired. */
+  async find(id: string): Promise<Message | undefined> {
+    const found = await locate(this.history, id)
+    if (found?.row.kind === 'message') return this.#withUnsent({ owner: found.owner, row: found.row })
+    return (await this.#unsentMessages()).find(message => message.row.id === id)
+  }
+
+  async entryOf(message: Message): Promise<MessageEntry> {
+    const { owner, row, change } = message
+    const { kind, text, files } = await this.contentOf(message)
+    const error = change?.error && { code: change.error.code, message: change.error.message }
+    return {
+      kind: 'message',
+      key: row.id,
+      id: row.id,
+      convoId: owner.id,
+      at: row.source.at,
+      ...(!change && { seq: row.source.seq }),
+      sender: row.sender,
+      own: row.sender === owner.did,
+      status: error ? 'failed' : change ? 'pending' : 'sent',
+      ...(error && { error }),
+      text,
+      files,
+      ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),
+      edited: !row.erased && (row.edits?.length ?? 0) > 0,
+      deleted: row.erased !== undefined,
+      unsupported: kind === 'unknown' || (kind === 'edit' && text === '' && files.length === 0),
+      ...(row.expiresAt !== undefined && { expiresAt: new Date(row.expiresAt).toISOString() }),
+      reactions: groupReactions(row.reactions ?? []),
+      readBy: [...(row.readBy ?? [])],
+    }
+  }
+
+  /** Returns the latest version. */
+  async contentOf({ owner, row }: Message): Promise<Meaning> {
+    if (row.erased) return NOTHING
+    const source = row.edits?.at(-1) ?? row.source
+    const item =
+      source.queued === undefined
+        ? await owner.holderOf(source)?.contents.read(source)
+        : this.#unsent.find(({ change }) => change.key === source.queued)?.item
+    // The files must not share their keys' memory with the outbox.
+    return item && !item.erased ? meaningOf(item.typed ? { ...item, data: item.data.slice() } : item) : NOTHING
+  }
+
+  async #quote(id: string): Promise<MessageEntry['replyTo']> {
+    const quoted = await this.find(id)
+    if (!quoted) return { id }
+    const { sender, erased } = quoted.row
+    return erased ? { id, sender } : { id, sender, text: preview((await this.contentOf(quoted)).text) }
+  }
+
+  /** Returns a text that changes whenever the entry does. */
+  async #versionOf({ row, change }: Message): Promise<string> {
+    const content = (of?: MessageRow) => of && (of.erased ?? of.edits?.at(-1) ?? 0)
+    const quoted = row.replyTo === undefined ? undefined : await this.find(row.replyTo)
+    const reactions = row.reactions?.map(({ id }) => id.slice(0, 16))
+    return JSON.stringify([
+      content(row),
+      content(quoted?.row),
+      reactions,
+      row.readBy?.length,
+      change?.key,
+      change?.error,
+    ])
+  }
+
+  async #unsentMessages(): Promise<Message[]> {
+    const messages: Message[] = []
+    for (const owner of this.#chain.toReversed()) {
+      for (const { change, fact, source } of unsentIn(owner)) {
+        const { kind, id, sender, replyTo } = fact
+        // A message whose outcome was unknown may have arrived after all.
+        if ((kind !== 'message' && kind !== 'unknown') || (await locate(owner, id))) continue
+        messages.push(this.#withUnsent({ owner, change, row: { kind: 'message', id, sender, source, replyTo } }))
+      }
+    }
+    return messages
+  }
+
+  #withUnsent(message: Message): Message {
+    let { row } = message
+    for (const { fact, source } of this.#unsent) {
+      const reference = referenceOf({ ...fact, byAdmin: true }, { ...source, at: END_OF_TIME })
+      if (!reference || fact.target === undefined) continue
+      row = fact.target === row.id ? fold(row, reference).row : withdraw(row, fact.target, source)
+    }
+    return { ...message, row }
+  }
+
+  #walk(start: Place, step: 1 | -1) {
+    return walk(this.#chain, start, step)
+  }
+}
+
+/** Yields the rows that are shown, across imports and predecessors. */
+async function* walk(chain: History[], start: Omit<Place, 'generation'>, step: 1 | -1) {
+  const lists = chain.toReversed().flatMap(owner => owner.lists.map(list => ({ owner, list })))
+  const first = lists.findIndex(({ owner, list }) => owner.id === start.convoId && list === start.list)
+  for (let at = first, next; (next = lists[at]); at += step) {
+    const { owner, list } = next
+    const from = at === first ? start.index : step > 0 ? 0 : owner.rows.count(list) - 1
+    for await (const { index, row } of owner.rows.walk(list, from, step)) {
+      const place: Place = { convoId: owner.id, generation: owner.rows.generation, list, index }
+      yield { place, owner, row }
+    }
+  }
+}
+
+function eventItem(place: Place, { id, ...event }: EventRow, known: Query['known']): Slice['items'][number] {
+  const key = `${place.convoId}/${id}`
+  const version = event.kind === 'missing' ? JSON.stringify(event.gap) : ''
+  const entry: TimelineEntry = structuredClone({ ...event, key })
+  return { key, version, place, entry: known[key] === version ? undefined : entry }
+}
+
+function groupReactions(reactions: Reference[]): MessageEntry['reactions'] {
+  const groups = new Map<string, { emoji: string; senders: string[] }>()
+  for (const { emoji = '', sender } of reactions) {
+    const group = groups.get(emojiKey(emoji)) ?? { emoji, senders: [] }
+    if (!group.senders.includes(sender)) group.senders.push(sender)
+    groups.set(emojiKey(emoji), group)
+  }
+  return [...groups.values()]
+}
+
+/** Returns the newest message that the server has stored and that is not deleted. */
+export async function lastMessageOf(history: History): Promise<LastMessage | undefined> {
+  const end = { convoId: history.id, list: MAIN, index: history.rows.count(MAIN) - 1 }
+  for await (const { owner, row } of walk(history.chain(), end, -1)) {
+    if (row.kind !== 'message' || row.erased) continue
+    const source = row.edits?.at(-1) ?? row.source
+    const holder = owner.holderOf(source)
+    let fact = source.offset === undefined ? holder?.facts.get(source.position) : undefined
+    if (!fact) {
+      const item = await holder?.contents.read(source)
+      fact = item && factOf({ ...item, messageId: row.id }, owner.id)
+    }
+    return { id: row.id, sender: row.sender, text: fact?.text ?? '', files: fact?.files ?? 0, at: row.source.at }
+  }
+  return undefined
+}
