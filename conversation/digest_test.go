@@ -34,7 +34,7 @@ func TestAddedFieldsKeepTheDigest(t *testing.T) {
 }
 
 func TestMessageDigestIsComputedFromAllFields(t *testing.T) {
-	if n := reflect.TypeFor[conversation.Send]().NumField(); n != 5 {
-		t.Errorf("Send has %d fields: the stores compute its digest from the log, so read the new field in their Lookup, and then update this test", n)
+	if n := reflect.TypeFor[conversation.Send]().NumField(); n != 8 {
+		t.Errorf("Send has %d fields: the stores compute its digest from the log, so set Row.Digest for the new field, and then update this test", n)
 	}
 }

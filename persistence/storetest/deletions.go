@@ -1,6 +1,9 @@
 package storetest
 
 import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -228,4 +231,28 @@ func unreadIsExactWithDeletions(_ *testing.T, f *fixture) {
 			equal(f, f.unread(h.convo, did), int64(len(unread[did])), fmt.Sprintf("step %d: unread of %s", step, did))
 		}
 	}
+}
+
+// EraseTaggedMessages leaves three tombstones in an empty store, and returns their report tag. One
+// message has disappeared, and one has its tag beyond [persistence.PrefixSize].
+func EraseTaggedMessages(t *testing.T, s persistence.Store) []byte {
+	f := newFixture(t, Harness{Store: s})
+	alice := f.did("alice")
+	convo := f.convo(alice)
+	tag := bytes.Repeat([]byte{7}, 32)
+	message := func(padding int) conversation.Send {
+		id, err := hex.DecodeString(convo)
+		f.ok(err, "decode the id")
+		fields := slices.Concat(make([]byte, padding), []byte{8, 32}, tag)
+		header := slices.Concat([]byte{0, 1, 0, 2, byte(len(id))}, id, make([]byte, 8), []byte{1})
+		return conversation.Send{Ciphertext: slices.Concat(binary.BigEndian.AppendUint16(header, 1<<14|uint16(len(fields))), fields, []byte("secret"))}
+	}
+	f.executeDirect(convo, alice, message(100))
+	f.executeDirect(convo, alice, message(persistence.PrefixSize))
+	f.deleteMessages(convo, alice, 1, 2)
+	brief := message(100)
+	brief.ExpiresIn = 1
+	f.executeDirectAt(envAt(now().Add(-time.Minute)), convo, alice, brief)
+	f.cleanUpAll()
+	return tag
 }

@@ -1,0 +1,31 @@
+package router
+
+import (
+	"testing"
+
+	"catbird/conversation"
+)
+
+func TestInvalidDeletionsAndExpiries(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, nil)
+	for _, seqs := range []any{nil, []int{}, []int{1, 0}, []string{"one"}, make([]int, conversation.MaxDeletions+1)} {
+		e.post(alice, "deleteMessages", obj{"convoId": group, "seqs": seqs}).want(t, conversation.InvalidRequest)
+	}
+	for _, seconds := range []int{0, -1} {
+		e.post(alice, "sendMessage", obj{"convoId": group, "ciphertext": []byte("a"), "epoch": 0, "expiresIn": seconds}).want(t, conversation.InvalidRequest)
+	}
+}
+
+func TestOnlyAdminDeletesMessagesOfOthers(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, nil)
+	createProtectedConvo(e)
+	e.post(bob, "acceptConvo", obj{"convoId": group}).want(t, "")
+	for _, did := range []string{alice, bob} {
+		e.post(did, "sendMessage", obj{"convoId": group, "ciphertext": []byte("a"), "epoch": 1}).want(t, "")
+	}
+	e.post(bob, "deleteMessages", obj{"convoId": group, "seqs": []int{2}}).want(t, conversation.NotAuthorized)
+	e.post(alice, "deleteMessages", obj{"convoId": group, "seqs": []int{1}}).want(t, conversation.NotAuthorized)
+	e.post(alice, "deleteMessages", obj{"convoId": group, "seqs": []int{3, 3}}).want(t, "")
+}
