@@ -97,6 +97,7 @@ func TestAccessToOtherConversations(t *testing.T) {
 		e := newFixture(t, database)
 		e.checkNonMember()
 		e.checkFormerMember()
+		e.checkFiles()
 		e.checkForeignIDs()
 		e.checkImpersonation()
 		// These requests have changed nothing.
@@ -127,7 +128,7 @@ func (e *fixture) checkNonMember() {
 	}
 	tried := 0
 	for name, m := range e.methods {
-		if m.input.Properties["convoId"] == nil || name == "getConvos" {
+		if m.input.Properties["convoId"] == nil || name == "getConvos" || isAboutFiles(name) {
 			continue
 		}
 		tried++
@@ -151,7 +152,7 @@ func (e *fixture) checkFormerMember() {
 	e.t.Helper()
 	for name, m := range e.methods {
 		switch {
-		case m.input.Properties["convoId"] == nil, name == "getMessages", name == "getCommits", name == "getConvos":
+		case m.input.Properties["convoId"] == nil, name == "getMessages", name == "getCommits", name == "getConvos", isAboutFiles(name):
 		default:
 			e.mustFail(carol, name, m.input.value(nil, "", "", validValues(e.victimConvo)).(map[string]any), "NotMember")
 		}
