@@ -5,6 +5,7 @@ import { Conversation, type Owner } from './conversation.js'
 import { Device } from './device.js'
 import { CatbirdError, fromData } from './errors.js'
 import type { Link } from './files/transfer.js'
+import { inboxOf } from './inbox.js'
 import { checkDid, checkDids, checkListedDeviceId, checkOptions, checkPolicy, checkProfile } from './input.js'
 import { SharedDevice } from './tabs.js'
 import type {
@@ -115,6 +116,11 @@ export class Catbird {
   /** Returns all conversations in the store, including removed and replaced ones. */
   conversations(): Conversation[] {
     return [...this.#conversations.values()]
+  }
+
+  /** Returns the conversations and invitations to show, the most recently active first. Call it again after `change`. */
+  inbox(): Conversation[] {
+    return inboxOf(this.#conversations)
   }
 
   /** Returns a conversation from the store, or throws ConvoNotFound. */

@@ -53,6 +53,9 @@ test('the two members of a direct conversation are equals', async t => {
     await assert.rejects(chat.replace({ without: [other] }), refused)
     await assert.rejects(chat.setPolicy({ profile: 'admins' }), refused)
   }
+  const posted = await bobChat.post('mine')
+  await until(alice, 'change', () => aliceChat.info.lastMessage?.id === posted)
+  await assert.rejects(aliceChat.delete(posted), refused)
   await bobChat.setProfile({ name: 'Us' })
   await until(alice, 'change', () => aliceChat.info.name === 'Us')
 
@@ -60,6 +63,40 @@ test('the two members of a direct conversation are equals', async t => {
   assert.equal(await bob.direct(alice.did), successor)
   await (await alice.direct(bob.did)).send('moved')
   await assertTexts(successor, 'moved')
+})
+
+test('the inbox is in order of activity', async t => {
+  const { alice, bob, aliceChat, bobChat } = await couple(t)
+  const inbox = (client: Catbird) => client.inbox().map(chat => chat.id)
+  const shows = (client: Catbird, ...chats: { id: string }[]) =>
+    until(client, 'change', () => inbox(client).join() === chats.map(chat => chat.id).join())
+  await aliceChat.post('one')
+  const group = await alice.create({ members: [bob.did] })
+  assert.deepEqual(inbox(alice), [group.id, aliceChat.id])
+  await shows(bob, group, bobChat)
+  const { accepted, invitedBy } = bob.conversation(group.id).info
+  assert.deepEqual([accepted, invitedBy], [false, alice.did])
+
+  await aliceChat.post('two')
+  await shows(bob, bobChat, group)
+  await until(bob, 'change', () => bobChat.info.lastMessage?.text === 'two' && bobChat.info.unread === 2)
+  const successor = await group.replace()
+  assert.deepEqual(inbox(alice), [successor.id, aliceChat.id])
+  await aliceChat.leave()
+  assert.deepEqual(inbox(alice), [successor.id])
+
+  await shows(bob, successor, bobChat)
+  await bob.close()
+  assert.deepEqual(inbox(await open(t, bob.options)), [successor.id, bobChat.id])
+})
+
+test('the inbox leaves out a withdrawn invitation once there is a new one', long, async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const withdrawn = await alice.direct(bob.did)
+  await reaches(bob, withdrawn.id, 'active')
+  await withdrawn.leave()
+  const chat = await alice.direct(bob.did)
+  await until(bob, 'change', () => bob.inbox().length === 1 && bob.inbox()[0]?.id === chat.id)
 })
 
 test('canMessage() and NoKeyPackages name the accounts without a device', async t => {
