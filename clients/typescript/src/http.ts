@@ -148,7 +148,7 @@ export class Http {
       json && (field ? field in json : Object.keys(json).length === 0 || response.headers.has('x-request-id'))
     if (!isResult) throw new Error(`the response to ${method} is not from Catbird`)
     if (this.#tooLarge && length >= this.#tooLarge.length) this.#tooLarge = undefined
-    return json as Output<M>
+    return json
   }
 
   /** Records the owner that the latest response named. Without a valid name, as after a failure, it forgets the owner. */

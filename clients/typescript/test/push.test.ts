@@ -7,6 +7,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { test, type TestContext } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import {
   memoryStore,
@@ -89,49 +90,92 @@ test('push: a message is shown across commits, and neither the store nor the ser
   await assertTexts(chat, 'stored', 'later', 'answer')
 })
 
-test('push: an invitation shows nothing until it is accepted, and then needs a verified sender', async t => {
-  const [alice, bob] = await Promise.all([open(t), open(t)])
+test('push: a typed message has its latest text, and shows nothing once it is deleted', async t => {
+  const { alice, bob, chat, shown } = await start(t)
   await bob.close()
-  const chat = await alice.create({ name: 'Climbing', members: [bob.did] })
-  await chat.send('hello')
+  const id = await chat.post({ text: 'tpyo', files: [await chat.upload(Uint8Array.of(1), { name: 'a' })] })
   const fields = await newest(alice, chat)
-  let lookups = 0
-  const read = (verify: Options['identity']['verify']) =>
-    readNotification({ ...bob.options, identity: { verify: (...args) => (lookups++, verify(...args)) } }, fields)
-  const genuine = identity.verify.bind(identity)
-  assert.deepEqual([await read(genuine), lookups], [undefined, 0])
+  assert.deepEqual(await readNotification(bob.options, fields), { ...shown('tpyo'), files: 1 })
+  await chat.edit(id, 'typo')
+  await chat.react(id, '👍')
+  assert.equal(await readNotification(bob.options, await newest(alice, chat)), undefined)
+  assert.deepEqual(await readNotification(bob.options, fields), { ...shown('typo'), files: 1 })
 
-  await cluster.call(bob.did, 'acceptConvo', { convoId: chat.id }) // as another device would
-  assert.equal(await read(() => Promise.resolve(false)), undefined)
-  assert.equal(await read(() => Promise.reject(new Error('the PDS is down'))), undefined)
-  assert.deepEqual(await read(genuine), {
-    convoId: chat.id,
-    name: 'Climbing',
-    sender: alice.did,
-    text: 'hello',
-    files: 0,
-  })
-  await assertTexts(await reaches(await open(t, bob.options), chat.id, 'active'), 'hello')
+  const app = await open(t, bob.options)
+  await texts(app.conversation(chat.id), 'typo')
+  assert.deepEqual(await readNotification(bob.options, fields), { ...shown('typo'), files: 1 })
+  await app.close()
+  await chat.delete(id)
+  assert.equal(await readNotification(bob.options, fields), undefined)
 })
+
+test('push: a message is shown across deleted and expired ones, which show nothing', { skip: !LONG }, async t => {
+  const { alice, bob, chat, send, shown } = await start(t)
+  await bob.close()
+  await chat.delete(await chat.post('deleted'))
+  await chat.post({ text: 'disappearing', expiresIn: 1 })
+  const expired = await newest(alice, chat)
+  const fields = await send('last')
+  await sleep(1100)
+  assert.equal(await readNotification(bob.options, expired), undefined)
+  assert.deepEqual(await readNotification(bob.options, fields), shown('last'))
+})
+
+test(
+  'push: an invitation shows nothing until it is accepted, and then needs a verified sender',
+  { skip: !LONG },
+  async t => {
+    const [alice, bob] = await Promise.all([open(t), open(t)])
+    await bob.close()
+    const chat = await alice.create({ name: 'Climbing', members: [bob.did] })
+    await chat.send('hello')
+    const fields = await newest(alice, chat)
+    let lookups = 0
+    const read = (verify: Options['identity']['verify']) =>
+      readNotification({ ...bob.options, identity: { verify: (...args) => (lookups++, verify(...args)) } }, fields)
+    const genuine = identity.verify.bind(identity)
+    assert.deepEqual([await read(genuine), lookups], [undefined, 0])
+
+    await cluster.call(bob.did, 'acceptConvo', { convoId: chat.id }) // as another device would
+    assert.equal(await read(() => Promise.resolve(false)), undefined)
+    assert.equal(await read(() => Promise.reject(new Error('the PDS is down'))), undefined)
+    assert.deepEqual(await read(genuine), {
+      convoId: chat.id,
+      name: 'Climbing',
+      sender: alice.did,
+      text: 'hello',
+      files: 0,
+    })
+    await assertTexts(await reaches(await open(t, bob.options), chat.id, 'active'), 'hello')
+  },
+)
 
 test('push: the app may write between any two reads', { skip: !LONG }, async t => {
   const store = memoryStore()
-  const { bob, chat, bobChat, send, shown } = await start(t, { store })
-  const fields = await send('first')
+  const { bob, chat, send, shown } = await start(t, { store })
+  // The state of a small group fits into one record, which cannot be torn.
+  const others = await Promise.all(Array.from({ length: 8 }, () => open(t)))
+  await Promise.all([bob, ...others].map(client => client.close()))
+  await chat.add(...others.map(other => other.did))
   const reader = await store.openReadOnly?.()
   assert(reader)
   for (let at = 0, reads = 1; at < reads; at++) {
-    reads = 0
+    const text = String(at)
+    await chat.updateKeys()
+    const fields = await send(text)
+    await chat.updateKeys()
+    await chat.send(`after ${text}`)
+    const keys = new Set<string>()
     const get = async (key: string) => {
-      if (reads++ === at) {
-        await chat.updateKeys()
-        await texts(bobChat, (await chat.send(String(at)), String(at)))
+      if (!keys.has(key) && (reads = keys.add(key).size) === at + 1) {
+        const app = await open(t, bob.options)
+        await texts(app.conversation(chat.id), `after ${text}`)
+        await app.close()
       }
       return reader.get(key)
     }
     const racing: Store = { ...store, openReadOnly: () => Promise.resolve({ ...reader, get }) }
-    assert.deepEqual(await readNotification({ ...bob.options, store: racing }, fields), shown('first'))
-    reads = Math.min(reads, 40)
+    assert.deepEqual(await readNotification({ ...bob.options, store: racing }, fields), shown(text))
   }
 })
 
@@ -141,7 +185,7 @@ test('push: a slow lookup is awaited, and a removed device shows nothing', { ski
   const phone = await open(t, { did: alice.did, deviceId: 'phone' })
   await (await joined(phone, chat.id)).send('from the phone')
   const fields = await newest(alice, chat)
-  const slow = () => new Promise<boolean>(resolve => setTimeout(resolve, 4000, true))
+  const slow = () => sleep(4000, true)
   assert.deepEqual(
     await readNotification({ ...bob.options, identity: { verify: slow } }, fields),
     shown('from the phone'),

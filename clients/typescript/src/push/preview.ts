@@ -1,35 +1,19 @@
-import { fromUtf8 } from '../bytes.js'
-import { contentId, decodeContent, Disposition, externalParts, isFrom, roomUri, textOf } from '../content/mimi.js'
-import type { Content } from '../content/mimi.js'
-import type { Item } from '../state.js'
+import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import type { Found } from './reader.js'
-
-function contentOf({ typed, erased, data, sender }: Item, convoId: string): Content | undefined {
-  try {
-    const content = typed && !erased ? decodeContent(data) : undefined
-    return content && isFrom(content, sender, convoId) ? content : undefined
-  } catch {
-    return undefined
-  }
-}
 
 /** Returns what a message shows at the time `now`, or undefined if that is nothing. */
 export function previewOf({ item, later }: Found, convoId: string, now: number) {
   if (item.erased) return undefined
-  if (!item.typed) return { text: fromUtf8(item.data), files: 0 }
-  const content = contentOf(item, convoId)
-  if (!content || content.replaces || content.part.disposition === Disposition.reaction) return undefined
-  const { expires } = content
-  if (expires && (expires.relative ? Date.parse(item.createdAt) : 0) + 1000 * expires.seconds <= now) return undefined
+  let shown = meaningOf(item)
+  if (shown.kind !== 'message' || hasExpired(shown, now)) return undefined
 
-  const id = contentId(item.data, item.sender, roomUri(convoId))
-  let { part } = content
+  const id = idOf(item, convoId)
   for (const other of later) {
-    const change = contentOf(other, convoId)
-    if (change?.replaces !== id) continue
-    if (change.part.kind === 'empty' && (other.sender === item.sender || other.byAdmin)) return undefined
-    if (other.sender === item.sender) part = change.part
+    const change = other.typed && !other.erased ? meaningOf(other) : undefined
+    if (change?.target !== id) continue
+    const byAuthor = other.sender === item.sender
+    if (change.kind === 'deletion' && (byAuthor || other.byAdmin)) return undefined
+    if (change.kind === 'edit' && byAuthor && !hasExpired(change, now)) shown = change
   }
-  const preview = { text: textOf(part), files: externalParts(part).length }
-  return preview.text || preview.files > 0 ? preview : undefined
+  return { text: shown.text, files: shown.files.length }
 }
