@@ -603,7 +603,7 @@ paths:
                     format: date-time
                     type: string
                   features:
-                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments.'
+                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer.'
                     items:
                       type: string
                     type: array
@@ -2721,7 +2721,7 @@ paths:
                   pattern: ^[A-Za-z0-9._~-]*$
                   type: string
                 key:
-                  description: The device's one-time public key. At most 0 KiB before encoding.
+                  description: The device's one-time public key. At most 1 KiB before encoding.
                   oneOf:
                     - properties:
                         $bytes:

@@ -7,7 +7,7 @@ func (rt *Router) features() []string {
 		features = append(features, "protectedConversations", "deletions", "directConversations")
 	}
 	if rt.config.Files.Store != nil {
-		features = append(features, "attachments")
+		features = append(features, "attachments", "historyTransfer")
 	}
 	if rt.config.Policy.AnyMemberRemoves {
 		features = append(features, "anyMemberRemoves")

@@ -12,7 +12,7 @@ import (
 
 // The limits of a history request. The sizes are in bytes.
 const (
-	MaxHistoryKey      = 256
+	MaxHistoryKey      = 1 << 10
 	MaxHistoryArchive  = 40 << 10
 	historyRequestLife = 24 * time.Hour
 )

@@ -145,7 +145,7 @@ var fields = map[string]field{
 	".protected":              {text: "True if the members and roles are part of the MLS state."},
 	".admin":                  {text: "True for an admin of a protected conversation, and for the creator of a plain one."},
 	".ratchetTree":            {text: "The ratchet tree of a protected conversation, if the GroupInfo does not contain it."},
-	".features":               {text: "Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments."},
+	".features":               {text: "Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer."},
 	".accessToken":            {text: "A bearer token for all methods."},
 	".addedBy":                {text: "The DID that added this member, if known."},
 	".afterSeq":               {text: "Returns the oldest unconfirmed welcome with a higher seq, from any period of membership, also to former members. -1 includes a welcome at seq 0."},

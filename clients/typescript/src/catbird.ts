@@ -38,6 +38,8 @@ export interface Events {
   typing: [conversation: Conversation, did: string]
   /** This account or a member of an accepted conversation has a new device, or a device has a new key. */
   device: [device: NewDevice]
+  /** @internal */
+  mailbox: []
   online: [online: boolean]
   /** The user must sign in, or has done so. The client keeps its queued changes, and resumes once token() works. */
   signedOut: [signedOut: boolean]
@@ -233,6 +235,8 @@ export class Catbird {
         return conversation && this.#emit('gap', conversation, event.gap)
       case 'device':
         return this.#emit('device', event.device)
+      case 'mailbox':
+        return this.#emit('mailbox')
       case 'signedOut':
         if (this.#signedOut !== event.signedOut) this.#emit('signedOut', event.signedOut)
         this.#signedOut = event.signedOut

@@ -220,6 +220,35 @@ export class Device implements Operations, Backend {
     return findReachable(this.context, dids)
   }
 
+  async createHistoryRequest(input: Input<'createHistoryRequest'>) {
+    const { api } = this.context
+    await api.call('getDevices', {}) // Renews the session, which has the features.
+    if (!api.session.features.includes('historyTransfer'))
+      throw new CatbirdError('UploadsDisabled', 'the server cannot transfer history: it is too old, or lacks S3_BUCKET')
+    await api.call('createHistoryRequest', input)
+  }
+
+  getHistoryRequests() {
+    return this.context.api.call('getHistoryRequests', {})
+  }
+
+  async updateHistoryRequest(input: Input<'updateHistoryRequest'>) {
+    await this.context.api.call('updateHistoryRequest', input)
+  }
+
+  async deleteHistoryRequest(input: Input<'deleteHistoryRequest'>) {
+    await this.context.api.call('deleteHistoryRequest', input)
+  }
+
+  readNote(name: string) {
+    return this.context.records.get(`notes/${name}`)
+  }
+
+  writeNote(name: string, value: unknown) {
+    const { records } = this.context
+    return value === undefined ? records.delete(`notes/${name}`) : records.set(`notes/${name}`, value)
+  }
+
   async devices() {
     return (await this.listDevices()).map(d => d.deviceId)
   }
@@ -274,6 +303,7 @@ export class Device implements Operations, Backend {
 
   #receive(event: ServerEvent): void {
     if (event.kind === 'ready' || event.kind === 'disconnected') return this.#setOnline(event.kind === 'ready')
+    if (event.kind === 'devices') return this.context.emit({ kind: 'mailbox' })
     if (!('convoId' in event)) return
     const worker = this.#workers.get(event.convoId)
     if (!worker) return this.#fetchLater(event.convoId)

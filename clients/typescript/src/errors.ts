@@ -1,5 +1,7 @@
 /** The errors that the client raises itself. Server errors are listed in docs/api.md. */
 export type ClientErrorCode =
+  | 'ArchiveDamaged' // The archive is damaged or incomplete, or is something else. Nothing was imported.
+  | 'ArchiveTooNew' // A later version of this package has written the archive.
   | 'Closed' // close() was called. Stored changes continue after the next open().
   | 'DeviceRemoved' // The account has removed this device.
   | 'FileDamaged' // A file does not have the size, the hash or the key that its message states.
@@ -20,9 +22,14 @@ export type ClientErrorCode =
   | 'StoreTooNew' // A later version of this package has written the store. It was not changed.
   | 'TimedOut' // readNotification has reached its time limit.
   | 'TokenUnavailable' // Options.token threw an error or did not return.
+  | 'TooManyTransfers' // The device has answered 20 history requests within a day.
+  | 'TransferEnded' // The history request was rejected, canceled or answered elsewhere, or has expired.
+  | 'TransferTampered' // A key or the archive of a transfer is not from the other device.
   | 'UnconfirmedMembers' // The group has an account that no member is known to have added. See Conversation.approve.
   | 'Unexpected'
   | 'UntrustedDevice' // Identity.verify has rejected a device.
+  | 'WrongAccount' // The archive belongs to another account.
+  | 'WrongRecoveryCode' // The code is mistyped, or belongs to another archive.
 
 export type ErrorCode = ClientErrorCode | (string & {})
 

@@ -263,7 +263,7 @@ export interface Methods {
       expiresAt: string
       /** The current time on the node. */
       serverTime: string
-      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments. */
+      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer. */
       features: string[]
     }
   }
@@ -609,7 +609,7 @@ export interface Methods {
       requestId: string
       /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
       deviceId: string
-      /** The device's one-time public key. At most 0 KiB before encoding. */
+      /** The device's one-time public key. At most 1 KiB before encoding. */
       key?: Bytes
       /** The encrypted list of the archive's uploads. At most 40 KiB before encoding. */
       archive?: Bytes

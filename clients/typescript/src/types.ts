@@ -227,6 +227,13 @@ export interface Operations extends TimelineOperations {
   /** Returns the id of the direct conversation with an account. */
   direct(did: string): Promise<string>
   reachable(dids: string[]): Promise<string[]>
+  createHistoryRequest(input: Input<'createHistoryRequest'>): Promise<void>
+  getHistoryRequests(): Promise<Output<'getHistoryRequests'>>
+  updateHistoryRequest(input: Input<'updateHistoryRequest'>): Promise<void>
+  deleteHistoryRequest(input: Input<'deleteHistoryRequest'>): Promise<void>
+  /** Notes hold the state of transfers and imports of history. Writing undefined deletes one. */
+  readNote(name: string): Promise<unknown>
+  writeNote(name: string, value: unknown): Promise<void>
   devices(): Promise<string[]>
   listDevices(): Promise<DeviceInfo[]>
   removeDevice(deviceId: string): Promise<void>
@@ -247,6 +254,7 @@ export type DeviceEvent =
   | { kind: 'timeline'; convoId: string }
   | { kind: 'gap'; convoId: string; gap: Gap }
   | { kind: 'device'; device: NewDevice }
+  | { kind: 'mailbox' }
   | { kind: 'signedOut'; signedOut: boolean }
   | { kind: 'read'; convoId: string; seq: number }
   | { kind: 'typing'; convoId: string; did: string }

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import ts from 'typescript'
 
-const ENTRY_POINTS = ['src/index.ts', 'src/node.ts', 'src/push.ts']
+const ENTRY_POINTS = ['src/index.ts', 'src/node.ts', 'src/push.ts', 'src/archive.ts']
 
 /** Returns the string literals in a type, such as the members of a union of error codes. */
 function literalsOf(type: ts.Type): string[] {
@@ -32,7 +32,9 @@ function namesIn(checker: ts.TypeChecker, symbol: ts.Symbol): string[] {
 
 function readExports(): Map<string, string[]> {
   // Without libraries and dependencies, this takes a fraction of the time of a build.
-  const files = readdirSync('src').flatMap(name => (name.endsWith('.ts') ? [`src/${name}`] : []))
+  const files = readdirSync('src', { recursive: true, encoding: 'utf8' }).flatMap(name =>
+    name.endsWith('.ts') ? [`src/${name}`] : [],
+  )
   const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, noLib: true, noResolve: true, types: [] })
   const checker = program.getTypeChecker()
   const exports = new Map<string, string[]>()

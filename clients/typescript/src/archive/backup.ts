@@ -1,0 +1,89 @@
+// An archive as a file, under a recovery code.
+import { equal } from '../bytes.js'
+import type { Catbird } from '../catbird.js'
+import { CatbirdError } from '../errors.js'
+import { secretOf } from './code.js'
+import { Container, HEADER_BYTES, newSalt } from './format.js'
+import { exclusive, Note } from './notes.js'
+import { store, verify, type Archive, type ReadPosition } from './reader.js'
+import { abortable, ByteReader, chunksOf, type Chunks } from './streams.js'
+import type { ArchiveSource, HistoryOptions, HistorySummary } from './types.js'
+import { startWriting, writeNext, type WritePosition } from './writer.js'
+
+const SLICE_BYTES = 1 << 20
+
+/** Returns the archive of this device's history. It is written while the stream is read. */
+export function exportHistory(me: Catbird, code: string, options: HistoryOptions = {}): ReadableStream<Uint8Array> {
+  const secret = secretOf(code)
+  let container: Container | undefined
+  let position: WritePosition | undefined
+  return new ReadableStream<Uint8Array>({
+    async pull(controller) {
+      container ??= await Container.create(secret, newSalt())
+      position ??= await startWriting(me, options.signal)
+      for (;;) {
+        const next = await writeNext(me, container, position, options)
+        position = next.position
+        if (next.bytes.length === 0) continue
+        controller.enqueue(next.bytes)
+        if (position.ended) controller.close()
+        return
+      }
+    },
+  })
+}
+
+/**
+ * Adds the messages of an archive to the timelines. It stores nothing until it has verified all of the archive.
+ * After an interruption, a call with the same archive skips what is stored.
+ */
+export async function importHistory(
+  me: Catbird,
+  source: ArchiveSource,
+  code: string,
+  options: HistoryOptions = {},
+): Promise<HistorySummary> {
+  const archive = await openArchive(source, code, options.signal)
+  const verified = await verify(me, archive, undefined, options)
+  const { header } = archive.container
+  const note = new Note<{ header: Uint8Array; position: ReadPosition }>(me, 'import')
+  const run = async () => {
+    const earlier = await note.get()
+    const imported = earlier && equal(earlier.header, header) ? earlier.position : undefined
+    const summary = await store(me, archive, { verified, imported }, options, position =>
+      note.set({ header, position }),
+    )
+    await note.set(undefined)
+    return summary
+  }
+  return exclusive(me, 'import', run, options.signal)
+}
+
+export async function openArchive(source: ArchiveSource, code: string, signal?: AbortSignal): Promise<Archive> {
+  const secret = secretOf(code)
+  const read = (offset: number) => readSource(source, offset, signal)
+  const reader = new ByteReader(read(0))
+  try {
+    return { container: await Container.open(secret, await reader.read(HEADER_BYTES)), read }
+  } finally {
+    await reader.close()
+  }
+}
+
+async function* readSource(source: ArchiveSource, offset: number, signal?: AbortSignal): Chunks {
+  if (source instanceof Uint8Array) {
+    yield source.subarray(offset)
+  } else if (source instanceof Blob) {
+    // The stream of a Blob may read ahead without a limit.
+    for (let at = offset; at < source.size; at += SLICE_BYTES)
+      yield new Uint8Array(await abortable(source.slice(at, at + SLICE_BYTES).arrayBuffer(), signal))
+  } else if (typeof source === 'function') {
+    let skip = offset
+    for await (const chunk of chunksOf(await abortable(Promise.resolve(source()), signal), signal)) {
+      yield chunk.subarray(skip)
+      skip = Math.max(0, skip - chunk.length)
+    }
+  } else {
+    throw new CatbirdError('InvalidRequest', 'an archive must be a Blob, bytes, or a function that returns a stream')
+  }
+}

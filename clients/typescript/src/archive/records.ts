@@ -1,0 +1,74 @@
+// What the frames of an archive contain. Readers ignore unknown fields and unknown kinds of records.
+import type { Archived, ArchivedConversation } from '../timeline/types.js'
+import { damaged } from './format.js'
+
+export type ArchiveRecord =
+  | { kind: 'start'; did: string; createdAt: string; total: number }
+  | { kind: 'messages'; conversation: ArchivedConversation; messages: Archived[] }
+  | { kind: 'end' }
+
+const fieldsOf = (value: unknown) => Object(value) as Record<string, unknown>
+const optional = <T>(value: unknown, read: (value: unknown) => T) => (value === undefined ? undefined : read(value))
+const flag = (value: unknown) => value === true || undefined
+
+function refuse(expected: string): never {
+  throw damaged(`has a field that is not ${expected}`)
+}
+
+const text = (value: unknown) => (typeof value === 'string' ? value : refuse('a string'))
+const short = (value: unknown) => (text(value).length <= 1024 ? text(value) : refuse('a short string'))
+const time = (value: unknown) => (Number.isNaN(Date.parse(short(value))) ? refuse('a time') : text(value))
+const count = (value: unknown) =>
+  Number.isSafeInteger(value) && Number(value) >= 0 ? Number(value) : refuse('a count')
+const convoId = (value: unknown) => (/^[!-~]{1,512}$/.test(text(value)) ? text(value) : refuse('an id'))
+const list = <T>(value: unknown, read: (value: unknown) => T) =>
+  Array.isArray(value) ? value.map(read) : refuse('a list')
+// A copy, because a view would keep the whole frame in memory.
+const bytes = (value: unknown) => (value instanceof Uint8Array ? value.slice() : refuse('binary'))
+
+/** Returns only the fields that belong into an archive. */
+export function toConversation(value: unknown): ArchivedConversation {
+  const fields = fieldsOf(value)
+  return {
+    id: convoId(fields.id),
+    name: text(fields.name),
+    description: text(fields.description),
+    members: list(fields.members, short),
+    direct: flag(fields.direct),
+    replaces: optional(fields.replaces, convoId),
+    replacedBy: optional(fields.replacedBy, convoId),
+  }
+}
+
+function toMessage(value: unknown): Archived {
+  const fields = fieldsOf(value)
+  return {
+    seq: count(fields.seq),
+    createdAt: time(fields.createdAt),
+    sender: short(fields.sender),
+    deviceId: short(fields.deviceId),
+    data: bytes(fields.data),
+    id: optional(fields.id, short),
+    typed: flag(fields.typed),
+    byAdmin: flag(fields.byAdmin),
+  }
+}
+
+/** Checks a decoded frame. It returns undefined for a kind that a later version has added. */
+export function toRecord(value: unknown): ArchiveRecord | undefined {
+  const fields = fieldsOf(value)
+  switch (text(fields.kind)) {
+    case 'start':
+      return { kind: 'start', did: text(fields.did), createdAt: time(fields.createdAt), total: count(fields.total) }
+    case 'messages':
+      return {
+        kind: 'messages',
+        conversation: toConversation(fields.conversation),
+        messages: list(fields.messages, toMessage),
+      }
+    case 'end':
+      return { kind: 'end' }
+    default:
+      return undefined
+  }
+}

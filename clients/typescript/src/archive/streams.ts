@@ -1,0 +1,87 @@
+import { Deferred } from '../async.js'
+
+export type Chunks = AsyncIterable<Uint8Array>
+
+export function concat(chunks: Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const all = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0))
+  let at = 0
+  for (const chunk of chunks) {
+    all.set(chunk, at)
+    at += chunk.length
+  }
+  return all
+}
+
+/** Settles like `work`, or rejects with the signal's reason as soon as it is aborted. */
+export async function abortable<T>(work: Promise<T>, signal?: AbortSignal): Promise<T> {
+  const aborted = new Deferred<never>()
+  const abort = () => {
+    aborted.reject(signal?.reason)
+  }
+  if (signal?.aborted) abort()
+  signal?.addEventListener('abort', abort)
+  try {
+    return await Promise.race([aborted.promise, work])
+  } finally {
+    signal?.removeEventListener('abort', abort)
+  }
+}
+
+/** Iterates over a stream, which not all browsers can do. It cancels the stream at the end. */
+export async function* chunksOf(stream: ReadableStream<Uint8Array>, signal?: AbortSignal): Chunks {
+  const reader = stream.getReader()
+  try {
+    for (;;) {
+      const next = await abortable(reader.read(), signal)
+      if (next.done) return
+      yield next.value
+    }
+  } finally {
+    reader.cancel().catch(() => undefined)
+  }
+}
+
+/** Compresses or decompresses. Throws if the result has more than `maxBytes`. */
+export async function transform(bytes: Uint8Array, stream: GenericTransformStream, maxBytes: number) {
+  const writer = (stream.writable as WritableStream<Uint8Array>).getWriter()
+  Promise.all([writer.write(bytes), writer.close()]).catch(() => undefined) // The reader gets the same error.
+  const chunks: Uint8Array[] = []
+  let length = 0
+  for await (const chunk of chunksOf(stream.readable as ReadableStream<Uint8Array>)) {
+    length += chunk.length
+    if (length > maxBytes) throw new Error(`more than ${String(maxBytes)} bytes`)
+    chunks.push(chunk)
+  }
+  return concat(chunks)
+}
+
+/** Reads exact numbers of bytes from chunks of any size. */
+export class ByteReader {
+  readonly #chunks: AsyncIterator<Uint8Array>
+  #rest: Uint8Array = new Uint8Array()
+
+  constructor(chunks: Chunks) {
+    this.#chunks = chunks[Symbol.asyncIterator]()
+  }
+
+  /** Returns fewer bytes only at the end. */
+  async read(length: number): Promise<Uint8Array<ArrayBuffer>> {
+    const bytes = new Uint8Array(length)
+    for (let at = 0; at < length;) {
+      if (this.#rest.length === 0) {
+        const next = await this.#chunks.next()
+        if (next.done) return bytes.subarray(0, at)
+        this.#rest = next.value
+      }
+      const piece = this.#rest.subarray(0, length - at)
+      bytes.set(piece, at)
+      at += piece.length
+      this.#rest = this.#rest.subarray(piece.length)
+    }
+    return bytes
+  }
+
+  async close(): Promise<void> {
+    await this.#chunks.return?.()
+  }
+}
