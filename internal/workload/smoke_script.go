@@ -87,6 +87,7 @@ func (s *script) steps() []step {
 		{stepBobLeave, "leaveConvo", []string{stepAdd}, s.leave},
 		{stepClose, "leaveConvo", []string{stepBobLeave}, s.close},
 		{"alice may not read it any more", "getEpoch", []string{stepClose}, s.checkClosed},
+		{"the device asks for history, and cancels", "createHistoryRequest", []string{stepDevice}, s.requestHistory},
 		{"bob removes the device", "removeDevice", []string{stepDevice}, s.removeDevice},
 		{"bob blocks an account, and unblocks it", "blockAccount", []string{stepPublish}, s.block},
 		{"both end their sessions", "deleteSession", []string{stepCreate}, s.endSessions},
