@@ -83,6 +83,7 @@ func (s *script) steps() []step {
 		{"a message for an old epoch is rejected", "sendMessage", []string{stepCommit}, s.sendLate},
 		{"bob reads the commits", "getCommits", []string{stepCommit}, s.commits},
 		{"bob knows the epoch", "getEpoch", []string{stepCommit}, s.epoch},
+		{"alice deletes her message", "deleteMessages", []string{stepSend}, s.deleteMessage},
 		{"alice replaces the conversation", "replaceConvo", []string{stepAdd}, s.replace},
 		{stepBobLeave, "leaveConvo", []string{stepAdd}, s.leave},
 		{stepClose, "leaveConvo", []string{stepBobLeave}, s.close},
