@@ -1,5 +1,6 @@
 import type { Entry } from './api.js'
 import { equal } from './bytes.js'
+import { idOf } from './content/meaning.js'
 import type { WorkerContext } from './context.js'
 import type { Group, Leaf, Processed } from './engine.js'
 import { dropGroup, enterEpoch } from './epochs.js'
@@ -129,8 +130,9 @@ export class Entries {
         if (change.typed) Object.assign(item, await this.#asTyped(did), { changeId: change.id, sending: change.typed })
         if (isTombstone(this.state.current, mark)) {
           const erased = change.typed?.expiresIn === undefined ? 'deleted' : 'expired'
-          Object.assign(item, { data: new Uint8Array(), erased, late: true })
+          Object.assign(item, { messageId: idOf(item, this.state.id), data: new Uint8Array(), erased, late: true })
         }
+        await this.holds.noteStored(item)
         Object.assign(info, { messageCount: await this.state.writeMessage(item), accepted: true })
         this.#repetitions.add(item)
         break
@@ -210,6 +212,7 @@ export class Entries {
   async #isAdmin(did: string): Promise<boolean> {
     const { guard, state } = this
     if (state.current.info.directWith !== undefined) return false
+    if (state.current.info.direct) return false
     const charter = guard.charter()
     if (!charter) return state.current.proven?.admins.includes(did) ?? state.current.creator === did
     if (!charter.admins.includes(did)) return false
@@ -229,6 +232,7 @@ export class Entries {
     if (trusted === false) return missing('untrusted', item)
     this.#repetitions.add(item)
     if (!trusted) return this.holds.add(sender, item)
+    await this.holds.noteStored(item)
     const messageCount = await state.writeMessage(item)
     return { info: { messageCount }, ...(fromCopy && { repair: state.current.repair ?? 'commit' }) }
   }

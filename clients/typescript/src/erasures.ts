@@ -1,4 +1,4 @@
-import type { Api, Entry } from './api.js'
+import { isWorthRepeating, type Api, type Entry } from './api.js'
 import { sha256, toUtf8 } from './bytes.js'
 import type { Context } from './context.js'
 import { CatbirdError, hasCode, ignore, toError } from './errors.js'
@@ -11,13 +11,25 @@ const MAX_DELETED_AT_ONCE = 100
 
 const tryAgain = (message: string) => new CatbirdError('Unavailable', message, { temporary: true })
 
+/** Deletes entries of the log. It does nothing if the server cannot delete messages. */
+export async function deleteEntries(api: Api, convoId: string, marks: Mark[], attempts = 1): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await compareAndDelete(api, convoId, marks)
+      return
+    } catch (cause) {
+      const error = toError(cause)
+      if (attempt >= attempts || !isWorthRepeating(error)) throw error
+      await api.pause(error, attempt)
+    }
+  }
+}
+
 /**
- * Makes one attempt to delete entries of the log, and does nothing if the server cannot delete messages.
- *
  * After a restore, a seq can belong to another message. So it compares each entry with the log first, and fails with a
  * temporary error if contact with the server was interrupted since then.
  */
-export async function deleteEntries(api: Api, convoId: string, marks: Mark[]): Promise<void> {
+async function compareAndDelete(api: Api, convoId: string, marks: Mark[]): Promise<void> {
   const session = api.session.accessToken()
   await session
   if (!api.session.features.includes('deletions')) return
@@ -66,6 +78,11 @@ export class Erasures {
       marks.push({ seq: item.seq, createdAt: item.createdAt }, ...(await this.#copiesOf(keyOf(item))))
     }
     await deleteEntries(this.context.api, this.state.id, marks)
+  }
+
+  /** Makes eraseQueued() delete a message, unless the server has already done that. */
+  queue(position: number): Promise<void> {
+    return this.state.update({ erasing: [...(this.state.current.erasing ?? []), position] })
   }
 
   /** Deletes the messages in `erasing`. No caller waits for that, so a refusal is reported as an event. */

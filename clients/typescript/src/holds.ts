@@ -1,18 +1,25 @@
 import type { Task } from './async.js'
 import { sha256, toUtf8 } from './bytes.js'
+import { meaningOf } from './content/meaning.js'
 import type { Context } from './context.js'
 import type { DeviceKey } from './engine.js'
+import { HeldContent, type Held } from './heldcontent.js'
 import { fingerprint, publicPart } from './lookups.js'
 import type { Hold, Item, Patch, State } from './state.js'
 import type { Trust } from './trust.js'
 
 const MAX_HELD_PER_DEVICE = 10_000
+const MAX_SLEEP_MS = 3_600_000
 const MAX_HOLD_MS = 30 * 86_400_000
 /** What one invitation can store in total. */
 const MAX_DORMANT = { senders: 1000, messages: 10_000, bytes: 64 << 20 }
 
 /** A hold is dormant if it began in an invitation that is not accepted yet. It causes no lookup, and does not expire. */
-type Kept = Hold & { dormant?: { bytes: number } }
+type Kept = Hold & {
+  dormant?: { bytes: number }
+  /** Set if it has had a disappearing message. */
+  expiring?: boolean
+}
 
 const count = (holds: Hold[]) => holds.reduce((sum, hold) => sum + hold.next - hold.first, 0)
 const patchFor = (holds: Kept[]): Patch => ({ holds, info: { held: count(holds.filter(hold => !hold.dormant)) } })
@@ -24,13 +31,16 @@ type Decided = { hold: Hold; verdict: Verdict; seq: number }
 /** Keeps the decrypted messages of devices that cannot be verified yet, so that the log can go on without them. */
 export class Holds {
   readonly #verdicts = new Map<string, Verdict | 'waiting'>()
+  readonly #content: HeldContent
 
   constructor(
     private readonly context: Context,
     private readonly state: State,
     private readonly trust: Trust,
     private readonly task: Task,
-  ) {}
+  ) {
+    this.#content = new HeldContent(context, state.id, () => this.#records())
+  }
 
   /** Reports whether the device's next message must wait: behind its own held ones, or behind those of an invitation. */
   delays(sender: DeviceKey): boolean {
@@ -46,20 +56,29 @@ export class Holds {
     }
     if (count([hold]) >= MAX_HELD_PER_DEVICE || (hold.dormant && !this.#hasRoomFor(hold, message)))
       return { missing: [{ reason: 'unverified', fromSeq: message.seq, toSeq: message.seq }] }
-    await this.context.records.set(this.#key(hold, hold.next), message)
+    const key = this.#key(hold, hold.next)
+    await this.#content.applyDeletion(message, hold.id)
+    await this.context.records.set(key, message)
+    this.#content.add({ key, hold: hold.id, item: message })
+    const expiring = hold.expiring ?? (meaningOf(message, 0).expiresAt ? true : undefined)
     const dormant = hold.dormant && { bytes: hold.dormant.bytes + message.data.length }
-    return this.#replace({ ...hold, next: hold.next + 1, dormant })
+    return this.#replace({ ...hold, next: hold.next + 1, dormant, expiring })
+  }
+
+  /** Must be called for each message that is stored without being held, because it may delete a held one. */
+  async noteStored(message: Item): Promise<void> {
+    if (this.#all.length > 0) await this.#content.applyDeletion(message)
   }
 
   /** Yields all held messages. */
   async *messages(): AsyncGenerator<Item, void> {
-    for (const hold of this.state.current.holds) {
-      for (let n = hold.first; n < hold.next; n++) yield this.context.records.require<Item>(this.#key(hold, n))
-    }
+    for await (const { item } of this.#records()) yield item
   }
 
   /** Shows or drops the messages of devices whose lookup has finished, and starts the lookups that are due. */
   async review(): Promise<void> {
+    if (this.#all.some(hold => hold.expiring))
+      this.task.wakeWithin(Math.min(await this.#content.expire(), MAX_SLEEP_MS))
     const dormant = this.#all.filter(hold => hold.dormant)
     if (this.trust.mayLookUp && dormant.length > 0) {
       // With all verdicts at hand, the messages appear in the order of the log.
@@ -79,6 +98,15 @@ export class Holds {
 
   get #all(): Kept[] {
     return this.state.current.holds
+  }
+
+  async *#records(): AsyncGenerator<Held, void> {
+    for (const hold of this.#all) {
+      for (let n = hold.first; n < hold.next; n++) {
+        const key = this.#key(hold, n)
+        yield { key, hold: hold.id, item: await this.context.records.require<Item>(key) }
+      }
+    }
   }
 
   #hasRoomFor(hold: Hold, message: Item): boolean {
@@ -124,6 +152,8 @@ export class Holds {
       else patch.missing = [{ reason: verdict, fromSeq: message.seq, toSeq: message.seq }]
       await state.update(patch)
       await context.records.delete(this.#key(hold, hold.first))
+      this.#content.remove(this.#key(hold, hold.first))
+      if (verdict === 'trusted') await this.noteStored(message)
       if (rest.first < rest.next) decided.push({ hold: rest, verdict, seq: (await this.#first(rest)).seq })
       else this.#verdicts.delete(hold.id)
     }

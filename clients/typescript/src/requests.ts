@@ -220,6 +220,7 @@ export class Requests {
 
   /** Finishes a repetition whose content is gone, and reports whether it did. */
   async #dropIfErased(change: Of<'resend'>): Promise<boolean> {
+    await this.state.watcher?.caughtUp() // The log may have had its deletion.
     const item = await this.state.readMessage(change.position)
     const withdrawn = isWithdrawn(item, this.context.api.session.now())
     if (!withdrawn && !item.erased) return false

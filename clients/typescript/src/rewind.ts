@@ -119,6 +119,17 @@ async function compareMessages(state: State, log: ServerLog, atLeast = Infinity)
   return { common, lost, known }
 }
 
+/** Returns the positions of this device's deleted messages among the latest ones. */
+async function latestOwnDeleted(state: State): Promise<number[]> {
+  const { messageCount } = state.current.info
+  const positions: number[] = []
+  for (let position = Math.max(0, messageCount - PAGE); position < messageCount; position++) {
+    const { repeatable, erased } = await state.readMessage(position)
+    if (repeatable && erased === 'deleted') positions.push(position)
+  }
+  return positions
+}
+
 /** Returns the previous loss, unless the log up to `fork` has everything with which the device has handled it. */
 function unsettledLoss({ loss, redo }: Snapshot, fork?: Mark): Noticed | undefined {
   if (!loss || !fork || loss.notice === 'due' || redo.some(change => change.kind === 'resend')) return loss
@@ -221,6 +232,8 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
       repeatable && id && !erased ? [{ kind: 'resend' as const, id, key: id, position, lostAt }] : [],
     )
     .slice(-MAX_REPEATED)
+  // These must leave the server even if their deletions cannot be repeated.
+  const undeleted = [...lost.flatMap(({ sending }) => sending?.erases ?? []), ...(await latestOwnDeleted(state))]
   const changes = await lostChanges(before, log, forkSeq, did)
   // A protected group takes no message and no addition while a removed account is back.
   const order = (change: { kind: string; position: number }) =>
@@ -249,8 +262,7 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
     lostConsent: accepted || before.lostConsent,
     journal: changes.journal,
     redo: [...redo, ...state.current.redo.filter(old => !redo.some(change => change.key === old.key))],
-    // These must leave the server even if their deletions cannot be repeated.
-    erasing: [...(state.current.erasing ?? []), ...lost.flatMap(({ sending }) => sending?.erases ?? [])],
+    erasing: [...new Set([...(state.current.erasing ?? []), ...undeleted])],
     readers: readersOf(before),
     duplicates: [...new Set([...before.duplicates, ...known])].slice(-MAX_COMPARED),
     loss: earlier ? combine(earlier, loss, now) : loss,

@@ -291,12 +291,16 @@ export interface Watcher {
   /** A message is about to be written. It counts only once a snapshot includes it. */
   written(position: number, message: Item): void
   stored(snapshot: Snapshot): void
+  /** Resolves when the stored messages have had their effects, such as erasing others. */
+  caughtUp(): Promise<void>
 }
 
 /** The stored state of one conversation. */
 export class State {
   current: Readonly<Snapshot>
   watcher?: Watcher
+  /** Called before a message that this device has sent is erased because it was deleted. */
+  onOwnDeleted?: (position: number) => Promise<void>
   readonly #parts: Parts
   /** The fields of `info` that follow from the messages. They are never stored, so that no preview is left behind. */
   #summary: Partial<Summary> = {}
@@ -403,6 +407,7 @@ export class State {
   /** Removes the content of a message. It keeps its position. */
   async eraseMessage(position: number, why: NonNullable<Item['erased']>): Promise<void> {
     const message = await this.readMessage(position)
+    if (!message.erased && message.repeatable && why === 'deleted') await this.onOwnDeleted?.(position)
     if (!message.erased) await this.context.records.set(`message/${this.id}/${position}`, this.#erased(message, why))
   }
 

@@ -92,6 +92,8 @@ export class Worker {
     this.#invitation = new Invitation(context, state)
     this.guard = new Guard(context, state, this.#trust, this.task)
     const erasures = (this.#erasures = new Erasures(context, state))
+    // The deletion may have missed an edit or a repetition.
+    state.onOwnDeleted = position => erasures.queue(position).then(() => this.task.wake())
     const entries = new Entries(
       context,
       state,

@@ -41,6 +41,8 @@ export interface Raw {
   data: Uint8Array
   id?: string
   typed?: true
+  /** For a repetition, the createdAt of the original in milliseconds. */
+  firstSent?: number
   /** The id of an erased message, which no longer follows from its data. */
   messageId?: string
 }
@@ -53,11 +55,11 @@ export function idOf({ sender, createdAt, data, id, typed, messageId }: Raw, con
 }
 
 /** It never throws: malformed content is `unknown`. It decodes at most `maxBytes` of a message of send(). */
-export function meaningOf({ data, typed, createdAt }: Omit<Raw, 'sender'>, maxBytes = Infinity): Meaning {
+export function meaningOf({ data, typed, createdAt, firstSent }: Omit<Raw, 'sender'>, maxBytes = Infinity): Meaning {
   if (!typed) return { kind: 'message', text: fromUtf8(data.subarray(0, maxBytes)), files: [] }
   try {
     const content = decodeContent(data)
-    return { ...classify(content), ...expiryOf(content, createdAt) }
+    return { ...classify(content), ...expiryOf(content, Math.min(Date.parse(createdAt), firstSent ?? Infinity)) }
   } catch {
     return { kind: 'unknown', text: '', files: [] }
   }
@@ -77,9 +79,9 @@ function classify({ part, replaces, inReplyTo }: Content): Meaning {
   return { kind, text, files, ...(inReplyTo !== undefined && { replyTo: inReplyTo }) }
 }
 
-function expiryOf({ expires }: Content, createdAt: string): Pick<Typed, 'expiresAt'> {
+function expiryOf({ expires }: Content, sentAt: number): Pick<Typed, 'expiresAt'> {
   if (!expires) return {}
-  const time = (expires.relative ? Date.parse(createdAt) : 0) + expires.seconds * 1000
+  const time = (expires.relative ? sentAt : 0) + expires.seconds * 1000
   return time <= MAX_TIME ? { expiresAt: new Date(time).toISOString() } : {}
 }
 

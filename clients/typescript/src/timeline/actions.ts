@@ -1,8 +1,10 @@
 // Turns what the user does with a message into changes for the outbox.
+import { MAX_ATTEMPTS } from '../api.js'
 import { compose, composeMessage, emojiKey, emptyPart, type Composed } from '../content/compose.js'
 import type { MessageRow, Source } from '../content/fold.js'
 import { Disposition, textPart } from '../content/mimi.js'
 import type { Context } from '../context.js'
+import { deleteEntries } from '../erasures.js'
 import { CatbirdError, ignore } from '../errors.js'
 import type { History } from './history.js'
 import type { Action } from './types.js'
@@ -82,14 +84,10 @@ export async function eraseRest(
   { owner, row }: Message,
   erased: number[],
 ): Promise<void> {
-  if (!api.session.features.includes('deletions')) return
   const gone = ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted', 'NotAuthorized')
   for (const source of versionsOf(row)) {
     if (positionsIn(history, owner, [source]).some(position => erased.includes(position))) continue
-    const convoId = source.convoId ?? owner.id
-    const query = { convoId, sinceSeq: source.seq - 1, limit: 1, markRead: false }
-    const entry = (await api.call('getMessages', query).catch(gone))?.messages[0]
-    if (entry?.seq === source.seq && entry.createdAt === source.at)
-      await api.call('deleteMessages', { convoId, seqs: [source.seq] }).catch(gone)
+    const marks = [{ seq: source.seq, createdAt: source.at }]
+    await deleteEntries(api, source.convoId ?? owner.id, marks, MAX_ATTEMPTS).catch(gone)
   }
 }

@@ -37,6 +37,7 @@ export class Follower {
     const history = new History(this.context, state, this.#cache, this.histories)
     this.histories.set(state.id, history)
     state.watcher = {
+      caughtUp: () => this.read(history, () => undefined, 1),
       written: (position, item) => {
         history.written(position, item)
       },

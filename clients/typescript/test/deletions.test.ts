@@ -1,0 +1,282 @@
+// Deleted and disappearing messages must not weaken the delivery of the others.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { memoryStore, type Conversation } from '@catbird/client'
+import { Deferred } from '../src/async.js'
+import {
+  cluster,
+  copyableStore,
+  gapsOf,
+  identity,
+  joined,
+  methodOf,
+  newDid,
+  open,
+  pair,
+  texts,
+  unreachable,
+  until,
+  type Client,
+} from './support/clients.js'
+import { LONG } from './support/cluster.js'
+import { importClient, releasedUrl } from './support/released.js'
+
+type Log = { messages: { seq: number; messageType: string; silent?: boolean }[]; deleted?: { seq: number }[] }
+
+const reopen = async (t: TestContext, client: Client, id: string) => (await open(t, client.options)).conversation(id)
+
+/** Returns a letter for each entry of the server's log: commit, message, silent message or tombstone. */
+async function serverLog({ did }: Client, convoId: string): Promise<string> {
+  const { messages, deleted = [] } = await cluster.call<Log>(did, 'getMessages', { convoId, deleted: true })
+  const letters: string[] = []
+  for (const { seq, messageType, silent } of messages)
+    letters[seq] = messageType === 'commit' ? 'c' : silent ? 's' : 'm'
+  for (const { seq } of deleted) letters[seq] = 't'
+  return letters.join('')
+}
+
+/** After a restore, it is open who commits first. */
+const messagesIn = async (client: Client, convoId: string) => (await serverLog(client, convoId)).replaceAll('c', '')
+
+/** Waits for a state that no event announces. */
+async function eventually(condition: () => boolean | Promise<boolean>): Promise<void> {
+  const deadline = AbortSignal.timeout(15_000)
+  while (!(await condition())) {
+    assert(!deadline.aborted, `timed out waiting for ${String(condition)}`)
+    await new Promise(resolve => setTimeout(resolve, 50))
+  }
+}
+
+/** Waits for the last text, and checks that the timeline shows exactly these, without a gap. */
+async function assertShown(chat: Conversation, ...expected: string[]): Promise<void> {
+  await texts(chat, expected.at(-1))
+  const timeline = await chat.timeline()
+  const shown = timeline.entries.flatMap(entry => (entry.kind === 'message' && !entry.deleted ? [entry.text] : []))
+  timeline.close()
+  assert.deepEqual([shown, gapsOf(chat)], [expected, []])
+}
+
+const holds = (store: ReturnType<typeof copyableStore>, text: string) =>
+  [...store.values.values()].some(value => Buffer.from(value).includes(text))
+
+test('a message that was deleted before a device read it causes no gap, and a deleted anchor no restore', async t => {
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  const anchor = await aliceChat.post('anchor')
+  await texts(bobChat, 'anchor')
+  await bob.close()
+  await aliceChat.delete(await aliceChat.post('unread'))
+  await aliceChat.delete(anchor)
+  await aliceChat.post('last')
+  assert.equal(await serverLog(alice, id), 'cttssm')
+
+  const back = await reopen(t, bob, id)
+  await assertShown(back, 'last')
+  await back.post('answer')
+  await assertShown(aliceChat, 'last', 'answer')
+  assert.equal(await serverLog(alice, id), 'cttssmm', 'nobody had a reason to commit')
+})
+
+test('a message that is deleted before its sender has the response resolves, and stays deleted', async t => {
+  const store = copyableStore()
+  const alice = await open(t)
+  const bob = await open(t, { store })
+  const aliceChat = await alice.create({ members: [bob.did] })
+  const bobChat = await joined(bob, aliceChat.id)
+  await bobChat.post('first')
+  // The copy has the request as pending, and has not seen its entry.
+  const copy = new Deferred<ReturnType<typeof copyableStore>>()
+  await bob.close()
+  const watched = await open(t, {
+    ...bob.options,
+    fetch(url, init) {
+      if (methodOf(url) === 'sendMessage') copy.resolve(store.copy())
+      return fetch(url, init)
+    },
+  })
+  const secret = await watched.conversation(aliceChat.id).post('hidden text', { id: 'change' })
+  await watched.close()
+  await texts(aliceChat, 'hidden text')
+  await aliceChat.delete(secret)
+
+  const crashed = await copy.promise
+  const back = (await open(t, { ...bob.options, store: crashed })).conversation(aliceChat.id)
+  await back.post('hidden text', { id: 'change' })
+  await back.post('last')
+  for (const chat of [aliceChat, back]) await assertShown(chat, 'first', 'last')
+  assert(!holds(crashed, 'hidden text'))
+})
+
+test('a held message leaves the store when it is deleted', async t => {
+  const store = copyableStore()
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  const carol = await open(t, { store })
+  await bobChat.post('before')
+  await aliceChat.add(carol.did)
+  await carol.close()
+  const [own, moderated] = [await bobChat.post('own hidden text'), await bobChat.post('moderated hidden text')]
+  await bobChat.post('last')
+  await texts(aliceChat, 'last')
+  unreachable.add(bob.did)
+  const back = await open(t, carol.options)
+  const carolChat = await joined(back, id)
+  await until(back, 'change', () => carolChat.info.held === 3)
+  assert(holds(store, 'own hidden text'))
+
+  await aliceChat.delete(moderated)
+  await bobChat.delete(own)
+  await until(back, 'change', () => carolChat.info.held === 4)
+  assert(!holds(store, 'hidden text'))
+  unreachable.delete(bob.did)
+  if (LONG) await assertShown(carolChat, 'last')
+  assert.equal(await serverLog(alice, id), 'cmcttmss')
+})
+
+test('a server that cannot delete still gets typed messages', async t => {
+  const { alice, aliceChat, bobChat, id } = await pair(t, {
+    async fetch(url, init) {
+      const response = await fetch(url, init)
+      if (methodOf(url) !== 'createSession') return response
+      return Response.json({ ...((await response.json()) as object), features: ['protectedConversations'] })
+    },
+  })
+  await aliceChat.delete(await aliceChat.post({ text: 'gone', expiresIn: 1000 }))
+  await aliceChat.post('last')
+  await assertShown(bobChat, 'last')
+  assert.equal(await serverLog(alice, id), 'cmmm')
+})
+
+test(
+  'a disappeared message at the end of the log causes no gap, and leaves held messages',
+  { skip: !LONG },
+  async t => {
+    const store = copyableStore()
+    const { alice, bob, aliceChat, id } = await pair(t, { protection: 'off' })
+    await bob.close()
+    const carol = await open(t, { store })
+    await aliceChat.add(carol.did)
+    await aliceChat.post({ text: 'hidden text', expiresIn: 2 })
+    await eventually(() => holds(store, 'hidden text')) // It is held in the invitation.
+    await eventually(async () => !holds(store, 'hidden text') && (await serverLog(alice, id)) === 'cct')
+
+    const back = await reopen(t, bob, id)
+    await back.post('last')
+    await assertShown(back, 'last')
+  },
+)
+
+test('a released client goes on while others post, delete and let messages disappear', { skip: !LONG }, async t => {
+  const { Catbird } = await importClient(releasedUrl())
+  const did = newDid()
+  const token = () => cluster.token(did)
+  const options = { service: cluster.url, did, deviceId: 'old', token, store: memoryStore(), identity }
+  let old = await Catbird.open(options)
+  t.after(() => old.close())
+  const alice = await open(t)
+  const chat = await alice.create({ members: [did] })
+  await (await joined(old, chat.id)).send('old 1')
+  await texts(chat, 'old 1')
+  await chat.react(await chat.post('typed'), '👍')
+  await chat.send('new 1')
+  await texts(old.conversation(chat.id), 'new 1')
+  await old.close()
+
+  await chat.delete(await chat.post('deleted'))
+  await chat.send('new 2')
+  await chat.post({ text: 'short', expiresIn: 1 })
+  await eventually(async () => (await serverLog(alice, chat.id)).endsWith('tsmt'))
+
+  old = await Catbird.open(options)
+  await old.conversation(chat.id).send('old 2')
+  await texts(chat, 'old 2')
+  await chat.send('new 3')
+  const plain = (await texts(old.conversation(chat.id), 'new 3')).filter(text => /^(old|new) \d$/.test(text))
+  assert.deepEqual(plain, ['old 1', 'new 1', 'new 2', 'old 2', 'new 3'])
+  assert.deepEqual(gapsOf(chat), [])
+})
+
+interface Steps {
+  backup: () => Promise<void>
+  restore: () => Promise<void>
+}
+
+const afterRestore: Record<string, (t: TestContext, steps: Steps) => Promise<void>> = {
+  async 'a lost deletion is repeated, also on the server'(t, { backup, restore }) {
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    const secret = await aliceChat.post('hidden text')
+    await backup()
+    await aliceChat.delete(secret)
+    await aliceChat.post('after')
+    const bobChat = await reopen(t, bob, id) // He reads the tombstone, and has no key for the message afterwards.
+    await texts(bobChat, 'after')
+    await restore()
+    await aliceChat.post('last')
+    await assertShown(bobChat, 'after', 'last')
+    assert.equal(await messagesIn(alice, id), 'tsmm')
+  },
+
+  async 'deleted and disappeared messages are not repeated'(t, { backup, restore }) {
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    await backup()
+    await aliceChat.delete(await aliceChat.post('deleted'))
+    await aliceChat.post({ text: 'short', expiresIn: 1 })
+    await eventually(async () => (await serverLog(alice, id)) === 'ctst')
+    await restore()
+    await aliceChat.post('last')
+    await assertShown(await reopen(t, bob, id), 'last')
+    assert.equal(await messagesIn(alice, id), 'sm')
+  },
+
+  async 'a deletion removes the repetition, not the message that has its old seq'(t, { backup, restore }) {
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+    await backup()
+    const lost = await bobChat.post('lost')
+    await texts(aliceChat, 'lost')
+    await Promise.all([alice.close(), bob.close()])
+    await restore()
+    const chat = await reopen(t, alice, id)
+    await chat.post('usurper')
+    await (await reopen(t, bob, id)).post('last')
+    await texts(chat, 'last')
+    await chat.delete(lost)
+    assert.equal(await messagesIn(alice, id), 'mtms')
+  },
+
+  async 'a message is repeated with those of its files that the server still has'(t, { backup, restore }) {
+    const { bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    const kept = await aliceChat.upload(Uint8Array.of(1, 2, 3))
+    await backup()
+    await aliceChat.post({ text: 'files', files: [kept, await aliceChat.upload(Uint8Array.of(4))] })
+    await restore()
+    await aliceChat.post('last')
+    const bobChat = await reopen(t, bob, id)
+    await assertShown(bobChat, 'files', 'last')
+    assert.equal((await bobChat.download(kept)).size, 3)
+  },
+}
+
+test('deletions and files after a restore', { concurrency: true, skip: !LONG }, async t => {
+  const scenarios = Object.entries(afterRestore)
+  const meet = (action: () => Promise<void>) => {
+    const done = new Deferred()
+    const arrived = new Set<string>()
+    return (name: string) => {
+      if (!arrived.has(name) && arrived.add(name).size === scenarios.length) action().then(done.resolve, done.reject)
+      return done.promise
+    }
+  }
+  let copy = ''
+  const backup = meet(async () => {
+    copy = await cluster.backup()
+  })
+  const restore = meet(() => cluster.restore(copy))
+  const run = ([name, scenario]: (typeof scenarios)[number]) =>
+    t.test(name, async t => {
+      // A scenario that fails early must not hold up the others.
+      t.after(() => backup(name).then(() => restore(name)))
+      await scenario(t, { backup: () => backup(name), restore: () => restore(name) })
+    })
+  await Promise.all(scenarios.map(run))
+})
