@@ -4,8 +4,9 @@
 // there. [Dir] keeps files in a directory and serves its own URLs. [S3] keeps them in a bucket, which clients reach
 // directly.
 //
-// Both guarantee that an object has the size and the hash that were signed, is never replaced, is visible only when
-// it is complete, and is never served as a page. The package knows nothing about owners, quotas or expiry.
+// Both guarantee that an object has the size that was signed, is never replaced, is visible only when it is complete,
+// and is never served as a page. Dir also verifies the hash. S3 passes it to the service, but some services ignore
+// it, so readers must verify it. The package has no owners, quotas or expiry.
 package blob
 
 import (
@@ -44,7 +45,7 @@ type Entry struct {
 
 // Store holds objects. It is safe for concurrent use.
 type Store interface {
-	// SignPut allows one upload of exactly these bytes, which must start within ttl. If the object exists, the
+	// SignPut allows one upload of these bytes, which must start within ttl. If the object exists, the
 	// upload is answered with status 412.
 	SignPut(ctx context.Context, o Object, ttl time.Duration) (Request, error)
 	// SignGet returns a URL that serves the object as a download of type application/octet-stream for ttl.

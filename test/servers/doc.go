@@ -6,7 +6,8 @@
 // it is never skipped.
 //
 // A test that stops, kills or freezes a server starts its own [Server] with
-// [StartPostgres] or [StartRedis]. [PgBouncer] puts a pooler in front of a database.
+// [StartPostgres] or [StartRedis]. [PgBouncer] puts a pooler in front of a database. [SeaweedFS] starts
+// an S3 server.
 //
 // Servers never outlive the process that started them, even after SIGKILL: a shell
 // between the two stops the server and removes its data when its standard input
