@@ -1,5 +1,5 @@
-# Three nodes behind HAProxy, with PostgreSQL and Redis, for development. The client API is on
-# http://127.0.0.1:8080.
+# Three nodes behind HAProxy, with PostgreSQL, Redis and SeaweedFS, for development. The client API
+# is on http://127.0.0.1:8080, and clients transfer attachments at http://127.0.0.1:8333.
 #
 #   docker compose up --build
 #   docker compose exec node-1 catbirdctl nodes
@@ -29,6 +29,11 @@ x-node: &node
     CLUSTER_SECRET: ${CLUSTER_SECRET:-YSBzZWNyZXQgb2YgYSBsYXB0b3AsIG5vdCBmb3IgdXNlIGVsc2V3aGVyZQ==}
     DEV_TOKENS: "true"
     JWT_SECRET: ${JWT_SECRET:-only-for-a-laptop-not-for-any-other-use}
+    S3_BUCKET: catbird
+    S3_ENDPOINT: http://seaweedfs:8333
+    S3_PUBLIC_ENDPOINT: http://127.0.0.1:${S3_PORT:-8333}
+    S3_ACCESS_KEY_ID: catbird
+    S3_SECRET_ACCESS_KEY: ${S3_SECRET_ACCESS_KEY:-only-for-a-laptop}
     # HAProxy removes a node after 2 s.
     DRAIN_DELAY: 5s
     DRAIN_TIMEOUT: 30s
@@ -36,6 +41,7 @@ x-node: &node
   depends_on:
     postgres: {condition: service_healthy}
     redis: {condition: service_healthy}
+    seaweedfs: {condition: service_healthy}
   # Longer than DRAIN_DELAY + DRAIN_TIMEOUT.
   stop_grace_period: 45s
   restart: unless-stopped
@@ -106,5 +112,29 @@ services:
     read_only: true
     tmpfs: [/data]
 
+  seaweedfs:
+    image: chrislusf/seaweedfs:4.18
+    # Only the S3 port checks a key, so the others listen on the container's loopback interface.
+    entrypoint: [sh, -c]
+    command:
+      - |
+        until echo s3.bucket.list | weed shell -master=127.0.0.1:9333 | grep -q catbird; do
+          echo s3.bucket.create -name catbird | weed shell -master=127.0.0.1:9333 || sleep 1
+        done &
+        exec weed server -s3 -dir=/data -ip=127.0.0.1 -s3.ip.bind=0.0.0.0 -s3.port.iceberg=0 \
+          -master.peers=none -master.volumeSizeLimitMB=1024 -volume.max=32 -volume.preStopSeconds=0
+    environment:
+      AWS_ACCESS_KEY_ID: catbird
+      AWS_SECRET_ACCESS_KEY: ${S3_SECRET_ACCESS_KEY:-only-for-a-laptop}
+    ports: ["127.0.0.1:${S3_PORT:-8333}:8333"]
+    volumes: ["seaweedfs:/data"]
+    healthcheck:
+      test: [CMD-SHELL, "echo s3.bucket.list | weed shell -master=127.0.0.1:9333 | grep -q catbird"]
+      interval: 5s
+      timeout: 10s
+      retries: 30
+    restart: unless-stopped
+
 volumes:
+  seaweedfs:
   postgres:

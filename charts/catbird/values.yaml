@@ -104,7 +104,7 @@ database:
   embedded:
     # Use SQLite on a volume. Requires one node without Redis.
     enabled: false
-    # Size of the volume.
+    # Size of the volume. Without S3_BUCKET, it also holds the attachments.
     size: 1Gi
     # StorageClass of the volume.
     storageClass: ""
@@ -143,6 +143,14 @@ jwtSecret:
   # Key in this Secret.
   existingSecretKey: JWT_SECRET
   # The value itself: at least 32 characters.
+  value: ""
+
+s3Secret:
+  # Secret with S3_SECRET_ACCESS_KEY, for attachments. Set S3_BUCKET and S3_ACCESS_KEY_ID in `config`.
+  existingSecret: ""
+  # Key in this Secret.
+  existingSecretKey: S3_SECRET_ACCESS_KEY
+  # The value itself, instead of a Secret.
   value: ""
 
 # Settings by name, such as MESSAGE_RETENTION. SERVICE_DID is required, except with jwtSecret.
@@ -218,11 +226,11 @@ ingress:
   # Create an Ingress.
   enabled: false
   className: ""
-  # Configure your controller here to allow request bodies of 18 MiB.
+  # Configure your controller here to allow request bodies of 18 MiB, or 51 MiB if the volume holds attachments.
   annotations: {}
   # Host names. An empty string matches all.
   hosts: []
-  # Path prefixes. Do not expose /metrics.
+  # Path prefixes. Do not expose /metrics. The chart adds /blobs if the volume holds attachments.
   paths: [/xrpc, /.well-known/did.json]
   tls: []
 
@@ -233,7 +241,7 @@ httpRoute:
   # Gateways to attach to. At least one is required.
   parentRefs: []
   hostnames: []
-  # Path prefixes.
+  # Path prefixes. The chart adds /blobs if the volume holds attachments.
   paths: [/xrpc, /.well-known/did.json]
   # Request timeout, such as 60s. Must be longer than REQUEST_TIMEOUT.
   requestTimeout: ""

@@ -44,6 +44,16 @@
 {{- if or .Values.jwtSecret.value .Values.jwtSecret.existingSecret }}true{{ end }}
 {{- end }}
 
+{{/* "true" if a setting is in config or extraEnv: (list $ "name"). */}}
+{{- define "catbird.isSet" -}}
+{{- if or (get (index . 0).Values.config (index . 1)) (include "catbird.inExtraEnv" .) }}true{{ end }}
+{{- end }}
+
+{{/* "true" if the node stores attachments on its volume, and serves them under /blobs. */}}
+{{- define "catbird.servesFiles" -}}
+{{- if and .Values.database.embedded.enabled (not (include "catbird.isSet" (list . "S3_BUCKET"))) }}true{{ end }}
+{{- end }}
+
 {{/* A value as text. Helm parses numbers as floating point, and toString writes large ones with an exponent. */}}
 {{- define "catbird.text" -}}
 {{- if and (kindIs "float64" .) (eq . (floor .)) }}{{ int64 . }}{{ else }}{{ toString . }}{{ end }}
@@ -103,6 +113,7 @@ updateStrategy.partition excludes from an update therefore keeps its flags when 
 {{- end }}
 {{- include "catbird.secretEnv" (dict "root" . "name" "CLUSTER_SECRET" "from" .Values.clusterSecret) }}
 {{- include "catbird.secretEnv" (dict "root" . "name" "JWT_SECRET" "from" .Values.jwtSecret) }}
+{{- include "catbird.secretEnv" (dict "root" . "name" "S3_SECRET_ACCESS_KEY" "from" (.Values.s3Secret | default dict)) }}
 {{- include "catbird.runtimeEnv" . }}
 {{- end }}
 {{- end }}

@@ -2,7 +2,7 @@
 Rejects values that contradict each other. The schema has already checked each value on its own.
 */}}
 {{- define "catbird.validate" -}}
-{{- range $part := list "Names" "Servers" "Shutdown" "Scale" "Updates" "Extras" "Resources" "Service" "Monitoring" }}
+{{- range $part := list "Names" "Servers" "Bucket" "Shutdown" "Scale" "Updates" "Extras" "Resources" "Service" "Monitoring" }}
 {{- include (printf "catbird.validate%s" $part) $ }}
 {{- end }}
 {{- end }}
@@ -49,6 +49,22 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- end }}
 {{- if and $v.tests.keysSecret $v.tests.tokensSecret }}
 {{- fail "tests: set either keysSecret or tokensSecret" }}
+{{- end }}
+{{- end }}
+
+{{/* A bucket needs its key, unless that may come from extraEnvFrom. */}}
+{{- define "catbird.validateBucket" -}}
+{{- $secret := .Values.s3Secret | default dict }}
+{{- if and $secret.value $secret.existingSecret }}
+{{- fail "s3Secret: set either value or existingSecret" }}
+{{- end }}
+{{- if and (include "catbird.isSet" (list . "S3_BUCKET")) (not .Values.extraEnvFrom) }}
+{{- if not (include "catbird.isSet" (list . "S3_ACCESS_KEY_ID")) }}
+{{- fail "config.S3_ACCESS_KEY_ID: is required with S3_BUCKET" }}
+{{- end }}
+{{- if not (or $secret.value $secret.existingSecret (include "catbird.inExtraEnv" (list . "S3_SECRET_ACCESS_KEY"))) }}
+{{- fail "s3Secret: set existingSecret or value, which S3_BUCKET requires" }}
+{{- end }}
 {{- end }}
 {{- end }}
 

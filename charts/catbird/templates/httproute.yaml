@@ -25,5 +25,16 @@ spec:
       backendRefs:
         - name: {{ include "catbird.fullname" $ }}
           port: {{ $.Values.service.port }}
+    {{- if and (include "catbird.servesFiles" $) (not (has "/blobs" .paths)) }}
+    - matches:
+        - path:
+            type: PathPrefix
+            value: /blobs
+      timeouts:
+        request: 0s # The node limits the time of a transfer.
+      backendRefs:
+        - name: {{ include "catbird.fullname" $ }}
+          port: {{ $.Values.service.port }}
+    {{- end }}
 {{- end }}
 {{- end }}

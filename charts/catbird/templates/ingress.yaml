@@ -14,6 +14,7 @@ spec:
   {{- end }}
   rules:
     {{- $paths := .paths }}
+    {{- if include "catbird.servesFiles" $ }}{{ $paths = append $paths "/blobs" | uniq }}{{ end }}
     {{- range .hosts }}
     - {{ with . }}host: {{ . | quote }}
       {{ end }}http:
