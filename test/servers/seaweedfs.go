@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -56,7 +58,9 @@ func startSeaweedFS(b Bucket) (*Server, error) {
 			"-master.volumeSizeLimitMB=512", "-volume.max=32", "-volume.minFreeSpace=0", "-s3.port.iceberg=0",
 			"-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock",
 		},
-		ready: func(ctx context.Context, _ string) error { return pingPort(ctx, s3) },
+		ready: func(ctx context.Context, _ string) error {
+			return errors.Join(pingPort(ctx, s3), checkVolumeServer(ctx, ports[0], ports[2]))
+		},
 	}
 	for i, part := range []string{"master", "volume", "filer", "s3"} {
 		s.program = append(s.program, "-"+part+".port="+ports[2*i], "-"+part+".port.grpc="+ports[2*i+1])
@@ -69,6 +73,25 @@ func startSeaweedFS(b Bucket) (*Server, error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// checkVolumeServer fails until the volume server has registered with the master. Uploads fail before that.
+func checkVolumeServer(ctx context.Context, masterPort, volumePort string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:"+masterPort+"/dir/status", nil)
+	if err != nil {
+		return err
+	}
+	req.Close = true
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }() // it was only read
+	status, err := io.ReadAll(resp.Body)
+	if err == nil && !strings.Contains(string(status), "127.0.0.1:"+volumePort) {
+		return errors.New("the master has no volume server")
+	}
+	return err
 }
 
 func createBucket(program, master, filer, name string) error {

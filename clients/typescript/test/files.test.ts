@@ -186,18 +186,20 @@ test('files: a browser tab that does not run the device transfers them', { skip:
   await openTab()
   const page = await openTab()
   const network = await context.newCDPSession(page)
-  const speed = { downloadThroughput: 2 << 20, uploadThroughput: 2 << 20 }
+  const speed = { downloadThroughput: 20 << 20, uploadThroughput: 20 << 20 }
   await network.send('Network.enable')
   await network.send('Network.emulateNetworkConditions', { offline: false, latency: 0, ...speed })
-  const text = 'catbird '.repeat(250_000)
-  const result = await page.evaluate(async text => {
+  const size = 50 << 20
+  const result = await page.evaluate(async size => {
+    const text = 'catbird '.repeat(size / 8)
     const { chat } = globalThis as unknown as Tab
     const up: [number, number][] = []
     const down: [number, number][] = []
     const file = await chat.upload(new Blob([text]), { onProgress: (...step) => up.push(step) })
     const blob = await chat.download(file, { onProgress: (...step) => down.push(step) })
     return { up, down, same: (await blob.text()) === text }
-  }, text)
+  }, size)
   assert.ok(result.same)
-  for (const steps of [result.up, result.down]) assertProgress(steps, text.length)
+  assertProgress(result.down, size)
+  assertProgress(result.up, size)
 })
