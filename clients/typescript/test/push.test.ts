@@ -157,13 +157,16 @@ test('push: the app may write between any two reads', { skip: !LONG }, async t =
   const others = await Promise.all(Array.from({ length: 8 }, () => open(t)))
   await Promise.all([bob, ...others].map(client => client.close()))
   await chat.add(...others.map(other => other.did))
+  const [guest] = others
   const reader = await store.openReadOnly?.()
-  assert(reader)
-  for (let at = 0, reads = 1; at < reads; at++) {
+  assert(reader && guest)
+  // The guest can be added only 10 times a day, which limits the rounds.
+  for (let at = 0, reads = 1; at < Math.min(reads, 16); at++) {
     const text = String(at)
     await chat.updateKeys()
     const fields = await send(text)
-    await chat.updateKeys()
+    // With a tree from after this change, the commit before the message cannot be applied.
+    await (at % 2 === 0 ? chat.remove(guest.did) : chat.add(guest.did))
     await chat.send(`after ${text}`)
     const keys = new Set<string>()
     const get = async (key: string) => {
