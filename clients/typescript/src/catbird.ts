@@ -64,7 +64,7 @@ export class Catbird {
   private constructor(
     readonly did: string,
     readonly deviceId: string,
-    { service, fetch }: Options,
+    { service, fetch }: Link['options'],
   ) {
     const call: Backend['call'] = (method, ...args) => this.#backend.call(method, ...args)
     this.link = { call, options: { service, fetch }, lifetime: new Lifetime() }
@@ -83,8 +83,11 @@ export class Catbird {
    * Throws TooManyDevices if the account has 10 others: see Catbird.listDevices and Catbird.removeDevice.
    */
   static async open(options: Options): Promise<Catbird> {
-    options = checkOptions(options)
-    const client = new Catbird(options.did, options.deviceId, options)
+    const given = options
+    options = checkOptions(given)
+    // Without a fetch of the app, uploads can use XMLHttpRequest, which reports their progress.
+    const network = { service: options.service, fetch: given.fetch && options.fetch }
+    const client = new Catbird(options.did, options.deviceId, network)
     const receive = (event: DeviceEvent) => client.#receive(event)
     const { sharedName } = options.store
     client.#backend = sharedName ? new SharedDevice(sharedName, options, receive) : await Device.open(options, receive)
