@@ -89,7 +89,7 @@ test-simulation: client ## Check that clients lose no message under random fault
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@$(NPM) run --silent simulate
 
-bench-client: client mlscheck ## Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation validation upload page": only those)
+bench-client: client mlscheck ## Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation validation upload timeline page": only those)
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@NEED_CHROMIUM=1 $(NPM) run --silent bench
 	go run ./test/bench --base=21f0b9e list-pages

@@ -2,6 +2,7 @@
 import './engine.test.js'
 import './conversation.test.js'
 import './timeline.test.js'
+import './timeline-index.test.js'
 import './blocks.test.js'
 import './archive.test.js'
 import './transfer.test.js'

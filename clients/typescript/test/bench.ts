@@ -1,6 +1,7 @@
 // Runs the benchmarks of the client: all of them, or those that FIGURES names.
 import { cpu, invitation, join, memory, stored } from './bench-cost.js'
 import { page } from './bench-page.js'
+import { timeline } from './bench-timeline.js'
 import { upload } from './bench-upload.js'
 import { validation } from './bench-validation.js'
 import { Cluster } from './support/cluster.js'
@@ -14,6 +15,7 @@ const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   invitation,
   validation,
   upload,
+  timeline,
   page,
 }
 const chosen = process.env.FIGURES?.match(/\S+/g) ?? Object.keys(figures)

@@ -56,7 +56,7 @@ export class History {
   /** The latest stored snapshot whose messages are all in the index. */
   snapshot: Snapshot
   /** The facts of the latest messages by position, so that they need not be read again. */
-  readonly facts = new Map<number, Fact>()
+  readonly #facts = new Map<number, Fact>()
   /** Whether something has changed that timelines or the inbox may show. */
   changed = true
   /** What the server has last counted as unread. It applies once the device has read that far. */
@@ -116,8 +116,16 @@ export class History {
   }
 
   written(position: number, item: Item): void {
-    this.facts.set(position, factOf(item, this.id))
-    this.facts.delete(position - MAX_FACTS)
+    this.#remember(position, factOf(item, this.id))
+  }
+
+  async factAt(source: Source): Promise<Fact | undefined> {
+    const isStored = source.offset === undefined
+    const known = isStored ? this.#facts.get(source.position) : undefined
+    const item = known ? undefined : await this.contents.read(source)
+    const fact = known ?? (item && factOf(item, this.id))
+    if (fact && isStored) this.#remember(source.position, fact)
+    return fact
   }
 
   /** Takes a snapshot that is in the store. Reports whether there is something to do. */
@@ -125,6 +133,9 @@ export class History {
     const before = this.#latest
     const { info } = snapshot
     this.#latest = snapshot
+    // After a restore, the server uses the seqs again.
+    const { reading } = this.rows.progress
+    if (snapshot.seq < before.seq) reading.seq = Math.min(reading.seq, snapshot.seq)
     const membersChanged = info.members !== before.info.members || info.status !== before.info.status
     if (membersChanged && info.members.length > 0) this.#note({ members: membersIn(snapshot, this.did) })
     const isNews =
@@ -172,12 +183,12 @@ export class History {
     const { progress } = this.rows
     const erases = progress.erasing.length > 0
     if (!erases && this.#unsaved < (force ? 1 : MAX_UNSAVED)) return
-    await this.rows.commit(erases)
     this.#unsaved = 0
+    await this.rows.commit(erases)
     if (!erases) return
     for (const { source, why } of progress.erasing) {
       const holder = this.holderOf(source)
-      if (source.offset === undefined) holder?.facts.delete(source.position)
+      if (holder && source.offset === undefined) holder.#facts.delete(source.position)
       await holder?.contents.erase(source, why)
     }
     progress.erasing = []
@@ -198,7 +209,7 @@ export class History {
     progress.imports = { first: pages + 1, next: pages + 1, end: pages + 1, messages: 0 }
     progress.runs = []
     progress.reading = { ...progress.reading, count: 0, marker: 0 }
-    this.facts.clear()
+    this.#facts.clear()
     this.contents.forget()
     this.touch()
     await this.save()
@@ -227,7 +238,7 @@ export class History {
     const { progress } = this.rows
     const facts: Fact[] = []
     for (let at = progress.position; at < info.messageCount && facts.length < BATCH; at++)
-      facts.push(this.facts.get(at) ?? factOf(await this.state.readMessage(at), this.id))
+      facts.push(this.#facts.get(at) ?? factOf(await this.state.readMessage(at), this.id))
     if (facts.length > MAX_FACTS) await this.rows.prefetch(facts.map(fact => fact.id))
     for (const fact of facts) {
       await this.#addEvents(info.gaps, fact.createdAt)
@@ -292,6 +303,13 @@ export class History {
     const before = this.rows.progress.reading.count
     await adopt(this.rows, counted)
     if (this.rows.progress.reading.count !== before) this.touch()
+  }
+
+  #remember(position: number, fact: Fact): void {
+    this.#facts.delete(position)
+    this.#facts.set(position, fact)
+    const [oldest = position] = this.#facts.keys()
+    if (this.#facts.size > MAX_FACTS) this.#facts.delete(oldest)
   }
 
   #note(change: { members: string[] } | { did: string; deviceId: string }): void {

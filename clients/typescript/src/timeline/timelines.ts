@@ -42,8 +42,11 @@ export class Timelines {
     const history = this.#history(convoId)
     const { message, sent, erased } = await this.follower.read(history, () => this.#queue(history, changeId, action))
     await sent
-    const deleted = await this.follower.read(history, () => new View(history).find(message.row.id))
-    if (erased && deleted && !deleted.change) await eraseRest(this.context, history, deleted, erased)
+    const deleted = erased && (await this.follower.read(history, () => new View(history).find(message.row.id)))
+    if (!erased || !deleted) return
+    // The message was pending, and has failed since.
+    if (deleted.change) await this.outboxOf(deleted.owner.id).discard(deleted.change)
+    else await eraseRest(this.context, history, deleted, erased)
   }
 
   slice(convoId: string, query: Query): Promise<Slice> {
@@ -89,7 +92,7 @@ export class Timelines {
   /** The count on this device drops at once. If the server cannot be reached, it gets the position later. */
   async markRead(convoId: string, seq: number): Promise<void> {
     const history = this.#history(convoId)
-    const ids = await this.#read(history, seq, true)
+    const ids = await this.#read(history, Math.min(seq, history.state.current.seq), true)
     const { accepted, status } = history.state.current.info
     // Sending would accept an invitation.
     if (ids.length > 0 && accepted && status === 'active') {
@@ -152,7 +155,7 @@ export class Timelines {
       const send = (composed: Composed, i: number) =>
         this.outboxOf(history.id).add({ kind: 'send', id: `${changeId}/${String(i)}`, ...composed })
       sent = Promise.all(messages.map(send))
-      if (action.kind === 'delete') erased = messages[0]?.typed.erases
+      if (action.kind === 'delete') erased = messages[0]?.typed.erases ?? []
     }
     sent?.catch(() => undefined) // The caller awaits it later.
     await Promise.all([history.state.settled(), owner.state.settled()])

@@ -57,6 +57,8 @@ export async function readUpTo(rows: Index, seq: number, wanted = 0): Promise<st
 /** Catches up with what other devices have read: the server counts `count` unread messages up to `lastSeq`. */
 export async function adopt(rows: Index, { lastSeq, count }: { lastSeq: number; count: number }): Promise<void> {
   const { reading } = rows.progress
+  // This also covers messages that are still held.
+  if (count === 0) await readUpTo(rows, lastSeq)
   if (reading.count <= count) return
   let left = count
   for await (const { index, row } of rows.walk(MAIN, rows.count(MAIN) - 1, -1)) {

@@ -46,6 +46,7 @@ function unsentIn(history: History): Unsent[] {
 export class View {
   readonly #chain: History[]
   readonly #unsent: Unsent[]
+  #messages?: Promise<Message[]>
 
   constructor(private readonly history: History) {
     this.#chain = history.chain()
@@ -147,7 +148,11 @@ export class View {
     ])
   }
 
-  async #unsentMessages(): Promise<Message[]> {
+  #unsentMessages(): Promise<Message[]> {
+    return (this.#messages ??= this.#listUnsent())
+  }
+
+  async #listUnsent(): Promise<Message[]> {
     const messages: Message[] = []
     for (const owner of this.#chain.toReversed()) {
       for (const { change, fact, source } of unsentIn(owner)) {
@@ -212,12 +217,7 @@ export async function lastMessageOf(history: History): Promise<LastMessage | und
   for await (const { owner, row } of walk(history.chain(), end, -1)) {
     if (row.kind !== 'message' || row.erased) continue
     const source = row.edits?.at(-1) ?? row.source
-    const holder = owner.holderOf(source)
-    let fact = source.offset === undefined ? holder?.facts.get(source.position) : undefined
-    if (!fact) {
-      const item = await holder?.contents.read(source)
-      fact = item && factOf({ ...item, messageId: row.id }, owner.id)
-    }
+    const fact = await owner.holderOf(source)?.factAt(source)
     return { id: row.id, sender: row.sender, text: fact?.text ?? '', files: fact?.files ?? 0, at: row.source.at }
   }
   return undefined
