@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -150,6 +151,9 @@ func (c *Client) fileURL(u string) string {
 
 // awaitRetry waits before the next attempt of a transfer, and reports whether there should be one.
 func (c *Client) awaitRetry(ctx context.Context, err error, n int) bool {
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Name == "" && refusal.Status == http.StatusConflict {
+		err = &Error{Status: http.StatusServiceUnavailable} // an earlier attempt has displaced this one
+	}
 	wait, retry := c.backoff(classifyError(&request{idempotent: true}, err), n)
 	return retry && sleep(ctx, wait) == nil
 }

@@ -219,7 +219,10 @@ func testInterruptedUpload(t *testing.T, s subject) {
 	half := io.MultiReader(bytes.NewReader(data[:100_000]), iotest.ErrReader(errors.New("interrupted")))
 	s.stream(t.Context(), http.MethodPut, s.signPut(t, "interrupted", data, time.Minute), half, len(data))
 	s.expectMissing(t, "interrupted")
-	s.store(t, "interrupted", data)
+	// If the server starts the first attempt late, it displaces the second. Clients then try again.
+	if s.expect(t, http.MethodPut, s.signPut(t, "interrupted", data, time.Minute), data, http.StatusOK, http.StatusConflict).status != http.StatusOK {
+		s.store(t, "interrupted", data)
+	}
 	s.expectContent(t, "interrupted", data)
 }
 

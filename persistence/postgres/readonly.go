@@ -21,10 +21,12 @@ var addedColumns = map[string]map[string]string{
 		"catbird_seq": "bigint", "catbird_fence": "bigint", "catbird_claim": "text", "catbird_mls": "boolean",
 		"catbird_folded_seq": "bigint", "catbird_messages": "bigint", "catbird_legacy_rows": "boolean", "catbird_trimmed_seq": "bigint", "catbird_last_activity": "timestamptz",
 		"catbird_last_message_at": "timestamptz", "catbird_cipher_suite": "text", "catbird_name": "text", "catbird_description": "text",
+		"catbird_silent_seq": "bigint", "catbird_silent_at": "timestamptz",
 	},
 	"members": {"catbird_counted_seq": "bigint", "catbird_left_seq": "bigint", "catbird_own": "bigint", "catbird_read": "bigint"},
 	"messages": {
 		"catbird_v": "smallint", "catbird_embed_type": "text", "catbird_embed_uri": "text", "catbird_client_id": "text",
+		"catbird_silent": "boolean", "catbird_kept_until": "timestamptz", "catbird_digest": "bytea", "catbird_report_tag": "bytea",
 	},
 }
 
