@@ -1,0 +1,88 @@
+// Runs the examples of the guide, exactly as they are printed.
+import assert from 'node:assert/strict'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { pathToFileURL } from 'node:url'
+import type { TimelineEntry } from '@catbird/client'
+import { randomId } from '../src/bytes.js'
+import { open, pair, texts, until } from './support/clients.js'
+
+const sections = readFileSync('README.md', 'utf8').split(/^## /m)
+
+/** Runs the examples under a heading as one module, with `names` in scope. Returns the arguments of all calls of show(). */
+async function run(heading: string, names: object): Promise<unknown[]> {
+  const { transform } = await import('esbuild')
+  const section = sections.find(text => text.startsWith(`${heading}\n`)) ?? ''
+  const examples = Array.from(section.matchAll(/```ts\n(.*?)```/gs), ([, code]) => code)
+  assert.notEqual(examples.length, 0, `the guide has no example under "${heading}"`)
+  const shown: unknown[] = []
+  const scope = { ...names, show: (...values: unknown[]) => shown.push(...values) }
+  const id = `guide${randomId()}`
+  Object.assign(globalThis, { [id]: scope })
+  const source = `const { ${Object.keys(scope).join()} } = globalThis.${id}\n${examples.join('\n')}`
+  const path = resolve(`build/guide/${id}.js`) // Inside the package, so that it can import the package by name.
+  mkdirSync('build/guide', { recursive: true })
+  writeFileSync(path, (await transform(source, { loader: 'ts', format: 'esm' })).code)
+  await import(pathToFileURL(path).href)
+  return shown
+}
+
+async function scene(t: TestContext) {
+  const { alice, bob, aliceChat, bobChat } = await pair(t)
+  return { names: { me: alice, chat: aliceChat, bob: bob.did, options: alice.options }, bob, bobChat }
+}
+
+const messagesIn = (entries: unknown) => (entries as TimelineEntry[]).filter(entry => entry.kind === 'message')
+
+test('the examples of the guide', async t => {
+  const { names, bob, bobChat } = await scene(t)
+
+  await t.test('push notifications', async () => {
+    await bobChat.post('Hello')
+    assert.deepEqual(await run('Push notifications', names), [`${bob.did}: Hello`])
+  })
+
+  await t.test('replies, reactions and the timeline', async () => {
+    const [entries] = await run('Replies, reactions and the timeline', names)
+    const [, edited, deleted] = messagesIn(entries)
+    assert.deepEqual(
+      [edited?.text, edited?.reactions[0]?.emoji, deleted?.deleted],
+      ['Climbing on Thursday?', '🧗', true],
+    )
+  })
+
+  await t.test('files', async () => {
+    const [name, file] = (await run('Files', names)).slice(-2)
+    assert.deepEqual([name, await (file as Blob).text()], ['summit.jpg', '…'])
+  })
+
+  await t.test('history', async () => {
+    assert.match(String((await run('History on a new device', names)).at(-1)), /^[1-9]\d* messages restored$/)
+  })
+
+  await t.test('the inbox', async () => {
+    const shown = await run('Inbox and direct conversations', names)
+    await until(names.me, 'change', () => shown.includes('Are you coming?'))
+    assert.equal(shown[shown.indexOf('Are you coming?') - 1], bob.did)
+  })
+
+  await t.test('a bot', async t => {
+    const bot = await open(t)
+    await run('A bot', { me: bot })
+    const chat = await bob.direct(bot.did)
+    const asked = await chat.post('/ping')
+    await texts(chat, 'pong')
+    await bot.close()
+
+    // After a restart, it answers only the new message.
+    await run('A bot', { me: await open(t, bot.options) })
+    const again = await chat.post('/ping')
+    await until(bob, 'change', () => chat.info.messageCount >= 4)
+    const answers = messagesIn((await chat.timeline()).entries).filter(entry => !entry.own)
+    assert.deepEqual(
+      answers.map(entry => entry.replyTo?.id),
+      [asked, again],
+    )
+  })
+})
