@@ -74,6 +74,7 @@ const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
   getConvos: 'conversations',
   getDevices: 'devices',
   getGroupInfo: 'groupInfo',
+  getHistoryRequests: 'requests',
   getKeyPackages: 'keyPackages',
   getMembers: 'members',
   getMessages: 'lastSeq',

@@ -3,8 +3,11 @@ import { execFile } from 'node:child_process'
 import { test, type TestContext } from 'node:test'
 import { promisify } from 'node:util'
 import type { Catbird, Options } from '@catbird/client'
+import { build } from 'esbuild'
 import {
   historyRequests,
+  importHistory,
+  newRecoveryCode,
   ownHistoryRequest,
   requestHistory,
   watchHistoryRequests,
@@ -13,11 +16,12 @@ import {
 } from '@catbird/client/archive'
 import { newKeyPair } from '../src/archive/handshake.js'
 import { toBase64 } from '../src/bytes.js'
+import { launch } from './support/browser.js'
 import { cluster, methodOf, newDid, newDirectory, open } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 import { digestHistory, fillHistory, PAST, shownTexts } from './support/history.js'
 
-const long = { skip: !LONG && 'runs with LONG=1' }
+const long = { skip: !LONG && 'runs with LONG=1', timeout: 60_000 }
 
 const notified = (me: Catbird) =>
   new Promise<HistoryRequest>((resolve, reject) => {
@@ -168,6 +172,44 @@ test('a damaged last part changes nothing, and parts shrink to the limit of the 
   assert.deepEqual(await digestHistory(phone), await digestHistory(old))
 })
 
+const APP = `
+  import { Catbird, indexedDBStore, trustOnFirstUse } from '@catbird/client'
+  import * as archive from '@catbird/client/archive'
+  const [service, did] = [location.origin, new URLSearchParams(location.search).get('did')]
+  const options = { service, did, deviceId: 'web', token: () => token(), store: indexedDBStore('app') }
+  Object.assign(window, archive, { opened: Catbird.open({ ...options, identity: trustOnFirstUse() }) })`
+
+test('in a browser, any tab can receive a transfer and write a backup', long, async t => {
+  const old = await open(t)
+  await fillHistory(old, 1500, 20)
+  const stdin = { contents: APP, resolveDir: process.cwd() }
+  const { outputFiles } = await build({ stdin, bundle: true, tsconfigRaw: {}, write: false })
+  const browser = await launch()
+  t.after(() => browser.close())
+  const context = await browser.newContext()
+  await context.exposeFunction('token', () => cluster.token(old.did))
+  await context.route(/\/app\?/, route => route.fulfill({ contentType: 'text/html', body: '' }))
+  async function openTab() {
+    const page = await context.newPage()
+    await page.goto(`${cluster.url}/app?did=${old.did}`)
+    await page.addScriptTag({ content: outputFiles[0]?.text })
+    await page.evaluate('opened.then(client => void (window.me = client))')
+    return page
+  }
+  const [, tab] = [await openTab(), await openTab()]
+
+  const shown = tab.evaluate('requestHistory(me).then(request => request.code())')
+  const incoming = await notified(old)
+  assert.deepEqual({ code: await incoming.code(), deviceId: 'laptop' }, await shown)
+  await incoming.approve()
+  assert.equal(await tab.evaluate('ownHistoryRequest(me).then(own => own.confirm()).then(s => s.messages)'), 1500)
+  const code = newRecoveryCode()
+  const backup = await tab.evaluate<Uint8Array>(`new Response(exportHistory(me, '${code}')).bytes()`)
+  const phone = await open(t, { did: old.did, deviceId: 'phone' })
+  await importHistory(phone, backup, code)
+  assert.deepEqual(await digestHistory(phone), await digestHistory(old))
+})
+
 interface Run {
   /** The first and the last `done` of each phase. */
   phases: Record<string, [number, number] | undefined>
@@ -176,29 +218,33 @@ interface Run {
   digest?: { count: number; hash: string }
 }
 
-test('100,000 messages move in bounded memory, and both sides resume after they are killed', long, async t => {
-  const did = newDid()
-  const directories = { laptop: newDirectory(), phone: newDirectory() }
-  const run = async (deviceId: 'laptop' | 'phone', step: string, killIn = '') => {
-    const args = ['--expose-gc', 'build/test/archive-child.js', cluster.url, did, deviceId, directories[deviceId]]
-    const { stdout } = await promisify(execFile)(process.execPath, [...args, step, killIn], { signal: t.signal }).catch(
-      (error: unknown) => (killIn ? (error as { stdout: string }) : Promise.reject(error as Error)),
-    )
-    t.diagnostic(`${deviceId} ${step}: ${stdout.trim()}`)
-    return JSON.parse(stdout) as Run
-  }
-  const { digest } = await run('laptop', 'fill')
-  await Promise.all([run('laptop', 'send', 'exporting'), run('phone', 'ask')])
-  const sent = await run('laptop', 'send')
-  const killed = await run('phone', 'receive', 'verifying')
-  const verified = await run('phone', 'receive', 'importing')
-  const imported = await run('phone', 'receive')
+test(
+  '100,000 messages move in bounded memory, and both sides resume after they are killed',
+  { ...long, timeout: 600_000 },
+  async t => {
+    const did = newDid()
+    const directories = { laptop: newDirectory(), phone: newDirectory() }
+    const run = async (deviceId: 'laptop' | 'phone', step: string, killIn = '') => {
+      const args = ['--expose-gc', 'build/test/archive-child.js', cluster.url, did, deviceId, directories[deviceId]]
+      const { stdout } = await promisify(execFile)(process.execPath, [...args, step, killIn], {
+        signal: t.signal,
+      }).catch((error: unknown) => (killIn ? (error as { stdout: string }) : Promise.reject(error as Error)))
+      t.diagnostic(`${deviceId} ${step}: ${stdout.trim()}`)
+      return JSON.parse(stdout) as Run
+    }
+    const { digest } = await run('laptop', 'fill')
+    await Promise.all([run('laptop', 'send', 'exporting'), run('phone', 'ask')])
+    const sent = await run('laptop', 'send')
+    const killed = await run('phone', 'receive', 'verifying')
+    const verified = await run('phone', 'receive', 'importing')
+    const imported = await run('phone', 'receive')
 
-  for (const range of [sent.phases.exporting, verified.phases.verifying, imported.phases.importing])
-    assert(range && range[0] > 40_000 && range[1] === 100_000, `resumed with ${String(range)}`)
-  assert.equal(imported.phases.verifying, undefined)
-  assert.equal(digest?.count, 100_000)
-  assert.deepEqual(imported.digest, digest)
-  // The messages have 100 MB.
-  for (const { growth } of [sent, killed, verified, imported]) assert(growth < 30e6, `${String(growth)} bytes`)
-})
+    for (const range of [sent.phases.exporting, verified.phases.verifying, imported.phases.importing])
+      assert(range && range[0] > 40_000 && range[1] === 100_000, `resumed with ${String(range)}`)
+    assert.equal(imported.phases.verifying, undefined)
+    assert.equal(digest?.count, 100_000)
+    assert.deepEqual(imported.digest, digest)
+    // The messages have 100 MB.
+    for (const { growth } of [sent, killed, verified, imported]) assert(growth < 30e6, `${String(growth)} bytes`)
+  },
+)
