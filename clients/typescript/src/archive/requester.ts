@@ -109,7 +109,9 @@ class OwnRequest implements OwnHistoryRequest {
       container: await Container.create(secret, list.salt),
       read: downloader(me, list.parts, options.signal),
     }
-    const save = async (change: Checkpoint) => void (await this.#update(() => ({ list, ...change })))
+    const save = async (change: Checkpoint) => {
+      await this.#update(() => ({ list, ...change }))
+    }
     const verified = await verify(me, archive, asked.verified, options, position => save({ verified: position }))
     const summary = await store(me, archive, { ...asked, verified }, options, position => save({ imported: position }))
     await this.cancel()
