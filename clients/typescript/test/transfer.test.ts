@@ -149,7 +149,7 @@ test('an old device answers only a few requests in a day', long, async t => {
 test('a damaged last part changes nothing, and parts shrink to the limit of the server', long, async t => {
   const limited: typeof fetch = (url, init) => {
     const size = methodOf(url) === 'createUpload' ? (JSON.parse(init?.body as string) as { size: number }).size : 0
-    const refusal = Response.json({ error: 'UploadTooLarge', message: 'too large' }, { status: 413 })
+    const refusal = Response.json({ error: 'UploadTooLarge', message: 'too large' }, { status: 400 })
     return size > 20_000 ? Promise.resolve(refusal) : recordUploads(uploads)(url, init)
   }
   const uploads: string[] = []
