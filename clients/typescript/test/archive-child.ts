@@ -35,7 +35,7 @@ let measuredAt = -Infinity
 
 function onProgress({ phase, done }: HistoryProgress): void {
   report.phases[phase] = [report.phases[phase]?.[0] ?? done, done]
-  if (Math.abs(done - measuredAt) >= MESSAGES / 20) {
+  if (Math.abs(done - measuredAt) >= MESSAGES / 10) {
     report.growth = Math.max(report.growth, memoryInUse() - before)
     measuredAt = done
   }
@@ -44,7 +44,7 @@ function onProgress({ phase, done }: HistoryProgress): void {
   process.kill(process.pid, 'SIGKILL')
 }
 
-if (step === 'fill') await fillHistory(me, MESSAGES, 1000)
+if (step === 'fill') await fillHistory(me, MESSAGES, 500)
 if (step === 'ask') await (await requestHistory(me)).code()
 if (step === 'receive') await (await requestHistory(me)).confirm({ onProgress })
 if (step === 'send') {

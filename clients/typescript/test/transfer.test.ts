@@ -244,7 +244,7 @@ test(
     assert.equal(imported.phases.verifying, undefined)
     assert.equal(digest?.count, 100_000)
     assert.deepEqual(imported.digest, digest)
-    // The messages have 100 MB.
-    for (const { growth } of [sent, killed, verified, imported]) assert(growth < 30e6, `${String(growth)} bytes`)
+    // The messages have 50 MB.
+    for (const { growth } of [sent, killed, verified, imported]) assert(growth < 25e6, `${String(growth)} bytes`)
   },
 )

@@ -1,14 +1,14 @@
-import { createHash } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import type { Catbird, Conversation } from '@catbird/client'
 import type { Archived } from '../../src/timeline/types.js'
-import { toHex, toUtf8 } from '../../src/bytes.js'
+import { toUtf8 } from '../../src/bytes.js'
 
 /** A conversation that exists only in the history of a device. */
 export const PAST = { id: 'aa01', name: 'Past', description: '', members: [] }
 
 /** Returns a message whose text compresses no better than real ones. */
 function pastMessage(seq: number, length: number): Archived {
-  const filler = toHex(crypto.getRandomValues(new Uint8Array(length / 2)))
+  const filler = randomBytes(length / 2).toString('hex')
   return {
     seq,
     createdAt: new Date(Date.UTC(2020, 0, 1, 0, 0, seq)).toISOString(),
