@@ -12,7 +12,7 @@ const MAX_GROUPS = 3
 const isGone = (code: string) => ['NotMember', 'ConvoNotFound', 'ConvoReplaced'].includes(code)
 
 /** Picks an open device and one of its conversations. */
-function pickChat(world: World, random: Random) {
+export function pickChat(world: World, random: Random) {
   const choices = world.remaining.flatMap(device =>
     [...world.groups.values()].flatMap(group => {
       const chat = device.chat(group.id)
@@ -60,7 +60,7 @@ const mayLackProof = (world: World, { id }: Conversation) =>
   world.ledger.causes.some(c => c.kind === 'attack' && c.name === 'addAccomplice')
 
 /** Inviting may also fail if one of the accounts has no device that was sound all along, or if a PDS is down. */
-function inviteRefusals(world: World, accounts: Account[]): (code: string) => boolean {
+export function inviteRefusals(world: World, accounts: Account[]): (code: string) => boolean {
   const from = world.ledger.now()
   const isSound = (account: Account) => world.remaining.some(d => d.account === account && d.soundSince < from)
   const hadOutage = () => world.ledger.causes.some(cause => cause.kind === 'outage')

@@ -22,8 +22,10 @@ export async function disagreements(world: World): Promise<string[]> {
       if (!first.has(id)) first.set(id, settingsOf(info))
       expect('policy and profile are', settingsOf(info), first.get(id))
       expect('the members are', sorted(info.members), sorted(members.map(m => m.did)))
-      expect('the admins are', sorted(info.admins), sorted(members.filter(m => m.admin).map(m => m.did)))
-      expect('having an admin is', info.admins.length > 0, true)
+      // Apps see no admin in a direct conversation.
+      const admins = info.direct ? [] : members.filter(m => m.admin).map(m => m.did)
+      expect('the admins are', sorted(info.admins), sorted(admins))
+      expect('having an admin is', info.admins.length > 0, !info.direct)
       if (!members.some(m => m.did === world.hostile?.accomplice.did))
         expect('unconfirmed is', JSON.stringify(info.unconfirmed), undefined)
       if (world.kind === 'plain') expect('protected is', info.protected, false)

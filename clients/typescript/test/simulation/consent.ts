@@ -6,6 +6,8 @@ import type { World } from './world.js'
 /** Checks that a device sends no commit and looks up nobody before its user has accepted an invitation. */
 export class Consent {
   readonly #given = new Map<Account, Set<string>>()
+  readonly #partners = new Set<string>()
+  readonly #directs = new Map<string, { creator: Account; invitee: Account }>()
   readonly #predecessors = new Map<string, string>()
 
   constructor(private readonly world: World) {}
@@ -13,6 +15,17 @@ export class Consent {
   /** Records that the user accepts a conversation, or does something in it. Without `convo`, the user creates one. */
   give(account: Account, convo = ''): void {
     this.#given.set(account, (this.#given.get(account) ?? new Set<string>()).add(convo))
+  }
+
+  /** Records that the user asks for the direct conversation with another account, whichever that turns out to be. */
+  giveDirect(account: Account, other: Account): void {
+    this.give(account)
+    this.#partners.add(`${account.did} ${other.did}`)
+  }
+
+  #extendToDirects(): void {
+    for (const [convo, { creator, invitee }] of this.#directs)
+      if (this.#partners.has(`${invitee.did} ${creator.did}`)) this.give(invitee, convo)
   }
 
   /** Consent carries over to a successor. */
@@ -24,8 +37,11 @@ export class Consent {
   noteRequest({ account, name }: Device, { method, input, status }: Exchange): void {
     if (!input.startsWith('{')) return
     const { ledger, problems } = this.world
-    const { groupId, convoId: convo = groupId, newConvoId, commit } = JSON.parse(input)
+    const { groupId, convoId: convo = groupId, newConvoId, commit, direct, initialMembers } = JSON.parse(input)
     if (method === 'createConvo') this.give(account, convo)
+    const invitee = direct && this.world.accounts.find(({ did }) => initialMembers.includes(did))
+    if (invitee) this.#directs.set(convo, { creator: account, invitee })
+    this.#extendToDirects()
     if (method === 'replaceConvo') this.#predecessors.set(newConvoId, convo)
     if (commit && !this.has(account, convo)) problems.push(`${name} in ${convo}: ${method} before the user accepted`)
     if (status === 200 && ['acceptConvo', 'createConvo', 'sendMessage'].includes(method))

@@ -4,6 +4,7 @@ import { Clock, inRealTime } from './clock.js'
 import { needsApproval } from './doubts.js'
 import type { Gap, Sent } from './ledger.js'
 import { Link, type Exchange } from './link.js'
+import type { Draft } from './posts.js'
 import type { World } from './world.js'
 
 export const codeOf = (error: unknown) => (error instanceof CatbirdError ? error.code : String(error))
@@ -91,22 +92,32 @@ export class Device {
     this.#unsent.clear()
   }
 
-  send(convo: string, fresh = false): Promise<void> {
+  /** Without a draft, it uses send() for half of the messages and post() for the others. */
+  send(convo: string, fresh = false, draft?: Draft): Promise<void> {
     const { ledger } = this.world
-    const text = `m${ledger.sent.size + 1}`
+    const text = `<m${ledger.sent.size + 1}>` // With the brackets, it can be searched for in a store.
     const span = { from: ledger.now(), to: Infinity }
     const holder = { device: this.name, account: this.account.name }
     const message: Sent = { text, convo, ...holder, ...span, outcome: 'pending', seqs: new Set(), fresh }
+    message.draft = draft ?? (this.world.random(text).chance(0.5) ? {} : undefined)
+    message.withdrawn = draft?.expiresIn !== undefined
     ledger.sent.set(text, message)
     this.world.consent.give(this.account, convo)
     this.#unsent.add(message)
-    this.world.note(`${this.name} sends ${text} to ${convo}`)
+    this.world.note(
+      `${this.name} sends ${text} to ${convo}${message.draft ? ` as a post ${Object.keys(message.draft).join()}` : ''}`,
+    )
     return this.#submit(message)
   }
 
   async #submit(message: Sent): Promise<void> {
-    const { text, convo } = message
-    const sending = this.clock.run(async () => this.client?.conversation(convo).send(text, { id: text }))
+    const { text, convo, draft } = message
+    const options = { id: text.slice(1, -1) }
+    const sending = this.clock.run(async () => {
+      const chat = this.client?.conversation(convo)
+      if (!chat) throw new CatbirdError('Closed', 'the app is not running')
+      await (draft ? chat.post({ ...draft, text }, options) : chat.send(text, options))
+    })
     const outcome = await sending.then(() => 'resolved', codeOf)
     if (INTERRUPTED.includes(outcome) || !this.#unsent.delete(message)) return
     message.outcome = outcome === 'DeviceRemoved' && this.retired ? 'abandoned' : outcome
@@ -189,7 +200,9 @@ export class Device {
   async #read(chat: Conversation, shown: Message[]): Promise<void> {
     if (shown.length < chat.info.messageCount) {
       for await (const message of chat.messages({ from: shown.length })) {
-        this.world.ledger.sent.get(message.text)?.seqs.add(message.seq)
+        const sent = this.world.ledger.sent.get(message.text)
+        sent?.seqs.add(message.seq)
+        if (sent) Object.assign(sent, { id: message.id, times: new Set(sent.times).add(message.createdAt) })
         if (shown.push(message) >= chat.info.messageCount) break
       }
     }

@@ -1,6 +1,7 @@
 // The ledger records what happened in a run, and checks the promise: a message whose send() resolved appears
 // exactly once, in order, on every device that was in the group, or a justified gap covers it.
 // Times are logical: they only order the records.
+import type { Draft } from './posts.js'
 
 export type Gap = { reason: string; fromSeq: number; toSeq: number; position?: number }
 export type Span = { from: number; to: number }
@@ -15,6 +16,13 @@ export interface Sent extends Span, Holder {
   seqs: Set<number>
   /** Sent after all faults have ended. Every member device must show it, whatever its gaps. */
   fresh?: boolean
+  /** Set if it is sent with post(). */
+  draft?: Draft
+  /** It disappears, or somebody has tried to delete it. No device must show it. */
+  withdrawn?: boolean
+  /** Its id in the timeline, and every createdAt with which a device has shown it. */
+  id?: string
+  times?: Set<string>
 }
 
 /** A time during which an account certainly was, or was not, a member. */
@@ -88,6 +96,11 @@ export class Ledger {
     )
   }
 
+  /** Reports whether the run explains the message's outcome. */
+  allows(m: Sent): boolean {
+    return this.#checkOutcome(m).length === 0
+  }
+
   #checkOutcome(m: Sent): string[] {
     const acceptable: Record<string, boolean> = {
       resolved: true,
@@ -101,6 +114,7 @@ export class Ledger {
       // A restore can undo an upgrade. Devices that have seen it send nothing until the creator has repeated it.
       NotProtected: !m.fresh && this.breakable.has(m.convo) && this.#causes('restore').length > 0,
       GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo),
+      UploadNotFound: m.draft?.files !== undefined && this.#causes('restore').length > 0,
       OutcomeUnknown: this.#causes('expiry').some(c => c.convo === m.convo) || this.#befell('rollback', m.device),
     }
     return acceptable[m.outcome] ? [] : [`${m.device} in ${m.convo}: the outcome of ${m.text} is ${m.outcome}`]
@@ -152,6 +166,7 @@ export class Ledger {
 
   *#checkMissing(view: View, views: View[]): Generator<string> {
     for (const m of this.sent.values()) {
+      if (m.withdrawn) continue
       if (m.convo !== view.convo || m.outcome !== 'resolved' || view.messages.some(s => s.text === m.text)) continue
       const missing = m.fresh
         ? view.member

@@ -45,19 +45,24 @@ export class Link {
     if (this.proxyErrors && this.random.chance(0.6)) return this.#errorPage()
     url.port = this.target.port
     const method = url.pathname.split('.').at(-1)!
-    const input = init?.body ? await new Response(init.body).text() : url.search
+    const input = init?.body && init.method !== 'PUT' ? await new Response(init.body).text() : url.search
     let response, body
     try {
       response = await fetch(url, init)
-      body = await response.text()
+      body = Buffer.from(await response.arrayBuffer())
     } finally {
-      this.onResponse({ method, input, status: body === undefined ? 0 : response!.status, output: body ?? '' })
+      this.onResponse({
+        method,
+        input,
+        status: body === undefined ? 0 : response!.status,
+        output: body?.toString() ?? '',
+      })
     }
     if (this.#offline || (this.lossy && this.random.chance(init?.method === 'POST' ? 0.7 : 0.2))) {
       if (this.random.chance(0.5)) return this.#errorPage()
       throw new TypeError('the response was lost')
     }
-    return new Response(body, response)
+    return new Response(response.status === 204 ? null : body, response)
   }
 
   #errorPage(): Response {

@@ -6,6 +6,9 @@ import { doubts } from './doubts.js'
 import { faults, type End } from './faults.js'
 import type { Hostile } from './hostile.js'
 import type { View } from './ledger.js'
+import { postActions } from './posts.js'
+import type { Random } from './random.js'
+import { timelineProblems } from './timelines.js'
 import { World } from './world.js'
 
 // Most steps wait for their call, unless it makes no progress. Other calls overlap with the next steps.
@@ -72,12 +75,18 @@ async function play(world: World, steps: number): Promise<void> {
     }
     const call = (random.chance(0.35) && random.pick(actions)!(world, random)) || send(world, random)
     if (random.chance(0.8)) await whileBusy(world, call)
+    await post(world, world.random(`post ${step}`))
     await attack
     await endFaults(step)
     await world.tend()
   }
   world.step = Infinity
   await endFaults(Infinity)
+}
+
+async function post(world: World, random: Random): Promise<void> {
+  const call = random.chance(0.7) ? random.pick(postActions)!(world, random) : undefined
+  if (call && random.chance(0.7)) await whileBusy(world, call)
 }
 
 function turnOnProtection(world: World): void {
@@ -146,6 +155,7 @@ async function removeFrom(world: World, id: string, { accounts }: Hostile): Prom
 async function settle(world: World): Promise<View[]> {
   await exchangeMessages(world)
   await until(world, () => disagreements(world))
+  await until(world, () => timelineProblems(world))
   return collectViews(world)
 }
 
@@ -213,7 +223,9 @@ async function collectViews(world: World): Promise<View[]> {
       account: device.account.name,
       known: Boolean(device.chat(convo)),
       member: listed.get(device.account.name)!.some(c => c.id === convo),
-      messages: (device.shown.get(convo) ?? []).filter(m => m.sender !== world.hostile?.mallory.did),
+      messages: (device.shown.get(convo) ?? []).filter(
+        m => m.sender !== world.hostile?.mallory.did && !m.erased && (m.typed?.kind ?? 'message') === 'message',
+      ),
       gaps: device.gaps(convo),
     })),
   )

@@ -6,6 +6,7 @@ import { codeOf, Device, INTERRUPTED } from './device.js'
 import { Hostile } from './hostile.js'
 import { Ledger } from './ledger.js'
 import { Membership } from './membership.js'
+import type { Amendment } from './posts.js'
 import { Random } from './random.js'
 
 /** `upgraded` starts like `plain`, and the apps turn protection on during the run. */
@@ -36,6 +37,9 @@ export class World {
   step = 0
   readonly devices: Device[] = []
   readonly groups = new Map<string, Group>()
+  /** The direct conversations, by the names of their accounts. */
+  readonly directs = new Map<string, string>()
+  readonly amendments: Amendment[] = []
   /** Violations that the ledger does not check. */
   readonly problems: string[] = []
   /** The calls other than send() that have not returned. */

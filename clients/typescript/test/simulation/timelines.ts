@@ -1,0 +1,131 @@
+// Checks what the devices show of edited, deleted and disappearing messages, and what they and the server keep.
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { codeOf, type Device } from './device.js'
+import type { Sent } from './ledger.js'
+import type { Amendment } from './posts.js'
+import type { World } from './world.js'
+
+type Shown = { device: Device; chat: Conversation; entry: MessageEntry }
+
+/** Returns the problems that remain once everything has settled. */
+export async function timelineProblems(world: World): Promise<string[]> {
+  const problems: string[] = []
+  for (const sent of world.ledger.sent.values()) {
+    if (sent.outcome !== 'resolved') continue
+    const shown = await entriesOf(world, sent)
+    const complete = shown.filter(({ device }) => hasMissedNothing(world, device, sent))
+    const amendments = world.amendments.filter(a => a.target === sent)
+    const lasting = amendments.filter(a => a.resolved && isLasting(world, a))
+    problems.push(
+      ...compare(world, sent, complete, amendments),
+      ...complete.flatMap(view => [...checkEffects(sent, view, lasting, amendments)]),
+      ...checkStores(world, sent, shown),
+      ...(lasting.some(a => a.kind === 'delete') ? await checkServer(world, sent) : []),
+      ...(await checkFiles(world, sent, complete)),
+    )
+  }
+  return problems
+}
+
+async function entriesOf(world: World, { id, convo }: Sent): Promise<Shown[]> {
+  const shown: Shown[] = []
+  for (const device of world.remaining) {
+    const chat = device.chat(convo)
+    const entry = id === undefined ? undefined : await chat?.entry(id)
+    if (chat && entry) shown.push({ device, chat, entry })
+  }
+  return shown
+}
+
+function isMemberSince(world: World, { account }: Device, { convo, from }: Sent): boolean {
+  const period = world.groups.get(convo)?.memberships.get(account)?.period
+  return period?.member === true && period.from < from
+}
+
+const hasMissedNothing = (world: World, device: Device, sent: Sent) =>
+  isMemberSince(world, device, sent) && device.gaps(sent.convo).length === 0
+
+/** After a restore, a change lasts only if its device could repeat it. */
+function isLasting(world: World, { by, target }: Amendment): boolean {
+  if (!world.wasRestored) return true
+  const forgot = world.ledger.causes.some(cause => cause.kind === 'rollback' && cause.device === by.name)
+  return !by.retired && !forgot && isMemberSince(world, by, target) && !world.groups.get(target.convo)?.replaced
+}
+
+/** Repeated and held messages appear late, so the devices of one account can disagree on whose change was last. */
+function mayDifferInOrder(world: World, amendments: Amendment[]): boolean {
+  const reordered = world.ledger.causes.some(({ kind }) => ['restore', 'rollback', 'outage'].includes(kind))
+  const edits = amendments.filter(a => a.kind === 'edit')
+  return reordered && new Set(edits.map(a => a.by)).size > 1
+}
+
+function* compare(world: World, sent: Sent, views: Shown[], amendments: Amendment[]): Generator<string> {
+  const describe = ({ entry: { text, edited, deleted, reactions, replyTo, files } }: Shown) =>
+    JSON.stringify([
+      mayDifferInOrder(world, amendments) || text,
+      { edited, deleted, replyTo: replyTo?.id, files: files.map(file => file.name) },
+      reactions.map(({ emoji, senders }) => [emoji, ...[...senders].sort()]),
+    ])
+  const [first, ...others] = views
+  for (const other of others) {
+    if (first && describe(other) !== describe(first))
+      yield `${sent.text} is ${describe(first)} on ${first.device.name}, but ${describe(other)} on ${other.device.name}`
+  }
+}
+
+function* checkEffects(
+  sent: Sent,
+  { device, entry }: Shown,
+  lasting: Amendment[],
+  all: Amendment[],
+): Generator<string> {
+  const lacks = (what: string) => `${device.name} shows ${sent.text} without ${what}`
+  if (entry.deleted && !sent.withdrawn) yield lacks('its content')
+  if (entry.deleted) return
+  if (entry.replyTo?.id !== sent.draft?.replyTo) yield lacks('the message that it answers')
+  if (entry.files.length !== (sent.draft?.files?.length ?? 0)) yield lacks('its file')
+  for (const { kind, by } of lasting) {
+    const undone = all.some(a => a.kind === 'unreact' && a.by.account === by.account)
+    const hasReaction = entry.reactions.some(({ senders }) => senders.includes(by.account.did))
+    if (kind === 'delete' || (kind === 'edit' && !entry.edited) || (kind === 'react' && !undone && !hasReaction))
+      yield lacks(`the effect of ${kind} by ${by.name}`)
+  }
+}
+
+function* checkStores(world: World, sent: Sent, shown: Shown[]): Generator<string> {
+  const mustLack =
+    sent.draft?.expiresIn === undefined
+      ? shown.flatMap(view => (view.entry.deleted ? [view.device] : []))
+      : world.remaining
+  for (const { name, values } of mustLack) {
+    for (const [key, value] of values)
+      if (Buffer.from(value).includes(sent.text)) yield `${name} still has ${sent.text} in the record ${key}`
+  }
+}
+
+async function checkServer(world: World, sent: Sent): Promise<string[]> {
+  type Page = { messages: { seq: number; createdAt: string }[] }
+  const reader = world.remaining.find(device => isMemberSince(world, device, sent))
+  const problems: string[] = []
+  for (const seq of reader ? sent.seqs : []) {
+    const query = { convoId: sent.convo, sinceSeq: seq - 1, limit: 1, markRead: false }
+    const [entry] = (await world.cluster.call<Page>(reader?.account.did ?? '', 'getMessages', query)).messages
+    if (entry?.seq === seq && sent.times?.has(entry.createdAt)) problems.push(`the server still has ${sent.text}`)
+  }
+  return problems
+}
+
+/** A file goes with its message, and a restore can lose it. */
+async function checkFiles(world: World, sent: Sent, views: Shown[]): Promise<string[]> {
+  const expired = world.ledger.causes.some(cause => cause.kind === 'expiry' && cause.convo === sent.convo)
+  const mayBeGone = expired || world.wasRestored || sent.withdrawn === true
+  const problems: string[] = []
+  for (const { device, chat, entry } of views) {
+    for (const file of entry.files) {
+      const content = await chat.download(file).then(blob => blob.text(), codeOf)
+      if (content !== file.name && !(mayBeGone && content === 'UploadNotFound'))
+        problems.push(`${device.name} cannot download the file of ${sent.text}: ${content}`)
+    }
+  }
+  return problems
+}
