@@ -82,7 +82,7 @@ func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64
 // unreadMembers counts recent messages once for each sender, not once for each member. Unread
 // messages are always the newest ones. A member therefore has one up to a seq if the unread
 // count exceeds the number of later messages by others.
-const unreadMembers = `
+var unreadMembers = `
 	WITH sent AS MATERIALIZED (
 		SELECT t.sender_did AS did, sum(t.seq > c.catbird_folded_seq) AS uncounted, sum(t.seq > ?2) AS later
 		FROM conversations c JOIN messages t ON t.convo_id = c.id AND t.seq > min(?2, c.catbird_folded_seq)
@@ -90,7 +90,8 @@ const unreadMembers = `
 	SELECT m.member_did, c.catbird_messages - m.catbird_own - m.catbird_read
 		+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) AS unread, ` + disappearedUnread + `
 	FROM conversations c JOIN members m ON m.convo_id = c.id LEFT JOIN sent own ON own.did = m.member_did
-	WHERE c.id = ?1 AND m.left_at IS NULL AND NOT m.catbird_invited AND unread > (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0)`
+	WHERE c.id = ?1 AND m.left_at IS NULL AND unread > (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0)
+		AND (NOT m.catbird_invited OR c.catbird_replaces IS NOT NULL AND ` + inheritsConsent("?1", "m.member_did") + `)`
 
 // Unread returns the members who have an unread message up to a seq.
 func (s *Store) Unread(ctx context.Context, convos []string, seqs []int64) (out []persistence.UnreadCount, err error) {

@@ -11,6 +11,30 @@ import (
 
 var consentTests = []test{
 	{name: "InvitedUntilAccepted", run: invitedUntilAccepted},
+	{name: "NotifiedInSuccessor", run: notifiedInSuccessor},
+}
+
+func notifiedInSuccessor(_ *testing.T, f *fixture) {
+	alice, bob, carol, dave := f.did("alice"), f.did("bob"), f.did("carol"), f.did("dave")
+	convo := f.mustInvite(alice, bob, carol)
+	f.ok(f.Store.Accept(f.ctx, convo, bob), "accept")
+	notified := func(did string) bool {
+		unread, err := f.Store.Unread(f.ctx, []string{convo}, []int64{100})
+		f.ok(err, "read unread counts")
+		return slices.ContainsFunc(unread, func(u persistence.UnreadCount) bool { return u.DID == did })
+	}
+	for range 2 {
+		successor := f.mustInvite(alice)
+		f.executeDirect(convo, alice, conversation.Replace{NewConvo: successor})
+		convo = successor
+		f.executeDirect(convo, alice, add(bob, carol, dave))
+		f.executeDirect(convo, alice, send(1, "hello"))
+		equal(f, [3]bool{notified(bob), notified(carol), notified(dave)}, [3]bool{true, false, false}, "who is notified")
+	}
+	f.executeDirect(convo, bob, conversation.Leave{})
+	f.executeDirect(convo, alice, add(bob))
+	f.executeDirect(convo, alice, send(3, "hello"))
+	equal(f, notified(bob), false, "a member who has left is notified of the new invitation")
 }
 
 func invitedUntilAccepted(_ *testing.T, f *fixture) {

@@ -109,6 +109,20 @@ test('push: a typed message has its latest text, and shows nothing once it is de
   assert.equal(await readNotification(bob.options, fields), undefined)
 })
 
+test('push: a message is shown after replacements that the app has not seen', { skip: !LONG }, async t => {
+  const { alice, bob, chat, shown } = await start(t)
+  const carol = await open(t)
+  await chat.add(carol.did)
+  await reaches(carol, chat.id, 'active')
+  await Promise.all([bob.close(), carol.close()])
+  const successor = await (await chat.replace()).replace()
+  await successor.send('moved')
+  const fields = await newest(alice, successor)
+  assert.equal(await readNotification(carol.options, fields), undefined, 'she has never accepted')
+  assert.deepEqual(await readNotification(bob.options, fields), { ...shown('moved'), convoId: successor.id })
+  await assertTexts(await reaches(await open(t, bob.options), successor.id, 'active'), 'moved')
+})
+
 test('push: a message is shown across deleted and expired ones, which show nothing', { skip: !LONG }, async t => {
   const { alice, bob, chat, send, shown } = await start(t)
   await bob.close()

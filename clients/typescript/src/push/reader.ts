@@ -20,6 +20,8 @@ export interface Found {
 
 /** The view was changed while it was being read. */
 const RETRY = Symbol()
+/** The server notifies a member across this many replacements. */
+const MAX_PREDECESSORS = 8
 
 const refuse = () => Promise.reject(new CatbirdError('Unexpected', 'a notification must not change a conversation'))
 const NO_DEVICE = { change: refuse, reportLoss: refuse, refetch: () => undefined }
@@ -59,12 +61,10 @@ export class Reader {
 
   async #attempt(options: Options, records: Records, view: StoreView): Promise<Found | undefined | typeof RETRY> {
     const context = await this.#openContext(options, records)
-    const onServer = await (this.#onServer ??= this.#askServer())
+    const onServer = await (this.#onServer ??= this.#askServer(context))
     if (!onServer) return undefined
 
-    const worker = new Worker(context, NO_DEVICE, this.convoId)
-    worker.task.stop()
-    await worker.state.load()
+    const worker = await load(context, this.convoId)
     await context.keyPackages.load()
     if (await view.isStale()) return RETRY
 
@@ -86,10 +86,13 @@ export class Reader {
   }
 
   /** Returns undefined unless the account has accepted the conversation and the server still has the message. */
-  async #askServer() {
+  async #askServer(context: WorkerContext) {
     const { api, convoId, seq } = this
-    const { conversations } = await api.call('getConvos', { convoId })
-    const convo = conversations.find(({ id }) => id === convoId)
+    let convo = await this.#getConvo(convoId)
+    if (convo && !convo.accepted && (await this.#inheritsConsent(convo, context))) {
+      await api.call('acceptConvo', { convoId }).catch(ignore('NotMember', 'ConvoReplaced'))
+      convo = await this.#getConvo(convoId)
+    }
     if (!convo?.accepted) return undefined
     const page = await api
       .call('getMessages', { convoId, sinceSeq: seq - 1, limit: 1, markRead: false })
@@ -97,6 +100,28 @@ export class Reader {
     const entry = page?.messages.find(entry => entry.seq === seq && entry.messageType === 'app')
     return entry && { convo, entry }
   }
+
+  async #getConvo(convoId: string): Promise<ConvoView | undefined> {
+    const { conversations } = await this.api.call('getConvos', { convoId })
+    return conversations.find(({ id }) => id === convoId)
+  }
+
+  /** Reports whether the store has an accepted predecessor, in which case the app would accept without asking. */
+  async #inheritsConsent({ replaces }: ConvoView, context: WorkerContext): Promise<boolean> {
+    for (let depth = 0; replaces !== undefined && depth < MAX_PREDECESSORS; depth++) {
+      const { state } = await load(context, replaces)
+      if (state.current.info.accepted) return true
+      replaces = (await this.#getConvo(replaces))?.replaces
+    }
+    return false
+  }
+}
+
+async function load(context: WorkerContext, convoId: string): Promise<Worker> {
+  const worker = new Worker(context, NO_DEVICE, convoId)
+  worker.task.stop()
+  await worker.state.load()
+  return worker
 }
 
 /** Searches from the newest message. A seq alone is ambiguous, because a restored server uses it again. */

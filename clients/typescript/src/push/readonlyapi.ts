@@ -2,7 +2,7 @@ import { Api } from '../api.js'
 import { CatbirdError } from '../errors.js'
 import type { Input, Method, Output } from '../http.js'
 
-const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getWelcome', 'deleteSession']
+const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getWelcome', 'acceptConvo', 'deleteSession']
 
 /** Leaves everything on the server as the app expects to find it. */
 export class ReadOnlyApi extends Api {
