@@ -2,7 +2,9 @@ package server_test
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -41,6 +43,33 @@ func TestFileLastsAsLongAsItsMessage(t *testing.T) {
 		createFileConvo(t, n.URL)
 		checkLifeOfFile(t, n.URL)
 	})
+}
+
+func TestCanceledUploadFreesTheQuota(t *testing.T) {
+	n := harness.Start(t, harness.DataDir(t.TempDir()), oneFileQuota)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	alice, size := harness.Client(t, nil, n.URL).As(uploader), int64(len(fileText))
+	if _, err := alice.Upload(ctx, "", &cancelingFile{cancel: cancel}, size); !errors.Is(err, context.Canceled) {
+		t.Fatalf("got error %v, want a cancellation", err)
+	}
+	_, err := alice.Upload(t.Context(), "", strings.NewReader(fileText), size)
+	wantCode(t, err, "", "the next upload")
+}
+
+// cancelingFile can be read once, for its hash. The next read cancels the upload.
+type cancelingFile struct {
+	hashed bool
+	cancel func()
+}
+
+func (f *cancelingFile) ReadAt(p []byte, offset int64) (int, error) {
+	if f.hashed {
+		f.cancel()
+		return 0, context.Canceled
+	}
+	f.hashed = true
+	return strings.NewReader(fileText).ReadAt(p, offset)
 }
 
 // A single node holds the bytes, and a cluster on the same database sends the messages. Whichever of

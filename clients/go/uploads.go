@@ -14,6 +14,8 @@ import (
 	"time"
 )
 
+const releaseTimeout = 2 * time.Second
+
 // CreateUpload is the input of [Caller.CreateUpload]. Without a ConvoID, the upload is private.
 type CreateUpload struct {
 	ConvoID        string `json:"convoId,omitempty"`
@@ -66,7 +68,8 @@ func (a *Caller) DeleteUpload(ctx context.Context, convoID, id string) error {
 
 // Upload stores a file, which the caller has encrypted, and returns the id for a message's attachments.
 // convoID is "" for a private upload. It reads the file once for its hash and once for each attempt, and
-// only ctx limits how long an attempt takes. If it fails, it tries to free the reserved quota.
+// only ctx limits how long an attempt takes. If it fails or is canceled, it tries for two seconds to
+// free the reserved quota.
 func (a *Caller) Upload(ctx context.Context, convoID string, file io.ReaderAt, size int64) (id string, err error) {
 	hash := sha256.New()
 	if _, err := io.CopyN(hash, io.NewSectionReader(file, 0, size), size); err != nil {
@@ -76,16 +79,28 @@ func (a *Caller) Upload(ctx context.Context, convoID string, file io.ReaderAt, s
 	for n := 1; ; n++ {
 		target, err := a.CreateUpload(ctx, in) // each call returns a fresh URL
 		if err != nil {
+			a.release(ctx, convoID, id)
 			return "", err
 		}
+		id = target.ID
 		if err = a.c.put(ctx, target, io.NewSectionReader(file, 0, size)); err == nil {
-			return target.ID, nil
+			return id, nil
 		}
 		if !a.c.awaitRetry(ctx, err, n) {
-			_ = a.DeleteUpload(ctx, convoID, target.ID) // otherwise the service does it after a day
+			a.release(ctx, convoID, id)
 			return "", err
 		}
 	}
+}
+
+// release frees the quota of a failed upload, also if ctx has ended.
+func (a *Caller) release(ctx context.Context, convoID, id string) {
+	if id == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+	defer cancel()
+	_ = a.DeleteUpload(ctx, convoID, id) // otherwise the service does it after a day
 }
 
 func (c *Client) put(ctx context.Context, target UploadTarget, body *io.SectionReader) error {
