@@ -4,7 +4,7 @@ import { checkDraft, checkEmoji, checkMessageId, checkText, composeMessage, type
 import { toMessage } from './content/message.js'
 import { CatbirdError, ignore, toError } from './errors.js'
 import type { Attachment } from './files/attachment.js'
-import { download, upload, type UploadOptions } from './files/files.js'
+import { discardUpload, download, upload, type UploadOptions } from './files/files.js'
 import type { Link, TransferOptions } from './files/transfer.js'
 import { checkChangeId, checkContent, checkCount, checkDid, checkDids, checkPolicy, checkProfile } from './input.js'
 import type { Action, MessageEntry, Timeline, TimelineOptions } from './timeline/types.js'
@@ -154,8 +154,15 @@ export class Conversation {
   }
 
   /** Encrypts and stores a file. Pass the result to post() within a day. */
-  upload(file: Blob | Uint8Array, options: UploadOptions = {}): Promise<Attachment> {
+  async upload(file: Blob | Uint8Array, options: UploadOptions = {}): Promise<Attachment> {
+    const { replacedBy } = this.#info
+    if (replacedBy) throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${replacedBy}`)
     return upload(this.#owner.link, this.id, file, options)
+  }
+
+  /** Deletes a result of upload() and frees its quota, unless a sent message has it. */
+  discardUpload(file: Attachment): Promise<void> {
+    return discardUpload(this.#owner.link, file)
   }
 
   /** Fetches, verifies and decrypts a file of a message. It never fetches a foreign URL. */

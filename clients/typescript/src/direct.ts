@@ -92,7 +92,9 @@ export class Directs {
   #awaitsSuccessor(did: string): boolean {
     return this.#with(did).some(({ state }) => {
       const { replacedBy, members } = state.current.info
-      return replacedBy && members.includes(did) && !this.host.workers.get(replacedBy)?.state.current.group
+      if (!replacedBy || !members.includes(did)) return false
+      const successor = this.host.workers.get(replacedBy)?.state.current
+      return !successor?.group && successor?.info.status !== 'removed'
     })
   }
 

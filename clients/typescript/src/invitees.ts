@@ -6,6 +6,8 @@ import { nameOf } from './lookups.js'
 
 const CONCURRENT_LOOKUPS = 8
 const DIDS_PER_REQUEST = 100
+/** Proxies often refuse a URL of more than 8 KiB. */
+const QUERY_BYTES = 6000
 
 export interface Invitation {
   dids: string[]
@@ -85,8 +87,10 @@ export async function fetchKeyPackages(context: Context, invitation: Invitation)
 /** Returns the accounts that have a key package for this one. It fetches none, and contacts no PDS. */
 export async function findReachable({ api, engine }: Context, dids: string[]): Promise<string[]> {
   const found: string[] = []
-  for (let i = 0; i < dids.length; i += DIDS_PER_REQUEST) {
-    const input = { dids: dids.slice(i, i + DIDS_PER_REQUEST), cipherSuite: engine.cipherSuite }
+  const longest = Math.max(1, ...dids.map(did => encodeURIComponent(did).length))
+  const step = Math.min(DIDS_PER_REQUEST, Math.ceil(QUERY_BYTES / longest))
+  for (let i = 0; i < dids.length; i += step) {
+    const input = { dids: dids.slice(i, i + step), cipherSuite: engine.cipherSuite }
     found.push(...(await api.call('getReachable', input)).dids)
   }
   return found

@@ -212,3 +212,38 @@ test("direct() does not accept a stranger's invitation that the server names", l
   const { conversations } = await cluster.call<{ conversations: { accepted: boolean }[] }>(alice.did, 'getConvos', {})
   assert.equal(conversations[0]?.accepted, false)
 })
+
+test('the inbox keeps the unread count across replace(), until the successor is read', long, async t => {
+  const { bob, aliceChat, bobChat } = await couple(t)
+  await aliceChat.post('before')
+  await until(bob, 'change', () => bobChat.info.unread === 1)
+  const successor = await aliceChat.replace()
+  await successor.post('after')
+  const shown = await until(bob, 'change', () => bob.inbox().find(({ info }) => info.lastMessage?.text === 'after'))
+  assert.equal(shown.info.unread, 2)
+  await shown.markRead()
+  await until(bob, 'change', () => shown.info.unread === 0)
+  const query = { convoId: bobChat.id }
+  const page = await cluster.call<{ conversations: { unreadCount: number }[] }>(bob.did, 'getConvos', query)
+  assert.equal(page.conversations[0]?.unreadCount, 0)
+})
+
+test('direct() does not wait for a successor that the account has left', long, async t => {
+  const calls: (string | undefined)[] = []
+  const { alice, bob, aliceChat } = await couple(t, {
+    fetch: (url, init) => (calls.push(methodOf(url)), fetch(url, init)),
+  })
+  const successor = await aliceChat.replace()
+  await successor.leave()
+  await reaches(alice, successor.id, 'removed')
+  calls.length = 0
+  assert.notEqual((await alice.direct(bob.did)).id, successor.id)
+  assert.equal(calls.filter(call => call === 'getDirect').length, 1)
+})
+
+test('canMessage() takes many long DIDs', long, async t => {
+  const me = await open(t)
+  const dids = Array.from({ length: 99 }, (_, i) => `did:web:${'a'.repeat(490)}${String(i)}`)
+  const reachable = await me.canMessage([...dids, me.did])
+  assert.deepEqual(reachable, { ...Object.fromEntries(dids.map(did => [did, false])), [me.did]: true })
+})

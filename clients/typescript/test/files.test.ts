@@ -141,6 +141,17 @@ test('files', async t => {
   })
 })
 
+test('files: an unsent one can be discarded, and a replaced conversation takes none', { skip: !LONG }, async t => {
+  const { chat } = await chatWithNetwork(t)
+  const [sent, unsent] = [await chat.upload(Uint8Array.of(1)), await chat.upload(Uint8Array.of(2))]
+  await chat.post({ files: [sent] })
+  for (const file of [sent, unsent, unsent]) await chat.discardUpload(file)
+  assert.equal((await chat.download(sent)).size, 1)
+  await assert.rejects(chat.download(unsent), { code: 'UploadNotFound' })
+  await chat.replace()
+  await assert.rejects(chat.upload(Uint8Array.of(3)), { code: 'ConvoReplaced' })
+})
+
 test('files: the largest one fits, and a canceled upload frees the quota', { skip: !LONG }, async t => {
   const own = await Cluster.start({ UPLOAD_QUOTA_BYTES: String(60 << 20) }, 1)
   const did = newDid()

@@ -49,8 +49,7 @@ export async function upload(
 }
 
 export async function download(link: Link, file: Attachment, options: TransferOptions): Promise<Blob> {
-  const place = isAttachment(file) ? locate(file) : undefined
-  if (!place) throw new CatbirdError('InvalidRequest', 'this is not an attachment that is stored on the server')
+  const place = placeOf(file)
   if (file.key.length !== KEY_BYTES || file.nonce.length !== NONCE_BYTES) throw damaged('has no usable key')
   const bytes = await getBytes(link, { ...place, size: file.size + TAG_BYTES }, forPlaintext(options))
   if (!equal(await digest(bytes), file.sha256)) throw damaged('does not have the hash that its message states')
@@ -60,6 +59,16 @@ export async function download(link: Link, file: Attachment, options: TransferOp
   options.signal?.throwIfAborted()
   const type = mediaType(file.type)
   return new Blob([plaintext], { type: PASSIVE_TYPE.test(type) ? type : BINARY })
+}
+
+export async function discardUpload(link: Link, file: Attachment): Promise<void> {
+  await link.call('deleteUpload', placeOf(file))
+}
+
+function placeOf(file: Attachment): { convoId: string; id: string } {
+  const place = isAttachment(file) ? locate(file) : undefined
+  if (!place) throw new CatbirdError('InvalidRequest', 'this is not an attachment that is stored on the server')
+  return place
 }
 
 const gcm = (nonce: Uint8Array) => ({ name: 'AES-GCM', iv: new Uint8Array(nonce) })

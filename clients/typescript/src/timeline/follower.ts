@@ -150,11 +150,11 @@ export class Follower {
 
   async #publish(history: History): Promise<void> {
     history.changed = false
-    const { reading, activeAt } = history.rows.progress
+    const { activeAt } = history.rows.progress
     const lastMessage = await lastMessageOf(history)
     history.state.summarize({
       lastMessage,
-      unread: reading.count,
+      unread: history.chain().reduce((sum, owner) => sum + owner.rows.progress.reading.count, 0),
       ...(activeAt > 0 && { activeAt: new Date(activeAt).toISOString() }),
     })
     this.context.emit({ kind: 'timeline', convoId: history.id })

@@ -92,6 +92,9 @@ export class Timelines {
   /** The count on this device drops at once. If the server cannot be reached, it gets the position later. */
   async markRead(convoId: string, seq: number): Promise<void> {
     const history = this.#history(convoId)
+    const isBehind = ({ state, rows }: History) => state.current.seq > rows.progress.reading.seq
+    const predecessors = history.chain().slice(1).filter(isBehind)
+    for (const earlier of predecessors) await this.#read(earlier, earlier.state.current.seq, true)
     const ids = await this.#read(history, Math.min(seq, history.state.current.seq), true)
     const { accepted, status } = history.state.current.info
     // Sending would accept an invitation.
@@ -101,6 +104,8 @@ export class Timelines {
       this.#inBackground(convoId, this.outboxOf(convoId).add({ kind: 'send', id: randomId(), ...receipt }))
     }
     await this.#sendRead(history, seq)
+    for (const earlier of predecessors)
+      await this.#sendRead(earlier, earlier.rows.progress.reading.seq).catch(ignore('NotMember', 'ConvoNotFound'))
   }
 
   /** Another device of the account, or this one, has read up to `seq`. */
