@@ -49,10 +49,11 @@ export class Holds {
 
   /** Writes a held message, and returns the patch that the caller must store. */
   async add(sender: DeviceKey, message: Item): Promise<Patch> {
+    const invited = !this.trust.mayLookUp // The user may accept while this runs.
     const id = (await sha256(toUtf8(fingerprint(sender)))).slice(0, 16)
     const hold: Kept = this.#find(sender) ?? {
       ...{ id, sender: publicPart(sender), first: 0, next: 0, since: Date.now() },
-      ...(!this.trust.mayLookUp && { dormant: { bytes: 0 } }),
+      ...(invited && { dormant: { bytes: 0 } }),
     }
     if (count([hold]) >= MAX_HELD_PER_DEVICE || (hold.dormant && !this.#hasRoomFor(hold, message)))
       return { missing: [{ reason: 'unverified', fromSeq: message.seq, toSeq: message.seq }] }

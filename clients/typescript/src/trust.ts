@@ -81,9 +81,8 @@ export class Trust implements Watcher {
   async checkSender(sender: DeviceKey): Promise<boolean | undefined> {
     if (this.has(sender)) return true
     const { lookups } = this.context
-    const trusted = this.mayLookUp
-      ? await lookups.verifyPromptly(sender)
-      : (await lookups.verdicts.find(sender))?.verified || undefined
+    const known = !this.mayLookUp && (await lookups.verdicts.find(sender))?.verified
+    const trusted = known || (this.mayLookUp ? await lookups.verifyPromptly(sender) : undefined)
     if (trusted) await this.accept(sender)
     return trusted
   }

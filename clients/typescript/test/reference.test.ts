@@ -22,7 +22,7 @@ function isPublic(member: ts.Symbol): boolean {
 function namesIn(checker: ts.TypeChecker, symbol: ts.Symbol): string[] {
   if (!(symbol.flags & ts.SymbolFlags.Type)) return []
   const type = checker.getDeclaredTypeOfSymbol(symbol)
-  const types = type.isUnion() ? [...type.types] : [type]
+  const types = type.isUnion() ? type.types.filter(t => !t.isClassOrInterface()) : [type] // An interface has its own section.
   if (symbol.flags & ts.SymbolFlags.Class) types.push(checker.getTypeOfSymbol(symbol)) // static members
   const members = types.flatMap(t => t.getProperties()).filter(isPublic)
   // A named type has its own section.

@@ -6,7 +6,7 @@ export const PAGE_ROWS = 64
 const SEGMENT_ROWS = 64 * PAGE_ROWS
 /** The head keeps this many changed rows, so that most commits need one write. */
 const MAX_IN_HEAD = 16
-const MAX_CACHED = 512
+const MAX_CACHED = 128
 
 /** The list of the stored messages and the events. Imported messages have lists of their own. */
 export const MAIN = 'main'
