@@ -1,4 +1,5 @@
 // Checks what the app wants to say, and encodes it.
+import { fromUtf8, toUtf8 } from '../bytes.js'
 import { CatbirdError } from '../errors.js'
 import { toPart, uploadIdOf, type Attachment } from '../files/attachment.js'
 import { checkContent, trim } from '../input.js'
@@ -47,10 +48,13 @@ export function checkText(value: unknown): string {
   return value
 }
 
-/** Only spaces are trimmed, because the invisible characters that end some flags belong to them. */
+/**
+ * Returns a reaction as its readers will decode it, even if it has half a surrogate pair.
+ * Only spaces are trimmed, because the invisible characters that end some flags belong to them.
+ */
 export function checkEmoji(value: unknown): string {
   const emoji = typeof value === 'string' ? value.trim() : ''
-  if (emoji !== '' && emoji.length <= MAX_EMOJI_LENGTH) return emoji.normalize()
+  if (emoji !== '' && emoji.length <= MAX_EMOJI_LENGTH) return fromUtf8(toUtf8(emoji)).normalize()
   throw invalid(`a reaction is a string of 1 to ${String(MAX_EMOJI_LENGTH)} characters, such as an emoji`)
 }
 

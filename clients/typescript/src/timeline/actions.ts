@@ -74,6 +74,15 @@ export async function plan(
   }
 }
 
+/** Returns a failed message of a replaced conversation as a new message of its successor. */
+export async function carryOver(history: History, view: View, message: Message): Promise<Composed> {
+  const { text, files } = await view.contentOf(message)
+  if (files.length > 0)
+    throw new CatbirdError('ConvoReplaced', 'the files belong to the replaced conversation: upload and post them again')
+  const draft = { text, replyTo: message.row.replyTo, expiresIn: message.change?.typed?.expiresIn }
+  return composeMessage({ did: history.did, convoId: history.id }, draft)
+}
+
 /**
  * Deletes the versions of a message that its deletion could not name by their position: those that were still in the
  * outbox, are imported, or are in a predecessor. It compares the time first, because a restore reuses seqs.

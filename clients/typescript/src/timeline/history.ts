@@ -5,7 +5,9 @@ import type { Item, Snapshot, State } from '../state.js'
 import type { Gap } from '../types.js'
 import { Contents, type Erasure } from './contents.js'
 import { add, expire, factOf, type Fact } from './indexer.js'
+import { membersIn, membersOnTheWay } from './members.js'
 import { MAIN, Rows, type Cache, type EventRow } from './rows.js'
+import type { Range, Run } from './runs.js'
 import { adopt, type Reading } from './unread.js'
 
 /** The number of messages that one step handles. */
@@ -22,8 +24,8 @@ export interface Progress {
   position: number
   /** The pages of imported messages: the first that exists, the next to index, and the next to write. */
   imports: { first: number; next: number; end: number; messages: number }
-  /** The lists of imported messages, oldest first, each with the time of its first message. */
-  runs: { list: string; since: number }[]
+  /** The imported messages, oldest first. */
+  runs: Run[]
   reading: Reading
   activeAt: number
   members?: string[]
@@ -40,9 +42,6 @@ type Note = { position: number; at: string } & ({ members: string[] } | { did: s
 
 const gapId = ({ reason, position }: Gap) => `gap/${reason}/${String(position)}`
 const gapVersion = (gap: Gap) => `${gapId(gap)}/${String(gap.fromSeq)}/${String(gap.toSeq)}`
-
-const membersIn = ({ info }: Snapshot, self: string) =>
-  info.status === 'removed' ? info.members.filter(did => did !== self) : info.members
 
 /**
  * Follows the stored and imported messages of a conversation, and keeps its index up to date.
@@ -62,6 +61,8 @@ export class History {
   /** What the server has last counted as unread. It applies once the device has read that far. */
   counted?: { lastSeq: number; count: number }
   #latest: Snapshot
+  /** Whether the device was reading entries that the server already had when it connected. */
+  #wasBehind = false
   #notes: Note[] = []
   #unsaved = 0
 
@@ -96,9 +97,9 @@ export class History {
     return this.#latest.info.messageCount - this.rows.progress.position
   }
 
-  /** The names of the lists that the timeline shows, oldest first. */
-  get lists(): string[] {
-    return [...this.rows.progress.runs.map(run => run.list), MAIN]
+  /** What the timeline shows, oldest first. */
+  get ranges(): Range[] {
+    return [...this.rows.progress.runs, { list: MAIN }]
   }
 
   /** Returns this conversation and its predecessors, newest first. Both sides of a link must agree. */
@@ -136,8 +137,7 @@ export class History {
     // After a restore, the server uses the seqs again.
     const { reading } = this.rows.progress
     if (snapshot.seq < before.seq) reading.seq = Math.min(reading.seq, snapshot.seq)
-    const membersChanged = info.members !== before.info.members || info.status !== before.info.status
-    if (membersChanged && info.members.length > 0) this.#note({ members: membersIn(snapshot, this.did) })
+    const membersChanged = this.#noteMembers(before, snapshot)
     const isNews =
       membersChanged ||
       snapshot.outbox !== before.outbox ||
@@ -272,14 +272,22 @@ export class History {
     this.touch(false)
   }
 
-  /** The first list of members causes no entries. */
+  /** The first list of members causes no entries, and neither do those whom replace() brings along. */
   #addMembers(members: string[], at: string): void {
     const { progress } = this.rows
     const [before, after] = [new Set(progress.members ?? members), new Set(members)]
-    if (!progress.members) this.touch()
+    const mayCarry = after.size > before.size && this.rows.count(MAIN) === 0
+    const carried = new Set(mayCarry ? this.#replaced()?.info.members : [])
+    if (!progress.members || mayCarry) this.touch()
     progress.members = members
     for (const did of before) if (!after.has(did)) this.#addEvent({ kind: 'left', id: randomId(), at, did })
-    for (const did of after) if (!before.has(did)) this.#addEvent({ kind: 'joined', id: randomId(), at, did })
+    for (const did of after)
+      if (!before.has(did) && !carried.has(did)) this.#addEvent({ kind: 'joined', id: randomId(), at, did })
+  }
+
+  /** Unlike chain(), it finds the predecessor before the server has confirmed the link from this side. */
+  #replaced(): Snapshot | undefined {
+    return [...this.others.values()].find(({ state }) => state.current.info.replacedBy === this.id)?.state.current
   }
 
   #addEvent(row: EventRow): void {
@@ -310,6 +318,22 @@ export class History {
     this.#facts.set(position, fact)
     const [oldest = position] = this.#facts.keys()
     if (this.#facts.size > MAX_FACTS) this.#facts.delete(oldest)
+  }
+
+  /** Reports whether the members may have changed. */
+  #noteMembers(before: Snapshot, after: Snapshot): boolean {
+    const { members, status } = after.info
+    const wasBehind = this.#wasBehind
+    const known = this.#notes.findLast(note => 'members' in note)?.members ?? this.rows.progress.members
+    const changed = members !== before.info.members || status !== before.info.status
+    this.#wasBehind = false
+    if (known && before.group && after.group && status !== 'removed' && after.seq < (this.counted?.lastSeq ?? 0)) {
+      this.#wasBehind = true
+      if (!changed && after.group.epoch === before.group.epoch) return false
+      this.#note({ members: membersOnTheWay(known, before, after) })
+    } else if (!changed && !wasBehind) return false
+    else if (members.length > 0) this.#note({ members: membersIn(after, this.did) })
+    return true
   }
 
   #note(change: { members: string[] } | { did: string; deviceId: string }): void {

@@ -5,13 +5,12 @@ import { idOf, MAX_EMOJI_LENGTH, meaningOf, type Meaning } from '../content/mean
 import type { Item } from '../state.js'
 import type { History } from './history.js'
 import { HIDDEN, MAIN, type Found, type ReferenceRow, type Row } from './rows.js'
+import { listFor } from './runs.js'
 import { arrive, leave } from './unread.js'
 
 /** A receipt counts for this many messages. */
 export const MAX_RECEIPT = 100
 const PREVIEW_LENGTH = 500
-/** The number of archives that can be put in front of each other. */
-const MAX_RUNS = 16
 const MAX_COPIES = 10
 
 /** What the index needs of a message. It is small, however large the message is. */
@@ -55,7 +54,8 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
     return
   }
   if (kind === 'message' || kind === 'unknown') {
-    if (isNew) appendMessage(history, fact, { kind: 'message', id, sender, source, replyTo: fact.replyTo, expiresAt })
+    if (isNew)
+      await appendMessage(history, fact, { kind: 'message', id, sender, source, replyTo: fact.replyTo, expiresAt })
     else addCopy(history, known, source)
   } else {
     const isReaction = kind === 'reaction' || undefined
@@ -67,7 +67,7 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
   if (isNew) await applyAwaited(history, id, known)
 }
 
-function appendMessage(history: History, fact: Fact, row: MessageRow): void {
+async function appendMessage(history: History, fact: Fact, row: MessageRow): Promise<void> {
   const { progress } = history.rows
   const time = Date.parse(fact.createdAt)
   progress.activeAt = Math.max(progress.activeAt, time)
@@ -76,11 +76,7 @@ function appendMessage(history: History, fact: Fact, row: MessageRow): void {
     history.rows.append(MAIN, unread ? { ...row, unread } : row)
     return
   }
-  // An archive that reaches further back than the earlier ones gets a list in front of theirs.
-  const { runs } = progress
-  let run = runs.findLast(({ since }) => since <= time) ?? (runs.length >= MAX_RUNS ? runs[0] : undefined)
-  if (!run) runs.unshift((run = { list: `import${String(runs.length)}`, since: time }))
-  history.rows.append(run.list, row)
+  history.rows.append(await listFor(history.rows, time), row)
 }
 
 function addCopy(history: History, found: Found, source: Source): void {

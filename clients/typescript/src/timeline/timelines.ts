@@ -6,7 +6,7 @@ import type { Context } from '../context.js'
 import { CatbirdError, ignore } from '../errors.js'
 import type { Outbox } from '../outbox.js'
 import type { NewDevice } from '../types.js'
-import { eraseRest, notFound, plan } from './actions.js'
+import { carryOver, eraseRest, notFound, plan } from './actions.js'
 import { Follower } from './follower.js'
 import type { History } from './history.js'
 import { MAX_RECEIPT } from './indexer.js'
@@ -148,7 +148,18 @@ export class Timelines {
     let sent: Promise<unknown> | undefined
     let erased: number[] | undefined
     if (change?.error) {
-      if (action.kind === 'retry') sent = outbox.retry(change)
+      if (action.kind === 'retry' && owner !== history) {
+        sent = this.outboxOf(history.id).add({
+          kind: 'send',
+          id: changeId,
+          ...(await carryOver(history, view, message)),
+        })
+        sent.catch(() => undefined)
+        // A full outbox has refused it. Otherwise the new message is stored before the old one goes.
+        const isQueued = history.state.current.outbox.some(({ id }) => id === changeId)
+        await history.state.settled()
+        if (isQueued) await outbox.discard(change)
+      } else if (action.kind === 'retry') sent = outbox.retry(change)
       else if (action.kind === 'discard' || action.kind === 'delete') await outbox.discard(change)
       else throw new CatbirdError('InvalidRequest', 'the message has failed: retry or discard it')
     } else if (action.kind === 'discard') {

@@ -182,12 +182,17 @@ export class View {
 
 /** Yields the rows that are shown, across imports and predecessors. */
 async function* walk(chain: History[], start: Omit<Place, 'generation'>, step: 1 | -1) {
-  const lists = chain.toReversed().flatMap(owner => owner.lists.map(list => ({ owner, list })))
-  const first = lists.findIndex(({ owner, list }) => owner.id === start.convoId && list === start.list)
-  for (let at = first, next; (next = lists[at]); at += step) {
-    const { owner, list } = next
-    const from = at === first ? start.index : step > 0 ? 0 : owner.rows.count(list) - 1
-    for await (const { index, row } of owner.rows.walk(list, from, step)) {
+  const ranges = chain.toReversed().flatMap(owner => owner.ranges.map(range => ({ owner, ...range })))
+  // A walk backwards starts just before a known row, which may be the first of its range.
+  const anchor = step > 0 ? start.index : start.index + 1
+  const first = ranges.findIndex(
+    ({ owner, list, to = Infinity }) => owner.id === start.convoId && list === start.list && anchor < to,
+  )
+  for (let at = first, next; (next = ranges[at]); at += step) {
+    const { owner, list, from = 0, to = owner.rows.count(list) } = next
+    const begin = at === first ? start.index : step > 0 ? from : to - 1
+    for await (const { index, row } of owner.rows.walk(list, begin, step)) {
+      if (index < from || index >= to) break
       const place: Place = { convoId: owner.id, generation: owner.rows.generation, list, index }
       yield { place, owner, row }
     }
