@@ -24,7 +24,7 @@ import (
 func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	var resolver auth.Resolver
 	if !s.cfg.Auth.DevTokens {
-		r := auth.NewResolver(auth.ResolverConfig{Transport: documents, Logger: log, Registerer: s.registry})
+		r := auth.NewResolver(auth.ResolverConfig{PLCURL: s.cfg.Auth.PLCURL, Transport: documents, Logger: log, Registerer: s.registry})
 		s.hooks.Add("resolver", 0, func(context.Context) error {
 			r.Close()
 			return nil

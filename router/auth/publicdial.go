@@ -69,7 +69,12 @@ func requirePublicAddress(_, address string, _ syscall.RawConn) error {
 // publicTransport returns a transport with short timeouts that connects only to public
 // addresses. It uses no proxy, because a proxy would connect to any address.
 func publicTransport() *http.Transport {
-	dialer := &net.Dialer{Timeout: 3 * time.Second, Control: requirePublicAddress}
+	return newTransport(requirePublicAddress)
+}
+
+// newTransport returns a transport with short timeouts. If control is nil, it connects to any address.
+func newTransport(control func(network, address string, c syscall.RawConn) error) *http.Transport {
+	dialer := &net.Dialer{Timeout: 3 * time.Second, Control: control}
 	return &http.Transport{
 		DialContext:            dialer.DialContext,
 		ForceAttemptHTTP2:      true,
@@ -93,6 +98,14 @@ func (t documentTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 	if req.URL.Scheme != "https" {
 		return nil, errNotHTTPS
 	}
+	return boundedTransport(t).RoundTrip(req)
+}
+
+// boundedTransport is like documentTransport, but also allows HTTP.
+type boundedTransport struct{ next http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (t boundedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := t.next.RoundTrip(req)
 	if err != nil {
 		return nil, err

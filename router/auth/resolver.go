@@ -36,7 +36,8 @@ const (
 
 // ResolverConfig configures a [DIDResolver]. The zero value is ready to use.
 type ResolverConfig struct {
-	// PLCURL is the directory of did:plc; "" means https://plc.directory.
+	// PLCURL is the directory of did:plc; "" means https://plc.directory. The operator
+	// chooses it, so it may be private and use HTTP. That does not apply to any other host.
 	PLCURL string
 	// Transport fetches documents. Nil means a transport that connects only to public
 	// addresses; any other transport gives up that protection.
@@ -85,6 +86,8 @@ const (
 type DIDResolver struct {
 	config         ResolverConfig
 	directory      identity.BaseDirectory
+	plc            *identity.BaseDirectory // for did:plc; directory unless PLCURL is set
+	transports     []*http.Transport       // those that the resolver has created
 	refreshLimiter *rate.Limiter
 	metrics        *resolverMetrics
 	log            *slog.Logger
@@ -132,18 +135,32 @@ func NewResolver(c ResolverConfig) *DIDResolver {
 		fetching:       map[string]int{},
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
-	r.directory = identity.BaseDirectory{
-		PLCURL:                 c.PLCURL,
-		SkipHandleVerification: true,
-		UserAgent:              "catbird",
-		HTTPClient: http.Client{
-			Transport:     documentTransport{c.Transport},
-			Timeout:       c.Timeout,
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		},
+	public, private := c.Transport, c.Transport
+	if c.Transport == nil {
+		r.transports = []*http.Transport{publicTransport(), newTransport(nil)}
+		public, private = r.transports[0], r.transports[1]
+	}
+	r.directory = newDirectory(documentTransport{public}, c.Timeout)
+	r.plc = &r.directory
+	if c.PLCURL != "" {
+		plc := newDirectory(boundedTransport{private}, c.Timeout)
+		plc.PLCURL = strings.TrimRight(c.PLCURL, "/")
+		r.plc = &plc
 	}
 	return r
 }
+
+func newDirectory(transport http.RoundTripper, timeout time.Duration) identity.BaseDirectory {
+	return identity.BaseDirectory{
+		SkipHandleVerification: true,
+		UserAgent:              userAgent,
+		HTTPClient:             http.Client{Transport: transport, Timeout: timeout, CheckRedirect: refuseRedirect},
+	}
+}
+
+const userAgent = "catbird"
+
+func refuseRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 func (c ResolverConfig) withDefaults() ResolverConfig {
 	setDefault(&c.CacheSize, 50_000)
@@ -152,9 +169,6 @@ func (c ResolverConfig) withDefaults() ResolverConfig {
 	setDefault(&c.RefreshInterval, 30*time.Second)
 	setDefault(&c.Timeout, 5*time.Second)
 	setDefault(&c.Concurrency, 32)
-	if c.Transport == nil {
-		c.Transport = publicTransport()
-	}
 	if c.Clock == nil {
 		c.Clock = time.Now
 	}
@@ -178,7 +192,9 @@ func (r *DIDResolver) Close() {
 	r.mu.Unlock()
 	r.cancel()
 	r.wg.Wait()
-	r.directory.HTTPClient.CloseIdleConnections()
+	for _, t := range r.transports {
+		t.CloseIdleConnections()
+	}
 }
 
 // Key implements [Resolver]. If a cached key is due for a refresh, Key returns it immediately and
@@ -392,7 +408,11 @@ func (r *DIDResolver) fetchDocument(ctx context.Context, did syntax.DID) (key at
 			key, err = nil, fmt.Errorf("cannot parse the document of %s: %w", did, ErrNoKey)
 		}
 	}()
-	doc, err := r.directory.ResolveDID(ctx, did)
+	directory := &r.directory
+	if did.Method() == methodPLC {
+		directory = r.plc
+	}
+	doc, err := directory.ResolveDID(ctx, did)
 	if err != nil {
 		if isPermanent(err) {
 			return nil, fmt.Errorf("resolve %s: %w: %w", did, ErrNoKey, err)

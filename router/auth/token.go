@@ -39,11 +39,16 @@ type claims struct {
 	expires, notBefore, issued time.Time // zero if the claim is missing
 }
 
-// hasAudience reports whether the token is for service, a DID, or for a part of it, which is
-// the DID with a #fragment.
+// ServiceID is the id of this service in its DID document, without the #.
+const ServiceID = "catbird_mls"
+
+// hasAudience reports whether the token is for service, a DID that may have a #fragment. The
+// bare DID, which the proxy of a PDS signs, and DID#catbird_mls, which OAuth scopes name, are
+// accepted too. Any other fragment is another service with the same DID.
 func (c *claims) hasAudience(service string) bool {
+	did, _, _ := strings.Cut(service, "#")
 	for _, aud := range c.Audience {
-		if did, _, _ := strings.Cut(aud, "#"); aud == service || did == service {
+		if rest, ok := strings.CutPrefix(aud, did); ok && (rest == "" || rest == "#"+ServiceID || aud == service) {
 			return true
 		}
 	}

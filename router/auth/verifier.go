@@ -55,8 +55,9 @@ type Config struct {
 	// JWTSecret verifies HS256 tokens, for development and tests. It must have at least 32
 	// bytes.
 	JWTSecret []byte
-	// ServiceDID is the audience (aud) that tokens must have, with or without a #fragment. It
-	// is required with a Resolver, because callers sign tokens for other services, too.
+	// ServiceDID is the audience (aud) that tokens must have. The DID without a #fragment and
+	// with #catbird_mls are accepted too. It is required with a Resolver, because callers sign
+	// tokens for other services, too.
 	// With a JWTSecret, "" means that the audience is not checked.
 	ServiceDID string
 	// EnforceLXM rejects tokens that do not name a method (lxm). Tokens that name a different

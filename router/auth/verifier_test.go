@@ -29,7 +29,7 @@ func TestVerifyHS256(t *testing.T) {
 		"clock a little ahead": {hs256Token(validClaims(now, object{"iat": now.Now().Unix() + 20, "nbf": now.Now().Unix() + 20})), ""},
 		"no typ":               {signHS256(secret, object{"alg": "HS256"}, validClaims(now, nil)), ""},
 		"audience in a list":   {hs256Token(validClaims(now, object{"aud": []string{"did:web:other", "did:web:us"}})), ""},
-		"part of the service":  {hs256Token(validClaims(now, object{"aud": "did:web:us#mls"})), ""},
+		"part of the service":  {hs256Token(validClaims(now, object{"aud": "did:web:us#catbird_mls"})), ""},
 
 		"no token":            {"", conversation.AuthenticationRequired},
 		"garbage":             {"garbage", conversation.InvalidToken},

@@ -80,6 +80,7 @@ type Policy struct {
 // Auth configures the authentication of clients.
 type Auth struct {
 	ServiceDID string `name:"service-did" env:"SERVICE_DID" help:"DID of this service, the audience (aud) of tokens. Required unless DEV_TOKENS is true."`
+	PLCURL     string `name:"plc-url" env:"PLC_URL" help:"Directory of did:plc, such as a mirror, or a local one for development. It may be private and use http. If empty, https://plc.directory."`
 	DevTokens  Switch `name:"dev-tokens" env:"DEV_TOKENS" default:"false" help:"For development and tests only: accept tokens signed with JWT_SECRET (HS256) instead of tokens signed with the keys of DIDs."`
 	JWTSecret  Secret `name:"jwt-secret" env:"JWT_SECRET" help:"Secret of at least 32 bytes for DEV_TOKENS. If empty, a single node creates one and logs it."`
 	EnforceLXM Switch `name:"enforce-lxm" env:"ENFORCE_LXM" default:"true" help:"Require that a token contains the called method (lxm). A token for another method is always rejected."`

@@ -255,6 +255,8 @@ func (c *Config) validateAuth() error {
 	switch {
 	case a.ServiceDID != "" && !conversation.IsValidDID(a.ServiceDID):
 		return fmt.Errorf("SERVICE_DID: %q is not a DID", a.ServiceDID)
+	case a.PLCURL != "" && !isBaseURL(a.PLCURL):
+		return errors.New("PLC_URL: must be an http or https URL without credentials or a query, such as https://plc.directory")
 	case bool(a.DevTokens) && a.JWTSecret == "" && c.Clustered():
 		return errors.New("JWT_SECRET: set the same secret on all nodes, which DEV_TOKENS=true needs in a cluster")
 	case a.JWTSecret != "" && bool(a.DevTokens) && len(a.JWTSecret) < minJWTSecretBytes:
@@ -265,6 +267,12 @@ func (c *Config) validateAuth() error {
 		return errors.New("SERVICE_DID: set the DID of this service, such as did:web:chat.example.org, or DEV_TOKENS=true for development and tests")
 	}
 	return checkRange("JTI_TTL_SECONDS", a.JTITTL, 1, 86_400)
+}
+
+// isBaseURL reports whether s is an HTTP or HTTPS URL to which a path can be appended.
+func isBaseURL(s string) bool {
+	u, err := url.Parse(s)
+	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" && u.User == nil && !strings.ContainsAny(s, "?# ")
 }
 
 func (c *Config) validateLimits() error {

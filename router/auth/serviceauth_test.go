@@ -1,0 +1,62 @@
+package auth
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+
+	"catbird/conversation"
+)
+
+func TestAudiences(t *testing.T) {
+	t.Parallel()
+	now := newClock()
+	for configured, accepted := range map[string][]string{"": {"", "#catbird_mls"}, "#chat": {"", "#catbird_mls", "#chat"}} {
+		v := newVerifier(t, Config{JWTSecret: []byte(secret), ServiceDID: service + configured, Clock: now.Now})
+		for _, suffix := range []string{"", "#catbird_mls", "#chat", "#", "#atproto_labeler", "#catbird_mls2", "#chat#catbird_mls", ".example", ":path"} {
+			_, err := v.Verify(t.Context(), hs256Token(validClaims(now, object{"aud": service + suffix})), nsid, nil)
+			if slices.Contains(accepted, suffix) != (err == nil) || err != nil && conversation.CodeOf(err) != conversation.InvalidToken {
+				t.Errorf("service %q, audience %q: got %v", service+configured, service+suffix, err)
+			}
+		}
+	}
+}
+
+func TestPrivateDirectory(t *testing.T) {
+	t.Parallel()
+	key := newK256(t)
+	doc := document(t, alice, key)
+	directory := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/"+alice {
+			http.Redirect(w, r, "/"+alice, http.StatusFound)
+		} else if err := json.NewEncoder(w).Encode(doc); err != nil {
+			t.Error(err)
+		}
+	}))
+	defer directory.Close()
+	r := NewResolver(ResolverConfig{PLCURL: directory.URL + "/"})
+	defer r.Close()
+	if got, err := r.Key(t.Context(), alice); err != nil || !got.Equal(publicKey(t, key)) {
+		t.Errorf("got %v, %v", got, err)
+	}
+	if _, err := r.Key(t.Context(), bob); !errors.Is(err, ErrNoKey) {
+		t.Errorf("a redirect: got %v, want ErrNoKey", err)
+	}
+	// The client for did:web cannot reach the same server.
+	for url, want := range map[string]error{directory.URL: errNotHTTPS, "https://" + directory.Listener.Addr().String(): errNotPublic} {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp, err := r.directory.HTTPClient.Do(req)
+		if err == nil {
+			err = resp.Body.Close()
+		}
+		if !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", url, err, want)
+		}
+	}
+}
