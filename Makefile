@@ -65,16 +65,26 @@ test-long: cc lint model test-chart test-client-long test-simulation test-lexico
 NPM := sh tools/npm.sh
 .PHONY: chat client test-client test-client-long test-simulation bench-client mlscheck
 
-client: ## Build the TypeScript client and the web chat
+client: ## Build the TypeScript client
 	@$(NPM) run --silent build
+
+WEB := PACKAGE=web $(NPM)
+.PHONY: web test-web
+web: client ## Build the chat app into clients/web/dist
+	@$(WEB) run --silent build
+
+test-web: web ## Check the chat app's types, and test it in Chromium
+	@$(WEB) run --silent lint
+	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/ ./test/demo ./cmd/catbird-server ./cmd/catbirdctl
+	@NEED_CHROMIUM=1 $(WEB) test
 
 # The TypeScript tests and benchmarks use package mls through this program.
 mlscheck:
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/mlscheck ./test/mlscheck
 
-chat: client ## Run three nodes and an encrypted web chat on 127.0.0.1
+chat: web ## Run three nodes and an encrypted web chat on 127.0.0.1
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
-	@exec $(BIN)/demo --chat=clients/typescript/build/chat --port=0 --internal-port=0
+	@exec $(BIN)/demo --chat=clients/web/build/demo --port=0 --internal-port=0
 
 test-client: client mlscheck ## Test the TypeScript client against three nodes
 	@$(NPM) run --silent lint
@@ -89,7 +99,7 @@ test-simulation: client ## Check that clients lose no message under random fault
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@$(NPM) run --silent simulate
 
-bench-client: client mlscheck ## Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation validation upload timeline page": only those)
+bench-client: web mlscheck ## Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation validation upload timeline page": only those)
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@NEED_CHROMIUM=1 $(NPM) run --silent bench
 	go run ./test/bench --base=21f0b9e list-pages
@@ -172,7 +182,7 @@ version: ## Print the version
 	@echo $(VERSION)
 
 clean: ## Remove build artifacts
-	rm -rf $(BIN) $(TOOLS) dist coverage.out tools/lint/node_modules $(addprefix clients/typescript/,build dist node_modules)
+	rm -rf $(BIN) $(TOOLS) dist coverage.out tools/lint/node_modules $(foreach p,typescript web,$(addprefix clients/$(p)/,build dist node_modules))
 
 # The tools have a separate module, so that the service does not depend on them.
 tools: $(TOOLS)/staticcheck $(TOOLS)/gofumpt

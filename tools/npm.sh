@@ -1,6 +1,7 @@
 #!/bin/sh
-# Runs npm in clients/typescript. It first installs what is missing: npm, Node 20.19 or later, the
-# dependencies and, if NEED_CHROMIUM is set, Chromium. System packages need root and apt.
+# Runs npm in clients/typescript, or in clients/$PACKAGE. It first installs what is missing: npm,
+# Node 20.19 or later, the dependencies and, if NEED_CHROMIUM is set, Chromium.
+# System packages need root and apt.
 set -eu
 cd "$(dirname "$0")/.."
 tools=$PWD/.tools/node
@@ -24,9 +25,9 @@ if [ -n "${NEED_CHROMIUM:-}" ] && [ -z "${CHROMIUM:-}" ]; then
   require chromium "install it, or set CHROMIUM to the path of Chrome"
 fi
 
-cd clients/typescript
+cd "clients/${PACKAGE:-typescript}"
 if ! cmp -s package-lock.json node_modules/.installed; then
-  npm ci --include=dev --ignore-scripts --no-audit --no-fund
+  npm ci --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error
   cp package-lock.json node_modules/.installed
 fi
 exec npm "$@"

@@ -1,4 +1,4 @@
-// Builds the package into dist/, and the chat page and the tests into build/.
+// Builds the package into dist/, and the tests into build/.
 import { readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { applyPatch, parsePatch } from 'diff'
 import { build } from 'esbuild'
@@ -46,7 +46,7 @@ const oneCipherSuite = {
 }
 
 const { dependencies } = JSON.parse(await readFile('package.json', 'utf8'))
-// Without the paths of tsconfig.json, the page and the tests import the built package, as an app does.
+// Without the paths of tsconfig.json, the tests import the built package, as an app does.
 const common = { bundle: true, format: 'esm', target: 'es2022', tsconfigRaw: {} }
 
 for (const directory of ['dist', 'build']) await rm(directory, { recursive: true, force: true })
@@ -60,13 +60,6 @@ await build({
 })
 await writeFile('dist/LICENSE', await readFile('../../LICENSE'))
 await writeFile('dist/LICENSE.ts-mls', await readFile('node_modules/ts-mls/LICENSE'))
-await build({
-  ...common,
-  entryPoints: ['chat/index.html', 'chat/style.css', 'chat/main.ts'],
-  outdir: 'build/chat',
-  loader: { '.html': 'copy' },
-  minify: true,
-})
 await build({
   ...common,
   entryPoints: [

@@ -75,7 +75,7 @@ func localOnly(next http.Handler) http.Handler {
 			http.Error(w, "use 127.0.0.1 or localhost", http.StatusForbidden)
 			return
 		}
-		w.Header().Set("Content-Security-Policy", "default-src 'self'; img-src data:; frame-ancestors 'none'")
+		w.Header().Set("Content-Security-Policy", "frame-ancestors 'none'") // the page has the rest of its policy
 		w.Header().Set("Cache-Control", "no-cache")
 		next.ServeHTTP(w, r)
 	}))

@@ -8,7 +8,7 @@ import {
   type HistoryRequest,
 } from '@catbird/client/archive'
 import { fileStore } from '@catbird/client/node'
-import { DevServer } from '../chat/dev.js'
+import { DevServer } from './support/dev.js'
 import { digestHistory, fillHistory } from './support/history.js'
 
 const MESSAGES = 100_000

@@ -1,7 +1,7 @@
 // One version of the client in its own process, which measures itself. The parent calls `commands`.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Catbird, Store } from '@catbird/client'
-import { DevServer } from '../chat/dev.js'
+import { DevServer } from './support/dev.js'
 import { randomId } from '../src/bytes.js'
 import { importClient } from './support/released.js'
 

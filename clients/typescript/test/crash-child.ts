@@ -2,7 +2,7 @@
 // A step is a write to the store or a request that changes the server's state.
 import { Catbird, type Conversation } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
-import { DevServer } from '../chat/dev.js'
+import { DevServer } from './support/dev.js'
 
 export interface Job {
   service: string

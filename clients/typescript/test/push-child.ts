@@ -2,7 +2,7 @@
 import { trustOnFirstUse } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
 import { readNotification, type PushFields } from '@catbird/client/push'
-import { DevServer } from '../chat/dev.js'
+import { DevServer } from './support/dev.js'
 
 const [service = '', directory = '', storeKey = '', notification = ''] = process.argv.slice(2)
 const fields = JSON.parse(notification) as PushFields & { did: string }

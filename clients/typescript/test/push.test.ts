@@ -273,7 +273,7 @@ test('push: a service worker shows the message, with and without a tab', { skip:
   const script = `/push-page.js?did=${did}`
   const openApp = async () => {
     const page = await context.newPage()
-    await page.goto(`${cluster.url}/style.css?did=${did}`)
+    await page.goto(`${cluster.url}/?did=${did}`)
     await page.addScriptTag({ url: script, type: 'module' })
     return {
       page,
@@ -282,7 +282,7 @@ test('push: a service worker shows the message, with and without a tab', { skip:
   }
   // This page has no client. It delivers pushes as a push service would, and observes the results.
   const observer = await context.newPage()
-  await observer.goto(`${cluster.url}/style.css`)
+  await observer.goto(`${cluster.url}/`)
   const devtools = await context.newCDPSession(observer)
   const registered = new Deferred<string>()
   devtools.on('ServiceWorker.workerRegistrationUpdated', ({ registrations: [first] }) => {

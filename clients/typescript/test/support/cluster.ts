@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
-import { DevServer } from '../../chat/dev.js'
+import { DevServer } from './dev.js'
 import { Deferred } from '../../src/async.js'
 
 export const LONG = Boolean(process.env.LONG)
@@ -18,9 +18,9 @@ export class Cluster extends DevServer {
     super(url)
   }
 
-  /** Starts a cluster with its own database. `settings` are environment variables of the server. */
-  static async start(settings: Record<string, string> = {}, nodes = 3): Promise<Cluster> {
-    const args = ['--chat=build/chat', '--chat-port=0', '--port=0', '--internal-port=0', '--test-controls']
+  /** Starts a cluster with its own database. `settings` are environment variables of the server. It serves `files`. */
+  static async start(settings: Record<string, string> = {}, nodes = 3, files = 'build'): Promise<Cluster> {
+    const args = [`--chat=${files}`, '--chat-port=0', '--port=0', '--internal-port=0', '--test-controls']
     args.push(`--nodes=${nodes}`, ...Object.entries(settings).map(([name, value]) => `--set=${name}=${value}`))
     const child = spawn(process.env.DEMO ?? '../../bin/demo', args, { stdio: ['ignore', 'pipe', 'inherit'] })
     const exited = once(child, 'exit')

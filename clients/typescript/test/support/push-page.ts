@@ -1,7 +1,7 @@
 // Runs as the page and as the service worker of push.test.ts. The query names the account.
 import { Catbird, indexedDBStore, trustOnFirstUse } from '@catbird/client'
 import { readNotification, type PushFields } from '@catbird/client/push'
-import { DevServer } from '../../chat/dev.js'
+import { DevServer } from './dev.js'
 
 interface PushEvent extends Event {
   data: { json(): PushFields }

@@ -1,0 +1,21 @@
+import { CatbirdError } from '@catbird/client'
+
+const TEXTS: Partial<Record<string, string>> = {
+  NetworkError: 'The server cannot be reached. Check your connection, and try again.',
+  IdentityUnavailable: 'The server of an account cannot be reached. Try again later.',
+  TokenUnavailable: 'The server of your account cannot be reached. Try again later.',
+  SignedOut: 'Your session has expired. Sign in again.',
+  TransferEnded: 'The transfer was canceled on the other device, or has expired.',
+  WrongAccount: 'This backup belongs to another account.',
+  ArchiveDamaged: 'This file is not a Catbird backup, or it is damaged.',
+}
+
+/** Returns the code of a CatbirdError. */
+export const codeOf = (error: unknown): string | undefined => (error instanceof CatbirdError ? error.code : undefined)
+
+/** Returns a sentence for the user. A string stays as it is. */
+export function describe(error: unknown): string {
+  if (typeof error === 'string') return error
+  const text = TEXTS[codeOf(error) ?? ''] ?? (error instanceof Error ? error.message : 'Something went wrong.')
+  return text.charAt(0).toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? '' : '.')
+}

@@ -1,0 +1,38 @@
+import type { Catbird, Conversation, ConversationInfo } from '@catbird/client'
+import { createContext } from 'preact'
+import { useContext, useLayoutEffect, useReducer } from 'preact/hooks'
+
+/** The open client, and the names of accounts. */
+export interface Session {
+  me: Catbird
+  /** Returns the handle once it is known, and the DID until then. */
+  nameOf: (did: string) => string
+}
+
+export const SessionContext = createContext<Session | undefined>(undefined)
+
+/** Returns the session. The component renders again when a handle becomes known. */
+export function useSession(): Session {
+  const session = useContext(SessionContext)
+  if (!session) throw new Error('useSession needs an open client')
+  return session
+}
+
+/** Returns a function that renders the component again. */
+export function useRefresh(): () => void {
+  return useReducer((count: number) => count + 1, 0)[1] as () => void
+}
+
+/** Returns the conversation's info, and renders the component again when it changes. */
+export function useInfo(chat: Conversation): ConversationInfo {
+  const { me } = useSession()
+  const refresh = useRefresh()
+  useLayoutEffect(
+    () =>
+      me.on('change', changed => {
+        if (changed.id === chat.id) refresh()
+      }),
+    [me, chat],
+  )
+  return chat.info
+}

@@ -1,0 +1,72 @@
+import { useLayoutEffect, useRef } from 'preact/hooks'
+import { describe } from '../errors.js'
+import { useRefresh } from '../session.js'
+import { Dialog } from './Dialog.js'
+
+const TOAST_MS = 6000
+
+interface Question {
+  title: string
+  text: string
+  /** The label of the button that confirms. */
+  action: string
+}
+
+let notice = ''
+let timer: number | undefined
+let question: (Question & { answer: (confirmed: boolean) => void }) | undefined
+let refresh: (() => void) | undefined
+
+/** Shows a text or an error for a few seconds. */
+export function toast(errorOrText: unknown): void {
+  notice = describe(errorOrText)
+  clearTimeout(timer)
+  if (notice) timer = window.setTimeout(toast, TOAST_MS, '')
+  refresh?.()
+}
+
+/** Asks before an action that cannot be undone. */
+export function confirm(asked: Question): Promise<boolean> {
+  question?.answer(false)
+  return new Promise(resolve => {
+    const answer = (confirmed: boolean) => {
+      question = undefined
+      refresh?.()
+      resolve(confirmed)
+    }
+    question = { ...asked, answer }
+    refresh?.()
+  })
+}
+
+/** Shows what `toast` and `confirm` request. Render it once. */
+export function Overlays() {
+  refresh = useRefresh()
+  const popover = useRef<HTMLDivElement>(null)
+  useLayoutEffect(() => {
+    // Showing the popover again puts it above a dialog that was opened later.
+    popover.current?.hidePopover()
+    popover.current?.showPopover()
+  }, [notice])
+  const cancel = () => question?.answer(false)
+  return (
+    <>
+      {question && (
+        <Dialog title={question.title} onClose={cancel}>
+          <p>{question.text}</p>
+          <div class="dialog-actions">
+            <button autofocus onClick={cancel}>
+              Cancel
+            </button>
+            <button class="primary danger" onClick={() => question?.answer(true)}>
+              {question.action}
+            </button>
+          </div>
+        </Dialog>
+      )}
+      <div ref={popover} class="toasts" popover="manual" role="status">
+        {notice && <p class="toast">{notice}</p>}
+      </div>
+    </>
+  )
+}
