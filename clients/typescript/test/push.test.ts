@@ -265,7 +265,7 @@ test("push: a second process reads a webhook's message, with and without the app
 
 test('push: a service worker shows the message, with and without a tab', { skip: !LONG }, async t => {
   const bundle = { bundle: true, format: 'esm', tsconfigRaw: {} } as const
-  await build({ ...bundle, entryPoints: ['test/support/push-page.ts'], outdir: 'build/chat' })
+  await build({ ...bundle, entryPoints: ['test/support/push-page.ts'], outdir: 'build' })
   const browser = await launch()
   t.after(() => browser.close())
   const context = await browser.newContext()
