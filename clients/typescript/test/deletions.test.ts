@@ -1,9 +1,10 @@
 // Deleted and disappearing messages must not weaken the delivery of the others.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { memoryStore, type Conversation } from '@catbird/client'
+import { memoryStore, type Conversation, type Group } from '@catbird/client'
 import { Deferred } from '../src/async.js'
 import {
+  assertTexts,
   cluster,
   copyableStore,
   gapsOf,
@@ -19,9 +20,12 @@ import {
   type Client,
 } from './support/clients.js'
 import { LONG } from './support/cluster.js'
+import { forgeJoin } from './support/mls.js'
 import { importClient, releasedUrl } from './support/released.js'
 
 type Log = { messages: { seq: number; messageType: string; silent?: boolean }[]; deleted?: { seq: number }[] }
+type Plain = Parameters<Group['encrypt']>
+type Sending = { expiresIn?: number }
 
 const reopen = async (t: TestContext, client: Client, id: string) => (await open(t, client.options)).conversation(id)
 
@@ -131,6 +135,28 @@ test('a held message leaves the store when it is deleted', async t => {
   assert.equal(await serverLog(alice, id), 'cmcttmss')
 })
 
+test('a typed message with a wrong report tag is dropped, and the next one arrives', async t => {
+  const { alice, aliceChat, bobChat, id } = await pair(t)
+  const { group } = await forgeJoin(alice.did, id, alice.did, 'unused')
+  const groups = Object.getPrototypeOf(group) as {
+    encrypt: (this: Group, ...args: Plain) => ReturnType<Group['encrypt']>
+  }
+  const { encrypt } = groups
+  t.mock.method(groups, 'encrypt', function (this: Group, ...[data, header]: Plain) {
+    // The tag is the last field of the header.
+    const isTarget = this.id === id && Buffer.from(data).includes('mistagged')
+    return encrypt.call(
+      this,
+      data,
+      isTarget ? header?.map((byte, i) => byte ^ Number(i === header.length - 1)) : header,
+    )
+  })
+  const dropped = await aliceChat.post('mistagged')
+  await aliceChat.post('last')
+  await assertTexts(bobChat, 'last')
+  assert.deepEqual([await bobChat.entry(dropped), gapsOf(bobChat)], [undefined, ['undecryptable']])
+})
+
 test('a server that cannot delete still gets typed messages', async t => {
   const { alice, aliceChat, bobChat, id } = await pair(t, {
     async fetch(url, init) {
@@ -226,6 +252,35 @@ const afterRestore: Record<string, (t: TestContext, steps: Steps) => Promise<voi
     await aliceChat.post('last')
     await assertShown(await reopen(t, bob, id), 'last')
     assert.equal(await messagesIn(alice, id), 'sm')
+  },
+
+  async 'a repeated message disappears when the original would have'(t, { backup, restore }) {
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    await backup()
+    const lost = await aliceChat.post({ text: 'lost', expiresIn: 3600 })
+    const original = await aliceChat.entry(lost)
+    assert(original?.expiresAt)
+    await alice.close()
+    await restore()
+    await eventually(() => Date.now() > Date.parse(original.at) + 2000) // The server counts whole seconds.
+    const asked: number[] = []
+    const back = await open(t, {
+      ...alice.options,
+      fetch(url, init) {
+        if (methodOf(url) === 'sendMessage') asked.push((JSON.parse(init?.body as string) as Sending).expiresIn ?? 0)
+        return fetch(url, init)
+      },
+    })
+    await back.conversation(id).post('last')
+    const bobChat = await reopen(t, bob, id)
+    await assertShown(bobChat, 'lost', 'last')
+    const repeated = await bobChat.entry(lost)
+    assert(repeated && repeated.at > original.at)
+    assert.equal(repeated.expiresAt, original.expiresAt)
+    assert.equal((await back.conversation(id).entry(lost))?.expiresAt, original.expiresAt)
+    const onServer = Math.max(...asked)
+    assert(onServer > 3400 && onServer <= 3598, `the server keeps the repetition for ${String(onServer)} s`)
   },
 
   async 'a deletion removes the repetition, not the message that has its old seq'(t, { backup, restore }) {
