@@ -22,11 +22,11 @@ async function runHere(seeds: number[]): Promise<boolean> {
   const failed: number[] = []
   for (const seed of seeds) {
     try {
-      const { ledger, views, kind, attacks } = await simulate(cluster, seed, STEPS)
+      const { ledger, views, kind, attacks, imports } = await simulate(cluster, seed, STEPS)
       const reasons = new Set(views.flatMap(view => view.gaps.map(gap => gap.reason)))
       const shown = views.reduce((sum, view) => sum + view.messages.length, 0)
       console.log(
-        `seed ${seed} (${kind}${[...(attacks ?? [])].map(name => `, ${name}`).join('')}): ${ledger.sent.size} sent, ${shown} shown, gaps: ${[...reasons].join(', ') || 'none'}`,
+        `seed ${seed} (${kind}${[...(attacks ?? [])].map(name => `, ${name}`).join('')}): ${ledger.sent.size} sent, ${shown} shown, ${imports} imports, gaps: ${[...reasons].join(', ') || 'none'}`,
       )
     } catch (error) {
       failed.push(seed)

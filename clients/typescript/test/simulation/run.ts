@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../support/cluster.js'
 import { actions, createGroup, refusals, replaceGroup, send } from './actions.js'
 import { disagreements } from './agreement.js'
+import { archiveProblems, moveHistory } from './archives.js'
 import { doubts } from './doubts.js'
 import { faults, type End } from './faults.js'
 import type { Hostile } from './hostile.js'
@@ -29,7 +30,8 @@ export async function simulate(cluster: Cluster, seed: number, steps: number) {
     await finishCalls(world)
     if (world.hostile) await expel(world, world.hostile)
     const views = await settle(world)
-    return { ledger: world.ledger, views, kind: world.kind, attacks: world.hostile?.successes }
+    const imports = world.archives.filter(archive => archive.attempt?.resolved).length
+    return { ledger: world.ledger, views, kind: world.kind, attacks: world.hostile?.successes, imports }
   } catch (error) {
     throw new Error(report(world, error), { cause: error })
   } finally {
@@ -76,6 +78,8 @@ async function play(world: World, steps: number): Promise<void> {
     const call = (random.chance(0.35) && random.pick(actions)!(world, random)) || send(world, random)
     if (random.chance(0.8)) await whileBusy(world, call)
     await post(world, world.random(`post ${step}`))
+    const moving = moveHistory(world, world.random(`archive ${step}`))
+    if (moving) await whileBusy(world, moving)
     await attack
     await endFaults(step)
     await world.tend()
@@ -156,6 +160,7 @@ async function settle(world: World): Promise<View[]> {
   await exchangeMessages(world)
   await until(world, () => disagreements(world))
   await until(world, () => timelineProblems(world))
+  await until(world, () => archiveProblems(world))
   return collectViews(world)
 }
 

@@ -1,5 +1,6 @@
 // Checks what the devices show of edited, deleted and disappearing messages, and what they and the server keep.
 import type { Conversation, MessageEntry } from '@catbird/client'
+import { hasReceived } from './archives.js'
 import { codeOf, type Device } from './device.js'
 import type { Sent } from './ledger.js'
 import type { Amendment } from './posts.js'
@@ -42,8 +43,9 @@ function isMemberSince(world: World, { account }: Device, { convo, from }: Sent)
   return period?.member === true && period.from < from
 }
 
+/** A device that has only imported a message has missed what happened between the export and its joining. */
 const hasMissedNothing = (world: World, device: Device, sent: Sent) =>
-  isMemberSince(world, device, sent) && device.gaps(sent.convo).length === 0
+  isMemberSince(world, device, sent) && hasReceived(device, sent) && device.gaps(sent.convo).length === 0
 
 /** After a restore, a change lasts only if its device could repeat it. */
 function isLasting(world: World, { by, target }: Amendment): boolean {

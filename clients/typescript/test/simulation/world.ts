@@ -1,5 +1,6 @@
 import type { Cluster } from '../support/cluster.js'
 import { Account } from './account.js'
+import type { Archive } from './archives.js'
 import { inRealTime } from './clock.js'
 import { Consent } from './consent.js'
 import { codeOf, Device, INTERRUPTED } from './device.js'
@@ -40,6 +41,7 @@ export class World {
   /** The direct conversations, by the names of their accounts. */
   readonly directs = new Map<string, string>()
   readonly amendments: Amendment[] = []
+  readonly archives: Archive[] = []
   /** Violations that the ledger does not check. */
   readonly problems: string[] = []
   /** The calls other than send() that have not returned. */

@@ -1,0 +1,117 @@
+// A device imports the archive of an older device of its account, while both go on.
+import type { Conversation } from '@catbird/client'
+import { exportHistory, importHistory, newRecoveryCode } from '@catbird/client/archive'
+import type { Device } from './device.js'
+import type { Sent } from './ledger.js'
+import type { Random } from './random.js'
+import type { World } from './world.js'
+
+export interface Archive {
+  to: Device
+  code: string
+  bytes: Uint8Array
+  /** The messages that the old device had shown before the export, and those whose deletion it had applied. */
+  kept: Sent[]
+  deleted: Sent[]
+  /** When the last import began, and whether it has resolved. */
+  attempt?: { at: number; resolved: boolean }
+}
+
+const MAX_ENTRIES = 500
+const neverFails = () => false
+
+/** An archive is imported some steps after its export, so it can have messages that were deleted in between. */
+export function moveHistory(world: World, random: Random): Promise<unknown> | undefined {
+  const waiting = random.pick(world.archives.filter(({ to, attempt }) => to.client && !to.retired && !attempt))
+  if (waiting) return random.chance(0.4) ? importArchive(world, waiting) : undefined
+  const open = world.remaining.filter(device => device.client)
+  const pairs = open.flatMap(to =>
+    open.flatMap(from => (from.account === to.account && from.installedAt < to.installedAt ? [{ from, to }] : [])),
+  )
+  const isNew = ({ name }: Device) => world.ledger.causes.some(c => c.kind === 'newDevice' && c.device === name)
+  const first = pairs.filter(({ to }) => isNew(to) && !world.archives.some(archive => archive.to === to))
+  const pair = random.pick(first.length > 0 ? first : pairs)
+  return pair && random.chance(first.length > 0 ? 0.7 : 0.1) ? exportArchive(world, pair.from, pair.to) : undefined
+}
+
+function exportArchive(world: World, from: Device, to: Device): Promise<unknown> {
+  const { client } = from
+  const messages = [...world.ledger.sent.values()]
+  const kept = messages.filter(sent => hasReceived(from, sent))
+  const deleted = messages.filter(sent => hasDeletion(world, from, sent))
+  const code = newRecoveryCode()
+  return world.call(from, `exports its history for ${to.name}`, neverFails, async () => {
+    if (!client) return
+    const bytes = new Uint8Array(await new Response(exportHistory(client, code)).arrayBuffer())
+    world.archives.push({ to, code, bytes, kept, deleted })
+  })
+}
+
+async function importArchive(world: World, archive: Archive): Promise<void> {
+  const { to, bytes, code } = archive
+  const attempt = { at: world.ledger.now(), resolved: false }
+  archive.attempt = attempt
+  await world.call(to, 'imports an archive', neverFails, async () => {
+    if (!to.client) return
+    await importHistory(to.client, bytes, code)
+    attempt.resolved = true
+  })
+  if (!attempt.resolved) archive.attempt = undefined // The user tries again.
+}
+
+/** Reports whether the device has the message from the server, and not only from an archive. */
+export const hasReceived = ({ shown }: Device, { convo, id }: Sent) =>
+  shown.get(convo)?.some(message => message.id === id) === true
+
+/** Only the author's deletions count, because the others depend on roles. */
+function hasDeletion(world: World, { shown }: Device, { convo, id, account }: Sent): boolean {
+  const author = world.accounts.find(({ name }) => name === account)?.did
+  return (shown.get(convo) ?? []).some(
+    ({ typed, sender }) => typed?.kind === 'deletion' && typed.target === id && sender === author,
+  )
+}
+
+/** Returns the problems of the devices that have imported an archive. */
+export async function archiveProblems(world: World): Promise<string[]> {
+  const problems: string[] = []
+  for (const archive of world.archives) {
+    const { to, attempt } = archive
+    if (to.retired) continue
+    for (const chat of to.client?.conversations() ?? []) problems.push(...(await duplicates(to, chat)))
+    problems.push(...deletedTexts(world, archive))
+    const forgot = world.ledger.causes.some(
+      cause => cause.kind === 'rollback' && cause.device === to.name && cause.at > (attempt?.at ?? 0),
+    )
+    if (attempt?.resolved && !forgot) problems.push(...(await missing(archive)))
+  }
+  return problems
+}
+
+async function duplicates({ name }: Device, chat: Conversation): Promise<string[]> {
+  const timeline = await chat.timeline({ limit: MAX_ENTRIES })
+  const { entries } = timeline
+  timeline.close()
+  // An edit keeps the first word.
+  const words = entries.flatMap(entry => (entry.kind === 'message' ? (/^<m\d+>/.exec(entry.text) ?? []) : []))
+  return [words, entries.map(entry => entry.key)]
+    .flatMap(list => list.filter((value, i) => list.indexOf(value) !== i))
+    .map(value => `${name} has ${value} twice in the timeline of ${chat.id}`)
+}
+
+/** A device cannot act on a deletion that neither it nor the archive has. */
+function* deletedTexts(world: World, { to, deleted, attempt }: Archive): Generator<string> {
+  const isOnlyArchive = world.archives.filter(archive => archive.to === to).length === 1
+  for (const sent of world.ledger.sent.values()) {
+    const wasLeftOut = attempt && isOnlyArchive && deleted.includes(sent) && !hasReceived(to, sent)
+    if (!wasLeftOut && !hasDeletion(world, to, sent)) continue
+    for (const [key, value] of to.values)
+      if (Buffer.from(value).includes(sent.text)) yield `${to.name} has the deleted ${sent.text} in the record ${key}`
+  }
+}
+
+async function missing({ to, kept }: Archive): Promise<string[]> {
+  const problems: string[] = []
+  for (const { convo, id = '', text, withdrawn } of kept)
+    if (!withdrawn && !(await to.chat(convo)?.entry(id))) problems.push(`${to.name} has not imported ${text}`)
+  return problems
+}
