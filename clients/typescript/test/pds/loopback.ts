@@ -1,0 +1,28 @@
+// Importing this module confines the process to loopback, so that a default such as plc.directory fails at once.
+import dns from 'node:dns'
+import { syncBuiltinESMExports } from 'node:module'
+import net from 'node:net'
+
+const LOOPBACK = new Set(['localhost', '127.0.0.1', '::1'])
+const refusal = (host: unknown) => new Error(`the test network only reaches loopback, not ${String(host)}`)
+
+/** Returns the host in the arguments of Socket.connect, which net.connect passes as one array. */
+function hostOf(args: unknown[]): unknown {
+  const [first, second] = args.flat()
+  if (typeof first === 'object') return (first as { host?: string }).host
+  return typeof second === 'string' ? second : undefined
+}
+
+const { connect } = net.Socket.prototype
+net.Socket.prototype.connect = function (this: net.Socket, ...args: unknown[]) {
+  const host = hostOf(args)
+  if (!host || LOOPBACK.has(String(host))) return Reflect.apply(connect, this, args)
+  process.nextTick(() => this.destroy(refusal(host)))
+  return this
+}
+
+// Handles are resolved with TXT queries, which do not use a net.Socket.
+for (const resolver of [dns.promises, dns.promises.Resolver.prototype]) {
+  resolver.resolveTxt = name => Promise.reject(refusal(name))
+}
+syncBuiltinESMExports()

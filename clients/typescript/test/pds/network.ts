@@ -1,0 +1,209 @@
+// A PLC directory, two reference PDSes and a Catbird server, on free loopback ports.
+//
+// The first start installs the PDS into .tools/pds. To share one installation between clones, set PDS_INSTALL to
+// another directory. The server is bin/catbird-server (make build), or CATBIRD_SERVER.
+// Importing this module confines the process to loopback.
+import './loopback.js'
+import { execFileSync, fork, spawn, type ChildProcess } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { on, once } from 'node:events'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createServer, type AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Page } from 'playwright-core'
+import { install, installation, load, node22, root, sources } from './installation.js'
+import type { Addresses, Controls } from './serve.js'
+
+const TIMEOUT_MS = 120_000
+const PERMISSION_SET = join(root, 'lexicons/blue/catbird/mls/authChat.json')
+
+/** The parts of AtpAgent of @atproto/api that tests use. */
+export interface AtpAgent {
+  readonly did: string
+  readonly session?: { accessJwt: string }
+  fetchHandler(path: string, init: RequestInit): Promise<Response>
+  call<T>(method: string, params?: object, input?: unknown, options?: object): Promise<{ data: T }>
+  createAccount(input: object, options?: object): Promise<unknown>
+  login(input: { identifier: string; password: string }): Promise<unknown>
+}
+
+export interface Account {
+  agent: AtpAgent
+  did: string
+  handle: string
+  password: string
+  /** The index of the account's PDS in pdsUrls. */
+  pds: 0 | 1
+}
+
+export class Network {
+  plcUrl = ''
+  pdsUrls: readonly [string, string] = ['', '']
+  /** Answers com.atproto.identity.resolveHandle for both PDSes. */
+  handleResolver = ''
+  service = ''
+  serviceDid = ''
+  /** The password of the user admin at both PDSes. */
+  readonly adminPassword = randomBytes(16).toString('hex')
+
+  private readonly directory = mkdtempSync(join(tmpdir(), 'catbird-pds-'))
+  private readonly children: ChildProcess[] = []
+  private readonly failed = new AbortController()
+  private readonly names = new Map<string, number>()
+  private lastCall = 0
+
+  /** `settings` are environment variables of the Catbird server. */
+  static async start({ settings = {} }: { settings?: Record<string, string> } = {}): Promise<Network> {
+    install()
+    const network = new Network()
+    try {
+      await network.startPdses()
+      await Promise.all([network.startCatbird(settings), network.publishPermissionSet()])
+      return network
+    } catch (error) {
+      await network.close()
+      throw error
+    }
+  }
+
+  /** The options of openWithAgent for this network. */
+  get options() {
+    return {
+      service: this.service,
+      plcDirectory: this.plcUrl,
+      handleResolver: this.handleResolver,
+      allowLocalhost: true,
+    }
+  }
+
+  /** Returns an agent that is not signed in. */
+  newAgent(pds: 0 | 1): AtpAgent {
+    const { AtpAgent } = load<{ AtpAgent: new (options: { service: string }) => AtpAgent }>('@atproto/api')
+    return new AtpAgent({ service: this.pdsUrls[pds] })
+  }
+
+  /** Creates an account and signs in. The handles for the name alice are alice.test, alice2.test, and so on. */
+  async createAccount(name: string, pds: 0 | 1 = 0): Promise<Account> {
+    const count = (this.names.get(name) ?? 0) + 1
+    this.names.set(name, count)
+    const handle = `${name}${count > 1 ? count : ''}.test`
+    const password = randomBytes(8).toString('hex')
+    const agent = this.newAgent(pds)
+    await agent.createAccount({ handle, password, email: `${handle}@mail.test` })
+    return { agent, did: agent.did, handle, password, pds }
+  }
+
+  /** Runs one of the controls of serve.ts. */
+  async control<K extends keyof Controls>(name: K, ...args: Parameters<Controls[K]>) {
+    const id = ++this.lastCall
+    this.children[0]?.send({ id, name, args })
+    return this.reply<Awaited<ReturnType<Controls[K]>>>(id)
+  }
+
+  /** Stops all processes and deletes their data. */
+  async close(): Promise<void> {
+    const running = this.children.filter(child => child.pid && child.exitCode === null && !child.signalCode)
+    await Promise.all(running.map(child => child.kill('SIGKILL') && once(child, 'exit')))
+    rmSync(this.directory, { recursive: true, force: true })
+  }
+
+  private deadline(): AbortSignal {
+    return AbortSignal.any([this.failed.signal, AbortSignal.timeout(TIMEOUT_MS)])
+  }
+
+  private async reply<T>(id: number): Promise<T> {
+    for await (const [message] of on(this.children[0]!, 'message', { signal: this.deadline() })) {
+      const reply = message as { id: number; result: T; error?: string }
+      if (reply.id !== id) continue
+      if (reply.error) throw new Error(reply.error)
+      return reply.result
+    }
+    throw new Error('the PDSes did not reply')
+  }
+
+  private supervise(name: string, child: ChildProcess): void {
+    this.children.push(child)
+    const kill = () => child.kill('SIGKILL')
+    const exit = () => process.exit(1) // The test runner's timeout must not leave the child running.
+    process.once('exit', kill).once('SIGTERM', exit)
+    child.once('error', error => this.failed.abort(error))
+    child.once('exit', (code, signal) => {
+      process.off('exit', kill).off('SIGTERM', exit)
+      this.failed.abort(new Error(`${name} exited with ${code ?? signal}`))
+    })
+  }
+
+  private async startPdses(): Promise<void> {
+    const child = fork(join(sources, 'serve.ts'), [installation, this.directory, this.adminPassword], {
+      execPath: node22,
+      execArgv: ['--no-warnings', '--import', join(sources, 'loopback.ts')],
+      env: { LOG_ENABLED: process.env.PDS_LOG ? 'true' : 'false' },
+    })
+    this.supervise('the PDS process', child)
+    Object.assign(this, await this.reply<Addresses>(0))
+  }
+
+  private async startCatbird(settings: Record<string, string>): Promise<void> {
+    const program = process.env.CATBIRD_SERVER ?? join(root, 'bin/catbird-server')
+    // An older server would ask the public PLC directory.
+    if (!existsSync(program) || !execFileSync(program, ['serve', '--help']).includes('PLC_URL')) {
+      throw new Error(`${program} is missing or outdated: run make build`)
+    }
+    const [port, internalPort] = await Promise.all([freePort(), freePort()])
+    this.service = `http://localhost:${port}`
+    this.serviceDid = `did:web:localhost%3A${port}`
+    const env = {
+      SERVER_HOST: '127.0.0.1',
+      SERVER_PORT: String(port),
+      INTERNAL_PORT: String(internalPort),
+      DATA_DIR: join(this.directory, 'catbird'),
+      PUBLIC_URL: this.service,
+      SERVICE_DID: this.serviceDid,
+      PLC_URL: this.plcUrl,
+      ALLOW_PRIVATE_PDS: 'true',
+      CORS_ORIGINS: '*',
+      LOG_LEVEL: 'error',
+      ...settings,
+    }
+    this.supervise('catbird-server', spawn(program, ['serve'], { env, stdio: ['ignore', 'inherit', 'inherit'] }))
+    const signal = this.deadline()
+    const isReady = () => fetch(`${this.service}/health/ready`, { signal }).then(response => response.ok)
+    while (!(await isReady().catch(() => signal.throwIfAborted()))) await delay(50)
+  }
+
+  /** Publishes the permission set in a repository, as the owner of its domain does, and points the PDSes at it. */
+  private async publishPermissionSet(): Promise<void> {
+    if (!existsSync(PERMISSION_SET)) return
+    const lexicon = JSON.parse(readFileSync(PERMISSION_SET, 'utf8')) as { id: string }
+    const { agent, did } = await this.createAccount('catbird-lexicons')
+    const collection = 'com.atproto.lexicon.schema'
+    const record = { $type: collection, ...lexicon }
+    await agent.call('com.atproto.repo.putRecord', {}, { repo: did, collection, rkey: lexicon.id, record })
+    await this.control('setLexiconAuthority', did)
+  }
+}
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  await once(server.close(), 'close')
+  return port
+}
+
+/** Signs in and consents on the PDS's pages, once the page shows them. Returns the text of the consent page. */
+export async function approveOAuth(page: Page, password: string): Promise<string> {
+  const field = page.locator('input[type=password]')
+  const authorize = page.getByRole('button', { name: /^(authorize|accept)$/i })
+  await field.or(authorize).first().waitFor()
+  if (await field.isVisible()) {
+    await field.fill(password)
+    await field.press('Enter')
+  }
+  await authorize.waitFor()
+  const text = await page.innerText('body')
+  await authorize.click()
+  return text
+}
