@@ -1,12 +1,24 @@
 import { withAccount } from './account.js'
 import { Lifetime } from './async.js'
+import { CallOrder } from './atproto/callorder.js'
+import { Handles } from './atproto/handles.js'
 import { randomId } from './bytes.js'
 import { Conversation, type Owner } from './conversation.js'
 import { Device } from './device.js'
 import { CatbirdError, fromData } from './errors.js'
 import type { Link } from './files/transfer.js'
 import { inboxOf } from './inbox.js'
-import { checkDid, checkDids, checkListedDeviceId, checkOptions, checkPolicy, checkProfile } from './input.js'
+import {
+  checkDid,
+  checkDids,
+  checkList,
+  checkListedDeviceId,
+  checkOptions,
+  checkPolicy,
+  checkProfile,
+  trim,
+} from './input.js'
+import { signOut } from './signout.js'
 import { SharedDevice } from './tabs.js'
 import type {
   AccountOptions,
@@ -54,6 +66,9 @@ export class Catbird {
   readonly #conversations = new Map<string, Conversation>()
   readonly #listeners = new Set<{ event: keyof Events; listener: (...args: never) => void }>()
   readonly #owner: Owner
+  readonly #options: Options
+  readonly #handles: Handles
+  readonly #order = new CallOrder()
   /** @internal */
   readonly link: Link
   #backend!: Backend
@@ -65,11 +80,15 @@ export class Catbird {
     readonly did: string,
     readonly deviceId: string,
     { service, fetch }: Link['options'],
+    options: Options,
   ) {
     const call: Backend['call'] = (method, ...args) => this.#backend.call(method, ...args)
     this.link = { call, options: { service, fetch }, lifetime: new Lifetime() }
+    this.#options = options
+    this.#handles = new Handles(options.identity, this.link.lifetime)
     this.#owner = {
       did,
+      handles: this.#handles,
       link: this.link,
       call,
       conversation: id => this.conversation(id),
@@ -87,7 +106,7 @@ export class Catbird {
     options = checkOptions(given)
     // Without a fetch of the app, uploads can use XMLHttpRequest, which reports their progress.
     const network = { service: options.service, fetch: given.fetch && options.fetch }
-    const client = new Catbird(options.did, options.deviceId, network)
+    const client = new Catbird(options.did, options.deviceId, network, options)
     const receive = (event: DeviceEvent) => client.#receive(event)
     const { sharedName } = options.store
     client.#backend = sharedName ? new SharedDevice(sharedName, options, receive) : await Device.open(options, receive)
@@ -141,11 +160,13 @@ export class Catbird {
    */
   async create({ members = [], policy, ...profile }: CreateOptions = {}): Promise<Conversation> {
     const id = randomId()
-    const dids = checkDids(members, MAX_INVITED, [this.did])
     const { name = '', description, picture } = checkProfile(profile)
     const extras = { description, picture: picture ?? undefined, policy: policy && checkPolicy(policy) }
     const protect = Object.values(extras).some(Boolean) || undefined
-    await this.#backend.call('change', id, { kind: 'create', id, name, dids, protect, ...extras })
+    await this.#order.run(this.#handles.toDids(checkList(members), MAX_INVITED + 1), found => {
+      const dids = checkDids(found, MAX_INVITED, [this.did])
+      return this.#backend.call('change', id, { kind: 'create', id, name, dids, protect, ...extras })
+    })
     return this.conversation(id)
   }
 
@@ -154,18 +175,44 @@ export class Catbird {
    * If that account has left, it is invited again. A stored conversation is also returned offline.
    */
   async direct(did: string): Promise<Conversation> {
-    const other = checkDid(did)
-    if (other === this.did)
-      throw new CatbirdError('InvalidRequest', 'direct() needs another account; for notes to yourself, use create()')
-    return this.conversation(await this.#backend.call('direct', other))
+    const id = await this.#order.run(this.#handles.toDids([did]), ([other]) => {
+      if (other === this.did)
+        throw new CatbirdError('InvalidRequest', 'direct() needs another account; for notes to yourself, use create()')
+      return this.#backend.call('direct', checkDid(other))
+    })
+    return this.conversation(id)
   }
 
-  /** Reports for up to 1,000 accounts whether they have a device that this account can invite. */
+  /** Returns the DID of a handle, a profile's URL or a DID. Throws HandleNotFound. */
+  resolve(account: string): Promise<string> {
+    return this.#handles.toDid(account)
+  }
+
+  /** Returns the verified handle of an account, if it has one. Results are cached for an hour. */
+  async handleOf(did: string): Promise<string | undefined> {
+    const [account = ''] = checkDid(did, { fragment: true }).split('#')
+    // The host of a did:web would learn the user's address, which an inviter must not.
+    const isContact = ({ info }: Conversation) =>
+      info.accepted && (info.members.includes(account) || info.directWith === account)
+    const mayLookUp = () =>
+      !account.startsWith('did:web:') || account === this.did || this.conversations().some(isContact)
+    return this.#handles.handleOf(account, mayLookUp)
+  }
+
+  /**
+   * Reports for up to 1,000 accounts whether they have a device that this account can invite.
+   * The keys of the result are the DIDs, and the handles and URLs as they were passed.
+   */
   async canMessage(dids: string[]): Promise<Record<string, boolean>> {
-    const asked = checkDids(dids, Infinity, [])
+    const names = new Map(checkList(dids).map(typed => [typed, this.#handles.parse(typed)]))
+    const found = await this.#handles.find([...names.values()], MAX_ASKED)
+    const asked = checkDids(found.values(), Infinity, [])
     if (asked.length > MAX_ASKED) throw new CatbirdError('TooManyDids', `ask for at most ${MAX_ASKED} accounts at once`)
     const reachable = new Set(await this.#backend.call('reachable', asked))
-    return Object.fromEntries(asked.map(did => [did, reachable.has(did)]))
+    const keyOf = (typed: string, name: string) => (name.startsWith('did:') && trim(typed) === name ? name : typed)
+    return Object.fromEntries(
+      [...names].map(([typed, name]) => [keyOf(String(typed), name), reachable.has(found.get(name) ?? '')]),
+    )
   }
 
   /**
@@ -173,12 +220,12 @@ export class Catbird {
    * invitations become `removed`. Accepted conversations continue.
    */
   async block(did: string): Promise<void> {
-    await this.#backend.call('block', checkDid(did, { fragment: true }))
+    await this.#order.run(this.#handles.toDids([did]), ([found = '']) => this.#backend.call('block', found))
   }
 
   /** Ends a block. The account's pending invitations appear again. */
   async unblock(did: string): Promise<void> {
-    await this.#backend.call('unblock', checkDid(did, { fragment: true }))
+    await this.#order.run(this.#handles.toDids([did]), ([found = '']) => this.#backend.call('unblock', found))
   }
 
   /** Returns the DIDs of the blocked accounts. */
@@ -215,6 +262,14 @@ export class Catbird {
   async close(): Promise<void> {
     this.#stop(new CatbirdError('Closed', 'the client is closed'))
     await this.#backend.close()
+  }
+
+  /**
+   * Removes this device and its record, closes the client in all tabs, and wipes the store. It also works on a
+   * closed client. Offline, it still wipes the store, and the device stays listed until another one removes it.
+   */
+  signOut(): Promise<void> {
+    return signOut(this.#options, () => this.close())
   }
 
   #stop(reason: CatbirdError): void {

@@ -1,4 +1,6 @@
 import { Deferred } from './async.js'
+import { CallOrder } from './atproto/callorder.js'
+import type { Handles } from './atproto/handles.js'
 import { randomId } from './bytes.js'
 import { checkDraft, checkEmoji, checkMessageId, checkText, composeMessage, type Draft } from './content/compose.js'
 import { toMessage } from './content/message.js'
@@ -19,6 +21,7 @@ export interface Owner {
   did: string
   call: Backend['call']
   link: Link
+  handles: Handles
   conversation(id: string): Conversation
   report(error: CatbirdError, conversation: Conversation): void
 }
@@ -32,6 +35,7 @@ export class Conversation {
   readonly #owner: Owner
   readonly #readers = new Set<() => void>()
   readonly #timelines = new Set<() => void>()
+  readonly #order = new CallOrder()
   #info: ConversationInfo
   #closed?: CatbirdError
   #lastTyping = 0
@@ -67,7 +71,8 @@ export class Conversation {
   async post(draft: string | Draft, options: { id?: string } = {}): Promise<string> {
     const message = composeMessage({ did: this.#owner.did, convoId: this.id }, checkDraft(draft, this.id))
     this.#lastTyping = 0
-    return this.#owner.call('post', this.id, checkChangeId(options.id ?? randomId()), message, options.id !== undefined)
+    const id = checkChangeId(options.id ?? randomId())
+    return this.#order.run(options.id !== undefined, named => this.#owner.call('post', this.id, id, message, named))
   }
 
   /** Replaces the text of one of your messages. Its files stay. */
@@ -172,13 +177,15 @@ export class Conversation {
 
   /** Adds up to 50 accounts with all their devices. Existing members are skipped. */
   async add(...dids: string[]): Promise<void> {
-    await this.#change({ kind: 'add', dids: checkDids(dids, MAX_ADDED, this.#info.members) })
+    const { members } = this.#info
+    await this.#changeFor(dids, found => ({ kind: 'add', dids: checkDids(found, MAX_ADDED, members) }))
   }
 
   /** Removes an account with all its devices. */
   async remove(did: string): Promise<void> {
-    const target = checkDid(did, { fragment: true })
-    await (target === this.#owner.did ? this.leave() : this.#change({ kind: 'remove', did: target }))
+    await this.#changeFor([did], ([found = '']) =>
+      found === this.#owner.did ? { kind: 'leave' } : { kind: 'remove', did: found },
+    )
   }
 
   /** Leaves with all devices of the account, or declines an invitation. Stored messages stay readable. */
@@ -210,12 +217,12 @@ export class Conversation {
 
   /** Makes a member who has accepted the conversation an admin. */
   async appoint(did: string): Promise<void> {
-    await this.#change({ kind: 'configure', appoint: checkDid(did) })
+    await this.#changeFor([did], ([found]) => ({ kind: 'configure', appoint: checkDid(found) }))
   }
 
   /** Ends an admin's role, unless it is the last one. */
   async dismiss(did: string): Promise<void> {
-    await this.#change({ kind: 'configure', dismiss: checkDid(did) })
+    await this.#changeFor([did], ([found]) => ({ kind: 'configure', dismiss: checkDid(found) }))
   }
 
   /** Accepts what the user has seen in `info.unconfirmed`, on this device. Pass the value that the app has shown. */
@@ -239,18 +246,18 @@ export class Conversation {
   async replace({ without = [] }: { without?: string[] } = {}): Promise<Conversation> {
     if (!Array.isArray(without)) throw new CatbirdError('InvalidRequest', 'without must be a list of DIDs')
     const successor = randomId()
-    await this.#change({ kind: 'replace', successor, without: without.map(did => checkDid(did, { fragment: true })) })
+    await this.#changeFor(without, found => ({ kind: 'replace', successor, without: found }))
     return this.#owner.conversation(successor)
   }
 
   /** Returns the devices of an account that messages are encrypted to. */
   async devices(did: string): Promise<MemberDevice[]> {
-    return this.#owner.call('memberDevices', this.id, checkDid(did))
+    return this.#owner.call('memberDevices', this.id, await this.#owner.handles.toDid(did))
   }
 
   /** Returns 60 digits that are the same for both accounts if they see the same devices and keys of each other. */
   async safetyNumber(did: string): Promise<string> {
-    return this.#owner.call('safetyNumber', this.id, checkDid(did))
+    return this.#owner.call('safetyNumber', this.id, await this.#owner.handles.toDid(did))
   }
 
   /** Marks the messages up to `seq` as read, by default all that this device has received. */
@@ -278,10 +285,15 @@ export class Conversation {
   }
 
   #act(action: Action): Promise<void> {
-    return this.#owner.call('act', this.id, randomId(), action)
+    return this.#order.run(action, () => this.#owner.call('act', this.id, randomId(), action))
   }
 
-  #change(intent: Intent, id = randomId()): Promise<void> {
-    return this.#owner.call('change', this.id, { ...intent, id })
+  #change(intent: Intent | Promise<Intent>, id = randomId()): Promise<void> {
+    return this.#order.run(intent, known => this.#owner.call('change', this.id, { ...known, id }))
+  }
+
+  #changeFor(accounts: unknown[], toIntent: (dids: string[]) => Intent): Promise<void> {
+    const dids = this.#owner.handles.toDids(accounts, MAX_ADDED + this.#info.members.length)
+    return this.#change(dids instanceof Promise ? dids.then(toIntent) : toIntent(dids))
   }
 }

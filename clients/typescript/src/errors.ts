@@ -6,6 +6,7 @@ export type ClientErrorCode =
   | 'DeviceRemoved' // The account has removed this device.
   | 'FileDamaged' // A file does not have the size, the hash or the key that its message states.
   | 'GroupBroken' // The device cannot join the MLS group. See Conversation.replace.
+  | 'HandleNotFound' // No account has the handle, or the account does not confirm it.
   | 'IdentityUnavailable' // Identity.verify or Identity.publish threw an error.
   | 'InvalidKeyPackage' // The device that the message names was left out, because its key package is faulty.
   | 'InvalidMessage' // An entry of the log cannot be processed.

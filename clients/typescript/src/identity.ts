@@ -1,7 +1,8 @@
+import { Documents, RESOLVABLE_DID } from './atproto/documents.js'
+import { XrpcError, xrpcPath } from './atproto/xrpc.js'
 import { equal, sha256, toBase64, toUtf8 } from './bytes.js'
 import type { DeviceKey } from './engine.js'
 import { CatbirdError } from './errors.js'
-import { readObject } from './http.js'
 
 /**
  * Decides which devices belong to an account. The client never encrypts a message to a rejected
@@ -18,6 +19,10 @@ export interface Identity {
   publish?(device: DeviceKey): Promise<void>
   /** Withdraws the key of a device that was removed or could not register. */
   unpublish?(device: Omit<DeviceKey, 'signatureKey'>): Promise<void>
+  /** Returns the DID of a handle in lower case, if each points to the other. Throw if that cannot be checked now. */
+  resolve?(handle: string): Promise<string | undefined>
+  /** Returns the handle of a DID, if each points to the other. Throw if that cannot be checked now. */
+  handleOf?(did: string): Promise<string | undefined>
 }
 
 /** A part of the device's store that is reserved for the Identity. */
@@ -45,9 +50,6 @@ export function trustOnFirstUse(): Identity {
 }
 
 const COLLECTION = 'blue.catbird.mls.device'
-const RESOLVABLE_DID = /^did:(plc|web):([a-z0-9.-]+)$/
-const LOOKUP_TIMEOUT_MS = 10_000
-const MAX_RESPONSE_LENGTH = 65_536
 
 export type DeviceRecord = { $type: typeof COLLECTION; signatureKey: { $bytes: string }; createdAt: string }
 
@@ -58,7 +60,11 @@ export interface RepositoryOptions {
   deleteRecord?(input: { repo: string; collection: string; rkey: string }): Promise<unknown>
   /** Default: https://plc.directory. */
   plcDirectory?: string
-  /** Other accounts control which hosts are contacted. On a server, pass a fetch that rejects private addresses. */
+  /** Enables handles: the URL of a service with com.atproto.identity.resolveHandle, or a function that returns the DID. */
+  handleResolver?: string | ((handle: string) => Promise<string | undefined>)
+  /** For development: also contacts a PDS on localhost, even over HTTP. Default: false. */
+  allowLocalhost?: boolean
+  /** Replaces the global fetch, and in Node the check that names do not resolve to private addresses. */
   fetch?: typeof fetch
 }
 
@@ -70,42 +76,25 @@ export interface RepositoryOptions {
  * for a deactivated account, means that the key cannot be checked now.
  */
 export function repositoryIdentity(options: RepositoryOptions): Identity {
-  const { fetch = globalThis.fetch, plcDirectory = 'https://plc.directory' } = options
+  const documents = new Documents(options)
   const encodeKey = (key: Uint8Array) => toBase64(key).replaceAll('=', '')
 
-  async function lookUp<T>(url: string | URL): Promise<T | undefined> {
-    const response = await fetch(url, {
-      redirect: 'error',
-      cache: 'no-store',
-      signal: AbortSignal.timeout(LOOKUP_TIMEOUT_MS),
-    })
-    const json = await readObject(response, MAX_RESPONSE_LENGTH)
-    if (response.ok && json) return json as T
-    if (response.status < 500 && json?.error === 'RecordNotFound') return undefined
-    throw new Error(`${url} returned ${response.status} ${JSON.stringify(json?.error ?? '').slice(0, 80)}`)
-  }
-
-  async function findPds(did: string): Promise<string | undefined> {
-    const [, method, id] = RESOLVABLE_DID.exec(did) ?? []
-    if (!method) return undefined
-    const document = await lookUp<{ id: string; service?: { id: string; serviceEndpoint: string }[] }>(
-      method === 'plc' ? new URL(`/${did}`, plcDirectory) : `https://${id}/.well-known/did.json`,
-    )
-    if (!document?.id) throw new Error(`the response for ${did} is not a DID document`)
-    if (document.id !== did) return undefined
-    const pds = document.service?.find(s => s.id === '#atproto_pds' || s.id === `${did}#atproto_pds`)
-    if (!pds) throw new Error(`the document of ${did} names no PDS`)
-    return pds.serviceEndpoint
-  }
-
   return {
+    ...(options.handleResolver !== undefined && {
+      resolve: handle => documents.resolve(handle),
+      handleOf: did => documents.handleOf(did),
+    }),
+
     async verify({ did, deviceId, signatureKey }) {
-      const pds = await findPds(did)
-      if (!pds?.startsWith('https://')) return false
-      const query = new URLSearchParams({ repo: did, collection: COLLECTION, rkey: deviceId })
-      const found = await lookUp<{ value?: Partial<DeviceRecord> }>(
-        new URL(`/xrpc/com.atproto.repo.getRecord?${query}`, pds),
-      )
+      const pds = await documents.pdsOf(did)
+      if (!pds) return false
+      const path = xrpcPath('com.atproto.repo.getRecord', { repo: did, collection: COLLECTION, rkey: deviceId })
+      const found: { value?: Partial<DeviceRecord> } | undefined = await documents
+        .getForeign(new URL(path, pds))
+        .catch((error: unknown) => {
+          if (error instanceof XrpcError && error.status < 500 && error.error === 'RecordNotFound') return undefined
+          throw error
+        })
       if (found && !found.value) throw new Error(`the response of ${pds} is not a record`)
       const key = found?.value?.signatureKey?.$bytes
       return key === encodeKey(signatureKey) || key === toBase64(signatureKey)

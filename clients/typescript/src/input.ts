@@ -20,15 +20,21 @@ export function checkDid(value: unknown, { fragment = false } = {}): string {
   const did = typeof value === 'string' ? trim(value) : ''
   const match = did.length <= MAX_DID_LENGTH ? /^did:[a-z]+:[\w.:%-]*[\w.-](#[\w.:%-]+)?$/.exec(did) : null
   if (match && (fragment || !match[1])) return did
-  const hint = /^@?[a-z0-9-]+(\.[a-z0-9-]+)+$/i.test(did) ? '; resolve the handle first' : ''
+  const hint = /^@?[a-z0-9-]+(\.[a-z0-9-]+)+$/i.test(did)
+    ? '; resolve the handle first, or use an Identity with resolve()'
+    : ''
   throw invalid(`${quote(value)} is not a DID such as did:plc:abc123${hint}`)
+}
+
+export function checkList(values: Iterable<unknown>): unknown[] {
+  if (typeof values === 'string' || !(Symbol.iterator in Object(values)))
+    throw invalid('members must be a list of DIDs or handles')
+  return Array.from(values)
 }
 
 /** Returns the DIDs without duplicates. Those in `members` do not count towards `max`. */
 export function checkDids(values: Iterable<unknown>, max: number, members: string[]): string[] {
-  if (typeof values === 'string' || !(Symbol.iterator in Object(values)))
-    throw invalid('members must be a list of DIDs')
-  const dids = [...new Set(Array.from(values, value => checkDid(value)))]
+  const dids = [...new Set(checkList(values).map(value => checkDid(value)))]
   if (dids.filter(did => !members.includes(did)).length > max)
     throw new CatbirdError('TooManyDids', `at most ${String(max)} accounts can be added at once`)
   return dids

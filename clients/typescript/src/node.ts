@@ -1,4 +1,4 @@
-import { mkdir, open, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { errno, lock } from './lockfile.js'
 import type { Store } from './store.js'
@@ -16,6 +16,15 @@ export function fileStore(directory: string): Store {
   }
   return {
     openReadOnly: async () => ({ get, close: async () => {} }),
+    async wipe() {
+      await mkdir(directory, { recursive: true, mode: 0o700 })
+      const lockFile = await lock(directory)
+      try {
+        for (const name of await readdir(directory)) if (/\.bin(\.new)?$/.test(name)) await rm(join(directory, name))
+      } finally {
+        await rm(lockFile, { force: true })
+      }
+    },
     async open() {
       await mkdir(directory, { recursive: true, mode: 0o700 })
       const lockFile = await lock(directory)

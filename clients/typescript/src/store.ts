@@ -1,5 +1,5 @@
 import { decode, encode } from '@msgpack/msgpack'
-import { openDB, type IDBPDatabase } from 'idb'
+import { deleteDB, openDB, type IDBPDatabase } from 'idb'
 import { within, type Lifetime } from './async.js'
 import { seal, unseal } from './bytes.js'
 import { CatbirdError } from './errors.js'
@@ -12,6 +12,8 @@ export interface Store {
   open(): Promise<OpenStore>
   /** Opens the store without locking it, even if it is open elsewhere. readNotification prefers it to open(). */
   openReadOnly?(): Promise<Pick<OpenStore, 'get' | 'close'>>
+  /** Deletes all values of a store that is not open. Catbird.signOut needs it. */
+  wipe?(): Promise<void>
 }
 
 export interface OpenStore {
@@ -28,6 +30,10 @@ export function memoryStore(): Store {
   let locked = false
   return {
     openReadOnly: async () => ({ get: async key => values.get(key)?.slice(), close: async () => {} }),
+    async wipe() {
+      if (locked) throw new CatbirdError('StoreLocked', 'the store is open')
+      values.clear()
+    },
     async open() {
       if (locked) throw new CatbirdError('StoreLocked', 'the store is already open')
       locked = true
@@ -43,10 +49,23 @@ export function memoryStore(): Store {
 
 /** Returns a store in the IndexedDB database `name`. Any number of tabs can use it concurrently. */
 export function indexedDBStore(name: string): Store {
+  async function connect() {
+    const db: IDBPDatabase = await openDB(name, 1, {
+      upgrade: db => db.createObjectStore('values'),
+      blocking: () => db.close(), // Another tab wipes the store.
+    })
+    return db
+  }
   return {
     sharedName: `catbird/${name}`,
+    async wipe() {
+      // A frozen tab delays the deletion of the database, but not that of its values.
+      const db = await connect()
+      await db.clear('values').finally(() => db.close())
+      await new Promise((resolve, reject) => deleteDB(name, { blocked: resolve }).then(resolve, reject))
+    },
     async open() {
-      const db: IDBPDatabase = await openDB(name, 1, { upgrade: db => db.createObjectStore('values') })
+      const db = await connect()
       return {
         get: key => db.get('values', key),
         async set(key, value) {

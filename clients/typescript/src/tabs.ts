@@ -7,6 +7,7 @@ import type { Backend, DeviceEvent, Operations, Options, Result } from './types.
 const MAX_CALLS = 1000
 // Longer than the other tab can need to register a device on a slow connection.
 const ANNOUNCE_TIMEOUT_MS = 300_000
+const RELEASE_TIMEOUT_MS = 5000
 
 type Call = { kind: 'call'; id: string; method: keyof Operations; args: Parameters<Operations[keyof Operations]> }
 type Packet =
@@ -14,6 +15,20 @@ type Packet =
   | { kind: 'result'; id: string; value?: unknown; error?: ErrorData }
   | { kind: 'event'; event: DeviceEvent }
   | { kind: 'elected' }
+
+const channelName = (name: string, { did, deviceId }: Options) => `${name}/${did}#${deviceId}`
+
+/** Stops the device in all tabs, and runs `work` once they have released the store, or have failed to respond. */
+export async function withoutTabs(name: string, options: Options, reason: CatbirdError, work: () => Promise<void>) {
+  const channel = new BroadcastChannel(channelName(name, options))
+  channel.postMessage({ kind: 'event', event: { kind: 'failed', error: toData(reason) } } satisfies Packet)
+  channel.close()
+  const signal = AbortSignal.timeout(RELEASE_TIMEOUT_MS)
+  await navigator.locks.request(channel.name, { signal }, work).catch((error: unknown) => {
+    if (error !== signal.reason) throw error
+    return navigator.locks.request(channel.name, { steal: true }, work)
+  })
+}
 
 /**
  * Shares a device between browser tabs. The tab that holds a Web Lock runs the device, and the
@@ -33,7 +48,7 @@ export class SharedDevice implements Backend {
     private readonly emit: (event: DeviceEvent) => void,
   ) {
     // The identity is part of the name, so that no tab acts as another account by mistake.
-    this.#channel = new BroadcastChannel(`${name}/${options.did}#${options.deviceId}`)
+    this.#channel = new BroadcastChannel(channelName(name, options))
     this.#channel.onmessage = ({ data }) => this.#receive(data)
     this.#released = navigator.locks
       .request(this.#channel.name, { signal: this.#closing.signal }, () => this.#lead(name, options))

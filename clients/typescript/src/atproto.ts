@@ -1,0 +1,70 @@
+// The entry point @catbird/client/atproto: opens a client for a user who is signed in to the AT Protocol.
+import { callPds, type AtprotoAgent } from './atproto/agent.js'
+import { keepDeviceId } from './atproto/deviceid.js'
+import { askResolver } from './atproto/documents.js'
+import { ServiceAuth } from './atproto/serviceauth.js'
+import { Catbird } from './catbird.js'
+import { CatbirdError } from './errors.js'
+import { repositoryIdentity, type RepositoryOptions } from './identity.js'
+import { checkOptions } from './input.js'
+import { indexedDBStore, type Store } from './store.js'
+import type { Options } from './types.js'
+
+export type { AtprotoAgent } from './atproto/agent.js'
+export { oauthScope } from './atproto/serviceauth.js'
+
+/** Only `service` is required, and outside browsers `store`. */
+export interface AgentOptions
+  extends
+    Partial<Omit<Options, 'service' | 'did' | 'token'>>,
+    Pick<RepositoryOptions, 'plcDirectory' | 'handleResolver' | 'allowLocalhost'> {
+  /** The URL of the server or its load balancer. */
+  service: string
+  /** The server's SERVICE_DID. Default: the DID that the server publishes. */
+  serviceDid?: string
+}
+
+/** Opens the device of the agent's account. It works offline once the device is registered. */
+export async function openWithAgent(agent: AtprotoAgent, options: AgentOptions): Promise<Catbird> {
+  return Catbird.open(await optionsFor(agent, options))
+}
+
+/** Returns the options for Catbird.open, Catbird.listDevices, Catbird.removeDevice and readNotification. */
+export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Promise<Options> {
+  const did = signedInDid(agent)
+  const { serviceDid, plcDirectory, handleResolver, allowLocalhost, ...rest } = { ...given }
+  const options: Options = {
+    ...rest,
+    did,
+    deviceId: rest.deviceId ?? 'unknown',
+    store: rest.store ?? defaultStore(did),
+    token: lxm => auth.token(lxm),
+    identity:
+      rest.identity ??
+      repositoryIdentity({
+        plcDirectory,
+        allowLocalhost,
+        fetch: rest.fetch,
+        handleResolver: handleResolver ?? (handle => askResolver(handle, (...call) => callPds(agent, ...call))),
+        putRecord: input => callPds(agent, 'com.atproto.repo.putRecord', {}, input),
+        deleteRecord: input => callPds(agent, 'com.atproto.repo.deleteRecord', {}, input),
+      }),
+  }
+  const auth: ServiceAuth = new ServiceAuth(agent, checkOptions(options), serviceDid)
+  // A new device needs the server anyway, so a wrong set-up is reported at once.
+  options.deviceId = rest.deviceId ?? (await keepDeviceId(options, () => auth.audiences()))
+  return options
+}
+
+function signedInDid(agent: unknown): string {
+  const { did, fetchHandler } = Object(agent) as Partial<AtprotoAgent>
+  if (typeof fetchHandler !== 'function')
+    throw new CatbirdError('InvalidRequest', 'agent must be an Agent of @atproto/api or an OAuth session')
+  if (!did) throw new CatbirdError('SignedOut', 'the agent is not signed in')
+  return did
+}
+
+function defaultStore(did: string): Store {
+  if ('indexedDB' in globalThis) return indexedDBStore(did)
+  throw new CatbirdError('InvalidRequest', 'outside a browser, pass a store, such as fileStore(directory)')
+}

@@ -1,0 +1,19 @@
+import { requestJson, xrpcPath } from './xrpc.js'
+
+/** An Agent or AtpAgent of @atproto/api, or an OAuthSession of @atproto/oauth-client. */
+export interface AtprotoAgent {
+  readonly did?: string | undefined
+  /** Sends an authenticated request to a path at the user's PDS. */
+  fetchHandler(path: string, init: RequestInit): Promise<Response>
+}
+
+/** Calls a query at the user's PDS, or with `input` a procedure. */
+export function callPds(agent: AtprotoAgent, method: string, params: Record<string, string>, input?: object) {
+  // An Agent may add the header atproto-proxy, which sends requests to another service. Its session does not.
+  const { sessionManager = agent } = agent as { sessionManager?: AtprotoAgent }
+  const init = input
+    ? { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(input) }
+    : { method: 'GET' }
+  const send = (signal: AbortSignal) => sessionManager.fetchHandler(xrpcPath(method, params), { ...init, signal })
+  return requestJson(method, send, { mayBeEmpty: input !== undefined })
+}

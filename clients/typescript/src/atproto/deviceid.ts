@@ -1,0 +1,58 @@
+// Keeps the id of a device in its store, so that the app has nothing else to keep.
+import { Lifetime, within } from '../async.js'
+import { importKey, randomId } from '../bytes.js'
+import type { Signer } from '../engine.js'
+import { toError } from '../errors.js'
+import { Records, STORE_TIMEOUT_MS, type OpenStore } from '../store.js'
+import type { Options } from '../types.js'
+
+type StoreOptions = Pick<Options, 'store' | 'storeKey'>
+
+/** Returns the id of the device that the store belongs to, or undefined if the store is empty. */
+export function storedDeviceId(options: StoreOptions): Promise<string | undefined> {
+  const { store } = options
+  const refuse = () => Promise.reject(new Error('the store is open for reading'))
+  async function open(): Promise<OpenStore> {
+    const opened = await (store.openReadOnly?.() ?? store.open())
+    return { get: key => opened.get(key), close: () => opened.close(), set: refuse, delete: refuse }
+  }
+  return withRecords(options, open, readId)
+}
+
+/** Returns the stored id. If there is none, it awaits `beforeFirst` and stores a random one, the same for all tabs. */
+export async function keepDeviceId(options: StoreOptions, beforeFirst: () => Promise<unknown>): Promise<string> {
+  const stored = await storedDeviceId(options)
+  if (stored) return stored
+  await beforeFirst()
+  const { store } = options
+  async function claim(records: Records) {
+    const id = (await readId(records)) ?? randomId()
+    await records.set('deviceId', id)
+    return id
+  }
+  const create = () => withRecords(options, () => store.open(), claim)
+  if (!store.sharedName) return create()
+  const signal = AbortSignal.timeout(STORE_TIMEOUT_MS)
+  return await navigator.locks.request(`${store.sharedName}/deviceId`, { signal }, create)
+}
+
+async function readId(records: Records): Promise<string | undefined> {
+  // Stores of version 1 have the record "signer".
+  const signer = (await records.get<Signer>('device')) ?? (await records.get<Signer>('signer'))
+  const isGuard = signer !== undefined && !('signatureKey' in (signer as object))
+  return (isGuard ? undefined : signer?.deviceId) ?? records.get<string>('deviceId')
+}
+
+async function withRecords<T>(
+  { storeKey }: StoreOptions,
+  open: () => Promise<OpenStore>,
+  work: (records: Records) => Promise<T>,
+): Promise<T> {
+  try {
+    const key = storeKey instanceof Uint8Array ? await importKey(storeKey) : storeKey
+    const records = new Records(await within(STORE_TIMEOUT_MS, open()), new Lifetime(), key)
+    return await work(records).finally(() => records.close())
+  } catch (error) {
+    throw toError(error, 'StoreFailed')
+  }
+}

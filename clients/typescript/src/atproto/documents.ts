@@ -1,0 +1,102 @@
+import { CatbirdError } from '../errors.js'
+import type { RepositoryOptions } from '../identity.js'
+import { trim } from '../input.js'
+import { checkAddresses, isLoopback, isPermitted } from './addresses.js'
+import { isHandle } from './syntax.js'
+import { getJson, XrpcError, xrpcPath } from './xrpc.js'
+
+export const RESOLVABLE_DID = /^did:(plc|web):([a-z0-9.-]+)$/
+
+type Json = Record<string, unknown>
+type Query = (method: string, params: Record<string, string>) => Promise<Json>
+
+const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : [])
+
+export const servicesOf = (document: Json) => listOf(document.service).map(service => Object(service) as Json)
+
+/** Returns the DID that a handle points to, according to com.atproto.identity.resolveHandle. */
+export async function askResolver(handle: string, query: Query): Promise<string | undefined> {
+  try {
+    const { did } = await query('com.atproto.identity.resolveHandle', { handle })
+    if (typeof did !== 'string') throw new Error('the response of the handle resolver has no DID')
+    return did
+  } catch (error) {
+    const unknown = ['HandleNotFound', 'InvalidHandle', 'InvalidRequest']
+    if (error instanceof XrpcError && error.status < 500 && unknown.includes(error.error)) return undefined
+    throw error
+  }
+}
+
+function checkUrl(name: string, value: unknown): string {
+  const url = trim(String(value))
+  if (/^https?:/i.test(url) && URL.canParse(url)) return url
+  throw new CatbirdError('InvalidRequest', `${name} must be a URL that starts with https:// or http://`)
+}
+
+/** Reads DID documents, and what they point to: an account's PDS and its handle. */
+export class Documents {
+  readonly #plcDirectory: string
+  readonly #allowLocalhost: boolean
+  readonly #fetch?: typeof fetch
+  readonly #resolver?: (handle: string) => Promise<string | undefined>
+
+  constructor({ plcDirectory = 'https://plc.directory', handleResolver, allowLocalhost, fetch }: RepositoryOptions) {
+    this.#plcDirectory = checkUrl('plcDirectory', plcDirectory)
+    this.#allowLocalhost = allowLocalhost === true
+    this.#fetch = fetch
+    if (typeof handleResolver === 'function') this.#resolver = handleResolver
+    else if (handleResolver !== undefined) {
+      const url = checkUrl('handleResolver', handleResolver)
+      this.#resolver = handle => askResolver(handle, (...call) => getJson(new URL(xrpcPath(...call), url), fetch))
+    }
+  }
+
+  /** Returns the URL of the account's PDS, or undefined if the client must not contact it. */
+  async pdsOf(did: string): Promise<string | undefined> {
+    const document = await this.#document(did)
+    if (!document) return undefined
+    const pds = servicesOf(document).find(({ id }) => id === '#atproto_pds' || id === `${did}#atproto_pds`)
+    if (!pds) throw new Error(`the document of ${did} names no PDS`)
+    const url = pds.serviceEndpoint
+    return typeof url === 'string' && isPermitted(url, this.#allowLocalhost) ? url : undefined
+  }
+
+  /** Fetches from a permitted host that another account has chosen. An app's own fetch may resolve names differently. */
+  async getForeign(url: string | URL): Promise<Json> {
+    const { hostname } = new URL(url)
+    if (!this.#fetch && !isLoopback(hostname)) await checkAddresses(hostname)
+    return getJson(url, this.#fetch)
+  }
+
+  async resolve(handle: string): Promise<string | undefined> {
+    const did = isHandle(handle) ? await this.#resolver?.(handle) : undefined
+    return did && (await this.#claimedHandle(did)) === handle ? did : undefined
+  }
+
+  async handleOf(did: string): Promise<string | undefined> {
+    const handle = await this.#claimedHandle(did)
+    return handle && (await this.#resolver?.(handle)) === did ? handle : undefined
+  }
+
+  /** Only the first valid handle in a document counts. */
+  async #claimedHandle(did: string): Promise<string | undefined> {
+    const document = await this.#document(did).catch((error: unknown) => {
+      if (error instanceof XrpcError && (error.status === 404 || error.status === 410)) return undefined
+      throw error
+    })
+    return listOf(document?.alsoKnownAs)
+      .map(name => (typeof name === 'string' && /^at:\/\/[\w.-]+$/.test(name) ? name.slice(5).toLowerCase() : ''))
+      .find(isHandle)
+  }
+
+  async #document(did: string): Promise<Json | undefined> {
+    const [, method, host = ''] = RESOLVABLE_DID.exec(did) ?? []
+    const webUrl = `https://${host}/.well-known/did.json`
+    if (!method || (method === 'web' && !isPermitted(webUrl, this.#allowLocalhost))) return undefined
+    const document = await (method === 'plc'
+      ? getJson(new URL(`/${did}`, this.#plcDirectory), this.#fetch)
+      : this.getForeign(webUrl))
+    if (!document.id) throw new Error(`the response for ${did} is not a DID document`)
+    return document.id === did ? document : undefined
+  }
+}

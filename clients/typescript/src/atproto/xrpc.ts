@@ -1,0 +1,40 @@
+import { readObject } from '../http.js'
+
+const TIMEOUT_MS = 10_000
+const MAX_RESPONSE_BYTES = 65_536
+
+/** A response that is not a result. Session reads `status` and `error` to detect a sign-out. */
+export class XrpcError extends Error {
+  readonly error: string
+
+  constructor(
+    source: string,
+    readonly status: number,
+    { error, message }: Record<string, unknown> = {},
+  ) {
+    const details = [error, message].filter(text => typeof text === 'string').join(': ')
+    super(`${source} returned ${String(status)} ${JSON.stringify(details.slice(0, 200))}`)
+    this.error = typeof error === 'string' ? error : ''
+  }
+}
+
+/** Sends a request with limits on time and size, and returns the JSON object of a successful response. */
+export async function requestJson(
+  source: string,
+  send: (signal: AbortSignal) => Promise<Response>,
+  { mayBeEmpty = false } = {},
+): Promise<Record<string, unknown>> {
+  const response = await send(AbortSignal.timeout(TIMEOUT_MS))
+  const json = await readObject(response, MAX_RESPONSE_BYTES)
+  if (response.ok && (json ?? mayBeEmpty)) return json ?? {}
+  throw new XrpcError(source, response.status, json)
+}
+
+/** Fetches a JSON object. It follows no redirect, which could lead to a private address. */
+export const getJson = (url: string | URL, fetch = globalThis.fetch) =>
+  requestJson(String(url), signal => fetch(url, { redirect: 'error', cache: 'no-store', signal }))
+
+export function xrpcPath(method: string, params: Record<string, string>): string {
+  const query = new URLSearchParams(params).toString()
+  return `/xrpc/${method}${query && `?${query}`}`
+}
