@@ -17,6 +17,7 @@ const (
 	InvalidCipherSuite     Code = "InvalidCipherSuite"
 	InvalidKeyPackage      Code = "InvalidKeyPackage"
 	InvalidCommit          Code = "InvalidCommit"
+	InvalidReport          Code = "InvalidReport"
 	ExpirationTooFar       Code = "ExpirationTooFar"
 	TooManyMembers         Code = "TooManyMembers"
 	TooManyDids            Code = "TooManyDids"

@@ -2378,6 +2378,94 @@ paths:
         - Draining
         - MessageTooLarge
         - OutcomeUnknown
+  /xrpc/blue.catbird.mls.reportMessage:
+    post:
+      description: Reveals a typed message to the operator. The server verifies `content` against the message's report tag. A repeat returns the same `reportId`.
+      operationId: reportMessage
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                content:
+                  oneOf:
+                    - properties:
+                        $bytes:
+                          contentEncoding: base64
+                          description: Base64.
+                          type: string
+                      required:
+                        - $bytes
+                      type: object
+                    - contentEncoding: base64
+                      description: Base64.
+                      type: string
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  maxLength: 256
+                  pattern: ^[!-~]+$
+                  type: string
+                reason:
+                  type: string
+                seq:
+                  description: A position in the log, which numbers messages and commits together from 1.
+                  format: int64
+                  minimum: 0
+                  type: integer
+              required:
+                - convoId
+                - seq
+                - content
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  reportId:
+                    type: string
+                required:
+                  - reportId
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
+        - NotAccepted
+        - InvalidReport
+        - QuotaExceeded
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
   /xrpc/blue.catbird.mls.sendEphemeral:
     post:
       description: Sends an encrypted payload to connected members without storing it. An account can send 5 per second, in bursts of 20.
@@ -2861,6 +2949,7 @@ components:
                   - InvalidCursor
                   - InvalidEpochRange
                   - InvalidKeyPackage
+                  - InvalidReport
                   - InvalidRequest
                   - QuotaExceeded
                   - TooManyBlocks
@@ -2886,6 +2975,7 @@ components:
         - InvalidCursor: Unknown `cursor` or `sinceMessage`.
         - InvalidEpochRange: `fromEpoch` exceeds `toEpoch`.
         - InvalidKeyPackage: Empty or oversized key package.
+        - InvalidReport: You cannot read this message, or it does not prove this content.
         - InvalidRequest: The message names a missing or invalid field.
         - QuotaExceeded: Your files would exceed `UPLOAD_QUOTA_BYTES`, or be more than 20000.
         - TooManyBlocks: More than 10000 per account.

@@ -22,6 +22,7 @@ type Store interface {
 	HistoryRequests
 	Blocks
 	Deletions
+	Reports
 	Contacts
 	AccessTokens
 	Revocations

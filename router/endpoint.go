@@ -24,6 +24,7 @@ func endpoints() []endpoint {
 		procedure("commit", maxBodyCommit, (*Router).commit),
 		frequentProcedure("sendMessage", maxBodyMessage, (*Router).sendMessage),
 		procedure("deleteMessages", maxBodyDefault, (*Router).deleteMessages),
+		procedure("reportMessage", maxBodyMessage, (*Router).reportMessage),
 		query("getMessages", (*Router).getMessages),
 		frequentProcedure("updateRead", maxBodyDefault, (*Router).updateRead),
 		query("getEpoch", (*Router).getEpoch),

@@ -111,6 +111,7 @@ var errorTests = map[conversation.Code]errorTest{
 	conversation.MethodNotFound:     {call: postCall(alice, "deleteEverything", obj{})},
 
 	conversation.UploadsDisabled: {call: createUploadCall(1)},
+	conversation.InvalidReport:   {setUp: createTwoMemberConvo, call: postCall(bob, "reportMessage", obj{"convoId": group, "seq": 1, "content": []byte("x")})},
 	conversation.UploadTooLarge:  {configure: limitFiles(1, 1<<20), call: createUploadCall(2 + encryptionOverhead)},
 	conversation.QuotaExceeded:   {configure: limitFiles(1<<20, 1), call: createUploadCall(2)},
 	conversation.UploadNotFound:  {call: func(e *env) response { return e.get(alice, "getDownload", "id", conversation.NewUploadID()) }},

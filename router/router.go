@@ -43,6 +43,8 @@ type Store interface {
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 	Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error)
 	DeleteMessages(ctx context.Context, d persistence.Deletion) error
+	ReportTag(ctx context.Context, convo, messageID string) ([]byte, error)
+	AddReport(ctx context.Context, r persistence.Report) error
 	ResetUnread(ctx context.Context, convo, caller string, seq int64) error
 	Commits(ctx context.Context, q persistence.CommitsQuery) (persistence.CommitsPage, error)
 	Convos(ctx context.Context, q persistence.ConvosQuery) (persistence.ConvosPage, error)

@@ -84,6 +84,7 @@ func (s *script) steps() []step {
 		{"bob reads the commits", "getCommits", []string{stepCommit}, s.commits},
 		{"bob knows the epoch", "getEpoch", []string{stepCommit}, s.epoch},
 		{"alice deletes her message", "deleteMessages", []string{stepSend}, s.deleteMessage},
+		{"a forged report is rejected", "reportMessage", []string{stepSend}, s.forgeReport},
 		{"alice uploads and downloads a file", "createUpload", []string{stepCreate}, s.storeFile},
 		{"alice replaces the conversation", "replaceConvo", []string{stepAdd}, s.replace},
 		{stepBobLeave, "leaveConvo", []string{stepAdd}, s.leave},

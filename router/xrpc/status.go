@@ -15,6 +15,7 @@ var Statuses = map[conversation.Code]int{
 	conversation.InvalidCipherSuite:     http.StatusBadRequest,
 	conversation.InvalidKeyPackage:      http.StatusBadRequest,
 	conversation.InvalidCommit:          http.StatusBadRequest,
+	conversation.InvalidReport:          http.StatusBadRequest,
 	conversation.ExpirationTooFar:       http.StatusBadRequest,
 	conversation.TooManyMembers:         http.StatusBadRequest,
 	conversation.TooManyDids:            http.StatusBadRequest,

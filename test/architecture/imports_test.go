@@ -74,7 +74,7 @@ var restrictedImports = []struct {
 	{"go.opentelemetry.io/otel/exporters/...", []string{"server/telemetry/..."}, "spans are exported in one place"},
 	{"github.com/anishathalye/porcupine/...", []string{"test/linearizability"}, "linearizability is checked in one place"},
 	{"github.com/hashicorp/memberlist/...", []string{"cluster/membership/..."}, "gossip is used in one place"},
-	{"github.com/fxamacker/cbor/...", []string{"cluster/transport", "events"}, "messages between nodes are encoded in two places"},
+	{"github.com/fxamacker/cbor/...", []string{"cluster/transport", "events", "internal/mimi"}, "CBOR is for messages between nodes, and for reported content"},
 	{"github.com/gorilla/websocket/...", []string{"router", "clients/go", "test/..."}, "WebSockets are used by the client API only"},
 	{"github.com/buraksezer/consistent/...", []string{"cluster/ring/..."}, "consistent hashing is used in one place"},
 }

@@ -153,6 +153,8 @@ func (e *fixture) checkFormerMember() {
 	for name, m := range e.methods {
 		switch {
 		case m.input.Properties["convoId"] == nil, name == "getMessages", name == "getCommits", name == "getConvos", isAboutFiles(name):
+		case name == "reportMessage":
+			e.mustFail(carol, name, map[string]any{"convoId": e.victimConvo, "seq": 4, "content": b64("after carol has left")}, "InvalidReport")
 		default:
 			e.mustFail(carol, name, m.input.value(nil, "", "", validValues(e.victimConvo)).(map[string]any), "NotMember")
 		}

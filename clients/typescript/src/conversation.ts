@@ -9,6 +9,7 @@ import type { Attachment } from './files/attachment.js'
 import { discardUpload, download, upload, type UploadOptions } from './files/files.js'
 import type { Link, TransferOptions } from './files/transfer.js'
 import { checkChangeId, checkContent, checkCount, checkDid, checkDids, checkPolicy, checkProfile } from './input.js'
+import { checkReason } from './timeline/reports.js'
 import type { Action, MessageEntry, Timeline, TimelineOptions } from './timeline/types.js'
 import { TimelineWindow } from './timeline/window.js'
 import type { Backend, ConversationInfo, Intent, MemberDevice, Message, Policy, ProfileChange } from './types.js'
@@ -91,6 +92,11 @@ export class Conversation {
 
   async unreact(id: string, emoji: string): Promise<void> {
     await this.#act({ kind: 'unreact', target: checkMessageId(id), emoji: checkEmoji(emoji) })
+  }
+
+  /** Reveals a message to the operator of the service, as the timeline shows it, with proof of its sender. */
+  async report(id: string, { reason }: { reason?: string } = {}): Promise<void> {
+    await this.#owner.call('reportMessage', this.id, checkMessageId(id), checkReason(reason))
   }
 
   /** Sends a failed message again. It keeps its id. */

@@ -138,6 +138,10 @@ export class Device implements Operations, Backend {
     return this.#timelines.entry(convoId, id)
   }
 
+  reportMessage(convoId: string, id: string, reason: string) {
+    return this.#timelines.report(convoId, id, reason)
+  }
+
   clearHistory(convoId: string) {
     return this.#timelines.clear(convoId)
   }

@@ -4,7 +4,7 @@ import type { Context } from './context.js'
 import { CatbirdError, hasCode, ignore, toError } from './errors.js'
 import type { Header } from './header.js'
 import { duplicateKey, keyOf } from './rewind.js'
-import type { Mark, State } from './state.js'
+import type { Item, Mark, State } from './state.js'
 
 const MAX_COPIES = 20
 const MAX_DELETED_AT_ONCE = 100
@@ -74,10 +74,14 @@ export class Erasures {
   async erase(positions: number[]): Promise<void> {
     const marks: Mark[] = []
     for (const position of new Set(positions)) {
-      const item = await this.state.readMessage(position)
-      marks.push({ seq: item.seq, createdAt: item.createdAt }, ...(await this.#copiesOf(keyOf(item))))
+      marks.push(...(await this.marksOf(await this.state.readMessage(position))))
     }
     await deleteEntries(this.context.api, this.state.id, marks)
+  }
+
+  /** Returns the entries of a message and of its repetitions. */
+  async marksOf(item: Item): Promise<Mark[]> {
+    return [{ seq: item.seq, createdAt: item.createdAt }, ...(await this.#copiesOf(keyOf(item)))]
   }
 
   /** Makes eraseQueued() delete a message, unless the server has already done that. */

@@ -30,6 +30,7 @@ export const REFUSALS: Record<number, string[] | undefined> = {
     'InvalidCursor',
     'InvalidEpochRange',
     'InvalidKeyPackage',
+    'InvalidReport',
     'InvalidRequest',
     'QuotaExceeded',
     'TooManyBlocks',
@@ -84,6 +85,7 @@ const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
   leaveConvo: 'newEpoch',
   listKeyPackages: 'keyPackages',
   publishKeyPackages: 'supply',
+  reportMessage: 'reportId',
   sendMessage: 'seq',
 }
 

@@ -401,6 +401,20 @@ export interface Methods {
     }
     output: Record<string, never>
   }
+  /** Reveals a typed message to the operator. The server verifies `content` against the message's report tag. A repeat returns the same `reportId`. */
+  reportMessage: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId: string
+      /** A position in the log, which numbers messages and commits together from 1. */
+      seq: number
+      content: Bytes
+      reason?: string
+    }
+    output: {
+      reportId: string
+    }
+  }
   /** Returns the log, oldest first: after `sinceSeq`, or the newest page. Marks the conversation as read unless `markRead` is false. */
   getMessages: {
     input: {
@@ -858,6 +872,7 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   commit: 'POST',
   sendMessage: 'POST',
   deleteMessages: 'POST',
+  reportMessage: 'POST',
   getMessages: 'GET',
   updateRead: 'POST',
   getEpoch: 'GET',

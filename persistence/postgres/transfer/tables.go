@@ -96,6 +96,7 @@ var tables = []table{
 		same: "did deleted_at", computed: []computedColumn{{"hash", "unhex(hash)"}},
 	},
 	{name: "catbird_blocks", order: "account, blocked", same: "account blocked created_at"},
+	{name: "catbird_reports", order: "account, id", same: "account id sender convo_id seq sent_at created_at closed_at deliver_at reason note content"},
 	{
 		name: "catbird_uploads", order: "account, id",
 		same: "account id convo_id key size sha256 confirmed attached deleted created_at writable_until expires_at",

@@ -10,6 +10,7 @@ import { carryOver, eraseRest, notFound, plan } from './actions.js'
 import { Follower } from './follower.js'
 import type { History } from './history.js'
 import { MAX_RECEIPT } from './indexer.js'
+import { evidenceOf, submitReport } from './reports.js'
 import { checkArchived, exportPage, importPage } from './transfer.js'
 import type { Action, Archived, ArchivedPage, MessageEntry, Query, Slice } from './types.js'
 import { readUpTo } from './unread.js'
@@ -61,6 +62,12 @@ export class Timelines {
       const message = await view.find(id)
       return message && message.row.erased !== 'expired' ? view.entryOf(message) : undefined
     })
+  }
+
+  async report(convoId: string, id: string, reason: string): Promise<void> {
+    const history = this.#history(convoId)
+    const evidence = await this.follower.read(history, () => evidenceOf(this.context, history, id))
+    await submitReport(this.context, evidence, reason)
   }
 
   async clear(convoId: string): Promise<void> {

@@ -1,0 +1,142 @@
+package postgres
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+const (
+	reportTagSQL = `SELECT catbird_report_tag, ciphertext FROM messages WHERE id = @id AND convo_id = @convo`
+
+	// lockReportsSQL serializes an account's new reports, so that their limits hold.
+	lockReportsSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird reports of ' || @account, 0))`
+
+	openReportsSQL = `
+SELECT count(*), coalesce(sum(octet_length(content)), 0)::bigint, EXISTS (SELECT FROM catbird_reports WHERE account = @account AND id = @id)
+FROM catbird_reports WHERE account = @account AND closed_at IS NULL`
+
+	insertReportSQL = `
+INSERT INTO catbird_reports (account, id, sender, convo_id, seq, sent_at, created_at, deliver_at, reason, content)
+VALUES (@account, @id, @sender, @convo, @seq, @sent, now(), now(), @reason, @content)`
+
+	findReportSQL = `
+SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, content FROM catbird_reports WHERE id = @id`
+
+	listReportsSQL = `
+SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, NULL::bytea FROM catbird_reports
+WHERE (created_at, id) > (@after_time::timestamptz, @after_id::text) AND (@closed::boolean OR closed_at IS NULL)
+ORDER BY created_at, id LIMIT @limit`
+
+	closeReportSQL = `UPDATE catbird_reports SET closed_at = now(), note = @note WHERE id = @id AND closed_at IS NULL`
+
+	takeUndeliveredReportSQL = `
+UPDATE catbird_reports SET deliver_at = now() + @retry::interval
+WHERE id = (SELECT id FROM catbird_reports WHERE deliver_at <= now() ORDER BY deliver_at LIMIT 1 FOR UPDATE SKIP LOCKED)
+RETURNING id`
+
+	markReportDeliveredSQL = `UPDATE catbird_reports SET deliver_at = NULL WHERE id = @id`
+
+	deleteReportsSQL = `
+DELETE FROM catbird_reports WHERE id = ANY(ARRAY(
+	SELECT id FROM catbird_reports WHERE created_at <= now() - @age::interval ORDER BY created_at LIMIT @limit FOR UPDATE SKIP LOCKED))
+RETURNING id`
+)
+
+// ReportTag returns the report tag of a message or of its tombstone.
+func (s *Store) ReportTag(ctx context.Context, convo, messageID string) ([]byte, error) {
+	rows, err := selectAll[struct{ Tag, Ciphertext []byte }](ctx, s, "read a report tag", reads, reportTagSQL, pgx.NamedArgs{"id": messageID, "convo": convo})
+	if len(rows) == 0 {
+		return nil, err
+	}
+	if tag, _ := conversation.ReportTag(rows[0].Ciphertext); tag != nil {
+		return tag, nil
+	}
+	return rows[0].Tag, nil
+}
+
+// AddReport stores a report if the reporter's limits allow it.
+func (s *Store) AddReport(ctx context.Context, r persistence.Report) error {
+	if _, err := s.requirePrepared(); err != nil {
+		return err
+	}
+	args := pgx.NamedArgs{
+		"account": r.Reporter, "id": r.ID, "sender": r.Sender, "convo": r.Convo, "seq": r.Seq, "sent": r.SentAt, "reason": r.Reason, "content": r.Content,
+	}
+	var refusal error
+	err := s.transaction(ctx, "add a report", func(ctx context.Context, conn *pgx.Conn) error {
+		var open []persistence.OpenReports
+		err := send(ctx, conn, func(b *pgx.Batch) {
+			queueBegin(ctx, b, 0)
+			b.Queue(lockReportsSQL, args)
+			b.Queue(openReportsSQL, args).Query(collectInto(&open))
+		})
+		if err != nil {
+			return &uncommittedError{reads, err}
+		}
+		refusal = open[0].Check(r)
+		return send(ctx, conn, func(b *pgx.Batch) {
+			if refusal == nil && !open[0].Repeated {
+				b.Queue(insertReportSQL, args)
+			}
+			b.Queue("COMMIT")
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return refusal
+}
+
+// ListReports returns reports, oldest first.
+func (s *Store) ListReports(ctx context.Context, q persistence.ReportsQuery) ([]persistence.Report, error) {
+	text := listReportsSQL
+	if q.ID != "" {
+		text = findReportSQL
+	}
+	reports, err := selectAll[persistence.Report](ctx, s, "list reports", reads, text,
+		pgx.NamedArgs{"id": q.ID, "closed": q.Closed, "after_time": q.AfterTime, "after_id": q.AfterID, "limit": q.Limit})
+	for i := range reports {
+		r := &reports[i]
+		r.SentAt, r.CreatedAt = r.SentAt.UTC(), r.CreatedAt.UTC()
+		if r.ClosedAt != nil {
+			r.ClosedAt = new(r.ClosedAt.UTC())
+		}
+	}
+	return reports, err
+}
+
+// CloseReport closes an open report.
+func (s *Store) CloseReport(ctx context.Context, id, note string) error {
+	return s.moderate(ctx, "close a report", closeReportSQL, pgx.NamedArgs{"id": id, "note": note})
+}
+
+// TakeUndeliveredReport returns the ID of a report for the webhook, or "".
+func (s *Store) TakeUndeliveredReport(ctx context.Context, retry time.Duration) (string, error) {
+	rows, err := selectAll[struct{ ID string }](ctx, s, "take an undelivered report", reads, takeUndeliveredReportSQL, pgx.NamedArgs{"retry": retry})
+	if len(rows) == 0 {
+		return "", err
+	}
+	return rows[0].ID, nil
+}
+
+// MarkReportDelivered records that the webhook has received a report.
+func (s *Store) MarkReportDelivered(ctx context.Context, id string) error {
+	return s.moderate(ctx, "mark a report as delivered", markReportDeliveredSQL, pgx.NamedArgs{"id": id})
+}
+
+// DeleteReports deletes old reports.
+func (s *Store) DeleteReports(ctx context.Context, age time.Duration, limit int) (int, error) {
+	rows, err := selectAll[struct{ ID string }](ctx, s, "delete old reports", reads, deleteReportsSQL, pgx.NamedArgs{"age": age, "limit": limit})
+	return len(rows), err
+}
+
+// moderate runs an idempotent statement about reports or bans.
+func (s *Store) moderate(ctx context.Context, operation, sql string, args pgx.NamedArgs) error {
+	_, err := selectAll[struct{}](ctx, s, operation, reads, sql, args)
+	return err
+}
