@@ -1,9 +1,11 @@
 import { Api } from './api.js'
-import { Lifetime } from './async.js'
+import { backoff, Lifetime } from './async.js'
 import { CatbirdError, toError } from './errors.js'
 import { checkAccountOptions } from './input.js'
 import { IDENTITY_TIMEOUT_MS } from './lookups.js'
 import type { AccountOptions, DeviceInfo } from './types.js'
+
+const UNPUBLISH_ATTEMPTS = 3
 
 /** Manages the devices of an account. It needs no registered device. */
 export class Account {
@@ -24,9 +26,18 @@ export class Account {
     await this.unpublish(deviceId)
   }
 
-  async unpublish(deviceId: string): Promise<void> {
+  async unpublish(deviceId: string, attempts = UNPUBLISH_ATTEMPTS): Promise<void> {
     const { did, identity } = this.options
-    if (deviceId !== '') await this.callIdentity(async () => identity?.unpublish?.({ did, deviceId }))
+    if (deviceId === '') return
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await this.callIdentity(async () => identity?.unpublish?.({ did, deviceId }))
+        return
+      } catch (error) {
+        if (attempt >= attempts || !toError(error).temporary) throw error
+        await this.lifetime.sleep(backoff(attempt))
+      }
+    }
   }
 
   callIdentity(call: () => Promise<void>): Promise<void> {

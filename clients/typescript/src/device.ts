@@ -290,6 +290,7 @@ export class Device implements Operations, Backend {
     const { keyPackages, lifetime, records, registration, emit } = this.context
     void subscribe(this.context, event => this.#receive(event))
     registration.repairRecord.wake()
+    registration.withdrawals.task.wake()
     this.#timelines.follower.review()
     for (const worker of this.#workers.values()) worker.task.wake()
 
@@ -300,6 +301,7 @@ export class Device implements Operations, Backend {
     keyPackages.refill.stop()
     this.context.directory.stop()
     registration.repairRecord.stop()
+    registration.withdrawals.task.stop()
     for (const worker of this.#workers.values()) worker.task.stop()
     await records.close().catch(error => emit({ kind: 'error', error: toData(toError(error, 'StoreFailed')) }))
     if (!hasCode(lifetime.reason, 'Closed')) emit({ kind: 'failed', error: toData(lifetime.reason) })

@@ -7,6 +7,7 @@ import { CatbirdError, hasCode, toError } from './errors.js'
 import type { KeyPackages } from './keypackages.js'
 import { PATIENCE_MS, publicPart } from './lookups.js'
 import type { Options } from './types.js'
+import { Withdrawals } from './withdrawals.js'
 
 const MAX_DEVICES = 10
 const MAX_REMOVALS = 20
@@ -24,6 +25,7 @@ interface Stored {
 /** Registers the device with the server and its Identity, and keeps both in agreement with the store. */
 export class Registration {
   readonly account: Account
+  readonly withdrawals: Withdrawals
   /** Publishes the device's key again if others could not verify it. */
   readonly repairRecord = new Task(
     () => this.#repairRecord(),
@@ -40,6 +42,7 @@ export class Registration {
     private readonly keyPackages: KeyPackages,
   ) {
     this.account = new Account(options, context.api, context.lifetime)
+    this.withdrawals = new Withdrawals(context, this.account)
   }
 
   /** The device did not exist before this time, so it cannot miss earlier messages. */
@@ -51,6 +54,7 @@ export class Registration {
   async load(): Promise<void> {
     const { api, records, signer } = this.context
     this.#stored = (await records.get<Stored>('registration')) ?? this.#stored
+    await this.withdrawals.load()
     if (!(await records.get('registered'))) await this.#register()
     // A removed device must not use a new session: publishing key packages would register it again.
     api.session.admit = async token =>
@@ -89,12 +93,13 @@ export class Registration {
 
   async removeDevice(deviceId: string): Promise<void> {
     const listed = (await this.account.listDevices()).find(device => device.deviceId === deviceId)
-    await this.account.removeDevice(deviceId, async () => {
+    const remember = async () => {
       if (!listed) return
       const removal = { deviceId, registeredAt: listed.registeredAt, at: this.context.api.session.now() }
       const others = this.#stored.removals.filter(r => r.deviceId !== deviceId)
       await this.#save({ removals: [...others, removal].slice(-MAX_REMOVALS) })
-    })
+    }
+    await this.withdrawals.track(deviceId, () => this.account.removeDevice(deviceId, remember))
     this.context.directory.rechecks.request(this.context.signer.did, randomId())
   }
 

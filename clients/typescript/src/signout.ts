@@ -15,11 +15,13 @@ const ATTEMPTS = 3
 export async function signOut(options: Options, close: () => Promise<void>): Promise<void> {
   const { store } = options
   if (!store.wipe) throw new CatbirdError('InvalidRequest', 'signOut() needs a store that has wipe()')
-  // A running device would publish its record again.
-  await close()
+  const closing = close()
   const reason = new CatbirdError('SignedOut', 'the user has signed out in another tab')
-  const wiping = store.sharedName ? withoutTabs(store.sharedName, options, reason, () => wipe(options)) : wipe(options)
-  await Promise.allSettled([wiping, unregister(options)])
+  const wiping = store.sharedName
+    ? withoutTabs(store.sharedName, options, reason, () => wipe(options))
+    : closing.then(() => wipe(options))
+  // A running device would publish its record again.
+  await Promise.allSettled([wiping, closing.then(() => unregister(options))])
   await wiping
 }
 

@@ -5,7 +5,7 @@ const MAX_TYPED_LENGTH = 2048
 const MAX_HANDLE_LENGTH = 253
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
 /** An AT URI, or a profile's URL in Bluesky or a similar app, with or without the scheme. */
-const LINK = /^(?:at:\/\/|(?:https?:\/\/)?[^\s/@]+\/profile\/)([^/?#]+)(?:[/?#]\S*)?$/i
+const LINK = /^(?:at:\/\/|(?:https?:\/\/)?[\w.-]+(?::\d+)?\/profile\/)([^/?#]+)(?:[/?#]\S*)?$/i
 
 const isName = (name: string) => name.length <= MAX_HANDLE_LENGTH && name.split('.').every(label => LABEL.test(label))
 
