@@ -100,7 +100,7 @@ test('a timeline pages both ways in a bounded window, and history can be importe
   ] as const)
     await importInto(client, 'c', plain(from, to))
   const chat = client.conversation('c')
-  const timeline = await chat.timeline({ limit: 40, max: 100 })
+  let timeline = await chat.timeline({ limit: 40, max: 100 })
   const expect = (from: number, to: number) => {
     const expected = plain(from, to).map(({ seq }) => `text ${String(seq)}`)
     assert.deepEqual(
@@ -115,6 +115,12 @@ test('a timeline pages both ways in a bounded window, and history can be importe
   expect(280, 380)
   while (timeline.hasOlder) await timeline.loadOlder(90)
   expect(0, 100)
+  const around = messagesIn(timeline)[90]?.id
+  timeline = await chat.timeline({ limit: 40, around: '0'.repeat(64) })
+  expect(360, 400)
+  timeline = await chat.timeline({ limit: 40, max: 100, around })
+  expect(70, 110)
+  await assert.rejects(chat.timeline({ around: 'latest' }), { code: 'InvalidRequest' })
   while (timeline.hasNewer) await timeline.loadNewer()
   expect(300, 400)
   assert.equal(chat.info.lastMessage?.text, 'text 399')

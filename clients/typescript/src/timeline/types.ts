@@ -57,6 +57,8 @@ export interface TimelineOptions {
   limit?: number
   /** The size of the window. Beyond it, entries at the other end are dropped. Default: 500. */
   max?: number
+  /** The id of a message to start at, instead of the end. It is ignored if the device lacks that message. */
+  around?: string
 }
 
 export interface LastMessage {
@@ -108,6 +110,8 @@ export interface Place {
 /** Goes `back` entries from `from` or from the end, and reads up to `count` from there. */
 export interface Query {
   from?: Place
+  /** Puts this message in the middle instead, if it is stored. */
+  around?: string
   back: number
   count: number
   /** The versions of the entries that the caller has, by key. */

@@ -53,7 +53,8 @@ export class View {
     this.#unsent = this.#chain.toReversed().flatMap(unsentIn)
   }
 
-  async slice({ from, back, count, known }: Query): Promise<Slice> {
+  async slice(query: Query): Promise<Slice> {
+    const { from, back, count, known } = await this.#centered(query)
     const { id: convoId, rows } = this.history
     const end: Place = { convoId, generation: rows.generation, list: MAIN, index: rows.count(MAIN) }
     const unsent = await this.#unsentMessages()
@@ -124,6 +125,14 @@ export class View {
         : this.#unsent.find(({ change }) => change.key === source.queued)?.item
     // The files must not share their keys' memory with the outbox.
     return item && !item.erased ? meaningOf(item.typed ? { ...item, data: item.data.slice() } : item) : NOTHING
+  }
+
+  async #centered(query: Query): Promise<Query> {
+    const found = query.around === undefined ? undefined : await locate(this.history, query.around)
+    if (found?.row.kind !== 'message') return query
+    const { owner, list, index } = found
+    const from = { convoId: owner.id, generation: owner.rows.generation, list, index }
+    return { ...query, from, back: Math.floor(query.count / 2) }
   }
 
   async #quote(id: string): Promise<MessageEntry['replyTo']> {

@@ -1,4 +1,5 @@
 import { Task } from '../async.js'
+import { checkMessageId } from '../content/compose.js'
 import { CatbirdError, hasCode } from '../errors.js'
 import type { Query, Slice, Timeline, TimelineEntry, TimelineOptions } from './types.js'
 
@@ -48,10 +49,13 @@ export class TimelineWindow implements Timeline {
   static async open(host: WindowHost, options: TimelineOptions): Promise<Timeline> {
     const limit = checkSize('limit', options.limit ?? Math.min(DEFAULT_LIMIT, options.max ?? DEFAULT_LIMIT))
     const max = Math.max(limit, checkSize('max', options.max ?? DEFAULT_MAX))
+    const around = options.around === undefined ? undefined : checkMessageId(options.around)
     const timeline = new TimelineWindow(host, limit, max)
     host.watchers.add(timeline.#wake)
     try {
-      await timeline.#update(() => timeline.#refresh())
+      await timeline.#update(() =>
+        around === undefined ? timeline.#refresh() : host.read({ around, back: limit, count: limit, known: {} }),
+      )
     } catch (error) {
       timeline.close()
       throw error
