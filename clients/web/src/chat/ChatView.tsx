@@ -1,17 +1,100 @@
-import type { Conversation } from '@catbird/client'
+import './chat.css'
+import './message.css'
+import './details.css'
+import type { Conversation, ConversationInfo } from '@catbird/client'
+import { useMemo, useState } from 'preact/hooks'
 import { useInfo, useSession } from '../session.js'
 import { titleOf } from '../titles.js'
-import { Icon } from '../ui/index.js'
-import './chat.css'
+import { Avatar, Icon } from '../ui/index.js'
+import { Activity } from './Activity.js'
+import { AloneBar, ClosedBar, InvitationBar, UnconfirmedBar } from './Bars.js'
+import { Composer } from './Composer.js'
+import { Details } from './Details.js'
+import { draftOf } from './draft.js'
+import { count } from './format.js'
+import { canWrite, isMember } from './rights.js'
+import { plain } from './text.js'
+import { Timeline } from './Timeline.js'
+import { Viewport } from './viewport.js'
+
+interface Props {
+  chat: Conversation
+  onBack: () => void
+}
+
+function subtitleOf(info: ConversationInfo): string {
+  if (!info.accepted && isMember(info)) return 'Invitation'
+  return info.direct ? 'Direct chat' : count(info.members.length, 'member')
+}
 
 /** One conversation. It fills its parent. Below a width of 45rem, it is the only pane and needs the back button. */
-export function ChatView({ chat, onBack }: { chat: Conversation; onBack: () => void }) {
+export function ChatView({ chat, onBack }: Props) {
+  return <Pane key={chat.id} chat={chat} onBack={onBack} />
+}
+
+function Pane({ chat, onBack }: Props) {
+  const session = useSession()
+  const info = useInfo(chat)
+  const viewport = useMemo(() => new Viewport(chat), [chat])
+  const [showsDetails, setShowsDetails] = useState(false)
+  const [dragging, setDragging] = useState(false)
+  const title = plain(titleOf(info, session))
+  const writable = canWrite(info)
+  const { directWith, unconfirmed } = info
+
+  const onDrag = (event: DragEvent) => {
+    if (!event.dataTransfer?.types.includes('Files')) return
+    event.preventDefault() // The browser would leave the app to show the file.
+    setDragging(writable && event.type === 'dragover')
+    if (writable && event.type === 'drop') draftOf(chat, session.me.did).attach([...event.dataTransfer.files])
+  }
   return (
-    <header>
-      <button class="icon-button" aria-label="Back" onClick={onBack}>
-        <Icon name="back" />
-      </button>
-      <h2>{titleOf(useInfo(chat), useSession())}</h2>
-    </header>
+    <section class="chat" aria-label={title} onDragOver={onDrag} onDragLeave={onDrag} onDrop={onDrag}>
+      <header class="chat-header">
+        <button class="icon-button chat-back" aria-label="Back" onClick={onBack}>
+          <Icon name="back" />
+        </button>
+        <Avatar name={title} picture={info.direct ? undefined : info.picture} />
+        <div class="chat-title">
+          <h2 class="ellipsis" tabIndex={-1}>
+            <bdi>{title}</bdi>
+          </h2>
+          <small class="ellipsis">{subtitleOf(info)}</small>
+        </div>
+        <button
+          class="icon-button"
+          aria-label="Details"
+          title="Details"
+          onClick={() => {
+            setShowsDetails(true)
+          }}
+        >
+          <Icon name="info" />
+        </button>
+      </header>
+      <Timeline chat={chat} viewport={viewport} />
+      <Activity chat={chat} />
+      {writable && unconfirmed && <UnconfirmedBar chat={chat} unconfirmed={unconfirmed} />}
+      {writable && info.status === 'active' && directWith && !info.members.includes(directWith) && (
+        <AloneBar chat={chat} did={directWith} />
+      )}
+      {writable ? (
+        <Composer chat={chat} viewport={viewport} />
+      ) : !info.accepted && isMember(info) ? (
+        <InvitationBar chat={chat} onDeclined={onBack} />
+      ) : (
+        <ClosedBar chat={chat} />
+      )}
+      {dragging && <div class="drop-target">Drop files to attach them</div>}
+      {showsDetails && (
+        <Details
+          chat={chat}
+          onLeft={onBack}
+          onClose={() => {
+            setShowsDetails(false)
+          }}
+        />
+      )}
+    </section>
   )
 }

@@ -1,0 +1,62 @@
+import type { Conversation } from '@catbird/client'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { useInfo, useSession } from '../session.js'
+import { count, formatList } from './format.js'
+import { plain } from './text.js'
+
+/** Clients repeat their signal every two seconds, and send none when the typing stops. */
+const TYPING_MS = 5000
+const MAX_NAMES = 2
+
+function useTypists(chat: Conversation): string[] {
+  const { me } = useSession()
+  const [typists, setTypists] = useState<string[]>([])
+  useEffect(() => {
+    const timers = new Map<string, number>()
+    let lastId = chat.info.lastMessage?.id
+    const stop = (did: string) => {
+      clearTimeout(timers.get(did))
+      if (timers.delete(did)) setTypists([...timers.keys()])
+    }
+    const offTyping = me.on('typing', ({ id }, did) => {
+      if (id !== chat.id || did === me.did) return
+      clearTimeout(timers.get(did))
+      timers.set(did, window.setTimeout(stop, TYPING_MS, did))
+      setTypists([...timers.keys()])
+    })
+    const offChange = me.on('change', () => {
+      const { lastMessage } = chat.info
+      if (lastMessage && lastMessage.id !== lastId) stop(lastMessage.sender)
+      lastId = lastMessage?.id
+    })
+    return () => {
+      offTyping()
+      offChange()
+      for (const timer of timers.values()) clearTimeout(timer)
+    }
+  }, [me, chat])
+  return typists
+}
+
+/** The line below the timeline, which says who is typing. It also reads new messages to a screen reader. */
+export function Activity({ chat }: { chat: Conversation }) {
+  const { me, nameOf } = useSession()
+  const { lastMessage, held, status, accepted } = useInfo(chat)
+  const openedWith = useRef(lastMessage?.at ?? '')
+  const typists = useTypists(chat)
+  const isNew = lastMessage && lastMessage.at > openedWith.current && lastMessage.sender !== me.did
+
+  let text = ''
+  if (typists.length > MAX_NAMES) text = 'Several people are typing…'
+  else if (typists.length > 0) text = `${formatList(typists.map(nameOf))} ${typists.length > 1 ? 'are' : 'is'} typing…`
+  else if (held > 0) text = `Verifying the sender of ${count(held, 'message')}…`
+  else if (status === 'joining' && accepted) text = 'Joining the conversation…'
+  return (
+    <div class="activity">
+      <small class="ellipsis">{text}</small>
+      <span class="visually-hidden" aria-live="polite">
+        {isNew && `New message from ${nameOf(lastMessage.sender)}. ${plain(lastMessage.text)}`}
+      </span>
+    </div>
+  )
+}

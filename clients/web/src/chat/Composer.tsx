@@ -1,0 +1,248 @@
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useRefresh, useSession } from '../session.js'
+import { Icon } from '../ui/index.js'
+import { isPicture } from './downloads.js'
+import { draftOf, type Draft, type Upload } from './draft.js'
+import { formatSize } from './format.js'
+import { isTouch, useObjectUrl } from './hooks.js'
+import { Menu, MenuItem } from './Menu.js'
+import { Name } from './Name.js'
+import { excerpt, plain } from './text.js'
+import type { Viewport } from './viewport.js'
+
+const TIMERS = new Map([
+  [0, 'Off'],
+  [30, '30 seconds'],
+  [300, '5 minutes'],
+  [3600, '1 hour'],
+  [86_400, '1 day'],
+  [604_800, '1 week'],
+])
+/** Safari ends a composition before it reports the key that has confirmed it, and marks that key only with this code. */
+const COMPOSING_KEY = 229
+
+const isComposing = (event: KeyboardEvent) => event.isComposing || Reflect.get(event, 'keyCode') === COMPOSING_KEY
+
+export function Composer({ chat, viewport }: { chat: Conversation; viewport: Viewport }) {
+  const draft = draftOf(chat, useSession().me.did)
+  const refresh = useRefresh()
+  const input = useRef<HTMLTextAreaElement>(null)
+  const chooser = useRef<HTMLInputElement>(null)
+  const { text, editing, replyTo, uploads, expiresIn } = draft
+  useLayoutEffect(() => draft.subscribe(refresh), [draft])
+  useLayoutEffect(() => {
+    if (editing ?? replyTo ?? !isTouch()) input.current?.focus()
+  }, [editing, replyTo])
+
+  const submit = () => {
+    if (draft.submit() && !editing) viewport.toNewest()
+    input.current?.focus()
+  }
+  const editLast = () => {
+    const last = viewport.timeline?.entries.findLast(
+      (entry): entry is MessageEntry =>
+        entry.kind === 'message' && entry.own && entry.status !== 'failed' && entry.text !== '',
+    )
+    if (last && !viewport.timeline?.hasNewer) draft.edit(last)
+  }
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (isComposing(event)) return
+    // An on-screen keyboard has no Shift+Enter, so its Enter starts a new line.
+    if (event.key === 'Enter' && !event.shiftKey && (!isTouch() || event.ctrlKey || event.metaKey)) submit()
+    else if (event.key === 'Escape' && (editing ?? replyTo)) draft.cancel()
+    else if (event.key === 'ArrowUp' && draft.isEmpty && !editing && !replyTo) editLast()
+    else return
+    event.preventDefault()
+  }
+  const onPaste = (event: ClipboardEvent) => {
+    const files = [...(event.clipboardData?.files ?? [])]
+    // Office programs add a picture of the copied text.
+    const isRichText = event.clipboardData?.types.includes('text/html') && event.clipboardData.getData('text/plain')
+    if (files.length === 0 || isRichText || editing) return
+    event.preventDefault()
+    draft.attach(files)
+  }
+  return (
+    <form
+      class="composer"
+      onSubmit={event => {
+        event.preventDefault()
+        submit()
+      }}
+    >
+      <Context draft={draft} />
+      {uploads.length > 0 && !editing && (
+        <ul class="uploads" aria-label="Attachments">
+          {uploads.map(upload => (
+            <UploadItem key={upload.id} draft={draft} upload={upload} />
+          ))}
+        </ul>
+      )}
+      <div class="composer-line">
+        <input
+          ref={chooser}
+          type="file"
+          multiple
+          hidden
+          onChange={({ currentTarget }) => {
+            draft.attach([...(currentTarget.files ?? [])])
+            currentTarget.value = ''
+            input.current?.focus()
+          }}
+        />
+        <button
+          type="button"
+          class="icon-button"
+          aria-label="Attach files"
+          title="Attach files"
+          disabled={editing !== undefined}
+          onClick={() => chooser.current?.click()}
+        >
+          <Icon name="attach" />
+        </button>
+        <div class="composer-text" data-text={text.slice(0, 2000)}>
+          <textarea
+            ref={input}
+            rows={1}
+            dir="auto"
+            aria-label="Message"
+            placeholder={expiresIn && !editing ? `Disappears after ${TIMERS.get(expiresIn) ?? ''}` : 'Write a message'}
+            value={text}
+            onInput={({ currentTarget }) => {
+              draft.write(currentTarget.value)
+              if (currentTarget.value && !editing) chat.typing()
+            }}
+            onKeyDown={onKeyDown}
+            onPaste={onPaste}
+          />
+        </div>
+        <TimerButton draft={draft} />
+        <button
+          class="icon-button primary"
+          aria-label={editing ? 'Save' : 'Send'}
+          aria-disabled={draft.isEmpty}
+          onMouseDown={event => {
+            event.preventDefault()
+          }} // An on-screen keyboard stays open.
+        >
+          <Icon name={editing ? 'check' : 'send'} />
+        </button>
+      </div>
+    </form>
+  )
+}
+
+/** The message that is being answered or edited. */
+function Context({ draft }: { draft: Draft }) {
+  const entry = draft.editing?.entry ?? draft.replyTo
+  if (!entry) return null
+  return (
+    <div class="composer-context">
+      <div class="quote">
+        <b class="ellipsis">
+          {draft.editing ? (
+            'Editing'
+          ) : (
+            <>
+              Replying to <Name did={entry.sender} you="yourself" />
+            </>
+          )}
+        </b>
+        <span class="ellipsis" dir="auto">
+          {plain(excerpt(entry.text, 4)) || <i>Attachment</i>}
+        </span>
+      </div>
+      <button
+        type="button"
+        class="icon-button"
+        aria-label={draft.editing ? 'Cancel the edit' : 'Cancel the reply'}
+        onClick={() => {
+          draft.cancel()
+        }}
+      >
+        <Icon name="close" />
+      </button>
+    </div>
+  )
+}
+
+function UploadItem({ draft, upload }: { draft: Draft; upload: Upload }) {
+  const { file, result, error, progress } = upload
+  const url = useObjectUrl(isPicture(file) ? file : undefined)
+  const name = plain(file.name)
+  return (
+    <li>
+      <span class="upload-preview">{url ? <img src={url} alt="" /> : <Icon name="file" />}</span>
+      <span class="upload-text">
+        <bdi class="ellipsis">{name}</bdi>
+        {error ? (
+          <small class="danger" role="alert">
+            {error}.{' '}
+            <button type="button" class="text-button" onClick={() => void draft.upload(upload)}>
+              Retry
+            </button>
+          </small>
+        ) : result ? (
+          <small>{formatSize(file.size)}</small>
+        ) : (
+          <progress aria-label={`Uploading ${name}`} value={progress} />
+        )}
+      </span>
+      <button
+        type="button"
+        class="icon-button"
+        aria-label={`Remove ${name}`}
+        onClick={() => {
+          draft.detach(upload)
+        }}
+      >
+        <Icon name="close" />
+      </button>
+    </li>
+  )
+}
+
+function TimerButton({ draft }: { draft: Draft }) {
+  const [anchor, setAnchor] = useState<Element>()
+  const label = `Disappearing messages: ${TIMERS.get(draft.expiresIn) ?? 'On'}`
+  return (
+    <>
+      <button
+        type="button"
+        class={draft.expiresIn ? 'icon-button timer-on' : 'icon-button'}
+        aria-label={label}
+        title={label}
+        aria-haspopup="menu"
+        disabled={draft.editing !== undefined}
+        onClick={event => {
+          setAnchor(event.currentTarget)
+        }}
+      >
+        <Icon name="clock" />
+      </button>
+      {anchor && (
+        <Menu
+          label="Disappearing messages"
+          anchor={anchor}
+          onClose={() => {
+            setAnchor(undefined)
+          }}
+        >
+          <small class="menu-title">Your new messages disappear after</small>
+          {[...TIMERS].map(([seconds, name]) => (
+            <MenuItem
+              key={seconds}
+              checked={seconds === draft.expiresIn}
+              onClick={() => {
+                draft.setTimer(seconds)
+              }}
+            >
+              {name}
+            </MenuItem>
+          ))}
+        </Menu>
+      )}
+    </>
+  )
+}

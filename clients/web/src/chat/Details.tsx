@@ -1,0 +1,123 @@
+import type { Conversation, Permission, Policy } from '@catbird/client'
+import { useState } from 'preact/hooks'
+import { useInfo, useSession } from '../session.js'
+import { titleOf } from '../titles.js'
+import { Avatar, confirm, Dialog, Icon, toast } from '../ui/index.js'
+import { useAction } from './hooks.js'
+import { Members } from './Members.js'
+import { ProfileDialog } from './ProfileDialog.js'
+import { isMember, may, mayGovern } from './rights.js'
+import { plain } from './text.js'
+
+const POLICIES: [keyof Policy, string][] = [
+  ['add', 'Who can add people'],
+  ['remove', 'Who can remove people'],
+  ['profile', 'Who can edit the group'],
+]
+
+export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft: () => void; onClose: () => void }) {
+  const session = useSession()
+  const info = useInfo(chat)
+  const [editing, setEditing] = useState(false)
+  const [busy, run] = useAction()
+  const title = plain(titleOf(info, session))
+  const clear = async () => {
+    const text = 'The messages are erased from this device. Other devices and members keep theirs.'
+    if (!(await confirm({ title: 'Clear the history?', text, action: 'Clear' }))) return
+    await chat.clearHistory()
+    onClose()
+  }
+  const leave = async () => {
+    const text = 'You receive no more messages on any of your devices, and it disappears from your list.'
+    if (!(await confirm({ title: 'Leave this conversation?', text, action: 'Leave' }))) return
+    await chat.leave()
+    onLeft()
+  }
+  return (
+    <Dialog title="Details" onClose={onClose}>
+      <div class="details-profile">
+        <Avatar name={title} picture={info.direct ? undefined : info.picture} />
+        <h3 dir="auto">{title}</h3>
+        {info.description && (
+          <p class="muted" dir="auto">
+            {plain(info.description)}
+          </p>
+        )}
+        {may(info, session.me.did, 'profile') && (
+          <button
+            onClick={() => {
+              setEditing(true)
+            }}
+          >
+            <Icon name="edit" /> Edit group
+          </button>
+        )}
+      </div>
+      <Members chat={chat} />
+      {info.policy && !info.direct && <PolicyFields chat={chat} policy={info.policy} />}
+      {!info.protected && info.accepted && isMember(info) && (
+        <small>
+          Messages are end-to-end encrypted, but the server can see this conversation’s name and decides who its members
+          are. That ends when all members use a current app.
+        </small>
+      )}
+      <div class="details-section details-actions">
+        <button
+          aria-disabled={busy}
+          onClick={() => {
+            run(clear)
+          }}
+        >
+          Clear history
+        </button>
+        {isMember(info) && info.accepted && (
+          <button
+            class="danger"
+            aria-disabled={busy}
+            onClick={() => {
+              run(leave)
+            }}
+          >
+            Leave
+          </button>
+        )}
+      </div>
+      {editing && (
+        <ProfileDialog
+          chat={chat}
+          onClose={() => {
+            setEditing(false)
+          }}
+        />
+      )}
+    </Dialog>
+  )
+}
+
+function PolicyFields({ chat, policy }: { chat: Conversation; policy: Policy }) {
+  const { me } = useSession()
+  const [unsaved, setUnsaved] = useState<Partial<Policy>>({})
+  const change = async (name: keyof Policy, value: Permission) => {
+    setUnsaved(before => ({ ...before, [name]: value }))
+    await chat.setPolicy({ [name]: value }).catch(toast)
+    setUnsaved(before => (before[name] === value ? { ...before, [name]: undefined } : before))
+  }
+  return (
+    <section class="details-section" aria-label="Permissions">
+      <h3>Permissions</h3>
+      {POLICIES.map(([name, label]) => (
+        <label key={name} class="details-row">
+          {label}
+          <select
+            value={unsaved[name] ?? policy[name]}
+            disabled={!mayGovern(chat.info, me.did)}
+            onChange={event => void change(name, event.currentTarget.value as Permission)}
+          >
+            <option value="members">Everybody</option>
+            <option value="admins">Admins</option>
+          </select>
+        </label>
+      ))}
+    </section>
+  )
+}

@@ -1,0 +1,202 @@
+import { CatbirdError, type Conversation } from '@catbird/client'
+import { useEffect, useState } from 'preact/hooks'
+import { navigate, routeOf } from '../route.js'
+import { useInfo, useSession } from '../session.js'
+import { AccountsInput, Avatar, confirm, Icon, toast } from '../ui/index.js'
+import { count, formatList } from './format.js'
+import { useAction } from './hooks.js'
+import { Menu, MenuItem } from './Menu.js'
+import { canWrite, may, mayGovern } from './rights.js'
+import { SafetyDialog } from './SafetyDialog.js'
+
+/** Each name that is shown costs a lookup, and a group can have thousands of members. */
+const PAGE = 30
+
+export function Members({ chat }: { chat: Conversation }) {
+  const { me, nameOf } = useSession()
+  const info = useInfo(chat)
+  const [shown, setShown] = useState(PAGE)
+  const [menu, setMenu] = useState<{ did: string; anchor: Element }>()
+  const [compared, setCompared] = useState<string>()
+  const [blocked, setBlocked] = useState<string[]>([])
+  useEffect(() => {
+    me.blocks().then(setBlocked, () => undefined) // Offline, the menu offers to block, which does no harm.
+  }, [me])
+
+  const rank = (did: string) => (did === me.did ? 0 : info.admins.includes(did) ? 1 : 2)
+  const members = [...new Set([...info.members, ...(info.directWith ? [info.directWith] : [])])].sort(
+    (a, b) => rank(a) - rank(b),
+  )
+  const badgesOf = (did: string) =>
+    Object.entries({
+      You: did === me.did,
+      Admin: info.admins.includes(did),
+      Unconfirmed: info.unconfirmed?.members.includes(did),
+      Blocked: blocked.includes(did),
+      Left: !info.members.includes(did),
+    }).flatMap(([badge, applies]) => (applies ? [badge] : []))
+  const hasMenu = (did: string) => did !== me.did || (mayGovern(info, did) && info.admins.length > 1)
+  return (
+    <section class="details-section" aria-label="Members">
+      <h3>{count(info.members.length, 'member')}</h3>
+      <ul class="members">
+        {members.slice(0, shown).map(did => (
+          <li key={did}>
+            <Avatar name={nameOf(did)} />
+            <bdi class="ellipsis" title={did}>
+              {nameOf(did)}
+            </bdi>
+            {badgesOf(did).map(badge => (
+              <small key={badge} class="member-badge">
+                {badge}
+              </small>
+            ))}
+            {hasMenu(did) && (
+              <button
+                class="icon-button"
+                aria-label={`Actions for ${nameOf(did)}`}
+                aria-haspopup="menu"
+                onClick={event => {
+                  setMenu({ did, anchor: event.currentTarget })
+                }}
+              >
+                <Icon name="more" />
+              </button>
+            )}
+          </li>
+        ))}
+      </ul>
+      {members.length > shown && (
+        <button
+          onClick={() => {
+            setShown(shown * 4)
+          }}
+        >
+          Show more members
+        </button>
+      )}
+      {may(info, me.did, 'add') && <AddForm chat={chat} />}
+      {menu && (
+        <Menu
+          label={`Actions for ${nameOf(menu.did)}`}
+          anchor={menu.anchor}
+          onClose={() => {
+            setMenu(undefined)
+          }}
+        >
+          <MemberItems chat={chat} did={menu.did} blocked={blocked} onBlocked={setBlocked} onCompare={setCompared} />
+        </Menu>
+      )}
+      {compared && (
+        <SafetyDialog
+          chat={chat}
+          did={compared}
+          onClose={() => {
+            setCompared(undefined)
+          }}
+        />
+      )}
+    </section>
+  )
+}
+
+interface ItemsProps {
+  chat: Conversation
+  did: string
+  blocked: string[]
+  onBlocked: (blocked: string[]) => void
+  onCompare: (did: string) => void
+}
+
+function MemberItems({ chat, did, blocked, onBlocked, onCompare }: ItemsProps) {
+  const { me, nameOf } = useSession()
+  const { info } = chat
+  const [isOther, isAdmin, isBlocked] = [did !== me.did, info.admins.includes(did), blocked.includes(did)]
+  const start = (action: () => Promise<void>) => () => void action().catch(toast)
+  const message = async () => {
+    navigate(routeOf((await me.direct(did)).id))
+  }
+  const remove = async () => {
+    const text = 'They keep the messages that they have, but receive no new ones.'
+    if (await confirm({ title: `Remove ${nameOf(did)}?`, text, action: 'Remove' })) await chat.remove(did)
+  }
+  const block = async () => {
+    const text = info.direct
+      ? 'You leave this conversation, and they cannot invite you again.'
+      : 'They cannot invite you to conversations. You still see their messages in groups that you share.'
+    if (!(await confirm({ title: `Block ${nameOf(did)}?`, text, action: 'Block' }))) return
+    await me.block(did)
+    onBlocked([...blocked, did])
+    // A block alone lets accepted conversations continue.
+    if (info.direct && canWrite(chat.info)) await chat.leave()
+  }
+  const unblock = async () => {
+    await me.unblock(did)
+    onBlocked(blocked.filter(other => other !== did))
+  }
+  return (
+    <>
+      {isOther && !info.direct && (
+        <MenuItem icon="chat" onClick={start(message)}>
+          Send a message
+        </MenuItem>
+      )}
+      {isOther && canWrite(info) && (
+        <MenuItem
+          icon="lock"
+          onClick={() => {
+            onCompare(did)
+          }}
+        >
+          Safety number
+        </MenuItem>
+      )}
+      {mayGovern(info, me.did) && (
+        <MenuItem icon="group" onClick={start(() => (isAdmin ? chat.dismiss(did) : chat.appoint(did)))}>
+          {isAdmin ? 'Dismiss as admin' : 'Make admin'}
+        </MenuItem>
+      )}
+      {isOther && may(info, me.did, 'remove') && (!isAdmin || info.admins.includes(me.did)) && (
+        <MenuItem icon="close" danger onClick={start(remove)}>
+          Remove from group
+        </MenuItem>
+      )}
+      {isOther && (
+        <MenuItem icon="block" danger={!isBlocked} onClick={start(isBlocked ? unblock : block)}>
+          {isBlocked ? 'Unblock' : 'Block'}
+        </MenuItem>
+      )}
+    </>
+  )
+}
+
+function AddForm({ chat }: { chat: Conversation }) {
+  const { me } = useSession()
+  const [accounts, setAccounts] = useState<string[]>([])
+  const [busy, run] = useAction()
+  const add = async () => {
+    const dids = await Promise.all(accounts.map(account => me.resolve(account)))
+    try {
+      await chat.add(...dids)
+      setAccounts([])
+    } catch (error) {
+      const lacking =
+        error instanceof CatbirdError ? accounts.filter((_, i) => error.dids?.includes(dids[i] ?? '')) : []
+      toast(
+        lacking.length > 0 ? `${formatList(lacking)} cannot be invited. Ask them to sign in to this app first.` : error,
+      )
+    }
+  }
+  return (
+    <form
+      class="details-add"
+      onSubmit={event => {
+        event.preventDefault()
+        if (accounts.length > 0) run(add)
+      }}
+    >
+      <AccountsInput label="Add people" value={accounts} onChange={setAccounts} />
+      <button aria-disabled={busy || accounts.length === 0}>Add</button>
+    </form>
+  )
+}

@@ -1,0 +1,223 @@
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { useState } from 'preact/hooks'
+import { useSession } from '../session.js'
+import { Avatar, Icon, toast } from '../ui/index.js'
+import { Files } from './Files.js'
+import { formatList, formatMoment, formatTime } from './format.js'
+import { isTouch } from './hooks.js'
+import { Name } from './Name.js'
+import { excerpt, isEmojiOnly, plain, toSpans } from './text.js'
+
+const FIRST_LINES = 24
+const MAX_REACTIONS = 24
+const FAILURES: Record<string, string | undefined> = {
+  UnconfirmedMembers: 'Not sent, because a member is unconfirmed.',
+  NotMember: 'Not sent, because you are no longer a member.',
+  ConvoReplaced: 'Not sent, because the conversation has moved.',
+  MessageTooLarge: 'Not sent, because it is too large.',
+  OutcomeUnknown: 'This message may not have been sent.',
+}
+
+/** What a message can request of its timeline. */
+export interface MessageActions {
+  openMenu: (entry: MessageEntry, anchor: Element) => void
+  jumpTo: (id: string) => void
+  /** The message is about to grow. */
+  expand: () => void
+}
+
+interface Props {
+  chat: Conversation
+  entry: MessageEntry
+  /** Whether it starts a group of messages from one sender. */
+  first: boolean
+  /** Whether the sender is shown, which a direct conversation does not need. */
+  named: boolean
+  writable: boolean
+  actions: MessageActions
+}
+
+export function toggleReaction(chat: Conversation, did: string, entry: MessageEntry, emoji: string): void {
+  const bare = (text: string) => text.replaceAll('\ufe0f', '')
+  const isSet = entry.reactions.some(other => bare(other.emoji) === bare(emoji) && other.senders.includes(did))
+  ;(isSet ? chat.unreact(entry.id, emoji) : chat.react(entry.id, emoji)).catch(toast)
+}
+
+export function Message({ chat, entry, first, named, writable, actions }: Props) {
+  const { nameOf } = useSession()
+  const { own, sender, replyTo, deleted, unsupported } = entry
+  const showsSender = named && first && !own
+  const openMenu = (event: Event) => {
+    event.preventDefault()
+    const row = (event.currentTarget as Element).closest('article')
+    const anchor = row?.querySelector('.message-more')
+    row?.focus({ preventScroll: true })
+    if (anchor) actions.openMenu(entry, anchor)
+  }
+  const isOnContent = ({ target }: Event) =>
+    !(target as Element).closest('a, button, dialog') && !getSelection()?.toString()
+  return (
+    <article
+      class={['message', own && 'own', first && 'first', named && 'named', entry.status].filter(Boolean).join(' ')}
+      data-key={entry.key}
+      tabIndex={-1}
+      onKeyDown={event => {
+        if (event.key === 'Enter' && event.target === event.currentTarget) openMenu(event)
+      }}
+      onContextMenu={event => {
+        if (isOnContent(event)) openMenu(event)
+      }}
+    >
+      {showsSender && <Avatar name={nameOf(sender)} />}
+      <div class="message-line">
+        <div
+          class="bubble"
+          onClick={event => {
+            if (isTouch() && isOnContent(event)) openMenu(event)
+          }}
+        >
+          <div class={showsSender ? 'sender ellipsis' : 'visually-hidden'}>
+            <Name did={sender} />
+          </div>
+          {replyTo && !deleted && <Quote replyTo={replyTo} onClick={actions.jumpTo} />}
+          <Files chat={chat} files={entry.files} />
+          {deleted && <p class="message-text absent">This message was deleted.</p>}
+          {unsupported && !deleted && <p class="message-text absent">This app cannot show this message.</p>}
+          {entry.text && <Text text={entry.text} onExpand={actions.expand} />}
+          <Meta entry={entry} />
+        </div>
+        {!deleted && (
+          <button
+            class="icon-button message-more"
+            tabIndex={-1}
+            aria-label="Message actions"
+            aria-haspopup="menu"
+            onClick={openMenu}
+          >
+            <Icon name="more" />
+          </button>
+        )}
+      </div>
+      {entry.reactions.length > 0 && <Reactions chat={chat} entry={entry} writable={writable} />}
+      {entry.status === 'failed' && (
+        <div class="failure" role="alert">
+          <span title={entry.error?.message}>{FAILURES[entry.error?.code ?? ''] ?? 'Not sent.'}</span>
+          {writable && <button onClick={() => void chat.retry(entry.id).catch(toast)}>Retry</button>}
+          <button onClick={() => void chat.discard(entry.id).catch(toast)}>Discard</button>
+        </div>
+      )}
+    </article>
+  )
+}
+
+/** A long text is shown in steps, because a message can have megabytes. */
+function Text({ text, onExpand }: { text: string; onExpand: () => void }) {
+  const [lines, setLines] = useState(FIRST_LINES)
+  const shown = excerpt(text, lines)
+  const expand = () => {
+    onExpand()
+    setLines(lines * 8)
+  }
+  return (
+    <p class={isEmojiOnly(text) ? 'message-text emoji' : 'message-text'} dir="auto">
+      {toSpans(shown).map(({ text, href }) =>
+        href ? (
+          <a href={href} dir="ltr" target="_blank" rel="noopener noreferrer">
+            {text}
+          </a>
+        ) : (
+          text
+        ),
+      )}
+      {shown.length < text.length && (
+        <>
+          …{' '}
+          <button class="text-button" onClick={expand}>
+            Show more
+          </button>
+        </>
+      )}
+    </p>
+  )
+}
+
+function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyTo']>; onClick: (id: string) => void }) {
+  const { id, sender, text } = replyTo
+  const absent = sender ? 'This message is gone.' : 'This message is not on this device.'
+  return (
+    <button
+      class="quote"
+      onClick={() => {
+        onClick(id)
+      }}
+    >
+      <span class="visually-hidden">In reply to</span>
+      {sender && (
+        <b class="ellipsis">
+          <Name did={sender} />
+        </b>
+      )}
+      <span class="ellipsis" dir="auto">
+        {text === undefined ? <i>{absent}</i> : plain(text) || <i>Attachment</i>}
+      </span>
+    </button>
+  )
+}
+
+function Meta({ entry }: { entry: MessageEntry }) {
+  const { me, nameOf } = useSession()
+  const { at, own, status, expiresAt } = entry
+  const readers = entry.readBy.filter(did => did !== me.did)
+  const mark = (label: string, ...icons: ('clock' | 'check')[]) => (
+    <span class="mark" role="img" aria-label={label} title={label}>
+      {icons.map(name => (
+        <Icon name={name} />
+      ))}
+    </span>
+  )
+  return (
+    <small class="meta">
+      {entry.edited && !entry.deleted && <span>edited</span>}
+      {expiresAt && mark(`Disappears on ${formatMoment(expiresAt)}`, 'clock')}
+      {status === 'pending' ? (
+        'Sending…'
+      ) : (
+        <time dateTime={at} title={formatMoment(at)}>
+          {formatTime(at)}
+        </time>
+      )}
+      {own &&
+        status === 'sent' &&
+        !entry.deleted &&
+        (readers.length > 0
+          ? mark(`Read by ${formatList(readers.map(nameOf))}`, 'check', 'check')
+          : mark('Sent', 'check'))}
+    </small>
+  )
+}
+
+function Reactions({ chat, entry, writable }: Pick<Props, 'chat' | 'entry' | 'writable'>) {
+  const { me, nameOf } = useSession()
+  return (
+    <div class="reactions">
+      {entry.reactions.slice(0, MAX_REACTIONS).map(({ emoji, senders }) => {
+        const label = `${plain(emoji)} from ${formatList(senders.map(did => (did === me.did ? 'you' : nameOf(did))))}`
+        return (
+          <button
+            key={emoji}
+            aria-label={label}
+            title={label}
+            aria-pressed={senders.includes(me.did)}
+            disabled={!writable}
+            onClick={() => {
+              toggleReaction(chat, me.did, entry, emoji)
+            }}
+          >
+            <bdi class="ellipsis">{plain(emoji)}</bdi>
+            {senders.length}
+          </button>
+        )
+      })}
+    </div>
+  )
+}

@@ -1,0 +1,132 @@
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { useState } from 'preact/hooks'
+import { useSession } from '../session.js'
+import { confirm, Icon, toast } from '../ui/index.js'
+import { draftOf } from './draft.js'
+import { formatList, formatMoment } from './format.js'
+import { Menu, MenuItem } from './Menu.js'
+import { toggleReaction } from './Message.js'
+import { canWrite } from './rights.js'
+import { plain } from './text.js'
+
+const FAVORITES = 6
+const MAX_NAMES = 8
+const EMOJI =
+  '👍 ❤️ 😂 😮 😢 🙏 👎 🎉 🔥 👏 🙌 💪 👀 ✅ 😊 😍 🤔 😅 😎 🥳 😭 😡 😴 🤗 🤯 🤞 👌 👋 💯 ⭐ ☕ 🍻 🎂 🚀 ❌'.split(' ')
+
+interface Props {
+  chat: Conversation
+  entry: MessageEntry
+  anchor: Element
+  onReport: () => void
+  onClose: () => void
+}
+
+export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
+  const { me } = useSession()
+  const [allEmoji, setAllEmoji] = useState(false)
+  const draft = draftOf(chat, me.did)
+  const sent = entry.status === 'sent'
+  const writable = canWrite(chat.info) && entry.status !== 'failed'
+
+  const copy = async () => {
+    await navigator.clipboard.writeText(entry.text)
+    toast('Copied.')
+  }
+  const remove = async () => {
+    const text = 'It is deleted for everybody. You cannot undo this.'
+    if (await confirm({ title: 'Delete this message?', text, action: 'Delete' })) await chat.delete(entry.id)
+  }
+  return (
+    <Menu label="Message actions" anchor={anchor} onClose={onClose}>
+      {writable && (
+        <div class="menu-emoji" role="group" aria-label="React">
+          {EMOJI.slice(0, allEmoji ? undefined : FAVORITES).map(emoji => (
+            <button
+              key={emoji}
+              role="menuitem"
+              class="icon-button"
+              aria-label={`React with ${emoji}`}
+              onClick={() => {
+                toggleReaction(chat, me.did, entry, emoji)
+              }}
+            >
+              {emoji}
+            </button>
+          ))}
+          {!allEmoji && (
+            <button
+              role="menuitem"
+              class="icon-button"
+              aria-label="More reactions"
+              aria-haspopup="true"
+              onClick={() => {
+                setAllEmoji(true)
+              }}
+            >
+              <Icon name="plus" />
+            </button>
+          )}
+        </div>
+      )}
+      {writable && (
+        <MenuItem
+          icon="reply"
+          onClick={() => {
+            draft.reply(entry)
+          }}
+        >
+          Reply
+        </MenuItem>
+      )}
+      {entry.text && (
+        <MenuItem icon="copy" onClick={() => void copy().catch(toast)}>
+          Copy text
+        </MenuItem>
+      )}
+      {writable && entry.own && !entry.unsupported && (
+        <MenuItem
+          icon="edit"
+          onClick={() => {
+            draft.edit(entry)
+          }}
+        >
+          Edit
+        </MenuItem>
+      )}
+      {sent && !entry.own && (
+        <MenuItem icon="flag" onClick={onReport}>
+          Report
+        </MenuItem>
+      )}
+      {writable && (entry.own || chat.info.admins.includes(me.did)) && (
+        <MenuItem icon="trash" danger onClick={() => void remove().catch(toast)}>
+          Delete
+        </MenuItem>
+      )}
+      <Facts entry={entry} />
+    </Menu>
+  )
+}
+
+/** What a mouse shows as tooltips. */
+function Facts({ entry }: { entry: MessageEntry }) {
+  const { me, nameOf } = useSession()
+  const names = (dids: string[]) => {
+    const shown = dids.slice(0, MAX_NAMES).map(did => (did === me.did ? 'you' : nameOf(did)))
+    return formatList(dids.length > MAX_NAMES ? [...shown, `${String(dids.length - MAX_NAMES)} more`] : shown)
+  }
+  const readers = entry.readBy.filter(did => did !== me.did)
+  return (
+    <small class="menu-facts">
+      <span>{formatMoment(entry.at)}</span>
+      {entry.expiresAt && <span>Disappears on {formatMoment(entry.expiresAt)}</span>}
+      {entry.own && readers.length > 0 && <span>Read by {names(readers)}</span>}
+      {entry.reactions.slice(0, FAVORITES).map(({ emoji, senders }) => (
+        <span key={emoji}>
+          <bdi>{plain(emoji)}</bdi> {names(senders)}
+        </span>
+      ))}
+    </small>
+  )
+}

@@ -1,0 +1,41 @@
+import type { Gap, MessageEntry, TimelineEntry } from '@catbird/client'
+import { useSession } from '../session.js'
+import { Icon } from '../ui/index.js'
+import { formatMoment } from './format.js'
+import { Name } from './Name.js'
+
+const GAPS: Record<Gap['reason'], string> = {
+  expired: 'Some messages expired before this device received them.',
+  keysLost: 'Some messages were sent while this device was out of the conversation.',
+  undecryptable: 'Some messages could not be decrypted.',
+  untrusted: 'Messages from a device that failed verification are hidden.',
+  unverified: 'Messages from a device that could not be verified are missing.',
+  restored: 'Some messages were lost when the server was restored. They may still arrive.',
+}
+
+/** An entry that is not a message. */
+export function Notice({ entry }: { entry: Exclude<TimelineEntry, MessageEntry> }) {
+  const { me } = useSession()
+  return (
+    <p class="chat-notice" data-key={entry.key} tabIndex={-1} title={formatMoment(entry.at)}>
+      {entry.kind === 'missing' ? (
+        <>
+          <Icon name="warning" /> {GAPS[entry.gap.reason]}
+        </>
+      ) : entry.kind === 'device' ? (
+        <>
+          <Icon name="device" /> <Name did={entry.did} /> signed in on a new device
+        </>
+      ) : (
+        <>
+          <Name did={entry.did} />{' '}
+          {entry.kind === 'joined'
+            ? 'joined'
+            : entry.did === me.did
+              ? 'are no longer a member'
+              : 'is no longer a member'}
+        </>
+      )}
+    </p>
+  )
+}

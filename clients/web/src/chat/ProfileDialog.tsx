@@ -1,0 +1,91 @@
+import type { Conversation, ProfileChange } from '@catbird/client'
+import { useRef, useState } from 'preact/hooks'
+import { Avatar, Dialog, toast } from '../ui/index.js'
+import { useAction } from './hooks.js'
+import { toGroupPicture } from './picture.js'
+
+/** Edits a group's profile. It sends only the changed fields, so that it undoes nobody else's change. */
+export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: () => void }) {
+  const chooser = useRef<HTMLInputElement>(null)
+  const [change, setChange] = useState<ProfileChange>({})
+  const [busy, run] = useAction()
+  const { name, description, picture } = { ...chat.info, ...change }
+  const set = (fields: ProfileChange) => {
+    setChange(before => ({ ...before, ...fields }))
+  }
+  const choose = async (input: HTMLInputElement) => {
+    const [file] = input.files ?? []
+    input.value = ''
+    if (file) set({ picture: await toGroupPicture(file) })
+  }
+  const save = async () => {
+    if (Object.keys(change).length > 0) await chat.setProfile(change)
+    onClose()
+  }
+  return (
+    <Dialog title="Edit group" onClose={onClose}>
+      <form
+        class="stack"
+        onSubmit={event => {
+          event.preventDefault()
+          run(save)
+        }}
+      >
+        <div class="details-picture">
+          <Avatar name={name} picture={picture ?? undefined} />
+          <input
+            ref={chooser}
+            type="file"
+            accept="image/*"
+            hidden
+            onChange={event => void choose(event.currentTarget).catch(toast)}
+          />
+          <button type="button" onClick={() => chooser.current?.click()}>
+            Choose picture
+          </button>
+          {picture && (
+            <button
+              type="button"
+              onClick={() => {
+                set({ picture: null })
+              }}
+            >
+              Remove
+            </button>
+          )}
+        </div>
+        <label class="field">
+          Name
+          <input
+            dir="auto"
+            maxLength={128}
+            value={name}
+            onInput={event => {
+              set({ name: event.currentTarget.value })
+            }}
+          />
+        </label>
+        <label class="field">
+          Description
+          <textarea
+            dir="auto"
+            rows={3}
+            maxLength={512}
+            value={description}
+            onInput={event => {
+              set({ description: event.currentTarget.value })
+            }}
+          />
+        </label>
+        <div class="dialog-actions">
+          <button type="button" onClick={onClose}>
+            Cancel
+          </button>
+          <button class="primary" aria-disabled={busy}>
+            Save
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  )
+}

@@ -1,0 +1,83 @@
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { useState } from 'preact/hooks'
+import { useSession } from '../session.js'
+import { Dialog, toast } from '../ui/index.js'
+import { useAction } from './hooks.js'
+import { Name } from './Name.js'
+import { excerpt, plain } from './text.js'
+
+export function ReportDialog({
+  chat,
+  entry,
+  onClose,
+}: {
+  chat: Conversation
+  entry: MessageEntry
+  onClose: () => void
+}) {
+  const { me } = useSession()
+  const [reason, setReason] = useState('')
+  const [block, setBlock] = useState(false)
+  const [busy, run] = useAction()
+  const report = async () => {
+    await chat.report(entry.id, { reason: reason.trim() || undefined })
+    onClose()
+    toast('Your report was sent.')
+    if (block) await me.block(entry.sender)
+  }
+  return (
+    <Dialog title="Report this message" onClose={onClose}>
+      <form
+        class="stack"
+        onSubmit={event => {
+          event.preventDefault()
+          run(report)
+        }}
+      >
+        <blockquote class="quote">
+          <b class="ellipsis">
+            <Name did={entry.sender} />
+          </b>
+          <span class="ellipsis" dir="auto">
+            {plain(excerpt(entry.text, 4)) || <i>Attachment</i>}
+          </span>
+        </blockquote>
+        <p class="muted">
+          The operator of this service receives this message with its files, its sender, and your account. All other
+          messages stay private.
+        </p>
+        <label class="field">
+          Reason (optional)
+          <textarea
+            rows={3}
+            maxLength={500}
+            value={reason}
+            onInput={event => {
+              setReason(event.currentTarget.value)
+            }}
+          />
+        </label>
+        <label class="choice">
+          <input
+            type="checkbox"
+            checked={block}
+            onChange={event => {
+              setBlock(event.currentTarget.checked)
+            }}
+          />
+          <span>
+            Also block <Name did={entry.sender} />
+          </span>
+        </label>
+        <div class="dialog-actions">
+          <button type="button" onClick={onClose}>
+            Cancel
+          </button>
+          <button class="primary danger" aria-disabled={busy}>
+            Report
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  )
+}

@@ -1,0 +1,164 @@
+import type { Conversation, MessageEntry, TimelineEntry } from '@catbird/client'
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { describe } from '../errors.js'
+import { useInfo, useRefresh } from '../session.js'
+import { Icon, toast } from '../ui/index.js'
+import { count, dayOf, formatDay } from './format.js'
+import { Message, type MessageActions } from './Message.js'
+import { MessageMenu } from './MessageMenu.js'
+import { Notice } from './Notice.js'
+import { ReportDialog } from './ReportDialog.js'
+import { canWrite } from './rights.js'
+import type { Viewport } from './viewport.js'
+
+/** Messages of one sender form a group unless they are further apart than this. */
+const GROUP_MS = 5 * 60_000
+
+export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Viewport }) {
+  const info = useInfo(chat)
+  const refresh = useRefresh()
+  const view = useRef<HTMLDivElement>(null)
+  const [menu, setMenu] = useState<{ key: string; anchor: Element }>()
+  const [reported, setReported] = useState<MessageEntry>()
+  useLayoutEffect(() => (view.current ? viewport.attach(view.current, refresh) : undefined), [viewport])
+  useLayoutEffect(() => {
+    viewport.rendered()
+  })
+  const actions = useMemo<MessageActions>(
+    () => ({
+      openMenu: ({ key }, anchor) => {
+        setMenu({ key, anchor })
+      },
+      jumpTo: id => void viewport.jumpTo(id).catch(toast),
+      expand: () => {
+        viewport.release()
+      },
+    }),
+    [viewport],
+  )
+  const onKeyDown = (event: KeyboardEvent) => {
+    if ((event.target as Element).closest('dialog') || !['ArrowUp', 'ArrowDown', 'End'].includes(event.key)) return
+    event.preventDefault()
+    if (event.key === 'End') toNewest()
+    else viewport.step(event.key === 'ArrowUp' ? -1 : 1)
+  }
+  const toNewest = () => {
+    view.current?.focus()
+    viewport.toNewest()
+  }
+
+  const { timeline, failure, firstUnread, away } = viewport
+  const entries = timeline?.entries ?? []
+  const chosen = menu && entries.find(entry => entry.key === menu.key)
+  const shared = {
+    chat,
+    actions,
+    named: !info.direct,
+    writable: canWrite(info),
+    accepted: info.accepted,
+    today: dayOf(new Date()),
+  }
+  return (
+    <div class="timeline">
+      <div
+        ref={view}
+        class="timeline-view"
+        role="log"
+        aria-label="Messages"
+        aria-live="off"
+        aria-busy={!timeline}
+        tabIndex={0}
+        onKeyDown={onKeyDown}
+      >
+        <div class="timeline-entries">
+          {timeline && !timeline.hasOlder && (
+            <p class="chat-notice timeline-start">
+              <Icon name="lock" /> Messages are end-to-end encrypted. Only the members can read them.
+            </p>
+          )}
+          {entries.map((entry, i) => (
+            <Row
+              key={entry.key}
+              entry={entry}
+              previous={entries[i - 1]}
+              unread={entry.key === firstUnread}
+              {...shared}
+            />
+          ))}
+          {failure !== undefined && (
+            <p class="chat-notice" role="alert">
+              {describe(failure)}{' '}
+              <button class="text-button" onClick={toNewest}>
+                Try again
+              </button>
+            </p>
+          )}
+        </div>
+      </div>
+      {away && (
+        <button class="to-newest" aria-label="Go to the newest message" onClick={toNewest}>
+          {info.unread > 0 && <span>{count(info.unread, 'new message')}</span>}
+          <Icon name="down" />
+        </button>
+      )}
+      {menu && chosen?.kind === 'message' && !chosen.deleted && (
+        <MessageMenu
+          chat={chat}
+          entry={chosen}
+          anchor={menu.anchor}
+          onReport={() => {
+            setReported(chosen)
+          }}
+          onClose={() => {
+            setMenu(undefined)
+          }}
+        />
+      )}
+      {reported && (
+        <ReportDialog
+          chat={chat}
+          entry={reported}
+          onClose={() => {
+            setReported(undefined)
+          }}
+        />
+      )}
+    </div>
+  )
+}
+
+interface RowProps {
+  chat: Conversation
+  entry: TimelineEntry
+  previous?: TimelineEntry
+  /** Whether the unread messages start here. */
+  unread: boolean
+  named: boolean
+  writable: boolean
+  accepted: boolean
+  today: string
+  actions: MessageActions
+}
+
+const continues = (entry: MessageEntry, previous?: TimelineEntry) =>
+  previous?.kind === 'message' &&
+  previous.sender === entry.sender &&
+  Date.parse(entry.at) - Date.parse(previous.at) < GROUP_MS
+
+/** An entry with the separators above it. It renders again only when one of its properties changes. */
+function Row({ entry, previous, unread, accepted, today, ...rest }: RowProps) {
+  return useMemo(() => {
+    const startsDay = !previous || dayOf(previous.at) !== dayOf(entry.at)
+    return (
+      <>
+        {startsDay && <h3 class="day">{formatDay(entry.at)}</h3>}
+        {unread && <h3 class="day unread-line">New messages</h3>}
+        {entry.kind === 'message' ? (
+          <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous)} />
+        ) : (
+          <Notice entry={entry} />
+        )}
+      </>
+    )
+  }, [entry, previous, unread, accepted, today, rest.named, rest.writable])
+}

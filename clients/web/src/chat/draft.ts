@@ -1,0 +1,227 @@
+// What the user is about to send. It outlives the composer, so uploads continue while another conversation is open.
+import { CatbirdError, type Attachment, type Conversation, type MessageEntry } from '@catbird/client'
+import { codeOf } from '../errors.js'
+import { toast } from '../ui/index.js'
+
+const MAX_FILES = 32
+const MAX_TEXT_LENGTH = 65_536
+/** After these errors, the timeline has no failed entry from which the user could retry. */
+const NOT_QUEUED: string[] = ['QueueFull', 'InvalidRequest', 'StoreLocked']
+
+export interface Upload {
+  id: number
+  file: File
+  /** From 0 to 1. */
+  progress: number
+  result?: Attachment
+  error?: string
+  controller: AbortController
+}
+
+interface Saved {
+  text?: unknown
+  expiresIn?: unknown
+}
+
+const drafts = new WeakMap<Conversation, Draft>()
+const prefixOf = (did: string) => `catbird.draft/${did}/`
+let uploadCount = 0
+
+function load(key: string): Saved | undefined {
+  try {
+    return (JSON.parse(localStorage.getItem(key) ?? 'null') as Saved | null) ?? undefined
+  } catch {
+    return undefined // The storage is disabled or damaged.
+  }
+}
+
+/** Deletes the account's unsent texts from this browser. */
+export function forgetDrafts(did: string): void {
+  for (const key of Object.keys(localStorage)) if (key.startsWith(prefixOf(did))) localStorage.removeItem(key)
+}
+
+export class Draft {
+  replyTo?: MessageEntry
+  /** While a message is edited, the text of the new message waits. */
+  editing?: { entry: MessageEntry; text: string }
+  uploads: Upload[] = []
+  /** The seconds after which the user's messages disappear, or 0. */
+  expiresIn: number
+  #text: string
+  readonly #key: string
+  readonly #listeners = new Set<() => void>()
+
+  constructor(
+    private readonly chat: Conversation,
+    did: string,
+  ) {
+    this.#key = prefixOf(did) + chat.id
+    const { text, expiresIn } = load(this.#key) ?? load(prefixOf(did) + (chat.info.replaces ?? '')) ?? {}
+    this.#text = typeof text === 'string' ? text : ''
+    this.expiresIn = typeof expiresIn === 'number' ? expiresIn : 0
+  }
+
+  get text(): string {
+    return this.editing?.text ?? this.#text
+  }
+
+  get isEmpty(): boolean {
+    return this.text.trim() === '' && (this.editing?.entry.files ?? this.uploads).length === 0
+  }
+
+  subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  write(text: string): void {
+    if (this.editing) this.editing.text = text
+    else this.#text = text
+    this.#save()
+  }
+
+  setTimer(seconds: number): void {
+    this.expiresIn = seconds
+    this.#save()
+  }
+
+  reply(entry: MessageEntry): void {
+    this.editing = undefined
+    this.replyTo = entry
+    this.#changed()
+  }
+
+  edit(entry: MessageEntry): void {
+    this.editing = { entry, text: entry.text }
+    this.#changed()
+  }
+
+  /** Ends the edit, or else the reply. */
+  cancel(): void {
+    if (this.editing) this.editing = undefined
+    else this.replyTo = undefined
+    this.#changed()
+  }
+
+  attach(files: File[]): void {
+    const room = MAX_FILES - this.uploads.length
+    if (files.length > room) toast(`A message can have at most ${String(MAX_FILES)} files.`)
+    for (const file of files.slice(0, room)) {
+      const upload = { id: uploadCount++, file, progress: 0, controller: new AbortController() }
+      this.uploads.push(upload)
+      void this.upload(upload)
+    }
+  }
+
+  /** Starts an upload, or repeats a failed one. */
+  async upload(upload: Upload): Promise<void> {
+    const onProgress = (done: number, total: number) => {
+      upload.progress = done / (total || 1)
+      this.#changed()
+    }
+    upload.error = undefined
+    onProgress(0, 1)
+    try {
+      upload.result = await this.chat.upload(upload.file, { signal: upload.controller.signal, onProgress })
+    } catch (error) {
+      upload.error = explainUpload(error)
+    }
+    this.#changed()
+  }
+
+  detach(upload: Upload): void {
+    upload.controller.abort()
+    // If this fails, the server deletes the unused upload after a day.
+    if (upload.result) this.chat.discardUpload(upload.result).catch(() => undefined)
+    this.uploads = this.uploads.filter(other => other !== upload)
+    this.#changed()
+  }
+
+  /** Sends the message or the edit, and returns whether it has. */
+  submit(): boolean {
+    if (this.isEmpty) return false
+    const problem = this.#problem()
+    if (problem) toast(problem)
+    else void (this.editing ? this.#submitEdit(this.editing) : this.#post())
+    return !problem
+  }
+
+  #problem(): string | undefined {
+    if (this.text.length > MAX_TEXT_LENGTH)
+      return `A message can have at most ${MAX_TEXT_LENGTH.toLocaleString()} characters. Send this text as a file.`
+    if (this.editing) return undefined
+    if (this.uploads.some(upload => upload.error)) return 'A file could not be uploaded. Retry or remove it.'
+    return this.uploads.some(upload => !upload.result) ? 'Wait until the files are uploaded.' : undefined
+  }
+
+  async #submitEdit(editing: NonNullable<Draft['editing']>): Promise<void> {
+    this.cancel()
+    try {
+      await this.chat.edit(editing.entry.id, tidy(editing.text))
+    } catch (error) {
+      toast(error)
+      this.editing ??= editing
+      this.#changed()
+    }
+  }
+
+  async #post(): Promise<void> {
+    const { text, replyTo, uploads } = this
+    this.replyTo = undefined
+    this.uploads = []
+    this.write('')
+    try {
+      const files = uploads.flatMap(upload => upload.result ?? [])
+      await this.chat.post({ text: tidy(text), replyTo: replyTo?.id, files, expiresIn: this.expiresIn || undefined })
+    } catch (error) {
+      if (error instanceof CatbirdError && !NOT_QUEUED.includes(error.code)) return
+      toast(error)
+      this.replyTo ??= replyTo
+      this.uploads.unshift(...uploads)
+      this.#text = [text, this.#text].filter(Boolean).join('\n')
+      this.#save()
+    }
+  }
+
+  #save(): void {
+    const saved: Saved = { text: this.#text.slice(0, MAX_TEXT_LENGTH), expiresIn: this.expiresIn }
+    try {
+      // An empty draft of a successor is stored, because it would otherwise inherit that of its predecessor again.
+      if (this.#text || this.expiresIn || this.chat.info.replaces)
+        localStorage.setItem(this.#key, JSON.stringify(saved))
+      else localStorage.removeItem(this.#key)
+    } catch {
+      // Without storage, the draft lasts until the page is closed.
+    }
+    this.#changed()
+  }
+
+  #changed(): void {
+    for (const listener of this.#listeners) listener()
+  }
+}
+
+/** Removes blank lines and spaces around a text, but keeps the indentation of several lines. */
+function tidy(text: string): string {
+  const trimmed = text.trim()
+  return trimmed.includes('\n') ? text.trimEnd().replace(/^\s*\n/, '') : trimmed
+}
+
+function explainUpload(error: unknown): string {
+  switch (codeOf(error)) {
+    case 'UploadTooLarge':
+      return 'Too large'
+    case 'QuotaExceeded':
+      return 'Your storage is full'
+    case 'UploadsDisabled':
+      return 'This server accepts no files'
+    default:
+      return 'Upload failed'
+  }
+}
+
+export function draftOf(chat: Conversation, did: string): Draft {
+  let draft = drafts.get(chat)
+  if (!draft) drafts.set(chat, (draft = new Draft(chat, did)))
+  return draft
+}

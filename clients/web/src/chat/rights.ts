@@ -1,0 +1,20 @@
+// What the user may do in a conversation. The client and the server enforce it; this only hides what would fail.
+import type { ConversationInfo, Policy } from '@catbird/client'
+
+/** The policy of a conversation that is not protected. */
+const PLAIN: Policy = { add: 'members', remove: 'admins', profile: 'admins' }
+
+export const canWrite = ({ accepted, status }: ConversationInfo): boolean =>
+  accepted && (status === 'active' || status === 'joining')
+
+export const isMember = ({ status }: ConversationInfo): boolean => status !== 'removed' && status !== 'replaced'
+
+export function may(info: ConversationInfo, did: string, action: keyof Policy): boolean {
+  if (info.direct || !info.accepted || !isMember(info)) return false
+  if (action !== 'remove' && !canWrite(info)) return false
+  if (action === 'profile' && !info.protected) return false
+  return (info.policy ?? PLAIN)[action] === 'members' || info.admins.includes(did)
+}
+
+export const mayGovern = (info: ConversationInfo, did: string): boolean =>
+  canWrite(info) && info.protected && info.admins.includes(did)

@@ -1,0 +1,130 @@
+// Keeps what the user is reading in place while entries come and go. Safari has no scroll anchoring of its own.
+import type { Timeline } from '@catbird/client'
+
+/** More entries are loaded when the view is this many pixels from an end. */
+const LOAD_MARGIN = 900
+/** Up to this many pixels above the end count as the end. */
+const END_MARGIN = 24
+
+export interface ScrollerEvents {
+  /** The view has moved, or its content has changed. */
+  onMove(): void
+  onError(error: unknown): void
+}
+
+/** Controls a scrolling element whose only child is the list of entries. Each entry has a `data-key`. */
+export class Scroller {
+  /** Whether the view follows new entries. */
+  pinned = true
+  #timeline?: Timeline
+  #anchors: { row: HTMLElement; offset: number }[] = []
+  #top = 0
+  #loading = false
+  readonly #observer = new ResizeObserver(() => {
+    this.restore()
+  })
+  readonly #onScroll = () => {
+    this.capture()
+    this.#moved()
+  }
+
+  constructor(
+    private readonly view: HTMLElement,
+    private readonly events: ScrollerEvents,
+  ) {
+    view.addEventListener('scroll', this.#onScroll, { passive: true })
+    for (const element of [view, ...view.children]) this.#observer.observe(element)
+  }
+
+  close(): void {
+    this.detach()
+    this.#observer.disconnect()
+    this.view.removeEventListener('scroll', this.#onScroll)
+  }
+
+  /** Stops loading, until the next call of show(). */
+  detach(): void {
+    this.#timeline = undefined
+  }
+
+  /** Starts with a timeline that has just been rendered, at `row` or else at the end. */
+  show(timeline: Timeline, row?: HTMLElement): void {
+    this.#timeline = timeline
+    if (row) this.reveal(row)
+    else this.pin()
+  }
+
+  pin(): void {
+    this.pinned = true
+    this.restore()
+  }
+
+  reveal(row: HTMLElement): void {
+    this.pinned = false
+    this.view.scrollTop = row.offsetTop - this.view.clientHeight / 4
+    this.#onScroll()
+  }
+
+  /** Lets a visible entry grow downwards, even at the end. */
+  release(): void {
+    this.pinned = false
+    this.#anchors = []
+  }
+
+  /** Notes the position. Call it before the entries change. */
+  capture(): void {
+    const { scrollTop } = this.view
+    const movedUp = scrollTop < this.#top
+    this.pinned = !this.#timeline?.hasNewer && (this.#below < END_MARGIN || (this.pinned && !movedUp))
+    this.#top = scrollTop
+    this.#anchors = this.visibleRows().map(row => ({ row, offset: bottomOf(row) - scrollTop }))
+  }
+
+  /** Returns to the noted position. Call it after the entries have changed. */
+  restore(): void {
+    const anchor = this.#anchors.find(({ row }) => row.isConnected)
+    if (this.pinned) this.view.scrollTop = this.view.scrollHeight
+    else if (anchor) {
+      const top = bottomOf(anchor.row) - anchor.offset
+      // Setting it needlessly would stop a fling.
+      if (Math.abs(top - this.#top) >= 1) this.view.scrollTop = top
+    }
+    this.#top = this.view.scrollTop
+    this.#onScroll()
+  }
+
+  visibleRows(): HTMLElement[] {
+    const { scrollTop, clientHeight } = this.view
+    return [...this.view.querySelectorAll<HTMLElement>('[data-key]')].filter(
+      row => bottomOf(row) > scrollTop && row.offsetTop < scrollTop + clientHeight,
+    )
+  }
+
+  get #below(): number {
+    return this.view.scrollHeight - this.view.scrollTop - this.view.clientHeight
+  }
+
+  #moved(): void {
+    this.events.onMove()
+    const timeline = this.#timeline
+    if (!timeline || this.#loading || this.view.clientHeight === 0) return
+    if (timeline.hasOlder && this.view.scrollTop < LOAD_MARGIN) void this.#load(() => timeline.loadOlder())
+    else if (timeline.hasNewer && this.#below < LOAD_MARGIN) void this.#load(() => timeline.loadNewer())
+  }
+
+  async #load(load: () => Promise<void>): Promise<void> {
+    const before = this.#timeline?.entries
+    this.#loading = true
+    try {
+      await load()
+      await new Promise(requestAnimationFrame) // The new entries have been rendered by then.
+    } catch (error) {
+      if (this.#timeline) this.events.onError(error)
+    }
+    this.#loading = false
+    if (this.#timeline && this.#timeline.entries !== before) this.#moved()
+  }
+}
+
+/** The top of a row moves when older entries make it the continuation of a group. Its bottom does not. */
+const bottomOf = (row: HTMLElement) => row.offsetTop + row.offsetHeight

@@ -1,0 +1,158 @@
+// The part of a conversation that is on the screen: which entries are loaded, where the view is, and what is read.
+import type { Conversation, MessageEntry, Timeline, TimelineEntry } from '@catbird/client'
+import { toast } from '../ui/index.js'
+import { Scroller } from './scroller.js'
+
+const PAGE = 50
+/** The page never has more entries than this, however long the conversation is. */
+const MAX_ENTRIES = 200
+const READ_DELAY_MS = 250
+const HIGHLIGHT_MS = 1800
+
+const isFromOthers = (entry: TimelineEntry): entry is MessageEntry => entry.kind === 'message' && !entry.own
+
+export class Viewport {
+  timeline?: Timeline
+  /** Why the timeline could not be opened. */
+  failure?: unknown
+  /** The key of the first message that was unread when the conversation was opened. */
+  firstUnread?: string
+  /** Whether the newest entry is out of view. */
+  away = false
+  #scroller?: Scroller
+  #view?: HTMLElement
+  #render = (): void => undefined
+  /** Where to go once a new timeline has been rendered. */
+  #arrival?: { key?: string; highlight: boolean }
+  #opening = 0
+  #readTimer?: number
+  #readSeq = 0
+
+  constructor(private readonly chat: Conversation) {}
+
+  /** Starts to show the conversation in a scrolling element. It returns a function that stops. */
+  attach(view: HTMLElement, render: () => void): () => void {
+    const onMove = () => {
+      this.#moved()
+    }
+    this.#view = view
+    this.#render = render
+    this.#scroller = new Scroller(view, { onMove, onError: toast })
+    document.addEventListener('visibilitychange', onMove)
+    document.addEventListener('focusin', onMove) // A dialog has closed.
+    void this.#open(undefined, this.chat.info.unread)
+    return () => {
+      this.#opening++
+      clearTimeout(this.#readTimer)
+      document.removeEventListener('visibilitychange', onMove)
+      document.removeEventListener('focusin', onMove)
+      this.#scroller?.close()
+      this.timeline?.close()
+    }
+  }
+
+  /** Call it after each render. */
+  rendered(): void {
+    const arrival = this.#arrival
+    this.#arrival = undefined
+    if (!arrival || !this.timeline) {
+      this.#scroller?.restore()
+      return
+    }
+    const row = this.#rowOf(arrival.key)
+    this.#scroller?.show(this.timeline, row)
+    if (row && arrival.highlight) highlight(row)
+  }
+
+  toNewest(): void {
+    if (!this.timeline || this.timeline.hasNewer) void this.#open()
+    else this.#scroller?.pin()
+  }
+
+  async jumpTo(id: string): Promise<void> {
+    const entry = await this.chat.entry(id)
+    const row = this.#rowOf(entry?.key)
+    if (!entry) toast('This message is not on this device.')
+    else if (!row) await this.#open(entry)
+    else {
+      this.#scroller?.reveal(row)
+      highlight(row)
+    }
+  }
+
+  release(): void {
+    this.#scroller?.release()
+  }
+
+  /** Moves the focus to the next or previous entry. It starts at the lowest visible one. */
+  step(direction: 1 | -1): void {
+    const rows = [...(this.#view?.querySelectorAll<HTMLElement>('[data-key]') ?? [])]
+    const at = rows.findIndex(row => row.contains(document.activeElement))
+    const next = at < 0 ? this.#scroller?.visibleRows().at(-1) : rows[at + direction]
+    next?.focus({ preventScroll: true })
+    next?.scrollIntoView({ block: 'nearest' })
+    this.#scroller?.capture()
+  }
+
+  async #open(around?: MessageEntry, unread = 0): Promise<void> {
+    const opening = ++this.#opening
+    try {
+      const limit = Math.min(PAGE + unread, MAX_ENTRIES)
+      const timeline = await this.chat.timeline({ limit, max: MAX_ENTRIES, around: around?.id })
+      if (opening !== this.#opening) {
+        timeline.close()
+        return
+      }
+      this.timeline?.close()
+      this.#scroller?.detach()
+      this.timeline = timeline
+      timeline.subscribe(this.#render)
+      const firstUnread = unread > 0 ? timeline.entries.filter(isFromOthers).at(-unread)?.key : undefined
+      this.firstUnread ??= firstUnread
+      this.#arrival = { key: around?.key ?? firstUnread, highlight: around !== undefined }
+      this.failure = undefined
+    } catch (error) {
+      this.failure = error
+    }
+    this.#render()
+  }
+
+  #rowOf(key?: string): HTMLElement | undefined {
+    return (key && this.#view?.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`)) || undefined
+  }
+
+  #moved(): void {
+    const away = this.#scroller?.pinned === false
+    if (away !== this.away) {
+      this.away = away
+      this.#render()
+    }
+    if (this.chat.info.unread === 0) return
+    this.#readTimer ??= window.setTimeout(() => {
+      this.#readTimer = undefined
+      this.#markRead().catch(() => undefined) // The client repeats it when it reconnects.
+    }, READ_DELAY_MS)
+  }
+
+  async #markRead(): Promise<void> {
+    const { chat, timeline } = this
+    const isSeen =
+      document.visibilityState === 'visible' && this.#view?.clientHeight && !document.querySelector(':modal')
+    if (!timeline || !isSeen || !chat.info.accepted) return
+    if (!this.away) return chat.markRead()
+    const visible = new Set(this.#scroller?.visibleRows().map(row => row.dataset.key))
+    const last = timeline.entries.filter(isFromOthers).findLast(entry => visible.has(entry.key))
+    if (last?.seq === undefined || last.convoId !== chat.id || last.seq <= this.#readSeq) return
+    this.#readSeq = last.seq
+    await chat.markRead(last.seq)
+  }
+}
+
+function highlight(row: HTMLElement): void {
+  row.focus({ preventScroll: true })
+  const backgroundColor = getComputedStyle(row).outlineColor
+  row.animate(
+    { backgroundColor: [`color-mix(in srgb, ${backgroundColor} 22%, transparent)`, 'transparent'] },
+    HIGHLIGHT_MS,
+  )
+}
