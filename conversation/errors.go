@@ -27,6 +27,7 @@ const (
 	AuthenticationRequired Code = "AuthenticationRequired"
 	InvalidToken           Code = "InvalidToken"
 	ExpiredToken           Code = "ExpiredToken"
+	AccountInactive        Code = "AccountInactive"
 	ReplayDetected         Code = "ReplayDetected"
 	NotMember              Code = "NotMember"
 	NotAuthorized          Code = "NotAuthorized"

@@ -60,6 +60,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -168,6 +169,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -203,6 +205,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/RequestEntityTooLarge'
         "429":
@@ -221,6 +225,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -306,6 +311,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -386,6 +392,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -477,6 +484,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
         "409":
@@ -507,6 +516,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -568,6 +578,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -622,6 +633,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/RequestEntityTooLarge'
         "429":
@@ -639,6 +652,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -737,6 +751,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -772,6 +787,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/RequestEntityTooLarge'
         "429":
@@ -789,6 +806,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -858,6 +876,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -887,6 +906,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/RequestEntityTooLarge'
         "429":
@@ -904,6 +925,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -942,6 +964,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/RequestEntityTooLarge'
         "429":
@@ -959,6 +983,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1006,6 +1031,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -1020,6 +1047,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1095,6 +1123,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1161,6 +1190,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -1175,6 +1206,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1217,6 +1249,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -1230,6 +1264,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1261,6 +1296,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -1274,6 +1311,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1322,6 +1360,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
         "429":
@@ -1339,6 +1379,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1397,6 +1438,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1465,6 +1507,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1492,6 +1535,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -1505,6 +1550,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1561,6 +1607,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -1576,6 +1624,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1634,6 +1683,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1750,6 +1800,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1799,6 +1850,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -1814,6 +1867,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1878,6 +1932,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1937,6 +1992,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -1951,6 +2008,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2039,6 +2097,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2076,6 +2135,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -2089,6 +2150,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2142,6 +2204,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "409":
           $ref: '#/components/responses/Conflict'
         "413":
@@ -2167,6 +2231,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2220,6 +2285,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "409":
           $ref: '#/components/responses/Conflict'
         "413":
@@ -2245,6 +2312,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2281,6 +2349,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/RequestEntityTooLarge'
         "429":
@@ -2298,6 +2368,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2372,6 +2443,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2460,6 +2532,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2536,6 +2609,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2677,6 +2751,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2711,6 +2786,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -2724,6 +2801,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2757,6 +2835,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/RequestEntityTooLarge'
         "429":
@@ -2774,6 +2854,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2863,6 +2944,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2928,6 +3010,7 @@ paths:
         - ExpiredToken
         - ReplayDetected
         - RateLimitExceeded
+        - AccountInactive
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -3044,6 +3127,7 @@ components:
             properties:
               error:
                 enum:
+                  - AccountInactive
                   - NotAccepted
                   - NotAuthorized
                   - NotMember
@@ -3057,6 +3141,7 @@ components:
               - message
             type: object
       description: |
+        - AccountInactive: Your account is deactivated, taken down, suspended or deleted.
         - NotAccepted: You have not accepted this protected conversation.
         - NotAuthorized: Your role does not permit this.
         - NotMember: You are not a member.
@@ -3138,7 +3223,7 @@ components:
       description: |
         - ConvoNotFound: Unknown conversation.
         - GroupInfoNotFound: The last commit had no `groupInfo`.
-        - KeyPackageNotFound: A key package is used or expired.
+        - KeyPackageNotFound: A key package is used or expired, or an invited account is inactive.
         - MethodNotFound: Unknown method.
         - UploadNotFound: The upload is unknown, incomplete or deleted, or you may not use it.
         - WelcomeNotFound: The device has no welcome.

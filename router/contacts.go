@@ -33,5 +33,5 @@ func (rt *Router) getReachable(r *request, in *getKeyPackagesInput) (getReachabl
 		return getReachableOutput{}, err
 	}
 	found, err := rt.config.Store.Reachable(r.ctx, persistence.KeyPackagesQuery{Caller: r.caller, DIDs: dids, CipherSuite: in.CipherSuite})
-	return getReachableOutput{DIDs: append([]string{}, found...)}, err
+	return getReachableOutput{DIDs: append([]string{}, rt.activeOnly(r, found)...)}, err
 }

@@ -65,6 +65,9 @@ func (rt *Router) create(r *request, change *conversation.Request, creation conv
 	}
 	env := conversation.Env{Now: rt.now(), Policy: rt.config.Policy, RemovedDevices: removed}
 	state, batch, err := creation.Create(env, change)
+	if err == nil { // every invitee is looked up, so nothing here depends on a block
+		err = refuseInactive(rt.inactiveOf(r, creation.InitialMembers))
+	}
 	if err != nil { // the policy may have changed since the first attempt
 		prior, err := rt.priorResult(r, change, conversation.OpCreate, err)
 		return prior.Response, err

@@ -10,6 +10,9 @@ import (
 	"catbird/router/xrpc"
 )
 
+// EventProtocol is the WebSocket subprotocol of the subscription.
+const EventProtocol = eventProtocol
+
 // API is the structure of the client API, from which tools/apigen generates its documentation.
 type API struct {
 	Methods       []Method

@@ -173,6 +173,7 @@ func (rt *Router) getKeyPackages(r *request, in *getKeyPackagesInput) (getKeyPac
 	if err != nil {
 		return getKeyPackagesOutput{}, err
 	}
+	found = rt.activeKeyPackages(r, found)
 	out := getKeyPackagesOutput{KeyPackages: make([]keyPackageView, len(found)), Missing: []string{}}
 	hasKeyPackage := make(map[string]bool, len(dids))
 	size := int64(0)

@@ -83,6 +83,8 @@ type Config struct {
 	Dispatcher Dispatcher
 	Store      Store
 	Verifier   Verifier
+	// AccountStatus keeps inactive accounts out. If it is nil, all accounts count as active.
+	AccountStatus AccountStatus
 	// Events sends events to subscribers, encoded by [EncodeEvent].
 	Events *events.Hub
 	// Policy applies to new conversations. The zero value means

@@ -72,7 +72,11 @@ func (rt *Router) guard(c *gin.Context) {
 	r.setTimeout(rt.config.RequestTimeout)
 	defer func() { r.cancel() }()
 	defer rt.inFlight.release(r)
-	if err := rt.admit(r); err != nil {
+	err := rt.admit(r)
+	if err == nil && r.caller != "" {
+		err = rt.checkStatus(r)
+	}
+	if err != nil {
 		rt.respondError(r, err)
 		c.Abort()
 		return

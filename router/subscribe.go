@@ -81,7 +81,7 @@ func (rt *Router) subscribeEvents(r *request, in *subscribeEventsInput) error {
 		return conversation.NewError(conversation.InvalidRequest, "%s", err.Error())
 	}
 	r.status, r.written = http.StatusSwitchingProtocols, true
-	go rt.serveSubscription(ws, s, check, in.Heartbeat) // return, so that net/http frees the request's buffers
+	go rt.serveSubscription(ws, s, rt.watchStatus(r, check), in.Heartbeat) // return, so that net/http frees the request's buffers
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,13 +24,18 @@ import (
 // buildAPI builds the client API and the verifier of its tokens.
 func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	var resolver auth.Resolver
+	var status router.AccountStatus // nil with DEV_TOKENS, whose DIDs need not exist
 	if !s.cfg.Auth.DevTokens {
 		r := auth.NewResolver(auth.ResolverConfig{PLCURL: s.cfg.Auth.PLCURL, Transport: documents, Logger: log, Registerer: s.registry})
+		checker := auth.NewStatusChecker(auth.StatusConfig{
+			PLCURL: s.cfg.Auth.PLCURL, Transport: documents, AllowPrivatePDS: bool(s.cfg.Auth.AllowPrivatePDS), Logger: log, Registerer: s.registry,
+		})
 		s.hooks.Add("resolver", 0, func(context.Context) error {
 			r.Close()
+			checker.Close()
 			return nil
 		})
-		resolver = r
+		resolver, status = r, checker
 	}
 	var usedTokens auth.UsedTokenStore // nil on a single node
 	if s.redis != nil {
@@ -67,6 +73,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		Files: router.Files{
 			Store: s.blobs, MaxBytes: s.cfg.Attachments.MaxUploadBytes, Quota: s.cfg.Attachments.QuotaBytes, Deleted: s.fileCleaner.wake,
 		},
+		AccountStatus:  status,
 		TracerProvider: s.traces.Provider(),
 		Logger:         log, Registerer: s.registry,
 	})
@@ -91,7 +98,7 @@ func (s *Server) serveClient(w http.ResponseWriter, r *http.Request) {
 		s.transfers.ServeHTTP(w, r)
 		return
 	}
-	if !strings.HasPrefix(r.URL.Path, "/xrpc/") || r.URL.Path == "/xrpc/_health" || r.Method == http.MethodOptions { // CORS preflights need no database
+	if !strings.HasPrefix(r.URL.Path, "/xrpc/") || r.URL.Path == "/xrpc/_health" || r.URL.Path == servicePath || r.Method == http.MethodOptions { // CORS preflights need no database
 		s.servePublic(w, r)
 		return
 	}
@@ -124,6 +131,8 @@ func (s *Server) servePublic(w http.ResponseWriter, r *http.Request) {
 		s.serveXRPCHealth(w, r)
 	case "/.well-known/did.json":
 		s.serveDIDDocument(w, r)
+	case servicePath:
+		s.serveServiceDID(w, r)
 	case "/metrics":
 		s.metrics.ServeHTTP(w, r)
 	default:
@@ -131,23 +140,34 @@ func (s *Server) servePublic(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// servicePath is where clients find the DID of this service, whatever its method. Like
+// /xrpc/_health, it passes a load balancer that forwards only /xrpc.
+const servicePath = "/xrpc/_service"
+
+func (s *Server) serveServiceDID(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Access-Control-Allow-Origin", "*")
+	did, _, _ := strings.Cut(s.cfg.Auth.ServiceDID, "#")
+	if did == "" {
+		writeJSON(w, http.StatusNotFound, map[string]string{"error": "NotFound", "message": "SERVICE_DID is not set"})
+		return
+	}
+	writeJSON(w, http.StatusOK, map[string]string{"did": did})
+}
+
 // serveDIDDocument serves the document in which clients and PDSs find the URL of this service.
 // Only a did:web without a path resolves to this route.
 func (s *Server) serveDIDDocument(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Access-Control-Allow-Origin", "*") // a browser must be able to read a 404 too
 	did, fragment, _ := strings.Cut(s.cfg.Auth.ServiceDID, "#")
 	host, isWeb := strings.CutPrefix(did, "did:web:")
 	if !isWeb || strings.Contains(host, ":") {
 		http.NotFound(w, r)
 		return
 	}
-	w.Header().Set("Access-Control-Allow-Origin", "*")
-	writeJSON(w, http.StatusOK, map[string]any{
-		"@context": []string{"https://www.w3.org/ns/did/v1"},
-		"id":       did,
-		"service": []map[string]string{{
-			"id":              "#" + cmp.Or(fragment, "catbird_mls"),
-			"type":            "CatbirdDeliveryService",
-			"serviceEndpoint": cmp.Or(s.cfg.Server.PublicURL, "https://"+strings.Replace(strings.ToLower(host), "%3a", ":", 1)),
-		}},
-	})
+	endpoint := cmp.Or(s.cfg.Server.PublicURL, "https://"+strings.Replace(strings.ToLower(host), "%3a", ":", 1))
+	var services []map[string]string
+	for _, id := range slices.Compact([]string{cmp.Or(fragment, auth.ServiceID), auth.ServiceID}) {
+		services = append(services, map[string]string{"id": "#" + id, "type": "CatbirdDeliveryService", "serviceEndpoint": endpoint})
+	}
+	writeJSON(w, http.StatusOK, map[string]any{"@context": []string{"https://www.w3.org/ns/did/v1"}, "id": did, "service": services})
 }

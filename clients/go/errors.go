@@ -25,6 +25,7 @@ type Error struct {
 	CurrentEpoch int64
 	Commits      []Commit
 	More         bool
+	epochMissing bool // a proxy has removed these fields from the response
 
 	// RetryAfter is how long to wait before a retry; 0 if the response has no Retry-After header.
 	RetryAfter time.Duration

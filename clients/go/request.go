@@ -73,8 +73,23 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 		if maybeStored && !provesNotStored(&r, err) {
 			return &UncertainError{Err: err}
 		}
+		return c.completeMismatch(ctx, &r, err)
+	}
+}
+
+// completeMismatch requests the epoch for an EpochMismatch that lacks it, and returns err. The proxy
+// of a PDS passes on only an error's name and message.
+func (c *Client) completeMismatch(ctx context.Context, r *request, err error) error {
+	var e *Error
+	if !r.isChange() || !errors.As(err, &e) || !e.epochMissing {
 		return err
 	}
+	epoch, epochErr := c.As(r.did).GetEpoch(ctx, r.convo)
+	if epochErr != nil {
+		return fmt.Errorf("%w (the current epoch is unknown: %s)", err, epochErr.Error())
+	}
+	e.CurrentEpoch = epoch
+	return err
 }
 
 // chooseNode returns the base URL of owner if there is one, and otherwise the URL whose turn it is.
@@ -275,7 +290,7 @@ func decodeError(endpoint string, resp *http.Response, body []byte) *Error {
 		Error        conversation.Code `json:"error"`
 		Message      string            `json:"message"`
 		Reason       string            `json:"reason"`
-		CurrentEpoch int64             `json:"currentEpoch"`
+		CurrentEpoch *int64            `json:"currentEpoch"`
 		Commits      []Commit          `json:"commits"`
 		More         bool              `json:"more"`
 	}
@@ -286,7 +301,12 @@ func decodeError(endpoint string, resp *http.Response, body []byte) *Error {
 	if len(e.Message) > maxErrorMessage {
 		e.Message = e.Message[:maxErrorMessage]
 	}
-	e.CurrentEpoch, e.Commits, e.More = in.CurrentEpoch, in.Commits, in.More
+	e.Commits, e.More = in.Commits, in.More
+	if in.CurrentEpoch != nil {
+		e.CurrentEpoch = *in.CurrentEpoch
+	} else if e.Name == conversation.EpochMismatch {
+		e.More, e.epochMissing = true, true
+	}
 	return e
 }
 

@@ -108,3 +108,17 @@ func (m *resolverMetrics) count(method string, err error, duration time.Duration
 		m.failed[method].Inc()
 	}
 }
+
+type statusMetrics struct {
+	active, inactive, failed, skipped prometheus.Counter
+}
+
+func newStatusMetrics(reg prometheus.Registerer) *statusMetrics {
+	lookups := promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
+		Name: "auth_status_lookups_total", Help: "Lookups of an account's status at its PDS, by result; skipped: a limit was reached.",
+	}, []string{"result"})
+	return &statusMetrics{
+		active: lookups.WithLabelValues("active"), inactive: lookups.WithLabelValues("inactive"),
+		failed: lookups.WithLabelValues("failed"), skipped: lookups.WithLabelValues("skipped"),
+	}
+}

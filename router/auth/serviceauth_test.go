@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/bluesky-social/indigo/atproto/atcrypto"
+
 	"catbird/conversation"
 )
 
@@ -57,6 +59,35 @@ func TestPrivateDirectory(t *testing.T) {
 		}
 		if !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", url, err, want)
+		}
+	}
+}
+
+func TestKeyID(t *testing.T) {
+	t.Parallel()
+	now, key := newClock(), newP256(t)
+	v := newVerifier(t, Config{Resolver: &fakeResolver{keys: map[string]atcrypto.PublicKey{alice: publicKey(t, key)}}, Clock: now.Now})
+	for _, test := range []struct {
+		name string
+		kid  any
+		want conversation.Code
+	}{
+		{"kid", "#atproto", ""},
+		{"kid", alice + "#atproto", ""},
+		{"kid", "#atproto_label", conversation.InvalidToken},
+		{"kid", "atproto", conversation.InvalidToken},
+		{"kid", alice, conversation.InvalidToken},
+		{"kid", bob + "#atproto", conversation.InvalidToken},
+		{"kid", 1, conversation.InvalidToken},
+		{"KID", "#atproto_label", conversation.InvalidToken},
+	} {
+		signed := encodePart(object{"alg": "ES256", test.name: test.kid}) + "." + encodePart(validClaims(now, object{"iss": alice + "#phone"}))
+		signature, err := key.HashAndSign([]byte(signed))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err = v.Verify(t.Context(), signed+"."+strictBase64.EncodeToString(signature), nsid, nil); conversation.CodeOf(err) != test.want {
+			t.Errorf("%s %v: got %v, want %q", test.name, test.kid, err, test.want)
 		}
 	}
 }

@@ -64,9 +64,10 @@ type token struct {
 }
 
 type header struct {
-	Alg  string         `json:"alg"`
-	Type string         `json:"typ"`
-	Crit jsontext.Value `json:"crit"`
+	Alg   string         `json:"alg"`
+	Type  string         `json:"typ"`
+	KeyID string         `json:"kid"`
+	Crit  jsontext.Value `json:"crit"`
 }
 
 // strictBase64 accepts only one encoding of the same bytes, so a token cannot be altered
@@ -99,6 +100,9 @@ func parseToken(s string) (*token, error) {
 	if err := decodePart(payload, &t.claims); err != nil {
 		return nil, err
 	}
+	if !h.namesAccountKey(t.claims.Issuer) {
+		return nil, invalid("the token's kid must be " + accountKeyID)
+	}
 	return t, t.claims.parse()
 }
 
@@ -121,7 +125,7 @@ func decodePart(part string, into any) error {
 }
 
 // memberNames are the names of all members of header and claims.
-var memberNames = []string{"alg", "typ", "crit", "iss", "aud", "exp", "nbf", "iat", "jti", "lxm"}
+var memberNames = []string{"alg", "typ", "kid", "crit", "iss", "aud", "exp", "nbf", "iat", "jti", "lxm"}
 
 // hasUnambiguousNames reports whether no name in object differs only in case from one of
 // memberNames.
@@ -154,6 +158,15 @@ func (h *header) check() error {
 		return invalid("the token requires unknown extensions")
 	}
 	return nil
+}
+
+// accountKeyID identifies the key that signs for an account, in its DID document.
+const accountKeyID = "#atproto"
+
+// namesAccountKey reports whether kid is missing, or names the issuer's #atproto key. The document's
+// other keys, such as that of a labeler, do not sign for the account. HS256 uses no document.
+func (h *header) namesAccountKey(issuer string) bool {
+	return h.KeyID == "" || h.Alg == algHS256 || strings.TrimPrefix(h.KeyID, conversation.Account(issuer)) == accountKeyID
 }
 
 // parse checks that the necessary claims are present and sets the times.

@@ -25,6 +25,7 @@ var Statuses = map[conversation.Code]int{
 	conversation.AuthenticationRequired: http.StatusUnauthorized,
 	conversation.InvalidToken:           http.StatusUnauthorized,
 	conversation.ExpiredToken:           http.StatusUnauthorized,
+	conversation.AccountInactive:        http.StatusForbidden,
 	conversation.ReplayDetected:         http.StatusUnauthorized,
 	conversation.NotMember:              http.StatusForbidden,
 	conversation.NotAuthorized:          http.StatusForbidden,

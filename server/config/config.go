@@ -86,6 +86,8 @@ type Auth struct {
 	EnforceLXM Switch `name:"enforce-lxm" env:"ENFORCE_LXM" default:"true" help:"Require that a token contains the called method (lxm). A token for another method is always rejected."`
 	EnforceJTI Switch `name:"enforce-jti" env:"ENFORCE_JTI" default:"true" help:"Require a token id (jti), and accept each token only once."`
 	JTITTL     int    `name:"jti-ttl-seconds" env:"JTI_TTL_SECONDS" default:"120" help:"Minimum time in seconds for which used token ids are stored."`
+
+	AllowPrivatePDS Switch `name:"allow-private-pds" env:"ALLOW_PRIVATE_PDS" default:"false" help:"For development only: also ask a PDS on a private address, or over http, for the status of an account."`
 }
 
 // Limits bounds the resources that clients can use.

@@ -55,7 +55,7 @@ func TestVariables(t *testing.T) {
 		"CLUSTER_LABEL": "catbird", "CLUSTER_SECRET": "", "LEASE_TTL": "5s", "HANDOFF_CONCURRENCY": "2", "MAX_MEMBERS": "1000",
 		"REMOVE_POLICY": "creator", "MESSAGE_RETENTION": "720h", "COMMIT_RETENTION": "0s",
 		"DRAIN_DELAY": "0s", "DRAIN_TIMEOUT": "30s", "JWT_SECRET": "", "SERVICE_DID": "", "DEV_TOKENS": "false", "ENFORCE_LXM": "true",
-		"PLC_URL":     "",
+		"PLC_URL": "", "ALLOW_PRIVATE_PDS": "false",
 		"ENFORCE_JTI": "true", "JTI_TTL_SECONDS": "120", "LOG_LEVEL": "info", "LOG_FORMAT": "json",
 		"MAX_CONNECTIONS": "10000", "MAX_IN_FLIGHT": "2048", "REQUEST_TIMEOUT": "30s",
 		"RATE_LIMIT_RPS": "50", "RATE_LIMIT_BURST": "0", "TRUSTED_PROXIES": "",

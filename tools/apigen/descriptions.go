@@ -10,7 +10,7 @@ import (
 // Lists of errors. The router's tests fail if a method returns an error that it does not list.
 const (
 	commonErrors = "InvalidRequest AuthenticationRequired InvalidToken ExpiredToken ReplayDetected " +
-		"RateLimitExceeded InternalServerError Overloaded Unavailable Draining"
+		"RateLimitExceeded AccountInactive InternalServerError Overloaded Unavailable Draining"
 	procedureErrors = "MessageTooLarge OutcomeUnknown"
 
 	memberErrors  = "ConvoNotFound NotMember"
@@ -104,13 +104,14 @@ var errorTexts = map[string]string{
 	"AuthenticationRequired": "The token is missing.",
 	"InvalidToken":           "Wrong format, signature or claims.",
 	"ExpiredToken":           "The token or session has ended.",
+	"AccountInactive":        "Your account is deactivated, taken down, suspended or deleted.",
 	"ReplayDetected":         "The service token was used before.",
 	"NotMember":              "You are not a member.",
 	"NotAuthorized":          "Your role does not permit this.",
 	"NotAccepted":            "You have not accepted this protected conversation.",
 	"ConvoNotFound":          "Unknown conversation.",
 	"WelcomeNotFound":        "The device has no welcome.",
-	"KeyPackageNotFound":     "A key package is used or expired.",
+	"KeyPackageNotFound":     "A key package is used or expired, or an invited account is inactive.",
 	"GroupInfoNotFound":      "The last commit had no `groupInfo`.",
 	"MethodNotFound":         "Unknown method.",
 	"EpochMismatch":          "Another commit came first.",

@@ -34,11 +34,16 @@ type lexicon struct {
 	Output       *lexicon            `json:"output,omitzero"`
 	Message      *lexicon            `json:"message,omitzero"`
 	Errors       []lexicon           `json:"errors,omitzero"`
+	Subprotocol  string              `json:"subprotocol,omitzero"`
+	Title        string              `json:"title,omitzero"`
+	Detail       string              `json:"detail,omitzero"`
+	Permissions  []permission        `json:"permissions,omitzero"`
 }
 
 // lexicons returns the lexicon files by path.
 func (a *api) lexicons() (map[string][]byte, error) {
 	documents := map[string]map[string]*lexicon{"defs": {}, "device": {"main": &deviceRecord}}
+	documents[permissionSetName] = map[string]*lexicon{"main": a.permissionSet()}
 	for name, v := range a.defs {
 		documents["defs"][name] = v.lexicon()
 	}
@@ -82,6 +87,7 @@ func (a *api) methodLexicon(m method) map[string]*lexicon {
 	for _, e := range a.events {
 		union.Refs, defs[e.name] = append(union.Refs, "#"+e.name), e.lexicon()
 	}
+	l.Subprotocol = router.EventProtocol
 	l.Message = &lexicon{Description: frameText, Schema: union}
 	return defs
 }

@@ -19,6 +19,7 @@ go run $indigo/cmd/lexgen --build '[{"package": "mls", "prefix": "blue.catbird",
 # Neither generator may skip a lexicon.
 for file in "$lexicons"/*.json; do
 	name=$(basename "$file" .json)
+	[ "$name" != authChat ] || continue # a permission set has no code
 	ls "typescript/types/blue/catbird/mls/$name.ts" "mls/mls$name.go" > /dev/null
 done
 

@@ -1,6 +1,6 @@
 import { Api } from './api.js'
 import { backoff, Lifetime } from './async.js'
-import { CatbirdError, toError } from './errors.js'
+import { CatbirdError, forApp, toError } from './errors.js'
 import { checkAccountOptions } from './input.js'
 import { IDENTITY_TIMEOUT_MS } from './lookups.js'
 import type { AccountOptions, DeviceInfo } from './types.js'
@@ -54,6 +54,8 @@ export async function withAccount<T>(given: AccountOptions, work: (account: Acco
   const api = new Api(options, lifetime)
   try {
     return await work(new Account(options, api, lifetime))
+  } catch (error) {
+    throw forApp(error)
   } finally {
     lifetime.end(new CatbirdError('Closed', 'the call has ended'))
   }

@@ -1,5 +1,5 @@
 import { backoff, type Lifetime } from './async.js'
-import { toError, type CatbirdError } from './errors.js'
+import { refusesAccount, toError, type CatbirdError } from './errors.js'
 import { Http, ResponseError, type Input, type Method, type Output } from './http.js'
 import type { MessageView } from './methods.gen.js'
 import { Session } from './session.js'
@@ -56,4 +56,4 @@ export class Api {
 
 /** Reports whether a call is repeated before its error is passed on. The app must learn of a missing token at once. */
 export const isWorthRepeating = (error: CatbirdError) =>
-  error.temporary && error.code !== 'SignedOut' && !Session.timedOut(error)
+  error.temporary && error.code !== 'SignedOut' && !refusesAccount(error.code) && !Session.timedOut(error)

@@ -7,7 +7,7 @@ import type { Context, WorkerContext } from './context.js'
 import { Directs } from './direct.js'
 import { Directory } from './directory.js'
 import type { Group, Signer } from './engine.js'
-import { CatbirdError, hasCode, ignore, toData, toError } from './errors.js'
+import { CatbirdError, forApp, hasCode, ignore, toData, toError } from './errors.js'
 import type { Loss } from './header.js'
 import { findReachable } from './invitees.js'
 import type { Input } from './http.js'
@@ -71,7 +71,7 @@ export class Device implements Operations, Backend {
     } catch (error) {
       lifetime.end(toError(error))
       await records.close()
-      throw toError(error)
+      throw forApp(error)
     }
   }
 
@@ -490,7 +490,7 @@ export async function createContext(
 
   // Queued changes outlast a sign-out, but only the user can end it.
   function report(error: unknown, convoId?: string) {
-    const data = toData(error)
+    const data = toData(forApp(error))
     if (!lifetime.reason)
       emit({ kind: 'error', convoId, error: { ...data, temporary: data.temporary && data.code !== 'SignedOut' } })
   }

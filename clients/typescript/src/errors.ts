@@ -76,3 +76,16 @@ export function ignore(...codes: ErrorCode[]) {
     if (!hasCode(error, ...codes)) throw error
   }
 }
+
+/**
+ * Reports whether the server refuses the account itself. Inside the client such an error is temporary, so that queued
+ * changes continue once the account is admitted again.
+ */
+export const refusesAccount = (code: unknown) =>
+  code === 'AccountInactive' || code === 'AccountBanned' || code === 'AccountNotAllowed'
+
+/** Returns the error as the app receives it: a refusal of the account does not end by itself. */
+export function forApp(cause: unknown): CatbirdError {
+  const error = toError(cause)
+  return refusesAccount(error.code) ? new CatbirdError(error.code, error.message, { cause: error.cause }) : error
+}

@@ -1,6 +1,6 @@
 import { Deferred, type Lifetime } from './async.js'
 import { toUtf8 } from './bytes.js'
-import { CatbirdError } from './errors.js'
+import { CatbirdError, refusesAccount } from './errors.js'
 import { parseObject, stringify } from './json.js'
 import { VERBS, type Methods } from './methods.gen.js'
 import type { AccountOptions } from './types.js'
@@ -41,7 +41,7 @@ export const REFUSALS: Record<number, string[] | undefined> = {
     'UploadTooLarge',
     'UploadsDisabled',
   ],
-  403: ['NotAccepted', 'NotAuthorized', 'NotMember'],
+  403: ['AccountInactive', 'NotAccepted', 'NotAuthorized', 'NotMember'],
   404: [
     'ConvoNotFound',
     'GroupInfoNotFound',
@@ -97,7 +97,7 @@ export class ResponseError extends CatbirdError {
     const refused = typeof error === 'string' && REFUSALS[status]?.includes(error) === true
     const named = typeof error === 'string' && (refused || status >= 500 || status === 401 || status === 429)
     const text = named && typeof message === 'string' ? message : `HTTP status ${String(status)}`
-    super(named ? error : 'NetworkError', text, { temporary: !refused })
+    super(named ? error : 'NetworkError', text, { temporary: !refused || refusesAccount(error) })
     this.status = status
     this.retryAfterMs = Math.min(Number(headers.get('retry-after')) * 1000 || 0, SILENCE_TIMEOUT_MS)
   }

@@ -1,0 +1,122 @@
+package router
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"catbird/conversation"
+	"catbird/persistence"
+	"catbird/router/auth"
+)
+
+// AccountStatus reports which accounts are deactivated, taken down, suspended or deleted.
+// [auth.StatusChecker] documents its methods.
+type AccountStatus interface {
+	Check(ctx context.Context, caller string, maxAge time.Duration) error
+	Inactive(ctx context.Context, inviter string, dids []string) []string
+}
+
+// statusMaxAge is how long requests and sockets with service tokens rely on one lookup.
+const statusMaxAge = 30 * time.Second
+
+// checkStatus refuses the service token of an inactive account. An access token causes no lookup:
+// the account was active when the token was created, at most an hour ago.
+func (rt *Router) checkStatus(r *request) error {
+	if rt.config.AccountStatus == nil || auth.IsAccessToken(r.token) {
+		return nil
+	}
+	switch r.endpoint.name {
+	case "deleteSession", "exportAccount", "deleteAccount": // an inactive account keeps control of its data
+		return nil
+	case "createSession":
+		return rt.config.AccountStatus.Check(r.ctx, r.caller, 0)
+	default:
+		return rt.config.AccountStatus.Check(r.ctx, r.caller, statusMaxAge)
+	}
+}
+
+// watchStatus extends the periodic check of a socket that was opened with a service token. It
+// returns ExpiredToken, which closes the socket, once the account is inactive.
+func (rt *Router) watchStatus(r *request, check func(context.Context) error) func(context.Context) error {
+	status, caller := rt.config.AccountStatus, r.caller
+	if status == nil || auth.IsAccessToken(r.token) {
+		return check
+	}
+	return func(ctx context.Context) error {
+		if status.Check(ctx, caller, statusMaxAge) != nil {
+			return conversation.NewError(conversation.ExpiredToken, "the account is inactive")
+		}
+		return check(ctx)
+	}
+}
+
+// inactiveOf returns those of dids whose accounts are inactive.
+func (rt *Router) inactiveOf(r *request, dids []string) []string {
+	if rt.config.AccountStatus == nil {
+		return nil
+	}
+	return rt.config.AccountStatus.Inactive(r.ctx, r.caller, dids)
+}
+
+// activeOnly removes inactive accounts from dids, which the store has found for the caller. So an
+// account that has blocked the caller causes no lookup, like one without devices, and the response
+// takes the same time.
+func (rt *Router) activeOnly(r *request, dids []string) []string {
+	inactive := rt.inactiveOf(r, dids)
+	return slices.DeleteFunc(dids, func(did string) bool { return slices.Contains(inactive, did) })
+}
+
+// activeKeyPackages is like activeOnly for key packages.
+func (rt *Router) activeKeyPackages(r *request, found []persistence.KeyPackage) []persistence.KeyPackage {
+	dids := make([]string, len(found))
+	for i, k := range found {
+		dids[i] = k.DID
+	}
+	slices.Sort(dids)
+	inactive := rt.inactiveOf(r, slices.Compact(dids))
+	return slices.DeleteFunc(found, func(k persistence.KeyPackage) bool { return slices.Contains(inactive, k.DID) })
+}
+
+// refuseInactive returns the error for inviting these inactive accounts, or nil if there are none.
+// It has the code for a key package that is gone, after which clients look for another one.
+func refuseInactive(inactive []string) error {
+	if len(inactive) == 0 {
+		return nil
+	}
+	return conversation.NewError(conversation.KeyPackageNotFound, "%s cannot be invited: the account is inactive", inactive[0])
+}
+
+// execute passes a valid change to the dispatcher, unless it invites an inactive account. The retry
+// of a stored change gets its result even then.
+func (rt *Router) execute(r *request, change *conversation.Request) (conversation.Result, error) {
+	if add, ok := change.Command.(conversation.AddMembers); ok {
+		if refusal := rt.checkAdded(r, change.Convo, add.DIDs); refusal != nil {
+			prior, err := rt.priorResult(r, change, add.Op(), refusal)
+			return prior.Result, err
+		}
+	}
+	return rt.config.Dispatcher.Execute(r.ctx, change)
+}
+
+// checkAdded refuses inactive accounts. It looks up every DID, so neither the result nor the time
+// depends on a block. The members of a replaced conversation may move to its successor: clients add
+// them together, and a refusal would leave the others behind too.
+func (rt *Router) checkAdded(r *request, convo string, dids []string) error {
+	inactive := rt.inactiveOf(r, dids)
+	if len(inactive) == 0 {
+		return nil
+	}
+	successor, err := rt.config.Store.Convo(r.ctx, convo, r.caller)
+	if err != nil || successor.Replaces == "" {
+		return cmp.Or(err, refuseInactive(inactive))
+	}
+	replaced, err := rt.config.Store.Convo(r.ctx, successor.Replaces, r.caller)
+	if code := conversation.CodeOf(err); err != nil && code != conversation.NotMember && code != conversation.ConvoNotFound {
+		return err
+	}
+	return refuseInactive(slices.DeleteFunc(inactive, func(did string) bool {
+		return slices.ContainsFunc(replaced.Members, func(m persistence.MemberView) bool { return m.DID == did })
+	}))
+}
