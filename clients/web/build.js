@@ -1,5 +1,5 @@
 // Builds the app into dist/ and its demo into build/demo/. With --tests, it also builds build/test/.
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { copyFile, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { build } from 'esbuild'
 
@@ -26,18 +26,37 @@ const common = {
 
 async function buildPage(main, outdir, connectSources) {
   await rm(outdir, { recursive: true, force: true })
-  await build({
+  const { metafile } = await build({
     ...common,
     entryPoints: { main, icon: 'public/icon.svg' },
     loader: { '.svg': 'copy' },
     outdir,
     minify: true,
+    metafile: true,
     plugins: [client(false)],
   })
   const page = await readFile('public/index.html', 'utf8')
   await writeFile(`${outdir}/index.html`, page.replace('CONNECT_SOURCES', connectSources))
+  return Object.keys(metafile.inputs)
 }
 
+/** Returns the licenses of Catbird and of the packages that the bundled files belong to. */
+async function licensesOf(files) {
+  const packages = new Set(files.flatMap(file => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []))
+  const texts = [await readFile('../../LICENSE', 'utf8')]
+  for (const directory of [...packages, '../typescript/node_modules/ts-mls'].sort()) {
+    const { name, version, license } = JSON.parse(await readFile(`${directory}/package.json`, 'utf8'))
+    texts.push(`===== ${name} ${version} (${license})`)
+    for (const file of (await readdir(directory)).filter(file => /^licen[cs]e/i.test(file)).sort())
+      texts.push(await readFile(`${directory}/${file}`, 'utf8'))
+  }
+  return texts.join('\n\n')
+}
+
+// Accounts choose their own servers, so the app must be able to reach any HTTPS host.
+const bundled = await buildPage('src/main.tsx', 'dist', "'self' https: wss:")
+await writeFile('dist/LICENSES.txt', await licensesOf(bundled))
+for (const name of ['config.json', 'oauth-client-metadata.json']) await copyFile(`public/${name}`, `dist/${name}`)
 await buildPage('demo/main.tsx', 'build/demo', "'self'")
 if (process.argv.includes('--tests')) {
   await rm('build/test', { recursive: true, force: true })

@@ -1,21 +1,35 @@
-import { indexedDBStore, trustOnFirstUse, type Options } from '@catbird/client'
+import { Catbird, indexedDBStore, trustOnFirstUse, type Identity, type Options } from '@catbird/client'
 import type { DevServer } from '../../typescript/test/support/dev.js'
+import type { Account } from '../src/account.js'
 
 export const USERS = ['alice', 'bob', 'carol']
 export const didOf = (user: string) => `did:example:${user}`
 
-/** Returns the options for a device of a demo account. `run` identifies the demo's database. */
-export function demoOptions(server: DevServer, run: string, user: string, device: string): Options {
+/** Returns a device of a demo account. `run` identifies the demo's database. */
+export function demoAccount(server: DevServer, run: string, user: string, device: string): Account {
   const did = didOf(user)
-  // Each browser has its own keys, so it needs its own device ids.
-  const key = `device/${did}/${device}`
-  const deviceId = localStorage.getItem(key) ?? `${device}-${crypto.randomUUID().slice(0, 6)}`
-  localStorage.setItem(key, deviceId)
-  const identity = {
+  const storeName = `${run}/${did}/${device}`
+  const identity: Identity = {
     ...trustOnFirstUse(),
-    resolve: (handle: string) => Promise.resolve(USERS.includes(handle) ? didOf(handle) : undefined),
-    handleOf: (account: string) => Promise.resolve(USERS.find(name => didOf(name) === account)),
+    resolve: handle => Promise.resolve(USERS.includes(handle) ? didOf(handle) : undefined),
+    handleOf: account => Promise.resolve(USERS.find(name => didOf(name) === account)),
   }
-  const store = indexedDBStore(`${run}/${did}/${deviceId}`)
-  return { service: server.url, did, deviceId, token: () => server.token(did), store, identity }
+  function options(): Options {
+    // Each browser has its own keys, so it needs its own device ids.
+    const deviceId = localStorage.getItem(`${storeName}/id`) ?? `${device}-${crypto.randomUUID().slice(0, 4)}`
+    localStorage.setItem(`${storeName}/id`, deviceId)
+    const store = indexedDBStore(storeName)
+    return { service: server.url, did, deviceId, token: () => server.token(did), store, identity }
+  }
+  const chooseAccount = () => {
+    location.replace('?user=')
+    return Promise.resolve()
+  }
+  return {
+    storeName,
+    open: more => Catbird.open({ ...options(), ...more }),
+    options: () => Promise.resolve(options()),
+    signInAgain: chooseAccount,
+    endSession: chooseAccount,
+  }
 }

@@ -1,12 +1,36 @@
-import { Catbird } from '@catbird/client'
+// The app of `make chat`. The query names the `user` and the `device`, and `plain` omits the panel and the tour.
+import type { Catbird } from '@catbird/client'
 import { render } from 'preact'
 import { DevServer } from '../../typescript/test/support/dev.js'
-import { App } from '../src/App.js'
-import { demoOptions } from './accounts.js'
+import { Client } from '../src/Client.js'
+import { Screen } from '../src/signin/Screen.js'
+import { demoAccount, USERS } from './accounts.js'
+import { Panel } from './Panel.js'
+import { startTour } from './tour.js'
 
 const query = new URLSearchParams(location.search)
+const user = query.get('user')?.trim().toLowerCase() ?? 'alice'
+const device = /^[a-z]{1,20}$/.exec(query.get('device') ?? '')?.[0] ?? 'laptop'
 const server = new DevServer(location.origin)
 const { run } = await server.cluster()
-const me = await Catbird.open(demoOptions(server, run, query.get('user') ?? 'alice', query.get('device') ?? 'laptop'))
-Object.assign(window, { me })
-render(<App me={me} />, document.body)
+
+function onOpen(me: Catbird) {
+  Object.assign(window, { me }) // for the browser's console and the tests
+  if (!query.has('plain')) startTour(me, run).catch(console.warn)
+}
+
+render(
+  USERS.includes(user) ? (
+    <>
+      <Client account={demoAccount(server, run, user, device)} onOpen={onOpen} />
+      {!query.has('plain') && <Panel server={server} run={run} />}
+    </>
+  ) : (
+    <Screen title="Choose a demo account">
+      <div class="dialog-actions">
+        {USERS.map(name => <a key={name} class="button" href={`?user=${name}`}>{name}</a>)}
+      </div>
+    </Screen>
+  ),
+  document.body,
+)

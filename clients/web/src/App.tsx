@@ -1,43 +1,60 @@
-import './style.css'
-import './layout.css'
 import type { Catbird } from '@catbird/client'
-import { useEffect, useMemo } from 'preact/hooks'
+import type { VNode } from 'preact'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { ChatView } from './chat/ChatView.js'
-import { LIST, navigate, routeOf, useRoute } from './route.js'
-import { SessionContext, useRefresh } from './session.js'
-import { titleOf } from './titles.js'
-import { Overlays } from './ui/index.js'
+import { useEvents } from './hooks.js'
+import { Inbox } from './inbox/Inbox.js'
+import { Notices } from './inbox/Notices.js'
+import { useNamedSession } from './names.js'
+import { LIST, navigate, routeOf, SETTINGS, useRoute } from './route.js'
+import { SessionContext, useSession } from './session.js'
+import { Settings } from './settings/Settings.js'
+import { ShellContext, type Shell } from './shell.js'
+import { Icon } from './ui/index.js'
 
-export function App({ me }: { me: Catbird }) {
-  const session = useMemo(() => ({ me, nameOf: (did: string) => did.replace('did:example:', '') }), [me])
+/** The list of conversations beside one pane. A narrow window shows one of them at a time. */
+export function App({ me, ...actions }: { me: Catbird } & Omit<Shell, 'show' | 'hide'>) {
+  const session = useNamedSession(me)
   const route = useRoute()
-  const refresh = useRefresh()
-  useEffect(() => me.on('change', refresh), [me])
-  useEffect(() => me.on('conversation', refresh), [me])
-  const chat = me.conversations().find(({ id }) => routeOf(id) === route)
+  const [dialog, show] = useState<VNode | undefined>(undefined)
+  const hide = () => { show(undefined) }
   return (
     <SessionContext.Provider value={session}>
-      <div class="app">
-        <nav aria-label="Conversations">
-          {me.inbox().map(({ id, info }) => (
-            <p key={id}>
-              <a href={routeOf(id)}>{titleOf(info, session)}</a>
-            </p>
-          ))}
-        </nav>
-        <main class="pane">
-          {chat && (
-            <ChatView
-              key={chat.id}
-              chat={chat}
-              onBack={() => {
-                navigate(LIST)
-              }}
-            />
-          )}
-        </main>
-      </div>
-      <Overlays />
+      <ShellContext.Provider value={{ ...actions, show, hide }}>
+        <div class="app">
+          <Notices />
+          <Inbox route={route} />
+          <Pane route={route} />
+        </div>
+        {dialog}
+      </ShellContext.Provider>
     </SessionContext.Provider>
+  )
+}
+
+function Pane({ route }: { route: string }) {
+  const { me } = useSession()
+  useEvents(me, 'conversation', 'change')
+  const all = me.conversations()
+  const chat = all.find(({ id }) => routeOf(id) === route)
+  const successor = all.find(({ id }) => id === chat?.info.replacedBy)
+  const ref = useRef<HTMLElement>(null)
+  const onBack = () => { navigate(LIST) }
+  useEffect(() => {
+    if (successor) navigate(routeOf(successor.id))
+  }, [successor])
+  useLayoutEffect(() => {
+    if (route !== LIST && !ref.current?.contains(document.activeElement)) ref.current?.focus()
+  }, [route])
+  return (
+    <main ref={ref} class="pane" tabindex={-1}>
+      {chat ? <ChatView key={chat.id} chat={chat} onBack={onBack} /> : route === SETTINGS ? <Settings onBack={onBack} /> : (
+        <div class="placeholder">
+          <Icon name="lock" />
+          <h2>Choose a conversation</h2>
+          <p>Messages are end-to-end encrypted. Only the members can read them.</p>
+        </div>
+      )}
+    </main>
   )
 }

@@ -1,0 +1,101 @@
+import './style.css'
+import './layout.css'
+import { CatbirdError, type Catbird } from '@catbird/client'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { eraseLocalData, type Account } from './account.js'
+import { App } from './App.js'
+import { usePreference } from './preferences.js'
+import { Failure } from './signin/Failure.js'
+import { Waiting } from './signin/Screen.js'
+import { Overlays } from './ui/index.js'
+
+const REFUSALS: string[] = ['AccountBanned', 'AccountInactive', 'AccountNotAllowed']
+
+type State = { waiting: string } | { me: Catbird } | { error: unknown }
+
+/** Reports each state of an open client, until the result is called. */
+function watch(me: Catbird, report: (state: State) => void): () => void {
+  const reportSession = () => {
+    report(me.signedOut ? { error: new CatbirdError('SignedOut', 'the session has expired') } : { me })
+  }
+  const stops = [
+    me.on('signedOut', reportSession),
+    me.on('online', online => {
+      if (online) reportSession()
+    }),
+    me.on('close', error => { report({ error }) }),
+    me.on('error', error => {
+      if (REFUSALS.includes(error.code)) report({ error })
+      else if (!error.temporary) console.warn(error)
+    }),
+  ]
+  reportSession()
+  return () => {
+    for (const stop of stops) stop()
+  }
+}
+
+/** Opens the account's client, and shows the app or the reason why the client is not running. */
+export function Client({ account, onOpen }: { account: Account; onOpen: (me: Catbird) => void }) {
+  const [state, setState] = useState<State>({ waiting: 'Opening your messages…' })
+  const readReceipts = usePreference(account, 'readReceipts') === 'on'
+  const current = useRef<{ me: Catbird; unwatch: () => void } | undefined>(undefined)
+  const queue = useRef(Promise.resolve())
+
+  /** Runs one step at a time, because each needs the store for itself. */
+  function enqueue(step: () => Promise<void>, waiting?: string) {
+    if (waiting) setState({ waiting })
+    queue.current = queue.current.then(step).catch((error: unknown) => { setState({ error }) })
+  }
+
+  async function open() {
+    current.current?.unwatch()
+    await current.current?.me.close()
+    const me = await account.open({ readReceipts })
+    current.current = { me, unwatch: watch(me, setState) }
+    onOpen(me)
+  }
+
+  async function erase() {
+    current.current?.unwatch()
+    await current.current?.me.signOut().catch(console.warn) // The next line also erases a store that has failed.
+    await eraseLocalData(account)
+    current.current = undefined
+  }
+
+  function signOut() {
+    enqueue(() => erase().then(account.endSession), 'Signing out…')
+  }
+
+  async function deleteAccount() {
+    const running = current.current
+    if (!running) return
+    running.unwatch()
+    try {
+      await running.me.deleteAccount()
+    } catch (error) {
+      running.unwatch = watch(running.me, setState)
+      throw error
+    }
+    signOut()
+  }
+
+  useEffect(() => { enqueue(open) }, [readReceipts])
+
+  return (
+    <>
+      {'waiting' in state && <Waiting text={state.waiting} />}
+      {'me' in state && <App me={state.me} account={account} signOut={signOut} deleteAccount={deleteAccount} />}
+      {'error' in state && (
+        <Failure
+          error={state.error}
+          account={account}
+          onRetry={() => { enqueue(open, 'Opening your messages…') }}
+          onRestart={() => { enqueue(() => erase().then(open), 'Setting up this device…') }}
+          onSignOut={signOut}
+        />
+      )}
+      <Overlays />
+    </>
+  )
+}

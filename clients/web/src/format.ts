@@ -1,0 +1,19 @@
+const DAY_MS = 86_400_000
+const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' })
+const weekday = new Intl.DateTimeFormat(undefined, { weekday: 'short' })
+const date = new Intl.DateTimeFormat(undefined, { dateStyle: 'short' })
+const full = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' })
+
+/** Returns the time for today, the weekday for the last week, and otherwise the date. */
+export function shortTime(time: string): string {
+  const at = Date.parse(time)
+  const midnight = new Date().setHours(0, 0, 0, 0)
+  if (Number.isNaN(at)) return ''
+  return (at >= midnight ? clock : at >= midnight - 6 * DAY_MS ? weekday : date).format(at)
+}
+
+export const fullTime = (time: string) => full.format(new Date(time))
+
+export const countOf = (count: number, noun: string) => `${count.toLocaleString()} ${noun}${count === 1 ? '' : 's'}`
+
+export const deviceName = (deviceId: string) => deviceId || 'Default device'

@@ -1,0 +1,65 @@
+import { exportHistory, importHistory, newRecoveryCode, type HistoryProgress } from '@catbird/client/archive'
+import { useRef, useState } from 'preact/hooks'
+import { countOf } from '../format.js'
+import { useAction } from '../hooks.js'
+import { saveFile } from '../save.js'
+import { useSession } from '../session.js'
+import { useShell } from '../shell.js'
+import { Form, VerbatimField } from '../ui/Form.js'
+import { Dialog, toast } from '../ui/index.js'
+import { Progress } from './Progress.js'
+
+export function CreateBackup() {
+  const { me } = useSession()
+  const { hide } = useShell()
+  const action = useAction()
+  const [code] = useState(newRecoveryCode)
+  const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
+  async function save(signal: AbortSignal) {
+    const archive = exportHistory(me, code, { signal, onProgress })
+    const headers = { 'content-type': 'application/octet-stream' }
+    saveFile(await new Response(archive, { headers }).blob(), 'history', 'catbird')
+    toast('The backup is in your downloads.')
+    hide()
+  }
+  return (
+    <Dialog title="Back up your messages" onClose={hide}>
+      <Form action={action} label="Download backup" onSubmit={save}>
+        <p>The backup is encrypted with this recovery code. Nobody can open it without the code, not even you.</p>
+        <p class="secret long">{code}</p>
+        <label class="check">
+          <input type="checkbox" required autofocus />I have saved the code in a safe place
+        </label>
+        {action.busy && <Progress progress={progress} />}
+      </Form>
+    </Dialog>
+  )
+}
+
+export function RestoreBackup() {
+  const { me } = useSession()
+  const { hide } = useShell()
+  const action = useAction()
+  const input = useRef<HTMLInputElement>(null)
+  const [code, setCode] = useState('')
+  const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
+  async function restore(signal: AbortSignal) {
+    const file = input.current?.files?.[0]
+    if (!file) throw new Error('Choose a backup file.')
+    const { messages } = await importHistory(me, file, code, { signal, onProgress })
+    toast(`Restored ${countOf(messages, 'message')}.`)
+    hide()
+  }
+  return (
+    <Dialog title="Restore a backup" onClose={hide}>
+      <Form action={action} label="Restore" onSubmit={restore}>
+        <label class="field">
+          Backup file
+          <input ref={input} type="file" required autofocus />
+        </label>
+        <VerbatimField label="Recovery code" value={code} onChange={setCode} />
+        {action.busy && <Progress progress={progress} />}
+      </Form>
+    </Dialog>
+  )
+}

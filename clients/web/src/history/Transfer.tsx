@@ -1,0 +1,110 @@
+import { requestHistory, type HistoryOptions, type HistoryProgress, type HistoryRequest } from '@catbird/client/archive'
+import { useEffect, useState } from 'preact/hooks'
+import { countOf, deviceName } from '../format.js'
+import { useAction, useLoaded } from '../hooks.js'
+import { setPreference } from '../preferences.js'
+import { useSession } from '../session.js'
+import { useShell } from '../shell.js'
+import { Problem } from '../ui/Form.js'
+import { Dialog, toast } from '../ui/index.js'
+import { Progress } from './Progress.js'
+
+interface Props {
+  title: string
+  /** What the user must do before the code appears. */
+  instruction: string
+  /** Waits for the code. It returns nothing if the user has already compared it. */
+  code: (signal: AbortSignal) => Promise<{ code: string; deviceId: string } | undefined>
+  /** Returns the text that reports success. */
+  transfer: (options: HistoryOptions) => Promise<string>
+  end: () => Promise<void>
+}
+
+/** One side of a transfer: the comparison of the code, and then the progress. Closing it pauses the transfer. */
+function Transfer({ title, instruction, code, transfer, end }: Props) {
+  const { hide } = useShell()
+  const action = useAction()
+  const [confirmed, setConfirmed] = useState(false)
+  const [progress, setProgress] = useState<HistoryProgress | undefined>(undefined)
+  const shown = useLoaded(async signal => (await code(signal)) ?? 'compared', [])
+  const start = () => {
+    setConfirmed(true)
+    action.run(async signal => {
+      toast(await transfer({ signal, onProgress: setProgress }))
+      hide()
+    })
+  }
+  const cancel = () => {
+    hide()
+    end().catch(toast)
+  }
+  useEffect(() => {
+    if (shown.value === 'compared') start()
+  }, [shown.value])
+  const comparison = !confirmed && typeof shown.value === 'object' && shown.value
+  const problem = shown.error ?? action.error
+  return (
+    <Dialog title={title} onClose={hide}>
+      <div class="stack" aria-live="polite">
+        {!shown.value && !problem && <p class="waiting"><span class="spinner" />{instruction}</p>}
+        {comparison && (
+          <>
+            <p>Does <strong>{deviceName(comparison.deviceId)}</strong> show the same code? Continue only if that device is yours, and in front of you.</p>
+            <p class="secret">{comparison.code.replace(/\D/g, '').replace(/(\d{3})(?=\d)/g, '$1 ')}</p>
+          </>
+        )}
+      </div>
+      {action.busy && <Progress progress={progress} />}
+      <Problem text={problem} />
+      <div class="dialog-actions">
+        <button onClick={cancel}>{comparison ? 'They differ' : 'Cancel the transfer'}</button>
+        {comparison && <button class="primary" onClick={start}>The codes match</button>}
+        {problem && <button class="primary" onClick={confirmed ? start : shown.reload}>Try again</button>}
+      </div>
+    </Dialog>
+  )
+}
+
+/** The side of the new device. */
+export function ReceiveHistory() {
+  const { me } = useSession()
+  const { account, hide } = useShell()
+  const { value: request, error } = useLoaded(() => requestHistory(me), [me])
+  const title = 'Get your history'
+  if (error) return <Dialog title={title} onClose={hide}><Problem text={error} /></Dialog>
+  if (!request) return null
+  return (
+    <Transfer
+      title={title}
+      instruction="Open Catbird on a device that has your messages, and answer the request there."
+      code={async signal => (request.confirmed ? undefined : request.code({ signal }))}
+      transfer={async options => {
+        setPreference(account, 'historyOffered', 'started')
+        const { messages } = await request.confirm(options)
+        setPreference(account, 'historyOffered', 'dismissed')
+        return `Received ${countOf(messages, 'message')}.`
+      }}
+      end={async () => {
+        await request.cancel()
+        setPreference(account, 'historyOffered', 'dismissed')
+      }}
+    />
+  )
+}
+
+/** The side of the device that has the messages. */
+export function SendHistory({ request }: { request: HistoryRequest }) {
+  const { deviceId, status } = request
+  return (
+    <Transfer
+      title="Send your history"
+      instruction={`Keep the request open on ${deviceName(deviceId)}.`}
+      code={async signal => (status === 'approved' ? undefined : { code: await request.code({ signal }), deviceId })}
+      transfer={async options => {
+        await request.approve(options)
+        return 'Your history was sent.'
+      }}
+      end={() => request.reject()}
+    />
+  )
+}

@@ -1,0 +1,122 @@
+import type { ConversationInfo } from '@catbird/client'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useEvents } from '../hooks.js'
+import { LIST, navigate, routeOf, SETTINGS } from '../route.js'
+import { useSession } from '../session.js'
+import { useShell } from '../shell.js'
+import { titleOf } from '../titles.js'
+import { Avatar, Icon } from '../ui/index.js'
+import { NewDirect, NewGroup } from './NewChat.js'
+import { Link, Row } from './Row.js'
+
+const PAGE = 100
+const SEARCH_FROM = 8
+
+/** The account's invitations and conversations. */
+export function Inbox({ route }: { route: string }) {
+  const session = useSession()
+  const { me, nameOf } = session
+  const { show } = useShell()
+  const [search, setSearch] = useState('')
+  useEvents(me, 'conversation', 'change', 'removed')
+  const all = me.inbox().map(chat => chat.info)
+  const wanted = search.trim().replace(/^@/, '').toLowerCase()
+  const found = wanted ? all.filter(info => titleOf(info, session).toLowerCase().includes(wanted)) : all
+  const invitations = found.filter(info => !info.accepted)
+  const accepted = found.filter(info => info.accepted)
+  const ref = useListFocus(route)
+  useUnreadInTitle(all)
+  useShortcuts([...invitations, ...accepted].map(info => routeOf(info.id)), route)
+  return (
+    <nav ref={ref} class="inbox" aria-label="Conversations">
+      <header class="bar">
+        <h1>Catbird</h1>
+        <button class="icon-button" aria-label="New group" title="New group" onClick={() => { show(<NewGroup />) }}>
+          <Icon name="group" />
+        </button>
+        <button class="icon-button" aria-label="New chat" title="New chat" onClick={() => { show(<NewDirect />) }}>
+          <Icon name="edit" />
+        </button>
+      </header>
+      {(all.length >= SEARCH_FROM || search) && (
+        <input type="search" aria-label="Search conversations" placeholder="Search" value={search}
+          onInput={event => { setSearch(event.currentTarget.value) }} />
+      )}
+      <div class="inbox-rows" onKeyDown={moveFocus}>
+        <Rows title="Invitations" infos={invitations} route={route} />
+        <Rows title="Chats" infos={accepted} route={route} hideTitle={invitations.length === 0} />
+        {found.length === 0 && (
+          <div class="placeholder">
+            <p>{wanted ? 'No conversation has this name.' : 'No conversations yet.'}</p>
+            <button class="primary" onClick={() => { show(<NewDirect />) }}>Start a chat</button>
+          </div>
+        )}
+      </div>
+      <footer>
+        <Link to={SETTINGS} route={route}>
+          <Avatar name={nameOf(me.did)} />
+          <strong class="ellipsis">{nameOf(me.did)}</strong>
+          <span class="visually-hidden">Settings</span>
+          <Icon name="settings" />
+        </Link>
+      </footer>
+    </nav>
+  )
+}
+
+function Rows(props: { title: string; hideTitle?: boolean; infos: ConversationInfo[]; route: string }) {
+  const [limit, setLimit] = useState(PAGE)
+  if (props.infos.length === 0) return null
+  return (
+    <>
+      <h2 class={props.hideTitle ? 'visually-hidden' : undefined}>{props.title}</h2>
+      <ul aria-label={props.title}>
+        {props.infos.slice(0, limit).map(info => <Row key={info.id} info={info} route={props.route} />)}
+      </ul>
+      {props.infos.length > limit && <button onClick={() => { setLimit(limit + PAGE) }}>Show more</button>}
+    </>
+  )
+}
+
+function useUnreadInTitle(infos: ConversationInfo[]) {
+  const count = infos.reduce((sum, info) => sum + (info.accepted ? info.unread : 1), 0)
+  useLayoutEffect(() => {
+    document.title = count ? `(${String(count)}) Catbird` : 'Catbird'
+  }, [count])
+}
+
+/** Returns the focus to the link of the pane that the user has closed. */
+function useListFocus(route: string) {
+  const ref = useRef<HTMLElement>(null)
+  const previous = useRef(route)
+  useEffect(() => {
+    const links = [...(ref.current?.querySelectorAll('a') ?? [])]
+    if (route === LIST && previous.current !== LIST) (links.find(link => link.hash === previous.current) ?? links[0])?.focus()
+    previous.current = route
+  }, [route])
+  return ref
+}
+
+const stepOf = ({ key }: KeyboardEvent) => (key === 'ArrowDown' ? 1 : key === 'ArrowUp' ? -1 : 0)
+
+/** Moves between the rows with the arrow keys. */
+function moveFocus(event: KeyboardEvent & { currentTarget: HTMLElement }) {
+  if (!stepOf(event) || event.altKey) return
+  event.preventDefault()
+  const links = [...event.currentTarget.querySelectorAll('a')]
+  links[links.findIndex(link => link === event.target) + stepOf(event)]?.focus()
+}
+
+/** Opens the next or the previous conversation with Alt and an arrow key. */
+function useShortcuts(routes: string[], route: string) {
+  useLayoutEffect(() => {
+    const onKeyDown = (event: KeyboardEvent) => {
+      if (!stepOf(event) || !event.altKey || event.shiftKey || document.querySelector('dialog[open]')) return
+      event.preventDefault()
+      const next = routes[routes.indexOf(route) + stepOf(event)]
+      if (next) navigate(next)
+    }
+    addEventListener('keydown', onKeyDown)
+    return () => { removeEventListener('keydown', onKeyDown) }
+  })
+}

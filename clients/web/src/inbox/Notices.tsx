@@ -1,0 +1,130 @@
+import { ownHistoryRequest, watchHistoryRequests, type HistoryRequest } from '@catbird/client/archive'
+import type { ComponentChildren } from 'preact'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { deviceName } from '../format.js'
+import { ReceiveHistory, SendHistory } from '../history/Transfer.js'
+import { useEvents, useLoaded } from '../hooks.js'
+import { preference, setPreference, usePreference } from '../preferences.js'
+import { navigate, SETTINGS } from '../route.js'
+import { useSession } from '../session.js'
+import { useShell } from '../shell.js'
+import { Icon, type IconName } from '../ui/index.js'
+
+/** A reconnect that is faster than this needs no notice. */
+const OFFLINE_AFTER_MS = 2000
+const MAX_NEW_DEVICES = 10
+
+/** What concerns the whole device, above both panes. */
+export function Notices() {
+  return (
+    <div class="notices" role="status">
+      <Offline />
+      <NewDevices />
+      <HistoryRequests />
+      <HistoryOffer />
+    </div>
+  )
+}
+
+interface Props {
+  icon: IconName
+  action?: [label: string, onClick: () => void]
+  onDismiss?: () => void
+  children: ComponentChildren
+}
+
+function Notice({ icon, action, onDismiss, children }: Props) {
+  return (
+    <div class="app-notice">
+      <Icon name={icon} />
+      <p>{children}</p>
+      {action && <button onClick={action[1]}>{action[0]}</button>}
+      {onDismiss && <button class="icon-button" aria-label="Dismiss" onClick={onDismiss}><Icon name="close" /></button>}
+    </div>
+  )
+}
+
+function Offline() {
+  const { me } = useSession()
+  const [shown, setShown] = useState(false)
+  const [networked, setNetworked] = useState(navigator.onLine)
+  useEvents(me, 'online')
+  useEffect(() => {
+    const controller = new AbortController()
+    for (const event of ['online', 'offline'])
+      addEventListener(event, () => { setNetworked(navigator.onLine) }, { signal: controller.signal })
+    return () => { controller.abort() }
+  }, [])
+  const offline = !me.online || !networked
+  useEffect(() => {
+    const timer = setTimeout(() => { setShown(offline) }, offline ? OFFLINE_AFTER_MS : 0)
+    return () => { clearTimeout(timer) }
+  }, [offline])
+  return shown ? <Notice icon="clock">You are offline. Messages are sent when the connection is back.</Notice> : null
+}
+
+/** The client reports a device only once, so the notice is stored until the user has seen it. */
+function NewDevices() {
+  const { me } = useSession()
+  const { account } = useShell()
+  const parse = (stored: string) => stored.split('\n').filter(Boolean)
+  const names = parse(usePreference(account, 'newDevices'))
+  useLayoutEffect(
+    () =>
+      me.on('device', ({ did, deviceId }) => {
+        if (did !== me.did) return
+        const all = new Set([...parse(preference(account, 'newDevices')), deviceName(deviceId)])
+        setPreference(account, 'newDevices', [...all].slice(-MAX_NEW_DEVICES).join('\n'))
+      }),
+    [me],
+  )
+  if (names.length === 0) return null
+  const dismiss = () => { setPreference(account, 'newDevices', '') }
+  const review = () => {
+    dismiss()
+    navigate(SETTINGS)
+  }
+  return (
+    <Notice icon="warning" action={['Review', review]} onDismiss={dismiss}>
+      New on your account: <strong>{names.join(', ')}</strong>. Remove any device that is not yours.
+    </Notice>
+  )
+}
+
+function HistoryRequests() {
+  const { me } = useSession()
+  const { show } = useShell()
+  const [requests, setRequests] = useState<HistoryRequest[]>([])
+  useEffect(() => watchHistoryRequests(me, setRequests, console.warn), [me])
+  return (
+    <>
+      {requests.filter(({ status }) => status !== 'sent').map(request => (
+        <Notice key={request.id} icon="device" action={['Answer', () => { show(<SendHistory request={request} />) }]}>
+          Your device <strong>{deviceName(request.deviceId)}</strong> asks for your message history.
+        </Notice>
+      ))}
+    </>
+  )
+}
+
+/** Offers a transfer to a device that is not the account's first, and to one whose transfer was interrupted. */
+function HistoryOffer() {
+  const { me } = useSession()
+  const { account, show } = useShell()
+  const offered = usePreference(account, 'historyOffered')
+  const { value: offer } = useLoaded(async () => {
+    if ((await ownHistoryRequest(me))?.confirmed) return 'The transfer of your history is not finished.'
+    if (offered) return ''
+    const devices = await me.listDevices()
+    const since = Date.parse(devices.find(({ deviceId }) => deviceId === me.deviceId)?.registeredAt ?? '')
+    const hasOlder = devices.some(({ registeredAt }) => registeredAt && Date.parse(registeredAt) < since)
+    return hasOlder ? 'Earlier messages are on your other devices.' : ''
+  }, [me, offered])
+  if (!offer || offered === 'dismissed') return null
+  return (
+    <Notice icon="download" action={['Get history', () => { show(<ReceiveHistory />) }]}
+      onDismiss={() => { setPreference(account, 'historyOffered', 'dismissed') }}>
+      {offer}
+    </Notice>
+  )
+}

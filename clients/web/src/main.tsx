@@ -1,0 +1,34 @@
+import { render } from 'preact'
+import { Client } from './Client.js'
+import { describe } from './errors.js'
+import { loadConfig } from './signin/config.js'
+import { OAuth } from './signin/oauth.js'
+import { Screen, Waiting } from './signin/Screen.js'
+import { SignIn } from './signin/SignIn.js'
+
+async function start() {
+  // A policy in the page cannot forbid frames, and a static host may send no headers.
+  if (window.top !== window.self) throw new Error('It does not run inside another page.')
+  if (!isSecureContext) throw new Error('Open this page with HTTPS.')
+  await crypto.subtle.generateKey('Ed25519', false, ['sign']).catch(() => {
+    throw new Error('This browser lacks the cryptography that Catbird needs. Update it.')
+  })
+  const oauth = await OAuth.load(await loadConfig())
+  const problem = await oauth.finishSignIn()
+  const account = oauth.account()
+  if (!account) return <SignIn signIn={handle => oauth.signIn(handle)} problem={problem} />
+  return <Client account={account} onOpen={keepStore} />
+}
+
+/** Asks the browser not to evict the keys and messages when space runs low. */
+function keepStore() {
+  navigator.storage.persist().catch(console.warn)
+}
+
+render(<Waiting text="Loading…" />, document.body)
+const page = await start().catch((error: unknown) => (
+  <Screen title="Catbird cannot start">
+    <p class="muted">{describe(error)}</p>
+  </Screen>
+))
+render(page, document.body)

@@ -1,0 +1,45 @@
+import { useState } from 'preact/hooks'
+import { useAction, useLoaded } from '../hooks.js'
+import { useSession } from '../session.js'
+import { useShell } from '../shell.js'
+import { Form, Problem, VerbatimField } from '../ui/Form.js'
+import { Avatar, Dialog } from '../ui/index.js'
+
+const PAGE = 50
+
+/** The blocked accounts, and a form to block another. */
+export function Blocked() {
+  const { me, nameOf } = useSession()
+  const { hide } = useShell()
+  const [handle, setHandle] = useState('')
+  const [limit, setLimit] = useState(PAGE)
+  const { value: dids, error, reload } = useLoaded(() => me.blocks(), [me])
+  const action = useAction()
+  async function block() {
+    await me.block(await me.resolve(handle))
+    setHandle('')
+    reload()
+  }
+  return (
+    <Dialog title="Blocked accounts" onClose={hide}>
+      <p class="muted">They cannot invite you. Conversations that you have accepted continue until you leave them.</p>
+      <ul class="card" aria-label="Blocked accounts">
+        {!dids?.length && <li class="muted">{dids ? 'You have not blocked anybody.' : 'Loading…'}</li>}
+        {dids?.slice(0, limit).map(did => (
+          <li key={did}>
+            <Avatar name={nameOf(did)} />
+            <div><strong>{nameOf(did)}</strong></div>
+            <button aria-label={`Unblock ${nameOf(did)}`} onClick={() => { action.run(() => me.unblock(did).then(reload)) }}>
+              Unblock
+            </button>
+          </li>
+        ))}
+      </ul>
+      {dids && dids.length > limit && <button onClick={() => { setLimit(limit + PAGE) }}>Show more</button>}
+      <Problem text={error} />
+      <Form action={action} label="Block" onSubmit={block}>
+        <VerbatimField label="Handle to block" placeholder="name.bsky.social" value={handle} onChange={setHandle} />
+      </Form>
+    </Dialog>
+  )
+}

@@ -1,0 +1,81 @@
+import { Catbird } from '@catbird/client'
+import type { Account } from '../account.js'
+import { codeOf, describe } from '../errors.js'
+import { useAction, useLoaded } from '../hooks.js'
+import { DeviceList } from '../settings/DeviceList.js'
+import { Problem } from '../ui/Form.js'
+import { confirm } from '../ui/index.js'
+import { Screen } from './Screen.js'
+
+const EXPLANATIONS: Partial<Record<string, [title: string, text: string]>> = {
+  SignedOut: ['Your session has expired', 'Sign in again to continue. Your messages are still on this device.'],
+  TooManyDevices: ['You have too many devices', 'Remove one that you no longer use, to make room for this one.'],
+  DeviceRemoved: [
+    'This device was removed',
+    'It no longer receives messages. You can erase it and start again as a new device. If you did not remove it, change the password of your account.',
+  ],
+  AccountBanned: ['Your account is banned', 'The operator of this service has banned it. Contact them if that is a mistake.'],
+  AccountNotAllowed: ['This service is private', 'Ask its operator to allow your account.'],
+  AccountInactive: [
+    'Your account is not active',
+    'Its server reports it as deactivated, suspended or deleted. Activate it there, and then try again.',
+  ],
+  StoreLocked: ['Another tab does not respond', 'Close the other tabs of Catbird, and try again.'],
+  StoreTooNew: ['This page is out of date', 'A newer version of Catbird has stored your messages. Reload the page.'],
+  StoreFailed: [
+    'Messages cannot be stored',
+    'The disk may be full, or the browser does not let this site store data. Fix that, and try again.',
+  ],
+  Closed: ['Catbird has stopped', 'You may have signed out in another tab.'],
+}
+
+export const confirmSignOut = () =>
+  confirm({
+    title: 'Sign out?',
+    text: 'This erases all messages and keys from this browser. To keep your history, first make a backup or transfer it to another device.',
+    action: 'Sign out and erase',
+  })
+
+interface Props {
+  error: unknown
+  account: Account
+  onRetry: () => void
+  /** Erases the device, and keeps the session. */
+  onRestart: () => void
+  onSignOut: () => void
+}
+
+/** Explains why the client is not running, and offers the way out. */
+export function Failure({ error, account, onRetry, onRestart, onSignOut }: Props) {
+  const code = codeOf(error)
+  const [title, text] = EXPLANATIONS[code ?? ''] ?? ['Catbird cannot start', describe(error)]
+  const action = useAction()
+  const remedies: Partial<Record<string, [label: string, onClick: () => void]>> = {
+    SignedOut: ['Sign in again', () => { action.run(account.signInAgain) }],
+    DeviceRemoved: ['Erase and start again', onRestart],
+  }
+  const [label, onClick] = remedies[code ?? ''] ?? ['Try again', () => { location.reload() }]
+  const signOut = async () => {
+    if (await confirmSignOut()) onSignOut()
+  }
+  return (
+    <Screen title={title}>
+      <p class="muted">{text}</p>
+      {code === 'TooManyDevices' && <DeviceChoice account={account} onRemoved={onRetry} />}
+      <Problem text={action.error} />
+      <div class="dialog-actions">
+        <button class="primary" aria-disabled={action.busy} onClick={onClick}>{label}</button>
+        <button onClick={() => void signOut()}>Sign out</button>
+      </div>
+    </Screen>
+  )
+}
+
+function DeviceChoice({ account, onRemoved }: { account: Account; onRemoved: () => void }) {
+  const devices = useLoaded(async () => Catbird.listDevices(await account.options()), [account])
+  async function remove(deviceId: string) {
+    await Catbird.removeDevice(await account.options(), deviceId)
+    onRemoved()
+  }
+  return <DeviceList devices={devices.value} problem={devices.error} remove={remove} />
+}

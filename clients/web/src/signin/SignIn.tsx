@@ -1,0 +1,20 @@
+import { useState } from 'preact/hooks'
+import { useAction } from '../hooks.js'
+import { Form, Problem, VerbatimField } from '../ui/Form.js'
+import { Screen } from './Screen.js'
+
+/** Asks for a handle. `problem` says why the last sign-in has failed. */
+export function SignIn({ signIn, problem }: { signIn: (handle: string) => Promise<void>; problem?: string }) {
+  const [handle, setHandle] = useState('')
+  const action = useAction()
+  return (
+    <Screen title="Sign in to Catbird">
+      <p class="muted">End-to-end encrypted chat for your Bluesky or other AT Protocol account.</p>
+      <Form action={action} label="Continue" onSubmit={() => signIn(handle)}>
+        <VerbatimField label="Your handle" placeholder="you.bsky.social" value={handle} onChange={setHandle} />
+        {!handle && <Problem text={problem} />}
+      </Form>
+      <small>You enter your password at your account’s own server. Catbird never sees it.</small>
+    </Screen>
+  )
+}

@@ -1,0 +1,39 @@
+/** The contents of config.json. See docs/web.md. */
+export interface Config {
+  service: string
+  serviceDid: string
+  handleResolver: string
+  plcDirectory?: string
+  allowLocalhost: boolean
+}
+
+const TIMEOUT_MS = 30_000
+
+/** Fetches a JSON object from the app's folder. */
+export async function fetchObject(name: string): Promise<Record<string, unknown>> {
+  const response = await fetch(name, { cache: 'no-cache', signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => undefined)
+  if (!response?.ok) throw new Error(`The file ${name} cannot be loaded.`)
+  const value: unknown = await response.json().catch(() => undefined)
+  if (typeof value !== 'object' || !value) throw new Error(`The file ${name} is not a valid JSON object.`)
+  return { ...value }
+}
+
+export async function loadConfig(): Promise<Config> {
+  const file = await fetchObject('config.json')
+  const allowLocalhost = file.allowLocalhost === true
+  const read = (name: string, pattern: RegExp, expected: string) => {
+    const value = typeof file[name] === 'string' ? file[name].trim() : ''
+    if (!pattern.test(value) || value.includes('.example.com'))
+      throw new Error(`In config.json, set "${name}" to ${expected}.`)
+    return value
+  }
+  const url = (name: string, owner: string) =>
+    read(name, allowLocalhost ? /^https?:\/\/\S+$/ : /^https:\/\/\S+$/, `the HTTPS URL of ${owner}`).replace(/\/+$/, '')
+  return {
+    service: url('service', 'your Catbird server'),
+    serviceDid: read('serviceDid', /^did:\w+:\S+$/, 'the SERVICE_DID of your Catbird server'),
+    handleResolver: url('handleResolver', 'a PDS that resolves handles'),
+    plcDirectory: file.plcDirectory === undefined ? undefined : url('plcDirectory', 'a PLC directory'),
+    allowLocalhost,
+  }
+}

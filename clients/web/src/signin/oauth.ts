@@ -1,0 +1,129 @@
+import {
+  atprotoLoopbackClientMetadata, BrowserOAuthClient, OAuthCallbackError, oauthClientMetadataSchema, OAuthResolverError,
+  TokenInvalidError, TokenRefreshError, TokenRevokedError, type OAuthSession,
+} from '@atproto/oauth-client-browser'
+import { CatbirdError, indexedDBStore } from '@catbird/client'
+import { oauthScope, openWithAgent, optionsFor } from '@catbird/client/atproto'
+import type { Account } from '../account.js'
+import { describe } from '../errors.js'
+import { fetchObject, type Config } from './config.js'
+
+const ACCOUNT_KEY = 'catbird/account'
+const METADATA_FILE = 'oauth-client-metadata.json'
+const TIMEOUT_MS = 30_000
+
+/** The URL of the app's folder, to which the account's server sends the user back. */
+const home = new URL('.', location.href).href
+
+async function clientMetadata({ serviceDid }: Config) {
+  if (location.hostname === '127.0.0.1') {
+    const query = new URLSearchParams({ redirect_uri: home, scope: oauthScope(serviceDid) })
+    return atprotoLoopbackClientMetadata(`http://localhost?${query.toString()}`)
+  }
+  if (location.protocol !== 'https:') throw new Error('Open this page with HTTPS, or at 127.0.0.1.')
+  const file = await fetchObject(METADATA_FILE)
+  if (file.client_id !== home + METADATA_FILE)
+    throw new Error(`In ${METADATA_FILE}, set "client_id" to ${home + METADATA_FILE}.`)
+  const metadata = oauthClientMetadataSchema.parse(file)
+  if (metadata.redirect_uris[0] !== home) throw new Error(`In ${METADATA_FILE}, set "redirect_uris" to ["${home}"].`)
+  if (!metadata.scope?.includes(serviceDid.replace(/#.*/, '')) && metadata.scope !== oauthScope(serviceDid))
+    throw new Error(`In ${METADATA_FILE}, set "scope" to "${oauthScope(serviceDid)}".`)
+  return metadata
+}
+
+const fetchWithTimeout: typeof fetch = (input, init) => {
+  const request = new Request(input, init)
+  return fetch(request, { signal: AbortSignal.any([request.signal, AbortSignal.timeout(TIMEOUT_MS)]) })
+}
+
+/** Returns the handle or DID in what the user has typed or pasted. */
+function accountIn(text: string): string {
+  const account = text
+    .replace(/\p{Cf}/gu, '')
+    .trim()
+    .replace(/^(?:(?:https?:\/\/)?[^/]+\/profile\/|at:\/\/)([^/?#]+).*/i, '$1')
+    .replace(/^@/, '')
+  return account.startsWith('did:') ? account : account.toLowerCase()
+}
+
+/** Signs in at the account's own server. A browser has one account at a time. */
+export class OAuth {
+  private constructor(
+    private readonly client: BrowserOAuthClient,
+    private readonly config: Config,
+  ) {}
+
+  static async load(config: Config): Promise<OAuth> {
+    const client = new BrowserOAuthClient({
+      clientMetadata: await clientMetadata(config),
+      handleResolver: config.handleResolver,
+      plcDirectoryUrl: config.plcDirectory,
+      allowHttp: config.allowLocalhost,
+      fetch: fetchWithTimeout,
+    })
+    addEventListener('storage', ({ key }) => {
+      if (key === ACCOUNT_KEY) location.replace(home) // Another tab has signed in or out.
+    })
+    return new OAuth(client, config)
+  }
+
+  /** Goes to the sign-in page of the account's server. */
+  async signIn(text: string): Promise<void> {
+    const account = accountIn(text)
+    try {
+      location.assign(await this.client.authorize(account))
+    } catch (cause) {
+      if (!(cause instanceof OAuthResolverError)) throw cause
+      throw new Error(`No account was found for “${account}”. Check the spelling and your connection.`, { cause })
+    }
+  }
+
+  /** Completes a sign-in if the user has just come back from one. Returns the reason if it has failed. */
+  async finishSignIn(): Promise<string | undefined> {
+    const params = this.client.readCallbackParams()
+    if (!params) return undefined
+    try {
+      const { session } = await this.client.initCallback(params)
+      localStorage.setItem(ACCOUNT_KEY, session.did)
+      return undefined
+    } catch (error) {
+      const denied = error instanceof OAuthCallbackError && params.get('error') === 'access_denied'
+      return denied ? 'The sign-in was canceled.' : `The sign-in has failed. ${describe(error)}`
+    }
+  }
+
+  /** Returns the account that is signed in. It sends no request, so stored messages appear while its server is down. */
+  account(): Account | undefined {
+    const did = localStorage.getItem(ACCOUNT_KEY)
+    if (!did) return undefined
+    const agent = this.agent(did)
+    const storeName = `catbird/${this.config.serviceDid}/${did}`
+    const options = { ...this.config, store: indexedDBStore(storeName) }
+    return {
+      storeName,
+      open: more => openWithAgent(agent, { ...options, ...more }),
+      options: () => optionsFor(agent, options),
+      signInAgain: () => this.signIn(did),
+      endSession: async () => {
+        await this.client.revoke(did).catch(console.warn) // It deletes the tokens even if their server is unreachable.
+        localStorage.removeItem(ACCOUNT_KEY)
+        location.replace(home)
+      },
+    }
+  }
+
+  private agent(did: string) {
+    let session: OAuthSession | undefined
+    const fetchHandler = async (path: string, init?: RequestInit) => {
+      try {
+        session ??= await this.client.restore(did, false)
+        return await session.fetchHandler(path, init)
+      } catch (cause) {
+        session = undefined // Another tab may sign in again, with a new key.
+        const expired = [TokenRefreshError, TokenRevokedError, TokenInvalidError].some(type => cause instanceof type)
+        throw expired ? new CatbirdError('SignedOut', 'the session has expired', { cause }) : cause
+      }
+    }
+    return { did, fetchHandler }
+  }
+}

@@ -1,0 +1,56 @@
+import type { ComponentChildren } from 'preact'
+import type { Action } from '../hooks.js'
+
+/** Shows an error, if there is one. */
+export function Problem({ text }: { text?: string }) {
+  return text ? <p class="problem" role="alert">{text}</p> : null
+}
+
+interface Props {
+  action: Action
+  /** The label of the submit button. */
+  label: string
+  danger?: boolean
+  onSubmit: (signal: AbortSignal) => Promise<unknown>
+  children: ComponentChildren
+}
+
+/** Fields, the error of the last attempt, and a submit button. */
+export function Form({ action, label, danger, onSubmit, children }: Props) {
+  return (
+    <form
+      class="stack"
+      onSubmit={event => {
+        event.preventDefault()
+        action.run(onSubmit)
+      }}
+    >
+      {children}
+      <Problem text={action.error} />
+      <div class="dialog-actions">
+        <button class={danger ? 'primary danger' : 'primary'} aria-disabled={action.busy}>
+          {action.busy && <span class="spinner" />}
+          {label}
+        </button>
+      </div>
+    </form>
+  )
+}
+
+interface FieldProps {
+  label: string
+  value: string
+  onChange: (value: string) => void
+  placeholder?: string
+}
+
+/** A required field for a handle or a code, which the browser must not correct. */
+export function VerbatimField({ label, value, onChange, placeholder }: FieldProps) {
+  return (
+    <label class="field">
+      {label}
+      <input required value={value} placeholder={placeholder} autocapitalize="none" autocomplete="off" spellcheck={false}
+        onInput={event => { onChange(event.currentTarget.value) }} />
+    </label>
+  )
+}
