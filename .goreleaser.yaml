@@ -44,6 +44,14 @@ archives:
       - src: .tools/release-files/documents/charts/catbird
         dst: catbird
         info: *document
+  - id: web
+    meta: true
+    name_template: "catbird-web_{{ .Version }}"
+    wrap_in_directory: true
+    files:
+      - src: clients/web/dist/*
+        strip_parent: true
+        info: *document
 
 sboms:
   - artifacts: archive

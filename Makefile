@@ -48,14 +48,14 @@ test: cc ## Vet and test the code, with the race detector, on SQLite, PostgreSQL
 test-packages:
 	$(TEST) $(GOTESTFLAGS) -short $(FIRST) $(filter-out $(FIRST) $(CLUSTERS),$(PACKAGES))
 
-test-clusters: test-client
+test-clusters: test-client web
 	$(TEST) $(GOTESTFLAGS) -short -p 1 $(CLUSTERS)
 
 # The race detector needs a C compiler. If there is none, withservers installs it.
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint model test-chart test-client-long test-simulation test-lexicons $(TOOLS)/goreleaser ## Also run what make test skips: the linters, the models, the chart, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: cc lint model test-chart test-client-long test-web test-simulation test-lexicons $(TOOLS)/goreleaser ## Also run what make test skips: the linters, the models, the chart, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -63,18 +63,17 @@ test-long: cc lint model test-chart test-client-long test-simulation test-lexico
 
 # tools/npm.sh runs npm in clients/typescript, after installing what is missing.
 NPM := sh tools/npm.sh
+WEB := PACKAGE=web $(NPM)
 .PHONY: chat client test-client test-client-long test-simulation bench-client mlscheck
 
 client: ## Build the TypeScript client
 	@$(NPM) run --silent build
 
-WEB := PACKAGE=web $(NPM)
 .PHONY: web test-web
 web: client ## Build the chat app into clients/web/dist
 	@$(WEB) run --silent build
 
-test-web: web ## Check the chat app's types, and test it in Chromium
-	@$(WEB) run --silent lint
+test-web: web ## Test the chat app in Chromium, with the demo and with OAuth at the reference PDS
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/ ./test/demo ./cmd/catbird-server ./cmd/catbirdctl
 	@NEED_CHROMIUM=1 $(WEB) test
 
@@ -112,10 +111,11 @@ vet:
 	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
 	go vet $(GOTESTFLAGS) $(PACKAGES)
 
-lint: vet tools ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint and ESLint
+lint: vet tools client ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint and ESLint
 	go vet $(GOTESTFLAGS) ./test/bench
 	GOFLAGS='$(GOTESTFLAGS)' $(TOOLS)/staticcheck ./...
 	@out="$$($(TOOLS)/gofumpt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
+	@$(WEB) run --silent lint
 	LINT_GOFLAGS='$(GOTESTFLAGS)' sh tools/lint/run.sh
 
 fmt: $(TOOLS)/gofumpt ## Format the code
@@ -126,7 +126,7 @@ bench: ## Run the benchmarks and compare the results with their targets (FIGURES
 
 # The first release takes several minutes longer, because it compiles GoReleaser.
 GORELEASER ?= $(TOOLS)/goreleaser
-release: $(GORELEASER) ## Build archives for four platforms, SBOMs, the chart and checksums into dist/
+release: $(GORELEASER) web ## Build archives for four platforms, SBOMs, the chart, the chat app and checksums into dist/
 	rm -rf dist
 	sh tools/release.sh '$(GORELEASER)'
 

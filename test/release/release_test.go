@@ -54,7 +54,8 @@ func TestRelease(t *testing.T) {
 	repo := copyForRelease(t)
 	dist, version := repo.release(), versionIn(t, repo.root)
 	name, chart := "catbird_"+version+"_"+runtime.GOOS+"_"+runtime.GOARCH, "catbird-"+version+".tgz"
-	checkSums(t, dist, chart, name+".cdx.json", name+".tar.gz")
+	web := "catbird-web_" + version
+	checkSums(t, dist, chart, web+".tar.gz", name+".cdx.json", name+".tar.gz")
 
 	unpacked := t.TempDir()
 	shell(t, unpacked, `for file in "$dist"/*gz; do tar -xzpf "$file"; done`, "dist="+filepath.Join(repo.root, "dist"))
@@ -65,6 +66,12 @@ func TestRelease(t *testing.T) {
 	t.Run("chart", func(t *testing.T) {
 		if !maps.Equal(readTree(t, filepath.Join(unpacked, "catbird")), readTree(t, filepath.Join(directory, chartDir))) {
 			t.Error("the packaged chart differs from the chart in the archive")
+		}
+	})
+	t.Run("chat app", func(t *testing.T) {
+		files := readTree(t, filepath.Join(unpacked, web))
+		if files["index.html"] == "" || !maps.Equal(files, readTree(t, filepath.Join(repo.root, "clients/web/dist"))) {
+			t.Errorf("the archive has other files than the build: %v", slices.Sorted(maps.Keys(files)))
 		}
 	})
 	t.Run("reproducible", func(t *testing.T) {
@@ -183,7 +190,7 @@ func TestReleaseOfATag(t *testing.T) {
 
 	repo.git("tag", "v"+version)
 	tagged, name := repo.release(), "catbird_"+version+"_"+runtime.GOOS+"_"+runtime.GOARCH
-	checkSums(t, tagged, "catbird-"+version+".tgz", name+".cdx.json", name+".tar.gz")
+	checkSums(t, tagged, "catbird-"+version+".tgz", "catbird-web_"+version+".tar.gz", name+".cdx.json", name+".tar.gz")
 
 	// The same source without a repository results in the same files.
 	epoch := repo.git("log", "-1", "--format=%ct")

@@ -22,18 +22,26 @@ export function Panel({ server, run }: { server: DevServer; run: string }) {
   useEffect(() => {
     const timer = setTimeout(reload, REFRESH_MS)
     if (value && value.run !== run) location.replace(location.pathname + location.search) // The database is new.
-    return () => { clearTimeout(timer) }
+    return () => {
+      clearTimeout(timer)
+    }
   })
   return (
     <aside class="demo-panel" aria-label="Demo">
       <h2>Open another window</h2>
       <div class="demo-windows">
-        {WINDOWS.map(([name, query]) => <a key={name} class="button" href={`?${query}`} target="_blank">{name}</a>)}
+        {WINDOWS.map(([name, query]) => (
+          <a key={name} class="button" href={`?${query}`} target="_blank">
+            {name}
+          </a>
+        ))}
       </div>
       <h2>Cluster</h2>
       <small>Kill the node that owns this conversation, and keep chatting.</small>
       <Problem text={error && 'The demo is not running. Start it with make chat.'} />
-      {value?.nodes.map(node => <Node key={node.name} server={server} {...node} />)}
+      {value?.nodes.map(node => (
+        <Node key={node.name} server={server} {...node} />
+      ))}
       <small class="demo-footer">This demo needs no account, so it trusts keys on first use.</small>
     </aside>
   )
@@ -50,12 +58,23 @@ function Node({ server, name, running, owner }: { server: DevServer; name: strin
       run(() => server.control(name, label.toLowerCase()))
     }
     // Unlike `disabled`, this keeps the keyboard focus on the button.
-    return <button aria-disabled={!enabled} onClick={onClick}>{label}</button>
+    return (
+      <button aria-disabled={!enabled} onClick={onClick}>
+        {label}
+      </button>
+    )
   }
   return (
     <div class="demo-node" role="group" aria-label={name} data-state={state}>
-      <p><strong>{name}</strong><small>{busy ? pending : state}</small></p>
-      <p>{button('Stop', running)}{button('Kill', running)}{button('Start', !running)}</p>
+      <p>
+        <strong>{name}</strong>
+        <small>{busy ? pending : state}</small>
+      </p>
+      <p>
+        {button('Stop', running)}
+        {button('Kill', running)}
+        {button('Start', !running)}
+      </p>
       <Problem text={error} />
     </div>
   )

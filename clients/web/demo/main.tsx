@@ -28,7 +28,11 @@ render(
   ) : (
     <Screen title="Choose a demo account">
       <div class="dialog-actions">
-        {USERS.map(name => <a key={name} class="button" href={`?user=${name}`}>{name}</a>)}
+        {USERS.map(name => (
+          <a key={name} class="button" href={`?user=${name}`}>
+            {name}
+          </a>
+        ))}
       </div>
     </Screen>
   ),

@@ -22,7 +22,11 @@ export async function startTour(me: Catbird, run: string): Promise<void> {
   if (me.did !== ALICE || chat.info.members.includes(BOB) || localStorage.getItem('invited') === run) return
   toast('Open a window for Bob, and he joins this group.')
   // Bob can be added once he has opened a window, which publishes his key packages.
-  const bobIsThere = () => me.canMessage([BOB]).then(found => found[BOB], () => false)
+  const bobIsThere = () =>
+    me.canMessage([BOB]).then(
+      found => found[BOB],
+      () => false,
+    )
   while (!(await bobIsThere())) await new Promise(resolve => setTimeout(resolve, POLL_MS))
   toast('')
   await chat.add(BOB)

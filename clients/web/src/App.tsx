@@ -17,7 +17,9 @@ export function App({ me, ...actions }: { me: Catbird } & Omit<Shell, 'show' | '
   const session = useNamedSession(me)
   const route = useRoute()
   const [dialog, show] = useState<VNode | undefined>(undefined)
-  const hide = () => { show(undefined) }
+  const hide = () => {
+    show(undefined)
+  }
   return (
     <SessionContext.Provider value={session}>
       <ShellContext.Provider value={{ ...actions, show, hide }}>
@@ -39,7 +41,9 @@ function Pane({ route }: { route: string }) {
   const chat = all.find(({ id }) => routeOf(id) === route)
   const successor = all.find(({ id }) => id === chat?.info.replacedBy)
   const ref = useRef<HTMLElement>(null)
-  const onBack = () => { navigate(LIST) }
+  const onBack = () => {
+    navigate(LIST)
+  }
   useEffect(() => {
     if (successor) navigate(routeOf(successor.id))
   }, [successor])
@@ -48,7 +52,11 @@ function Pane({ route }: { route: string }) {
   }, [route])
   return (
     <main ref={ref} class="pane" tabindex={-1}>
-      {chat ? <ChatView key={chat.id} chat={chat} onBack={onBack} /> : route === SETTINGS ? <Settings onBack={onBack} /> : (
+      {chat ? (
+        <ChatView key={chat.id} chat={chat} onBack={onBack} />
+      ) : route === SETTINGS ? (
+        <Settings onBack={onBack} />
+      ) : (
         <div class="placeholder">
           <Icon name="lock" />
           <h2>Choose a conversation</h2>

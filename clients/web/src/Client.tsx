@@ -23,7 +23,9 @@ function watch(me: Catbird, report: (state: State) => void): () => void {
     me.on('online', online => {
       if (online) reportSession()
     }),
-    me.on('close', error => { report({ error }) }),
+    me.on('close', error => {
+      report({ error })
+    }),
     me.on('error', error => {
       if (REFUSALS.includes(error.code)) report({ error })
       else if (!error.temporary) console.warn(error)
@@ -45,7 +47,9 @@ export function Client({ account, onOpen }: { account: Account; onOpen: (me: Cat
   /** Runs one step at a time, because each needs the store for itself. */
   function enqueue(step: () => Promise<void>, waiting?: string) {
     if (waiting) setState({ waiting })
-    queue.current = queue.current.then(step).catch((error: unknown) => { setState({ error }) })
+    queue.current = queue.current.then(step).catch((error: unknown) => {
+      setState({ error })
+    })
   }
 
   async function open() {
@@ -80,7 +84,9 @@ export function Client({ account, onOpen }: { account: Account; onOpen: (me: Cat
     signOut()
   }
 
-  useEffect(() => { enqueue(open) }, [readReceipts])
+  useEffect(() => {
+    enqueue(open)
+  }, [readReceipts])
 
   return (
     <>
@@ -90,8 +96,12 @@ export function Client({ account, onOpen }: { account: Account; onOpen: (me: Cat
         <Failure
           error={state.error}
           account={account}
-          onRetry={() => { enqueue(open, 'Opening your messages…') }}
-          onRestart={() => { enqueue(() => erase().then(open), 'Setting up this device…') }}
+          onRetry={() => {
+            enqueue(open, 'Opening your messages…')
+          }}
+          onRestart={() => {
+            enqueue(() => erase().then(open), 'Setting up this device…')
+          }}
           onSignOut={signOut}
         />
       )}

@@ -16,4 +16,8 @@ export const fullTime = (time: string) => full.format(new Date(time))
 
 export const countOf = (count: number, noun: string) => `${count.toLocaleString()} ${noun}${count === 1 ? '' : 's'}`
 
-export const deviceName = (deviceId: string) => deviceId || 'Default device'
+/** Shortens a random id, and keeps one that an app has chosen. */
+export function deviceName(deviceId: string): string {
+  if (/^[\da-f-]{24,}$/.test(deviceId)) return `Device ${deviceId.slice(0, 8)}`
+  return deviceId || 'Default device'
+}

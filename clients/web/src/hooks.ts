@@ -35,8 +35,12 @@ export function useAction(): Action {
       setState({ busy: false, error })
     }
     work(running.current.signal).then(
-      () => { finish('') },
-      (error: unknown) => { finish(describe(error)) },
+      () => {
+        finish('')
+      },
+      (error: unknown) => {
+        finish(describe(error))
+      },
     )
   }
   return { ...state, run }
@@ -57,7 +61,14 @@ export function useLoaded<T>(load: (signal: AbortSignal) => Promise<T>, inputs: 
         if (!signal.aborted) setState(({ value }) => ({ value, error: describe(error) }))
       },
     )
-    return () => { controller.abort() }
+    return () => {
+      controller.abort()
+    }
   }, [attempt, ...inputs])
-  return { ...state, reload: () => { setAttempt(count => count + 1) } }
+  return {
+    ...state,
+    reload: () => {
+      setAttempt(count => count + 1)
+    },
+  }
 }

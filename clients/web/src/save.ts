@@ -6,5 +6,7 @@ export function saveFile(blob: Blob, name: string, extension: string): void {
   link.href = URL.createObjectURL(blob)
   link.download = `${name}-${new Date().toISOString().slice(0, 10)}.${extension}`
   link.click()
-  setTimeout(() => { URL.revokeObjectURL(link.href) }, KEEP_MS)
+  setTimeout(() => {
+    URL.revokeObjectURL(link.href)
+  }, KEEP_MS)
 }

@@ -46,10 +46,18 @@ function Transfer({ title, instruction, code, transfer, end }: Props) {
   return (
     <Dialog title={title} onClose={hide}>
       <div class="stack" aria-live="polite">
-        {!shown.value && !problem && <p class="waiting"><span class="spinner" />{instruction}</p>}
+        {!shown.value && !problem && (
+          <p class="waiting">
+            <span class="spinner" />
+            {instruction}
+          </p>
+        )}
         {comparison && (
           <>
-            <p>Does <strong>{deviceName(comparison.deviceId)}</strong> show the same code? Continue only if that device is yours, and in front of you.</p>
+            <p>
+              Does <strong>{deviceName(comparison.deviceId)}</strong> show the same code? Continue only if that device
+              is yours, and in front of you.
+            </p>
             <p class="secret">{comparison.code.replace(/\D/g, '').replace(/(\d{3})(?=\d)/g, '$1 ')}</p>
           </>
         )}
@@ -58,8 +66,16 @@ function Transfer({ title, instruction, code, transfer, end }: Props) {
       <Problem text={problem} />
       <div class="dialog-actions">
         <button onClick={cancel}>{comparison ? 'They differ' : 'Cancel the transfer'}</button>
-        {comparison && <button class="primary" onClick={start}>The codes match</button>}
-        {problem && <button class="primary" onClick={confirmed ? start : shown.reload}>Try again</button>}
+        {comparison && (
+          <button class="primary" onClick={start}>
+            The codes match
+          </button>
+        )}
+        {problem && (
+          <button class="primary" onClick={confirmed ? start : shown.reload}>
+            Try again
+          </button>
+        )}
       </div>
     </Dialog>
   )
@@ -71,7 +87,12 @@ export function ReceiveHistory() {
   const { account, hide } = useShell()
   const { value: request, error } = useLoaded(() => requestHistory(me), [me])
   const title = 'Get your history'
-  if (error) return <Dialog title={title} onClose={hide}><Problem text={error} /></Dialog>
+  if (error)
+    return (
+      <Dialog title={title} onClose={hide}>
+        <Problem text={error} />
+      </Dialog>
+    )
   if (!request) return null
   return (
     <Transfer

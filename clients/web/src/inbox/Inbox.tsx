@@ -26,21 +26,45 @@ export function Inbox({ route }: { route: string }) {
   const accepted = found.filter(info => info.accepted)
   const ref = useListFocus(route)
   useUnreadInTitle(all)
-  useShortcuts([...invitations, ...accepted].map(info => routeOf(info.id)), route)
+  useShortcuts(
+    [...invitations, ...accepted].map(info => routeOf(info.id)),
+    route,
+  )
   return (
     <nav ref={ref} class="inbox" aria-label="Conversations">
       <header class="bar">
         <h1>Catbird</h1>
-        <button class="icon-button" aria-label="New group" title="New group" onClick={() => { show(<NewGroup />) }}>
+        <button
+          class="icon-button"
+          aria-label="New group"
+          title="New group"
+          onClick={() => {
+            show(<NewGroup />)
+          }}
+        >
           <Icon name="group" />
         </button>
-        <button class="icon-button" aria-label="New chat" title="New chat" onClick={() => { show(<NewDirect />) }}>
+        <button
+          class="icon-button"
+          aria-label="New chat"
+          title="New chat"
+          onClick={() => {
+            show(<NewDirect />)
+          }}
+        >
           <Icon name="edit" />
         </button>
       </header>
       {(all.length >= SEARCH_FROM || search) && (
-        <input type="search" aria-label="Search conversations" placeholder="Search" value={search}
-          onInput={event => { setSearch(event.currentTarget.value) }} />
+        <input
+          type="search"
+          aria-label="Search conversations"
+          placeholder="Search"
+          value={search}
+          onInput={event => {
+            setSearch(event.currentTarget.value)
+          }}
+        />
       )}
       <div class="inbox-rows" onKeyDown={moveFocus}>
         <Rows title="Invitations" infos={invitations} route={route} />
@@ -48,7 +72,14 @@ export function Inbox({ route }: { route: string }) {
         {found.length === 0 && (
           <div class="placeholder">
             <p>{wanted ? 'No conversation has this name.' : 'No conversations yet.'}</p>
-            <button class="primary" onClick={() => { show(<NewDirect />) }}>Start a chat</button>
+            <button
+              class="primary"
+              onClick={() => {
+                show(<NewDirect />)
+              }}
+            >
+              Start a chat
+            </button>
           </div>
         )}
       </div>
@@ -71,9 +102,19 @@ function Rows(props: { title: string; hideTitle?: boolean; infos: ConversationIn
     <>
       <h2 class={props.hideTitle ? 'visually-hidden' : undefined}>{props.title}</h2>
       <ul aria-label={props.title}>
-        {props.infos.slice(0, limit).map(info => <Row key={info.id} info={info} route={props.route} />)}
+        {props.infos.slice(0, limit).map(info => (
+          <Row key={info.id} info={info} route={props.route} />
+        ))}
       </ul>
-      {props.infos.length > limit && <button onClick={() => { setLimit(limit + PAGE) }}>Show more</button>}
+      {props.infos.length > limit && (
+        <button
+          onClick={() => {
+            setLimit(limit + PAGE)
+          }}
+        >
+          Show more
+        </button>
+      )}
     </>
   )
 }
@@ -91,7 +132,8 @@ function useListFocus(route: string) {
   const previous = useRef(route)
   useEffect(() => {
     const links = [...(ref.current?.querySelectorAll('a') ?? [])]
-    if (route === LIST && previous.current !== LIST) (links.find(link => link.hash === previous.current) ?? links[0])?.focus()
+    if (route === LIST && previous.current !== LIST)
+      (links.find(link => link.hash === previous.current) ?? links[0])?.focus()
     previous.current = route
   }, [route])
   return ref
@@ -117,6 +159,8 @@ function useShortcuts(routes: string[], route: string) {
       if (next) navigate(next)
     }
     addEventListener('keydown', onKeyDown)
-    return () => { removeEventListener('keydown', onKeyDown) }
+    return () => {
+      removeEventListener('keydown', onKeyDown)
+    }
   })
 }

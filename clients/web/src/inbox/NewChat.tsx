@@ -15,7 +15,8 @@ const list = new Intl.ListFormat('en')
 
 /** Returns the typed names by DID. The error names all that are not accounts. */
 async function resolveAll(me: Catbird, typed: string[]): Promise<Map<string, string>> {
-  if (typed.length > MAX_INVITED) throw new Error(`Start with at most ${String(MAX_INVITED)} people, and add more later.`)
+  if (typed.length > MAX_INVITED)
+    throw new Error(`Start with at most ${String(MAX_INVITED)} people, and add more later.`)
   const resolve = (name: string) =>
     me.resolve(name).catch((error: unknown) => {
       if (!['HandleNotFound', 'InvalidRequest'].includes(codeOf(error) ?? '')) throw error
@@ -51,7 +52,9 @@ function NewConversation({ title, label, accounts, start, children }: Props) {
   }
   return (
     <Dialog title={title} onClose={hide}>
-      <Form action={useAction()} label={label} onSubmit={submit}>{children}</Form>
+      <Form action={useAction()} label={label} onSubmit={submit}>
+        {children}
+      </Form>
     </Dialog>
   )
 }
@@ -60,7 +63,9 @@ export function NewDirect() {
   const { me } = useSession()
   const [handle, setHandle] = useState('')
   const start = ([did]: string[]) =>
-    did ? me.direct(did) : Promise.reject(new Error('That is you. For notes to yourself, create a group without people.'))
+    did
+      ? me.direct(did)
+      : Promise.reject(new Error('That is you. For notes to yourself, create a group without people.'))
   return (
     <NewConversation title="New chat" label="Start chat" accounts={[handle.trim()]} start={start}>
       <VerbatimField label="Handle" placeholder="name.bsky.social" value={handle} onChange={setHandle} />
@@ -77,7 +82,14 @@ export function NewGroup() {
     <NewConversation title="New group" label="Create group" accounts={accounts} start={start}>
       <label class="field">
         Name
-        <input value={name} maxlength={MAX_NAME} autocomplete="off" onInput={event => { setName(event.currentTarget.value) }} />
+        <input
+          value={name}
+          maxlength={MAX_NAME}
+          autocomplete="off"
+          onInput={event => {
+            setName(event.currentTarget.value)
+          }}
+        />
       </label>
       <AccountsInput value={accounts} onChange={setAccounts} />
       <small>You are the group’s admin, and can add more people later.</small>

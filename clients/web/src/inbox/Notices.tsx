@@ -39,7 +39,11 @@ function Notice({ icon, action, onDismiss, children }: Props) {
       <Icon name={icon} />
       <p>{children}</p>
       {action && <button onClick={action[1]}>{action[0]}</button>}
-      {onDismiss && <button class="icon-button" aria-label="Dismiss" onClick={onDismiss}><Icon name="close" /></button>}
+      {onDismiss && (
+        <button class="icon-button" aria-label="Dismiss" onClick={onDismiss}>
+          <Icon name="close" />
+        </button>
+      )}
     </div>
   )
 }
@@ -52,13 +56,28 @@ function Offline() {
   useEffect(() => {
     const controller = new AbortController()
     for (const event of ['online', 'offline'])
-      addEventListener(event, () => { setNetworked(navigator.onLine) }, { signal: controller.signal })
-    return () => { controller.abort() }
+      addEventListener(
+        event,
+        () => {
+          setNetworked(navigator.onLine)
+        },
+        { signal: controller.signal },
+      )
+    return () => {
+      controller.abort()
+    }
   }, [])
   const offline = !me.online || !networked
   useEffect(() => {
-    const timer = setTimeout(() => { setShown(offline) }, offline ? OFFLINE_AFTER_MS : 0)
-    return () => { clearTimeout(timer) }
+    const timer = setTimeout(
+      () => {
+        setShown(offline)
+      },
+      offline ? OFFLINE_AFTER_MS : 0,
+    )
+    return () => {
+      clearTimeout(timer)
+    }
   }, [offline])
   return shown ? <Notice icon="clock">You are offline. Messages are sent when the connection is back.</Notice> : null
 }
@@ -79,7 +98,9 @@ function NewDevices() {
     [me],
   )
   if (names.length === 0) return null
-  const dismiss = () => { setPreference(account, 'newDevices', '') }
+  const dismiss = () => {
+    setPreference(account, 'newDevices', '')
+  }
   const review = () => {
     dismiss()
     navigate(SETTINGS)
@@ -98,11 +119,22 @@ function HistoryRequests() {
   useEffect(() => watchHistoryRequests(me, setRequests, console.warn), [me])
   return (
     <>
-      {requests.filter(({ status }) => status !== 'sent').map(request => (
-        <Notice key={request.id} icon="device" action={['Answer', () => { show(<SendHistory request={request} />) }]}>
-          Your device <strong>{deviceName(request.deviceId)}</strong> asks for your message history.
-        </Notice>
-      ))}
+      {requests
+        .filter(({ status }) => status !== 'sent')
+        .map(request => (
+          <Notice
+            key={request.id}
+            icon="device"
+            action={[
+              'Answer',
+              () => {
+                show(<SendHistory request={request} />)
+              },
+            ]}
+          >
+            <strong>{deviceName(request.deviceId)}</strong> asks for your message history.
+          </Notice>
+        ))}
     </>
   )
 }
@@ -122,8 +154,18 @@ function HistoryOffer() {
   }, [me, offered])
   if (!offer || offered === 'dismissed') return null
   return (
-    <Notice icon="download" action={['Get history', () => { show(<ReceiveHistory />) }]}
-      onDismiss={() => { setPreference(account, 'historyOffered', 'dismissed') }}>
+    <Notice
+      icon="download"
+      action={[
+        'Get history',
+        () => {
+          show(<ReceiveHistory />)
+        },
+      ]}
+      onDismiss={() => {
+        setPreference(account, 'historyOffered', 'dismissed')
+      }}
+    >
       {offer}
     </Notice>
   )

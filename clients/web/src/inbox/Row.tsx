@@ -15,7 +15,11 @@ export function Link({ to, route, children }: { to: string; route: string; child
     event.preventDefault()
     navigate(to)
   }
-  return <a class="inbox-link" href={to} aria-current={to === route ? 'page' : undefined} onClick={onClick}>{children}</a>
+  return (
+    <a class="inbox-link" href={to} aria-current={to === route ? 'page' : undefined} onClick={onClick}>
+      {children}
+    </a>
+  )
 }
 
 function previewOf(info: ConversationInfo, { me, nameOf }: Session): string {
@@ -40,7 +44,9 @@ export function Row({ info, route }: { info: ConversationInfo; route: string }) 
         <Avatar name={title} picture={info.accepted && !info.direct ? info.picture : undefined} />
         <span class="inbox-text">
           <span>
-            <strong class="ellipsis"><bdi>{title}</bdi></strong>
+            <strong class="ellipsis">
+              <bdi>{title}</bdi>
+            </strong>
             <time dateTime={info.activeAt}>{shortTime(info.activeAt)}</time>
           </span>
           <span>

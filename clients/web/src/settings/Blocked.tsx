@@ -28,14 +28,29 @@ export function Blocked() {
         {dids?.slice(0, limit).map(did => (
           <li key={did}>
             <Avatar name={nameOf(did)} />
-            <div><strong>{nameOf(did)}</strong></div>
-            <button aria-label={`Unblock ${nameOf(did)}`} onClick={() => { action.run(() => me.unblock(did).then(reload)) }}>
+            <div>
+              <strong>{nameOf(did)}</strong>
+            </div>
+            <button
+              aria-label={`Unblock ${nameOf(did)}`}
+              onClick={() => {
+                action.run(() => me.unblock(did).then(reload))
+              }}
+            >
               Unblock
             </button>
           </li>
         ))}
       </ul>
-      {dids && dids.length > limit && <button onClick={() => { setLimit(limit + PAGE) }}>Show more</button>}
+      {dids && dids.length > limit && (
+        <button
+          onClick={() => {
+            setLimit(limit + PAGE)
+          }}
+        >
+          Show more
+        </button>
+      )}
       <Problem text={error} />
       <Form action={action} label="Block" onSubmit={block}>
         <VerbatimField label="Handle to block" placeholder="name.bsky.social" value={handle} onChange={setHandle} />

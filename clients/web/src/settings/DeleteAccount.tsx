@@ -14,7 +14,9 @@ export function DeleteAccount() {
   return (
     <Dialog title="Delete your chat account?" onClose={hide}>
       <Form action={useAction()} label="Delete for good" danger onSubmit={submit}>
-        <p>You leave all conversations, and the server deletes your messages, files and devices. This cannot be undone.</p>
+        <p>
+          You leave all conversations, and the server deletes your messages, files and devices. This cannot be undone.
+        </p>
         <p class="muted">Other members keep what they have received. Your AT Protocol account stays as it is.</p>
         <VerbatimField label="Type “delete” to confirm" value={word} onChange={setWord} />
       </Form>

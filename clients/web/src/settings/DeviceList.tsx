@@ -15,8 +15,10 @@ interface Props {
 export function DeviceList({ devices, problem, own, remove }: Props) {
   const action = useAction()
   async function ask(deviceId: string) {
-    const text = 'It stops receiving messages. If it was lost or stolen, also end its session at your account’s server, or it can come back.'
-    if (await confirm({ title: `Remove ${deviceName(deviceId)}?`, text, action: 'Remove device' })) await remove(deviceId)
+    const text =
+      'It stops receiving messages. If it was lost or stolen, also end its session at your account’s server, or it can come back.'
+    if (await confirm({ title: `Remove ${deviceName(deviceId)}?`, text, action: 'Remove device' }))
+      await remove(deviceId)
   }
   return (
     <>
@@ -30,8 +32,16 @@ export function DeviceList({ devices, problem, own, remove }: Props) {
               {registeredAt && <small>Added {fullTime(registeredAt)}</small>}
               {lastSeenAt && deviceId !== own && <small>Last seen {fullTime(lastSeenAt)}</small>}
             </div>
-            {deviceId === own ? <span class="this-device">This device</span> : (
-              <button class="danger" aria-label={`Remove ${deviceName(deviceId)}`} onClick={() => { action.run(() => ask(deviceId)) }}>
+            {deviceId === own ? (
+              <span class="this-device">This device</span>
+            ) : (
+              <button
+                class="danger"
+                aria-label={`Remove ${deviceName(deviceId)}`}
+                onClick={() => {
+                  action.run(() => ask(deviceId))
+                }}
+              >
                 Remove
               </button>
             )}

@@ -18,28 +18,47 @@ import { DeviceList } from './DeviceList.js'
 export function Settings({ onBack }: { onBack: () => void }) {
   const { me, nameOf } = useSession()
   const { show } = useShell()
-  const opens = (dialog: VNode) => () => { show(dialog) }
+  const opens = (dialog: VNode) => () => {
+    show(dialog)
+  }
   return (
     <div class="settings">
       <header class="bar">
-        <button class="icon-button narrow-only" aria-label="Back" onClick={onBack}><Icon name="back" /></button>
+        <button class="icon-button narrow-only" aria-label="Back" onClick={onBack}>
+          <Icon name="back" />
+        </button>
         <h2>Settings</h2>
       </header>
       <div class="settings-body">
         <div class="settings-account">
           <Avatar name={nameOf(me.did)} />
-          <div><strong>{nameOf(me.did)}</strong><small>{me.did}</small></div>
+          <div>
+            <strong>{nameOf(me.did)}</strong>
+            <small>{me.did}</small>
+          </div>
         </div>
         <h3>Devices</h3>
         <Devices />
         <h3>Message history</h3>
         <ul class="card">
-          <Item label="Transfer" title="Get history from another device" onClick={opens(<ReceiveHistory />)}
-            text="A new device starts without earlier messages." />
-          <Item label="Back up" title="Back up to a file" onClick={opens(<CreateBackup />)}
-            text="The file is encrypted with a recovery code." />
-          <Item label="Restore" title="Restore a backup" onClick={opens(<RestoreBackup />)}
-            text="Adds its messages to those on this device." />
+          <Item
+            label="Transfer"
+            title="Get history from another device"
+            onClick={opens(<ReceiveHistory />)}
+            text="A new device starts without earlier messages."
+          />
+          <Item
+            label="Back up"
+            title="Back up to a file"
+            onClick={opens(<CreateBackup />)}
+            text="The file is encrypted with a recovery code."
+          />
+          <Item
+            label="Restore"
+            title="Restore a backup"
+            onClick={opens(<RestoreBackup />)}
+            text="Adds its messages to those on this device."
+          />
         </ul>
         <h3>Privacy</h3>
         <ul class="card">
@@ -65,8 +84,16 @@ interface ItemProps {
 function Item({ title, text, label, danger, busy, onClick }: ItemProps) {
   return (
     <li>
-      <div><strong>{title}</strong><small>{text}</small></div>
-      <button class={danger ? 'danger' : undefined} aria-label={`${label}: ${title}`} aria-disabled={busy} onClick={onClick}>
+      <div>
+        <strong>{title}</strong>
+        <small>{text}</small>
+      </div>
+      <button
+        class={danger ? 'danger' : undefined}
+        aria-label={`${label}: ${title}`}
+        aria-disabled={busy}
+        onClick={onClick}
+      >
         {label}
       </button>
     </li>
@@ -78,7 +105,9 @@ function Devices() {
   const { value, error, reload } = useLoaded(() => me.listDevices(), [me])
   useEffect(() => me.on('device', reload), [me])
   useEffect(() => me.on('online', reload), [me])
-  return <DeviceList devices={value} problem={error} own={me.deviceId} remove={id => me.removeDevice(id).then(reload)} />
+  return (
+    <DeviceList devices={value} problem={error} own={me.deviceId} remove={id => me.removeDevice(id).then(reload)} />
+  )
 }
 
 function ReadReceipts() {
@@ -90,8 +119,15 @@ function ReadReceipts() {
         <strong>Send read receipts</strong>
         <small>Others see which messages you have read on this device.</small>
       </label>
-      <input id="read-receipts" type="checkbox" role="switch" checked={on}
-        onChange={() => { setPreference(account, 'readReceipts', on ? 'off' : 'on') }} />
+      <input
+        id="read-receipts"
+        type="checkbox"
+        role="switch"
+        checked={on}
+        onChange={() => {
+          setPreference(account, 'readReceipts', on ? 'off' : 'on')
+        }}
+      />
     </li>
   )
 }
@@ -100,19 +136,39 @@ function AccountItems() {
   const { me } = useSession()
   const { show, signOut } = useShell()
   const { busy, error, run } = useAction()
-  const download = async () => { saveFile(await me.exportAccount(), 'catbird-account', 'json') }
+  const download = async () => {
+    saveFile(await me.exportAccount(), 'catbird-account', 'json')
+  }
   const askToSignOut = async () => {
     if (await confirmSignOut()) signOut()
   }
   return (
     <>
       <ul class="card">
-        <Item label="Export" title="Export your data" text="Everything that the server holds about you." busy={busy}
-          onClick={() => { run(download) }} />
-        <Item label="Sign out" title="Leave this browser" text="Removes this device, and erases its messages and keys."
-          onClick={() => void askToSignOut()} />
-        <Item label="Delete" title="Delete your chat account" text="Erases you from this service, on all devices." danger
-          onClick={() => { show(<DeleteAccount />) }} />
+        <Item
+          label="Export"
+          title="Export your data"
+          text="Everything that the server holds about you."
+          busy={busy}
+          onClick={() => {
+            run(download)
+          }}
+        />
+        <Item
+          label="Sign out"
+          title="Leave this browser"
+          text="Removes this device, and erases its messages and keys."
+          onClick={() => void askToSignOut()}
+        />
+        <Item
+          label="Delete"
+          title="Delete your chat account"
+          text="Erases you from this service, on all devices."
+          danger
+          onClick={() => {
+            show(<DeleteAccount />)
+          }}
+        />
       </ul>
       <Problem text={error} />
     </>

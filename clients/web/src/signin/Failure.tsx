@@ -14,7 +14,10 @@ const EXPLANATIONS: Partial<Record<string, [title: string, text: string]>> = {
     'This device was removed',
     'It no longer receives messages. You can erase it and start again as a new device. If you did not remove it, change the password of your account.',
   ],
-  AccountBanned: ['Your account is banned', 'The operator of this service has banned it. Contact them if that is a mistake.'],
+  AccountBanned: [
+    'Your account is banned',
+    'The operator of this service has banned it. Contact them if that is a mistake.',
+  ],
   AccountNotAllowed: ['This service is private', 'Ask its operator to allow your account.'],
   AccountInactive: [
     'Your account is not active',
@@ -51,10 +54,20 @@ export function Failure({ error, account, onRetry, onRestart, onSignOut }: Props
   const [title, text] = EXPLANATIONS[code ?? ''] ?? ['Catbird cannot start', describe(error)]
   const action = useAction()
   const remedies: Partial<Record<string, [label: string, onClick: () => void]>> = {
-    SignedOut: ['Sign in again', () => { action.run(account.signInAgain) }],
+    SignedOut: [
+      'Sign in again',
+      () => {
+        action.run(account.signInAgain)
+      },
+    ],
     DeviceRemoved: ['Erase and start again', onRestart],
   }
-  const [label, onClick] = remedies[code ?? ''] ?? ['Try again', () => { location.reload() }]
+  const [label, onClick] = remedies[code ?? ''] ?? [
+    'Try again',
+    () => {
+      location.reload()
+    },
+  ]
   const signOut = async () => {
     if (await confirmSignOut()) onSignOut()
   }
@@ -64,7 +77,9 @@ export function Failure({ error, account, onRetry, onRestart, onSignOut }: Props
       {code === 'TooManyDevices' && <DeviceChoice account={account} onRemoved={onRetry} />}
       <Problem text={action.error} />
       <div class="dialog-actions">
-        <button class="primary" aria-disabled={action.busy} onClick={onClick}>{label}</button>
+        <button class="primary" aria-disabled={action.busy} onClick={onClick}>
+          {label}
+        </button>
         <button onClick={() => void signOut()}>Sign out</button>
       </div>
     </Screen>

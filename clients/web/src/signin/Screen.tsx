@@ -23,7 +23,10 @@ export function Screen({ title, children }: { title: string; children: Component
 export function Waiting({ text }: { text: string }) {
   return (
     <main class="screen">
-      <p class="waiting" role="status"><span class="spinner" />{text}</p>
+      <p class="waiting" role="status">
+        <span class="spinner" />
+        {text}
+      </p>
     </main>
   )
 }

@@ -11,7 +11,9 @@ const TIMEOUT_MS = 30_000
 
 /** Fetches a JSON object from the app's folder. */
 export async function fetchObject(name: string): Promise<Record<string, unknown>> {
-  const response = await fetch(name, { cache: 'no-cache', signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => undefined)
+  const response = await fetch(name, { cache: 'no-cache', signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
+    () => undefined,
+  )
   if (!response?.ok) throw new Error(`The file ${name} cannot be loaded.`)
   const value: unknown = await response.json().catch(() => undefined)
   if (typeof value !== 'object' || !value) throw new Error(`The file ${name} is not a valid JSON object.`)

@@ -1,6 +1,13 @@
 import {
-  atprotoLoopbackClientMetadata, BrowserOAuthClient, OAuthCallbackError, oauthClientMetadataSchema, OAuthResolverError,
-  TokenInvalidError, TokenRefreshError, TokenRevokedError, type OAuthSession,
+  atprotoLoopbackClientMetadata,
+  BrowserOAuthClient,
+  OAuthCallbackError,
+  oauthClientMetadataSchema,
+  OAuthResolverError,
+  TokenInvalidError,
+  TokenRefreshError,
+  TokenRevokedError,
+  type OAuthSession,
 } from '@atproto/oauth-client-browser'
 import { CatbirdError, indexedDBStore } from '@catbird/client'
 import { oauthScope, openWithAgent, optionsFor } from '@catbird/client/atproto'

@@ -3,7 +3,11 @@ import type { Action } from '../hooks.js'
 
 /** Shows an error, if there is one. */
 export function Problem({ text }: { text?: string }) {
-  return text ? <p class="problem" role="alert">{text}</p> : null
+  return text ? (
+    <p class="problem" role="alert">
+      {text}
+    </p>
+  ) : null
 }
 
 interface Props {
@@ -49,8 +53,17 @@ export function VerbatimField({ label, value, onChange, placeholder }: FieldProp
   return (
     <label class="field">
       {label}
-      <input required value={value} placeholder={placeholder} autocapitalize="none" autocomplete="off" spellcheck={false}
-        onInput={event => { onChange(event.currentTarget.value) }} />
+      <input
+        required
+        value={value}
+        placeholder={placeholder}
+        autocapitalize="none"
+        autocomplete="off"
+        spellcheck={false}
+        onInput={event => {
+          onChange(event.currentTarget.value)
+        }}
+      />
     </label>
   )
 }

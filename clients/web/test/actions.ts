@@ -1,0 +1,35 @@
+import type { Page } from 'playwright-core'
+
+export const list = (page: Page) => page.getByRole('navigation', { name: 'Conversations' })
+export const row = (page: Page, text: string | RegExp) => list(page).getByRole('listitem').filter({ hasText: text })
+export const heading = (page: Page, name: string) => page.getByRole('heading', { name }).waitFor()
+export const problem = (page: Page, text: string | RegExp) =>
+  page.getByRole('alert').filter({ hasText: text }).waitFor()
+
+/** Presses a button with the keyboard. */
+export const press = (page: Page, name: string | RegExp) =>
+  page.getByRole('button', { name, exact: true }).press('Enter')
+
+export async function submit(page: Page, label: string, value: string): Promise<void> {
+  await page.getByRole('textbox', { name: label, exact: true }).fill(value)
+  await page.keyboard.press('Enter')
+}
+
+export async function openSettings(page: Page): Promise<void> {
+  await page.evaluate(() => (location.hash = '#/settings'))
+  await page.getByText('This device', { exact: true }).waitFor()
+}
+
+export async function signOut(page: Page): Promise<void> {
+  await press(page, /^Sign out(:|$)/)
+  await press(page, 'Sign out and erase')
+}
+
+/** Returns the names of the databases and of the keys in web storage that mention an account. */
+export function storedFor(page: Page, did: string): Promise<string[]> {
+  return page.evaluate(async did => {
+    const databases = (await indexedDB.databases()).map(({ name }) => name ?? '')
+    const entries = [localStorage, sessionStorage].flatMap(storage => Object.entries(storage).map(String))
+    return [...databases, ...entries].filter(text => text.includes(did))
+  }, did)
+}

@@ -1,0 +1,165 @@
+// Drives the production build, from a plain file server, with real accounts at the reference PDS.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { readFileSync, readdirSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { extname } from 'node:path'
+import { after, before, test } from 'node:test'
+import { memoryStore, type Catbird } from '@catbird/client'
+import { oauthScope, openWithAgent } from '@catbird/client/atproto'
+import type { Browser, Page } from 'playwright-core'
+import { approveOAuth, Network, type Account } from '../../typescript/test/pds/network.js'
+import { launch } from '../../typescript/test/support/browser.js'
+import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from './actions.js'
+import { screenshots, watchedContext } from './support.js'
+
+const TYPES: Record<string, string> = {
+  '.html': 'text/html',
+  '.js': 'text/javascript',
+  '.css': 'text/css',
+  '.svg': 'image/svg+xml',
+  '.json': 'application/json',
+}
+const files = new Map(readdirSync('dist').map(name => [name, readFileSync(`dist/${name}`, 'utf8')]))
+const released = new Map(files)
+const host = createServer(({ url = '' }, response) => {
+  const name = url.replace(/^\/chat\//, '') || 'index.html'
+  response.writeHead(files.has(name) ? 200 : 404, { 'content-type': TYPES[extname(name)] ?? 'text/plain' })
+  response.end(files.get(name))
+})
+const problems: string[] = []
+let network: Network
+let browser: Browser
+let page: Page
+let home: string
+let alice: Account
+let bob: Catbird
+
+before(async () => {
+  await once(host.listen(0, '127.0.0.1'), 'listening')
+  home = `http://127.0.0.1:${(host.address() as AddressInfo).port}/chat/`
+  network = await Network.start()
+  browser = await launch()
+  alice = await network.createAccount('alice')
+  bob = await openWithAgent((await network.createAccount('bob', 1)).agent, { ...network.options, store: memoryStore() })
+  const origins = [home, network.service, network.plcUrl, network.handleResolver, ...network.pdsUrls]
+  page = await (
+    await watchedContext(
+      browser,
+      origins.map(url => new URL(url).origin),
+      problems,
+    )
+  ).newPage()
+})
+
+after(async () => {
+  await Promise.all([bob.close(), browser.close()])
+  await network.close()
+  host.close()
+  assert.deepEqual(problems, [])
+})
+
+async function deviceRecords(): Promise<number> {
+  const query = { repo: alice.did, collection: 'blue.catbird.mls.device' }
+  return (await alice.agent.call<{ records: unknown[] }>('com.atproto.repo.listRecords', query)).data.records.length
+}
+
+test('the release has no demo code, and says what is not configured', async () => {
+  assert.doesNotMatch(files.get('main.js')!, /did:example:|\/dev\//)
+  const { serviceDid } = JSON.parse(files.get('config.json')!) as { serviceDid: string }
+  assert.equal(JSON.parse(files.get('oauth-client-metadata.json')!).scope, oauthScope(serviceDid))
+  await page.goto(home)
+  await page.getByText('In config.json, set "service"').waitFor()
+  await screenshots(page, 'not-configured')
+})
+
+test('the policy refuses inline code and HTML from strings, without any header', async () => {
+  const other = await browser.newPage()
+  await other.goto(home)
+  await assert.rejects(
+    other.evaluate(() => (document.body.innerHTML = '<b>bold</b>')),
+    /TrustedHTML/,
+  )
+  await assert.rejects(other.addStyleTag({ content: 'body { color: red }' }), /Content Security Policy/)
+  await other.close()
+})
+
+test('on an HTTPS host, the client metadata must match the address', async () => {
+  const other = await browser.newPage()
+  const edited = (name: string) =>
+    released
+      .get(name)
+      ?.replaceAll('chat.example.com', 'chat.test')
+      .replaceAll(/(catbird|pds)\.example\.com/g, '$1.test')
+  await other.route('**', route => {
+    const name = new URL(route.request().url()).pathname.slice(1) || 'index.html'
+    return route.fulfill({ body: edited(name), contentType: TYPES[extname(name)] })
+  })
+  await other.goto('https://chat.test/')
+  await heading(other, 'Sign in to Catbird')
+  await other.goto('https://moved.test/')
+  await other.getByText('set "client_id" to https://moved.test/oauth-client-metadata.json').waitFor()
+  await other.close()
+})
+
+test('a user signs in with a handle, and chats with an account of another PDS', async () => {
+  files.set('config.json', JSON.stringify({ ...network.options, serviceDid: network.serviceDid }))
+  const local = 'http://localhost:* ws://localhost:* http://127.0.0.1:*'
+  files.set('index.html', files.get('index.html')!.replace('https: wss:', local))
+  await page.goto(home)
+  await heading(page, 'Sign in to Catbird')
+  await screenshots(page, 'sign-in')
+  await submit(page, 'Your handle', 'nobody.test')
+  await problem(page, 'No account was found for “nobody.test”')
+  await screenshots(page, 'sign-in-failed')
+  await submit(page, 'Your handle', ' @Alice.Test ')
+  await approveOAuth(page, alice.password)
+  await list(page).getByText('alice.test').waitFor()
+  assert.equal(page.url(), home)
+  assert.equal(await deviceRecords(), 1)
+
+  await press(page, 'New chat')
+  await submit(page, 'Handle', 'https://bsky.app/profile/bob.test')
+  await heading(page, 'bob.test')
+  await (await bob.direct(alice.handle)).post('Hello from another PDS')
+  await row(page, 'Hello from another PDS').waitFor()
+})
+
+test('stored messages appear while the servers are unreachable', async () => {
+  const isServer = (url: URL) => !url.href.startsWith(home)
+  await page.route(isServer, route => route.abort())
+  await page.reload()
+  await row(page, 'Hello from another PDS').waitFor()
+  await page.getByText('You are offline').waitFor()
+  await page.unroute(isServer)
+})
+
+test('an expired session keeps the messages', async () => {
+  // The OAuth library deletes a session whose refresh token has expired.
+  await page.evaluate(async () => {
+    const request = indexedDB.open('@atproto-oauth-client')
+    await new Promise(resolve => (request.onsuccess = resolve))
+    const transaction = request.result.transaction('session', 'readwrite')
+    transaction.objectStore('session').clear()
+    await new Promise(resolve => (transaction.oncomplete = resolve))
+  })
+  await page.reload()
+  await heading(page, 'Your session has expired')
+  await screenshots(page, 'expired')
+  await press(page, 'Sign in again')
+  await approveOAuth(page, alice.password)
+  await (await bob.direct(alice.handle)).post('Welcome back')
+  await row(page, 'Welcome back').click()
+  await page.getByText('Hello from another PDS').waitFor()
+  assert.equal(await deviceRecords(), 1)
+})
+
+test('signing out leaves nothing of the account', async () => {
+  await openSettings(page)
+  await screenshots(page, 'real-account')
+  await signOut(page)
+  await heading(page, 'Sign in to Catbird')
+  assert.deepEqual(await storedFor(page, alice.did), [])
+  assert.equal(await deviceRecords(), 0)
+})

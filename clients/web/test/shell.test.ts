@@ -1,0 +1,221 @@
+import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
+import { after, before, test } from 'node:test'
+import type { Page } from 'playwright-core'
+import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from './actions.js'
+import { Demo, openConversation, screenshots } from './support.js'
+
+// The tests continue one story, so each needs those before it.
+let demo: Demo
+let alice: Page
+let bob: Page
+let phone: Page
+const BACKUP = 'build/test/history.catbird'
+const HTML = '<img src=x onerror=alert(1)> Bring the rope'
+
+before(async () => {
+  demo = await Demo.start()
+  alice = await demo.open('alice')
+  bob = await demo.open('bob', { size: 'phone' })
+})
+after(() => demo.close())
+
+const post = (page: Page, name: string, text: string) =>
+  page.evaluate(
+    ([name, text]) =>
+      me
+        .inbox()
+        .find(chat => chat.info.name === name)!
+        .post(text),
+    [name, text] as const,
+  )
+const titled = (page: Page, title: string) => page.waitForFunction(title => document.title === title, title)
+
+test('a new group names who is unknown and who has no device', async () => {
+  await screenshots(alice, 'empty')
+  await press(alice, 'New group')
+  await alice.keyboard.type('Climbing')
+  await submit(alice, 'People', 'bob, nobody')
+  await problem(alice, 'No account was found for “nobody”.')
+  await submit(alice, 'People', ' @Bob,carol alice')
+  await problem(alice, 'no device to invite for carol.')
+  await screenshots(alice, 'new-group')
+  await submit(alice, 'People', ' @Bob, ')
+  await heading(alice, 'Climbing')
+  await row(bob, 'Invited by alice').waitFor()
+  await titled(bob, '(1) Catbird')
+})
+
+test('the list has previews as text, unread counts and invitations', async () => {
+  await bob.evaluate(() => me.inbox()[0]!.accept())
+  await post(alice, 'Climbing', 'Thursday?')
+  await post(alice, 'Climbing', HTML)
+  await row(bob, `alice: ${HTML}`).getByText('2 unread').waitFor()
+  await row(alice, `You: ${HTML}`).waitFor()
+  await press(alice, 'New chat')
+  await submit(alice, 'Handle', 'alice')
+  await problem(alice, 'That is you.')
+  await screenshots(alice, 'new-chat')
+  await submit(alice, 'Handle', ' @BOB ')
+  await heading(alice, 'bob')
+  await row(bob, 'Wants to chat with you').waitFor()
+  await titled(bob, '(3) Catbird')
+  await screenshots(bob, 'list')
+})
+
+test('a phone shows one pane, and the back button leads to the list', async () => {
+  await openConversation(bob, 'Climbing')
+  await list(bob).waitFor({ state: 'hidden' })
+  await titled(bob, '(1) Catbird')
+  await bob.reload()
+  await heading(bob, 'Climbing')
+  await bob.goBack()
+  await row(bob, 'Climbing').locator('a:focus').waitFor()
+  await bob.keyboard.press('ArrowUp')
+  await row(bob, 'Wants to chat').locator('a:focus').waitFor()
+  await alice.keyboard.press('Alt+ArrowDown')
+  await heading(alice, 'Climbing')
+})
+
+test('a notice appears while the device is offline', async () => {
+  await bob.context().setOffline(true)
+  await bob.getByText('You are offline').waitFor()
+  await screenshots(bob, 'offline')
+  await bob.context().setOffline(false)
+  await bob.getByText('You are offline').waitFor({ state: 'detached' })
+})
+
+test('read receipts are sent once they are switched on', async () => {
+  await openSettings(bob)
+  const old = await bob.evaluateHandle(() => me)
+  await bob.getByRole('switch', { name: 'Send read receipts' }).press('Space')
+  await bob.waitForFunction(old => me !== old, old)
+  await post(alice, 'Climbing', 'Six o’clock')
+  await bob.getByRole('button', { name: 'Back', exact: true }).click()
+  await row(bob, 'Six o’clock').click()
+  const timeline = await alice.evaluateHandle(() =>
+    me
+      .inbox()
+      .find(chat => !chat.info.direct)!
+      .timeline(),
+  )
+  const readers = await alice.waitForFunction(({ entries }) => {
+    const counts = entries.flatMap(entry => (entry.kind === 'message' ? [entry.readBy.length] : []))
+    return counts.at(-1) && counts
+  }, timeline)
+  assert.deepEqual(await readers.jsonValue(), [0, 0, 1])
+})
+
+test('blocking hides an invitation, and unblocking shows it again', async () => {
+  await openSettings(bob)
+  await press(bob, /Blocked accounts/)
+  await submit(bob, 'Handle to block', '@Alice')
+  await titled(bob, 'Catbird')
+  await bob.getByRole('button', { name: 'Unblock alice' }).waitFor()
+  await screenshots(bob, 'blocked')
+  await press(bob, 'Unblock alice')
+  await titled(bob, '(1) Catbird')
+  await bob.keyboard.press('Escape')
+  await bob.locator('button:focus', { hasText: 'Manage' }).waitFor()
+})
+
+test('a new device is announced, and gets the history after both compare a code', async () => {
+  phone = await demo.open('alice', { device: 'phone', size: 'phone' })
+  await alice.getByText('New on your account').waitFor()
+  await alice.reload()
+  await press(phone, 'Get history')
+  await phone.getByText('answer the request there').waitFor()
+  await alice.getByText('asks for your message history').waitFor()
+  await screenshots(alice, 'notices')
+  await press(alice, 'Review')
+  await press(alice, 'Answer')
+  const [sent, received] = await Promise.all([alice, phone].map(page => page.locator('.secret').innerText()))
+  assert.match(sent!, /^\d{3} \d{3} \d{3}$/)
+  assert.equal(sent, received)
+  await screenshots(phone, 'transfer-code')
+  await press(phone, 'The codes match')
+  await phone.getByText('Waiting for the other device').waitFor()
+  await screenshots(phone, 'transfer-progress')
+  await phone.reload()
+  await press(phone, 'Get history')
+  await press(alice, 'The codes match')
+  await phone.getByText(/Received \d+ messages/).waitFor()
+  await row(phone, 'Six o’clock').waitFor()
+  await alice.getByText('asks for your message history').waitFor({ state: 'detached' })
+})
+
+test('a removed device says so, starts again, and restores a backup', async () => {
+  await openSettings(alice)
+  await screenshots(alice, 'settings')
+  await press(alice, /^Back up/)
+  const code = await alice.locator('.secret').innerText()
+  await alice.getByLabel('I have saved the code').check()
+  await screenshots(alice, 'backup')
+  const [download] = await Promise.all([alice.waitForEvent('download'), press(alice, 'Download backup')])
+  await download.saveAs(BACKUP)
+
+  await press(alice, /^Remove phone/)
+  await screenshots(alice, 'remove-device')
+  await press(alice, 'Remove device')
+  await heading(phone, 'This device was removed')
+  await phone.reload()
+  await heading(phone, 'This device was removed')
+  await screenshots(phone, 'removed')
+  await press(phone, 'Erase and start again')
+  await row(phone, 'Climbing').getByText('No messages yet').waitFor()
+
+  await openSettings(phone)
+  await press(phone, /^Restore/)
+  await phone.getByLabel('Backup file').setInputFiles(BACKUP)
+  await submit(phone, 'Recovery code', 'wrong')
+  await problem(phone, /code/)
+  await screenshots(phone, 'restore')
+  await submit(phone, 'Recovery code', ` ${code.toLowerCase()} `)
+  await phone.getByText(/Restored \d+ messages/).waitFor()
+  await phone.goBack()
+  await row(phone, 'Six o’clock').waitFor()
+})
+
+test('signing out removes the device, wipes the store and stops other tabs', async () => {
+  const tab = await phone.context().newPage()
+  await tab.goto(phone.url())
+  await list(tab).waitFor()
+  assert.notDeepEqual(await storedFor(phone, 'did:example:alice'), [])
+  await openSettings(phone)
+  await signOut(phone)
+  await heading(phone, 'Choose a demo account')
+  await tab.getByRole('navigation').waitFor({ state: 'detached' })
+  assert.deepEqual(await storedFor(phone, 'did:example:alice'), [])
+  assert.equal((await alice.evaluate(() => me.devices())).length, 1)
+  await phone.context().close()
+})
+
+test('the eleventh device can remove another', async () => {
+  const carol = await demo.open('carol')
+  for (const device of 'abcdefghij') {
+    await carol.goto(`${demo.cluster.url}/?user=carol&device=${device}&plain`)
+    if (device !== 'j') await list(carol).waitFor()
+  }
+  await heading(carol, 'You have too many devices')
+  await press(carol, /^Remove laptop/)
+  await press(carol, 'Cancel')
+  await screenshots(carol, 'too-many-devices')
+  await press(carol, /^Remove laptop/)
+  await press(carol, 'Remove device')
+  await list(carol).waitFor()
+  await carol.context().close()
+})
+
+test('an account is exported and deleted', async () => {
+  await openSettings(bob)
+  const [download] = await Promise.all([bob.waitForEvent('download'), press(bob, /^Export/)])
+  assert.match(JSON.stringify(JSON.parse(await readFile(await download.path(), 'utf8'))), /did:example:bob/)
+  await press(bob, /^Delete:/)
+  await submit(bob, 'Type “delete” to confirm', 'no')
+  await problem(bob, 'Type the word')
+  await screenshots(bob, 'delete-account')
+  await submit(bob, 'Type “delete” to confirm', 'Delete ')
+  await heading(bob, 'Choose a demo account')
+  assert.deepEqual(await storedFor(bob, 'did:example:bob'), [])
+  assert.deepEqual(await alice.evaluate(() => me.canMessage(['did:example:bob'])), { 'did:example:bob': false })
+})
