@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib'
 import type { Page } from 'playwright-core'
 import { Deferred } from '../src/async.js'
 import { launch, openChat, send } from './support/browser.js'
-import type { Cluster } from './support/cluster.js'
+import { Cluster } from './support/cluster.js'
 
 async function measure(name: string, count: number, sample: () => Promise<number>) {
   const samples: number[] = []
@@ -20,11 +20,12 @@ async function readyTime(page: Page) {
   return time
 }
 
-export async function page(cluster: Cluster): Promise<void> {
-  const bundle = readFileSync('build/chat/main.js')
+export async function page(): Promise<void> {
+  const bundle = readFileSync('../web/dist/main.js')
   console.log(`bundle: ${bundle.length} bytes minified, ${gzipSync(bundle).length} with gzip`)
 
   const browser = await launch()
+  const cluster = await Cluster.start({}, 3, '../web/build/demo')
   try {
     const context = await browser.newContext()
     const bobUrl = `${cluster.url}/?user=bob`
@@ -35,11 +36,20 @@ export async function page(cluster: Cluster): Promise<void> {
     const bob = await openChat(context, bobUrl)
     let shown = new Deferred<number>()
     await bob.exposeFunction('shown', (time: number) => shown.resolve(time))
-    await bob.evaluate(`new MutationObserver(() => shown(Date.now())).observe(messages, { childList: true })`)
+    await bob.evaluate(() => {
+      const log = document.querySelector('[role=log]')!
+      let next = 0
+      new MutationObserver(() => {
+        if (!log.textContent.includes(`Climbing on day ${next}?`)) return
+        next++
+        void (window as unknown as { shown(time: number): Promise<void> }).shown(Date.now())
+      }).observe(log, { childList: true, subtree: true })
+    })
+    let sent = 0
     await alice.evaluate(`addEventListener('keydown', () => (window.pressed = Date.now()))`)
     await measure('Enter to the DOM of the other window', 300, async () => {
       shown = new Deferred()
-      await send(alice, 'Climbing on Thursday?')
+      await send(alice, `Climbing on day ${sent++}?`)
       return (await shown.promise) - (await alice.evaluate<number>('pressed'))
     })
     await measure('load to ready, new device', 9, async () =>
@@ -47,5 +57,6 @@ export async function page(cluster: Cluster): Promise<void> {
     )
   } finally {
     await browser.close()
+    await cluster.close()
   }
 }

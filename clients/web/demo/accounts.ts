@@ -26,6 +26,7 @@ export function demoAccount(server: DevServer, run: string, user: string, device
     return Promise.resolve()
   }
   return {
+    did,
     storeName,
     open: more => Catbird.open({ ...options(), ...more }),
     options: () => Promise.resolve(options()),

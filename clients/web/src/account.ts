@@ -1,7 +1,9 @@
 import type { AccountOptions, Catbird, Options } from '@catbird/client'
+import { forgetDrafts } from './chat/draft.js'
 
 /** A signed-in account, from OAuth or from the demo. */
 export interface Account {
+  did: string
   /** The name of the IndexedDB database, and the prefix of the account's keys in localStorage. */
   storeName: string
   open: (options: Pick<Options, 'readReceipts'>) => Promise<Catbird>
@@ -14,9 +16,9 @@ export interface Account {
 }
 
 /** Deletes what this browser stores for the account, except its session. */
-export async function eraseLocalData({ storeName }: Account): Promise<void> {
-  for (const storage of [localStorage, sessionStorage])
-    for (const key of Object.keys(storage)) if (key.startsWith(`${storeName}/`)) storage.removeItem(key)
+export async function eraseLocalData({ did, storeName }: Account): Promise<void> {
+  forgetDrafts(did)
+  for (const key of Object.keys(localStorage)) if (key.startsWith(`${storeName}/`)) localStorage.removeItem(key)
   await new Promise((resolve, reject) => {
     const request = indexedDB.deleteDatabase(storeName)
     request.onsuccess = resolve

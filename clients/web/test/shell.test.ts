@@ -180,6 +180,8 @@ test('signing out removes the device, wipes the store and stops other tabs', asy
   const tab = await phone.context().newPage()
   await tab.goto(phone.url())
   await list(tab).waitFor()
+  await openConversation(phone, 'Climbing')
+  await phone.getByRole('textbox', { name: 'Message' }).fill('an unsent draft')
   assert.notDeepEqual(await storedFor(phone, 'did:example:alice'), [])
   await openSettings(phone)
   await signOut(phone)
@@ -209,7 +211,7 @@ test('the eleventh device can remove another', async () => {
 test('an account is exported and deleted', async () => {
   await openSettings(bob)
   const [download] = await Promise.all([bob.waitForEvent('download'), press(bob, /^Export/)])
-  assert.match(JSON.stringify(JSON.parse(await readFile(await download.path(), 'utf8'))), /did:example:bob/)
+  assert.match(await readFile(await download.path(), 'utf8'), /did:example:bob/)
   await press(bob, /^Delete:/)
   await submit(bob, 'Type “delete” to confirm', 'no')
   await problem(bob, 'Type the word')

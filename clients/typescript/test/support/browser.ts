@@ -14,11 +14,11 @@ export async function openChat(context: BrowserContext, url: string): Promise<Pa
   const page = await context.newPage()
   page.setDefaultTimeout(60_000)
   await page.goto(url)
-  await page.locator('input:enabled:focus').waitFor()
+  await page.getByRole('textbox', { name: 'Message' }).waitFor()
   return page
 }
 
 export async function send(page: Page, text: string): Promise<void> {
-  await page.getByRole('textbox').fill(text)
+  await page.getByRole('textbox', { name: 'Message' }).fill(text)
   await page.keyboard.press('Enter')
 }

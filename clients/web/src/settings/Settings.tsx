@@ -137,7 +137,7 @@ function AccountItems() {
   const { show, signOut } = useShell()
   const { busy, error, run } = useAction()
   const download = async () => {
-    saveFile(await me.exportAccount(), 'catbird-account', 'json')
+    saveFile(await me.exportAccount(), 'catbird-account', 'jsonl')
   }
   const askToSignOut = async () => {
     if (await confirmSignOut()) signOut()

@@ -107,6 +107,7 @@ export class OAuth {
     const storeName = `catbird/${this.config.serviceDid}/${did}`
     const options = { ...this.config, store: indexedDBStore(storeName) }
     return {
+      did,
       storeName,
       open: more => openWithAgent(agent, { ...options, ...more }),
       options: () => optionsFor(agent, options),
