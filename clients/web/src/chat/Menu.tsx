@@ -25,10 +25,10 @@ function place(menu: HTMLElement, anchor: Element): void {
 export function Menu({ label, anchor, onClose, children }: Props) {
   const ref = useRef<HTMLDialogElement>(null)
   const items = () => [...(ref.current?.querySelectorAll('button') ?? [])]
+  useLayoutEffect(() => ref.current?.showModal(), [])
   useLayoutEffect(() => {
     const menu = ref.current
-    if (!menu) return
-    if (!menu.open) menu.showModal()
+    if (!menu?.open) return
     if (!menu.contains(document.activeElement)) items()[0]?.focus()
     place(menu, anchor)
   })
