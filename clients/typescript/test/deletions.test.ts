@@ -157,6 +157,29 @@ test('a typed message with a wrong report tag is dropped, and the next one arriv
   assert.deepEqual([await bobChat.entry(dropped), gapsOf(bobChat)], [undefined, ['undecryptable']])
 })
 
+test('an action that repeats a queued one fails with it', async t => {
+  const gate = new Deferred()
+  let refuses = false
+  const { aliceChat: chat } = await pair(t, {
+    async fetch(url, init) {
+      if (!refuses || methodOf(url) !== 'sendMessage') return fetch(url, init)
+      await gate.promise
+      return Response.json({ error: 'InvalidRequest', message: 'refused' }, { status: 400 })
+    },
+  })
+  const [kept, deleted] = [await chat.post('kept'), await chat.post('deleted')]
+  await chat.react(kept, '👍')
+  refuses = true
+  const act = () => [chat.edit(kept, 'edited'), chat.react(kept, '🎉'), chat.unreact(kept, '👍'), chat.delete(deleted)]
+  const outcomes = Promise.allSettled([...act(), ...act()])
+  await eventually(async () => (await chat.entry(deleted))?.deleted === true)
+  gate.resolve()
+  assert.deepEqual(
+    (await outcomes).map(outcome => outcome.status),
+    Array<string>(8).fill('rejected'),
+  )
+})
+
 test('a server that cannot delete still gets typed messages', async t => {
   const { alice, aliceChat, bobChat, id } = await pair(t, {
     async fetch(url, init) {

@@ -2,10 +2,12 @@
 import { MAX_ATTEMPTS } from '../api.js'
 import { compose, composeMessage, emojiKey, emptyPart, type Composed } from '../content/compose.js'
 import type { MessageRow, Source } from '../content/fold.js'
-import { Disposition, textPart } from '../content/mimi.js'
+import { meaningOf } from '../content/meaning.js'
+import { decodeContent, Disposition, textPart } from '../content/mimi.js'
 import type { Context } from '../context.js'
 import { deleteEntries } from '../erasures.js'
 import { CatbirdError, ignore } from '../errors.js'
+import type { Queued } from '../state.js'
 import type { History } from './history.js'
 import type { Action } from './types.js'
 import type { Message, View } from './view.js'
@@ -72,6 +74,15 @@ export async function plan(
     default:
       return []
   }
+}
+
+/** Reports whether a change in the outbox does the same kind of thing to the same message. */
+export function isSameAction(change: Queued, action: Action): boolean {
+  if (change.kind !== 'send' || !change.typed) return false
+  const { kind, target } = meaningOf({ data: change.data, typed: true, createdAt: '' })
+  if (action.kind === 'unreact') return kind === 'deletion' && decodeContent(change.data).inReplyTo === action.target
+  const wanted = action.kind === 'delete' ? 'deletion' : action.kind === 'react' ? 'reaction' : action.kind
+  return kind === wanted && target === action.target
 }
 
 /** Returns a failed message of a replaced conversation as a new message of its successor. */

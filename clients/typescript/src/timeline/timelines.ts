@@ -6,7 +6,7 @@ import type { Context } from '../context.js'
 import { CatbirdError, ignore } from '../errors.js'
 import type { Outbox } from '../outbox.js'
 import type { NewDevice } from '../types.js'
-import { carryOver, eraseRest, notFound, plan } from './actions.js'
+import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Follower } from './follower.js'
 import type { History } from './history.js'
 import { MAX_RECEIPT } from './indexer.js'
@@ -177,12 +177,21 @@ export class Timelines {
       const messages = await plan(history, view, message, action, this.context.api.session.now())
       const send = (composed: Composed, i: number) =>
         this.outboxOf(history.id).add({ kind: 'send', id: `${changeId}/${String(i)}`, ...composed })
-      sent = Promise.all(messages.map(send))
+      sent = Promise.all(messages.length > 0 ? messages.map(send) : this.#awaitEarlier(history, action))
       if (action.kind === 'delete') erased = messages[0]?.typed.erases ?? []
     }
     sent?.catch(() => undefined) // The caller awaits it later.
     await Promise.all([history.state.settled(), owner.state.settled()])
     return { message, sent, erased }
+  }
+
+  /** An action can look done because an earlier one is in the outbox. It then has the outcome of that one. */
+  #awaitEarlier(history: History, action: Action): Promise<void>[] {
+    return history
+      .chain()
+      .flatMap(({ id, snapshot }) =>
+        snapshot.outbox.filter(change => isSameAction(change, action)).map(change => this.outboxOf(id).add(change)),
+      )
   }
 
   /** Returns the ids for a receipt. */
