@@ -17,7 +17,7 @@ export { oauthScope } from './atproto/serviceauth.js'
 export interface AgentOptions
   extends
     Partial<Omit<Options, 'service' | 'did' | 'token'>>,
-    Pick<RepositoryOptions, 'plcDirectory' | 'handleResolver' | 'allowLocalhost'> {
+    Pick<RepositoryOptions, 'plcDirectory' | 'handleResolver' | 'allowLocalhost' | 'allowPrivate'> {
   /** The URL of the server or its load balancer. */
   service: string
   /** The server's SERVICE_DID. Default: the DID that the server publishes. */
@@ -32,7 +32,7 @@ export async function openWithAgent(agent: AtprotoAgent, options: AgentOptions):
 /** Returns the options for Catbird.open, Catbird.listDevices, Catbird.removeDevice and readNotification. */
 export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Promise<Options> {
   const did = signedInDid(agent)
-  const { serviceDid, plcDirectory, handleResolver, allowLocalhost, ...rest } = { ...given }
+  const { serviceDid, plcDirectory, handleResolver, allowLocalhost, allowPrivate = false, ...rest } = { ...given }
   const options: Options = {
     ...rest,
     did,
@@ -44,6 +44,7 @@ export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Prom
       repositoryIdentity({
         plcDirectory,
         allowLocalhost,
+        allowPrivate,
         fetch: rest.fetch,
         handleResolver: handleResolver ?? (handle => askResolver(handle, (...call) => callPds(agent, ...call))),
         putRecord: input => callPds(agent, 'com.atproto.repo.putRecord', {}, input),

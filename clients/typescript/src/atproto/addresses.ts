@@ -31,12 +31,14 @@ export function isPrivate(hostname: string): boolean {
   return hostname.startsWith('[') ? !/^\[[23]\w{3}:/.test(hostname) : isLoopback(hostname)
 }
 
+export type Allowed = { allowLocalhost: boolean; allowPrivate: boolean }
+
 /** Reports whether the client may contact a URL that another account has chosen. */
-export function isPermitted(url: string, allowLocalhost: boolean): boolean {
+export function isPermitted(url: string, { allowLocalhost, allowPrivate }: Allowed): boolean {
   if (!URL.canParse(url)) return false
   const { protocol, hostname } = new URL(url)
   if (allowLocalhost && isLoopback(hostname)) return protocol === 'http:' || protocol === 'https:'
-  return protocol === 'https:' && !isPrivate(hostname)
+  return protocol === 'https:' && (allowPrivate || !isPrivate(hostname))
 }
 
 /** In Node, throws if a name resolves to a private address. Browsers offer no DNS lookup. */

@@ -1,7 +1,7 @@
 import { CatbirdError } from '../errors.js'
 import type { RepositoryOptions } from '../identity.js'
 import { trim } from '../input.js'
-import { checkAddresses, isLoopback, isPermitted } from './addresses.js'
+import { checkAddresses, isLoopback, isPermitted, type Allowed } from './addresses.js'
 import { isHandle } from './syntax.js'
 import { getJson, XrpcError, xrpcPath } from './xrpc.js'
 
@@ -36,13 +36,13 @@ function checkUrl(name: string, value: unknown): string {
 /** Reads DID documents, and what they point to: an account's PDS and its handle. */
 export class Documents {
   readonly #plcDirectory: string
-  readonly #allowLocalhost: boolean
+  readonly #allowed: Allowed
   readonly #fetch?: typeof fetch
   readonly #resolver?: (handle: string) => Promise<string | undefined>
 
-  constructor({ plcDirectory = 'https://plc.directory', handleResolver, allowLocalhost, fetch }: RepositoryOptions) {
+  constructor({ plcDirectory = 'https://plc.directory', handleResolver, fetch, ...rest }: RepositoryOptions) {
     this.#plcDirectory = checkUrl('plcDirectory', plcDirectory)
-    this.#allowLocalhost = allowLocalhost === true
+    this.#allowed = { allowLocalhost: rest.allowLocalhost === true, allowPrivate: rest.allowPrivate !== false }
     this.#fetch = fetch
     if (typeof handleResolver === 'function') this.#resolver = handleResolver
     else if (handleResolver !== undefined) {
@@ -58,13 +58,13 @@ export class Documents {
     const pds = servicesOf(document).find(({ id }) => id === '#atproto_pds' || id === `${did}#atproto_pds`)
     if (!pds) throw new Error(`the document of ${did} names no PDS`)
     const url = pds.serviceEndpoint
-    return typeof url === 'string' && isPermitted(url, this.#allowLocalhost) ? url : undefined
+    return typeof url === 'string' && isPermitted(url, this.#allowed) ? url : undefined
   }
 
   /** Fetches from a permitted host that another account has chosen. An app's own fetch may resolve names differently. */
   async getForeign(url: string | URL): Promise<Json> {
     const { hostname } = new URL(url)
-    if (!this.#fetch && !isLoopback(hostname)) await checkAddresses(hostname)
+    if (!this.#allowed.allowPrivate && !this.#fetch && !isLoopback(hostname)) await checkAddresses(hostname)
     return getJson(url, this.#fetch)
   }
 
@@ -92,7 +92,7 @@ export class Documents {
   async #document(did: string): Promise<Json | undefined> {
     const [, method, host = ''] = RESOLVABLE_DID.exec(did) ?? []
     const webUrl = `https://${host}/.well-known/did.json`
-    if (!method || (method === 'web' && !isPermitted(webUrl, this.#allowLocalhost))) return undefined
+    if (!method || (method === 'web' && !isPermitted(webUrl, this.#allowed))) return undefined
     const document = await (method === 'plc'
       ? getJson(new URL(`/${did}`, this.#plcDirectory), this.#fetch)
       : this.getForeign(webUrl))
