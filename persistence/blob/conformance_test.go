@@ -285,7 +285,10 @@ func testList(t *testing.T, s subject) {
 		s.store(t, key, []byte(key))
 	}
 	s.store(t, "listless", []byte("other"))
-	for range s.List(t.Context(), "list/") {
+	for _, err := range s.List(t.Context(), "list/") {
+		if err != nil {
+			t.Fatal(err)
+		}
 		break
 	}
 	for e, err := range s.List(t.Context(), "list/") {

@@ -30,7 +30,7 @@ func addTombstones(ctx context.Context, db *sql.DB) error {
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }() // it only returns the connection to the pool
 	for _, statement := range tombstoneColumns {
 		if _, err := conn.ExecContext(ctx, statement); err != nil {
 			return fmt.Errorf("add the columns of tombstones: %w", err)
