@@ -77,7 +77,7 @@ export async function plan(
 }
 
 /** Reports whether a change in the outbox does the same kind of thing to the same message. */
-export function isSameAction(change: Queued, action: Action): boolean {
+export function isSameAction(change: Queued, action: Action): change is Extract<Queued, { kind: 'send' }> {
   if (change.kind !== 'send' || !change.typed) return false
   const { kind, target } = meaningOf({ data: change.data, typed: true, createdAt: '' })
   if (action.kind === 'unreact') return kind === 'deletion' && decodeContent(change.data).inReplyTo === action.target
