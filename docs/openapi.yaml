@@ -758,6 +758,59 @@ paths:
         - Draining
         - MessageTooLarge
         - OutcomeUnknown
+  /xrpc/blue.catbird.mls.deleteAccount:
+    post:
+      description: Starts the erasure of your account, which cannot be undone.
+      operationId: deleteAccount
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                confirm:
+                  type: string
+              required:
+                - confirm
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
   /xrpc/blue.catbird.mls.deleteHistoryRequest:
     post:
       description: Rejects, cancels or completes a history request.
@@ -990,6 +1043,58 @@ paths:
         - Draining
         - MessageTooLarge
         - OutcomeUnknown
+  /xrpc/blue.catbird.mls.exportAccount:
+    get:
+      description: Returns a page of what the server stores about your account.
+      operationId: exportAccount
+      parameters:
+        - in: query
+          name: limit
+          required: false
+          schema:
+            default: 50
+            format: int64
+            maximum: 100
+            minimum: 1
+            type: integer
+        - in: query
+          name: cursor
+          required: false
+          schema:
+            description: Continues after a page. The last page has none.
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ExportPage'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
+        - InvalidCursor
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
   /xrpc/blue.catbird.mls.getBlocks:
     get:
       description: Lists the accounts that you have blocked.
@@ -3353,6 +3458,18 @@ components:
           schema:
             type: string
   schemas:
+    ExportPage:
+      properties:
+        cursor:
+          description: Continues after a page. The last page has none.
+          type: string
+        records:
+          items:
+            $ref: '#/components/schemas/recordView'
+          type: array
+      required:
+        - records
+      type: object
     blockView:
       properties:
         createdAt:
@@ -4041,6 +4158,50 @@ components:
           type: integer
       required:
         - fromSeq
+      type: object
+    recordView:
+      properties:
+        convoId:
+          description: The MLS group id in lower-case hexadecimal.
+          type: string
+        data:
+          properties:
+            $bytes:
+              contentEncoding: base64
+              description: Base64.
+              type: string
+          required:
+            - $bytes
+          type: object
+        deviceId:
+          description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
+          type: string
+        did:
+          type: string
+        id:
+          type: string
+        kind:
+          type: string
+        otherDid:
+          type: string
+        seq:
+          description: A position in the log, which numbers messages and commits together from 1.
+          format: int64
+          type: integer
+        since:
+          format: date-time
+          type: string
+        size:
+          format: int64
+          type: integer
+        text:
+          type: string
+        until:
+          format: date-time
+          type: string
+      required:
+        - kind
+        - did
       type: object
     supplyView:
       properties:

@@ -28,6 +28,8 @@ type Store interface {
 	Revocations
 	PushMarks
 	Uploads
+	Erasures
+	Exports
 	Operations
 }
 

@@ -55,6 +55,8 @@ func endpoints() []endpoint {
 		procedure("createUpload", maxBodyDefault, (*Router).createUpload),
 		query("getDownload", (*Router).getDownload),
 		procedure("deleteUpload", maxBodyDefault, (*Router).deleteUpload),
+		query("exportAccount", (*Router).exportAccount),
+		procedure("deleteAccount", maxBodyDefault, (*Router).deleteAccount),
 		frequentProcedure("sendEphemeral", maxBodyDefault, (*Router).sendEphemeral),
 		subscription("subscribeEvents", (*Router).subscribeEvents),
 	}

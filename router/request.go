@@ -93,6 +93,9 @@ func (rt *Router) admit(r *request) error {
 // recheckToken refuses a token that any node has revoked. It must be called before the request changes anything.
 func (rt *Router) recheckToken(r *request) error {
 	err := rt.config.Verifier.Recheck(r.ctx, r.caller, r.token)
+	if err == nil {
+		err = rt.checkNotErasing(r)
+	}
 	if err != nil {
 		r.mayHaveWritten = false
 	}

@@ -40,6 +40,9 @@ type Store interface {
 	persistence.Blocks
 	persistence.Contacts
 	persistence.Uploads
+	persistence.Exports
+	RequestErasure(ctx context.Context, account string) error
+	FindErasure(ctx context.Context, account string) (*persistence.Erasure, error)
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
 	Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error)
 	DeleteMessages(ctx context.Context, d persistence.Deletion) error
@@ -92,6 +95,8 @@ type Config struct {
 	Policy conversation.Policy
 	// Files configures attachments. The zero value refuses uploads.
 	Files Files
+	// ErasureRequested is called when an account must be erased. It must not block, and may be nil.
+	ErasureRequested func()
 
 	// RequestTimeout limits the time for receiving a request's body and, separately,
 	// the time for processing it. 0 means 30 s.

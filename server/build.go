@@ -65,6 +65,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		return err
 	}
 	s.fileCleaner = newFileCleaner(s.store, s.blobs, s.cleaner)
+	s.eraser = s.newEraser()
 	s.probe = &dbProbe{ping: s.store.Ping, sinceRenewal: s.cluster.Session.SinceRenewal, maxAge: s.cfg.Cluster.LeaseTTL}
 	store, err := newIntegrityMetrics(s.store, s.registry)
 	if err != nil {
@@ -73,6 +74,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	node := adminNode{s}
 	s.admin = admin.New(admin.Config{
 		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, Logger: log,
+		Erasures: s.eventStore, ErasureRequested: s.eraser.Wake,
 	})
 	return s.buildAPI(log, o.DIDTransport)
 }

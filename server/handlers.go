@@ -70,6 +70,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		OwnerName:         s.cluster.Dispatcher.OwnerName,
 		MessageRecords:    func() bool { return !s.noMessageRecords.Load() },
 		SupportsProtected: s.cluster.SupportsProtected,
+		ErasureRequested:  s.eraser.Wake,
 		Files: router.Files{
 			Store: s.blobs, MaxBytes: s.cfg.Attachments.MaxUploadBytes, Quota: s.cfg.Attachments.QuotaBytes, Deleted: s.fileCleaner.wake,
 		},

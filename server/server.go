@@ -21,6 +21,7 @@ import (
 	"catbird/persistence/blob"
 	"catbird/persistence/redis"
 	"catbird/server/config"
+	"catbird/server/erasure"
 	"catbird/server/telemetry"
 )
 
@@ -61,6 +62,7 @@ type Server struct {
 	transfers   *transfers // nil unless blobs is a directory
 	cleaner     *cleaner
 	fileCleaner *fileCleaner
+	eraser      *erasure.Eraser
 	probe       *dbProbe
 	api         http.Handler // for clients
 	admin       http.Handler // for operators

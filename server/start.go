@@ -78,6 +78,8 @@ func (s *Server) start(ctx context.Context) error {
 		background.Go(func() { s.checkBucket(run) })
 		background.Go(func() { s.fileCleaner.run(run) })
 		background.Go(func() { s.fileCleaner.runSweeps(run) })
+		background.Go(func() { s.eraser.Run(run) })
+		background.Go(func() { s.eraser.RunSweeps(run) })
 		s.cleaner.run(run)
 	})
 	return nil

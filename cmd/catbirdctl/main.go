@@ -55,6 +55,8 @@ type cli struct {
 	Smoke  smokeCmd  `cmd:"" help:"Test a deployment through its client port: health, and every endpoint of the API. The exit code is 1 if a step fails."`
 	Load   loadCmd   `cmd:"" help:"Put load on a cluster, measure latencies, and verify that every acknowledged change is stored. The exit code is 1 if one is missing."`
 	Tail   tailCmd   `cmd:"" help:"Print the events of an account as they happen."`
+	Export exportCmd `cmd:"" help:"Print what is stored about an account, one JSON object per line."`
+	Erase  eraseCmd  `cmd:"" help:"Erase an account: it leaves all conversations, and its messages, files, devices and sessions are deleted."`
 
 	Completion kongcompletion.Completion `cmd:"" help:"Print how to enable tab completion in a shell."`
 

@@ -93,6 +93,7 @@ func (s *script) steps() []step {
 		{"the device asks for history, and cancels", "createHistoryRequest", []string{stepDevice}, s.requestHistory},
 		{"bob removes the device", "removeDevice", []string{stepDevice}, s.removeDevice},
 		{"bob blocks an account, and unblocks it", "blockAccount", []string{stepPublish}, s.block},
+		{"bob exports his account", "exportAccount", []string{stepPublish}, s.exportAccount},
 		{"both end their sessions", "deleteSession", []string{stepCreate}, s.endSessions},
 	}
 }

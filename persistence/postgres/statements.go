@@ -8,7 +8,8 @@ import (
 
 // statements are the SQL statements that depend on the schema of this database.
 type statements struct {
-	legacy             bool // whether the legacy server uses the database, too
+	legacy             bool   // whether the legacy server uses the database, too
+	keyPackages        string // the name of the table
 	lockKeyPackages    string
 	consumeKeyPackages string
 	appendChanges      appendStatement
@@ -40,6 +41,7 @@ type statements struct {
 func newStatements(sch schema, legacy bool) *statements {
 	return &statements{
 		legacy:             legacy,
+		keyPackages:        sch.keyPackages,
 		lockKeyPackages:    sch.lockKeyPackagesSQL(),
 		consumeKeyPackages: sch.consumeKeyPackagesSQL(),
 		appendChanges:      sch.newAppendStatement(true),

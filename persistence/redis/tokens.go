@@ -96,3 +96,10 @@ func roundedExpiry(now time.Time, ttl time.Duration) int64 {
 	step := int64(1) << bits.Len64(uint64(ttl/time.Second/8))
 	return (now.Add(ttl).Unix()/step + 1) * step
 }
+
+// Forget deletes the only key that names an account. Its tokens still count as used.
+func (u UsedTokens) Forget(ctx context.Context, account string) error {
+	return u.Client.call(ctx, "replay", func(ctx context.Context, c redis.UniversalClient) error {
+		return c.Del(ctx, u.Label+":jti:account:"+account).Err()
+	})
+}

@@ -21,6 +21,9 @@ type Config struct {
 	Actors  Actors
 	Store   Store
 	Cluster Cluster
+	// ErasureRequested is called when an account must be erased. It must not block.
+	ErasureRequested func()
+	Erasures         Erasures
 	// Drain makes the node leave the cluster without stopping it. It returns immediately
 	// and may be called any number of times.
 	Drain  func()

@@ -29,6 +29,9 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /actors", a.getActors)
 	a.route(engine, "GET /integrity", a.getIntegrity)
 	a.route(engine, "GET /conversations/{convoId}", a.getConversation)
+	a.route(engine, "GET /exports/{did}", forAccount(a.getExport))
+	a.route(engine, "GET /erasures/{did}", forAccount(a.getErasure))
+	a.route(engine, "PUT /erasures/{did}", forAccount(a.putErasure))
 	a.route(engine, "POST /drain", a.postDrain)
 	engine.NoRoute(a.handle(func(*http.Request) (int, any, error) {
 		return 0, nil, conversation.NewError(conversation.MethodNotFound, "there is no such method")

@@ -100,7 +100,7 @@ func historyWrites() []exchange {
 // allReads returns every query for every account, conversation and device of the script.
 func allReads(t *testing.T) (reads []exchange) {
 	t.Helper()
-	queries := []string{"getConvos", "getConvos?accepted=true", "getConvos?accepted=false", "getDevices", "getBlocks"}
+	queries := []string{"getConvos", "getConvos?accepted=true", "getConvos?accepted=false", "getDevices", "getBlocks", "exportAccount?limit=1"}
 	devices := []string{"", "deviceId=phone", "deviceId=tablet", "deviceId=stolen"}
 	for _, device := range devices {
 		queries = append(queries, "getDevices?"+device, "listKeyPackages?"+device, "getWelcomes?"+device, "getWelcomes?former=true&"+device)

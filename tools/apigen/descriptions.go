@@ -63,6 +63,8 @@ var methods = map[string]struct{ text, errors string }{
 	"createUpload":       {"Reserves quota for an encrypted file, and returns where to PUT it.", memberErrors + " UploadsDisabled UploadTooLarge QuotaExceeded IdempotencyConflict"},
 	"getDownload":        {"Returns where to GET a file that you have uploaded, or whose message you can read.", "UploadNotFound UploadsDisabled"},
 	"deleteUpload":       {"Deletes an upload of yours, unless a message has it. An unknown id is ignored.", ""},
+	"exportAccount":      {"Returns a page of what the server stores about your account.", "InvalidCursor"},
+	"deleteAccount":      {"Starts the erasure of your account, which cannot be undone.", ""},
 	"sendEphemeral":      {"Sends an encrypted payload to connected members without storing it. An account can send 5 per second, in bursts of 20.", actorErrors + " NotAccepted"},
 	"subscribeEvents":    {"Streams the events of your conversations over a WebSocket with the subprotocol xrpc.v1.json.", ""},
 

@@ -48,12 +48,15 @@ export class Account {
 }
 
 /** Runs `work` with a session that belongs to no device. */
-export async function withAccount<T>(given: AccountOptions, work: (account: Account) => Promise<T>): Promise<T> {
+export async function withAccount<T>(
+  given: AccountOptions,
+  work: (account: Account, api: Api) => Promise<T>,
+): Promise<T> {
   const options = checkAccountOptions(given)
   const lifetime = new Lifetime()
   const api = new Api(options, lifetime)
   try {
-    return await work(new Account(options, api, lifetime))
+    return await work(new Account(options, api, lifetime), api)
   } catch (error) {
     throw forApp(error)
   } finally {

@@ -1,4 +1,5 @@
 import { withAccount } from './account.js'
+import { AccountDeletion, exportAccount } from './accountdata.js'
 import { Lifetime } from './async.js'
 import { CallOrder } from './atproto/callorder.js'
 import { Handles } from './atproto/handles.js'
@@ -72,6 +73,7 @@ export class Catbird {
   /** @internal */
   readonly link: Link
   #backend!: Backend
+  #deletion?: AccountDeletion
   #online = false
   #signedOut = false
   #closed = false
@@ -249,6 +251,20 @@ export class Catbird {
    */
   async removeDevice(deviceId: string): Promise<void> {
     await this.#backend.call('removeDevice', checkListedDeviceId(deviceId))
+  }
+
+  /** Returns what the server stores about the account, one JSON object per line. Messages are encrypted in it. */
+  exportAccount(): Promise<Blob> {
+    return exportAccount(this.#options)
+  }
+
+  /**
+   * Erases the account at the server, withdraws the records of its devices and closes the client. This cannot be
+   * undone. The store stays: call signOut() to wipe it. After a failure, call it again.
+   */
+  deleteAccount(): Promise<void> {
+    this.#deletion ??= new AccountDeletion(this.#options)
+    return this.#deletion.run(() => this.close())
   }
 
   /** Adds a listener, and returns a function that removes it. */

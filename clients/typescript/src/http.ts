@@ -70,6 +70,7 @@ const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
   confirmWelcome: 'confirmed',
   createConvo: 'id',
   createSession: 'accessToken',
+  exportAccount: 'records',
   getBlocks: 'blocks',
   getCommits: 'commits',
   getConvos: 'conversations',

@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import type { Catbird, Options } from '@catbird/client'
+import { assertTexts, cluster, gapsOf, hasRecord, joined, next, open, texts, until } from './support/clients.js'
+import { LONG } from './support/cluster.js'
+
+const long = { skip: !LONG && 'runs with LONG=1' }
+
+/** Deletes an account. It gets a session again once the erasure has finished. */
+async function erase(client: Catbird): Promise<void> {
+  await client.deleteAccount()
+  const signal = AbortSignal.timeout(30_000)
+  while (!(await cluster.call(client.did, 'createSession', {}).catch(() => false)))
+    await setTimeout(200, undefined, { signal })
+}
+
+async function groupSurvives(t: TestContext, protection: Options['protection']) {
+  const [erin, bob, carol, dave] = await Promise.all([
+    open(t, { protection }),
+    open(t, { protection }),
+    open(t, { protection }),
+    open(t, { protection }),
+  ])
+  const erinChat = await erin.create({ members: [bob.did, carol.did] })
+  const [bobChat, early] = [await joined(bob, erinChat.id), await joined(carol, erinChat.id)]
+  assert.equal(bobChat.info.protected, protection === 'preferred')
+  await erinChat.send('before')
+  await Promise.all([assertTexts(bobChat, 'before'), assertTexts(early, 'before')])
+  await carol.close()
+  await erinChat.send('erased')
+  await erinChat.add(dave.did)
+  await erinChat.send('erased too')
+  await texts(bobChat, 'erased too')
+  await dave.close()
+  await erase(erin)
+
+  await until(bob, 'change', () => !bobChat.info.members.includes(erin.did))
+  const [carolAgain, daveAgain] = await Promise.all([open(t, carol.options), open(t, dave.options)])
+  const [carolChat, daveChat] = [await joined(carolAgain, erinChat.id), await joined(daveAgain, erinChat.id)]
+  await carolChat.send('after')
+  await assertTexts(carolChat, 'before', 'after')
+  await assertTexts(bobChat, 'before', 'erased', 'erased too', 'after')
+  await assertTexts(daveChat, 'after')
+  const [admin] = [bobChat, carolChat].filter((chat, i) => chat.info.admins.includes([bob.did, carol.did][i] ?? ''))
+  assert.ok(admin, 'the role has passed on')
+  for (const chat of [bobChat, carolChat, daveChat]) assert.deepEqual(gapsOf(chat), [])
+  await admin.remove(dave.did)
+  for (const client of [bob, carolAgain, daveAgain]) assert.deepEqual(client.errors, [])
+}
+
+test('a protected group outlives its erased admin', long, t => groupSurvives(t, 'preferred'))
+
+test('a plain group outlives its erased creator', long, t => groupSurvives(t, 'off'))
+
+test('a deleted account loses its devices, and can start anew', async t => {
+  const [erin, bob] = await Promise.all([open(t), open(t)])
+  const phone = await open(t, { did: erin.did, deviceId: 'phone' })
+  await (await erin.direct(bob.did)).send('hello')
+  const bobChat = await bob.direct(erin.did)
+  await assertTexts(bobChat, 'hello')
+
+  const exported = await (await erin.exportAccount()).text()
+  const records = exported
+    .trimEnd()
+    .split('\n')
+    .map(line => JSON.parse(line) as { kind: string })
+  const count = (kind: string) => records.filter(record => record.kind === kind).length
+  assert.deepEqual([count('device'), count('membership'), count('message')], [2, 1, 1])
+
+  const stopped = next(phone, 'close')
+  await erase(erin)
+  await assert.rejects(erin.devices(), { code: 'Closed' })
+  assert.equal((await stopped)[0].code, 'DeviceRemoved')
+  assert.deepEqual([hasRecord(erin), hasRecord(phone)], [false, false])
+  assert.deepEqual(await bob.canMessage([erin.did]), { [erin.did]: false })
+  await until(bob, 'change', () => bobChat.info.members.length === 1)
+
+  const anew = await open(t, { did: erin.did, deviceId: 'new' })
+  assert.deepEqual([await anew.devices(), anew.conversations()], [['new'], []])
+  await (await bob.direct(erin.did)).send('welcome back')
+  await assertTexts(await anew.direct(bob.did), 'welcome back')
+  assert.deepEqual([gapsOf(bobChat), bob.errors, anew.errors], [[], [], []])
+})

@@ -1,0 +1,87 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"catbird/conversation"
+	"catbird/persistence"
+	"catbird/router"
+)
+
+const exportPageSize = 100
+
+// Erasures is what the API needs to export and erase accounts.
+type Erasures interface {
+	persistence.Exports
+	RequestErasure(ctx context.Context, account string) error
+	FindErasure(ctx context.Context, account string) (*persistence.Erasure, error)
+}
+
+// ErasureStatus says whether an account is being erased. A finished erasure leaves no record.
+type ErasureStatus struct {
+	Account     string    `json:"account"`
+	Erasing     bool      `json:"erasing"`
+	Step        string    `json:"step,omitempty"`
+	RequestedAt time.Time `json:"requestedAt,omitzero"`
+}
+
+// ExportPage is a page of what is stored about an account, as exportAccount returns it.
+type ExportPage struct {
+	Records []json.RawMessage `json:"records"`
+	Cursor  string            `json:"cursor"`
+}
+
+// forAccount returns a handler for a path that names an account.
+func forAccount(h func(ctx context.Context, account string, query url.Values) (any, error)) handler {
+	return func(r *http.Request) (int, any, error) {
+		account := r.PathValue("did")
+		if !conversation.IsValidDID(account) || conversation.Account(account) != account {
+			return 0, nil, invalid("did: is not a DID without a fragment")
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+		defer cancel()
+		body, err := h(ctx, account, r.URL.Query())
+		return http.StatusOK, body, err
+	}
+}
+
+func (a *API) getExport(ctx context.Context, account string, query url.Values) (any, error) {
+	return router.Export(ctx, a.cfg.Erasures, account, query.Get("cursor"), exportPageSize)
+}
+
+func (a *API) getErasure(ctx context.Context, account string, _ url.Values) (any, error) {
+	e, err := a.cfg.Erasures.FindErasure(ctx, account)
+	if err != nil || e == nil {
+		return ErasureStatus{Account: account}, err
+	}
+	return ErasureStatus{Account: account, Erasing: true, Step: e.Step, RequestedAt: e.RequestedAt.UTC()}, nil
+}
+
+func (a *API) putErasure(ctx context.Context, account string, query url.Values) (any, error) {
+	defer a.cfg.ErasureRequested()
+	if err := a.cfg.Erasures.RequestErasure(ctx, account); err != nil {
+		return nil, fmt.Errorf("recording the erasure: %w", err)
+	}
+	a.log.Info("erasure requested")
+	return a.getErasure(ctx, account, query)
+}
+
+// Export returns a page of what is stored about an account.
+func (c *Client) Export(ctx context.Context, account, cursor string) (p ExportPage, err error) {
+	return p, c.do(ctx, http.MethodGet, "/exports/"+url.PathEscape(account)+"?"+url.Values{"cursor": {cursor}}.Encode(), nil, &p)
+}
+
+// Erase starts the erasure of an account, which cannot be undone.
+func (c *Client) Erase(ctx context.Context, account string) (s ErasureStatus, err error) {
+	return s, c.do(ctx, http.MethodPut, "/erasures/"+url.PathEscape(account), nil, &s)
+}
+
+// Erasure returns whether an account is being erased.
+func (c *Client) Erasure(ctx context.Context, account string) (s ErasureStatus, err error) {
+	return s, c.do(ctx, http.MethodGet, "/erasures/"+url.PathEscape(account), nil, &s)
+}

@@ -1,0 +1,63 @@
+package erasure
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"catbird/persistence"
+)
+
+// A node looks for abandoned conversations about once an hour, and pauses between its transactions.
+const (
+	sweepInterval = time.Hour
+	sweepPause    = 20 * time.Millisecond
+)
+
+// RunSweeps deletes conversations that everybody has left, until ctx is done.
+func (e *Eraser) RunSweeps(ctx context.Context) {
+	for pause(ctx, sweepInterval/2+rand.N(sweepInterval)) {
+		e.report(ctx, "cleanup of conversations failed", e.Sweep(ctx))
+	}
+}
+
+// Sweep deletes all conversations whose last member left more than the retention ago. One that cannot be
+// deleted does not stop it.
+func (e *Eraser) Sweep(ctx context.Context) error {
+	kept := cmp.Or(e.cfg.Retention, persistence.Forever)
+	var failure error
+	for after := ""; ; {
+		ids, next, err := e.cfg.Store.AbandonedConvos(ctx, after, kept, rowBatch)
+		if err != nil {
+			return err
+		}
+		for _, id := range ids {
+			if err := e.purge(ctx, persistence.Purge{Convo: id, Kept: kept, Limit: rowBatch}); err != nil {
+				failure = fmt.Errorf("delete conversation %s: %w", id, err)
+			}
+		}
+		if after = next; after == "" || !pause(ctx, sweepPause) {
+			return cmp.Or(failure, ctx.Err())
+		}
+	}
+}
+
+func (e *Eraser) purge(ctx context.Context, p persistence.Purge) (err error) {
+	for more := true; more && err == nil && pause(ctx, sweepPause); {
+		more, err = e.cfg.Store.PurgeConvo(ctx, p)
+	}
+	e.cfg.Released(ctx, "")
+	return err
+}
+
+// pause waits for d. It returns false if ctx is done first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
