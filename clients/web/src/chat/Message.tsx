@@ -81,10 +81,12 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
           </div>
           {replyTo && !deleted && <Quote replyTo={replyTo} onClick={actions.jumpTo} />}
           <Files chat={chat} files={entry.files} />
-          {deleted && <p class="message-text absent">This message was deleted.</p>}
-          {unsupported && !deleted && <p class="message-text absent">This app cannot show this message.</p>}
-          {entry.text && <Text text={entry.text} onExpand={actions.expand} />}
-          <Meta entry={entry} />
+          <div class="bubble-text">
+            {deleted && <p class="message-text absent">This message was deleted.</p>}
+            {unsupported && !deleted && <p class="message-text absent">This app cannot show this message.</p>}
+            {entry.text && <Text text={entry.text} onExpand={actions.expand} />}
+            <Meta entry={entry} />
+          </div>
         </div>
         {!deleted && (
           <button
