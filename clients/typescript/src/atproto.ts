@@ -1,7 +1,7 @@
 // The entry point @catbird/client/atproto: opens a client for a user who is signed in to the AT Protocol.
 import { callPds, type AtprotoAgent } from './atproto/agent.js'
 import { keepDeviceId } from './atproto/deviceid.js'
-import { askResolver } from './atproto/documents.js'
+import { askResolver, Documents } from './atproto/documents.js'
 import { ServiceAuth } from './atproto/serviceauth.js'
 import { Catbird } from './catbird.js'
 import { CatbirdError } from './errors.js'
@@ -51,7 +51,8 @@ export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Prom
         deleteRecord: input => callPds(agent, 'com.atproto.repo.deleteRecord', {}, input),
       }),
   }
-  const auth: ServiceAuth = new ServiceAuth(agent, checkOptions(options), serviceDid)
+  const documents = new Documents({ plcDirectory, allowLocalhost, allowPrivate, fetch: rest.fetch })
+  const auth: ServiceAuth = new ServiceAuth(agent, checkOptions(options), documents, serviceDid)
   // A new device needs the server anyway, so a wrong set-up is reported at once.
   options.deviceId = rest.deviceId ?? (await keepDeviceId(options, () => auth.audiences()))
   return options

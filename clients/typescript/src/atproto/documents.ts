@@ -40,7 +40,12 @@ export class Documents {
   readonly #fetch?: typeof fetch
   readonly #resolver?: (handle: string) => Promise<string | undefined>
 
-  constructor({ plcDirectory = 'https://plc.directory', handleResolver, fetch, ...rest }: RepositoryOptions) {
+  constructor({
+    plcDirectory = 'https://plc.directory',
+    handleResolver,
+    fetch,
+    ...rest
+  }: Omit<RepositoryOptions, 'putRecord'>) {
     this.#plcDirectory = checkUrl('plcDirectory', plcDirectory)
     this.#allowed = { allowLocalhost: rest.allowLocalhost === true, allowPrivate: rest.allowPrivate !== false }
     this.#fetch = fetch
@@ -59,6 +64,10 @@ export class Documents {
     if (!pds) throw new Error(`the document of ${did} names no PDS`)
     const url = pds.serviceEndpoint
     return typeof url === 'string' && isPermitted(url, this.#allowed) ? url : undefined
+  }
+
+  documentOf(did: string): Promise<Json | undefined> {
+    return this.#document(did)
   }
 
   /** Fetches from a permitted host that another account has chosen. An app's own fetch may resolve names differently. */

@@ -4,7 +4,8 @@ import { checkDid } from '../input.js'
 import type { Options } from '../types.js'
 import { isLoopback } from './addresses.js'
 import { callPds, type AtprotoAgent } from './agent.js'
-import { servicesOf } from './documents.js'
+import { servicesOf, type Documents } from './documents.js'
+import { confirmServiceDid } from './servicedid.js'
 import { getJson, XrpcError } from './xrpc.js'
 
 /** Returns the audiences that a server may accept, the best first. Earlier PDSes sign only a bare DID. */
@@ -26,13 +27,14 @@ export class ServiceAuth {
   constructor(
     private readonly agent: AtprotoAgent,
     private readonly options: Pick<Options, 'service' | 'fetch'>,
+    private readonly documents: Documents,
     serviceDid?: string,
   ) {
     if (serviceDid !== undefined) this.#audiences = audiencesOf(serviceDid)
   }
 
   async audiences(): Promise<string[]> {
-    return (this.#audiences ??= audiencesOf(await findServiceDid(this.options)))
+    return (this.#audiences ??= audiencesOf(await findServiceDid(this.options, this.documents)))
   }
 
   /** Returns a token for the first audience that the PDS and the session's scope permit. */
@@ -55,7 +57,10 @@ export class ServiceAuth {
   }
 }
 
-async function findServiceDid({ service, fetch }: Pick<Options, 'service' | 'fetch'>): Promise<string> {
+async function findServiceDid(
+  { service, fetch }: Pick<Options, 'service' | 'fetch'>,
+  documents: Documents,
+): Promise<string> {
   const url = new URL('/.well-known/did.json', service)
   const document = await getJson(url, fetch).catch((error: unknown): Record<string, unknown> => {
     if (error instanceof XrpcError && (error.status === 404 || error.status === 200)) return {}
@@ -65,7 +70,7 @@ async function findServiceDid({ service, fetch }: Pick<Options, 'service' | 'fet
   // A server that could name the DID of another one would receive tokens that open the user's account there.
   const ownDids = [url.host, url.hostname].map(host => `did:web:${encodeURIComponent(host)}`.toLowerCase())
   if (!ownDids.includes(did.toLowerCase()) && !(did && isLoopback(url.hostname)))
-    throw new CatbirdError('InvalidRequest', `${url.origin} publishes no did:web of its own host: pass serviceDid`)
+    return confirmServiceDid({ service, fetch }, documents)
   const id = servicesOf(document).find(({ type }) => type === 'CatbirdDeliveryService')?.id
   return typeof id === 'string' && id.startsWith('#') ? did + id : did
 }
