@@ -95,6 +95,10 @@ var errorTests = map[conversation.Code]errorTest{
 	conversation.ExpiredToken: {
 		configure: func(c *Config) { c.Verifier = newVerifierAt(time.Now().Add(time.Hour)) }, call: getEpochCall(alice, group),
 	},
+	conversation.AccountInactive: {
+		configure: func(c *Config) { c.AccountStatus = inactiveAccounts{} },
+		call:      getEpochCall(alice, group),
+	},
 	conversation.ReplayDetected: {
 		configure: func(c *Config) {
 			c.Verifier = fakeVerifier{err: conversation.NewError(conversation.ReplayDetected, "used")}
