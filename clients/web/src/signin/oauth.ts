@@ -33,7 +33,7 @@ async function clientMetadata({ serviceDid }: Config) {
     throw new Error(`In ${METADATA_FILE}, set "client_id" to ${home + METADATA_FILE}.`)
   const metadata = oauthClientMetadataSchema.parse(file)
   if (metadata.redirect_uris[0] !== home) throw new Error(`In ${METADATA_FILE}, set "redirect_uris" to ["${home}"].`)
-  if (!metadata.scope?.includes(serviceDid.replace(/#.*/, '')) && metadata.scope !== oauthScope(serviceDid))
+  if (!decodeURIComponent(metadata.scope ?? '').includes(serviceDid.replace(/#.*/, '')))
     throw new Error(`In ${METADATA_FILE}, set "scope" to "${oauthScope(serviceDid)}".`)
   return metadata
 }
