@@ -55,7 +55,7 @@ test-clusters: test-client web
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint model test-chart test-client-long test-web test-simulation test-lexicons $(TOOLS)/goreleaser ## Also run what make test skips: the linters, the models, the chart, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: cc lint model test-chart test-client-long test-web test-simulation test-pds test-lexicons $(TOOLS)/goreleaser ## Also run what make test skips: the linters, the models, the chart, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -76,6 +76,17 @@ web: client ## Build the chat app into clients/web/dist
 test-web: web ## Test the chat app in Chromium, with the demo and with OAuth at the reference PDS
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/ ./test/demo ./cmd/catbird-server ./cmd/catbirdctl
 	@NEED_CHROMIUM=1 $(WEB) test
+
+# The first run installs the reference PDS into .tools/pds, or into PDS_INSTALL.
+.PHONY: pds test-pds pds-network
+pds-network: build web
+	@sh clients/typescript/test/pds/install.sh
+
+pds: pds-network ## Run a PLC directory, two PDSes with an account each, a server and the chat app on loopback
+	@$(NPM) run --silent pds
+
+test-pds: pds-network ## Test with real accounts at the reference PDS: handles, OAuth, the proxy, account status, key rotation and migration
+	@NEED_CHROMIUM=1 $(NPM) run --silent test:pds
 
 # The TypeScript tests and benchmarks use package mls through this program.
 mlscheck:

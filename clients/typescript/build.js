@@ -65,6 +65,8 @@ await build({
   entryPoints: [
     'test/all.ts',
     'test/mls/all.ts',
+    'test/pds/all.ts',
+    'test/pds/main.ts',
     'test/crash-child.ts',
     'test/push-child.ts',
     'test/bench.ts',

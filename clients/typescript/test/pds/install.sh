@@ -45,7 +45,8 @@ npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
 
 # The module's own install script downloads a binary from GitHub. Compile it instead, with npm's
 # node-gyp and the headers of this Node. Without optimizations, that is several times faster.
-CFLAGS=-O0 CXXFLAGS=-O0 npm explore better-sqlite3 -- \
-  node-gyp rebuild --release --silent --jobs=2 "--nodedir='${header%/include/node/node.h}'"
+# The variable overrides a nodedir in the user's npm configuration, which the flag --nodedir does not.
+npm_config_nodedir=${header%/include/node/node.h} CFLAGS='-O0 -w' CXXFLAGS='-O0 -w' MAKEFLAGS=-s \
+  npm explore --loglevel=error better-sqlite3 -- node-gyp rebuild --release --jobs=2
 node -e 'new (require("better-sqlite3"))(":memory:").close()'
 echo "$stamp" >.installed

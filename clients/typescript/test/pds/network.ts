@@ -19,10 +19,12 @@ import type { Addresses, Controls } from './serve.js'
 const TIMEOUT_MS = 120_000
 const PERMISSION_SET = join(root, 'lexicons/blue/catbird/mls/authChat.json')
 
+/** The argument that confines Chromium to loopback. */
+export const LOOPBACK_ONLY = '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1'
+
 /** The parts of AtpAgent of @atproto/api that tests use. */
 export interface AtpAgent {
   readonly did: string
-  readonly session?: { accessJwt: string }
   fetchHandler(path: string, init: RequestInit): Promise<Response>
   call<T>(method: string, params?: object, input?: unknown, options?: object): Promise<{ data: T }>
   createAccount(input: object, options?: object): Promise<unknown>
@@ -36,6 +38,16 @@ export interface Account {
   password: string
   /** The index of the account's PDS in pdsUrls. */
   pds: 0 | 1
+}
+
+export interface NetworkOptions {
+  /** Environment variables of the Catbird server. */
+  settings?: Record<string, string>
+  /**
+   * The method of the service's DID. Default: web. The permission set needs plc: when the reference PDS expands a
+   * set, it decodes the %3A before the port of a did:web, and then refuses that audience.
+   */
+  didMethod?: 'web' | 'plc'
 }
 
 export class Network {
@@ -54,13 +66,18 @@ export class Network {
   private readonly names = new Map<string, number>()
   private lastCall = 0
 
-  /** `settings` are environment variables of the Catbird server. */
-  static async start({ settings = {} }: { settings?: Record<string, string> } = {}): Promise<Network> {
+  /** Resolves with the reason once one of the processes has ended. */
+  readonly failure = once(this.failed.signal, 'abort').then(() => this.failed.signal.reason as Error)
+
+  static async start({ settings = {}, didMethod = 'web' }: NetworkOptions = {}): Promise<Network> {
     install()
     const network = new Network()
+    process.once('exit', network.discard).once('SIGTERM', exit).once('SIGHUP', exit)
     try {
       await network.startPdses()
-      await Promise.all([network.startCatbird(settings), network.publishPermissionSet()])
+      const operator = await network.createAccount('catbird-operator')
+      await network.publishPermissionSet(operator)
+      await network.startCatbird(settings, didMethod === 'plc' ? operator : undefined)
       return network
     } catch (error) {
       await network.close()
@@ -72,6 +89,7 @@ export class Network {
   get options() {
     return {
       service: this.service,
+      serviceDid: this.serviceDid.startsWith('did:plc:') ? this.serviceDid : undefined, // A did:web is discovered.
       plcDirectory: this.plcUrl,
       handleResolver: this.handleResolver,
       allowLocalhost: true,
@@ -106,7 +124,13 @@ export class Network {
   async close(): Promise<void> {
     const running = this.children.filter(child => child.pid && child.exitCode === null && !child.signalCode)
     await Promise.all(running.map(child => child.kill('SIGKILL') && once(child, 'exit')))
-    rmSync(this.directory, { recursive: true, force: true })
+    process.off('exit', this.discard).off('SIGTERM', exit).off('SIGHUP', exit)
+    this.discard()
+  }
+
+  private readonly discard = () => {
+    for (const child of this.children) child.kill('SIGKILL')
+    rmSync(this.directory, { recursive: true, force: true, maxRetries: 3 })
   }
 
   private deadline(): AbortSignal {
@@ -125,12 +149,8 @@ export class Network {
 
   private supervise(name: string, child: ChildProcess): void {
     this.children.push(child)
-    const kill = () => child.kill('SIGKILL')
-    const exit = () => process.exit(1) // The test runner's timeout must not leave the child running.
-    process.once('exit', kill).once('SIGTERM', exit)
     child.once('error', error => this.failed.abort(error))
     child.once('exit', (code, signal) => {
-      process.off('exit', kill).off('SIGTERM', exit)
       this.failed.abort(new Error(`${name} exited with ${code ?? signal}`))
     })
   }
@@ -145,7 +165,8 @@ export class Network {
     Object.assign(this, await this.reply<Addresses>(0))
   }
 
-  private async startCatbird(settings: Record<string, string>): Promise<void> {
+  /** The service has the DID of `account`, or else a did:web. */
+  private async startCatbird(settings: Record<string, string>, account?: Account): Promise<void> {
     const program = process.env.CATBIRD_SERVER ?? join(root, 'bin/catbird-server')
     // An older server would ask the public PLC directory.
     if (!existsSync(program) || !execFileSync(program, ['serve', '--help']).includes('PLC_URL')) {
@@ -153,7 +174,8 @@ export class Network {
     }
     const [port, internalPort] = await Promise.all([freePort(), freePort()])
     this.service = `http://localhost:${port}`
-    this.serviceDid = `did:web:localhost%3A${port}`
+    this.serviceDid = account?.did ?? `did:web:localhost%3A${port}`
+    if (account) await this.publishService(account)
     const env = {
       SERVER_HOST: '127.0.0.1',
       SERVER_PORT: String(port),
@@ -173,16 +195,30 @@ export class Network {
     while (!(await isReady().catch(() => signal.throwIfAborted()))) await delay(50)
   }
 
+  /** Adds the service's URL to the DID document of an account. */
+  private async publishService({ agent, did, pds }: Account): Promise<void> {
+    const services = {
+      atproto_pds: { type: 'AtprotoPersonalDataServer', endpoint: this.pdsUrls[pds] },
+      catbird_mls: { type: 'CatbirdDeliveryService', endpoint: this.service },
+    }
+    const token = await this.control('emailToken', pds, did, 'plc_operation')
+    const { data } = await agent.call('com.atproto.identity.signPlcOperation', {}, { token, services })
+    await agent.call('com.atproto.identity.submitPlcOperation', {}, data)
+  }
+
   /** Publishes the permission set in a repository, as the owner of its domain does, and points the PDSes at it. */
-  private async publishPermissionSet(): Promise<void> {
-    if (!existsSync(PERMISSION_SET)) return
+  private async publishPermissionSet({ agent, did }: Account): Promise<void> {
     const lexicon = JSON.parse(readFileSync(PERMISSION_SET, 'utf8')) as { id: string }
-    const { agent, did } = await this.createAccount('catbird-lexicons')
     const collection = 'com.atproto.lexicon.schema'
     const record = { $type: collection, ...lexicon }
     await agent.call('com.atproto.repo.putRecord', {}, { repo: did, collection, rkey: lexicon.id, record })
     await this.control('setLexiconAuthority', did)
   }
+}
+
+/** Runs the exit handlers, so that a test runner's timeout leaves no process behind. */
+function exit(): never {
+  process.exit(1)
 }
 
 async function freePort(): Promise<number> {

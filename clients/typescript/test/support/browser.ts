@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { chromium, type BrowserContext, type Page } from 'playwright-core'
 
-export function launch() {
+export function launch(args: string[] = []) {
   const onPath = process.env.PATH?.split(delimiter).map(directory => join(directory, 'chromium'))
   const executablePath = process.env.CHROMIUM ?? onPath?.find(existsSync)
   if (!executablePath) throw new Error('install chromium, or set CHROMIUM to the path of Chrome')
-  return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })
+  return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic', ...args] })
 }
 
 /** Opens the chat and waits until the user can type. */

@@ -1,0 +1,35 @@
+// make pds: runs the network with two accounts and the chat app, until Ctrl-C.
+import { serveApp } from './app.js'
+import { Network } from './network.js'
+
+process.once('SIGINT', () => process.exit()) // The network cleans up on exit.
+
+console.log('Starting a PLC directory, two PDSes and Catbird.')
+const network = await Network.start({ didMethod: 'plc' })
+const appUrl = await serveApp(network)
+const [alice, bob] = await Promise.all([network.createAccount('alice', 0), network.createAccount('bob', 1)])
+
+console.log(`
+Chat app: ${appUrl}
+
+  ${alice.handle}  password ${alice.password}  PDS ${network.pdsUrls[0]}
+  ${bob.handle}    password ${bob.password}  PDS ${network.pdsUrls[1]}
+
+Sign in as Alice, and in a private window as Bob. Then start a chat with ${bob.handle}.
+
+In your own app:
+
+  const agent = new AtpAgent({ service: '${network.pdsUrls[0]}' })
+  await agent.login({ identifier: '${alice.handle}', password: '${alice.password}' })
+  const me = await openWithAgent(agent, {
+    service: '${network.service}',
+    serviceDid: '${network.serviceDid}',
+    plcDirectory: '${network.plcUrl}',
+    handleResolver: '${network.handleResolver}',
+    allowLocalhost: true,
+    store: memoryStore(),
+  })
+
+Ctrl-C stops everything and deletes the data.`)
+
+throw await network.failure
