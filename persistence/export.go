@@ -34,6 +34,7 @@ const (
 	RecordInvitation    RecordKind = "invitation"
 	RecordHistory       RecordKind = "historyRequest"
 	RecordFile          RecordKind = "file"
+	RecordReport        RecordKind = "report"
 	RecordWelcome       RecordKind = "welcome"
 	RecordMembership    RecordKind = "membership"
 	// RecordMessage and RecordCommit are the kinds of [Exports.SentRecords].
@@ -44,7 +45,7 @@ const (
 // RecordKinds are the kinds of [Exports.AccountRecords], in the order of an export.
 var RecordKinds = []RecordKind{
 	RecordDevice, RecordRemovedDevice, RecordSession, RecordKeyPackage, RecordBlock, RecordInvitation, RecordHistory,
-	RecordFile, RecordWelcome, RecordMembership,
+	RecordFile, RecordReport, RecordWelcome, RecordMembership,
 }
 
 // Record is one thing that is stored about an account. docs/api.md says which fields each kind has.

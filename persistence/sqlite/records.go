@@ -25,6 +25,8 @@ var recordStatements = map[persistence.RecordKind]string{
 		FROM catbird_history_requests WHERE account = @account`,
 	persistence.RecordFile: `SELECT id, id, convo_id, account, '', '', '', size, created_at, expires_at, NULL
 		FROM catbird_uploads WHERE account = @account AND NOT deleted`,
+	persistence.RecordReport: `SELECT id, id, convo_id, account, sender, '', reason, seq, created_at, closed_at, NULL
+		FROM catbird_reports WHERE account = @account`,
 	persistence.RecordWelcome: `SELECT w.id, '', w.convo_id, w.recipient_did, '', w.catbird_device, '', 0, w.created_at, w.consumed_at, NULL
 		FROM members m CROSS JOIN welcome_messages w ON w.convo_id = m.convo_id AND w.recipient_did = m.member_did WHERE m.user_did = @account`,
 	persistence.RecordMembership: `SELECT m.convo_id || ' ' || m.member_did, '', m.convo_id, m.member_did, m.catbird_added_by, '',

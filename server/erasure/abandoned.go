@@ -10,7 +10,8 @@ import (
 	"catbird/persistence"
 )
 
-// A node looks for abandoned conversations about once an hour, and pauses between its transactions.
+// A node looks for abandoned conversations at least once an hour, more often if the retention is shorter.
+// It pauses between its transactions.
 const (
 	sweepInterval = time.Hour
 	sweepPause    = 20 * time.Millisecond
@@ -18,7 +19,8 @@ const (
 
 // RunSweeps deletes conversations that everybody has left, until ctx is done.
 func (e *Eraser) RunSweeps(ctx context.Context) {
-	for pause(ctx, sweepInterval/2+rand.N(sweepInterval)) {
+	interval := min(max(cmp.Or(e.cfg.Retention, sweepInterval), pollInterval), sweepInterval)
+	for pause(ctx, interval/2+rand.N(interval/2)) {
 		e.report(ctx, "cleanup of conversations failed", e.Sweep(ctx))
 	}
 }

@@ -29,7 +29,8 @@ var remains = []string{
 	"catbird_requests.response", // of other accounts, for a day
 	"catbird_uploads.account",   // until no URL can store the bytes again
 	"conversations.catbird_direct",
-	"messages.sender_did", // of commits and proposals
+	"catbird_reports.sender", // of open reports
+	"messages.sender_did",    // of commits and proposals
 }
 
 // checkErased checks what is left of erin after populate, and that the others lack nothing.
@@ -63,6 +64,9 @@ func (w *world) checkErased() {
 	}
 	if convos := must(w.api.As(carol).GetConvos(ctx, 0, "")).Conversations; len(convos) > 0 {
 		w.t.Errorf("the erasure has revealed a blocked invitation: %+v", convos)
+	}
+	if len(w.search("reported by erin")) == 0 || len(w.search("reported by bob")) == 0 {
+		w.t.Error("an open report is gone")
 	}
 	if !w.hasFile("bob's file") {
 		w.t.Error("bob's file is gone")
@@ -119,7 +123,7 @@ func TestDeleteAccount(t *testing.T) {
 func (w *world) checkExport() {
 	w.t.Helper()
 	want := map[string]int{
-		"device": 3, "session": 3, "keyPackage": 4, "block": 1, "invitation": 2, "historyRequest": 1, "file": 2,
+		"device": 3, "session": 3, "keyPackage": 4, "block": 1, "invitation": 2, "historyRequest": 1, "file": 2, "report": 1,
 		"welcome": 3, "membership": 7, "message": 6, "commit": 6,
 	}
 	for _, limit := range []int{1, 100} {
@@ -189,6 +193,9 @@ func TestErasureResumesAfterEveryStep(t *testing.T) {
 }
 
 func TestErasureHasOneHolder(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs without -short")
+	}
 	t.Parallel()
 	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
 		w, ctx := newWorld(t, database), t.Context()
@@ -227,7 +234,7 @@ func TestErasureInACluster(t *testing.T) {
 		must(harness.Client(t, nil, nodes[1].URL).As(bob).GetEpoch(ctx, fmt.Sprintf("b0%02d", i)))
 	}
 	label := harness.Settings(harness.InCluster("a", url)).Cluster.Label
-	counter := must(redis.New(redis.Config{URL: url, Label: label}))
+	counter := must(redis.New(redis.Config{URL: url, Label: label, Logger: harness.Logger(t)}))
 	keys := goredis.NewClient(must(goredis.ParseURL(url)))
 	defer func() { _, _ = counter.Close(), keys.Close() }()
 	must(redis.UsedTokens{Client: counter, Label: label, PerAccount: 10}.Add(ctx, erin, "token", time.Hour))

@@ -123,6 +123,15 @@ func (w *world) populate() {
 	w.check(phone.BlockAccount(ctx, "did:plc:stranger"))
 	w.check(w.api.As(carol).BlockAccount(ctx, erin))
 	w.upload("", erin, secret)
+	for _, r := range []persistence.Report{
+		{ID: "by", Reporter: erin, Sender: bob, Content: []byte("reported by erin")},
+		{ID: "open", Reporter: bob, Sender: erin, Content: []byte("reported by bob")},
+		{ID: "closed", Reporter: bob, Sender: erin, Content: []byte(secret)},
+	} {
+		r.SentAt = time.Now()
+		w.check(w.store.AddReport(ctx, r))
+	}
+	w.check(w.store.CloseReport(ctx, "closed", ""))
 
 	w.create(group, erin, bob, erin+"#old")
 	w.send(group, bob, "from bob", w.upload(group, bob, "bob's file"))

@@ -13,6 +13,8 @@ import { withTombstones } from './tombstones.js'
 const MAX_BUFFERED = 100
 /** A new device reads this many entries before its own commit, to see whether it has already missed a message. */
 const NEW_DEVICE_LOOKBACK = 10
+/** An unknown conversation that is this old was deleted after everybody had left, rather than lost in a restore. */
+const ABANDONED_MS = 7 * 86_400_000
 
 /**
  * Reads the server's log into a conversation, in order and exactly once.
@@ -144,6 +146,8 @@ export class Log {
         },
       )
       if (confirmed && interruptions !== context.api.interruptions) continue
+      if (page.lastSeq === 0 && anchor && context.api.session.now() - Date.parse(anchor.createdAt) > ABANDONED_MS)
+        return page
       if (
         page.lastSeq < seq ||
         (!confirmed && (contradicts(state.current, page) || (await this.#epochWasLost(page))))

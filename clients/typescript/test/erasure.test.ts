@@ -2,7 +2,20 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import type { Catbird, Options } from '@catbird/client'
-import { assertTexts, cluster, gapsOf, hasRecord, joined, next, open, texts, until } from './support/clients.js'
+import {
+  assertTexts,
+  cluster,
+  gapsOf,
+  hasRecord,
+  joined,
+  methodOf,
+  next,
+  open,
+  pair,
+  reaches,
+  texts,
+  until,
+} from './support/clients.js'
 import { LONG } from './support/cluster.js'
 
 const long = { skip: !LONG && 'runs with LONG=1' }
@@ -46,7 +59,8 @@ async function groupSurvives(t: TestContext, protection: Options['protection']) 
   assert.ok(admin, 'the role has passed on')
   for (const chat of [bobChat, carolChat, daveChat]) assert.deepEqual(gapsOf(chat), [])
   await admin.remove(dave.did)
-  for (const client of [bob, carolAgain, daveAgain]) assert.deepEqual(client.errors, [])
+  // Dave has accepted only after Erin's record was withdrawn, so he could never verify her key.
+  assert.deepEqual([bob.errors, carolAgain.errors, daveAgain.errors], [[], [], ['UntrustedDevice']])
 }
 
 test('a protected group outlives its erased admin', long, t => groupSurvives(t, 'preferred'))
@@ -81,4 +95,26 @@ test('a deleted account loses its devices, and can start anew', async t => {
   await (await bob.direct(erin.did)).send('welcome back')
   await assertTexts(await anew.direct(bob.did), 'welcome back')
   assert.deepEqual([gapsOf(bobChat), bob.errors, anew.errors], [[], [], []])
+})
+
+test('a device does not bring back a conversation that was deleted while it was away', long, async t => {
+  const { alice, bob, aliceChat } = await pair(t)
+  const convoId = aliceChat.id
+  await aliceChat.send('long ago')
+  await Promise.all([alice.close(), bob.close()])
+  for (const { did } of [bob, alice]) await cluster.call(did, 'leaveConvo', { convoId })
+  const called: unknown[] = []
+  // The server as it responds 40 days later.
+  const later: typeof fetch = async (url, init) => {
+    const method = methodOf(url)
+    called.push(method)
+    const headers = { 'x-request-id': 'later' }
+    if (method === 'getMessages') return Response.json({ error: 'ConvoNotFound' }, { status: 404, headers })
+    const response = await fetch(url, init)
+    if (method !== 'createSession') return response
+    const serverTime = new Date(Date.now() + 40 * 86_400_000).toISOString()
+    return Response.json({ ...((await response.json()) as object), serverTime }, { headers })
+  }
+  const chat = await reaches(await open(t, { ...alice.options, fetch: later }), convoId, 'removed')
+  assert.deepEqual([gapsOf(chat), called.includes('getMessages'), called.includes('createConvo')], [[], true, false])
 })
