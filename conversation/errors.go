@@ -32,6 +32,8 @@ const (
 	NotMember              Code = "NotMember"
 	NotAuthorized          Code = "NotAuthorized"
 	NotAccepted            Code = "NotAccepted"
+	AccountBanned          Code = "AccountBanned"
+	AccountNotAllowed      Code = "AccountNotAllowed"
 	ConvoNotFound          Code = "ConvoNotFound"
 	WelcomeNotFound        Code = "WelcomeNotFound"
 	KeyPackageNotFound     Code = "KeyPackageNotFound"

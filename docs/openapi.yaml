@@ -54,6 +54,7 @@ paths:
       x-errors:
         - ConvoNotFound
         - NotMember
+        - QuotaExceeded
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -61,6 +62,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -163,6 +166,7 @@ paths:
         - KeyPackageNotFound
         - KeyPackageLimit
         - InvitationLimit
+        - QuotaExceeded
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -170,6 +174,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -226,6 +232,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -305,6 +313,7 @@ paths:
         - EpochMismatch
         - InvalidCommit
         - NotAuthorized
+        - QuotaExceeded
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -312,6 +321,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -393,6 +404,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -505,6 +518,7 @@ paths:
         - KeyPackageNotFound
         - KeyPackageLimit
         - InvitationLimit
+        - QuotaExceeded
         - ConvoAlreadyExists
         - DirectConvoExists
         - InvalidCipherSuite
@@ -517,6 +531,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -579,6 +595,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -653,6 +671,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -752,6 +772,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -805,6 +827,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -860,6 +884,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -930,6 +956,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -979,6 +1007,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1037,6 +1067,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1091,6 +1123,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1153,6 +1187,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1229,6 +1265,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1312,6 +1350,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1370,6 +1410,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1417,6 +1459,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1485,6 +1529,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1544,6 +1590,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1613,6 +1661,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1656,6 +1706,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1730,6 +1782,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1789,6 +1843,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1906,6 +1962,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -1973,6 +2031,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2038,6 +2098,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2114,6 +2176,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2203,6 +2267,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2256,6 +2322,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2337,6 +2405,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2418,6 +2488,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2474,6 +2546,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2549,6 +2623,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2638,6 +2714,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2715,6 +2793,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2850,6 +2930,7 @@ paths:
         - InvalidCommit
         - NotAuthorized
         - UploadNotFound
+        - QuotaExceeded
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -2857,6 +2938,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2907,6 +2990,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -2960,6 +3045,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -3050,6 +3137,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -3116,6 +3205,8 @@ paths:
         - ReplayDetected
         - RateLimitExceeded
         - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
         - InternalServerError
         - Overloaded
         - Unavailable
@@ -3165,7 +3256,7 @@ components:
         - InvalidKeyPackage: Empty or oversized key package.
         - InvalidReport: You cannot read this message, or it does not prove this content.
         - InvalidRequest: The message names a missing or invalid field.
-        - QuotaExceeded: Your files would exceed `UPLOAD_QUOTA_BYTES`, or be more than 20000.
+        - QuotaExceeded: Your account has too many conversations, messages, files or open reports. The message says what to do.
         - TooManyBlocks: More than 10000 per account.
         - TooManyDevices: More than 10 per account.
         - TooManyDids: Too many DIDs in one request.
@@ -3232,7 +3323,9 @@ components:
             properties:
               error:
                 enum:
+                  - AccountBanned
                   - AccountInactive
+                  - AccountNotAllowed
                   - NotAccepted
                   - NotAuthorized
                   - NotMember
@@ -3246,7 +3339,9 @@ components:
               - message
             type: object
       description: |
+        - AccountBanned: The operator has banned your account.
         - AccountInactive: Your account is deactivated, taken down, suspended or deleted.
+        - AccountNotAllowed: The service is private, and your account is not on its list.
         - NotAccepted: You have not accepted this protected conversation.
         - NotAuthorized: Your role does not permit this.
         - NotMember: You are not a member.

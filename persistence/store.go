@@ -23,6 +23,8 @@ type Store interface {
 	Blocks
 	Deletions
 	Reports
+	Bans
+	Usage
 	Contacts
 	AccessTokens
 	Revocations

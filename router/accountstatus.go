@@ -52,12 +52,13 @@ func (rt *Router) watchStatus(r *request, check func(context.Context) error) fun
 	}
 }
 
-// inactiveOf returns those of dids whose accounts are inactive.
+// inactiveOf returns those of dids whose accounts are inactive, banned or not allowed.
 func (rt *Router) inactiveOf(r *request, dids []string) []string {
+	refused := slices.DeleteFunc(slices.Clone(dids), func(did string) bool { return rt.config.Gate.Check(did) == nil })
 	if rt.config.AccountStatus == nil {
-		return nil
+		return refused
 	}
-	return rt.config.AccountStatus.Inactive(r.ctx, r.caller, dids)
+	return append(refused, rt.config.AccountStatus.Inactive(r.ctx, r.caller, dids)...)
 }
 
 // activeOnly removes inactive accounts from dids, which the store has found for the caller. So an

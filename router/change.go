@@ -40,7 +40,7 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 			return conversation.Result{}, err
 		}
 	}
-	result, err := rt.execute(r, change)
+	result, err := rt.executeWithinQuota(r, change)
 	if conversation.CodeOf(err) == conversation.IdempotencyConflict {
 		prior, err := rt.replayFirstRelease(r, change, command.Op(), command, err)
 		return prior.Result, err

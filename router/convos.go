@@ -68,6 +68,9 @@ func (rt *Router) create(r *request, change *conversation.Request, creation conv
 	if err == nil { // every invitee is looked up, so nothing here depends on a block
 		err = refuseInactive(rt.inactiveOf(r, creation.InitialMembers))
 	}
+	if err == nil {
+		err = rt.checkCreation(r)
+	}
 	if err != nil { // the policy may have changed since the first attempt
 		prior, err := rt.priorResult(r, change, conversation.OpCreate, err)
 		return prior.Response, err
@@ -79,6 +82,7 @@ func (rt *Router) create(r *request, change *conversation.Request, creation conv
 	response, _, err := rt.config.Store.Create(r.ctx, persistence.CreateRequest{
 		Request: change, Convo: creation, Batch: batch, Response: view.Bytes(),
 	})
+	rt.countWrite(r, len(creation.Commit), err)
 	return response, err
 }
 
@@ -177,6 +181,9 @@ type acceptConvoOutput struct{}
 func (rt *Router) acceptConvo(r *request, in *acceptConvoInput) (acceptConvoOutput, error) {
 	convo, err := r.setConvo(in.ConvoID)
 	if err != nil {
+		return acceptConvoOutput{}, err
+	}
+	if err := rt.checkAcceptance(r); err != nil {
 		return acceptConvoOutput{}, err
 	}
 	return acceptConvoOutput{}, rt.config.Store.Accept(r.ctx, convo, r.caller)

@@ -28,6 +28,7 @@ func (rt *Router) deleteMessages(r *request, in *deleteMessagesInput) (deleteMes
 			"seqs: must have 1 to %d positive numbers", conversation.MaxDeletions)
 	}
 	defer rt.filesDeleted()
+	defer rt.config.Quotas.Deleted(r.caller)
 	d := persistence.Deletion{Convo: convo, Caller: r.caller, Seqs: slices.Compact(slices.Sorted(slices.Values(in.Seqs)))}
 	if err = rt.config.Store.DeleteMessages(r.ctx, d); !errors.Is(err, conversation.ErrNotAuthor) {
 		return deleteMessagesOutput{}, err

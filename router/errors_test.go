@@ -17,6 +17,7 @@ import (
 	"catbird/internal/workload/transcripts"
 	"catbird/persistence"
 	"catbird/router/auth"
+	"catbird/router/moderation"
 	"catbird/router/xrpc"
 )
 
@@ -116,9 +117,16 @@ var errorTests = map[conversation.Code]errorTest{
 
 	conversation.UploadsDisabled: {call: createUploadCall(1)},
 	conversation.InvalidReport:   {setUp: createTwoMemberConvo, call: postCall(bob, "reportMessage", obj{"convoId": group, "seq": 1, "content": []byte("x")})},
-	conversation.UploadTooLarge:  {configure: limitFiles(1, 1<<20), call: createUploadCall(2 + encryptionOverhead)},
-	conversation.QuotaExceeded:   {configure: limitFiles(1<<20, 1), call: createUploadCall(2)},
-	conversation.UploadNotFound:  {call: func(e *env) response { return e.get(alice, "getDownload", "id", conversation.NewUploadID()) }},
+	conversation.AccountBanned: {configure: func(c *Config) { c.Gate = moderation.NewGate(c.Store.(persistence.Bans), nil, func() {}) }, call: func(e *env) response {
+		if err := e.rt.config.Gate.Ban(e.t.Context(), alice, ""); err != nil {
+			e.t.Fatal(err)
+		}
+		return getEpochCall(alice, group)(e)
+	}},
+	conversation.AccountNotAllowed: {configure: func(c *Config) { c.Gate = moderation.NewGate(nil, []string{bob}, nil) }, call: getEpochCall(alice, group)},
+	conversation.UploadTooLarge:    {configure: limitFiles(1, 1<<20), call: createUploadCall(2 + encryptionOverhead)},
+	conversation.QuotaExceeded:     {configure: limitFiles(1<<20, 1), call: createUploadCall(2)},
+	conversation.UploadNotFound:    {call: func(e *env) response { return e.get(alice, "getDownload", "id", conversation.NewUploadID()) }},
 
 	conversation.EpochMismatch:      {setUp: createTwoMemberConvo, call: func(e *env) response { return e.send(alice, 1, "x") }},
 	conversation.AlreadyMember:      {setUp: createTwoMemberConvo, call: postCall(alice, "addMembers", obj{"convoId": group, "didList": []string{bob}})},

@@ -87,6 +87,9 @@ func (rt *Router) admit(r *request) error {
 	if err := rt.limitAccount(r, account); err != nil {
 		return err
 	}
+	if err := rt.checkGate(r); err != nil {
+		return err
+	}
 	return rt.inFlight.acquire(r, account)
 }
 

@@ -17,6 +17,7 @@ import (
 	"catbird/events"
 	"catbird/persistence"
 	"catbird/router/auth"
+	"catbird/router/moderation"
 )
 
 // Dispatcher runs operations where a conversation is processed. Its methods block
@@ -97,6 +98,9 @@ type Config struct {
 	Files Files
 	// ErasureRequested is called when an account must be erased. It must not block, and may be nil.
 	ErasureRequested func()
+	// Gate and Quotas apply bans and the limits of accounts. Each may be nil.
+	Gate   *moderation.Gate
+	Quotas *moderation.Quotas
 
 	// RequestTimeout limits the time for receiving a request's body and, separately,
 	// the time for processing it. 0 means 30 s.

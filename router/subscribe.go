@@ -67,7 +67,8 @@ func (rt *Router) subscribeEvents(r *request, in *subscribeEventsInput) error {
 	if err != nil {
 		return err
 	}
-	check, err := rt.watchSession(r) // from here on, the hub notices when the session ends
+	check, err := rt.watchSession(r)   // from here on, the hub notices when the session ends
+	err = cmp.Or(err, rt.checkGate(r)) // or the account is banned
 	if err != nil {
 		s.Close()
 		return err

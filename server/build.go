@@ -71,10 +71,14 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+	if err := s.buildModerator(o); err != nil {
+		return err
+	}
 	node := adminNode{s}
 	s.admin = admin.New(admin.Config{
 		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, Logger: log,
 		Erasures: s.eventStore, ErasureRequested: s.eraser.Wake,
+		Moderation: s.adminModeration(),
 	})
 	return s.buildAPI(log, o.DIDTransport)
 }

@@ -36,6 +36,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 			return nil
 		})
 		resolver, status = r, checker
+		s.moderator.resolver = r
 	}
 	var usedTokens auth.UsedTokenStore // nil on a single node
 	if s.redis != nil {
@@ -71,6 +72,8 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		MessageRecords:    func() bool { return !s.noMessageRecords.Load() },
 		SupportsProtected: s.cluster.SupportsProtected,
 		ErasureRequested:  s.eraser.Wake,
+		Gate:              s.moderator.gate,
+		Quotas:            s.moderator.quotas,
 		Files: router.Files{
 			Store: s.blobs, MaxBytes: s.cfg.Attachments.MaxUploadBytes, Quota: s.cfg.Attachments.QuotaBytes, Deleted: s.fileCleaner.wake,
 		},

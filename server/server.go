@@ -40,6 +40,8 @@ type Options struct {
 	DIDTransport http.RoundTripper
 	// UnreadInterval is how often stored unread counts are updated. 0 selects the default.
 	UnreadInterval time.Duration
+	// ModerationInterval is how often bans, usage and undelivered reports are read. 0 selects the default.
+	ModerationInterval time.Duration
 }
 
 // Server is one node. Its methods may be called from any goroutine.
@@ -63,6 +65,7 @@ type Server struct {
 	cleaner     *cleaner
 	fileCleaner *fileCleaner
 	eraser      *erasure.Eraser
+	moderator   *moderator
 	probe       *dbProbe
 	api         http.Handler // for clients
 	admin       http.Handler // for operators

@@ -76,6 +76,7 @@ func (s *Server) start(ctx context.Context) error {
 		}
 		background.Go(func() { s.awaitNoMessageRecords(run) })
 		background.Go(func() { s.checkBucket(run) })
+		background.Go(func() { s.moderator.run(run) })
 		background.Go(func() { s.fileCleaner.run(run) })
 		background.Go(func() { s.fileCleaner.runSweeps(run) })
 		background.Go(func() { s.eraser.Run(run) })
@@ -87,7 +88,7 @@ func (s *Server) start(ctx context.Context) error {
 
 // join migrates the database, joins the cluster and makes the node ready.
 func (s *Server) join(ctx context.Context) error {
-	if err := migrateWithRetry(ctx, s.store, s.log); err != nil {
+	if err := migrateWithRetry(ctx, storeWithBans{s.store, s.moderator.gate}, s.log); err != nil {
 		return err
 	}
 	s.databaseReady.Store(true)

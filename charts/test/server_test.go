@@ -73,6 +73,7 @@ var chartSettings = []string{
 	"ENABLE_ACTOR_SYSTEM", "ACTOR_ROLLOUT_PERCENT", "DRAIN_DELAY", "DRAIN_TIMEOUT", "DEV_TOKENS", "JWT_SECRET",
 	"S3_SECRET_ACCESS_KEY",
 	"PUSH_WEBHOOK_SECRET", // from extraEnv, because config becomes a ConfigMap
+	"REPORT_WEBHOOK_SECRET",
 }
 
 // Every setting of the server can be set by exactly one value.
@@ -107,7 +108,7 @@ func TestSchemaHasAllSettings(t *testing.T) {
 
 // overridableSettings contains the settings in chartSettings that may also come from elsewhere: the
 // addresses of servers, and the secrets that nodes share.
-var overridableSettings = []string{"DATABASE_URL", "REDIS_URL", "GOSSIP_ADVERTISE", "GOSSIP_KEY", "CLUSTER_SECRET", "PUSH_WEBHOOK_SECRET", "S3_SECRET_ACCESS_KEY"}
+var overridableSettings = []string{"DATABASE_URL", "REDIS_URL", "GOSSIP_ADVERTISE", "GOSSIP_KEY", "CLUSTER_SECRET", "PUSH_WEBHOOK_SECRET", "REPORT_WEBHOOK_SECRET", "S3_SECRET_ACCESS_KEY"}
 
 // A setting that has its own value cannot be overridden in another way. Otherwise the chart
 // could compute the grace period from a wrong value.

@@ -58,6 +58,11 @@ type cli struct {
 	Export exportCmd `cmd:"" help:"Print what is stored about an account, one JSON object per line."`
 	Erase  eraseCmd  `cmd:"" help:"Erase an account: it leaves all conversations, and its messages, files, devices and sessions are deleted."`
 
+	Reports reportsCmd `cmd:"" help:"List, show and close the messages that members have reported."`
+	Ban     banCmd     `cmd:"" help:"Ban an account on all nodes, and close its connections."`
+	Unban   unbanCmd   `cmd:"" help:"End the ban of an account."`
+	Bans    bansCmd    `cmd:"" help:"List the banned accounts."`
+
 	Completion kongcompletion.Completion `cmd:"" help:"Print how to enable tab completion in a shell."`
 
 	JSON    bool             `name:"json" help:"Print JSON instead of tables."`

@@ -38,7 +38,12 @@ func NewWebhook(endpoint, secret string) (*Webhook, error) {
 
 // Send posts one batch with id as its Webhook-Id. It fails unless the response has a status of 2xx.
 func (w *Webhook) Send(ctx context.Context, id string, batch []Notification) error {
-	body, err := json.Marshal(map[string][]Notification{"notifications": batch})
+	return w.Post(ctx, id, map[string][]Notification{"notifications": batch})
+}
+
+// Post is like Send for any value that can be encoded as JSON.
+func (w *Webhook) Post(ctx context.Context, id string, value any) error {
+	body, err := json.Marshal(value)
 	if err != nil {
 		return fmt.Errorf("encode notifications: %w", err)
 	}

@@ -24,6 +24,8 @@ type Config struct {
 	// ErasureRequested is called when an account must be erased. It must not block.
 	ErasureRequested func()
 	Erasures         Erasures
+	// Moderation serves the routes for reports and bans.
+	Moderation Moderation
 	// Drain makes the node leave the cluster without stopping it. It returns immediately
 	// and may be called any number of times.
 	Drain  func()

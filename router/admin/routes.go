@@ -32,6 +32,13 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /exports/{did}", forAccount(a.getExport))
 	a.route(engine, "GET /erasures/{did}", forAccount(a.getErasure))
 	a.route(engine, "PUT /erasures/{did}", forAccount(a.putErasure))
+	a.route(engine, "GET /reports", limited(a.getReports))
+	a.route(engine, "GET /reports/{id}", limited(a.getReport))
+	a.route(engine, "GET /reports/{id}/files/{number}", limited(a.getReportedFile))
+	a.route(engine, "POST /reports/{id}/close", limited(a.closeReport))
+	a.route(engine, "GET /bans", limited(a.getBans))
+	a.route(engine, "PUT /bans/{account}", limited(a.putBan))
+	a.route(engine, "DELETE /bans/{account}", limited(a.deleteBan))
 	a.route(engine, "POST /drain", a.postDrain)
 	engine.NoRoute(a.handle(func(*http.Request) (int, any, error) {
 		return 0, nil, conversation.NewError(conversation.MethodNotFound, "there is no such method")

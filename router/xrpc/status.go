@@ -30,6 +30,8 @@ var Statuses = map[conversation.Code]int{
 	conversation.NotMember:              http.StatusForbidden,
 	conversation.NotAuthorized:          http.StatusForbidden,
 	conversation.NotAccepted:            http.StatusForbidden,
+	conversation.AccountBanned:          http.StatusForbidden,
+	conversation.AccountNotAllowed:      http.StatusForbidden,
 	conversation.ConvoNotFound:          http.StatusNotFound,
 	conversation.WelcomeNotFound:        http.StatusNotFound,
 	conversation.KeyPackageNotFound:     http.StatusNotFound,

@@ -23,6 +23,7 @@ type Config struct {
 	Traces   Traces   `embed:"" group:"Traces"`
 
 	Attachments Attachments `embed:"" group:"Attachments"`
+	Moderation  Moderation  `embed:"" group:"Moderation"`
 }
 
 // Server contains the addresses on which a node listens. With port 0, the system chooses one.

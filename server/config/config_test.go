@@ -48,6 +48,7 @@ func TestVariables(t *testing.T) {
 		"MAX_UPLOAD_BYTES": "52428800", "UPLOAD_QUOTA_BYTES": "5368709120", "S3_BUCKET": "", "S3_ENDPOINT": "", "S3_PUBLIC_ENDPOINT": "",
 		"S3_REGION": "us-east-1", "S3_ACCESS_KEY_ID": "", "S3_SECRET_ACCESS_KEY": "",
 		"PUSH_WEBHOOK_URL": "", "PUSH_WEBHOOK_SECRET": "",
+		"ALLOWED_ACCOUNTS": "", "CONVERSATION_QUOTA": "10000", "MESSAGE_QUOTA_BYTES": "5368709120", "REPORT_WEBHOOK_URL": "", "REPORT_WEBHOOK_SECRET": "",
 		"DATABASE_URL": "", "DATABASE_MAX_CONNECTIONS": "20", "LEGACY_SERVER": "false", "DATA_DIR": "./data", "REDIS_URL": "",
 		"ENABLE_ACTOR_SYSTEM": "false", "ACTOR_ROLLOUT_PERCENT": "100", "ACTOR_IDLE_TIMEOUT": "1h",
 		"ACTOR_MAX": "100000", "ACTOR_MAILBOX_SIZE": "1024", "NODE_NAME": "", "GOSSIP_HOST": "0.0.0.0",
@@ -243,6 +244,10 @@ func TestInvalidCombinations(t *testing.T) {
 		}, "GOSSIP_JOIN"},
 		{"a webhook without a scheme", map[string]string{"PUSH_WEBHOOK_URL": "push.example.org"}, "PUSH_WEBHOOK_URL"},
 		{"a webhook without a secret", map[string]string{"PUSH_WEBHOOK_URL": "https://push.example.org"}, "PUSH_WEBHOOK_SECRET"},
+		{"a webhook for reports without a secret", map[string]string{"REPORT_WEBHOOK_URL": "https://reports.example.org"}, "REPORT_WEBHOOK_SECRET"},
+		{"a handle among the allowed accounts", map[string]string{"ALLOWED_ACCOUNTS": "did:plc:a, bob.example.org"}, "ALLOWED_ACCOUNTS"},
+		{"a list of allowed accounts with only commas", map[string]string{"ALLOWED_ACCOUNTS": ","}, "ALLOWED_ACCOUNTS"},
+		{"a negative quota", map[string]string{"MESSAGE_QUOTA_BYTES": "-1"}, "MESSAGE_QUOTA_BYTES"},
 		{"a secret without development tokens", map[string]string{"JWT_SECRET": strings.Repeat("s", 32)}, "JWT_SECRET"},
 		{"a cluster with development tokens and without a secret", map[string]string{
 			"DEV_TOKENS": "true", "CLUSTER_SECRET": validSecret, "REDIS_URL": "redis://h",

@@ -74,7 +74,7 @@ func (c *Config) CheckDatabase() error {
 // a cluster on the embedded database.
 func (c *Config) CheckWithSharedStore() error {
 	for _, check := range []func() error{
-		c.validateServer, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush,
+		c.validateServer, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush, c.validateModeration,
 		c.validatePolicy, c.validateAuth, c.validateLimits, c.validateAttachments, c.validateLog, c.validateTraces,
 	} {
 		if err := check(); err != nil {
@@ -391,20 +391,23 @@ func checkScheme(name string, v Secret, allowed ...string) error {
 	return nil
 }
 
-func (c *Config) validatePush() error {
-	if c.Push.URL == "" {
+func (c *Config) validatePush() error { return checkWebhook("PUSH", c.Push.URL, c.Push.Secret) }
+
+// checkWebhook checks the settings whose names start with kind.
+func checkWebhook(kind string, endpoint, secret Secret) error {
+	if endpoint == "" {
 		return nil
 	}
-	if u, err := url.Parse(c.Push.URL.Reveal()); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return errors.New("PUSH_WEBHOOK_URL: must begin with https:// or http:// and a host")
+	if u, err := url.Parse(endpoint.Reveal()); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return errors.New(kind + "_WEBHOOK_URL: must begin with https:// or http:// and a host")
 	}
-	text, prefixed := strings.CutPrefix(c.Push.Secret.Reveal(), "whsec_")
+	text, prefixed := strings.CutPrefix(secret.Reveal(), "whsec_")
 	minBytes := minSecretBytes
 	if prefixed {
 		minBytes = 24 // the shortest key that Standard Webhooks allows
 	}
 	if key, err := base64.StdEncoding.DecodeString(text); err != nil || len(key) < minBytes {
-		return errors.New("PUSH_WEBHOOK_SECRET: must be at least 32 bytes in base64, or whsec_ and at least 24; catbirdctl secret prints one")
+		return errors.New(kind + "_WEBHOOK_SECRET: must be at least 32 bytes in base64, or whsec_ and at least 24; catbirdctl secret prints one")
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func startTestbed(ctx context.Context, binary string, names ...string) (*testbed
 	c.Cluster = harness.NewCluster(harness.Config{Program: binary, BalancerInterval: 100 * time.Millisecond, Env: []string{
 		"DATABASE_URL=" + postgres.URL(), "REDIS_URL=" + redis.URL(), "CLUSTER_SECRET=" + harness.ClusterSecret,
 		"ENFORCE_LXM=false", "ENFORCE_JTI=false", "ENABLE_ACTOR_SYSTEM=true", "LEASE_TTL=" + leaseTTL.String(), "DRAIN_DELAY=500ms",
-		"ACTOR_MAX=200000", "RATE_LIMIT_RPS=0",
+		"ACTOR_MAX=200000", "RATE_LIMIT_RPS=0", "CONVERSATION_QUOTA=0",
 	}})
 	c.api, err = catbird.New(catbird.Config{BaseURLs: []string{"http://balancer"}, HTTP: &http.Client{Transport: c.Balancer}, Token: reusableToken})
 	for i := 0; i < len(names) && err == nil; i++ {

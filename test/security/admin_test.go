@@ -72,6 +72,13 @@ var injectionPoints = []injectionPoint{
 	{"GET /flags", inQuery("/flags?%s=x"), acceptAny},
 	{"GET /node", inQuery("/node?x=%s"), acceptAny},
 	{"GET /cluster", inQuery("/cluster?%s"), acceptAny},
+	{"GET /reports", inQuery("/reports?cursor=%s"), acceptAny},
+	{"GET /reports/{id}", inPath("/reports/%s"), nil},
+	{"GET /reports/{id}/files/{number}", inPath("/reports/0123456789abcdef/files/%s"), nil},
+	{"POST /reports/{id}/close", inJSON("/reports/0123456789abcdef/close", `{"note":%s}`), nil},
+	{"GET /bans", inQuery("/bans?cursor=%s"), acceptAny},
+	{"PUT /bans/{account}", inJSON("/bans/did:plc:spammer", `{"note":%s}`), acceptAny},
+	{"DELETE /bans/{account}", inPath("/bans/%s"), acceptAny},
 	{"GET /", inPath("/%s"), nil},
 	{"PUT /", inPath("/flags/%s"), nil},
 }

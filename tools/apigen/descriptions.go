@@ -10,14 +10,14 @@ import (
 // Lists of errors. The router's tests fail if a method returns an error that it does not list.
 const (
 	commonErrors = "InvalidRequest AuthenticationRequired InvalidToken ExpiredToken ReplayDetected " +
-		"RateLimitExceeded AccountInactive InternalServerError Overloaded Unavailable Draining"
+		"RateLimitExceeded AccountInactive AccountBanned AccountNotAllowed InternalServerError Overloaded Unavailable Draining"
 	procedureErrors = "MessageTooLarge OutcomeUnknown"
 
 	memberErrors  = "ConvoNotFound NotMember"
 	actorErrors   = memberErrors + " MailboxFull"
 	changeErrors  = actorErrors + " NotAccepted ConvoReplaced IdempotencyConflict"
 	commitErrors  = changeErrors + " EpochMismatch InvalidCommit NotAuthorized"
-	addErrors     = "TooManyMembers KeyPackageNotFound KeyPackageLimit InvitationLimit"
+	addErrors     = "TooManyMembers KeyPackageNotFound KeyPackageLimit InvitationLimit QuotaExceeded"
 	publishErrors = "InvalidCipherSuite InvalidKeyPackage ExpirationTooFar TooManyKeyPackages TooManyDevices IdempotencyConflict"
 )
 
@@ -30,8 +30,8 @@ var methods = map[string]struct{ text, errors string }{
 	},
 	"addMembers":  {"Adds accounts.", commitErrors + " AlreadyMember DirectConvoExists " + addErrors},
 	"leaveConvo":  {"Removes `targetDid`, or the caller.", commitErrors + " TargetNotMember"},
-	"commit":      {"Stores a commit that adds or removes no account.", commitErrors},
-	"sendMessage": {"Appends an application message or a proposal.", commitErrors + " UploadNotFound"},
+	"commit":      {"Stores a commit that adds or removes no account.", commitErrors + " QuotaExceeded"},
+	"sendMessage": {"Appends an application message or a proposal.", commitErrors + " UploadNotFound QuotaExceeded"},
 	"getMessages": {
 		"Returns the log, oldest first: after `sinceSeq`, or the newest page. Marks the conversation as read unless `markRead` is false.",
 		memberErrors + " NotAccepted InvalidCursor",
@@ -55,7 +55,7 @@ var methods = map[string]struct{ text, errors string }{
 	"removeDevice":       {"Deletes a device with its key packages, welcomes and sessions, and revokes the account's earlier tokens.", ""},
 	"getMembers":         {"Lists members with their devices.", memberErrors},
 	"getGroupInfo":       {"Returns the current epoch's GroupInfo.", memberErrors + " NotAccepted GroupInfoNotFound"},
-	"acceptConvo":        {"Accepts an invitation.", memberErrors},
+	"acceptConvo":        {"Accepts an invitation.", memberErrors + " QuotaExceeded"},
 	"replaceConvo":       {"Makes a conversation read-only and names its successor.", changeErrors + " NotAuthorized"},
 	"blockAccount":       {"Blocks an account: it gets none of your key packages, and its invitations are hidden.", "TooManyBlocks"},
 	"unblockAccount":     {"Ends a block. The account's pending invitations appear again.", ""},
@@ -107,6 +107,8 @@ var errorTexts = map[string]string{
 	"InvalidToken":           "Wrong format, signature or claims.",
 	"ExpiredToken":           "The token or session has ended.",
 	"AccountInactive":        "Your account is deactivated, taken down, suspended or deleted.",
+	"AccountBanned":          "The operator has banned your account.",
+	"AccountNotAllowed":      "The service is private, and your account is not on its list.",
 	"ReplayDetected":         "The service token was used before.",
 	"NotMember":              "You are not a member.",
 	"NotAuthorized":          "Your role does not permit this.",
@@ -127,7 +129,7 @@ var errorTexts = map[string]string{
 	"UploadsDisabled":        "The service has no store for files.",
 	"UploadTooLarge":         "The file exceeds `MAX_UPLOAD_BYTES`.",
 	"UploadNotFound":         "The upload is unknown, incomplete or deleted, or you may not use it.",
-	"QuotaExceeded":          fmt.Sprintf("Your files would exceed `UPLOAD_QUOTA_BYTES`, or be more than %d.", conversation.MaxUploads),
+	"QuotaExceeded":          "Your account has too many conversations, messages, files or open reports. The message says what to do.",
 	"RateLimitExceeded":      "Too many requests.",
 	"KeyPackageLimit":        "You reached the daily limit for an account.",
 	"InvitationLimit":        "Too many recent invitations were not accepted.",

@@ -41,6 +41,7 @@ export class Api {
         const error = toError(cause, 'NetworkError', true)
         const status = error instanceof ResponseError ? error.status : undefined
         if (status === 401) this.session.discard(session)
+        this.session.noteBan(error)
         if (error.temporary && status !== 429) this.interruptions++
         if (attempt >= attempts || !isWorthRepeating(error)) throw error
         await this.pause(error, attempt)

@@ -41,7 +41,7 @@ export const REFUSALS: Record<number, string[] | undefined> = {
     'UploadTooLarge',
     'UploadsDisabled',
   ],
-  403: ['AccountInactive', 'NotAccepted', 'NotAuthorized', 'NotMember'],
+  403: ['AccountBanned', 'AccountInactive', 'AccountNotAllowed', 'NotAccepted', 'NotAuthorized', 'NotMember'],
   404: [
     'ConvoNotFound',
     'GroupInfoNotFound',

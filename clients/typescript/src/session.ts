@@ -1,11 +1,12 @@
-import type { Lifetime } from './async.js'
+import { backoff, type Lifetime } from './async.js'
 import { fromBase64 } from './bytes.js'
-import { CatbirdError, toError } from './errors.js'
+import { CatbirdError, hasCode, toError } from './errors.js'
 import { PREFIX, ResponseError, type Http } from './http.js'
 import { parseObject } from './json.js'
 import type { AccountOptions } from './types.js'
 
 const TOKEN_TIMEOUT_MS = 30_000
+const MAX_BAN_PAUSE_MS = 60_000
 // A single refusal may be a reused token or a key that the server has not fetched yet.
 const REFUSALS_UNTIL_SIGNED_OUT = 3
 
@@ -37,6 +38,8 @@ export class Session {
   #accessToken?: Promise<string>
   #refusals = 0
   #clockOffset?: number
+  /** The operator's refusal of the account, and until when it answers calls in place of the server. */
+  #ban?: { error: CatbirdError; until: number; count: number }
 
   constructor(
     private readonly options: Pick<AccountOptions, 'did' | 'token'> & { deviceId?: string },
@@ -68,11 +71,22 @@ export class Session {
     if (this.#accessToken === accessToken) this.#accessToken = undefined
   }
 
+  /** After a ban, all calls share one request for a session, at intervals that grow to about a minute. */
+  noteBan(error: unknown): void {
+    if (!(error instanceof ResponseError) || !hasCode(error, 'AccountBanned', 'AccountNotAllowed')) return
+    this.#accessToken = undefined
+    if (this.#ban && performance.now() < this.#ban.until) return
+    const count = (this.#ban?.count ?? 0) + 1
+    this.#ban = { error, count, until: performance.now() + backoff(count + 3, MAX_BAN_PAUSE_MS) }
+  }
+
   async #create(): Promise<string> {
+    if (this.#ban && performance.now() < this.#ban.until) throw this.#ban.error
     const token = await this.#serviceToken()
     const { accessToken, serverTime, features } = await this.http
       .request('createSession', { deviceId: this.options.deviceId }, token)
       .catch((error: unknown) => {
+        this.noteBan(error)
         const refused = error instanceof ResponseError && error.status === 401 && SIGNED_OUT.includes(error.code)
         if (refused && ++this.#refusals >= REFUSALS_UNTIL_SIGNED_OUT) this.#setSignedOut(true)
         throw error
@@ -80,6 +94,7 @@ export class Session {
     if (serverTime) this.#clockOffset = Date.parse(serverTime) - performance.now()
     this.features = features ?? []
     this.#refusals = 0
+    this.#ban = undefined
     this.#setSignedOut(false)
     await this.admit?.(accessToken)
     return accessToken

@@ -97,6 +97,8 @@ var tables = []table{
 	},
 	{name: "catbird_blocks", order: "account, blocked", same: "account blocked created_at"},
 	{name: "catbird_reports", order: "account, id", same: "account id sender convo_id seq sent_at created_at closed_at deliver_at reason note content"},
+	{name: "catbird_bans", order: "account", same: "account reason created_at"},
+	{name: "catbird_usage", order: "account", same: "account estimate counted counted_at"},
 	{
 		name: "catbird_uploads", order: "account, id",
 		same: "account id convo_id key size sha256 confirmed attached deleted created_at writable_until expires_at",

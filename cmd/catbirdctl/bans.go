@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"io"
+
+	"catbird/persistence"
+	"catbird/router/admin"
+)
+
+type banCmd struct {
+	Account string `arg:"" help:"The account's DID, handle or profile URL."`
+	Reason  string `name:"reason" help:"A note for operators. The account does not see it."`
+}
+
+// Run bans an account.
+func (c *banCmd) Run(ctx context.Context, t *tool) error {
+	return query(ctx, t, func(node *admin.Client) (admin.BanChange, error) { return node.Ban(ctx, c.Account, c.Reason) }, writeBanChange)
+}
+
+type unbanCmd struct {
+	Account string `arg:"" help:"The account's DID, handle or profile URL."`
+}
+
+// Run ends a ban.
+func (c *unbanCmd) Run(ctx context.Context, t *tool) error {
+	return query(ctx, t, func(node *admin.Client) (admin.BanChange, error) { return node.Unban(ctx, c.Account) }, writeBanChange)
+}
+
+func writeBanChange(w io.Writer, c admin.BanChange) error {
+	switch {
+	case c.Banned:
+		return printLine(w, "%s is banned", c.DID)
+	case c.WasBanned:
+		return printLine(w, "%s is no longer banned", c.DID)
+	default:
+		return printLine(w, "%s was not banned", c.DID)
+	}
+}
+
+type bansCmd struct{}
+
+// Run lists all bans.
+func (bansCmd) Run(ctx context.Context, t *tool) error {
+	return query(ctx, t, func(node *admin.Client) (admin.BansPage, error) {
+		all := admin.BansPage{Bans: []persistence.Ban{}}
+		for {
+			page, err := node.Bans(ctx, all.Cursor)
+			all.Bans, all.Cursor = append(all.Bans, page.Bans...), page.Cursor
+			if err != nil || all.Cursor == "" {
+				return all, err
+			}
+		}
+	}, writeBans)
+}
+
+func writeBans(w io.Writer, p admin.BansPage) error {
+	if len(p.Bans) == 0 {
+		return printLine(w, "No account is banned.")
+	}
+	t := newTable(w)
+	t.row("ACCOUNT", "SINCE", "REASON")
+	for _, b := range p.Bans {
+		t.row(b.Account, formatTime(b.CreatedAt), b.Reason)
+	}
+	return t.Flush()
+}

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"catbird/router/admin"
+	"catbird/router/moderation"
+)
+
+type reportsCmd struct {
+	List  listReportsCmd `cmd:"" default:"withargs" help:"List the open reports, oldest first."`
+	Show  showReportCmd  `cmd:"" help:"Show a report with the text and the files of its message."`
+	File  reportFileCmd  `cmd:"" help:"Download and decrypt a file of a reported message."`
+	Close closeReportCmd `cmd:"" help:"Close a report."`
+}
+
+type listReportsCmd struct {
+	All    bool   `name:"all" help:"Include closed reports."`
+	Cursor string `name:"cursor" help:"Continue after an earlier page."`
+}
+
+// Run lists a page of reports.
+func (c *listReportsCmd) Run(ctx context.Context, t *tool) error {
+	return query(ctx, t, func(node *admin.Client) (admin.ReportsPage, error) { return node.Reports(ctx, c.All, c.Cursor) }, writeReports)
+}
+
+type showReportCmd struct {
+	ID string `arg:"" help:"The report's id."`
+}
+
+// Run shows a report.
+func (c *showReportCmd) Run(ctx context.Context, t *tool) error {
+	return query(ctx, t, func(node *admin.Client) (moderation.Report, error) { return node.Report(ctx, c.ID) }, writeReport)
+}
+
+type closeReportCmd struct {
+	ID   string `arg:"" help:"The report's id."`
+	Note string `name:"note" help:"What was decided. Only operators see it."`
+}
+
+// Run closes a report.
+func (c *closeReportCmd) Run(ctx context.Context, t *tool) error {
+	return query(ctx, t, func(node *admin.Client) (moderation.Report, error) { return node.CloseReport(ctx, c.ID, c.Note) },
+		func(w io.Writer, r moderation.Report) error { return printLine(w, "report %s is closed", r.ID) })
+}
+
+func writeReports(w io.Writer, p admin.ReportsPage) error {
+	if len(p.Reports) == 0 {
+		return printLine(w, "There are no reports to list.")
+	}
+	t := newTable(w)
+	t.row("REPORT", "STATE", "REPORTED", "SENDER", "REASON")
+	for _, r := range p.Reports {
+		state := "open"
+		if r.ClosedAt != nil {
+			state = "closed"
+		}
+		t.row(r.ID, state, formatTime(r.CreatedAt), r.Sender, summarize(r.Reason))
+	}
+	if err := t.Flush(); err != nil || p.Cursor == "" {
+		return err
+	}
+	fmt.Fprintln(w)
+	return printLine(w, "There may be more: add --cursor %s", p.Cursor)
+}
+
+// summarize returns the start of a text on one line.
+func summarize(text string) string {
+	const width = 40
+	runes := []rune(strings.Join(strings.Fields(text), " "))
+	if len(runes) > width {
+		return string(runes[:width-1]) + "…"
+	}
+	return cmp.Or(string(runes), "-")
+}
+
+func writeReport(w io.Writer, r moderation.Report) error {
+	t := newTable(w)
+	t.row("report", r.ID)
+	t.row("reporter", r.Reporter)
+	t.row("reported", formatTime(r.CreatedAt))
+	t.row("sender", r.Sender)
+	t.row("sent", formatTime(r.SentAt))
+	t.row("conversation", r.Convo)
+	t.row("seq", r.Seq)
+	if r.ClosedAt != nil {
+		t.row("closed", formatTime(*r.ClosedAt))
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	writeQuoted(w, "Reason, in the reporter's words:", r.Reason)
+	writeQuoted(w, "Operator's note:", r.Note)
+	switch {
+	case r.Text == "" && len(r.Files) == 0:
+		fmt.Fprintln(w, "\nThe message has no text or file that clients show. --json prints its bytes.")
+	case r.Edit:
+		writeQuoted(w, "Verified text of an edit:", r.Text)
+	default:
+		writeQuoted(w, "Verified text:", r.Text)
+	}
+	if len(r.Files) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	t = newTable(w)
+	t.row("FILE", "BYTES", "TYPE", "NAME", "DESCRIPTION")
+	for i, f := range r.Files {
+		t.row(i+1, max(f.Size, gcmTagSize)-gcmTagSize, f.Type, f.Name, f.Description)
+	}
+	return t.Flush()
+}
+
+// writeQuoted marks each line of a user's text, so that it cannot imitate the tool's output.
+func writeQuoted(w io.Writer, title, text string) {
+	if text == "" {
+		return
+	}
+	fmt.Fprintf(w, "\n%s\n", title)
+	for line := range strings.Lines(text) {
+		fmt.Fprintln(w, "  |", sanitize(strings.ReplaceAll(strings.TrimRight(line, "\r\n"), "\t", "    ")))
+	}
+}

@@ -1,0 +1,52 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+
+	"catbird/persistence"
+)
+
+const (
+	insertBan = `INSERT INTO catbird_bans (account, reason, created_at) VALUES (@account, @reason, @now)
+		ON CONFLICT (account) DO UPDATE SET reason = coalesce(nullif(excluded.reason, ''), reason)`
+
+	deleteBan = `DELETE FROM catbird_bans WHERE account = @account`
+
+	listBans = `SELECT account, reason, created_at FROM catbird_bans WHERE account > @after ORDER BY account LIMIT @limit`
+
+	selectBansVersion = `SELECT count(*), coalesce(sum(created_at % 1000000007), 0) FROM catbird_bans`
+)
+
+// Ban bans an account.
+func (s *Store) Ban(ctx context.Context, account, reason string) error {
+	_, err := s.moderate(ctx, "ban an account", insertBan, sql.Named("account", account), sql.Named("reason", reason), namedNow())
+	return err
+}
+
+// Unban ends a ban.
+func (s *Store) Unban(ctx context.Context, account string) error {
+	_, err := s.moderate(ctx, "end a ban", deleteBan, sql.Named("account", account))
+	return err
+}
+
+// ListBans returns a page of the bans.
+func (s *Store) ListBans(ctx context.Context, after string, limit int) (out []persistence.Ban, err error) {
+	err = s.query(ctx, "list bans", func(c *conn) error {
+		return c.eachRow(func(rows *sql.Rows) error {
+			var b persistence.Ban
+			var created int64
+			err := rows.Scan(&b.Account, &b.Reason, &created)
+			b.CreatedAt = fromMicros(created)
+			out = append(out, b)
+			return err
+		}, listBans, sql.Named("after", after), sql.Named("limit", limit))
+	})
+	return out, err
+}
+
+// BansVersion returns a value that changes with the bans.
+func (s *Store) BansVersion(ctx context.Context) (v persistence.BansVersion, err error) {
+	err = s.query(ctx, "check the bans", func(c *conn) error { return c.row(selectBansVersion).scan(&v.Count, &v.Checksum) })
+	return v, err
+}

@@ -1,0 +1,116 @@
+package moderation
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+const (
+	// MaxBans is the number of bans that each node can keep in memory.
+	MaxBans  = 100_000
+	bansPage = 10_000
+)
+
+var (
+	errBanned     = conversation.NewError(conversation.AccountBanned, "the operator of this service has banned the account")
+	errNotAllowed = conversation.NewError(conversation.AccountNotAllowed, "this is a private service: ask its operator to allow the account")
+)
+
+// Gate decides which accounts may use the service. It is safe for concurrent use. A nil Gate admits
+// every account.
+type Gate struct {
+	store    persistence.Bans
+	allowed  map[string]bool // empty on a public service
+	onChange func()
+	banned   atomic.Pointer[map[string]bool]
+
+	refreshing chan struct{} // full during Refresh, which alone uses version
+	version    persistence.BansVersion
+}
+
+// NewGate returns a Gate that has no bans until its first Refresh. If allowed is not empty, it admits
+// only these accounts. onChange is called after the bans have changed.
+func NewGate(store persistence.Bans, allowed []string, onChange func()) *Gate {
+	g := &Gate{store: store, allowed: map[string]bool{}, onChange: onChange, refreshing: make(chan struct{}, 1)}
+	for _, account := range allowed {
+		g.allowed[account] = true
+	}
+	g.banned.Store(&map[string]bool{})
+	return g
+}
+
+// Check returns AccountBanned or AccountNotAllowed, or nil if did's account is admitted. It never blocks.
+func (g *Gate) Check(did string) error {
+	if g == nil {
+		return nil
+	}
+	switch account := conversation.Account(did); {
+	case (*g.banned.Load())[account]:
+		return errBanned
+	case len(g.allowed) > 0 && !g.allowed[account]:
+		return errNotAllowed
+	}
+	return nil
+}
+
+// Refresh reads the bans if they have changed. It reads the version first, so a change between two
+// pages causes another reading next time.
+func (g *Gate) Refresh(ctx context.Context) error {
+	select {
+	case g.refreshing <- struct{}{}:
+		defer func() { <-g.refreshing }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	version, err := g.store.BansVersion(ctx)
+	if err != nil || version == g.version {
+		return err
+	}
+	banned := make(map[string]bool, version.Count)
+	for after := ""; ; {
+		page, err := g.store.ListBans(ctx, after, bansPage)
+		if err != nil {
+			return fmt.Errorf("read the bans: %w", err)
+		}
+		for _, b := range page {
+			banned[b.Account], after = true, b.Account
+		}
+		if len(page) < bansPage {
+			break
+		}
+	}
+	if int64(len(banned)) != version.Count { // the version may return to this value
+		version.Count = -1
+	}
+	g.version = version
+	g.banned.Store(&banned)
+	g.onChange()
+	return nil
+}
+
+// Ban bans an account: on this node at once, and on the others with their next Refresh.
+func (g *Gate) Ban(ctx context.Context, account, reason string) error {
+	if banned := *g.banned.Load(); len(banned) >= MaxBans && !banned[account] {
+		return conversation.NewError(conversation.QuotaExceeded, "there can be at most %d bans", MaxBans)
+	}
+	if err := g.store.Ban(ctx, account, reason); err != nil {
+		return err
+	}
+	return g.Refresh(ctx)
+}
+
+// Unban ends a ban, and reports whether there was one.
+func (g *Gate) Unban(ctx context.Context, account string) (bool, error) {
+	if err := g.Refresh(ctx); err != nil {
+		return false, err
+	}
+	wasBanned := (*g.banned.Load())[account]
+	if err := g.store.Unban(ctx, account); err != nil {
+		return false, err
+	}
+	return wasBanned, g.Refresh(ctx)
+}

@@ -1,0 +1,47 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"catbird/conversation"
+)
+
+// Moderation configures who may use the service, the quotas of accounts, and where reports go.
+type Moderation struct {
+	AllowedAccounts string `name:"allowed-accounts" env:"ALLOWED_ACCOUNTS" help:"Makes the service private: the DIDs of the only accounts that may use it, separated by commas or white space. If empty, every account may."`
+	MaxConvos       int64  `name:"conversation-quota" env:"CONVERSATION_QUOTA" default:"10000" help:"Maximum number of conversations of one account, without invitations. 0 means no limit."`
+	MaxBytes        int64  `name:"message-quota-bytes" env:"MESSAGE_QUOTA_BYTES" default:"5368709120" help:"Maximum total size in bytes of the stored messages and commits that one account has sent. 0 means no limit."`
+	WebhookURL      Secret `name:"report-webhook-url" env:"REPORT_WEBHOOK_URL" help:"Webhook that receives each reported message. If empty, only catbirdctl shows reports."`
+	WebhookSecret   Secret `name:"report-webhook-secret" env:"REPORT_WEBHOOK_SECRET" help:"Key that signs the requests, in the same form as PUSH_WEBHOOK_SECRET. Required with REPORT_WEBHOOK_URL."`
+}
+
+// Allowed returns the DIDs in ALLOWED_ACCOUNTS.
+func (m Moderation) Allowed() (dids []string, err error) {
+	for _, text := range strings.FieldsFunc(m.AllowedAccounts, func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }) {
+		did, isDID := conversation.ParseAccount(text)
+		if !isDID {
+			return nil, fmt.Errorf("ALLOWED_ACCOUNTS: %.100q is not a DID; handles are not accepted, because they can pass to other accounts", text)
+		}
+		dids = append(dids, did)
+	}
+	if len(dids) == 0 && strings.TrimSpace(m.AllowedAccounts) != "" {
+		return nil, errors.New("ALLOWED_ACCOUNTS: names no account; leave it empty for a public service")
+	}
+	return dids, nil
+}
+
+func (c *Config) validateModeration() error {
+	m := c.Moderation
+	switch _, err := m.Allowed(); {
+	case err != nil:
+		return err
+	case m.MaxConvos < 0:
+		return fmt.Errorf("CONVERSATION_QUOTA: %d is negative", m.MaxConvos)
+	case m.MaxBytes < 0 || m.MaxBytes > maxQuotaBytes:
+		return fmt.Errorf("MESSAGE_QUOTA_BYTES: %d is not between 0 and %d", m.MaxBytes, int64(maxQuotaBytes))
+	}
+	return checkWebhook("REPORT", m.WebhookURL, m.WebhookSecret)
+}

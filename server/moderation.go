@@ -1,0 +1,92 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/bluesky-social/indigo/atproto/syntax"
+
+	"catbird/events/push"
+	"catbird/router/admin"
+	"catbird/router/auth"
+	"catbird/router/moderation"
+)
+
+// reportRetryRounds is the number of rounds after which the webhook gets a report again: 30 seconds.
+const reportRetryRounds = 6
+
+// moderator holds the parts of a node that apply bans and quotas, and deliver reports.
+type moderator struct {
+	store    Store
+	interval time.Duration
+	log      *slog.Logger
+	gate     *moderation.Gate
+	quotas   *moderation.Quotas
+	webhook  *push.Webhook     // nil without REPORT_WEBHOOK_URL
+	resolver *auth.DIDResolver // nil with DEV_TOKENS
+}
+
+func (s *Server) buildModerator(o Options) error {
+	c := s.cfg.Moderation
+	allowed, err := c.Allowed()
+	if err != nil {
+		return err
+	}
+	m := &moderator{store: s.store, interval: cmp.Or(o.ModerationInterval, moderation.Interval), log: s.log}
+	m.gate = moderation.NewGate(s.store, allowed, func() { s.events.EndRefused(m.gate.Check) })
+	m.quotas = moderation.NewQuotas(s.store, c.MaxConvos, c.MaxBytes)
+	if c.WebhookURL != "" {
+		if m.webhook, err = push.NewWebhook(c.WebhookURL.Reveal(), c.WebhookSecret.Reveal()); err != nil {
+			return fmt.Errorf("REPORT_WEBHOOK_SECRET: %w", err)
+		}
+	}
+	s.moderator = m
+	return nil
+}
+
+func (s *Server) adminModeration() admin.Moderation {
+	return admin.Moderation{Store: s.store, Gate: s.moderator.gate, Files: s.blobs, ResolveHandle: s.moderator.resolveHandle}
+}
+
+func (m *moderator) resolveHandle(ctx context.Context, handle syntax.Handle) (string, error) {
+	if m.resolver == nil {
+		return "", errors.New("a node with DEV_TOKENS looks up no accounts")
+	}
+	return m.resolver.ResolveHandle(ctx, handle)
+}
+
+// run does the background work until ctx is done. Each kind has its own goroutine, so that a slow
+// count or webhook delays no ban.
+func (m *moderator) run(ctx context.Context) {
+	var running sync.WaitGroup
+	repeat := func(interval time.Duration, name string, work func(context.Context) error) {
+		running.Go(func() { moderation.Repeat(ctx, interval, m.log, name, work) })
+	}
+	repeat(m.interval, "read bans", m.gate.Refresh)
+	repeat(m.interval, "update quotas", m.quotas.Update)
+	repeat(cleanupInterval, "delete old reports", func(ctx context.Context) error { return moderation.DeleteOldReports(ctx, m.store) })
+	if m.webhook != nil {
+		defer m.webhook.Close()
+		repeat(m.interval, "deliver reports", moderation.Courier{Store: m.store, Post: m.webhook.Post, Retry: reportRetryRounds * m.interval}.Deliver)
+	}
+	running.Wait()
+}
+
+// storeWithBans reads the bans as the last step of Prepare, so that a node serves no request without them.
+type storeWithBans struct {
+	Store
+	gate *moderation.Gate
+}
+
+// Prepare implements [Store].
+func (s storeWithBans) Prepare(ctx context.Context) error {
+	if err := s.Store.Prepare(ctx); err != nil {
+		return err
+	}
+	return s.gate.Refresh(ctx)
+}
