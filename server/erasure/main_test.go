@@ -1,0 +1,9 @@
+package erasure_test
+
+import (
+	"testing"
+
+	"catbird/test/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
