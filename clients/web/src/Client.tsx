@@ -85,7 +85,8 @@ export function Client({ account, onOpen }: { account: Account; onOpen: (me: Cat
   }
 
   useEffect(() => {
-    enqueue(open)
+    // A sign-out in another tab also resets the preference, and must not register a new device here.
+    if (!('error' in state)) enqueue(open)
   }, [readReceipts])
 
   return (

@@ -2,7 +2,7 @@ const DAY_MS = 86_400_000
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' })
 const weekday = new Intl.DateTimeFormat(undefined, { weekday: 'short' })
 const date = new Intl.DateTimeFormat(undefined, { dateStyle: 'short' })
-const full = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' })
+const full = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' })
 
 /** Returns the time for today, the weekday for the last week, and otherwise the date. */
 export function shortTime(time: string): string {
@@ -12,7 +12,11 @@ export function shortTime(time: string): string {
   return (at >= midnight ? clock : at >= midnight - 6 * DAY_MS ? weekday : date).format(at)
 }
 
-export const fullTime = (time: string) => full.format(new Date(time))
+/** Returns the date, or for today the time. */
+export function dayOrTime(time: string): string {
+  const at = new Date(time)
+  return at.toDateString() === new Date().toDateString() ? `today, ${clock.format(at)}` : full.format(at)
+}
 
 export const countOf = (count: number, noun: string) => `${count.toLocaleString()} ${noun}${count === 1 ? '' : 's'}`
 

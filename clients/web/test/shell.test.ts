@@ -177,6 +177,9 @@ test('a removed device says so, starts again, and restores a backup', async () =
 })
 
 test('signing out removes the device, wipes the store and stops other tabs', async () => {
+  await phone.evaluate(() => (location.hash = '#/settings'))
+  await phone.getByRole('switch').check() // Erasing this preference must not open the other tab's client again.
+  await phone.goBack()
   const tab = await phone.context().newPage()
   await tab.goto(phone.url())
   await list(tab).waitFor()
@@ -206,6 +209,26 @@ test('the eleventh device can remove another', async () => {
   await press(carol, 'Remove device')
   await list(carol).waitFor()
   await carol.context().close()
+})
+
+test('an account that the server refuses gets a screen with the reason', async () => {
+  const page = await demo.open('alice', { device: 'tablet' })
+  const titles = {
+    AccountBanned: 'Your account is banned',
+    AccountInactive: 'Your account is not active',
+    AccountNotAllowed: 'This service is private',
+  }
+  for (const [error, title] of Object.entries(titles)) {
+    await page.route('**/*.createSession', route => route.fulfill({ status: 403, json: { error, message: error } }))
+    await page.reload()
+    await heading(page, title)
+  }
+  await screenshots(page, 'refused')
+  await page.unrouteAll()
+  await press(page, 'Try again')
+  await page.waitForFunction(() => 'me' in window && me.online)
+  await list(page).waitFor()
+  await page.context().close()
 })
 
 test('an account is exported and deleted', async () => {

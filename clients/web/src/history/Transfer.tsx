@@ -61,8 +61,8 @@ function Transfer({ title, instruction, code, transfer, end }: Props) {
             <p class="secret">{comparison.code.replace(/\D/g, '').replace(/(\d{3})(?=\d)/g, '$1 ')}</p>
           </>
         )}
+        {action.busy && <Progress progress={progress} />}
       </div>
-      {action.busy && <Progress progress={progress} />}
       <Problem text={problem} />
       <div class="dialog-actions">
         <button onClick={cancel}>{comparison ? 'They differ' : 'Cancel the transfer'}</button>

@@ -51,7 +51,7 @@ function Notice({ icon, action, onDismiss, children }: Props) {
 function Offline() {
   const { me } = useSession()
   const [shown, setShown] = useState(false)
-  const [networked, setNetworked] = useState(navigator.onLine)
+  const [networked, setNetworked] = useState(true) // A local server also works without a network.
   useEvents(me, 'online')
   useEffect(() => {
     const controller = new AbortController()
@@ -107,7 +107,7 @@ function NewDevices() {
   }
   return (
     <Notice icon="warning" action={['Review', review]} onDismiss={dismiss}>
-      New on your account: <strong>{names.join(', ')}</strong>. Remove any device that is not yours.
+      New on your account: <strong>{names.join(', ')}</strong>. Is it yours?
     </Notice>
   )
 }

@@ -1,5 +1,5 @@
 import type { DeviceInfo } from '@catbird/client'
-import { deviceName, fullTime } from '../format.js'
+import { dayOrTime, deviceName } from '../format.js'
 import { useAction } from '../hooks.js'
 import { Problem } from '../ui/Form.js'
 import { confirm, Icon } from '../ui/index.js'
@@ -29,8 +29,8 @@ export function DeviceList({ devices, problem, own, remove }: Props) {
             <Icon name="device" />
             <div>
               <strong>{deviceName(deviceId)}</strong>
-              {registeredAt && <small>Added {fullTime(registeredAt)}</small>}
-              {lastSeenAt && deviceId !== own && <small>Last seen {fullTime(lastSeenAt)}</small>}
+              {registeredAt && <small>Added {dayOrTime(registeredAt)}</small>}
+              {lastSeenAt && deviceId !== own && <small>Last seen {dayOrTime(lastSeenAt)}</small>}
             </div>
             {deviceId === own ? (
               <span class="this-device">This device</span>
