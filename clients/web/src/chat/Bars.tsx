@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact'
 import { navigate, routeOf } from '../route.js'
 import { useInfo, useSession } from '../session.js'
 import { confirm } from '../ui/index.js'
-import { count, formatList } from './format.js'
+import { formatList } from './format.js'
 import { useAction } from './hooks.js'
 import { Name } from './Name.js'
 import { may } from './rights.js'
@@ -26,7 +26,7 @@ function Bar({ label, text, children }: { label: string; text: ComponentChildren
 
 export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDeclined: () => void }) {
   const { nameOf } = useSession()
-  const { invitedBy, direct, members } = useInfo(chat)
+  const { invitedBy, direct } = useInfo(chat)
   const [busy, run] = useAction()
   const decline = async (block: boolean) => {
     const title = `Block ${invitedBy ? nameOf(invitedBy) : 'the sender'}?`
@@ -39,9 +39,9 @@ export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDecl
     <>
       <p>
         <b>{invitedBy ? <Name did={invitedBy} /> : 'Somebody'}</b>{' '}
-        {direct ? 'wants to chat with you.' : `invited you to this group of ${count(members.length, 'member')}.`}
+        {direct ? 'wants to chat with you.' : 'invited you to this group.'}
       </p>
-      <small>Until you accept, nobody sees whether you are online or have read anything.</small>
+      <small>Until you accept, nobody sees whether you are online.</small>
     </>
   )
   return (

@@ -23,16 +23,13 @@ interface Props {
 }
 
 function subtitleOf(info: ConversationInfo): string {
-  if (!info.accepted && isMember(info)) return 'Invitation'
+  if (!info.accepted && isMember(info))
+    return info.direct ? 'Invitation' : `Invitation · ${count(info.members.length, 'member')}`
   return info.direct ? 'Direct chat' : count(info.members.length, 'member')
 }
 
-/** One conversation. It fills its parent. Below a width of 45rem, it is the only pane and needs the back button. */
+/** One conversation. Give it the conversation's id as its key. Below a width of 45rem, it shows a back button. */
 export function ChatView({ chat, onBack }: Props) {
-  return <Pane key={chat.id} chat={chat} onBack={onBack} />
-}
-
-function Pane({ chat, onBack }: Props) {
   const session = useSession()
   const info = useInfo(chat)
   const viewport = useMemo(() => new Viewport(chat), [chat])
@@ -46,7 +43,7 @@ function Pane({ chat, onBack }: Props) {
     if (!event.dataTransfer?.types.includes('Files')) return
     event.preventDefault() // The browser would leave the app to show the file.
     setDragging(writable && event.type === 'dragover')
-    if (writable && event.type === 'drop') draftOf(chat, session.me.did).attach([...event.dataTransfer.files])
+    if (writable && event.type === 'drop') draftOf(chat, session.me).attach([...event.dataTransfer.files])
   }
   return (
     <section class="chat" aria-label={title} onDragOver={onDrag} onDragLeave={onDrag} onDrop={onDrag}>

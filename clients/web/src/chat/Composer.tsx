@@ -25,7 +25,7 @@ const COMPOSING_KEY = 229
 const isComposing = (event: KeyboardEvent) => event.isComposing || Reflect.get(event, 'keyCode') === COMPOSING_KEY
 
 export function Composer({ chat, viewport }: { chat: Conversation; viewport: Viewport }) {
-  const draft = draftOf(chat, useSession().me.did)
+  const draft = draftOf(chat, useSession().me)
   const refresh = useRefresh()
   const input = useRef<HTMLTextAreaElement>(null)
   const chooser = useRef<HTMLInputElement>(null)

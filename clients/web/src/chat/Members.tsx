@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { navigate, routeOf } from '../route.js'
 import { useInfo, useSession } from '../session.js'
 import { AccountsInput, Avatar, confirm, Icon, toast } from '../ui/index.js'
+import { blockIn } from './block.js'
 import { count, formatList } from './format.js'
 import { useAction } from './hooks.js'
 import { Menu, MenuItem } from './Menu.js'
@@ -125,10 +126,8 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare }: ItemsProps) {
       ? 'You leave this conversation, and they cannot invite you again.'
       : 'They cannot invite you to conversations. You still see their messages in groups that you share.'
     if (!(await confirm({ title: `Block ${nameOf(did)}?`, text, action: 'Block' }))) return
-    await me.block(did)
+    await blockIn(chat, me, did)
     onBlocked([...blocked, did])
-    // A block alone lets accepted conversations continue.
-    if (info.direct && canWrite(chat.info)) await chat.leave()
   }
   const unblock = async () => {
     await me.unblock(did)

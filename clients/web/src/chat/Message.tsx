@@ -179,7 +179,7 @@ function Meta({ entry }: { entry: MessageEntry }) {
   )
   return (
     <small class="meta">
-      {entry.edited && !entry.deleted && <span>edited</span>}
+      {entry.edited && !entry.deleted && <span>edited ·</span>}
       {expiresAt && mark(`Disappears on ${formatMoment(expiresAt)}`, 'clock')}
       {status === 'pending' ? (
         'Sending…'

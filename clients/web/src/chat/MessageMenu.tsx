@@ -25,7 +25,7 @@ interface Props {
 export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
   const { me } = useSession()
   const [allEmoji, setAllEmoji] = useState(false)
-  const draft = draftOf(chat, me.did)
+  const draft = draftOf(chat, me)
   const sent = entry.status === 'sent'
   const writable = canWrite(chat.info) && entry.status !== 'failed'
 

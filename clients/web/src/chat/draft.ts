@@ -1,5 +1,5 @@
 // What the user is about to send. It outlives the composer, so uploads continue while another conversation is open.
-import { CatbirdError, type Attachment, type Conversation, type MessageEntry } from '@catbird/client'
+import { CatbirdError, type Attachment, type Catbird, type Conversation, type MessageEntry } from '@catbird/client'
 import { codeOf } from '../errors.js'
 import { toast } from '../ui/index.js'
 
@@ -18,20 +18,16 @@ export interface Upload {
   controller: AbortController
 }
 
-interface Saved {
-  text?: unknown
-  expiresIn?: unknown
-}
-
 const drafts = new WeakMap<Conversation, Draft>()
 const prefixOf = (did: string) => `catbird.draft/${did}/`
 let uploadCount = 0
 
-function load(key: string): Saved | undefined {
+function load(key: string): { text: string; expiresIn: number } {
   try {
-    return (JSON.parse(localStorage.getItem(key) ?? 'null') as Saved | null) ?? undefined
+    const { text, expiresIn } = JSON.parse(localStorage.getItem(key) ?? '{}') as Record<string, unknown>
+    return { text: typeof text === 'string' ? text : '', expiresIn: typeof expiresIn === 'number' ? expiresIn : 0 }
   } catch {
-    return undefined // The storage is disabled or damaged.
+    return { text: '', expiresIn: 0 } // The storage is disabled or damaged.
   }
 }
 
@@ -56,9 +52,19 @@ export class Draft {
     did: string,
   ) {
     this.#key = prefixOf(did) + chat.id
-    const { text, expiresIn } = load(this.#key) ?? load(prefixOf(did) + (chat.info.replaces ?? '')) ?? {}
-    this.#text = typeof text === 'string' ? text : ''
-    this.expiresIn = typeof expiresIn === 'number' ? expiresIn : 0
+    const { text, expiresIn } = load(this.#key)
+    this.#text = text
+    this.expiresIn = expiresIn
+  }
+
+  /** Takes over the text and the timer of the conversation that this one replaces. */
+  inherit(earlier: Draft): void {
+    if (earlier.#text === '' && earlier.expiresIn === 0) return
+    this.#text = [earlier.#text, this.#text].filter(Boolean).join('\n')
+    this.expiresIn ||= earlier.expiresIn
+    earlier.#text = ''
+    earlier.setTimer(0)
+    this.#save()
   }
 
   get text(): string {
@@ -137,7 +143,7 @@ export class Draft {
     this.#changed()
   }
 
-  /** Sends the message or the edit, and returns whether it has. */
+  /** Sends the message or the edit. It returns false if the draft is not ready. */
   submit(): boolean {
     if (this.isEmpty) return false
     const problem = this.#problem()
@@ -184,11 +190,9 @@ export class Draft {
   }
 
   #save(): void {
-    const saved: Saved = { text: this.#text.slice(0, MAX_TEXT_LENGTH), expiresIn: this.expiresIn }
+    const saved = { text: this.#text.slice(0, MAX_TEXT_LENGTH), expiresIn: this.expiresIn }
     try {
-      // An empty draft of a successor is stored, because it would otherwise inherit that of its predecessor again.
-      if (this.#text || this.expiresIn || this.chat.info.replaces)
-        localStorage.setItem(this.#key, JSON.stringify(saved))
+      if (saved.text || saved.expiresIn) localStorage.setItem(this.#key, JSON.stringify(saved))
       else localStorage.removeItem(this.#key)
     } catch {
       // Without storage, the draft lasts until the page is closed.
@@ -220,8 +224,16 @@ function explainUpload(error: unknown): string {
   }
 }
 
-export function draftOf(chat: Conversation, did: string): Draft {
+function findDraft(chat: Conversation, did: string): Draft {
   let draft = drafts.get(chat)
   if (!draft) drafts.set(chat, (draft = new Draft(chat, did)))
+  return draft
+}
+
+/** Returns a conversation's draft. A successor can be known before its link, so each call looks for a predecessor. */
+export function draftOf(chat: Conversation, me: Catbird): Draft {
+  const draft = findDraft(chat, me.did)
+  const earlier = me.conversations().find(({ id, info }) => id === chat.info.replaces || info.replacedBy === chat.id)
+  if (earlier && earlier !== chat) draft.inherit(findDraft(earlier, me.did))
   return draft
 }

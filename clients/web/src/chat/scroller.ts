@@ -20,6 +20,8 @@ export class Scroller {
   #anchors: { row: HTMLElement; offset: number }[] = []
   #top = 0
   #loading = false
+  /** Whether the newest entry has been rendered. The timeline can be ahead of that. */
+  #complete = true
   readonly #observer = new ResizeObserver(() => {
     this.restore()
   })
@@ -50,12 +52,14 @@ export class Scroller {
   /** Starts with a timeline that has just been rendered, at `row` or else at the end. */
   show(timeline: Timeline, row?: HTMLElement): void {
     this.#timeline = timeline
+    this.#complete = !timeline.hasNewer
     if (row) this.reveal(row)
     else this.pin()
   }
 
   pin(): void {
     this.pinned = true
+    this.#top = this.view.scrollTop
     this.restore()
   }
 
@@ -75,21 +79,23 @@ export class Scroller {
   capture(): void {
     const { scrollTop } = this.view
     const movedUp = scrollTop < this.#top
-    this.pinned = !this.#timeline?.hasNewer && (this.#below < END_MARGIN || (this.pinned && !movedUp))
+    this.pinned = this.#complete && (this.#below < END_MARGIN || (this.pinned && !movedUp))
     this.#top = scrollTop
     this.#anchors = this.visibleRows().map(row => ({ row, offset: bottomOf(row) - scrollTop }))
   }
 
   /** Returns to the noted position. Call it after the entries have changed. */
   restore(): void {
+    const { view } = this
+    // The user may have scrolled since, because the browser reports that only with the next frame.
+    const drift = view.scrollTop - Math.min(this.#top, view.scrollHeight - view.clientHeight)
     const anchor = this.#anchors.find(({ row }) => row.isConnected)
-    if (this.pinned) this.view.scrollTop = this.view.scrollHeight
-    else if (anchor) {
-      const top = bottomOf(anchor.row) - anchor.offset
-      // Setting it needlessly would stop a fling.
-      if (Math.abs(top - this.#top) >= 1) this.view.scrollTop = top
-    }
-    this.#top = this.view.scrollTop
+    const shift = anchor ? bottomOf(anchor.row) - anchor.offset - this.#top : 0
+    if (drift < -1) this.pinned = false
+    if (this.pinned) view.scrollTop = view.scrollHeight
+    else if (Math.abs(shift) >= 1) view.scrollTop = this.#top + shift + drift // Setting it needlessly stops a fling.
+    this.#top = view.scrollTop
+    this.#complete = !this.#timeline?.hasNewer
     this.#onScroll()
   }
 

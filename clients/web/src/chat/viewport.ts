@@ -26,7 +26,6 @@ export class Viewport {
   #arrival?: { key?: string; highlight: boolean }
   #opening = 0
   #readTimer?: number
-  #readSeq = 0
 
   constructor(private readonly chat: Conversation) {}
 
@@ -106,7 +105,10 @@ export class Viewport {
       this.timeline?.close()
       this.#scroller?.detach()
       this.timeline = timeline
-      timeline.subscribe(this.#render)
+      timeline.subscribe(() => {
+        this.#scroller?.capture()
+        this.#render()
+      })
       const firstUnread = unread > 0 ? timeline.entries.filter(isFromOthers).at(-unread)?.key : undefined
       this.firstUnread ??= firstUnread
       this.#arrival = { key: around?.key ?? firstUnread, highlight: around !== undefined }
@@ -138,13 +140,12 @@ export class Viewport {
     const { chat, timeline } = this
     const isSeen =
       document.visibilityState === 'visible' && this.#view?.clientHeight && !document.querySelector(':modal')
-    if (!timeline || !isSeen || !chat.info.accepted) return
+    if (!timeline || timeline.hasNewer || !isSeen || !chat.info.accepted || chat.info.unread === 0) return
     if (!this.away) return chat.markRead()
     const visible = new Set(this.#scroller?.visibleRows().map(row => row.dataset.key))
-    const last = timeline.entries.filter(isFromOthers).findLast(entry => visible.has(entry.key))
-    if (last?.seq === undefined || last.convoId !== chat.id || last.seq <= this.#readSeq) return
-    this.#readSeq = last.seq
-    await chat.markRead(last.seq)
+    const unread = timeline.entries.filter(isFromOthers).slice(-chat.info.unread)
+    const last = unread.findLast(entry => visible.has(entry.key))
+    if (last?.seq !== undefined && last.convoId === chat.id) await chat.markRead(last.seq)
   }
 }
 
