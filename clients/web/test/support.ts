@@ -19,8 +19,13 @@ export interface PageOptions {
 }
 
 /** Returns a new browser profile. Its page errors, CSP violations and requests to other origins go to `problems`. */
-export async function watchedContext(browser: Browser, origins: string[], problems: string[]): Promise<BrowserContext> {
-  const context = await browser.newContext({ viewport: SIZES.desktop })
+export async function watchedContext(
+  browser: Browser,
+  origins: string[],
+  problems: string[],
+  touch = false,
+): Promise<BrowserContext> {
+  const context = await browser.newContext({ viewport: SIZES.desktop, hasTouch: touch })
   context.setDefaultTimeout(Number(process.env.PATIENCE ?? 60_000))
   context.on('weberror', error => problems.push(error.error().stack ?? error.error().message))
   context.on('console', message => {

@@ -3,6 +3,7 @@ import './message.css'
 import './details.css'
 import type { Conversation, ConversationInfo } from '@catbird/client'
 import { useMemo, useState } from 'preact/hooks'
+import { routeOf } from '../route.js'
 import { useInfo, useSession } from '../session.js'
 import { titleOf } from '../titles.js'
 import { Avatar, Icon } from '../ui/index.js'
@@ -39,6 +40,10 @@ export function ChatView({ chat, onBack }: Props) {
   const writable = canWrite(info)
   const { directWith, unconfirmed } = info
 
+  // Leaving waits for the server, and the user may have opened another conversation by then.
+  const onLeft = () => {
+    if (location.hash === routeOf(chat.id)) onBack()
+  }
   const onDrag = (event: DragEvent) => {
     if (!event.dataTransfer?.types.includes('Files')) return
     event.preventDefault() // The browser would leave the app to show the file.
@@ -78,7 +83,7 @@ export function ChatView({ chat, onBack }: Props) {
       {writable ? (
         <Composer chat={chat} viewport={viewport} />
       ) : !info.accepted && isMember(info) ? (
-        <InvitationBar chat={chat} onDeclined={onBack} />
+        <InvitationBar chat={chat} onDeclined={onLeft} />
       ) : (
         <ClosedBar chat={chat} />
       )}
@@ -86,7 +91,7 @@ export function ChatView({ chat, onBack }: Props) {
       {showsDetails && (
         <Details
           chat={chat}
-          onLeft={onBack}
+          onLeft={onLeft}
           onClose={() => {
             setShowsDetails(false)
           }}
