@@ -77,7 +77,11 @@ export class Device implements Operations, Backend {
 
   async call<M extends keyof Operations>(method: M, ...args: Parameters<Operations[M]>): Promise<Result<M>> {
     this.context.lifetime.throwIfEnded()
-    return Reflect.apply(this[method], this, args)
+    try {
+      return await Reflect.apply(this[method], this, args)
+    } catch (error) {
+      throw error instanceof CatbirdError ? forApp(error) : error
+    }
   }
 
   async close(): Promise<void> {
