@@ -143,6 +143,8 @@ func validValues(convo string) func(name string, s *schema) any {
 			return time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 		case s.Type == "boolean":
 			return true
+		case name == "seqs":
+			return 1
 		case s.Type == "integer":
 			return 0
 		case name == "hash":

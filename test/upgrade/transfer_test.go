@@ -94,6 +94,8 @@ func historyWrites() []exchange {
 		post(erin, "acceptConvo", object{"convoId": "aa05"}),
 		post(erin, "blockAccount", object{"did": dave}), post(carol, "blockAccount", object{"did": alice}),
 		post(carol, "confirmWelcome", object{"convoId": "aa01", "success": true}),
+		write(bob, "createConvo", "c6", object{"groupId": "aa06", "cipherSuite": suite, "direct": true, "initialMembers": []string{erin}}, nil),
+		post(erin, "createHistoryRequest", object{"deviceId": "tablet", "requestId": strings.Repeat("ab", 32)}),
 	}
 }
 
@@ -101,6 +103,7 @@ func historyWrites() []exchange {
 func allReads(t *testing.T) (reads []exchange) {
 	t.Helper()
 	queries := []string{"getConvos", "getConvos?accepted=true", "getConvos?accepted=false", "getDevices", "getBlocks", "exportAccount?limit=1"}
+	queries = append(queries, "getHistoryRequests", "getDirect?did="+erin, "getReachable?dids="+erin+"&dids="+bob)
 	devices := []string{"", "deviceId=phone", "deviceId=tablet", "deviceId=stolen"}
 	for _, device := range devices {
 		queries = append(queries, "getDevices?"+device, "listKeyPackages?"+device, "getWelcomes?"+device, "getWelcomes?former=true&"+device)
