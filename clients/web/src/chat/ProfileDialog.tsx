@@ -41,7 +41,7 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
             onChange={event => void choose(event.currentTarget).catch(toast)}
           />
           <button type="button" onClick={() => chooser.current?.click()}>
-            Choose picture
+            {picture ? 'Change' : 'Choose picture'}
           </button>
           {picture && (
             <button
