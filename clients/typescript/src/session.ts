@@ -92,7 +92,7 @@ export class Session {
         throw error
       })
     if (serverTime) this.#clockOffset = Date.parse(serverTime) - performance.now()
-    this.features = features ?? []
+    this.features = Array.isArray(features) ? features : [] // Release 21f0b9e sends none.
     this.#refusals = 0
     this.#ban = undefined
     this.#setSignedOut(false)
