@@ -243,6 +243,7 @@ test('a conversation', { skip: !process.env.LONG && 'runs with LONG=1' }, async 
     await log(bob).getByText('carol is no longer a member').waitFor()
     await carol.getByText('You are no longer a member of this conversation.').waitFor()
     await screenshots(carol, 'chat-removed')
+    await carol.locator('ul[aria-label=Ended]').getByText('Climbing').waitFor({ state: 'attached' })
 
     await box(bob).fill('Not sent yet')
     const successor = await alice.evaluate(async id => (await me.conversation(id).replace()).id, id)

@@ -19,15 +19,18 @@ export function Inbox({ route }: { route: string }) {
   const { show } = useShell()
   const [search, setSearch] = useState('')
   useEvents(me, 'conversation', 'change', 'removed')
-  const all = me.inbox().map(chat => chat.info)
+  // A conversation that has ended stays listed until its history is cleared.
+  const ended = me.conversations().filter(({ info }) => info.status === 'removed' && info.accepted && info.lastMessage)
+  const all = [...me.inbox(), ...ended].map(chat => chat.info)
   const wanted = search.trim().replace(/^@/, '').toLowerCase()
   const found = wanted ? all.filter(info => titleOf(info, session).toLowerCase().includes(wanted)) : all
-  const invitations = found.filter(info => !info.accepted)
-  const accepted = found.filter(info => info.accepted)
+  const invitations = found.filter(info => info.status !== 'removed' && !info.accepted)
+  const accepted = found.filter(info => info.status !== 'removed' && info.accepted)
+  const former = found.filter(info => info.status === 'removed')
   const ref = useListFocus(route)
-  useUnreadInTitle(all)
+  useUnreadInTitle(all.filter(info => info.status !== 'removed'))
   useShortcuts(
-    [...invitations, ...accepted].map(info => routeOf(info.id)),
+    [...invitations, ...accepted, ...former].map(info => routeOf(info.id)),
     route,
   )
   return (
@@ -69,6 +72,7 @@ export function Inbox({ route }: { route: string }) {
       <div class="inbox-rows" onKeyDown={moveFocus}>
         <Rows title="Invitations" infos={invitations} route={route} />
         <Rows title="Chats" infos={accepted} route={route} hideTitle={invitations.length === 0} />
+        <Rows title="Ended" infos={former} route={route} />
         {found.length === 0 && (
           <div class="placeholder">
             <p>{wanted ? 'No conversation has this name.' : 'No conversations yet.'}</p>
