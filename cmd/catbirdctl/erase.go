@@ -6,16 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"catbird/router/admin"
 )
 
-const erasurePoll = 250 * time.Millisecond
+const (
+	erasurePoll = 250 * time.Millisecond
+	// nothingStored keeps a mistyped DID from passing for an answered request.
+	nothingStored = "nothing was found about %s: check the spelling"
+)
 
 type exportCmd struct {
-	DID string `arg:"" name:"did" help:"The account."`
+	DID string `arg:"" name:"did" help:"The account's DID, handle or profile URL."`
 }
 
 // Run prints the records of an account, one JSON object per line.
@@ -24,24 +27,45 @@ func (c *exportCmd) Run(ctx context.Context, t *tool) error {
 	if err != nil {
 		return err
 	}
-	out := bufio.NewWriter(t.out)
+	status, err := node.Erasure(ctx, c.DID) // resolves a handle once for all pages
+	if err != nil {
+		return err
+	}
+	out, empty := bufio.NewWriter(t.out), true
 	for cursor := ""; ; {
-		page, err := node.Export(ctx, strings.TrimSpace(c.DID), cursor)
+		page, err := node.Export(ctx, status.Account, cursor)
 		if err != nil {
 			return err
 		}
 		for _, record := range page.Records {
 			_, _ = out.Write(append(record, '\n')) // Flush returns the error
+			empty = false
 		}
-		if err := out.Flush(); err != nil || page.Cursor == "" {
+		if err := out.Flush(); err != nil {
 			return err
 		}
-		cursor = page.Cursor
+		if cursor = page.Cursor; cursor == "" {
+			break
+		}
+	}
+	if empty {
+		return printLine(t.err, nothingStored, status.Account)
+	}
+	return nil
+}
+
+// hasRecords reports whether the export of an account has anything.
+func hasRecords(ctx context.Context, node *admin.Client, account string) (bool, error) {
+	for cursor := ""; ; {
+		page, err := node.Export(ctx, account, cursor)
+		if cursor = page.Cursor; err != nil || len(page.Records) > 0 || cursor == "" {
+			return len(page.Records) > 0, err
+		}
 	}
 }
 
 type eraseCmd struct {
-	DID string `arg:"" name:"did" help:"The account."`
+	DID string `arg:"" name:"did" help:"The account's DID, handle or profile URL."`
 	Yes bool   `name:"yes" help:"Confirm the erasure, which cannot be undone."`
 }
 
@@ -50,8 +74,16 @@ func (c *eraseCmd) Run(ctx context.Context, t *tool) error {
 	if !c.Yes {
 		return errors.New("erasing an account cannot be undone: check the DID with catbirdctl export, and add --yes")
 	}
+	var known bool
 	return query(ctx, t, func(node *admin.Client) (admin.ErasureStatus, error) {
-		status, err := node.Erase(ctx, strings.TrimSpace(c.DID))
+		status, err := node.Erasure(ctx, c.DID)
+		if known = status.Erasing; err == nil && !known {
+			known, err = hasRecords(ctx, node, status.Account)
+		}
+		if err != nil {
+			return status, err
+		}
+		status, err = node.Erase(ctx, status.Account)
 		deadline := time.After(t.timeoutOr(checkTimeout))
 		for err == nil && status.Erasing {
 			select {
@@ -64,5 +96,10 @@ func (c *eraseCmd) Run(ctx context.Context, t *tool) error {
 			}
 		}
 		return status, err
-	}, func(w io.Writer, s admin.ErasureStatus) error { return printLine(w, "%s is erased", s.Account) })
+	}, func(w io.Writer, s admin.ErasureStatus) error {
+		if !known {
+			return printLine(w, nothingStored, s.Account)
+		}
+		return printLine(w, "%s is erased", s.Account)
+	})
 }

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
-	"catbird/conversation"
 	"catbird/persistence"
 	"catbird/router"
 )
@@ -37,14 +37,17 @@ type ExportPage struct {
 }
 
 // forAccount returns a handler for a path that names an account.
-func forAccount(h func(ctx context.Context, account string, query url.Values) (any, error)) handler {
+func (a *API) forAccount(h func(ctx context.Context, account string, query url.Values) (any, error)) handler {
 	return func(r *http.Request) (int, any, error) {
-		account := r.PathValue("did")
-		if !conversation.IsValidDID(account) || conversation.Account(account) != account {
-			return 0, nil, invalid("did: is not a DID without a fragment")
+		if strings.Contains(r.PathValue("did"), "#") {
+			return 0, nil, invalid("did: has a fragment, but this applies to the whole account")
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
+		account, err := a.resolveAccount(ctx, r.PathValue("did"))
+		if err != nil {
+			return 0, nil, err
+		}
 		body, err := h(ctx, account, r.URL.Query())
 		return http.StatusOK, body, err
 	}
@@ -73,15 +76,15 @@ func (a *API) putErasure(ctx context.Context, account string, query url.Values) 
 
 // Export returns a page of what is stored about an account.
 func (c *Client) Export(ctx context.Context, account, cursor string) (p ExportPage, err error) {
-	return p, c.do(ctx, http.MethodGet, "/exports/"+url.PathEscape(account)+"?"+url.Values{"cursor": {cursor}}.Encode(), nil, &p)
+	return p, c.do(ctx, http.MethodGet, "/exports/"+segment(account)+"?"+url.Values{"cursor": {cursor}}.Encode(), nil, &p)
 }
 
 // Erase starts the erasure of an account, which cannot be undone.
 func (c *Client) Erase(ctx context.Context, account string) (s ErasureStatus, err error) {
-	return s, c.do(ctx, http.MethodPut, "/erasures/"+url.PathEscape(account), nil, &s)
+	return s, c.do(ctx, http.MethodPut, "/erasures/"+segment(account), nil, &s)
 }
 
 // Erasure returns whether an account is being erased.
 func (c *Client) Erasure(ctx context.Context, account string) (s ErasureStatus, err error) {
-	return s, c.do(ctx, http.MethodGet, "/erasures/"+url.PathEscape(account), nil, &s)
+	return s, c.do(ctx, http.MethodGet, "/erasures/"+segment(account), nil, &s)
 }
