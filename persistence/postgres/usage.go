@@ -15,8 +15,13 @@ WHERE (m.member_did = @account OR strpos(m.member_did, '#') > 0 AND split_part(m
 	AND m.left_at IS NULL AND m.catbird_invited IS NOT TRUE
 	AND (SELECT c.catbird_replaced_by FROM conversations c WHERE c.id = m.convo_id) IS NULL`
 
+	// addUsageSQL skips accounts without a membership, so that a late write does not undo an erasure.
 	addUsageSQL = `
-INSERT INTO catbird_usage AS u (account, estimate) SELECT * FROM unnest(@accounts::text[], @bytes::bigint[])
+INSERT INTO catbird_usage AS u (account, estimate)
+SELECT w.account, w.bytes FROM unnest(@accounts::text[], @bytes::bigint[]) w (account, bytes)
+WHERE (SELECT true FROM members m
+	WHERE m.member_did = w.account OR strpos(m.member_did, '#') > 0 AND split_part(m.member_did, '#', 1) = w.account LIMIT 1)
+ORDER BY w.account COLLATE "C"
 ON CONFLICT (account) DO UPDATE SET estimate = u.estimate + excluded.estimate`
 
 	listUsageSQL = `SELECT account, counted, counted_at FROM catbird_usage WHERE estimate >= @bytes ORDER BY counted_at LIMIT @limit`

@@ -11,7 +11,8 @@ const (
 	countConvos = `SELECT count(DISTINCT m.convo_id) FROM members m CROSS JOIN conversations c ON c.id = m.convo_id
 		WHERE m.user_did = @account AND m.left_at IS NULL AND m.catbird_invited IS NOT TRUE AND coalesce(c.catbird_replaced_by, '') = ''`
 
-	addUsage = `INSERT INTO catbird_usage (account, estimate) VALUES (@account, @bytes)
+	// addUsage skips an account without a membership, so that a late write does not undo an erasure.
+	addUsage = `INSERT INTO catbird_usage (account, estimate) SELECT @account, @bytes WHERE EXISTS (SELECT 1 FROM members WHERE user_did = @account)
 		ON CONFLICT (account) DO UPDATE SET estimate = estimate + excluded.estimate`
 
 	listUsage = `SELECT account, counted, counted_at FROM catbird_usage WHERE estimate >= @bytes ORDER BY counted_at LIMIT @limit`

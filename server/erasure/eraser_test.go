@@ -37,6 +37,10 @@ var remains = []string{
 func (w *world) checkErased() {
 	w.t.Helper()
 	ctx := w.t.Context()
+	w.check(w.store.AddUsage(ctx, []string{bob, erin}, []int64{1, 1})) // nodes store what they have counted seconds later
+	if !slices.Contains(w.search(bob), "catbird_usage.account") {
+		w.t.Error("bob's usage was not stored")
+	}
 	for _, column := range w.search(erin) {
 		if !slices.Contains(remains, column) {
 			w.t.Errorf("%s still names the account", column)
