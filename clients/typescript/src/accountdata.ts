@@ -1,19 +1,54 @@
 // Exports and deletes an account. Both use a session of their own, because the deletion ends the device.
 import { withAccount } from './account.js'
+import type { Api } from './api.js'
+import { refusesAccount, toError } from './errors.js'
+import type { Input, Output } from './http.js'
 import type { AccountOptions } from './types.js'
+
+/** An account that is banned or inactive gets no session, but the server accepts its service tokens for these. */
+async function call<M extends 'exportAccount' | 'deleteAccount'>(
+  api: Api,
+  method: M,
+  input: Input<M>,
+): Promise<Output<M>> {
+  try {
+    return await api.call(method, input)
+  } catch (error) {
+    const { code } = toError(error)
+    if (api.refusal || !refusesAccount(code)) throw error
+    api.refusal = code
+    return api.call(method, input)
+  }
+}
+
+async function* pagesOf(api: Api) {
+  let cursor: string | undefined
+  do {
+    const page: Output<'exportAccount'> = await call(api, 'exportAccount', { limit: 100, cursor })
+    yield page.records
+    cursor = page.cursor
+  } while (cursor)
+}
 
 /** Returns the server's records of the account, one JSON object per line. */
 export function exportAccount(options: AccountOptions): Promise<Blob> {
   return withAccount(options, async (_, api) => {
     const parts: Blob[] = []
-    let cursor: string | undefined
-    do {
-      const page = await api.call('exportAccount', { limit: 100, cursor })
-      parts.push(new Blob(page.records.map(record => `${JSON.stringify(record)}\n`)))
-      cursor = page.cursor
-    } while (cursor)
+    for await (const records of pagesOf(api)) parts.push(new Blob(records.map(record => `${JSON.stringify(record)}\n`)))
     return new Blob(parts, { type: 'application/x-ndjson' })
   })
+}
+
+/** Reads the devices from the start of the export, because getDevices refuses a banned account. */
+async function deviceIdsOf(api: Api, did: string): Promise<string[]> {
+  const ids: string[] = []
+  for await (const records of pagesOf(api)) {
+    for (const record of records) {
+      if (record.kind !== 'device') return ids
+      if (record.did === did) ids.push(record.deviceId ?? '')
+    }
+  }
+  return ids
 }
 
 /** Deletes an account. After a failure, run() continues with what is left to do. */
@@ -28,11 +63,12 @@ export class AccountDeletion {
   run(onDeleted: () => Promise<void>): Promise<void> {
     return withAccount(this.options, async (account, api) => {
       if (!this.#deleted) {
-        for (const { deviceId } of [this.options, ...(await account.listDevices())]) this.#published.add(deviceId)
-        await api.call('deleteAccount', { confirm: `delete ${this.options.did.replace(/#.*/, '')}` })
+        for (const id of [this.options.deviceId, ...(await deviceIdsOf(api, this.options.did))]) this.#published.add(id)
+        await call(api, 'deleteAccount', { confirm: `delete ${this.options.did.replace(/#.*/, '')}` })
         this.#deleted = true
       }
       await onDeleted()
+      if (api.refusal === 'AccountInactive') return // Its PDS neither serves nor deletes records.
       for (const deviceId of this.#published) {
         await account.unpublish(deviceId)
         this.#published.delete(deviceId)

@@ -22,6 +22,8 @@ export class Api {
   readonly session: Session
   /** Increases whenever contact with the server was interrupted, which is when its database may have been restored. */
   interruptions = 0
+  /** Why the account gets no session. If this is set, each request has its own service token. */
+  refusal?: CatbirdError['code']
 
   constructor(
     options: AccountOptions & { deviceId?: string },
@@ -33,7 +35,7 @@ export class Api {
 
   async call<M extends Method>(method: M, input: Input<M>, attempts = MAX_ATTEMPTS): Promise<Output<M>> {
     for (let attempt = 1; ; attempt++) {
-      const session = this.session.accessToken()
+      const session = this.refusal ? this.session.serviceToken(method) : this.session.accessToken()
       try {
         return await this.http.request(method, input, await session)
       } catch (cause) {

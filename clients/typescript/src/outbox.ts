@@ -77,7 +77,7 @@ export class Outbox {
     }
     // After an error that can pass, the same id can be tried again.
     const outcome =
-      error?.temporary || hasCode(error, 'NotAccepted', 'NotProtected', 'UnconfirmedMembers')
+      error?.temporary || hasCode(error, 'NotAccepted', 'NotProtected', 'QuotaExceeded', 'UnconfirmedMembers')
         ? []
         : [
             {

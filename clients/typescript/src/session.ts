@@ -1,7 +1,7 @@
 import { backoff, type Lifetime } from './async.js'
 import { fromBase64 } from './bytes.js'
 import { CatbirdError, hasCode, toError } from './errors.js'
-import { PREFIX, ResponseError, type Http } from './http.js'
+import { PREFIX, ResponseError, type Http, type Method } from './http.js'
 import { parseObject } from './json.js'
 import type { AccountOptions } from './types.js'
 
@@ -82,7 +82,7 @@ export class Session {
 
   async #create(): Promise<string> {
     if (this.#ban && performance.now() < this.#ban.until) throw this.#ban.error
-    const token = await this.#serviceToken()
+    const token = await this.serviceToken('createSession')
     const { accessToken, serverTime, features } = await this.http
       .request('createSession', { deviceId: this.options.deviceId }, token)
       .catch((error: unknown) => {
@@ -100,16 +100,13 @@ export class Session {
     return accessToken
   }
 
-  async #serviceToken(): Promise<string> {
+  /** Gets a token for one request from the app. */
+  async serviceToken(method: Method): Promise<string> {
     const onTimeout = () => {
       throw new TokenTimeout(`no result after ${String(TOKEN_TIMEOUT_MS / 1000)} s`)
     }
     try {
-      const token = await this.lifetime.limit(
-        TOKEN_TIMEOUT_MS,
-        () => this.options.token(`${PREFIX}createSession`),
-        onTimeout,
-      )
+      const token = await this.lifetime.limit(TOKEN_TIMEOUT_MS, () => this.options.token(PREFIX + method), onTimeout)
       if (!token) throw new CatbirdError('SignedOut', 'the result is empty')
       // After a switch of accounts, the server would seem to have lost this device and its conversations.
       const issuer = issuerOf(token) ?? this.options.did

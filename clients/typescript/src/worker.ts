@@ -213,7 +213,13 @@ export class Worker {
     if (change?.kind === 'leave') await this.#departure.leave(change)
     else if (change?.kind === 'send' || change?.lostAt || state.current.lostConsent) {
       // If that fails, the usual steps find out why.
-      await this.#invitation.accept().catch(notMember)
+      try {
+        await this.#invitation.accept().catch(notMember)
+      } catch (error) {
+        if (!change || change.lostAt || !hasCode(error, 'QuotaExceeded')) throw error
+        await this.#fail(toError(error), change)
+        return this.task.wake()
+      }
       if (state.current.locked && state.current.info.replacedBy) await this.#refuseLocked(change)
       else await state.update({ locked: undefined })
     } else if (this.#checkMembers) {

@@ -8,6 +8,9 @@ import { servicesOf, type Documents } from './documents.js'
 import { confirmServiceDid } from './servicedid.js'
 import { getJson, XrpcError } from './xrpc.js'
 
+// A banned account gets no session, and still has the right to its data.
+const SCOPE_METHODS = ['createSession', 'exportAccount', 'deleteAccount']
+
 /** Returns the audiences that a server may accept, the best first. Earlier PDSes sign only a bare DID. */
 function audiencesOf(serviceDid: string): [string, ...string[]] {
   const [did = '', fragment = 'catbird_mls'] = checkDid(serviceDid, { fragment: true }).split('#')
@@ -17,7 +20,8 @@ function audiencesOf(serviceDid: string): [string, ...string[]] {
 /** Returns the OAuth scope that the client needs: its device records, and sessions at this one server. */
 export function oauthScope(serviceDid: string): string {
   const [audience] = audiencesOf(serviceDid)
-  return `atproto repo:${PREFIX}device rpc:${PREFIX}createSession?aud=${encodeURIComponent(audience)}`
+  const calls = SCOPE_METHODS.map(method => `rpc:${PREFIX}${method}?aud=${encodeURIComponent(audience)}`)
+  return `atproto repo:${PREFIX}device ${calls.join(' ')}`
 }
 
 /** Gets service tokens for one server from the user's PDS. */

@@ -36,6 +36,14 @@ test('a deactivated account gets no session and no invitation, and chats again a
   await assertChat((await alice.client.direct(bob.handle)).id, alice.client, client)
 })
 
+test('a deactivated account can export and delete its data', async t => {
+  const bob = await newUser(t, 'bob', 1)
+  await deactivate(bob)
+  assert.match(await (await bob.client.exportAccount()).text(), /"kind":"device"/)
+  await bob.client.deleteAccount()
+  await eventually(async () => !(await (await bob.client.exportAccount()).text()).includes('"kind":"device"'))
+})
+
 for (const [state, end] of Object.entries({ 'taken down': takeDown, deleted: deleteAccount })) {
   test(`an account that is ${state} gets no session and no invitation, and its group goes on`, async t => {
     const [{ alice, bob, id }, carol] = await Promise.all([pair(t), newUser(t, 'carol', 0)])
