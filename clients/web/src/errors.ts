@@ -5,6 +5,7 @@ const TEXTS: Partial<Record<string, string>> = {
   IdentityUnavailable: 'The server of an account cannot be reached. Try again later.',
   TokenUnavailable: 'The server of your account cannot be reached. Try again later.',
   SignedOut: 'Your session has expired. Sign in again.',
+  NoKeyPackages: 'This account cannot be invited at the moment.',
   TransferEnded: 'The transfer was canceled on the other device, or has expired.',
   WrongAccount: 'This backup belongs to another account.',
   ArchiveDamaged: 'This file is not a Catbird backup, or it is damaged.',

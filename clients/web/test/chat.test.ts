@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
+import { openSettings, submit } from './actions.js'
 import { box, button, choose, createGroup, dialog, drawPicture, log, message, say, show } from './chat-support.js'
 import { Demo, openConversation, screenshots, SIZES, watchedContext } from './support.js'
 
@@ -127,10 +128,13 @@ test('a conversation', { skip: !process.env.LONG && 'runs with LONG=1' }, async 
     await message(bob, 'See you at six').getByText('edited').waitFor()
     await choose(alice, 'See you at six', 'Copy text')
     assert.equal(await alice.evaluate(() => navigator.clipboard.readText()), 'See you at six')
+    await choose(bob, 'The forecast', 'Reply')
+    await bob.getByText('Replying to').waitFor()
     await choose(alice, 'The forecast', 'Delete')
     await button(dialog(alice, 'Delete this message?'), 'Delete').click()
     await message(bob, 'This message was deleted.').waitFor()
     assert.equal(await message(bob, 'The forecast').count(), 0)
+    await bob.getByText('Replying to').waitFor({ state: 'detached' })
   })
 
   await t.test('pictures are shown, and other files are downloaded', async () => {
@@ -170,6 +174,7 @@ test('a conversation', { skip: !process.env.LONG && 'runs with LONG=1' }, async 
     await screenshots(alice, 'chat-composer')
     for (const name of ['Remove pasted.txt', 'Remove dropped.txt', 'Cancel the reply'])
       await button(alice, name).click()
+    await box(alice).and(alice.locator(':focus')).waitFor()
     await alice.getByRole('progressbar').first().waitFor({ state: 'detached' })
     await alice.unrouteAll({ behavior: 'ignoreErrors' })
   })
@@ -243,7 +248,10 @@ test('a conversation', { skip: !process.env.LONG && 'runs with LONG=1' }, async 
     await log(bob).getByText('carol is no longer a member').waitFor()
     await carol.getByText('You are no longer a member of this conversation.').waitFor()
     await screenshots(carol, 'chat-removed')
+    await details.getByRole('heading', { name: '2 members' }).and(alice.locator(':focus')).waitFor()
+    await carol.reload()
     await carol.locator('ul[aria-label=Ended]').getByText('Climbing').waitFor({ state: 'attached' })
+    assert.equal(await carol.locator('.inbox-badge', { hasText: 'New' }).count(), 0)
 
     await box(bob).fill('Not sent yet')
     const successor = await alice.evaluate(async id => (await me.conversation(id).replace()).id, id)
@@ -277,5 +285,21 @@ test('a conversation', { skip: !process.env.LONG && 'runs with LONG=1' }, async 
     await button(bob, 'Invite again').waitFor()
     await log(carol).waitFor({ state: 'detached' })
     assert.deepEqual(await carol.evaluate(() => me.blocks()), ['did:example:bob'])
+  })
+
+  await t.test('a chat with a blocked account starts only after unblocking it, and a block ends it', async () => {
+    await button(carol, 'New chat').tap()
+    await submit(carol, 'Handle', 'bob')
+    await button(dialog(carol, 'Unblock bob?'), 'Unblock').tap()
+    await say(carol, 'Sorry')
+    assert.deepEqual(await carol.evaluate(() => me.blocks()), [])
+    await button(carol, 'Details').tap()
+    await button(carol, 'Leave').tap()
+    await carol.goBack()
+    await dialog(carol, 'Leave').waitFor({ state: 'detached' })
+    await openSettings(carol)
+    await button(carol, 'Manage: Blocked accounts').tap()
+    await submit(carol, 'Handle to block', 'bob')
+    await carol.locator('ul[aria-label=Ended]').getByText('Sorry').waitFor({ state: 'attached' })
   })
 })

@@ -4,6 +4,7 @@ import type { ComponentChildren } from 'preact'
 import { navigate, routeOf } from '../route.js'
 import { useInfo, useSession } from '../session.js'
 import { confirm } from '../ui/index.js'
+import { openDirect } from './block.js'
 import { formatList } from './format.js'
 import { useAction } from './hooks.js'
 import { Name } from './Name.js'
@@ -129,13 +130,14 @@ export function ClosedBar({ chat }: { chat: Conversation }) {
   const { me } = useSession()
   const info = useInfo(chat)
   const [busy, run] = useAction()
-  const button = (label: string, next: () => Promise<Conversation>) => (
+  const button = (label: string, next: () => Promise<Conversation | undefined>) => (
     <button
       class="primary"
       aria-disabled={busy}
       onClick={() => {
         run(async () => {
-          navigate(routeOf((await next()).id))
+          const opened = await next()
+          if (opened) navigate(routeOf(opened.id))
         })
       }}
     >
@@ -162,18 +164,18 @@ export function ClosedBar({ chat }: { chat: Conversation }) {
   const { directWith } = info
   return (
     <Bar label="Removed" text="You are no longer a member of this conversation.">
-      {directWith && button('Start a new chat', () => me.direct(directWith))}
+      {directWith && button('Start a new chat', () => openDirect(me, directWith))}
     </Bar>
   )
 }
 
 /** Says that nobody receives the messages of a direct conversation. */
-export function AloneBar({ chat, did }: { chat: Conversation; did: string }) {
+export function AloneBar({ did }: { did: string }) {
   const { me } = useSession()
   const [busy, run] = useAction()
   const invite = async () => {
-    const { id } = await me.direct(did)
-    if (id !== chat.id) navigate(routeOf(id))
+    const opened = await openDirect(me, did)
+    if (opened) navigate(routeOf(opened.id))
   }
   return (
     <Bar

@@ -13,7 +13,7 @@ import { Composer } from './Composer.js'
 import { Details } from './Details.js'
 import { draftOf } from './draft.js'
 import { count } from './format.js'
-import { canWrite, isMember } from './rights.js'
+import { canWrite, isInvitation, isMember } from './rights.js'
 import { plain } from './text.js'
 import { Timeline } from './Timeline.js'
 import { Viewport } from './viewport.js'
@@ -24,8 +24,8 @@ interface Props {
 }
 
 function subtitleOf(info: ConversationInfo): string {
-  if (!info.accepted && isMember(info))
-    return info.direct ? 'Invitation' : `Invitation · ${count(info.members.length, 'member')}`
+  if (!isMember(info)) return 'Ended'
+  if (!info.accepted) return info.direct ? 'Invitation' : `Invitation · ${count(info.members.length, 'member')}`
   return info.direct ? 'Direct chat' : count(info.members.length, 'member')
 }
 
@@ -78,11 +78,11 @@ export function ChatView({ chat, onBack }: Props) {
       <Activity chat={chat} />
       {writable && unconfirmed && <UnconfirmedBar chat={chat} unconfirmed={unconfirmed} />}
       {writable && info.status === 'active' && directWith && !info.members.includes(directWith) && (
-        <AloneBar chat={chat} did={directWith} />
+        <AloneBar did={directWith} />
       )}
       {writable ? (
         <Composer chat={chat} viewport={viewport} />
-      ) : !info.accepted && isMember(info) ? (
+      ) : isInvitation(info) ? (
         <InvitationBar chat={chat} onDeclined={onLeft} />
       ) : (
         <ClosedBar chat={chat} />

@@ -21,6 +21,8 @@ const TIMERS = new Map([
 ])
 /** Safari ends a composition before it reports the key that has confirmed it, and marks that key only with this code. */
 const COMPOSING_KEY = 229
+/** The message that is being answered can be outside the timeline's window, so no event reports its changes. */
+const QUOTE_CHECK_MS = 1000
 
 const isComposing = (event: KeyboardEvent) => event.isComposing || Reflect.get(event, 'keyCode') === COMPOSING_KEY
 
@@ -31,12 +33,16 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const chooser = useRef<HTMLInputElement>(null)
   const { text, editing, replyTo, uploads, expiresIn } = draft
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
+  useQuoteUpdates(draft)
   useLayoutEffect(() => {
     if (editing ?? replyTo ?? !isTouch()) input.current?.focus()
-  }, [editing, replyTo])
+  }, [editing, replyTo?.id])
 
   const submit = () => {
-    if (draft.submit() && !editing) viewport.toNewest()
+    if (draft.submit() && !editing) {
+      viewport.toNewest()
+      if (chat.info.unread > 0) chat.markRead().catch(() => undefined) // The client repeats it when it reconnects.
+    }
     input.current?.focus()
   }
   const editLast = () => {
@@ -66,6 +72,10 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   return (
     <form
       class="composer"
+      onClick={({ target }) => {
+        // These buttons remove themselves, which would lose the focus.
+        if (!isTouch() && (target as Element).closest(':is(.uploads, .composer-context) button')) input.current?.focus()
+      }}
       onSubmit={event => {
         event.preventDefault()
         submit()
@@ -133,6 +143,20 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   )
 }
 
+/** Keeps the message that is being answered current, so that a deleted or expired text does not stay on the screen. */
+function useQuoteUpdates(draft: Draft): void {
+  const id = draft.replyTo?.id
+  useLayoutEffect(() => {
+    if (!id) return undefined
+    const update = () => void draft.updateQuote().catch(() => undefined)
+    const timer = setInterval(update, QUOTE_CHECK_MS)
+    update()
+    return () => {
+      clearInterval(timer)
+    }
+  }, [draft, id])
+}
+
 /** The message that is being answered or edited. */
 function Context({ draft }: { draft: Draft }) {
   const entry = draft.editing?.entry ?? draft.replyTo
@@ -179,9 +203,11 @@ function UploadItem({ draft, upload }: { draft: Draft; upload: Upload }) {
         {error ? (
           <small class="danger" role="alert">
             {error}.{' '}
-            <button type="button" class="text-button" onClick={() => void draft.upload(upload)}>
-              Retry
-            </button>
+            {upload.retryable && (
+              <button type="button" class="text-button" onClick={() => void draft.upload(upload)}>
+                Retry
+              </button>
+            )}
           </small>
         ) : result ? (
           <small>{formatSize(file.size)}</small>

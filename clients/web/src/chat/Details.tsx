@@ -28,13 +28,14 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
     onClose()
   }
   const leave = async () => {
-    const text = 'You receive no more messages on any of your devices, and it disappears from your list.'
+    const text =
+      'You receive no more messages on any of your devices. Those that you have stay until you clear the history.'
     if (!(await confirm({ title: 'Leave this conversation?', text, action: 'Leave' }))) return
     await chat.leave()
     onLeft()
   }
   return (
-    <Dialog title="Details" onClose={onClose}>
+    <Dialog title="Details" onClose={onClose} focusField={false}>
       <div class="details-profile">
         <Avatar name={title} picture={info.direct ? undefined : info.picture} />
         <h3 dir="auto">{title}</h3>
@@ -54,7 +55,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
         )}
       </div>
       <Members chat={chat} />
-      {info.policy && !info.direct && <PolicyFields chat={chat} policy={info.policy} />}
+      {info.policy && !info.direct && isMember(info) && <PolicyFields chat={chat} policy={info.policy} />}
       {!info.protected && info.accepted && isMember(info) && (
         <small>
           Messages are end-to-end encrypted, but the server can see this conversation’s name and decides who its members

@@ -1,13 +1,14 @@
 import { CatbirdError, type Conversation } from '@catbird/client'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { resolveAll } from '../resolve.js'
 import { navigate, routeOf } from '../route.js'
 import { useInfo, useSession } from '../session.js'
 import { AccountsInput, Avatar, confirm, Icon, toast } from '../ui/index.js'
-import { blockIn } from './block.js'
+import { blockAccount, openDirect } from './block.js'
 import { count, formatList } from './format.js'
 import { useAction } from './hooks.js'
 import { Menu, MenuItem } from './Menu.js'
-import { canWrite, may, mayGovern } from './rights.js'
+import { canWrite, isMember, may, mayGovern } from './rights.js'
 import { SafetyDialog } from './SafetyDialog.js'
 
 /** Each name that is shown costs a lookup, and a group can have thousands of members. */
@@ -20,6 +21,7 @@ export function Members({ chat }: { chat: Conversation }) {
   const [menu, setMenu] = useState<{ did: string; anchor: Element }>()
   const [compared, setCompared] = useState<string>()
   const [blocked, setBlocked] = useState<string[]>([])
+  const heading = useRef<HTMLHeadingElement>(null) // It takes the focus from a row that is removed.
   useEffect(() => {
     me.blocks().then(setBlocked, () => undefined) // Offline, the menu offers to block, which does no harm.
   }, [me])
@@ -39,7 +41,9 @@ export function Members({ chat }: { chat: Conversation }) {
   const hasMenu = (did: string) => did !== me.did || (mayGovern(info, did) && info.admins.length > 1)
   return (
     <section class="details-section" aria-label="Members">
-      <h3>{count(info.members.length, 'member')}</h3>
+      <h3 ref={heading} tabIndex={-1}>
+        {isMember(info) ? count(info.members.length, 'member') : 'Members when it ended'}
+      </h3>
       <ul class="members">
         {members.slice(0, shown).map(did => (
           <li key={did}>
@@ -85,7 +89,14 @@ export function Members({ chat }: { chat: Conversation }) {
             setMenu(undefined)
           }}
         >
-          <MemberItems chat={chat} did={menu.did} blocked={blocked} onBlocked={setBlocked} onCompare={setCompared} />
+          <MemberItems
+            chat={chat}
+            did={menu.did}
+            blocked={blocked}
+            onBlocked={setBlocked}
+            onCompare={setCompared}
+            onRemove={() => heading.current?.focus()}
+          />
         </Menu>
       )}
       {compared && (
@@ -107,26 +118,30 @@ interface ItemsProps {
   blocked: string[]
   onBlocked: (blocked: string[]) => void
   onCompare: (did: string) => void
+  onRemove: () => void
 }
 
-function MemberItems({ chat, did, blocked, onBlocked, onCompare }: ItemsProps) {
+function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: ItemsProps) {
   const { me, nameOf } = useSession()
   const { info } = chat
   const [isOther, isAdmin, isBlocked] = [did !== me.did, info.admins.includes(did), blocked.includes(did)]
   const start = (action: () => Promise<void>) => () => void action().catch(toast)
   const message = async () => {
-    navigate(routeOf((await me.direct(did)).id))
+    const direct = await openDirect(me, did)
+    if (direct) navigate(routeOf(direct.id))
   }
   const remove = async () => {
     const text = 'They keep the messages that they have, but receive no new ones.'
-    if (await confirm({ title: `Remove ${nameOf(did)}?`, text, action: 'Remove' })) await chat.remove(did)
+    if (!(await confirm({ title: `Remove ${nameOf(did)}?`, text, action: 'Remove' }))) return
+    onRemove()
+    await chat.remove(did)
   }
   const block = async () => {
     const text = info.direct
       ? 'You leave this conversation, and they cannot invite you again.'
-      : 'They cannot invite you to conversations. You still see their messages in groups that you share.'
+      : 'They cannot invite you, and your direct chat ends. You still see their messages in groups that you share.'
     if (!(await confirm({ title: `Block ${nameOf(did)}?`, text, action: 'Block' }))) return
-    await blockIn(chat, me, did)
+    await blockAccount(me, did)
     onBlocked([...blocked, did])
   }
   const unblock = async () => {
@@ -174,13 +189,15 @@ function AddForm({ chat }: { chat: Conversation }) {
   const [accounts, setAccounts] = useState<string[]>([])
   const [busy, run] = useAction()
   const add = async () => {
-    const dids = await Promise.all(accounts.map(account => me.resolve(account)))
+    const names = await resolveAll(me, accounts)
+    const dids = [...names.keys()]
+    if (dids.every(did => chat.info.members.includes(did)))
+      throw new Error(dids.length > 1 ? 'They are members already.' : 'This account is a member already.')
     try {
       await chat.add(...dids)
       setAccounts([])
     } catch (error) {
-      const lacking =
-        error instanceof CatbirdError ? accounts.filter((_, i) => error.dids?.includes(dids[i] ?? '')) : []
+      const lacking = error instanceof CatbirdError ? (error.dids ?? []).flatMap(did => names.get(did) ?? []) : []
       toast(
         lacking.length > 0 ? `${formatList(lacking)} cannot be invited. Ask them to sign in to this app first.` : error,
       )

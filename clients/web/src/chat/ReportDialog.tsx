@@ -2,7 +2,7 @@ import type { Conversation, MessageEntry } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { useSession } from '../session.js'
 import { Dialog, toast } from '../ui/index.js'
-import { blockIn } from './block.js'
+import { blockAccount } from './block.js'
 import { useAction } from './hooks.js'
 import { Name } from './Name.js'
 import { excerpt, plain } from './text.js'
@@ -24,7 +24,7 @@ export function ReportDialog({
     await chat.report(entry.id, { reason: reason.trim() || undefined })
     onClose()
     toast('Your report was sent.')
-    if (block) await blockIn(chat, me, entry.sender)
+    if (block) await blockAccount(me, entry.sender)
   }
   return (
     <Dialog title="Report this message" onClose={onClose}>

@@ -15,6 +15,8 @@ export interface Upload {
   progress: number
   result?: Attachment
   error?: string
+  /** Whether another attempt could succeed. */
+  retryable?: boolean
   controller: AbortController
 }
 
@@ -97,6 +99,15 @@ export class Draft {
     this.#changed()
   }
 
+  /** Reads the message that is being answered again. If it is gone, the reply becomes a plain message. */
+  async updateQuote(): Promise<void> {
+    const quoted = this.replyTo
+    const entry = quoted && (await this.chat.entry(quoted.id))
+    if (this.replyTo !== quoted || (entry?.text === quoted?.text && !entry?.deleted)) return
+    this.replyTo = entry?.deleted ? undefined : entry
+    this.#changed()
+  }
+
   edit(entry: MessageEntry): void {
     this.editing = { entry, text: entry.text }
     this.#changed()
@@ -131,6 +142,7 @@ export class Draft {
       upload.result = await this.chat.upload(upload.file, { signal: upload.controller.signal, onProgress })
     } catch (error) {
       upload.error = explainUpload(error)
+      upload.retryable = !['UploadTooLarge', 'UploadsDisabled'].includes(codeOf(error) ?? '')
     }
     this.#changed()
   }
@@ -156,7 +168,8 @@ export class Draft {
     if (this.text.length > MAX_TEXT_LENGTH)
       return `A message can have at most ${MAX_TEXT_LENGTH.toLocaleString()} characters. Send this text as a file.`
     if (this.editing) return undefined
-    if (this.uploads.some(upload => upload.error)) return 'A file could not be uploaded. Retry or remove it.'
+    const failed = this.uploads.find(upload => upload.error)
+    if (failed) return `A file could not be uploaded. ${failed.retryable ? 'Retry or remove' : 'Remove'} it.`
     return this.uploads.some(upload => !upload.result) ? 'Wait until the files are uploaded.' : undefined
   }
 

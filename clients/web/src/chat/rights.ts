@@ -9,6 +9,9 @@ export const canWrite = ({ accepted, status }: ConversationInfo): boolean =>
 
 export const isMember = ({ status }: ConversationInfo): boolean => status !== 'removed' && status !== 'replaced'
 
+/** `accepted` is also false once the account has left or was removed. */
+export const isInvitation = (info: ConversationInfo): boolean => !info.accepted && isMember(info)
+
 export function may(info: ConversationInfo, did: string, action: keyof Policy): boolean {
   if (info.direct || !info.accepted || !isMember(info)) return false
   if (action !== 'remove' && !canWrite(info)) return false

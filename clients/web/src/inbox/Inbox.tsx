@@ -20,13 +20,14 @@ export function Inbox({ route }: { route: string }) {
   const [search, setSearch] = useState('')
   useEvents(me, 'conversation', 'change', 'removed')
   // A conversation that has ended stays listed until its history is cleared.
-  const ended = me.conversations().filter(({ info }) => info.status === 'removed' && info.accepted && info.lastMessage)
+  const ended = me.conversations().filter(({ info }) => info.status === 'removed' && info.lastMessage)
   const all = [...me.inbox(), ...ended].map(chat => chat.info)
   const wanted = search.trim().replace(/^@/, '').toLowerCase()
   const found = wanted ? all.filter(info => titleOf(info, session).toLowerCase().includes(wanted)) : all
-  const invitations = found.filter(info => info.status !== 'removed' && !info.accepted)
-  const accepted = found.filter(info => info.status !== 'removed' && info.accepted)
-  const former = found.filter(info => info.status === 'removed')
+  const hasEnded = endedAmong(all)
+  const invitations = found.filter(info => !hasEnded(info) && !info.accepted)
+  const accepted = found.filter(info => !hasEnded(info) && info.accepted)
+  const former = found.filter(hasEnded)
   const ref = useListFocus(route)
   useUnreadInTitle(all.filter(info => info.status !== 'removed'))
   useShortcuts(
@@ -97,6 +98,14 @@ export function Inbox({ route }: { route: string }) {
       </footer>
     </nav>
   )
+}
+
+/** A direct conversation has also ended if the other account has left it for a new one. */
+function endedAmong(all: ConversationInfo[]): (info: ConversationInfo) => boolean {
+  const hasPartner = ({ status, directWith, members }: ConversationInfo) =>
+    status !== 'removed' && directWith !== undefined && members.includes(directWith)
+  const partners = new Set(all.filter(hasPartner).map(info => info.directWith))
+  return info => info.status === 'removed' || (partners.has(info.directWith) && !hasPartner(info))
 }
 
 function Rows(props: { title: string; hideTitle?: boolean; infos: ConversationInfo[]; route: string }) {

@@ -1,7 +1,8 @@
-import { CatbirdError, type Catbird, type Conversation } from '@catbird/client'
+import { CatbirdError, type Conversation } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { codeOf } from '../errors.js'
+import { resolveAll } from '../resolve.js'
+import { openDirect } from '../chat/block.js'
 import { useAction } from '../hooks.js'
 import { navigate, routeOf } from '../route.js'
 import { useSession } from '../session.js'
@@ -9,30 +10,14 @@ import { useShell } from '../shell.js'
 import { Form, VerbatimField } from '../ui/Form.js'
 import { AccountsInput, Dialog } from '../ui/index.js'
 
-const MAX_INVITED = 99
 const MAX_NAME = 128
 const list = new Intl.ListFormat('en')
-
-/** Returns the typed names by DID. The error names all that are not accounts. */
-async function resolveAll(me: Catbird, typed: string[]): Promise<Map<string, string>> {
-  if (typed.length > MAX_INVITED)
-    throw new Error(`Start with at most ${String(MAX_INVITED)} people, and add more later.`)
-  const resolve = (name: string) =>
-    me.resolve(name).catch((error: unknown) => {
-      if (!['HandleNotFound', 'InvalidRequest'].includes(codeOf(error) ?? '')) throw error
-      return ''
-    })
-  const pairs = await Promise.all(typed.map(async name => [await resolve(name), name] as const))
-  const unknown = pairs.filter(([did]) => !did).map(([, name]) => `“${name}”`)
-  if (unknown.length) throw new Error(`No account was found for ${list.format(unknown)}.`)
-  return new Map(pairs)
-}
 
 interface Props {
   title: string
   label: string
   accounts: string[]
-  start: (dids: string[]) => Promise<Conversation>
+  start: (dids: string[]) => Promise<Conversation | undefined>
   children: ComponentChildren
 }
 
@@ -46,7 +31,7 @@ function NewConversation({ title, label, accounts, start, children }: Props) {
       const missing = list.format(cause.dids.map(did => names.get(did) ?? did))
       throw new Error(`There is no device to invite for ${missing}. Ask them to sign in to Catbird first.`, { cause })
     })
-    if (signal.aborted) return
+    if (!chat || signal.aborted) return
     hide()
     navigate(routeOf(chat.id))
   }
@@ -64,7 +49,7 @@ export function NewDirect() {
   const [handle, setHandle] = useState('')
   const start = ([did]: string[]) =>
     did
-      ? me.direct(did)
+      ? openDirect(me, did)
       : Promise.reject(new Error('That is you. For notes to yourself, create a group without people.'))
   return (
     <NewConversation title="New chat" label="Start chat" accounts={[handle.trim()]} start={start}>

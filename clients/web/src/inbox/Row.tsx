@@ -1,5 +1,6 @@
 import type { ConversationInfo } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
+import { isInvitation } from '../chat/rights.js'
 import { countOf, shortTime } from '../format.js'
 import { navigate, routeOf } from '../route.js'
 import { useSession, type Session } from '../session.js'
@@ -23,7 +24,7 @@ export function Link({ to, route, children }: { to: string; route: string; child
 }
 
 function previewOf(info: ConversationInfo, { me, nameOf }: Session): string {
-  if (!info.accepted) {
+  if (isInvitation(info)) {
     if (info.direct) return 'Wants to chat with you'
     return info.invitedBy ? `Invited by ${nameOf(info.invitedBy)}` : 'You are invited'
   }
@@ -41,7 +42,7 @@ export function Row({ info, route }: { info: ConversationInfo; route: string }) 
   return (
     <li>
       <Link to={routeOf(info.id)} route={route}>
-        <Avatar name={title} picture={info.accepted && !info.direct ? info.picture : undefined} />
+        <Avatar name={title} picture={!isInvitation(info) && !info.direct ? info.picture : undefined} />
         <span class="inbox-text">
           <span>
             <strong class="ellipsis">
@@ -51,7 +52,7 @@ export function Row({ info, route }: { info: ConversationInfo; route: string }) 
           </span>
           <span>
             <span class="ellipsis">{previewOf(info, session)}</span>
-            {!info.accepted && <span class="inbox-badge">New</span>}
+            {isInvitation(info) && <span class="inbox-badge">New</span>}
             {info.accepted && info.unread > 0 && (
               <span class="inbox-badge">
                 {info.unread > MAX_BADGE ? `${String(MAX_BADGE)}+` : info.unread}

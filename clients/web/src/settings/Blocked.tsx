@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { blockAccount } from '../chat/block.js'
 import { useAction, useLoaded } from '../hooks.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
@@ -16,13 +17,15 @@ export function Blocked() {
   const { value: dids, error, reload } = useLoaded(() => me.blocks(), [me])
   const action = useAction()
   async function block() {
-    await me.block(await me.resolve(handle))
+    await blockAccount(me, await me.resolve(handle))
     setHandle('')
     reload()
   }
   return (
     <Dialog title="Blocked accounts" onClose={hide}>
-      <p class="muted">They cannot invite you. Conversations that you have accepted continue until you leave them.</p>
+      <p class="muted">
+        They cannot invite you, and your direct chat ends. You still see their messages in groups that you share.
+      </p>
       <ul class="card" aria-label="Blocked accounts">
         {!dids?.length && <li class="muted">{dids ? 'You have not blocked anybody.' : 'Loading…'}</li>}
         {dids?.slice(0, limit).map(did => (

@@ -140,7 +140,7 @@ function AccountItems() {
     saveFile(await me.exportAccount(), 'catbird-account', 'jsonl')
   }
   const askToSignOut = async () => {
-    if (await confirmSignOut()) signOut()
+    if (await confirmSignOut(me.online)) signOut()
   }
   return (
     <>

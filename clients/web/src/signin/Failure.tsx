@@ -32,10 +32,13 @@ const EXPLANATIONS: Partial<Record<string, [title: string, text: string]>> = {
   Closed: ['Catbird has stopped', 'You may have signed out in another tab.'],
 }
 
-export const confirmSignOut = () =>
+/** Without a connection, signing out cannot remove the device at the server. */
+export const confirmSignOut = (online = navigator.onLine) =>
   confirm({
     title: 'Sign out?',
-    text: 'This erases all messages and keys from this browser. To keep your history, first make a backup or transfer it to another device.',
+    text:
+      'This erases all messages and keys from this browser. To keep your history, first make a backup or transfer it to another device.' +
+      (online ? '' : ' You are offline, so this device stays on your account until you remove it on another one.'),
     action: 'Sign out and erase',
   })
 

@@ -5,18 +5,20 @@ import { Icon } from './Icon.js'
 interface Props {
   title: string
   onClose: () => void
+  /** False for a dialog that is mostly read: a focused field would scroll it, and open a phone's keyboard. */
+  focusField?: boolean
   children: ComponentChildren
 }
 
 /** A modal dialog that is open while it is rendered. Its first text field or `autofocus` element gets the focus. */
-export function Dialog({ title, onClose, children }: Props) {
+export function Dialog({ title, onClose, focusField = true, children }: Props) {
   const ref = useRef<HTMLDialogElement>(null)
   const id = useId()
   useLayoutEffect(() => {
     const dialog = ref.current
     const opener = document.activeElement
     dialog?.showModal()
-    dialog?.querySelector<HTMLElement>('[autofocus], input:not([type]), textarea')?.focus()
+    if (focusField) dialog?.querySelector<HTMLElement>('[autofocus], input:not([type]), textarea')?.focus()
     return () => {
       dialog?.close()
       if (opener instanceof HTMLElement) opener.focus()

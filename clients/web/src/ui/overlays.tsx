@@ -49,6 +49,13 @@ export function Overlays() {
     popover.current?.showPopover()
   }, [notice])
   const cancel = () => question?.answer(false)
+  useLayoutEffect(() => {
+    // After the back button, a question would refer to a conversation that is no longer shown.
+    addEventListener('popstate', cancel)
+    return () => {
+      removeEventListener('popstate', cancel)
+    }
+  }, [])
   return (
     <>
       {question && (
