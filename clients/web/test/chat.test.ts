@@ -275,6 +275,7 @@ test('a conversation', { skip: !process.env.LONG && 'runs with LONG=1' }, async 
   await t.test('an invitation is declined, and its sender blocked', async () => {
     const direct = await bob.evaluate(async () => (await me.direct('carol')).id)
     await Promise.all([show(bob, direct), show(carol, direct)])
+    await say(bob, 'Unwanted')
     await button(carol, 'Decline').tap()
     await log(carol).waitFor({ state: 'detached' })
     await button(bob, 'Invite again').click()
@@ -285,13 +286,16 @@ test('a conversation', { skip: !process.env.LONG && 'runs with LONG=1' }, async 
     await button(bob, 'Invite again').waitFor()
     await log(carol).waitFor({ state: 'detached' })
     assert.deepEqual(await carol.evaluate(() => me.blocks()), ['did:example:bob'])
+    assert.equal(await carol.locator('ul[aria-label=Ended]').getByText('bob', { exact: true }).count(), 0)
   })
 
   await t.test('a chat with a blocked account starts only after unblocking it, and a block ends it', async () => {
     await button(carol, 'New chat').tap()
     await submit(carol, 'Handle', 'bob')
     await button(dialog(carol, 'Unblock bob?'), 'Unblock').tap()
-    await say(carol, 'Sorry')
+    await box(carol).fill('Sorry')
+    await button(carol, 'Send').tap()
+    await log(carol).locator('.message.own:not(.pending)').waitFor()
     assert.deepEqual(await carol.evaluate(() => me.blocks()), [])
     await button(carol, 'Details').tap()
     await button(carol, 'Leave').tap()

@@ -6,6 +6,7 @@ import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { titleOf } from '../titles.js'
 import { Avatar, Icon } from '../ui/index.js'
+import { endedAmong, useRemoved } from './ended.js'
 import { NewDirect, NewGroup } from './NewChat.js'
 import { Link, Row } from './Row.js'
 
@@ -16,11 +17,10 @@ const SEARCH_FROM = 8
 export function Inbox({ route }: { route: string }) {
   const session = useSession()
   const { me, nameOf } = session
-  const { show } = useShell()
+  const { show, account } = useShell()
   const [search, setSearch] = useState('')
   useEvents(me, 'conversation', 'change', 'removed')
-  // A conversation that has ended stays listed until its history is cleared.
-  const ended = me.conversations().filter(({ info }) => info.status === 'removed' && info.lastMessage)
+  const ended = useRemoved(me, account)
   const all = [...me.inbox(), ...ended].map(chat => chat.info)
   const wanted = search.trim().replace(/^@/, '').toLowerCase()
   const found = wanted ? all.filter(info => titleOf(info, session).toLowerCase().includes(wanted)) : all
@@ -98,14 +98,6 @@ export function Inbox({ route }: { route: string }) {
       </footer>
     </nav>
   )
-}
-
-/** A direct conversation has also ended if the other account has left it for a new one. */
-function endedAmong(all: ConversationInfo[]): (info: ConversationInfo) => boolean {
-  const hasPartner = ({ status, directWith, members }: ConversationInfo) =>
-    status !== 'removed' && directWith !== undefined && members.includes(directWith)
-  const partners = new Set(all.filter(hasPartner).map(info => info.directWith))
-  return info => info.status === 'removed' || (partners.has(info.directWith) && !hasPartner(info))
 }
 
 function Rows(props: { title: string; hideTitle?: boolean; infos: ConversationInfo[]; route: string }) {
