@@ -62,7 +62,7 @@ type StatusChecker struct {
 	metrics        *statusMetrics
 	log            *slog.Logger
 
-	ctx    context.Context // parent of all lookups; canceled by Close
+	ctx    context.Context //nolint:containedctx // it is the lifetime of all lookups, which Close ends
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 	slots  slots

@@ -21,7 +21,7 @@ const (
 func (e *Eraser) RunSweeps(ctx context.Context) {
 	interval := min(max(cmp.Or(e.cfg.Retention, sweepInterval), pollInterval), sweepInterval)
 	for pause(ctx, interval/2+rand.N(interval/2)) {
-		e.report(ctx, "cleanup of conversations failed", e.Sweep(ctx))
+		e.report(ctx, "abandoned conversations", e.Sweep(ctx))
 	}
 }
 

@@ -66,7 +66,7 @@ func (e *Eraser) Wake() {
 func (e *Eraser) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		found, err := e.Work(ctx, stepsPerTurn)
-		e.report(ctx, "erasure of an account failed", err)
+		e.report(ctx, "account", err)
 		if found {
 			continue
 		}
@@ -117,7 +117,7 @@ func (e *Eraser) advance(ctx context.Context, job *persistence.Erasure, lease ti
 	return false, nil
 }
 
-func (e *Eraser) report(ctx context.Context, message string, err error) {
+func (e *Eraser) report(ctx context.Context, task string, err error) {
 	if err == nil || ctx.Err() != nil {
 		return
 	}
@@ -126,5 +126,5 @@ func (e *Eraser) report(ctx context.Context, message string, err error) {
 	if errors.Is(err, persistence.ErrUnavailable) {
 		level = slog.LevelDebug
 	}
-	e.cfg.Logger.Log(ctx, level, message, "error", err)
+	e.cfg.Logger.Log(ctx, level, "erasure failed", "task", task, "error", err)
 }

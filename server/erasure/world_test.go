@@ -184,7 +184,8 @@ func (w *world) search(text string) (columns []string) {
 
 func (w *world) eachValue(query string, visit func(column string, value []byte)) {
 	w.t.Helper()
-	rows := must(w.db.QueryContext(w.t.Context(), query))
+	rows, err := w.db.QueryContext(w.t.Context(), query)
+	w.check(err)
 	defer func() { w.check(rows.Close()) }()
 	names := must(rows.Columns())
 	values := make([]any, len(names))

@@ -16,7 +16,7 @@ async function openPhone(demo: Demo, user: string): Promise<Page> {
   return page
 }
 
-test('a conversation', { skip: !process.env.LONG && 'runs with LONG=1' }, async t => {
+test('a conversation', async t => {
   const demo = await Demo.start()
   t.after(() => demo.close())
   const [alice, bob, carol] = await Promise.all([demo.open('alice'), demo.open('bob'), openPhone(demo, 'carol')])

@@ -82,7 +82,7 @@ const atEnd = (page: Page) =>
     return view.scrollHeight - view.scrollTop - view.clientHeight < 2 && !document.querySelector('.to-newest')
   })
 
-test('a long conversation', { skip: !process.env.LONG && 'runs with LONG=1' }, async t => {
+test('a long conversation', async t => {
   const demo = await Demo.start()
   t.after(() => demo.close())
   const [alice, bob] = await Promise.all([demo.open('alice'), demo.open('bob')])
