@@ -91,6 +91,8 @@ export class Joiner {
       .call('getWelcome', { convoId: state.id, deviceId: signer.deviceId, afterSeq })
       .catch(ignore(...NO_WELCOME))
     if (!found || found.seq <= afterSeq) return false
+    // Another device may have accepted. After a removal, nothing but an unconfirmed welcome shows that.
+    if (found.accepted) await state.updateInfo({ accepted: true })
     if (state.current.seq > 0 && !(await this.log.skipTo(found.seq))) return true
 
     const welcome = fromBase64(found.welcome)

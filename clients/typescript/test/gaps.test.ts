@@ -14,6 +14,7 @@ import {
   pair,
   reaches,
   storedTexts,
+  texts,
   until,
 } from './support/clients.js'
 import { LONG } from './support/cluster.js'
@@ -160,3 +161,25 @@ test(
     }
   },
 )
+
+test('a device whose store was full reads an invitation that another device accepted before the removal', async t => {
+  for (const writes of LONG ? [0, 1, 2, 3, 4, 5, 6, 7] : [2]) {
+    const store = copyableStore()
+    const opened = await store.open()
+    const set = opened.set
+    let left = Infinity
+    opened.set = (key, value) => (left-- > 0 ? set(key, value) : Promise.reject(new Error('the disk is full')))
+    const [alice, laptop] = await Promise.all([open(t), open(t)])
+    const phone = await open(t, { did: laptop.did, deviceId: 'phone', store })
+    left = writes
+    const chat = await alice.create({ members: [laptop.did] })
+    await chat.send('first')
+    await (await joined(laptop, chat.id)).send('second')
+    await phone.close()
+    await chat.remove(laptop.did)
+    await chat.send('secret')
+    left = Infinity
+    const back = await reaches(await open(t, phone.options), chat.id, 'removed')
+    assert.deepEqual([writes, await texts(back)], [writes, ['first', 'second']])
+  }
+})
