@@ -198,7 +198,8 @@ func TestNullValues(t *testing.T) {
 		_, err := c.Render(parseValues(t, text), chart.Options{})
 		name := path[strings.LastIndex(path, ".")+1:]
 		switch {
-		case slices.ContainsFunc(nullable, func(s string) bool {
+		// helm upgrade --reuse-values from release 21f0b9e passes no s3Secret, so the chart must render without it.
+		case path == "s3Secret", slices.ContainsFunc(nullable, func(s string) bool {
 			return strings.HasPrefix(path, s) || strings.HasPrefix(s, ".") && strings.Contains(path, s)
 		}):
 			if err != nil {

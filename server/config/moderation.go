@@ -9,6 +9,8 @@ import (
 	"catbird/conversation"
 )
 
+const maxConvoQuota = 1_000_000_000
+
 // Moderation configures who may use the service, the quotas of accounts, and where reports go.
 type Moderation struct {
 	AllowedAccounts string `name:"allowed-accounts" env:"ALLOWED_ACCOUNTS" help:"Makes the service private: the DIDs of the only accounts that may use it, separated by commas or white space. If empty, every account may."`
@@ -38,8 +40,8 @@ func (c *Config) validateModeration() error {
 	switch _, err := m.Allowed(); {
 	case err != nil:
 		return err
-	case m.MaxConvos < 0:
-		return fmt.Errorf("CONVERSATION_QUOTA: %d is negative", m.MaxConvos)
+	case m.MaxConvos < 0 || m.MaxConvos > maxConvoQuota:
+		return fmt.Errorf("CONVERSATION_QUOTA: %d is not between 0 and %d", m.MaxConvos, maxConvoQuota)
 	case m.MaxBytes < 0 || m.MaxBytes > maxQuotaBytes:
 		return fmt.Errorf("MESSAGE_QUOTA_BYTES: %d is not between 0 and %d", m.MaxBytes, int64(maxQuotaBytes))
 	}
