@@ -43,6 +43,7 @@ export class Device implements Operations, Backend {
   /** The conversations to fetch, or undefined if events may have been lost and all of them must be listed. */
   #changed?: Set<string>
   #closed?: Promise<void>
+  #lastBlock: Promise<unknown> = Promise.resolve()
   #directs?: Directs
 
   readonly #timelines: Timelines
@@ -203,12 +204,18 @@ export class Device implements Operations, Backend {
     await this.context.api.call('deleteUpload', input)
   }
 
-  async block(did: string) {
-    await this.context.api.call('blockAccount', { did })
+  block(did: string) {
+    return this.#changeBlock('blockAccount', did)
   }
 
-  async unblock(did: string) {
-    await this.context.api.call('unblockAccount', { did })
+  unblock(did: string) {
+    return this.#changeBlock('unblockAccount', did)
+  }
+
+  /** Concurrent requests could overtake each other, so each waits for the one before. */
+  async #changeBlock(method: 'blockAccount' | 'unblockAccount', did: string): Promise<void> {
+    const call = () => this.context.api.call(method, { did })
+    await (this.#lastBlock = this.#lastBlock.then(call, call))
   }
 
   blocks() {
