@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, test, type TestContext } from 'node:test'
 import * as current from '@catbird/client'
-import { assertTexts, cluster, identity, joined, newDid, reaches } from './support/clients.js'
+import { assertTexts, cluster, identity, joined, newDid, reaches, until } from './support/clients.js'
 import { LONG } from './support/cluster.js'
-import { importClient, RELEASE, releasedUrl } from './support/released.js'
+import { importClient, RELEASES, releasedUrl } from './support/released.js'
+import { messagesIn, when } from './support/timeline.js'
 
 type Version = typeof current
 type Member = { client: current.Catbird; chat: current.Conversation; expected: string[] }
@@ -39,13 +40,9 @@ async function talk(round: string, members: Member[]): Promise<void> {
 }
 
 /** Each change is made by one version, with clients of both versions in the group. */
-async function shareGroup(t: TestContext, first: Version, second: Version): Promise<void> {
-  const [alice, bob, carol, dave] = await Promise.all([
-    open(t, first),
-    open(t, second),
-    open(t, first),
-    open(t, second),
-  ])
+async function shareGroup(t: TestContext, first: Version, second: Version, options: Partial<current.Options> = {}) {
+  const device = (version: Version, did?: string, deviceId?: string) => open(t, version, did, deviceId, options)
+  const [alice, bob, carol, dave] = await Promise.all([device(first), device(second), device(first), device(second)])
   const { id } = await alice.create({ members: [bob.did] })
   let members: Member[] = []
   const join = async (...clients: current.Catbird[]) => {
@@ -65,8 +62,8 @@ async function shareGroup(t: TestContext, first: Version, second: Version): Prom
   for (const { chat } of members) await chat.updateKeys()
   await talk('updated', members)
 
-  await join(await open(t, second, alice.did, 'phone'))
-  await join(await open(t, first, bob.did, 'phone'))
+  await join(await device(second, alice.did, 'phone'))
+  await join(await device(first, bob.did, 'phone'))
   await talk('joined by external commit', members)
 
   await alice.conversation(id).remove(dave.did)
@@ -81,11 +78,56 @@ async function shareGroup(t: TestContext, first: Version, second: Version): Prom
   members = members.filter(m => m.client.did !== bob.did || m.client === bob)
   await talk('device removed', members)
   for (const { chat } of members) assert.deepEqual(chat.info.members.toSorted(), [alice.did, bob.did].sort())
+  return members
 }
 
-describe(`clients of ${RELEASE} and current ones`, { skip: !LONG && 'runs in make test-long' }, () => {
-  test('share a group that a released client created', async t =>
-    shareGroup(t, await importClient(releasedUrl()), current))
+/** Each member posts a file and edits its text. Another account answers and reacts, and deletes a message. */
+async function exchangeTyped(members: Member[]): Promise<void> {
+  const shown = async (condition: (entries: current.MessageEntry[]) => unknown) => {
+    for (const { chat } of members) {
+      const timeline = await chat.timeline()
+      await when(timeline, () => condition(messagesIn(timeline)))
+      timeline.close()
+    }
+  }
+  for (const { client, chat } of members) {
+    const other = members.find(member => member.client.did !== client.did)!
+    const id = await chat.post({ text: 'frist', files: [await chat.upload(new Blob([client.did]))] })
+    await chat.edit(id, 'first')
+    await shown(entries => entries.some(entry => entry.id === id && entry.edited && entry.text === 'first'))
+    const answer = await other.chat.post({ text: 'answer', replyTo: id })
+    await other.chat.react(id, '👍')
+    const regretted = await other.chat.post('regretted')
+    await other.chat.delete(regretted)
+    await shown(entries => entries.some(entry => entry.id === regretted && entry.deleted))
+    for (const { chat } of members) {
+      const entry = (await chat.entry(id))!
+      assert.deepEqual(entry.reactions, [{ emoji: '👍', senders: [other.client.did] }])
+      assert.equal((await chat.entry(answer))?.replyTo?.text, 'first')
+      assert.equal(await (await chat.download(entry.files[0]!)).text(), client.did)
+    }
+  }
+}
+
+/** The creator appoints the other account, which then changes the profile and the policy. */
+async function shareRoles(members: Member[]): Promise<void> {
+  const [alice, bob] = members as [Member, Member]
+  await alice.chat.appoint(bob.client.did)
+  await until(bob.client, 'change', () => bob.chat.info.admins.includes(bob.client.did))
+  await bob.chat.setPolicy({ add: 'admins' })
+  await bob.chat.setProfile({ name: 'Renamed' })
+  for (const { client, chat } of members) {
+    await until(client, 'change', () => chat.info.name === 'Renamed')
+    assert.deepEqual([chat.info.admins.length, chat.info.policy?.add, chat.info.unconfirmed], [2, 'admins', undefined])
+  }
+}
+
+const long = { skip: !LONG && 'runs in make test-long' }
+
+describe('clients of release 0.2 and current ones', long, () => {
+  test('share a group that a released client created', async t => {
+    await shareGroup(t, await importClient(releasedUrl()), current)
+  })
   test('keep the release out of a protected conversation, and say why', async t => {
     const [alice, bob] = await Promise.all([open(t, current), open(t, await importClient(releasedUrl()))])
     await assert.rejects((await alice.create()).add(bob.did), { code: 'NoKeyPackages', message: /must be updated/ })
@@ -108,6 +150,22 @@ describe(`clients of ${RELEASE} and current ones`, { skip: !LONG && 'runs in mak
     await chat.send('hello')
     await assertTexts(await joined(phone, chat.id), 'hello')
   })
-  test('share a group that a current client created', async t =>
-    shareGroup(t, current, await importClient(releasedUrl())))
+  test('share a group that a current client created', async t => {
+    await shareGroup(t, current, await importClient(releasedUrl()))
+  })
+})
+
+describe('clients of release 0.3 and current ones', long, () => {
+  for (const kind of ['protected', 'plain']) {
+    for (const creator of ['released', 'current']) {
+      test(`share a ${kind} group that a ${creator} client created, with typed messages`, async t => {
+        const released = await importClient(releasedUrl(RELEASES['0.3']))
+        const [first, second] = creator === 'released' ? [released, current] : [current, released]
+        const members = await shareGroup(t, first, second, { protection: kind === 'plain' ? 'off' : 'required' })
+        await exchangeTyped(members)
+        if (kind === 'protected') await shareRoles(members)
+        for (const { chat } of members) assert.deepEqual([chat.info.protected, chat.info.gaps], [kind !== 'plain', []])
+      })
+    }
+  }
 })

@@ -2,11 +2,14 @@ import { execFileSync } from 'node:child_process'
 import { pathToFileURL } from 'node:url'
 import type * as current from '@catbird/client'
 
-export const RELEASE = '21f0b9e'
+/** The commits of the releases that have a client. */
+export const RELEASES = { '0.2': '21f0b9e', '0.3': '7100726' }
+/** The oldest of them. */
+export const RELEASE = RELEASES['0.2']
 
-/** Builds the released client if necessary, and returns the URL of its module. */
-export function releasedUrl(): string {
-  const script = ['../../tools/released-client.sh', RELEASE]
+/** Builds a released client if necessary, and returns the URL of its module. */
+export function releasedUrl(commit = RELEASE): string {
+  const script = ['../../tools/released-client.sh', commit]
   const directory = execFileSync('sh', script, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }).trim()
   return pathToFileURL(`${directory}/dist/index.js`).href
 }

@@ -1,0 +1,196 @@
+// Records the stores and the backup that a release with timelines writes, for released-timelines.test.ts:
+//
+//     node test/stores/record-timelines.js CLIENT_DIRECTORY URL_OF_MAKE_CHAT > test/stores/COMMIT.json
+//
+// The output also has the requests that built the conversations, so that a test can replay them on an empty server.
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+
+const [client, service] = process.argv.slice(2)
+const root = mkdtempSync(join(tmpdir(), 'catbird-record-'))
+
+// The server refuses expired key packages, so the recording needs a copy of the client whose packages never expire.
+const LIFETIME = '{ notBefore: seconds - DAY_SECONDS, notAfter: seconds + 91n * DAY_SECONDS }'
+const sources = readdirSync(join(client, 'dist'))
+  .filter(name => name.endsWith('.js'))
+  .map(name => [name, readFileSync(join(client, 'dist', name), 'utf8')])
+if (!sources.some(([, source]) => source.includes(LIFETIME))) throw new Error('the client has another LIFETIME')
+for (const [name, source] of sources)
+  writeFileSync(join(root, name), source.replace(LIFETIME, '{ notBefore: 0n, notAfter: 2n ** 40n }'))
+writeFileSync(join(root, 'package.json'), '{ "type": "module" }')
+symlinkSync(resolve(client, 'node_modules'), join(root, 'node_modules'))
+
+const { Catbird } = await import(join(root, 'index.js'))
+const { fileStore } = await import(join(root, 'node.js'))
+const { exportHistory, newRecoveryCode } = await import(join(root, 'archive.js'))
+
+const token = async did => (await fetch(`${service}/dev/token?did=${did}`, { method: 'POST' })).text()
+const base64 = async body => Buffer.from(await new Response(body).arrayBuffer()).toString('base64')
+const requests = []
+let writing = Promise.resolve()
+
+/** Sends one write at a time, so that `requests` has the server's order. */
+function write(did, method, url, init) {
+  const sent = writing.then(async () => {
+    const body = init.method === 'PUT' ? new Uint8Array(await new Response(init.body).arrayBuffer()) : init.body
+    const response = await fetch(url, { ...init, body, signal: undefined })
+    if (!response.ok || method === 'createSession') return response
+    if (init.method === 'PUT') requests.at(-1).upload.content = await base64(body)
+    else requests.push({ did, method, body })
+    if (method === 'createUpload') requests.at(-1).upload = { id: (await response.clone().json()).id }
+    return response
+  })
+  writing = sent.catch(() => {})
+  return sent
+}
+
+async function open(name, options = {}) {
+  const { deviceId = 'laptop' } = options
+  const did = `did:plc:timeline${name}`
+  const own = { directory: join(root, `${name}-${deviceId}`) }
+  async function record(url, init) {
+    const method = url.pathname.split('.').pop()
+    const send = () => (init.body ? write(did, method, url, init) : fetch(url, init))
+    return own.intercept?.method === method ? own.intercept.handle(send) : send()
+  }
+  // Only Carol can verify her phone, so the others hold its messages.
+  async function verify(device) {
+    if (device.deviceId === 'phone' && device.did !== did) throw new Error('the PDS is down')
+    return true
+  }
+  const me = await Catbird.open({
+    service,
+    did,
+    deviceId,
+    token: () => token(did),
+    identity: { verify },
+    store: fileStore(own.directory),
+    fetch: record,
+    ...options,
+  })
+  return Object.assign(me, { own })
+}
+
+const until = (me, id, condition) =>
+  new Promise(done => {
+    const check = () => me.conversations().some(c => c.id === id && condition(c.info)) && done(me.conversation(id))
+    me.on('change', check)
+    check()
+  })
+
+async function joined(me, id) {
+  const chat = await until(me, id, info => info.status === 'active')
+  await chat.accept()
+  return chat
+}
+
+/** Closes `me` while a request of `start` is pending. The server stores the request if `stored` is set. */
+async function closeDuring(me, method, stored, start) {
+  await new Promise(reached => {
+    async function handle(send) {
+      if (stored) await send()
+      reached()
+      throw new Error('the connection broke')
+    }
+    me.own.intercept = { method, handle }
+    for (const change of start()) change.catch(() => {})
+  })
+  await me.close()
+}
+
+const openBob = () => open('bob', { storeKey: new Uint8Array(32).fill(7), readReceipts: true })
+let [alice, bob] = [await open('alice'), await openBob()]
+const carol = await open('carol', { protection: 'off' })
+
+/** Fills a conversation with every kind of message. */
+async function talk({ id }) {
+  const [a, b] = [await joined(alice, id), await joined(bob, id), await joined(carol, id)]
+  const caughtUp = async () => {
+    const count = Math.max(a.info.messageCount, b.info.messageCount)
+    for (const me of [alice, bob]) await until(me, id, info => info.messageCount >= count)
+  }
+  await a.send('untyped')
+  const question = await a.post('qestion', { id: 'question' })
+  await a.edit(question, 'question')
+  await caughtUp()
+  await b.post({ text: 'answer', replyTo: question })
+  await b.react(question, '👍')
+  await b.react(question, '👎')
+  await b.unreact(question, '👎')
+  await b.delete(await b.post('regretted'))
+  await caughtUp()
+  const file = await a.upload(new TextEncoder().encode('the content'), { name: 'notes.txt', type: 'text/plain' })
+  await a.post({ text: 'file', files: [file] })
+  await caughtUp()
+  const { messageCount } = b.info
+  await b.markRead()
+  await until(bob, id, info => info.messageCount > messageCount) // the receipt
+  await caughtUp()
+  return id
+}
+
+const convos = {}
+const profile = { name: 'Protected', description: 'with roles', policy: { add: 'admins' } }
+convos.protected = await talk(await alice.create({ ...profile, members: [bob.did, carol.did] }))
+await alice.conversation(convos.protected).appoint(bob.did)
+convos.plain = await talk(await carol.create({ name: 'Plain', members: [alice.did, bob.did] }))
+convos.direct = (await alice.direct(bob.did)).id
+await joined(bob, convos.direct)
+await alice.conversation(convos.direct).post('hello')
+await until(bob, convos.direct, info => info.messageCount === 1)
+
+const phone = await open('carol', { deviceId: 'phone', protection: 'off' })
+for (const id of [convos.protected, convos.plain]) {
+  const chat = await joined(phone, id)
+  await chat.post('held 1')
+  await chat.post('held 2')
+  for (const me of [alice, bob]) await until(me, id, info => info.held === 2)
+}
+for (const me of [alice, bob, carol, phone]) await me.close()
+
+// The messages of a stranger's invitation are held too, but no event announces them.
+const dave = await open('dave', { protection: 'off' })
+const invitation = await dave.create({ name: 'Invitation', members: [alice.did, bob.did] })
+convos.invitation = invitation.id
+await invitation.post('welcome')
+await dave.close()
+alice = await open('alice')
+bob = await openBob()
+const holds = me => readdirSync(me.own.directory).some(name => name.startsWith('held') && name.includes(invitation.id))
+while (!holds(alice) || !holds(bob)) await setTimeout(100)
+
+const code = newRecoveryCode()
+const archive = { code, content: await base64(exportHistory(alice, code)) }
+
+// Messages to the groups wait for the phone, so they stay in the outbox.
+async function queue(me, id, text) {
+  const timeline = await me.conversation(id).timeline()
+  await new Promise(done => {
+    timeline.subscribe(() => timeline.entries.at(-1).text === text && done())
+    me.conversation(id)
+      .post(text)
+      .catch(() => {})
+  })
+}
+await queue(alice, convos.protected, 'queued')
+await queue(bob, convos.plain, 'queued')
+const [aliceChat, bobChat] = [alice, bob].map(me => me.conversation(convos.direct))
+await closeDuring(bob, 'commit', false, () => [bobChat.setProfile({ name: 'Renamed' })])
+await closeDuring(alice, 'sendMessage', true, () => [aliceChat.post('pending')])
+
+const times = {}
+for (const convoId of Object.values(convos)) {
+  const headers = { authorization: `Bearer ${await token(convoId === convos.invitation ? dave.did : alice.did)}` }
+  const query = new URLSearchParams({ convoId, sinceSeq: 0, limit: 100, markRead: false, deleted: true })
+  const page = await (await fetch(`${service}/xrpc/blue.catbird.mls.getMessages?${query}`, { headers })).json()
+  const entries = [...page.messages, ...(page.deleted ?? [])]
+  times[convoId] = Object.fromEntries(entries.map(({ seq, createdAt }) => [seq, createdAt]))
+}
+
+const files = ({ own: { directory } }) =>
+  Object.fromEntries(readdirSync(directory).map(name => [name, readFileSync(join(directory, name), 'base64')]))
+const stores = { alice: files(alice), bob: files(bob) }
+console.log(JSON.stringify({ convos, stores, archive, times, requests }, null, 2))
+rmSync(root, { recursive: true })
