@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 
+	catbird "catbird/clients/go"
+	"catbird/conversation"
 	"catbird/router/admin"
-	"catbird/server/config"
 	"catbird/test/harness"
 )
 
@@ -17,17 +20,18 @@ func TestReleasedDatabases(t *testing.T) {
 		return
 	}
 	for _, release := range releases {
-		for _, store := range []string{"sqlite", "postgres"} {
+		stores := []string{"sqlite", "postgres"}
+		if hasFeatures(release) {
+			stores = append(stores, "backup")
+		}
+		for _, store := range stores {
 			for _, actors := range []bool{true, false} {
 				if !actors && testing.Short() {
 					continue
 				}
 				t.Run(fmt.Sprintf("%s/%s/actors=%v", release, store, actors), func(t *testing.T) {
 					f := openFixture(t, release, store)
-					n := harness.Start(t, f.database, harness.Actors(actors), func(c *config.Config) { c.Auth.EnforceJTI, c.Auth.EnforceLXM = false, false })
-					f.check(t, n.URL)
-					checkNewWrites(t, n.URL)
-					checkIntegrity(t, n.Admin(t))
+					f.check(t, harness.Start(t, f.database, harness.Actors(actors), reusableTokens))
 				})
 			}
 		}
@@ -41,25 +45,75 @@ func checkIntegrity(t *testing.T, node *admin.Client) {
 	}
 }
 
-// check retries all writes, and then repeats all reads, which shows that no retry was stored.
-func (f *fixture) check(t *testing.T, url string) {
+// check retries all writes, and repeats all reads, which shows that no retry was stored. It then
+// continues to write.
+func (f *fixture) check(t *testing.T, n *harness.Node) {
 	t.Helper()
+	operator := n.Admin(t)
+	f.awaitErasure(t, operator)
 	for _, e := range f.Writes {
-		f.checkResponse(t, url, e)
-		e.Body = maps.Clone(e.Body)
-		maps.Copy(e.Body, e.Conflict)
-		if _, got := e.call(t, url); !f.contains(got, object{"error": "IdempotencyConflict"}) {
-			t.Errorf("%s %v: got %v, want IdempotencyConflict", e.Endpoint, e.Body, got)
+		f.checkResponse(t, n.URL, e)
+		if e.Conflict != nil {
+			e.Body = maps.Clone(e.Body)
+			maps.Copy(e.Body, e.Conflict)
+			f.checkResponse(t, n.URL, e.expect(object{"error": "IdempotencyConflict"}))
 		}
 	}
 	for _, e := range f.Reads {
+		f.checkResponse(t, n.URL, e)
+	}
+	for _, e := range f.Admin {
+		if got, err := operator.Request(t.Context(), http.MethodGet, e.Endpoint, nil); err != nil || !f.contains(decode(got), e.Response) {
+			t.Errorf("%s:\n got %s, %v\nwant %v", e.Endpoint, got, err, e.Response)
+		}
+	}
+	f.checkFiles(t, n.URL)
+	f.checkLater(t, n.URL)
+	checkNewWrites(t, n.URL)
+	checkIntegrity(t, operator)
+}
+
+// awaitErasure waits until the node has finished the recorded erasure by itself.
+func (r *recording) awaitErasure(t *testing.T, operator *admin.Client) {
+	t.Helper()
+	if r.Erasing != "" {
+		harness.Await(t, "the erasure to finish", func() bool { return !must(operator.Erasure(t.Context(), r.Erasing)).Erasing })
+	}
+}
+
+func (f *fixture) checkFiles(t *testing.T, url string) {
+	t.Helper()
+	client := harness.Client(t, nil, url)
+	for _, want := range f.Files {
+		var got strings.Builder
+		err := client.As(want.Caller).Download(t.Context(), want.Convo, want.ID, &got)
+		if want.Text != "" {
+			if err != nil || got.String() != want.Text {
+				t.Errorf("download: got %q, %v, want %q", &got, err, want.Text)
+			}
+			continue
+		}
+		if catbird.NameOf(err) != conversation.UploadNotFound {
+			t.Errorf("download of an erased file: got %v, want UploadNotFound", err)
+		}
+		harness.Await(t, "the bytes of the erased file to go", func() bool {
+			return !slices.ContainsFunc(slices.Collect(maps.Keys(readBlobs(t, f.dir))), func(path string) bool { return strings.HasSuffix(path, want.ID) })
+		})
+	}
+}
+
+func (f *fixture) checkLater(t *testing.T, url string) {
+	t.Helper()
+	for _, e := range f.Later {
 		f.checkResponse(t, url, e)
 	}
 }
 
+// checkResponse requires success, unless e's response has an error.
 func (f *fixture) checkResponse(t *testing.T, url string, e exchange) {
 	t.Helper()
-	if status, got := e.call(t, url); status != http.StatusOK || !f.contains(got, e.Response) {
+	_, refused := e.Response.(object)["error"]
+	if status, got := e.call(t, url); (status != http.StatusOK) != refused || !f.contains(got, e.Response) {
 		t.Errorf("%s: %s %v:\n got %d %v\nwant %v", e.Caller, e.Endpoint, e.Body, status, got, e.Response)
 	}
 }

@@ -2,10 +2,11 @@
 //
 // TestReleasedDatabases opens the databases in testdata, which the released binaries wrote. It
 // reads everything, retries every request that has an idempotency key, and continues to write. It
-// moves the stored times to the present first, so that nothing has expired.
+// moves the stored times to the present first, so that nothing has expired. From release 0.3 on,
+// a recording also has stored files, a backup, and an erasure that the node must finish.
 //
-// TestRollingUpgrade, which -short skips, builds the last release from git. It upgrades a cluster
-// under load one node at a time, and rolls it back.
+// TestRollingUpgrade, which -short skips, builds the releases from 0.2 on from git. It upgrades
+// a cluster of each under load one node at a time, and rolls it back.
 //
 // To add a release, append its commit to releases and record its databases. This needs pg_dump:
 //

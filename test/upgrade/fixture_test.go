@@ -5,11 +5,14 @@ import (
 	"compress/gzip"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,6 +20,8 @@ import (
 	_ "modernc.org/sqlite"
 
 	"catbird/conversation"
+	"catbird/persistence/sqlite"
+	"catbird/server/config"
 	"catbird/test/harness"
 	"catbird/test/servers"
 )
@@ -25,6 +30,7 @@ import (
 type fixture struct {
 	recording
 	database harness.Option
+	dir      string        // DATA_DIR
 	shift    time.Duration // added to all stored times
 	today    string        // the first part of the ids of today's messages; see conversation.KeyedID
 }
@@ -32,22 +38,44 @@ type fixture struct {
 var (
 	keyedIDPattern   = regexp.MustCompile(`\b[0-9a-f]{8}-[0-9a-f]{4}(-8[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12})\b`)
 	timestampPattern = regexp.MustCompile(`'2\d{3}-\d\d-\d\d \d\d:\d\d:\d\d`)
+	secondsPattern   = regexp.MustCompile(`, \d{10}\b`) // the times of tokens, in Unix seconds
 )
 
+// openFixture restores a recording. store is "sqlite", "postgres", or "backup" for a backup of the first.
 func openFixture(t *testing.T, release, store string) *fixture {
 	t.Helper()
-	f := &fixture{today: conversation.KeyedID("", "", "", time.Now())[:13]}
-	if err := json.Unmarshal(f.moveIDs(must(os.ReadFile(fixturePath(release, store, ".json")))), &f.recording); err != nil {
+	f := &fixture{dir: t.TempDir(), today: conversation.KeyedID("", "", "", time.Now())[:13]}
+	requests := fixturePath(release, strings.Replace(store, "backup", "sqlite", 1), ".json")
+	if err := json.Unmarshal(f.moveIDs(must(os.ReadFile(requests))), &f.recording); err != nil {
 		t.Fatal(err)
 	}
 	f.shift = (time.Since(f.At) - time.Minute).Truncate(time.Second)
 	data := must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(must(os.ReadFile(fixturePath(release, store, ".gz"))))))))
-	if store == "postgres" {
+	switch store {
+	case "postgres":
 		f.restorePostgres(t, data)
-	} else {
-		f.restoreSQLite(t, data)
+	case "sqlite":
+		writeFile(t, filepath.Join(f.dir, "catbird.db"), data)
+		f.moveSQLite(t)
+	case "backup":
+		backup := filepath.Join(t.TempDir(), "backup.db")
+		writeFile(t, backup, data)
+		if err := sqlite.Restore(t.Context(), backup, f.dir); err != nil {
+			t.Fatal(err)
+		}
+		f.moveSQLite(t)
+	}
+	for path, text := range f.Blobs {
+		writeFile(t, filepath.Join(f.dir, path), []byte(text))
 	}
 	return f
+}
+
+func writeFile(t *testing.T, path string, data []byte) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, data, 0o600)); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // moveIDs changes the day in the ids that are derived from idempotency keys.
@@ -60,29 +88,31 @@ func (f *fixture) restorePostgres(t *testing.T, dump []byte) {
 	dump = timestampPattern.ReplaceAllFunc(f.moveIDs(dump), func(at []byte) []byte {
 		return must(time.Parse(layout, string(at))).Add(f.shift).AppendFormat(nil, layout)
 	})
+	dump = secondsPattern.ReplaceAllFunc(dump, func(at []byte) []byte {
+		return fmt.Appendf(nil, ", %d", must(strconv.ParseInt(string(at[2:]), 10, 64))+int64(f.shift/time.Second))
+	})
 	url := servers.Postgres(t)
 	conn := must(pgx.Connect(t.Context(), url))
 	defer conn.Close(t.Context())
 	if _, err := conn.Exec(t.Context(), string(dump)); err != nil {
 		t.Fatal(err)
 	}
-	f.database = harness.Postgres(url)
+	f.database = func(c *config.Config) {
+		harness.Postgres(url)(c)
+		c.Database.DataDir = f.dir
+	}
 }
 
-func (f *fixture) restoreSQLite(t *testing.T, file []byte) {
-	dir := t.TempDir()
-	path := filepath.Join(dir, "catbird.db")
-	if err := os.WriteFile(path, file, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	db := must(sql.Open("sqlite", "file:"+path+"?_pragma=synchronous(off)"))
+func (f *fixture) moveSQLite(t *testing.T) {
+	db := must(sql.Open("sqlite", "file:"+filepath.Join(f.dir, "catbird.db")+"?_pragma=synchronous(off)"))
 	defer db.Close()
-	// Times are microseconds, and no other stored integer is near them.
+	// Times are microseconds or seconds, and no other stored integer is near them.
 	const year = 365 * 24 * time.Hour
 	var updates string
 	err := db.QueryRowContext(t.Context(), `
-		SELECT group_concat(format('UPDATE "%w" SET "%w" = "%w" + %d WHERE "%w" BETWEEN %d AND %d;', t.name, c.name, c.name, ?1, c.name, ?2, ?3), '')
-		FROM sqlite_schema t, pragma_table_info(t.name) c WHERE t.type = 'table' AND c.type = 'INTEGER'`,
+		SELECT group_concat(format('UPDATE "%w" SET "%w" = "%w" + %d WHERE "%w" BETWEEN %d AND %d;',
+			t.name, c.name, c.name, ?1 / unit, c.name, ?2 / unit, ?3 / unit), '')
+		FROM sqlite_schema t, pragma_table_info(t.name) c, (SELECT 1 AS unit UNION SELECT 1000000) WHERE t.type = 'table' AND c.type = 'INTEGER'`,
 		f.shift.Microseconds(), f.At.Add(-year).UnixMicro(), f.At.Add(year).UnixMicro()).Scan(&updates)
 	if err == nil {
 		_, err = db.ExecContext(t.Context(), updates+fmt.Sprintf(`UPDATE messages SET id = '%s' || substr(id, 14) WHERE substr(id, 15, 1) = '8'`, f.today))
@@ -90,7 +120,7 @@ func (f *fixture) restoreSQLite(t *testing.T, file []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.database = harness.DataDir(dir)
+	f.database = harness.DataDir(f.dir)
 }
 
 // contains reports whether the JSON value got has everything in want. Objects may have more fields.

@@ -16,14 +16,14 @@ func TestOversizedRequestIsRecognizedAsARetry(t *testing.T) {
 		t.Skip("part of make test-long: it builds a release from git")
 	}
 	dir := t.TempDir()
-	url, stop := startRelease(t, buildRelease(t, "471b7d8"), "DATA_DIR="+dir)
-	write(alice, "createConvo", "create", object{"groupId": "aa01", "cipherSuite": suite}, nil).succeed(t, url)
+	old := startRelease(t, buildRelease(t, "471b7d8"), "DATA_DIR="+dir)
+	write(alice, "createConvo", "create", object{"groupId": "aa01", "cipherSuite": suite}, nil).succeed(t, old.url)
 	add := func(key string) exchange {
 		commit := b64(strings.Repeat("c", conversation.MaxCommit+1))
 		return write(alice, "addMembers", key, object{"convoId": "aa01", "didList": []string{bob}, "commit": commit}, nil)
 	}
-	add("stored").succeed(t, url)
-	stop()
+	add("stored").succeed(t, old.url)
+	old.stop()
 
 	n := harness.Start(t, func(c *config.Config) { c.Database.DataDir, c.Auth.EnforceJTI, c.Auth.EnforceLXM = dir, false, false })
 	for key, want := range map[string]int{"stored": http.StatusOK, "new": http.StatusRequestEntityTooLarge} {

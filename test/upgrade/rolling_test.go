@@ -18,11 +18,16 @@ func TestRollingUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("part of make test-long: it builds a release from git")
 	}
-	release := buildRelease(t, releases[len(releases)-1])
 	current, err := harness.BuildServer(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, release := range releases[1:] { // the harness cannot start the first
+		t.Run(release, func(t *testing.T) { upgradeAndRollBack(t, buildRelease(t, release), current) })
+	}
+}
+
+func upgradeAndRollBack(t *testing.T, release, current string) {
 	c := startCluster(t, release)
 	balanced := &http.Client{Transport: c.Balancer}
 	load := harness.StartLoad(t, workload.Config{

@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -17,7 +18,7 @@ import (
 )
 
 // releases lists the released commits, oldest first.
-var releases = []string{"471b7d8", "21f0b9e"}
+var releases = []string{"471b7d8", "21f0b9e", "7100726"}
 
 const (
 	alice, bob, carol, dave, erin = "did:plc:alice", "did:plc:bob", "did:plc:carol", "did:plc:dave", "did:plc:erin"
@@ -30,7 +31,8 @@ type object = map[string]any
 // exchange is a request and its response. Requests without a body are queries.
 type exchange struct {
 	Caller   string `json:"caller"`
-	Endpoint string `json:"endpoint"` // with its query string
+	Token    string `json:"token,omitempty"` // an access token, instead of a new service token
+	Endpoint string `json:"endpoint"`        // with its query string
 	Body     object `json:"body,omitempty"`
 	// Conflict overrides fields of Body to get a different request with the same key.
 	Conflict object `json:"conflict,omitempty"`
@@ -45,7 +47,7 @@ func (e exchange) call(t *testing.T, url string) (status int, response any) {
 		method, body = http.MethodPost, must(json.Marshal(e.Body))
 	}
 	r := must(http.NewRequestWithContext(t.Context(), method, url+"/xrpc/blue.catbird.mls."+e.Endpoint, bytes.NewReader(body)))
-	r.Header.Set("Authorization", "Bearer "+must(harness.Token(harness.Secret, e.Caller)))
+	r.Header.Set("Authorization", "Bearer "+cmp.Or(e.Token, must(harness.Token(harness.Secret, e.Caller))))
 	r.Header.Set("Content-Type", "application/json")
 	r.Close = true
 	resp, err := (&http.Client{Timeout: harness.DefaultTimeout}).Do(r)
@@ -67,6 +69,19 @@ func (e exchange) succeed(t *testing.T, url string) any {
 		t.Fatalf("%s %v: status %d: %v", e.Endpoint, e.Body, status, response)
 	}
 	return response
+}
+
+// expect returns e with a part of the response that it must get.
+func (e exchange) expect(response object) exchange {
+	e.Response = decode(must(json.Marshal(response)))
+	return e
+}
+
+func decode(text []byte) (value any) {
+	if err := json.Unmarshal(text, &value); err != nil {
+		panic(err)
+	}
+	return value
 }
 
 // must is for calls that fail only if the test itself is broken.

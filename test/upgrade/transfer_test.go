@@ -34,7 +34,7 @@ func transferred(t *testing.T, dir string) harness.Option {
 		t.Error("the transfer changed its source")
 	}
 	for _, entry := range must(os.ReadDir(dir)) {
-		if entry.IsDir() {
+		if entry.IsDir() && entry.Name() != "blobs" {
 			t.Errorf("the transfer left %s behind", entry.Name())
 		}
 	}
@@ -54,10 +54,8 @@ func TestTransferOfReleasedDatabases(t *testing.T) {
 				t.Skip("the oldest release needs the most migrations; the others run in make test-long")
 			}
 			f := openFixture(t, release, "sqlite")
-			n := harness.Start(t, transferred(t, dataDirOf(f.database)), harness.Actors(true), reusableTokens)
-			f.check(t, n.URL)
-			checkNewWrites(t, n.URL)
-			checkIntegrity(t, n.Admin(t))
+			n := harness.Start(t, f.database, transferred(t, f.dir), harness.Actors(true), reusableTokens)
+			f.check(t, n)
 		})
 	}
 }
