@@ -60,7 +60,7 @@ function Pane({ route }: { route: string }) {
         <div class="placeholder">
           <Icon name="lock" />
           <h2>Choose a conversation</h2>
-          <p>Messages are end-to-end encrypted. Only the members can read them.</p>
+          <p>Messages are end-to-end encrypted.</p>
         </div>
       )}
     </main>

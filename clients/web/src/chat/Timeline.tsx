@@ -73,7 +73,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
         <div class="timeline-entries">
           {timeline && !timeline.hasOlder && (
             <p class="chat-notice timeline-start">
-              <Icon name="lock" /> Messages are end-to-end encrypted. Only the members can read them.
+              <Icon name="lock" /> Messages are end-to-end encrypted.
             </p>
           )}
           {entries.map((entry, i) => (
