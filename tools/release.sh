@@ -27,7 +27,7 @@ RELEASE_TIME=$(date -u -d "@$epoch" $format 2>/dev/null || date -u -r "$epoch" $
 VERSION=$(sh tools/version.sh)
 export RELEASE_TIME VERSION SOURCE_DATE_EPOCH="$epoch"
 
-CGO_ENABLED=0 go test -trimpath -vet=off -count=1 -run '^TestVersionsAgree$' ./test/release
+CGO_ENABLED=0 go test -trimpath -vet=off -count=1 -run '^(TestVersionsAgree|TestPackagesHaveTheVersionOfTheChart)$' ./test/release
 CGO_ENABLED=0 go build -trimpath -buildvcs=false -o .tools/ ./tools/sbom
 
 files=.tools/release-files

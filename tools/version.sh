@@ -1,13 +1,13 @@
 #!/bin/sh
 # Prints the version of the source, without a v. Binaries, images, archives and the chart use it.
 #
-#   1.2.3                                     the commit has the tag v1.2.3
+#   1.2.3                                     the commit has the tag v1.2.3. Without that tag in the clone:
+#                                             1.2.3 is the changelog's newest section, and nothing is unreleased
 #   1.2.4-next.20260131120000.g0123456789ab   other commits: next version, time and hash of the commit
-#   ….dirty                                   with uncommitted changes
-#   1.2.4-next                                without git
+#   ….dirty, 1.2.3-dirty                      with uncommitted changes
+#   1.2.4-next                                unreleased changes without git
 #
-# Versions of later commits sort after those of earlier ones. Every version is valid as the tag of an
-# image and as a Kubernetes label. The result is the same in a shallow clone.
+# Every version is valid as the tag of an image and as a Kubernetes label.
 #
 # "version.sh partial" ignores missing files, because the context of an image build has only some.
 set -eu
@@ -27,9 +27,12 @@ GIT_OPTIONAL_LOCKS=0
 export GIT_CEILING_DIRECTORIES GIT_OPTIONAL_LOCKS
 run_git() { git -c safe.directory='*' -c core.fileMode=false -c versionsort.suffix=- "$@"; }
 
+is_release() {
+	[ "$chart" = "$released" ] && ! sed -n '/^## \[*Unreleased/,/^## \[*[0-9]/p' CHANGELOG.md | grep -qv -e '^## ' -e '^[[:space:]]*$'
+}
+
 if ! commit=$(run_git rev-parse --verify --quiet HEAD 2>/dev/null); then
-	# In the archive of a release, the changelog has no unreleased changes.
-	if [ "$chart" = "$released" ] && ! sed -n '/^## \[*Unreleased/,/^## \[*[0-9]/p' CHANGELOG.md | grep -qv -e '^## ' -e '^[[:space:]]*$'; then
+	if is_release; then
 		echo "$chart"
 	else
 		echo "$next-next"
@@ -46,6 +49,8 @@ tag=$(run_git tag --points-at HEAD --sort=-version:refname |
 
 if [ -n "$tag" ] && [ -z "$changes" ]; then
 	echo "${tag#v}"
+elif is_release && [ -z "$(run_git tag --list "v$chart")" ]; then
+	echo "$chart${changes:+-dirty}"
 else
 	at=$(TZ=UTC run_git log -1 --no-show-signature --date=format-local:%Y%m%d%H%M%S --format=%cd HEAD)
 	echo "$next-next.$at.g$(printf %.12s "$commit")${changes:+.dirty}"

@@ -102,7 +102,7 @@ func checkChart(chart, changes []byte, version string) (string, error) {
 				changelogFile, newest, chartFile, c.Version)
 		}
 	}
-	if strings.Contains(version, developmentSuffix) {
+	if strings.Contains(version, developmentSuffix) || strings.HasSuffix(version, "-dirty") {
 		return c.Version, nil
 	}
 	core, _, isCandidate := strings.Cut(version, "-")

@@ -2,6 +2,7 @@ package release
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -27,6 +28,19 @@ func TestVersionsAgree(t *testing.T) {
 	}
 }
 
+func TestPackagesHaveTheVersionOfTheChart(t *testing.T) {
+	want := regexp.MustCompile(`(?m)^version: (.*)$`).FindStringSubmatch(readRepoFile(t, chartFile))[1]
+	for _, name := range []string{
+		"package.json", "clients/typescript/package.json", "clients/typescript/package-lock.json",
+		"clients/web/package.json", "clients/web/package-lock.json",
+	} {
+		var manifest struct{ Version string }
+		if err := json.Unmarshal([]byte(readRepoFile(t, name)), &manifest); err != nil || manifest.Version != want {
+			t.Errorf("%s has version %q, want %s as in %s: %v", name, manifest.Version, want, chartFile, err)
+		}
+	}
+}
+
 func chartOf(version, app string) string {
 	return fmt.Sprintf("version: %s\nappVersion: %q\n", version, app)
 }
@@ -35,6 +49,7 @@ func TestCheckChart(t *testing.T) {
 	const next = "1.3.0-next.20260101000000.g0123456789ab"
 	for _, test := range []struct{ name, chart, changes, version, wantErr string }{
 		{"released", chartOf("1.2.3", "1.2.3"), "# Changelog\n\n## Unreleased\n\n## 1.2.3 (2026-01-01)\n\n- A.\n\n## 1.2.2\n", "1.2.3", ""},
+		{"uncommitted changes", chartOf("1.2.3", "1.2.3"), "## 1.2.3\n", "1.2.3-dirty", ""},
 		{"in brackets", chartOf("1.2.3", "1.2.3"), "## [Unreleased]\n\n## [1.2.3] - 2026-01-01\n", "1.2.3", ""},
 		{"after a release", chartOf("1.2.3", "1.2.3"), "## Unreleased\n\n- B.\n\n## 1.2.3\n", "1.2.4-next", ""},
 		{"before a release", chartOf("1.3.0", "1.3.0"), "## Unreleased\n\n- B.\n\n## 1.2.3\n", next, ""},
@@ -127,11 +142,10 @@ const (
 func TestVersionFromTag(t *testing.T) {
 	repo := newRepository(t, "1.2.3", allReleased)
 	repo.commit()
-	repo.expect("1.2.4-next.20260131120000.HASH")
-	for _, other := range []string{"1.2.3", "v1.2", "v01.2.3", "nightly", "v1.2.3+build"} {
+	for _, other := range []string{"1.2.5", "v1.2", "v01.2.5", "nightly", "v1.2.5+build"} {
 		repo.git("tag", other)
 	}
-	repo.expect("1.2.4-next.20260131120000.HASH")
+	repo.expect("1.2.3")
 	repo.git("tag", "v1.2.3-rc.1")
 	repo.expect("1.2.3-rc.1")
 	repo.git("tag", "-a", "-m", "a release", "v1.2.3")
@@ -144,6 +158,17 @@ func TestVersionFromTag(t *testing.T) {
 		t.Fatal(err)
 	}
 	repo.expect("1.2.4-next.20260131120000.HASH.dirty")
+}
+
+func TestVersionOfCloneWithoutTags(t *testing.T) {
+	repo := newRepository(t, "1.2.3", allReleased)
+	repo.commit()
+	repo.expect("1.2.3")
+	repo.write("main.go", "package main")
+	repo.expect("1.2.3-dirty")
+	repo.write(changelogFile, someUnreleased)
+	repo.commit()
+	repo.expect("1.2.4-next.20260131120000.HASH")
 }
 
 func TestDevelopmentVersionFromChart(t *testing.T) {

@@ -9,6 +9,6 @@ spec:
       template:
         spec:
           containers:
-          - image: registry.example.com/catbird:0.1.0
+          - image: registry.example.com/catbird:0.4.0
             name: check
           priorityClassName: production
