@@ -55,7 +55,7 @@ const codeIn = (text: string) => Array.from(text.matchAll(/`([^`\n]+)`/g), ([, c
 
 test('the reference has a section for every export, which names all its members', () => {
   const sections = readFileSync('../../docs/typescript.md', 'utf8')
-    .split(/^#+ /m)
+    .split(/^#{1,3} /m)
     .map(text => ({ heading: codeIn(text.slice(0, text.indexOf('\n'))), names: codeIn(text) }))
   const exports = readExports()
   assert.ok(exports.get('Catbird')?.includes('open') && exports.get('ClientErrorCode')?.includes('Closed'))
