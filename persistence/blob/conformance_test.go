@@ -61,7 +61,9 @@ func TestS3Conformance(t *testing.T) {
 		t.Skip("starts SeaweedFS")
 	}
 	bucket := servers.SeaweedFS(t)
-	conform(t, newS3(t, bucket))
+	s := newS3(t, bucket)
+	conform(t, s)
+	t.Run("versioning", func(t *testing.T) { testVersioning(t, s, s.Store.(*blob.S3)) })
 
 	t.Run("wrong settings are errors that reveal no signature", func(t *testing.T) {
 		wrongKey, wrongName := bucket, bucket
@@ -85,7 +87,7 @@ func conform(t *testing.T, s subject) {
 	for name, test := range map[string]func(*testing.T, subject){
 		"round trip": testRoundTrip, "only the signed size": testOnlySignedSize, "at most once": testAtMostOnce,
 		"interrupted upload": testInterruptedUpload, "changed URLs": testChangedURLs, "expiry": testExpiry,
-		"never a page": testNeverAPage, "list": testList, "invalid keys": testInvalidKeys,
+		"never a page": testNeverAPage, "list": testList, "invalid keys": testInvalidKeys, "put and open": testPutAndOpen,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, s) })
 	}

@@ -3,7 +3,6 @@ package blob
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -13,18 +12,14 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	"github.com/aws/smithy-go/aws-http-auth/credentials"
 	"github.com/aws/smithy-go/aws-http-auth/sigv4"
 	v4 "github.com/aws/smithy-go/aws-http-auth/v4"
 )
 
 const (
-	s3Timeout = 20 * time.Second
-	// s3RequestTTL allows for a clock that differs from that of the service.
-	s3RequestTTL    = 15 * time.Minute
-	s3MaxResponse   = 8 << 20
 	s3Connections   = 32
 	s3DefaultRegion = "us-east-1"
 )
@@ -41,7 +36,14 @@ type S3Config struct {
 	Region          string
 	AccessKeyID     string
 	SecretAccessKey string
+	// SessionToken belongs to a temporary access key.
+	SessionToken string
+	// Credentials, if it is not nil, replaces the access key. It is called for every signature.
+	Credentials func(context.Context) (Credentials, error)
 }
+
+// Credentials sign requests.
+type Credentials struct{ AccessKeyID, SecretAccessKey, SessionToken string }
 
 // S3 is a [Store] in a bucket of an S3-compatible service.
 type S3 struct {
@@ -49,6 +51,7 @@ type S3 struct {
 	internal, public *url.URL // of the bucket
 	signer           *sigv4.Signer
 	client           *http.Client
+	features         atomic.Pointer[Features] // nil until Probe has found them
 }
 
 var _ Store = (*S3)(nil)
@@ -56,6 +59,10 @@ var _ Store = (*S3)(nil)
 // OpenS3 returns the store in a bucket, without connecting to it. Call Close to release it.
 func OpenS3(cfg S3Config) (*S3, error) {
 	cfg.Region = cmp.Or(cfg.Region, s3DefaultRegion)
+	if cfg.Credentials == nil {
+		key := Credentials{cfg.AccessKeyID, cfg.SecretAccessKey, cfg.SessionToken}
+		cfg.Credentials = func(context.Context) (Credentials, error) { return key, nil }
+	}
 	internal, err := cfg.bucketURL(cfg.Endpoint)
 	if err != nil {
 		return nil, err
@@ -68,8 +75,7 @@ func OpenS3(cfg S3Config) (*S3, error) {
 		cfg: cfg, internal: internal, public: public,
 		signer: sigv4.New(func(o *v4.SignerOptions) { o.HeaderRules, o.DisableDoublePathEscape = allHeaders{}, true }),
 		client: &http.Client{
-			Timeout:       s3Timeout,
-			Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: s3Connections, IdleConnTimeout: time.Minute},
+			Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: s3Connections, IdleConnTimeout: time.Minute, DisableCompression: true},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
 	}, nil
@@ -98,46 +104,68 @@ func (c S3Config) bucketURL(endpoint string) (*url.URL, error) {
 // Close closes idle connections.
 func (s *S3) Close() { s.client.CloseIdleConnections() }
 
-type allHeaders struct{}
-
-func (allHeaders) IsSigned(string) bool { return true }
-
-// presign returns a URL that allows one kind of request to u, with exactly these headers.
-func (s *S3) presign(method string, u url.URL, query url.Values, header http.Header, ttl time.Duration) (string, error) {
-	query.Set("X-Amz-Expires", strconv.Itoa(max(1, int(ttl/time.Second))))
-	u.RawQuery = query.Encode()
-	err := s.signer.SignRequest(&sigv4.SignRequestInput{
-		Request:     &http.Request{Method: method, URL: &u, Header: header},
-		Credentials: credentials.Credentials{AccessKeyID: s.cfg.AccessKeyID, SecretAccessKey: s.cfg.SecretAccessKey},
-		Service:     "s3", Region: s.cfg.Region, SignatureType: v4.SignatureTypeQueryString,
-	})
-	return u.String(), err
-}
-
-// SignPut implements [Store]. The signature covers the headers, so the service enforces them.
-func (s *S3) SignPut(_ context.Context, o Object, ttl time.Duration) (Request, error) {
+// SignPut implements [Store]. The signature covers the headers, so the service enforces those that it supports.
+func (s *S3) SignPut(ctx context.Context, o Object, ttl time.Duration) (Request, error) {
 	if err := checkKey(o.Key); err != nil {
 		return Request{}, err
 	}
-	headers := map[string]string{
-		"Content-Type": contentType, "Content-Disposition": disposition, "If-None-Match": "*",
-		"X-Amz-Checksum-Sha256": base64.StdEncoding.EncodeToString(o.SHA256[:]),
+	features := s.Features()
+	if !features.Conditional {
+		// The client must be able to repeat an upload whose response it has lost, so the repetition goes elsewhere.
+		if _, err := s.Stat(ctx, o.Key); err == nil {
+			o.Key = TempPrefix + o.Key
+		} else if !errors.Is(err, ErrNotFound) {
+			return Request{}, err
+		}
 	}
+	headers := features.putHeaders(o)
+	u, err := s.presign(ctx, putRequest(s.public, o, headers), ttl)
+	return Request{URL: u, Headers: headers}, err
+}
+
+func putRequest(bucket *url.URL, o Object, headers map[string]string) s3Request {
 	signed := http.Header{"Content-Length": {strconv.FormatInt(o.Size, 10)}} // browsers set it themselves
 	for name, value := range headers {
 		signed.Set(name, value)
 	}
-	u, err := s.presign(http.MethodPut, *s.public.JoinPath(o.Key), url.Values{}, signed, ttl)
-	return Request{URL: u, Headers: headers}, err
+	return s3Request{method: http.MethodPut, url: bucket.JoinPath(o.Key), header: signed, object: o}
 }
 
 // SignGet implements [Store].
-func (s *S3) SignGet(_ context.Context, key string, ttl time.Duration) (string, error) {
+func (s *S3) SignGet(ctx context.Context, key string, ttl time.Duration) (string, error) {
 	if err := checkKey(key); err != nil {
 		return "", err
 	}
 	query := url.Values{"response-content-type": {contentType}, "response-content-disposition": {disposition}}
-	return s.presign(http.MethodGet, *s.public.JoinPath(key), query, http.Header{}, ttl)
+	return s.presign(ctx, s3Request{method: http.MethodGet, url: s.public.JoinPath(key), query: query}, ttl)
+}
+
+// Put implements [Store].
+func (s *S3) Put(ctx context.Context, o Object, body io.Reader) error {
+	found := s.features.Load()
+	return s.put(ctx, o, body, Features{Checksum: found != nil && found.Checksum})
+}
+
+func (s *S3) put(ctx context.Context, o Object, body io.Reader, features Features) error {
+	if err := checkKey(o.Key); err != nil {
+		return err
+	}
+	r := putRequest(s.internal, o, features.putHeaders(o))
+	r.body = body
+	_, err := s.call(ctx, r)
+	return err
+}
+
+// Open implements [Store].
+func (s *S3) Open(ctx context.Context, key string) (io.ReadCloser, error) {
+	if err := checkKey(key); err != nil {
+		return nil, err
+	}
+	r, err := s.send(ctx, s3Request{method: http.MethodGet, url: s.internal.JoinPath(key)})
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
 }
 
 // Stat implements [Store].
@@ -145,17 +173,26 @@ func (s *S3) Stat(ctx context.Context, key string) (int64, error) {
 	if err := checkKey(key); err != nil {
 		return 0, err
 	}
-	r, err := s.call(ctx, http.MethodHead, s.internal.JoinPath(key), url.Values{})
-	return r.length, err
+	r, err := s.send(ctx, s3Request{method: http.MethodHead, url: s.internal.JoinPath(key)})
+	if err != nil {
+		return 0, err
+	}
+	return r.length, r.Close()
 }
 
-// Delete implements [Store].
+// Delete implements [Store]. In a bucket with versioning, the service keeps the object as an old version.
 func (s *S3) Delete(ctx context.Context, key string) error {
 	if err := checkKey(key); err != nil {
 		return err
 	}
-	if _, err := s.call(ctx, http.MethodDelete, s.internal.JoinPath(key), url.Values{}); !errors.Is(err, ErrNotFound) {
-		return err
+	keys := []string{key}
+	if !s.Features().Conditional && !strings.HasPrefix(key, TempPrefix) {
+		keys = append(keys, TempPrefix+key) // see SignPut
+	}
+	for _, k := range keys {
+		if _, err := s.call(ctx, s3Request{method: http.MethodDelete, url: s.internal.JoinPath(k)}); err != nil && !errors.Is(err, ErrNotFound) {
+			return err
+		}
 	}
 	return nil
 }
@@ -197,48 +234,12 @@ func (s *S3) listPage(ctx context.Context, prefix, token string) (page s3Page, e
 	if token != "" {
 		query.Set("continuation-token", token)
 	}
-	r, err := s.call(ctx, http.MethodGet, s.internal, query)
+	body, err := s.call(ctx, s3Request{method: http.MethodGet, url: s.internal, query: query})
 	if err != nil {
 		return page, err
 	}
-	if err := xml.Unmarshal(r.body, &page); err != nil {
+	if err := xml.Unmarshal(body, &page); err != nil {
 		return page, fmt.Errorf("S3: the response is not a list of objects: %w", err)
 	}
 	return page, nil
-}
-
-type s3Response struct {
-	length int64
-	body   []byte
-}
-
-// call sends a request without a body. Its errors never contain the signed URL.
-func (s *S3) call(ctx context.Context, method string, u *url.URL, query url.Values) (s3Response, error) {
-	signed, err := s.presign(method, *u, query, http.Header{}, s3RequestTTL)
-	if err != nil {
-		return s3Response{}, err
-	}
-	req, err := http.NewRequestWithContext(ctx, method, signed, nil)
-	if err != nil {
-		return s3Response{}, fmt.Errorf("S3: %s: invalid request", method)
-	}
-	req.Header["Idempotency-Key"] = nil // lets net/http repeat a DELETE if an idle connection was closed
-	resp, err := s.client.Do(req)
-	if err != nil {
-		return s3Response{}, fmt.Errorf("S3: %s: %w", method, errors.Unwrap(err))
-	}
-	defer func() { _ = resp.Body.Close() }() // it was only read
-	body, err := io.ReadAll(io.LimitReader(resp.Body, s3MaxResponse))
-	if err != nil {
-		return s3Response{}, fmt.Errorf("S3: %s: %w", method, err)
-	}
-	if resp.StatusCode < http.StatusMultipleChoices {
-		return s3Response{length: resp.ContentLength, body: body}, nil
-	}
-	var failure struct{ Code string }
-	_ = xml.Unmarshal(body, &failure) // the response to HEAD has no body
-	if resp.StatusCode == http.StatusNotFound && (method == http.MethodHead || failure.Code == "NoSuchKey") {
-		return s3Response{}, ErrNotFound
-	}
-	return s3Response{}, fmt.Errorf("S3: %s: status %d, code %.64q", method, resp.StatusCode, failure.Code)
 }

@@ -67,6 +67,7 @@ var restrictedImports = []struct {
 	{"server", []string{"cmd/...", "test/..."}, "only binaries build whole nodes"},
 	{"github.com/jackc/pgx/...", []string{"persistence/postgres/...", "test/..."}, "PostgreSQL is used in one place"},
 	{"modernc.org/sqlite/...", []string{"persistence/sqlite/..."}, "SQLite is used in one place"},
+	{"github.com/aws/aws-sdk-go-v2/...", []string{"persistence/blob/awschain"}, "AWS's SDK only finds credentials"},
 	{"github.com/redis/...", []string{"persistence/redis/...", "test/..."}, "Redis is used in one place"},
 	{"github.com/gin-gonic/gin/...", []string{"router", "router/admin", "test/bench/..."}, "gin serves the client API and the admin API"},
 	{"github.com/alecthomas/kong/...", []string{"cmd/...", "server/config/...", "test/...", "tools/..."}, "flags are read in one place"},
