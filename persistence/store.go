@@ -30,6 +30,7 @@ type Store interface {
 	Revocations
 	PushMarks
 	Uploads
+	FileStores
 	Erasures
 	Exports
 	Operations

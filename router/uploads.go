@@ -1,6 +1,7 @@
 package router
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -19,6 +20,8 @@ import (
 type Files struct {
 	// Store holds the bytes. If it is nil, uploads are refused.
 	Store blob.Store
+	// Ready returns an error while Store accepts no uploads. It may be nil.
+	Ready func(context.Context) error
 	// MaxBytes is the largest file before encryption, and Quota what one account's files may use together.
 	MaxBytes, Quota int64
 	// Deleted is called when a request may have ended uploads, so that their bytes go soon. It must not
@@ -68,6 +71,11 @@ func (rt *Router) createUpload(r *request, in *createUploadInput) (createUploadO
 	if upload.Convo != "" {
 		if _, err := rt.config.Store.Epoch(r.ctx, upload.Convo, r.caller); err != nil { // checks membership
 			return createUploadOutput{}, err
+		}
+	}
+	if ready := rt.config.Files.Ready; ready != nil { // before the upload uses quota
+		if err := ready(r.ctx); err != nil {
+			return createUploadOutput{}, rt.fileStoreError(r, err)
 		}
 	}
 	id, err := rt.config.Store.CreateUpload(r.ctx, upload)

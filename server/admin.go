@@ -44,7 +44,7 @@ func (n adminNode) Status(ctx context.Context) admin.Status {
 		Name: n.cfg.Cluster.NodeName, State: n.State().String(), Version: n.version,
 		ActorsEnabled: flags.ActorSystem, RolloutPercent: flags.RolloutPercent, ActiveActors: n.cluster.Actors.Active(),
 		RingVersion: n.cluster.Ring.Table().Version(),
-		Checks:      admin.Checks{Database: checks.Database, Redis: checks.Redis, Cluster: checks.Cluster},
+		Checks:      admin.Checks{Database: checks.Database, Redis: checks.Redis, Cluster: checks.Cluster, Files: checks.Files},
 	}
 }
 

@@ -44,7 +44,10 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err := s.openStores(ctx, log); err != nil {
 		return err
 	}
-	if err := s.openBlobs(log); err != nil {
+	if err := s.openBlobs(ctx, log, o.FilesInterval); err != nil {
+		return err
+	}
+	if err := s.registerFileMetrics(); err != nil {
 		return err
 	}
 	if err := registerPoolMetrics(s.registry, s.store.Stats); err != nil {
@@ -79,6 +82,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, Logger: log,
 		Erasures: s.eventStore, ErasureRequested: s.eraser.Wake,
 		Moderation: s.adminModeration(),
+		Files:      adminFiles{s},
 	})
 	return s.buildAPI(log, o.DIDTransport)
 }

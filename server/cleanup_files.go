@@ -12,6 +12,7 @@ import (
 
 	"catbird/persistence"
 	"catbird/persistence/blob"
+	"catbird/server/files"
 )
 
 const (
@@ -21,12 +22,10 @@ const (
 	fileRetry = 10 * time.Minute
 	// filePause is the shortest time between two runs, however many requests delete files.
 	filePause = 200 * time.Millisecond
-	// A node looks for files without a record within an hour of its start, and then once a day. It leaves
-	// those that are younger than strayAge.
+	// A node looks for files without a record within an hour of its start, and then once a day.
 	firstSweep    = time.Hour
 	sweepInterval = 24 * time.Hour
 	sweepTimeout  = 6 * time.Hour
-	strayAge      = 24 * time.Hour
 )
 
 // fileCleaner deletes the bytes of expired uploads. Every node runs one, and the database gives each of them
@@ -55,9 +54,9 @@ func (c *fileCleaner) wake() {
 	}
 }
 
-// run deletes the bytes of expired uploads until ctx is done.
-func (c *fileCleaner) run(ctx context.Context) {
-	for c.blobs != nil {
+// run deletes the bytes of expired uploads until ctx is done. Their records wait while the store is not owned.
+func (c *fileCleaner) run(ctx context.Context, guard *files.Guard) {
+	for awaitOwned(ctx, guard) {
 		more, err := c.deleteExpired(ctx)
 		c.report(ctx, err)
 		if !pauseFor(ctx, filePause, nil) || (!more || err != nil) && !pauseFor(ctx, cleanupInterval, c.wakeups) {
@@ -67,9 +66,33 @@ func (c *fileCleaner) run(ctx context.Context) {
 }
 
 // runSweeps deletes files without a record until ctx is done.
-func (c *fileCleaner) runSweeps(ctx context.Context) {
-	for wait := rand.N(firstSweep); c.blobs != nil && pauseFor(ctx, wait, nil); wait = sweepInterval {
-		c.report(ctx, c.sweep(ctx, time.Now().Add(-strayAge)))
+func (c *fileCleaner) runSweeps(ctx context.Context, guard *files.Guard) {
+	for wait := rand.N(firstSweep); pauseFor(ctx, wait, nil) && awaitOwned(ctx, guard); wait = sweepInterval {
+		_, err := c.sweep(ctx, guard, 0)
+		c.report(ctx, err)
+	}
+}
+
+func (c *fileCleaner) sweep(ctx context.Context, guard *files.Guard, confirmed int64) (files.Sweep, error) {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	result, err := guard.Sweep(ctx, confirmed)
+	c.removed.Add(float64(result.Deleted))
+	return result, err
+}
+
+// awaitOwned waits until the store belongs to the database. It returns false if ctx is done first.
+func awaitOwned(ctx context.Context, guard *files.Guard) bool {
+	for {
+		changed := guard.Changed()
+		if guard.Status().State == files.Owned {
+			return true
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-changed:
+		}
 	}
 }
 
@@ -109,6 +132,9 @@ func (c *fileCleaner) deleteExpired(ctx context.Context) (more bool, err error) 
 	for _, u := range uploads {
 		if err := c.blobs.Delete(ctx, persistence.UploadKey(u.ID)); err != nil {
 			failure = fmt.Errorf("delete upload %s: %w", u.ID, err)
+			if errors.Is(err, files.ErrNotOwned) {
+				break
+			}
 		} else if u.Final {
 			done = append(done, u.ID)
 		}
@@ -120,44 +146,4 @@ func (c *fileCleaner) deleteExpired(ctx context.Context) (more bool, err error) 
 		c.removed.Add(float64(len(done)))
 	}
 	return len(uploads) == fileBatch, failure
-}
-
-// sweep deletes files from before a time that have no record. They come from a PUT that took very long, or
-// from the time after the backup from which the database was restored.
-func (c *fileCleaner) sweep(ctx context.Context, before time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
-	defer cancel()
-	var ids []string
-	for entry, err := range c.blobs.List(ctx, persistence.UploadPrefix) {
-		if err != nil {
-			return fmt.Errorf("list files: %w", err)
-		}
-		if id, ok := persistence.UploadOfKey(entry.Key); ok && entry.Modified.Before(before) {
-			ids = append(ids, id)
-		}
-		if len(ids) == fileBatch {
-			if err := c.deleteUnknown(ctx, ids); err != nil {
-				return err
-			}
-			ids = nil
-		}
-	}
-	return c.deleteUnknown(ctx, ids)
-}
-
-func (c *fileCleaner) deleteUnknown(ctx context.Context, ids []string) error {
-	if len(ids) == 0 {
-		return nil
-	}
-	unknown, err := c.store.UnknownUploads(ctx, ids)
-	if err != nil {
-		return err
-	}
-	for _, id := range unknown {
-		if err := c.blobs.Delete(ctx, persistence.UploadKey(id)); err != nil {
-			return fmt.Errorf("delete stray file %s: %w", id, err)
-		}
-		c.removed.Inc()
-	}
-	return nil
 }

@@ -102,10 +102,4 @@ func TestCleanupLeavesNoFileBehind(t *testing.T) {
 	f.put(abandoned)
 	f.check(f.deleteExpired())
 	f.expect("after late PUTs", map[string]bool{writable: false, abandoned: true}) // only the first still has a record
-
-	foreign := f.put(persistence.UploadPrefix + "not-ours")
-	f.check(f.cleaner.sweep(t.Context(), time.Now().Add(-time.Hour)))
-	f.expect("after a sweep of older files", map[string]bool{abandoned: true})
-	f.check(f.cleaner.sweep(t.Context(), time.Now().Add(time.Hour)))
-	f.expect("after a sweep", map[string]bool{live: true, abandoned: false, foreign: true})
 }

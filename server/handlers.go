@@ -76,6 +76,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		Quotas:            s.moderator.quotas,
 		Files: router.Files{
 			Store: s.blobs, MaxBytes: s.cfg.Attachments.MaxUploadBytes, Quota: s.cfg.Attachments.QuotaBytes, Deleted: s.fileCleaner.wake,
+			Ready: s.files.AllowUpload,
 		},
 		AccountStatus:  status,
 		TracerProvider: s.traces.Provider(),

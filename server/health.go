@@ -60,7 +60,7 @@ type health struct {
 	Node     string       `json:"node"`
 	State    string       `json:"state"`
 	Checks   healthChecks `json:"checks"`
-	// Problems says why the database or Redis rejects commands, and how to fix that.
+	// Problems says why the database, Redis or the store for files refuses work, and how to fix that.
 	Problems []string `json:"problems,omitempty"`
 }
 
@@ -70,6 +70,7 @@ type rejectingStore interface{ Rejections() *rejection.Tracker }
 type healthChecks struct {
 	Database string       `json:"database"`
 	Redis    string       `json:"redis"`
+	Files    string       `json:"files"`
 	Cluster  string       `json:"cluster"`
 	Actors   actorsHealth `json:"actors"`
 
@@ -135,6 +136,7 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 			c.Redis = unreachable
 		}
 	}
+	s.checkFiles(&c)
 	if n := len(s.cluster.Members.View().Members()); n > 1 {
 		c.Cluster = fmt.Sprintf("%d members", n)
 	}

@@ -22,6 +22,7 @@ import (
 	"catbird/persistence/redis"
 	"catbird/server/config"
 	"catbird/server/erasure"
+	"catbird/server/files"
 	"catbird/server/telemetry"
 )
 
@@ -42,6 +43,8 @@ type Options struct {
 	UnreadInterval time.Duration
 	// ModerationInterval is how often bans, usage and undelivered reports are read. 0 selects the default.
 	ModerationInterval time.Duration
+	// FilesInterval is how often the store for files is checked. 0 selects the default.
+	FilesInterval time.Duration
 }
 
 // Server is one node. Its methods may be called from any goroutine.
@@ -60,8 +63,9 @@ type Server struct {
 	eventStore  *events.Store  // wraps store and publishes each change
 	push        *push.Recovery // nil without a webhook
 	cluster     *cluster.Cluster
-	blobs       blob.Store // nil if uploads are refused
-	transfers   *transfers // nil unless blobs is a directory
+	files       *files.Guard // nil if uploads are refused
+	blobs       blob.Store   // files, or a nil interface
+	transfers   *transfers   // nil unless the files are in a directory
 	cleaner     *cleaner
 	fileCleaner *fileCleaner
 	eraser      *erasure.Eraser

@@ -75,10 +75,12 @@ func (s *Server) start(ctx context.Context) error {
 			return
 		}
 		background.Go(func() { s.awaitNoMessageRecords(run) })
-		background.Go(func() { s.checkBucket(run) })
 		background.Go(func() { s.moderator.run(run) })
-		background.Go(func() { s.fileCleaner.run(run) })
-		background.Go(func() { s.fileCleaner.runSweeps(run) })
+		if s.files != nil {
+			background.Go(func() { s.files.Run(run) })
+			background.Go(func() { s.fileCleaner.run(run, s.files) })
+			background.Go(func() { s.fileCleaner.runSweeps(run, s.files) })
+		}
 		background.Go(func() { s.eraser.Run(run) })
 		background.Go(func() { s.eraser.RunSweeps(run) })
 		s.cleaner.run(run)

@@ -16,8 +16,13 @@ func TestBucketSettings(t *testing.T) {
 			t.Errorf("%s: variables %v, from %v", secret, v, set.from)
 		}
 	}
+	const role = "config: {SERVICE_DID: 'did:web:a', S3_BUCKET: files, S3_AWS_CREDENTIALS: true}\n"
+	if set := renderNodes(t, role, "catbird"); set.variables["S3_AWS_CREDENTIALS"] != "true" || set.from["S3_SECRET_ACCESS_KEY"] != "" {
+		t.Errorf("with a role: variables %v, from %v", set.variables, set.from)
+	}
 	for text, want := range map[string]string{
-		bucketConfig: "s3Secret: set existingSecret or value",
+		role + "s3Secret: {value: a}": "cannot be combined",
+		bucketConfig:                  "s3Secret: set existingSecret or value",
 		"config: {SERVICE_DID: 'did:web:a', S3_BUCKET: files}": "config.S3_ACCESS_KEY_ID",
 		"s3Secret: {value: a, existingSecret: b}":              "s3Secret: set either",
 	} {

@@ -74,6 +74,7 @@ var chartSettings = []string{
 	"S3_SECRET_ACCESS_KEY",
 	"PUSH_WEBHOOK_SECRET", // from extraEnv, because config becomes a ConfigMap
 	"REPORT_WEBHOOK_SECRET",
+	"S3_SESSION_TOKEN",
 }
 
 // Every setting of the server can be set by exactly one value.
@@ -108,7 +109,7 @@ func TestSchemaHasAllSettings(t *testing.T) {
 
 // overridableSettings contains the settings in chartSettings that may also come from elsewhere: the
 // addresses of servers, and the secrets that nodes share.
-var overridableSettings = []string{"DATABASE_URL", "REDIS_URL", "GOSSIP_ADVERTISE", "GOSSIP_KEY", "CLUSTER_SECRET", "PUSH_WEBHOOK_SECRET", "REPORT_WEBHOOK_SECRET", "S3_SECRET_ACCESS_KEY"}
+var overridableSettings = []string{"DATABASE_URL", "REDIS_URL", "GOSSIP_ADVERTISE", "GOSSIP_KEY", "CLUSTER_SECRET", "PUSH_WEBHOOK_SECRET", "REPORT_WEBHOOK_SECRET", "S3_SECRET_ACCESS_KEY", "S3_SESSION_TOKEN"}
 
 // A setting that has its own value cannot be overridden in another way. Otherwise the chart
 // could compute the grace period from a wrong value.

@@ -49,6 +49,7 @@ type cli struct {
 	Flags  flagsCmd  `cmd:"" help:"Show or change the flags of a node."`
 	Drain  drainCmd  `cmd:"" help:"Make a node leave the cluster without stopping it."`
 	Check  checkCmd  `cmd:"" help:"Check the stored data for duplicate or missing epochs, gaps in the sequence, and conversations that do not match their log. The exit code is 1 if there are any."`
+	Files  filesCmd  `cmd:"" help:"Show whether the bucket or directory for files belongs to this database, take it over, or sweep it."`
 	API    apiCmd    `cmd:"" name:"api" help:"Send a request to the admin API, for example: api GET /cluster."`
 	Secret secretCmd `cmd:"" help:"Print a new value for CLUSTER_SECRET."`
 	Token  tokenCmd  `cmd:"" help:"For development: print an access token for an account, which is valid for an hour. The server needs DEV_TOKENS=true."`
@@ -68,7 +69,7 @@ type cli struct {
 	JSON    bool             `name:"json" help:"Print JSON instead of tables."`
 	Node    []string         `name:"node" env:"CATBIRD_NODE" default:"https://127.0.0.1:8081" placeholder:"URL" help:"URL of the admin API of a node, on its internal port. With several, separated by commas, the first node that responds is used."`
 	Cluster config.Secret    `name:"secret" env:"CLUSTER_SECRET" help:"The CLUSTER_SECRET of the cluster, if it has one."`
-	Timeout time.Duration    `name:"timeout" placeholder:"DURATION" help:"How long to wait for a response. The default is 1m, 10m for check, 2m for smoke, and 30s for an operation of load."`
+	Timeout time.Duration    `name:"timeout" placeholder:"DURATION" help:"How long to wait for a response. The default is 1m, 10m for check and files, 2m for smoke, and 30s for an operation of load."`
 	Version kong.VersionFlag `name:"version" help:"Print the version."`
 }
 

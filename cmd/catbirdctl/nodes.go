@@ -48,6 +48,8 @@ func health(m admin.Member) string {
 		return "no redis"
 	case c.Redis == "rejecting":
 		return "redis rejects"
+	case c.Files == "foreign", c.Files == "unusable":
+		return "files " + c.Files
 	default:
 		return healthy
 	}

@@ -628,6 +628,29 @@ tests:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 10m
     exp_samples: []
+- name: 'the store for files is blocked'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'file_store_blocked{job="catbird",instance="a",cause="unusable"}'
+    values: '1x8 0x30'
+  - series: 'file_store_blocked{job="catbird",instance="a",cause="foreign"}'
+    values: '1x8 0x30'
+  - series: 'file_store_blocked{job="catbird",instance="a",cause="sweep_refused"}'
+    values: '1x8 0x30'
+  - series: 'file_store_blocked{job="catbird",instance="a",cause="resuming"}'
+    values: '0x8 1x6 0x24'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 3m
+    exp_samples:
+    - {labels: '{alertname="CatbirdFileStoreUnusable"}', value: 1}
+    - {labels: '{alertname="CatbirdFileStoreForeign"}', value: 1}
+    - {labels: '{alertname="CatbirdFileSweepRefused"}', value: 1}
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 7m
+    exp_samples: []
 - name: 'Redis is read-only during a failover'
   interval: 30s
   input_series:

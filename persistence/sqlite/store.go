@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"embed"
 	"errors"
@@ -41,6 +42,8 @@ type Store struct {
 	log  *slog.Logger
 	lock *os.File
 
+	instance string // new each time that the database is opened
+
 	writeDB, readDB *sql.DB
 	writers         *pool // one connection
 	readers         *pool
@@ -73,7 +76,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	s := &Store{path: filepath.Join(dir, fileName), log: log.With("component", "sqlite"), lock: lock}
+	s := &Store{path: filepath.Join(dir, fileName), log: log.With("component", "sqlite"), lock: lock, instance: rand.Text()}
 	if err := s.open(ctx); err != nil {
 		return nil, fmt.Errorf("sqlite: open %s: %w", s.path, errors.Join(err, s.closeFiles()))
 	}

@@ -26,6 +26,8 @@ type Config struct {
 	Erasures         Erasures
 	// Moderation serves the routes for reports and bans.
 	Moderation Moderation
+	// Files serves the routes for the store of files.
+	Files Files
 	// Drain makes the node leave the cluster without stopping it. It returns immediately
 	// and may be called any number of times.
 	Drain  func()

@@ -39,6 +39,9 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /bans", limited(a.getBans))
 	a.route(engine, "PUT /bans/{account}", limited(a.putBan))
 	a.route(engine, "DELETE /bans/{account}", limited(a.deleteBan))
+	a.route(engine, "GET /files", a.getFiles)
+	a.route(engine, "POST /files/take", a.takeFiles)
+	a.route(engine, "POST /files/sweep", a.sweepFiles)
 	a.route(engine, "POST /drain", a.postDrain)
 	engine.NoRoute(a.handle(func(*http.Request) (int, any, error) {
 		return 0, nil, conversation.NewError(conversation.MethodNotFound, "there is no such method")

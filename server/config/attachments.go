@@ -17,8 +17,10 @@ type Attachments struct {
 	S3Endpoint        string `name:"s3-endpoint" env:"S3_ENDPOINT" help:"Origin of the S3-compatible service, such as https://s3.example.org or https://{bucket}.s3.example.org. If empty, Amazon S3."`
 	S3PublicEndpoint  string `name:"s3-public-endpoint" env:"S3_PUBLIC_ENDPOINT" help:"Origin at which clients reach that service. If empty, S3_ENDPOINT."`
 	S3Region          string `name:"s3-region" env:"S3_REGION" default:"us-east-1" help:"Region of the bucket."`
-	S3AccessKeyID     string `name:"s3-access-key-id" env:"S3_ACCESS_KEY_ID" help:"Access key that may list the bucket and read, write and delete its objects. Required with S3_BUCKET."`
-	S3SecretAccessKey Secret `name:"s3-secret-access-key" env:"S3_SECRET_ACCESS_KEY" help:"Secret of that access key. Required with S3_BUCKET."`
+	S3AccessKeyID     string `name:"s3-access-key-id" env:"S3_ACCESS_KEY_ID" help:"Access key that may list the bucket and read, write and delete its objects. Required with S3_BUCKET, unless S3_AWS_CREDENTIALS is set."`
+	S3SecretAccessKey Secret `name:"s3-secret-access-key" env:"S3_SECRET_ACCESS_KEY" help:"Secret of that access key."`
+	S3SessionToken    Secret `name:"s3-session-token" env:"S3_SESSION_TOKEN" help:"Session token of that access key, if it is temporary."`
+	S3AWSCredentials  Switch `name:"s3-aws-credentials" env:"S3_AWS_CREDENTIALS" default:"false" help:"Instead of an access key, find and renew credentials as AWS's tools do: from the AWS_ variables, IRSA, EKS Pod Identity or the instance's role."`
 }
 
 const (
@@ -34,7 +36,7 @@ var (
 
 // trim removes what copying a value often adds: white space, and a slash after an origin.
 func (a *Attachments) trim() {
-	for _, v := range []*string{&a.S3Bucket, &a.S3Region, &a.S3AccessKeyID, (*string)(&a.S3SecretAccessKey)} {
+	for _, v := range []*string{&a.S3Bucket, &a.S3Region, &a.S3AccessKeyID, (*string)(&a.S3SecretAccessKey), (*string)(&a.S3SessionToken)} {
 		*v = strings.TrimSpace(*v)
 	}
 	for _, v := range []*string{&a.S3Endpoint, &a.S3PublicEndpoint} {
@@ -61,8 +63,12 @@ func (a *Attachments) checkS3() error {
 		return fmt.Errorf("S3_BUCKET: %q is not the name of a bucket, such as catbird-files", a.S3Bucket)
 	case !regionName.MatchString(a.S3Region):
 		return fmt.Errorf("S3_REGION: %q is not a region such as us-east-1", a.S3Region)
+	case bool(a.S3AWSCredentials):
+		if a.S3AccessKeyID != "" || a.S3SecretAccessKey != "" || a.S3SessionToken != "" {
+			return errors.New("S3_AWS_CREDENTIALS: cannot be combined with S3_ACCESS_KEY_ID, S3_SECRET_ACCESS_KEY or S3_SESSION_TOKEN")
+		}
 	case a.S3AccessKeyID == "":
-		return errors.New("S3_ACCESS_KEY_ID: is required with S3_BUCKET")
+		return errors.New("S3_ACCESS_KEY_ID: is required with S3_BUCKET, unless S3_AWS_CREDENTIALS is set")
 	case a.S3SecretAccessKey == "":
 		return errors.New("S3_SECRET_ACCESS_KEY: is required with S3_BUCKET")
 	}

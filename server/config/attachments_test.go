@@ -11,6 +11,7 @@ func TestAttachmentSettings(t *testing.T) {
 		"S3_ENDPOINT=s3.example": "S3_ENDPOINT:", "S3_PUBLIC_ENDPOINT=https://a:hunter2@s3.example": "S3_PUBLIC_ENDPOINT:",
 		"S3_BUCKET=s3://files": "S3_BUCKET:", "S3_BUCKET=": "S3_BUCKET:", "S3_REGION=a/b": "S3_REGION:",
 		"S3_ACCESS_KEY_ID=": "S3_ACCESS_KEY_ID:", "S3_SECRET_ACCESS_KEY= ": "S3_SECRET_ACCESS_KEY:",
+		"S3_SESSION_TOKEN=hunter2": "", "S3_AWS_CREDENTIALS=true": "S3_AWS_CREDENTIALS:",
 		"MAX_UPLOAD_BYTES=0": "MAX_UPLOAD_BYTES:", "UPLOAD_QUOTA_BYTES=-1": "UPLOAD_QUOTA_BYTES:",
 	} {
 		t.Run(setting, func(t *testing.T) {

@@ -156,6 +156,30 @@ groups:
       summary: Requests are waiting for a database connection
       description: On {{ $labels.instance }}, {{ $value | humanize }} requests per second wait for a free database connection. DATABASE_MAX_CONNECTIONS limits them.
       runbook_url: docs/runbooks.md#catbirddatabasepoolexhausted
+  - alert: CatbirdFileStoreUnusable
+    expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="unusable"}) > 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: Catbird cannot use its store for files
+      description: 'A node of {{ $labels.job }} cannot write, read or delete files. /health names the cause.'
+      runbook_url: docs/runbooks.md#catbirdfilestoreunusable
+  - alert: CatbirdFileStoreForeign
+    expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="foreign"}) > 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: The store for files belongs to another database
+      description: 'A node of {{ $labels.job }} refuses uploads and deletes no files. After a restore, run catbirdctl files take.'
+      runbook_url: docs/runbooks.md#catbirdfilestoreforeign
+  - alert: CatbirdFileSweepRefused
+    expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="sweep_refused"}) > 0
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: Many files have no record in the database
+      description: 'The sweep of {{ $labels.job }} has found too many files without a record, and deletes none of them.'
+      runbook_url: docs/runbooks.md#catbirdfilesweeprefused
   - alert: CatbirdHousekeepingFails
     expr: |-
       sum by (namespace, job) (increase(housekeeping_runs_total{job=~".*catbird.*", outcome="error"}[1h])) > 0

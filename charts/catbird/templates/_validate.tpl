@@ -52,15 +52,19 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- end }}
 {{- end }}
 
-{{/* A bucket needs its key, unless that may come from extraEnvFrom. */}}
+{{/* A bucket needs its key, unless that may come from extraEnvFrom or from AWS. */}}
 {{- define "catbird.validateBucket" -}}
 {{- $secret := .Values.s3Secret | default dict }}
 {{- if and $secret.value $secret.existingSecret }}
 {{- fail "s3Secret: set either value or existingSecret" }}
 {{- end }}
-{{- if and (include "catbird.isSet" (list . "S3_BUCKET")) (not .Values.extraEnvFrom) }}
+{{- if has (toString (get .Values.config "S3_AWS_CREDENTIALS")) (list "true" "1") }}
+{{- if or $secret.value $secret.existingSecret (include "catbird.isSet" (list . "S3_ACCESS_KEY_ID")) }}
+{{- fail "config.S3_AWS_CREDENTIALS: cannot be combined with s3Secret or S3_ACCESS_KEY_ID" }}
+{{- end }}
+{{- else if and (include "catbird.isSet" (list . "S3_BUCKET")) (not .Values.extraEnvFrom) (not (include "catbird.inExtraEnv" (list . "S3_AWS_CREDENTIALS"))) }}
 {{- if not (include "catbird.isSet" (list . "S3_ACCESS_KEY_ID")) }}
-{{- fail "config.S3_ACCESS_KEY_ID: is required with S3_BUCKET" }}
+{{- fail "config.S3_ACCESS_KEY_ID: is required with S3_BUCKET, unless S3_AWS_CREDENTIALS is true" }}
 {{- end }}
 {{- if not (or $secret.value $secret.existingSecret (include "catbird.inExtraEnv" (list . "S3_SECRET_ACCESS_KEY"))) }}
 {{- fail "s3Secret: set existingSecret or value, which S3_BUCKET requires" }}

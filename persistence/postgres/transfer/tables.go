@@ -103,6 +103,8 @@ var tables = []table{
 		name: "catbird_uploads", order: "account, id",
 		same: "account id convo_id key size sha256 confirmed attached deleted created_at writable_until expires_at",
 	},
+	{name: "catbird_file_stores", order: "store, term", same: "store term counter files strays"},
+	{name: "catbird_stray_files", order: "term, id", same: "term id found_at"},
 	{name: "catbird_attachments", order: "convo_id, seq, upload_id", same: "convo_id seq upload_id account expires_at"},
 	{
 		name: "catbird_invitations", order: "invitee, convo_id, member_did, joined_seq",

@@ -1,0 +1,161 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"iter"
+	"log/slog"
+	"sync"
+	"time"
+
+	"catbird/persistence"
+	"catbird/persistence/blob"
+)
+
+// Database is the part of a node's database that a Guard uses.
+type Database interface {
+	persistence.FileStores
+	UnknownUploads(ctx context.Context, ids []string) ([]string, error)
+}
+
+// Config configures a Guard.
+type Config struct {
+	Store    blob.Store
+	Database Database
+	// Embedded is true if the database is in DATA_DIR. A directory then moves and is copied together with it.
+	Embedded bool
+	// Service is the DID of the service. It distinguishes deployments whose databases have the same address.
+	Service string
+	// Interval is the time between two checks. 0 selects 15 seconds. All nodes of a bucket must use the same one.
+	Interval time.Duration
+	Logger   *slog.Logger
+}
+
+// Guard is a [blob.Store] that changes its store only while the store belongs to the database. Otherwise it returns
+// [ErrNotOwned]. It is safe for concurrent use.
+type Guard struct {
+	store          blob.Store
+	bucket         *blob.S3 // nil if store is a directory
+	db             Database
+	besideDatabase bool
+	service        string
+	interval       time.Duration
+	log            *slog.Logger
+
+	// turn is full during a check. Its holder owns history.
+	turn    chan struct{}
+	history history
+
+	mu      sync.Mutex
+	status  Status
+	marked  bool // the latest check has found or written a marker
+	changed chan struct{}
+}
+
+var _ blob.Store = (*Guard)(nil)
+
+// New returns a Guard without using the store or the database.
+func New(cfg Config) *Guard {
+	g := &Guard{
+		store: cfg.Store, db: cfg.Database, interval: cmp.Or(cfg.Interval, defaultInterval), log: cfg.Logger,
+		turn: make(chan struct{}, 1), status: Status{State: Checking}, changed: make(chan struct{}),
+	}
+	if g.bucket, _ = cfg.Store.(*blob.S3); g.bucket != nil {
+		g.service = cfg.Service
+	} else {
+		g.besideDatabase = cfg.Embedded
+	}
+	return g
+}
+
+// Status returns the result of the latest check.
+func (g *Guard) Status() Status {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.status
+}
+
+// Changed returns a channel that is closed at the next change of the state.
+func (g *Guard) Changed() <-chan struct{} {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.changed
+}
+
+// AllowUpload returns an error unless clients may add objects. It relies on the latest check, unless another node
+// may have taken the store for this database since.
+func (g *Guard) AllowUpload(ctx context.Context) (err error) {
+	g.mu.Lock()
+	status, marked := g.status, g.marked
+	g.mu.Unlock()
+	if status.State == Checking || status.State == Foreign || status.State == Owned && !marked {
+		if status, err = g.check(ctx, beforeWrite); err != nil {
+			return err
+		}
+	}
+	if status.State != Owned && status.State != Resuming {
+		return status.refusal()
+	}
+	return nil
+}
+
+// SignPut implements [blob.Store].
+func (g *Guard) SignPut(ctx context.Context, o blob.Object, ttl time.Duration) (blob.Request, error) {
+	if err := g.AllowUpload(ctx); err != nil {
+		return blob.Request{}, err
+	}
+	return g.store.SignPut(ctx, o, ttl)
+}
+
+// Put implements [blob.Store]. It checks the marker first.
+func (g *Guard) Put(ctx context.Context, o blob.Object, body io.Reader) error {
+	status, err := g.check(ctx, beforeWrite)
+	if err != nil {
+		return err
+	}
+	allowed := status.State == Owned
+	if status.State == Resuming {
+		_, err := g.store.Stat(ctx, o.Key)
+		allowed = errors.Is(err, blob.ErrNotFound)
+	}
+	if !allowed {
+		return status.refusal()
+	}
+	return g.store.Put(ctx, o, body)
+}
+
+// Delete implements [blob.Store]. It checks the marker first.
+func (g *Guard) Delete(ctx context.Context, key string) error {
+	if err := g.requireOwned(ctx); err != nil {
+		return err
+	}
+	return g.store.Delete(ctx, key)
+}
+
+func (g *Guard) requireOwned(ctx context.Context) error {
+	status, err := g.check(ctx, beforeDelete)
+	if err == nil && status.State != Owned {
+		return status.refusal()
+	}
+	return err
+}
+
+// SignGet implements [blob.Store].
+func (g *Guard) SignGet(ctx context.Context, key string, ttl time.Duration) (string, error) {
+	return g.store.SignGet(ctx, key, ttl)
+}
+
+// Open implements [blob.Store].
+func (g *Guard) Open(ctx context.Context, key string) (io.ReadCloser, error) {
+	return g.store.Open(ctx, key)
+}
+
+// Stat implements [blob.Store].
+func (g *Guard) Stat(ctx context.Context, key string) (int64, error) { return g.store.Stat(ctx, key) }
+
+// List implements [blob.Store].
+func (g *Guard) List(ctx context.Context, prefix string) iter.Seq2[blob.Entry, error] {
+	return g.store.List(ctx, prefix)
+}
