@@ -12,8 +12,9 @@ import (
 	"github.com/alicebob/miniredis/v2"
 )
 
-// redisTick is how often keys are checked for expiry, which miniredis does not do itself.
-const redisTick = 20 * time.Millisecond
+// redisTick is how often keys are checked for expiry, which miniredis does not do itself. Each check
+// reads all keys.
+const redisTick = 100 * time.Millisecond
 
 // Server is a Redis server in this process. It listens on a free port of the loopback
 // interface and requires a password.

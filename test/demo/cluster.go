@@ -58,7 +58,7 @@ func startCluster(ctx context.Context, f *flags, out io.Writer) (*cluster, error
 	if err := os.MkdirAll(logs, 0o755); err != nil {
 		return c, err
 	}
-	c.Cluster = harness.NewCluster(harness.Config{Env: env, LogDir: logs, BalancerInterval: 50 * time.Millisecond})
+	c.Cluster = harness.NewCluster(harness.Config{Env: env, LogDir: logs, BalancerInterval: 100 * time.Millisecond})
 	for i := range f.Nodes {
 		name := fmt.Sprintf("dev-%d", i+1)
 		c.names = append(c.names, name)

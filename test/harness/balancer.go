@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -133,6 +134,7 @@ func isReady(ctx context.Context, rt http.RoundTripper, host string) bool {
 	if err != nil {
 		return false
 	}
+	_, _ = io.Copy(io.Discard, res.Body) // so that the next probe reuses the connection
 	res.Body.Close()
 	return res.StatusCode == http.StatusOK
 }
