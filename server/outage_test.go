@@ -254,7 +254,7 @@ func TestBodyTooLarge(t *testing.T) {
 // Clients that send slowly, stop sending or disconnect do not affect others.
 func TestSlowAndDisconnectedClients(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t), harness.Actors(true),
-		func(c *config.Config) { c.Limits.RequestTimeout = 500 * time.Millisecond })
+		func(c *config.Config) { c.Limits.RequestTimeout = 3 * time.Second })
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)
 	token, err := catbird.HS256([]byte(harness.Secret), "")(g.Members[0], catbird.Prefix+"sendMessage")

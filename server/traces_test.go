@@ -155,7 +155,7 @@ func TestHangingCollector(t *testing.T) {
 	t.Setenv("OTEL_BSP_MAX_QUEUE_SIZE", "16")
 	t.Setenv("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "8")
 	collector := otlp.StartHanging(t)
-	const drain = 2 * time.Second
+	const drain = 6 * time.Second // an export would time out after 10 s
 	n := harness.Start(t, harness.SQLite(t), harness.Actors(true), tracesTo(collector), func(c *config.Config) {
 		c.Drain.Timeout = drain
 	})

@@ -32,7 +32,11 @@ func TestTransport(t *testing.T) {
 	transport := NewTransport()
 	defer transport.CloseIdleConnections()
 	send := func(url string) (*http.Response, error) {
-		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		timeout := time.Minute
+		if url == s.URL+"/silent" {
+			timeout = 300 * time.Millisecond
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader("abc"))
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"catbird/conversation"
+	"catbird/internal/ctxwait"
 	"catbird/persistence"
 	"catbird/test/network"
 	"catbird/test/servers"
@@ -23,6 +24,14 @@ func newProxiedStore(t *testing.T, change ...func(*Config)) (*Store, *network.Pr
 	s := prepare(t, proxyURL, change...)
 	newConvo(t, s, "aa", "did:plc:alice", "did:plc:bob")
 	return s, p, connect(t, url)
+}
+
+// setAcquireTimeout changes how long calls wait for a connection. A short timeout from the start
+// would also apply to the test's setup. No call may be in progress.
+func setAcquireTimeout(s *Store, d time.Duration) {
+	for _, p := range s.pools() {
+		p.wait = d
+	}
 }
 
 func TestLostReplyToAppend(t *testing.T) {
@@ -82,11 +91,12 @@ func TestLostReplyToExecuteDirect(t *testing.T) {
 // While the database does not respond, most calls fail immediately. They succeed again once it
 // recovers.
 func TestCallsFailFastDuringOutage(t *testing.T) {
-	s, proxy, _ := newProxiedStore(t, func(c *Config) { c.AcquireTimeout = 300 * time.Millisecond })
+	s, proxy, _ := newProxiedStore(t)
 	ctx := timeout(t)
 	for name, fail := range map[string]func(){"Cut": proxy.Cut, "Stall": func() { proxy.Break(); proxy.Stall() }} {
 		t.Run(name, func(t *testing.T) {
 			fail()
+			setAcquireTimeout(s, 300*time.Millisecond)
 			for range breakerFailures + 1 {
 				if _, err := s.Epoch(ctx, "aa", "did:plc:alice"); !errors.Is(err, persistence.ErrUnavailable) {
 					t.Fatalf("epoch: %v, want unavailable", err)
@@ -102,6 +112,7 @@ func TestCallsFailFastDuringOutage(t *testing.T) {
 				t.Errorf("1000 failing calls took %v, want at most 3s", d)
 			}
 			proxy.Restore()
+			setAcquireTimeout(s, s.cfg.AcquireTimeout)
 			for {
 				err := s.Ping(ctx)
 				if err == nil {
@@ -161,11 +172,27 @@ func TestServerRestart(t *testing.T) {
 	}
 }
 
+// openAllConnections fills the pools with idle connections.
+func openAllConnections(t *testing.T, s *Store) {
+	t.Helper()
+	for _, p := range s.pools() {
+		for range p.size() {
+			conn, err := p.acquire(timeout(t))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer p.release(conn, nil)
+		}
+	}
+}
+
 // Sessions can be renewed while all other connections are in use.
 func TestSessionsHaveTheirOwnConnection(t *testing.T) {
-	s, conn := newStore(t, func(c *Config) { c.MaxConnections, c.AcquireTimeout = minConnections, 200*time.Millisecond })
+	s, conn := newStore(t, func(c *Config) { c.MaxConnections = minConnections })
 	newConvo(t, s, "aa", "did:plc:alice")
 	ses := session(t, s)
+	openAllConnections(t, s)
+	setAcquireTimeout(s, 200*time.Millisecond)
 	run(t, conn, "BEGIN")
 	run(t, conn, "SELECT 1 FROM conversations WHERE id = 'aa' FOR UPDATE")
 	ctx, cancel := context.WithCancel(timeout(t))
@@ -180,7 +207,7 @@ func TestSessionsHaveTheirOwnConnection(t *testing.T) {
 		}()
 	}
 	for s.journal.p.Stat().AcquiredConns()+s.main.p.Stat().AcquiredConns() < minConnections-1 {
-		if ctx.Err() != nil {
+		if !ctxwait.Sleep(ctx, time.Millisecond) {
 			t.Fatal("timed out waiting for the pools to fill")
 		}
 	}
@@ -203,6 +230,7 @@ func TestSessionsHaveTheirOwnConnection(t *testing.T) {
 		}
 	}
 	run(t, conn, "ROLLBACK")
+	setAcquireTimeout(s, s.cfg.AcquireTimeout)
 	// A canceled claim may get the lock before its statement is aborted.
 	if err := s.EndSession(timeout(t), ses); err != nil {
 		t.Fatal(err)
@@ -237,7 +265,7 @@ func TestFrozenTransaction(t *testing.T) {
 func TestReadTimeout(t *testing.T) {
 	proxy, url := network.ProxyURL(t, servers.Postgres(t))
 	prepare(t, url)
-	s, err := Open(t.Context(), Config{URL: url, ReplyTimeout: 300 * time.Millisecond})
+	s, err := Open(t.Context(), Config{URL: url, ReplyTimeout: 2 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -52,9 +51,7 @@ func TestResetUnreadDoesNotLockTheConversation(t *testing.T) {
 	if _, err := tx.Exec(timeout(t), lockSQL, []string{"aa"}); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	if err := s.ResetUnread(ctx, "aa", dids[1], 10); err != nil {
+	if err := s.ResetUnread(timeout(t), "aa", dids[1], 10); err != nil {
 		t.Errorf("mark as read while the conversation is locked: %v", err)
 	}
 	if err := tx.Rollback(timeout(t)); err != nil {

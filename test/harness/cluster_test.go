@@ -127,10 +127,12 @@ func TestStop(t *testing.T) {
 }
 
 func TestNodesThatFailToStartOrStop(t *testing.T) {
-	c := StartProcesses(t, Config{Timeout: 2 * time.Second})
+	c := StartProcesses(t, Config{})
 	if _, err := c.Start(t.Context(), NodeConfig{Name: "a", Env: behaviorEnv("broken")}); err == nil || !strings.Contains(err.Error(), "no such setting") {
 		t.Errorf("a node that exits immediately: got %v, want its last log line", err)
 	}
+	n := startNode(t, c, NodeConfig{Name: "c", Env: behaviorEnv("ignores SIGTERM")})
+	c.cfg.Timeout = time.Second // from here on, every wait must time out
 	if _, err := c.Start(t.Context(), NodeConfig{Name: "b", Env: behaviorEnv("never ready")}); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a node that is never ready: got %v, want DeadlineExceeded", err)
 	}
@@ -139,7 +141,6 @@ func TestNodesThatFailToStartOrStop(t *testing.T) {
 	if _, err := c.Start(ctx, NodeConfig{Name: "b", Env: behaviorEnv("never ready")}); !errors.Is(err, context.Canceled) {
 		t.Errorf("a canceled start: got %v, want Canceled", err)
 	}
-	n := startNode(t, c, NodeConfig{Name: "c", Env: behaviorEnv("ignores SIGTERM")})
 	if _, err := c.Stop(t.Context(), "c"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a node that does not stop: got %v, want DeadlineExceeded", err)
 	}

@@ -66,7 +66,7 @@ func TestHostileBodies(t *testing.T) {
 	t.Parallel()
 	n := startWithShortTimeout(t)
 	// The timeouts of this node are longer than those of the test: it must not wait for data that
-	// it does not read.
+	// it does not read, and it reaches the limit of a body even on a slow machine.
 	longTimeoutNode := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Limits.RequestTimeout = harness.DefaultTimeout })
 	chunk := strings.Repeat("a", 1<<16)
 	for name, tt := range map[string]struct {
@@ -90,9 +90,9 @@ func TestHostileBodies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			address := n.ClientAddr()
-			if tt.status == http.StatusUnauthorized || tt.status == http.StatusOK || tt.status == http.StatusNotFound {
-				address = longTimeoutNode.ClientAddr()
+			address := longTimeoutNode.ClientAddr()
+			if tt.chunk == "" && tt.status == http.StatusBadRequest { // only the timeout ends these
+				address = n.ClientAddr()
 			}
 			c := dial(t, address)
 			if _, err := io.WriteString(c, tt.head); err != nil {
