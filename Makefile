@@ -11,20 +11,27 @@ TOOLS   := .tools
 # Starts PostgreSQL and Redis for the tests, unless TEST_DATABASE_URL and TEST_REDIS_URL are set.
 SERVERS  = go run $(GOTESTFLAGS) ./test/withservers --
 TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 15m
-# Every step of make test uses these flags, so that each package is compiled once. Disabling debug
-# information and inlining halves the compile time. checkptr is off because Catbird does not use
-# unsafe pointers. The race detector skips SQLite, which is translated C code, and the library that
-# the ring calls under its lock. Do not skip a package that uses generics: that causes false reports.
+# Every step of CI that compiles Catbird uses these flags, so that each package is compiled once.
+# Disabling debug information and inlining halves the compile time. checkptr is off because Catbird
+# does not use unsafe pointers, and nomsgpack leaves out a large part of gin that it does not use.
+# The race detector skips SQLite, which is translated C code, and the library that the ring calls
+# under its lock. Do not skip a package that uses generics: that causes false reports.
 QUICK       := -dwarf=false -d=checkptr=0
-GOTESTFLAGS := -race "-gcflags=all=$(QUICK) -l" "-gcflags=std=$(QUICK)" \
+GOTESTFLAGS := -race -tags=nomsgpack "-gcflags=all=$(QUICK) -l" "-gcflags=std=$(QUICK)" \
 	$(foreach p,modernc.org/sqlite/lib github.com/buraksezer/consistent,"-gcflags=$(p)=$(QUICK) -l -race=false")
+# The same for the other modules, such as the linters and the chart's tests, without the race detector.
+TOOLFLAGS   := "-gcflags=all=-dwarf=false -l" -gcflags=std=
 # The benchmarks are excluded because they need large libraries that nothing else uses.
 PACKAGES = $(filter-out catbird/test/bench,$(shell go list ./...))
-# These packages start clusters and mostly wait for leases to expire. They run one at a time,
-# in parallel with the other packages.
-CLUSTERS := catbird/test/chaos catbird/cmd/catbird-server catbird/test/demo
-# These are the slowest of the other packages, so they start first.
-FIRST    := catbird/server catbird/test/security catbird/persistence/postgres
+# These packages start clusters and mostly wait for leases to expire. They start first and run one
+# at a time, in parallel with the other packages.
+CLUSTERS := catbird/cmd/catbird-server
+# These are the slowest of the other packages, so they start next.
+FIRST    := catbird/server catbird/persistence/postgres
+# make test-more tests these packages, and make test all others.
+MORE_CLUSTERS := catbird/test/chaos catbird/test/demo
+MORE          := $(addprefix catbird/,test/security cmd/catbirdctl internal/workload \
+	$(addprefix test/,fakestore faults harness linearizability model mutations network release servers))
 
 .PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
 
@@ -40,22 +47,37 @@ build: ## Build catbird-server, catbirdctl and catbird-load into bin/
 	ln -sf catbirdctl $(BIN)/catbird-load
 
 # With -short, tests skip repetitions and rare combinations of faults.
-test: export GOGC = 400
-test: cc ## Vet and test the code, with the race detector, on SQLite, PostgreSQL and Redis
-	@$(SERVERS) sh -ec '$(MAKE) -sj2 vet client; $(MAKE) -sj2 -o client test-packages test-clusters'
+test test-more test-web test-chart lint: export GOGC = 400
+test: cc ## Test the server with the race detector on SQLite, PostgreSQL and Redis, and the TypeScript client against three nodes
+	@$(SERVERS) $(MAKE) -sj2 test-clusters test-packages test-client-core
 
-.PHONY: test-packages test-clusters cc
-test-packages:
-	$(TEST) $(GOTESTFLAGS) -short $(FIRST) $(filter-out $(FIRST) $(CLUSTERS),$(PACKAGES))
+test-more: cc ## Run the slower tests: chaos runs, hostile input, catbirdctl, the demo, other MLS libraries, and the tests of the test tools
+	@$(SERVERS) $(MAKE) -sj2 test-more-clusters test-more-packages test-client-more
 
-test-clusters: test-client web
+.PHONY: test-more test-clusters test-packages test-more-clusters test-more-packages demo-race cc
+test-clusters: demo-race
 	$(TEST) $(GOTESTFLAGS) -short -p 1 $(CLUSTERS)
+
+test-packages: demo-race
+	$(TEST) $(GOTESTFLAGS) -short $(FIRST) $(filter-out $(FIRST) $(CLUSTERS) $(MORE) $(MORE_CLUSTERS),$(PACKAGES))
+
+test-more-clusters: demo-race
+	$(TEST) $(GOTESTFLAGS) -short -p 1 $(MORE_CLUSTERS)
+
+test-more-packages: demo-race
+	$(TEST) $(GOTESTFLAGS) -short $(MORE)
+
+# The TypeScript tests start their nodes with this program. It imports most packages, so the Go tests
+# wait for it: go commands that run in parallel would each compile them.
+WITH_DEMO := DEMO=$(abspath $(BIN))/demo-race GORACE=atexit_sleep_ms=0
+demo-race: cc
+	go build $(GOTESTFLAGS) -ldflags='-s -w' -o $(BIN)/demo-race ./test/demo
 
 # The race detector needs a C compiler. If there is none, withservers installs it.
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint model test-chart test-client-long test-web test-simulation test-pds test-lexicons $(TOOLS)/goreleaser ## Also run what make test skips: the linters, the models, the chart, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: cc lint model test-chart test-client-long test-web test-simulation test-pds test-lexicons $(TOOLS)/goreleaser ## Also run what CI skips: the models, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -64,18 +86,21 @@ test-long: cc lint model test-chart test-client-long test-web test-simulation te
 # tools/npm.sh runs npm in clients/typescript, after installing what is missing.
 NPM := sh tools/npm.sh
 WEB := PACKAGE=web $(NPM)
-.PHONY: chat client test-client test-client-long test-simulation bench-client mlscheck
+.PHONY: chat client client-js test-client test-client-core test-client-more test-client-long test-simulation bench-client mlscheck
 
 client: ## Build the TypeScript client
 	@$(NPM) run --silent build
+
+# The tests need no type declarations. make lint checks the types.
+client-js:
+	@$(NPM) exec --call 'node build.js'
 
 .PHONY: web test-web
 web: client ## Build the chat app into clients/web/dist
 	@$(WEB) run --silent build
 
-test-web: web ## Test the chat app in Chromium, with the demo and with OAuth at the reference PDS
-	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/ ./test/demo ./cmd/catbird-server ./cmd/catbirdctl
-	@NEED_CHROMIUM=1 $(WEB) test
+test-web: client-js demo-race ## Test the chat app in Chromium
+	@NEED_CHROMIUM=1 $(WITH_DEMO) $(WEB) test
 
 # The first run installs the reference PDS into .tools/pds, or into PDS_INSTALL.
 .PHONY: pds test-pds pds-network
@@ -87,8 +112,9 @@ pds: pds-network ## Run a PLC directory, two PDSes with an account each, a serve
 
 test-pds: pds-network ## Test with real accounts at the reference PDS: handles, OAuth, the proxy, account status, key rotation and migration
 	@NEED_CHROMIUM=1 $(NPM) run --silent test:pds
+	@NEED_CHROMIUM=1 $(WEB) run --silent test:pds
 
-# The TypeScript tests and benchmarks use package mls through this program.
+# The TypeScript benchmarks use package mls through this program.
 mlscheck:
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/mlscheck ./test/mlscheck
 
@@ -96,11 +122,14 @@ chat: web ## Run three nodes and an encrypted web chat on 127.0.0.1
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@exec $(BIN)/demo --chat=clients/web/build/demo --port=0 --internal-port=0
 
-test-client: client mlscheck ## Test the TypeScript client against three nodes
-	@$(NPM) run --silent lint
-	go build $(GOTESTFLAGS) -o $(BIN)/demo-race ./test/demo
-	DEMO=$(abspath $(BIN))/demo-race $(NPM) test
-	@DEMO=$(abspath $(BIN))/demo-race $(NPM) run --silent test:mls
+test-client: test-client-core test-client-more ## Test the TypeScript client against three nodes
+
+test-client-core: client-js demo-race
+	@$(WITH_DEMO) $(NPM) test
+
+test-client-more: client-js demo-race
+	go build $(GOTESTFLAGS) -o $(BIN)/mlscheck ./test/mlscheck
+	@$(WITH_DEMO) $(NPM) run --silent test:mls
 
 test-client-long: ## Also test the TypeScript client with 20 clients, with SIGKILL at every step, and in Chromium
 	@LONG=1 NEED_CHROMIUM=1 $(MAKE) --no-print-directory test-client
@@ -116,18 +145,20 @@ bench-client: web mlscheck ## Measure the client beside the released one, and th
 
 # The chart is outside the Go module of its tests, so test results must not be cached.
 test-chart: $(TOOLS)/staticcheck ## Test the Helm chart, the Kubernetes manifests, and the alerts and dashboard (3 minutes)
-	cd charts/test && go vet ./... && ../../$(TOOLS)/staticcheck ./... && go test -count=1 ./...
+	cd charts/test && export GOFLAGS='$(TOOLFLAGS)' SERVER_GOFLAGS='$(GOTESTFLAGS)' && \
+		go vet ./... && ../../$(TOOLS)/staticcheck ./... && go test -vet=off -count=1 ./...
 
 vet:
 	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
 	go vet $(GOTESTFLAGS) $(PACKAGES)
 
-lint: vet tools client ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint and ESLint
+lint: vet tools client ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint, the TypeScript compiler, Prettier and ESLint
 	go vet $(GOTESTFLAGS) ./test/bench
 	GOFLAGS='$(GOTESTFLAGS)' $(TOOLS)/staticcheck ./...
 	@out="$$($(TOOLS)/gofumpt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
+	@$(NPM) run --silent lint
 	@$(WEB) run --silent lint
-	LINT_GOFLAGS='$(GOTESTFLAGS)' sh tools/lint/run.sh
+	GOFLAGS='$(TOOLFLAGS)' LINT_GOFLAGS='$(GOTESTFLAGS)' sh tools/lint/run.sh
 
 fmt: $(TOOLS)/gofumpt ## Format the code
 	$(TOOLS)/gofumpt -w $$(git ls-files '*.go')
@@ -199,7 +230,7 @@ clean: ## Remove build artifacts
 tools: $(TOOLS)/staticcheck $(TOOLS)/gofumpt
 
 $(TOOLS)/staticcheck $(TOOLS)/gofumpt: tools/lint/go.mod tools/lint/go.sum
-	go -C tools/lint build -o $(CURDIR)/$(TOOLS)/ tool
+	go -C tools/lint build $(TOOLFLAGS) -o $(CURDIR)/$(TOOLS)/ tool
 	@touch $(TOOLS)/staticcheck $(TOOLS)/gofumpt
 
 # Without optimizations, GoReleaser compiles faster.

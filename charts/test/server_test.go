@@ -34,6 +34,9 @@ var build = sync.OnceValues(func() (string, error) {
 	file := filepath.Join(binaries, "catbird-server")
 	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags", "-X catbird/server/telemetry.version="+version, "-o", file, "./cmd/catbird-server")
 	cmd.Dir = repository
+	if flags := os.Getenv("SERVER_GOFLAGS"); flags != "" { // with those of make test, nothing is compiled twice
+		cmd.Env = append(os.Environ(), "GOFLAGS="+flags)
+	}
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		os.Stderr.Write(out)

@@ -62,7 +62,7 @@ if (process.argv.includes('--tests')) {
   await rm('build/test', { recursive: true, force: true })
   await build({
     ...common,
-    entryPoints: ['test/*.test.ts'],
+    entryPoints: ['test/*.test.ts', 'test/pds/*.test.ts'],
     outdir: 'build/test',
     platform: 'node',
     packages: 'external',

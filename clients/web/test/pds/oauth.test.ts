@@ -9,10 +9,10 @@ import { after, before, test } from 'node:test'
 import { memoryStore, type Catbird } from '@catbird/client'
 import { oauthScope, openWithAgent } from '@catbird/client/atproto'
 import type { Browser, Page } from 'playwright-core'
-import { approveOAuth, Network, type Account } from '../../typescript/test/pds/network.js'
-import { launch } from '../../typescript/test/support/browser.js'
-import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from './actions.js'
-import { screenshots, watchedContext } from './support.js'
+import { approveOAuth, Network, type Account } from '../../../typescript/test/pds/network.js'
+import { launch } from '../../../typescript/test/support/browser.js'
+import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from '../actions.js'
+import { screenshots, watchedContext } from '../support.js'
 
 const TYPES: Record<string, string> = {
   '.html': 'text/html',
