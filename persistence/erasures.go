@@ -31,7 +31,8 @@ type Erasures interface {
 	EraseAccountRows(ctx context.Context, account string, limit int) (more bool, err error)
 
 	// AbandonedConvos examines limit conversations after an id, and returns those for which PurgeConvo
-	// has work. next is the id to continue after, or "" at the end.
+	// has work. next is the id to continue after, or "" at the end. It examines none while the legacy
+	// server uses the database.
 	AbandonedConvos(ctx context.Context, after string, kept time.Duration, limit int) (ids []string, next string, err error)
 	// PurgeConvo deletes a part of a conversation that everybody has left, and reports whether more
 	// remains. It does nothing to any other conversation.

@@ -62,5 +62,6 @@ func (s *Store) oneErasure(ctx context.Context, operation string, e effect, sql 
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
+	found[0].RequestedAt = found[0].RequestedAt.UTC()
 	return &found[0], nil
 }

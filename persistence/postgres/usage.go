@@ -58,7 +58,11 @@ func (s *Store) AddUsage(ctx context.Context, accounts []string, bytes []int64) 
 
 // ListUsage returns the accounts whose estimate is at least bytes.
 func (s *Store) ListUsage(ctx context.Context, bytes int64, limit int) ([]persistence.AccountUsage, error) {
-	return selectAll[persistence.AccountUsage](ctx, s, "list usage", reads, listUsageSQL, pgx.NamedArgs{"bytes": bytes, "limit": limit})
+	usage, err := selectAll[persistence.AccountUsage](ctx, s, "list usage", reads, listUsageSQL, pgx.NamedArgs{"bytes": bytes, "limit": limit})
+	for i := range usage {
+		usage[i].CountedAt = usage[i].CountedAt.UTC()
+	}
+	return usage, err
 }
 
 // CountUsage counts an account's stored bytes.

@@ -1,9 +1,6 @@
 package storetest
 
 import (
-	"bytes"
-	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -239,20 +236,12 @@ func EraseTaggedMessages(t *testing.T, s persistence.Store) []byte {
 	f := newFixture(t, Harness{Store: s})
 	alice := f.did("alice")
 	convo := f.convo(alice)
-	tag := bytes.Repeat([]byte{7}, 32)
-	message := func(padding int) conversation.Send {
-		id, err := hex.DecodeString(convo)
-		f.ok(err, "decode the id")
-		fields := slices.Concat(make([]byte, padding), []byte{8, 32}, tag)
-		header := slices.Concat([]byte{0, 1, 0, 2, byte(len(id))}, id, make([]byte, 8), []byte{1})
-		return conversation.Send{Ciphertext: slices.Concat(binary.BigEndian.AppendUint16(header, 1<<14|uint16(len(fields))), fields, []byte("secret"))}
-	}
-	f.executeDirect(convo, alice, message(100))
-	f.executeDirect(convo, alice, message(persistence.PrefixSize))
+	f.executeDirect(convo, alice, f.tagged(convo, 0, 100))
+	f.executeDirect(convo, alice, f.tagged(convo, 0, persistence.PrefixSize))
 	f.deleteMessages(convo, alice, 1, 2)
-	brief := message(100)
+	brief := f.tagged(convo, 0, 100)
 	brief.ExpiresIn = 1
 	f.executeDirectAt(envAt(now().Add(-time.Minute)), convo, alice, brief)
 	f.cleanUpAll()
-	return tag
+	return testTag
 }

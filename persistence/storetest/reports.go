@@ -1,13 +1,24 @@
 package storetest
 
 import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
+	"reflect"
+	"slices"
 	"testing"
 	"time"
 
+	"catbird/conversation"
+	"catbird/mls/mlstest"
 	"catbird/persistence"
 )
 
-var reportTests = []test{{name: "ReportsAreDeliveredAndExpire", ownStore: true, run: testReportsAreDeliveredAndExpire}}
+var reportTests = []test{
+	{name: "ReportsAreDeliveredAndExpire", ownStore: true, run: testReportsAreDeliveredAndExpire},
+	{name: "ReportsAreListedAndClosed", run: reportsAreListedAndClosed},
+	{name: "ReportTagOutlastsDeletion", run: reportTagOutlastsDeletion},
+}
 
 func testReportsAreDeliveredAndExpire(_ *testing.T, f *fixture) {
 	report := persistence.Report{ID: "a", Reporter: f.did("alice"), Sender: f.did("bob"), Convo: "aa", Seq: 1, SentAt: now(), Content: []byte("x")}
@@ -30,5 +41,91 @@ func testReportsAreDeliveredAndExpire(_ *testing.T, f *fixture) {
 		n, err := f.Store.DeleteReports(f.ctx, age, 10)
 		f.ok(err, "delete old reports")
 		equal(f, n, 2*i, "deleted reports")
+	}
+}
+
+// report stores a report with a new id.
+func (f *fixture) report(reporter, sender, convo string) persistence.Report {
+	f.t.Helper()
+	r := persistence.Report{ID: randomHex(8), Reporter: reporter, Sender: sender, Convo: convo, Seq: 7, SentAt: now(), Reason: "spam", Content: []byte("x")}
+	f.ok(f.Store.AddReport(f.ctx, r), "add a report")
+	return r
+}
+
+func (f *fixture) listReports(q persistence.ReportsQuery) []persistence.Report {
+	f.t.Helper()
+	reports, err := f.Store.ListReports(f.ctx, q)
+	f.ok(err, "list reports")
+	return reports
+}
+
+func (f *fixture) findReport(id string) []persistence.Report {
+	f.t.Helper()
+	return f.listReports(persistence.ReportsQuery{ID: id, Limit: 1})
+}
+
+func reportsAreListedAndClosed(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	first, second := f.report(alice, f.did("bob"), "aa"), f.report(alice, f.did("bob"), "bb")
+	expect := func(q persistence.ReportsQuery, want ...persistence.Report) {
+		f.t.Helper()
+		q.Limit = 100
+		got := slices.DeleteFunc(f.listReports(q), func(r persistence.Report) bool { return r.Reporter != alice })
+		for i := range want {
+			if q.ID == "" {
+				want[i].Content = nil
+			}
+		}
+		if len(got) != len(want) || len(got) > 0 && !reflect.DeepEqual(got, want) {
+			f.t.Fatalf("reports for %+v: got %+v, want %+v", q, got, want)
+		}
+	}
+	first.CreatedAt, second.CreatedAt = f.findReport(first.ID)[0].CreatedAt, f.findReport(second.ID)[0].CreatedAt
+	f.recent(first.CreatedAt, "time of the report")
+	expect(persistence.ReportsQuery{}, first, second)
+	expect(persistence.ReportsQuery{AfterTime: first.CreatedAt, AfterID: first.ID}, second)
+	equal(f, len(f.listReports(persistence.ReportsQuery{Limit: 1})), 1, "reports with a limit of 1")
+
+	f.ok(f.Store.CloseReport(f.ctx, first.ID, "note"), "close")
+	first.Note, first.ClosedAt = "note", f.findReport(first.ID)[0].ClosedAt
+	f.ok(f.Store.CloseReport(f.ctx, first.ID, "another note"), "close again")
+	f.ok(f.Store.CloseReport(f.ctx, "unknown", ""), "close an unknown report")
+	expect(persistence.ReportsQuery{}, second)
+	f.recent(*first.ClosedAt, "time of the closing")
+	expect(persistence.ReportsQuery{Closed: true}, first, second)
+	expect(persistence.ReportsQuery{ID: first.ID}, first)
+	expect(persistence.ReportsQuery{ID: "unknown"})
+}
+
+// testTag is the report tag of the messages from tagged.
+var testTag = bytes.Repeat([]byte{7}, 32)
+
+// tagged returns a message whose report tag follows padding bytes of other authenticated data.
+func (f *fixture) tagged(convo string, epoch int64, padding int) conversation.Send {
+	id, err := hex.DecodeString(convo)
+	f.ok(err, "decode the id")
+	header := binary.BigEndian.AppendUint64(append([]byte{0, 1, 0, 2}, mlstest.Vector(id)...), uint64(epoch))
+	fields := mlstest.Vector(make([]byte, padding), []byte{8, 32}, testTag)
+	return conversation.Send{Epoch: epoch, Ciphertext: slices.Concat(header, []byte{1}, fields, []byte("secret"))}
+}
+
+func (f *fixture) reportTag(convo, id string) []byte {
+	f.t.Helper()
+	tag, err := f.Store.ReportTag(f.ctx, convo, id)
+	f.ok(err, "read a report tag")
+	return tag
+}
+
+func reportTagOutlastsDeletion(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	convo := f.convo(alice)
+	f.sameBytes(f.reportTag(convo, f.executeDirect(convo, alice, send(0, "plain")).ID), nil, "tag of a plain message")
+	f.sameBytes(f.reportTag(convo, newID()), nil, "tag of an unknown message")
+	for _, padding := range []int{0, persistence.PrefixSize} {
+		sent := f.executeDirect(convo, alice, f.tagged(convo, 0, padding))
+		f.sameBytes(f.reportTag(convo, sent.ID), testTag, "tag of a message")
+		f.sameBytes(f.reportTag(newConvoID(), sent.ID), nil, "tag in another conversation")
+		f.deleteMessages(convo, alice, sent.Seq)
+		f.sameBytes(f.reportTag(convo, sent.ID), testTag, "tag of a tombstone")
 	}
 }

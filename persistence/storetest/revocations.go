@@ -1,12 +1,19 @@
 package storetest
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"catbird/conversation"
 	"catbird/persistence"
 )
+
+var revocationTests = []test{
+	{name: "DeleteOtherAccessTokens", run: deleteOtherAccessTokens},
+	{name: "RemovedDevicesUntilTheyReturn", run: removedDevicesUntilTheyReturn},
+}
 
 func revokedTokensCannotPublish(t *testing.T, f *fixture) {
 	bob := f.did("bob")
@@ -45,4 +52,39 @@ func revokedTokensCannotPublish(t *testing.T, f *fixture) {
 	if got, err := f.Store.AccessTokenOrigin(f.ctx, []byte("x")); err != nil || got != nil {
 		t.Errorf("origin of an unknown token: %+v, %v", got, err)
 	}
+}
+
+func deleteOtherAccessTokens(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	kept, other, ofBob := f.addAccessToken(alice, time.Hour), f.addAccessToken(alice+"#phone", time.Hour), f.addAccessToken(bob, time.Hour)
+	expect := func(keep []byte, want persistence.AccessToken) {
+		f.t.Helper()
+		deleted, err := f.Store.DeleteOtherAccessTokens(f.ctx, alice, keep)
+		f.ok(err, "delete other tokens")
+		equal(f, fmt.Sprint(deleted), fmt.Sprint([]persistence.AccessToken{want}), "deleted tokens")
+		f.expectAccessToken(want.Hash, "", "a deleted token")
+	}
+	expect(kept, persistence.AccessToken{Hash: other, DID: alice + "#phone"})
+	expect(nil, persistence.AccessToken{Hash: kept, DID: alice})
+	f.expectAccessToken(ofBob, bob, "the token of another account")
+}
+
+func removedDevicesUntilTheyReturn(_ *testing.T, f *fixture) {
+	alice := f.accountWithDevices("alice", "", "phone", "laptop")
+	expect := func(want ...string) {
+		f.t.Helper()
+		got, err := f.Store.RemovedDevices(f.ctx, alice)
+		f.ok(err, "list removed devices")
+		slices.Sort(got)
+		equal(f, fmt.Sprintf("%q", got), fmt.Sprintf("%q", want), "removed devices")
+	}
+	f.removeDevice(alice+"#other", "tablet")
+	expect()
+	for _, device := range []string{"", "phone", "unknown"} {
+		f.removeDevice(alice, device)
+	}
+	expect("", "phone", "unknown")
+	f.publishFor(alice, "", "again")
+	f.publishFor(alice, "phone", "again")
+	expect("unknown")
 }

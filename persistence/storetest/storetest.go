@@ -87,7 +87,7 @@ func Run(t *testing.T, open Open) {
 
 func tests() []test {
 	return slices.Concat(
-		historyRequestTests,
+		historyRequestTests, banTests, usageTests, contactTests, exportTests, erasureTests, revocationTests,
 		appendTests, deletionTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
 		blockTests, invitationTests, groupTests,

@@ -13,6 +13,7 @@ import (
 
 var uploadTests = []test{
 	{name: "RepeatedUpload", run: repeatedUpload},
+	{name: "UploadsArePendingUntilConfirmed", run: uploadsArePendingUntilConfirmed},
 	{name: "QuotaIsExact", run: quotaIsExact},
 	{name: "UploadsAreBounded", run: uploadsAreBounded},
 	{name: "UnattachedUploadsArePrivate", run: unattachedUploadsArePrivate},
@@ -60,6 +61,19 @@ func repeatedUpload(_ *testing.T, f *fixture) {
 	f.refusesUpload(other, conversation.IdempotencyConflict, "the same key for another file")
 	f.ok(f.Store.DeleteUpload(f.ctx, "", u.Account, first), "delete")
 	equal(f, f.createUpload(u), u.ID, "id after a deletion")
+}
+
+func uploadsArePendingUntilConfirmed(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	old := newFile("", alice)
+	old.Life = -time.Hour
+	pending, deleted := f.createUpload(newFile("", alice)), f.createUpload(newFile("", alice))
+	f.createUpload(newFile("", alice))
+	f.ok(f.Store.DeleteUpload(f.ctx, "", alice, deleted), "delete")
+	ids := []string{pending, deleted, f.createUpload(old), f.arrived("", alice), f.createUpload(newFile("", f.did("bob"))), "unknown"}
+	got, err := f.Store.PendingUploads(f.ctx, alice, ids)
+	f.ok(err, "read pending uploads")
+	equal(f, fmt.Sprint(got), fmt.Sprint([]persistence.Upload{{ID: pending, Size: 10}}), "pending uploads")
 }
 
 func quotaIsExact(_ *testing.T, f *fixture) {

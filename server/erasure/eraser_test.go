@@ -196,27 +196,6 @@ func TestErasureResumesAfterEveryStep(t *testing.T) {
 	})
 }
 
-func TestErasureHasOneHolder(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs without -short")
-	}
-	t.Parallel()
-	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
-		w, ctx := newWorld(t, database), t.Context()
-		must(w.api.As(bob).AccessToken(ctx)) // by then, the node has looked for erasures
-		w.check(w.store.RequestErasure(ctx, erin))
-		frozen := must(w.store.TakeErasure(ctx, "frozen", 0))
-		must(w.store.TakeErasure(ctx, "second", time.Hour))
-		if third := must(w.store.TakeErasure(ctx, "third", 0)); third != nil || frozen == nil {
-			t.Fatalf("the first node got %v, and the third %v", frozen, third)
-		}
-		w.check(w.store.FinishErasure(ctx, *frozen))
-		if must(w.store.SaveErasure(ctx, *frozen, 0)) || must(w.store.FindErasure(ctx, erin)) == nil {
-			t.Error("the former holder has changed the erasure")
-		}
-	})
-}
-
 // The log is longer than a step handles, and the conversations have owners on both nodes.
 func TestErasureInACluster(t *testing.T) {
 	if testing.Short() {
