@@ -160,7 +160,7 @@ func (s *Store) publishDevices(change persistence.DeviceChange, err error) (pers
 	return change, nil
 }
 
-// Accept implements [persistence.Reads].
+// Accept implements [persistence.Joins].
 func (s *Store) Accept(ctx context.Context, convo, caller string) error {
 	err := s.Store.Accept(ctx, convo, caller)
 	if err == nil || errors.Is(err, persistence.ErrOutcomeUnknown) {

@@ -18,6 +18,7 @@ type Store interface {
 	Claims
 	Writes
 	Reads
+	Joins
 	Devices
 	HistoryRequests
 	Blocks
@@ -103,7 +104,7 @@ type Writes interface {
 	ResetUnread(ctx context.Context, convo, caller string, seq int64) error
 }
 
-// Reads contains the methods that need neither an owner nor a lock on the conversation. Each call
+// Reads contains the methods that read conversations. They change nothing, and need no owner. Each call
 // sees one consistent snapshot. Callers who are not members get NotMember. Current and former members
 // can read the log of every period of their membership. Invitees of a protected conversation get
 // NotAccepted from Messages, Commits and GroupInfo.
@@ -135,17 +136,22 @@ type Reads interface {
 	// PendingWelcomes returns the sorted IDs of conversations that have an unconsumed welcome for a
 	// device. It returns at most limit IDs, all greater than after.
 	PendingWelcomes(ctx context.Context, caller, device, after string, limit int) ([]string, error)
-	// Welcome returns a device's newest unconsumed welcome and marks it as fetched.
-	// It returns WelcomeNotFound if there is none.
-	Welcome(ctx context.Context, convo, caller, device string) (WelcomeView, error)
-	// ConfirmWelcome marks the newest welcome as consumed, or as available again.
-	ConfirmWelcome(ctx context.Context, convo, caller, device string, success bool) error
 	// AllPendingWelcomes is like PendingWelcomes, but includes the welcomes of periods of
 	// membership that have ended.
 	AllPendingWelcomes(ctx context.Context, caller, device, after string, limit int) ([]string, error)
 	// NextWelcome returns a device's oldest unconfirmed welcome with a seq above afterSeq, from any
 	// period of membership. It returns WelcomeNotFound if there is none.
 	NextWelcome(ctx context.Context, convo, caller, device string, afterSeq int64) (WelcomeView, error)
+}
+
+// Joins records how members take up their invitations. Any node can call its methods, whichever owns
+// the conversation.
+type Joins interface {
+	// Welcome returns a device's newest unconsumed welcome and marks it as fetched.
+	// It returns WelcomeNotFound if there is none.
+	Welcome(ctx context.Context, convo, caller, device string) (WelcomeView, error)
+	// ConfirmWelcome marks the newest welcome as consumed, or as available again.
+	ConfirmWelcome(ctx context.Context, convo, caller, device string, success bool) error
 	// ConfirmWelcomes marks a device's welcomes up to seq as consumed, in every period of
 	// membership. It succeeds if there are none.
 	ConfirmWelcomes(ctx context.Context, convo, caller, device string, seq int64) error
