@@ -31,9 +31,6 @@ SELECT did, extract(epoch FROM expires_at - now())::float8 FROM catbird_access_t
 // AddAccessToken stores a token. Tokens that are added concurrently may exceed the
 // maximum until the next one is added.
 func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device string, origin persistence.TokenOrigin, lifetime time.Duration, limit int) (expires time.Time, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return time.Time{}, err
-	}
 	err = s.pipeline(ctx, s.main, "add an access token", changes, func(b *pgx.Batch) {
 		b.Queue(deviceSeenSQL, pgx.NamedArgs{"did": did, "device": device}) // RemoveDevice also locks the device before the tokens
 		b.Queue(addAccessTokenSQL, pgx.NamedArgs{
@@ -46,9 +43,6 @@ func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device str
 
 // FindAccessToken returns the DID of a valid token.
 func (s *Store) FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return "", 0, err
-	}
 	var seconds float64
 	err = s.queryRows(ctx, s.main, "find an access token", findAccessTokenSQL, []any{hash},
 		func() { did = "" }, func(rows pgx.Rows) error { return rows.Scan(&did, &seconds) })

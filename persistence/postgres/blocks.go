@@ -42,9 +42,6 @@ WHERE m.member_did = ANY(ARRAY(SELECT d.did FROM catbird_devices d WHERE d.accou
 
 // Block adds an account to the blocks of the caller's account.
 func (s *Store) Block(ctx context.Context, caller, blocked string, limit int) (hidden []persistence.Invitation, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return nil, err
-	}
 	account, stored := conversation.Account(caller), false
 	args := pgx.NamedArgs{"account": account, "caller": caller, "blocked": blocked, "limit": limit}
 	err = s.pipeline(ctx, s.main, "block an account", changes, func(b *pgx.Batch) {
@@ -64,9 +61,6 @@ func (s *Store) Block(ctx context.Context, caller, blocked string, limit int) (h
 
 // Unblock removes an account from the blocks of the caller's account.
 func (s *Store) Unblock(ctx context.Context, caller, blocked string) (revealed []persistence.Invitation, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return nil, err
-	}
 	args := pgx.NamedArgs{"account": conversation.Account(caller), "caller": caller, "blocked": blocked}
 	err = s.pipeline(ctx, s.main, "unblock an account", changes, func(b *pgx.Batch) {
 		b.Queue(deleteBlockSQL, args)

@@ -33,9 +33,6 @@ const sessionLiveSQL = `SELECT EXISTS (SELECT FROM catbird_sessions s WHERE s.id
 
 // Claim claims conversations for a session and loads them, in one transaction.
 func (s *Store) Claim(ctx context.Context, session string, ids []string) ([]persistence.ClaimResult, error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return nil, err
-	}
 	if len(ids) == 0 {
 		return nil, nil
 	}
@@ -93,9 +90,6 @@ WHERE c.ctid = r.at`
 
 // Release releases each claim that the session still holds with the same fence.
 func (s *Store) Release(ctx context.Context, session string, claims []persistence.Claim) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	if len(claims) == 0 {
 		return nil
 	}

@@ -79,9 +79,6 @@ func queueLoadConsent(b *pgx.Batch, convo string, c *conversation.Consent) {
 
 // LoadConsent reads who has not accepted a conversation.
 func (s *Store) LoadConsent(ctx context.Context, convo string) (c conversation.Consent, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return c, err
-	}
 	err = s.pipeline(ctx, s.main, "read consent", reads, func(b *pgx.Batch) { queueLoadConsent(b, convo, &c) })
 	return c, err
 }

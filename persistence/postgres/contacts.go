@@ -48,9 +48,6 @@ func queueDirectCheck(b *pgx.Batch, wb *conversation.WriteBatch) {
 
 // DirectConvo returns the ID of the live direct conversation of two accounts, or "".
 func (s *Store) DirectConvo(ctx context.Context, caller, other string) (id string, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return "", err
-	}
 	args := pgx.NamedArgs{"pair": string(conversation.NewPair(caller, other)), "caller": caller}
 	err = s.queryRows(ctx, s.main, "find a direct conversation", directConvoSQL, []any{args},
 		func() { id = "" }, func(rows pgx.Rows) error { return rows.Scan(&id) })

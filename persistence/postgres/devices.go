@@ -83,9 +83,6 @@ func (s *Store) DeviceDetails(ctx context.Context, did string) (devices []persis
 
 // WasDeviceRemoved reports whether a removal of the device is recorded.
 func (s *Store) WasDeviceRemoved(ctx context.Context, did, device string) (removed bool, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return false, err
-	}
 	args := pgx.NamedArgs{"account": conversation.Account(did), "did": did, "device": device}
 	err = s.queryRow(ctx, s.main, "find a removed device", reads, wasDeviceRemovedSQL, []any{args}, func(r pgx.Row) error { return r.Scan(&removed) })
 	return removed, err

@@ -70,9 +70,6 @@ var forgetMemberSQL = []string{
 
 // ForgetMember deletes what a conversation has about a former member, apart from the log.
 func (s *Store) ForgetMember(ctx context.Context, convo, did string) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	return s.pipeline(ctx, s.main, "forget a member", changes, func(b *pgx.Batch) {
 		b.Queue(lockSQL, []string{convo})
 		for _, sql := range forgetMemberSQL {

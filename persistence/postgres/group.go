@@ -82,18 +82,12 @@ func queueLoadGroup(b *pgx.Batch, convo string, src *conversation.GroupSource) {
 
 // LoadGroup reads the group of a protected conversation.
 func (s *Store) LoadGroup(ctx context.Context, convo string) (src conversation.GroupSource, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return src, err
-	}
 	err = s.pipeline(ctx, s.main, "read a group", reads, func(b *pgx.Batch) { queueLoadGroup(b, convo, &src) })
 	return src, err
 }
 
 // Roster returns the members of a conversation to an active member.
 func (s *Store) Roster(ctx context.Context, convo, caller string) (r persistence.Roster, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return r, err
-	}
 	var member bool
 	err = s.queryRows(ctx, s.main, "read members", rosterSQL, []any{pgx.NamedArgs{"convo": convo, "caller": caller}},
 		func() { r, member = persistence.Roster{}, false }, func(rows pgx.Rows) error {

@@ -79,9 +79,6 @@ func (s *Store) DeleteHistoryRequest(ctx context.Context, did, id string) error 
 
 // changeHistoryRequests runs statements in one transaction, with args, @account and @did.
 func (s *Store) changeHistoryRequests(ctx context.Context, operation, did string, args pgx.NamedArgs, statements ...string) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	args["account"], args["did"] = conversation.Account(did), did
 	return s.pipeline(ctx, s.main, operation, changes, func(b *pgx.Batch) {
 		b.Queue(lockAccountSQL, args["account"])

@@ -92,9 +92,6 @@ var integrityTexts = func() (texts [4]string) {
 // conversation in one snapshot and locks none.
 func (s *Store) Integrity(ctx context.Context, since time.Time) (persistence.Integrity, error) {
 	var out persistence.Integrity
-	if _, err := s.requirePrepared(); err != nil {
-		return out, err
-	}
 	for from, more := "", true; more; {
 		var ids []string
 		err := s.queryRows(ctx, s.main, "list conversations", integrityPageSQL, []any{from, integrityPage},

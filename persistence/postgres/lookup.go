@@ -34,9 +34,6 @@ CROSS JOIN LATERAL (
 
 // Lookup returns the results of earlier requests.
 func (s *Store) Lookup(ctx context.Context, convos []string, requests []persistence.RequestKey) ([]*conversation.PriorResult, error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return nil, err
-	}
 	if len(convos) != len(requests) {
 		return nil, fmt.Errorf("look up: %d conversations for %d requests", len(convos), len(requests))
 	}

@@ -129,9 +129,6 @@ type messageRow struct {
 // Messages returns a page of the log. It contains at most conversation.MaxResponseBytes bytes
 // of ciphertext, but at least one message.
 func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return persistence.MessagesPage{}, err
-	}
 	limit := max(1, min(q.Limit, conversation.MaxPage))
 	kind, args := newestPage, []any{q.Convo, q.Caller}
 	switch {
@@ -226,9 +223,6 @@ WHERE c.id = $1`
 
 // Epoch returns the current epoch to an active member.
 func (s *Store) Epoch(ctx context.Context, convo, caller string) (int64, error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return 0, err
-	}
 	var exists, member bool
 	var epoch int64
 	err := s.queryRows(ctx, s.main, "read the epoch", epochSQL, []any{convo, caller},
@@ -280,9 +274,6 @@ var commitsTexts = newTextsByLimit(conversation.MaxCommits+1, commitsText)
 
 // Commits returns the commits in a range of epochs.
 func (s *Store) Commits(ctx context.Context, q persistence.CommitsQuery) (persistence.CommitsPage, error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return persistence.CommitsPage{}, err
-	}
 	limit := max(1, min(q.Limit, conversation.MaxCommits))
 	to := int64(math.MaxInt64)
 	if q.To != nil {

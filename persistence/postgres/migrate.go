@@ -30,7 +30,7 @@ const migrationLock = 0x63617462697264 // "catbird"
 // ErrUnavailable. It is idempotent, and several nodes may call it concurrently. It returns an error
 // while the database is unreachable; the caller should retry unless it is a [SetupError].
 func (s *Store) Prepare(ctx context.Context) error {
-	return asSetupError(s.prepare(ctx))
+	return asSetupError(s.prepare(beforePrepared(ctx)))
 }
 
 func (s *Store) prepare(ctx context.Context) error {

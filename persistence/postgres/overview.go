@@ -34,9 +34,6 @@ func queueSnapshot(b *pgx.Batch, build func()) {
 
 // Overview returns one conversation for operators.
 func (s *Store) Overview(ctx context.Context, convo string) (persistence.Overview, error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return persistence.Overview{}, err
-	}
 	var o persistence.Overview
 	var exists bool
 	err := s.pipeline(ctx, s.main, "read an overview", reads, func(b *pgx.Batch) {

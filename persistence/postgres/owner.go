@@ -16,9 +16,6 @@ WHERE c.id = $1`
 // Owner returns the owner of a conversation. owned is false if no live session has
 // claimed it.
 func (s *Store) Owner(ctx context.Context, convo string) (owner persistence.Owner, owned bool, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return persistence.Owner{}, false, err
-	}
 	var found bool
 	err = s.queryRows(ctx, s.main, "find the owner", ownerSQL, []any{convo},
 		func() { found = false }, func(r pgx.Rows) error {

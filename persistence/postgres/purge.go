@@ -77,9 +77,6 @@ func (s *Store) AbandonedConvos(ctx context.Context, after string, kept time.Dur
 
 // PurgeConvo deletes a part of a conversation that everybody has left.
 func (s *Store) PurgeConvo(ctx context.Context, p persistence.Purge) (more bool, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return false, err
-	}
 	args := pgx.NamedArgs{"convo": p.Convo, "kept": p.Kept, "erased": p.Erased, "limit": p.Limit}
 	err = s.transaction(ctx, "purge a conversation", func(ctx context.Context, conn *pgx.Conn) error {
 		isAbandoned := false

@@ -24,9 +24,6 @@ func (s *Store) DeletePushMark(ctx context.Context, session string) error {
 }
 
 func (s *Store) changePushMark(ctx context.Context, operation, sql string, args pgx.NamedArgs) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	return s.pipeline(ctx, s.main, operation, changes, func(b *pgx.Batch) { b.Queue(sql, args) })
 }
 

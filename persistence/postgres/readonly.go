@@ -34,6 +34,7 @@ var addedColumns = map[string]map[string]string{
 // database. If the tables lack columns of this version, each connection gets temporary views that
 // add them as NULL. Only methods that read may be called afterward.
 func (s *Store) PrepareReadOnly(ctx context.Context) error {
+	ctx = beforePrepared(ctx)
 	sch, err := s.inspect(ctx)
 	if err != nil {
 		return asSetupError(err)

@@ -61,9 +61,6 @@ func (s *Store) ReportTag(ctx context.Context, convo, messageID string) ([]byte,
 
 // AddReport stores a report if the reporter's limits allow it.
 func (s *Store) AddReport(ctx context.Context, r persistence.Report) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	args := pgx.NamedArgs{
 		"account": r.Reporter, "id": r.ID, "sender": r.Sender, "convo": r.Convo, "seq": r.Seq, "sent": r.SentAt, "reason": r.Reason, "content": r.Content,
 	}

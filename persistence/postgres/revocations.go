@@ -33,9 +33,6 @@ WHERE hash = @hash AND expires_at > now()`
 
 // RevokeTokens records a revocation. It waits for uploads of key packages that have read the previous one.
 func (s *Store) RevokeTokens(ctx context.Context, did string, until int64) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	account := conversation.Account(did)
 	return s.pipeline(ctx, s.main, "revoke tokens", changes, func(b *pgx.Batch) {
 		b.Queue(lockAccountSQL, account)
@@ -45,9 +42,6 @@ func (s *Store) RevokeTokens(ctx context.Context, did string, until int64) error
 
 // RevokedUntil returns the last revoked second of an account.
 func (s *Store) RevokedUntil(ctx context.Context, account string) (until int64, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return 0, err
-	}
 	err = s.pipeline(ctx, s.main, "find a revocation", reads, func(b *pgx.Batch) { queueRevokedUntil(b, account, &until) })
 	return until, err
 }
@@ -72,9 +66,6 @@ func (s *Store) DeleteOtherAccessTokens(ctx context.Context, account string, kee
 
 // RemovedDevices returns the devices of did that were removed and have not registered again.
 func (s *Store) RemovedDevices(ctx context.Context, did string) (ids []string, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return nil, err
-	}
 	args := pgx.NamedArgs{"account": conversation.Account(did), "did": did}
 	err = s.queryRow(ctx, s.main, "list removed devices", reads, removedDevicesSQL, []any{args}, func(r pgx.Row) error { return r.Scan(&ids) })
 	return ids, err

@@ -14,9 +14,6 @@ import (
 
 // StartSession stores a new session with counter 0.
 func (s *Store) StartSession(ctx context.Context, ses persistence.Session) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	return s.pipeline(ctx, s.session, "start a session", changes, func(b *pgx.Batch) {
 		b.Queue(`INSERT INTO catbird_sessions (id, node, address, ttl_ms, application_name) VALUES ($1, $2, $3, $4, $5)`,
 			ses.ID, ses.Node, ses.Address, ses.TTL.Milliseconds(), s.applicationName())
@@ -25,9 +22,6 @@ func (s *Store) StartSession(ctx context.Context, ses persistence.Session) error
 
 // RenewSession increments the counter of a session that has not ended.
 func (s *Store) RenewSession(ctx context.Context, id string) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	return s.queryRow(ctx, s.session, "renew the session", changes,
 		`UPDATE catbird_sessions SET counter = counter + 1 WHERE id = $1 AND NOT ended RETURNING counter`,
 		[]any{id}, func(row pgx.Row) error {
@@ -45,9 +39,6 @@ func expiredIfNoRows(err error) error {
 
 // LiveSessions returns all sessions that have not ended.
 func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return nil, err
-	}
 	var out []persistence.Session
 	err := s.queryRows(ctx, s.session, "list the sessions",
 		`SELECT id, node, address, ttl_ms, counter FROM catbird_sessions WHERE NOT ended ORDER BY id`, nil,
@@ -69,9 +60,6 @@ const endSessionSQL = `UPDATE catbird_sessions SET ended = true, ended_at = now(
 // EndStalledSession ends a session if its counter still equals seen. It then terminates the
 // connections of its process, which may be suspended and hold row locks.
 func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (ended bool, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return false, err
-	}
 	err = s.queryRows(ctx, s.session, "end a stalled session", endSessionSQL+` AND counter = $2 RETURNING id`, []any{id, seen},
 		func() { ended = false }, func(rows pgx.Rows) error {
 			ended = true
@@ -86,17 +74,11 @@ func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (e
 
 // EndSession ends the caller's session, which voids all of its claims.
 func (s *Store) EndSession(ctx context.Context, id string) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	return s.pipeline(ctx, s.session, "end the session", changes, func(b *pgx.Batch) { b.Queue(endSessionSQL, id) })
 }
 
 // RequestRelease asks the session that owns a conversation to release it.
 func (s *Store) RequestRelease(ctx context.Context, ownerSession, convo string) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	return s.pipeline(ctx, s.session, "request a release", changes, func(b *pgx.Batch) {
 		b.Queue(`INSERT INTO catbird_wants (session, convo_id) VALUES ($1, $2) ON CONFLICT DO NOTHING`, ownerSession, convo)
 	})
@@ -105,9 +87,6 @@ func (s *Store) RequestRelease(ctx context.Context, ownerSession, convo string) 
 // ReleaseRequests returns and deletes the release requests addressed to a session. If the reply is
 // lost, so are the requests; the nodes that need the conversations send them again.
 func (s *Store) ReleaseRequests(ctx context.Context, session string) ([]string, error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return nil, err
-	}
 	var out []string
 	err := s.queryRows(ctx, s.session, "read release requests",
 		`DELETE FROM catbird_wants WHERE session = $1 RETURNING convo_id`, []any{session},

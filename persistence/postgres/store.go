@@ -102,7 +102,7 @@ func (s *Store) Stats() persistence.PoolStats {
 
 // Ping checks that the database responds.
 func (s *Store) Ping(ctx context.Context) error {
-	return s.pipeline(ctx, s.main, "ping", reads, func(b *pgx.Batch) { b.Queue("SELECT 1") })
+	return s.pipeline(beforePrepared(ctx), s.main, "ping", reads, func(b *pgx.Batch) { b.Queue("SELECT 1") })
 }
 
 // requirePrepared returns the statements for this database, or ErrUnavailable until Prepare
@@ -114,6 +114,21 @@ func (s *Store) requirePrepared() (*statements, error) {
 	return nil, fmt.Errorf("%w: the database is not prepared yet", persistence.ErrUnavailable)
 }
 
+type beforePreparedKey struct{}
+
+// beforePrepared returns a context whose statements may run before Prepare has succeeded.
+func beforePrepared(ctx context.Context) context.Context {
+	return context.WithValue(ctx, beforePreparedKey{}, true)
+}
+
+// acquirePrepared returns a connection of p, or ErrUnavailable until Prepare succeeds.
+func (s *Store) acquirePrepared(ctx context.Context, p *pool) (*pgxpool.Conn, error) {
+	if _, err := s.requirePrepared(); err != nil && ctx.Value(beforePreparedKey{}) == nil {
+		return nil, err
+	}
+	return p.acquire(ctx)
+}
+
 // maxAttempts limits the attempts at a transaction that the server rolls back with a transient
 // error.
 const maxAttempts = 3
@@ -122,7 +137,7 @@ const maxAttempts = 3
 // The callbacks that build attaches to them receive the results. build runs again for
 // each attempt.
 func (s *Store) pipeline(ctx context.Context, p *pool, operation string, e effect, build func(*pgx.Batch)) error {
-	conn, err := p.acquire(ctx)
+	conn, err := s.acquirePrepared(ctx, p)
 	if err != nil {
 		return fmt.Errorf("%s: %w", operation, err)
 	}
@@ -184,9 +199,6 @@ func eachRow(read func(pgx.Rows) error) func(pgx.Rows) error {
 
 // selectAll runs one statement and returns its rows. The columns are the fields of T, in order.
 func selectAll[T any](ctx context.Context, s *Store, operation string, e effect, sql string, args ...any) (out []T, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return nil, err
-	}
 	if err := s.pipeline(ctx, s.main, operation, e, func(b *pgx.Batch) { b.Queue(sql, args...).Query(collectInto(&out)) }); err != nil {
 		return nil, err
 	}

@@ -117,9 +117,6 @@ func updateUnreadText(byMember, legacy bool) string {
 
 // UpdateUnread includes new messages in the unread counts.
 func (s *Store) UpdateUnread(ctx context.Context, convos []string) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	return s.countUnread(ctx, convos)
 }
 
@@ -198,9 +195,6 @@ const lockMemberSQL = `SELECT 1 FROM members WHERE convo_id = $1 AND member_did 
 // ResetUnread marks messages up to seq as read. It never decreases what the caller has
 // read.
 func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	legacy := s.cfg.LegacyServer
 	for range maxAttempts {
 		byMember := legacy

@@ -42,9 +42,6 @@ type earlierUpload struct {
 
 // CreateUpload records an upload if the account's limits allow it.
 func (s *Store) CreateUpload(ctx context.Context, u persistence.NewUpload) (id string, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return "", err
-	}
 	args := pgx.NamedArgs{
 		"account": u.Account, "id": u.ID, "convo": u.Convo, "key": u.Key, "size": u.Size, "sha256": u.SHA256,
 		"life": u.Life, "writable": u.Writable,
@@ -158,8 +155,5 @@ func (s *Store) UnknownUploads(ctx context.Context, ids []string) (unknown []str
 
 // changeUploads runs an idempotent statement.
 func (s *Store) changeUploads(ctx context.Context, operation, sql string, args pgx.NamedArgs) error {
-	if _, err := s.requirePrepared(); err != nil {
-		return err
-	}
 	return s.pipeline(ctx, s.main, operation, reads, func(b *pgx.Batch) { b.Queue(sql, args) })
 }

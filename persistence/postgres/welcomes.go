@@ -99,9 +99,6 @@ SELECT ARRAY(SELECT DISTINCT w.convo_id FROM welcome_messages w
 
 // PendingWelcomes returns the conversations with an unconsumed welcome for a device.
 func (s *Store) PendingWelcomes(ctx context.Context, caller, device, after string, limit int) (convos []string, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return nil, err
-	}
 	err = s.queryRow(ctx, s.main, "list welcomes", reads, pendingWelcomesSQL, []any{caller, device, after, limit},
 		func(row pgx.Row) error { return row.Scan(&convos) })
 	return convos, err

@@ -28,9 +28,6 @@ ORDER BY position, w.created_at DESC, w.id LIMIT 1`
 
 // NextWelcome returns a device's oldest unconfirmed welcome after a seq.
 func (s *Store) NextWelcome(ctx context.Context, convo, caller, device string, afterSeq int64) (persistence.WelcomeView, error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return persistence.WelcomeView{}, err
-	}
 	var found []persistence.WelcomeView
 	var memberErr *error
 	err := s.pipeline(ctx, s.main, "read a welcome", reads, func(b *pgx.Batch) {
@@ -85,9 +82,6 @@ SELECT ARRAY(
 
 // AllPendingWelcomes returns the conversations with an unconfirmed welcome of any period.
 func (s *Store) AllPendingWelcomes(ctx context.Context, caller, device, after string, limit int) (convos []string, err error) {
-	if _, err := s.requirePrepared(); err != nil {
-		return nil, err
-	}
 	args := pgx.NamedArgs{"caller": caller, "device": device, "after": after, "limit": limit}
 	err = s.queryRow(ctx, s.main, "list welcomes", reads, allPendingWelcomesSQL, []any{args}, func(row pgx.Row) error { return row.Scan(&convos) })
 	return convos, err
