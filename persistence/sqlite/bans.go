@@ -31,18 +31,10 @@ func (s *Store) Unban(ctx context.Context, account string) error {
 }
 
 // ListBans returns a page of the bans.
-func (s *Store) ListBans(ctx context.Context, after string, limit int) (out []persistence.Ban, err error) {
-	err = s.query(ctx, "list bans", func(c *conn) error {
-		return c.eachRow(func(rows *sql.Rows) error {
-			var b persistence.Ban
-			var created int64
-			err := rows.Scan(&b.Account, &b.Reason, &created)
-			b.CreatedAt = fromMicros(created)
-			out = append(out, b)
-			return err
-		}, listBans, sql.Named("after", after), sql.Named("limit", limit))
-	})
-	return out, err
+func (s *Store) ListBans(ctx context.Context, after string, limit int) ([]persistence.Ban, error) {
+	return queryAll(ctx, s, "list bans", func(b *persistence.Ban) []any {
+		return []any{&b.Account, &b.Reason, (*storedTime)(&b.CreatedAt)}
+	}, listBans, sql.Named("after", after), sql.Named("limit", limit))
 }
 
 // BansVersion returns a value that changes with the bans.

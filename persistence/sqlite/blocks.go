@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 	"time"
 
 	"catbird/conversation"
@@ -109,15 +108,7 @@ func (s *Store) changeBlock(ctx context.Context, operation, caller, blocked stri
 }
 
 // ListBlocks returns a page of an account's blocks.
-func (s *Store) ListBlocks(ctx context.Context, account, after string, limit int) (out []persistence.Block, err error) {
-	err = s.query(ctx, "list blocks", func(c *conn) error {
-		return c.eachRow(func(rows *sql.Rows) error {
-			var did string
-			var at int64
-			err := rows.Scan(&did, &at)
-			out = append(out, persistence.Block{DID: did, CreatedAt: fromMicros(at)})
-			return err
-		}, `SELECT blocked, created_at FROM catbird_blocks WHERE account = ?1 AND blocked > ?2 ORDER BY blocked LIMIT ?3`, account, after, limit)
-	})
-	return out, err
+func (s *Store) ListBlocks(ctx context.Context, account, after string, limit int) ([]persistence.Block, error) {
+	return queryAll(ctx, s, "list blocks", func(b *persistence.Block) []any { return []any{&b.DID, (*storedTime)(&b.CreatedAt)} },
+		`SELECT blocked, created_at FROM catbird_blocks WHERE account = ?1 AND blocked > ?2 ORDER BY blocked LIMIT ?3`, account, after, limit)
 }

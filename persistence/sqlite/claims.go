@@ -37,15 +37,8 @@ func load(c *conn, convo string) (l loadedConvo, found bool, err error) {
 
 // activeMembers returns the active members of a conversation.
 func activeMembers(c *conn, convo string) (conversation.Members, error) {
-	var members []conversation.Member
-	err := c.eachRow(func(rows *sql.Rows) error {
-		var m conversation.Member
-		var joined int64
-		err := rows.Scan(&m.DID, &joined, &m.Invited)
-		m.JoinedAt = fromMicros(joined)
-		members = append(members, m)
-		return err
-	}, `SELECT member_did, joined_at, catbird_invited FROM members WHERE convo_id = ?1 AND left_at IS NULL ORDER BY member_did`, convo)
+	members, err := selectAll(c, func(m *conversation.Member) []any { return []any{&m.DID, (*storedTime)(&m.JoinedAt), &m.Invited} },
+		`SELECT member_did, joined_at, catbird_invited FROM members WHERE convo_id = ?1 AND left_at IS NULL ORDER BY member_did`, convo)
 	return conversation.NewMembers(members...), err
 }
 

@@ -126,13 +126,8 @@ func deleteRows(text string, args ...any) func(*conn) (int64, error) {
 // updateUnclaimedUnread updates the unread counts of conversations without an owner. Owners update
 // the counts of their own conversations.
 func updateUnclaimedUnread(c *conn, batch int) (int64, error) {
-	var convos []string
-	err := c.eachRow(func(rows *sql.Rows) error {
-		var convo string
-		err := rows.Scan(&convo)
-		convos = append(convos, convo)
-		return err
-	}, `SELECT c.id FROM conversations c WHERE c.catbird_folded_seq < c.catbird_seq
+	convos, err := selectAll(c, oneField[string],
+		`SELECT c.id FROM conversations c WHERE c.catbird_folded_seq < c.catbird_seq
 			AND NOT EXISTS (SELECT 1 FROM catbird_sessions s WHERE s.id = c.catbird_claim AND s.ended = 0)
 		LIMIT ?1`, batch)
 	if err != nil {

@@ -144,6 +144,42 @@ func selectAll[T any](c *conn, fields func(*T) []any, text string, args ...any) 
 	return out, err
 }
 
+// queryAll is selectAll for an operation that consists of one query.
+func queryAll[T any](ctx context.Context, s *Store, operation string, fields func(*T) []any, text string, args ...any) (out []T, err error) {
+	err = s.query(ctx, operation, func(c *conn) (err error) {
+		out, err = selectAll(c, fields, text, args...)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// oneField is the fields function for rows with one column.
+func oneField[T any](v *T) []any { return []any{v} }
+
+// storedTime is a scan destination for a time. NULL is the zero time.
+type storedTime time.Time
+
+func (t *storedTime) Scan(src any) error {
+	var v sql.NullInt64
+	err := v.Scan(src)
+	*t = storedTime(fromNullMicros(v))
+	return err
+}
+
+// optionalTime is a scan destination for a time. NULL leaves the pointer nil.
+type optionalTime struct{ to **time.Time }
+
+func (t optionalTime) Scan(src any) error {
+	if src == nil {
+		return nil
+	}
+	*t.to = new(time.Time)
+	return (*storedTime)(*t.to).Scan(src)
+}
+
 // micros returns the stored form of a time.
 func micros(t time.Time) int64 { return t.UnixMicro() }
 

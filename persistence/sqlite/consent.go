@@ -50,7 +50,7 @@ func loadConsent(c *conn, convo string) (consent conversation.Consent, err error
 	if err := c.row(`SELECT creator_did FROM conversations WHERE id = ?1`, convo).scan(&consent.Creator); err != nil {
 		return consent, err
 	}
-	consent.Invitees, err = selectAll(c, func(did *string) []any { return []any{did} },
+	consent.Invitees, err = selectAll(c, oneField[string],
 		`SELECT member_did FROM members WHERE convo_id = ?1 AND left_at IS NULL AND catbird_invited`, convo)
 	return consent, err
 }

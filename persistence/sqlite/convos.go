@@ -91,12 +91,9 @@ func oneConvoPage(c *conn, q persistence.ConvosQuery) (p persistence.ConvosPage,
 // listConvos returns the cursor of each conversation on the page, and of the next one if
 // there is one.
 func listConvos(c *conn, q persistence.ConvosQuery, after cursor) ([]cursor, error) {
-	var out []cursor
-	err := c.eachRow(func(rows *sql.Rows) error {
-		cur := cursor{No: after.No}
-		err := rows.Scan(&cur.ID, &cur.Active)
-		out = append(out, cur)
-		return err
+	return selectAll(c, func(cur *cursor) []any {
+		cur.No = after.No
+		return []any{&cur.ID, &cur.Active}
 	}, `WITH mine AS MATERIALIZED (
 			SELECT c.id, CASE WHEN c.catbird_last_no <= ?2 THEN c.catbird_last_activity ELSE coalesce(
 				(SELECT t.created_at FROM messages t WHERE t.convo_id = c.id AND t.catbird_no <= ?2 AND t.catbird_silent IS NULL ORDER BY t.seq DESC LIMIT 1),
@@ -105,7 +102,6 @@ func listConvos(c *conn, q persistence.ConvosQuery, after cursor) ([]cursor, err
 			WHERE m.member_did = ?1 AND m.left_at IS NULL AND m.catbird_invited IS NOT ?6 AND NOT `+hiddenFromCaller+`)
 		SELECT id, active FROM mine WHERE ?3 = '' OR (active, id) < (?4, ?3) ORDER BY active DESC, id DESC LIMIT ?5`,
 		q.Caller, after.No, after.ID, after.Active, q.Limit+1, q.Accepted)
-	return out, err
 }
 
 // Convo returns a conversation to an active member.
@@ -162,39 +158,21 @@ func convoViews(c *conn, caller string, cursors []cursor, members bool) ([]persi
 }
 
 func memberViews(c *conn, convo string) ([]persistence.MemberView, error) {
-	var out []persistence.MemberView
-	err := c.eachRow(func(rows *sql.Rows) error {
-		var m persistence.MemberView
-		var joined int64
-		err := rows.Scan(&m.DID, &joined, &m.AddedBy)
-		m.JoinedAt = fromMicros(joined)
-		out = append(out, m)
-		return err
-	}, `SELECT member_did, joined_at, catbird_added_by FROM members WHERE convo_id = ?1 AND left_at IS NULL ORDER BY joined_at, member_did`, convo)
-	return out, err
+	return selectAll(c, func(m *persistence.MemberView) []any { return []any{&m.DID, (*storedTime)(&m.JoinedAt), &m.AddedBy} },
+		`SELECT member_did, joined_at, catbird_added_by FROM members WHERE convo_id = ?1 AND left_at IS NULL ORDER BY joined_at, member_did`, convo)
 }
 
 // Memberships returns the memberships of the given accounts.
 func (s *Store) Memberships(ctx context.Context, dids, convos []string) ([]persistence.Membership, error) {
-	var out []persistence.Membership
-	err := s.query(ctx, "read memberships", func(c *conn) error {
-		return c.eachRow(func(rows *sql.Rows) error {
-			var m persistence.Membership
-			err := rows.Scan(&m.DID, &m.Convo, &m.Epoch, &m.Seq, &m.Rev, &m.Ended, &m.Invited, &m.Protected)
-			out = append(out, m)
-			return err
-		}, `
-			SELECT m.member_did, c.id,
-				CASE WHEN m.left_at IS NULL THEN c.current_epoch ELSE coalesce(
-					(SELECT epoch FROM messages WHERE convo_id = c.id AND seq <= m.catbird_left_seq ORDER BY seq DESC LIMIT 1), 0) END,
-				coalesce(m.catbird_left_seq, c.catbird_seq), c.catbird_rev, m.left_at IS NOT NULL, m.catbird_invited, c.catbird_protected
-			FROM members m JOIN conversations c ON c.id = m.convo_id
-			WHERE m.member_did IN (SELECT value FROM json_each(?1))
-				AND (?2 AND m.left_at IS NULL OR c.id IN (SELECT value FROM json_each(?3)))
-				AND NOT `+hiddenFromMember, jsonList(dids), convos == nil, jsonList(convos))
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
+	return queryAll(ctx, s, "read memberships", func(m *persistence.Membership) []any {
+		return []any{&m.DID, &m.Convo, &m.Epoch, &m.Seq, &m.Rev, &m.Ended, &m.Invited, &m.Protected}
+	}, `
+		SELECT m.member_did, c.id,
+			CASE WHEN m.left_at IS NULL THEN c.current_epoch ELSE coalesce(
+				(SELECT epoch FROM messages WHERE convo_id = c.id AND seq <= m.catbird_left_seq ORDER BY seq DESC LIMIT 1), 0) END,
+			coalesce(m.catbird_left_seq, c.catbird_seq), c.catbird_rev, m.left_at IS NOT NULL, m.catbird_invited, c.catbird_protected
+		FROM members m JOIN conversations c ON c.id = m.convo_id
+		WHERE m.member_did IN (SELECT value FROM json_each(?1))
+			AND (?2 AND m.left_at IS NULL OR c.id IN (SELECT value FROM json_each(?3)))
+			AND NOT `+hiddenFromMember, jsonList(dids), convos == nil, jsonList(convos))
 }

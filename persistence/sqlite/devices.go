@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 	"time"
 
 	"catbird/conversation"
@@ -20,17 +19,10 @@ func (s *Store) ListDevices(ctx context.Context, dids []string) (devices []persi
 }
 
 // DeviceDetails returns the devices of did with their times.
-func (s *Store) DeviceDetails(ctx context.Context, did string) (devices []persistence.DeviceDetails, err error) {
-	err = s.query(ctx, "list devices", func(c *conn) error {
-		return c.eachRow(func(rows *sql.Rows) error {
-			var id string
-			var registered, seen sql.NullInt64
-			err := rows.Scan(&id, &registered, &seen)
-			devices = append(devices, persistence.DeviceDetails{ID: id, RegisteredAt: fromNullMicros(registered), LastSeenAt: fromNullMicros(seen)})
-			return err
-		}, `SELECT id, registered_at, last_seen_at FROM catbird_devices WHERE did = ?1 ORDER BY id`, did)
-	})
-	return devices, err
+func (s *Store) DeviceDetails(ctx context.Context, did string) ([]persistence.DeviceDetails, error) {
+	return queryAll(ctx, s, "list devices", func(d *persistence.DeviceDetails) []any {
+		return []any{&d.ID, (*storedTime)(&d.RegisteredAt), (*storedTime)(&d.LastSeenAt)}
+	}, `SELECT id, registered_at, last_seen_at FROM catbird_devices WHERE did = ?1 ORDER BY id`, did)
 }
 
 // WasDeviceRemoved reports whether a removal of the device is recorded.

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 	"strings"
 
 	"catbird/conversation"
@@ -72,17 +71,13 @@ func (s *Store) Roster(ctx context.Context, convo, caller string) (r persistence
 		if err != nil {
 			return err
 		}
-		r.Admins, r.Members = strings.Fields(admins), nil
-		return c.eachRow(func(rows *sql.Rows) error {
-			var m persistence.RosterMember
-			var joined int64
-			err := rows.Scan(&m.DID, &joined, &m.AddedBy, &m.Invited, &m.BlocksCaller)
-			m.JoinedAt = fromMicros(joined)
-			r.Members = append(r.Members, m)
-			return err
+		r.Admins = strings.Fields(admins)
+		r.Members, err = selectAll(c, func(m *persistence.RosterMember) []any {
+			return []any{&m.DID, (*storedTime)(&m.JoinedAt), &m.AddedBy, &m.Invited, &m.BlocksCaller}
 		}, `SELECT member_did, joined_at, catbird_added_by, catbird_invited,
 				`+accountOf("m.catbird_added_by")+` = ?2 AND `+hiddenFromMember+`
 			FROM members m WHERE convo_id = ?1 AND left_at IS NULL ORDER BY joined_at, member_did`, convo, conversation.Account(caller))
+		return err
 	})
 	return r, err
 }

@@ -54,18 +54,10 @@ func (s *Store) CreateHistoryRequest(ctx context.Context, did string, r persiste
 }
 
 // ListHistoryRequests returns the requests of did.
-func (s *Store) ListHistoryRequests(ctx context.Context, did string) (out []persistence.HistoryRequest, err error) {
-	err = s.query(ctx, "list history requests", func(c *conn) error {
-		return c.eachRow(func(rows *sql.Rows) error {
-			var r persistence.HistoryRequest
-			var created, expires int64
-			err := rows.Scan(&r.ID, &r.Requester, &created, &expires, &r.Responder, &r.ResponderKey, &r.RequesterKey, &r.Archive)
-			r.CreatedAt, r.ExpiresAt = fromMicros(created), fromMicros(expires)
-			out = append(out, r)
-			return err
-		}, listHistoryRequests, historyArgs(did)...)
-	})
-	return out, err
+func (s *Store) ListHistoryRequests(ctx context.Context, did string) ([]persistence.HistoryRequest, error) {
+	return queryAll(ctx, s, "list history requests", func(r *persistence.HistoryRequest) []any {
+		return []any{&r.ID, &r.Requester, (*storedTime)(&r.CreatedAt), (*storedTime)(&r.ExpiresAt), &r.Responder, &r.ResponderKey, &r.RequesterKey, &r.Archive}
+	}, listHistoryRequests, historyArgs(did)...)
 }
 
 // UpdateHistoryRequest takes the next step of a request.

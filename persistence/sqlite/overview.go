@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 
 	"catbird/persistence"
 )
@@ -37,35 +36,16 @@ func (s *Store) Overview(ctx context.Context, convo string) (persistence.Overvie
 }
 
 func overviewMembers(c *conn, convo string) ([]persistence.OverviewMember, error) {
-	var out []persistence.OverviewMember
-	err := c.eachRow(func(rows *sql.Rows) error {
-		var m persistence.OverviewMember
-		var joined int64
-		var left sql.NullInt64
-		err := rows.Scan(&m.DID, &joined, &left, &m.Unread)
-		m.JoinedAt = fromMicros(joined)
-		if left.Valid {
-			at := fromMicros(left.Int64)
-			m.LeftAt = &at
-		}
-		out = append(out, m)
-		return err
+	return selectAll(c, func(m *persistence.OverviewMember) []any {
+		return []any{&m.DID, (*storedTime)(&m.JoinedAt), optionalTime{&m.LeftAt}, &m.Unread}
 	}, `SELECT m.member_did, m.joined_at, m.left_at, CASE WHEN m.left_at IS NULL THEN `+shownUnread+` ELSE 0 END
 		FROM members m JOIN conversations c ON c.id = m.convo_id WHERE m.convo_id = ?1 ORDER BY m.joined_at, m.member_did`, convo)
-	return out, err
 }
 
 func epochSummaries(c *conn, convo string) ([]persistence.EpochSummary, error) {
-	var out []persistence.EpochSummary
-	err := c.eachRow(func(rows *sql.Rows) error {
-		var e persistence.EpochSummary
-		var first, last int64
-		err := rows.Scan(&e.Epoch, &e.Commits, &e.Messages, &first, &last)
-		e.First, e.Last = fromMicros(first), fromMicros(last)
-		out = append(out, e)
-		return err
+	return selectAll(c, func(e *persistence.EpochSummary) []any {
+		return []any{&e.Epoch, &e.Commits, &e.Messages, (*storedTime)(&e.First), (*storedTime)(&e.Last)}
 	}, `SELECT epoch, count(*) FILTER (WHERE message_type = 'commit'), count(*) FILTER (WHERE message_type <> 'commit'),
 			min(created_at), max(created_at)
 		FROM messages WHERE convo_id = ?1 GROUP BY epoch ORDER BY epoch`, convo)
-	return out, err
 }

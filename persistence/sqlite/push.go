@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 	"time"
 
 	"catbird/persistence"
@@ -28,17 +27,12 @@ func (s *Store) DeletePushMark(ctx context.Context, session string) error {
 // TakePushMarks returns and extends the expired marks of ended sessions.
 func (s *Store) TakePushMarks(ctx context.Context, ttl time.Duration) ([]persistence.PushMark, error) {
 	var out []persistence.PushMark
-	err := s.write(ctx, "take push marks", func(c *conn) error {
-		out = nil
+	err := s.write(ctx, "take push marks", func(c *conn) (err error) {
 		now := time.Now()
-		return c.eachRow(func(rows *sql.Rows) error {
-			var session string
-			var since int64
-			err := rows.Scan(&session, &since)
-			out = append(out, persistence.PushMark{Session: session, Since: fromMicros(since)})
-			return err
-		}, `UPDATE catbird_sessions SET push_expires_at = ?2 WHERE ended = 1 AND push_expires_at <= ?1 RETURNING id, push_since`,
+		out, err = selectAll(c, func(m *persistence.PushMark) []any { return []any{&m.Session, (*storedTime)(&m.Since)} },
+			`UPDATE catbird_sessions SET push_expires_at = ?2 WHERE ended = 1 AND push_expires_at <= ?1 RETURNING id, push_since`,
 			micros(now), micros(now.Add(ttl)))
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -65,14 +59,10 @@ func (s *Store) RecentMessages(ctx context.Context, since time.Time, after strin
 		if err != nil {
 			return err
 		}
-		return c.eachRow(func(rows *sql.Rows) error {
-			var m persistence.RecentMessage
-			var at int64
-			err := rows.Scan(&m.Convo, &m.Sender, &m.Seq, &at)
-			m.At = fromMicros(at)
-			found = append(found, m)
-			return err
+		found, err = selectAll(c, func(m *persistence.RecentMessage) []any {
+			return []any{&m.Convo, &m.Sender, &m.Seq, (*storedTime)(&m.At)}
 		}, recentMessages, after, next, micros(since), persistence.RecentMessagesDepth)
+		return err
 	})
 	if err != nil {
 		return nil, "", err

@@ -57,11 +57,9 @@ func (s *Store) readRecords(ctx context.Context, maxBytes int, text string, args
 	err = s.query(ctx, "read an account's records", func(c *conn) error {
 		return c.eachRow(func(rows *sql.Rows) error {
 			var r persistence.Record
-			var since, until sql.NullInt64
-			if err := rows.Scan(&r.Kind, &r.Key, &r.ID, &r.Convo, &r.DID, &r.Other, &r.Device, &r.Text, &r.Number, &since, &until, &r.Data); err != nil {
+			if err := rows.Scan(&r.Kind, &r.Key, &r.ID, &r.Convo, &r.DID, &r.Other, &r.Device, &r.Text, &r.Number, (*storedTime)(&r.Since), (*storedTime)(&r.Until), &r.Data); err != nil {
 				return err
 			}
-			r.Since, r.Until = fromNullMicros(since), fromNullMicros(until)
 			records = append(records, r)
 			if size += len(r.Data); maxBytes > 0 && size >= maxBytes {
 				return errStop

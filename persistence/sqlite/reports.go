@@ -65,27 +65,18 @@ func (s *Store) AddReport(ctx context.Context, r persistence.Report) error {
 }
 
 // ListReports returns reports, oldest first.
-func (s *Store) ListReports(ctx context.Context, q persistence.ReportsQuery) (out []persistence.Report, err error) {
+func (s *Store) ListReports(ctx context.Context, q persistence.ReportsQuery) ([]persistence.Report, error) {
 	text := listReports
 	if q.ID != "" {
 		text = findReport
 	}
-	err = s.query(ctx, "list reports", func(c *conn) error {
-		return c.eachRow(func(rows *sql.Rows) error {
-			var r persistence.Report
-			var sent, created int64
-			var closed *int64
-			err := rows.Scan(&r.ID, &r.Reporter, &r.Sender, &r.Convo, &r.Seq, &sent, &r.Reason, &created, &closed, &r.Note, &r.Content)
-			r.SentAt, r.CreatedAt = fromMicros(sent), fromMicros(created)
-			if closed != nil {
-				r.ClosedAt = new(fromMicros(*closed))
-			}
-			out = append(out, r)
-			return err
-		}, text, sql.Named("id", q.ID), sql.Named("closed", q.Closed), sql.Named("after_time", micros(q.AfterTime)),
-			sql.Named("after_id", q.AfterID), sql.Named("limit", q.Limit))
-	})
-	return out, err
+	return queryAll(ctx, s, "list reports", func(r *persistence.Report) []any {
+		return []any{
+			&r.ID, &r.Reporter, &r.Sender, &r.Convo, &r.Seq, (*storedTime)(&r.SentAt), &r.Reason,
+			(*storedTime)(&r.CreatedAt), optionalTime{&r.ClosedAt}, &r.Note, &r.Content,
+		}
+	}, text, sql.Named("id", q.ID), sql.Named("closed", q.Closed), sql.Named("after_time", micros(q.AfterTime)),
+		sql.Named("after_id", q.AfterID), sql.Named("limit", q.Limit))
 }
 
 // CloseReport closes an open report.

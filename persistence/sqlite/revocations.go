@@ -59,7 +59,7 @@ func (s *Store) DeleteOtherAccessTokens(ctx context.Context, account string, kee
 // RemovedDevices returns the devices of did that were removed and have not registered again.
 func (s *Store) RemovedDevices(ctx context.Context, did string) (ids []string, err error) {
 	err = s.query(ctx, "list removed devices", func(c *conn) error {
-		ids, err = selectAll(c, func(id *string) []any { return []any{id} }, `
+		ids, err = selectAll(c, oneField[string], `
 			SELECT r.id FROM catbird_removed_devices r WHERE r.account = ?1 AND r.did = ?2
 				AND NOT EXISTS (SELECT 1 FROM catbird_devices d WHERE d.did = r.did AND d.id = r.id)`, conversation.Account(did), did)
 		return err

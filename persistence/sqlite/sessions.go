@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 	"time"
 
 	"catbird/persistence"
@@ -31,23 +30,9 @@ func (s *Store) RenewSession(ctx context.Context, id string) error {
 
 // LiveSessions returns all sessions that have not ended.
 func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error) {
-	var out []persistence.Session
-	err := s.query(ctx, "list sessions", func(c *conn) error {
-		return c.eachRow(func(rows *sql.Rows) error {
-			var session persistence.Session
-			var ttl int64
-			if err := rows.Scan(&session.ID, &session.Node, &session.Address, &ttl, &session.Counter); err != nil {
-				return err
-			}
-			session.TTL = time.Duration(ttl) * time.Millisecond
-			out = append(out, session)
-			return nil
-		}, `SELECT id, node, address, ttl_ms, counter FROM catbird_sessions WHERE ended = 0 ORDER BY id`)
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
+	return queryAll(ctx, s, "list sessions", func(n *persistence.Session) []any {
+		return []any{&n.ID, &n.Node, &n.Address, &n.TTL, &n.Counter}
+	}, `SELECT id, node, address, ttl_ms * 1000000, counter FROM catbird_sessions WHERE ended = 0 ORDER BY id`)
 }
 
 // EndStalledSession ends a session if its counter still equals seen.
@@ -82,16 +67,10 @@ func (s *Store) RequestRelease(ctx context.Context, ownerSession, convo string) 
 // if there are any.
 func (s *Store) ReleaseRequests(ctx context.Context, session string) ([]string, error) {
 	var out []string
-	list := func(c *conn) error {
-		out = nil
-		return c.eachRow(func(rows *sql.Rows) error {
-			var convo string
-			if err := rows.Scan(&convo); err != nil {
-				return err
-			}
-			out = append(out, convo)
-			return nil
-		}, `SELECT convo_id FROM catbird_wants WHERE session = ?1 ORDER BY convo_id`, session)
+	list := func(c *conn) (err error) {
+		out, err = selectAll(c, oneField[string],
+			`SELECT convo_id FROM catbird_wants WHERE session = ?1 ORDER BY convo_id`, session)
+		return err
 	}
 	if err := s.query(ctx, "read release requests", list); err != nil || len(out) == 0 {
 		return nil, err

@@ -162,7 +162,7 @@ func (s *Store) ForgetUploads(ctx context.Context, ids []string) error {
 // UnknownUploads returns the ids that have no record.
 func (s *Store) UnknownUploads(ctx context.Context, ids []string) (unknown []string, err error) {
 	err = s.query(ctx, "find unknown uploads", func(c *conn) (err error) {
-		unknown, err = selectAll(c, func(id *string) []any { return []any{id} },
+		unknown, err = selectAll(c, oneField[string],
 			`SELECT i.value FROM json_each(@ids) i WHERE NOT EXISTS (SELECT 1 FROM catbird_uploads u WHERE u.id = i.value)`, sql.Named("ids", jsonList(ids)))
 		return err
 	})

@@ -45,18 +45,10 @@ func (s *Store) AddUsage(ctx context.Context, accounts []string, bytes []int64) 
 }
 
 // ListUsage returns the accounts whose estimate is at least bytes.
-func (s *Store) ListUsage(ctx context.Context, bytes int64, limit int) (out []persistence.AccountUsage, err error) {
-	err = s.query(ctx, "list usage", func(c *conn) error {
-		return c.eachRow(func(rows *sql.Rows) error {
-			var u persistence.AccountUsage
-			var at int64
-			err := rows.Scan(&u.Account, &u.Counted, &at)
-			u.CountedAt = fromMicros(at)
-			out = append(out, u)
-			return err
-		}, listUsage, sql.Named("bytes", bytes), sql.Named("limit", limit))
-	})
-	return out, err
+func (s *Store) ListUsage(ctx context.Context, bytes int64, limit int) ([]persistence.AccountUsage, error) {
+	return queryAll(ctx, s, "list usage", func(u *persistence.AccountUsage) []any {
+		return []any{&u.Account, &u.Counted, (*storedTime)(&u.CountedAt)}
+	}, listUsage, sql.Named("bytes", bytes), sql.Named("limit", limit))
 }
 
 // CountUsage counts an account's stored bytes, without holding up writes.

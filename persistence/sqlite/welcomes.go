@@ -75,7 +75,7 @@ func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller, device string
 // PendingWelcomes returns the conversations with an unconsumed welcome for a device.
 func (s *Store) PendingWelcomes(ctx context.Context, caller, device, after string, limit int) (convos []string, err error) {
 	err = s.query(ctx, "list welcomes", func(c *conn) error {
-		convos, err = selectAll(c, func(id *string) []any { return []any{id} }, `SELECT DISTINCT convo_id FROM welcome_messages w
+		convos, err = selectAll(c, oneField[string], `SELECT DISTINCT convo_id FROM welcome_messages w
 			WHERE recipient_did = ?1 AND catbird_device = ?2 AND consumed = 0 AND convo_id > ?3 AND `+welcomeVisible+`
 			ORDER BY convo_id LIMIT ?4`, caller, device, after, limit)
 		return err

@@ -49,7 +49,7 @@ func (s *Store) ConfirmWelcomes(ctx context.Context, convo, caller, device strin
 // AllPendingWelcomes returns the conversations with an unconfirmed welcome of any period.
 func (s *Store) AllPendingWelcomes(ctx context.Context, caller, device, after string, limit int) (convos []string, err error) {
 	err = s.query(ctx, "list welcomes", func(c *conn) error {
-		convos, err = selectAll(c, func(id *string) []any { return []any{id} }, `
+		convos, err = selectAll(c, oneField[string], `
 			SELECT convo_id FROM welcome_messages w WHERE recipient_did = ?1 AND catbird_device = ?2 AND consumed = 0 AND convo_id > ?3 AND `+welcomeVisible+`
 			UNION
 			SELECT convo_id FROM welcome_messages w WHERE recipient_did = ?1 AND catbird_device = ?2 AND catbird_past AND convo_id > ?3 AND `+welcomeVisible+`
