@@ -241,7 +241,12 @@ func (b *batch) appended(snap *snapshot, justLoaded bool, d decision, result per
 		b.replyIfCurrent(snap, justLoaded, d)
 	case persistence.Refused:
 		b.a.snap.Store(snap)
-		d.outcomes[d.find(d.write.IDs[0])].err = d.write.Refusal // such a change is stored alone
+		i := d.find(d.write.IDs[0])
+		if i < len(d.outcomes)-1 { // a full disk can refuse any change, and the later outcomes depend on it
+			b.oneAtATime = true
+			break
+		}
+		d.outcomes[i].err = d.write.Refusal
 		b.replyIfCurrent(snap, justLoaded, d)
 	case persistence.Conflict, persistence.Repeated:
 		if result == persistence.Repeated {

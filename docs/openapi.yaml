@@ -3256,7 +3256,7 @@ components:
         - InvalidKeyPackage: Empty or oversized key package.
         - InvalidReport: You cannot read this message, or it does not prove this content.
         - InvalidRequest: The message names a missing or invalid field.
-        - QuotaExceeded: Your account has too many conversations, messages, files or open reports. The message says what to do.
+        - QuotaExceeded: Your account has too many conversations, messages, files or open reports. The message says what to do. With the `reason` `StorageFull`, the server has no room, and any method that adds data can return it.
         - TooManyBlocks: More than 10000 per account.
         - TooManyDevices: More than 10 per account.
         - TooManyDids: Too many DIDs in one request.

@@ -75,8 +75,8 @@ const (
 	KeyPackageLimit
 	// Failed means that the database rejected the batch unexpectedly.
 	Failed
-	// Refused means that the batch exceeds a limit of invitations, or that its successor is not
-	// suitable. The batch's Refusal has the error.
+	// Refused means that the batch exceeds a limit of invitations, that its successor is not
+	// suitable, or that the disk has no room for it. The batch's Refusal has the error.
 	Refused
 )
 

@@ -19,6 +19,9 @@ type Uploads interface {
 	// CreateUpload records an upload and returns its id. If a live upload has the same account, conversation
 	// and key, it returns that one's id, or IdempotencyConflict. It returns QuotaExceeded beyond the limits.
 	CreateUpload(ctx context.Context, u NewUpload) (id string, err error)
+	// UploadBytes returns the size of the uploads of all accounts, which [NewUpload.Total] limits. An expired
+	// upload counts until TakeExpiredUploads has returned it.
+	UploadBytes(ctx context.Context) (int64, error)
 	// PendingUploads returns those of an account's live uploads with these ids that are not confirmed.
 	PendingUploads(ctx context.Context, account string, ids []string) ([]Upload, error)
 	// ConfirmUploads records that the bytes of uploads have arrived. Only then can a message have them.
@@ -49,6 +52,8 @@ type NewUpload struct {
 	Life, Writable time.Duration
 	// Quota and MaxCount limit the bytes and the number of the account's uploads.
 	Quota, MaxCount int64
+	// Total limits the bytes of all accounts together, unless it is 0.
+	Total int64
 }
 
 // Upload is a live upload.
@@ -69,6 +74,7 @@ type UploadUsage struct {
 	Bytes        int64 // of live uploads
 	DeletedBytes int64 // of the other uploads that still have a record
 	Count        int64 // of both kinds
+	Total        int64 // the bytes of all accounts
 }
 
 // minDeletedBytes is how much an account can upload and delete in a short time, however small its quota.
@@ -85,6 +91,8 @@ func (u *NewUpload) CheckLimits(used UploadUsage) error {
 		return conversation.NewError(conversation.QuotaExceeded, "an account can have at most %d files, including those deleted in the last hour", u.MaxCount)
 	case used.DeletedBytes > max(u.Quota, minDeletedBytes):
 		return conversation.NewError(conversation.QuotaExceeded, "too many of your deleted files are still being removed; try again in an hour")
+	case u.Total > 0 && u.Size > u.Total-used.Total:
+		return conversation.NewStorageFullError("it has reached its limit for the files of all accounts")
 	default:
 		return nil
 	}

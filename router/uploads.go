@@ -24,6 +24,10 @@ type Files struct {
 	Ready func(context.Context) error
 	// MaxBytes is the largest file before encryption, and Quota what one account's files may use together.
 	MaxBytes, Quota int64
+	// Total limits the files of all accounts together, unless it is 0.
+	Total int64
+	// CheckRoom returns the refusal of a file for which Store has no room. It may be nil.
+	CheckRoom func(size int64) error
 	// Deleted is called when a request may have ended uploads, so that their bytes go soon. It must not
 	// block, and may be nil.
 	Deleted func()
@@ -73,6 +77,12 @@ func (rt *Router) createUpload(r *request, in *createUploadInput) (createUploadO
 			return createUploadOutput{}, err
 		}
 	}
+	// This also refuses a retry, so that a client whose PUT did not fit gets an error that it does not repeat.
+	if check := rt.config.Files.CheckRoom; check != nil {
+		if err := check(upload.Size); err != nil {
+			return createUploadOutput{}, err
+		}
+	}
 	if ready := rt.config.Files.Ready; ready != nil { // before the upload uses quota
 		if err := ready(r.ctx); err != nil {
 			return createUploadOutput{}, rt.fileStoreError(r, err)
@@ -116,6 +126,7 @@ func (rt *Router) newUpload(r *request, in *createUploadInput) (u persistence.Ne
 	return persistence.NewUpload{
 		ID: conversation.NewUploadID(), Account: conversation.Account(r.caller), Convo: convo, Key: in.IdempotencyKey, Size: in.Size, SHA256: hash,
 		Life: conversation.UnattachedLife, Writable: uploadURLLife + uploadTime, Quota: files.Quota, MaxCount: conversation.MaxUploads,
+		Total: files.Total,
 	}, checkKey(in.IdempotencyKey)
 }
 

@@ -26,7 +26,7 @@ func (s *Server) openBlobs(ctx context.Context, log *slog.Logger, interval time.
 		return nil
 	})
 	if dir, ok := store.(*blob.Dir); ok {
-		dir.Logger = log.With("component", "app")
+		dir.Logger, dir.Reserve, s.blobDir = log.With("component", "app"), s.cfg.Attachments.ReserveBytes, dir
 		s.transfers = newTransfers(dir, max(1, s.cfg.Limits.MaxConnections/4), s.cfg.Server.CORSOrigins)
 	}
 	s.files = newGuard(&s.cfg, store, s.store, log, interval)

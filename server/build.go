@@ -77,6 +77,9 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err := s.buildModerator(o); err != nil {
 		return err
 	}
+	if err := s.buildStorageMonitor(); err != nil {
+		return err
+	}
 	node := adminNode{s}
 	s.admin = admin.New(admin.Config{
 		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, Logger: log,

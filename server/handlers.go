@@ -77,6 +77,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		Files: router.Files{
 			Store: s.blobs, MaxBytes: s.cfg.Attachments.MaxUploadBytes, Quota: s.cfg.Attachments.QuotaBytes, Deleted: s.fileCleaner.wake,
 			Ready: s.files.AllowUpload,
+			Total: s.cfg.Attachments.TotalBytes, CheckRoom: s.storage.checkUpload,
 		},
 		AccountStatus:  status,
 		TracerProvider: s.traces.Provider(),

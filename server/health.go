@@ -72,6 +72,7 @@ type healthChecks struct {
 	Redis    string       `json:"redis"`
 	Files    string       `json:"files"`
 	Cluster  string       `json:"cluster"`
+	Storage  string       `json:"storage"`
 	Actors   actorsHealth `json:"actors"`
 
 	problems []string
@@ -126,6 +127,10 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 	}
 	if db, ok := s.store.(rejectingStore); ok {
 		c.Database = c.addProblems(db.Rejections().Problems())
+	}
+	c.Storage = healthy
+	if problems := s.storage.check(ctx); len(problems) > 0 {
+		c.Storage, c.problems = "full", append(c.problems, problems...)
 	}
 	if s.probe.check(ctx) != nil {
 		c.Database = unhealthy

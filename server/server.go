@@ -65,12 +65,14 @@ type Server struct {
 	cluster     *cluster.Cluster
 	files       *files.Guard // nil if uploads are refused
 	blobs       blob.Store   // files, or a nil interface
+	blobDir     *blob.Dir    // nil unless blobs is a directory
 	transfers   *transfers   // nil unless the files are in a directory
 	cleaner     *cleaner
 	fileCleaner *fileCleaner
 	eraser      *erasure.Eraser
 	moderator   *moderator
 	probe       *dbProbe
+	storage     *storageMonitor
 	api         http.Handler // for clients
 	admin       http.Handler // for operators
 	metrics     http.Handler

@@ -76,6 +76,7 @@ func (s *Server) start(ctx context.Context) error {
 		}
 		background.Go(func() { s.awaitNoMessageRecords(run) })
 		background.Go(func() { s.moderator.run(run) })
+		background.Go(func() { s.storage.run(run, s.moderator.interval) })
 		if s.files != nil {
 			background.Go(func() { s.files.Run(run) })
 			background.Go(func() { s.fileCleaner.run(run, s.files) })

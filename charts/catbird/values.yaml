@@ -104,7 +104,7 @@ database:
   embedded:
     # Use SQLite on a volume. Requires one node without Redis.
     enabled: false
-    # Size of the volume. Without S3_BUCKET, it also holds the attachments.
+    # Size of the volume. Without S3_BUCKET, it also holds the attachments, and each account may use an eighth of it for them. An upgrade cannot change it.
     size: 1Gi
     # StorageClass of the volume.
     storageClass: ""

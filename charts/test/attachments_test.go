@@ -51,6 +51,23 @@ func TestFilesOnTheVolumeHaveARoute(t *testing.T) {
 	}
 }
 
+func TestQuotaFitsTheVolume(t *testing.T) {
+	const embedded = "replicas: 1\nredis: {enabled: false}\n"
+	const volume = "database: {embedded: {enabled: true}}\n"
+	for text, want := range map[string]string{
+		volume: "134217728",
+		"database: {embedded: {enabled: true, size: 1.6G}}":                                                         "200000000",
+		"database: {embedded: {enabled: true, size: 1Ti}}":                                                          "5368709120",
+		volume + "config: {SERVICE_DID: 'did:web:a', UPLOAD_QUOTA_BYTES: 7}":                                        "7",
+		volume + "extraEnvFrom: [{secretRef: {name: mine}}]":                                                        "",
+		volume + "config: {SERVICE_DID: 'did:web:a', S3_BUCKET: files, S3_ACCESS_KEY_ID: id}\ns3Secret: {value: a}": "",
+	} {
+		if got := renderNodes(t, embedded+text, "catbird").variables["UPLOAD_QUOTA_BYTES"]; got != want {
+			t.Errorf("%s: UPLOAD_QUOTA_BYTES = %q, want %q", text, got, want)
+		}
+	}
+}
+
 func TestComposeHasABucket(t *testing.T) {
 	p := loadCompose(t)
 	s3 := p.Services["seaweedfs"]

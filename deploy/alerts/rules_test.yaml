@@ -651,6 +651,31 @@ tests:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 7m
     exp_samples: []
+- name: 'A disk fills up, and is freed'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'storage_room_bytes{job="catbird",instance="a",limit="database"}'
+    values: '50000000x9 0x9 900000000x20'
+  - series: 'storage_full{job="catbird",instance="a",limit="database"}'
+    values: '0x9 1x9 0x20'
+  - series: 'storage_full{job="catbird",instance="a",limit="disk"}'
+    values: '1x19 0x20'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 3m
+    exp_samples:
+    - {labels: '{alertname="CatbirdDiskAlmostFull"}', value: 1}
+    - {labels: '{alertname="CatbirdNoRoomForFiles"}', value: 1}
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 8m
+    exp_samples:
+    - {labels: '{alertname="CatbirdDiskFull"}', value: 1}
+    - {labels: '{alertname="CatbirdNoRoomForFiles"}', value: 1}
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 12m
+    exp_samples: []
 - name: 'Redis is read-only during a failover'
   interval: 30s
   input_series:

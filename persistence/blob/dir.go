@@ -34,6 +34,9 @@ var (
 type Dir struct {
 	// Logger receives the errors of the disk during requests. Set it before the first request.
 	Logger *slog.Logger
+	// Reserve is the number of bytes that uploads leave free on the disk. 0 selects a default. Set it before the
+	// first request.
+	Reserve int64
 
 	path string
 

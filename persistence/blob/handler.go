@@ -105,7 +105,7 @@ func (d *Dir) servePut(w http.ResponseWriter, r *http.Request, o Object) {
 		_, _ = io.CopyN(io.Discard, body, o.Size)
 		err = errExists
 	} else {
-		err = d.write(o, body)
+		err = d.writeIfRoom(o, body)
 	}
 	switch {
 	case err == nil:
@@ -116,6 +116,8 @@ func (d *Dir) servePut(w http.ResponseWriter, r *http.Request, o Object) {
 		Refuse(w, http.StatusConflict, err.Error())
 	case errors.Is(err, errWrongBytes):
 		Refuse(w, http.StatusBadRequest, err.Error())
+	case errors.Is(err, errNoRoom):
+		Refuse(w, http.StatusInsufficientStorage, err.Error())
 	case body.failed:
 		Refuse(w, http.StatusRequestTimeout, "the body did not arrive")
 	default:

@@ -15,6 +15,11 @@ const (
 	// lockUploadsSQL serializes an account's new uploads, so that its quota holds.
 	lockUploadsSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird uploads of ' || @account, 0))`
 
+	// lockAllUploadsSQL does the same for the total of all accounts.
+	lockAllUploadsSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird uploads', 0))`
+
+	uploadBytesSQL = `SELECT coalesce(sum(bytes), 0)::bigint FROM catbird_upload_bytes`
+
 	// releaseUploadsSQL makes expiry final before the quota is given to another file. A locked upload
 	// may be getting a new message, so it keeps counting.
 	releaseUploadsSQL = `
@@ -26,7 +31,8 @@ UPDATE catbird_uploads SET writable_until = greatest(writable_until, now() + @wr
 WHERE account = @account AND convo_id = @convo AND key = @key AND NOT deleted RETURNING id, size, sha256`
 
 	uploadUsageSQL = `
-SELECT coalesce(sum(size) FILTER (WHERE NOT deleted), 0)::bigint, coalesce(sum(size) FILTER (WHERE deleted), 0)::bigint, count(*)
+SELECT coalesce(sum(size) FILTER (WHERE NOT deleted), 0)::bigint, coalesce(sum(size) FILTER (WHERE deleted), 0)::bigint, count(*),
+	(` + uploadBytesSQL + `)
 FROM catbird_uploads WHERE account = @account`
 
 	insertUploadSQL = `
@@ -55,6 +61,9 @@ func (s *Store) CreateUpload(ctx context.Context, u persistence.NewUpload) (id s
 			b.Queue(lockUploadsSQL, args)
 			b.Queue(releaseUploadsSQL, args)
 			b.Queue(renewUploadSQL, args).Query(collectInto(&earlier))
+			if u.Total > 0 {
+				b.Queue(lockAllUploadsSQL)
+			}
 			b.Queue(uploadUsageSQL, args).Query(collectInto(&used))
 		})
 		if err != nil {
@@ -76,6 +85,15 @@ func (s *Store) CreateUpload(ctx context.Context, u persistence.NewUpload) (id s
 		return "", err
 	}
 	return id, refusal
+}
+
+// UploadBytes returns the size of all uploads that are not deleted.
+func (s *Store) UploadBytes(ctx context.Context) (int64, error) {
+	rows, err := selectAll[struct{ Bytes int64 }](ctx, s, "read the size of all uploads", reads, uploadBytesSQL, pgx.NamedArgs{})
+	if err != nil {
+		return 0, err
+	}
+	return rows[0].Bytes, nil
 }
 
 const pendingUploadsSQL = `

@@ -17,7 +17,14 @@ import (
 type conn struct {
 	sc    *sql.Conn
 	stmts map[string]*sql.Stmt
+
+	// room is what the current write transaction may still add; see takeRoom.
+	room             int64
+	roomHasFreePages bool
 }
+
+// busyTimeout applies while SQLite recovers or checkpoints.
+const busyTimeout = "busy_timeout(5000)"
 
 // background is the context of every statement, because running statements are never interrupted.
 var background = context.Background()
@@ -25,7 +32,7 @@ var background = context.Background()
 // openDB opens the database file at path with additional pragmas.
 func openDB(path string, extra ...string) (*sql.DB, error) {
 	q := url.Values{"_pragma": append([]string{
-		"busy_timeout(5000)", // while SQLite recovers or checkpoints
+		busyTimeout,
 		"foreign_keys(1)",
 		"temp_store(MEMORY)", // sorting needs no temporary files
 		"synchronous(FULL)",  // sync each commit to disk

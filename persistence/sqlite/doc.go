@@ -11,6 +11,10 @@
 // checks the context of a call before it takes a connection, between the steps of long operations,
 // and before a commit.
 //
+// The file catbird.reserve holds disk space. When the disk has no more room than that, the store
+// refuses new data of users. All other writes continue: one that finds the disk full shrinks the
+// reserve and runs again. Later writes refill it.
+//
 // [Backup] reads a snapshot without the lock, so it can run in a second process next to a node.
 // [Restore] and [OpenExport] take the lock.
 package sqlite

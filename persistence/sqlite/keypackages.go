@@ -22,6 +22,13 @@ func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.KeyPackage
 			_, err := conversation.ReplayResult(r, *prior)
 			return err
 		}
+		size := 0
+		for _, k := range p.Packages {
+			size += len(k.Data)
+		}
+		if err := c.takeRoom(size); err != nil {
+			return err
+		}
 		if change, err = admitDevice(c, p); err != nil {
 			return err
 		}

@@ -2,14 +2,20 @@ package sqlite
 
 import (
 	"errors"
+	"slices"
 
 	"catbird/conversation"
 	"catbird/persistence"
 )
 
-// checkBatch checks what a batch needs from rows outside its conversation. It returns
-// [persistence.Appended] if the batch may be written.
+// checkBatch checks what a batch needs from the disk, and from rows outside its conversation. It
+// returns [persistence.Appended] if the batch may be written.
 func checkBatch(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome, error) {
+	if err := takeRoomFor(c, wb); errors.As(err, &wb.Refusal) {
+		return persistence.Refused, nil
+	} else if err != nil {
+		return 0, err
+	}
 	if !wb.Refusable() {
 		return persistence.Appended, nil
 	}
@@ -35,6 +41,18 @@ func checkBatch(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcome
 		return persistence.Refused, nil
 	}
 	return persistence.Appended, err
+}
+
+// takeRoomFor refuses a batch if the disk has no room for it. Leaving without a commit needs
+// none, because an erasure depends on it.
+func takeRoomFor(c *conn, wb *conversation.WriteBatch) error {
+	joins := slices.ContainsFunc(wb.Members, func(m conversation.MemberChange) bool { return m.Joined })
+	writes := slices.ContainsFunc(wb.Rows, func(r conversation.Row) bool { return len(r.Ciphertext) > 0 })
+	if len(wb.Members) > 0 && !joins && !writes {
+		return nil
+	}
+	_, size := wb.Size()
+	return c.takeRoom(size)
 }
 
 // checkSuccessor refuses a successor that is replaced or has another predecessor, and a plain

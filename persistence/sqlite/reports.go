@@ -58,6 +58,9 @@ func (s *Store) AddReport(ctx context.Context, r persistence.Report) error {
 		if err := open.Check(r); err != nil || open.Repeated {
 			return err
 		}
+		if err := c.takeRoom(len(r.Content)); err != nil {
+			return err
+		}
 		_, err := c.exec(insertReport, account, id, sql.Named("sender", r.Sender), sql.Named("convo", r.Convo), sql.Named("seq", r.Seq),
 			sql.Named("sent", micros(r.SentAt)), namedNow(), sql.Named("reason", r.Reason), sql.Named("content", blob(r.Content)))
 		return err

@@ -43,6 +43,7 @@ type Store struct {
 	lock *os.File
 
 	instance string // new each time that the database is opened
+	reserve  reserve
 
 	writeDB, readDB *sql.DB
 	writers         *pool // one connection
@@ -77,6 +78,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 		log = slog.New(slog.DiscardHandler)
 	}
 	s := &Store{path: filepath.Join(dir, fileName), log: log.With("component", "sqlite"), lock: lock, instance: rand.Text()}
+	s.reserve = reserve(filepath.Join(dir, reserveName))
 	if err := s.open(ctx); err != nil {
 		return nil, fmt.Errorf("sqlite: open %s: %w", s.path, errors.Join(err, s.closeFiles()))
 	}
@@ -97,7 +99,11 @@ func (s *Store) open(ctx context.Context) error {
 	if s.writeDB, err = openDB(s.path, "journal_mode(WAL)"); err != nil {
 		return err
 	}
-	writer, err := openConn(ctx, s.writeDB)
+	var writer *conn
+	err = s.reserve.use(func() (err error) { // the first connection creates the index of the log
+		writer, err = openConn(ctx, s.writeDB)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -120,7 +126,7 @@ func (s *Store) open(ctx context.Context) error {
 
 // Prepare creates or updates the tables.
 func (s *Store) Prepare(ctx context.Context) error {
-	if err := s.prepare(ctx); err != nil {
+	if err := s.UseReserve(ctx, func() error { return s.prepare(ctx) }); err != nil {
 		return fmt.Errorf("sqlite: prepare %s: %w", s.path, err)
 	}
 	return nil
@@ -131,11 +137,6 @@ func (s *Store) prepare(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c, err := s.writers.acquire(ctx, true)
-	if err != nil {
-		return err
-	}
-	defer s.writers.release(c)
 	db, err := openDB(s.path) // goose closes the handle
 	if err != nil {
 		return err
@@ -195,6 +196,9 @@ func (s *Store) closeFiles() error {
 	}
 	if s.writeDB != nil {
 		errs = append(errs, s.writeDB.Close())
+	}
+	if _, err := os.Stat(string(s.reserve)); err == nil {
+		s.reserve.refill(s.reserve.measure(), 0) // with the space of the log, which the next start needs
 	}
 	return errors.Join(append(errs, s.lock.Close())...)
 }

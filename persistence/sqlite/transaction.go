@@ -13,7 +13,7 @@ import (
 	"catbird/persistence"
 )
 
-// write runs f in a write transaction and commits it.
+// write runs f in a write transaction and commits it. On a full disk, it may run f again in a new transaction.
 func (s *Store) write(ctx context.Context, operation string, f func(*conn) error) error {
 	return s.transact(ctx, operation, false, f)
 }
@@ -29,6 +29,20 @@ func (s *Store) transact(ctx context.Context, operation string, urgent bool, f f
 		return wrapError(operation, err)
 	}
 	defer s.writers.release(c)
+	space := s.reserve.measure()
+	s.reserve.refill(space, minFree)
+	attempt := func() error {
+		c.room, c.roomHasFreePages = space.room(), false
+		return transactOnce(ctx, c, operation, f)
+	}
+	if err := attempt(); !isFull(err) {
+		return err
+	}
+	s.restartLog(c)
+	return s.reserve.use(attempt)
+}
+
+func transactOnce(ctx context.Context, c *conn, operation string, f func(*conn) error) error {
 	if err := begin(c, "BEGIN IMMEDIATE"); err != nil {
 		return wrapError(operation, err)
 	}
@@ -45,8 +59,8 @@ func (s *Store) transact(ctx context.Context, operation string, urgent bool, f f
 		return wrapError(operation, fmt.Errorf("%w: %w", persistence.ErrUnavailable, err))
 	}
 	if _, err := c.exec("COMMIT"); err != nil {
-		if codeOf(err) == sqlite3.SQLITE_BUSY {
-			return wrapError(operation, err) // the transaction is still open
+		if code := codeOf(err); code == sqlite3.SQLITE_BUSY || code == sqlite3.SQLITE_FULL {
+			return wrapError(operation, err) // the log has no complete commit
 		}
 		// The log may have reached the disk.
 		return fmt.Errorf("sqlite: %s: commit: %w: %w", operation, persistence.ErrOutcomeUnknown, err)

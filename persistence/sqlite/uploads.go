@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"time"
@@ -19,6 +20,8 @@ const (
 	selectUploadUsage = `
 		SELECT coalesce(sum(size) FILTER (WHERE NOT deleted), 0), coalesce(sum(size) FILTER (WHERE deleted), 0), count(*)
 		FROM catbird_uploads WHERE account = @account`
+
+	selectUploadBytes = `SELECT bytes FROM catbird_upload_bytes`
 
 	insertUpload = `
 		INSERT INTO catbird_uploads (account, id, convo_id, key, size, sha256, created_at, writable_until, expires_at)
@@ -56,11 +59,20 @@ func createUpload(c *conn, u *persistence.NewUpload, now time.Time) (id string, 
 	if err := c.row(selectUploadUsage, args...).scan(&used.Bytes, &used.DeletedBytes, &used.Count); err != nil {
 		return "", err
 	}
-	if err := u.CheckLimits(used); err != nil {
+	if err := c.row(selectUploadBytes).scan(&used.Total); err != nil {
+		return "", err
+	}
+	if err := cmp.Or(u.CheckLimits(used), c.takeRoom(0)); err != nil {
 		return "", err
 	}
 	_, err = c.exec(insertUpload, args...)
 	return u.ID, err
+}
+
+// UploadBytes returns the size of all uploads that are not deleted.
+func (s *Store) UploadBytes(ctx context.Context) (bytes int64, err error) {
+	err = s.query(ctx, "read the size of all uploads", func(c *conn) error { return c.row(selectUploadBytes).scan(&bytes) })
+	return bytes, err
 }
 
 func uploadFields(u *persistence.Upload) []any { return []any{&u.ID, &u.Size, &u.Confirmed} }

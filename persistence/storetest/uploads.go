@@ -15,6 +15,7 @@ var uploadTests = []test{
 	{name: "RepeatedUpload", run: repeatedUpload},
 	{name: "UploadsArePendingUntilConfirmed", run: uploadsArePendingUntilConfirmed},
 	{name: "QuotaIsExact", run: quotaIsExact},
+	{name: "TotalIsExact", ownStore: true, run: totalIsExact},
 	{name: "UploadsAreBounded", run: uploadsAreBounded},
 	{name: "UnattachedUploadsArePrivate", run: unattachedUploadsArePrivate},
 	{name: "CleanupOfUploads", ownStore: true, run: cleanupOfUploads},
@@ -74,6 +75,35 @@ func uploadsArePendingUntilConfirmed(_ *testing.T, f *fixture) {
 	got, err := f.Store.PendingUploads(f.ctx, alice, ids)
 	f.ok(err, "read pending uploads")
 	equal(f, fmt.Sprint(got), fmt.Sprint([]persistence.Upload{{ID: pending, Size: 10}}), "pending uploads")
+}
+
+func totalIsExact(_ *testing.T, f *fixture) {
+	wantBytes := func(want int64, what string) {
+		got, err := f.Store.UploadBytes(f.ctx)
+		f.ok(err, "read the total")
+		equal(f, got, want, what)
+	}
+	wantBytes(0, "total of an empty store")
+	uploads, errs := make([]persistence.NewUpload, 16), make([]error, 16)
+	var wg sync.WaitGroup
+	for i := range uploads {
+		uploads[i] = newFile("", f.did(fmt.Sprint("account", i)))
+		uploads[i].Key, uploads[i].Total = "k", 55
+		wg.Go(func() { _, errs[i] = f.Store.CreateUpload(f.ctx, uploads[i]) })
+	}
+	wg.Wait()
+	wantBytes(50, "total after concurrent uploads")
+	stored, refused := uploads[slices.Index(errs, nil)], uploads[slices.IndexFunc(errs, func(err error) bool { return err != nil })]
+	f.refusesUpload(refused, conversation.QuotaExceeded, "an upload beyond the total")
+	equal(f, f.createUpload(stored), stored.ID, "id of a retry at the total")
+	f.ok(f.Store.DeleteUpload(f.ctx, "", stored.Account, stored.ID), "delete")
+	refused.Life = -time.Second
+	f.createUpload(refused)
+	wantBytes(50, "total after a deletion and an upload")
+	_, err := f.Store.TakeExpiredUploads(f.ctx, time.Hour, 10)
+	f.ok(err, "take expired uploads")
+	f.ok(f.Store.ForgetUploads(f.ctx, []string{stored.ID, refused.ID}), "forget uploads")
+	wantBytes(40, "total after the cleanup")
 }
 
 func quotaIsExact(_ *testing.T, f *fixture) {

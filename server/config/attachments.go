@@ -12,6 +12,8 @@ import (
 type Attachments struct {
 	MaxUploadBytes int64 `name:"max-upload-bytes" env:"MAX_UPLOAD_BYTES" default:"52428800" help:"Maximum size of one file in bytes, before encryption."`
 	QuotaBytes     int64 `name:"upload-quota-bytes" env:"UPLOAD_QUOTA_BYTES" default:"5368709120" help:"Maximum total size in bytes of the stored files of one account."`
+	TotalBytes     int64 `name:"upload-total-bytes" env:"UPLOAD_TOTAL_BYTES" default:"0" help:"Maximum total size in bytes of the stored files of all accounts. 0 means no limit."`
+	ReserveBytes   int64 `name:"upload-reserve-bytes" env:"UPLOAD_RESERVE_BYTES" default:"0" help:"Bytes that uploads to DATA_DIR leave free on its disk. 0 means a fifth of the disk, and at most 1 GiB."`
 
 	S3Bucket          string `name:"s3-bucket" env:"S3_BUCKET" help:"Bucket for files, which nothing else may use. If empty, a single node stores them in DATA_DIR, and a cluster refuses uploads."`
 	S3Endpoint        string `name:"s3-endpoint" env:"S3_ENDPOINT" help:"Origin of the S3-compatible service, such as https://s3.example.org or https://{bucket}.s3.example.org. If empty, Amazon S3."`
@@ -47,8 +49,10 @@ func (a *Attachments) trim() {
 func (c *Config) validateAttachments() error {
 	a := c.Attachments
 	return cmp.Or(
-		checkBytes("MAX_UPLOAD_BYTES", a.MaxUploadBytes, maxUploadBytes),
-		checkBytes("UPLOAD_QUOTA_BYTES", a.QuotaBytes, maxQuotaBytes),
+		checkBytes("MAX_UPLOAD_BYTES", a.MaxUploadBytes, 1, maxUploadBytes),
+		checkBytes("UPLOAD_QUOTA_BYTES", a.QuotaBytes, 1, maxQuotaBytes),
+		checkBytes("UPLOAD_TOTAL_BYTES", a.TotalBytes, 0, maxQuotaBytes),
+		checkBytes("UPLOAD_RESERVE_BYTES", a.ReserveBytes, 0, maxQuotaBytes),
 		a.checkS3(),
 	)
 }
@@ -84,9 +88,9 @@ func checkEndpoint(name, v string) error {
 	return nil
 }
 
-func checkBytes(name string, v, high int64) error {
-	if v < 1 || v > high {
-		return fmt.Errorf("%s: %d is not between 1 and %d", name, v, high)
+func checkBytes(name string, v, low, high int64) error {
+	if v < low || v > high {
+		return fmt.Errorf("%s: %d is not between %d and %d", name, v, low, high)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ func TestAttachmentSettings(t *testing.T) {
 		"S3_ACCESS_KEY_ID=": "S3_ACCESS_KEY_ID:", "S3_SECRET_ACCESS_KEY= ": "S3_SECRET_ACCESS_KEY:",
 		"S3_SESSION_TOKEN=hunter2": "", "S3_AWS_CREDENTIALS=true": "S3_AWS_CREDENTIALS:",
 		"MAX_UPLOAD_BYTES=0": "MAX_UPLOAD_BYTES:", "UPLOAD_QUOTA_BYTES=-1": "UPLOAD_QUOTA_BYTES:",
+		"UPLOAD_TOTAL_BYTES=0": "", "UPLOAD_TOTAL_BYTES=-1": "UPLOAD_TOTAL_BYTES:", "UPLOAD_RESERVE_BYTES=-1": "UPLOAD_RESERVE_BYTES:",
 	} {
 		t.Run(setting, func(t *testing.T) {
 			for _, s := range []string{"SERVICE_DID=did:web:a", "S3_BUCKET=files", "S3_ENDPOINT=http://127.0.0.1:1", "S3_ACCESS_KEY_ID=a", "S3_SECRET_ACCESS_KEY=b", setting} {

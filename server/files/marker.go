@@ -118,5 +118,14 @@ func (g *Guard) write(ctx context.Context, v view, m marker) error {
 	if err != nil {
 		return err
 	}
-	return inStore(blob.Write(ctx, g.store, markerKey, data))
+	write := func() error { return inStore(blob.Write(ctx, g.store, markerKey, data)) }
+	if db, ok := g.db.(reserveHolder); ok && g.bucket == nil {
+		return db.UseReserve(ctx, write) // without a marker, no file could be deleted from a full disk
+	}
+	return write()
+}
+
+// reserveHolder is a database that has reserved space on this node's disk.
+type reserveHolder interface {
+	UseReserve(ctx context.Context, write func() error) error
 }

@@ -129,7 +129,7 @@ var errorTexts = map[string]string{
 	"UploadsDisabled":        "The service has no store for files.",
 	"UploadTooLarge":         "The file exceeds `MAX_UPLOAD_BYTES`.",
 	"UploadNotFound":         "The upload is unknown, incomplete or deleted, or you may not use it.",
-	"QuotaExceeded":          "Your account has too many conversations, messages, files or open reports. The message says what to do.",
+	"QuotaExceeded":          "Your account has too many conversations, messages, files or open reports. The message says what to do. With the `reason` `StorageFull`, the server has no room, and any method that adds data can return it.",
 	"RateLimitExceeded":      "Too many requests.",
 	"KeyPackageLimit":        "You reached the daily limit for an account.",
 	"InvitationLimit":        "Too many recent invitations were not accepted.",

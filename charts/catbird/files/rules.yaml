@@ -148,6 +148,30 @@ groups:
       summary: PostgreSQL rejects statements of Catbird
       description: 'PostgreSQL responds, but has rejected statements of {{ $labels.job }} with the cause {{ $labels.cause }}. The log names the fix.'
       runbook_url: docs/runbooks.md#catbirddatabaserejects
+  - alert: CatbirdDiskFull
+    expr: storage_full{job=~".*catbird.*", limit="database"} == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: The disk of a Catbird node is full
+      description: '{{ $labels.instance }} refuses new messages until DATA_DIR has free space. Reading, bans and erasures still work.'
+      runbook_url: docs/runbooks.md#catbirddiskfull
+  - alert: CatbirdDiskAlmostFull
+    expr: storage_room_bytes{job=~".*catbird.*", limit="database"} > 0 < 100 * 1024 * 1024
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: The disk of a Catbird node is almost full
+      description: '{{ $labels.instance }} has room for only {{ $value | humanize1024 }}B of messages.'
+      runbook_url: docs/runbooks.md#catbirddiskalmostfull
+  - alert: CatbirdNoRoomForFiles
+    expr: max by (namespace, job, limit) (storage_full{job=~".*catbird.*", limit!="database"}) == 1
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: Catbird has no room for more files
+      description: '{{ $labels.job }} refuses uploads, because files have reached the limit "{{ $labels.limit }}". /health names the fix.'
+      runbook_url: docs/runbooks.md#catbirdnoroomforfiles
   - alert: CatbirdDatabasePoolExhausted
     expr: sum by (namespace, job, instance) (rate(db_pool_waits_total{job=~".*catbird.*"}[5m])) > 1
     for: 10m

@@ -32,6 +32,9 @@
 {{- $_ := set $own "CLUSTER_LABEL" (default (include "catbird.fullname" .root) $v.clusterLabel) }}
 {{- end }}
 {{- if $v.database.embedded.enabled }}{{ $_ := set $own "DATA_DIR" "/data" }}{{ end }}
+{{- if and (include "catbird.servesFiles" .root) (not $v.extraEnvFrom) (not (include "catbird.inExtraEnv" (list .root "UPLOAD_QUOTA_BYTES"))) }}
+{{- $_ := set $own "UPLOAD_QUOTA_BYTES" (include "catbird.uploadQuota" $v.database.embedded.size) }}
+{{- end }}
 {{- if include "catbird.devTokens" .root }}{{ $_ := set $own "DEV_TOKENS" "true" }}{{ end }}
 {{- range $name, $value := mergeOverwrite (dict) $v.config (.config | default dict) }}
 {{- $_ := set $own $name (include "catbird.text" $value) }}
@@ -52,6 +55,16 @@
 {{/* "true" if the node stores attachments on its volume, and serves them under /blobs. */}}
 {{- define "catbird.servesFiles" -}}
 {{- if and .Values.database.embedded.enabled (not (include "catbird.isSet" (list . "S3_BUCKET"))) }}true{{ end }}
+{{- end }}
+
+{{/* The quota of an account's files on a volume of this size: an eighth of it, and at most the server's default. */}}
+{{- define "catbird.uploadQuota" -}}
+{{- $unit := regexFind "[A-Za-z]*$" . }}
+{{- $bytes := float64 (trimSuffix $unit .) }}
+{{- range until (int (get (dict "K" 1 "M" 2 "G" 3 "T" 4 "P" 5 "E" 6) (upper (trunc 1 $unit)) | default 0)) }}
+{{- $bytes = mulf $bytes (ternary 1024 1000 (hasSuffix "i" $unit)) }}
+{{- end }}
+{{- max 1 (int64 (minf (divf $bytes 8) 5368709120)) }}
 {{- end }}
 
 {{/* A value as text. Helm parses numbers as floating point, and toString writes large ones with an exponent. */}}

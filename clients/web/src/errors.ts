@@ -14,6 +14,10 @@ const TEXTS: Partial<Record<string, string>> = {
 /** Returns the code of a CatbirdError. */
 export const codeOf = (error: unknown): string | undefined => (error instanceof CatbirdError ? error.code : undefined)
 
+/** Reports whether the server has no room. Its error has the same code as a full quota of the account. */
+export const isServerFull = (error: unknown): boolean =>
+  error instanceof Object && 'message' in error && String(error.message).startsWith("the server's storage is full")
+
 /** Returns a sentence for the user. A string stays as it is. */
 export function describe(error: unknown): string {
   if (typeof error === 'string') return error

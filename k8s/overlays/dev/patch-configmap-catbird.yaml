@@ -11,6 +11,7 @@ data:
   GOSSIP_PORT: null
   LOG_FORMAT: text
   SERVICE_DID: ""
+  UPLOAD_QUOTA_BYTES: "134217728"
 kind: ConfigMap
 metadata:
   name: catbird

@@ -8,7 +8,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/settings: 73b9e186027563650439e40d43dcd99432e2f8b4407e13ba0db5a8e052e0c9ca
+        checksum/settings: 93d078238b470612b46a2ffa511948c9f39eb47126a9b2fe4793a15e6c0ac57b
     spec:
       containers:
       - env:

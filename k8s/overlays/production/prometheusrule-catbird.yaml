@@ -187,6 +187,38 @@ spec:
       for: 1m
       labels:
         severity: warning
+    - alert: CatbirdDiskFull
+      annotations:
+        description: '{{ $labels.instance }} refuses new messages until DATA_DIR has
+          free space. Reading, bans and erasures still work.'
+        runbook_url: docs/runbooks.md#catbirddiskfull
+        summary: The disk of a Catbird node is full
+      expr: storage_full{job=~".*catbird.*", limit="database"} == 1
+      for: 1m
+      labels:
+        severity: critical
+    - alert: CatbirdDiskAlmostFull
+      annotations:
+        description: '{{ $labels.instance }} has room for only {{ $value | humanize1024
+          }}B of messages.'
+        runbook_url: docs/runbooks.md#catbirddiskalmostfull
+        summary: The disk of a Catbird node is almost full
+      expr: storage_room_bytes{job=~".*catbird.*", limit="database"} > 0 < 100 * 1024
+        * 1024
+      for: 1m
+      labels:
+        severity: warning
+    - alert: CatbirdNoRoomForFiles
+      annotations:
+        description: '{{ $labels.job }} refuses uploads, because files have reached
+          the limit "{{ $labels.limit }}". /health names the fix.'
+        runbook_url: docs/runbooks.md#catbirdnoroomforfiles
+        summary: Catbird has no room for more files
+      expr: max by (namespace, job, limit) (storage_full{job=~".*catbird.*", limit!="database"})
+        == 1
+      for: 1m
+      labels:
+        severity: warning
     - alert: CatbirdDatabasePoolExhausted
       annotations:
         description: On {{ $labels.instance }}, {{ $value | humanize }} requests per

@@ -11,7 +11,7 @@ import (
 )
 
 // uncopied are the tables of SQLite that have no content of users.
-var uncopied = []string{"catbird_schema_version", "sqlite_sequence"}
+var uncopied = []string{"catbird_schema_version", "sqlite_sequence", "catbird_upload_bytes"}
 
 // covers reports whether t copies a column of SQLite, or omits it on purpose.
 func (t table) covers(column string) bool {

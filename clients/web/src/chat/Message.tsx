@@ -1,5 +1,6 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
 import { useState } from 'preact/hooks'
+import { isServerFull } from '../errors.js'
 import { useSession } from '../session.js'
 import { Avatar, Icon, toast } from '../ui/index.js'
 import { Files } from './Files.js'
@@ -16,7 +17,11 @@ const FAILURES: Record<string, string | undefined> = {
   ConvoReplaced: 'Not sent, because the conversation has moved.',
   MessageTooLarge: 'Not sent, because it is too large.',
   OutcomeUnknown: 'This message may not have been sent.',
+  QuotaExceeded: 'Not sent, because your storage is full.',
 }
+
+const explainFailure = (error: MessageEntry['error']): string =>
+  isServerFull(error) ? 'Not sent, because the server is full.' : (FAILURES[error?.code ?? ''] ?? 'Not sent.')
 
 /** What a message can request of its timeline. */
 export interface MessageActions {
@@ -103,7 +108,7 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
       {entry.reactions.length > 0 && <Reactions chat={chat} entry={entry} writable={writable} />}
       {entry.status === 'failed' && (
         <div class="failure" role="alert">
-          <span title={entry.error?.message}>{FAILURES[entry.error?.code ?? ''] ?? 'Not sent.'}</span>
+          <span title={entry.error?.message}>{explainFailure(entry.error)}</span>
           {writable && <button onClick={() => void chat.retry(entry.id).catch(toast)}>Retry</button>}
           <button onClick={() => void chat.discard(entry.id).catch(toast)}>Discard</button>
         </div>

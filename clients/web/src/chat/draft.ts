@@ -1,6 +1,6 @@
 // What the user is about to send. It outlives the composer, so uploads continue while another conversation is open.
 import { CatbirdError, type Attachment, type Catbird, type Conversation, type MessageEntry } from '@catbird/client'
-import { codeOf } from '../errors.js'
+import { codeOf, isServerFull } from '../errors.js'
 import { toast } from '../ui/index.js'
 
 const MAX_FILES = 32
@@ -229,7 +229,7 @@ function explainUpload(error: unknown): string {
     case 'UploadTooLarge':
       return 'Too large'
     case 'QuotaExceeded':
-      return 'Your storage is full'
+      return isServerFull(error) ? 'The server is full' : 'Your storage is full'
     case 'UploadsDisabled':
       return 'This server accepts no files'
     default:

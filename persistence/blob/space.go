@@ -1,0 +1,58 @@
+package blob
+
+import (
+	"errors"
+	"io"
+
+	"catbird/internal/disk"
+)
+
+const (
+	// Without Dir.Reserve, uploads leave 1/reserveShare of the disk free, and at most maxDefaultReserve bytes.
+	reserveShare      = 5
+	maxDefaultReserve = 1 << 30
+	// reservedFiles is the number of inodes that uploads leave free, because small files use them up first.
+	reservedFiles = 256
+)
+
+var errNoRoom = errors.New("the server's storage is full")
+
+// Room returns how many more bytes clients may upload, and the size of the disk.
+func (d *Dir) Room() (room, size int64) {
+	space, reserve := disk.Measure(d.path), d.Reserve
+	if reserve == 0 {
+		reserve = min(space.Size/reserveShare, maxDefaultReserve)
+	}
+	if space.FreeFiles <= reservedFiles {
+		return 0, space.Size
+	}
+	return max(space.Free-reserve, 0), space.Size
+}
+
+// fittingBody is the body of an upload. It fails as soon as its rest no longer fits, so the reserve holds however
+// many uploads were signed, and whatever else writes to the disk.
+type fittingBody struct {
+	body io.Reader
+	dir  *Dir
+	rest int64
+}
+
+// Read implements [io.Reader].
+func (b *fittingBody) Read(p []byte) (int, error) {
+	n, err := b.body.Read(p)
+	if room, _ := b.dir.Room(); b.rest > room {
+		return 0, errNoRoom
+	}
+	b.rest -= int64(n)
+	return n, err
+}
+
+// writeIfRoom is like write, but returns errNoRoom if the object does not fit.
+func (d *Dir) writeIfRoom(o Object, body io.Reader) error {
+	err := d.write(o, &fittingBody{body: body, dir: d, rest: o.Size})
+	if errors.Is(err, errNoRoom) || disk.IsFull(err) {
+		_, _ = io.CopyN(io.Discard, body, o.Size) // or browsers report a network error
+		return errNoRoom
+	}
+	return err
+}
