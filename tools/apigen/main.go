@@ -19,7 +19,7 @@ const (
 	lexiconDir  = "lexicons/blue/catbird/mls/"
 	openAPIFile = "docs/openapi.yaml"
 	guideFile   = "docs/api.md"
-	typesFile   = "clients/typescript/src/methods.gen.ts"
+	typesFile   = "clients/typescript/src/api/methods.gen.ts"
 )
 
 func main() {

@@ -1,7 +1,7 @@
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { errno, lock } from './lockfile.js'
-import type { Store } from './store.js'
+import { errno, lock } from './store/lockfile.js'
+import type { Store } from './store/store.js'
 
 /** Returns a store with one file for each value. Do not share the directory between hosts or running containers. */
 export function fileStore(directory: string): Store {

@@ -1,12 +1,12 @@
 // The entry point @catbird/client/push. See docs/push.md.
-import { Lifetime, within } from './async.js'
-import { CatbirdError, toError } from './errors.js'
-import { checkOptions, trim } from './input.js'
+import { Lifetime, within } from './base/async.js'
+import { CatbirdError, toError } from './base/errors.js'
+import { checkOptions, trim } from './model/input.js'
 import { previewOf } from './push/preview.js'
 import { Reader } from './push/reader.js'
 import { ReadOnlyApi } from './push/readonlyapi.js'
-import type { OpenStore } from './store.js'
-import type { Options } from './types.js'
+import type { OpenStore } from './store/store.js'
+import type { Options } from './model/types.js'
 
 const DEFAULT_TIMEOUT_MS = 20_000
 const MAX_TIMEOUT_MS = 600_000

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Catbird, Store } from '@catbird/client'
 import { DevServer } from './support/dev.js'
-import { randomId } from '../src/bytes.js'
+import { randomId } from '../src/base/bytes.js'
 import { importClient } from './support/released.js'
 
 const QUIET_MS = 1000

@@ -1,6 +1,6 @@
 // The other members of the benchmarks' groups. They use only the engine, which makes a thousand of them affordable.
 import { tsMls, type Group, type KeyPackage } from '@catbird/client'
-import { fromBase64, randomId, sha256, toBase64 } from '../src/bytes.js'
+import { fromBase64, randomId, sha256, toBase64 } from '../src/base/bytes.js'
 import type { Cluster } from './support/cluster.js'
 
 const DEVICES_PER_ACCOUNT = 10

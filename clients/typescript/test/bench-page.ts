@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import type { Page } from 'playwright-core'
-import { Deferred } from '../src/async.js'
+import { Deferred } from '../src/base/async.js'
 import { launch, openChat, send } from './support/browser.js'
 import { Cluster } from './support/cluster.js'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { decode, encode } from '@msgpack/msgpack'
 import { Catbird, type OpenStore, type Options } from '@catbird/client'
-import { randomId } from '../src/bytes.js'
+import { randomId } from '../src/base/bytes.js'
 import { composeMessage } from '../src/content/compose.js'
 import type { Archived } from '../src/timeline/types.js'
 import type { Cluster } from './support/cluster.js'

@@ -1,7 +1,7 @@
 // Measures what the client uploads when it adds one member, in a plain conversation and in a protected one.
 import assert from 'node:assert/strict'
 import { Catbird, memoryStore, type Options } from '@catbird/client'
-import { fromBase64, randomId } from '../src/bytes.js'
+import { fromBase64, randomId } from '../src/base/bytes.js'
 import { registerAccounts } from './bench-group.js'
 import { decodeAs } from './mls/support.js'
 import type { Cluster } from './support/cluster.js'

@@ -9,7 +9,7 @@ import {
 import * as mls from 'ts-mls'
 import { treeHashRoot } from 'ts-mls/treeHash.js'
 import { directPath, leafToNodeIndex, leafWidth, toLeafIndex } from 'ts-mls/treemath.js'
-import { randomId } from '../src/bytes.js'
+import { randomId } from '../src/base/bytes.js'
 import { engine, stateOf, suite } from './mls/support.js'
 import { Validator } from './mls/validator.js'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Deferred } from '../src/async.js'
+import { Deferred } from '../src/base/async.js'
 import { assertTexts, cluster, joined, newDid, next, open, pair, texts, until } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 import { assertLeaves } from './support/mls.js'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { memoryStore, type Conversation, type Group } from '@catbird/client'
-import { Deferred } from '../src/async.js'
+import { Deferred } from '../src/base/async.js'
 import {
   assertTexts,
   cluster,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { toBase64 } from '../src/bytes.js'
+import { toBase64 } from '../src/base/bytes.js'
 import { assertTexts, cluster, joined, next, open, pair, reaches, texts } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 import { assertLeaves, forgeJoin } from './support/mls.js'

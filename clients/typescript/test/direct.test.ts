@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Catbird, Options } from '@catbird/client'
-import { CatbirdError, fromData, toData } from '../src/errors.js'
+import { CatbirdError, fromData, toData } from '../src/base/errors.js'
 import { assertTexts, cluster, joined, methodOf, newDid, open, reaches, until } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 

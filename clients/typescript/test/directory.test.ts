@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test, type TestContext } from 'node:test'
 import type { Conversation, NewDevice } from '@catbird/client'
-import { safetyNumber } from '../src/safety.js'
+import { safetyNumber } from '../src/trust/safety.js'
 import {
   assertTexts,
   cluster,

@@ -4,8 +4,8 @@ import { tsMls, type Group } from '@catbird/client'
 import * as mls from 'ts-mls'
 import { defaultClientConfig } from 'ts-mls/clientConfig.js'
 import { initializeEpoch } from 'ts-mls/keySchedule.js'
-import { equal, randomId } from '../src/bytes.js'
-import { tsMls as unpatchedTsMls } from '../src/tsmls.js'
+import { equal, randomId } from '../src/base/bytes.js'
+import { tsMls as unpatchedTsMls } from '../src/mls/tsmls.js'
 
 const engine = await tsMls()
 const suite = await mls.getCiphersuiteImpl(mls.getCiphersuiteFromName('MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519'))

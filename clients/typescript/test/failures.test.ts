@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { test, type TestContext } from 'node:test'
 import type { Identity } from '@catbird/client'
-import { REFUSALS } from '../src/http.js'
+import { REFUSALS } from '../src/api/http.js'
 import {
   assertTexts,
   cluster,

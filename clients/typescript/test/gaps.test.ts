@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { tsMls, type Engine, type Group } from '@catbird/client'
-import { Deferred } from '../src/async.js'
+import { Deferred } from '../src/base/async.js'
 import {
   assertTexts,
   cluster,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Identity, Signer } from '@catbird/client'
-import { Deferred } from '../src/async.js'
-import { fromBase64, toBase64, toUtf8 } from '../src/bytes.js'
+import { Deferred } from '../src/base/async.js'
+import { fromBase64, toBase64, toUtf8 } from '../src/base/bytes.js'
 import {
   assertTexts,
   cluster,

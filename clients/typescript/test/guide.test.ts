@@ -5,7 +5,7 @@ import { resolve } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import type { TimelineEntry } from '@catbird/client'
-import { randomId } from '../src/bytes.js'
+import { randomId } from '../src/base/bytes.js'
 import { open, pair, texts, until } from './support/clients.js'
 
 const sections = readFileSync('README.md', 'utf8').split(/^## /m)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import dns from 'node:dns'
 import { test } from 'node:test'
 import { memoryStore, repositoryIdentity, type Identity, type RepositoryOptions } from '@catbird/client'
-import { Deferred } from '../src/async.js'
+import { Deferred } from '../src/base/async.js'
 import { parseAccount } from '../src/atproto/syntax.js'
 import { assertTexts, identity, joined, open, reaches } from './support/clients.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore, repositoryIdentity, trustOnFirstUse } from '@catbird/client'
-import { toBase64, toUtf8 } from '../src/bytes.js'
+import { toBase64, toUtf8 } from '../src/base/bytes.js'
 import { assertTexts, cluster, joined, open, pair, unreachable, until } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 import { assertLeaves, engine, forgeJoin } from './support/mls.js'

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decode } from '@msgpack/msgpack'
-import { toUtf8 } from '../src/bytes.js'
-import { bytesOf, parseObject, stringify, type Bytes } from '../src/json.js'
-import { pack } from '../src/store.js'
+import { toUtf8 } from '../src/base/bytes.js'
+import { bytesOf, parseObject, stringify, type Bytes } from '../src/base/json.js'
+import { pack } from '../src/store/store.js'
 import { pair } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Conversation, Group, Signer } from '@catbird/client'
-import { fromBase64, randomId, toBase64 } from '../src/bytes.js'
+import { fromBase64, randomId, toBase64 } from '../src/base/bytes.js'
 import { charterOf, encodeCharter } from '../src/protection/extension.js'
 import { assertTexts, cluster, identity, joined, open, reaches, until, type Client } from './support/clients.js'
 import { LONG } from './support/cluster.js'

@@ -3,9 +3,9 @@ import { createHash, createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Tagged } from 'cborg'
-import { fromHex, toHex } from '../src/bytes.js'
+import { fromHex, toHex } from '../src/base/bytes.js'
 import * as mimi from '../src/content/mimi.js'
-import { hasCode } from '../src/errors.js'
+import { hasCode } from '../src/base/errors.js'
 
 const ID = `01${'ab'.repeat(31)}`
 const common = { disposition: 1, language: '' }

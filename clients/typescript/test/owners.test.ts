@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Lifetime } from '../src/async.js'
-import { Http, MAX_OWNERS, type Method } from '../src/http.js'
+import { Lifetime } from '../src/base/async.js'
+import { Http, MAX_OWNERS, type Method } from '../src/api/http.js'
 
 /** Returns a function that sends a request, lets `respond` answer it, and returns the owner that the request named. */
 function connect() {

@@ -20,7 +20,7 @@ import {
 import { fileStore } from '@catbird/client/node'
 import { readNotification, type PushFields } from '@catbird/client/push'
 import { build } from 'esbuild'
-import { Deferred } from '../src/async.js'
+import { Deferred } from '../src/base/async.js'
 import { launch } from './support/browser.js'
 import {
   assertTexts,

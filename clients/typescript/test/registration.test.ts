@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Catbird, tsMls, type Engine, type Options } from '@catbird/client'
-import { Deferred } from '../src/async.js'
+import { Deferred } from '../src/base/async.js'
 import {
   assertTexts,
   cluster,

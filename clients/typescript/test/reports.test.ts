@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Conversation } from '@catbird/client'
-import { fromBase64 } from '../src/bytes.js'
+import { fromBase64 } from '../src/base/bytes.js'
 import { decodeContent, textOf } from '../src/content/mimi.js'
 import { joined, methodOf, pair, reaches, texts } from './support/clients.js'
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Deferred } from '../src/async.js'
-import { afterRotation, afterWelcome, postponeIfLate } from '../src/rotation.js'
-import { emptySnapshot } from '../src/state.js'
+import { Deferred } from '../src/base/async.js'
+import { afterRotation, afterWelcome, postponeIfLate } from '../src/state/rotation.js'
+import { emptySnapshot } from '../src/state/state.js'
 import {
   assertTexts,
   copyableStore,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Catbird, OpenStore } from '@catbird/client'
-import { toUtf8 } from '../src/bytes.js'
+import { toUtf8 } from '../src/base/bytes.js'
 import { emptyPart } from '../src/content/compose.js'
 import { contentId, Disposition, encodeContent, encodeReceipt, newContent } from '../src/content/mimi.js'
 import { roomUri, textPart, type Content, type Part } from '../src/content/mimi.js'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { toUtf8 } from '../src/bytes.js'
+import { toUtf8 } from '../src/base/bytes.js'
 import { joined, open, pair } from './support/clients.js'
 import { describeEntry, messagesIn, shows, showsMessages } from './support/timeline.js'
 

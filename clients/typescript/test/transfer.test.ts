@@ -15,7 +15,7 @@ import {
   type HistoryRequest,
 } from '@catbird/client/archive'
 import { newKeyPair } from '../src/archive/handshake.js'
-import { toBase64 } from '../src/bytes.js'
+import { toBase64 } from '../src/base/bytes.js'
 import { launch } from './support/browser.js'
 import { cluster, methodOf, newDid, newDirectory, open } from './support/clients.js'
 import { LONG } from './support/cluster.js'

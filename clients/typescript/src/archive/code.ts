@@ -1,7 +1,7 @@
 // Recovery codes: 30 random symbols (142 bits) and 2 that check them, in groups of four.
 import { sha256 } from '@noble/hashes/sha2.js'
-import { toUtf8 } from '../bytes.js'
-import { CatbirdError } from '../errors.js'
+import { toUtf8 } from '../base/bytes.js'
+import { CatbirdError } from '../base/errors.js'
 
 /** No two of these symbols look alike, in print or in handwriting. */
 const ALPHABET = '0123456789ACDEFHJKMNPRTVWXY'

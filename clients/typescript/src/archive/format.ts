@@ -3,8 +3,8 @@
 import { decode, encode } from '@msgpack/msgpack'
 import { hkdf } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { equal, importKey, seal, toUtf8, unseal } from '../bytes.js'
-import { CatbirdError } from '../errors.js'
+import { equal, importKey, seal, toUtf8, unseal } from '../base/bytes.js'
+import { CatbirdError } from '../base/errors.js'
 import { concat, transform, type ByteReader } from './streams.js'
 
 const MAGIC = toUtf8('catbird-history')

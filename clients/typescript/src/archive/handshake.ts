@@ -3,8 +3,8 @@
 // chance in a billion per attempt that the codes match.
 import { hkdf } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { toHex, toUtf8 } from '../bytes.js'
-import { CatbirdError } from '../errors.js'
+import { toHex, toUtf8 } from '../base/bytes.js'
+import { CatbirdError } from '../base/errors.js'
 import { concat } from './streams.js'
 
 const LABEL = 'blue.catbird.mls.history'

@@ -1,5 +1,5 @@
 // What transfers and imports remember across restarts, in the device's store.
-import type { Catbird } from '../catbird.js'
+import type { Catbird } from '../client/catbird.js'
 import { abortable } from './streams.js'
 
 /** A value in the store. */

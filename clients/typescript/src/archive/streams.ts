@@ -1,4 +1,4 @@
-import { Deferred } from '../async.js'
+import { Deferred } from '../base/async.js'
 
 export type Chunks = AsyncIterable<Uint8Array>
 

@@ -1,5 +1,5 @@
 // Turns the history of a device into the frames of an archive.
-import type { Catbird } from '../catbird.js'
+import type { Catbird } from '../client/catbird.js'
 import type { Archived } from '../timeline/types.js'
 import type { Container } from './format.js'
 import { toConversation, type ArchiveRecord } from './records.js'

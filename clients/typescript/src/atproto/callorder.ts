@@ -1,4 +1,4 @@
-import { CatbirdError } from '../errors.js'
+import { CatbirdError } from '../base/errors.js'
 
 const MAX_WAITING = 1000
 

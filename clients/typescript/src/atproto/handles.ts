@@ -1,8 +1,8 @@
-import type { Lifetime } from '../async.js'
-import { CatbirdError, toError } from '../errors.js'
-import type { Identity } from '../identity.js'
-import { checkDid } from '../input.js'
-import { IDENTITY_TIMEOUT_MS } from '../lookups.js'
+import type { Lifetime } from '../base/async.js'
+import { CatbirdError, toError } from '../base/errors.js'
+import type { Identity } from '../model/identity.js'
+import { checkDid } from '../model/input.js'
+import { IDENTITY_TIMEOUT_MS } from '../account/lookups.js'
 import { isHandle, parseAccount } from './syntax.js'
 
 const CONCURRENT_LOOKUPS = 8

@@ -1,5 +1,5 @@
-import { CatbirdError, toError } from '../errors.js'
-import type { Options } from '../types.js'
+import { CatbirdError, toError } from '../base/errors.js'
+import type { Options } from '../model/types.js'
 import { servicesOf, type Documents } from './documents.js'
 import { getJson, XrpcError } from './xrpc.js'
 

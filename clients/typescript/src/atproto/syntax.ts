@@ -1,5 +1,5 @@
 // Reads the ways in which people write an account.
-import { trim } from '../input.js'
+import { trim } from '../model/input.js'
 
 const MAX_TYPED_LENGTH = 2048
 const MAX_HANDLE_LENGTH = 253

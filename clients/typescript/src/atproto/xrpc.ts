@@ -1,4 +1,4 @@
-import { readObject } from '../http.js'
+import { readObject } from '../api/http.js'
 
 const TIMEOUT_MS = 10_000
 const MAX_RESPONSE_BYTES = 65_536

@@ -1,7 +1,7 @@
 // Says what a stored message is: something to show, or a reference to other messages.
 import { sha256 } from '@noble/hashes/sha2.js'
-import { fromUtf8, toHex, toUtf8 } from '../bytes.js'
-import { fromPart, type Attachment } from '../files/attachment.js'
+import { fromUtf8, toHex, toUtf8 } from '../base/bytes.js'
+import { fromPart, type Attachment } from './attachment.js'
 import {
   contentId,
   decodeContent,

@@ -1,8 +1,8 @@
 // The MIMI content format (draft-ietf-mimi-content-08).
 import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { fromHex, fromUtf8, toHex, toUtf8 } from '../bytes.js'
-import { CatbirdError } from '../errors.js'
+import { fromHex, fromUtf8, toHex, toUtf8 } from '../base/bytes.js'
+import { CatbirdError } from '../base/errors.js'
 import { decodeCbor, encodeCbor } from './cbor.js'
 
 export const Disposition = {

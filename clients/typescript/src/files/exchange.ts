@@ -1,6 +1,6 @@
 // Single requests to the signed URL of a file.
-import { Deferred } from '../async.js'
-import { CatbirdError } from '../errors.js'
+import { Deferred } from '../base/async.js'
+import { CatbirdError } from '../base/errors.js'
 
 const SILENCE_TIMEOUT_MS = 60_000
 // Where progress cannot be observed, an upload gets the time that a slow connection needs.

@@ -1,7 +1,7 @@
 // Encrypts files for an upload, and verifies and decrypts downloads.
-import { equal, importKey } from '../bytes.js'
-import { CatbirdError } from '../errors.js'
-import { BINARY, fileUrl, locate, mediaType, safeName, TAG_BYTES, type Attachment } from './attachment.js'
+import { equal, importKey } from '../base/bytes.js'
+import { CatbirdError } from '../base/errors.js'
+import { BINARY, fileUrl, locate, mediaType, safeName, TAG_BYTES, type Attachment } from '../content/attachment.js'
 import { damaged } from './exchange.js'
 import { checkRoom, digest, getBytes, MAX_BYTES, putBytes, type Link, type TransferOptions } from './transfer.js'
 

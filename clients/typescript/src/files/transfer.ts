@@ -1,8 +1,8 @@
 // Moves bytes to and from the server's store for files. It runs in the calling tab: only URLs come from the device.
-import { backoff, within, type Lifetime } from '../async.js'
-import { randomId, toHex } from '../bytes.js'
-import { CatbirdError, hasCode, ignore, toError } from '../errors.js'
-import type { Backend, Options } from '../types.js'
+import { backoff, within, type Lifetime } from '../base/async.js'
+import { randomId, toHex } from '../base/bytes.js'
+import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
+import type { Backend, Options } from '../model/types.js'
 import { damaged, get, put, StatusError, unlessAborted, type Exchange } from './exchange.js'
 
 const MAX_ATTEMPTS = 8

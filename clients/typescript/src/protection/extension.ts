@@ -1,8 +1,8 @@
 // The group context extension of a protected conversation. See docs/protocol.md.
-import { fromHex, fromUtf8, toHex, toUtf8 } from '../bytes.js'
-import type { Group, Leaf } from '../engine.js'
-import { concat, Reader, vector } from '../tls.js'
-import type { Permission, Policy } from '../types.js'
+import { fromHex, fromUtf8, toHex, toUtf8 } from '../base/bytes.js'
+import type { Group, Leaf } from '../mls/engine.js'
+import { concat, Reader, vector } from '../base/tls.js'
+import type { Permission, Policy } from '../model/types.js'
 
 const VERSION = 1
 const PERMISSIONS: Permission[] = ['members', 'admins']

@@ -1,8 +1,8 @@
 // The rules of a direct conversation, which the device applies whatever the server allows.
-import type { ConvoView } from '../api.js'
-import type { Group } from '../engine.js'
-import { CatbirdError } from '../errors.js'
-import type { ConversationInfo, Intent, Policy } from '../types.js'
+import type { ConvoView } from '../api/api.js'
+import type { Group } from '../mls/engine.js'
+import { CatbirdError } from '../base/errors.js'
+import type { ConversationInfo, Intent, Policy } from '../model/types.js'
 import { accountsOf, charterOf, minus } from './extension.js'
 
 /** Either member can change the profile, and add the other again after it has left. */

@@ -1,9 +1,9 @@
 // The name, description and picture of a protected conversation. Only their hash is public. See docs/protocol.md.
 import { sha256 } from '@noble/hashes/sha2.js'
-import { fromUtf8, importKey, seal, toHex, toUtf8, unseal } from '../bytes.js'
-import type { Group } from '../engine.js'
-import { concat, Reader, vector } from '../tls.js'
-import type { Profile } from '../types.js'
+import { fromUtf8, importKey, seal, toHex, toUtf8, unseal } from '../base/bytes.js'
+import type { Group } from '../mls/engine.js'
+import { concat, Reader, vector } from '../base/tls.js'
+import type { Profile } from '../model/types.js'
 
 export const MAX_NAME_LENGTH = 128
 export const MAX_DESCRIPTION_LENGTH = 512

@@ -1,6 +1,6 @@
 // Decides which members and roles of a protected conversation are proven. Pure. See docs/protocol.md.
-import type { DeviceKey } from '../engine.js'
-import type { Policy, Unconfirmed } from '../types.js'
+import type { DeviceKey } from '../mls/engine.js'
+import type { Policy, Unconfirmed } from '../model/types.js'
 import { ACTIONS, both, may, minus, union, type Charter, type Standing } from './extension.js'
 import type { EncodedProfile } from './profile.js'
 

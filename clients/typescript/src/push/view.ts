@@ -1,6 +1,6 @@
-import { equal } from '../bytes.js'
-import { CatbirdError } from '../errors.js'
-import type { OpenStore } from '../store.js'
+import { equal } from '../base/bytes.js'
+import { CatbirdError } from '../base/errors.js'
+import type { OpenStore } from '../store/store.js'
 
 const MAX_BYTES = 256 << 20
 

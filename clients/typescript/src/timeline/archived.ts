@@ -1,4 +1,4 @@
-import type { State } from '../state.js'
+import type { State } from '../state/state.js'
 import type { ArchivedConversation } from './types.js'
 
 /** Describes a conversation that the device knows only from an archive. The server can still make it active. */

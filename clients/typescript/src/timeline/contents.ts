@@ -1,6 +1,6 @@
 import type { Source } from '../content/fold.js'
-import type { Item, State } from '../state.js'
-import type { Records } from '../store.js'
+import type { Item, State } from '../state/state.js'
+import type { Records } from '../store/store.js'
 
 export type Erasure = NonNullable<Item['erased']>
 

@@ -2,7 +2,7 @@
 import { defer, erase, fold, mayDelete, sameSource, withdraw } from '../content/fold.js'
 import type { Folded, MessageRow, Reference, Source } from '../content/fold.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, type Meaning } from '../content/meaning.js'
-import type { Item } from '../state.js'
+import type { Item } from '../state/state.js'
 import type { History } from './history.js'
 import { HIDDEN, MAIN, type Found, type ReferenceRow, type Row } from './rows.js'
 import { listFor } from './runs.js'

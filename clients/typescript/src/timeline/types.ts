@@ -1,6 +1,6 @@
 import type { Composed } from '../content/compose.js'
-import type { Attachment } from '../files/attachment.js'
-import type { ConversationInfo, Gap } from '../types.js'
+import type { Attachment } from '../content/attachment.js'
+import type { ConversationInfo, Gap } from '../model/types.js'
 
 /** A message with its edits, reactions and receipts applied. */
 export interface MessageEntry {

@@ -2,7 +2,7 @@
 import { emojiKey } from '../content/compose.js'
 import { fold, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
 import { meaningOf, type Meaning } from '../content/meaning.js'
-import type { Item, Outgoing } from '../state.js'
+import type { Item, Outgoing } from '../state/state.js'
 import type { History } from './history.js'
 import { factOf, locate, preview, referenceOf, type Fact } from './indexer.js'
 import { MAIN, type EventRow } from './rows.js'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import type { Engine, Group, KeyPackage, Signer } from '@catbird/client'
-import { randomId } from '../../src/bytes.js'
+import { randomId } from '../../src/base/bytes.js'
 import { decodeAs, GROUP_ID } from './support.js'
 
 export interface Change {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { fromHex, randomId, toUtf8 } from '../../src/bytes.js'
+import { fromHex, randomId, toUtf8 } from '../../src/base/bytes.js'
 import { removeHeader, wire, wrapKeyPackage } from './corecrypto.js'
 import { DEVICE_ID, newDid, type Change, type Member } from './member.js'
 import { GROUP_ID } from './support.js'

@@ -6,7 +6,7 @@ import { encodeRatchetTree } from 'patched-ts-mls/ratchetTree.js'
 import * as patched from 'patched-ts-mls/index.js'
 import * as original from 'ts-mls'
 import { encodeRatchetTree as originalEncodeRatchetTree } from 'ts-mls/ratchetTree.js'
-import { tsMls as unpatchedTsMls } from '../../src/tsmls.js'
+import { tsMls as unpatchedTsMls } from '../../src/mls/tsmls.js'
 import { createGroup, decodeAs, engine, GROUP_ID, newSigner, next, stateOf, suite, SUITE } from './support.js'
 
 const unpatched = await unpatchedTsMls()

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import type { Group } from '@catbird/client'
 import * as mls from 'ts-mls'
 import { ratchetUntil } from 'ts-mls/secretTree.js'
-import { toUtf8 } from '../../src/bytes.js'
-import { stepLimit } from '../../src/tsmls/application.js'
-import { createSetup } from '../../src/tsmls/config.js'
+import { toUtf8 } from '../../src/base/bytes.js'
+import { stepLimit } from '../../src/mls/tsmls/application.js'
+import { createSetup } from '../../src/mls/tsmls/config.js'
 import { createGroup, decodeAs, engine, LONG, next, stateOf, suite } from './support.js'
 
 const hello = toUtf8('hello')

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { tsMls, type Engine, type Group } from '@catbird/client'
 import * as mls from 'ts-mls'
 import { defaultClientConfig } from 'ts-mls/clientConfig.js'
-import { randomId } from '../../src/bytes.js'
+import { randomId } from '../../src/base/bytes.js'
 
 export const LONG = Boolean(process.env.LONG)
 export const GROUP_ID = 'c0ffee'

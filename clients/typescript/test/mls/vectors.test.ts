@@ -29,8 +29,8 @@ import { treeHash, treeHashRoot } from 'patched-ts-mls/treeHash.js'
 import * as math from 'patched-ts-mls/treemath.js'
 import { applyUpdatePath, createUpdatePath, decodeUpdatePath, type UpdatePath } from 'patched-ts-mls/updatePath.js'
 import { decryptGroupInfo, decryptGroupSecrets } from 'patched-ts-mls/welcome.js'
-import { toHex } from '../../src/bytes.js'
-import { createSetup } from '../../src/tsmls/config.js'
+import { toHex } from '../../src/base/bytes.js'
+import { createSetup } from '../../src/mls/tsmls/config.js'
 import { decodeAs, LONG, SUITE } from './support.js'
 
 const { suite } = await createSetup(false)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { ratchetTreeFromExtension } from 'ts-mls/groupInfo.js'
-import { toUtf8 } from '../../src/bytes.js'
+import { toUtf8 } from '../../src/base/bytes.js'
 import { EngineMember, type Change, type Member } from './member.js'
 import { decodeAs, engine } from './support.js'
 import type { Validator } from './validator.js'

@@ -1,5 +1,5 @@
 import { repositoryIdentity, type DeviceRecord, type Identity } from '@catbird/client'
-import { randomId } from '../../src/bytes.js'
+import { randomId } from '../../src/base/bytes.js'
 
 const DIRECTORY = 'https://plc.example'
 

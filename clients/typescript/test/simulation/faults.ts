@@ -1,6 +1,6 @@
 // What goes wrong. A fault that lasts returns the function that ends it.
 import { tsMls } from '@catbird/client'
-import { toBase64 } from '../../src/bytes.js'
+import { toBase64 } from '../../src/base/bytes.js'
 import type { Device } from './device.js'
 import type { Random } from './random.js'
 import type { World } from './world.js'

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Commit } from '@catbird/client'
-import { Deferred } from '../../src/async.js'
-import { fromBase64, toBase64 } from '../../src/bytes.js'
+import { Deferred } from '../../src/base/async.js'
+import { fromBase64, toBase64 } from '../../src/base/bytes.js'
 import {
   assertTexts,
   cluster,

@@ -14,7 +14,7 @@ import {
   type OpenStore,
   type Options,
 } from '@catbird/client'
-import { randomId } from '../../src/bytes.js'
+import { randomId } from '../../src/base/bytes.js'
 import { Cluster } from './cluster.js'
 
 /** How long a test waits for an event, in milliseconds. */

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { DevServer } from './dev.js'
-import { Deferred } from '../../src/async.js'
+import { Deferred } from '../../src/base/async.js'
 
 export const LONG = Boolean(process.env.LONG)
 

@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { Catbird, Conversation } from '@catbird/client'
 import type { Archived } from '../../src/timeline/types.js'
-import { toUtf8 } from '../../src/bytes.js'
+import { toUtf8 } from '../../src/base/bytes.js'
 
 /** A conversation that exists only in the history of a device. */
 export const PAST = { id: 'aa01', name: 'Past', description: '', members: [] }

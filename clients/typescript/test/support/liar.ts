@@ -2,7 +2,7 @@
 // plain and stores any commit. The test then writes to the log in the name of any account, and rewrites responses.
 import type { TestContext } from 'node:test'
 import type { Commit, Group, Options, Signer } from '@catbird/client'
-import { fromBase64, fromUtf8, toBase64 } from '../../src/bytes.js'
+import { fromBase64, fromUtf8, toBase64 } from '../../src/base/bytes.js'
 import { cluster, identity, joined, methodOf, open } from './clients.js'
 import { engine } from './mls.js'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { tsMls, type Signer } from '@catbird/client'
-import { fromBase64 } from '../../src/bytes.js'
+import { fromBase64 } from '../../src/base/bytes.js'
 import { cluster } from './clients.js'
 
 export const engine = await tsMls()

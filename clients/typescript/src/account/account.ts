@@ -1,0 +1,65 @@
+import { Api } from '../api/api.js'
+import { backoff, Lifetime } from '../base/async.js'
+import { CatbirdError, forApp, toError } from '../base/errors.js'
+import { checkAccountOptions } from '../model/input.js'
+import { IDENTITY_TIMEOUT_MS } from './lookups.js'
+import type { AccountOptions, DeviceInfo } from '../model/types.js'
+
+const UNPUBLISH_ATTEMPTS = 3
+
+/** Manages the devices of an account. It needs no registered device. */
+export class Account {
+  constructor(
+    private readonly options: AccountOptions,
+    private readonly api: Api,
+    private readonly lifetime: Lifetime,
+  ) {}
+
+  async listDevices(): Promise<DeviceInfo[]> {
+    return (await this.api.call('getDevices', {})).devices
+  }
+
+  /** `onRemoved` runs between the removal at the server and that of the record, which may fail. */
+  async removeDevice(deviceId: string, onRemoved?: () => Promise<void>): Promise<void> {
+    await this.api.call('removeDevice', { deviceId })
+    await onRemoved?.()
+    await this.unpublish(deviceId)
+  }
+
+  async unpublish(deviceId: string, attempts = UNPUBLISH_ATTEMPTS): Promise<void> {
+    const { did, identity } = this.options
+    if (deviceId === '') return
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await this.callIdentity(async () => identity?.unpublish?.({ did, deviceId }))
+        return
+      } catch (error) {
+        if (attempt >= attempts || !toError(error).temporary) throw error
+        await this.lifetime.sleep(backoff(attempt))
+      }
+    }
+  }
+
+  callIdentity(call: () => Promise<void>): Promise<void> {
+    return this.lifetime.limit(IDENTITY_TIMEOUT_MS, call).catch((error: unknown) => {
+      throw toError(error, 'IdentityUnavailable', true)
+    })
+  }
+}
+
+/** Runs `work` with a session that belongs to no device. */
+export async function withAccount<T>(
+  given: AccountOptions,
+  work: (account: Account, api: Api) => Promise<T>,
+): Promise<T> {
+  const options = checkAccountOptions(given)
+  const lifetime = new Lifetime()
+  const api = new Api(options, lifetime)
+  try {
+    return await work(new Account(options, api, lifetime), api)
+  } catch (error) {
+    throw forApp(error)
+  } finally {
+    lifetime.end(new CatbirdError('Closed', 'the call has ended'))
+  }
+}

@@ -1,0 +1,32 @@
+import type { Api } from '../api/api.js'
+import type { Lifetime } from '../base/async.js'
+import type { Directory } from './directory.js'
+import type { Engine, Signer } from '../mls/engine.js'
+import type { KeyPackages } from './keypackages.js'
+import type { Lookups } from './lookups.js'
+import type { Registration } from './registration.js'
+import type { Records } from '../store/store.js'
+import type { DeviceEvent, Protection } from '../model/types.js'
+
+/** The dependencies that all components of a device share. */
+export interface Context {
+  api: Api
+  engine: Engine
+  lifetime: Lifetime
+  records: Records
+  signer: Signer
+  /** Whether the device is connected and receives live events. */
+  online: boolean
+  lookups: Lookups
+  directory: Directory
+  protection: Protection
+  emit(event: DeviceEvent): void
+  /** Emits an error event for a failure in background work. */
+  report(error: unknown, convoId?: string): void
+}
+
+/** The dependencies of a conversation. */
+export interface WorkerContext extends Context {
+  keyPackages: KeyPackages
+  registration: Registration
+}

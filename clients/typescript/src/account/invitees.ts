@@ -1,0 +1,116 @@
+import { fromBase64 } from '../base/bytes.js'
+import type { Context } from './context.js'
+import type { DeviceKey, Group, Leaf } from '../mls/engine.js'
+import { CatbirdError } from '../base/errors.js'
+import { nameOf } from './lookups.js'
+
+const CONCURRENT_LOOKUPS = 8
+const DIDS_PER_REQUEST = 100
+/** Proxies often refuse a URL of more than 8 KiB. */
+const QUERY_BYTES = 6000
+
+export interface Invitation {
+  dids: string[]
+  /** The accounts that must have at least one usable device. */
+  required: string[]
+  /** The group, and the leaves that the same commit removes. */
+  group: Group
+  remove: Leaf[]
+  /** Leaves out devices that cannot be verified now, instead of throwing IdentityUnavailable. */
+  skipUnverified: boolean
+  /** Leaves out devices that cannot be in a protected conversation. */
+  protect: boolean
+}
+
+interface Candidate {
+  did: string
+  deviceId: string
+  hash: string
+  message: Uint8Array
+  fault?: string
+}
+
+/**
+ * Returns a key package for each usable device of the accounts, except this one. A faulty device is
+ * named in an error event and left out; it joins by itself once it is repaired.
+ */
+export async function fetchKeyPackages(context: Context, invitation: Invitation) {
+  const { api, engine, signer } = context
+  const { dids, group, remove } = invitation
+  const { keyPackages } = await api.call('getKeyPackages', { dids, cipherSuite: engine.cipherSuite })
+  const all = keyPackages
+    .filter(k => dids.includes(k.did) && nameOf(k) !== nameOf(signer))
+    .map(({ did, deviceId, keyPackage, keyPackageHash: hash }): Candidate => ({
+      did,
+      deviceId,
+      hash,
+      message: fromBase64(keyPackage),
+    }))
+  const reject = (candidate: Candidate, fault: string) => {
+    candidate.fault = fault
+    context.report(new CatbirdError('InvalidKeyPackage', `left out ${describe(candidate)}`), group.id)
+  }
+
+  // Identities are checked first, so that a forged package cannot displace the genuine one with the same key.
+  const queue = [...all]
+  const verify = async () => {
+    for (let candidate; (candidate = queue.pop());) {
+      const owner = ownerOf(context, candidate.message)
+      if (!owner || nameOf(owner) !== nameOf(candidate))
+        reject(candidate, 'its key package is malformed or names another device')
+      else if (invitation.protect && !engine.supportsProtection?.(candidate.message))
+        reject(candidate, 'its app must be updated for protected conversations')
+      else candidate.fault = await identityFault(context, owner, invitation.skipUnverified)
+    }
+  }
+  await Promise.all(Array.from({ length: CONCURRENT_LOOKUPS }, verify))
+  const trusted = all.filter(candidate => !candidate.fault)
+  const faults = await engine.checkKeyPackages?.(
+    trusted.map(c => c.message),
+    { now: api.session.now(), group, remove },
+  )
+  for (const [i, candidate] of trusted.entries()) if (faults?.[i]) reject(candidate, faults[i])
+
+  const usable = all.filter(candidate => !candidate.fault)
+  const missing = invitation.required.filter(did => !usable.some(candidate => candidate.did === did))
+  if (missing.length > 0) {
+    const reasons = all.filter(candidate => missing.includes(candidate.did)).map(describe)
+    throw new CatbirdError(
+      'NoKeyPackages',
+      [`no trusted device was found for ${missing.join(', ')}`, ...reasons].join('; '),
+      { dids: missing },
+    )
+  }
+  return { messages: usable.map(c => c.message), hashes: usable.map(({ did, hash }) => ({ did, hash })) }
+}
+
+/** Returns the accounts that have a key package for this one. It fetches none, and contacts no PDS. */
+export async function findReachable({ api, engine }: Context, dids: string[]): Promise<string[]> {
+  const found: string[] = []
+  const longest = Math.max(1, ...dids.map(did => encodeURIComponent(did).length))
+  const step = Math.min(DIDS_PER_REQUEST, Math.ceil(QUERY_BYTES / longest))
+  for (let i = 0; i < dids.length; i += step) {
+    const input = { dids: dids.slice(i, i + step), cipherSuite: engine.cipherSuite }
+    found.push(...(await api.call('getReachable', input)).dids)
+  }
+  return found
+}
+
+const describe = (candidate: Candidate) => `${nameOf(candidate)}: ${candidate.fault ?? ''}`
+
+async function identityFault({ lookups }: Context, owner: DeviceKey, skipUnverified: boolean) {
+  try {
+    return (await lookups.verify(owner)) ? undefined : 'its key is not trusted'
+  } catch (error) {
+    if (!skipUnverified) throw error
+    return 'its key cannot be verified'
+  }
+}
+
+function ownerOf({ engine }: Context, keyPackage: Uint8Array): DeviceKey | undefined {
+  try {
+    return engine.keyPackageOwner(keyPackage)
+  } catch {
+    return undefined
+  }
+}

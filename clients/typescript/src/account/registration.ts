@@ -1,0 +1,176 @@
+import { Account } from './account.js'
+import type { Devices } from '../api/api.js'
+import { Deferred, Task, within } from '../base/async.js'
+import { randomId } from '../base/bytes.js'
+import type { Context } from './context.js'
+import { CatbirdError, hasCode, toError } from '../base/errors.js'
+import type { KeyPackages } from './keypackages.js'
+import { PATIENCE_MS, publicPart } from './lookups.js'
+import type { Options } from '../model/types.js'
+import { Withdrawals } from './withdrawals.js'
+
+const MAX_DEVICES = 10
+const MAX_REMOVALS = 20
+const REMEMBER_REMOVALS_MS = 30 * 86_400_000
+
+interface Stored {
+  /** When the device registered, by the server's clock. It is 0 in stores of version 1. */
+  since: number
+  /** Whether a server that records removals has listed the device. Only then is a missing device not a removed one. */
+  tracked: boolean
+  /** The devices that this one has removed, so that it can repeat a removal that the server has lost. */
+  removals: { deviceId: string; registeredAt?: string; at: number }[]
+}
+
+/** Registers the device with the server and its Identity, and keeps both in agreement with the store. */
+export class Registration {
+  readonly account: Account
+  readonly withdrawals: Withdrawals
+  /** Publishes the device's key again if others could not verify it. */
+  readonly repairRecord = new Task(
+    () => this.#repairRecord(),
+    error => {
+      this.context.report(error)
+    },
+  )
+  #stored: Stored = { since: 0, tracked: false, removals: [] }
+  #recordChecked = new Deferred()
+
+  constructor(
+    private readonly context: Context,
+    private readonly options: Options,
+    private readonly keyPackages: KeyPackages,
+  ) {
+    this.account = new Account(options, context.api, context.lifetime)
+    this.withdrawals = new Withdrawals(context, this.account)
+  }
+
+  /** The device did not exist before this time, so it cannot miss earlier messages. */
+  get since(): number {
+    return this.#stored.since
+  }
+
+  /** Registers the device unless the store says that it is. */
+  async load(): Promise<void> {
+    const { api, records, signer } = this.context
+    this.#stored = (await records.get<Stored>('registration')) ?? this.#stored
+    await this.withdrawals.load()
+    if (!(await records.get('registered'))) await this.#register()
+    // A removed device must not use a new session: publishing key packages would register it again.
+    api.session.admit = async token =>
+      this.#stopIfRemoved(await api.http.request('getDevices', { deviceId: signer.deviceId }, token))
+  }
+
+  /** Stops the device if it was removed. If the server has lost its registration or a removal, it repeats them. */
+  async check(attempts?: number): Promise<void> {
+    const { api, signer } = this.context
+    const found = await api.call('getDevices', { deviceId: signer.deviceId }, attempts)
+    await this.#stopIfRemoved(found)
+    for (const { deviceId, registeredAt = '', at } of this.#stored.removals) {
+      if (api.session.now() - at > REMEMBER_REMOVALS_MS) continue
+      const listed = found.devices.find(device => device.deviceId === deviceId)
+      const lost = listed
+        ? found.status !== undefined && (listed.registeredAt ?? '') <= registeredAt
+        : (await api.call('getDevices', { deviceId }, attempts)).status === 'unknown'
+      if (lost) await api.call('removeDevice', { deviceId }, attempts)
+    }
+    if (found.status === 'unknown') await this.#registerAgain()
+  }
+
+  /** Waits briefly for the first check of the device's record, because others drop messages that they cannot verify. */
+  async awaitRecord(): Promise<void> {
+    await within(2 * PATIENCE_MS, this.#recordChecked.promise, () => {
+      this.#recordChecked.resolve()
+    })
+  }
+
+  /** Checks the record again. The others remove a device whose record is wrong. */
+  recheckRecord(): Promise<void> {
+    this.#recordChecked = new Deferred()
+    this.repairRecord.wake()
+    return this.awaitRecord()
+  }
+
+  async removeDevice(deviceId: string): Promise<void> {
+    const listed = (await this.account.listDevices()).find(device => device.deviceId === deviceId)
+    const remember = async () => {
+      if (!listed) return
+      const removal = { deviceId, registeredAt: listed.registeredAt, at: this.context.api.session.now() }
+      const others = this.#stored.removals.filter(r => r.deviceId !== deviceId)
+      await this.#save({ removals: [...others, removal].slice(-MAX_REMOVALS) })
+    }
+    await this.withdrawals.track(deviceId, () => this.account.removeDevice(deviceId, remember))
+    this.context.directory.rechecks.request(this.context.signer.did, randomId())
+  }
+
+  // The record is published first, so that nobody receives a key package that cannot be verified.
+  async #register(): Promise<void> {
+    const { api, records, signer } = this.context
+    const { devices, status } = await api.call('getDevices', { deviceId: signer.deviceId })
+    const known = devices.find(device => device.deviceId === signer.deviceId)
+    if (!known && devices.length >= MAX_DEVICES) {
+      const cure = 'list them with Catbird.listDevices, and remove one with Catbird.removeDevice'
+      throw new CatbirdError('TooManyDevices', `the account already has ${String(devices.length)} devices: ${cure}`)
+    }
+    const registeredAt = known?.registeredAt ? Date.parse(known.registeredAt) : api.session.now()
+    const since = this.#stored.tracked ? this.#stored.since : registeredAt
+    await this.#publishRecord()
+    await this.keyPackages.publish().catch(async (error: unknown) => {
+      if (!known && !toError(error).temporary)
+        await this.account.unpublish(signer.deviceId).catch((cause: unknown) => {
+          this.context.report(cause)
+        })
+      throw error
+    })
+    await this.context.directory.noteListed(signer.did, known ? devices : [...devices, signer])
+    await this.#save({ since, tracked: status !== undefined })
+    await records.set('registered', true)
+    this.#recordChecked.resolve()
+  }
+
+  /** If the restore has brought back the device that made room for this one, the app must make room again. */
+  async #registerAgain(): Promise<void> {
+    const { lifetime, records } = this.context
+    await this.keyPackages.publish().catch(async (error: unknown) => {
+      if (!hasCode(error, 'TooManyDevices')) throw error
+      await records.delete('registered')
+      lifetime.end(toError(error))
+      throw error
+    })
+  }
+
+  async #stopIfRemoved({ devices, status }: Devices): Promise<void> {
+    const { lifetime, signer } = this.context
+    const listed = devices.some(device => device.deviceId === signer.deviceId)
+    if (!listed && status === 'unknown' && this.#stored.tracked) return
+    const tracked = listed && status !== undefined
+    if (tracked !== this.#stored.tracked) await this.#save({ tracked })
+    if (listed) return
+    lifetime.end(new CatbirdError('DeviceRemoved', 'this device was removed from the account'))
+    lifetime.throwIfEnded()
+  }
+
+  async #repairRecord(): Promise<void> {
+    const { lookups, signer } = this.context
+    const checked = this.#recordChecked
+    try {
+      if (!this.options.identity.publish || (await lookups.ask(signer))) return
+      await this.check() // A removed device must not publish its key again.
+      await this.#publishRecord()
+    } catch (error) {
+      if (toError(error).temporary) throw error
+      this.context.report(error)
+    } finally {
+      checked.resolve()
+    }
+  }
+
+  #publishRecord(): Promise<void> {
+    return this.account.callIdentity(async () => this.options.identity.publish?.(publicPart(this.context.signer)))
+  }
+
+  #save(changes: Partial<Stored>): Promise<void> {
+    this.#stored = { ...this.#stored, ...changes }
+    return this.context.records.set('registration', this.#stored)
+  }
+}

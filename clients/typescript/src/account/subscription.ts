@@ -1,0 +1,63 @@
+import { backoff, Deferred } from '../base/async.js'
+import type { WorkerContext } from './context.js'
+import type { Events } from '../api/methods.gen.js'
+
+type Payload<K extends keyof Events> = Events[K] extends Record<string, never> ? unknown : Events[K]
+
+export type ServerEvent = { [K in keyof Events]: { kind: K } & Payload<K> }[keyof Events] | { kind: 'disconnected' }
+
+const CONNECT_TIMEOUT_MS = 20_000
+// Browsers do not expose pings. With a server that sends no heartbeats, an idle connection looks like a broken one.
+const SILENCE_TIMEOUT_MS = 120_000
+const MISSED_HEARTBEATS = 2.5
+
+/** Delivers live events until the lifetime ends, and reconnects with backoff. */
+export async function subscribe(context: WorkerContext, onEvent: (event: ServerEvent) => void): Promise<void> {
+  const { lifetime, registration } = context
+  for (let failures = 0; !lifetime.reason; failures++) {
+    try {
+      // The WebSocket API does not expose a 401 response, so this call renews an expired session first.
+      await registration.check(2)
+      await connect(context, event => {
+        if (event.kind === 'ready') failures = 0
+        if (event.kind === 'ready' || event.kind === 'devices') context.directory.refreshOwn.wake()
+        onEvent(event)
+      })
+    } catch (error) {
+      context.report(error)
+    }
+    onEvent({ kind: 'disconnected' })
+    await lifetime.sleep(backoff(failures + 2))
+  }
+}
+
+async function connect({ api, lifetime }: WorkerContext, onEvent: (event: ServerEvent) => void): Promise<void> {
+  const Socket = globalThis.WebSocket ?? (await import('ws')).default
+  const url = `${api.http.url('subscribeEvents').href.replace(/^http/, 'ws')}?heartbeat=true&devices=true`
+  const socket = new Socket(url, ['xrpc.v1.json', `bearer.${await api.session.accessToken()}`])
+  const ended = new Deferred()
+  const end = () => ended.resolve()
+  let timer = setTimeout(end, CONNECT_TIMEOUT_MS)
+  let silenceMs = SILENCE_TIMEOUT_MS
+  socket.onclose = socket.onerror = end
+  socket.onmessage = ({ data }) => {
+    try {
+      const { payload } = JSON.parse(data)
+      if (payload.heartbeatMs > 0) silenceMs = Math.min(MISSED_HEARTBEATS * payload.heartbeatMs, SILENCE_TIMEOUT_MS)
+      clearTimeout(timer)
+      timer = setTimeout(end, silenceMs)
+      onEvent({ ...payload, kind: payload.$type.split('#')[1] })
+    } catch (error) {
+      ended.reject(error)
+    }
+  }
+  globalThis.addEventListener?.('offline', end)
+  try {
+    await lifetime.during(() => ended.promise, end)
+  } finally {
+    globalThis.removeEventListener?.('offline', end)
+    clearTimeout(timer)
+    socket.onmessage = null
+    socket.close()
+  }
+}

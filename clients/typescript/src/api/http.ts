@@ -1,0 +1,225 @@
+import { Deferred, type Lifetime } from '../base/async.js'
+import { toUtf8 } from '../base/bytes.js'
+import { CatbirdError, refusesAccount } from '../base/errors.js'
+import { parseObject, stringify } from '../base/json.js'
+import { VERBS, type Methods } from './methods.gen.js'
+import type { AccountOptions } from '../model/types.js'
+
+export type Method = keyof Methods
+export type Input<M extends Method> = Methods[M]['input']
+export type Output<M extends Method> = Methods[M]['output']
+
+export const PREFIX = 'blue.catbird.mls.'
+
+const SILENCE_TIMEOUT_MS = 60_000
+// fetch does not report the progress of an upload, so a large one gets the time that a slow connection needs.
+const UPLOAD_BYTES_PER_MS = 20
+const MAX_RESPONSE_BYTES = 64 << 20
+// How long a proxy must keep refusing the size of a request before that counts as its setting, not as a fault.
+const TOO_LARGE_PATIENCE_MS = 30_000
+// Names the node that owns a conversation. A load balancer sends a request that repeats it to that node.
+const OWNER_HEADER = 'catbird-owner'
+export const MAX_OWNERS = 1000
+
+/** The errors with which Catbird refuses a request for good, by status. Any other response may come from a proxy. */
+export const REFUSALS: Record<number, string[] | undefined> = {
+  400: [
+    'ExpirationTooFar',
+    'InvalidCipherSuite',
+    'InvalidCommit',
+    'InvalidCursor',
+    'InvalidEpochRange',
+    'InvalidKeyPackage',
+    'InvalidReport',
+    'InvalidRequest',
+    'QuotaExceeded',
+    'TooManyBlocks',
+    'TooManyDevices',
+    'TooManyDids',
+    'TooManyKeyPackages',
+    'TooManyMembers',
+    'UploadTooLarge',
+    'UploadsDisabled',
+  ],
+  403: ['AccountBanned', 'AccountInactive', 'AccountNotAllowed', 'NotAccepted', 'NotAuthorized', 'NotMember'],
+  404: [
+    'ConvoNotFound',
+    'GroupInfoNotFound',
+    'KeyPackageNotFound',
+    'MethodNotFound',
+    'UploadNotFound',
+    'WelcomeNotFound',
+  ],
+  409: [
+    'AlreadyMember',
+    'ConvoAlreadyExists',
+    'ConvoReplaced',
+    'DirectConvoExists',
+    'EpochMismatch',
+    'IdempotencyConflict',
+    'TargetNotMember',
+  ],
+  413: ['MessageTooLarge'],
+  429: ['InvitationLimit', 'KeyPackageLimit'],
+}
+
+/** A field that each response of the method has. It tells a result from a captive portal's JSON. Other results are empty. */
+const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
+  addMembers: 'newEpoch',
+  commit: 'newEpoch',
+  confirmWelcome: 'confirmed',
+  createConvo: 'id',
+  createSession: 'accessToken',
+  exportAccount: 'records',
+  getBlocks: 'blocks',
+  getCommits: 'commits',
+  getConvos: 'conversations',
+  getDevices: 'devices',
+  getGroupInfo: 'groupInfo',
+  getHistoryRequests: 'requests',
+  getKeyPackages: 'keyPackages',
+  getMembers: 'members',
+  getMessages: 'lastSeq',
+  getReachable: 'dids',
+  getWelcome: 'welcome',
+  getWelcomes: 'welcomes',
+  leaveConvo: 'newEpoch',
+  listKeyPackages: 'keyPackages',
+  publishKeyPackages: 'supply',
+  reportMessage: 'reportId',
+  sendMessage: 'seq',
+}
+
+export class ResponseError extends CatbirdError {
+  readonly status: number
+  readonly retryAfterMs: number
+
+  constructor({ status, headers }: Response, { error, message }: Record<string, unknown> = {}) {
+    const refused = typeof error === 'string' && REFUSALS[status]?.includes(error) === true
+    const named = typeof error === 'string' && (refused || status >= 500 || status === 401 || status === 429)
+    const text = named && typeof message === 'string' ? message : `HTTP status ${String(status)}`
+    super(named ? error : 'NetworkError', text, { temporary: !refused || refusesAccount(error) })
+    this.status = status
+    this.retryAfterMs = Math.min(Number(headers.get('retry-after')) * 1000 || 0, SILENCE_TIMEOUT_MS)
+  }
+}
+
+/** Sends single XRPC requests. Each one ends, even if the app's `fetch` ignores its signal. */
+export class Http {
+  /** When a proxy first and last refused a request for its size, and the length of the smallest such request. */
+  #tooLarge?: { first: number; last: number; length: number }
+  /** The owners of conversations by id, least recently used first. */
+  readonly #owners = new Map<string, string>()
+
+  constructor(
+    private readonly options: Pick<AccountOptions, 'service' | 'fetch'>,
+    private readonly lifetime: Lifetime,
+  ) {}
+
+  url(method: string): URL {
+    return new URL(`/xrpc/${PREFIX}${method}`, this.options.service)
+  }
+
+  async request<M extends Method>(method: M, input: Input<M>, token: string): Promise<Output<M>> {
+    const url = this.url(method)
+    const headers = new Headers({ authorization: `Bearer ${token}` })
+    const body = VERBS[method] === 'GET' ? undefined : stringify(input)
+    if (body) headers.set('content-type', 'application/json')
+    else {
+      for (const [name, values] of Object.entries<unknown>({ ...input })) {
+        for (const value of [values ?? []].flat() as (string | number)[]) url.searchParams.append(name, String(value))
+      }
+    }
+    const { convoId, groupId } = input as { convoId?: string; groupId?: string }
+    const convo = convoId ?? groupId
+    const owner = convo && this.#owners.get(convo)
+    if (owner && (body || method === 'getEpoch')) headers.set(OWNER_HEADER, owner)
+    const { response, json } = await this.#exchange(url, {
+      headers,
+      cache: 'no-store',
+      ...(body && { method: 'POST', body }),
+      // Unless both are set, fetch keeps a copy of the body for a redirect or a login prompt.
+      ...(body instanceof Uint8Array && { redirect: 'error', window: null }),
+    }).catch((error: unknown) => {
+      this.#setOwner(convo, null)
+      throw error
+    })
+    this.#setOwner(convo, response.headers.get(OWNER_HEADER))
+    const length = body?.length ?? 0
+    if (!response.ok) throw this.#toError(response, json, length)
+    const field = RESULT_FIELDS[method]
+    const isResult =
+      json && (field ? field in json : Object.keys(json).length === 0 || response.headers.has('x-request-id'))
+    if (!isResult) throw new Error(`the response to ${method} is not from Catbird`)
+    if (this.#tooLarge && length >= this.#tooLarge.length) this.#tooLarge = undefined
+    return json
+  }
+
+  /** Records the owner that the latest response named. Without a valid name, as after a failure, it forgets the owner. */
+  #setOwner(convo: string | undefined, name: string | null): void {
+    if (!convo) return
+    this.#owners.delete(convo)
+    if (name && /^[!-~]{1,63}$/.test(name)) this.#owners.set(convo, name)
+    const [oldest] = this.#owners.keys()
+    if (oldest && this.#owners.size > MAX_OWNERS) this.#owners.delete(oldest)
+  }
+
+  // A proxy's limit on size would otherwise block the queue behind the request for ever.
+  #toError(response: Response, json: Record<string, unknown> | undefined, length: number): CatbirdError {
+    const error = new ResponseError(response, json)
+    if (response.status !== 413 || !error.temporary) return error
+    const now = Date.now()
+    const earlier = this.#tooLarge && now - this.#tooLarge.last < 2 * SILENCE_TIMEOUT_MS ? this.#tooLarge : undefined
+    this.#tooLarge = { first: earlier?.first ?? now, last: now, length: Math.min(length, earlier?.length ?? length) }
+    if (now - this.#tooLarge.first < TOO_LARGE_PATIENCE_MS) return error
+    return new CatbirdError('MessageTooLarge', `a proxy refuses requests of ${String(length)} bytes`)
+  }
+
+  async #exchange(url: URL, init: RequestInit & { body?: string | Uint8Array<ArrayBuffer> }) {
+    const { fetch = globalThis.fetch } = this.options
+    const controller = new AbortController()
+    const aborted = new Deferred<never>()
+    const abort = () => {
+      aborted.reject(new Error('the server does not respond'))
+      controller.abort()
+    }
+    let timer = setTimeout(abort, SILENCE_TIMEOUT_MS + (init.body?.length ?? 0) / UPLOAD_BYTES_PER_MS)
+    const onProgress = () => {
+      clearTimeout(timer)
+      if (!controller.signal.aborted) timer = setTimeout(abort, SILENCE_TIMEOUT_MS)
+    }
+    const send = async () => {
+      const response = await fetch(url, { ...init, signal: controller.signal })
+      return { response, json: await readObject(response, MAX_RESPONSE_BYTES, onProgress) }
+    }
+    try {
+      return await this.lifetime.during(() => Promise.race([send(), aborted.promise]), abort)
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+}
+
+/** Returns the body if it is a JSON object. Throws if it has more than `maxBytes`. */
+export async function readObject(response: Response, maxBytes: number, onProgress?: () => void) {
+  const reader = response.body?.getReader()
+  if (!reader) return parseObject(toUtf8(await response.text()))
+  let buffer = new Uint8Array(Math.min(Number(response.headers.get('content-length')) || 0, maxBytes))
+  let length = 0
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    onProgress?.()
+    const needed = length + chunk.value.length
+    if (needed > maxBytes) {
+      await reader.cancel()
+      throw new Error(`the response of ${response.url} is too large`)
+    }
+    if (needed > buffer.length) {
+      const larger = new Uint8Array(Math.min(2 * needed, maxBytes))
+      larger.set(buffer.subarray(0, length))
+      buffer = larger
+    }
+    buffer.set(chunk.value, length)
+    length = needed
+  }
+  return parseObject(buffer.subarray(0, length))
+}

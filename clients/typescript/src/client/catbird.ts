@@ -1,0 +1,349 @@
+import { withAccount } from '../account/account.js'
+import { AccountDeletion, exportAccount } from '../account/accountdata.js'
+import { Lifetime } from '../base/async.js'
+import { CallOrder } from '../atproto/callorder.js'
+import { Handles } from '../atproto/handles.js'
+import { randomId } from '../base/bytes.js'
+import { Conversation, type Owner } from './conversation.js'
+import { Device } from '../device/device.js'
+import { CatbirdError, fromData } from '../base/errors.js'
+import type { Link } from '../files/transfer.js'
+import { inboxOf } from './inbox.js'
+import {
+  checkDid,
+  checkDids,
+  checkList,
+  checkListedDeviceId,
+  checkOptions,
+  checkPolicy,
+  checkProfile,
+  trim,
+} from '../model/input.js'
+import { signOut } from '../device/signout.js'
+import { SharedDevice } from '../device/tabs.js'
+import type {
+  AccountOptions,
+  Backend,
+  ConversationInfo,
+  DeviceEvent,
+  DeviceInfo,
+  Gap,
+  NewDevice,
+  CreateOptions,
+  Options,
+} from '../model/types.js'
+
+const MAX_INVITED = 99
+const MAX_ASKED = 1000
+
+/** The events of a client, and the arguments of their listeners. */
+export interface Events {
+  /** The account has created a conversation or was added to one. See conversations() for the stored ones. */
+  conversation: [conversation: Conversation]
+  /** The `info` of a conversation has changed. */
+  change: [conversation: Conversation]
+  /** The account has left or was removed. */
+  removed: [conversation: Conversation]
+  /** Messages are missing. The gap is also stored in `info.gaps`. */
+  gap: [conversation: Conversation, gap: Gap]
+  /** A device of this account has read up to `seq`. */
+  read: [conversation: Conversation, seq: number]
+  typing: [conversation: Conversation, did: string]
+  /** This account or a member of an accepted conversation has a new device, or a device has a new key. */
+  device: [device: NewDevice]
+  /** @internal */
+  mailbox: []
+  online: [online: boolean]
+  /** The user must sign in, or has done so. The client keeps its queued changes, and resumes once token() works. */
+  signedOut: [signedOut: boolean]
+  /** Background work has failed, or a message was dropped. The client continues. */
+  error: [error: CatbirdError, conversation?: Conversation]
+  /** The client has stopped. The code is usually Closed, DeviceRemoved or StoreFailed. */
+  close: [reason: CatbirdError]
+}
+
+/** One device of an account. */
+export class Catbird {
+  readonly #conversations = new Map<string, Conversation>()
+  readonly #listeners = new Set<{ event: keyof Events; listener: (...args: never) => void }>()
+  readonly #owner: Owner
+  readonly #options: Options
+  readonly #handles: Handles
+  readonly #order = new CallOrder()
+  /** @internal */
+  readonly link: Link
+  #backend!: Backend
+  #deletion?: AccountDeletion
+  #online = false
+  #signedOut = false
+  #closed = false
+
+  private constructor(
+    readonly did: string,
+    readonly deviceId: string,
+    { service, fetch }: Link['options'],
+    options: Options,
+  ) {
+    const call: Backend['call'] = (method, ...args) => this.#backend.call(method, ...args)
+    this.link = { call, options: { service, fetch }, lifetime: new Lifetime() }
+    this.#options = options
+    this.#handles = new Handles(options.identity, this.link.lifetime)
+    this.#owner = {
+      did,
+      handles: this.#handles,
+      link: this.link,
+      call,
+      conversation: id => this.conversation(id),
+      report: (error, conversation) => this.#emit('error', error, conversation),
+    }
+  }
+
+  /**
+   * Opens the store and connects in the background. With an empty store it first registers the device,
+   * which then joins the account's conversations. Otherwise it also works offline.
+   * Throws TooManyDevices if the account has 10 others: see Catbird.listDevices and Catbird.removeDevice.
+   */
+  static async open(options: Options): Promise<Catbird> {
+    const given = options
+    options = checkOptions(given)
+    // Without a fetch of the app, uploads can use XMLHttpRequest, which reports their progress.
+    const network = { service: options.service, fetch: given.fetch && options.fetch }
+    const client = new Catbird(options.did, options.deviceId, network, options)
+    const receive = (event: DeviceEvent) => client.#receive(event)
+    const { sharedName } = options.store
+    client.#backend = sharedName ? new SharedDevice(sharedName, options, receive) : await Device.open(options, receive)
+    await client.#backend.call('announce').catch(async (error: unknown) => {
+      await client.close()
+      throw error
+    })
+    return client
+  }
+
+  /** Returns the account's devices, without opening or registering one. */
+  static listDevices(options: AccountOptions): Promise<DeviceInfo[]> {
+    return withAccount(options, account => account.listDevices())
+  }
+
+  /** Removes a device from the account, without opening or registering one. */
+  static removeDevice(options: AccountOptions, deviceId: string): Promise<void> {
+    return withAccount(options, account => account.removeDevice(checkListedDeviceId(deviceId)))
+  }
+
+  /** Whether the user must sign in before the client can connect. */
+  get signedOut(): boolean {
+    return this.#signedOut
+  }
+
+  /** Whether the client is connected and receives live events. */
+  get online(): boolean {
+    return this.#online
+  }
+
+  /** Returns all conversations in the store, including removed and replaced ones. */
+  conversations(): Conversation[] {
+    return [...this.#conversations.values()]
+  }
+
+  /** Returns the conversations and invitations to show, the most recently active first. Call it again after `change`. */
+  inbox(): Conversation[] {
+    return inboxOf(this.#conversations)
+  }
+
+  /** Returns a conversation from the store, or throws ConvoNotFound. */
+  conversation(id: string): Conversation {
+    const conversation = this.#conversations.get(id)
+    if (!conversation) throw new CatbirdError('ConvoNotFound', `this device has no conversation ${id}`)
+    return conversation
+  }
+
+  /**
+   * Creates a conversation with up to 99 other accounts. Each must have opened a client before.
+   * With a description, a picture or a policy, it is protected even if that leaves out older devices.
+   */
+  async create({ members = [], policy, ...profile }: CreateOptions = {}): Promise<Conversation> {
+    const id = randomId()
+    const { name = '', description, picture } = checkProfile(profile)
+    const extras = { description, picture: picture ?? undefined, policy: policy && checkPolicy(policy) }
+    const protect = Object.values(extras).some(Boolean) || undefined
+    await this.#order.run(this.#handles.toDids(checkList(members), MAX_INVITED + 1), found => {
+      const dids = checkDids(found, MAX_INVITED, [this.did])
+      return this.#backend.call('change', id, { kind: 'create', id, name, dids, protect, ...extras })
+    })
+    return this.conversation(id)
+  }
+
+  /**
+   * Returns the one conversation of this account and `did`, and creates or accepts it if necessary.
+   * If that account has left, it is invited again. A stored conversation is also returned offline.
+   */
+  async direct(did: string): Promise<Conversation> {
+    const id = await this.#order.run(this.#handles.toDids([did]), ([other]) => {
+      if (other === this.did)
+        throw new CatbirdError('InvalidRequest', 'direct() needs another account; for notes to yourself, use create()')
+      return this.#backend.call('direct', checkDid(other))
+    })
+    return this.conversation(id)
+  }
+
+  /** Returns the DID of a handle, a profile's URL or a DID. Throws HandleNotFound. */
+  resolve(account: string): Promise<string> {
+    return this.#handles.toDid(account)
+  }
+
+  /** Returns the verified handle of an account, if it has one. Results are cached for an hour. */
+  async handleOf(did: string): Promise<string | undefined> {
+    const [account = ''] = checkDid(did, { fragment: true }).split('#')
+    // The host of a did:web would learn the user's address, which an inviter must not.
+    const isContact = ({ info }: Conversation) =>
+      info.accepted && (info.members.includes(account) || info.directWith === account)
+    const mayLookUp = () =>
+      !account.startsWith('did:web:') || account === this.did || this.conversations().some(isContact)
+    return this.#handles.handleOf(account, mayLookUp)
+  }
+
+  /**
+   * Reports for up to 1,000 accounts whether they have a device that this account can invite.
+   * The keys of the result are the DIDs, and the handles and URLs as they were passed.
+   */
+  async canMessage(dids: string[]): Promise<Record<string, boolean>> {
+    const names = new Map(checkList(dids).map(typed => [typed, this.#handles.parse(typed)]))
+    const found = await this.#handles.find([...names.values()], MAX_ASKED)
+    const asked = checkDids(found.values(), Infinity, [])
+    if (asked.length > MAX_ASKED) throw new CatbirdError('TooManyDids', `ask for at most ${MAX_ASKED} accounts at once`)
+    const reachable = new Set(await this.#backend.call('reachable', asked))
+    const keyOf = (typed: string, name: string) => (name.startsWith('did:') && trim(typed) === name ? name : typed)
+    return Object.fromEntries(
+      [...names].map(([typed, name]) => [keyOf(String(typed), name), reachable.has(found.get(name) ?? '')]),
+    )
+  }
+
+  /**
+   * Blocks an account on all devices. It cannot tell, but can no longer invite this account, and its pending
+   * invitations become `removed`. Accepted conversations continue.
+   */
+  async block(did: string): Promise<void> {
+    await this.#order.run(this.#handles.toDids([did]), ([found = '']) => this.#backend.call('block', found))
+  }
+
+  /** Ends a block. The account's pending invitations appear again. */
+  async unblock(did: string): Promise<void> {
+    await this.#order.run(this.#handles.toDids([did]), ([found = '']) => this.#backend.call('unblock', found))
+  }
+
+  /** Returns the DIDs of the blocked accounts. */
+  blocks(): Promise<string[]> {
+    return this.#backend.call('blocks')
+  }
+
+  /** Returns the ids of the account's devices. */
+  devices(): Promise<string[]> {
+    return this.#backend.call('devices')
+  }
+
+  /** Returns the account's devices, with the time when each was last seen. */
+  listDevices(): Promise<DeviceInfo[]> {
+    return this.#backend.call('listDevices')
+  }
+
+  /**
+   * Removes a device from the account, and withdraws its key with Identity.unpublish. In each conversation,
+   * the next sender removes its keys. If the device was stolen, first end its PDS session.
+   */
+  async removeDevice(deviceId: string): Promise<void> {
+    await this.#backend.call('removeDevice', checkListedDeviceId(deviceId))
+  }
+
+  /** Returns what the server stores about the account, one JSON object per line. Messages are encrypted in it. */
+  exportAccount(): Promise<Blob> {
+    return exportAccount(this.#options)
+  }
+
+  /**
+   * Erases the account at the server, withdraws the records of its devices and closes the client. This cannot be
+   * undone. The store stays: call signOut() to wipe it. After a failure, call it again.
+   */
+  deleteAccount(): Promise<void> {
+    this.#deletion ??= new AccountDeletion(this.#options)
+    return this.#deletion.run(() => this.close())
+  }
+
+  /** Adds a listener, and returns a function that removes it. */
+  on<E extends keyof Events>(event: E, listener: (...args: Events[E]) => void): () => void {
+    const entry = { event, listener }
+    this.#listeners.add(entry)
+    return () => void this.#listeners.delete(entry)
+  }
+
+  /** Disconnects and releases the store. Unsent changes reject with Closed, but continue after the next open(). */
+  async close(): Promise<void> {
+    this.#stop(new CatbirdError('Closed', 'the client is closed'))
+    await this.#backend.close()
+  }
+
+  /**
+   * Removes this device and its record, closes the client in all tabs, and wipes the store. It also works on a
+   * closed client. Offline, it still wipes the store, and the device stays listed until another one removes it.
+   */
+  signOut(): Promise<void> {
+    return signOut(this.#options, () => this.close())
+  }
+
+  #stop(reason: CatbirdError): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.link.lifetime.end(reason)
+    this.#online = false
+    for (const conversation of this.#conversations.values()) conversation.update(conversation.info, reason)
+    this.#emit('close', reason)
+  }
+
+  #receive(event: DeviceEvent): void {
+    if (this.#closed) return
+    const conversation = 'convoId' in event && event.convoId ? this.#conversations.get(event.convoId) : undefined
+    switch (event.kind) {
+      case 'info':
+        return this.#update(event.info)
+      case 'timeline':
+        return conversation?.entriesChanged()
+      case 'gap':
+        return conversation && this.#emit('gap', conversation, event.gap)
+      case 'device':
+        return this.#emit('device', event.device)
+      case 'mailbox':
+        return this.#emit('mailbox')
+      case 'signedOut':
+        if (this.#signedOut !== event.signedOut) this.#emit('signedOut', event.signedOut)
+        this.#signedOut = event.signedOut
+        return
+      case 'read':
+        return conversation && this.#emit('read', conversation, event.seq)
+      case 'typing':
+        return conversation && this.#emit('typing', conversation, event.did)
+      case 'error':
+        return this.#emit('error', fromData(event.error), conversation)
+      case 'failed':
+        return this.#stop(fromData(event.error))
+      case 'online':
+        if (this.#online !== event.online) this.#emit('online', event.online)
+        this.#online = event.online
+    }
+  }
+
+  #update(info: ConversationInfo): void {
+    const known = this.#conversations.get(info.id)
+    const wasMember = known !== undefined && known.info.status !== 'removed'
+    const isMember = info.status !== 'removed'
+    const conversation = known ?? new Conversation(this.#owner, info)
+    this.#conversations.set(info.id, conversation)
+    conversation.update(info)
+    if (isMember !== wasMember) this.#emit(isMember ? 'conversation' : 'removed', conversation)
+    this.#emit('change', conversation)
+  }
+
+  // Each listener runs in its own microtask, so that its exceptions cannot interrupt the device.
+  #emit<E extends keyof Events>(name: E, ...args: Events[E]): void {
+    for (const { event, listener } of this.#listeners) {
+      if (event === name) queueMicrotask(() => Reflect.apply(listener, undefined, args))
+    }
+  }
+}

@@ -1,0 +1,313 @@
+import { Deferred } from '../base/async.js'
+import { CallOrder } from '../atproto/callorder.js'
+import type { Handles } from '../atproto/handles.js'
+import { randomId } from '../base/bytes.js'
+import { checkDraft, checkEmoji, checkMessageId, checkText, composeMessage, type Draft } from '../content/compose.js'
+import { toMessage } from './message.js'
+import { CatbirdError, ignore, toError } from '../base/errors.js'
+import type { Attachment } from '../content/attachment.js'
+import { discardUpload, download, upload, type UploadOptions } from '../files/files.js'
+import type { Link, TransferOptions } from '../files/transfer.js'
+import {
+  checkChangeId,
+  checkContent,
+  checkCount,
+  checkDid,
+  checkDids,
+  checkPolicy,
+  checkProfile,
+} from '../model/input.js'
+import { checkReason } from '../timeline/reports.js'
+import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
+import { TimelineWindow } from '../timeline/window.js'
+import type { Backend, ConversationInfo, Intent, MemberDevice, Message, Policy, ProfileChange } from '../model/types.js'
+
+const TYPING_INTERVAL_MS = 2000
+const MAX_ADDED = 50
+
+/** @internal */
+export interface Owner {
+  did: string
+  call: Backend['call']
+  link: Link
+  handles: Handles
+  conversation(id: string): Conversation
+  report(error: CatbirdError, conversation: Conversation): void
+}
+
+/**
+ * An encrypted conversation. Changes are stored, and then sent in order, exactly once. Their promises
+ * resolve when the server has stored them, so they stay pending while the device is offline.
+ * Up to 100 changes can be queued.
+ */
+export class Conversation {
+  readonly #owner: Owner
+  readonly #readers = new Set<() => void>()
+  readonly #timelines = new Set<() => void>()
+  readonly #order = new CallOrder()
+  #info: ConversationInfo
+  #closed?: CatbirdError
+  #lastTyping = 0
+
+  /** @internal */
+  constructor(owner: Owner, info: ConversationInfo) {
+    this.#owner = owner
+    this.#info = info
+  }
+
+  get id(): string {
+    return this.#info.id
+  }
+
+  /** The current properties. The client emits `change` when they change. */
+  get info(): Readonly<ConversationInfo> {
+    return this.#info
+  }
+
+  /**
+   * Encrypts and sends a message. To repeat the call safely after a crash, pass an `id`: if one of
+   * the last 200 changes has the same id, the call returns that change's outcome.
+   */
+  async send(content: string | Uint8Array, options: { id?: string } = {}): Promise<void> {
+    this.#lastTyping = 0
+    await this.#change({ kind: 'send', data: checkContent(content) }, checkChangeId(options.id ?? randomId()))
+  }
+
+  /**
+   * Sends a typed message, and returns its id once the server has stored it. Until then, timelines show it as pending.
+   * If it cannot be sent, the call rejects, and the message stays as a failed entry. `id` works as for send().
+   */
+  async post(draft: string | Draft, options: { id?: string } = {}): Promise<string> {
+    const message = composeMessage({ did: this.#owner.did, convoId: this.id }, checkDraft(draft, this.id))
+    this.#lastTyping = 0
+    const id = checkChangeId(options.id ?? randomId())
+    return this.#order.run(options.id !== undefined, named => this.#owner.call('post', this.id, id, message, named))
+  }
+
+  /** Replaces the text of one of your messages. Its files stay. */
+  async edit(id: string, text: string): Promise<void> {
+    await this.#act({ kind: 'edit', target: checkMessageId(id), text: checkText(text) })
+  }
+
+  /** Deletes one of your messages, or as an admin any message, from all devices and the server. It cannot be undone. */
+  async delete(id: string): Promise<void> {
+    await this.#act({ kind: 'delete', target: checkMessageId(id) })
+  }
+
+  async react(id: string, emoji: string): Promise<void> {
+    await this.#act({ kind: 'react', target: checkMessageId(id), emoji: checkEmoji(emoji) })
+  }
+
+  async unreact(id: string, emoji: string): Promise<void> {
+    await this.#act({ kind: 'unreact', target: checkMessageId(id), emoji: checkEmoji(emoji) })
+  }
+
+  /** Reveals a message to the operator of the service, as the timeline shows it, with proof of its sender. */
+  async report(id: string, { reason }: { reason?: string } = {}): Promise<void> {
+    await this.#owner.call('reportMessage', this.id, checkMessageId(id), checkReason(reason))
+  }
+
+  /** Sends a failed message again. It keeps its id. */
+  async retry(id: string): Promise<void> {
+    await this.#act({ kind: 'retry', target: checkMessageId(id) })
+  }
+
+  /** Removes a failed message. */
+  async discard(id: string): Promise<void> {
+    await this.#act({ kind: 'discard', target: checkMessageId(id) })
+  }
+
+  /** Returns the newest entries, which stay up to date until you call close() on the result. */
+  timeline(options: TimelineOptions = {}): Promise<Timeline> {
+    return TimelineWindow.open(
+      {
+        read: query => this.#owner.call('timeline', this.id, query),
+        watchers: this.#timelines,
+        report: error => this.#owner.report(toError(error), this),
+      },
+      options,
+    )
+  }
+
+  /** Returns a message as the timeline shows it, or undefined if the device lacks it or it has expired. */
+  async entry(id: string): Promise<MessageEntry | undefined> {
+    return this.#owner.call('entry', this.id, checkMessageId(id))
+  }
+
+  /** Erases the messages of the conversation and its predecessors from this device. Pending ones are still sent. */
+  clearHistory(): Promise<void> {
+    return this.#owner.call('clearHistory', this.id)
+  }
+
+  /**
+   * Yields the stored messages, skipping the first `from`, and then new ones, including your own.
+   * It ends when the conversation is removed or replaced and holds no message, the client closes, or the signal aborts.
+   */
+  async *messages({ from = 0, signal }: { from?: number; signal?: AbortSignal } = {}): AsyncGenerator<Message, void> {
+    checkCount('from', from)
+    let changed = new Deferred()
+    const wake = () => changed.resolve()
+    this.#readers.add(wake)
+    signal?.addEventListener('abort', wake)
+    try {
+      while (!signal?.aborted && !this.#closed) {
+        if (from < this.#info.messageCount) {
+          const page = await this.#owner.call('history', this.id, from).catch(ignore('Closed'))
+          for (const message of page ?? []) {
+            if (signal?.aborted) return
+            from++
+            yield toMessage(message, this.id)
+          }
+        } else if ((this.#info.status === 'removed' || this.#info.status === 'replaced') && !this.#info.held) {
+          return
+        } else {
+          changed = new Deferred()
+          await changed.promise
+        }
+      }
+      if (this.#closed && this.#closed.code !== 'Closed') throw this.#closed
+    } finally {
+      this.#readers.delete(wake)
+      signal?.removeEventListener('abort', wake)
+    }
+  }
+
+  /** Encrypts and stores a file. Pass the result to post() within a day. */
+  async upload(file: Blob | Uint8Array, options: UploadOptions = {}): Promise<Attachment> {
+    const { replacedBy } = this.#info
+    if (replacedBy) throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${replacedBy}`)
+    return upload(this.#owner.link, this.id, file, options)
+  }
+
+  /** Deletes a result of upload() and frees its quota, unless a sent message has it. */
+  discardUpload(file: Attachment): Promise<void> {
+    return discardUpload(this.#owner.link, file)
+  }
+
+  /** Fetches, verifies and decrypts a file of a message. It never fetches a foreign URL. */
+  download(file: Attachment, options: TransferOptions = {}): Promise<Blob> {
+    return download(this.#owner.link, file, options)
+  }
+
+  /** Adds up to 50 accounts with all their devices. Existing members are skipped. */
+  async add(...dids: string[]): Promise<void> {
+    const { members } = this.#info
+    await this.#changeFor(dids, found => ({ kind: 'add', dids: checkDids(found, MAX_ADDED, members) }))
+  }
+
+  /** Removes an account with all its devices. */
+  async remove(did: string): Promise<void> {
+    await this.#changeFor([did], ([found = '']) =>
+      found === this.#owner.did ? { kind: 'leave' } : { kind: 'remove', did: found },
+    )
+  }
+
+  /** Leaves with all devices of the account, or declines an invitation. Stored messages stay readable. */
+  leave(): Promise<void> {
+    return this.#change({ kind: 'leave' })
+  }
+
+  /** Accepts an invitation. */
+  accept(): Promise<void> {
+    return this.#owner.call('accept', this.id)
+  }
+
+  /** Declines an invitation. With `block`, the account that has sent it cannot invite this one again. */
+  async decline({ block = false }: { block?: boolean } = {}): Promise<void> {
+    const inviter = block ? await this.#owner.call('inviter', this.id) : undefined
+    await this.leave()
+    if (inviter && inviter !== this.#owner.did) await this.#owner.call('block', inviter)
+  }
+
+  /** Changes the name, description or picture of a protected conversation. */
+  async setProfile(profile: ProfileChange): Promise<void> {
+    await this.#change({ kind: 'configure', profile: checkProfile(profile) })
+  }
+
+  /** Changes who may add, remove, or change the profile. */
+  async setPolicy(policy: Partial<Policy>): Promise<void> {
+    await this.#change({ kind: 'configure', policy: checkPolicy(policy) })
+  }
+
+  /** Makes a member who has accepted the conversation an admin. */
+  async appoint(did: string): Promise<void> {
+    await this.#changeFor([did], ([found]) => ({ kind: 'configure', appoint: checkDid(found) }))
+  }
+
+  /** Ends an admin's role, unless it is the last one. */
+  async dismiss(did: string): Promise<void> {
+    await this.#changeFor([did], ([found]) => ({ kind: 'configure', dismiss: checkDid(found) }))
+  }
+
+  /** Accepts what the user has seen in `info.unconfirmed`, on this device. Pass the value that the app has shown. */
+  async approve(shown = this.#info.unconfirmed): Promise<void> {
+    if (!shown) return
+    const { members, admins, permissions } = shown
+    if (![members, admins, permissions].every(list => Array.isArray(list)))
+      throw new CatbirdError('InvalidRequest', 'pass the value of info.unconfirmed')
+    await this.#owner.call('approve', this.id, { members, admins, permissions })
+  }
+
+  /** Replaces this device's encryption keys in the group now. The client also does that at least once a week. */
+  updateKeys(): Promise<void> {
+    return this.#change({ kind: 'updateKeys' })
+  }
+
+  /**
+   * Moves all members, except those in `without`, to a new group, and makes this one read-only.
+   * Throws ConvoReplaced if it is already replaced.
+   */
+  async replace({ without = [] }: { without?: string[] } = {}): Promise<Conversation> {
+    if (!Array.isArray(without)) throw new CatbirdError('InvalidRequest', 'without must be a list of DIDs')
+    const successor = randomId()
+    await this.#changeFor(without, found => ({ kind: 'replace', successor, without: found }))
+    return this.#owner.conversation(successor)
+  }
+
+  /** Returns the devices of an account that messages are encrypted to. */
+  async devices(did: string): Promise<MemberDevice[]> {
+    return this.#owner.call('memberDevices', this.id, await this.#owner.handles.toDid(did))
+  }
+
+  /** Returns 60 digits that are the same for both accounts if they see the same devices and keys of each other. */
+  async safetyNumber(did: string): Promise<string> {
+    return this.#owner.call('safetyNumber', this.id, await this.#owner.handles.toDid(did))
+  }
+
+  /** Marks the messages up to `seq` as read, by default all that this device has received. */
+  async markRead(seq?: number): Promise<void> {
+    await this.#owner.call('markRead', this.id, seq === undefined ? seq : checkCount('seq', seq))
+  }
+
+  /** Shows others that the user is typing. Call it on every keystroke: it sends at most every two seconds. */
+  typing(): void {
+    if (Date.now() - this.#lastTyping < TYPING_INTERVAL_MS) return
+    this.#lastTyping = Date.now()
+    this.#owner.call('typing', this.id).catch(() => {}) // Indicators may be lost.
+  }
+
+  /** @internal */
+  update(info: ConversationInfo, closed?: CatbirdError): void {
+    this.#info = info
+    this.#closed = closed
+    for (const wake of this.#readers) wake()
+  }
+
+  /** @internal */
+  entriesChanged(): void {
+    for (const wake of this.#timelines) wake()
+  }
+
+  #act(action: Action): Promise<void> {
+    return this.#order.run(action, () => this.#owner.call('act', this.id, randomId(), action))
+  }
+
+  #change(intent: Intent | Promise<Intent>, id = randomId()): Promise<void> {
+    return this.#order.run(intent, known => this.#owner.call('change', this.id, { ...known, id }))
+  }
+
+  #changeFor(accounts: unknown[], toIntent: (dids: string[]) => Intent): Promise<void> {
+    const dids = this.#owner.handles.toDids(accounts, MAX_ADDED + this.#info.members.length)
+    return this.#change(dids instanceof Promise ? dids.then(toIntent) : toIntent(dids))
+  }
+}

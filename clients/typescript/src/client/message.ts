@@ -1,0 +1,11 @@
+import type { Item } from '../state/state.js'
+import type { Message } from '../model/types.js'
+import { idOf, meaningOf } from '../content/meaning.js'
+
+/** Returns a stored message as messages() yields it. */
+export function toMessage(item: Item, convoId: string): Message {
+  const { seq, createdAt, sender, deviceId, data, erased } = item
+  const { text, ...typed } = meaningOf(item)
+  const message = { seq, createdAt, sender, deviceId, data, text, id: idOf(item, convoId) }
+  return erased ? { ...message, text: '', erased } : item.typed ? { ...message, typed } : message
+}

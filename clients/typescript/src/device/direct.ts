@@ -1,0 +1,132 @@
+// Finds or creates the one conversation of two accounts. See docs/protocol.md.
+import { backoff } from '../base/async.js'
+import { listBlocks } from '../api/blocks.js'
+import { randomId } from '../base/bytes.js'
+import type { WorkerContext } from '../account/context.js'
+import { CatbirdError, ignore, toError } from '../base/errors.js'
+import { strangersIn } from '../protection/pair.js'
+import type { Operations } from '../model/types.js'
+import type { Worker } from './worker.js'
+
+const MAX_ATTEMPTS = 10
+/** How long the server may take before the stored conversation is used without its answer. */
+const PATIENCE_MS = 2000
+/** How many attempts wait for the invitation to a successor, which follows the replacement. */
+const SUCCESSOR_ATTEMPTS = 4
+
+interface Host extends Pick<Operations, 'change'> {
+  workers: ReadonlyMap<string, Worker>
+  /** Reads a conversation's entry of getConvos now. */
+  fetch(convoId: string): Promise<unknown>
+}
+
+/** The direct conversations of a device. */
+export class Directs {
+  readonly #running = new Map<string, Promise<string>>()
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly host: Host,
+  ) {}
+
+  /** Returns the id of the conversation with `did`. Concurrent calls share one search. */
+  find(did: string): Promise<string> {
+    const running = this.#running.get(did) ?? this.#search(did).finally(() => this.#running.delete(did))
+    this.#running.set(did, running)
+    return running
+  }
+
+  async #search(did: string): Promise<string> {
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      const id = await this.#try(did, attempt).catch(
+        ignore('DirectConvoExists', 'NotMember', 'ConvoNotFound', 'ConvoReplaced'),
+      )
+      if (id) return id
+      await this.context.lifetime.sleep(backoff(attempt, 1000))
+    }
+    throw new CatbirdError('Unavailable', `the conversation with ${did} is not ready yet`, { temporary: true })
+  }
+
+  /** Returns undefined, or throws, if another device or account has changed something in the meantime. */
+  async #try(did: string, attempt: number): Promise<string | undefined> {
+    const known = this.#stored(did)
+    const answer = known ? await this.#askBriefly(did) : await this.context.api.call('getDirect', { did })
+    if (!answer) return known?.id
+    if (answer.convoId) return this.#enter(answer.convoId, did)
+    if (attempt < SUCCESSOR_ATTEMPTS && this.#awaitsSuccessor(did)) return undefined
+    if (attempt > 1 && (await listBlocks(this.context.api)).includes(did))
+      throw new CatbirdError('NotAuthorized', `you have blocked ${did}; unblock the account first`)
+    const { accepted, status } = known?.state.current.info ?? {}
+    if (!known || !accepted || status === 'broken') return this.#create(did)
+    // The other account has left, or a restore has lost the conversation, which this device then creates again.
+    await this.host.change(known.id, { kind: 'add', id: randomId(), dids: [did] })
+    return known.id
+  }
+
+  /** Returns undefined if the server cannot be reached. */
+  #askBriefly(did: string) {
+    const { api, lifetime } = this.context
+    const ask = () =>
+      api.call('getDirect', { did }, 1).catch((error: unknown) => {
+        if (!toError(error).temporary) throw error
+        return undefined
+      })
+    return lifetime.limit(PATIENCE_MS, ask, () => undefined)
+  }
+
+  #with(did: string): Worker[] {
+    return [...this.host.workers.values()].filter(({ state }) => {
+      const { direct, directWith, members } = state.current.info
+      return direct && directWith === did && members.length > 0
+    })
+  }
+
+  /** Returns the newest open conversation with `did`, preferably one that the account has not left. */
+  #stored(did: string): Worker | undefined {
+    const open = this.#with(did)
+      .filter(({ state }) => state.current.info.status !== 'removed' && !state.current.info.replacedBy)
+      .reverse()
+    return open.find(({ state }) => state.current.info.members.includes(did)) ?? open[0]
+  }
+
+  #awaitsSuccessor(did: string): boolean {
+    return this.#with(did).some(({ state }) => {
+      const { replacedBy, members } = state.current.info
+      if (!replacedBy || !members.includes(did)) return false
+      const successor = this.host.workers.get(replacedBy)?.state.current
+      return !successor?.group && successor?.info.status !== 'removed'
+    })
+  }
+
+  async #create(did: string): Promise<string> {
+    if (!this.context.api.session.features.includes('directConversations'))
+      throw new CatbirdError('Unavailable', 'direct conversations start once all nodes of the server are upgraded', {
+        temporary: true,
+      })
+    const id = randomId()
+    await this.host.change(id, { kind: 'create', id, name: '', dids: [did], directWith: did })
+    return id
+  }
+
+  /** Accepts the conversation that the server has named, and checks who is in its group. */
+  async #enter(id: string, did: string): Promise<string | undefined> {
+    const { workers } = this.host
+    const isReady = (worker?: Worker) => {
+      const { group, info } = worker?.state.current ?? {}
+      return info?.direct && info.accepted && info.members.includes(did) && (group ?? info.status === 'broken')
+    }
+    if (!isReady(workers.get(id))) await this.host.fetch(id)
+    const worker = workers.get(id)
+    if (!worker || worker.state.current.info.members.length === 0) return undefined
+    this.#check(worker, did)
+    if (!isReady(worker)) await worker.accept()
+    this.#check(worker, did)
+    return isReady(worker) ? id : undefined
+  }
+
+  #check({ id, state }: Worker, did: string): void {
+    const { info, group } = state.current
+    if (info.directWith !== did || !info.direct || strangersIn(group, did, this.context.signer.did).length > 0)
+      throw new CatbirdError('UnconfirmedMembers', `the server names ${id}, which is not only between you and ${did}`)
+  }
+}

@@ -1,0 +1,49 @@
+// Ends a device for good: at the server, in its account's repository, and in its store.
+import { Account } from '../account/account.js'
+import { Api } from '../api/api.js'
+import { Lifetime, within } from '../base/async.js'
+import { storedDeviceId } from '../atproto/deviceid.js'
+import { CatbirdError, toError } from '../base/errors.js'
+import { STORE_TIMEOUT_MS } from '../store/store.js'
+import { withoutTabs } from './tabs.js'
+import type { Options } from '../model/types.js'
+
+const NETWORK_TIMEOUT_MS = 10_000
+const ATTEMPTS = 3
+
+/** `close` stops this tab's client. The store is wiped without waiting for the network. */
+export async function signOut(options: Options, close: () => Promise<void>): Promise<void> {
+  const { store } = options
+  if (!store.wipe) throw new CatbirdError('InvalidRequest', 'signOut() needs a store that has wipe()')
+  const closing = close()
+  const reason = new CatbirdError('SignedOut', 'the user has signed out in another tab')
+  const wiping = store.sharedName
+    ? withoutTabs(store.sharedName, options, reason, () => wipe(options))
+    : closing.then(() => wipe(options))
+  // A running device would publish its record again.
+  await Promise.allSettled([wiping, closing.then(() => unregister(options))])
+  await wiping
+}
+
+async function wipe(options: Options): Promise<void> {
+  // After an earlier sign-out, the store may belong to a new device. A store that cannot be read is wiped.
+  const owner = await storedDeviceId(options).catch(() => undefined)
+  if (owner !== undefined && owner !== options.deviceId) return
+  await within(STORE_TIMEOUT_MS, Promise.resolve(options.store.wipe?.())).catch((error: unknown) => {
+    throw toError(error, 'StoreFailed')
+  })
+}
+
+/** Either step stops others from encrypting to the device, so one does not depend on the other. */
+async function unregister({ deviceId, ...options }: Options): Promise<void> {
+  const lifetime = new Lifetime()
+  const api = new Api(options, lifetime)
+  async function remove() {
+    const { devices } = await api.call('getDevices', {}, ATTEMPTS)
+    if (devices.some(device => device.deviceId === deviceId)) await api.call('removeDevice', { deviceId }, ATTEMPTS)
+    await api.call('deleteSession', {}, 1)
+  }
+  const steps = [remove(), new Account(options, api, lifetime).unpublish(deviceId)]
+  await within<unknown>(NETWORK_TIMEOUT_MS, Promise.allSettled(steps), () => undefined)
+  lifetime.end(new CatbirdError('Closed', 'the user has signed out'))
+}

@@ -1,0 +1,470 @@
+import type { ConvoView } from '../api/api.js'
+import { backoff, Deferred, Task } from '../base/async.js'
+import { randomId } from '../base/bytes.js'
+import type { WorkerContext } from '../account/context.js'
+import { Departure } from '../send/departure.js'
+import type { Group } from '../mls/engine.js'
+import { Entries } from '../receive/entries.js'
+import { Erasures } from '../receive/erasures.js'
+import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
+import { evict } from '../send/evictions.js'
+import type { Loss } from '../mls/header.js'
+import { Holds } from '../trust/holds.js'
+import { Invitation } from '../send/invitation.js'
+import { Joiner } from '../receive/joiner.js'
+import { Latecomers } from '../send/latecomers.js'
+import { Log } from '../receive/log.js'
+import { Outbox } from '../state/outbox.js'
+import { Amendments } from '../send/amendments.js'
+import { Guard } from '../trust/guard.js'
+import { listedIn } from '../state/info.js'
+import { relationsIn } from '../protection/pair.js'
+import { Upkeep } from '../send/upkeep.js'
+import { Rejoins } from '../receive/rejoins.js'
+import { replace } from '../send/replacement.js'
+import { Requests } from '../send/requests.js'
+import { Roster } from '../trust/roster.js'
+import { postponeIfLate, timeToRotation } from '../state/rotation.js'
+import { State, type Queued, type Snapshot } from '../state/state.js'
+import { Submitter } from '../send/submitter.js'
+import { Trust } from '../trust/trust.js'
+import type { ConversationInfo, Operations } from '../model/types.js'
+
+/** The limit for conflicts in a row that reading the log does not explain. */
+const MAX_CONFLICTS = 100
+const CONFLICTS_UNTIL_REJOIN = 5
+/** How often one message waits for other devices to rejoin. */
+const MAX_DELAYS = 3
+const JOIN_PATIENCE_MS = 10_000
+// Timers stand still while a computer sleeps.
+const MAX_SLEEP_MS = 3_600_000
+
+/**
+ * Runs one conversation. Only its task changes the MLS state, in three steps:
+ *
+ *  1. Prepare: turn the first change of the outbox into a request, and store it as pending.
+ *  2. Submit: repeat that request until the server stores or refuses it.
+ *  3. Apply: read the log up to the request's entry. If another commit came first, start over.
+ *
+ * Each step starts from stored state, so the process can be killed at any point.
+ */
+export class Worker {
+  readonly state: State
+  readonly roster: Roster
+  readonly outbox: Outbox
+  readonly log: Log
+  readonly task = new Task(
+    () => this.#step(),
+    error => this.context.report(error, this.id),
+  )
+  readonly guard: Guard
+  readonly #trust: Trust
+  readonly #departure: Departure
+  readonly #invitation: Invitation
+  readonly #rejoins = new Rejoins()
+  readonly #upkeep: Upkeep
+  readonly #holds: Holds
+  readonly #erasures: Erasures
+  readonly #joiner: Joiner
+  readonly #latecomers: Latecomers
+  readonly #requests: Requests
+  readonly #submitter: Submitter
+  #checkMembers = false
+  #checkReplacement = false
+  #conflicts = { total: 0, unexplained: 0, seq: 0 }
+  #joined?: Deferred
+  #delayed = 0
+  #repairAt?: number
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly device: Pick<Operations, 'change'> & {
+      reportLoss(convoId: string, loss: Loss): Promise<void>
+      refetch(convoId: string): void
+    },
+    readonly id: string,
+  ) {
+    const state = (this.state = new State(context, id))
+    this.outbox = new Outbox(state, context.lifetime, () => this.task.wake())
+    this.#trust = new Trust(context, state, this.task)
+    this.#holds = new Holds(context, state, this.#trust, this.task)
+    this.roster = new Roster(context, state, this.#trust, this.task)
+    this.#invitation = new Invitation(context, state)
+    this.guard = new Guard(context, state, this.#trust, this.task)
+    const erasures = (this.#erasures = new Erasures(context, state))
+    // The deletion may have missed an edit or a repetition.
+    state.onOwnDeleted = position => erasures.queue(position).then(() => this.task.wake())
+    const entries = new Entries(
+      context,
+      state,
+      this.outbox,
+      this.#trust,
+      this.#holds,
+      this.guard,
+      this.#rejoins,
+      erasures,
+    )
+    this.log = new Log(context, state, entries, this.#holds)
+    this.#joiner = new Joiner(context, state, this.log, entries, this.guard)
+    this.#latecomers = new Latecomers(context, this.roster, this.task)
+    const { roster, outbox, guard } = this
+    const parts = { roster, outbox, guard, amendments: new Amendments(context, state, roster, guard) }
+    this.#requests = new Requests(context, state, { ...parts, latecomers: this.#latecomers }, this.task)
+    this.#upkeep = new Upkeep(context, state, { ...parts, requests: this.#requests }, this.task)
+    const reportLoss = (convoId: string, loss: Loss) => device.reportLoss(convoId, loss)
+    const { log, task } = this
+    this.#departure = new Departure(context, state, {
+      ...parts,
+      log,
+      task,
+      joiner: this.#joiner,
+      trust: this.#trust,
+      reportLoss,
+    })
+    this.#submitter = new Submitter(context, state, this.log, entries, this.#joiner, this.outbox, erasures)
+  }
+
+  /** Fetches the members in the background. */
+  checkMembers(): void {
+    this.#checkMembers = true
+    this.#rejoins.reset()
+    this.roster.invalidate()
+    this.task.wake()
+  }
+
+  /** Merges an entry from getConvos, which may be older than the stored state. */
+  async observe(view: ConvoView, asOf: { interruptions: number; time: number }): Promise<void> {
+    const { state } = this
+    const { info: consent, ...invitation } = await this.#invitation.observe(view, asOf.time)
+    const { info, proven, profile } = state.current
+    const known = listedIn(state.current)
+    const listed = view.members?.map(m => m.did) ?? known
+    const members = known.length === 0 && info.status !== 'removed' ? listed : known
+    this.log.observe(view, asOf.interruptions)
+    this.#checkReplacement ||= info.replacedBy !== undefined && view.replacedBy === undefined
+    const patch = { ...invitation, creator: view.creator }
+    const changed = Object.entries(patch).some(([name, value]) => value !== state.current[name as keyof Snapshot])
+    const update: Partial<ConversationInfo> = {
+      name: (patch.profile ?? profile ?? proven) ? info.name : (view.metadata?.name ?? ''),
+      members,
+      ...consent,
+      ...relationsIn(view, info, this.context.signer.did),
+      replacedBy: view.replacedBy ?? info.replacedBy,
+      replaces: view.replaces ?? info.replaces,
+    }
+    await (changed ? state.update({ ...patch, info: update }) : state.updateInfo(update))
+    if (info.status === 'removed' || listed.join() !== members.join()) this.checkMembers()
+    else this.task.wake()
+  }
+
+  /** Accepts the invitation, and gives the device a moment to join. */
+  async accept(): Promise<void> {
+    const { info, holds } = this.state.current
+    // Of an invitation that has ended, only the held messages are left. Accepting it allows their lookups.
+    const ended = info.status === 'removed' && holds.length > 0
+    await (ended ? this.state.updateInfo({ accepted: true }) : this.#invitation.accept())
+    const joined = (this.#joined ??= new Deferred())
+    this.task.wake()
+    await this.context.lifetime.limit(
+      JOIN_PATIENCE_MS,
+      () => joined.promise,
+      () => undefined,
+    )
+    if (ended && this.state.current.info.status === 'removed') await this.state.updateInfo({ accepted: false })
+  }
+
+  /** Accepts without waiting, because the account has consented before. */
+  async renewConsent(): Promise<void> {
+    await this.#invitation.accept()
+  }
+
+  /** Reads the log once and verifies the messages of `sender`, for a worker whose task is stopped. It sends nothing. */
+  async readOnly(sender: string): Promise<void> {
+    if (this.state.current.group) await this.log.fetch()
+    await this.#joiner.readWithWelcomes()
+    await this.#holds.review()
+    const held = this.state.current.holds.filter(hold => hold.sender.did === sender)
+    await Promise.allSettled(held.map(hold => this.context.lookups.verify(hold.sender)))
+    await this.#holds.review()
+    await this.guard.settle()
+  }
+
+  async #step(): Promise<void> {
+    const joined = this.#joined
+    this.#joined = undefined
+    try {
+      await (this.state.current.locked ? this.#runLocked() : this.#run())
+    } catch (error) {
+      if (!hasCode(error, 'NotAccepted')) throw error
+      // The account was added again, or a restore has undone its consent.
+      await this.state.update({ locked: true })
+      this.checkMembers()
+      this.device.refetch(this.id)
+    } finally {
+      joined?.resolve()
+    }
+  }
+
+  /** Takes the next step for an invitation to a protected conversation. */
+  async #runLocked(): Promise<void> {
+    const { state } = this
+    const change = this.outbox.first
+    const notMember = ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced')
+    if (change?.kind === 'leave') await this.#departure.leave(change)
+    else if (change?.kind === 'send' || change?.lostAt || state.current.lostConsent) {
+      // If that fails, the usual steps find out why.
+      try {
+        await this.#invitation.accept().catch(notMember)
+      } catch (error) {
+        if (!change || change.lostAt || !hasCode(error, 'QuotaExceeded')) throw error
+        await this.#fail(toError(error), change)
+        return this.task.wake()
+      }
+      if (state.current.locked && state.current.info.replacedBy) await this.#refuseLocked(change)
+      else await state.update({ locked: undefined })
+    } else if (this.#checkMembers) {
+      this.#checkMembers = false
+      const epoch = await this.roster.refresh().catch((error: unknown) => {
+        this.#checkMembers ||= toError(error).temporary
+        return notMember(error)
+      })
+      if (epoch === undefined) await this.#departure.endMembership()
+    } else if (state.current.info.accepted) {
+      return // The next entry of getConvos decides.
+    } else if (change) {
+      await this.#refuseLocked(change)
+    } else {
+      return state.updateInfo({ status: state.current.info.replacedBy ? 'replaced' : 'active' })
+    }
+    this.task.wake()
+  }
+
+  async #refuseLocked(change?: Queued): Promise<void> {
+    const { replacedBy } = this.state.current.info
+    const error = replacedBy
+      ? new CatbirdError('ConvoReplaced', `the conversation was replaced by ${replacedBy}`)
+      : new CatbirdError('NotAccepted', 'accept the invitation first')
+    const patch = { pending: undefined, lostConsent: undefined }
+    await (change ? this.outbox.finish(change, patch, error) : this.state.update(patch))
+  }
+
+  async #run(): Promise<void> {
+    const { state } = this
+    await this.#holds.review()
+    const { group, repair, info, outbox } = state.current
+    const obstructed =
+      this.#conflicts.total > 0 || !group || repair === 'rejoin' || outbox.some(c => c.eviction === 'started')
+    if (obstructed && info.accepted && !info.replacedBy) await evict(this.context, state, this.outbox, this.roster)
+    const { pending } = state.current
+    const change = this.outbox.first
+    let waiting = false
+    try {
+      if (pending) await this.#submit()
+      else if (change) waiting = !(await this.#prepare(change))
+      else await this.#maintain()
+    } catch (cause) {
+      const error = toError(cause)
+      // A change never fails while the server may have stored it.
+      if (error.temporary || state.current.pending || error.code === 'NotAccepted') throw error
+      if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && (await this.#retryAfterConflict())) return
+      const refused = pending?.next && group && hasCode(error, 'InvalidCommit', 'NotAuthorized')
+      if (refused && this.guard.charter() && (await this.roster.mayExplainRefusal())) return this.task.wake()
+      await this.#fail(error, change)
+    } finally {
+      if (!this.context.lifetime.reason) await this.#holds.review()
+    }
+    const moved = change !== this.outbox.first
+    if (moved) this.#delayed = 0
+    if (moved) this.#conflicts = { total: 0, unexplained: 0, seq: 0 }
+    if (!waiting && (pending || change || moved || state.current.pending)) this.task.wake()
+  }
+
+  /** Reports whether to try again. Losing a race is never final, because the winner has made progress. */
+  async #retryAfterConflict(): Promise<boolean> {
+    const { state } = this
+    this.log.doubt()
+    await this.log.catchUp()
+    const { total, unexplained, seq } = this.#conflicts
+    const { group, seq: now } = state.current
+    this.#conflicts = { total: total + 1, unexplained: now === seq ? unexplained + 1 : 0, seq: now }
+    if (this.#conflicts.unexplained >= MAX_CONFLICTS) return false
+    if (this.#conflicts.unexplained === CONFLICTS_UNTIL_REJOIN && group) await state.update({ repair: 'rejoin' })
+    if (total > 0) await this.context.lifetime.sleep(backoff(total, 5000))
+    this.task.wake()
+    return true
+  }
+
+  async #fail(error: CatbirdError, change?: Queued): Promise<void> {
+    if (hasCode(error, 'NotMember', 'ConvoNotFound')) {
+      if (!(await this.#departure.endMembership()) || change?.lostAt || change?.kind === 'leave') return
+    } else if (hasCode(error, 'GroupBroken')) {
+      await this.state.updateInfo({ status: 'broken' })
+      if (change?.kind === 'remove' && !change.lostAt) {
+        await evict(this.context, this.state, this.outbox, this.roster)
+        if (this.outbox.find(change.key)?.eviction) return void (await this.outbox.finish(change))
+      }
+      if (change?.lostAt || change?.kind === 'leave') return
+    } else if (hasCode(error, 'ConvoReplaced') && !change) {
+      return // The event about the replacement follows.
+    } else if (hasCode(error, 'ConvoAlreadyExists') && change?.lostAt) {
+      await this.outbox.finish(change) // Another device has created it again.
+      return this.checkMembers()
+    } else if (!change) {
+      throw error
+    }
+    if (change && this.outbox.find(change.key) && !(await this.outbox.finish(change, {}, error)))
+      this.context.report(error, this.id)
+  }
+
+  async #submit(): Promise<void> {
+    const { group, repair, pending } = this.state.current
+    await this.#submitter.submit()
+    const rejoined = pending?.request.method === 'commit' && (!group || repair === 'rejoin')
+    if (rejoined && this.state.current.group && !this.state.current.repair) {
+      this.#rejoins.rejoined()
+    }
+  }
+
+  /** Brings the device up to date. It may leave an external commit pending. */
+  async #sync(): Promise<void> {
+    const { state } = this
+    if (this.#checkReplacement) await this.#undoLostReplacement()
+    if (this.#checkMembers) await this.#refreshMembers()
+    if (state.current.info.status === 'removed') return
+    await this.log.catchUp()
+    if (state.current.info.status === 'replaced' || this.outbox.first?.kind === 'create') return
+    if (state.current.info.replacedBy) return this.#departure.readToEnd().then(() => this.#departure.end('replaced'))
+    await this.#joiner.readWithWelcomes()
+    const { group } = state.current
+    if (group) this.#trust.prefetch(group.peers)
+    if (state.current.lostConsent) await this.#invitation.accept() // A restore may have undone that.
+    if (!state.current.info.accepted) return state.updateInfo({ status: 'active' })
+    if (!group || (state.current.repair === 'rejoin' && this.outbox.first)) await this.#rejoin()
+  }
+
+  async #refreshMembers(): Promise<void> {
+    const { context, state } = this
+    this.#checkMembers = false
+    try {
+      if (!state.current.group) await this.log.confirm()
+      await this.roster.refresh()
+    } catch (error) {
+      this.#checkMembers ||= toError(error).temporary
+      throw error
+    }
+    const { left, redo } = state.current
+    if (!left || redo.some(change => change.kind === 'leave')) return
+    // The server lists the same membership that this device has ended, so it has lost that.
+    const lost = (this.roster.joinedAt(context.signer.did) ?? '') <= left
+    const leave: Queued = { kind: 'leave', id: randomId(), key: randomId(), lostAt: left }
+    await state.update(lost ? { redo: [...redo, leave] } : { left: undefined })
+  }
+
+  /** If a restore has undone the replacement, members who never learned of it still write here. */
+  async #undoLostReplacement(): Promise<void> {
+    const { conversations } = await this.context.api.call('getConvos', { convoId: this.id })
+    this.#checkReplacement = false
+    const view = conversations.find(({ id }) => id === this.id)
+    if (!view || view.replacedBy) return
+    const { status } = this.state.current.info
+    await this.state.updateInfo({ replacedBy: undefined, status: status === 'replaced' ? 'joining' : status })
+  }
+
+  /** Prepares an external commit. A device that has keys reads on with them until its commit is in the log. */
+  async #rejoin(): Promise<void> {
+    const { context, state } = this
+    const { wait } = this.#rejoins
+    if (wait > 0 && !this.outbox.first) return this.task.wakeWithin(wait)
+    await this.roster.refresh()
+    if (state.current.seq > 0) await context.registration.recheckRecord()
+    try {
+      await this.#requests.join(this.#joiner)
+    } catch (error) {
+      if (!state.current.group || !hasCode(error, 'GroupBroken')) throw error
+      await state.update({ repair: 'commit' })
+    }
+  }
+
+  /** Does what is due while the outbox is empty. */
+  async #maintain(): Promise<void> {
+    const { context, state } = this
+    await this.#sync()
+    await this.#erasures.eraseQueued()
+    await this.guard.settle()
+    const { group, pending, info, repair, loss } = state.current
+    if (!group || pending || this.outbox.first || !context.online || !info.accepted) return
+    const leaves = group.peers.length + 1
+    if (repair === 'rejoin' || loss?.notice === 'due') {
+      // Many devices have the same reason at the same time, and the first one's commit usually serves them all.
+      this.#repairAt ??= performance.now() + Math.random() * Math.min(leaves * 250, 60_000)
+      if (performance.now() < this.#repairAt) return this.task.wakeWithin(this.#repairAt - performance.now())
+      return repair === 'rejoin' ? this.#rejoin() : this.#updateKeys(group)
+    }
+    this.#repairAt = undefined
+    if (await this.#upkeep.run(group)) return
+    if (await this.#latecomers.awaitCommit(group)) return this.#updateKeys(group)
+    const postponed = postponeIfLate(state.current, leaves)
+    if (postponed) await state.update(postponed)
+    const wait = timeToRotation(state.current)
+    if (wait > 0) this.task.wakeWithin(Math.min(wait, MAX_SLEEP_MS))
+    else await this.#updateKeys(group)
+  }
+
+  async #updateKeys(group: Group): Promise<void> {
+    await this.log.confirm()
+    if (this.state.current.group === group) await this.#requests.updateKeys(group)
+    else this.task.wake()
+  }
+
+  /** Takes the next step for a change. Returns false if it has to wait; the task is then woken in time. */
+  async #prepare(change: Queued): Promise<boolean> {
+    const { state } = this
+    if (change.kind === 'create') return this.#requests.create(change).then(() => true)
+    // Without live events, the device does not notice an interruption.
+    if (!this.context.online) this.log.doubt()
+    await this.log.confirm()
+    if (change !== this.outbox.first) return true
+    const { accepted, status, replacedBy } = state.current.info
+    const isOpen = status === 'active' || status === 'joining'
+    // Whatever the user does with an invitation, other than declining it, accepts it.
+    if (!accepted && isOpen && !replacedBy && change.kind !== 'leave') await this.#invitation.accept()
+    const mustAnnounce = state.current.loss?.notice === 'due' && isOpen && (accepted || state.current.lostConsent)
+    if (change.kind === 'leave' && !mustAnnounce) return this.#departure.leave(change).then(() => true)
+    if (change.kind === 'replace') return this.#replace(change).then(() => true)
+
+    await this.#sync()
+    const { group, info, pending, repair } = state.current
+    if (change !== this.outbox.first || pending) return true
+    if (info.status === 'removed')
+      throw new CatbirdError('NotMember', 'the account is not a member of this conversation')
+    if (info.status === 'replaced' && change.kind !== 'leave')
+      throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${info.replacedBy}`)
+    if (!group || repair === 'rejoin' || !info.accepted) return true // The device is still joining.
+    const grace = change.kind === 'send' && this.#delayed < MAX_DELAYS ? this.#rejoins.takeGrace() : 0
+    if (grace > 0) {
+      this.#delayed++
+      return this.context.lifetime.sleep(grace).then(() => true)
+    }
+    switch (change.kind) {
+      case 'send':
+      case 'resend':
+        return this.#requests.send(group, change)
+      case 'add':
+        return this.#requests.add(group, change)
+      case 'configure':
+        return this.#requests.configure(group, change)
+      case 'remove':
+        return this.#requests.remove(group, change).then(() => true)
+      default:
+        return this.#requests.updateKeys(group, change.kind === 'updateKeys' ? change : undefined).then(() => true)
+    }
+  }
+
+  async #replace(change: Extract<Queued, { kind: 'replace' }>): Promise<void> {
+    await this.roster.refresh()
+    await replace(this.context, this.state, this.device, change)
+    await this.#departure.readToEnd()
+    await this.#departure.end('replaced')
+    await this.outbox.finish(change)
+  }
+}

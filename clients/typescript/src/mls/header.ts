@@ -1,0 +1,129 @@
+// Reads the unencrypted start of an MLS message (RFC 9420, section 6), and writes the client's authenticated data.
+// The authenticated data is a list of fields, each a type byte, a length byte and a value. Unknown fields are ignored.
+import { fromHex, sha256, toHex } from '../base/bytes.js'
+import { concat, Reader } from '../base/tls.js'
+
+const PUBLIC_MESSAGE = 1
+const PRIVATE_MESSAGE = 2
+const PROPOSAL = 2
+const MESSAGE_ID = 1
+const LOSS = 2
+const FIRST_SENT = 3
+const MAY_REPEAT = 4
+const SEALED_PROFILE = 5
+const ASKS = 6
+const CONFIRMS = 7
+const REPORT_TAG = 8
+const MEMBER = 1
+const NEW_MEMBER_COMMIT = 4
+const ID_BYTES = 16
+const LOSS_BYTES = 24
+const MAX_FIELD_BYTES = 255
+
+/** The bits of `Header.asks`. */
+export const ASK_PROFILE = 1
+export const ASK_CONFIRMATION = 2
+
+/** Entries that the server lost when it was restored from a backup. */
+export interface Loss {
+  fromSeq: number
+  toSeq: number
+  /** The createdAt of the last one, in milliseconds. */
+  until: number
+}
+
+export interface Header {
+  isProposal: boolean
+  /** Stays the same when the sender repeats the message with another key. */
+  messageId?: string
+  /** For a repeated message, the createdAt of the original in milliseconds. */
+  firstSent?: number
+  /** The sender cannot tell whether it has sent the message before. If so, that was at this time or later. */
+  mayRepeatSince?: number
+  loss?: Loss
+  isExternalCommit?: boolean
+  /** The leaf of the member who has sent a public message. */
+  senderIndex?: number
+  sealedProfile?: Uint8Array
+  /** What the sender of a commit needs from other members. */
+  asks?: number
+  /** The sender has proof for all members and roles. */
+  confirms?: boolean
+  /** Only a typed message has one. It is not checked, not even for its length. */
+  reportTag?: Uint8Array
+}
+
+export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?: number) =>
+  Uint8Array.of(
+    MESSAGE_ID,
+    ID_BYTES,
+    ...fromHex(id),
+    ...(firstSent ? encodeIntegers(FIRST_SENT, [firstSent]) : []),
+    ...(mayRepeatSince === undefined ? [] : encodeIntegers(MAY_REPEAT, [mayRepeatSince])),
+  )
+
+export const encodeReportTag = (tag: Uint8Array) => Uint8Array.of(REPORT_TAG, tag.length, ...tag)
+
+export const encodeLoss = ({ fromSeq, toSeq, until }: Loss) => encodeIntegers(LOSS, [fromSeq, toSeq, until])
+
+export function encodeProtection(fields: Pick<Header, 'sealedProfile' | 'asks' | 'confirms'>): Uint8Array {
+  const { sealedProfile = new Uint8Array(), asks, confirms } = fields
+  const parts: ArrayLike<number>[] = [asks ? [ASKS, 1, asks] : [], confirms ? [CONFIRMS, 0] : []]
+  for (let at = 0; at < sealedProfile.length; at += MAX_FIELD_BYTES) {
+    const piece = sealedProfile.subarray(at, at + MAX_FIELD_BYTES)
+    parts.push([SEALED_PROFILE, piece.length], piece)
+  }
+  return concat(parts)
+}
+
+function encodeIntegers(type: number, values: number[]): Uint8Array {
+  const bytes = Uint8Array.of(type, 8 * values.length, ...new Uint8Array(8 * values.length))
+  const view = new DataView(bytes.buffer, 2)
+  for (const [i, value] of values.entries()) view.setBigUint64(8 * i, BigInt(value))
+  return bytes
+}
+
+/** Returns the id in a message's header, or one derived from its bytes if the sender has set none. */
+export const messageIdOf = async (message: Uint8Array, header = parseHeader(message)) =>
+  header?.messageId ?? (await sha256(message)).slice(0, 2 * ID_BYTES)
+
+/** Returns undefined if the bytes are not a public or private message. Nothing is verified. */
+export function parseHeader(message: Uint8Array): Header | undefined {
+  const reader = new Reader(message)
+  try {
+    const version = reader.integer(2)
+    const format = reader.integer(2)
+    if (version !== 1 || (format !== PUBLIC_MESSAGE && format !== PRIVATE_MESSAGE)) return undefined
+    reader.vector() // the group id
+    reader.bytes(8) // the epoch
+    if (format === PRIVATE_MESSAGE)
+      return { isProposal: reader.integer(1) === PROPOSAL, ...parseFields(reader.vector()) }
+    const sender = reader.integer(1)
+    const index = sender <= 2 ? reader.integer(4) : undefined // Members and external senders have an index.
+    const fields = { ...parseFields(reader.vector()), senderIndex: sender === MEMBER ? index : undefined }
+    return { ...fields, isProposal: reader.integer(1) === PROPOSAL, isExternalCommit: sender === NEW_MEMBER_COMMIT }
+  } catch {
+    return undefined
+  }
+}
+
+function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
+  const fields: Omit<Header, 'isProposal'> = {}
+  const pieces: Uint8Array[] = []
+  for (let at = 0; at + 2 <= data.length;) {
+    const [type, length = 0] = data.subarray(at, at + 2)
+    const value = data.subarray(at + 2, (at += 2 + length))
+    if (type === MESSAGE_ID && value.length === ID_BYTES) fields.messageId = toHex(value)
+    if (type === FIRST_SENT && value.length === 8) fields.firstSent = new Reader(value).integer(8)
+    if (type === MAY_REPEAT && value.length === 8) fields.mayRepeatSince = new Reader(value).integer(8)
+    if (type === SEALED_PROFILE) pieces.push(value)
+    if (type === ASKS) fields.asks = value[0]
+    if (type === CONFIRMS) fields.confirms = true
+    if (type === REPORT_TAG) fields.reportTag ??= value
+    if (type === LOSS && value.length === LOSS_BYTES) {
+      const reader = new Reader(value)
+      fields.loss = { fromSeq: reader.integer(8), toSeq: reader.integer(8), until: reader.integer(8) }
+    }
+  }
+  return pieces.length > 0 ? { ...fields, sealedProfile: concat(pieces) } : fields
+}

@@ -1,0 +1,142 @@
+import { decode, encode } from '@msgpack/msgpack'
+import * as mls from 'ts-mls'
+import { ratchetTreeFromExtension } from 'ts-mls/groupInfo.js'
+import { decodeRatchetTree } from 'ts-mls/ratchetTree.js'
+import { makeKeyPackageRef } from 'ts-mls/keyPackage.js'
+import { equal, fromHex, randomId } from '../base/bytes.js'
+import type { Engine, Group, Signer } from './engine.js'
+import { CatbirdError, toError } from '../base/errors.js'
+import {
+  at,
+  CIPHER_SUITE,
+  createSetup,
+  findExtension,
+  isOldLeaf,
+  supportsProtection,
+  WELCOME_DATA,
+} from './tsmls/config.js'
+import { toCommit, TsMlsGroup } from './tsmls/group.js'
+import { checkKeyPackages, generateKeyPackage } from './tsmls/keypackages.js'
+import { follow } from './tsmls/observer.js'
+import { deviceOf, identityOf, invalid, leavesOf, pack, unpack } from './tsmls/wire.js'
+
+export interface TsMlsOptions {
+  /**
+   * Always writes the GroupInfo in the form that clients of release 21f0b9e read, so that their new devices
+   * can join any group by external commit. Other MLS implementations then cannot. By default, only groups
+   * that contain a device of that release get this form.
+   */
+  oldGroupInfo?: boolean
+}
+
+/** Returns the default engine, which uses ts-mls and Web Crypto. */
+export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promise<Engine> {
+  const setup = await createSetup(oldGroupInfo)
+  const { suite, config } = setup
+
+  async function createSigner(did: string, deviceId: string) {
+    const { publicKey, signKey } = await suite.signature.keygen()
+    return { did, deviceId, signatureKey: publicKey, privateKey: signKey }
+  }
+
+  async function createState(signer: Signer, id: string, now?: number) {
+    const { publicPackage, privatePackage } = await generateKeyPackage(suite, signer, now)
+    return mls.createGroup(fromHex(id), publicPackage, privatePackage, [], suite, config)
+  }
+
+  return {
+    cipherSuite: CIPHER_SUITE,
+    createSigner,
+
+    async createKeyPackage(signer, now) {
+      const { publicPackage, privatePackage } = await generateKeyPackage(suite, signer, now)
+      return {
+        message: pack({ wireformat: 'mls_key_package', keyPackage: publicPackage }),
+        secrets: encode(privatePackage),
+      }
+    },
+
+    keyPackageOwner: message => deviceOf(unpack(message, 'mls_key_package').keyPackage.leafNode),
+
+    needsOldGroupInfo(message) {
+      try {
+        return isOldLeaf(unpack(message, 'mls_key_package').keyPackage.leafNode)
+      } catch {
+        return false
+      }
+    },
+
+    supportsProtection(message) {
+      try {
+        return supportsProtection(unpack(message, 'mls_key_package').keyPackage.leafNode)
+      } catch {
+        return false
+      }
+    },
+
+    follow: (state, message) => follow(suite, state, message),
+
+    async checkKeyPackages(messages, { now, group, remove = [] }) {
+      const state = group ? TsMlsGroup.stateOf(group) : await createState(await createSigner('', randomId()), '', now)
+      return checkKeyPackages(suite, { ...state, clientConfig: at(config, now) }, messages, group ? remove : [])
+    },
+
+    createGroup: async (signer, id, now) => TsMlsGroup.fromState(setup, await createState(signer, id, now)),
+
+    async join(message, keyPackages) {
+      const { welcome } = unpack(message, 'mls_welcome')
+      for (const used of keyPackages) {
+        const { keyPackage } = unpack(used.message, 'mls_key_package')
+        const ref = await makeKeyPackageRef(keyPackage, suite.hash)
+        if (!welcome.secrets.some(s => equal(s.newMember, ref))) continue
+        const secrets = decode(used.secrets) as mls.PrivateKeyPackage
+        const joined = await mls.joinGroupWithExtensions(welcome, keyPackage, secrets, mls.emptyPskIndex, suite)
+        const [state, extensions, index] = joined as [...typeof joined, signer?: number]
+        const group = TsMlsGroup.fromState(setup, state)
+        const signer = group.peers.find(leaf => leaf.index === index)
+        return { group, used, signer, extension: findExtension(extensions, WELCOME_DATA) }
+      }
+      throw invalid('the welcome matches no key package of this device')
+    },
+
+    async joinExternally(signer, message, { now, authenticatedData, ratchetTree, omitTree } = {}) {
+      const { groupInfo } = unpack(message, 'mls_group_info')
+      const { publicPackage, privatePackage } = await generateKeyPackage(suite, signer, now)
+      const tree = ratchetTreeFromExtension(groupInfo) ?? (ratchetTree && decodeRatchetTree(ratchetTree, 0)?.[0])
+      const leaves = leavesOf(tree ?? [])
+      const former = leaves.find(leaf => identityOf(leaf) === identityOf(publicPackage.leafNode))
+      const twin = leaves.find(leaf => leaf !== former && equal(leaf.signaturePublicKey, signer.signatureKey))
+      if (twin) throw invalid(`${identityOf(twin)} has the signature key of this device`)
+      // With resync, ts-mls loops forever unless the tree has a matching leaf.
+      const resync = former !== undefined
+      const { publicMessage, newState } = await mls.joinGroupExternal(
+        groupInfo,
+        publicPackage,
+        privatePackage,
+        resync,
+        suite,
+        tree,
+        config,
+        authenticatedData,
+      )
+      return toCommit(setup, newState, { wireformat: 'mls_public_message', publicMessage }, { omitTree })
+    },
+
+    decode: bytes =>
+      fromStore(() => {
+        const state = mls.decodeGroupState(bytes, 0)?.[0]
+        if (!state) throw new CatbirdError('StoreFailed', 'the stored MLS state is invalid')
+        return TsMlsGroup.fromState(setup, state)
+      }),
+
+    decodeParts: parts => fromStore(() => TsMlsGroup.fromParts(setup, parts)),
+  }
+}
+
+function fromStore(read: () => Group) {
+  try {
+    return read()
+  } catch (error) {
+    throw toError(error, 'StoreFailed')
+  }
+}

@@ -1,0 +1,74 @@
+import * as mls from 'ts-mls'
+import { decodeGroupStateWithoutTree, encodeGroupStateWithoutTree } from 'ts-mls/clientState.js'
+import { decodeRatchetTree, encodeRatchetTree } from 'ts-mls/ratchetTree.js'
+import { toHex } from '../../base/bytes.js'
+import type { Leaf } from '../engine.js'
+import { CatbirdError } from '../../base/errors.js'
+import { deviceOf } from './wire.js'
+
+/** The state of ts-mls without the ratchets and without the keys of past epochs. */
+export type EpochState = Omit<mls.GroupState, 'secretTree' | 'historicalReceiverData'>
+
+/** The part of a group's state that application messages do not change. Derived values are computed once. */
+export class Epoch {
+  readonly id: string
+  #treePart?: Uint8Array
+  #statePart?: Uint8Array
+
+  private constructor(
+    readonly state: EpochState,
+    readonly peers: Leaf[] = peersOf(state),
+  ) {
+    this.id = toHex(state.groupContext.groupId)
+  }
+
+  static fromState(state: mls.GroupState): Epoch {
+    const { secretTree: _ratchets, historicalReceiverData: _past, ...rest } = state
+    // ts-mls keeps the private keys of nodes that have become blank.
+    const keys = Object.entries(state.privatePath.privateKeys).filter(([node]) => state.ratchetTree[Number(node)])
+    return new Epoch({ ...rest, privatePath: { ...state.privatePath, privateKeys: Object.fromEntries(keys) } })
+  }
+
+  static fromParts({ tree, state }: Record<string, Uint8Array>): Epoch {
+    const ratchetTree = tree && decodeRatchetTree(tree, 0)?.[0]
+    const decoded = ratchetTree && state && decodeGroupStateWithoutTree(ratchetTree)(state, 0)?.[0]
+    if (!decoded) throw new CatbirdError('StoreFailed', 'the stored MLS state is invalid')
+    const epoch = Epoch.fromState(decoded)
+    epoch.#treePart = tree
+    epoch.#statePart = state
+    return epoch
+  }
+
+  /** The number of leaves, including blank ones. */
+  get width() {
+    return (this.state.ratchetTree.length + 1) / 2
+  }
+
+  get parts() {
+    return {
+      tree: (this.#treePart ??= encodeRatchetTree(this.state.ratchetTree)),
+      state: (this.#statePart ??= encodeGroupStateWithoutTree(this.with([]))),
+    }
+  }
+
+  leaf(index: number): Leaf | undefined {
+    const node = this.state.ratchetTree[2 * index]
+    return node?.nodeType === 'leaf' ? { ...deviceOf(node.leaf), index } : undefined
+  }
+
+  /** Returns the complete state of ts-mls. */
+  with(secretTree: mls.SecretTree): mls.GroupState {
+    return { ...this.state, secretTree, historicalReceiverData: new Map() }
+  }
+
+  withProposals(unappliedProposals: EpochState['unappliedProposals']): Epoch {
+    const epoch = new Epoch({ ...this.state, unappliedProposals }, this.peers)
+    epoch.#treePart = this.#treePart
+    return epoch
+  }
+}
+
+const peersOf = ({ ratchetTree, privatePath }: EpochState) =>
+  ratchetTree.flatMap((node, i) =>
+    node?.nodeType === 'leaf' && i / 2 !== privatePath.leafIndex ? [{ ...deviceOf(node.leaf), index: i / 2 }] : [],
+  )

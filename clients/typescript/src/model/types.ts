@@ -1,0 +1,263 @@
+import type { Typed } from '../content/meaning.js'
+import type { Engine } from '../mls/engine.js'
+import type { ErrorData } from '../base/errors.js'
+import type { Input, Output } from '../api/http.js'
+import type { Identity } from './identity.js'
+import type { Item } from '../state/state.js'
+import type { Store } from '../store/store.js'
+import type { LastMessage, TimelineOperations } from '../timeline/types.js'
+
+export interface Options {
+  /** The URL of the server or its load balancer. */
+  service: string
+  did: string
+  /** Names this installation within the account: 1 to 64 URL-safe characters. */
+  deviceId: string
+  /**
+   * Returns a new service token for the method `lxm`, from com.atproto.server.getServiceAuth, within 30 seconds.
+   * If the user is signed out, throw the PDS's error or a CatbirdError with the code SignedOut.
+   */
+  token(lxm: string): Promise<string>
+  store: Store
+  /** An AES-GCM key, or 32 random bytes, that encrypts all values in the store. */
+  storeKey?: CryptoKey | Uint8Array
+  identity: Identity
+  /** Default: tsMls(). */
+  engine?: Engine
+  fetch?: typeof fetch
+  /**
+   * - `off`: creates only plain conversations, and upgrades none.
+   * - `preferred` (default): protects a conversation if all its devices support that.
+   * - `required`: also refuses to create or send to a plain one.
+   * - `strict`: also asks for a confirmation when this device first joins without a welcome.
+   */
+  protection?: Protection
+  /** Whether markRead() also tells the other members which messages were read. Default: false. */
+  readReceipts?: boolean
+}
+
+export type Protection = 'off' | 'preferred' | 'required' | 'strict'
+
+export type Permission = 'members' | 'admins'
+
+/** Who may add accounts, remove accounts, and change the profile. */
+export interface Policy {
+  add: Permission
+  remove: Permission
+  profile: Permission
+}
+
+export interface Picture {
+  /** image/png, image/jpeg or image/webp. */
+  type: string
+  /** At most 64 KiB. */
+  data: Uint8Array
+}
+
+export interface Profile {
+  name: string
+  description: string
+  picture?: Picture
+}
+
+/** Fields that are left out stay as they are. `null` removes the picture. */
+export type ProfileChange = Partial<Omit<Profile, 'picture'>> & { picture?: Picture | null }
+
+export interface CreateOptions extends Partial<Profile> {
+  members?: string[]
+  policy?: Partial<Policy>
+}
+
+/** What a protected conversation grants, without proof that its members have decided so. */
+export interface Unconfirmed {
+  members: string[]
+  admins: string[]
+  /** The actions that are open to all members. */
+  permissions: (keyof Policy)[]
+}
+
+/** The options that are needed to manage an account's devices without opening one. */
+export type AccountOptions = Pick<Options, 'service' | 'did' | 'token' | 'fetch'> & Partial<Pick<Options, 'identity'>>
+
+export interface DeviceInfo {
+  deviceId: string
+  registeredAt?: string
+  /** When the device last started a session. A connected device does that every hour. */
+  lastSeenAt?: string
+}
+
+/** A device that this one had not seen before, or not with this key. */
+export interface NewDevice {
+  did: string
+  deviceId: string
+  /** Missing if the device has neither joined a conversation nor published a readable key package. */
+  signatureKey?: Uint8Array
+}
+
+/** A device in a conversation's group. */
+export interface MemberDevice {
+  deviceId: string
+  signatureKey: Uint8Array
+  /** Whether the Identity has accepted the key at its latest lookup. */
+  verified: boolean
+}
+
+export interface Message {
+  /** The position in the conversation's log. The server uses numbers again after a restore from a backup. */
+  seq: number
+  /** The DID in the sender's verified MLS credential. */
+  sender: string
+  deviceId: string
+  /** When the server received the message. */
+  createdAt: string
+  data: Uint8Array
+  /** The text of a typed message, or else `data` decoded as UTF-8. */
+  text: string
+  /** The id for replies, reactions, edits and deletions. */
+  id: string
+  /** Set unless the message is from send(), or erased. */
+  typed?: Typed
+  /** Why `data` and `text` are empty. */
+  erased?: 'deleted' | 'expired' | 'cleared'
+}
+
+export type StoredMessage = Omit<Message, 'text' | 'id' | 'typed'>
+
+/** Messages that this device will never show. */
+export interface Gap {
+  /**
+   * - `expired`: the server deleted them before this device read them.
+   * - `keysLost`: they were sent while this device did not have the group's keys.
+   * - `undecryptable`: they are damaged, or their key is gone.
+   * - `untrusted`: the Identity rejected the sender's device.
+   * - `unverified`: the sender's device could not be verified for 30 days, or 10,000 of its messages were held.
+   * - `restored`: the server was restored from a backup. Senders repeat what they can, so some may still arrive.
+   */
+  reason: 'expired' | 'keysLost' | 'undecryptable' | 'untrusted' | 'unverified' | 'restored'
+  /** The first and the last entry of the log that are affected. */
+  fromSeq: number
+  toSeq: number
+  /** The number of stored messages that come before the gap. */
+  position: number
+}
+
+export interface ConversationInfo extends Profile {
+  id: string
+  /** Whether the members and roles are agreed inside MLS. Otherwise they are the server's word, and the name is not encrypted. */
+  protected: boolean
+  members: string[]
+  /** In a plain conversation, the creator. */
+  admins: string[]
+  /** Only a protected conversation has one. */
+  policy?: Policy
+  /** This device encrypts nothing to these members until there is proof or the user approves them. */
+  unconfirmed?: Unconfirmed
+  /** A `broken` conversation has an MLS group that this device cannot join. */
+  status: 'joining' | 'active' | 'broken' | 'replaced' | 'removed'
+  /** False for an invitation, which shows no messages until accept() or send(). */
+  accepted: boolean
+  /** The account that has added this one, according to the server. */
+  invitedBy?: string
+  /** Whether the conversation is from Catbird.direct, and has no third account. */
+  direct: boolean
+  /** The other account of a direct conversation, even if it has left. */
+  directWith?: string
+  replacedBy?: string
+  replaces?: string
+  /** The number of messages in this device's store. */
+  messageCount: number
+  /** The number of messages that appear once their sender's device can be verified. */
+  held: number
+  /** The latest 100 gaps, oldest first. */
+  gaps: Gap[]
+  /** The newest message that is neither deleted nor expired. */
+  lastMessage?: LastMessage
+  /** The number of messages from other accounts that no device of this account has marked as read. */
+  unread: number
+  /** When the newest message was sent, or the account has joined. */
+  activeAt: string
+}
+
+/** What the server must do with a typed message. */
+export interface Sending {
+  /** It causes no unread count and no push. */
+  silent?: boolean
+  /** The seconds after which the server deletes it. */
+  expiresIn?: number
+  /** The ids of its uploads. */
+  attachments?: string[]
+  /** The positions of the stored messages that the server must delete together with this change. */
+  erases?: number[]
+}
+
+/** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
+export type Intent =
+  | ({ kind: 'create'; name: string; dids: string[]; protect?: boolean; directWith?: string } & Omit<
+      CreateOptions,
+      'members'
+    >)
+  | { kind: 'configure'; appoint?: string; dismiss?: string; policy?: Partial<Policy>; profile?: ProfileChange }
+  | { kind: 'send'; data: Uint8Array; typed?: Sending; messageId?: string }
+  | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean }
+  | { kind: 'remove'; did: string }
+  | { kind: 'replace'; successor: string; without?: string[] }
+  | { kind: 'updateKeys' }
+  | { kind: 'leave' }
+
+export type Change = Intent & { id: string }
+
+/** The operations of a device. Each can be repeated safely when another tab takes over. */
+export interface Operations extends TimelineOperations {
+  /** Emits the state of the connection and of all conversations. */
+  announce(): Promise<void>
+  change(convoId: string, change: Change): Promise<void>
+  history(convoId: string, from: number): Promise<Item[]>
+  accept(convoId: string): Promise<void>
+  approve(convoId: string, shown: Unconfirmed): Promise<void>
+  /** Returns the account that has added this one, according to the server. */
+  inviter(convoId: string): Promise<string | undefined>
+  markRead(convoId: string, seq?: number): Promise<void>
+  typing(convoId: string): Promise<void>
+  createUpload(input: Input<'createUpload'>): Promise<Output<'createUpload'>>
+  getDownload(input: Input<'getDownload'>): Promise<Output<'getDownload'>>
+  deleteUpload(input: Input<'deleteUpload'>): Promise<void>
+  block(did: string): Promise<void>
+  unblock(did: string): Promise<void>
+  blocks(): Promise<string[]>
+  /** Returns the id of the direct conversation with an account. */
+  direct(did: string): Promise<string>
+  reachable(dids: string[]): Promise<string[]>
+  createHistoryRequest(input: Input<'createHistoryRequest'>): Promise<void>
+  getHistoryRequests(): Promise<Output<'getHistoryRequests'>>
+  updateHistoryRequest(input: Input<'updateHistoryRequest'>): Promise<void>
+  deleteHistoryRequest(input: Input<'deleteHistoryRequest'>): Promise<void>
+  /** Notes hold the state of transfers and imports of history. Writing undefined deletes one. */
+  readNote(name: string): Promise<unknown>
+  writeNote(name: string, value: unknown): Promise<void>
+  devices(): Promise<string[]>
+  listDevices(): Promise<DeviceInfo[]>
+  removeDevice(deviceId: string): Promise<void>
+  memberDevices(convoId: string, did: string): Promise<MemberDevice[]>
+  safetyNumber(convoId: string, did: string): Promise<string>
+}
+
+export type Result<M extends keyof Operations> = Awaited<ReturnType<Operations[M]>>
+
+/** A device in this process or in another tab. */
+export interface Backend {
+  call<M extends keyof Operations>(method: M, ...args: Parameters<Operations[M]>): Promise<Result<M>>
+  close(): Promise<void>
+}
+
+export type DeviceEvent =
+  | { kind: 'info'; info: ConversationInfo }
+  | { kind: 'timeline'; convoId: string }
+  | { kind: 'gap'; convoId: string; gap: Gap }
+  | { kind: 'device'; device: NewDevice }
+  | { kind: 'mailbox' }
+  | { kind: 'signedOut'; signedOut: boolean }
+  | { kind: 'read'; convoId: string; seq: number }
+  | { kind: 'typing'; convoId: string; did: string }
+  | { kind: 'online'; online: boolean }
+  | { kind: 'error'; convoId?: string; error: ErrorData }
+  | { kind: 'failed'; error: ErrorData }

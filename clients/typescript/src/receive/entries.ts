@@ -1,0 +1,264 @@
+import type { Entry } from '../api/api.js'
+import { equal } from '../base/bytes.js'
+import { idOf } from '../content/meaning.js'
+import type { WorkerContext } from '../account/context.js'
+import type { Group, Leaf, Processed } from '../mls/engine.js'
+import { dropGroup, enterEpoch } from '../state/epochs.js'
+import type { Erasures } from './erasures.js'
+import { toError } from '../base/errors.js'
+import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
+import type { Holds } from '../trust/holds.js'
+import { bytesOf } from '../base/json.js'
+import { nameOf } from '../account/lookups.js'
+import type { Outbox } from '../state/outbox.js'
+import type { Guard } from '../trust/guard.js'
+import { listedIn } from '../state/info.js'
+import type { Rejoins } from './rejoins.js'
+import { Repetitions } from './repetitions.js'
+import { afterRejoin, duplicateKey, hasRead } from './rewind.js'
+import { afterRotation } from '../state/rotation.js'
+import type { Item, Mark, Missing, Patch, Pending, Queued, State } from '../state/state.js'
+import { isTombstone, skipTombstone } from '../state/tombstones.js'
+import type { Trust } from '../trust/trust.js'
+import { isAuthentic } from '../state/typed.js'
+
+const MAX_JOURNAL = 100
+
+const missing = (reason: Missing['reason'], { seq }: Mark): Patch => ({
+  missing: [{ reason, fromSeq: seq, toSeq: seq }],
+})
+
+/** Applies single entries of the log. Each one ends up stored, held, or recorded as missing. */
+export class Entries {
+  #duplicates = { list: [] as string[], set: new Set<string>() }
+  readonly #repetitions: Repetitions
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly outbox: Outbox,
+    private readonly trust: Trust,
+    private readonly holds: Holds,
+    private readonly guard: Guard,
+    private readonly rejoins: Rejoins,
+    private readonly erasures: Erasures,
+  ) {
+    this.#repetitions = new Repetitions(state, holds)
+  }
+
+  /** Applies the next entry. If the device's keys do not fit it, it drops them instead, and the entry stays unread. */
+  async apply(entry: Entry): Promise<void> {
+    const { context, state } = this
+    const { group, pending } = state.current
+    const message = bytesOf(entry.ciphertext)
+    const mark = { seq: entry.seq, createdAt: entry.createdAt }
+    const read: Patch = { seq: entry.seq, anchor: mark }
+    const header = parseHeader(message)
+    await this.erasures.noteCopy(entry, header)
+    if (pending && equal(pending.message, message)) return this.applyOwn(pending, mark, read)
+
+    // An earlier attempt was stored, but the device has lost its record of it.
+    const own = entry.sender === context.signer.did ? this.outbox.find(header?.messageId) : undefined
+    if (own && !(own.kind === 'resend' && own.forRejoined)) {
+      const repair = state.current.repair ?? 'commit'
+      return this.#complete(own, mark, message, {
+        ...read,
+        repair,
+        ...(pending?.completes === own.key && { pending: undefined }),
+      })
+    }
+    const isCommit = entry.messageType === 'commit'
+    let patch: Patch | undefined
+    if (group && entry.epoch !== group.epoch + (isCommit ? 1 : 0)) patch = undefined
+    else if (isTombstone(state.current, entry))
+      patch = skipTombstone(state.current, entry, context.signer.did, context.api.session.now())
+    else if (!group)
+      patch = isCommit ? await this.#noteCommit(entry, header) : await this.#skipMessage(entry, message, header)
+    else if (isCommit) patch = await this.#applyCommit(group, entry, message, header)
+    else patch = await this.#applyMessage(group, entry, message, header)
+    if (patch && (header?.isProposal || (isCommit && !group)))
+      Object.assign(patch, await this.guard.notePublic(message, header))
+    await state.update(patch ? { ...read, ...patch } : { ...dropGroup(state.current), info: { status: 'joining' } })
+  }
+
+  /** Applies the pending request, which the server has stored at `mark`. */
+  async applyOwn(pending: Pending, mark: Mark, read: Patch): Promise<void> {
+    const { context, state } = this
+    const patch: Patch = { ...read, pending: undefined, info: { status: 'active' } }
+    if (pending.next) {
+      const { group: before, loss } = state.current
+      const group = context.engine.decode(pending.next)
+      const evidence =
+        before && pending.request.method !== 'createConvo' && !parseHeader(pending.message)?.isExternalCommit
+          ? await this.guard.noteCommit(before, group, pending.message)
+          : this.guard.noteEntry(group, pending.request.method === 'createConvo')
+      Object.assign(
+        patch,
+        enterEpoch(state.current, group, mark),
+        evidence,
+        pending.profile && { profile: pending.profile },
+      )
+      if (pending.rotates) Object.assign(patch, afterRotation())
+      // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
+      if (loss?.notice === 'due' && pending.announces)
+        patch.loss = { ...loss, notice: 'sent', handledAt: mark.createdAt }
+    }
+    const change = this.outbox.find(pending.completes)
+    await (change ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
+  }
+
+  /** Returns the patch for a commit that reports entries which the server has lost. */
+  async noteLoss({ createdAt }: Mark, { loss: notice }: Pick<Header, 'loss'> = {}): Promise<Patch> {
+    if (!notice) return {}
+    const concerned = notice.until >= this.context.registration.since && !(await hasRead(this.state, notice))
+    const { loss } = this.state.current
+    return {
+      missing: concerned ? [{ reason: 'restored', fromSeq: notice.fromSeq, toSeq: notice.toSeq }] : [],
+      ...(loss?.until === notice.until && { loss: { ...loss, notice: 'sent', handledAt: createdAt } }),
+    }
+  }
+
+  async #complete(change: Queued, mark: Mark, message: Uint8Array, patch: Patch): Promise<void> {
+    const { did, deviceId } = this.context.signer
+    const members = listedIn(this.state.current)
+    const position = this.state.current.info.messageCount
+    const info = { ...patch.info }
+    switch (change.kind) {
+      case 'send': {
+        const id = await messageIdOf(message)
+        const item: Item = { ...mark, sender: did, deviceId, data: change.data, id, repeatable: id === change.key }
+        if (change.typed) Object.assign(item, await this.#asTyped(did), { changeId: change.id, sending: change.typed })
+        if (isTombstone(this.state.current, mark)) {
+          const erased = change.typed?.expiresIn === undefined ? 'deleted' : 'expired'
+          Object.assign(item, { messageId: idOf(item, this.state.id), data: new Uint8Array(), erased, late: true })
+        }
+        await this.holds.noteStored(item)
+        Object.assign(info, { messageCount: await this.state.writeMessage(item), accepted: true })
+        this.#repetitions.add(item)
+        break
+      }
+      case 'resend': {
+        const { loss } = this.state.current
+        if (loss && !change.forRejoined) patch.loss = { ...loss, handledAt: mark.createdAt }
+        break
+      }
+      case 'create':
+        Object.assign(info, { members: [...new Set([did, ...change.dids])], accepted: true })
+        if (!patch.profile) info.name = change.name
+        patch.creator = did
+        break
+      case 'add':
+        info.members = [...new Set([...members, ...change.dids])]
+        break
+      case 'remove':
+        info.members = members.filter(member => member !== change.did)
+        break
+    }
+    if (change.kind === 'create' || change.kind === 'add' || change.kind === 'remove' || change.kind === 'configure')
+      patch.journal = [...this.state.current.journal, { ...mark, change, position }].slice(-MAX_JOURNAL)
+    await this.outbox.finish(change, { ...patch, info })
+  }
+
+  async #applyCommit(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch | undefined> {
+    const result = await this.#process(group, message)
+    if (!result) this.rejoins.lockedOut()
+    if (result?.kind !== 'commit') return undefined
+    this.trust.notePeers(group.peers)
+    this.trust.notePeers(result.group.peers)
+    return {
+      ...(await this.#noteCommit(entry, header)),
+      ...(await this.guard.noteCommit(group, result.group, message, entry.sender)),
+      ...enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
+    }
+  }
+
+  async #noteCommit(entry: Entry, header?: Header): Promise<Patch> {
+    if (!header?.loss || !header.isExternalCommit) return this.noteLoss(entry, header)
+    const patch = await afterRejoin(this.state, header.loss, this.context.api.session.now())
+    return { ...patch, ...(await this.noteLoss(entry, header)) }
+  }
+
+  async #applyMessage(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
+    const id = await messageIdOf(message, header)
+    if (await this.#isDuplicate(entry, id, header)) {
+      const result = await group.process(message).catch(() => undefined)
+      return result?.kind === 'application' ? { group: result.group } : {}
+    }
+    const result = await this.#process(group, message)
+    if (result?.kind === 'proposal') return { group: result.group }
+    if (result?.kind !== 'application') {
+      if (header?.isProposal) return {}
+      // The sender's ratchet is out of reach, or the device's state differs from that of the others.
+      return { ...missing('undecryptable', entry), ...(header && !this.rejoins.recent && { repair: 'rejoin' }) }
+    }
+    const { seq, createdAt } = entry
+    const { did, deviceId } = result.sender
+    const item: Item = { seq, createdAt, sender: did, deviceId, data: result.data, id }
+    if (header?.reportTag) {
+      if (!isAuthentic(item, header.reportTag, entry.sender, this.state.id))
+        return { group: result.group, ...missing('undecryptable', entry) }
+      Object.assign(item, await this.#asTyped(did), header.firstSent && { firstSent: header.firstSent })
+    }
+    const delivered = await this.#deliver(result.sender, item)
+    return { group: result.group, ...delivered, ...this.guard.noteMessage(result.sender, header) }
+  }
+
+  /** Returns the fields of a typed message that `did` has sent in the current epoch. */
+  async #asTyped(did: string): Promise<Pick<Item, 'typed' | 'byAdmin'>> {
+    return (await this.#isAdmin(did)) ? { typed: true, byAdmin: true } : { typed: true }
+  }
+
+  /** Uses the roles of the epoch, so that devices agree however late they read the message. */
+  async #isAdmin(did: string): Promise<boolean> {
+    const { guard, state } = this
+    if (state.current.info.directWith !== undefined) return false
+    if (state.current.info.direct) return false
+    const charter = guard.charter()
+    if (!charter) return state.current.proven?.admins.includes(did) ?? state.current.creator === did
+    if (!charter.admins.includes(did)) return false
+    const lacksProof = () => guard.unconfirmed?.admins.includes(did) === true
+    // An invitation causes no lookups, so it has no proof of anything.
+    if (!lacksProof() || !this.trust.mayLookUp) return true
+    await guard.settle()
+    return !lacksProof()
+  }
+
+  async #deliver(sender: Leaf, item: Item): Promise<Patch> {
+    const { context, state } = this
+    // Only a copy of this device's store can have sent with its key. The copy may have used more keys than the log shows.
+    const fromCopy =
+      nameOf(sender) === nameOf(context.signer) && equal(sender.signatureKey, context.signer.signatureKey)
+    const trusted = fromCopy || (this.holds.delays(sender) ? undefined : await this.trust.checkSender(sender))
+    if (trusted === false) return missing('untrusted', item)
+    this.#repetitions.add(item)
+    if (!trusted) return this.holds.add(sender, item)
+    await this.holds.noteStored(item)
+    const messageCount = await state.writeMessage(item)
+    return { info: { messageCount }, ...(fromCopy && { repair: state.current.repair ?? 'commit' }) }
+  }
+
+  async #skipMessage(entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
+    if (header?.isProposal || Date.parse(entry.createdAt) < this.context.registration.since) return {}
+    return (await this.#isDuplicate(entry, await messageIdOf(message, header), header))
+      ? {}
+      : missing('keysLost', entry)
+  }
+
+  /** A repetition is also of no concern to a device that is newer than the original. */
+  async #isDuplicate({ sender }: Entry, id: string, header?: Header): Promise<boolean> {
+    if ((header?.firstSent ?? Infinity) < this.context.registration.since) return true
+    const keys = [id, header?.firstSent ?? id].map(key => duplicateKey(sender, key))
+    const since = header?.firstSent ?? header?.mayRepeatSince
+    if (since !== undefined && (await this.#repetitions.has(keys, since))) return true
+    const list = this.state.current.duplicates
+    if (this.#duplicates.list !== list) this.#duplicates = { list, set: new Set(list) }
+    return keys.some(key => this.#duplicates.set.has(key))
+  }
+
+  #process(group: Group, message: Uint8Array): Promise<Processed | undefined> {
+    return group.process(message, { skipped: this.state.current.skipped }).catch((error: unknown) => {
+      this.context.report(toError(error, 'InvalidMessage'), this.state.id)
+      return undefined
+    })
+  }
+}

@@ -1,0 +1,129 @@
+import { equal, fromBase64, sha256 } from '../base/bytes.js'
+import type { WorkerContext } from '../account/context.js'
+import type { Commit, CommitOptions } from '../mls/engine.js'
+import type { Entries } from './entries.js'
+import { enterEpoch } from '../state/epochs.js'
+import { CatbirdError, ignore, toError } from '../base/errors.js'
+import { bytesOf } from '../base/json.js'
+import type { Log } from './log.js'
+import type { Guard } from '../trust/guard.js'
+import { listedIn } from '../state/info.js'
+import { afterWelcome } from '../state/rotation.js'
+import type { Pending, State } from '../state/state.js'
+
+const MAX_USED_WELCOMES = 20
+const NO_WELCOME = ['WelcomeNotFound', 'NotMember', 'ConvoNotFound']
+
+/** Gets a device the keys of a group: from a welcome if there is one, or with an external commit. */
+export class Joiner {
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly log: Log,
+    private readonly entries: Entries,
+    private readonly guard: Guard,
+  ) {}
+
+  /**
+   * Reads the log with one welcome after the other. There is one for each time that the account was added.
+   * Afterwards the device is up to date, or has no keys and no welcome.
+   */
+  async readWithWelcomes(): Promise<void> {
+    await this.confirmWelcome()
+    while (!this.state.current.group && (await this.#useNextWelcome())) {
+      await this.log.fetch()
+      await this.confirmWelcome()
+    }
+  }
+
+  /** Creates an external commit from the server's GroupInfo, or throws GroupBroken. */
+  async createExternalCommit(options: CommitOptions): Promise<Commit> {
+    const { api, engine, signer } = this.context
+    const found = await api.call('getGroupInfo', { convoId: this.state.id }).catch(ignore('GroupInfoNotFound'))
+    if (!found) throw new CatbirdError('GroupBroken', 'the last commit has no GroupInfo')
+    const ratchetTree = found.ratchetTree === undefined ? undefined : fromBase64(found.ratchetTree)
+    const commit = await engine
+      .joinExternally(signer, fromBase64(found.groupInfo), { ...options, now: api.session.now(), ratchetTree })
+      .catch((cause: unknown) => {
+        throw new CatbirdError('GroupBroken', `cannot join with the GroupInfo: ${String(cause)}`, { cause })
+      })
+    if (commit.group.id !== this.state.id || commit.group.epoch !== found.epoch + 1) {
+      throw new CatbirdError('GroupBroken', 'the GroupInfo belongs to another group or epoch')
+    }
+    return commit
+  }
+
+  /** Applies the commit with which this device has created or joined the group, if the log has it. */
+  async findOwnCommit(pending: Pending): Promise<void> {
+    if (!pending.next) return
+    const { api, engine } = this.context
+    const { epoch } = engine.decode(pending.next)
+    const found = await api
+      .call('getCommits', { convoId: this.state.id, fromEpoch: epoch, toEpoch: epoch })
+      .catch(ignore('NotMember', 'ConvoNotFound'))
+    const own = found?.commits.find(c => equal(bytesOf(c.commitData), pending.message))
+    if (!own || !(await this.log.skipTo(own.seq))) return
+    const mark = { seq: own.seq, createdAt: own.createdAt }
+    await this.entries.applyOwn(pending, mark, { seq: own.seq, anchor: mark })
+  }
+
+  /** An unusable welcome is confirmed too, because the server would keep offering it. */
+  async confirmWelcome(): Promise<void> {
+    const { api, keyPackages, signer } = this.context
+    if (this.state.current.welcome) await this.log.confirm() // After a restore, its seq may be that of another welcome.
+    const { welcome } = this.state.current
+    if (!welcome) return
+    if (welcome.keyPackage) await keyPackages.consume(welcome.keyPackage)
+    if (this.state.current.info.accepted) keyPackages.topUp()
+    const input = { convoId: this.state.id, deviceId: signer.deviceId, seq: welcome.seq, success: true }
+    await api.call('confirmWelcome', input).catch(ignore(...NO_WELCOME))
+    await this.state.update({ welcome: undefined })
+  }
+
+  /** Reports whether there was a welcome, even an unusable one. */
+  async #useNextWelcome(): Promise<boolean> {
+    const { context, state } = this
+    const { api, engine, keyPackages, signer } = context
+    await this.log.confirm()
+    const { anchor, seq } = state.current
+    const afterSeq = anchor && !anchor.loose ? anchor.seq : seq
+    const found = await api
+      .call('getWelcome', { convoId: state.id, deviceId: signer.deviceId, afterSeq })
+      .catch(ignore(...NO_WELCOME))
+    if (!found || found.seq <= afterSeq) return false
+    // Another device may have accepted. After a removal, nothing but an unconfirmed welcome shows that.
+    if (found.accepted) await state.updateInfo({ accepted: true })
+    if (state.current.seq > 0 && !(await this.log.skipTo(found.seq))) return true
+
+    const welcome = fromBase64(found.welcome)
+    const hash = (await sha256(welcome)).slice(0, 32)
+    const { usedWelcomes, welcomeEpoch } = state.current
+    // Using a welcome twice would reuse the keys of its epoch.
+    const isNew = !usedWelcomes.includes(hash) && found.epoch > welcomeEpoch
+    const join = () =>
+      engine.join(welcome, keyPackages.stored).catch((error: unknown) => {
+        context.report(toError(error, 'InvalidMessage'), state.id)
+        return undefined
+      })
+    const joined = isNew ? await join() : undefined
+    const position = { seq: found.seq, anchor: undefined }
+    if (joined?.group.id !== state.id || joined.group.epoch !== found.epoch) {
+      await state.update({ ...position, welcome: { seq: found.seq } })
+      return true
+    }
+    const { group, used } = joined
+    // The server shows the members only to a current member.
+    const members =
+      listedIn(state.current).length > 0 ? undefined : [...new Set([signer, ...group.peers].map(leaf => leaf.did))]
+    await state.update({
+      ...position,
+      ...enterEpoch(state.current, group),
+      ...this.guard.noteWelcome(joined),
+      ...afterWelcome(group.peers.length + 1),
+      usedWelcomes: [...usedWelcomes, hash].slice(-MAX_USED_WELCOMES),
+      welcome: { seq: found.seq, keyPackage: used.hash },
+      info: { status: 'active', ...(members && { members }) },
+    })
+    return true
+  }
+}

@@ -1,0 +1,232 @@
+import type { ConvoView, Entry, Page, Period } from '../api/api.js'
+import type { WorkerContext } from '../account/context.js'
+import type { Entries } from './entries.js'
+import { ignore } from '../base/errors.js'
+import { whileMember } from '../state/gaps.js'
+import { parseHeader } from '../mls/header.js'
+import type { Holds } from '../trust/holds.js'
+import { bytesOf } from '../base/json.js'
+import { contradicts, rewind } from './rewind.js'
+import type { Mark, State } from '../state/state.js'
+import { withTombstones } from '../state/tombstones.js'
+
+const MAX_BUFFERED = 100
+/** A new device reads this many entries before its own commit, to see whether it has already missed a message. */
+const NEW_DEVICE_LOOKBACK = 10
+/** An unknown conversation that is this old was deleted after everybody had left, rather than lost in a restore. */
+const ABANDONED_MS = 7 * 86_400_000
+
+/**
+ * Reads the server's log into a conversation, in order and exactly once.
+ *
+ * The server's database may have been restored whenever contact with it was interrupted. So the next read
+ * starts at the last entry that the device has, and the device goes on only if that entry is unchanged.
+ */
+export class Log {
+  readonly #buffer = new Map<number, Entry>()
+  #lastSeq = 0
+  /** The value of api.interruptions at which the log was last found to agree with the device. */
+  #confirmedAt = -1
+  #suspect = false
+  /** Set if getConvos has named another time for the anchor's seq. */
+  #reused?: { anchor: Mark; createdAt: string }
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly entries: Entries,
+    private readonly holds: Holds,
+  ) {}
+
+  /** The end of the log, as far as the device has been told. */
+  get lastSeq(): number {
+    return this.#lastSeq
+  }
+
+  /** Records that the log has reached `seq`. Passing the entry saves a request. */
+  notify(seq: number, entry?: Entry): void {
+    const { seq: read, anchor } = this.state.current
+    if (entry && seq <= read && entry.createdAt > (anchor?.createdAt ?? '')) this.doubt()
+    this.#lastSeq = Math.max(this.#lastSeq, seq)
+    if (entry && this.#confirmed && this.#buffer.size < MAX_BUFFERED) this.#buffer.set(seq, entry)
+  }
+
+  /** Compares the end of the log with a view that was requested when api.interruptions had the given value. */
+  observe({ lastSeq, lastEntryAt }: ConvoView, interruptions: number): void {
+    const { seq, anchor } = this.state.current
+    const isCurrent = interruptions === this.context.api.interruptions
+    if (isCurrent && anchor?.seq === lastSeq && lastEntryAt && lastEntryAt !== anchor.createdAt)
+      this.#reused = { anchor, createdAt: lastEntryAt }
+    if (lastSeq > seq || seq === 0) return this.notify(lastSeq)
+    if (lastSeq !== seq || anchor?.seq !== seq || anchor.createdAt !== lastEntryAt) return this.doubt()
+    if (!this.#suspect && !this.#confirmed) this.#confirm(interruptions)
+  }
+
+  /** Makes the next catchUp() compare the log with the device's state. */
+  doubt(): void {
+    this.#suspect = true
+  }
+
+  /** Applies the entries that notify() has announced. */
+  async catchUp(): Promise<void> {
+    const { state } = this
+    if (this.#suspect) await this.fetch()
+    while (state.current.group && state.current.seq < this.#lastSeq) {
+      const entry = this.#confirmed ? this.#buffer.get(state.current.seq + 1) : undefined
+      await (entry ? this.entries.apply(entry) : this.fetch())
+    }
+    this.#buffer.clear()
+  }
+
+  /** Like catchUp, but also makes sure that the log agrees with the device. Call it before writing to the log. */
+  async confirm(): Promise<void> {
+    if (!this.#confirmed && this.state.current.seq > 0) this.doubt()
+    await this.catchUp()
+  }
+
+  /** Fetches and applies new entries for as long as the device has their keys. */
+  fetch(): Promise<void> {
+    return this.#read(() => this.state.current.group !== undefined)
+  }
+
+  /** Records what the device has missed before `seq`, where it gets new keys. It stops early if the log was restored. */
+  async skipTo(seq: number): Promise<boolean> {
+    const { context, state } = this
+    if (state.current.seq === 0 && seq > NEW_DEVICE_LOOKBACK) {
+      const [entry] = (await this.#page(seq - NEW_DEVICE_LOOKBACK, 1)).messages
+      if (entry && entry.seq < seq && Date.parse(entry.createdAt) < context.registration.since)
+        await state.update({ seq: entry.seq, anchor: { seq: entry.seq, createdAt: entry.createdAt } })
+    }
+    const { loss } = state.current
+    if (state.current.seq < seq - 1) await this.#read(() => state.current.loss?.until === loss?.until, seq - 1)
+    return state.current.loss?.until === loss?.until
+  }
+
+  get #confirmed(): boolean {
+    return !this.#suspect && this.#confirmedAt === this.context.api.interruptions
+  }
+
+  #confirm(interruptions: number): void {
+    this.#buffer.clear()
+    this.#confirmedAt = interruptions
+  }
+
+  /** Applies entries up to `end` while `canApply` holds. It makes at least one request. */
+  async #read(canApply: () => boolean, end = Infinity): Promise<void> {
+    const { state } = this
+    for (;;) {
+      const announced = this.#lastSeq
+      const page = await this.#nextPage(canApply() ? undefined : 1)
+      // An announcement that the server does not confirm is from a log that has been lost.
+      this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
+      for (const entry of page.messages) {
+        if (entry.seq <= state.current.seq) continue
+        if (canApply()) await this.#skipExpired(Math.min(entry.seq - 1, end), page.periods)
+        if (!canApply() || entry.seq > end) return
+        await this.entries.apply(entry)
+      }
+      if (!canApply() || state.current.seq >= end) return
+      if (!page.cursor) return this.#skipExpired(Math.min(page.lastSeq, end), page.periods)
+    }
+  }
+
+  /** Returns a page that continues the device's log, after going back if the server has lost entries. */
+  async #nextPage(limit?: number): Promise<Page> {
+    const { context, state } = this
+    for (;;) {
+      const { seq, anchor } = state.current
+      const { interruptions } = context.api
+      const confirmed = this.#confirmed && anchor !== undefined
+      this.#suspect = false
+      if (!confirmed) this.#confirmedAt = -1
+      const page = await this.#page(confirmed || seq === 0 ? seq : (anchor?.seq ?? seq) - 1, limit).catch(
+        (error: unknown) => {
+          this.#suspect ||= !confirmed
+          throw error
+        },
+      )
+      if (confirmed && interruptions !== context.api.interruptions) continue
+      if (page.lastSeq === 0 && anchor && context.api.session.now() - Date.parse(anchor.createdAt) > ABANDONED_MS)
+        return page
+      if (
+        page.lastSeq < seq ||
+        (!confirmed && (contradicts(state.current, page) || (await this.#epochWasLost(page))))
+      ) {
+        this.#confirmedAt = -1
+        this.#suspect = true
+        this.#lastSeq = 0
+        await state.update(
+          await rewind(state, this.holds, since => this.#page(since), context.signer.did, context.api.session.now()),
+        )
+        continue
+      }
+      if (!confirmed) this.#confirm(interruptions)
+      if (!anchor || anchor.loose) await this.#adoptAnchor(page.messages.find(entry => entry.seq === seq))
+      if (!confirmed && this.#reused?.anchor === anchor && page.messages[0]?.seq !== anchor?.seq)
+        await this.#reportReuse()
+      return page
+    }
+  }
+
+  /** An expired anchor proves nothing, because another entry may have had its seq. Commits outlast messages. */
+  async #epochWasLost({ messages }: Page): Promise<boolean> {
+    const { anchor, epochStart, group } = this.state.current
+    if (!group || !anchor || !epochStart || messages[0]?.seq === anchor.seq) return false
+    const [entry] = (await this.#page(epochStart.seq - 1, 1)).messages
+    if (entry?.seq === epochStart.seq) return entry.createdAt !== epochStart.createdAt
+    // The commit may have expired too, but then nothing after it is from an earlier epoch or starts the same one.
+    return entry !== undefined && entry.epoch - (entry.messageType === 'commit' ? 1 : 0) < group.epoch
+  }
+
+  /** The entries that replaced the lost ones have expired, so neither can be told from the rest of the epoch. */
+  async #reportReuse(): Promise<void> {
+    if (!this.#reused) return
+    const { anchor, createdAt } = this.#reused
+    const range = { fromSeq: (this.state.current.epochStart?.seq ?? 0) + 1, toSeq: anchor.seq }
+    const until = Date.parse(anchor.createdAt)
+    this.#reused = undefined
+    await this.state.update({
+      anchor: { seq: anchor.seq, createdAt },
+      loss: { ...range, after: until - 1, until, notice: 'due' },
+      missing: [{ ...range, reason: 'restored' }],
+    })
+  }
+
+  /** A welcome names the position of its commit, but not its time. */
+  async #adoptAnchor(entry?: Entry): Promise<void> {
+    if (entry?.seq !== this.state.current.seq) return
+    const anchor = { seq: entry.seq, createdAt: entry.createdAt }
+    const header = parseHeader(bytesOf(entry.ciphertext))
+    await this.state.update({
+      anchor,
+      ...(entry.messageType === 'commit' && { epochStart: anchor, ...(await this.entries.noteLoss(anchor, header)) }),
+    })
+  }
+
+  /** Moves on to `seq`, because the server has nothing to read up to there. */
+  async #skipExpired(seq: number, periods?: Period[]): Promise<void> {
+    const { anchor, group, outbox, pending, repair, seq: read, skipped } = this.state.current
+    if (seq <= read) return
+    const existed =
+      group !== undefined || (anchor ? Date.parse(anchor.createdAt) >= this.context.registration.since : read > 0)
+    const ranges = existed ? whileMember(read + 1, seq, periods) : []
+    if (ranges.length === 0) return this.state.update({ seq })
+    const mayRepeatSince = anchor ? Date.parse(anchor.createdAt) : 0
+    await this.state.update({
+      seq,
+      missing: ranges.map(range => ({ ...range, reason: 'expired' })),
+      skipped: skipped + seq - read,
+      // A copy of this device's store may have sent some of them.
+      repair: repair ?? 'commit',
+      outbox: outbox.map(change => (change.kind === 'send' ? { mayRepeatSince, ...change } : change)),
+      pending: pending && { ...pending, mayHaveExpired: true },
+    })
+  }
+
+  /** An account that was never a member, as far as the server knows, has an empty log. */
+  async #page(sinceSeq: number, limit = 100): Promise<Page> {
+    const input = { convoId: this.state.id, sinceSeq, limit, markRead: false, deleted: true }
+    const page = await this.context.api.call('getMessages', input).catch(ignore('NotMember', 'ConvoNotFound'))
+    return page ? withTombstones(page) : { messages: [], lastSeq: 0 }
+  }
+}

@@ -1,0 +1,193 @@
+import { fromBase64 } from '../base/bytes.js'
+import type { WorkerContext } from '../account/context.js'
+import type { CommitOptions, Group, Leaf } from '../mls/engine.js'
+import { CatbirdError } from '../base/errors.js'
+import { ASK_CONFIRMATION, ASK_PROFILE, encodeProtection } from '../mls/header.js'
+import { nameOf } from '../account/lookups.js'
+import type { Roster } from '../trust/roster.js'
+import type { Queued, State } from '../state/state.js'
+import { concat } from '../base/tls.js'
+import type { Policy } from '../model/types.js'
+import { accountsOf, amend, both, encodeCharter, may, minus, union, type Charter } from '../protection/extension.js'
+import { notProtected, type Guard } from '../trust/guard.js'
+import { listedIn } from '../state/info.js'
+import { decodeProfile, encodeProfile, NO_PROFILE, sealProfile, type EncodedProfile } from '../protection/profile.js'
+
+/** How long a conversation that may be a successor stays plain, so that its creator can still add older devices. */
+const FILLING_MS = 10 * 60_000
+const MAX_DIDS = 100
+
+type Configure = Extract<Queued, { kind: 'configure' }>
+
+/** What a commit changes, apart from dropping the accounts that have left. */
+export interface Amendment {
+  /** The accounts that it adds, and those among them that get a leaf. */
+  added?: string[]
+  withLeaf?: string[]
+  removed?: string
+  admins?: string[]
+  policy?: Policy
+  /** The profile that it sets or passes on to the group. */
+  profile?: EncodedProfile
+  confirms?: boolean
+}
+
+const notAuthorized = (message: string) => new CatbirdError('NotAuthorized', message)
+
+/** Works out what the commits of this device carry in a protected conversation. */
+export class Amendments {
+  #absent?: { devices: unknown; canJoin: boolean }
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly roster: Roster,
+    private readonly guard: Guard,
+  ) {}
+
+  /** Whether the engine, the leaves and the server allow protecting this group. */
+  supported(group: Group): boolean {
+    return group.canProtect === true && this.#serverValidates
+  }
+
+  /** Throws unless the group is plain or its policy allows this account the action. */
+  requireRight(group: Group, action: 'add' | 'profile'): void {
+    const charter = this.guard.charter(group)
+    if (charter && !may(charter, this.context.signer.did, action))
+      throw notAuthorized(`only an admin can ${action === 'add' ? 'add members' : 'change the profile'}`)
+  }
+
+  /** Returns the options of the commit that makes a plain group protected. `others` are the further members. */
+  async protect(
+    group: Group,
+    others: Pick<Amendment, 'added' | 'withLeaf'> & { policy?: Partial<Policy> },
+    profile: EncodedProfile,
+  ): Promise<CommitOptions> {
+    const { did } = this.context.signer
+    const remove = this.context.api.session.features.includes('anyMemberRemoves') ? 'members' : 'admins'
+    const policy = { add: 'members', remove, profile: 'admins', ...others.policy } as const
+    const deviceless = minus(others.added ?? [], [did, ...accountsOf(group.peers), ...(others.withLeaf ?? [])])
+    return {
+      extension: encodeCharter({ admins: [did], deviceless, policy, profileHash: profile.hash }),
+      welcomeExtension: concat([[1], profile.bytes]),
+      authenticatedData: encodeProtection({
+        sealedProfile: profile.hash && group.peers.length > 0 ? await sealProfile(group, profile) : undefined,
+      }),
+    }
+  }
+
+  /** Returns the milliseconds until this device should upgrade the plain group, or Infinity. */
+  async timeToUpgrade(group: Group): Promise<number> {
+    const { api, signer } = this.context
+    const { creator, proven, info } = this.state.current
+    const wanted = creator === signer.did && (this.context.protection !== 'off' || proven !== undefined)
+    if (!wanted || group.extension || !this.supported(group)) return Infinity
+    const unlisted = await this.roster.unlisted(group)
+    const listed = listedIn(this.state.current)
+    if (this.roster.admins[0] !== signer.did || listed.some(did => did.includes('#'))) return Infinity
+    if (!(await this.#absentCanJoin(group))) return Infinity
+    // After a restore, only accounts that were proven before become members of the protected group again.
+    if (proven && minus(listed, proven.members).length > 0) return Infinity
+    if (unlisted.length > 0 || proven || (listed.length > 1 && !info.replaces)) return 0
+    return Date.parse(this.roster.joinedAt(signer.did) ?? '') + FILLING_MS - api.session.now()
+  }
+
+  /** Returns the options of a commit in a protected group that removes the leaves `remove`. */
+  async options(group: Group, remove: Leaf[], amendment: Amendment = {}): Promise<CommitOptions> {
+    const charter = this.guard.charter(group)
+    if (!charter) return {}
+    const { added = [], withLeaf = [], removed = '', profile, confirms } = amendment
+    const members = union(minus(charter.members, [removed, ...this.roster.departed(group)]), added)
+    const kept = both(amendment.admins ?? charter.admins, members)
+    const admins = kept.length > 0 ? kept : both([...this.roster.admins, this.context.signer.did], members).slice(0, 1)
+    const staying = group.peers.filter(leaf => !remove.includes(leaf))
+    const next = {
+      members,
+      admins,
+      policy: amendment.policy ?? charter.policy,
+      profileHash: profile?.hash ?? charter.profileHash,
+    }
+    const sealedProfile = profile?.hash ? await sealProfile(group, profile) : undefined
+    return {
+      extension: amend(charter, next, [this.context.signer.did, ...accountsOf(staying), ...withLeaf]),
+      welcomeExtension: concat([[Number(this.guard.confirms)], this.#profile(charter)?.bytes ?? []]),
+      authenticatedData: encodeProtection({ sealedProfile, confirms, asks: this.needs.bits }),
+      omitTree: this.#serverValidates,
+    }
+  }
+
+  /** Returns the options of an external commit. */
+  joinOptions(): CommitOptions {
+    const { guarded, profile, proven } = this.state.current
+    const unproven = proven ? this.guard.unconfirmed !== undefined : this.context.protection === 'strict'
+    const asks = guarded || proven ? (profile ? 0 : ASK_PROFILE) | (unproven ? ASK_CONFIRMATION : 0) : 0
+    return { authenticatedData: encodeProtection({ asks }), omitTree: this.#serverValidates }
+  }
+
+  /** What this device lacks and other members can provide. `key` changes when the need is a new one. */
+  get needs(): { bits: number; key: string } {
+    const charter = this.guard.charter()
+    if (!charter || this.state.current.claims.length > 0) return { bits: 0, key: '' }
+    const { unconfirmed } = this.guard
+    const lacked = this.#profile(charter) ? '' : charter.profileHash
+    const bits = (lacked ? ASK_PROFILE : 0) | (unconfirmed ? ASK_CONFIRMATION : 0)
+    return { bits, key: bits === 0 ? '' : [lacked, unconfirmed?.members.at(-1), unconfirmed?.admins.at(-1)].join() }
+  }
+
+  /** Returns the answer to the requests of other devices, if this one has any. */
+  get answer(): Amendment | undefined {
+    const { asked, group } = this.state.current
+    const charter = this.guard.charter()
+    // Every answer begins with the removal of barred leaves, after which the other device can send again.
+    if (asked && group && asked.bits & ASK_CONFIRMATION && this.guard.barred(group).length > 0) return {}
+    if (!asked || !charter || this.guard.unconfirmed?.members.length) return undefined
+    const profile = asked.bits & ASK_PROFILE && charter.profileHash ? this.#profile(charter) : undefined
+    const { did } = this.context.signer
+    const weight = this.guard.weight(charter, did, asked.did)
+    const confirms = (asked.bits & ASK_CONFIRMATION) !== 0 && this.guard.confirms && weight > 0
+    return profile || confirms ? { profile, confirms } : undefined
+  }
+
+  /** Checks a change of the roles or the profile against this device's role, and returns its amendment. */
+  configure(group: Group, { appoint, dismiss, policy, profile }: Configure): Amendment {
+    const charter = this.guard.charter(group)
+    const { did } = this.context.signer
+    if (!charter) throw notProtected('only a protected conversation has roles and a profile that can change')
+    if (profile) {
+      this.requireRight(group, 'profile')
+      const old = decodeProfile(this.state.current.profile ?? NO_PROFILE)
+      const { name = old.name, description = old.description, picture = old.picture } = profile
+      return { profile: encodeProfile({ name, description, picture: picture ?? undefined }) }
+    }
+    if (!charter.admins.includes(did)) throw notAuthorized('only an admin can change the roles')
+    if (appoint !== undefined && !charter.members.includes(appoint))
+      throw new CatbirdError('TargetNotMember', `${appoint} is not a member`)
+    const admins = minus(union(charter.admins, appoint === undefined ? [] : [appoint]), [dismiss ?? ''])
+    if (admins.length === 0)
+      throw new CatbirdError('InvalidRequest', 'appoint another admin before you dismiss the last one')
+    return { admins, policy: { ...charter.policy, ...policy } }
+  }
+
+  /** Reports whether the devices without a leaf could still join once the group is protected. */
+  async #absentCanJoin(group: Group): Promise<boolean> {
+    const { api, engine } = this.context
+    const absent = this.roster.absent(group)
+    const dids = accountsOf(absent)
+    if (dids.length === 0 || dids.length > MAX_DIDS) return dids.length === 0
+    if (this.#absent?.devices !== absent) {
+      const { keyPackages } = await api.call('getKeyPackages', { dids, cipherSuite: engine.cipherSuite })
+      const able = keyPackages.filter(k => engine.supportsProtection?.(fromBase64(k.keyPackage))).map(nameOf)
+      this.#absent = { devices: absent, canJoin: minus(absent.map(nameOf), able).length === 0 }
+    }
+    return this.#absent.canJoin
+  }
+
+  #profile(charter: Charter): EncodedProfile | undefined {
+    const { profile } = this.state.current
+    return charter.profileHash === '' ? NO_PROFILE : profile?.hash === charter.profileHash ? profile : undefined
+  }
+
+  get #serverValidates(): boolean {
+    return this.context.api.session.features.includes('protectedConversations')
+  }
+}

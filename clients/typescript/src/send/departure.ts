@@ -1,0 +1,96 @@
+import type { Task } from '../base/async.js'
+import type { WorkerContext } from '../account/context.js'
+import { dropGroup } from '../state/epochs.js'
+import { ignore } from '../base/errors.js'
+import type { Loss } from '../mls/header.js'
+import type { Joiner } from '../receive/joiner.js'
+import type { Log } from '../receive/log.js'
+import type { Outbox } from '../state/outbox.js'
+import type { Roster } from '../trust/roster.js'
+import type { Queued, State } from '../state/state.js'
+import type { Trust } from '../trust/trust.js'
+
+interface Parts {
+  joiner: Joiner
+  log: Log
+  outbox: Outbox
+  roster: Roster
+  task: Task
+  trust: Trust
+  reportLoss(convoId: string, loss: Loss): Promise<void>
+}
+
+/** Ends a device's part in a conversation that its account has left, or that was replaced. */
+export class Departure {
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly parts: Parts,
+  ) {}
+
+  /** Reads everything that the account may still read. Afterwards the device's keys are of no use. */
+  async readToEnd(): Promise<void> {
+    this.parts.log.doubt()
+    await this.parts.log.catchUp()
+    const { lastSeq } = this.parts.log // Any welcome up to here is found below. A later one must not be skipped.
+    await this.parts.joiner.readWithWelcomes()
+    if (!this.state.current.group) await this.parts.log.skipTo(lastSeq + 1)
+  }
+
+  /** Marks the conversation as removed. Returns false if the account is a member again, or this device can make it one. */
+  async endMembership(): Promise<boolean> {
+    await this.#learnConsent()
+    await this.readToEnd().catch(ignore('NotAccepted'))
+    if (this.parts.outbox.first?.kind === 'create' && this.parts.outbox.first.lostAt) return false
+    if ((await this.parts.roster.refresh().catch(ignore('NotMember', 'ConvoNotFound'))) !== undefined) {
+      this.parts.task.wake()
+      return false
+    }
+    if (this.state.current.locked) await this.state.update({ locked: undefined })
+    await this.end('removed')
+    return true
+  }
+
+  /** Deletes the group's keys. */
+  async end(status: 'removed' | 'replaced'): Promise<void> {
+    const { current } = this.state
+    if (current.info.status === status)
+      return status === 'removed' ? this.state.updateInfo({ accepted: false }) : undefined
+    const { info, loss, redo } = current
+    // Lost messages cannot be repeated in a read-only conversation.
+    if (
+      status === 'replaced' &&
+      info.replacedBy &&
+      loss &&
+      (loss.notice === 'due' || redo.some(c => c.kind === 'resend'))
+    )
+      await this.parts.reportLoss(info.replacedBy, loss)
+    this.parts.trust.clear()
+    const accepted = status === 'replaced' && current.info.accepted
+    await this.state.update({ ...dropGroup(current), observed: undefined, trusted: [], info: { status, accepted } })
+  }
+
+  // MLS does not let a member commit its own removal. The next sender removes the unlisted leaves.
+  async leave(change: Queued): Promise<void> {
+    const { context, state } = this
+    const notMember = ignore('NotMember', 'ConvoNotFound')
+    if ((await this.parts.roster.refresh().catch(notMember)) !== undefined) {
+      const joinedAt = this.parts.roster.joinedAt(context.signer.did)
+      await context.api.call('leaveConvo', { convoId: state.id, idempotencyKey: change.id }).catch(notMember)
+      await state.update({ left: joinedAt })
+    }
+    await this.endMembership()
+    await this.parts.outbox.finish(change)
+  }
+
+  /** Another device may have accepted while this one was away. After a removal, only the welcome tells. */
+  async #learnConsent(): Promise<void> {
+    const { context, state } = this
+    const { accepted, status } = state.current.info
+    if (accepted || status === 'removed') return
+    const found = await context.api
+      .call('getWelcome', { convoId: state.id, deviceId: context.signer.deviceId, afterSeq: 0 })
+      .catch(ignore('WelcomeNotFound', 'NotMember', 'ConvoNotFound'))
+    if (found?.accepted) await state.updateInfo({ accepted: true })
+  }
+}

@@ -1,0 +1,34 @@
+import type { WorkerContext } from '../account/context.js'
+import { toError } from '../base/errors.js'
+import type { Outbox } from '../state/outbox.js'
+import { listedIn } from '../state/info.js'
+import type { Roster } from '../trust/roster.js'
+import type { Queued, State } from '../state/state.js'
+
+/**
+ * Ends the membership of the accounts that the outbox is about to remove, at once and without a commit. A member
+ * who breaks the group, or keeps winning the race for the next epoch, can then no longer delay its own removal.
+ */
+export async function evict({ api }: WorkerContext, state: State, outbox: Outbox, roster: Roster): Promise<void> {
+  const mark = (change: Queued, eviction: Queued['eviction']) =>
+    state.update({ outbox: state.current.outbox.map(c => (c.key === change.key ? { ...c, eviction } : c)) })
+  const addedEarlier = new Set<string>()
+  for (const change of state.current.outbox) {
+    if (change.kind === 'create' || change.kind === 'leave' || change.kind === 'replace') return
+    if (change.kind === 'add') for (const did of change.dids) addedEarlier.add(did)
+    if (change.kind !== 'remove' || change.eviction === 'done' || addedEarlier.has(change.did)) continue
+    if (state.current.pending?.completes === change.key) continue
+    if (!change.eviction && !listedIn(state.current).includes(change.did)) continue
+    await mark(change, 'started')
+    try {
+      await api.call('leaveConvo', { convoId: state.id, targetDid: change.did, idempotencyKey: change.key })
+      await mark(change, 'done')
+      await state.updateInfo({ members: listedIn(state.current).filter(did => did !== change.did) })
+    } catch (cause) {
+      const error = toError(cause)
+      if (error.temporary || error.code === 'NotAccepted') throw error
+      await outbox.finish(change, {}, error)
+    }
+    roster.invalidate()
+  }
+}

@@ -1,0 +1,51 @@
+import { randomId } from '../base/bytes.js'
+import type { WorkerContext } from '../account/context.js'
+import { ignore, toError } from '../base/errors.js'
+import { both, minus } from '../protection/extension.js'
+import type { Queued, State } from '../state/state.js'
+import type { Operations } from '../model/types.js'
+
+const MAX_ADDED_AT_ONCE = 50
+
+/** Creates the successor, links it, and adds the members. They come last, so that a caller who loses the race has invited nobody. */
+export async function replace(
+  { api }: WorkerContext,
+  state: State,
+  device: Pick<Operations, 'change'>,
+  { id, successor, without = [] }: Extract<Queued, { kind: 'replace' }>,
+): Promise<void> {
+  const { proven, info } = state.current
+  const { name, description, picture, policy, directWith } = info
+  const members = minus(proven ? both(info.members, proven.members) : info.members, without)
+  // The successor of a plain conversation starts plain, because its members may have older devices.
+  const protect = proven !== undefined || state.current.guarded === true
+  await device.change(successor, {
+    kind: 'create',
+    id,
+    name,
+    dids: [],
+    protect,
+    directWith,
+    ...(protect && { description, picture, policy }),
+  })
+  const link = () => api.call('replaceConvo', { convoId: state.id, newConvoId: successor, idempotencyKey: id })
+  try {
+    if (state.current.info.replacedBy !== successor && !(await link().catch(ignore('ConvoNotFound')))) {
+      // A restore may have lost the successor. Its next change waits until it has been created again.
+      await device.change(successor, { kind: 'updateKeys', id: randomId() })
+      await link()
+    }
+  } catch (error) {
+    if (!toError(error).temporary) await device.change(successor, { kind: 'leave', id: `${id}-leave` })
+    throw error
+  }
+  await state.updateInfo({ replacedBy: successor })
+  for (let i = 0; i < members.length; i += MAX_ADDED_AT_ONCE) {
+    // The old conversation is read-only by now, so every member must be added. Members without a
+    // welcome join by an external commit.
+    const add = { kind: 'add', dids: members.slice(i, i + MAX_ADDED_AT_ONCE), allowMissing: true } as const
+    await device
+      .change(successor, { ...add, id: randomId() })
+      .catch(() => device.change(successor, { ...add, id: randomId(), withoutWelcome: true }))
+  }
+}

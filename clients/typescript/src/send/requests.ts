@@ -1,0 +1,343 @@
+import type { Request } from '../api/api.js'
+import type { Task } from '../base/async.js'
+import { randomId, toBase64 } from '../base/bytes.js'
+import { reportTag } from '../content/mimi.js'
+import type { WorkerContext } from '../account/context.js'
+import type { Commit, CommitOptions, Group, Leaf } from '../mls/engine.js'
+import { readersOf } from '../state/epochs.js'
+import { CatbirdError, hasCode, toError } from '../base/errors.js'
+import { encodeLoss, encodeMessageId, encodeProtection, encodeReportTag } from '../mls/header.js'
+import { fetchKeyPackages, type Invitation } from '../account/invitees.js'
+import type { Joiner } from '../receive/joiner.js'
+import type { Latecomers } from './latecomers.js'
+import type { Outbox } from '../state/outbox.js'
+import type { Amendment, Amendments } from './amendments.js'
+import { notProtected, type Guard } from '../trust/guard.js'
+import { listedIn } from '../state/info.js'
+import { DIRECT_POLICY } from '../protection/pair.js'
+import { encodeProfile } from '../protection/profile.js'
+import type { Roster } from '../trust/roster.js'
+import { isRotationDue } from '../state/rotation.js'
+import type { Pending, Queued, State } from '../state/state.js'
+import { concat } from '../base/tls.js'
+import { isWithdrawn, secondsLeft } from '../state/typed.js'
+import type { Sending } from '../model/types.js'
+
+/** How long adding an account waits for its PDS. The changes behind it in the outbox wait too. */
+const INVITATION_PATIENCE_MS = 10_000
+/** How long a change waits for a confirmation, or for a removal that a restore has undone. */
+const PROOF_PATIENCE_MS = 5000
+
+type Effects = Pick<Pending, 'completes' | 'rotates' | 'profile'>
+type Of<K extends Queued['kind']> = Extract<Queued, { kind: K }>
+
+/** Turns changes into requests for the current epoch, and stores each as the pending one. */
+export class Requests {
+  #invitation?: { change: Queued; startedAt: number }
+  #doubtSince?: number
+  /** The need that this device's commits have last stated. */
+  #askedFor = ''
+  /** The peers of the epoch in which this device has last tried an upgrade. */
+  #upgraded?: Leaf[]
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly parts: {
+      roster: Roster
+      outbox: Outbox
+      latecomers: Latecomers
+      guard: Guard
+      amendments: Amendments
+    },
+    private readonly task: Task,
+  ) {}
+
+  /** Whether this device lacks something that it has not asked the other members for. */
+  get hasNewNeed(): boolean {
+    const { bits, key } = this.parts.amendments.needs
+    return bits !== 0 && key !== this.#askedFor
+  }
+
+  /** Prepares the message, or a commit that must come before it. Returns false if it has to wait for a lookup. */
+  async send(group: Group, change: Of<'send' | 'resend'>): Promise<boolean> {
+    const { state } = this
+    const { outbox } = this.parts
+    if (change.kind === 'resend' && (await this.#dropIfErased(change))) return true
+    await this.context.registration.awaitRecord()
+    if (!(await this.#clearReaders(group))) return state.current.pending !== undefined
+    const { repair, loss } = state.current
+    if (group.hasProposals || repair || loss?.notice === 'due' || isRotationDue(state.current)) {
+      await this.#commit(group, [])
+    } else if (change.kind === 'resend' && !this.#couldAllRead(group, change)) {
+      const refusal = new CatbirdError('NotAuthorized', 'the group has other members now')
+      await outbox.finish(change, {}, change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
+    } else if (await this.#isProven(group, 'message')) {
+      await (change.kind === 'send'
+        ? this.#encrypt(group, change, change.data, change.typed)
+        : this.#repeat(group, change))
+    } else {
+      return state.current.pending !== undefined
+    }
+    return true
+  }
+
+  /** Prepares a commit that replaces this device's leaf key. */
+  async updateKeys(group: Group, change?: Queued): Promise<void> {
+    await this.#commit(group, await this.parts.roster.unwantedInCommit(group), change)
+  }
+
+  async create(change: Of<'create'>): Promise<void> {
+    const { api, engine, protection, signer } = this.context
+    const { amendments } = this.parts
+    const { proven, profile: known } = this.state.current
+    const initialMembers = [...new Set(change.dids)].filter(did => did !== signer.did)
+    const { directWith = change.directWith } = this.state.current.info
+    await this.state.updateInfo({ directWith })
+    await api.session.accessToken() // for the server's time and features
+    const group = await engine.createGroup(signer, this.state.id, api.session.now())
+    const insists =
+      change.protect === true || proven !== undefined || protection === 'required' || protection === 'strict'
+    if (insists && !amendments.supported(group))
+      throw notProtected('the server or the engine does not support protection')
+    const invitation = { dids: [signer.did, ...initialMembers], required: initialMembers, group, remove: [] }
+    const { messages, hashes } = await this.#invite(change, { ...invitation, protect: insists })
+    // A conversation that is created again, or replaces a plain one, may still have older devices to add.
+    const prefers = protection !== 'off' && change.protect !== false && !change.lostAt && amendments.supported(group)
+    const protect = insists || (prefers && messages.every(message => engine.supportsProtection?.(message)))
+    const profile = protect ? (known ?? encodeProfile({ ...change, description: change.description ?? '' })) : undefined
+    const others = {
+      added: initialMembers,
+      withLeaf: hashes.map(({ did }) => did),
+      policy: directWith ? DIRECT_POLICY : (proven?.policy ?? change.policy),
+    }
+    const options = this.#options(profile && (await amendments.protect(group, others, profile)), change)
+    const commit = await group.commit(messages, [], options)
+    const input = {
+      groupId: this.state.id,
+      cipherSuite: engine.cipherSuite,
+      initialMembers,
+      metadata: protect ? undefined : { name: change.name },
+      directWith,
+      keyPackageHashes: hashes,
+      ...commitInput(commit),
+    }
+    await this.#stage(commit, { method: 'createConvo', input }, { completes: change.key, rotates: true, profile })
+  }
+
+  /** Returns false if it has to wait. */
+  async add(group: Group, change: Of<'add'>): Promise<boolean> {
+    const { amendments, outbox, roster } = this.parts
+    roster.invalidate() // A cached member may have just left.
+    const remove = await roster.unwantedInCommit(group)
+    if (roster.departed(group).length > 0) return this.#commit(group, remove).then(() => true)
+    const didList = [...new Set(change.dids)].filter(did => !this.state.current.info.members.includes(did))
+    if (didList.length === 0) return outbox.finish(change).then(() => true)
+    if (!(await this.#isProven(group, 'invitation'))) return this.state.current.pending !== undefined
+    amendments.requireRight(group, 'add')
+    const { messages, hashes } = change.withoutWelcome
+      ? { messages: [], hashes: [] }
+      : await this.#invite(change, {
+          dids: didList,
+          required: didList,
+          group,
+          remove,
+          protect: group.extension !== undefined,
+        })
+    const amendment = { added: didList, withLeaf: hashes.map(({ did }) => did) }
+    const commit = await group.commit(
+      messages,
+      remove,
+      this.#options(await amendments.options(group, remove, amendment), change),
+    )
+    const input = { convoId: this.state.id, didList, keyPackageHashes: hashes, ...commitInput(commit) }
+    await this.#stage(commit, { method: 'addMembers', input }, { completes: change.key })
+    return true
+  }
+
+  // A removal reveals nothing, and must work while several accounts cannot be verified.
+  async remove(group: Group, change: Of<'remove'>): Promise<void> {
+    const { amendments, outbox, roster } = this.parts
+    if (change.lostAt) roster.invalidate()
+    const unlisted = await roster.unlisted(group)
+    // Since the restore, somebody may have removed the account or added it again.
+    const joinedAt = roster.joinedAt(change.did)
+    if (change.lostAt && (!joinedAt || joinedAt > change.lostAt)) {
+      await outbox.finish(change)
+      return undefined
+    }
+    const remove = group.peers.filter(leaf => leaf.did === change.did || unlisted.includes(leaf))
+    const amendment = { removed: change.did }
+    if (change.eviction || roster.departed(group).includes(change.did))
+      return this.#commit(group, remove, change, amendment)
+    const commit = await group.commit([], remove, this.#options(await amendments.options(group, remove, amendment)))
+    const input = { convoId: this.state.id, targetDid: change.did, ...commitInput(commit) }
+    roster.invalidate()
+    await this.#stage(commit, { method: 'leaveConvo', input }, { completes: change.key, rotates: true })
+  }
+
+  /** Prepares a change of the roles or the profile. Returns false if it has to wait. */
+  async configure(group: Group, change: Of<'configure'>): Promise<boolean> {
+    const { amendments, roster } = this.parts
+    roster.invalidate()
+    const remove = await roster.unwantedInCommit(group)
+    if (roster.departed(group).length > 0) await this.#commit(group, remove)
+    else if (!group.extension && (await this.upgrade(group)) === 0) return true
+    else if (!change.profile) await this.#commit(group, remove, change, amendments.configure(group, change))
+    else if ((await this.#clearReaders(group)) && (await this.#isProven(group, 'message')))
+      await this.#commit(group, [], change, amendments.configure(group, change))
+    return this.state.current.pending !== undefined
+  }
+
+  /** Prepares the answer to other devices' requests, or a commit that must come before it. */
+  async answer(group: Group, answer: Amendment): Promise<void> {
+    if (await this.#clearReaders(group)) await this.#commit(group, [], undefined, answer)
+  }
+
+  /** Returns 0 if it has prepared a commit towards protecting a plain group, or else the milliseconds until it can. */
+  async upgrade(group: Group): Promise<number> {
+    const { amendments, roster } = this.parts
+    const wait = this.#upgraded === group.peers ? Infinity : await amendments.timeToUpgrade(group)
+    if (wait > 0) return wait
+    this.#upgraded = group.peers
+    const remove = await roster.unwantedInCommit(group)
+    if (remove.length > 0) return this.#commit(group, remove).then(() => 0)
+    const { info, proven, profile: known } = this.state.current
+    const profile = known ?? encodeProfile(info)
+    const options = await amendments.protect(
+      group,
+      { added: listedIn(this.state.current), policy: info.directWith ? DIRECT_POLICY : proven?.policy },
+      profile,
+    )
+    await this.#stageCommit(await group.commit([], [], this.#options(options)), { profile })
+    return 0
+  }
+
+  /** Prepares an external commit. */
+  async join(joiner: Joiner): Promise<void> {
+    await this.#stageCommit(await joiner.createExternalCommit(this.#options(this.parts.amendments.joinOptions())))
+  }
+
+  /** Finishes a repetition whose content is gone, and reports whether it did. */
+  async #dropIfErased(change: Of<'resend'>): Promise<boolean> {
+    await this.state.watcher?.caughtUp() // The log may have had its deletion.
+    const item = await this.state.readMessage(change.position)
+    const withdrawn = isWithdrawn(item, this.context.api.session.now())
+    if (!withdrawn && !item.erased) return false
+    const missed = !withdrawn && !change.forRejoined
+    await this.parts.outbox.finish(
+      change,
+      {},
+      missed ? new CatbirdError('InvalidRequest', 'the history was cleared') : undefined,
+    )
+    return true
+  }
+
+  async #repeat(group: Group, change: Of<'resend'>): Promise<void> {
+    const item = await this.state.readMessage(change.position)
+    const expiresIn = secondsLeft(item, this.context.api.session.now())
+    if (item.erased || (expiresIn ?? 1) <= 0) return // The next step drops it.
+    await this.#encrypt(group, change, item.data, item.typed && { ...item.sending, expiresIn })
+  }
+
+  async #encrypt(group: Group, change: Queued, data: Uint8Array, sending?: Sending): Promise<void> {
+    const { key, lostAt, mayRepeatSince } = change
+    const { group: after, message } = await group.encrypt(
+      data,
+      concat([
+        encodeMessageId(key, lostAt ? Date.parse(lostAt) : undefined, mayRepeatSince),
+        encodeProtection({ confirms: this.parts.guard.confirms }),
+        sending ? encodeReportTag(reportTag(data)) : [],
+      ]),
+    )
+    const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId(), sending } as const
+    // The message's key is used up, whether or not the server stores the message.
+    await this.state.update({ group: after, pending: { request, message, completes: key } })
+  }
+
+  /** Reports whether all leaves may read what follows. Otherwise it prepares their removal, or wakes the task in time. */
+  async #clearReaders(group: Group): Promise<boolean> {
+    const { guard, roster } = this.parts
+    const unwanted = await roster.unwantedInMessage(group)
+    if (!unwanted) return false
+    const mustCommit = unwanted.length + roster.departed(group).length > 0
+    if (!mustCommit && !(await guard.settle())) return false
+    const remove = [...new Set([...unwanted, ...guard.barred(group)])]
+    if (!mustCommit && remove.length === 0) return true
+    await this.#commit(group, remove)
+    return false
+  }
+
+  /** Throws if the group must not receive this. It first tries for a while to get the proof or the protection. */
+  async #isProven(group: Group, purpose: 'message' | 'invitation'): Promise<boolean> {
+    const { guard } = this.parts
+    if (!(await guard.settle())) return false
+    const objection = guard.objection(purpose)
+    if (!objection) this.#doubtSince = undefined
+    if (!objection) return true
+    if (!group.extension && (await this.upgrade(group)) === 0) return false
+    if (this.hasNewNeed) return this.updateKeys(group).then(() => false)
+    const wait = (this.#doubtSince ??= performance.now()) + PROOF_PATIENCE_MS - performance.now()
+    if (wait <= 0 || !this.state.current.proven) throw objection
+    this.task.wakeWithin(wait)
+    return false
+  }
+
+  /** The next commit reports a loss. So does a repeated addition, because new members cannot read earlier commits. */
+  #options(protection: CommitOptions = {}, addition?: Queued): CommitOptions {
+    const { loss } = this.state.current
+    const announce = loss !== undefined && (loss.notice === 'due' || addition?.lostAt !== undefined)
+    return {
+      ...protection,
+      now: this.context.api.session.now(),
+      authenticatedData: concat([announce ? encodeLoss(loss) : [], protection.authenticatedData ?? []]),
+      oldGroupInfo: this.parts.latecomers.needOldForm,
+    }
+  }
+
+  async #commit(group: Group, remove: Leaf[], change?: Queued, amendment?: Amendment): Promise<void> {
+    const options = this.#options(await this.parts.amendments.options(group, remove, amendment))
+    this.#askedFor = this.parts.amendments.needs.key
+    await this.#stageCommit(await group.commit([], remove, options), { completes: change?.key })
+  }
+
+  /** Stores a commit that adds and removes no listed account. */
+  #stageCommit(commit: Commit, effects?: Effects): Promise<void> {
+    const input = { convoId: this.state.id, ...commitInput(commit) }
+    return this.#stage(commit, { method: 'commit', input }, { ...effects, rotates: true })
+  }
+
+  #stage({ message, group }: Commit, request: Request, effects: Effects): Promise<void> {
+    const announces = this.state.current.loss?.notice === 'due'
+    return this.state.update({ pending: { request, message, next: group.encode(), announces, ...effects } })
+  }
+
+  /** A restore can bring back a removed member, who must not receive what was sent after its removal. */
+  #couldAllRead(group: Group, { position, forRejoined }: Of<'resend'>): boolean {
+    const readers = new Map(forRejoined ? readersOf(this.state.current) : this.state.current.readers)
+    return group.peers.every(({ did }) => did === this.context.signer.did || (readers.get(did) ?? Infinity) <= position)
+  }
+
+  /** Retries while a PDS is down. Then it rejects the change or, if the change allows that, goes on without the account. */
+  async #invite(change: Of<'create' | 'add'>, invitation: Omit<Invitation, 'skipUnverified'>) {
+    if (this.#invitation?.change !== change) this.#invitation = { change, startedAt: performance.now() }
+    const overdue = performance.now() - this.#invitation.startedAt > INVITATION_PATIENCE_MS
+    const optional = change.allowMissing === true
+    try {
+      const required = optional ? [] : invitation.required
+      return await fetchKeyPackages(this.context, { ...invitation, required, skipUnverified: optional && overdue })
+    } catch (error) {
+      if (overdue && hasCode(error, 'IdentityUnavailable')) await this.parts.outbox.finish(change, {}, toError(error))
+      throw error
+    }
+  }
+}
+
+function commitInput({ message, groupInfo, welcome }: Commit) {
+  return {
+    commit: toBase64(message),
+    groupInfo: toBase64(groupInfo),
+    welcomeMessage: welcome && toBase64(welcome),
+    idempotencyKey: randomId(),
+  }
+}

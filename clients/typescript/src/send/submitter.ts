@@ -1,0 +1,123 @@
+import { isWorthRepeating, MAX_ATTEMPTS } from '../api/api.js'
+import type { WorkerContext } from '../account/context.js'
+import type { Entries } from '../receive/entries.js'
+import type { Erasures } from '../receive/erasures.js'
+import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
+import type { Input } from '../api/http.js'
+import type { Joiner } from '../receive/joiner.js'
+import type { Log } from '../receive/log.js'
+import type { Outbox } from '../state/outbox.js'
+import type { Mark, Pending, State } from '../state/state.js'
+import { isTombstone } from '../state/tombstones.js'
+import type { Sending } from '../model/types.js'
+
+/** The server has refused the request, or stored it. For a message, it says where. */
+type Outcome = { refusal?: CatbirdError; stored?: Mark }
+
+/** Sends the pending request until its outcome is known, and then reads the log up to its entry. */
+export class Submitter {
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly log: Log,
+    private readonly entries: Entries,
+    private readonly joiner: Joiner,
+    private readonly outbox: Outbox,
+    private readonly erasures: Erasures,
+  ) {}
+
+  /** Throws the server's refusal once the request is no longer pending, or a temporary error while it still is. */
+  async submit(): Promise<void> {
+    const { log, state } = this
+    const outcome = await this.#repeat()
+    if (!outcome) return
+    // Check the log even after a refusal: the idempotency key of an earlier attempt may have expired.
+    if (state.current.pending && !state.current.group) await this.joiner.findOwnCommit(state.current.pending)
+    await log.catchUp()
+    if (state.current.pending) {
+      log.doubt()
+      await log.catchUp()
+    }
+    const { pending } = state.current
+    if (!pending) return
+
+    const { refusal, stored } = outcome
+    if (stored && (pending.mayHaveExpired || isTombstone(state.current, stored)))
+      return this.entries.applyOwn(pending, stored, {})
+    if (stored && state.current.group)
+      throw new CatbirdError('Unavailable', 'the server has lost a message that it had stored', { temporary: true })
+    if (stored) return this.entries.applyOwn(pending, stored, {}).then(() => state.updateInfo({ status: 'joining' }))
+    // If the commit succeeded, its entry is no longer readable. It must not be sent again.
+    const change = refusal ? undefined : this.outbox.find(pending.completes)
+    await (change ? this.outbox.finish(change, { pending: undefined }) : state.update({ pending: undefined }))
+    if (refusal) throw refusal
+  }
+
+  /** Returns undefined if reading the log has settled the request. */
+  async #repeat(): Promise<Outcome | undefined> {
+    const { context, state } = this
+    for (let attempt = 1; ; attempt++) {
+      // After an interruption, the server may have lost earlier changes, which must be repeated first.
+      await this.log.confirm()
+      const { pending } = state.current
+      if (!pending) return undefined
+      if (pending.mayHaveExpired && !pending.next) {
+        const message = 'the message may have been delivered, but has expired since; it is not sent again'
+        return { refusal: new CatbirdError('OutcomeUnknown', message) }
+      }
+      try {
+        return await this.#send(pending)
+      } catch (cause) {
+        const error = toError(cause)
+        if (!error.temporary) return { refusal: error }
+        if (attempt >= MAX_ATTEMPTS || !isWorthRepeating(error)) throw error
+        await context.api.pause(error, attempt)
+      }
+    }
+  }
+
+  async #send({ request, message, completes }: Pending): Promise<Outcome> {
+    const { api, signer } = this.context
+    if (request.method !== 'send' && request.method !== 'sendMessage') {
+      await api.call(request.method, request.input, 1)
+      return {}
+    }
+    const { epoch, idempotencyKey } = request.method === 'send' ? request : request.input
+    const ciphertext = { $bytes: message }
+    const input = { convoId: this.state.id, epoch, idempotencyKey, ciphertext }
+    const sending = request.method === 'send' ? request.sending : undefined
+    const { seq, receivedAt: createdAt } = await (sending
+      ? this.#sendTyped(input, sending, this.outbox.find(completes)?.kind === 'resend')
+      : api.call('sendMessage', input, 1))
+    this.log.notify(seq, { seq, epoch, createdAt, sender: signer.did, messageType: 'app', ciphertext })
+    return { stored: { seq, createdAt } }
+  }
+
+  async #sendTyped(message: Input<'sendMessage'>, sending: Sending, isRepetition: boolean) {
+    const { api } = this.context
+    const { silent, expiresIn, attachments = [], erases = [] } = sending
+    // This comes first, so that a restore which brings the messages back also loses the deletion, and is noticed.
+    if (erases.length > 0) await this.erasures.erase(erases).catch(ignore(...(isRepetition ? ['NotAuthorized'] : [])))
+    await api.session.accessToken()
+    const has = (feature: string) => api.session.features.includes(feature)
+    const input = { ...message, ...(has('deletions') && { silent, expiresIn }) }
+    const send = (ids: string[]) =>
+      api.call('sendMessage', { ...input, ...(ids.length > 0 && { attachments: ids }) }, 1)
+    try {
+      return await send(has('attachments') ? attachments : [])
+    } catch (error) {
+      // The text of a repetition or an edit must arrive even if a file is gone.
+      if (!hasCode(error, 'UploadNotFound') || !(isRepetition || silent)) throw error
+      return send(await this.#remainingUploads(attachments))
+    }
+  }
+
+  async #remainingUploads(ids: string[]): Promise<string[]> {
+    const remaining: string[] = []
+    for (const id of ids) {
+      const input = { convoId: this.state.id, id }
+      if (await this.context.api.call('getDownload', input, 1).catch(ignore('UploadNotFound'))) remaining.push(id)
+    }
+    return remaining
+  }
+}

@@ -1,0 +1,50 @@
+import type { Task } from '../base/async.js'
+import type { WorkerContext } from '../account/context.js'
+import type { Group } from '../mls/engine.js'
+import type { Requests } from './requests.js'
+import type { Roster } from '../trust/roster.js'
+import type { State } from '../state/state.js'
+import type { Amendments } from './amendments.js'
+import { both } from '../protection/extension.js'
+import type { Guard } from '../trust/guard.js'
+import { listedIn } from '../state/info.js'
+
+/** Makes the commits that protection needs while the outbox is empty: upgrades, successions, requests and answers. */
+export class Upkeep {
+  #dueAt?: number
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly parts: { roster: Roster; guard: Guard; amendments: Amendments; requests: Requests },
+    private readonly task: Task,
+  ) {}
+
+  /** Reports whether it has prepared a commit. Otherwise it wakes the task when one is due. */
+  async run(group: Group): Promise<boolean> {
+    const { roster, guard, amendments, requests } = this.parts
+    const charter = guard.charter(group)
+    if (!charter) {
+      const wait = await requests.upgrade(group)
+      if (wait > 0 && wait < Infinity) this.task.wakeWithin(wait)
+      return wait === 0
+    }
+    const orphaned = both(charter.admins, listedIn(this.state.current)).length === 0
+    const succeeds = orphaned && roster.admins[0] === this.context.signer.did
+    const { answer } = amendments
+    if (!succeeds && !answer && !requests.hasNewNeed) {
+      this.#dueAt = undefined
+      return false
+    }
+    // Many devices have the same reason at the same time, and the first one's commit usually serves them all.
+    this.#dueAt ??= performance.now() + (succeeds ? 0 : Math.random() * Math.min(group.peers.length * 250, 60_000))
+    if (performance.now() < this.#dueAt) {
+      this.task.wakeWithin(this.#dueAt - performance.now())
+      return false
+    }
+    if (answer && !succeeds) await requests.answer(group, answer)
+    else await requests.updateKeys(group)
+    if (this.state.current.pending) this.#dueAt = undefined
+    return this.state.current.pending !== undefined
+  }
+}

@@ -1,0 +1,19 @@
+import type { Period } from '../api/api.js'
+import type { Gap } from '../model/types.js'
+
+const MAX_GAPS = 100
+
+/** Returns the list with one more gap. It extends the last gap if that has the same reason and position. */
+export function addGap(gaps: readonly Gap[], gap: Gap): Gap[] {
+  const last = gaps.at(-1)
+  if (last?.reason !== gap.reason || last.position !== gap.position) return [...gaps, gap].slice(-MAX_GAPS)
+  const merged = { ...gap, fromSeq: Math.min(last.fromSeq, gap.fromSeq), toSeq: Math.max(last.toSeq, gap.toSeq) }
+  return [...gaps.slice(0, -1), merged]
+}
+
+/** Returns the parts of a range of the log during which the account was a member. */
+export function whileMember(fromSeq: number, toSeq: number, periods: Period[] = [{ fromSeq }]): Required<Period>[] {
+  return periods
+    .map(period => ({ fromSeq: Math.max(fromSeq, period.fromSeq), toSeq: Math.min(toSeq, period.toSeq ?? toSeq) }))
+    .filter(range => range.fromSeq <= range.toSeq)
+}

@@ -1,0 +1,78 @@
+// Brings a store to the current format. A migration must be safe to repeat after a crash, and is never edited
+// once it is released. Stores without the record "version" have version 1.
+import type { Request } from '../api/api.js'
+import { randomId } from '../base/bytes.js'
+import type { Signer } from '../mls/engine.js'
+import { CatbirdError } from '../base/errors.js'
+import { trim } from '../model/input.js'
+import { Parts } from '../store/parts.js'
+import { emptySnapshot, toParts, WHOLE_GROUP, type Mark, type Pending, type Snapshot } from './state.js'
+import type { Records } from '../store/store.js'
+import type { Change, Options } from '../model/types.js'
+
+/** The migration at index i converts version i + 1. */
+const migrations = [splitConversations]
+
+const STORE_VERSION = migrations.length + 1
+
+/** Checks that the store can be used by this device, and migrates it. It writes nothing before the checks pass. */
+export async function migrate(records: Records, { did, deviceId }: Pick<Options, 'did' | 'deviceId'>): Promise<void> {
+  const version = (await records.get<number>('version')) ?? 1
+  if (version > STORE_VERSION) {
+    const message = `the store has version ${String(version)}, but this client reads up to ${String(STORE_VERSION)}: update the client`
+    throw new CatbirdError('StoreTooNew', message)
+  }
+  if (!Number.isInteger(version) || version < 1)
+    throw new CatbirdError('StoreFailed', 'cannot read the store; check storeKey')
+  const owner = (await records.get<Signer>('device')) ?? (await records.get<Signer>('signer'))
+  if (owner !== undefined && owner.did !== GUARD.did && (trim(owner.did) !== did || owner.deviceId !== deviceId))
+    throw new CatbirdError('StoreFailed', `the store belongs to ${owner.did}#${owner.deviceId}`)
+  for (const [i, migration] of migrations.entries()) {
+    if (i + 1 < version) continue
+    await migration(records)
+    await records.set('version', i + 2)
+  }
+}
+
+// Clients of version 1 check no version, but they refuse the store of another device and print its name.
+const GUARD = { did: 'a newer version of @catbird/client', deviceId: 'update-required' }
+
+interface ConversationV1 extends Pick<Snapshot, 'info' | 'seq' | 'finished' | 'trusted' | 'welcomeEpoch'> {
+  group?: Uint8Array
+  outbox: Change[]
+  pending?: Pick<Pending, 'message' | 'next'> & { request: Request; completesChange: boolean }
+  welcome?: { keyPackage?: string }
+}
+
+/** Version 1 has one record for each conversation. Version 2 splits it into parts. */
+async function splitConversations(records: Records): Promise<void> {
+  const signer = await records.get<Signer>('signer')
+  if (signer && signer.did !== GUARD.did) await records.set('device', { ...signer, did: trim(signer.did) })
+  await records.set('signer', GUARD)
+
+  for (const id of (await records.get<string[]>('conversations')) ?? []) {
+    const key = `conversation/${id}`
+    const stored = await records.get<ConversationV1 | { slots: unknown }>(key)
+    if (!stored || 'slots' in stored) continue
+    const { group, pending, welcome, ...rest } = stored
+    const empty = emptySnapshot(id)
+    const outbox = stored.outbox.map(change => ({ ...change, key: randomId() }))
+    const { messageCount } = stored.info
+    const last = messageCount > 0 ? await records.get<Mark>(`message/${id}/${String(messageCount - 1)}`) : undefined
+    const snapshot: Snapshot = {
+      ...empty,
+      ...rest,
+      info: { ...empty.info, ...stored.info },
+      outbox,
+      anchor: last && { seq: last.seq, createdAt: last.createdAt, loose: last.seq !== stored.seq },
+      welcome: welcome && { seq: stored.seq, keyPackage: welcome.keyPackage },
+      pending: pending && {
+        request: pending.request,
+        message: pending.message,
+        next: pending.next,
+        completes: pending.completesChange ? outbox[0]?.key : undefined,
+      },
+    }
+    await new Parts(records, key).save(toParts(snapshot, group && { [WHOLE_GROUP]: group }))
+  }
+}

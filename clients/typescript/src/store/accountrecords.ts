@@ -1,0 +1,43 @@
+import { sha256, toUtf8 } from '../base/bytes.js'
+import type { Records } from './store.js'
+
+const MAX_CACHED = 20_000
+
+/** One record in the store for each account, with a cache. */
+export class AccountRecords<T> {
+  readonly #cache = new Map<string, Promise<T | undefined>>()
+
+  constructor(
+    private readonly records: Records,
+    private readonly prefix: string,
+  ) {}
+
+  get(did: string): Promise<T | undefined> {
+    const cached = this.#cache.get(did)
+    if (cached) return cached
+    const stored = this.#key(did).then(key => this.records.get<T>(key))
+    return this.#remember(did, stored)
+  }
+
+  /** Changes of one account run in order. Nothing is written if `change` returns its argument. */
+  async update(did: string, change: (value: T | undefined) => T | undefined): Promise<void> {
+    const updated = this.get(did).then(async before => {
+      const after = change(before)
+      if (after !== before) await this.records.set(await this.#key(did), after)
+      return after
+    })
+    await this.#remember(did, updated)
+  }
+
+  #remember(did: string, value: Promise<T | undefined>): Promise<T | undefined> {
+    this.#cache.delete(did)
+    this.#cache.set(did, value)
+    if (this.#cache.size > MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value ?? did)
+    value.catch(() => this.#cache.delete(did))
+    return value
+  }
+
+  async #key(did: string): Promise<string> {
+    return `${this.prefix}/${(await sha256(toUtf8(did))).slice(0, 32)}`
+  }
+}

@@ -1,0 +1,165 @@
+import { decode, encode } from '@msgpack/msgpack'
+import { deleteDB, openDB, type IDBPDatabase } from 'idb'
+import { within, type Lifetime } from '../base/async.js'
+import { seal, unseal } from '../base/bytes.js'
+import { CatbirdError } from '../base/errors.js'
+
+/** Holds the keys and messages of one device. */
+export interface Store {
+  /** Set if browser tabs share the store. Tabs with the same name elect one that opens it. */
+  readonly sharedName?: string
+  /** Opens the store for exclusive use, or throws StoreLocked. */
+  open(): Promise<OpenStore>
+  /** Opens the store without locking it, even if it is open elsewhere. readNotification prefers it to open(). */
+  openReadOnly?(): Promise<Pick<OpenStore, 'get' | 'close'>>
+  /** Deletes all values of a store that is not open. Catbird.signOut needs it. */
+  wipe?(): Promise<void>
+}
+
+export interface OpenStore {
+  get(key: string): Promise<Uint8Array | undefined>
+  /** Replaces the value atomically, and resolves when it is durable. */
+  set(key: string, value: Uint8Array): Promise<void>
+  delete(key: string): Promise<void>
+  close(): Promise<void>
+}
+
+/** Returns a store that is lost when the process ends. */
+export function memoryStore(): Store {
+  const values = new Map<string, Uint8Array>()
+  let locked = false
+  return {
+    openReadOnly: async () => ({ get: async key => values.get(key)?.slice(), close: async () => {} }),
+    async wipe() {
+      if (locked) throw new CatbirdError('StoreLocked', 'the store is open')
+      values.clear()
+    },
+    async open() {
+      if (locked) throw new CatbirdError('StoreLocked', 'the store is already open')
+      locked = true
+      return {
+        get: async key => values.get(key)?.slice(),
+        set: async (key, value) => void values.set(key, value.slice()),
+        delete: async key => void values.delete(key),
+        close: async () => void (locked = false),
+      }
+    },
+  }
+}
+
+/** Returns a store in the IndexedDB database `name`. Any number of tabs can use it concurrently. */
+export function indexedDBStore(name: string): Store {
+  async function connect() {
+    const db: IDBPDatabase = await openDB(name, 1, {
+      upgrade: db => db.createObjectStore('values'),
+      blocking: () => db.close(), // Another tab wipes the store.
+    })
+    return db
+  }
+  return {
+    sharedName: `catbird/${name}`,
+    async wipe() {
+      // A frozen tab delays the deletion of the database, but not that of its values.
+      const db = await connect()
+      await db.clear('values').finally(() => db.close())
+      await new Promise((resolve, reject) => deleteDB(name, { blocked: resolve }).then(resolve, reject))
+    },
+    async open() {
+      const db = await connect()
+      return {
+        get: key => db.get('values', key),
+        async set(key, value) {
+          // A lost write would make the device encrypt with the same key twice.
+          const tx = db.transaction('values', 'readwrite', { durability: 'strict' })
+          await Promise.all([tx.store.put(value, key), tx.done])
+        },
+        delete: key => db.delete('values', key),
+        close: async () => db.close(),
+      }
+    },
+  }
+}
+
+/** The time after which an operation of the store counts as failed. */
+export const STORE_TIMEOUT_MS = 120_000
+
+const LARGE_BYTES = 1 << 16
+const BIN_32 = 0xc6
+
+/** Encodes a value as Records stores it. The result fills its buffer, because IndexedDB stores the whole buffer. */
+export function pack(value: unknown): Uint8Array {
+  const fields = typeof value === 'object' && value?.constructor === Object ? Object.entries<unknown>({ ...value }) : []
+  const [name, large] = fields.find(([, field]) => field instanceof Uint8Array && field.length > LARGE_BYTES) ?? []
+  if (!(large instanceof Uint8Array)) return encode(value, { ignoreUndefined: true }).slice()
+
+  // To copy a message only once, encode it last, as an empty value of two bytes, and replace those.
+  const start = pack(Object.fromEntries([...fields.filter(field => field[0] !== name), [name, new Uint8Array()]]))
+  const bytes = new Uint8Array(start.length + 3 + large.length)
+  bytes.set(start)
+  bytes[start.length - 2] = BIN_32
+  new DataView(bytes.buffer).setUint32(start.length - 1, large.length)
+  bytes.set(large, start.length + 3)
+  return bytes
+}
+
+/**
+ * Encodes and encrypts the values of a store. Operations run in the order of the calls.
+ * A failure stops the device, because its state in memory is then ahead of the store.
+ */
+export class Records {
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(
+    private readonly store: OpenStore,
+    private readonly lifetime: Lifetime,
+    private readonly secret?: CryptoKey,
+  ) {}
+
+  get<T>(key: string): Promise<T | undefined> {
+    return this.#enqueue(`read ${key}; check storeKey`, async () => {
+      const bytes = await this.store.get(key)
+      return bytes && (decode(this.secret ? await unseal(this.secret, key, bytes) : bytes) as T)
+    })
+  }
+
+  /** Like get, but throws StoreFailed if the record is missing. */
+  async require<T>(key: string): Promise<T> {
+    const value = await this.get<T>(key)
+    if (value === undefined) throw new CatbirdError('StoreFailed', `the record ${key} is missing`)
+    return value
+  }
+
+  set(key: string, value: unknown): Promise<void> {
+    return this.setPacked(key, pack(value))
+  }
+
+  setPacked(key: string, bytes: Uint8Array): Promise<void> {
+    return this.#enqueue(`write ${key}`, async () =>
+      this.store.set(key, this.secret ? await seal(this.secret, key, bytes) : bytes),
+    )
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#enqueue(`delete ${key}`, () => this.store.delete(key))
+  }
+
+  async close(): Promise<void> {
+    await this.#last
+    await within(STORE_TIMEOUT_MS, this.store.close())
+  }
+
+  #enqueue<T>(action: string, operation: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(async () => {
+      this.lifetime.throwIfEnded()
+      try {
+        return await within(STORE_TIMEOUT_MS, operation())
+      } catch (cause) {
+        const error = new CatbirdError('StoreFailed', `cannot ${action}: ${cause}`, { cause })
+        this.lifetime.end(error)
+        throw error
+      }
+    })
+    this.#last = result.catch(() => {})
+    return result
+  }
+}

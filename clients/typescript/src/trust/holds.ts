@@ -1,0 +1,178 @@
+import type { Task } from '../base/async.js'
+import { sha256, toUtf8 } from '../base/bytes.js'
+import { meaningOf } from '../content/meaning.js'
+import type { Context } from '../account/context.js'
+import type { DeviceKey } from '../mls/engine.js'
+import { HeldContent, type Held } from './heldcontent.js'
+import { fingerprint, publicPart } from '../account/lookups.js'
+import type { Hold, Item, Patch, State } from '../state/state.js'
+import type { Trust } from './trust.js'
+
+const MAX_HELD_PER_DEVICE = 10_000
+const MAX_SLEEP_MS = 3_600_000
+const MAX_HOLD_MS = 30 * 86_400_000
+/** What one invitation can store in total. */
+const MAX_DORMANT = { senders: 1000, messages: 10_000, bytes: 64 << 20 }
+
+/** A hold is dormant if it began in an invitation that is not accepted yet. It causes no lookup, and does not expire. */
+type Kept = Hold & {
+  dormant?: { bytes: number }
+  /** Set if it has had a disappearing message. */
+  expiring?: boolean
+}
+
+const count = (holds: Hold[]) => holds.reduce((sum, hold) => sum + hold.next - hold.first, 0)
+const patchFor = (holds: Kept[]): Patch => ({ holds, info: { held: count(holds.filter(hold => !hold.dormant)) } })
+
+type Verdict = 'trusted' | 'untrusted' | 'unverified'
+/** `seq` is that of the hold's first message. */
+type Decided = { hold: Hold; verdict: Verdict; seq: number }
+
+/** Keeps the decrypted messages of devices that cannot be verified yet, so that the log can go on without them. */
+export class Holds {
+  readonly #verdicts = new Map<string, Verdict | 'waiting'>()
+  readonly #content: HeldContent
+
+  constructor(
+    private readonly context: Context,
+    private readonly state: State,
+    private readonly trust: Trust,
+    private readonly task: Task,
+  ) {
+    this.#content = new HeldContent(context, state.id, () => this.#records())
+  }
+
+  /** Reports whether the device's next message must wait: behind its own held ones, or behind those of an invitation. */
+  delays(sender: DeviceKey): boolean {
+    return this.#find(sender) !== undefined || this.#all.some(hold => hold.dormant)
+  }
+
+  /** Writes a held message, and returns the patch that the caller must store. */
+  async add(sender: DeviceKey, message: Item): Promise<Patch> {
+    const invited = !this.trust.mayLookUp // The user may accept while this runs.
+    const id = (await sha256(toUtf8(fingerprint(sender)))).slice(0, 16)
+    const hold: Kept = this.#find(sender) ?? {
+      ...{ id, sender: publicPart(sender), first: 0, next: 0, since: Date.now() },
+      ...(invited && { dormant: { bytes: 0 } }),
+    }
+    if (count([hold]) >= MAX_HELD_PER_DEVICE || (hold.dormant && !this.#hasRoomFor(hold, message)))
+      return { missing: [{ reason: 'unverified', fromSeq: message.seq, toSeq: message.seq }] }
+    const key = this.#key(hold, hold.next)
+    await this.#content.applyDeletion(message, hold.id)
+    await this.context.records.set(key, message)
+    this.#content.add({ key, hold: hold.id, item: message })
+    const expiring = hold.expiring ?? (meaningOf(message, 0).expiresAt ? true : undefined)
+    const dormant = hold.dormant && { bytes: hold.dormant.bytes + message.data.length }
+    return this.#replace({ ...hold, next: hold.next + 1, dormant, expiring })
+  }
+
+  /** Must be called for each message that is stored without being held, because it may delete a held one. */
+  async noteStored(message: Item): Promise<void> {
+    if (this.#all.length > 0) await this.#content.applyDeletion(message)
+  }
+
+  /** Yields all held messages. */
+  async *messages(): AsyncGenerator<Item, void> {
+    for await (const { item } of this.#records()) yield item
+  }
+
+  /** Shows or drops the messages of devices whose lookup has finished, and starts the lookups that are due. */
+  async review(): Promise<void> {
+    if (this.#all.some(hold => hold.expiring))
+      this.task.wakeWithin(Math.min(await this.#content.expire(), MAX_SLEEP_MS))
+    const dormant = this.#all.filter(hold => hold.dormant)
+    if (this.trust.mayLookUp && dormant.length > 0) {
+      // With all verdicts at hand, the messages appear in the order of the log.
+      await Promise.all(dormant.map(hold => this.trust.checkSender(hold.sender)))
+      const awake = this.#all.map(hold => (hold.dormant ? { ...hold, dormant: undefined, since: Date.now() } : hold))
+      await this.state.update(patchFor(awake))
+    }
+    const decided: Decided[] = []
+    for (const hold of this.#all) {
+      if (hold.dormant) continue
+      const verdict = this.trust.has(hold.sender) ? 'trusted' : this.#verdicts.get(hold.id)
+      if (verdict === undefined) this.#lookUp(hold)
+      else if (verdict !== 'waiting') decided.push({ hold, verdict, seq: (await this.#first(hold)).seq })
+    }
+    await this.#release(decided)
+  }
+
+  get #all(): Kept[] {
+    return this.state.current.holds
+  }
+
+  async *#records(): AsyncGenerator<Held, void> {
+    for (const hold of this.#all) {
+      for (let n = hold.first; n < hold.next; n++) {
+        const key = this.#key(hold, n)
+        yield { key, hold: hold.id, item: await this.context.records.require<Item>(key) }
+      }
+    }
+  }
+
+  #hasRoomFor(hold: Hold, message: Item): boolean {
+    const dormant = this.#all.filter(other => other.dormant)
+    const bytes = dormant.reduce((sum, other) => sum + (other.dormant?.bytes ?? 0), message.data.length)
+    const hasPlace = dormant.includes(hold) || dormant.length < MAX_DORMANT.senders
+    return hasPlace && count(dormant) < MAX_DORMANT.messages && bytes <= MAX_DORMANT.bytes
+  }
+
+  #lookUp({ id, sender, since }: Hold): void {
+    const { lookups } = this.context
+    const decide = (verdict: Verdict) => {
+      if (this.#verdicts.has(id)) this.#verdicts.set(id, verdict)
+      this.task.wake()
+    }
+    this.#verdicts.set(id, 'waiting')
+    lookups.verify(sender).then(
+      trusted => {
+        decide(trusted ? 'trusted' : 'untrusted')
+      },
+      () => {
+        if (Date.now() - since > MAX_HOLD_MS) {
+          decide('unverified')
+          return
+        }
+        this.#verdicts.delete(id)
+        this.task.wakeWithin(lookups.retryIn(sender))
+      },
+    )
+  }
+
+  /** Shows or drops the messages of these holds, merged by seq. */
+  async #release(decided: Decided[]): Promise<void> {
+    const { context, state } = this
+    for (const { hold, verdict } of decided) if (verdict === 'trusted') await this.trust.accept(hold.sender)
+    for (let next; (next = decided.sort((a, b) => b.seq - a.seq).pop());) {
+      const { hold, verdict } = next
+      const message = await this.#first(hold)
+      const messageCount = verdict === 'trusted' ? await state.writeMessage({ ...message, late: true }) : undefined
+      const rest = { ...hold, first: hold.first + 1 }
+      const patch = this.#replace(rest)
+      if (verdict === 'trusted') patch.info = { ...patch.info, messageCount }
+      else patch.missing = [{ reason: verdict, fromSeq: message.seq, toSeq: message.seq }]
+      await state.update(patch)
+      await context.records.delete(this.#key(hold, hold.first))
+      this.#content.remove(this.#key(hold, hold.first))
+      if (verdict === 'trusted') await this.noteStored(message)
+      if (rest.first < rest.next) decided.push({ hold: rest, verdict, seq: (await this.#first(rest)).seq })
+      else this.#verdicts.delete(hold.id)
+    }
+  }
+
+  #first(hold: Hold): Promise<Item> {
+    return this.context.records.require<Item>(this.#key(hold, hold.first))
+  }
+
+  #replace(hold: Kept): Patch {
+    return patchFor([...this.#all.filter(h => h.id !== hold.id), hold].filter(h => h.first < h.next))
+  }
+
+  #find(sender: DeviceKey): Hold | undefined {
+    return this.state.current.holds.find(hold => fingerprint(hold.sender) === fingerprint(sender))
+  }
+
+  #key(hold: Hold, n: number): string {
+    return `held/${this.state.id}/${hold.id}/${String(n)}`
+  }
+}

@@ -1,0 +1,194 @@
+import type { Member } from '../api/api.js'
+import type { Task } from '../base/async.js'
+import type { WorkerContext } from '../account/context.js'
+import type { Group, Leaf } from '../mls/engine.js'
+import { CatbirdError, ignore } from '../base/errors.js'
+import { nameOf } from '../account/lookups.js'
+import { charterOf } from '../protection/extension.js'
+import { Stalls } from './stalls.js'
+import type { State } from '../state/state.js'
+import type { Trust } from './trust.js'
+
+/** How long a message waits for a leaf that cannot be verified. Then the leaf is removed, and its device rejoins. */
+const MAX_BLOCKED_MS = 5 * 60_000
+// `blockedSince` may be from an earlier process, so this one must also have seen the failure persist.
+const MIN_BLOCKED_HERE_MS = 5000
+const STALL_CHECK_MS = 1000
+
+type Device = Pick<Leaf, 'did' | 'deviceId'>
+
+const devicesOf = (members: Member[]): Device[] =>
+  members.flatMap(({ did, devices }) => devices.map(({ deviceId }) => ({ did, deviceId })))
+
+/**
+ * Decides which leaves belong in a group: those that the server lists and the Identity accepts.
+ *
+ * The device accepts a commit that adds any other leaf, but removes that leaf before it sends a message.
+ * Refusing such a commit would let one forged or revoked key block the group forever.
+ */
+export class Roster {
+  #members: Member[] = []
+  #listed = new Set<string>()
+  #version = 1
+  #fetchedVersion = 0
+  /** The peers that were last found to be listed, so that a message does not check each of them again. */
+  #allListed?: Leaf[]
+  #absent?: { peers: Leaf[]; devices: Device[] }
+  #blockedHereSince?: number
+  /** The epoch and the members after the last refusal of a commit. */
+  #refusedWith?: string
+  readonly #stalls = new Stalls()
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly state: State,
+    private readonly trust: Trust,
+    private readonly task: Task,
+  ) {}
+
+  /** Records that the server's list may have changed. */
+  invalidate(): void {
+    this.#version++
+  }
+
+  /** Returns the time of the account's latest addition, according to the last refresh(). */
+  joinedAt(did: string): string | undefined {
+    return this.#members.find(member => member.did === did)?.joinedAt
+  }
+
+  /** The admins according to the last refresh(). */
+  get admins(): string[] {
+    return this.#members.filter(member => member.admin).map(member => member.did)
+  }
+
+  /** Returns the account that has added `did`, according to the last refresh(). */
+  addedBy(did: string): string | undefined {
+    return this.#members.find(member => member.did === did)?.addedBy
+  }
+
+  /** Returns the members of a protected group that the last refresh() has not listed. Call unlisted() first. */
+  departed(group: Group): string[] {
+    if (this.#allListed === group.peers) return []
+    const listed = new Set(this.#members.map(member => member.did))
+    return charterOf(group, this.context.signer.did)?.members.filter(did => !listed.has(did)) ?? []
+  }
+
+  /** Fetches the server's list, and returns its epoch. */
+  async refresh(): Promise<number> {
+    const { api, registration, signer } = this.context
+    const version = this.#version
+    const { members, epoch } = await api.call('getMembers', { convoId: this.state.id })
+    const listed = new Set(devicesOf(members).map(nameOf))
+    if (!listed.has(nameOf(signer))) {
+      await registration.check()
+      throw new CatbirdError('Unavailable', 'the server had lost the registration of this device', { temporary: true })
+    }
+    this.#members = members
+    this.trust.noteMembers(members)
+    this.#listed = listed
+    this.#allListed = this.#absent = undefined
+    this.#fetchedVersion = version
+    const { status } = this.state.current.info
+    await this.state.updateInfo({ members: members.map(m => m.did), status: status === 'removed' ? 'joining' : status })
+    return epoch
+  }
+
+  /**
+   * Reports whether a refused commit deserves another try. Leaving does not change the epoch, so it can make a
+   * prepared commit invalid. A second refusal with the same members is final.
+   */
+  async mayExplainRefusal(): Promise<boolean> {
+    this.invalidate()
+    const epoch = await this.refresh().catch(ignore('NotMember', 'ConvoNotFound'))
+    const before = this.#refusedWith
+    this.#refusedWith = JSON.stringify([epoch, this.#members.map(member => member.did), this.admins])
+    return this.#refusedWith !== before
+  }
+
+  /** Returns the leaves that the server does not list, or throws EpochMismatch if `group` is out of date. */
+  async unlisted(group: Group): Promise<Leaf[]> {
+    const { peers, epoch } = group
+    const find = () => (this.#allListed === peers ? [] : peers.filter(leaf => !this.#listed.has(nameOf(leaf))))
+    // Only a fresh list justifies a removal: a leaf may be newer than the cached list.
+    if (
+      this.#fetchedVersion !== this.#version ||
+      !this.context.online ||
+      find().length + this.departed(group).length > 0
+    ) {
+      if ((await this.refresh()) !== epoch)
+        throw new CatbirdError('EpochMismatch', 'the conversation is at another epoch')
+    }
+    const unlisted = find()
+    if (unlisted.length + this.departed(group).length === 0) this.#allListed = peers
+    return unlisted
+  }
+
+  /** Returns the other devices that the last refresh() has listed, but that have no leaf. */
+  absent({ peers }: Group): Device[] {
+    if (this.#absent?.peers !== peers) {
+      const present = new Set([this.context.signer, ...peers].map(nameOf))
+      this.#absent = { peers, devices: devicesOf(this.#members).filter(device => !present.has(nameOf(device))) }
+    }
+    return this.#absent.devices
+  }
+
+  /** Returns the leaves that a commit removes in passing. It reveals no content, so unverified leaves can stay. */
+  async unwantedInCommit(group: Group): Promise<Leaf[]> {
+    const unlisted = await this.unlisted(group)
+    return [...new Set([...unlisted, ...((await this.trust.checkPeers(group.peers))?.rejected ?? [])])]
+  }
+
+  /**
+   * Returns the leaves that must go before a message is sent. It returns undefined if the message has
+   * to wait for a lookup, and then wakes the task in time.
+   */
+  async unwantedInMessage(group: Group): Promise<Leaf[] | undefined> {
+    const unlisted = await this.unlisted(group)
+    if (unlisted.length > 0) return this.unwantedInCommit(group)
+    const doubts = await this.trust.checkPeers(group.peers)
+    if (doubts?.rejected.length) return doubts.rejected
+    const stalling = group.extension && doubts?.unknown.length !== 0 ? await this.#stalling(group) : []
+    if (stalling.length > 0) return stalling
+    if (!doubts) return undefined
+    if (doubts.unknown.length > 0) return this.#giveUpOn(doubts.unknown)
+    this.#stalls.end()
+    this.#blockedHereSince = undefined
+    if (this.state.current.blockedSince !== undefined) await this.state.update({ blockedSince: undefined })
+    return []
+  }
+
+  /** Returns the leaves of a protected group whose lookups have delayed messages for too long. */
+  async #stalling({ peers }: Group): Promise<Leaf[]> {
+    const open = peers.filter(leaf => !this.trust.has(leaf) && this.context.lookups.isOpen(leaf))
+    const overdue = this.#stalls.note(open, did => this.#members.find(m => m.did === did)?.accepted === false)
+    this.task.wakeWithin(STALL_CHECK_MS)
+    return overdue.length > 0 && (await this.#canLookUp()) ? overdue : []
+  }
+
+  /** If its own key cannot be looked up either, the fault may be on this device's side, and removing others would not help. */
+  #canLookUp(): Promise<boolean> {
+    const { lookups, signer } = this.context
+    return lookups.ask(signer).then(
+      () => true,
+      () => false,
+    )
+  }
+
+  async #giveUpOn(unknown: Leaf[]): Promise<Leaf[] | undefined> {
+    const { context, state } = this
+    // A removal must not wait behind a message that waits for the same account.
+    const doomed = unknown.filter(leaf => state.current.outbox.some(c => c.kind === 'remove' && c.did === leaf.did))
+    if (doomed.length > 0) return doomed
+
+    if (state.current.blockedSince === undefined) await state.update({ blockedSince: Date.now() })
+    this.#blockedHereSince ??= performance.now()
+    const overdue =
+      Math.abs(Date.now() - (state.current.blockedSince ?? 0)) > MAX_BLOCKED_MS &&
+      performance.now() - this.#blockedHereSince > MIN_BLOCKED_HERE_MS
+    if (overdue && (await this.#canLookUp())) return unknown
+    this.task.wakeWithin(
+      unknown.reduce((ms, leaf) => Math.min(ms, Math.max(100, context.lookups.retryIn(leaf))), Infinity),
+    )
+    return undefined
+  }
+}

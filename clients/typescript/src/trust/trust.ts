@@ -1,0 +1,200 @@
+import type { Member } from '../api/api.js'
+import { within, type Task } from '../base/async.js'
+import type { Context } from '../account/context.js'
+import type { DeviceKey, Leaf } from '../mls/engine.js'
+import { fingerprint, PATIENCE_MS, untrusted } from '../account/lookups.js'
+import { PeerWatch } from './peerwatch.js'
+import type { Watcher } from '../account/rechecks.js'
+import type { State } from '../state/state.js'
+
+const CONCURRENT_LOOKUPS = 8
+// A device repairs its own record, so only a recent rejection justifies removing it.
+const REJECTION_VALID_MS = 10_000
+/** A new device joins all conversations of its account within a short time, and they share one lookup. */
+const SHARED_MS = 60_000
+
+/** The leaves of a group that the Identity has not accepted. */
+export interface Doubts {
+  rejected: Leaf[]
+  /** Their lookup has failed. */
+  unknown: Leaf[]
+}
+
+interface Round {
+  peers: Leaf[]
+  startedAt: number
+  result: Promise<Doubts>
+  /** Set when the round has ended. */
+  validUntil?: number
+}
+
+/** Remembers which keys of a conversation the Identity has accepted, and looks up the others in the background. */
+export class Trust implements Watcher {
+  #accepted?: Set<string>
+  #round?: Round
+  #prefetched?: Leaf[]
+  /** The value of Verdicts.revocations up to which rejected keys were dropped. */
+  #revocations?: number
+  #dropping?: Promise<void>
+  readonly #watch: PeerWatch
+
+  constructor(
+    private readonly context: Context,
+    private readonly state: State,
+    private readonly task: Task,
+  ) {
+    this.#watch = new PeerWatch(context, state.id)
+  }
+
+  /** Whether the user has accepted the conversation, which sending also does. Lookups reveal the device to the inviter. */
+  get mayLookUp(): boolean {
+    const { info, outbox } = this.state.current
+    return info.accepted || outbox.some(change => change.kind === 'send')
+  }
+
+  has(device: DeviceKey): boolean {
+    return this.#keys.has(fingerprint(device))
+  }
+
+  verifiedPeers(): DeviceKey[] {
+    return this.mayLookUp ? (this.state.current.group?.peers.filter(leaf => this.has(leaf)) ?? []) : []
+  }
+
+  wake(): void {
+    this.task.wake()
+  }
+
+  /** Takes note of the server's list of members and their devices. */
+  noteMembers(members: Member[]): void {
+    this.#watch.setMembers(members)
+    if (this.mayLookUp) this.#watch.report()
+  }
+
+  /** Takes note of the leaves of an epoch, which may have ended by the time the log is read to its end. */
+  notePeers(peers: Leaf[]): void {
+    if (!this.mayLookUp) return
+    this.context.directory.rechecks.watch(this)
+    this.#watch.report(peers)
+  }
+
+  /** Reports whether the sender's key is genuine, or returns undefined if that cannot be found out quickly. */
+  async checkSender(sender: DeviceKey): Promise<boolean | undefined> {
+    if (this.has(sender)) return true
+    const { lookups } = this.context
+    const known = !this.mayLookUp && (await lookups.verdicts.find(sender))?.verified
+    const trusted = known || (this.mayLookUp ? await lookups.verifyPromptly(sender) : undefined)
+    if (trusted) await this.accept(sender)
+    return trusted
+  }
+
+  async accept(device: DeviceKey): Promise<void> {
+    this.#keys.add(fingerprint(device))
+    if (!this.#round || this.#round.validUntil !== undefined) await this.#save() // Otherwise the round saves it.
+  }
+
+  /**
+   * Starts to look up the new leaves of an epoch, while their keys are still published. Call it after reading
+   * the log: keys that were rejected since their last lookup stay valid for the entries up to here.
+   */
+  prefetch(peers: Leaf[]): void {
+    this.notePeers(peers)
+    this.#dropRevoked(peers).catch((error: unknown) => {
+      this.context.report(error, this.state.id)
+    })
+    if (!this.mayLookUp || this.#prefetched === peers) return
+    this.#prefetched = peers
+    if (this.#round?.peers !== peers) this.#start(peers)
+  }
+
+  /** Checks all peers. If that is slow, it returns undefined and wakes the task when it is done. */
+  async checkPeers(peers: Leaf[]): Promise<Doubts | undefined> {
+    if (!this.mayLookUp) return { rejected: [], unknown: peers.filter(leaf => !this.has(leaf)) }
+    this.notePeers(peers)
+    await this.#watch.settle()
+    await this.#dropRevoked(peers)
+    const current = this.#round?.peers === peers && performance.now() < (this.#round.validUntil ?? Infinity)
+    const round = (current && this.#round) || this.#start(peers)
+    const patience = Math.max(0, round.startedAt + PATIENCE_MS - performance.now())
+    return within<Doubts | undefined>(patience, round.result, () => undefined)
+  }
+
+  /** Forgets all keys, because the device has left the group. The caller stores that. */
+  clear(): void {
+    this.#accepted = new Set()
+    this.#round = this.#prefetched = undefined
+    this.context.directory.rechecks.unwatch(this)
+  }
+
+  async #dropRevoked(peers: Leaf[]): Promise<void> {
+    const { verdicts } = this.context.lookups
+    const drop = async () => {
+      for (const leaf of peers) {
+        if (!this.has(leaf) || (await verdicts.find(leaf))?.verified !== false) continue
+        this.#keys.delete(fingerprint(leaf))
+        this.#round = undefined
+        await this.#save()
+      }
+    }
+    if (this.#revocations !== verdicts.revocations) {
+      this.#revocations = verdicts.revocations
+      this.#dropping = Promise.all([this.#dropping, drop()]).then(() => undefined)
+    }
+    await this.#dropping
+  }
+
+  /** Returns the Identity's answer, which may be a recent one from another conversation, or undefined if there is none. */
+  async #verify(leaf: Leaf): Promise<boolean | undefined> {
+    const { lookups } = this.context
+    const verdict = await lookups.verdicts.find(leaf)
+    const age = Math.abs(Date.now() - (verdict?.checkedAt ?? 0))
+    if (verdict?.verified && age < SHARED_MS && verdict.dueAt > Date.now()) return true
+    if (verdict?.verified !== false) return lookups.verify(leaf).catch(() => undefined)
+    // A key that was withdrawn stays rejected until the Identity accepts it again.
+    const restored = age >= REJECTION_VALID_MS && (await lookups.askAndRecord(leaf).catch(() => false))
+    if (!restored && !this.#watch.isUnlisted(leaf)) this.context.report(untrusted(leaf))
+    return restored
+  }
+
+  get #keys(): Set<string> {
+    return (this.#accepted ??= new Set(this.state.current.trusted))
+  }
+
+  #start(peers: Leaf[]): Round {
+    const round: Round = { peers, startedAt: performance.now(), result: Promise.resolve().then(() => this.#run(round)) }
+    round.result.catch((error: unknown) => {
+      this.context.report(error, this.state.id)
+    })
+    return (this.#round = round)
+  }
+
+  async #run(round: Round): Promise<Doubts> {
+    const { lookups } = this.context
+    const doubts: Doubts = { rejected: [], unknown: [] }
+    const queue = round.peers.filter(leaf => !this.has(leaf))
+    const lookUp = async () => {
+      for (let leaf; this.#round === round && this.mayLookUp && (leaf = queue.pop());) {
+        const trusted = await this.#verify(leaf)
+        if (trusted) this.#keys.add(fingerprint(leaf))
+        else doubts[trusted === false ? 'rejected' : 'unknown'].push(leaf)
+      }
+    }
+    await Promise.all(Array.from({ length: CONCURRENT_LOOKUPS }, lookUp))
+    doubts.unknown.push(...queue)
+    const retryIn = doubts.unknown.reduce((ms, leaf) => Math.min(ms, lookups.retryIn(leaf)), Infinity)
+    const validFor = Math.min(doubts.rejected.length > 0 ? REJECTION_VALID_MS : Infinity, Math.max(retryIn, 100))
+    round.validUntil = performance.now() + validFor
+    if (this.#round !== round) return doubts
+    await this.#save()
+    if (performance.now() >= round.startedAt + PATIENCE_MS - 100) this.task.wake()
+    return doubts
+  }
+
+  /** Stores the accepted keys that are in the group, and forgets the others. */
+  async #save(): Promise<void> {
+    const { group, trusted: stored } = this.state.current
+    if (!group) return
+    const trusted = group.peers.map(fingerprint).filter(key => this.#keys.has(key))
+    this.#accepted = new Set(trusted)
+    if (trusted.join() !== stored.join()) await this.state.update({ trusted })
+  }
+}
