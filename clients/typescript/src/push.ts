@@ -2,11 +2,11 @@
 import { Lifetime, within } from './base/async.js'
 import { CatbirdError, toError } from './base/errors.js'
 import { checkOptions, trim } from './model/input.js'
+import type { Options } from './model/types.js'
 import { previewOf } from './push/preview.js'
 import { Reader } from './push/reader.js'
 import { ReadOnlyApi } from './push/readonlyapi.js'
 import type { OpenStore } from './store/store.js'
-import type { Options } from './model/types.js'
 
 const DEFAULT_TIMEOUT_MS = 20_000
 const MAX_TIMEOUT_MS = 600_000

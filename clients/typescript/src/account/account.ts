@@ -1,8 +1,8 @@
 import { Api } from '../api/api.js'
 import { backoff, Lifetime } from '../base/async.js'
 import { CatbirdError, forApp, toError } from '../base/errors.js'
+import { IDENTITY_TIMEOUT_MS } from '../model/identity.js'
 import { checkAccountOptions } from '../model/input.js'
-import { IDENTITY_TIMEOUT_MS } from './lookups.js'
 import type { AccountOptions, DeviceInfo } from '../model/types.js'
 
 const UNPUBLISH_ATTEMPTS = 3

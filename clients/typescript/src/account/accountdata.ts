@@ -1,9 +1,9 @@
 // Exports and deletes an account. Both use a session of their own, because the deletion ends the device.
-import { withAccount } from './account.js'
 import type { Api } from '../api/api.js'
-import { refusesAccount, toError } from '../base/errors.js'
 import type { Input, Output } from '../api/http.js'
+import { refusesAccount, toError } from '../base/errors.js'
 import type { AccountOptions } from '../model/types.js'
+import { withAccount } from './account.js'
 
 /** An account that is banned or inactive gets no session, but the server accepts its service tokens for these. */
 async function call<M extends 'exportAccount' | 'deleteAccount'>(

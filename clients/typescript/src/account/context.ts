@@ -1,12 +1,12 @@
 import type { Api } from '../api/api.js'
 import type { Lifetime } from '../base/async.js'
-import type { Directory } from './directory.js'
 import type { Engine, Signer } from '../mls/engine.js'
+import type { DeviceEvent, Protection } from '../model/types.js'
+import type { Records } from '../store/store.js'
+import type { Directory } from './directory.js'
 import type { KeyPackages } from './keypackages.js'
 import type { Lookups } from './lookups.js'
 import type { Registration } from './registration.js'
-import type { Records } from '../store/store.js'
-import type { DeviceEvent, Protection } from '../model/types.js'
 
 /** The dependencies that all components of a device share. */
 export interface Context {

@@ -1,12 +1,12 @@
-import { AccountRecords } from '../store/accountrecords.js'
 import type { Member } from '../api/api.js'
 import { Task } from '../base/async.js'
 import { equal, fromBase64 } from '../base/bytes.js'
-import type { Context } from './context.js'
 import type { DeviceKey } from '../mls/engine.js'
+import type { NewDevice } from '../model/types.js'
+import { AccountRecords } from '../store/accountrecords.js'
+import type { Context } from './context.js'
 import { fingerprint, nameOf } from './lookups.js'
 import { Rechecks } from './rechecks.js'
-import type { NewDevice } from '../model/types.js'
 
 const MAX_SEEN_PER_ACCOUNT = 200
 

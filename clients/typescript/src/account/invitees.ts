@@ -1,7 +1,7 @@
 import { fromBase64 } from '../base/bytes.js'
-import type { Context } from './context.js'
-import type { DeviceKey, Group, Leaf } from '../mls/engine.js'
 import { CatbirdError } from '../base/errors.js'
+import type { DeviceKey, Group, Leaf } from '../mls/engine.js'
+import type { Context } from './context.js'
 import { nameOf } from './lookups.js'
 
 const CONCURRENT_LOOKUPS = 8

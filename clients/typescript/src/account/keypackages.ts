@@ -1,7 +1,7 @@
 import { Task } from '../base/async.js'
 import { equal, randomId, sha256, toBase64 } from '../base/bytes.js'
-import type { Context } from './context.js'
 import type { KeyPackage } from '../mls/engine.js'
+import type { Context } from './context.js'
 import { nameOf } from './lookups.js'
 
 const SUPPLY = 10

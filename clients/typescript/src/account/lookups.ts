@@ -1,12 +1,11 @@
 import { backoff, within } from '../base/async.js'
 import { toBase64 } from '../base/bytes.js'
-import type { Context } from './context.js'
-import type { DeviceKey } from '../mls/engine.js'
 import { CatbirdError } from '../base/errors.js'
-import type { Identity, IdentityStore } from '../model/identity.js'
+import type { DeviceKey } from '../mls/engine.js'
+import { IDENTITY_TIMEOUT_MS, type Identity, type IdentityStore } from '../model/identity.js'
+import type { Context } from './context.js'
 import { Verdicts } from './verdicts.js'
 
-export const IDENTITY_TIMEOUT_MS = 30_000
 /** How long a lookup may delay a conversation. */
 export const PATIENCE_MS = 3000
 const MAX_RETRY_MS = 60_000

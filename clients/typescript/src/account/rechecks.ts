@@ -1,6 +1,6 @@
 import { Task, within } from '../base/async.js'
-import type { Context } from './context.js'
 import type { DeviceKey } from '../mls/engine.js'
+import type { Context } from './context.js'
 import { fingerprint, PATIENCE_MS } from './lookups.js'
 import type { Verdict } from './verdicts.js'
 

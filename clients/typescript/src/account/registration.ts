@@ -1,12 +1,12 @@
-import { Account } from './account.js'
 import type { Devices } from '../api/api.js'
 import { Deferred, Task, within } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
-import type { Context } from './context.js'
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
+import type { Options } from '../model/types.js'
+import { Account } from './account.js'
+import type { Context } from './context.js'
 import type { KeyPackages } from './keypackages.js'
 import { PATIENCE_MS, publicPart } from './lookups.js'
-import type { Options } from '../model/types.js'
 import { Withdrawals } from './withdrawals.js'
 
 const MAX_DEVICES = 10

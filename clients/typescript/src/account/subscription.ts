@@ -1,6 +1,6 @@
+import type { Events } from '../api/methods.gen.js'
 import { backoff, Deferred } from '../base/async.js'
 import type { WorkerContext } from './context.js'
-import type { Events } from '../api/methods.gen.js'
 
 type Payload<K extends keyof Events> = Events[K] extends Record<string, never> ? unknown : Events[K]
 

@@ -1,7 +1,7 @@
-import type { Account } from './account.js'
 import { Task } from '../base/async.js'
-import type { Context } from './context.js'
 import { toError } from '../base/errors.js'
+import type { Account } from './account.js'
+import type { Context } from './context.js'
 
 const MAX_PENDING = 100
 

@@ -1,9 +1,9 @@
 import { backoff, type Lifetime } from '../base/async.js'
 import { refusesAccount, toError, type CatbirdError } from '../base/errors.js'
+import type { AccountOptions } from '../model/types.js'
 import { Http, ResponseError, type Input, type Method, type Output } from './http.js'
 import type { MessageView } from './methods.gen.js'
 import { Session } from './session.js'
-import type { AccountOptions } from '../model/types.js'
 
 // The types of the API are generated. See docs/api.md.
 

@@ -2,8 +2,8 @@ import { Deferred, type Lifetime } from '../base/async.js'
 import { toUtf8 } from '../base/bytes.js'
 import { CatbirdError, refusesAccount } from '../base/errors.js'
 import { parseObject, stringify } from '../base/json.js'
-import { VERBS, type Methods } from './methods.gen.js'
 import type { AccountOptions } from '../model/types.js'
+import { VERBS, type Methods } from './methods.gen.js'
 
 export type Method = keyof Methods
 export type Input<M extends Method> = Methods[M]['input']

@@ -1,9 +1,9 @@
 import { backoff, type Lifetime } from '../base/async.js'
 import { fromBase64 } from '../base/bytes.js'
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
-import { PREFIX, ResponseError, type Http, type Method } from './http.js'
 import { parseObject } from '../base/json.js'
 import type { AccountOptions } from '../model/types.js'
+import { PREFIX, ResponseError, type Http, type Method } from './http.js'
 
 const TOKEN_TIMEOUT_MS = 30_000
 const MAX_BAN_PAUSE_MS = 60_000

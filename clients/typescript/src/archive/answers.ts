@@ -1,7 +1,7 @@
 // What an old device remembers about the requests that it has answered.
-import type { Catbird } from '../client/catbird.js'
-import { CatbirdError } from '../base/errors.js'
 import type { HistoryRequestView } from '../api/methods.gen.js'
+import { CatbirdError } from '../base/errors.js'
+import type { Catbird } from '../client/catbird.js'
 import { newKeyPair, type KeyPair } from './handshake.js'
 import { ended, listRequests } from './mailbox.js'
 import { exclusive, Note } from './notes.js'

@@ -1,7 +1,7 @@
 // An archive as a file, under a recovery code.
 import { equal } from '../base/bytes.js'
-import type { Catbird } from '../client/catbird.js'
 import { CatbirdError } from '../base/errors.js'
+import type { Catbird } from '../client/catbird.js'
 import { secretOf } from './code.js'
 import { Container, HEADER_BYTES, newSalt } from './format.js'
 import { exclusive, Note } from './notes.js'

@@ -1,8 +1,8 @@
 // The server's mailbox of history requests. Nothing in it is trusted.
-import { Deferred } from '../base/async.js'
-import type { Catbird } from '../client/catbird.js'
-import { CatbirdError, ignore, toError } from '../base/errors.js'
 import type { HistoryRequestView } from '../api/methods.gen.js'
+import { Deferred } from '../base/async.js'
+import { CatbirdError, ignore, toError } from '../base/errors.js'
+import type { Catbird } from '../client/catbird.js'
 import { abortable } from './streams.js'
 
 /** Changes cause events, but an event can be lost. */

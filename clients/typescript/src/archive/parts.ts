@@ -1,8 +1,8 @@
 // An archive on its way: its bytes are cut into private uploads, and the mailbox gets their encrypted list.
 import { decode, encode } from '@msgpack/msgpack'
 import { importKey, seal, unseal } from '../base/bytes.js'
-import type { Catbird } from '../client/catbird.js'
 import { CatbirdError, hasCode } from '../base/errors.js'
+import type { Catbird } from '../client/catbird.js'
 import { getBytes, putBytes } from '../files/transfer.js'
 import { tampered } from './handshake.js'
 import { ended } from './mailbox.js'

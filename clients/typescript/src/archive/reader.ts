@@ -1,6 +1,6 @@
 // Reads an archive twice: once to verify all of it, and once to store its messages.
-import type { Catbird } from '../client/catbird.js'
 import { CatbirdError } from '../base/errors.js'
+import type { Catbird } from '../client/catbird.js'
 import { damaged, HEADER_BYTES, type Container } from './format.js'
 import { toRecord, type ArchiveRecord } from './records.js'
 import { ByteReader, type Chunks } from './streams.js'

@@ -1,8 +1,8 @@
 // The new device's side of a transfer.
-import type { Catbird } from '../client/catbird.js'
+import type { HistoryRequestView } from '../api/methods.gen.js'
 import { CatbirdError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
-import type { HistoryRequestView } from '../api/methods.gen.js'
+import type { Catbird } from '../client/catbird.js'
 import { Container } from './format.js'
 import { agree, commitmentTo, newKeyPair, type Agreement, type KeyPair, type Party } from './handshake.js'
 import { ended, fetchRequest, listRequests, waitFor } from './mailbox.js'

@@ -1,9 +1,9 @@
 // The old device's side of a transfer.
+import type { HistoryRequestView } from '../api/methods.gen.js'
 import { equal } from '../base/bytes.js'
-import type { Catbird } from '../client/catbird.js'
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
-import type { HistoryRequestView } from '../api/methods.gen.js'
+import type { Catbird } from '../client/catbird.js'
 import { ensureAnswer, findAnswer, refreshAnswers, updateAnswer, type Answer, type Upload } from './answers.js'
 import { Container, newSalt } from './format.js'
 import { agree, commitmentTo, tampered, type Agreement } from './handshake.js'

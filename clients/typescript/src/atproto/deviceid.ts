@@ -1,10 +1,10 @@
 // Keeps the id of a device in its store, so that the app has nothing else to keep.
 import { Lifetime, within } from '../base/async.js'
 import { importKey, randomId } from '../base/bytes.js'
-import type { Signer } from '../mls/engine.js'
 import { toError } from '../base/errors.js'
-import { Records, STORE_TIMEOUT_MS, type OpenStore } from '../store/store.js'
+import type { Signer } from '../mls/engine.js'
 import type { Options } from '../model/types.js'
+import { Records, STORE_TIMEOUT_MS, type OpenStore } from '../store/store.js'
 
 type StoreOptions = Pick<Options, 'store' | 'storeKey'>
 

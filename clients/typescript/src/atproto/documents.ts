@@ -1,7 +1,7 @@
 import { CatbirdError } from '../base/errors.js'
-import type { RepositoryOptions } from '../model/identity.js'
 import { trim } from '../model/input.js'
 import { checkAddresses, isLoopback, isPermitted, type Allowed } from './addresses.js'
+import type { RepositoryOptions } from './repository.js'
 import { isHandle } from './syntax.js'
 import { getJson, XrpcError, xrpcPath } from './xrpc.js'
 

@@ -1,8 +1,7 @@
 import type { Lifetime } from '../base/async.js'
 import { CatbirdError, toError } from '../base/errors.js'
-import type { Identity } from '../model/identity.js'
+import { IDENTITY_TIMEOUT_MS, type Identity } from '../model/identity.js'
 import { checkDid } from '../model/input.js'
-import { IDENTITY_TIMEOUT_MS } from '../account/lookups.js'
 import { isHandle, parseAccount } from './syntax.js'
 
 const CONCURRENT_LOOKUPS = 8

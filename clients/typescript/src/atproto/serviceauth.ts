@@ -1,5 +1,5 @@
-import { CatbirdError, toError } from '../base/errors.js'
 import { PREFIX } from '../api/http.js'
+import { CatbirdError, toError } from '../base/errors.js'
 import { checkDid } from '../model/input.js'
 import type { Options } from '../model/types.js'
 import { isLoopback } from './addresses.js'

@@ -1,14 +1,15 @@
 import { withAccount } from '../account/account.js'
 import { AccountDeletion, exportAccount } from '../account/accountdata.js'
-import { Lifetime } from '../base/async.js'
 import { CallOrder } from '../atproto/callorder.js'
 import { Handles } from '../atproto/handles.js'
+import { Lifetime } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
-import { Conversation, type Owner } from './conversation.js'
-import { Device } from '../device/device.js'
 import { CatbirdError, fromData } from '../base/errors.js'
+import { Device } from '../device/device.js'
+import type { Backend } from '../device/operations.js'
+import { signOut } from '../device/signout.js'
+import { SharedDevice } from '../device/tabs.js'
 import type { Link } from '../files/transfer.js'
-import { inboxOf } from './inbox.js'
 import {
   checkDid,
   checkDids,
@@ -19,19 +20,18 @@ import {
   checkProfile,
   trim,
 } from '../model/input.js'
-import { signOut } from '../device/signout.js'
-import { SharedDevice } from '../device/tabs.js'
 import type {
   AccountOptions,
-  Backend,
   ConversationInfo,
+  CreateOptions,
   DeviceEvent,
   DeviceInfo,
   Gap,
   NewDevice,
-  CreateOptions,
   Options,
 } from '../model/types.js'
+import { Conversation, type Owner } from './conversation.js'
+import { inboxOf } from './inbox.js'
 
 const MAX_INVITED = 99
 const MAX_ASKED = 1000

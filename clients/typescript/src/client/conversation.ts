@@ -1,11 +1,10 @@
-import { Deferred } from '../base/async.js'
 import { CallOrder } from '../atproto/callorder.js'
 import type { Handles } from '../atproto/handles.js'
+import { Deferred } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
-import { checkDraft, checkEmoji, checkMessageId, checkText, composeMessage, type Draft } from '../content/compose.js'
-import { toMessage } from './message.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
-import type { Attachment } from '../content/attachment.js'
+import { checkDraft, checkEmoji, checkMessageId, checkText, composeMessage, type Draft } from '../content/compose.js'
+import type { Backend } from '../device/operations.js'
 import { discardUpload, download, upload, type UploadOptions } from '../files/files.js'
 import type { Link, TransferOptions } from '../files/transfer.js'
 import {
@@ -17,10 +16,19 @@ import {
   checkPolicy,
   checkProfile,
 } from '../model/input.js'
+import type {
+  Attachment,
+  ConversationInfo,
+  Intent,
+  MemberDevice,
+  Message,
+  Policy,
+  ProfileChange,
+} from '../model/types.js'
 import { checkReason } from '../timeline/reports.js'
 import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
-import type { Backend, ConversationInfo, Intent, MemberDevice, Message, Policy, ProfileChange } from '../model/types.js'
+import { toMessage } from './message.js'
 
 const TYPING_INTERVAL_MS = 2000
 const MAX_ADDED = 50

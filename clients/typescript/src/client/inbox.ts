@@ -1,5 +1,5 @@
-import type { Conversation } from './conversation.js'
 import type { ConversationInfo } from '../model/types.js'
+import type { Conversation } from './conversation.js'
 
 /** Returns the conversations that an inbox shows, the most recently active first. */
 export function inboxOf(all: ReadonlyMap<string, Conversation>): Conversation[] {

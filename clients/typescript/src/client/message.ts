@@ -1,6 +1,6 @@
-import type { Item } from '../state/state.js'
-import type { Message } from '../model/types.js'
 import { idOf, meaningOf } from '../content/meaning.js'
+import type { Message } from '../model/types.js'
+import type { Item } from '../state/state.js'
 
 /** Returns a stored message as messages() yields it. */
 export function toMessage(item: Item, convoId: string): Message {

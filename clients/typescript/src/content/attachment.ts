@@ -1,21 +1,5 @@
+import type { Attachment } from '../model/types.js'
 import { Disposition, type Part } from './mimi.js'
-
-/** An encrypted file on the server, with the key to read it. `Conversation.upload` returns one. */
-export interface Attachment {
-  /** The file's permanent name, `catbird:CONVO_ID/UPLOAD_ID`. Pass the attachment to `Conversation.download`. */
-  url: string
-  /** A name under which the file can be saved: without directories and control characters. It may be empty. */
-  name: string
-  /** The media type that the sender has stated. */
-  type: string
-  /** The size of the plaintext in bytes. */
-  size: number
-  description: string
-  key: Uint8Array
-  nonce: Uint8Array
-  /** The hash of the encrypted file. */
-  sha256: Uint8Array
-}
 
 type External = Extract<Part, { kind: 'external' }>
 

@@ -1,9 +1,9 @@
 // Checks what the app wants to say, and encodes it.
 import { fromUtf8, toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
-import { toPart, uploadIdOf, type Attachment } from './attachment.js'
 import { checkContent, trim } from '../model/input.js'
-import type { Sending } from '../model/types.js'
+import type { Attachment, Sending } from '../model/types.js'
+import { toPart, uploadIdOf } from './attachment.js'
 import { MAX_EMOJI_LENGTH } from './meaning.js'
 import { Disposition, encodeContent, newContent, textPart, type Content, type Part } from './mimi.js'
 

@@ -1,7 +1,8 @@
 // Says what a stored message is: something to show, or a reference to other messages.
 import { sha256 } from '@noble/hashes/sha2.js'
 import { fromUtf8, toHex, toUtf8 } from '../base/bytes.js'
-import { fromPart, type Attachment } from './attachment.js'
+import type { Typed } from '../model/types.js'
+import { fromPart } from './attachment.js'
 import {
   contentId,
   decodeContent,
@@ -17,18 +18,6 @@ import {
 export const MAX_EMOJI_LENGTH = 64
 /** The latest time that Date can represent. */
 const MAX_TIME = 8.64e15
-
-/** What a typed message is. Nothing here proves that its sender may edit or delete the target. */
-export interface Typed {
-  kind: 'message' | 'edit' | 'deletion' | 'reaction' | 'receipt' | 'unknown'
-  /** The id of the message that it edits, deletes or reacts to. A deletion also takes back a reaction. */
-  target?: string
-  replyTo?: string
-  /** For a receipt, the ids of the messages that were read. */
-  read?: string[]
-  files: Attachment[]
-  expiresAt?: string
-}
 
 export interface Meaning extends Typed {
   text: string

@@ -1,11 +1,11 @@
 // Finds or creates the one conversation of two accounts. See docs/protocol.md.
-import { backoff } from '../base/async.js'
-import { listBlocks } from '../api/blocks.js'
-import { randomId } from '../base/bytes.js'
 import type { WorkerContext } from '../account/context.js'
+import { listBlocks } from '../api/blocks.js'
+import { backoff } from '../base/async.js'
+import { randomId } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { strangersIn } from '../protection/pair.js'
-import type { Operations } from '../model/types.js'
+import type { Operations } from './operations.js'
 import type { Worker } from './worker.js'
 
 const MAX_ATTEMPTS = 10

@@ -1,12 +1,12 @@
 // Ends a device for good: at the server, in its account's repository, and in its store.
 import { Account } from '../account/account.js'
 import { Api } from '../api/api.js'
-import { Lifetime, within } from '../base/async.js'
 import { storedDeviceId } from '../atproto/deviceid.js'
+import { Lifetime, within } from '../base/async.js'
 import { CatbirdError, toError } from '../base/errors.js'
+import type { Options } from '../model/types.js'
 import { STORE_TIMEOUT_MS } from '../store/store.js'
 import { withoutTabs } from './tabs.js'
-import type { Options } from '../model/types.js'
 
 const NETWORK_TIMEOUT_MS = 10_000
 const ATTEMPTS = 3

@@ -1,8 +1,9 @@
 import { Deferred, within } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
-import { Device } from './device.js'
 import { CatbirdError, fromData, toData, type ErrorData } from '../base/errors.js'
-import type { Backend, DeviceEvent, Operations, Options, Result } from '../model/types.js'
+import type { DeviceEvent, Options } from '../model/types.js'
+import { Device } from './device.js'
+import type { Backend, Operations, Result } from './operations.js'
 
 const MAX_CALLS = 1000
 // Longer than the other tab can need to register a device on a slow connection.

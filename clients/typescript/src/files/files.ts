@@ -1,7 +1,8 @@
 // Encrypts files for an upload, and verifies and decrypts downloads.
 import { equal, importKey } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
-import { BINARY, fileUrl, locate, mediaType, safeName, TAG_BYTES, type Attachment } from '../content/attachment.js'
+import { BINARY, fileUrl, locate, mediaType, safeName, TAG_BYTES } from '../content/attachment.js'
+import type { Attachment } from '../model/types.js'
 import { damaged } from './exchange.js'
 import { checkRoom, digest, getBytes, MAX_BYTES, putBytes, type Link, type TransferOptions } from './transfer.js'
 

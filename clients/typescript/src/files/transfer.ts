@@ -2,7 +2,8 @@
 import { backoff, within, type Lifetime } from '../base/async.js'
 import { randomId, toHex } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
-import type { Backend, Options } from '../model/types.js'
+import type { Backend } from '../device/operations.js'
+import type { Options } from '../model/types.js'
 import { damaged, get, put, StatusError, unlessAborted, type Exchange } from './exchange.js'
 
 const MAX_ATTEMPTS = 8

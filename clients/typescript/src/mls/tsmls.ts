@@ -1,11 +1,10 @@
 import { decode, encode } from '@msgpack/msgpack'
-import * as mls from 'ts-mls'
 import { ratchetTreeFromExtension } from 'ts-mls/groupInfo.js'
-import { decodeRatchetTree } from 'ts-mls/ratchetTree.js'
 import { makeKeyPackageRef } from 'ts-mls/keyPackage.js'
+import { decodeRatchetTree } from 'ts-mls/ratchetTree.js'
 import { equal, fromHex, randomId } from '../base/bytes.js'
-import type { Engine, Group, Signer } from './engine.js'
 import { CatbirdError, toError } from '../base/errors.js'
+import type { Engine, Group, Signer } from './engine.js'
 import {
   at,
   CIPHER_SUITE,
@@ -19,6 +18,7 @@ import { toCommit, TsMlsGroup } from './tsmls/group.js'
 import { checkKeyPackages, generateKeyPackage } from './tsmls/keypackages.js'
 import { follow } from './tsmls/observer.js'
 import { deviceOf, identityOf, invalid, leavesOf, pack, unpack } from './tsmls/wire.js'
+import * as mls from 'ts-mls'
 
 export interface TsMlsOptions {
   /**

@@ -1,8 +1,7 @@
 // Checks the arguments of the public API before they are stored. The limits are those of the server.
 import { toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
-import { ACTIONS } from '../protection/extension.js'
-import { MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PICTURE_TYPES } from '../protection/profile.js'
+import { ACTIONS, MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PICTURE_TYPES } from './limits.js'
 import type { AccountOptions, Options, Picture, Policy, ProfileChange } from './types.js'
 
 const MAX_DID_LENGTH = 512

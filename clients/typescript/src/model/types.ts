@@ -1,11 +1,7 @@
-import type { Typed } from '../content/meaning.js'
-import type { Engine } from '../mls/engine.js'
 import type { ErrorData } from '../base/errors.js'
-import type { Input, Output } from '../api/http.js'
-import type { Identity } from './identity.js'
-import type { Item } from '../state/state.js'
+import type { Engine } from '../mls/engine.js'
 import type { Store } from '../store/store.js'
-import type { LastMessage, TimelineOperations } from '../timeline/types.js'
+import type { Identity } from './identity.js'
 
 export interface Options {
   /** The URL of the server or its load balancer. */
@@ -121,6 +117,35 @@ export interface Message {
   erased?: 'deleted' | 'expired' | 'cleared'
 }
 
+/** What a typed message is. Nothing here proves that its sender may edit or delete the target. */
+export interface Typed {
+  kind: 'message' | 'edit' | 'deletion' | 'reaction' | 'receipt' | 'unknown'
+  /** The id of the message that it edits, deletes or reacts to. A deletion also takes back a reaction. */
+  target?: string
+  replyTo?: string
+  /** For a receipt, the ids of the messages that were read. */
+  read?: string[]
+  files: Attachment[]
+  expiresAt?: string
+}
+
+/** An encrypted file on the server, with the key to read it. `Conversation.upload` returns one. */
+export interface Attachment {
+  /** The file's permanent name, `catbird:CONVO_ID/UPLOAD_ID`. Pass the attachment to `Conversation.download`. */
+  url: string
+  /** A name under which the file can be saved: without directories and control characters. It may be empty. */
+  name: string
+  /** The media type that the sender has stated. */
+  type: string
+  /** The size of the plaintext in bytes. */
+  size: number
+  description: string
+  key: Uint8Array
+  nonce: Uint8Array
+  /** The hash of the encrypted file. */
+  sha256: Uint8Array
+}
+
 export type StoredMessage = Omit<Message, 'text' | 'id' | 'typed'>
 
 /** Messages that this device will never show. */
@@ -178,6 +203,18 @@ export interface ConversationInfo extends Profile {
   activeAt: string
 }
 
+export interface LastMessage {
+  id: string
+  sender: string
+  /** The start of the text. */
+  text: string
+  /** The number of files. */
+  files: number
+  at: string
+}
+
+export type Summary = Pick<ConversationInfo, 'lastMessage' | 'unread' | 'activeAt'>
+
 /** What the server must do with a typed message. */
 export interface Sending {
   /** It causes no unread count and no push. */
@@ -205,49 +242,6 @@ export type Intent =
   | { kind: 'leave' }
 
 export type Change = Intent & { id: string }
-
-/** The operations of a device. Each can be repeated safely when another tab takes over. */
-export interface Operations extends TimelineOperations {
-  /** Emits the state of the connection and of all conversations. */
-  announce(): Promise<void>
-  change(convoId: string, change: Change): Promise<void>
-  history(convoId: string, from: number): Promise<Item[]>
-  accept(convoId: string): Promise<void>
-  approve(convoId: string, shown: Unconfirmed): Promise<void>
-  /** Returns the account that has added this one, according to the server. */
-  inviter(convoId: string): Promise<string | undefined>
-  markRead(convoId: string, seq?: number): Promise<void>
-  typing(convoId: string): Promise<void>
-  createUpload(input: Input<'createUpload'>): Promise<Output<'createUpload'>>
-  getDownload(input: Input<'getDownload'>): Promise<Output<'getDownload'>>
-  deleteUpload(input: Input<'deleteUpload'>): Promise<void>
-  block(did: string): Promise<void>
-  unblock(did: string): Promise<void>
-  blocks(): Promise<string[]>
-  /** Returns the id of the direct conversation with an account. */
-  direct(did: string): Promise<string>
-  reachable(dids: string[]): Promise<string[]>
-  createHistoryRequest(input: Input<'createHistoryRequest'>): Promise<void>
-  getHistoryRequests(): Promise<Output<'getHistoryRequests'>>
-  updateHistoryRequest(input: Input<'updateHistoryRequest'>): Promise<void>
-  deleteHistoryRequest(input: Input<'deleteHistoryRequest'>): Promise<void>
-  /** Notes hold the state of transfers and imports of history. Writing undefined deletes one. */
-  readNote(name: string): Promise<unknown>
-  writeNote(name: string, value: unknown): Promise<void>
-  devices(): Promise<string[]>
-  listDevices(): Promise<DeviceInfo[]>
-  removeDevice(deviceId: string): Promise<void>
-  memberDevices(convoId: string, did: string): Promise<MemberDevice[]>
-  safetyNumber(convoId: string, did: string): Promise<string>
-}
-
-export type Result<M extends keyof Operations> = Awaited<ReturnType<Operations[M]>>
-
-/** A device in this process or in another tab. */
-export interface Backend {
-  call<M extends keyof Operations>(method: M, ...args: Parameters<Operations[M]>): Promise<Result<M>>
-  close(): Promise<void>
-}
 
 export type DeviceEvent =
   | { kind: 'info'; info: ConversationInfo }

@@ -1,12 +1,12 @@
 // The group context extension of a protected conversation. See docs/protocol.md.
 import { fromHex, fromUtf8, toHex, toUtf8 } from '../base/bytes.js'
-import type { Group, Leaf } from '../mls/engine.js'
 import { concat, Reader, vector } from '../base/tls.js'
+import type { Group, Leaf } from '../mls/engine.js'
+import { ACTIONS } from '../model/limits.js'
 import type { Permission, Policy } from '../model/types.js'
 
 const VERSION = 1
 const PERMISSIONS: Permission[] = ['members', 'admins']
-export const ACTIONS = ['add', 'remove', 'profile'] as const
 
 /** The members of a group and their roles. */
 export interface Standing {

@@ -1,7 +1,7 @@
 // The rules of a direct conversation, which the device applies whatever the server allows.
 import type { ConvoView } from '../api/api.js'
-import type { Group } from '../mls/engine.js'
 import { CatbirdError } from '../base/errors.js'
+import type { Group } from '../mls/engine.js'
 import type { ConversationInfo, Intent, Policy } from '../model/types.js'
 import { accountsOf, charterOf, minus } from './extension.js'
 

@@ -1,14 +1,10 @@
 // The name, description and picture of a protected conversation. Only their hash is public. See docs/protocol.md.
 import { sha256 } from '@noble/hashes/sha2.js'
 import { fromUtf8, importKey, seal, toHex, toUtf8, unseal } from '../base/bytes.js'
-import type { Group } from '../mls/engine.js'
 import { concat, Reader, vector } from '../base/tls.js'
+import type { Group } from '../mls/engine.js'
+import { MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PICTURE_TYPES } from '../model/limits.js'
 import type { Profile } from '../model/types.js'
-
-export const MAX_NAME_LENGTH = 128
-export const MAX_DESCRIPTION_LENGTH = 512
-export const MAX_PICTURE_BYTES = 64 << 10
-export const PICTURE_TYPES = ['image/png', 'image/jpeg', 'image/webp']
 
 const SALT_BYTES = 16
 const MAX_ENCODED_BYTES = MAX_PICTURE_BYTES + 4096

@@ -1,7 +1,8 @@
 // Decides which members and roles of a protected conversation are proven. Pure. See docs/protocol.md.
 import type { DeviceKey } from '../mls/engine.js'
+import { ACTIONS } from '../model/limits.js'
 import type { Policy, Unconfirmed } from '../model/types.js'
-import { ACTIONS, both, may, minus, union, type Charter, type Standing } from './extension.js'
+import { both, may, minus, union, type Charter, type Standing } from './extension.js'
 import type { EncodedProfile } from './profile.js'
 
 /** The members and roles for which a device has proof. */

@@ -1,6 +1,6 @@
 import { Api } from '../api/api.js'
-import { CatbirdError } from '../base/errors.js'
 import type { Input, Method, Output } from '../api/http.js'
+import { CatbirdError } from '../base/errors.js'
 
 const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getWelcome', 'acceptConvo', 'deleteSession']
 

@@ -1,10 +1,10 @@
+import type { Context } from '../account/context.js'
 import { isWorthRepeating, type Api, type Entry } from '../api/api.js'
 import { sha256, toUtf8 } from '../base/bytes.js'
-import type { Context } from '../account/context.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Header } from '../mls/header.js'
-import { duplicateKey, keyOf } from './rewind.js'
 import type { Item, Mark, State } from '../state/state.js'
+import { duplicateKey, keyOf } from './rewind.js'
 
 const MAX_COPIES = 20
 const MAX_DELETED_AT_ONCE = 100

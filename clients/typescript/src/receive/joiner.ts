@@ -1,15 +1,15 @@
-import { equal, fromBase64, sha256 } from '../base/bytes.js'
 import type { WorkerContext } from '../account/context.js'
-import type { Commit, CommitOptions } from '../mls/engine.js'
-import type { Entries } from './entries.js'
-import { enterEpoch } from '../state/epochs.js'
+import { equal, fromBase64, sha256 } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
-import type { Log } from './log.js'
-import type { Guard } from '../trust/guard.js'
+import type { Commit, CommitOptions } from '../mls/engine.js'
+import { enterEpoch } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import { afterWelcome } from '../state/rotation.js'
 import type { Pending, State } from '../state/state.js'
+import type { Guard } from '../trust/guard.js'
+import type { Entries } from './entries.js'
+import type { Log } from './log.js'
 
 const MAX_USED_WELCOMES = 20
 const NO_WELCOME = ['WelcomeNotFound', 'NotMember', 'ConvoNotFound']

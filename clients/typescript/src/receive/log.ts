@@ -1,14 +1,14 @@
-import type { ConvoView, Entry, Page, Period } from '../api/api.js'
 import type { WorkerContext } from '../account/context.js'
-import type { Entries } from './entries.js'
+import type { ConvoView, Entry, Page, Period } from '../api/api.js'
 import { ignore } from '../base/errors.js'
-import { whileMember } from '../state/gaps.js'
-import { parseHeader } from '../mls/header.js'
-import type { Holds } from '../trust/holds.js'
 import { bytesOf } from '../base/json.js'
-import { contradicts, rewind } from './rewind.js'
+import { parseHeader } from '../mls/header.js'
+import { whileMember } from '../state/gaps.js'
 import type { Mark, State } from '../state/state.js'
 import { withTombstones } from '../state/tombstones.js'
+import type { Holds } from '../trust/holds.js'
+import type { Entries } from './entries.js'
+import { contradicts, rewind } from './rewind.js'
 
 const MAX_BUFFERED = 100
 /** A new device reads this many entries before its own commit, to see whether it has already missed a message. */

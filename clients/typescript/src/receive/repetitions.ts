@@ -1,6 +1,6 @@
+import type { Item, State } from '../state/state.js'
 import type { Holds } from '../trust/holds.js'
 import { keyOf, MAX_COMPARED } from './rewind.js'
-import type { Item, State } from '../state/state.js'
 
 /** The keys of the held messages and of the stored ones from `position` on. No earlier one is newer than `olderThan`. */
 type Known = { keys: Set<string>; position: number; olderThan: number }

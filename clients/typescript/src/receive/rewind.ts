@@ -1,14 +1,14 @@
 // Finds out what the server has lost after its database went back in time, and what this device has to repeat.
 import type { Entry, Page, Period } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
+import { bytesOf } from '../base/json.js'
+import { messageIdOf, type Loss } from '../mls/header.js'
+import { both } from '../protection/extension.js'
 import { dropGroup, readersOf } from '../state/epochs.js'
 import { whileMember } from '../state/gaps.js'
-import { messageIdOf, type Loss } from '../mls/header.js'
-import type { Holds } from '../trust/holds.js'
-import { bytesOf } from '../base/json.js'
-import { both } from '../protection/extension.js'
 import type { Item, Mark, Noticed, Patch, Queued, Snapshot, State } from '../state/state.js'
 import { isWithdrawn } from '../state/typed.js'
+import type { Holds } from '../trust/holds.js'
 
 const PAGE = 100
 export const MAX_COMPARED = 10_000

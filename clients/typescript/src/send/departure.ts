@@ -1,13 +1,13 @@
-import type { Task } from '../base/async.js'
 import type { WorkerContext } from '../account/context.js'
-import { dropGroup } from '../state/epochs.js'
+import type { Task } from '../base/async.js'
 import { ignore } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
+import { dropGroup } from '../state/epochs.js'
 import type { Outbox } from '../state/outbox.js'
-import type { Roster } from '../trust/roster.js'
 import type { Queued, State } from '../state/state.js'
+import type { Roster } from '../trust/roster.js'
 import type { Trust } from '../trust/trust.js'
 
 interface Parts {

@@ -1,9 +1,9 @@
 import type { WorkerContext } from '../account/context.js'
 import { toError } from '../base/errors.js'
-import type { Outbox } from '../state/outbox.js'
 import { listedIn } from '../state/info.js'
-import type { Roster } from '../trust/roster.js'
+import type { Outbox } from '../state/outbox.js'
 import type { Queued, State } from '../state/state.js'
+import type { Roster } from '../trust/roster.js'
 
 /**
  * Ends the membership of the accounts that the outbox is about to remove, at once and without a commit. A member

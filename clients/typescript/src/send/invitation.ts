@@ -1,6 +1,6 @@
+import type { WorkerContext } from '../account/context.js'
 import type { ConvoView } from '../api/api.js'
 import { fromBase64 } from '../base/bytes.js'
-import type { WorkerContext } from '../account/context.js'
 import { ignore } from '../base/errors.js'
 import { charterOf } from '../protection/extension.js'
 import { matchProfile } from '../protection/profile.js'

@@ -1,8 +1,8 @@
+import type { Context } from '../account/context.js'
+import { nameOf } from '../account/lookups.js'
 import type { Task } from '../base/async.js'
 import { fromBase64 } from '../base/bytes.js'
-import type { Context } from '../account/context.js'
 import type { Group } from '../mls/engine.js'
-import { nameOf } from '../account/lookups.js'
 import type { Roster } from '../trust/roster.js'
 
 /** A current device has joined by then, so most new devices cause no request. */

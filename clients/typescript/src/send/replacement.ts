@@ -1,9 +1,9 @@
-import { randomId } from '../base/bytes.js'
 import type { WorkerContext } from '../account/context.js'
+import { randomId } from '../base/bytes.js'
 import { ignore, toError } from '../base/errors.js'
+import type { Change } from '../model/types.js'
 import { both, minus } from '../protection/extension.js'
 import type { Queued, State } from '../state/state.js'
-import type { Operations } from '../model/types.js'
 
 const MAX_ADDED_AT_ONCE = 50
 
@@ -11,7 +11,7 @@ const MAX_ADDED_AT_ONCE = 50
 export async function replace(
   { api }: WorkerContext,
   state: State,
-  device: Pick<Operations, 'change'>,
+  device: { change(convoId: string, change: Change): Promise<void> },
   { id, successor, without = [] }: Extract<Queued, { kind: 'replace' }>,
 ): Promise<void> {
   const { proven, info } = state.current

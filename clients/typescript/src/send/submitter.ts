@@ -1,15 +1,15 @@
-import { isWorthRepeating, MAX_ATTEMPTS } from '../api/api.js'
 import type { WorkerContext } from '../account/context.js'
+import { isWorthRepeating, MAX_ATTEMPTS } from '../api/api.js'
+import type { Input } from '../api/http.js'
+import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
+import type { Sending } from '../model/types.js'
 import type { Entries } from '../receive/entries.js'
 import type { Erasures } from '../receive/erasures.js'
-import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
-import type { Input } from '../api/http.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
 import type { Outbox } from '../state/outbox.js'
 import type { Mark, Pending, State } from '../state/state.js'
 import { isTombstone } from '../state/tombstones.js'
-import type { Sending } from '../model/types.js'
 
 /** The server has refused the request, or stored it. For a message, it says where. */
 type Outcome = { refusal?: CatbirdError; stored?: Mark }

@@ -1,13 +1,13 @@
-import type { Task } from '../base/async.js'
 import type { WorkerContext } from '../account/context.js'
+import type { Task } from '../base/async.js'
 import type { Group } from '../mls/engine.js'
-import type { Requests } from './requests.js'
-import type { Roster } from '../trust/roster.js'
-import type { State } from '../state/state.js'
-import type { Amendments } from './amendments.js'
 import { both } from '../protection/extension.js'
-import type { Guard } from '../trust/guard.js'
 import { listedIn } from '../state/info.js'
+import type { State } from '../state/state.js'
+import type { Guard } from '../trust/guard.js'
+import type { Roster } from '../trust/roster.js'
+import type { Amendments } from './amendments.js'
+import type { Requests } from './requests.js'
 
 /** Makes the commits that protection needs while the outbox is empty: upgrades, successions, requests and answers. */
 export class Upkeep {

@@ -1,10 +1,10 @@
 // Derives what an app sees of a conversation's members, roles and profile.
-import type { Snapshot } from './state.js'
 import type { ConversationInfo } from '../model/types.js'
 import { both, charterOf, minus } from '../protection/extension.js'
 import { strangersIn } from '../protection/pair.js'
 import { decodeProfile } from '../protection/profile.js'
 import { unconfirmedIn } from '../protection/proof.js'
+import type { Snapshot } from './state.js'
 
 /** Returns the accounts that the server has last listed. */
 export const listedIn = ({ listed, info }: Snapshot) => listed ?? info.members

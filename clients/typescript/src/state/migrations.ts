@@ -2,13 +2,13 @@
 // once it is released. Stores without the record "version" have version 1.
 import type { Request } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
-import type { Signer } from '../mls/engine.js'
 import { CatbirdError } from '../base/errors.js'
+import type { Signer } from '../mls/engine.js'
 import { trim } from '../model/input.js'
-import { Parts } from '../store/parts.js'
-import { emptySnapshot, toParts, WHOLE_GROUP, type Mark, type Pending, type Snapshot } from './state.js'
-import type { Records } from '../store/store.js'
 import type { Change, Options } from '../model/types.js'
+import { Parts } from '../store/parts.js'
+import type { Records } from '../store/store.js'
+import { emptySnapshot, toParts, WHOLE_GROUP, type Mark, type Pending, type Snapshot } from './state.js'
 
 /** The migration at index i converts version i + 1. */
 const migrations = [splitConversations]

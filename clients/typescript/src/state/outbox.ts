@@ -1,8 +1,8 @@
 import { Deferred, type Lifetime } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, toData } from '../base/errors.js'
-import type { Outgoing, Patch, Queued, State } from './state.js'
 import type { Change } from '../model/types.js'
+import type { Outgoing, Patch, Queued, State } from './state.js'
 
 const MAX_QUEUED = 100
 const MAX_FINISHED = 200

@@ -1,5 +1,5 @@
-import { Task } from '../base/async.js'
 import type { Context } from '../account/context.js'
+import { Task } from '../base/async.js'
 import type { State } from '../state/state.js'
 import { BATCH, History } from './history.js'
 import { Cache } from './rows.js'

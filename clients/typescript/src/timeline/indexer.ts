@@ -1,6 +1,16 @@
 // Turns messages into rows, and applies references to their targets, whichever comes first.
-import { defer, erase, fold, mayDelete, sameSource, withdraw } from '../content/fold.js'
-import type { Folded, MessageRow, Reference, Source } from '../content/fold.js'
+import {
+  defer,
+  erase,
+  fold,
+  mayDelete,
+  sameSource,
+  withdraw,
+  type Folded,
+  type MessageRow,
+  type Reference,
+  type Source,
+} from '../content/fold.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, type Meaning } from '../content/meaning.js'
 import type { Item } from '../state/state.js'
 import type { History } from './history.js'

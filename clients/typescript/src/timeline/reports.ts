@@ -1,8 +1,8 @@
 // Reveals one message to the operator of the service.
-import { toBase64 } from '../base/bytes.js'
 import type { Context } from '../account/context.js'
-import { Erasures } from '../receive/erasures.js'
+import { toBase64 } from '../base/bytes.js'
 import { CatbirdError, hasCode } from '../base/errors.js'
+import { Erasures } from '../receive/erasures.js'
 import { notFound } from './actions.js'
 import type { History } from './history.js'
 import { locate } from './indexer.js'

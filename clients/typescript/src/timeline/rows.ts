@@ -1,6 +1,6 @@
 import type { AwaitedRow, MessageRow, Source } from '../content/fold.js'
-import type { Records } from '../store/store.js'
 import type { Gap } from '../model/types.js'
+import type { Records } from '../store/store.js'
 
 export const PAGE_ROWS = 64
 const SEGMENT_ROWS = 64 * PAGE_ROWS

@@ -1,6 +1,6 @@
 // Moves the messages of a conversation out of the store and into it, for archives.
-import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import { CatbirdError } from '../base/errors.js'
+import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import type { Item } from '../state/state.js'
 import type { History } from './history.js'
 import { locate } from './indexer.js'

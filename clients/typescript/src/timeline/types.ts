@@ -1,6 +1,5 @@
 import type { Composed } from '../content/compose.js'
-import type { Attachment } from '../content/attachment.js'
-import type { ConversationInfo, Gap } from '../model/types.js'
+import type { Attachment, ConversationInfo, Gap } from '../model/types.js'
 
 /** A message with its edits, reactions and receipts applied. */
 export interface MessageEntry {
@@ -60,18 +59,6 @@ export interface TimelineOptions {
   /** The id of a message to start at, instead of the end. It is ignored if the device lacks that message. */
   around?: string
 }
-
-export interface LastMessage {
-  id: string
-  sender: string
-  /** The start of the text. */
-  text: string
-  /** The number of files. */
-  files: number
-  at: string
-}
-
-export type Summary = Pick<ConversationInfo, 'lastMessage' | 'unread' | 'activeAt'>
 
 /** A message in an archive. */
 export interface Archived {

@@ -2,11 +2,12 @@
 import { emojiKey } from '../content/compose.js'
 import { fold, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
 import { meaningOf, type Meaning } from '../content/meaning.js'
+import type { LastMessage } from '../model/types.js'
 import type { Item, Outgoing } from '../state/state.js'
 import type { History } from './history.js'
 import { factOf, locate, preview, referenceOf, type Fact } from './indexer.js'
 import { MAIN, type EventRow } from './rows.js'
-import type { LastMessage, MessageEntry, Place, Query, Slice, TimelineEntry } from './types.js'
+import type { MessageEntry, Place, Query, Slice, TimelineEntry } from './types.js'
 
 /** A message, and the conversation that it is in. `change` is set until the server has it. */
 export interface Message {

@@ -1,6 +1,6 @@
 import { Task } from '../base/async.js'
-import { checkMessageId } from '../content/compose.js'
 import { CatbirdError, hasCode } from '../base/errors.js'
+import { checkMessageId } from '../content/compose.js'
 import type { Query, Slice, Timeline, TimelineEntry, TimelineOptions } from './types.js'
 
 const DEFAULT_LIMIT = 50

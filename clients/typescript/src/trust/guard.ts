@@ -1,11 +1,9 @@
-import type { Task } from '../base/async.js'
 import type { WorkerContext } from '../account/context.js'
-import type { DeviceKey, Group, Joined, Leaf } from '../mls/engine.js'
-import { CatbirdError } from '../base/errors.js'
-import { ASK_CONFIRMATION, ASK_PROFILE, parseHeader, type Header } from '../mls/header.js'
 import { fingerprint, publicPart } from '../account/lookups.js'
-import type { Patch, Snapshot, State } from '../state/state.js'
-import type { Trust } from './trust.js'
+import type { Task } from '../base/async.js'
+import { CatbirdError } from '../base/errors.js'
+import type { DeviceKey, Group, Joined, Leaf } from '../mls/engine.js'
+import { ASK_CONFIRMATION, ASK_PROFILE, parseHeader, type Header } from '../mls/header.js'
 import type { Unconfirmed } from '../model/types.js'
 import { accountsOf, charterOf, may, minus, readCharter, union, type Charter } from '../protection/extension.js'
 import { strangersIn } from '../protection/pair.js'
@@ -21,6 +19,8 @@ import {
   type Claim,
   type Proven,
 } from '../protection/proof.js'
+import type { Patch, Snapshot, State } from '../state/state.js'
+import type { Trust } from './trust.js'
 
 const MAX_CLAIMS = 200
 const MAX_PARKED = 20

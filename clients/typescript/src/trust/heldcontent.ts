@@ -1,5 +1,5 @@
-import { idOf, meaningOf } from '../content/meaning.js'
 import type { Context } from '../account/context.js'
+import { idOf, meaningOf } from '../content/meaning.js'
 import type { Item } from '../state/state.js'
 
 /** `subject` is the id of the message, or that of the one which it edits. */

@@ -1,11 +1,11 @@
+import type { Context } from '../account/context.js'
+import { fingerprint, publicPart } from '../account/lookups.js'
 import type { Task } from '../base/async.js'
 import { sha256, toUtf8 } from '../base/bytes.js'
 import { meaningOf } from '../content/meaning.js'
-import type { Context } from '../account/context.js'
 import type { DeviceKey } from '../mls/engine.js'
-import { HeldContent, type Held } from './heldcontent.js'
-import { fingerprint, publicPart } from '../account/lookups.js'
 import type { Hold, Item, Patch, State } from '../state/state.js'
+import { HeldContent, type Held } from './heldcontent.js'
 import type { Trust } from './trust.js'
 
 const MAX_HELD_PER_DEVICE = 10_000

@@ -1,9 +1,9 @@
+import type { Context } from '../account/context.js'
+import { PATIENCE_MS } from '../account/lookups.js'
 import type { Member } from '../api/api.js'
 import { within } from '../base/async.js'
 import { equal } from '../base/bytes.js'
-import type { Context } from '../account/context.js'
 import type { DeviceKey, Leaf } from '../mls/engine.js'
-import { PATIENCE_MS } from '../account/lookups.js'
 
 /** Returns the leaves of `a` that are not in `b`. */
 function without(a: Leaf[], b: Leaf[]): Leaf[] {

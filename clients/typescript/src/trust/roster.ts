@@ -1,12 +1,12 @@
+import type { WorkerContext } from '../account/context.js'
+import { nameOf } from '../account/lookups.js'
 import type { Member } from '../api/api.js'
 import type { Task } from '../base/async.js'
-import type { WorkerContext } from '../account/context.js'
-import type { Group, Leaf } from '../mls/engine.js'
 import { CatbirdError, ignore } from '../base/errors.js'
-import { nameOf } from '../account/lookups.js'
+import type { Group, Leaf } from '../mls/engine.js'
 import { charterOf } from '../protection/extension.js'
-import { Stalls } from './stalls.js'
 import type { State } from '../state/state.js'
+import { Stalls } from './stalls.js'
 import type { Trust } from './trust.js'
 
 /** How long a message waits for a leaf that cannot be verified. Then the leaf is removed, and its device rejoins. */

@@ -1,10 +1,10 @@
-import { toHex, toUtf8 } from '../base/bytes.js'
 import type { Context } from '../account/context.js'
-import type { DeviceKey } from '../mls/engine.js'
-import { CatbirdError } from '../base/errors.js'
 import { fingerprint } from '../account/lookups.js'
-import type { Snapshot } from '../state/state.js'
+import { toHex, toUtf8 } from '../base/bytes.js'
+import { CatbirdError } from '../base/errors.js'
+import type { DeviceKey } from '../mls/engine.js'
 import type { MemberDevice } from '../model/types.js'
+import type { Snapshot } from '../state/state.js'
 
 const LABEL = 'blue.catbird.mls.safetyNumber'
 const GROUPS_PER_ACCOUNT = 6

@@ -1,11 +1,11 @@
+import type { Context } from '../account/context.js'
+import { fingerprint, PATIENCE_MS, untrusted } from '../account/lookups.js'
+import type { Watcher } from '../account/rechecks.js'
 import type { Member } from '../api/api.js'
 import { within, type Task } from '../base/async.js'
-import type { Context } from '../account/context.js'
 import type { DeviceKey, Leaf } from '../mls/engine.js'
-import { fingerprint, PATIENCE_MS, untrusted } from '../account/lookups.js'
-import { PeerWatch } from './peerwatch.js'
-import type { Watcher } from '../account/rechecks.js'
 import type { State } from '../state/state.js'
+import { PeerWatch } from './peerwatch.js'
 
 const CONCURRENT_LOOKUPS = 8
 // A device repairs its own record, so only a recent rejection justifies removing it.

@@ -1,8 +1,8 @@
 import { expand, extract } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
-import * as mls from 'ts-mls'
 import { defaultClientConfig } from 'ts-mls/clientConfig.js'
 import { identityOf, leavesOf } from './wire.js'
+import * as mls from 'ts-mls'
 
 export const CIPHER_SUITE = 'MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519'
 

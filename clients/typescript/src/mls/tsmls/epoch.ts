@@ -2,8 +2,8 @@ import * as mls from 'ts-mls'
 import { decodeGroupStateWithoutTree, encodeGroupStateWithoutTree } from 'ts-mls/clientState.js'
 import { decodeRatchetTree, encodeRatchetTree } from 'ts-mls/ratchetTree.js'
 import { toHex } from '../../base/bytes.js'
-import type { Leaf } from '../engine.js'
 import { CatbirdError } from '../../base/errors.js'
+import type { Leaf } from '../engine.js'
 import { deviceOf } from './wire.js'
 
 /** The state of ts-mls without the ratchets and without the keys of past epochs. */

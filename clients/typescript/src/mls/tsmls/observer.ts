@@ -1,7 +1,6 @@
 // Follows a group without its secrets: it verifies the signature of each commit, and applies its public part.
 // Other checks are left out on purpose. The result only shows who has changed what, and no message is encrypted to it.
 import { decode, encode } from '@msgpack/msgpack'
-import * as mls from 'ts-mls'
 import { makeProposalRef } from 'ts-mls/authenticatedContent.js'
 import { nextEpochContext } from 'ts-mls/clientState.js'
 import { verifyFramedContentSignature } from 'ts-mls/framedContent.js'
@@ -22,6 +21,7 @@ import { equal, toHex } from '../../base/bytes.js'
 import type { Followed, PublicView } from '../engine.js'
 import { charterIn } from './config.js'
 import { deviceOf, invalid, unpack } from './wire.js'
+import * as mls from 'ts-mls'
 
 const MAX_PROPOSALS = 1000
 

@@ -1,7 +1,7 @@
 import * as mls from 'ts-mls'
 import { fromUtf8 } from '../../base/bytes.js'
-import type { DeviceKey } from '../engine.js'
 import { CatbirdError } from '../../base/errors.js'
+import type { DeviceKey } from '../engine.js'
 
 export const invalid = (reason: string) => new CatbirdError('InvalidMessage', reason)
 

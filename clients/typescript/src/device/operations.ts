@@ -1,0 +1,47 @@
+import type { Input, Output } from '../api/http.js'
+import type { Change, DeviceInfo, MemberDevice, Unconfirmed } from '../model/types.js'
+import type { Item } from '../state/state.js'
+import type { TimelineOperations } from '../timeline/types.js'
+
+/** The operations of a device. Each can be repeated safely when another tab takes over. */
+export interface Operations extends TimelineOperations {
+  /** Emits the state of the connection and of all conversations. */
+  announce(): Promise<void>
+  change(convoId: string, change: Change): Promise<void>
+  history(convoId: string, from: number): Promise<Item[]>
+  accept(convoId: string): Promise<void>
+  approve(convoId: string, shown: Unconfirmed): Promise<void>
+  /** Returns the account that has added this one, according to the server. */
+  inviter(convoId: string): Promise<string | undefined>
+  markRead(convoId: string, seq?: number): Promise<void>
+  typing(convoId: string): Promise<void>
+  createUpload(input: Input<'createUpload'>): Promise<Output<'createUpload'>>
+  getDownload(input: Input<'getDownload'>): Promise<Output<'getDownload'>>
+  deleteUpload(input: Input<'deleteUpload'>): Promise<void>
+  block(did: string): Promise<void>
+  unblock(did: string): Promise<void>
+  blocks(): Promise<string[]>
+  /** Returns the id of the direct conversation with an account. */
+  direct(did: string): Promise<string>
+  reachable(dids: string[]): Promise<string[]>
+  createHistoryRequest(input: Input<'createHistoryRequest'>): Promise<void>
+  getHistoryRequests(): Promise<Output<'getHistoryRequests'>>
+  updateHistoryRequest(input: Input<'updateHistoryRequest'>): Promise<void>
+  deleteHistoryRequest(input: Input<'deleteHistoryRequest'>): Promise<void>
+  /** Notes hold the state of transfers and imports of history. Writing undefined deletes one. */
+  readNote(name: string): Promise<unknown>
+  writeNote(name: string, value: unknown): Promise<void>
+  devices(): Promise<string[]>
+  listDevices(): Promise<DeviceInfo[]>
+  removeDevice(deviceId: string): Promise<void>
+  memberDevices(convoId: string, did: string): Promise<MemberDevice[]>
+  safetyNumber(convoId: string, did: string): Promise<string>
+}
+
+export type Result<M extends keyof Operations> = Awaited<ReturnType<Operations[M]>>
+
+/** A device in this process or in another tab. */
+export interface Backend {
+  call<M extends keyof Operations>(method: M, ...args: Parameters<Operations[M]>): Promise<Result<M>>
+  close(): Promise<void>
+}

@@ -1,0 +1,48 @@
+// Checks the structure that docs/architecture.md describes.
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync } from 'node:fs'
+import { posix } from 'node:path'
+import { test } from 'node:test'
+import ts from 'typescript'
+
+const ENTRY_POINTS = ['archive.ts', 'atproto.ts', 'index.ts', 'node.ts', 'push.ts']
+
+/** The folders in the table of the manual, lowest first. */
+const folders = Array.from(
+  readFileSync('../../docs/architecture.md', 'utf8').matchAll(/^\| `(\w+)\/` \|/gm),
+  ([, name]) => name!,
+)
+
+const sources = new Map(
+  readdirSync('src', { recursive: true, encoding: 'utf8' })
+    .filter(name => name.endsWith('.ts'))
+    .map(name => [name, readFileSync(`src/${name}`, 'utf8')]),
+)
+
+/** Returns the imports of a file that lead to a later folder or to an entry point. Types and re-exports count. */
+function upwardImports(file: string, source: string): string[] {
+  const layerOf = (path: string) => (path.includes('/') ? folders.indexOf(path.split('/')[0]!) : Infinity)
+  return ts
+    .preProcessFile(source)
+    .importedFiles.map(({ fileName }) => fileName)
+    .filter(name => name.startsWith('.') || name.startsWith('@catbird/'))
+    .filter(name => !name.startsWith('.') || layerOf(posix.join(posix.dirname(file), name)) > layerOf(file))
+}
+
+test('src has only the entry points and the folders that the manual lists', () => {
+  assert.deepEqual(readdirSync('src').sort(), [...ENTRY_POINTS, ...folders].sort())
+})
+
+test('a folder imports only the folders before it', () => {
+  const found = [...sources].flatMap(([file, source]) => upwardImports(file, source).map(name => `${file}: ${name}`))
+  assert.deepEqual(found, [])
+
+  const example = `
+    import { a } from '../base/a.js'
+    import type { B } from '../device/b.js'
+    export * from '../index.js'
+    type C = import('../send/c.js').C
+    import { D } from '@catbird/client'`
+  const expected = ['../device/b.js', '../index.js', '../send/c.js', '@catbird/client']
+  assert.deepEqual(upwardImports('state/example.ts', example), expected)
+})
