@@ -7,11 +7,10 @@ import ts from 'typescript'
 
 const ENTRY_POINTS = ['archive.ts', 'atproto.ts', 'index.ts', 'node.ts', 'push.ts']
 
+const manual = readFileSync('../../docs/architecture.md', 'utf8')
+
 /** The folders in the table of the manual, lowest first. */
-const folders = Array.from(
-  readFileSync('../../docs/architecture.md', 'utf8').matchAll(/^\| `(\w+)\/` \|/gm),
-  ([, name]) => name!,
-)
+const folders = Array.from(manual.matchAll(/^\| `(\w+)\/` \|/gm), ([, name]) => name!)
 
 const sources = new Map(
   readdirSync('src', { recursive: true, encoding: 'utf8' })
@@ -45,4 +44,20 @@ test('a folder imports only the folders before it', () => {
     import { D } from '@catbird/client'`
   const expected = ['../device/b.js', '../index.js', '../send/c.js', '@catbird/client']
   assert.deepEqual(upwardImports('state/example.ts', example), expected)
+})
+
+test('only the folder that owns a group of fields makes patches for it', () => {
+  const owners = Array.from(manual.matchAll(/^\| `([A-Z]\w+)` \| `(\w+)\/` \|/gm), ([, group, folder]) => [
+    group,
+    folder,
+  ])
+  const users = new Set<string>()
+  for (const [file, source] of sources) {
+    if (file === 'state/patch.ts') continue
+    assert.doesNotMatch(source, /\bas Patch\b/, file)
+    for (const [, group] of source.matchAll(/\bpatch([A-Z]\w+)\b(?=[^{}]*\} from '[./\w]*\/patch\.js')/g))
+      users.add([group, posix.dirname(file)].join())
+  }
+  assert.deepEqual([...users].sort(), owners.map(owner => owner.join()).sort())
+  assert.equal(owners.length, sources.get('state/patch.ts')!.match(/^export const patch/gm)?.length)
 })

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Deferred } from '../src/base/async.js'
+import { fieldsOf } from '../src/state/patch.js'
 import { afterRotation, afterWelcome, postponeIfLate } from '../src/state/rotation.js'
-import { emptySnapshot } from '../src/state/state.js'
+import { emptySnapshot } from '../src/state/snapshot.js'
 import {
   assertTexts,
   copyableStore,
@@ -55,7 +56,7 @@ for (const [when, later] of [
 test('the rotations of 1,000 devices are spread out, and each is at most a week after the last', () => {
   const overdue = { ...emptySnapshot('00'), rotateAt: Date.now() - DAY }
   for (const schedule of [() => afterWelcome(1000), afterRotation, () => postponeIfLate(overdue, 1000)]) {
-    const times = Array.from({ length: 1000 }, () => schedule()!.rotateAt! - Date.now()).sort((a, b) => a - b)
+    const times = Array.from({ length: 1000 }, () => fieldsOf(schedule()).rotateAt! - Date.now()).sort((a, b) => a - b)
     assert(times.at(-1)! < 7 * DAY)
     assert(
       times.every((time, i) => i < 20 || time - times[i - 20]! > 30_000),

@@ -9,7 +9,7 @@ const DIDS_PER_REQUEST = 100
 /** Proxies often refuse a URL of more than 8 KiB. */
 const QUERY_BYTES = 6000
 
-export interface Invitation {
+export interface Invitees {
   dids: string[]
   /** The accounts that must have at least one usable device. */
   required: string[]
@@ -34,7 +34,7 @@ interface Candidate {
  * Returns a key package for each usable device of the accounts, except this one. A faulty device is
  * named in an error event and left out; it joins by itself once it is repaired.
  */
-export async function fetchKeyPackages(context: Context, invitation: Invitation) {
+export async function fetchKeyPackages(context: Context, invitation: Invitees) {
   const { api, engine, signer } = context
   const { dids, group, remove } = invitation
   const { keyPackages } = await api.call('getKeyPackages', { dids, cipherSuite: engine.cipherSuite })

@@ -16,7 +16,7 @@ const MAX_CHANGES = 10_000
 const CONCURRENT_ACCOUNTS = 4
 
 /** A conversation that relies on verified keys. */
-export interface Watcher {
+export interface KeyHolder {
   /** Returns the verified keys of the group. */
   verifiedPeers(): DeviceKey[]
   has(device: DeviceKey): boolean
@@ -29,7 +29,7 @@ const isDue = ({ verified, dueAt }: Verdict) => verified && (dueAt <= Date.now()
 
 /** Looks up verified keys again, once for all conversations: daily, and when an account's devices change. */
 export class Rechecks {
-  readonly #watchers = new Set<Watcher>()
+  readonly #watchers = new Set<KeyHolder>()
   readonly #daily: Task
   readonly #changes = new Map<string, number>()
   /** The accounts whose devices have changed. `started` is set once the lookups may miss a further change. */
@@ -50,7 +50,7 @@ export class Rechecks {
   }
 
   /** Call it whenever the conversation is active. That also notices if the computer has slept. */
-  watch(watcher: Watcher): void {
+  watch(watcher: KeyHolder): void {
     if (
       this.#watchers.has(watcher) &&
       Math.abs(this.#nextScan - Date.now()) <= MAX_SLEEP_MS &&
@@ -61,7 +61,7 @@ export class Rechecks {
     this.#daily.wakeWithin(PAUSE_MS)
   }
 
-  unwatch(watcher: Watcher): void {
+  unwatch(watcher: KeyHolder): void {
     this.#watchers.delete(watcher)
   }
 

@@ -1,5 +1,6 @@
 // What the frames of an archive contain. Readers ignore unknown fields and unknown kinds of records.
-import type { Archived, ArchivedConversation } from '../timeline/types.js'
+import type { ArchivedConversation } from '../model/types.js'
+import type { Archived } from '../timeline/types.js'
 import { damaged } from './format.js'
 
 export type ArchiveRecord =

@@ -1,6 +1,6 @@
 import { idOf, meaningOf } from '../content/meaning.js'
 import type { Message } from '../model/types.js'
-import type { Item } from '../state/state.js'
+import type { Item } from '../state/snapshot.js'
 
 /** Returns a stored message as messages() yields it. */
 export function toMessage(item: Item, convoId: string): Message {

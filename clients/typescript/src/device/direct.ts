@@ -5,8 +5,9 @@ import { backoff } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { strangersIn } from '../protection/pair.js'
-import type { Operations } from './operations.js'
-import type { Worker } from './worker.js'
+import type { Actor } from './actor.js'
+import type { Actors } from './actors.js'
+import type { Listing } from './listing.js'
 
 const MAX_ATTEMPTS = 10
 /** How long the server may take before the stored conversation is used without its answer. */
@@ -14,19 +15,14 @@ const PATIENCE_MS = 2000
 /** How many attempts wait for the invitation to a successor, which follows the replacement. */
 const SUCCESSOR_ATTEMPTS = 4
 
-interface Host extends Pick<Operations, 'change'> {
-  workers: ReadonlyMap<string, Worker>
-  /** Reads a conversation's entry of getConvos now. */
-  fetch(convoId: string): Promise<unknown>
-}
-
 /** The direct conversations of a device. */
 export class Directs {
   readonly #running = new Map<string, Promise<string>>()
 
   constructor(
     private readonly context: WorkerContext,
-    private readonly host: Host,
+    private readonly actors: Actors,
+    private readonly listing: Listing,
   ) {}
 
   /** Returns the id of the conversation with `did`. Concurrent calls share one search. */
@@ -59,7 +55,7 @@ export class Directs {
     const { accepted, status } = known?.state.current.info ?? {}
     if (!known || !accepted || status === 'broken') return this.#create(did)
     // The other account has left, or a restore has lost the conversation, which this device then creates again.
-    await this.host.change(known.id, { kind: 'add', id: randomId(), dids: [did] })
+    await this.actors.change(known.id, { kind: 'add', id: randomId(), dids: [did] })
     return known.id
   }
 
@@ -74,15 +70,15 @@ export class Directs {
     return lifetime.limit(PATIENCE_MS, ask, () => undefined)
   }
 
-  #with(did: string): Worker[] {
-    return [...this.host.workers.values()].filter(({ state }) => {
+  #with(did: string): Actor[] {
+    return this.actors.all().filter(({ state }) => {
       const { direct, directWith, members } = state.current.info
       return direct && directWith === did && members.length > 0
     })
   }
 
   /** Returns the newest open conversation with `did`, preferably one that the account has not left. */
-  #stored(did: string): Worker | undefined {
+  #stored(did: string): Actor | undefined {
     const open = this.#with(did)
       .filter(({ state }) => state.current.info.status !== 'removed' && !state.current.info.replacedBy)
       .reverse()
@@ -93,7 +89,7 @@ export class Directs {
     return this.#with(did).some(({ state }) => {
       const { replacedBy, members } = state.current.info
       if (!replacedBy || !members.includes(did)) return false
-      const successor = this.host.workers.get(replacedBy)?.state.current
+      const successor = this.actors.find(replacedBy)?.state.current
       return !successor?.group && successor?.info.status !== 'removed'
     })
   }
@@ -104,27 +100,27 @@ export class Directs {
         temporary: true,
       })
     const id = randomId()
-    await this.host.change(id, { kind: 'create', id, name: '', dids: [did], directWith: did })
+    await this.actors.change(id, { kind: 'create', id, name: '', dids: [did], directWith: did })
     return id
   }
 
   /** Accepts the conversation that the server has named, and checks who is in its group. */
   async #enter(id: string, did: string): Promise<string | undefined> {
-    const { workers } = this.host
-    const isReady = (worker?: Worker) => {
-      const { group, info } = worker?.state.current ?? {}
+    const { actors } = this
+    const isReady = (actor?: Actor) => {
+      const { group, info } = actor?.state.current ?? {}
       return info?.direct && info.accepted && info.members.includes(did) && (group ?? info.status === 'broken')
     }
-    if (!isReady(workers.get(id))) await this.host.fetch(id)
-    const worker = workers.get(id)
-    if (!worker || worker.state.current.info.members.length === 0) return undefined
-    this.#check(worker, did)
-    if (!isReady(worker)) await worker.accept()
-    this.#check(worker, did)
-    return isReady(worker) ? id : undefined
+    if (!isReady(actors.find(id))) await this.listing.fetch(id)
+    const actor = actors.find(id)
+    if (!actor || actor.state.current.info.members.length === 0) return undefined
+    this.#check(actor, did)
+    if (!isReady(actor)) await actor.accept()
+    this.#check(actor, did)
+    return isReady(actor) ? id : undefined
   }
 
-  #check({ id, state }: Worker, did: string): void {
+  #check({ id, state }: Actor, did: string): void {
     const { info, group } = state.current
     if (info.directWith !== did || !info.direct || strangersIn(group, did, this.context.signer.did).length > 0)
       throw new CatbirdError('UnconfirmedMembers', `the server names ${id}, which is not only between you and ${did}`)

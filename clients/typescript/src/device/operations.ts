@@ -1,6 +1,6 @@
 import type { Input, Output } from '../api/http.js'
 import type { Change, DeviceInfo, MemberDevice, Unconfirmed } from '../model/types.js'
-import type { Item } from '../state/state.js'
+import type { Item } from '../state/snapshot.js'
 import type { TimelineOperations } from '../timeline/types.js'
 
 /** The operations of a device. Each can be repeated safely when another tab takes over. */

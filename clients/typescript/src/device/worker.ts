@@ -1,12 +1,11 @@
 import type { WorkerContext } from '../account/context.js'
 import type { ConvoView } from '../api/api.js'
-import { backoff, Deferred, Task } from '../base/async.js'
+import { backoff, type Task } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Group } from '../mls/engine.js'
 import type { Loss } from '../mls/header.js'
-import type { ConversationInfo } from '../model/types.js'
-import { relationsIn } from '../protection/pair.js'
+import type { Change } from '../model/types.js'
 import { Entries } from '../receive/entries.js'
 import { Erasures } from '../receive/erasures.js'
 import { Joiner } from '../receive/joiner.js'
@@ -21,27 +20,47 @@ import { replace } from '../send/replacement.js'
 import { Requests } from '../send/requests.js'
 import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
+import { repairBy } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
+import * as membership from '../state/membership.js'
 import { Outbox } from '../state/outbox.js'
+import * as queue from '../state/queue.js'
 import { postponeIfLate, timeToRotation } from '../state/rotation.js'
-import { State, type Queued, type Snapshot } from '../state/state.js'
+import type { Queued } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import { taskContext, type TaskContext } from '../state/taskcontext.js'
 import { Guard } from '../trust/guard.js'
 import { Holds } from '../trust/holds.js'
 import { Roster } from '../trust/roster.js'
 import { Trust } from '../trust/trust.js'
-import type { Operations } from './operations.js'
 
 /** The limit for conflicts in a row that reading the log does not explain. */
 const MAX_CONFLICTS = 100
 const CONFLICTS_UNTIL_REJOIN = 5
 /** How often one message waits for other devices to rejoin. */
 const MAX_DELAYS = 3
-const JOIN_PATIENCE_MS = 10_000
 // Timers stand still while a computer sleeps.
 const MAX_SLEEP_MS = 3_600_000
 
+/** What a conversation needs from the other conversations of its device. */
+export interface Host {
+  change(convoId: string, change: Change): Promise<void>
+  reportLoss(convoId: string, loss: Loss): Promise<void>
+  /** Fetches the conversation's entry of getConvos in the background. */
+  refetch(convoId: string): void
+}
+
+/** An entry of getConvos. It may be older than the stored state. */
+export interface Listed {
+  view: ConvoView
+  /** The values of api.interruptions and performance.now() when it was requested. */
+  asOf: { interruptions: number; time: number }
+  /** Whether the account has accepted the conversation's predecessor. */
+  inheritsConsent?: boolean
+}
+
 /**
- * Runs one conversation. Only its task changes the MLS state, in three steps:
+ * Decides what the task of a conversation does next. A change takes three steps:
  *
  *  1. Prepare: turn the first change of the outbox into a request, and store it as pending.
  *  2. Submit: repeat that request until the server stores or refuses it.
@@ -50,18 +69,14 @@ const MAX_SLEEP_MS = 3_600_000
  * Each step starts from stored state, so the process can be killed at any point.
  */
 export class Worker {
-  readonly state: State
   readonly roster: Roster
   readonly outbox: Outbox
   readonly log: Log
-  readonly task = new Task(
-    () => this.#step(),
-    error => this.context.report(error, this.id),
-  )
   readonly guard: Guard
+  readonly invitation: Invitation
+  private readonly context: TaskContext
   readonly #trust: Trust
   readonly #departure: Departure
-  readonly #invitation: Invitation
   readonly #rejoins = new Rejoins()
   readonly #upkeep: Upkeep
   readonly #holds: Holds
@@ -73,59 +88,38 @@ export class Worker {
   #checkMembers = false
   #checkReplacement = false
   #conflicts = { total: 0, unexplained: 0, seq: 0 }
-  #joined?: Deferred
   #delayed = 0
   #repairAt?: number
 
   constructor(
-    private readonly context: WorkerContext,
-    private readonly device: Pick<Operations, 'change'> & {
-      reportLoss(convoId: string, loss: Loss): Promise<void>
-      refetch(convoId: string): void
-    },
-    readonly id: string,
+    device: WorkerContext,
+    private readonly host: Host,
+    private readonly state: State,
+    private readonly task: Task,
   ) {
-    const state = (this.state = new State(context, id))
-    this.outbox = new Outbox(state, context.lifetime, () => this.task.wake())
-    this.#trust = new Trust(context, state, this.task)
-    this.#holds = new Holds(context, state, this.#trust, this.task)
-    this.roster = new Roster(context, state, this.#trust, this.task)
-    this.#invitation = new Invitation(context, state)
-    this.guard = new Guard(context, state, this.#trust, this.task)
+    const context = (this.context = taskContext(device, state.mailbox))
+    const outbox = (this.outbox = new Outbox(state, device.lifetime, () => task.wake()))
+    const trust = (this.#trust = new Trust(device, state, task))
+    const holds = (this.#holds = new Holds(device, state, trust, task))
+    const roster = (this.roster = new Roster(context, state, trust, task))
+    const guard = (this.guard = new Guard(context, state, trust, task))
+    this.invitation = new Invitation(context, state, guard)
     const erasures = (this.#erasures = new Erasures(context, state))
     // The deletion may have missed an edit or a repetition.
-    state.onOwnDeleted = position => erasures.queue(position).then(() => this.task.wake())
-    const entries = new Entries(
-      context,
-      state,
-      this.outbox,
-      this.#trust,
-      this.#holds,
-      this.guard,
-      this.#rejoins,
-      erasures,
-    )
-    this.log = new Log(context, state, entries, this.#holds)
-    this.#joiner = new Joiner(context, state, this.log, entries, this.guard)
-    this.#latecomers = new Latecomers(context, this.roster, this.task)
-    const { roster, outbox, guard } = this
+    state.onOwnDeleted = position => erasures.queue(position).then(() => task.wake())
+    const entries = new Entries(context, state, outbox, trust, holds, guard, this.#rejoins, erasures)
+    const log = (this.log = new Log(context, state, entries, holds))
+    const joiner = (this.#joiner = new Joiner(context, state, log, entries, guard))
+    this.#latecomers = new Latecomers(context, roster, task)
     const parts = { roster, outbox, guard, amendments: new Amendments(context, state, roster, guard) }
-    this.#requests = new Requests(context, state, { ...parts, latecomers: this.#latecomers }, this.task)
-    this.#upkeep = new Upkeep(context, state, { ...parts, requests: this.#requests }, this.task)
-    const reportLoss = (convoId: string, loss: Loss) => device.reportLoss(convoId, loss)
-    const { log, task } = this
-    this.#departure = new Departure(context, state, {
-      ...parts,
-      log,
-      task,
-      joiner: this.#joiner,
-      trust: this.#trust,
-      reportLoss,
-    })
-    this.#submitter = new Submitter(context, state, this.log, entries, this.#joiner, this.outbox, erasures)
+    this.#requests = new Requests(context, state, { ...parts, latecomers: this.#latecomers }, task)
+    this.#upkeep = new Upkeep(context, state, { ...parts, requests: this.#requests }, task)
+    const reportLoss = (convoId: string, loss: Loss) => host.reportLoss(convoId, loss)
+    this.#departure = new Departure(context, state, { ...parts, log, task, joiner, trust, reportLoss })
+    this.#submitter = new Submitter(context, state, log, entries, joiner, outbox, erasures)
   }
 
-  /** Fetches the members in the background. */
+  /** Makes the next step fetch the members. */
   checkMembers(): void {
     this.#checkMembers = true
     this.#rejoins.reset()
@@ -133,76 +127,37 @@ export class Worker {
     this.task.wake()
   }
 
-  /** Merges an entry from getConvos, which may be older than the stored state. */
-  async observe(view: ConvoView, asOf: { interruptions: number; time: number }): Promise<void> {
+  /** Merges an entry of getConvos into the state. */
+  async observe({ view, asOf, inheritsConsent = false }: Listed): Promise<void> {
     const { state } = this
-    const { info: consent, ...invitation } = await this.#invitation.observe(view, asOf.time)
-    const { info, proven, profile } = state.current
+    this.#checkReplacement ||= state.current.info.replacedBy !== undefined && view.replacedBy === undefined
+    await this.invitation.observe(view, asOf.time, inheritsConsent)
+    this.log.observe(view, asOf.interruptions)
     const known = listedIn(state.current)
     const listed = view.members?.map(m => m.did) ?? known
-    const members = known.length === 0 && info.status !== 'removed' ? listed : known
-    this.log.observe(view, asOf.interruptions)
-    this.#checkReplacement ||= info.replacedBy !== undefined && view.replacedBy === undefined
-    const patch = { ...invitation, creator: view.creator }
-    const changed = Object.entries(patch).some(([name, value]) => value !== state.current[name as keyof Snapshot])
-    const update: Partial<ConversationInfo> = {
-      name: (patch.profile ?? profile ?? proven) ? info.name : (view.metadata?.name ?? ''),
-      members,
-      ...consent,
-      ...relationsIn(view, info, this.context.signer.did),
-      replacedBy: view.replacedBy ?? info.replacedBy,
-      replaces: view.replaces ?? info.replaces,
-    }
-    await (changed ? state.update({ ...patch, info: update }) : state.updateInfo(update))
-    if (info.status === 'removed' || listed.join() !== members.join()) this.checkMembers()
-    else this.task.wake()
+    if (state.current.info.status === 'removed' || listed.join() !== known.join()) this.checkMembers()
   }
 
-  /** Accepts the invitation, and gives the device a moment to join. */
-  async accept(): Promise<void> {
-    const { info, holds } = this.state.current
-    // Of an invitation that has ended, only the held messages are left. Accepting it allows their lookups.
-    const ended = info.status === 'removed' && holds.length > 0
-    await (ended ? this.state.updateInfo({ accepted: true }) : this.#invitation.accept())
-    const joined = (this.#joined ??= new Deferred())
-    this.task.wake()
-    await this.context.lifetime.limit(
-      JOIN_PATIENCE_MS,
-      () => joined.promise,
-      () => undefined,
-    )
-    if (ended && this.state.current.info.status === 'removed') await this.state.updateInfo({ accepted: false })
-  }
-
-  /** Accepts without waiting, because the account has consented before. */
-  async renewConsent(): Promise<void> {
-    await this.#invitation.accept()
-  }
-
-  /** Reads the log once and verifies the messages of `sender`, for a worker whose task is stopped. It sends nothing. */
+  /** Reads the log once and verifies the messages of `sender`. It sends nothing. */
   async readOnly(sender: string): Promise<void> {
     if (this.state.current.group) await this.log.fetch()
     await this.#joiner.readWithWelcomes()
     await this.#holds.review()
     const held = this.state.current.holds.filter(hold => hold.sender.did === sender)
-    await Promise.allSettled(held.map(hold => this.context.lookups.verify(hold.sender)))
+    await this.context.wait(({ lookups }) => Promise.allSettled(held.map(hold => lookups.verify(hold.sender))))
     await this.#holds.review()
     await this.guard.settle()
   }
 
-  async #step(): Promise<void> {
-    const joined = this.#joined
-    this.#joined = undefined
+  async step(): Promise<void> {
     try {
       await (this.state.current.locked ? this.#runLocked() : this.#run())
     } catch (error) {
       if (!hasCode(error, 'NotAccepted')) throw error
       // The account was added again, or a restore has undone its consent.
-      await this.state.update({ locked: true })
+      await this.state.update(membership.locked(true))
       this.checkMembers()
-      this.device.refetch(this.id)
-    } finally {
-      joined?.resolve()
+      this.host.refetch(this.state.id)
     }
   }
 
@@ -215,14 +170,14 @@ export class Worker {
     else if (change?.kind === 'send' || change?.lostAt || state.current.lostConsent) {
       // If that fails, the usual steps find out why.
       try {
-        await this.#invitation.accept().catch(notMember)
+        await this.invitation.accept().catch(notMember)
       } catch (error) {
         if (!change || change.lostAt || !hasCode(error, 'QuotaExceeded')) throw error
         await this.#fail(toError(error), change)
         return this.task.wake()
       }
       if (state.current.locked && state.current.info.replacedBy) await this.#refuseLocked(change)
-      else await state.update({ locked: undefined })
+      else await state.update(membership.locked(false))
     } else if (this.#checkMembers) {
       this.#checkMembers = false
       const epoch = await this.roster.refresh().catch((error: unknown) => {
@@ -235,7 +190,9 @@ export class Worker {
     } else if (change) {
       await this.#refuseLocked(change)
     } else {
-      return state.updateInfo({ status: state.current.info.replacedBy ? 'replaced' : 'active' })
+      return state.ensure(
+        state.current.info.replacedBy ? membership.ended(state.current, 'replaced') : membership.active(),
+      )
     }
     this.task.wake()
   }
@@ -245,7 +202,7 @@ export class Worker {
     const error = replacedBy
       ? new CatbirdError('ConvoReplaced', `the conversation was replaced by ${replacedBy}`)
       : new CatbirdError('NotAccepted', 'accept the invitation first')
-    const patch = { pending: undefined, lostConsent: undefined }
+    const patch = [queue.unstage(), membership.consentLost(false)]
     await (change ? this.outbox.finish(change, patch, error) : this.state.update(patch))
   }
 
@@ -289,8 +246,8 @@ export class Worker {
     const { group, seq: now } = state.current
     this.#conflicts = { total: total + 1, unexplained: now === seq ? unexplained + 1 : 0, seq: now }
     if (this.#conflicts.unexplained >= MAX_CONFLICTS) return false
-    if (this.#conflicts.unexplained === CONFLICTS_UNTIL_REJOIN && group) await state.update({ repair: 'rejoin' })
-    if (total > 0) await this.context.lifetime.sleep(backoff(total, 5000))
+    if (this.#conflicts.unexplained === CONFLICTS_UNTIL_REJOIN && group) await state.update(repairBy('rejoin'))
+    if (total > 0) await this.#sleep(backoff(total, 5000))
     this.task.wake()
     return true
   }
@@ -299,7 +256,7 @@ export class Worker {
     if (hasCode(error, 'NotMember', 'ConvoNotFound')) {
       if (!(await this.#departure.endMembership()) || change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'GroupBroken')) {
-      await this.state.updateInfo({ status: 'broken' })
+      await this.state.ensure(membership.broken())
       if (change?.kind === 'remove' && !change.lostAt) {
         await evict(this.context, this.state, this.outbox, this.roster)
         if (this.outbox.find(change.key)?.eviction) return void (await this.outbox.finish(change))
@@ -313,8 +270,8 @@ export class Worker {
     } else if (!change) {
       throw error
     }
-    if (change && this.outbox.find(change.key) && !(await this.outbox.finish(change, {}, error)))
-      this.context.report(error, this.id)
+    if (change && this.outbox.find(change.key) && !(await this.outbox.finish(change, [], error)))
+      this.context.report(error, this.state.id)
   }
 
   async #submit(): Promise<void> {
@@ -338,8 +295,8 @@ export class Worker {
     await this.#joiner.readWithWelcomes()
     const { group } = state.current
     if (group) this.#trust.prefetch(group.peers)
-    if (state.current.lostConsent) await this.#invitation.accept() // A restore may have undone that.
-    if (!state.current.info.accepted) return state.updateInfo({ status: 'active' })
+    if (state.current.lostConsent) await this.invitation.accept() // A restore may have undone that.
+    if (!state.current.info.accepted) return state.ensure(membership.active())
     if (!group || (state.current.repair === 'rejoin' && this.outbox.first)) await this.#rejoin()
   }
 
@@ -358,17 +315,16 @@ export class Worker {
     // The server lists the same membership that this device has ended, so it has lost that.
     const lost = (this.roster.joinedAt(context.signer.did) ?? '') <= left
     const leave: Queued = { kind: 'leave', id: randomId(), key: randomId(), lostAt: left }
-    await state.update(lost ? { redo: [...redo, leave] } : { left: undefined })
+    await state.update(lost ? queue.repeat(state.current, [leave], 'last') : membership.left(undefined))
   }
 
   /** If a restore has undone the replacement, members who never learned of it still write here. */
   async #undoLostReplacement(): Promise<void> {
-    const { conversations } = await this.context.api.call('getConvos', { convoId: this.id })
+    const { conversations } = await this.context.api.call('getConvos', { convoId: this.state.id })
     this.#checkReplacement = false
-    const view = conversations.find(({ id }) => id === this.id)
+    const view = conversations.find(({ id }) => id === this.state.id)
     if (!view || view.replacedBy) return
-    const { status } = this.state.current.info
-    await this.state.updateInfo({ replacedBy: undefined, status: status === 'replaced' ? 'joining' : status })
+    await this.state.ensure(membership.notReplaced(this.state.current))
   }
 
   /** Prepares an external commit. A device that has keys reads on with them until its commit is in the log. */
@@ -377,12 +333,12 @@ export class Worker {
     const { wait } = this.#rejoins
     if (wait > 0 && !this.outbox.first) return this.task.wakeWithin(wait)
     await this.roster.refresh()
-    if (state.current.seq > 0) await context.registration.recheckRecord()
+    if (state.current.seq > 0) await context.wait(({ registration }) => registration.recheckRecord())
     try {
       await this.#requests.join(this.#joiner)
     } catch (error) {
       if (!state.current.group || !hasCode(error, 'GroupBroken')) throw error
-      await state.update({ repair: 'commit' })
+      await state.update(repairBy('commit'))
     }
   }
 
@@ -428,7 +384,7 @@ export class Worker {
     const { accepted, status, replacedBy } = state.current.info
     const isOpen = status === 'active' || status === 'joining'
     // Whatever the user does with an invitation, other than declining it, accepts it.
-    if (!accepted && isOpen && !replacedBy && change.kind !== 'leave') await this.#invitation.accept()
+    if (!accepted && isOpen && !replacedBy && change.kind !== 'leave') await this.invitation.accept()
     const mustAnnounce = state.current.loss?.notice === 'due' && isOpen && (accepted || state.current.lostConsent)
     if (change.kind === 'leave' && !mustAnnounce) return this.#departure.leave(change).then(() => true)
     if (change.kind === 'replace') return this.#replace(change).then(() => true)
@@ -444,7 +400,7 @@ export class Worker {
     const grace = change.kind === 'send' && this.#delayed < MAX_DELAYS ? this.#rejoins.takeGrace() : 0
     if (grace > 0) {
       this.#delayed++
-      return this.context.lifetime.sleep(grace).then(() => true)
+      return this.#sleep(grace).then(() => true)
     }
     switch (change.kind) {
       case 'send':
@@ -463,9 +419,13 @@ export class Worker {
 
   async #replace(change: Extract<Queued, { kind: 'replace' }>): Promise<void> {
     await this.roster.refresh()
-    await replace(this.context, this.state, this.device, change)
+    await replace(this.context, this.state, this.host, change)
     await this.#departure.readToEnd()
     await this.#departure.end('replaced')
     await this.outbox.finish(change)
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return this.context.wait(({ lifetime }) => lifetime.sleep(ms))
   }
 }

@@ -215,6 +215,12 @@ export interface LastMessage {
 
 export type Summary = Pick<ConversationInfo, 'lastMessage' | 'unread' | 'activeAt'>
 
+export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'name' | 'description' | 'members'> {
+  direct?: boolean
+  replaces?: string
+  replacedBy?: string
+}
+
 /** What the server must do with a typed message. */
 export interface Sending {
   /** It causes no unread count and no push. */

@@ -15,7 +15,7 @@ export function strangersIn(group: Group | undefined, other: string | undefined,
 }
 
 /** Returns what an entry of getConvos says about the other accounts. The first `directWith` is final. */
-export function relationsIn(view: ConvoView, info: ConversationInfo, self: string): Partial<ConversationInfo> {
+export function relationsIn(view: ConvoView, info: ConversationInfo, self: string) {
   const addedBy = view.members?.find(member => member.did === self)?.addedBy?.split('#')[0]
   return {
     directWith: info.directWith ?? view.directWith,

@@ -3,11 +3,11 @@ import type { Api, ConvoView, Entry } from '../api/api.js'
 import { backoff, type Lifetime } from '../base/async.js'
 import { importKey } from '../base/bytes.js'
 import { CatbirdError, ignore } from '../base/errors.js'
-import { createContext } from '../device/device.js'
-import { Worker } from '../device/worker.js'
+import { Actor } from '../device/actor.js'
+import { createContext } from '../device/open.js'
 import { tsMls } from '../mls/tsmls.js'
 import type { Options } from '../model/types.js'
-import type { Item } from '../state/state.js'
+import type { Item } from '../state/snapshot.js'
 import { Records, type OpenStore } from '../store/store.js'
 import { StoreView } from './view.js'
 
@@ -64,13 +64,13 @@ export class Reader {
     const onServer = await (this.#onServer ??= this.#askServer(context))
     if (!onServer) return undefined
 
-    const worker = await load(context, this.convoId)
+    const actor = await load(context, this.convoId)
     await context.keyPackages.load()
     if (await view.isStale()) return RETRY
 
-    await worker.observe(onServer.convo, { interruptions: this.api.interruptions, time: performance.now() })
-    await worker.readOnly(onServer.entry.sender)
-    const found = await findItem(worker, onServer.entry)
+    const asOf = { interruptions: this.api.interruptions, time: performance.now() }
+    await actor.readOnly({ view: onServer.convo, asOf }, onServer.entry.sender)
+    const found = await findItem(actor, onServer.entry)
     // The app may have used the welcome in the meantime. Then the store has the keys.
     return found ?? ((await view.isStale()) ? RETRY : undefined)
   }
@@ -117,15 +117,15 @@ export class Reader {
   }
 }
 
-async function load(context: WorkerContext, convoId: string): Promise<Worker> {
-  const worker = new Worker(context, NO_DEVICE, convoId)
-  worker.task.stop()
-  await worker.state.load()
-  return worker
+async function load(context: WorkerContext, convoId: string): Promise<Actor> {
+  const actor = new Actor(context, NO_DEVICE, convoId)
+  actor.stop()
+  await actor.load()
+  return actor
 }
 
 /** Searches from the newest message. A seq alone is ambiguous, because a restored server uses it again. */
-async function findItem({ state }: Worker, { seq, createdAt }: Entry): Promise<Found | undefined> {
+async function findItem({ state }: Actor, { seq, createdAt }: Entry): Promise<Found | undefined> {
   const later: Item[] = []
   for (let position = state.current.info.messageCount - 1; position >= 0; position--) {
     const item = await state.readMessage(position)

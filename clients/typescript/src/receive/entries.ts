@@ -1,4 +1,3 @@
-import type { WorkerContext } from '../account/context.js'
 import { nameOf } from '../account/lookups.js'
 import type { Entry } from '../api/api.js'
 import { equal } from '../base/bytes.js'
@@ -7,11 +6,17 @@ import { bytesOf } from '../base/json.js'
 import { idOf } from '../content/meaning.js'
 import type { Group, Leaf, Processed } from '../mls/engine.js'
 import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
-import { dropGroup, enterEpoch } from '../state/epochs.js'
+import { dropGroup, enterEpoch, keysMayBeUsed, keysUsed, repairBy } from '../state/epochs.js'
+import { missed, missedEntry } from '../state/gaps.js'
 import { listedIn } from '../state/info.js'
+import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
+import { patchPosition, type Patch } from '../state/patch.js'
+import * as queue from '../state/queue.js'
 import { afterRotation } from '../state/rotation.js'
-import type { Item, Mark, Missing, Patch, Pending, Queued, State } from '../state/state.js'
+import type { Item, Mark, Pending, Queued } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import { isTombstone, skipTombstone } from '../state/tombstones.js'
 import { isAuthentic } from '../state/typed.js'
 import type { Guard } from '../trust/guard.js'
@@ -24,17 +29,16 @@ import { afterRejoin, duplicateKey, hasRead } from './rewind.js'
 
 const MAX_JOURNAL = 100
 
-const missing = (reason: Missing['reason'], { seq }: Mark): Patch => ({
-  missing: [{ reason, fromSeq: seq, toSeq: seq }],
-})
+/** The device has processed the log up to this entry. */
+export const readUpTo = ({ seq, createdAt }: Mark) => patchPosition({ seq, anchor: { seq, createdAt } })
 
 /** Applies single entries of the log. Each one ends up stored, held, or recorded as missing. */
 export class Entries {
-  #duplicates = { list: [] as string[], set: new Set<string>() }
+  #duplicates = { list: [] as readonly string[], set: new Set<string>() }
   readonly #repetitions: Repetitions
 
   constructor(
-    private readonly context: WorkerContext,
+    private readonly context: TaskContext,
     private readonly state: State,
     private readonly outbox: Outbox,
     private readonly trust: Trust,
@@ -49,10 +53,12 @@ export class Entries {
   /** Applies the next entry. If the device's keys do not fit it, it drops them instead, and the entry stays unread. */
   async apply(entry: Entry): Promise<void> {
     const { context, state } = this
+    await state.mailbox.serve()
+    await this.holds.awaken()
     const { group, pending } = state.current
     const message = bytesOf(entry.ciphertext)
     const mark = { seq: entry.seq, createdAt: entry.createdAt }
-    const read: Patch = { seq: entry.seq, anchor: mark }
+    const read = readUpTo(mark)
     const header = parseHeader(message)
     await this.erasures.noteCopy(entry, header)
     if (pending && equal(pending.message, message)) return this.applyOwn(pending, mark, read)
@@ -60,12 +66,8 @@ export class Entries {
     // An earlier attempt was stored, but the device has lost its record of it.
     const own = entry.sender === context.signer.did ? this.outbox.find(header?.messageId) : undefined
     if (own && !(own.kind === 'resend' && own.forRejoined)) {
-      const repair = state.current.repair ?? 'commit'
-      return this.#complete(own, mark, message, {
-        ...read,
-        repair,
-        ...(pending?.completes === own.key && { pending: undefined }),
-      })
+      const settled = pending?.completes === own.key && queue.unstage()
+      return this.#complete(own, mark, message, [read, keysMayBeUsed(state.current), settled])
     }
     const isCommit = entry.messageType === 'commit'
     let patch: Patch | undefined
@@ -77,14 +79,14 @@ export class Entries {
     else if (isCommit) patch = await this.#applyCommit(group, entry, message, header)
     else patch = await this.#applyMessage(group, entry, message, header)
     if (patch && (header?.isProposal || (isCommit && !group)))
-      Object.assign(patch, await this.guard.notePublic(message, header))
-    await state.update(patch ? { ...read, ...patch } : { ...dropGroup(state.current), info: { status: 'joining' } })
+      patch = [patch, await this.guard.notePublic(message, header)]
+    await state.update(patch ? [read, patch] : [dropGroup(state.current), membership.joining()])
   }
 
   /** Applies the pending request, which the server has stored at `mark`. */
   async applyOwn(pending: Pending, mark: Mark, read: Patch): Promise<void> {
     const { context, state } = this
-    const patch: Patch = { ...read, pending: undefined, info: { status: 'active' } }
+    const patch = [read, queue.unstage(), membership.active()]
     if (pending.next) {
       const { group: before, loss } = state.current
       const group = context.engine.decode(pending.next)
@@ -92,37 +94,29 @@ export class Entries {
         before && pending.request.method !== 'createConvo' && !parseHeader(pending.message)?.isExternalCommit
           ? await this.guard.noteCommit(before, group, pending.message)
           : this.guard.noteEntry(group, pending.request.method === 'createConvo')
-      Object.assign(
-        patch,
-        enterEpoch(state.current, group, mark),
-        evidence,
-        pending.profile && { profile: pending.profile },
-      )
-      if (pending.rotates) Object.assign(patch, afterRotation())
+      patch.push(enterEpoch(state.current, group, mark), evidence)
+      if (pending.profile) patch.push(this.guard.noteProfile(pending.profile))
+      if (pending.rotates) patch.push(afterRotation())
       // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
-      if (loss?.notice === 'due' && pending.announces)
-        patch.loss = { ...loss, notice: 'sent', handledAt: mark.createdAt }
+      if (loss?.notice === 'due' && pending.announces) patch.push(queue.lossReported(loss, mark))
     }
     const change = this.outbox.find(pending.completes)
     await (change ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
   }
 
   /** Returns the patch for a commit that reports entries which the server has lost. */
-  async noteLoss({ createdAt }: Mark, { loss: notice }: Pick<Header, 'loss'> = {}): Promise<Patch> {
-    if (!notice) return {}
+  async noteLoss(mark: Mark, { loss: notice }: Pick<Header, 'loss'> = {}): Promise<Patch> {
+    if (!notice) return []
     const concerned = notice.until >= this.context.registration.since && !(await hasRead(this.state, notice))
     const { loss } = this.state.current
-    return {
-      missing: concerned ? [{ reason: 'restored', fromSeq: notice.fromSeq, toSeq: notice.toSeq }] : [],
-      ...(loss?.until === notice.until && { loss: { ...loss, notice: 'sent', handledAt: createdAt } }),
-    }
+    return [concerned && missed('restored', notice), loss?.until === notice.until && queue.lossReported(loss, mark)]
   }
 
   async #complete(change: Queued, mark: Mark, message: Uint8Array, patch: Patch): Promise<void> {
     const { did, deviceId } = this.context.signer
     const members = listedIn(this.state.current)
     const position = this.state.current.info.messageCount
-    const info = { ...patch.info }
+    const patches = [patch]
     switch (change.kind) {
       case 'send': {
         const id = await messageIdOf(message)
@@ -133,30 +127,32 @@ export class Entries {
           Object.assign(item, { messageId: idOf(item, this.state.id), data: new Uint8Array(), erased, late: true })
         }
         await this.holds.noteStored(item)
-        Object.assign(info, { messageCount: await this.state.writeMessage(item), accepted: true })
+        patches.push(await this.state.writeMessage(item), membership.accepted(true))
         this.#repetitions.add(item)
         break
       }
       case 'resend': {
         const { loss } = this.state.current
-        if (loss && !change.forRejoined) patch.loss = { ...loss, handledAt: mark.createdAt }
+        if (loss && !change.forRejoined) patches.push(queue.lossRepeated(loss, mark))
         break
       }
-      case 'create':
-        Object.assign(info, { members: [...new Set([did, ...change.dids])], accepted: true })
-        if (!patch.profile) info.name = change.name
-        patch.creator = did
+      case 'create': {
+        const isProtected = this.state.current.pending?.profile !== undefined
+        patches.push(membership.created(did, change.dids, isProtected ? undefined : change.name))
         break
+      }
       case 'add':
-        info.members = [...new Set([...members, ...change.dids])]
+        patches.push(membership.withMembers([...new Set([...members, ...change.dids])]))
         break
       case 'remove':
-        info.members = members.filter(member => member !== change.did)
+        patches.push(membership.withMembers(members.filter(member => member !== change.did)))
         break
     }
-    if (change.kind === 'create' || change.kind === 'add' || change.kind === 'remove' || change.kind === 'configure')
-      patch.journal = [...this.state.current.journal, { ...mark, change, position }].slice(-MAX_JOURNAL)
-    await this.outbox.finish(change, { ...patch, info })
+    if (change.kind === 'create' || change.kind === 'add' || change.kind === 'remove' || change.kind === 'configure') {
+      const journal = [...this.state.current.journal, { ...mark, change, position }].slice(-MAX_JOURNAL)
+      patches.push(patchPosition({ journal }))
+    }
+    await this.outbox.finish(change, patches)
   }
 
   async #applyCommit(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch | undefined> {
@@ -165,42 +161,42 @@ export class Entries {
     if (result?.kind !== 'commit') return undefined
     this.trust.notePeers(group.peers)
     this.trust.notePeers(result.group.peers)
-    return {
-      ...(await this.#noteCommit(entry, header)),
-      ...(await this.guard.noteCommit(group, result.group, message, entry.sender)),
-      ...enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
-    }
+    return [
+      await this.#noteCommit(entry, header),
+      await this.guard.noteCommit(group, result.group, message, entry.sender),
+      enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
+    ]
   }
 
   async #noteCommit(entry: Entry, header?: Header): Promise<Patch> {
     if (!header?.loss || !header.isExternalCommit) return this.noteLoss(entry, header)
     const patch = await afterRejoin(this.state, header.loss, this.context.api.session.now())
-    return { ...patch, ...(await this.noteLoss(entry, header)) }
+    return [patch, await this.noteLoss(entry, header)]
   }
 
   async #applyMessage(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
     const id = await messageIdOf(message, header)
     if (await this.#isDuplicate(entry, id, header)) {
       const result = await group.process(message).catch(() => undefined)
-      return result?.kind === 'application' ? { group: result.group } : {}
+      return result?.kind === 'application' ? keysUsed(result.group) : []
     }
     const result = await this.#process(group, message)
-    if (result?.kind === 'proposal') return { group: result.group }
+    if (result?.kind === 'proposal') return keysUsed(result.group)
     if (result?.kind !== 'application') {
-      if (header?.isProposal) return {}
+      if (header?.isProposal) return []
       // The sender's ratchet is out of reach, or the device's state differs from that of the others.
-      return { ...missing('undecryptable', entry), ...(header && !this.rejoins.recent && { repair: 'rejoin' }) }
+      return [missedEntry('undecryptable', entry), header && !this.rejoins.recent && repairBy('rejoin')]
     }
     const { seq, createdAt } = entry
     const { did, deviceId } = result.sender
     const item: Item = { seq, createdAt, sender: did, deviceId, data: result.data, id }
     if (header?.reportTag) {
       if (!isAuthentic(item, header.reportTag, entry.sender, this.state.id))
-        return { group: result.group, ...missing('undecryptable', entry) }
+        return [keysUsed(result.group), missedEntry('undecryptable', entry)]
       Object.assign(item, await this.#asTyped(did), header.firstSent && { firstSent: header.firstSent })
     }
     const delivered = await this.#deliver(result.sender, item)
-    return { group: result.group, ...delivered, ...this.guard.noteMessage(result.sender, header) }
+    return [keysUsed(result.group), delivered, this.guard.noteMessage(result.sender, header)]
   }
 
   /** Returns the fields of a typed message that `did` has sent in the current epoch. */
@@ -229,19 +225,18 @@ export class Entries {
     const fromCopy =
       nameOf(sender) === nameOf(context.signer) && equal(sender.signatureKey, context.signer.signatureKey)
     const trusted = fromCopy || (this.holds.delays(sender) ? undefined : await this.trust.checkSender(sender))
-    if (trusted === false) return missing('untrusted', item)
+    if (trusted === false) return missedEntry('untrusted', item)
     this.#repetitions.add(item)
     if (!trusted) return this.holds.add(sender, item)
     await this.holds.noteStored(item)
-    const messageCount = await state.writeMessage(item)
-    return { info: { messageCount }, ...(fromCopy && { repair: state.current.repair ?? 'commit' }) }
+    return [await state.writeMessage(item), fromCopy && keysMayBeUsed(state.current)]
   }
 
   async #skipMessage(entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
-    if (header?.isProposal || Date.parse(entry.createdAt) < this.context.registration.since) return {}
+    if (header?.isProposal || Date.parse(entry.createdAt) < this.context.registration.since) return []
     return (await this.#isDuplicate(entry, await messageIdOf(message, header), header))
-      ? {}
-      : missing('keysLost', entry)
+      ? []
+      : missedEntry('keysLost', entry)
   }
 
   /** A repetition is also of no concern to a device that is newer than the original. */

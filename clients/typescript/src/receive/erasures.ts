@@ -1,9 +1,12 @@
-import type { Context } from '../account/context.js'
 import { isWorthRepeating, type Api, type Entry } from '../api/api.js'
 import { sha256, toUtf8 } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Header } from '../mls/header.js'
-import type { Item, Mark, State } from '../state/state.js'
+import { patchPosition } from '../state/patch.js'
+import type { Item, Mark } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
+import type { Records } from '../store/store.js'
 import { duplicateKey, keyOf } from './rewind.js'
 
 const MAX_COPIES = 20
@@ -51,10 +54,20 @@ async function compareAndDelete(api: Api, convoId: string, marks: Mark[]): Promi
   }
 }
 
+// A DID can be too long for the name of a file.
+const copiesKey = async (convoId: string, key: string) =>
+  `copies/${convoId}/${(await sha256(toUtf8(key))).slice(0, 32)}`
+
+/** Returns the entries of a message and of its repetitions. */
+export async function marksOf(records: Records, convoId: string, item: Item): Promise<Mark[]> {
+  const copies = await records.get<Mark[]>(await copiesKey(convoId, keyOf(item)))
+  return [{ seq: item.seq, createdAt: item.createdAt }, ...(copies ?? [])]
+}
+
 /** Deletes stored messages from the server. A repetition has a seq of its own, so it records where it has seen one. */
 export class Erasures {
   constructor(
-    private readonly context: Context,
+    private readonly context: TaskContext,
     private readonly state: State,
   ) {}
 
@@ -65,28 +78,24 @@ export class Erasures {
     // The original of a later repetition, which a device that is rejoining after a restore cannot read.
     const unreadable = !group && loss !== undefined
     if (!unreadable && (header.firstSent ?? header.mayRepeatSince) === undefined) return
-    const key = duplicateKey(sender, header.messageId)
-    const others = (await this.#copiesOf(key)).filter(copy => copy.seq !== seq)
-    await this.context.records.set(await this.#recordKey(key), [...others, { seq, createdAt }].slice(-MAX_COPIES))
+    const { records } = this.context
+    const key = await copiesKey(this.state.id, duplicateKey(sender, header.messageId))
+    const others = ((await records.get<Mark[]>(key)) ?? []).filter(copy => copy.seq !== seq)
+    await records.set(key, [...others, { seq, createdAt }].slice(-MAX_COPIES))
   }
 
   /** Makes one attempt to delete the messages at these positions, and their repetitions. */
   async erase(positions: number[]): Promise<void> {
     const marks: Mark[] = []
     for (const position of new Set(positions)) {
-      marks.push(...(await this.marksOf(await this.state.readMessage(position))))
+      marks.push(...(await marksOf(this.context.records, this.state.id, await this.state.readMessage(position))))
     }
-    await deleteEntries(this.context.api, this.state.id, marks)
-  }
-
-  /** Returns the entries of a message and of its repetitions. */
-  async marksOf(item: Item): Promise<Mark[]> {
-    return [{ seq: item.seq, createdAt: item.createdAt }, ...(await this.#copiesOf(keyOf(item)))]
+    await this.context.wait(({ api }) => deleteEntries(api, this.state.id, marks))
   }
 
   /** Makes eraseQueued() delete a message, unless the server has already done that. */
   queue(position: number): Promise<void> {
-    return this.state.update({ erasing: [...(this.state.current.erasing ?? []), position] })
+    return this.state.update(patchPosition({ erasing: [...(this.state.current.erasing ?? []), position] }))
   }
 
   /** Deletes the messages in `erasing`. No caller waits for that, so a refusal is reported as an event. */
@@ -100,16 +109,7 @@ export class Erasures {
         if (toError(error).temporary) throw error
         context.report(error, state.id)
       })
-    await state.update({ erasing: state.current.erasing?.slice(positions.length) })
+    await state.update(patchPosition({ erasing: state.current.erasing?.slice(positions.length) }))
     await this.eraseQueued()
-  }
-
-  async #copiesOf(key: string): Promise<Mark[]> {
-    return (await this.context.records.get<Mark[]>(await this.#recordKey(key))) ?? []
-  }
-
-  // A DID can be too long for the name of a file.
-  async #recordKey(key: string): Promise<string> {
-    return `copies/${this.state.id}/${(await sha256(toUtf8(key))).slice(0, 32)}`
   }
 }

@@ -1,14 +1,17 @@
-import type { WorkerContext } from '../account/context.js'
 import { equal, fromBase64, sha256 } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import type { Commit, CommitOptions } from '../mls/engine.js'
 import { enterEpoch } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
+import * as membership from '../state/membership.js'
+import { patchPosition } from '../state/patch.js'
 import { afterWelcome } from '../state/rotation.js'
-import type { Pending, State } from '../state/state.js'
+import type { Pending } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import type { Guard } from '../trust/guard.js'
-import type { Entries } from './entries.js'
+import { readUpTo, type Entries } from './entries.js'
 import type { Log } from './log.js'
 
 const MAX_USED_WELCOMES = 20
@@ -17,7 +20,7 @@ const NO_WELCOME = ['WelcomeNotFound', 'NotMember', 'ConvoNotFound']
 /** Gets a device the keys of a group: from a welcome if there is one, or with an external commit. */
 export class Joiner {
   constructor(
-    private readonly context: WorkerContext,
+    private readonly context: TaskContext,
     private readonly state: State,
     private readonly log: Log,
     private readonly entries: Entries,
@@ -64,7 +67,7 @@ export class Joiner {
     const own = found?.commits.find(c => equal(bytesOf(c.commitData), pending.message))
     if (!own || !(await this.log.skipTo(own.seq))) return
     const mark = { seq: own.seq, createdAt: own.createdAt }
-    await this.entries.applyOwn(pending, mark, { seq: own.seq, anchor: mark })
+    await this.entries.applyOwn(pending, mark, readUpTo(mark))
   }
 
   /** An unusable welcome is confirmed too, because the server would keep offering it. */
@@ -77,7 +80,7 @@ export class Joiner {
     if (this.state.current.info.accepted) keyPackages.topUp()
     const input = { convoId: this.state.id, deviceId: signer.deviceId, seq: welcome.seq, success: true }
     await api.call('confirmWelcome', input).catch(ignore(...NO_WELCOME))
-    await this.state.update({ welcome: undefined })
+    await this.state.update(patchPosition({ welcome: undefined }))
   }
 
   /** Reports whether there was a welcome, even an unusable one. */
@@ -92,7 +95,7 @@ export class Joiner {
       .catch(ignore(...NO_WELCOME))
     if (!found || found.seq <= afterSeq) return false
     // Another device may have accepted. After a removal, nothing but an unconfirmed welcome shows that.
-    if (found.accepted) await state.updateInfo({ accepted: true })
+    if (found.accepted) await state.ensure(membership.accepted(true))
     if (state.current.seq > 0 && !(await this.log.skipTo(found.seq))) return true
 
     const welcome = fromBase64(found.welcome)
@@ -108,22 +111,25 @@ export class Joiner {
     const joined = isNew ? await join() : undefined
     const position = { seq: found.seq, anchor: undefined }
     if (joined?.group.id !== state.id || joined.group.epoch !== found.epoch) {
-      await state.update({ ...position, welcome: { seq: found.seq } })
+      await state.update(patchPosition({ ...position, welcome: { seq: found.seq } }))
       return true
     }
     const { group, used } = joined
     // The server shows the members only to a current member.
     const members =
       listedIn(state.current).length > 0 ? undefined : [...new Set([signer, ...group.peers].map(leaf => leaf.did))]
-    await state.update({
-      ...position,
-      ...enterEpoch(state.current, group),
-      ...this.guard.noteWelcome(joined),
-      ...afterWelcome(group.peers.length + 1),
-      usedWelcomes: [...usedWelcomes, hash].slice(-MAX_USED_WELCOMES),
-      welcome: { seq: found.seq, keyPackage: used.hash },
-      info: { status: 'active', ...(members && { members }) },
-    })
+    await state.update(
+      patchPosition({
+        ...position,
+        usedWelcomes: [...usedWelcomes, hash].slice(-MAX_USED_WELCOMES),
+        welcome: { seq: found.seq, keyPackage: used.hash },
+      }),
+      enterEpoch(state.current, group),
+      this.guard.noteWelcome(joined),
+      afterWelcome(group.peers.length + 1),
+      membership.active(),
+      members && membership.withMembers(members),
+    )
     return true
   }
 }

@@ -1,13 +1,17 @@
-import type { WorkerContext } from '../account/context.js'
 import type { ConvoView, Entry, Page, Period } from '../api/api.js'
 import { ignore } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { parseHeader } from '../mls/header.js'
-import { whileMember } from '../state/gaps.js'
-import type { Mark, State } from '../state/state.js'
+import { epochStarted, keysMayBeUsed, keysSkipped } from '../state/epochs.js'
+import { missed, whileMember } from '../state/gaps.js'
+import { patchPosition } from '../state/patch.js'
+import * as queue from '../state/queue.js'
+import type { Mark } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import { withTombstones } from '../state/tombstones.js'
 import type { Holds } from '../trust/holds.js'
-import type { Entries } from './entries.js'
+import { readUpTo, type Entries } from './entries.js'
 import { contradicts, rewind } from './rewind.js'
 
 const MAX_BUFFERED = 100
@@ -32,7 +36,7 @@ export class Log {
   #reused?: { anchor: Mark; createdAt: string }
 
   constructor(
-    private readonly context: WorkerContext,
+    private readonly context: TaskContext,
     private readonly state: State,
     private readonly entries: Entries,
     private readonly holds: Holds,
@@ -95,7 +99,7 @@ export class Log {
     if (state.current.seq === 0 && seq > NEW_DEVICE_LOOKBACK) {
       const [entry] = (await this.#page(seq - NEW_DEVICE_LOOKBACK, 1)).messages
       if (entry && entry.seq < seq && Date.parse(entry.createdAt) < context.registration.since)
-        await state.update({ seq: entry.seq, anchor: { seq: entry.seq, createdAt: entry.createdAt } })
+        await state.update(readUpTo(entry))
     }
     const { loss } = state.current
     if (state.current.seq < seq - 1) await this.#read(() => state.current.loss?.until === loss?.until, seq - 1)
@@ -185,11 +189,11 @@ export class Log {
     const range = { fromSeq: (this.state.current.epochStart?.seq ?? 0) + 1, toSeq: anchor.seq }
     const until = Date.parse(anchor.createdAt)
     this.#reused = undefined
-    await this.state.update({
-      anchor: { seq: anchor.seq, createdAt },
-      loss: { ...range, after: until - 1, until, notice: 'due' },
-      missing: [{ ...range, reason: 'restored' }],
-    })
+    await this.state.update(
+      patchPosition({ anchor: { seq: anchor.seq, createdAt } }),
+      queue.reportLoss({ ...range, until }),
+      missed('restored', range),
+    )
   }
 
   /** A welcome names the position of its commit, but not its time. */
@@ -197,30 +201,30 @@ export class Log {
     if (entry?.seq !== this.state.current.seq) return
     const anchor = { seq: entry.seq, createdAt: entry.createdAt }
     const header = parseHeader(bytesOf(entry.ciphertext))
-    await this.state.update({
-      anchor,
-      ...(entry.messageType === 'commit' && { epochStart: anchor, ...(await this.entries.noteLoss(anchor, header)) }),
-    })
+    await this.state.update(
+      patchPosition({ anchor }),
+      entry.messageType === 'commit' && [epochStarted(anchor), await this.entries.noteLoss(anchor, header)],
+    )
   }
 
   /** Moves on to `seq`, because the server has nothing to read up to there. */
   async #skipExpired(seq: number, periods?: Period[]): Promise<void> {
-    const { anchor, group, outbox, pending, repair, seq: read, skipped } = this.state.current
+    const before = this.state.current
+    const { anchor, group, pending, seq: read } = before
     if (seq <= read) return
     const existed =
       group !== undefined || (anchor ? Date.parse(anchor.createdAt) >= this.context.registration.since : read > 0)
     const ranges = existed ? whileMember(read + 1, seq, periods) : []
-    if (ranges.length === 0) return this.state.update({ seq })
-    const mayRepeatSince = anchor ? Date.parse(anchor.createdAt) : 0
-    await this.state.update({
-      seq,
-      missing: ranges.map(range => ({ ...range, reason: 'expired' })),
-      skipped: skipped + seq - read,
+    if (ranges.length === 0) return this.state.update(patchPosition({ seq }))
+    await this.state.update(
+      patchPosition({ seq }),
+      missed('expired', ...ranges),
+      keysSkipped(before, seq - read),
       // A copy of this device's store may have sent some of them.
-      repair: repair ?? 'commit',
-      outbox: outbox.map(change => (change.kind === 'send' ? { mayRepeatSince, ...change } : change)),
-      pending: pending && { ...pending, mayHaveExpired: true },
-    })
+      keysMayBeUsed(before),
+      queue.mayRepeat(before, anchor ? Date.parse(anchor.createdAt) : 0),
+      pending && queue.stage({ ...pending, mayHaveExpired: true }),
+    )
   }
 
   /** An account that was never a member, as far as the server knows, has an empty log. */

@@ -1,4 +1,5 @@
-import type { Item, State } from '../state/state.js'
+import type { Item } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
 import type { Holds } from '../trust/holds.js'
 import { keyOf, MAX_COMPARED } from './rewind.js'
 

@@ -4,9 +4,13 @@ import { randomId } from '../base/bytes.js'
 import { bytesOf } from '../base/json.js'
 import { messageIdOf, type Loss } from '../mls/header.js'
 import { both } from '../protection/extension.js'
-import { dropGroup, readersOf } from '../state/epochs.js'
-import { whileMember } from '../state/gaps.js'
-import type { Item, Mark, Noticed, Patch, Queued, Snapshot, State } from '../state/state.js'
+import { dropGroup, keepReaders, readersOf, repairBy } from '../state/epochs.js'
+import { missed, whileMember } from '../state/gaps.js'
+import * as membership from '../state/membership.js'
+import { patchPosition, type Patch } from '../state/patch.js'
+import * as queue from '../state/queue.js'
+import type { Item, Mark, Noticed, Queued, Snapshot } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
 import { isWithdrawn } from '../state/typed.js'
 import type { Holds } from '../trust/holds.js'
 
@@ -164,7 +168,7 @@ export async function hasRead(state: State, notice: Loss): Promise<boolean> {
 /** Returns this device's lost changes of the members, unless a later change, also lost, has undone them. */
 async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, self: string) {
   const members = new Set(readersOf(before).map(([did]) => did))
-  const kept: Snapshot['journal'] = []
+  const kept: Snapshot['journal'][number][] = []
   const redo: (Queued & { position: number })[] = []
   for (const record of before.journal) {
     if (record.seq <= forkSeq || (await log.keeps(record))) {
@@ -252,23 +256,25 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
     notice: allRepeated ? 'needless' : 'due',
     position: lost[0]?.position,
   }
-  return {
-    ...(keepsGroup ? { repair: group.hasProposals || !epochStart ? 'rejoin' : before.repair } : dropGroup(before)),
-    ...(!keepsGroup && before.info.status === 'active' && { info: { status: 'joining' } }),
-    seq: forkSeq,
-    anchor: fork,
-    pending: undefined,
-    welcome: before.welcome && { ...before.welcome, seq: Math.min(before.welcome.seq, forkSeq) },
-    lostConsent: accepted || before.lostConsent,
-    journal: changes.journal,
-    redo: [...redo, ...state.current.redo.filter(old => !redo.some(change => change.key === old.key))],
-    erasing: [...new Set([...(state.current.erasing ?? []), ...undeleted])],
-    readers: readersOf(before),
-    duplicates: [...new Set([...before.duplicates, ...known])].slice(-MAX_COMPARED),
-    loss: earlier ? combine(earlier, loss, now) : loss,
+  return [
+    keepsGroup ? (group.hasProposals || !epochStart) && repairBy('rejoin') : dropGroup(before),
+    keepReaders(before),
+    !keepsGroup && state.current.info.status === 'active' && membership.joining(),
+    accepted && membership.consentLost(true),
+    patchPosition({
+      seq: forkSeq,
+      anchor: fork,
+      welcome: before.welcome && { ...before.welcome, seq: Math.min(before.welcome.seq, forkSeq) },
+      journal: changes.journal,
+      erasing: [...new Set([...(state.current.erasing ?? []), ...undeleted])],
+      duplicates: [...new Set([...before.duplicates, ...known])].slice(-MAX_COMPARED),
+    }),
+    queue.unstage(),
+    queue.repeat(state.current, redo, 'first'),
+    queue.noticeLoss(earlier ? combine(earlier, loss, now) : loss),
     // Only members can read the notices of those who had received more.
-    missing: stillMember ? [] : [{ reason: 'restored', ...range }],
-  }
+    !stillMember && missed('restored', range),
+  ]
 }
 
 /**
@@ -279,13 +285,12 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
  */
 export async function afterRejoin(state: State, notice: Loss, now: number): Promise<Patch> {
   const { info, loss } = state.current
-  if (!loss || loss.after > notice.until || now - loss.until >= REPEAT_FOR_REJOINED_MS) return {}
+  if (!loss || loss.after > notice.until || now - loss.until >= REPEAT_FOR_REJOINED_MS) return []
   const own: Queued[] = []
   for (let position = info.messageCount - 1; position >= Math.max(0, info.messageCount - MAX_COMPARED); position--) {
     const { id, repeatable, late, erased, createdAt: lostAt } = await state.readMessage(position)
     if (Date.parse(lostAt) <= notice.until && !late) break
     if (id && repeatable && !erased) own.unshift({ kind: 'resend', id, key: id, position, lostAt, forRejoined: true })
   }
-  const again = own.slice(-MAX_REPEATED_FOR_REJOINED)
-  return { redo: [...state.current.redo.filter(change => !again.some(({ key }) => key === change.key)), ...again] }
+  return queue.repeat(state.current, own.slice(-MAX_REPEATED_FOR_REJOINED), 'last')
 }

@@ -1,4 +1,3 @@
-import type { WorkerContext } from '../account/context.js'
 import { nameOf } from '../account/lookups.js'
 import { fromBase64 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
@@ -9,7 +8,9 @@ import type { Policy } from '../model/types.js'
 import { accountsOf, amend, both, encodeCharter, may, minus, union, type Charter } from '../protection/extension.js'
 import { decodeProfile, encodeProfile, NO_PROFILE, sealProfile, type EncodedProfile } from '../protection/profile.js'
 import { listedIn } from '../state/info.js'
-import type { Queued, State } from '../state/state.js'
+import type { Queued } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
 
@@ -39,7 +40,7 @@ export class Amendments {
   #absent?: { devices: unknown; canJoin: boolean }
 
   constructor(
-    private readonly context: WorkerContext,
+    private readonly context: TaskContext,
     private readonly state: State,
     private readonly roster: Roster,
     private readonly guard: Guard,

@@ -1,12 +1,14 @@
-import type { WorkerContext } from '../account/context.js'
 import type { Task } from '../base/async.js'
 import { ignore } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
-import { dropGroup } from '../state/epochs.js'
+import { dropGroup, publicState } from '../state/epochs.js'
+import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
-import type { Queued, State } from '../state/state.js'
+import type { Queued } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import type { Roster } from '../trust/roster.js'
 import type { Trust } from '../trust/trust.js'
 
@@ -23,7 +25,7 @@ interface Parts {
 /** Ends a device's part in a conversation that its account has left, or that was replaced. */
 export class Departure {
   constructor(
-    private readonly context: WorkerContext,
+    private readonly context: TaskContext,
     private readonly state: State,
     private readonly parts: Parts,
   ) {}
@@ -46,7 +48,7 @@ export class Departure {
       this.parts.task.wake()
       return false
     }
-    if (this.state.current.locked) await this.state.update({ locked: undefined })
+    await this.state.ensure(membership.locked(false))
     await this.end('removed')
     return true
   }
@@ -54,20 +56,18 @@ export class Departure {
   /** Deletes the group's keys. */
   async end(status: 'removed' | 'replaced'): Promise<void> {
     const { current } = this.state
-    if (current.info.status === status)
-      return status === 'removed' ? this.state.updateInfo({ accepted: false }) : undefined
+    if (current.info.status === status) return this.state.ensure(membership.ended(current, status))
     const { info, loss, redo } = current
     // Lost messages cannot be repeated in a read-only conversation.
-    if (
-      status === 'replaced' &&
-      info.replacedBy &&
-      loss &&
-      (loss.notice === 'due' || redo.some(c => c.kind === 'resend'))
+    const successor = status === 'replaced' ? info.replacedBy : undefined
+    if (successor && loss && (loss.notice === 'due' || redo.some(c => c.kind === 'resend')))
+      await this.context.wait(() => this.parts.reportLoss(successor, loss))
+    await this.state.update(
+      this.parts.trust.clear(),
+      dropGroup(current),
+      publicState(undefined),
+      membership.ended(this.state.current, status),
     )
-      await this.parts.reportLoss(info.replacedBy, loss)
-    this.parts.trust.clear()
-    const accepted = status === 'replaced' && current.info.accepted
-    await this.state.update({ ...dropGroup(current), observed: undefined, trusted: [], info: { status, accepted } })
   }
 
   // MLS does not let a member commit its own removal. The next sender removes the unlisted leaves.
@@ -77,7 +77,7 @@ export class Departure {
     if ((await this.parts.roster.refresh().catch(notMember)) !== undefined) {
       const joinedAt = this.parts.roster.joinedAt(context.signer.did)
       await context.api.call('leaveConvo', { convoId: state.id, idempotencyKey: change.id }).catch(notMember)
-      await state.update({ left: joinedAt })
+      await state.update(membership.left(joinedAt))
     }
     await this.endMembership()
     await this.parts.outbox.finish(change)
@@ -91,6 +91,6 @@ export class Departure {
     const found = await context.api
       .call('getWelcome', { convoId: state.id, deviceId: context.signer.deviceId, afterSeq: 0 })
       .catch(ignore('WelcomeNotFound', 'NotMember', 'ConvoNotFound'))
-    if (found?.accepted) await state.updateInfo({ accepted: true })
+    if (found?.accepted) await state.ensure(membership.accepted(true))
   }
 }

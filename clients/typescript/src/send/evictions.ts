@@ -1,17 +1,20 @@
-import type { WorkerContext } from '../account/context.js'
 import { toError } from '../base/errors.js'
 import { listedIn } from '../state/info.js'
+import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
-import type { Queued, State } from '../state/state.js'
+import * as queue from '../state/queue.js'
+import type { Queued } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import type { Roster } from '../trust/roster.js'
 
 /**
  * Ends the membership of the accounts that the outbox is about to remove, at once and without a commit. A member
  * who breaks the group, or keeps winning the race for the next epoch, can then no longer delay its own removal.
  */
-export async function evict({ api }: WorkerContext, state: State, outbox: Outbox, roster: Roster): Promise<void> {
+export async function evict({ api }: TaskContext, state: State, outbox: Outbox, roster: Roster): Promise<void> {
   const mark = (change: Queued, eviction: Queued['eviction']) =>
-    state.update({ outbox: state.current.outbox.map(c => (c.key === change.key ? { ...c, eviction } : c)) })
+    state.update(queue.evicting(state.current, change, eviction))
   const addedEarlier = new Set<string>()
   for (const change of state.current.outbox) {
     if (change.kind === 'create' || change.kind === 'leave' || change.kind === 'replace') return
@@ -23,11 +26,11 @@ export async function evict({ api }: WorkerContext, state: State, outbox: Outbox
     try {
       await api.call('leaveConvo', { convoId: state.id, targetDid: change.did, idempotencyKey: change.key })
       await mark(change, 'done')
-      await state.updateInfo({ members: listedIn(state.current).filter(did => did !== change.did) })
+      await state.ensure(membership.withMembers(listedIn(state.current).filter(did => did !== change.did)))
     } catch (cause) {
       const error = toError(cause)
       if (error.temporary || error.code === 'NotAccepted') throw error
-      await outbox.finish(change, {}, error)
+      await outbox.finish(change, [], error)
     }
     roster.invalidate()
   }

@@ -1,8 +1,8 @@
-import type { Context } from '../account/context.js'
 import { nameOf } from '../account/lookups.js'
 import type { Task } from '../base/async.js'
 import { fromBase64 } from '../base/bytes.js'
 import type { Group } from '../mls/engine.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import type { Roster } from '../trust/roster.js'
 
 /** A current device has joined by then, so most new devices cause no request. */
@@ -18,7 +18,7 @@ export class Latecomers {
   #seen?: { names: string; epoch?: number; checkAt: number; needOldForm?: boolean }
 
   constructor(
-    private readonly context: Context,
+    private readonly context: TaskContext,
     private readonly roster: Roster,
     private readonly task: Task,
   ) {}

@@ -1,25 +1,28 @@
-import type { WorkerContext } from '../account/context.js'
 import { randomId } from '../base/bytes.js'
 import { ignore, toError } from '../base/errors.js'
 import type { Change } from '../model/types.js'
 import { both, minus } from '../protection/extension.js'
-import type { Queued, State } from '../state/state.js'
+import * as membership from '../state/membership.js'
+import type { Queued } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 
 const MAX_ADDED_AT_ONCE = 50
 
 /** Creates the successor, links it, and adds the members. They come last, so that a caller who loses the race has invited nobody. */
 export async function replace(
-  { api }: WorkerContext,
+  context: TaskContext,
   state: State,
   device: { change(convoId: string, change: Change): Promise<void> },
   { id, successor, without = [] }: Extract<Queued, { kind: 'replace' }>,
 ): Promise<void> {
+  const change = (next: Change) => context.wait(() => device.change(successor, next))
   const { proven, info } = state.current
   const { name, description, picture, policy, directWith } = info
   const members = minus(proven ? both(info.members, proven.members) : info.members, without)
   // The successor of a plain conversation starts plain, because its members may have older devices.
   const protect = proven !== undefined || state.current.guarded === true
-  await device.change(successor, {
+  await change({
     kind: 'create',
     id,
     name,
@@ -28,24 +31,22 @@ export async function replace(
     directWith,
     ...(protect && { description, picture, policy }),
   })
-  const link = () => api.call('replaceConvo', { convoId: state.id, newConvoId: successor, idempotencyKey: id })
+  const link = () => context.api.call('replaceConvo', { convoId: state.id, newConvoId: successor, idempotencyKey: id })
   try {
     if (state.current.info.replacedBy !== successor && !(await link().catch(ignore('ConvoNotFound')))) {
       // A restore may have lost the successor. Its next change waits until it has been created again.
-      await device.change(successor, { kind: 'updateKeys', id: randomId() })
+      await change({ kind: 'updateKeys', id: randomId() })
       await link()
     }
   } catch (error) {
-    if (!toError(error).temporary) await device.change(successor, { kind: 'leave', id: `${id}-leave` })
+    if (!toError(error).temporary) await change({ kind: 'leave', id: `${id}-leave` })
     throw error
   }
-  await state.updateInfo({ replacedBy: successor })
+  await state.ensure(membership.replacedBy(successor))
   for (let i = 0; i < members.length; i += MAX_ADDED_AT_ONCE) {
     // The old conversation is read-only by now, so every member must be added. Members without a
     // welcome join by an external commit.
     const add = { kind: 'add', dids: members.slice(i, i + MAX_ADDED_AT_ONCE), allowMissing: true } as const
-    await device
-      .change(successor, { ...add, id: randomId() })
-      .catch(() => device.change(successor, { ...add, id: randomId(), withoutWelcome: true }))
+    await change({ ...add, id: randomId() }).catch(() => change({ ...add, id: randomId(), withoutWelcome: true }))
   }
 }

@@ -1,5 +1,4 @@
-import type { WorkerContext } from '../account/context.js'
-import { fetchKeyPackages, type Invitation } from '../account/invitees.js'
+import { fetchKeyPackages, type Invitees } from '../account/invitees.js'
 import type { Request } from '../api/api.js'
 import type { Task } from '../base/async.js'
 import { randomId, toBase64 } from '../base/bytes.js'
@@ -12,11 +11,15 @@ import type { Sending } from '../model/types.js'
 import { DIRECT_POLICY } from '../protection/pair.js'
 import { encodeProfile } from '../protection/profile.js'
 import type { Joiner } from '../receive/joiner.js'
-import { readersOf } from '../state/epochs.js'
+import { keysUsed, readersOf } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
+import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
+import * as queue from '../state/queue.js'
 import { isRotationDue } from '../state/rotation.js'
-import type { Pending, Queued, State } from '../state/state.js'
+import type { Pending, Queued } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import { isWithdrawn, secondsLeft } from '../state/typed.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
@@ -41,7 +44,7 @@ export class Requests {
   #upgraded?: Leaf[]
 
   constructor(
-    private readonly context: WorkerContext,
+    private readonly context: TaskContext,
     private readonly state: State,
     private readonly parts: {
       roster: Roster
@@ -64,14 +67,14 @@ export class Requests {
     const { state } = this
     const { outbox } = this.parts
     if (change.kind === 'resend' && (await this.#dropIfErased(change))) return true
-    await this.context.registration.awaitRecord()
+    await this.context.wait(({ registration }) => registration.awaitRecord())
     if (!(await this.#clearReaders(group))) return state.current.pending !== undefined
     const { repair, loss } = state.current
     if (group.hasProposals || repair || loss?.notice === 'due' || isRotationDue(state.current)) {
       await this.#commit(group, [])
     } else if (change.kind === 'resend' && !this.#couldAllRead(group, change)) {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members now')
-      await outbox.finish(change, {}, change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
+      await outbox.finish(change, [], change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
     } else if (await this.#isProven(group, 'message')) {
       await (change.kind === 'send'
         ? this.#encrypt(group, change, change.data, change.typed)
@@ -93,8 +96,8 @@ export class Requests {
     const { proven, profile: known } = this.state.current
     const initialMembers = [...new Set(change.dids)].filter(did => did !== signer.did)
     const { directWith = change.directWith } = this.state.current.info
-    await this.state.updateInfo({ directWith })
-    await api.session.accessToken() // for the server's time and features
+    await this.state.ensure(membership.direct(directWith))
+    await this.context.wait(device => device.api.session.accessToken()) // for the server's time and features
     const group = await engine.createGroup(signer, this.state.id, api.session.now())
     const insists =
       change.protect === true || proven !== undefined || protection === 'required' || protection === 'strict'
@@ -220,14 +223,14 @@ export class Requests {
 
   /** Finishes a repetition whose content is gone, and reports whether it did. */
   async #dropIfErased(change: Of<'resend'>): Promise<boolean> {
-    await this.state.watcher?.caughtUp() // The log may have had its deletion.
+    await this.context.wait(async () => this.state.watcher?.caughtUp()) // The log may have had its deletion.
     const item = await this.state.readMessage(change.position)
     const withdrawn = isWithdrawn(item, this.context.api.session.now())
     if (!withdrawn && !item.erased) return false
     const missed = !withdrawn && !change.forRejoined
     await this.parts.outbox.finish(
       change,
-      {},
+      [],
       missed ? new CatbirdError('InvalidRequest', 'the history was cleared') : undefined,
     )
     return true
@@ -252,7 +255,7 @@ export class Requests {
     )
     const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId(), sending } as const
     // The message's key is used up, whether or not the server stores the message.
-    await this.state.update({ group: after, pending: { request, message, completes: key } })
+    await this.state.update(keysUsed(after), queue.stage({ request, message, completes: key }))
   }
 
   /** Reports whether all leaves may read what follows. Otherwise it prepares their removal, or wakes the task in time. */
@@ -309,7 +312,7 @@ export class Requests {
 
   #stage({ message, group }: Commit, request: Request, effects: Effects): Promise<void> {
     const announces = this.state.current.loss?.notice === 'due'
-    return this.state.update({ pending: { request, message, next: group.encode(), announces, ...effects } })
+    return this.state.update(queue.stage({ request, message, next: group.encode(), announces, ...effects }))
   }
 
   /** A restore can bring back a removed member, who must not receive what was sent after its removal. */
@@ -319,15 +322,16 @@ export class Requests {
   }
 
   /** Retries while a PDS is down. Then it rejects the change or, if the change allows that, goes on without the account. */
-  async #invite(change: Of<'create' | 'add'>, invitation: Omit<Invitation, 'skipUnverified'>) {
+  async #invite(change: Of<'create' | 'add'>, invitation: Omit<Invitees, 'skipUnverified'>) {
     if (this.#invitation?.change !== change) this.#invitation = { change, startedAt: performance.now() }
     const overdue = performance.now() - this.#invitation.startedAt > INVITATION_PATIENCE_MS
     const optional = change.allowMissing === true
     try {
       const required = optional ? [] : invitation.required
-      return await fetchKeyPackages(this.context, { ...invitation, required, skipUnverified: optional && overdue })
+      const invitees = { ...invitation, required, skipUnverified: optional && overdue }
+      return await this.context.wait(device => fetchKeyPackages(device, invitees))
     } catch (error) {
-      if (overdue && hasCode(error, 'IdentityUnavailable')) await this.parts.outbox.finish(change, {}, toError(error))
+      if (overdue && hasCode(error, 'IdentityUnavailable')) await this.parts.outbox.finish(change, [], toError(error))
       throw error
     }
   }

@@ -1,4 +1,3 @@
-import type { WorkerContext } from '../account/context.js'
 import { isWorthRepeating, MAX_ATTEMPTS } from '../api/api.js'
 import type { Input } from '../api/http.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
@@ -7,8 +6,12 @@ import type { Entries } from '../receive/entries.js'
 import type { Erasures } from '../receive/erasures.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
+import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
-import type { Mark, Pending, State } from '../state/state.js'
+import * as queue from '../state/queue.js'
+import type { Mark, Pending } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import { isTombstone } from '../state/tombstones.js'
 
 /** The server has refused the request, or stored it. For a message, it says where. */
@@ -17,7 +20,7 @@ type Outcome = { refusal?: CatbirdError; stored?: Mark }
 /** Sends the pending request until its outcome is known, and then reads the log up to its entry. */
 export class Submitter {
   constructor(
-    private readonly context: WorkerContext,
+    private readonly context: TaskContext,
     private readonly state: State,
     private readonly log: Log,
     private readonly entries: Entries,
@@ -43,13 +46,13 @@ export class Submitter {
 
     const { refusal, stored } = outcome
     if (stored && (pending.mayHaveExpired || isTombstone(state.current, stored)))
-      return this.entries.applyOwn(pending, stored, {})
+      return this.entries.applyOwn(pending, stored, [])
     if (stored && state.current.group)
       throw new CatbirdError('Unavailable', 'the server has lost a message that it had stored', { temporary: true })
-    if (stored) return this.entries.applyOwn(pending, stored, {}).then(() => state.updateInfo({ status: 'joining' }))
+    if (stored) return this.entries.applyOwn(pending, stored, []).then(() => state.ensure(membership.joining()))
     // If the commit succeeded, its entry is no longer readable. It must not be sent again.
     const change = refusal ? undefined : this.outbox.find(pending.completes)
-    await (change ? this.outbox.finish(change, { pending: undefined }) : state.update({ pending: undefined }))
+    await (change ? this.outbox.finish(change, queue.unstage()) : state.update(queue.unstage()))
     if (refusal) throw refusal
   }
 
@@ -71,7 +74,7 @@ export class Submitter {
         const error = toError(cause)
         if (!error.temporary) return { refusal: error }
         if (attempt >= MAX_ATTEMPTS || !isWorthRepeating(error)) throw error
-        await context.api.pause(error, attempt)
+        await context.wait(({ api }) => api.pause(error, attempt))
       }
     }
   }
@@ -98,7 +101,7 @@ export class Submitter {
     const { silent, expiresIn, attachments = [], erases = [] } = sending
     // This comes first, so that a restore which brings the messages back also loses the deletion, and is noticed.
     if (erases.length > 0) await this.erasures.erase(erases).catch(ignore(...(isRepetition ? ['NotAuthorized'] : [])))
-    await api.session.accessToken()
+    await this.context.wait(device => device.api.session.accessToken())
     const has = (feature: string) => api.session.features.includes(feature)
     const input = { ...message, ...(has('deletions') && { silent, expiresIn }) }
     const send = (ids: string[]) =>

@@ -1,9 +1,9 @@
-import type { WorkerContext } from '../account/context.js'
 import type { Task } from '../base/async.js'
 import type { Group } from '../mls/engine.js'
 import { both } from '../protection/extension.js'
 import { listedIn } from '../state/info.js'
 import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import type { Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
 import type { Amendments } from './amendments.js'
@@ -14,7 +14,7 @@ export class Upkeep {
   #dueAt?: number
 
   constructor(
-    private readonly context: WorkerContext,
+    private readonly context: TaskContext,
     private readonly state: State,
     private readonly parts: { roster: Roster; guard: Guard; amendments: Amendments; requests: Requests },
     private readonly task: Task,

@@ -1,6 +1,7 @@
-// The changes of a conversation's state when the device enters an epoch or loses the group's keys.
+// The changes of a conversation's state when the device enters an epoch, uses its keys, or loses them.
 import type { Group } from '../mls/engine.js'
-import type { Mark, Patch, Snapshot } from './state.js'
+import { patchKeys, type Patch } from './patch.js'
+import type { Mark, Snapshot } from './snapshot.js'
 
 const accountsOf = (group: Group) => new Set(group.peers.map(leaf => leaf.did))
 
@@ -15,8 +16,29 @@ export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch 
   const entered: Snapshot['entered'] = unchanged
     ? before.entered
     : [...stayed, ...added.map((did): [string, number] => [did, messageCount])]
-  return { group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered }
+  return patchKeys({ group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered })
 }
+
+/** The device has read the commit of an epoch that it had entered with a welcome. */
+export const epochStarted = (epochStart: Mark) => patchKeys({ epochStart })
+
+/** The group after it has encrypted or decrypted a message of its epoch. */
+export const keysUsed = (group: Group) => patchKeys({ group })
+
+/** Entries of this epoch have expired unread. */
+export const keysSkipped = ({ skipped }: Snapshot, count: number) => patchKeys({ skipped: skipped + count })
+
+/** The public state of the group after a commit or a proposal that the device has followed without keys. */
+export const publicState = (observed: Uint8Array | undefined) => patchKeys({ observed })
+
+/** Sets what the device must do before it sends in this epoch. */
+export const repairBy = (repair: 'commit' | 'rejoin') => patchKeys({ repair })
+
+/** A copy of this device's store may have used keys that look unused, so the device must not send in this epoch. */
+export const keysMayBeUsed = ({ repair }: Snapshot) => repairBy(repair ?? 'commit')
+
+/** Records who could read the messages that a restore has lost. */
+export const keepReaders = (before: Snapshot) => patchKeys({ readers: readersOf(before) })
 
 /** Returns the accounts that were last known to be in the group, each with the first position that it could read. */
 export function readersOf({ group, entered, readers }: Snapshot): Snapshot['readers'] {
@@ -26,9 +48,10 @@ export function readersOf({ group, entered, readers }: Snapshot): Snapshot['read
 }
 
 /** Deletes the group's keys. The accounts that could read lost messages stay the same until those are repeated. */
-export const dropGroup = (before: Snapshot): Patch => ({
-  group: undefined,
-  repair: undefined,
-  observed: before.observed ?? (before.proven && before.group?.observe?.()),
-  readers: before.redo.length > 0 ? before.readers : readersOf(before),
-})
+export const dropGroup = (before: Snapshot): Patch =>
+  patchKeys({
+    group: undefined,
+    repair: undefined,
+    observed: before.observed ?? (before.proven && before.group?.observe?.()),
+    readers: before.redo.length > 0 ? before.readers : readersOf(before),
+  })

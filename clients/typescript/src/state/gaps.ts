@@ -1,7 +1,15 @@
 import type { Period } from '../api/api.js'
 import type { Gap } from '../model/types.js'
+import { patchMessages } from './patch.js'
+import type { Mark } from './snapshot.js'
 
 const MAX_GAPS = 100
+
+/** Records entries that the device will never show. */
+export const missed = (reason: Gap['reason'], ...ranges: { fromSeq: number; toSeq: number }[]) =>
+  patchMessages({ missing: ranges.map(({ fromSeq, toSeq }) => ({ reason, fromSeq, toSeq })) })
+
+export const missedEntry = (reason: Gap['reason'], { seq }: Mark) => missed(reason, { fromSeq: seq, toSeq: seq })
 
 /** Returns the list with one more gap. It extends the last gap if that has the same reason and position. */
 export function addGap(gaps: readonly Gap[], gap: Gap): Gap[] {

@@ -4,10 +4,20 @@ import { both, charterOf, minus } from '../protection/extension.js'
 import { strangersIn } from '../protection/pair.js'
 import { decodeProfile } from '../protection/profile.js'
 import { unconfirmedIn } from '../protection/proof.js'
-import type { Snapshot } from './state.js'
+import type { Snapshot } from './snapshot.js'
 
 /** Returns the accounts that the server has last listed. */
 export const listedIn = ({ listed, info }: Snapshot) => listed ?? info.members
+
+const SOURCES = ['creator', 'guarded', 'preview', 'proven', 'claims', 'profile'] as const
+
+/** Most updates are messages, which change nothing that deriveInfo reads. */
+export const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) =>
+  listed !== listedIn(before) ||
+  next.group?.peers !== before.group?.peers ||
+  next.info.accepted !== before.info.accepted ||
+  next.info.directWith !== before.info.directWith ||
+  SOURCES.some(name => next[name] !== before[name])
 
 /** Returns the fields of `info` that follow from the snapshot and the server's list. Equal values keep their identity. */
 export function deriveInfo(

@@ -8,7 +8,8 @@ import { trim } from '../model/input.js'
 import type { Change, Options } from '../model/types.js'
 import { Parts } from '../store/parts.js'
 import type { Records } from '../store/store.js'
-import { emptySnapshot, toParts, WHOLE_GROUP, type Mark, type Pending, type Snapshot } from './state.js'
+import { toParts, WHOLE_GROUP } from './layout.js'
+import { emptySnapshot, type Mark, type Pending, type Snapshot } from './snapshot.js'
 
 /** The migration at index i converts version i + 1. */
 const migrations = [splitConversations]

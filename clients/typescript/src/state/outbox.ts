@@ -2,11 +2,19 @@ import { Deferred, type Lifetime } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, toData } from '../base/errors.js'
 import type { Change } from '../model/types.js'
-import type { Outgoing, Patch, Queued, State } from './state.js'
+import { patchQueue, type Patch } from './patch.js'
+import type { Outgoing, Queued } from './snapshot.js'
+import type { State } from './state.js'
 
 const MAX_QUEUED = 100
 const MAX_FINISHED = 200
 const MAX_FAILED = 100
+
+/** A change that is stored. */
+export type Ticket = { outcome: Promise<void> }
+
+/** What code outside the conversation's task can use. Each method records a request. */
+export type OutboxRequests = Pick<Outbox, 'add' | 'queue' | 'retry' | 'discard'>
 
 /** The stored queue of a conversation's changes, and the callers that wait for them. */
 export class Outbox {
@@ -31,48 +39,70 @@ export class Outbox {
   }
 
   /** Queues a change unless its id was used before, and waits for its outcome. */
-  async add(change: Change, retried = change.id): Promise<void> {
-    const { outbox, finished, failed } = this.state.current
-    const outcome = finished.find(f => f.id === change.id)
-    if (outcome?.error) throw fromData(outcome.error)
-    if (outcome) return
-    const queued = outbox.some(c => c.id === change.id)
-    if (!queued && outbox.length >= MAX_QUEUED) {
-      throw new CatbirdError('QueueFull', `${MAX_QUEUED} changes are waiting to be sent`, { temporary: true })
-    }
-    const waiter = this.#waiters.get(change.id) ?? new Deferred()
-    this.#waiters.set(change.id, waiter)
-    if (!queued) {
-      const entry = { ...change, key: randomId(), ...(change.kind === 'send' && { queuedAt: this.state.now() }) }
-      await this.state.update({ outbox: [...outbox, entry], failed: failed.filter(c => c.id !== retried) })
-    }
-    this.onQueued()
-    await this.lifetime.during(
-      () => waiter.promise,
-      () => waiter.reject(this.lifetime.reason),
-    )
+  async add(change: Change): Promise<void> {
+    await (
+      await this.queue(change)
+    ).outcome
+  }
+
+  /** Like add, but resolves as soon as the change is stored. It replaces the failed message with the id `retried`. */
+  queue(change: Change, retried = change.id): Promise<Ticket> {
+    return this.state.mailbox.request(async () => {
+      const { outbox, finished, failed } = this.state.current
+      const earlier = finished.find(f => f.id === change.id)
+      if (earlier?.error) throw fromData(earlier.error)
+      if (earlier) return { outcome: Promise.resolve() }
+      if (!outbox.some(c => c.id === change.id)) {
+        if (outbox.length >= MAX_QUEUED)
+          throw new CatbirdError('QueueFull', `${MAX_QUEUED} changes are waiting to be sent`, { temporary: true })
+        const entry = { ...change, key: randomId(), ...(change.kind === 'send' && { queuedAt: this.state.now() }) }
+        await this.state.update(
+          patchQueue({ outbox: [...outbox, entry], failed: failed.filter(c => c.id !== retried) }),
+        )
+      }
+      this.onQueued()
+      return { outcome: this.#outcomeOf(change.id) }
+    })
   }
 
   /** Queues a failed message again. It keeps its content, and so the id that other messages refer to. */
-  retry({ id, data, typed }: Outgoing): Promise<void> {
-    return this.add({ kind: 'send', id: randomId(), data, typed }, id)
+  retry({ id, data, typed }: Outgoing): Promise<Ticket> {
+    return this.queue({ kind: 'send', id: randomId(), data, typed }, id)
   }
 
-  discard({ key }: Outgoing): Promise<void> {
-    return this.state.update({ failed: this.state.current.failed.filter(c => c.key !== key) })
+  /** Removes a failed message, or without one, all of them. */
+  discard(message?: Outgoing): Promise<void> {
+    return this.state.mailbox.request(async () => {
+      const { failed } = this.state.current
+      const rest = message ? failed.filter(c => c.key !== message.key) : []
+      if (rest.length < failed.length) await this.state.update(patchQueue({ failed: rest }))
+    })
+  }
+
+  #outcomeOf(id: string): Promise<void> {
+    const waiter = this.#waiters.get(id) ?? new Deferred()
+    this.#waiters.set(id, waiter)
+    const outcome = this.lifetime.during(
+      () => waiter.promise,
+      () => waiter.reject(this.lifetime.reason),
+    )
+    outcome.catch(() => undefined) // The caller may await it later, or never.
+    return outcome
   }
 
   /** Removes a change, in the same write as `patch`. Reports whether a caller was waiting. */
-  async finish(change: Queued, patch: Patch = {}, error?: CatbirdError): Promise<boolean> {
+  async finish(change: Queued, patch: Patch = [], error?: CatbirdError): Promise<boolean> {
     const { outbox, redo, loss } = this.state.current
     if (change.lostAt) {
       // Members who never received the message must learn that it will not come.
       const untold = error && change.kind === 'resend' && loss?.notice === 'needless'
-      await this.state.update({
-        ...patch,
-        redo: redo.filter(c => c.key !== change.key),
-        ...(untold && { loss: { ...loss, notice: 'due' } }),
-      })
+      await this.state.update(
+        patch,
+        patchQueue({
+          redo: redo.filter(c => c.key !== change.key),
+          ...(untold && { loss: { ...loss, notice: 'due' } }),
+        }),
+      )
       return false
     }
     // After an error that can pass, the same id can be tried again.
@@ -89,12 +119,14 @@ export class Outbox {
     const finished = [...this.state.current.finished, ...outcome].slice(-MAX_FINISHED)
     const kept = error && change.kind === 'send' && change.typed && !change.typed.silent
     const failed = kept && [...this.state.current.failed, { ...change, error: toData(error) }].slice(-MAX_FAILED)
-    await this.state.update({
-      ...patch,
-      outbox: outbox.filter(c => c.key !== change.key),
-      finished,
-      ...(failed && { failed }),
-    })
+    await this.state.update(
+      patch,
+      patchQueue({
+        outbox: outbox.filter(c => c.key !== change.key),
+        finished,
+        ...(failed && { failed }),
+      }),
+    )
     const waiter = this.#waiters.get(change.id)
     if (error) waiter?.reject(error)
     else waiter?.resolve()

@@ -1,6 +1,7 @@
 // Schedules the replacement of a device's leaf key. The times are random, so that a group's commits are spread out.
 // They follow the device's clock, because only their distance matters.
-import type { Patch, Snapshot } from './state.js'
+import { patchKeys, type Patch } from './patch.js'
+import type { Snapshot } from './snapshot.js'
 
 const SECOND = 1000
 const DAY = 86_400 * SECOND
@@ -11,12 +12,14 @@ const LATE_MS = 60 * SECOND
 const between = (min: number, max: number) => Math.round(min + Math.random() * (max - min))
 
 /** The leaf key of a welcome is from a key package, which may be months old or, as a last resort, shared between groups. */
-export const afterWelcome = (leaves: number): Patch => ({
-  rotateAt: Date.now() + 30 * SECOND + between(0, Math.min(leaves ** 2 * SECOND, 3 * DAY)),
-  postponed: undefined,
-})
+export const afterWelcome = (leaves: number): Patch =>
+  patchKeys({
+    rotateAt: Date.now() + 30 * SECOND + between(0, Math.min(leaves ** 2 * SECOND, 3 * DAY)),
+    postponed: undefined,
+  })
 
-export const afterRotation = (): Patch => ({ rotateAt: Date.now() + between(4 * DAY, 6 * DAY), postponed: undefined })
+export const afterRotation = (): Patch =>
+  patchKeys({ rotateAt: Date.now() + between(4 * DAY, 6 * DAY), postponed: undefined })
 
 /** Returns the milliseconds until the rotation. A time that is too far ahead means that the clock was set back. */
 export function timeToRotation({ rotateAt = 0 }: Snapshot): number {
@@ -29,8 +32,8 @@ export const isRotationDue = (snapshot: Snapshot) => snapshot.postponed === true
 /** Moves a missed rotation to a random later time, once. A large group gets about one commit in 30 seconds. */
 export function postponeIfLate(snapshot: Snapshot, leaves: number): Patch | undefined {
   if (snapshot.postponed || timeToRotation(snapshot) > -LATE_MS) return undefined
-  return {
+  return patchKeys({
     rotateAt: Date.now() + between(0, Math.min(leaves * 100, 30 * SECOND) * Math.min(leaves, 2880)),
     postponed: true,
-  }
+  })
 }

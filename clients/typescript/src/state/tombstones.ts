@@ -1,6 +1,9 @@
 // A tombstone is what the server keeps of a message that was deleted or has disappeared.
 import type { Entry, Page } from '../api/api.js'
-import type { Mark, Patch, Pending, Snapshot } from './state.js'
+import { keysMayBeUsed } from './epochs.js'
+import { patchKeys, type Patch } from './patch.js'
+import * as queue from './queue.js'
+import type { Mark, Pending, Snapshot } from './snapshot.js'
 
 const MAX_REMEMBERED = 100
 /** The server remembers an idempotency key for an hour longer. */
@@ -32,15 +35,17 @@ function mayBeAt(pending: Pending, mark: Mark, now: number): Pending {
 /** Returns the patch for a tombstone whose message the device has not read. */
 export function skipTombstone(before: Snapshot, entry: Entry, self: string, now: number): Patch {
   const { seq, createdAt } = entry
-  const { outbox, pending, repair, skipped, tombstones = [] } = before
-  const patch = { skipped: skipped + 1, tombstones: [...tombstones, { seq, createdAt }].slice(-MAX_REMEMBERED) }
+  const { pending, skipped, tombstones = [] } = before
+  const patch = patchKeys({
+    skipped: skipped + 1,
+    tombstones: [...tombstones, { seq, createdAt }].slice(-MAX_REMEMBERED),
+  })
   if (entry.sender !== self) return patch
   // It may be the pending message, or one that a copy of this device's store has sent with a key that looks unused.
-  const mayRepeatSince = Date.parse(createdAt)
-  return {
-    ...patch,
-    repair: repair ?? 'commit',
-    outbox: outbox.map(change => (change.kind === 'send' ? { mayRepeatSince, ...change } : change)),
-    pending: pending && !pending.next ? mayBeAt(pending, { seq, createdAt }, now) : pending,
-  }
+  return [
+    patch,
+    keysMayBeUsed(before),
+    queue.mayRepeat(before, Date.parse(createdAt)),
+    pending && !pending.next && queue.stage(mayBeAt(pending, { seq, createdAt }, now)),
+  ]
 }

@@ -1,7 +1,7 @@
 // What delivery needs to know about the content of a typed message.
 import { equal } from '../base/bytes.js'
 import { decodeContent, isFrom, reportTag } from '../content/mimi.js'
-import type { Item } from './state.js'
+import type { Item } from './snapshot.js'
 
 /** Reports whether a report of the message could be proved. `account` is its sender according to the server. */
 export function isAuthentic({ data, sender }: Item, tag: Uint8Array, account: string, convoId: string): boolean {

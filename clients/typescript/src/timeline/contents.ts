@@ -1,5 +1,6 @@
 import type { Source } from '../content/fold.js'
-import type { Item, State } from '../state/state.js'
+import type { Item } from '../state/snapshot.js'
+import type { StateView } from '../state/state.js'
 import type { Records } from '../store/store.js'
 
 export type Erasure = NonNullable<Item['erased']>
@@ -11,7 +12,7 @@ export class Contents {
 
   constructor(
     private readonly records: Records,
-    private readonly state: State,
+    private readonly state: StateView,
   ) {}
 
   async read({ position, offset }: Pick<Source, 'position' | 'offset'>): Promise<Item | undefined> {

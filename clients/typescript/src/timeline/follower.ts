@@ -1,6 +1,6 @@
 import type { Context } from '../account/context.js'
 import { Task } from '../base/async.js'
-import type { State } from '../state/state.js'
+import type { StateView } from '../state/state.js'
 import { BATCH, History } from './history.js'
 import { Cache } from './rows.js'
 import { lastMessageOf } from './view.js'
@@ -33,7 +33,7 @@ export class Follower {
     this.#cache = new Cache(context.records)
   }
 
-  follow(state: State): void {
+  follow(state: StateView): void {
     const history = new History(this.context, state, this.#cache, this.histories)
     this.histories.set(state.id, history)
     state.watcher = {

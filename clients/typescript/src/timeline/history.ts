@@ -2,7 +2,8 @@ import type { Context } from '../account/context.js'
 import { randomId } from '../base/bytes.js'
 import type { Source } from '../content/fold.js'
 import type { Gap } from '../model/types.js'
-import type { Item, Snapshot, State } from '../state/state.js'
+import type { Item, Snapshot } from '../state/snapshot.js'
+import type { StateView } from '../state/state.js'
 import { Contents, type Erasure } from './contents.js'
 import { add, expire, factOf, type Fact } from './indexer.js'
 import { membersIn, membersOnTheWay } from './members.js'
@@ -68,7 +69,7 @@ export class History {
 
   constructor(
     private readonly context: Context,
-    readonly state: State,
+    readonly state: StateView,
     private readonly cache: Cache,
     private readonly others: Map<string, History>,
   ) {

@@ -12,7 +12,7 @@ import {
   type Source,
 } from '../content/fold.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, type Meaning } from '../content/meaning.js'
-import type { Item } from '../state/state.js'
+import type { Item } from '../state/snapshot.js'
 import type { History } from './history.js'
 import { HIDDEN, MAIN, type Found, type ReferenceRow, type Row } from './rows.js'
 import { listFor } from './runs.js'

@@ -1,5 +1,5 @@
 // Decides who the timeline counts as a member at the device's place in the log.
-import type { Snapshot } from '../state/state.js'
+import type { Snapshot } from '../state/snapshot.js'
 
 export const membersIn = ({ info }: Snapshot, self: string) =>
   info.status === 'removed' ? info.members.filter(did => did !== self) : info.members

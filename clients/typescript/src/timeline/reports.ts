@@ -2,7 +2,7 @@
 import type { Context } from '../account/context.js'
 import { toBase64 } from '../base/bytes.js'
 import { CatbirdError, hasCode } from '../base/errors.js'
-import { Erasures } from '../receive/erasures.js'
+import { marksOf } from '../receive/erasures.js'
 import { notFound } from './actions.js'
 import type { History } from './history.js'
 import { locate } from './indexer.js'
@@ -38,7 +38,7 @@ export async function evidenceOf(context: Context, history: History, id: string)
   if (!holder || !item || item.erased) throw notFound(id)
   if (!item.typed)
     throw new CatbirdError('InvalidReport', 'the message was sent with send(), so its content cannot be proved')
-  const marks = await new Erasures(context, holder.state).marksOf(item)
+  const marks = await marksOf(context.records, holder.id, item)
   return { convoId: holder.id, seqs: [...new Set(marks.map(({ seq }) => seq))], content: toBase64(item.data) }
 }
 

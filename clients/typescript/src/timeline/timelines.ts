@@ -5,7 +5,7 @@ import { CatbirdError, ignore } from '../base/errors.js'
 import { compose, type Composed } from '../content/compose.js'
 import { contentId, encodeReceipt, roomUri } from '../content/mimi.js'
 import type { NewDevice } from '../model/types.js'
-import type { Outbox } from '../state/outbox.js'
+import type { OutboxRequests, Ticket } from '../state/outbox.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Follower } from './follower.js'
 import type { History } from './history.js'
@@ -24,25 +24,24 @@ export class Timelines {
 
   constructor(
     private readonly context: Context,
-    private readonly outboxOf: (convoId: string) => Outbox,
+    private readonly outboxOf: (convoId: string) => OutboxRequests,
     private readonly readReceipts: boolean,
   ) {
     this.follower = new Follower(context)
   }
 
   async post(convoId: string, id: string, message: Composed, named: boolean): Promise<string> {
-    const { outbox, finished } = this.#history(convoId).state.current
-    const own = contentId(message.data, this.context.signer.did, roomUri(convoId))
-    const earlier = [...finished, ...outbox].find(change => change.id === id)
-    const messageId = earlier && 'messageId' in earlier ? (earlier.messageId ?? own) : own
+    const { state } = this.#history(convoId)
+    const messageId = contentId(message.data, this.context.signer.did, roomUri(convoId))
     await this.outboxOf(convoId).add({ kind: 'send', id, ...message, ...(named && { messageId }) })
-    return messageId
+    // An earlier message with this id is sent instead.
+    return state.current.finished.find(change => change.id === id)?.messageId ?? messageId
   }
 
   async act(convoId: string, changeId: string, action: Action): Promise<void> {
     const history = this.#history(convoId)
-    const { message, sent, erased } = await this.follower.read(history, () => this.#queue(history, changeId, action))
-    await sent
+    const { message, tickets, erased } = await this.follower.read(history, () => this.#queue(history, changeId, action))
+    await Promise.all(tickets.map(ticket => ticket.outcome))
     const deleted = erased && (await this.follower.read(history, () => new View(history).find(message.row.id)))
     if (!erased || !deleted) return
     // The message was pending, and has failed since.
@@ -75,7 +74,7 @@ export class Timelines {
     await this.follower.read(history, async () => {
       for (const owner of history.chain()) {
         await owner.clear()
-        if (owner.state.current.failed.length > 0) await owner.state.update({ failed: [] })
+        await this.outboxOf(owner.id).discard()
       }
     })
     await this.follower.read(history, () => undefined)
@@ -152,45 +151,39 @@ export class Timelines {
     if (!message || (message.row.erased === 'expired' && action.kind !== 'delete')) throw notFound(action.target)
     const { change, owner } = message
     const outbox = this.outboxOf(owner.id)
-    let sent: Promise<unknown> | undefined
+    const tickets: Ticket[] = []
     let erased: number[] | undefined
     if (change?.error) {
       if (action.kind === 'retry' && owner !== history) {
-        sent = this.outboxOf(history.id).add({
-          kind: 'send',
-          id: changeId,
-          ...(await carryOver(history, view, message)),
-        })
-        sent.catch(() => undefined)
-        // A full outbox has refused it. Otherwise the new message is stored before the old one goes.
-        const isQueued = history.state.current.outbox.some(({ id }) => id === changeId)
-        await history.state.settled()
-        if (isQueued) await outbox.discard(change)
-      } else if (action.kind === 'retry') sent = outbox.retry(change)
+        // The new message is stored before the old one goes.
+        const copy = await carryOver(history, view, message)
+        tickets.push(await this.outboxOf(history.id).queue({ kind: 'send', id: changeId, ...copy }))
+        await outbox.discard(change)
+      } else if (action.kind === 'retry') tickets.push(await outbox.retry(change))
       else if (action.kind === 'discard' || action.kind === 'delete') await outbox.discard(change)
       else throw new CatbirdError('InvalidRequest', 'the message has failed: retry or discard it')
     } else if (action.kind === 'discard') {
       throw new CatbirdError('InvalidRequest', 'only a failed message can be discarded: delete it instead')
     } else if (action.kind === 'retry') {
-      sent = change && outbox.add(change)
+      if (change) tickets.push(await outbox.queue(change))
     } else {
       const messages = await plan(history, view, message, action, this.context.api.session.now())
       const send = (composed: Composed, i: number) =>
-        this.outboxOf(history.id).add({ kind: 'send', id: `${changeId}/${String(i)}`, ...composed })
-      sent = Promise.all(messages.length > 0 ? messages.map(send) : this.#awaitEarlier(history, action))
+        this.outboxOf(history.id).queue({ kind: 'send', id: `${changeId}/${String(i)}`, ...composed })
+      tickets.push(
+        ...(await Promise.all(messages.length > 0 ? messages.map(send) : this.#awaitEarlier(history, action))),
+      )
       if (action.kind === 'delete') erased = messages[0]?.typed.erases ?? []
     }
-    sent?.catch(() => undefined) // The caller awaits it later.
-    await Promise.all([history.state.settled(), owner.state.settled()])
-    return { message, sent, erased }
+    return { message, tickets, erased }
   }
 
   /** An action can look done because an earlier one is in the outbox. It then has the outcome of that one. */
-  #awaitEarlier(history: History, action: Action): Promise<void>[] {
+  #awaitEarlier(history: History, action: Action): Promise<Ticket>[] {
     return history
       .chain()
       .flatMap(({ id, snapshot }) =>
-        snapshot.outbox.filter(change => isSameAction(change, action)).map(change => this.outboxOf(id).add(change)),
+        snapshot.outbox.filter(change => isSameAction(change, action)).map(change => this.outboxOf(id).queue(change)),
       )
   }
 

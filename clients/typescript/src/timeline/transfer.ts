@@ -1,7 +1,7 @@
 // Moves the messages of a conversation out of the store and into it, for archives.
 import { CatbirdError } from '../base/errors.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
-import type { Item } from '../state/state.js'
+import type { Item } from '../state/snapshot.js'
 import type { History } from './history.js'
 import { locate } from './indexer.js'
 import type { Archived, ArchivedPage } from './types.js'

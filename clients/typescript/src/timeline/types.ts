@@ -1,5 +1,5 @@
 import type { Composed } from '../content/compose.js'
-import type { Attachment, ConversationInfo, Gap } from '../model/types.js'
+import type { ArchivedConversation, Attachment, Gap } from '../model/types.js'
 
 /** A message with its edits, reactions and receipts applied. */
 export interface MessageEntry {
@@ -70,12 +70,6 @@ export interface Archived {
   id?: string
   typed?: true
   byAdmin?: true
-}
-
-export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'name' | 'description' | 'members'> {
-  direct?: boolean
-  replaces?: string
-  replacedBy?: string
 }
 
 export interface ArchivedPage {

@@ -1,4 +1,3 @@
-import type { WorkerContext } from '../account/context.js'
 import { fingerprint, publicPart } from '../account/lookups.js'
 import type { Task } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
@@ -19,7 +18,11 @@ import {
   type Claim,
   type Proven,
 } from '../protection/proof.js'
-import type { Patch, Snapshot, State } from '../state/state.js'
+import { publicState } from '../state/epochs.js'
+import { patchEvidence, type Patch } from '../state/patch.js'
+import type { Snapshot } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import type { Trust } from './trust.js'
 
 const MAX_CLAIMS = 200
@@ -27,8 +30,8 @@ const MAX_PARKED = 20
 /** How long a claim waits for its author's PDS. Then later claims pass it, and it is parked. */
 const MAX_WAIT_MS = 30_000
 
-/** The stored state that a Guard changes. */
-type Evidence = Pick<Snapshot, 'proven' | 'claims' | 'parked' | 'profile'>
+/** The stored state that claims change. */
+type Proof = Pick<Snapshot, 'proven' | 'claims' | 'parked' | 'profile'>
 
 /**
  * Keeps messages of a protected conversation from accounts that no member has added.
@@ -41,7 +44,7 @@ export class Guard {
   #compared?: { charter: Charter; proven: Proven; unconfirmed?: Unconfirmed; agrees: boolean }
 
   constructor(
-    private readonly context: WorkerContext,
+    private readonly context: TaskContext,
     private readonly state: State,
     private readonly trust: Trust,
     private readonly task: Task,
@@ -66,7 +69,7 @@ export class Guard {
   async noteCommit(before: Group, after: Group, message: Uint8Array, account?: string): Promise<Patch> {
     const own = account === undefined
     const [from, to] = [this.charter(before), this.charter(after)]
-    if (!to) return {}
+    if (!to) return []
     const header = parseHeader(message)
     const by = own ? this.context.signer : before.peers.find(leaf => leaf.index === header?.senderIndex)
     const opened = header?.sealedProfile && (await openProfile(before, header.sealedProfile))
@@ -78,25 +81,30 @@ export class Guard {
       if (joiner)
         evidence = this.#add([this.#statement('return', to, { ...rest, proven }, joiner)], { ...rest, proven })
     }
-    return { ...evidence, asked: this.#noteRequests(to, account, header) }
+    return patchEvidence({ ...evidence, asked: this.#noteRequests(to, account, header) })
   }
 
   /** Notes the external commit of this device, or its creation of the group. */
   noteEntry(group: Group, created: boolean): Patch {
     const charter = this.charter(group)
     const { proven } = this.state.current
-    if (!charter) return {}
-    if (created) return { proven: provenFrom(charter), claims: [], parked: [] }
-    if (proven) return this.#add([this.#statement('jump', charter, { ...this.state.current, proven })])
+    if (!charter) return []
+    if (created) return patchEvidence({ proven: provenFrom(charter), claims: [], parked: [] })
+    if (proven) return patchEvidence(this.#add([this.#statement('jump', charter, { ...this.state.current, proven })]))
     const alone = { ...charter, members: [this.#self], admins: [] }
-    return {
+    return patchEvidence({
       proven: this.context.protection === 'strict' ? provenFrom(alone) : { ...provenFrom(charter), assumed: true },
-    }
+    })
+  }
+
+  /** Notes a profile that needs no proof: this device has set it, or an invitation shows it. */
+  noteProfile(profile: EncodedProfile): Patch {
+    return patchEvidence({ profile })
   }
 
   noteWelcome({ group, signer, extension }: Joined): Patch {
     const charter = this.charter(group)
-    if (!charter) return {}
+    if (!charter) return []
     const confirms = extension?.[0] === 1
     const current = this.state.current
     const inviter = signer ? [signer.did] : []
@@ -111,14 +119,14 @@ export class Guard {
       confirms || !current.proven
         ? { ...this.#statement('welcome', charter, evidence, signer), profile }
         : this.#statement('jump', charter, evidence)
-    return this.#add([claim], evidence)
+    return patchEvidence(this.#add([claim], evidence))
   }
 
   /** Notes an application message of the current epoch. */
   noteMessage(sender: Leaf, header?: Header): Patch {
     const { proven, claims } = this.state.current
     const compared = header?.confirms ? this.#compare() : undefined
-    if (!compared || !proven) return {}
+    if (!compared || !proven) return []
     const needed =
       !compared.agrees ||
       this.#emptied(compared.charter) !== undefined ||
@@ -130,8 +138,9 @@ export class Guard {
       claims.length >= MAX_CLAIMS / 2 ||
       recent.some(c => c.by && fingerprint(c.by) === fingerprint(sender))
     )
-      return {}
-    return this.#add([this.#statement('confirmation', compared.charter, { ...this.state.current, proven }, sender)])
+      return []
+    const claim = this.#statement('confirmation', compared.charter, { ...this.state.current, proven }, sender)
+    return patchEvidence(this.#add([claim]))
   }
 
   /** Notes a commit that the device has no keys for, or a proposal, which such a commit may refer to. */
@@ -140,10 +149,10 @@ export class Guard {
     const from = proven && (observed ?? group?.observe?.())
     // After a restore, the log has commits of other epochs.
     const followed = from && (await this.context.engine.follow?.(from, message).catch(() => undefined))
-    if (!followed) return {}
+    if (!followed) return []
     const to = header?.isProposal ? undefined : readCharter(followed.after)
     const evidence = to && this.#noteChange(readCharter(followed.before), to, followed.sender, header)
-    return { ...evidence, observed: followed.state }
+    return [evidence && patchEvidence(evidence), publicState(followed.state)]
   }
 
   /**
@@ -153,18 +162,18 @@ export class Guard {
   async inherit(predecessor: Snapshot): Promise<boolean> {
     const { proven: own, ancestors = [] } = this.state.current
     const { proven } = predecessor
-    const further = minus([predecessor.info.id, ...(predecessor.ancestors ?? [])], ancestors)
+    const further = minus([predecessor.info.id, ...(predecessor.ancestors ?? [])], [...ancestors])
     if (!proven || further.length === 0) return false
     const charter = this.charter()
     const agrees = own && charter && !unconfirmedIn(charter, proven)
-    await this.state.update({ proven: agrees ? own : proven, ancestors: [...ancestors, ...further] })
+    await this.state.update(patchEvidence({ proven: agrees ? own : proven, ancestors: [...ancestors, ...further] }))
     return true
   }
 
   async approve(shown: Unconfirmed): Promise<void> {
     const { proven } = this.state.current
     const charter = this.charter()
-    if (proven && charter) await this.state.update({ proven: approve(proven, charter, shown) })
+    if (proven && charter) await this.state.update(patchEvidence({ proven: approve(proven, charter, shown) }))
     this.task.wake()
   }
 
@@ -181,7 +190,7 @@ export class Guard {
       const { parked: before } = state.current
       const parked = claim.by && verified === undefined ? [...before, claim].slice(0, MAX_PARKED) : before
       const claims = [{ ...claim, verified: verified === true }, ...rest]
-      await state.update(this.#add([], { ...state.current, claims, parked }))
+      await state.update(patchEvidence(this.#add([], { ...state.current, claims, parked })))
     }
     if (state.current.claims.length > 0) return false
     await this.#retryParked()
@@ -203,7 +212,7 @@ export class Guard {
       }
       const parked = state.current.parked.filter((_, index) => index !== i)
       const late = verified ? [{ ...remainderOf(claim, charter), verified }] : []
-      await state.update(this.#add(late, { ...state.current, parked }))
+      await state.update(patchEvidence(this.#add(late, { ...state.current, parked })))
     }
   }
 
@@ -216,7 +225,8 @@ export class Guard {
     const doubtful = minus(this.unconfirmed?.members ?? [], proven?.barred ?? [])
     if (!proven || !group || doubtful.length === 0) return
     const leafless = minus(doubtful, accountsOf(group.peers))
-    if (leafless.length > 0) await this.state.update({ proven: { ...proven, barred: union(proven.barred, leafless) } })
+    if (leafless.length > 0)
+      await this.state.update(patchEvidence({ proven: { ...proven, barred: union(proven.barred, leafless) } }))
   }
 
   /** Returns the leaves that must go before a message is sent, because their accounts were added without the right to. */
@@ -263,7 +273,7 @@ export class Guard {
     return this.#compared
   }
 
-  #noteChange(from: Charter | undefined, to: Charter, by?: DeviceKey, header?: Header, profile?: Uint8Array): Patch {
+  #noteChange(from: Charter | undefined, to: Charter, by?: DeviceKey, header?: Header, profile?: Uint8Array): Proof {
     const { current } = this.state
     // A conversation is protected from its upgrade on, with the members that it has then.
     const evidence = { ...current, proven: current.proven ?? provenFrom(to) }
@@ -304,7 +314,7 @@ export class Guard {
   }
 
   /** Queues claims, and applies those at the front that need no lookup. */
-  #add(claims: Claim[], evidence: Evidence = this.state.current): Patch {
+  #add(claims: Claim[], evidence: Proof = this.state.current): Proof {
     let { proven, profile, parked } = evidence
     const queue = [...evidence.claims, ...claims]
     for (let claim; proven && (claim = queue[0]); queue.shift()) {
@@ -323,7 +333,7 @@ export class Guard {
   }
 }
 
-type Known = { proven: Proven; claims: Claim[]; parked: Claim[] }
+type Known = Proof & { proven: Proven }
 
 const knownIn = ({ proven, claims, parked }: Known) =>
   union(proven.members, proven.barred, ...[...claims, ...parked].map(claim => claim.added))

@@ -1,6 +1,6 @@
 import type { Context } from '../account/context.js'
 import { idOf, meaningOf } from '../content/meaning.js'
-import type { Item } from '../state/state.js'
+import type { Item } from '../state/snapshot.js'
 
 /** `subject` is the id of the message, or that of the one which it edits. */
 type Summary = { subject: string; sender: string; hold: string; expiresAt: number }

@@ -4,7 +4,10 @@ import type { Task } from '../base/async.js'
 import { sha256, toUtf8 } from '../base/bytes.js'
 import { meaningOf } from '../content/meaning.js'
 import type { DeviceKey } from '../mls/engine.js'
-import type { Hold, Item, Patch, State } from '../state/state.js'
+import { missedEntry } from '../state/gaps.js'
+import { patchEvidence, type Patch } from '../state/patch.js'
+import type { Hold, Item } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
 import { HeldContent, type Held } from './heldcontent.js'
 import type { Trust } from './trust.js'
 
@@ -21,8 +24,9 @@ type Kept = Hold & {
   expiring?: boolean
 }
 
-const count = (holds: Hold[]) => holds.reduce((sum, hold) => sum + hold.next - hold.first, 0)
-const patchFor = (holds: Kept[]): Patch => ({ holds, info: { held: count(holds.filter(hold => !hold.dormant)) } })
+const count = (holds: readonly Hold[]) => holds.reduce((sum, hold) => sum + hold.next - hold.first, 0)
+const patchFor = (holds: Kept[]): Patch =>
+  patchEvidence({ holds, info: { held: count(holds.filter(hold => !hold.dormant)) } })
 
 type Verdict = 'trusted' | 'untrusted' | 'unverified'
 /** `seq` is that of the hold's first message. */
@@ -49,14 +53,13 @@ export class Holds {
 
   /** Writes a held message, and returns the patch that the caller must store. */
   async add(sender: DeviceKey, message: Item): Promise<Patch> {
-    const invited = !this.trust.mayLookUp // The user may accept while this runs.
     const id = (await sha256(toUtf8(fingerprint(sender)))).slice(0, 16)
     const hold: Kept = this.#find(sender) ?? {
       ...{ id, sender: publicPart(sender), first: 0, next: 0, since: Date.now() },
-      ...(invited && { dormant: { bytes: 0 } }),
+      ...(!this.trust.mayLookUp && { dormant: { bytes: 0 } }),
     }
     if (count([hold]) >= MAX_HELD_PER_DEVICE || (hold.dormant && !this.#hasRoomFor(hold, message)))
-      return { missing: [{ reason: 'unverified', fromSeq: message.seq, toSeq: message.seq }] }
+      return missedEntry('unverified', message)
     const key = this.#key(hold, hold.next)
     await this.#content.applyDeletion(message, hold.id)
     await this.context.records.set(key, message)
@@ -80,13 +83,30 @@ export class Holds {
   async review(): Promise<void> {
     if (this.#all.some(hold => hold.expiring))
       this.task.wakeWithin(Math.min(await this.#content.expire(), MAX_SLEEP_MS))
+    await this.awaken()
+    await this.#releaseDecided()
+  }
+
+  /**
+   * Shows the messages of an invitation once the user has accepted it. Call it before each entry of the log: consent
+   * can arrive between any two, and later messages must not overtake these.
+   */
+  async awaken(): Promise<void> {
+    const { context, state, trust } = this
     const dormant = this.#all.filter(hold => hold.dormant)
-    if (this.trust.mayLookUp && dormant.length > 0) {
-      // With all verdicts at hand, the messages appear in the order of the log.
-      await Promise.all(dormant.map(hold => this.trust.checkSender(hold.sender)))
-      const awake = this.#all.map(hold => (hold.dormant ? { ...hold, dormant: undefined, since: Date.now() } : hold))
-      await this.state.update(patchFor(awake))
+    if (dormant.length === 0 || !trust.mayLookUp) return
+    // With all verdicts at hand, the messages appear in the order of the log.
+    const lookUp = async ({ id, sender }: Hold) => {
+      const trusted = trust.has(sender) || (await context.lookups.verifyPromptly(sender))
+      if (trusted !== undefined) this.#verdicts.set(id, trusted ? 'trusted' : 'untrusted')
     }
+    await state.mailbox.wait(Promise.all(dormant.map(lookUp)))
+    const awake = this.#all.map(hold => (hold.dormant ? { ...hold, dormant: undefined, since: Date.now() } : hold))
+    await state.update(patchFor(awake))
+    await this.#releaseDecided()
+  }
+
+  async #releaseDecided(): Promise<void> {
     const decided: Decided[] = []
     for (const hold of this.#all) {
       if (hold.dormant) continue
@@ -97,7 +117,7 @@ export class Holds {
     await this.#release(decided)
   }
 
-  get #all(): Kept[] {
+  get #all(): readonly Kept[] {
     return this.state.current.holds
   }
 
@@ -146,17 +166,16 @@ export class Holds {
     for (let next; (next = decided.sort((a, b) => b.seq - a.seq).pop());) {
       const { hold, verdict } = next
       const message = await this.#first(hold)
-      const messageCount = verdict === 'trusted' ? await state.writeMessage({ ...message, late: true }) : undefined
+      const outcome =
+        verdict === 'trusted' ? await state.writeMessage({ ...message, late: true }) : missedEntry(verdict, message)
       const rest = { ...hold, first: hold.first + 1 }
-      const patch = this.#replace(rest)
-      if (verdict === 'trusted') patch.info = { ...patch.info, messageCount }
-      else patch.missing = [{ reason: verdict, fromSeq: message.seq, toSeq: message.seq }]
-      await state.update(patch)
+      await state.update(this.#replace(rest), outcome)
       await context.records.delete(this.#key(hold, hold.first))
       this.#content.remove(this.#key(hold, hold.first))
       if (verdict === 'trusted') await this.noteStored(message)
       if (rest.first < rest.next) decided.push({ hold: rest, verdict, seq: (await this.#first(rest)).seq })
       else this.#verdicts.delete(hold.id)
+      await state.mailbox.serve()
     }
   }
 

@@ -1,11 +1,13 @@
-import type { WorkerContext } from '../account/context.js'
 import { nameOf } from '../account/lookups.js'
 import type { Member } from '../api/api.js'
 import type { Task } from '../base/async.js'
 import { CatbirdError, ignore } from '../base/errors.js'
 import type { Group, Leaf } from '../mls/engine.js'
 import { charterOf } from '../protection/extension.js'
+import * as membership from '../state/membership.js'
+import { patchEvidence } from '../state/patch.js'
 import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
 import { Stalls } from './stalls.js'
 import type { Trust } from './trust.js'
 
@@ -40,7 +42,7 @@ export class Roster {
   readonly #stalls = new Stalls()
 
   constructor(
-    private readonly context: WorkerContext,
+    private readonly context: TaskContext,
     private readonly state: State,
     private readonly trust: Trust,
     private readonly task: Task,
@@ -75,12 +77,12 @@ export class Roster {
 
   /** Fetches the server's list, and returns its epoch. */
   async refresh(): Promise<number> {
-    const { api, registration, signer } = this.context
+    const { api, signer } = this.context
     const version = this.#version
     const { members, epoch } = await api.call('getMembers', { convoId: this.state.id })
     const listed = new Set(devicesOf(members).map(nameOf))
     if (!listed.has(nameOf(signer))) {
-      await registration.check()
+      await this.context.wait(({ registration }) => registration.check())
       throw new CatbirdError('Unavailable', 'the server had lost the registration of this device', { temporary: true })
     }
     this.#members = members
@@ -88,8 +90,12 @@ export class Roster {
     this.#listed = listed
     this.#allListed = this.#absent = undefined
     this.#fetchedVersion = version
-    const { status } = this.state.current.info
-    await this.state.updateInfo({ members: members.map(m => m.did), status: status === 'removed' ? 'joining' : status })
+    await this.state.ensure(
+      membership.listed(
+        this.state.current,
+        members.map(m => m.did),
+      ),
+    )
     return epoch
   }
 
@@ -153,7 +159,8 @@ export class Roster {
     if (doubts.unknown.length > 0) return this.#giveUpOn(doubts.unknown)
     this.#stalls.end()
     this.#blockedHereSince = undefined
-    if (this.state.current.blockedSince !== undefined) await this.state.update({ blockedSince: undefined })
+    if (this.state.current.blockedSince !== undefined)
+      await this.state.update(patchEvidence({ blockedSince: undefined }))
     return []
   }
 
@@ -167,10 +174,11 @@ export class Roster {
 
   /** If its own key cannot be looked up either, the fault may be on this device's side, and removing others would not help. */
   #canLookUp(): Promise<boolean> {
-    const { lookups, signer } = this.context
-    return lookups.ask(signer).then(
-      () => true,
-      () => false,
+    return this.context.wait(({ lookups, signer }) =>
+      lookups.ask(signer).then(
+        () => true,
+        () => false,
+      ),
     )
   }
 
@@ -180,7 +188,7 @@ export class Roster {
     const doomed = unknown.filter(leaf => state.current.outbox.some(c => c.kind === 'remove' && c.did === leaf.did))
     if (doomed.length > 0) return doomed
 
-    if (state.current.blockedSince === undefined) await state.update({ blockedSince: Date.now() })
+    if (state.current.blockedSince === undefined) await state.update(patchEvidence({ blockedSince: Date.now() }))
     this.#blockedHereSince ??= performance.now()
     const overdue =
       Math.abs(Date.now() - (state.current.blockedSince ?? 0)) > MAX_BLOCKED_MS &&

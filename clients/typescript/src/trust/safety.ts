@@ -4,7 +4,7 @@ import { toHex, toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import type { DeviceKey } from '../mls/engine.js'
 import type { MemberDevice } from '../model/types.js'
-import type { Snapshot } from '../state/state.js'
+import type { Snapshot } from '../state/snapshot.js'
 
 const LABEL = 'blue.catbird.mls.safetyNumber'
 const GROUPS_PER_ACCOUNT = 6

@@ -1,9 +1,11 @@
 import type { Context } from '../account/context.js'
 import { fingerprint, PATIENCE_MS, untrusted } from '../account/lookups.js'
-import type { Watcher } from '../account/rechecks.js'
+import type { KeyHolder } from '../account/rechecks.js'
 import type { Member } from '../api/api.js'
 import { within, type Task } from '../base/async.js'
+import { hasCode } from '../base/errors.js'
 import type { DeviceKey, Leaf } from '../mls/engine.js'
+import { patchEvidence, type Patch } from '../state/patch.js'
 import type { State } from '../state/state.js'
 import { PeerWatch } from './peerwatch.js'
 
@@ -29,7 +31,7 @@ interface Round {
 }
 
 /** Remembers which keys of a conversation the Identity has accepted, and looks up the others in the background. */
-export class Trust implements Watcher {
+export class Trust implements KeyHolder {
   #accepted?: Set<string>
   #round?: Round
   #prefetched?: Leaf[]
@@ -82,7 +84,8 @@ export class Trust implements Watcher {
     if (this.has(sender)) return true
     const { lookups } = this.context
     const known = !this.mayLookUp && (await lookups.verdicts.find(sender))?.verified
-    const trusted = known || (this.mayLookUp ? await lookups.verifyPromptly(sender) : undefined)
+    const trusted =
+      known || (this.mayLookUp ? await this.state.mailbox.wait(lookups.verifyPromptly(sender)) : undefined)
     if (trusted) await this.accept(sender)
     return trusted
   }
@@ -110,19 +113,20 @@ export class Trust implements Watcher {
   async checkPeers(peers: Leaf[]): Promise<Doubts | undefined> {
     if (!this.mayLookUp) return { rejected: [], unknown: peers.filter(leaf => !this.has(leaf)) }
     this.notePeers(peers)
-    await this.#watch.settle()
-    await this.#dropRevoked(peers)
+    const { mailbox } = this.state
+    await mailbox.wait(this.#watch.settle().then(() => this.#dropRevoked(peers)))
     const current = this.#round?.peers === peers && performance.now() < (this.#round.validUntil ?? Infinity)
     const round = (current && this.#round) || this.#start(peers)
     const patience = Math.max(0, round.startedAt + PATIENCE_MS - performance.now())
-    return within<Doubts | undefined>(patience, round.result, () => undefined)
+    return mailbox.wait(within<Doubts | undefined>(patience, round.result, () => undefined))
   }
 
-  /** Forgets all keys, because the device has left the group. The caller stores that. */
-  clear(): void {
+  /** Forgets all keys, because the device has left the group. The caller stores the patch. */
+  clear(): Patch {
     this.#accepted = new Set()
     this.#round = this.#prefetched = undefined
     this.context.directory.rechecks.unwatch(this)
+    return patchEvidence({ trusted: [] })
   }
 
   async #dropRevoked(peers: Leaf[]): Promise<void> {
@@ -132,7 +136,7 @@ export class Trust implements Watcher {
         if (!this.has(leaf) || (await verdicts.find(leaf))?.verified !== false) continue
         this.#keys.delete(fingerprint(leaf))
         this.#round = undefined
-        await this.#save()
+        this.#requestSave()
       }
     }
     if (this.#revocations !== verdicts.revocations) {
@@ -184,9 +188,18 @@ export class Trust implements Watcher {
     const validFor = Math.min(doubts.rejected.length > 0 ? REJECTION_VALID_MS : Infinity, Math.max(retryIn, 100))
     round.validUntil = performance.now() + validFor
     if (this.#round !== round) return doubts
-    await this.#save()
+    this.#requestSave()
     if (performance.now() >= round.startedAt + PATIENCE_MS - 100) this.task.wake()
     return doubts
+  }
+
+  /** Lookups in the background change only the keys in memory. */
+  #requestSave(): void {
+    this.state.mailbox
+      .request(() => this.#save())
+      .catch((error: unknown) => {
+        if (!hasCode(error, 'ConvoNotFound')) this.context.report(error, this.state.id)
+      })
   }
 
   /** Stores the accepted keys that are in the group, and forgets the others. */
@@ -195,6 +208,6 @@ export class Trust implements Watcher {
     if (!group) return
     const trusted = group.peers.map(fingerprint).filter(key => this.#keys.has(key))
     this.#accepted = new Set(trusted)
-    if (trusted.join() !== stored.join()) await this.state.update({ trusted })
+    if (trusted.join() !== stored.join()) await this.state.update(patchEvidence({ trusted }))
   }
 }

@@ -1,0 +1,22 @@
+// Typing indicators are not MLS messages, because each would use up a generation of the ratchet.
+import type { Context } from '../account/context.js'
+import { fromUtf8, importKey, seal, toBase64, toUtf8, unseal } from '../base/bytes.js'
+import type { Group } from '../mls/engine.js'
+import type { Snapshot } from '../state/snapshot.js'
+
+const TYPING = 'typing'
+
+const ephemeralKey = async (group: Group) => importKey(await group.exportSecret('blue.catbird.mls.ephemeral'))
+
+export async function sendTyping({ api, signer }: Context, { group, info }: Snapshot): Promise<void> {
+  if (!group || !info.accepted) return
+  const payload = await seal(await ephemeralKey(group), signer.did, toUtf8(TYPING))
+  await api.call('sendEphemeral', { convoId: info.id, payload: { $bytes: toBase64(payload) } }, 1)
+}
+
+/** Emits the event if the payload is an indicator of another account. One from another epoch cannot be decrypted. */
+export async function receiveTyping(context: Context, { group, info }: Snapshot, did: string, payload: Uint8Array) {
+  if (!group || did === context.signer.did) return
+  const content = fromUtf8(await unseal(await ephemeralKey(group), did, payload))
+  if (content === TYPING) context.emit({ kind: 'typing', convoId: info.id, did })
+}

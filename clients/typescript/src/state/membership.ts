@@ -1,0 +1,102 @@
+// The changes of a conversation's status, members and consent. docs/architecture.md draws them.
+import type { ConvoView } from '../api/api.js'
+import type { ArchivedConversation, ConversationInfo } from '../model/types.js'
+import { relationsIn } from '../protection/pair.js'
+import { listedIn } from './info.js'
+import { patchMembership, type Patch } from './patch.js'
+import type { Snapshot } from './snapshot.js'
+
+type Status = ConversationInfo['status']
+
+const status = (next: Status) => patchMembership({ info: { status: next } })
+
+/** The device has the group's keys, or has read all that an invitation shows. */
+export const active = () => status('active')
+/** The device needs new keys. */
+export const joining = () => status('joining')
+/** The device cannot join with what the server has. */
+export const broken = () => status('broken')
+
+/** The account can no longer write. A replaced conversation stays accepted, so that its successor inherits that. */
+export const ended = ({ info }: Snapshot, how: 'removed' | 'replaced') =>
+  patchMembership({ info: { status: how, accepted: how === 'replaced' && info.accepted } })
+
+/** The server has stored a change of the members by this device. */
+export const withMembers = (members: string[]) => patchMembership({ info: { members } })
+
+/** The server has listed the members, and this account among them. */
+export const listed = ({ info }: Snapshot, members: string[]): Patch => [
+  withMembers(members),
+  info.status === 'removed' && joining(),
+]
+
+/** This device has created the conversation. A protected one has its name in the profile instead. */
+export const created = (self: string, others: string[], name?: string) =>
+  patchMembership({
+    creator: self,
+    info: { members: [...new Set([self, ...others])], accepted: true, ...(name !== undefined && { name }) },
+  })
+
+export const direct = (directWith: string | undefined) => patchMembership({ info: { directWith } })
+
+/** This device has ended the membership that began at `joinedAt`. Undefined forgets that. */
+export const left = (joinedAt: string | undefined) => patchMembership({ left: joinedAt })
+
+export const replacedBy = (successor: string) => patchMembership({ info: { replacedBy: successor } })
+
+/** A restore has lost the link to the successor. */
+export const notReplaced = ({ info }: Snapshot): Patch => [
+  patchMembership({ info: { replacedBy: undefined } }),
+  info.status === 'replaced' && joining(),
+]
+
+/** The server has stored this device's acceptance. */
+export const consented = ({ group, info }: Snapshot): Patch => [
+  patchMembership({ locked: undefined, lostConsent: undefined, info: { accepted: true } }),
+  info.status === 'active' && !group && joining(),
+]
+
+/** The device has learned in another way whether the account has accepted. */
+export const accepted = (value: boolean) => patchMembership({ info: { accepted: value } })
+
+/** The server refuses the log until the account accepts, or has stopped doing so. */
+export const locked = (value: boolean) => patchMembership({ locked: value || undefined })
+
+/** Whether a restore may have undone the account's acceptance, which the device then repeats. */
+export const consentLost = (value: boolean) => patchMembership({ lostConsent: value || undefined })
+
+export const previewed = (preview: Snapshot['preview']) => patchMembership({ preview })
+
+/**
+ * Merges an entry of getConvos, which may be older than the snapshot. So its members are taken only if none are
+ * known. `isAccepted` replaces its `accepted`, and `hasProfile` says that the name is not the server's to tell.
+ */
+export function viewed(before: Snapshot, view: ConvoView, self: string, isAccepted: boolean, hasProfile: boolean) {
+  const { acceptedUntil, info, seq } = before
+  const known = listedIn(before)
+  return patchMembership({
+    creator: view.creator,
+    guarded: view.protected,
+    locked: (view.protected && !isAccepted) || undefined,
+    acceptedUntil: info.accepted && !isAccepted ? seq : acceptedUntil,
+    info: {
+      name: hasProfile ? info.name : (view.metadata?.name ?? ''),
+      members: known.length === 0 && info.status !== 'removed' ? (view.members?.map(m => m.did) ?? known) : known,
+      accepted: isAccepted,
+      ...relationsIn(view, info, self),
+      replacedBy: view.replacedBy ?? info.replacedBy,
+      replaces: view.replaces ?? info.replaces,
+    },
+  })
+}
+
+/** Describes a conversation that the device knows only from an archive. The server can still make it active. */
+export function archived({ info }: Snapshot, from: ArchivedConversation, self: string, isNew: boolean): Patch {
+  if (!isNew && info.status !== 'removed') return []
+  const links = { replaces: info.replaces ?? from.replaces, replacedBy: info.replacedBy ?? from.replacedBy }
+  if (info.members.length > 0) return patchMembership({ info: links })
+  const { name, description } = from
+  const members = from.members.length > 0 ? from.members : [self]
+  const directWith = from.direct ? members.find(did => did !== self) : undefined
+  return patchMembership({ info: { ...links, name, description, members, directWith, status: 'removed' } })
+}

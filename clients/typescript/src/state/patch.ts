@@ -1,0 +1,50 @@
+// A patch is the only way to change a snapshot. Each function here makes patches for one group of fields, and only
+// the folder that owns the group may import it. Other folders get finished patches from the owner, and combine them.
+import type { ConversationInfo, Gap } from '../model/types.js'
+import type { Evidence, Keys, Membership, Position, Queue, Snapshot } from './snapshot.js'
+
+declare const opaque: unique symbol
+
+/** Changes that are stored together. In a list, later ones win. */
+export type Patch = { readonly [opaque]: true } | readonly (Patch | false | undefined)[]
+
+export type Missing = Omit<Gap, 'position'>
+
+/** The content of a patch. `missing` become gaps after the last stored message. */
+export type Fields = Partial<Omit<Snapshot, 'info'>> & { info?: Partial<ConversationInfo>; missing?: Missing[] }
+
+/** Also rejects the other keys of `All` where they come from a variable or a spread. */
+type Only<All, K extends keyof All> = Partial<Pick<All, K> & Record<Exclude<keyof All, K>, never>>
+
+type Patcher<K extends keyof Fields, I extends keyof ConversationInfo = never> = (
+  fields: Only<Omit<Fields, 'info'>, Exclude<K, 'info'>> & { info?: Only<ConversationInfo, I> },
+) => Patch
+
+type ListedInfo = 'status' | 'accepted' | 'members' | 'name' | 'description'
+type LinkedInfo = 'directWith' | 'invitedBy' | 'replaces' | 'replacedBy'
+
+const seal = (fields: Fields) => fields as Patch
+
+export const patchPosition: Patcher<keyof Position> = seal
+export const patchKeys: Patcher<keyof Keys> = seal
+export const patchQueue: Patcher<keyof Queue> = seal
+export const patchEvidence: Patcher<keyof Evidence, 'held'> = seal
+export const patchMembership: Patcher<keyof Membership, ListedInfo | LinkedInfo> = seal
+export const patchMessages: Patcher<'missing', 'messageCount'> = seal
+
+const isList = (patch: Patch) => Array.isArray(patch)
+
+/** Returns the combined content of a patch. */
+export function fieldsOf(patch: Patch | false | undefined): Fields {
+  if (!patch) return {}
+  if (!isList(patch)) return patch as Fields
+  return (patch as Patch[]).map(fieldsOf).reduce(
+    (all, next) => ({
+      ...all,
+      ...next,
+      ...(all.info && next.info && { info: { ...all.info, ...next.info } }),
+      ...(all.missing && next.missing && { missing: [...all.missing, ...next.missing] }),
+    }),
+    {},
+  )
+}

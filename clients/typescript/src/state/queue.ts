@@ -1,0 +1,39 @@
+// The changes of what a device has yet to send, other than queuing and finishing a change, which the Outbox does.
+import type { Loss } from '../mls/header.js'
+import { patchQueue, type Patch } from './patch.js'
+import type { Mark, Noticed, Pending, Queued, Snapshot } from './snapshot.js'
+
+/** Makes a request the pending one. */
+export const stage = (pending: Pending) => patchQueue({ pending })
+
+/** The outcome of the pending request is known, or no longer matters. */
+export const unstage = () => patchQueue({ pending: undefined })
+
+/** Marks the queued messages, because a copy of this device's store may have sent them at `since` or later. */
+export const mayRepeat = ({ outbox }: Snapshot, since: number) =>
+  patchQueue({
+    outbox: outbox.map(change => (change.kind === 'send' ? { mayRepeatSince: since, ...change } : change)),
+  })
+
+export const evicting = ({ outbox }: Snapshot, { key }: Queued, eviction: Queued['eviction']) =>
+  patchQueue({ outbox: outbox.map(change => (change.key === key ? { ...change, eviction } : change)) })
+
+/** Repeats changes that the server has lost, before or after the others. They replace those with the same key. */
+export function repeat({ redo }: Snapshot, changes: Queued[], place: 'first' | 'last'): Patch {
+  const others = redo.filter(old => !changes.some(({ key }) => key === old.key))
+  return patchQueue({ redo: place === 'first' ? [...changes, ...others] : [...others, ...changes] })
+}
+
+/** The device has noticed that the server has lost entries. */
+export const noticeLoss = (loss: Noticed) => patchQueue({ loss })
+
+/** The next commit must report a loss that the device has not compared with its own messages. */
+export const reportLoss = (loss: Loss) => noticeLoss({ ...loss, after: loss.until - 1, notice: 'due' })
+
+/** The entry at `mark` has reported the loss to the members. */
+export const lossReported = (loss: Noticed, { createdAt }: Mark) =>
+  patchQueue({ loss: { ...loss, notice: 'sent', handledAt: createdAt } })
+
+/** The entry at `mark` has repeated one of the lost messages. */
+export const lossRepeated = (loss: Noticed, { createdAt }: Mark) =>
+  patchQueue({ loss: { ...loss, handledAt: createdAt } })

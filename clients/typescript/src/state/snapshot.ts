@@ -1,0 +1,232 @@
+// The stored state of a conversation. Its fields form groups, and each group has one folder that changes it.
+import type { Request } from '../api/api.js'
+import type { ErrorData } from '../base/errors.js'
+import type { DeviceKey, Group } from '../mls/engine.js'
+import type { Loss } from '../mls/header.js'
+import type { Change, ConversationInfo, Sending, StoredMessage } from '../model/types.js'
+import type { Standing } from '../protection/extension.js'
+import type { EncodedProfile } from '../protection/profile.js'
+import type { Claim, Proven } from '../protection/proof.js'
+
+/** `forRejoined` is set if the server has the message, but a device that has rejoined after a restore could not read it. */
+type Resend = { kind: 'resend'; id: string; position: number; forRejoined?: boolean }
+
+/** A change in the outbox. `key` is random; for a message, it is the id in its header. */
+export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
+  key: string
+  /** Set if the change is repeated because the server has lost it. It holds the original's createdAt. */
+  lostAt?: string
+  /** Set if entries since this time have expired unread. A copy of the store may have sent the message among them. */
+  mayRepeatSince?: number
+  /** For a removal, whether the server was asked to end the membership without a commit. */
+  eviction?: 'started' | 'done'
+  /** For a message, when it was written, by the server's clock. */
+  queuedAt?: number
+}
+
+/** A message that the server does not have. `error` is set once it has failed. */
+export type Outgoing = Extract<Queued, { kind: 'send' }> & { error?: ErrorData }
+
+/** A request that the server may or may not have stored. */
+export interface Pending {
+  /** The request, unless it is sendMessage, which is built from `message` to store the ciphertext only once. */
+  request: Request | { method: 'send'; epoch: number; idempotencyKey: string; sending?: Sending }
+  /** The MLS message, by which the device recognizes its own entry in the log. */
+  message: Uint8Array
+  /** For a commit, the encoded group after it. */
+  next?: Uint8Array
+  /** The key of the change that the request carries. */
+  completes?: string
+  /** Whether the commit gives this device a new leaf key. */
+  rotates?: boolean
+  /** Whether the commit reports the loss that was due. */
+  announces?: boolean
+  /** Whether entries have expired since the request was prepared, so that it may be among them. */
+  mayHaveExpired?: boolean
+  /** The tombstones of this account's messages since the request was prepared. It may be among them. */
+  tombstones?: Mark[]
+  /** The profile with which the commit protects the conversation. */
+  profile?: EncodedProfile
+}
+
+/** Identifies an entry of the log, even after a restore, when the server uses its seq again. */
+export type Mark = { seq: number; createdAt: string }
+
+/** A message in the store. */
+export interface Item extends StoredMessage {
+  /** From the message's header. Missing in stores of version 1. */
+  id?: string
+  /** Set if this device has sent the message, with an id by which receivers recognize a repetition. */
+  repeatable?: boolean
+  /** Set if the message was held, so that it is stored after later ones. */
+  late?: boolean
+  /** Set if `data` is MIMI content whose report tag and sender were checked. */
+  typed?: true
+  /** Set if the sender of a typed message was an admin when this device read it. */
+  byAdmin?: true
+  /** For a typed message that this device has sent, the id of its change. */
+  changeId?: string
+  /** For a typed message that this device has sent, what a repetition needs. */
+  sending?: Sending
+  /** For a typed message that arrived as a repetition, the createdAt of the original in milliseconds. */
+  firstSent?: number
+  /** Why `data` is empty. */
+  erased?: 'deleted' | 'expired' | 'cleared'
+  /** The id by which other messages refer to this one. It is stored only where `data` may be gone. */
+  messageId?: string
+}
+
+/** The messages of a device that cannot be verified yet. They have the numbers from `first` to before `next`. */
+export type Hold = { id: string; sender: DeviceKey; first: number; next: number; since: number }
+
+/** A loss that this device has noticed. It had read the lost entries from the time `after` on. */
+export interface Noticed extends Loss {
+  after: number
+  notice: 'needless' | 'due' | 'sent'
+  /** The position of the first lost message. */
+  position?: number
+  /** The createdAt of the last entry that has reported the loss, or with which this device has repeated a message. */
+  handledAt?: string
+  /** Set if it combines the losses of several restores. The device may have missed the end of each. */
+  several?: boolean
+}
+
+/** How far the device has read the log and its welcomes. `receive/` owns it. */
+export interface Position {
+  /** The last processed entry of the log. */
+  seq: number
+  /**
+   * The last entry that the device has read. It is before `seq` if the entries in between had expired.
+   * A store of version 1 knows only its last message, which is `loose` if commits have followed it.
+   */
+  anchor?: Mark & { loose?: boolean }
+  /** A welcome that is not confirmed yet, and the hash of the key package that opened it. */
+  welcome?: { seq: number; keyPackage?: string }
+  /** The hashes of the latest welcomes that were used. */
+  usedWelcomes: readonly string[]
+  /** In stores of version 1, the epoch of the last welcome that was used. */
+  welcomeEpoch: number
+  /** This device's latest changes of the members, with the messageCount at that time. */
+  journal: readonly (Mark & { change: Change; position: number })[]
+  /** The senders and ids of stored messages that the server has lost, and that may arrive again. */
+  duplicates: readonly string[]
+  /** The positions of deleted messages that the server may still have. */
+  erasing?: readonly number[]
+}
+
+/** The MLS state. `state/` owns it: see epochs, rotation and tombstones. */
+export interface Keys {
+  group?: Group
+  /** The commit that started the group's epoch. */
+  epochStart?: Mark
+  /** The number of entries of this epoch that expired unread. */
+  skipped: number
+  /** The latest tombstones that the device has read instead of their messages. */
+  tombstones?: readonly Mark[]
+  /** What the device must do before it sends in this epoch: start a new epoch, or also replace its MLS state. */
+  repair?: 'commit' | 'rejoin'
+  /** When the leaf key must be replaced, by the device's clock. */
+  rotateAt?: number
+  /** Whether `rotateAt` has passed and was moved to a random later time. */
+  postponed?: boolean
+  /** The public state of the group, while the device has no keys or the epoch has proposals. */
+  observed?: Uint8Array
+  /** The messageCount at the time when each account entered the group, for those that came after this device. */
+  entered: readonly [did: string, position: number][]
+  /** The accounts that were in the group when this device lost it or noticed a restore, each from a position on. */
+  readers: readonly [did: string, position: number][]
+}
+
+/** What the device has yet to send. `state/` owns it: see outbox and queue. */
+export interface Queue {
+  outbox: readonly Queued[]
+  /** The changes that the server has lost. They are sent before the outbox. */
+  redo: readonly Queued[]
+  pending?: Pending
+  /** The outcomes of the latest changes. */
+  finished: readonly { id: string; error?: ErrorData; messageId?: string }[]
+  /** The messages of post() that could not be sent, until the user retries or discards them. */
+  failed: readonly Outgoing[]
+  /** The latest loss that this device has noticed, and whether it must still tell the others. */
+  loss?: Noticed
+}
+
+/** What the device has verified, and what waits for that. `trust/` owns it. */
+export interface Evidence {
+  /** The leaves that the Identity has accepted. */
+  trusted: readonly string[]
+  holds: readonly Hold[]
+  /** Since when a message has been waiting for a leaf that cannot be verified. */
+  blockedSince?: number
+  /** Set once the conversation is protected, and never cleared. */
+  proven?: Proven
+  /** The changes that `proven` does not include yet. */
+  claims: readonly Claim[]
+  /** Claims that were passed over because their author could not be checked. They are tried again. */
+  parked: readonly Claim[]
+  /** The predecessors from which `proven` was taken over. */
+  ancestors?: readonly string[]
+  profile?: EncodedProfile
+  /** What other devices have requested, and the account of the last one. */
+  asked?: { did: string; bits: number }
+}
+
+/** The account's part in the conversation, as the server reports it. `state/` owns it: see membership. */
+export interface Membership {
+  /** The account that the server last named as the creator. It creates the conversation again if the server loses it. */
+  creator?: string
+  /** The accounts that the server lists, unless they are `info.members`. Set `info.members` in a patch to change it. */
+  listed?: string[]
+  /** The joinedAt of the membership that this device has left. */
+  left?: string
+  /** The value of `seq` when the server last reported an accepted conversation as a new invitation. */
+  acceptedUntil?: number
+  /** Whether the account had accepted the conversation before a restore, which may have undone that. */
+  lostConsent?: boolean
+  /** Whether the server reports the conversation as protected. That proves nothing. */
+  guarded?: boolean
+  /** Whether the server refuses the log until the account accepts. */
+  locked?: boolean
+  /** The roles in the welcome of such an invitation. */
+  preview?: Omit<Standing, 'members'>
+}
+
+/** Everything about a conversation except its messages. Only a Patch changes it, and each update is atomic. */
+export type Snapshot = Readonly<Position & Keys & Queue & Evidence & Membership & { info: Readonly<ConversationInfo> }>
+
+export function emptySnapshot(id: string): Snapshot {
+  return {
+    claims: [],
+    parked: [],
+    info: {
+      id,
+      name: '',
+      description: '',
+      protected: false,
+      direct: false,
+      members: [],
+      admins: [],
+      status: 'joining',
+      accepted: false,
+      messageCount: 0,
+      held: 0,
+      gaps: [],
+      unread: 0,
+      activeAt: new Date().toISOString(),
+    },
+    seq: 0,
+    skipped: 0,
+    welcomeEpoch: 0,
+    outbox: [],
+    finished: [],
+    failed: [],
+    trusted: [],
+    holds: [],
+    usedWelcomes: [],
+    journal: [],
+    entered: [],
+    redo: [],
+    readers: [],
+    duplicates: [],
+  }
+}

@@ -1,0 +1,34 @@
+import type { WorkerContext } from '../account/context.js'
+import type { Api } from '../api/api.js'
+import type { Mailbox } from './mailbox.js'
+
+/** What the steps of a conversation can use. Each way to the network leads through Mailbox.wait. */
+export interface TaskContext extends Readonly<
+  Pick<WorkerContext, 'engine' | 'online' | 'protection' | 'records' | 'signer' | 'report'>
+> {
+  api: Pick<Api, 'call' | 'interruptions'> & { session: Pick<Api['session'], 'features' | 'now'> }
+  keyPackages: Pick<WorkerContext['keyPackages'], 'consume' | 'stored' | 'topUp'>
+  lifetime: Pick<WorkerContext['lifetime'], 'reason'>
+  lookups: Pick<WorkerContext['lookups'], 'isOpen' | 'retryIn'>
+  registration: Pick<WorkerContext['registration'], 'since'>
+  /** Runs slow work with the device's dependencies. The work must not change the conversation. */
+  wait<T>(work: (device: WorkerContext) => Promise<T>): Promise<T>
+}
+
+export function taskContext(device: WorkerContext, mailbox: Mailbox): TaskContext {
+  const { api } = device
+  return {
+    ...device,
+    get online() {
+      return device.online
+    },
+    api: {
+      session: api.session,
+      get interruptions() {
+        return api.interruptions
+      },
+      call: (method, input, attempts) => mailbox.wait(api.call(method, input, attempts)),
+    },
+    wait: work => mailbox.wait(work(device)),
+  }
+}
