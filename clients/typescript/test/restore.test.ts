@@ -344,6 +344,9 @@ function barrier(work: () => Promise<unknown>) {
 }
 
 test('the database is restored from a backup', { concurrency: true }, async t => {
+  // A device replaces its key 30 seconds after it has joined. On a slow machine, that commit would change the scenarios.
+  const start = Date.now()
+  t.mock.method(Date, 'now', () => start)
   let saved = ''
   const backup = barrier(async () => (saved = await cluster.backup()))
   const restore = barrier(() => cluster.restore(saved))
