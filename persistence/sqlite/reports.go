@@ -76,7 +76,9 @@ func (s *Store) ListReports(ctx context.Context, q persistence.ReportsQuery) ([]
 	return queryAll(ctx, s, "list reports", func(r *persistence.Report) []any {
 		return []any{
 			&r.ID, &r.Reporter, &r.Sender, &r.Convo, &r.Seq, (*storedTime)(&r.SentAt), &r.Reason,
-			(*storedTime)(&r.CreatedAt), optionalTime{&r.ClosedAt}, &r.Note, &r.Content,
+			(*storedTime)(&r.CreatedAt),
+			optionalTime{&r.ClosedAt},
+			&r.Note, &r.Content,
 		}
 	}, text, sql.Named("id", q.ID), sql.Named("closed", q.Closed), sql.Named("after_time", micros(q.AfterTime)),
 		sql.Named("after_id", q.AfterID), sql.Named("limit", q.Limit))

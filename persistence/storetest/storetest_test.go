@@ -7,8 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"go.uber.org/goleak"
+
 	"catbird/persistence"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestSuiteCallsEveryMethod(t *testing.T) {
 	paths, err := filepath.Glob("*.go")
