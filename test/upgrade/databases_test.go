@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
@@ -52,6 +53,10 @@ func (f *fixture) check(t *testing.T, n *harness.Node) {
 	operator := n.Admin(t)
 	f.awaitErasure(t, operator)
 	for _, e := range f.Writes {
+		// A time in a request is part of its digest, so it cannot be moved. The clock may be far before it.
+		if at, ok := e.Body["expires"].(string); ok && time.Until(must(time.Parse(time.RFC3339, at))) > conversation.MaxKeyPackageLife {
+			e, e.Conflict = e.expect(object{"error": "ExpirationTooFar"}), nil
+		}
 		f.checkResponse(t, n.URL, e)
 		if e.Conflict != nil {
 			e.Body = maps.Clone(e.Body)
