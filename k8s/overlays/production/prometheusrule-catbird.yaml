@@ -231,6 +231,39 @@ spec:
       for: 10m
       labels:
         severity: warning
+    - alert: CatbirdFileStoreUnusable
+      annotations:
+        description: A node of {{ $labels.job }} cannot write, read or delete files.
+          /health names the cause.
+        runbook_url: docs/runbooks.md#catbirdfilestoreunusable
+        summary: Catbird cannot use its store for files
+      expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="unusable"})
+        > 0
+      for: 2m
+      labels:
+        severity: critical
+    - alert: CatbirdFileStoreForeign
+      annotations:
+        description: A node of {{ $labels.job }} refuses uploads and deletes no files.
+          After a restore, run catbirdctl files take.
+        runbook_url: docs/runbooks.md#catbirdfilestoreforeign
+        summary: The store for files belongs to another database
+      expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="foreign"})
+        > 0
+      for: 2m
+      labels:
+        severity: critical
+    - alert: CatbirdFileSweepRefused
+      annotations:
+        description: The sweep of {{ $labels.job }} has found too many files without
+          a record, and deletes none of them.
+        runbook_url: docs/runbooks.md#catbirdfilesweeprefused
+        summary: Many files have no record in the database
+      expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="sweep_refused"})
+        > 0
+      for: 2m
+      labels:
+        severity: warning
     - alert: CatbirdHousekeepingFails
       annotations:
         description: No node of {{ $labels.job }} has deleted expired rows for two
