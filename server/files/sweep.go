@@ -41,10 +41,10 @@ func (g *Guard) Sweep(ctx context.Context, confirmed int64) (result Sweep, err e
 	if err != nil {
 		return result, err
 	}
-	switch {
-	case confirmed == 0:
+	switch confirmed {
+	case 0:
 		result.Deleted, err = g.deleteDue(ctx, v.marker.Term, s)
-	case confirmed == s.strays:
+	case s.strays:
 		result.Deleted, err = g.deleteStrays(ctx, confirmed)
 	default:
 		err = conversation.NewError(conversation.InvalidRequest, "the store has %d files without a record, not %d; nothing was deleted", s.strays, confirmed)
