@@ -73,7 +73,7 @@ func TestClusterInAdminAPI(t *testing.T) {
 				if m.Name != string("abc"[j]) || m.Address != nodes[j].InternalAddr() || !m.ActorsEnabled || m.RolloutPercent != 100 || m.Version == "" {
 					t.Errorf("%s sees %+v", v.Node, m)
 				}
-				if m.Checks == nil || *m.Checks != (admin.Checks{Database: "healthy", Redis: "healthy", Cluster: "3 members"}) {
+				if m.Checks == nil || *m.Checks != (admin.Checks{Database: "healthy", Redis: "healthy", Cluster: "3 members", Files: "not configured"}) {
 					t.Errorf("%s sees the checks %+v of %s", v.Node, m.Checks, m.Name)
 				}
 				partitions += m.Partitions
