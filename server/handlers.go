@@ -28,7 +28,8 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	if !s.cfg.Auth.DevTokens {
 		r := auth.NewResolver(auth.ResolverConfig{PLCURL: s.cfg.Auth.PLCURL, Transport: documents, Logger: log, Registerer: s.registry})
 		checker := auth.NewStatusChecker(auth.StatusConfig{
-			PLCURL: s.cfg.Auth.PLCURL, Transport: documents, AllowPrivatePDS: bool(s.cfg.Auth.AllowPrivatePDS), Logger: log, Registerer: s.registry,
+			Resolver: r,
+			PLCURL:   s.cfg.Auth.PLCURL, Transport: documents, AllowPrivatePDS: bool(s.cfg.Auth.AllowPrivatePDS), Logger: log, Registerer: s.registry,
 		})
 		s.hooks.Add("resolver", 0, func(context.Context) error {
 			r.Close()

@@ -88,7 +88,7 @@ func newTransport(control func(network, address string, c syscall.RawConn) error
 	}
 }
 
-// documentTransport fetches DID documents: only over HTTPS, and up to maxDocumentSize. It replaces
+// documentTransport fetches the documents of did:web: only over HTTPS, and up to maxDocumentSize. It replaces
 // the status of permanent failures (redirects and all 4xx except 408 and 429) with 404, because
 // identity.BaseDirectory treats all others as temporary.
 type documentTransport struct{ next http.RoundTripper }
@@ -98,14 +98,6 @@ func (t documentTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 	if req.URL.Scheme != "https" {
 		return nil, errNotHTTPS
 	}
-	return boundedTransport(t).RoundTrip(req)
-}
-
-// boundedTransport is like documentTransport, but also allows HTTP.
-type boundedTransport struct{ next http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (t boundedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := t.next.RoundTrip(req)
 	if err != nil {
 		return nil, err

@@ -48,6 +48,7 @@ type ResolverConfig struct {
 	CacheSize int
 	// TTL is how long a key is used before its document is fetched again; 0 means 10
 	// minutes. While that happens, or fails, the key stays in use for up to 6 × TTL.
+	// While the PLC directory fails, the key of a did:plc stays in use for a week.
 	TTL time.Duration
 	// NegativeTTL is how long the absence of a key is cached; 0 means 30 s.
 	NegativeTTL time.Duration
@@ -69,6 +70,11 @@ type ResolverConfig struct {
 const (
 	// staleTTLs is how long keys are used if their document cannot be fetched, in TTLs.
 	staleTTLs = 6
+	// outageKeyLife is how long keys are used while the PLC directory fails. It must be much longer than a session,
+	// because a key is fetched when a session begins, and is needed again when it ends.
+	outageKeyLife = 7 * 24 * time.Hour
+	// outageMemory is how long after a failure of the directory such keys are used without waiting for it.
+	outageMemory = time.Minute
 	// failureTTL is the time until the next attempt after a temporary failure.
 	failureTTL = 3 * time.Second
 	// maxWaiters is the maximum number of requests that wait for the same document.
@@ -86,8 +92,9 @@ const (
 type DIDResolver struct {
 	config         ResolverConfig
 	directory      identity.BaseDirectory
-	plc            *identity.BaseDirectory // for did:plc; directory unless PLCURL is set
-	transports     []*http.Transport       // those that the resolver has created
+	plc            *identity.BaseDirectory // for did:plc
+	pause          *directoryPause
+	transports     []*http.Transport // those that the resolver has created
 	refreshLimiter *rate.Limiter
 	metrics        *resolverMetrics
 	log            *slog.Logger
@@ -96,12 +103,13 @@ type DIDResolver struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // fetches in progress
 
-	mu       sync.Mutex
-	closed   bool
-	keys     *simplelru.LRU[string, lookupResult] // by DID
-	noKeys   *simplelru.LRU[string, lookupResult] // DIDs without a key; err is set
-	fetches  map[string]*fetch                    // in progress, by DID
-	fetching map[string]int                       // number of fetches in progress, by the name of a fetchLimit
+	mu        sync.Mutex
+	closed    bool
+	plcFailed time.Time                            // when the last fetch from the PLC directory has failed; zero if it has not
+	keys      *simplelru.LRU[string, lookupResult] // by DID
+	noKeys    *simplelru.LRU[string, lookupResult] // DIDs without a key; err is set
+	fetches   map[string]*fetch                    // in progress, by DID
+	fetching  map[string]int                       // number of fetches in progress, by the name of a fetchLimit
 }
 
 var _ Resolver = (*DIDResolver)(nil)
@@ -112,6 +120,17 @@ type lookupResult struct {
 	err     error     // set if key is nil
 	fetched time.Time // when the fetch found the key or failed
 	refresh time.Time // when to fetch the document again
+	failure error     // why the last fetch has failed, if key is from an earlier one
+	recent  *recentFetch
+}
+
+// answer returns the key, or an error. A refresh gets no key that may be outdated, because the verifier would
+// conclude that the token is invalid.
+func (l lookupResult) answer(refresh bool) (atcrypto.PublicKey, error) {
+	if refresh && l.failure != nil {
+		return nil, l.failure
+	}
+	return l.key, l.err
 }
 
 // fetch is a fetch in progress.
@@ -141,12 +160,14 @@ func NewResolver(c ResolverConfig) *DIDResolver {
 		public, private = r.transports[0], r.transports[1]
 	}
 	r.directory = newDirectory(documentTransport{public}, c.Timeout)
-	r.plc = &r.directory
+	toPLC := statusTransport{next: public}
 	if c.PLCURL != "" {
-		plc := newDirectory(boundedTransport{private}, c.Timeout)
-		plc.PLCURL = strings.TrimRight(c.PLCURL, "/")
-		r.plc = &plc
+		toPLC = statusTransport{next: private, allowHTTP: true}
 	}
+	r.pause = &directoryPause{clock: c.Clock}
+	plc := newDirectory(pausingTransport{toPLC, r.pause}, c.Timeout)
+	plc.PLCURL = strings.TrimRight(c.PLCURL, "/")
+	r.plc = &plc
 	return r
 }
 
@@ -224,14 +245,16 @@ func (r *DIDResolver) lookUp(ctx context.Context, did string, refresh bool) (atc
 	if ok && !r.mustFetchLocked(ctx, did, cached, now, refresh) {
 		r.mu.Unlock()
 		r.metrics.cacheHits.Inc()
-		return cached.key, cached.err
+		return cached.answer(refresh)
 	}
-	if ctx.Value(cachedKeysOnly{}) != nil && !r.isUsable(cached, now) {
+	// An older key waits for the fetch, unless the directory is already known to fail.
+	usable := r.isUsable(cached, now) || now.Sub(r.plcFailed) < outageMemory && outlastsOutage(parsed, cached, now)
+	if ctx.Value(cachedKeysOnly{}) != nil && !usable {
 		r.mu.Unlock()
 		return nil, errCachedKeysOnly
 	}
 	f, err := r.startFetchLocked(parsed, cached)
-	if !refresh && r.isUsable(cached, now) {
+	if !refresh && usable {
 		r.mu.Unlock()
 		r.metrics.cacheHits.Inc()
 		return cached.key, nil // if err is set, a later request starts the fetch
@@ -247,7 +270,7 @@ func (r *DIDResolver) lookUp(ctx context.Context, did string, refresh bool) (atc
 	r.mu.Unlock()
 	select {
 	case <-f.done:
-		return f.key, f.err
+		return f.answer(refresh)
 	case <-ctx.Done():
 		r.mu.Lock()
 		f.waiters--
@@ -267,7 +290,8 @@ func (r *DIDResolver) mustFetchLocked(ctx context.Context, did string, cached lo
 	case r.fetches[did] != nil:
 		return true // joins the fetch in progress
 	default:
-		return now.Sub(cached.fetched) >= r.config.RefreshInterval && r.refreshLimiter.AllowN(now, 1)
+		return now.Sub(cached.fetched) >= r.config.RefreshInterval && (cached.failure == nil || !now.Before(cached.refresh)) &&
+			r.refreshLimiter.AllowN(now, 1)
 	}
 }
 
@@ -275,6 +299,11 @@ func (r *DIDResolver) mustFetchLocked(ctx context.Context, did string, cached lo
 // cannot be fetched.
 func (r *DIDResolver) isUsable(cached lookupResult, now time.Time) bool {
 	return cached.key != nil && now.Sub(cached.fetched) < staleTTLs*r.config.TTL
+}
+
+// outlastsOutage reports whether the cached key may be used while the PLC directory fails.
+func outlastsOutage(did syntax.DID, cached lookupResult, now time.Time) bool {
+	return did.Method() == methodPLC && cached.key != nil && now.Sub(cached.fetched) < outageKeyLife
 }
 
 type cachedKeysOnly struct{}
@@ -340,6 +369,12 @@ func (r *DIDResolver) startFetchLocked(did syntax.DID, cached lookupResult) (*fe
 		f.lookupResult = r.fetchKey(did, cached)
 		r.mu.Lock()
 		r.cacheLocked(string(did), f.lookupResult)
+		if did.Method() == methodPLC {
+			r.plcFailed = time.Time{}
+			if f.failure != nil || f.err != nil && !errors.Is(f.err, ErrNoKey) {
+				r.plcFailed = r.config.Clock()
+			}
+		}
 		delete(r.fetches, string(did))
 		for _, l := range limits {
 			if r.fetching[l.name]--; r.fetching[l.name] == 0 {
@@ -382,26 +417,28 @@ func (r *DIDResolver) fetchKey(did syntax.DID, cached lookupResult) lookupResult
 	ctx, cancel := context.WithTimeout(r.ctx, r.config.Timeout)
 	defer cancel()
 	start := r.config.Clock()
-	key, err := r.fetchDocument(ctx, did)
+	key, doc, err := r.fetchDocument(ctx, did)
 	now := r.config.Clock()
 	r.metrics.count(did.Method(), err, now.Sub(start))
 	switch {
 	case err == nil:
-		return lookupResult{key: key, fetched: now, refresh: now.Add(r.config.TTL)}
+		recent := &recentFetch{at: now}
+		recent.pds, recent.err = pdsOf(doc)
+		return lookupResult{key: key, fetched: now, refresh: now.Add(r.config.TTL), recent: recent}
 	case errors.Is(err, ErrNoKey):
 		return lookupResult{err: err, fetched: now, refresh: now.Add(r.config.NegativeTTL)}
-	case r.isUsable(cached, now):
+	case r.isUsable(cached, now), outlastsOutage(did, cached, now):
 		r.log.Warn("cannot fetch a DID document; the cached key stays in use", "did", did, "error", err)
-		cached.refresh = now.Add(failureTTL)
+		cached.refresh, cached.failure, cached.recent = now.Add(failureTTL), err, &recentFetch{at: now, err: err}
 		return cached
 	default:
 		return lookupResult{err: err, fetched: now, refresh: now.Add(failureTTL)}
 	}
 }
 
-// fetchDocument returns the signing key in did's document. It recovers from panics, because
+// fetchDocument returns did's document and its signing key. It recovers from panics, because
 // the document may contain anything.
-func (r *DIDResolver) fetchDocument(ctx context.Context, did syntax.DID) (key atcrypto.PublicKey, err error) {
+func (r *DIDResolver) fetchDocument(ctx context.Context, did syntax.DID) (key atcrypto.PublicKey, doc *identity.DIDDocument, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			r.log.Error("parsing a DID document panicked", "did", did, "panic", p)
@@ -412,26 +449,28 @@ func (r *DIDResolver) fetchDocument(ctx context.Context, did syntax.DID) (key at
 	if did.Method() == methodPLC {
 		directory = r.plc
 	}
-	doc, err := directory.ResolveDID(ctx, did)
+	doc, err = directory.ResolveDID(ctx, did)
 	if err != nil {
-		if isPermanent(err) {
-			return nil, fmt.Errorf("resolve %s: %w: %w", did, ErrNoKey, err)
+		if isPermanent(did, err) {
+			return nil, nil, fmt.Errorf("resolve %s: %w: %w", did, ErrNoKey, err)
 		}
-		return nil, fmt.Errorf("resolve %s: %w", did, err)
+		return nil, nil, fmt.Errorf("resolve %s: %w", did, err)
 	}
 	ident := identity.ParseIdentity(doc)
 	key, err = ident.PublicKey()
 	if err != nil {
-		return nil, fmt.Errorf("read the key of %s: %w: %w", did, ErrNoKey, err)
+		return nil, nil, fmt.Errorf("read the key of %s: %w: %w", did, ErrNoKey, err)
 	}
-	return key, nil
+	return key, doc, nil
 }
 
 // isPermanent reports whether fetching the document again would fail in the same way.
-func isPermanent(err error) bool {
+func isPermanent(did syntax.DID, err error) bool {
 	var syntaxError *json.SyntaxError
 	var typeError *json.UnmarshalTypeError
 	switch {
+	case did.Method() == methodPLC: // any other response is a fault of the directory, or of a proxy before it
+		return errors.Is(err, identity.ErrDIDNotFound) || errors.Is(err, errTooLarge)
 	case errors.Is(err, errNotPublic), errors.Is(err, errNotHTTPS), errors.Is(err, errTooLarge):
 		return true
 	case errors.As(err, &syntaxError), errors.As(err, &typeError):

@@ -210,7 +210,7 @@ func TestResolverCaches(t *testing.T) {
 	}
 	r.wg.Wait() // for the fetch in the background
 	lookUp(alice, true, plcAlice, 2)
-	w.now.Add(time.Hour)
+	w.now.Add(outageKeyLife)
 	lookUp(alice, false, plcAlice, 3) // but not forever
 	lookUp(alice, false, plcAlice, 3)
 	w.set(plcAlice, document(t, alice, key))

@@ -44,8 +44,8 @@ func TestPrivateDirectory(t *testing.T) {
 	if got, err := r.Key(t.Context(), alice); err != nil || !got.Equal(publicKey(t, key)) {
 		t.Errorf("got %v, %v", got, err)
 	}
-	if _, err := r.Key(t.Context(), bob); !errors.Is(err, ErrNoKey) {
-		t.Errorf("a redirect: got %v, want ErrNoKey", err)
+	if _, err := r.Key(t.Context(), bob); err == nil || errors.Is(err, ErrNoKey) {
+		t.Errorf("a redirect: got %v, want a temporary error", err)
 	}
 	// The client for did:web cannot reach the same server.
 	for url, want := range map[string]error{directory.URL: errNotHTTPS, "https://" + directory.Listener.Addr().String(): errNotPublic} {

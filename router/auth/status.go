@@ -19,6 +19,9 @@ type StatusConfig struct {
 	// PLCURL and Transport are as in [ResolverConfig]. Transport also sends the requests to PDSes.
 	PLCURL    string
 	Transport http.RoundTripper
+	// Resolver, if not nil, shares the document that it has just fetched for a caller's key, and the pauses
+	// that the PLC directory requests.
+	Resolver *DIDResolver
 	// AllowPrivatePDS allows a PDS on a private address or with plain HTTP, for development.
 	AllowPrivatePDS bool
 	// Wait is how long a call waits for lookups; 0 means 2 s. A lookup continues for up to

@@ -28,11 +28,12 @@ type statusClient struct {
 	web, plc   identity.BaseDirectory
 	pds        http.Client
 	hosts      slots
+	resolver   *DIDResolver      // may be nil
 	transports []*http.Transport // those that the client has created
 }
 
 func newStatusClient(c StatusConfig) *statusClient {
-	client := &statusClient{}
+	client := &statusClient{resolver: c.Resolver}
 	guarded, open := statusTransport{next: c.Transport}, statusTransport{next: c.Transport, allowHTTP: true}
 	if c.Transport == nil {
 		client.transports = []*http.Transport{publicTransport(), newTransport(nil)}
@@ -42,6 +43,11 @@ func newStatusClient(c StatusConfig) *statusClient {
 	if c.PLCURL != "" {
 		client.plc.PLCURL, client.plc.HTTPClient.Transport = strings.TrimRight(c.PLCURL, "/"), open
 	}
+	pause := &directoryPause{clock: c.Clock}
+	if c.Resolver != nil {
+		pause = c.Resolver.pause
+	}
+	client.plc.HTTPClient.Transport = pausingTransport{client.plc.HTTPClient.Transport, pause}
 	client.pds = http.Client{Transport: guarded, CheckRedirect: refuseRedirect}
 	if c.AllowPrivatePDS {
 		client.pds.Transport = open
@@ -55,21 +61,12 @@ func (c *statusClient) close() {
 	}
 }
 
-// status returns why an account is inactive, or "". It always fetches the DID document, because
-// after a move the former PDS reports the account as deactivated or deleted.
+// status returns why an account is inactive, or "".
 func (c *statusClient) status(ctx context.Context, did syntax.DID) (inactive string, err error) {
-	directory := &c.web
-	if did.Method() == methodPLC {
-		directory = &c.plc
-	}
-	doc, err := directory.ResolveDID(ctx, did)
+	pds, err := c.findPDS(ctx, did)
 	if errors.Is(err, identity.ErrDIDNotFound) {
 		return statusDeleted, nil
 	}
-	if err != nil {
-		return "", fmt.Errorf("resolve the DID: %w", err)
-	}
-	pds, err := pdsOf(doc)
 	if err != nil {
 		return "", err
 	}
@@ -79,6 +76,25 @@ func (c *statusClient) status(ctx context.Context, did syntax.DID) (inactive str
 	}
 	defer c.hosts.release(limit)
 	return c.repoStatus(ctx, pds, did)
+}
+
+// findPDS uses no older DID document than the one for the current request's token, because after a move the
+// former PDS reports the account as deactivated or deleted.
+func (c *statusClient) findPDS(ctx context.Context, did syntax.DID) (*url.URL, error) {
+	if c.resolver != nil {
+		if recent := c.resolver.takeRecent(ctx, did); recent != nil {
+			return recent.pds, recent.err
+		}
+	}
+	directory := &c.web
+	if did.Method() == methodPLC {
+		directory = &c.plc
+	}
+	doc, err := directory.ResolveDID(ctx, did)
+	if err != nil {
+		return nil, fmt.Errorf("resolve the DID: %w", err)
+	}
+	return pdsOf(doc)
 }
 
 // pdsOf returns the origin of the PDS in a document. A path or query is dropped, so that a document
