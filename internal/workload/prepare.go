@@ -87,8 +87,11 @@ func (e *Engine) newConvo(i int) *convo {
 	c.ID = hex.EncodeToString(c.group)
 	if n := len(e.cfg.DIDs); n > 0 {
 		c.available = []string{}
+		// Each pass through the accounts starts one later. Otherwise the same few accounts would create all
+		// conversations, and exceed their limit of invitations.
+		start := i*e.cfg.Members + i*e.cfg.Members/n
 		for j := range min(n, e.maxMembers()) {
-			c.available = append(c.available, e.cfg.DIDs[(i*e.cfg.Members+j)%n])
+			c.available = append(c.available, e.cfg.DIDs[(start+j)%n])
 		}
 	}
 	for range e.cfg.Members {
