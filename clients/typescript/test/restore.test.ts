@@ -10,6 +10,7 @@ import {
   deactivated,
   gapsOf,
   joined,
+  methodOf,
   next,
   open,
   pair,
@@ -56,6 +57,27 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     assert.equal(await bob.direct(alice.did), bobChat)
     await assertTexts(bobChat, 'before', 'after')
     assert.deepEqual(await cluster.call(bob.did, 'getDirect', { did: alice.did }), { convoId: aliceChat.id })
+  },
+
+  async 'a member whose used key package the restore has brought back gets the messages again'(t, steps) {
+    // The server picks one of Bob's packages at random. Here it picks the same one both times.
+    let picked: string | undefined
+    const samePackage: typeof fetch = async (url, init) => {
+      const response = await fetch(url, init)
+      if (methodOf(url) !== 'getKeyPackages' || !response.ok) return response
+      const body = await response.text()
+      return Response.json(JSON.parse((picked ??= body)))
+    }
+    const [alice, bob] = await Promise.all([open(t, { fetch: samePackage }), open(t)])
+    await steps.backup()
+    const aliceChat = await alice.create({ members: [bob.did] })
+    const bobChat = await joined(bob, aliceChat.id)
+    await aliceChat.send('before')
+    await texts(bobChat, 'before')
+    await bob.close()
+    await steps.restore()
+    await aliceChat.send('after') // Alice invites Bob again, with the package whose private key he has deleted.
+    await assertTexts(await reopen(t, bob, aliceChat.id), 'before', 'after')
   },
 
   async 'a lost direct conversation ends if the other account has started a new one'(t, { backup, restore }) {

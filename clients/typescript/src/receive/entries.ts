@@ -108,8 +108,10 @@ export class Entries {
   async noteLoss(mark: Mark, { loss: notice }: Pick<Header, 'loss'> = {}): Promise<Patch> {
     if (!notice) return []
     const concerned = notice.until >= this.context.registration.since && !(await hasRead(this.state, notice))
-    const { loss } = this.state.current
-    return [concerned && missed('restored', notice), loss?.until === notice.until && queue.lossReported(loss, mark)]
+    const { group, loss } = this.state.current
+    // A device without keys reports the loss again when it rejoins, so that the senders repeat what it could not read.
+    const reported = group && loss?.until === notice.until && queue.lossReported(loss, mark)
+    return [concerned && missed('restored', notice), reported]
   }
 
   async #complete(change: Queued, mark: Mark, message: Uint8Array, patch: Patch): Promise<void> {
