@@ -18,7 +18,7 @@ const JOIN_PATIENCE_MS = 10_000
  * One conversation, as the rest of the device sees it. Its methods only record what its task then applies:
  *
  * - A request needs only the store. The task runs it at once, even while a step waits for the network.
- * - An input is what the server has reported. The task takes it at the start of its next step.
+ * - An input is what the server has reported. A step takes it when it is ready for it.
  */
 export class Actor {
   readonly #state: State

@@ -45,7 +45,9 @@ export async function createContext(
       emit({ kind: 'error', convoId, error: { ...data, temporary: data.temporary && data.code !== 'SignedOut' } })
   }
 
-  api.session.onChange = () => emit({ kind: 'signedOut', signedOut: api.session.signedOut })
+  api.session.onChange = () => {
+    emit({ kind: 'signedOut', signedOut: api.session.signedOut })
+  }
   const lookups = new Lookups(options.identity, { lifetime, records, report })
   const { protection = 'preferred' } = options
   const base = { api, engine, lifetime, lookups, records, signer, online: false, protection, emit, report }

@@ -42,13 +42,14 @@ export class Mailbox {
       this.#arrival?.resolve()
     }
     work.then(settle, settle)
-    for (await this.serve(); !outcome.known; await this.serve()) {
+    for (;;) {
+      await this.serve()
+      if (outcome.known) return work
       if (this.#jobs.length > 0) continue
       this.#phase = 'waiting'
       await (this.#arrival = new Deferred()).promise
       this.#phase = 'step'
     }
-    return work
   }
 
   /** Lets a step run the requests that have arrived. */
