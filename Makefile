@@ -77,7 +77,7 @@ demo-race: cc
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint model test-chart test-client-long test-web test-simulation test-pds test-lexicons $(TOOLS)/goreleaser ## Also run what CI skips: the models, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: cc lint model test-chart test-client-long test-web test-simulation test-pds test-lexicons ## Also run what CI skips: the models, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -166,9 +166,14 @@ fmt: $(TOOLS)/gofumpt ## Format the code
 bench: ## Run the benchmarks and compare the results with their targets (FIGURES="send-many ring": only those, see docs/performance.md; FIGURES=growth: larger conversations and databases; BASE=commit: compare send, list and cluster with that commit)
 	go run ./test/bench $(if $(BASE),--base=$(BASE)) $(FIGURES)
 
-# The first release takes several minutes longer, because it compiles GoReleaser.
-GORELEASER ?= $(TOOLS)/goreleaser
-release: $(GORELEASER) web ## Build archives for four platforms, SBOMs, the chart, the chat app and checksums into dist/
+GORELEASER ?= goreleaser
+.PHONY: goreleaser
+goreleaser:
+	@command -v '$(GORELEASER)' >/dev/null || { \
+		echo "$(GORELEASER) is missing: put GoReleaser 2.11 or later on the PATH (https://goreleaser.com/install/)." >&2; \
+		echo 'With micromamba, run: make release GORELEASER="$$(sh tools/conda.sh goreleaser=2.11)/bin/goreleaser"' >&2; exit 1; }
+
+release: goreleaser web ## Build archives for four platforms, SBOMs, the chart, the chat app and checksums into dist/
 	rm -rf dist
 	sh tools/release.sh '$(GORELEASER)'
 
@@ -232,8 +237,3 @@ tools: $(TOOLS)/staticcheck $(TOOLS)/gofumpt
 $(TOOLS)/staticcheck $(TOOLS)/gofumpt: tools/lint/go.mod tools/lint/go.sum
 	go -C tools/lint build $(TOOLFLAGS) -o $(CURDIR)/$(TOOLS)/ tool
 	@touch $(TOOLS)/staticcheck $(TOOLS)/gofumpt
-
-# Without optimizations, GoReleaser compiles faster.
-$(TOOLS)/goreleaser: tools/goreleaser/go.mod tools/goreleaser/go.sum
-	CGO_ENABLED=0 go -C tools/goreleaser build -trimpath '-gcflags=all=-N -l -dwarf=false' -gcflags=std= -ldflags=-w -o $(CURDIR)/$(TOOLS)/ tool
-	@touch $@

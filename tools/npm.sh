@@ -1,11 +1,9 @@
 #!/bin/sh
 # Runs npm in clients/typescript, or in clients/$PACKAGE. It first installs what is missing: npm,
 # Node 20.19 or later, the dependencies and, if NEED_CHROMIUM is set, Chromium.
-# System packages need root and apt.
+# Node comes from conda-forge if there is micromamba. System packages need root and apt.
 set -eu
 cd "$(dirname "$0")/.."
-tools=$PWD/.tools/node
-PATH=$tools/node_modules/node/bin:$PATH
 
 require() {
   command -v "$1" >/dev/null && return
@@ -17,9 +15,21 @@ require() {
   DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends "$1"
 }
 
-require npm "install Node 20.19 or later"
-if ! node -e 'process.exit(+(process.versions.node.localeCompare("20.19", "en", { numeric: true }) < 0))'; then
-  npm install --prefix "$tools" --no-audit --no-fund node@20
+has_node() {
+  command -v npm >/dev/null &&
+    node -e 'process.exit(+(process.versions.node.localeCompare("20.19", "en", { numeric: true }) < 0))'
+}
+
+if ! has_node; then
+  if command -v micromamba >/dev/null; then
+    PATH=$(sh tools/conda.sh nodejs=22)/bin:$PATH
+  else
+    require npm "install Node 20.19 or later"
+  fi
+  if ! has_node; then
+    echo "Node $(node --version) is too old: install 20.19 or later (https://nodejs.org/en/download)" >&2
+    exit 1
+  fi
 fi
 if [ -n "${NEED_CHROMIUM:-}" ] && [ -z "${CHROMIUM:-}" ]; then
   require chromium "install it, or set CHROMIUM to the path of Chrome"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds the files of a release into dist/ with GoReleaser, whose path is the argument. Run it with
+# Builds the files of a release into dist/ with GoReleaser, whose name or path is the argument. Run it with
 # `make release`. It creates no tag and uploads nothing.
 set -eu
 cd "$(dirname "$0")/.."

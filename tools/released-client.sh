@@ -14,8 +14,8 @@ if [ ! -d "$target" ]; then
   mkdir -p .tools
   work=$(mktemp -d "$target.XXXXXX")
   trap 'rm -rf "$work"' EXIT
-  git archive "$commit" LICENSE tools/npm.sh clients/typescript | tar -x -C "$work"
-  PATH=$PWD/.tools/node/node_modules/node/bin:$PATH sh "$work/tools/npm.sh" exec -- node build.js >&2
+  git archive "$commit" LICENSE clients/typescript | tar -x -C "$work"
+  PACKAGE=../.tools/${work##*/}/clients/typescript sh tools/npm.sh exec -- node build.js >&2
   [ -d "$target" ] || mv "$work" "$target" # Another run may have finished first.
 fi
 echo "$target/clients/typescript"

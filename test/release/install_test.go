@@ -111,7 +111,7 @@ func TestGoClientFromGit(t *testing.T) {
 func TestTypeScriptClient(t *testing.T) {
 	skipIfShort(t)
 	shell(t, moduleRoot, "sh tools/npm.sh --version") // installs Node if it is missing or too old
-	path := "PATH=" + repoPath(t, ".tools/node/node_modules/node/bin") + ":" + os.Getenv("PATH")
+	path := "PATH=" + repoPath(t, ".tools/conda/nodejs-22/bin") + ":" + os.Getenv("PATH")
 	repo, page := copyRepository(t), readRepoFile(t, "docs/install.md")
 	install := func(t *testing.T, script string) {
 		app := repository{t, t.TempDir()}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -32,12 +33,26 @@ func copyForRelease(t *testing.T) repository {
 	return repo
 }
 
-// makeRelease runs `make release` with the GoReleaser of this checkout.
+// makeRelease runs `make release` with the GoReleaser on the PATH, or else with that of conda-forge.
 func (repo repository) makeRelease(env ...string) (string, error) {
 	repo.t.Helper()
-	shell(repo.t, moduleRoot, "make .tools/goreleaser")
-	return tryShell(repo.t, repo.root, `umask "${mask:-022}"; make release GORELEASER="$goreleaser"`,
-		append(env, "goreleaser="+repoPath(repo.t, ".tools/goreleaser"))...)
+	if _, err := exec.LookPath("goreleaser"); err != nil {
+		prefix, err := runCommand(repo.t.Context(), moduleRoot, "sh", "tools/conda.sh", "goreleaser=2.11")
+		if err != nil {
+			repo.t.Fatalf("goreleaser is not on the PATH: %v", err)
+		}
+		env = append(env, "PATH="+os.Getenv("PATH")+":"+filepath.Join(prefix, "bin"))
+	}
+	return tryShell(repo.t, repo.root, `umask "${mask:-022}"; make release`, env...)
+}
+
+func TestReleaseWithoutGoReleaser(t *testing.T) {
+	repo := repository{t, t.TempDir()}
+	repo.write("Makefile", readRepoFile(t, "Makefile"))
+	out, err := tryShell(t, repo.root, "make -j1 release GORELEASER=missing-goreleaser")
+	if err == nil || !strings.Contains(out, "https://goreleaser.com/install/") {
+		t.Errorf("make release does not say how to get GoReleaser: %v\n%s", err, out)
+	}
 }
 
 // release returns the files in dist/ after `make release`.
