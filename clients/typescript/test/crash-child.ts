@@ -22,10 +22,10 @@ function step<T>(result: T): T {
 }
 
 // An update is stored by its last write. The scenarios of these operations start from a stored change.
-let counting = !['remove', 'leave', 'replace'].includes(job.operation)
+let counting = !['send', 'add', 'remove', 'leave', 'replace'].includes(job.operation)
 
 function afterWrite(key: string): void {
-  counting ||= !key.startsWith('part/')
+  counting ||= key.startsWith('conversation/')
   if (counting) step(undefined)
 }
 
