@@ -2,6 +2,7 @@
 // A step is a write to the store or a request that changes the server's state.
 import { Catbird, type Conversation } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
+import { Deferred } from '../src/base/async.js'
 import { DevServer } from './support/dev.js'
 
 export interface Job {
@@ -48,7 +49,12 @@ const operations = {
   remove: () => chat().remove(job.other),
   leave: () => chat().leave(),
   replace: () => chat().replace(),
-  receive: () => new Promise(resolve => me.on('change', c => c.info.messageCount === 2 && resolve(c))),
+  receive() {
+    const [accepted, read] = [new Deferred(), new Deferred()]
+    me.on('conversation', invitation => accepted.resolve(invitation.accept()))
+    me.on('change', c => c.info.messageCount === 2 && read.resolve())
+    return Promise.all([accepted.promise, read.promise])
+  },
   rejoin: () => new Promise(resolve => me.on('change', c => c.info.status === 'active' && resolve(c))),
 }
 await operations[job.operation]()
