@@ -33,6 +33,8 @@ type Store interface {
 	Uploads
 	FileStores
 	Erasures
+	Decisions
+	LiveUploads
 	Exports
 	Operations
 }

@@ -366,11 +366,13 @@ type Integrity struct {
 	SequenceGaps Finding `json:"sequenceGaps"`
 	// EpochMismatches counts conversations whose current epoch or seq differs from their log's.
 	EpochMismatches Finding `json:"epochMismatches"`
+	// MissingFiles counts live uploads whose bytes are absent or have the wrong size. A store leaves it to its caller.
+	MissingFiles Finding `json:"missingFiles,omitzero"`
 }
 
 // Clean reports whether there are no findings.
 func (i Integrity) Clean() bool {
-	return i.DuplicateEpochs.Count+i.MissingEpochs.Count+i.SequenceGaps.Count+i.EpochMismatches.Count == 0
+	return i.DuplicateEpochs.Count+i.MissingEpochs.Count+i.SequenceGaps.Count+i.EpochMismatches.Count+i.MissingFiles.Count == 0
 }
 
 // Finding reports the occurrences of one kind of damage.

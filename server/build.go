@@ -69,8 +69,14 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	}
 	s.fileCleaner = newFileCleaner(s.store, s.blobs, s.cleaner)
 	s.eraser = s.newEraser()
+	if err := s.buildRecord(o.Store != nil); err != nil {
+		return err
+	}
+	if err := s.registerRestoreMetrics(); err != nil {
+		return err
+	}
 	s.probe = &dbProbe{ping: s.store.Ping, sinceRenewal: s.cluster.Session.SinceRenewal, maxAge: s.cfg.Cluster.LeaseTTL}
-	store, err := newIntegrityMetrics(s.store, s.registry)
+	store, err := newIntegrityMetrics(checkedFiles{s.store, s}, s.registry)
 	if err != nil {
 		return err
 	}
@@ -83,7 +89,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	node := adminNode{s}
 	s.admin = admin.New(admin.Config{
 		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, Logger: log,
-		Erasures: s.eventStore, ErasureRequested: s.eraser.Wake,
+		Erasures: s.eventStore, ErasureRequested: s.erasureRequested,
 		Moderation: s.adminModeration(),
 		Files:      adminFiles{s},
 	})

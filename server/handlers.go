@@ -72,7 +72,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		OwnerName:         s.cluster.Dispatcher.OwnerName,
 		MessageRecords:    func() bool { return !s.noMessageRecords.Load() },
 		SupportsProtected: s.cluster.SupportsProtected,
-		ErasureRequested:  s.eraser.Wake,
+		ErasureRequested:  s.erasureRequested,
 		Gate:              s.moderator.gate,
 		Quotas:            s.moderator.quotas,
 		Files: router.Files{

@@ -74,6 +74,8 @@ type healthChecks struct {
 	Cluster  string       `json:"cluster"`
 	Storage  string       `json:"storage"`
 	Actors   actorsHealth `json:"actors"`
+	// Record is the state of the record of bans and erasures.
+	Record string `json:"moderationRecord"`
 
 	problems []string
 }
@@ -145,6 +147,7 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 	if n := len(s.cluster.Members.View().Members()); n > 1 {
 		c.Cluster = fmt.Sprintf("%d members", n)
 	}
+	s.checkRestore(&c)
 	return c
 }
 

@@ -51,7 +51,7 @@ func (m *integrityMetrics) Integrity(ctx context.Context, since time.Time) (pers
 func (m *integrityMetrics) set(found persistence.Integrity) {
 	for kind, f := range map[string]persistence.Finding{
 		"duplicate_epochs": found.DuplicateEpochs, "missing_epochs": found.MissingEpochs,
-		"sequence_gaps": found.SequenceGaps, "epoch_mismatches": found.EpochMismatches,
+		"sequence_gaps": found.SequenceGaps, "epoch_mismatches": found.EpochMismatches, "missing_files": found.MissingFiles,
 	} {
 		m.findings.WithLabelValues(kind).Set(float64(f.Count))
 	}

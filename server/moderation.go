@@ -15,6 +15,7 @@ import (
 	"catbird/router/admin"
 	"catbird/router/auth"
 	"catbird/router/moderation"
+	"catbird/server/decisions"
 )
 
 // reportRetryRounds is the number of rounds after which the webhook gets a report again: 30 seconds.
@@ -38,7 +39,8 @@ func (s *Server) buildModerator(o Options) error {
 		return err
 	}
 	m := &moderator{store: s.store, interval: cmp.Or(o.ModerationInterval, moderation.Interval), log: s.log}
-	m.gate = moderation.NewGate(s.store, allowed, func() { s.events.EndRefused(m.gate.Check) })
+	m.gate = moderation.NewGate(recordedBans{s.store, s.record}, allowed, func() { s.events.EndRefused(m.gate.Check) })
+	m.gate.Restore = s.record.Compare
 	m.quotas = moderation.NewQuotas(s.store, c.MaxConvos, c.MaxBytes)
 	if c.WebhookURL != "" {
 		if m.webhook, err = push.NewWebhook(c.WebhookURL.Reveal(), c.WebhookSecret.Reveal()); err != nil {
@@ -77,10 +79,11 @@ func (m *moderator) run(ctx context.Context) {
 	running.Wait()
 }
 
-// storeWithBans reads the bans as the last step of Prepare, so that a node serves no request without them.
+// storeWithBans reads the record and the bans as the last steps of Prepare, so that a node serves no request without them.
 type storeWithBans struct {
 	Store
-	gate *moderation.Gate
+	gate   *moderation.Gate
+	record *decisions.Keeper
 }
 
 // Prepare implements [Store].
@@ -88,5 +91,6 @@ func (s storeWithBans) Prepare(ctx context.Context) error {
 	if err := s.Store.Prepare(ctx); err != nil {
 		return err
 	}
+	s.record.Sync(ctx, recordLoadTimeout)
 	return s.gate.Refresh(ctx)
 }

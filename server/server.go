@@ -21,6 +21,7 @@ import (
 	"catbird/persistence/blob"
 	"catbird/persistence/redis"
 	"catbird/server/config"
+	"catbird/server/decisions"
 	"catbird/server/erasure"
 	"catbird/server/files"
 	"catbird/server/telemetry"
@@ -70,6 +71,8 @@ type Server struct {
 	cleaner     *cleaner
 	fileCleaner *fileCleaner
 	eraser      *erasure.Eraser
+	record      *decisions.Keeper
+	recorded    bool // the record has a place
 	moderator   *moderator
 	probe       *dbProbe
 	storage     *storageMonitor
@@ -81,6 +84,7 @@ type Server struct {
 	internal *listener
 
 	noMessageRecords atomic.Bool // see awaitNoMessageRecords
+	filesGone        atomic.Bool // see sampleFiles
 
 	hooks         *shutdown.Hooks
 	state         atomic.Int32

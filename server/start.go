@@ -84,6 +84,8 @@ func (s *Server) start(ctx context.Context) error {
 		}
 		background.Go(func() { s.eraser.Run(run) })
 		background.Go(func() { s.eraser.RunSweeps(run) })
+		background.Go(func() { s.record.Run(run, s.moderator.interval) })
+		background.Go(func() { s.sampleFiles(run) })
 		s.cleaner.run(run)
 	})
 	return nil
@@ -91,7 +93,7 @@ func (s *Server) start(ctx context.Context) error {
 
 // join migrates the database, joins the cluster and makes the node ready.
 func (s *Server) join(ctx context.Context) error {
-	if err := migrateWithRetry(ctx, storeWithBans{s.store, s.moderator.gate}, s.log); err != nil {
+	if err := migrateWithRetry(ctx, storeWithBans{s.store, s.moderator.gate, s.record}, s.log); err != nil {
 		return err
 	}
 	s.databaseReady.Store(true)

@@ -28,8 +28,11 @@ var (
 	_ Store = (*sqlite.Store)(nil)
 )
 
-// embeddedFile is the file of the embedded database in DATA_DIR.
-const embeddedFile = "catbird.db"
+// EmbeddedFile is the file of the embedded database in DATA_DIR.
+const EmbeddedFile = "catbird.db"
+
+// FilesDir returns the directory of the files in DATA_DIR.
+func FilesDir(dataDir string) string { return filepath.Join(dataDir, blobsDir) }
 
 // OpenStore opens the database configured in cfg. Several nodes in this process can share it.
 // PostgreSQL does not have to be reachable yet. An embedded database is locked for this process.
@@ -67,7 +70,7 @@ func Migrate(ctx context.Context, cfg *config.Config, log *slog.Logger) (err err
 // closes it.
 func OpenExisting(ctx context.Context, cfg *config.Config, log *slog.Logger) (persistence.Store, error) {
 	if cfg.Embedded() {
-		if _, err := os.Stat(filepath.Join(cfg.Database.DataDir, embeddedFile)); err != nil {
+		if _, err := os.Stat(filepath.Join(cfg.Database.DataDir, EmbeddedFile)); err != nil {
 			return nil, fmt.Errorf("there is no Catbird database in %s: %w", cfg.Database.DataDir, err)
 		}
 	}

@@ -4,7 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"catbird/persistence"
+	"catbird/persistence/blob"
+	"catbird/persistence/filecopy"
 	"catbird/persistence/sqlite"
+	"catbird/server"
+	"catbird/server/config"
 )
 
 // embeddedFlags selects the embedded database.
@@ -27,8 +32,10 @@ func (f backupFlags) check() error {
 }
 
 type backupCmd struct {
-	backupFlags `embed:""`
-	File        string `arg:"" help:"File to create. It must not exist."`
+	backupFlags  `embed:""`
+	bucketFlags  `embed:""`
+	WithoutFiles bool   `name:"without-files" help:"Save only the database, if you back up the files in another way."`
+	File         string `arg:"" help:"File to create. It must not exist."`
 }
 
 // Run writes a backup.
@@ -36,26 +43,46 @@ func (c *backupCmd) Run(ctx context.Context, s streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	if err := sqlite.Backup(ctx, c.DataDir, c.File); err != nil {
+	if c.WithoutFiles {
+		if err := sqlite.Backup(ctx, c.DataDir, c.File); err != nil {
+			return err
+		}
+		_, err := fmt.Fprintf(s.out, "Saved the database in %s to %s, without files.\n", c.DataDir, c.File)
 		return err
 	}
-	_, err := fmt.Fprintf(s.out, "Saved the database in %s to %s.\n", c.DataDir, c.File)
-	return err
+	cfg, err := c.settings(c.DataDir, "")
+	if err != nil {
+		return err
+	}
+	sources, release, err := fileSources(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	defer release()
+	var files filecopy.Result
+	progress := fileProgress(s)
+	err = sqlite.Backup(ctx, c.DataDir, c.File, func(listed, live persistence.LiveUploads, to *sqlite.Draft) error {
+		earlier := files.Copied
+		result, err := filecopy.Copy(ctx, filecopy.Job{Listed: listed, Live: live, To: to, From: sources, Progress: progress})
+		files = result
+		files.Copied = min(earlier+result.Copied, result.Verified)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(s.out, "Saved the database in %s to %s.\n", c.DataDir, c.File)
+	reportFiles(s, files, "the backup", cfg.Attachments.S3Bucket == "")
+	// A file that was lost before must not stop the scripts that copy each backup to a safe place.
+	return failIfAny(files.Unreadable.Count, "the backup")
 }
 
-type restoreCmd struct {
-	backupFlags `embed:""`
-	File        string `arg:"" help:"File that the command backup wrote. DATA_DIR must have no database."`
-}
-
-// Run restores a backup.
-func (c *restoreCmd) Run(ctx context.Context, s streams) error {
-	if err := c.check(); err != nil {
-		return err
+// fileSources returns the places in which a node with these settings has stored files.
+func fileSources(ctx context.Context, cfg *config.Config) (sources []filecopy.Source, release func(), err error) {
+	dir := blob.ReadDir(server.FilesDir(cfg.Database.DataDir))
+	if cfg.Attachments.S3Bucket == "" {
+		return []filecopy.Source{dir}, func() {}, nil
 	}
-	if err := sqlite.Restore(ctx, c.File, c.DataDir); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintf(s.out, "Restored %s to %s.\n", c.File, c.DataDir)
-	return err
+	bucket, release, err := server.OpenFiles(ctx, cfg)
+	return []filecopy.Source{bucket, dir}, release, err
 }

@@ -30,9 +30,12 @@ type cli struct {
 	Serve    serveCmd         `cmd:"" default:"withargs" help:"Run a node. This is the default command."`
 	Dev      devCmd           `cmd:"" help:"Run a development server: development tokens, actors, temporary data, and CORS for localhost."`
 	Migrate  migrateCmd       `cmd:"" help:"Migrate the database, and exit."`
-	Backup   backupCmd        `cmd:"" help:"Write a backup of the embedded database to a new file. The node can keep running."`
-	Restore  restoreCmd       `cmd:"" help:"Create the embedded database from a backup."`
-	Transfer transferCmd      `cmd:"" help:"Copy the embedded database to an empty PostgreSQL database, and verify the copy. Run it again to resume."`
+	Backup   backupCmd        `cmd:"" help:"Write a backup of the embedded database and its files to a new file. The node can keep running."`
+	Restore  restoreCmd       `cmd:"" help:"Create the embedded database and its files from a backup."`
+	Transfer transferCmd      `cmd:"" help:"Copy the embedded database to an empty PostgreSQL database and its files to S3_BUCKET, and verify the copy. Run it again to resume."`
+	Export   exportFilesCmd   `cmd:"" name:"export-files" help:"Copy the files that the database lists to a directory, and verify them. Run it again to resume."`
+	Import   importFilesCmd   `cmd:"" name:"import-files" help:"Copy the files that S3_BUCKET or DATA_DIR lacks from a directory or a backup, and verify them. Run it again to resume."`
+	Reapply  reapplyCmd       `cmd:"" help:"List or repeat the bans and erasures that a restored database lacks."`
 	Print    versionCmd       `cmd:"" name:"version" help:"Print the version."`
 	Version  kong.VersionFlag `name:"version" help:"Print the version."`
 }

@@ -11,6 +11,8 @@ import (
 
 	"catbird/internal/printable"
 	"catbird/persistence"
+	"catbird/persistence/blob"
+	"catbird/persistence/filecopy"
 	"catbird/router/admin"
 	"catbird/server"
 	"catbird/server/config"
@@ -23,6 +25,10 @@ var errCheckFailed = errors.New("a check failed")
 type checkCmd struct {
 	Database config.Secret `name:"database" env:"DATABASE_URL" help:"Check this database directly: postgresql://…, host=… dbname=… or the directory of an embedded database whose node is stopped. If empty, a running node does the check."`
 	Since    string        `name:"since" help:"Check only data newer than this, such as 48h or 7d. By default, check all data."`
+
+	Files       string             `name:"files" placeholder:"DIR" help:"With --database: look for the files in this directory, which catbird-server export-files wrote."`
+	DataDir     string             `name:"data-dir" env:"DATA_DIR" help:"With a PostgreSQL database and no bucket: the data directory that has the files."`
+	Attachments config.Attachments `embed:"" group:"The bucket, with --database"`
 }
 
 // Run checks the data.
@@ -34,7 +40,9 @@ func (c *checkCmd) Run(ctx context.Context, t *tool) error {
 	var found persistence.Integrity
 	if c.Database != "" {
 		err = withDatabase(ctx, t.timeoutOr(checkTimeout), c.Database, func(ctx context.Context, db database) (err error) {
-			found, err = db.Integrity(ctx, since)
+			if found, err = db.Integrity(ctx, since); err == nil {
+				found.MissingFiles, err = c.findMissingFiles(ctx, t, db, since)
+			}
 			return err
 		})
 	} else {
@@ -55,8 +63,42 @@ func (c *checkCmd) Run(ctx context.Context, t *tool) error {
 	return nil
 }
 
+// findMissingFiles looks for the files in the bucket or the directory that the flags name.
+func (c *checkCmd) findMissingFiles(ctx context.Context, t *tool, db database, since time.Time) (none persistence.Finding, err error) {
+	cfg := config.Default()
+	cfg.Attachments = c.Attachments
+	if err := cfg.CheckFiles(); err != nil {
+		return none, err
+	}
+	switch {
+	case c.Files != "":
+		return filecopy.FindMissing(ctx, db, blob.ReadDir(c.Files), since)
+	case cfg.Attachments.S3Bucket != "":
+		bucket, release, err := server.OpenFiles(ctx, &cfg)
+		if err != nil {
+			return none, err
+		}
+		defer release()
+		return filecopy.FindMissing(ctx, db, bucket, since)
+	case !isConnectionString(c.Database.Reveal()):
+		missing, err := filecopy.FindMissing(ctx, db, blob.ReadDir(server.FilesDir(c.Database.Reveal())), since)
+		if missing.Count > 0 {
+			fmt.Fprintln(t.err, "catbirdctl: if the node has a bucket, set S3_BUCKET to look for the files there")
+		}
+		return missing, err
+	case c.DataDir != "":
+		return filecopy.FindMissing(ctx, db, blob.ReadDir(server.FilesDir(c.DataDir)), since)
+	}
+	uploads, err := db.ListUploads(ctx, "", 1)
+	if len(uploads) > 0 {
+		fmt.Fprintln(t.err, "catbirdctl: warning: the files were not checked: set S3_BUCKET or DATA_DIR, or let a node check with --database=")
+	}
+	return none, err
+}
+
 // database is the part of persistence.Store that the tool uses.
 type database interface {
+	persistence.LiveUploads
 	Overview(ctx context.Context, convo string) (persistence.Overview, error)
 	Integrity(ctx context.Context, since time.Time) (persistence.Integrity, error)
 }

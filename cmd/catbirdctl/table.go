@@ -55,6 +55,10 @@ func writeIntegrity(w io.Writer, i persistence.Integrity) error {
 		{"missing epochs", i.MissingEpochs},
 		{"sequence gaps", i.SequenceGaps},
 		{"epoch mismatches", i.EpochMismatches},
+		{"missing files", i.MissingFiles},
+	}
+	if i.MissingFiles.Count == 0 { // not every check looks for files
+		kinds = kinds[:len(kinds)-1]
 	}
 	t := newTable(w)
 	t.row("FOUND", "COUNT")

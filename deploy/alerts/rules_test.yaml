@@ -321,6 +321,21 @@ tests:
     eval_time: 4m
     exp_samples:
     - {labels: '{alertname="CatbirdDataDamaged"}', value: 1}
+- name: 'a restore has left the files behind'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'restore_problems{job="catbird",instance="a",kind="files_missing"}'
+    values: '0x5 1x30'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 5m
+    exp_samples: []
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 10m
+    exp_samples:
+    - {labels: '{alertname="CatbirdRestoreIncomplete"}', value: 1}
 - name: 'no data check for days'
   interval: 30s
   input_series:

@@ -35,14 +35,19 @@ func (r *smokeRun) healthSteps() []step {
 		})},
 		{name: "every node is healthy", endpoint: "/health", run: r.onEveryNode("/health", func(body []byte) error {
 			var v struct {
-				Status   string `json:"status"`
-				Database string `json:"database"`
+				Status   string   `json:"status"`
+				Database string   `json:"database"`
+				Problems []string `json:"problems"`
 			}
 			if err := json.Unmarshal(body, &v); err != nil {
 				return fmt.Errorf("the response is not that of a node: %w", err)
 			}
 			if v.Status != "healthy" || v.Database != "connected" {
-				return fmt.Errorf("status %q, database %q", v.Status, v.Database)
+				err := fmt.Errorf("status %q, database %q", v.Status, v.Database)
+				if len(v.Problems) > 0 {
+					err = fmt.Errorf("%w: %q", err, v.Problems)
+				}
+				return err
 			}
 			return nil
 		})},

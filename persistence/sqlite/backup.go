@@ -8,32 +8,68 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-)
 
-// partialPrefix starts the name of a directory in which a copy is written until it is complete.
-const partialPrefix = ".catbird-partial-"
+	"catbird/persistence"
+)
 
 // auxiliaryFiles are the files that SQLite reads as part of the database.
 var auxiliaryFiles = []string{fileName + "-wal", fileName + "-shm", fileName + "-journal"}
 
+// AddFiles gives a backup the files that listed has. live is the database as it is now.
+type AddFiles func(listed, live persistence.LiveUploads, to *Draft) error
+
 // Backup writes one snapshot of the database in dir to a new file. A node may use the database
 // meanwhile, and its writes do not wait. The file appears only when it is complete, checked and
 // synced to disk. If it exists, Backup returns an error that matches [fs.ErrExist].
-func Backup(ctx context.Context, dir, file string) error {
+//
+// Backup calls add before the snapshot, which would otherwise be old by the end, and again for the
+// files that are new in it. The draft starts with the files of an interrupted backup.
+func Backup(ctx context.Context, dir, file string, add ...AddFiles) (err error) {
 	if name := filepath.Base(file); name == lockName || slices.Contains(auxiliaryFiles, name) {
 		return fmt.Errorf("the name %s is reserved for the database: choose another name", name)
 	}
 	if err := requireAbsent(file); err != nil {
 		return fmt.Errorf("%w: choose another name", err)
 	}
-	return copyDatabase(ctx, filepath.Join(dir, fileName), file)
+	live, err := OpenReader(ctx, filepath.Join(dir, fileName))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, live.Close()) }()
+	d, err := newDraft(ctx, filepath.Dir(file), len(add) > 0)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, d.discard(ctx, err)) }()
+	for _, f := range add {
+		if err := f(live, live, d); err != nil {
+			return err
+		}
+	}
+	if err := d.copyTables(ctx, live.path); err != nil {
+		return err
+	}
+	for _, f := range add {
+		if err := f(d, live, d); err != nil {
+			return err
+		}
+	}
+	if err := d.settleFiles(len(add) > 0); err != nil {
+		return err
+	}
+	if err := d.check(ctx); err != nil {
+		return fmt.Errorf("check the copy of %s: %w", live.path, err)
+	}
+	return publishFile(d.path, file)
 }
 
 // Restore creates the database in dir from a file that [Backup] wrote. It creates dir if
 // necessary. It returns [ErrInUse] if another process uses dir, and an error that matches
 // [fs.ErrExist] if dir has a database or a part of one.
-func Restore(ctx context.Context, file, dir string) (err error) {
+//
+// Restore calls complete when it has checked the copy. The database appears only afterward, so an
+// interrupted restore can be repeated.
+func Restore(ctx context.Context, file, dir string, complete ...func(backup *Reader) error) (err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -48,7 +84,28 @@ func Restore(ctx context.Context, file, dir string) (err error) {
 			return fmt.Errorf("%w: move the data directory away, or restore into another one", err)
 		}
 	}
-	return copyDatabase(ctx, file, filepath.Join(dir, fileName))
+	backup, err := OpenReader(ctx, file)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, backup.Close()) }()
+	d, err := newDraft(ctx, dir, false)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, d.discard(ctx, err)) }()
+	if err := d.copyTables(ctx, backup.path); err != nil {
+		return err
+	}
+	if err := d.check(ctx); err != nil {
+		return fmt.Errorf("check the copy of %s: %w", file, err)
+	}
+	for _, f := range complete {
+		if err := f(backup); err != nil {
+			return err
+		}
+	}
+	return publishFile(d.path, filepath.Join(dir, fileName))
 }
 
 func requireAbsent(path string) error {
@@ -60,68 +117,6 @@ func requireAbsent(path string) error {
 		return fmt.Errorf("%s: %w", path, fs.ErrExist)
 	}
 	return err
-}
-
-// copyDatabase writes a snapshot of the database from into a locked directory next to the new file
-// to, checks it, and then gives it that name.
-func copyDatabase(ctx context.Context, from, to string) (err error) {
-	db, _, err := openReadOnly(ctx, from)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	removeAbandoned(filepath.Dir(to))
-	dir, err := os.MkdirTemp(filepath.Dir(to), partialPrefix)
-	if err != nil {
-		return fmt.Errorf("cannot write to %s: %w", filepath.Dir(to), err)
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	lock, err := lockDir(dir)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
-	partial := filepath.Join(dir, "partial")
-	if err := writeSnapshot(ctx, db, partial); err != nil {
-		return err
-	}
-	if err := checkFile(ctx, partial); err != nil {
-		return fmt.Errorf("check the copy of %s: %w", from, err)
-	}
-	return publishFile(partial, to)
-}
-
-// removeAbandoned deletes the partial copies that killed processes left in dir. It ignores errors,
-// because such a copy may belong to another user.
-func removeAbandoned(dir string) {
-	entries, _ := os.ReadDir(dir)
-	for _, entry := range entries {
-		if !entry.IsDir() || !strings.HasPrefix(entry.Name(), partialPrefix) {
-			continue
-		}
-		path := filepath.Join(dir, entry.Name())
-		if lock, err := lockDir(path); err == nil {
-			_ = os.RemoveAll(path)
-			_ = lock.Close()
-		}
-	}
-}
-
-// checkFile runs SQLite's check of all pages and indexes.
-func checkFile(ctx context.Context, path string) (err error) {
-	db, _, err := openReadOnly(ctx, path)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	var result string
-	if err := db.QueryRowContext(ctx, `PRAGMA integrity_check(1)`).Scan(&result); err != nil {
-		return err
-	}
-	if result != "ok" {
-		return fmt.Errorf("the database is damaged: %s", result)
-	}
-	return nil
 }
 
 // publishFile durably gives a complete file its final name, unless that name exists.

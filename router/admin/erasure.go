@@ -22,7 +22,7 @@ type Erasures interface {
 	FindErasure(ctx context.Context, account string) (*persistence.Erasure, error)
 }
 
-// ErasureStatus says whether an account is being erased. A finished erasure leaves no record.
+// ErasureStatus says whether an account is being erased.
 type ErasureStatus struct {
 	Account     string    `json:"account"`
 	Erasing     bool      `json:"erasing"`

@@ -3,6 +3,7 @@ package moderation
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync/atomic"
 
 	"catbird/conversation"
@@ -18,15 +19,21 @@ const (
 var (
 	errBanned     = conversation.NewError(conversation.AccountBanned, "the operator of this service has banned the account")
 	errNotAllowed = conversation.NewError(conversation.AccountNotAllowed, "this is a private service: ask its operator to allow the account")
+	errErased     = conversation.NewError(conversation.Unavailable, "the account was erased, and the operator must repeat that after a restore")
 )
 
 // Gate decides which accounts may use the service. It is safe for concurrent use. A nil Gate admits
 // every account.
 type Gate struct {
+	// Restore runs before each reading of the bans, to repeat those that a restore has undone. It returns the
+	// accounts whose ban or erasure the database still lacks. It may be nil, and must be set before Refresh.
+	Restore func(context.Context) (map[string]persistence.Action, error)
+
 	store    persistence.Bans
 	allowed  map[string]bool // empty on a public service
 	onChange func()
 	banned   atomic.Pointer[map[string]bool]
+	locked   atomic.Pointer[map[string]persistence.Action] // the result of Restore
 
 	refreshing chan struct{} // full during Refresh, which alone uses version
 	version    persistence.BansVersion
@@ -40,17 +47,21 @@ func NewGate(store persistence.Bans, allowed []string, onChange func()) *Gate {
 		g.allowed[account] = true
 	}
 	g.banned.Store(&map[string]bool{})
+	g.locked.Store(&map[string]persistence.Action{})
 	return g
 }
 
-// Check returns AccountBanned or AccountNotAllowed, or nil if did's account is admitted. It never blocks.
+// Check returns why did's account is refused, or nil if it is admitted. It never blocks.
 func (g *Gate) Check(did string) error {
 	if g == nil {
 		return nil
 	}
-	switch account := conversation.Account(did); {
-	case (*g.banned.Load())[account]:
+	account := conversation.Account(did)
+	switch locked := (*g.locked.Load())[account]; { // first, because Refresh adds a ban before it drops the lock
+	case locked == persistence.ActionBan, (*g.banned.Load())[account]:
 		return errBanned
+	case locked != "":
+		return errErased
 	case len(g.allowed) > 0 && !g.allowed[account]:
 		return errNotAllowed
 	}
@@ -66,6 +77,28 @@ func (g *Gate) Refresh(ctx context.Context) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+	if g.Restore == nil {
+		return g.readBans(ctx)
+	}
+	locked, err := g.Restore(ctx)
+	if err != nil {
+		return err
+	}
+	if before := *g.locked.Load(); !maps.Equal(before, locked) {
+		both := map[string]persistence.Action{} // an account whose ban moves must never be admitted in between
+		maps.Copy(both, before)
+		maps.Copy(both, locked)
+		g.locked.Store(&both)
+		defer g.onChange()
+	}
+	if err := g.readBans(ctx); err != nil {
+		return err
+	}
+	g.locked.Store(&locked)
+	return nil
+}
+
+func (g *Gate) readBans(ctx context.Context) error {
 	version, err := g.store.BansVersion(ctx)
 	if err != nil || version == g.version {
 		return err

@@ -94,3 +94,9 @@ func checkBytes(name string, v, low, high int64) error {
 	}
 	return nil
 }
+
+// CheckFiles checks only the settings of the store for files.
+func (c *Config) CheckFiles() error {
+	c.Attachments.trim()
+	return c.Attachments.checkS3()
+}

@@ -25,7 +25,7 @@ import (
 var remains = []string{
 	"catbird_blocks.blocked", "catbird_invitations.inviter", "members.catbird_added_by", // of an account that blocks it
 	"catbird_devices.account", "catbird_devices.did", // the removal of the device without an id
-	"catbird_removed_devices.account", "catbird_removed_devices.did", "catbird_revocations.account",
+	"catbird_removed_devices.account", "catbird_removed_devices.did", "catbird_revocations.account", "catbird_decisions.account",
 	"catbird_requests.response", // of other accounts, for a day
 	"catbird_uploads.account",   // until no URL can store the bytes again
 	"conversations.catbird_direct",

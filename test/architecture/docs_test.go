@@ -200,7 +200,7 @@ func codeLines(text string) (out [][]string) {
 }
 
 // serverCallPattern matches invocations of catbird-server.
-var serverCallPattern = regexp.MustCompile(`catbird-server ((?:[a-z]+|--[a-z-]+)(?: [^\s` + "`" + `|;#]+)*)`)
+var serverCallPattern = regexp.MustCompile(`catbird-server ((?:[a-z][a-z-]*|--[a-z-]+)(?: [^\s` + "`" + `|;#]+)*)`)
 
 // serverCommandLine returns the commands of catbird-server and the flags that are not settings,
 // which it reads from the struct tags for kong.

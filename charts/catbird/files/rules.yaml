@@ -124,6 +124,14 @@ groups:
       summary: Conversations do not match their logs
       description: 'The last data check of {{ $labels.job }} found {{ $value }} {{ $labels.kind }}.'
       runbook_url: docs/runbooks.md#catbirddatadamaged
+  - alert: CatbirdRestoreIncomplete
+    expr: max by (namespace, job, kind) (restore_problems{job=~".*catbird.*"}) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Files, bans or erasures are lost, or a restore would lose them
+      description: '{{ $labels.job }} reports {{ $labels.kind }}. /health of its nodes has the details.'
+      runbook_url: docs/runbooks.md#catbirdrestoreincomplete
   - alert: CatbirdDataUnchecked
     expr: time() - max by (namespace, job) (integrity_checked_timestamp_seconds{job=~".*catbird.*"}) > 2 * 86400
     for: 26h

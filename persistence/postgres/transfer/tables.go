@@ -97,6 +97,8 @@ var tables = []table{
 	},
 	{name: "catbird_blocks", order: "account, blocked", same: "account blocked created_at"},
 	{name: "catbird_reports", order: "account, id", same: "account id sender convo_id seq sent_at created_at closed_at deliver_at reason note content"},
+	// The decisions precede the bans and the erasures, whose triggers would add them.
+	{name: "catbird_decisions", order: "account, subject", same: "account subject action decided_at"},
 	{name: "catbird_bans", order: "account", same: "account reason created_at"},
 	{name: "catbird_usage", order: "account", same: "account estimate counted counted_at"},
 	{

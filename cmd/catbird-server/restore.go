@@ -1,0 +1,101 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"catbird/persistence/blob"
+	"catbird/persistence/filecopy"
+	"catbird/persistence/sqlite"
+	"catbird/server"
+	"catbird/server/decisions"
+)
+
+type restoreCmd struct {
+	backupFlags `embed:""`
+	From        []string `name:"from" sep:"none" placeholder:"PATH" help:"The previous data directory, a later backup or a copy of the record, from which to take later bans and erasures, and missing files. Repeat the flag for several. By default, DATA_DIR.old if it exists."`
+	File        string   `arg:"" help:"File that the command backup wrote. DATA_DIR must have no database."`
+}
+
+// Run restores a backup. It never writes to a bucket, so that a rehearsal cannot change that of a running node.
+func (c *restoreCmd) Run(ctx context.Context, s streams) error {
+	if err := c.check(); err != nil {
+		return err
+	}
+	paths, err := c.laterPaths()
+	if err != nil {
+		return err
+	}
+	later := &salvage{decisions: decisions.Set{}}
+	defer later.close()
+	for _, path := range paths {
+		// What is being replaced may well be damaged.
+		if err := later.add(ctx, path); err != nil {
+			warn(s, "cannot read all bans and erasures in %s: %v", path, err)
+		}
+	}
+	var files filecopy.Result
+	err = sqlite.Restore(ctx, c.File, c.DataDir, func(backup *sqlite.Reader) error {
+		dir, err := blob.OpenDir(server.FilesDir(c.DataDir))
+		if err != nil {
+			return err
+		}
+		sources := append([]filecopy.Source{backup}, later.files...)
+		if files, err = filecopy.Copy(ctx, filecopy.Job{Listed: backup, To: dir, From: sources, Progress: fileProgress(s)}); err != nil {
+			return err
+		}
+		return addToRecord(ctx, c.DataDir, later.decisions)
+	})
+	if err != nil {
+		return err
+	}
+	if err := giveToOwner(c.DataDir); err != nil {
+		return err
+	}
+	fmt.Fprintf(s.out, "Restored %s to %s.\n", c.File, c.DataDir)
+	reportFiles(s, files, c.DataDir, true)
+	for _, path := range paths {
+		fmt.Fprintf(s.out, "The node will repeat the later bans and erasures in %s.\n", path)
+	}
+	if _, err := os.Stat(decisions.FileOf(c.DataDir, "")); err != nil && len(paths) == 0 {
+		warn(s, "bans and erasures after the backup are undone, unless the node has a bucket: run catbird-server reapply with the previous data directory, a later backup or a copy of the record")
+	}
+	return failIfAny(files.Damaged.Count+files.Unreadable.Count, c.DataDir)
+}
+
+// laterPaths returns the value of --from, or its default.
+func (c *restoreCmd) laterPaths() (paths []string, err error) {
+	for _, path := range c.From {
+		if _, err := os.Stat(path); err != nil {
+			return nil, &usageError{fmt.Errorf("--from: %w", err)}
+		}
+	}
+	dir, err := filepath.Abs(c.DataDir)
+	if err != nil || len(c.From) > 0 {
+		return c.From, err
+	}
+	// If DATA_DIR.old exists, mv puts the directory inside it.
+	for _, path := range []string{dir + ".old", filepath.Join(dir+".old", filepath.Base(dir))} {
+		if info, err := os.Stat(path); err == nil && info.IsDir() {
+			paths = append(paths, path)
+		}
+	}
+	return paths, nil
+}
+
+// addToRecord adds decisions to the record of the embedded database, which the node applies before it serves.
+func addToRecord(ctx context.Context, dataDir string, later decisions.Set) error {
+	if len(later) == 0 {
+		return nil
+	}
+	place := decisions.InFile(decisions.FileOf(dataDir, ""))
+	unreadable := place.Read(ctx, later)
+	record, err := later.Encode()
+	if err := errors.Join(unreadable, err); err != nil {
+		return err
+	}
+	return place.Write(ctx, record)
+}

@@ -1,0 +1,199 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"errors"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	catbird "catbird/clients/go"
+	"catbird/server"
+	"catbird/server/config"
+	"catbird/test/harness"
+	"catbird/test/network"
+	"catbird/test/servers"
+	"catbird/test/sqlitetest"
+)
+
+func startQuickNode(t *testing.T, options ...harness.Option) *harness.Node {
+	t.Helper()
+	return harness.StartWithOptions(t, server.Options{Config: harness.Settings(options...), Logger: harness.Logger(t), ModerationInterval: 100 * time.Millisecond})
+}
+
+func stop(t *testing.T, n *harness.Node) {
+	t.Helper()
+	check(t, n.Server.Stop(t.Context()))
+}
+
+func TestRestoreKeepsFilesBansAndErasures(t *testing.T) {
+	dir, backups := sqlitetest.Dir(t), t.TempDir()
+	before, after := filepath.Join(backups, "before.db"), filepath.Join(backups, "after.db")
+	n := harness.Start(t, harness.DataDir(dir))
+	c := newChat(t, n.URL, n.Admin(t))
+	expectExit(t, nil, exitOK, "Verified 2 files", "backup", "--data-dir", dir, before)
+	c.moderate()
+	// The erased account returns.
+	id, err := c.client.As(c.erased).Upload(t.Context(), "", strings.NewReader("anew"), 4)
+	check(t, err)
+	expectExit(t, nil, exitOK, "without files", "backup", "--without-files", "--data-dir", dir, after)
+	n.Server.Kill()
+
+	// The disk is lost, apart from a copy of the record.
+	restored := filepath.Join(t.TempDir(), "data")
+	expectExit(t, nil, exitOK, "Verified 2 files", "restore", "--data-dir", restored, "--from", filepath.Join(dir, "moderation", "embedded.jsonl"), before)
+	n = harness.Start(t, harness.DataDir(restored))
+	c.on(n).expectModerated()
+	c.expectFile(c.file, fileContent)
+	expectCleanData(t, n)
+	stop(t, n)
+
+	// A backup that has the erasure keeps what the account has stored since. Like one of release 0.3, it has no
+	// files, so they come from the directory that was moved away.
+	check(t, os.Rename(dir, dir+".old"))
+	expectExit(t, nil, exitOK, "Verified 2 files", "restore", "--data-dir", dir, after)
+	c.on(harness.Start(t, harness.DataDir(dir))).expectBanned()
+	if status, err := c.admin.Erasure(t.Context(), c.erased); err != nil || status.Erasing {
+		t.Errorf("got %+v, %v; want no erasure", status, err)
+	}
+	check(t, c.client.As(c.erased).Download(t.Context(), "", id, &bytes.Buffer{}))
+}
+
+func TestLostAndDamagedFiles(t *testing.T) {
+	dir, backups, restored := sqlitetest.Dir(t), t.TempDir(), t.TempDir()
+	good, partial := filepath.Join(backups, "good.db"), filepath.Join(backups, "partial.db")
+	n := harness.Start(t, harness.DataDir(dir))
+	c := newChat(t, n.URL, n.Admin(t))
+	expectExit(t, nil, exitOK, "Verified 2 files", "backup", "--data-dir", dir, good)
+	check(t, os.WriteFile(pathOfFile(t, dir, c.file), bytes.ToUpper([]byte(fileContent)), 0o600))
+	expectExit(t, nil, exitOK, "0 are missing, 1 damaged", "backup", "--data-dir", dir, partial)
+	stop(t, n)
+
+	check(t, os.RemoveAll(filepath.Join(dir, "blobs")))
+	n = harness.Start(t, harness.DataDir(dir))
+	c.on(n).awaitHealth("most files that the database lists are missing")
+	if found, err := c.admin.Integrity(t.Context(), ""); err != nil || found.MissingFiles.Count != 2 || found.Clean() {
+		t.Errorf("got %+v, %v; want two missing files", found, err)
+	}
+	stop(t, n)
+	expectExit(t, nil, exitFailure, "except for 1 files", "import-files", "--data-dir", dir, partial)
+	expectExit(t, nil, exitOK, "Verified 2 files in "+dir+"/blobs, and copied 1", "import-files", "--data-dir", dir, good)
+
+	data, err := os.ReadFile(good)
+	check(t, err)
+	check(t, os.WriteFile(good, bytes.ReplaceAll(data, []byte(fileContent), bytes.ToUpper([]byte(fileContent))), 0o600))
+	expectExit(t, nil, exitFailure, c.file, "restore", "--data-dir", restored, good)
+	expectExit(t, nil, exitOK, "copied 1", "import-files", "--data-dir", restored, dir)
+	c.on(harness.Start(t, harness.DataDir(restored))).expectFile(c.file, fileContent)
+}
+
+// TestRecordOfPostgreSQL restores a database without a bucket: to another address, and under a running node.
+func TestRecordOfPostgreSQL(t *testing.T) {
+	database, dir := servers.Postgres(t), t.TempDir()
+	proxy, proxied := network.ProxyURL(t, database)
+	production := startQuickNode(t, harness.Postgres(proxied), harness.DataDir(dir))
+	c := newChat(t, production.URL, production.Admin(t))
+	proxy.Cut()
+	backup := servers.CopyPostgres(t, database)
+	proxy.Restore()
+	harness.Await(t, "the database", func() bool { _, err := c.admin.Bans(t.Context(), ""); return err == nil && c.read(c.owner) == nil })
+	c.moderate()
+	records, err := filepath.Glob(filepath.Join(dir, "moderation", "*"))
+	check(t, err)
+	record, err := os.ReadFile(records[0])
+	check(t, err)
+
+	copied := servers.CopyPostgres(t, backup)
+	n := startQuickNode(t, harness.Postgres(copied), harness.DataDir(dir))
+	c.on(n).expectBanned()
+	c.awaitHealth("has 3 bans or erasures that the database lacks")
+	if _, err := harness.Client(t, nil, n.URL).As(c.erased).GetConvos(t.Context(), 1, ""); err == nil || !c.hasData(c.erased) {
+		t.Errorf("got %v; want the account locked out, but not erased, by the record of another database", err)
+	}
+	env := []string{"DATABASE_URL=" + copied}
+	expectExit(t, env, exitOK, "erase "+c.erased+"\nThe database lacks 3 of 3", "reapply", proxied)
+	expectExit(t, env, exitOK, "Repeated 3 of 3", "reapply", "--yes", dir)
+	c.expectModerated()
+	c.awaitHealth(`"moderationRecord":"healthy"`)
+	_, err = c.admin.Erase(t.Context(), c.owner)
+	check(t, err)
+	stop(t, n)
+	if now, err := os.ReadFile(records[0]); err != nil || !bytes.Equal(now, record) {
+		t.Fatalf("the copy has changed the record of the original to %s: %v", now, err)
+	}
+
+	proxy.Cut()
+	execSQL(t, backup, "DROP DATABASE "+nameOf(t, database)+" WITH (FORCE)", "CREATE DATABASE "+nameOf(t, database)+" TEMPLATE "+nameOf(t, backup))
+	proxy.Restore()
+	c.on(production).expectModerated()
+	if !c.hasData(c.owner) {
+		t.Error("the original has repeated an erasure of the copy")
+	}
+}
+
+func TestNoPlaceForTheRecord(t *testing.T) {
+	n := harness.Start(t, harness.Postgres(servers.Postgres(t)), harness.DataDir(os.DevNull))
+	(&chat{t: t}).on(n).awaitHealth(`"moderationRecord":"not configured"`)
+}
+
+// The migration finds the bans and the finished erasures of release 0.3, and takes no other revocation for one.
+func TestDecisionsFromBeforeTheUpgrade(t *testing.T) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
+		var cfg config.Config
+		database(&cfg)
+		n := harness.Start(t, database)
+		c := newChat(t, n.URL, n.Admin(t))
+		c.moderate()
+		_, err := c.client.As(c.owner).LeaveConvo(t.Context(), catbird.LeaveConvo{ConvoID: c.id})
+		check(t, err)
+		stop(t, n)
+		source := cfg.Database.URL
+		revoke := "INSERT INTO catbird_revocations VALUES ('" + c.forgiven + "', 1)"
+		if cfg.Embedded() {
+			source = config.Secret(cfg.Database.DataDir + "/catbird.db")
+			db, err := sql.Open("sqlite", source.Reveal())
+			check(t, err)
+			_, err = db.ExecContext(t.Context(), "DROP TABLE catbird_decisions;"+revoke)
+			check(t, errors.Join(err, db.Close()))
+		} else {
+			migration, err := os.ReadFile("../../persistence/postgres/migrations/00047_decisions.sql")
+			check(t, err)
+			execSQL(t, source.Reveal(), "DROP TABLE catbird_decisions", revoke, string(migration))
+		}
+		found, err := readDecisions(t.Context(), source)
+		check(t, err)
+		actions := map[string]string{}
+		for _, d := range found {
+			actions[d.Account] += string(d.Action)
+		}
+		if len(actions) != 2 || actions[c.banned] != "ban" || actions[c.erased] != "erase-before-upgrade" {
+			t.Errorf("got %v, want the ban of %s and the erasure of %s", actions, c.banned, c.erased)
+		}
+	})
+}
+
+func nameOf(t *testing.T, database string) string {
+	u, err := url.Parse(database)
+	check(t, err)
+	return u.Path[1:]
+}
+
+func execSQL(t *testing.T, database string, statements ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), harness.DefaultTimeout)
+	defer cancel()
+	conn, err := pgx.Connect(ctx, database)
+	check(t, err)
+	defer conn.Close(ctx)
+	for _, text := range statements {
+		_, err := conn.Exec(ctx, text)
+		check(t, err)
+	}
+}

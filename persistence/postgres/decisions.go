@@ -1,0 +1,57 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/persistence"
+)
+
+const (
+	listDecisionsSQL = `
+SELECT account, action, decided_at FROM catbird_decisions WHERE (account, subject) > (@account, @subject) ORDER BY account, subject LIMIT @limit`
+
+	decisionsVersionSQL = `
+SELECT count(*), coalesce(sum((extract(epoch FROM decided_at) * 1000000)::bigint % 1000000007), 0)::bigint FROM catbird_decisions`
+
+	// applyDecisionSQL lists the decision first. Of several nodes, only one then carries it out, and the triggers
+	// find nothing to add.
+	applyDecisionSQL = `
+WITH listed AS (
+	INSERT INTO catbird_decisions AS d VALUES (@account, @subject, @action, @at)
+	ON CONFLICT (account, subject) DO UPDATE SET action = excluded.action, decided_at = excluded.decided_at
+	WHERE d.decided_at < excluded.decided_at RETURNING *
+), banned AS (
+	INSERT INTO catbird_bans (account, reason, created_at)
+	SELECT account, @reason, decided_at FROM listed WHERE action = 'ban' ON CONFLICT DO NOTHING
+), unbanned AS (
+	DELETE FROM catbird_bans WHERE account = (SELECT account FROM listed WHERE action = 'unban')
+), erased AS (
+	INSERT INTO catbird_erasures (account, requested_at, due_at)
+	SELECT account, decided_at, now() FROM listed WHERE subject = 'erasure' ON CONFLICT DO NOTHING
+)
+DELETE FROM catbird_access_tokens WHERE account = (SELECT account FROM listed WHERE subject = 'erasure')`
+)
+
+// ListDecisions returns a page of the decisions.
+func (s *Store) ListDecisions(ctx context.Context, after persistence.DecisionKey, limit int) ([]persistence.Decision, error) {
+	return selectAll[persistence.Decision](ctx, s, "list decisions", reads, listDecisionsSQL,
+		pgx.NamedArgs{"account": after.Account, "subject": after.Subject, "limit": limit})
+}
+
+// DecisionsVersion returns a value that changes with the decisions.
+func (s *Store) DecisionsVersion(ctx context.Context) (persistence.DecisionsVersion, error) {
+	rows, err := selectAll[persistence.DecisionsVersion](ctx, s, "check the decisions", reads, decisionsVersionSQL)
+	if err != nil {
+		return persistence.DecisionsVersion{}, err
+	}
+	return rows[0], nil
+}
+
+// ApplyDecision repeats a decision that the database has lost.
+func (s *Store) ApplyDecision(ctx context.Context, d persistence.Decision) error {
+	return s.moderate(ctx, "repeat a decision", applyDecisionSQL, pgx.NamedArgs{
+		"account": d.Account, "subject": d.Action.Subject(), "action": string(d.Action), "at": d.At, "reason": persistence.RestoredBanReason,
+	})
+}

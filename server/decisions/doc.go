@@ -1,0 +1,12 @@
+// Package decisions keeps a record of bans and erasures outside the database, so that a restore undoes none.
+//
+// The database lists the last decisions about each account. A [Keeper] compares that list with the record in each
+// [Place], and gives both what they lack. Of two decisions with the same key, the later one wins. A decision that
+// the database lists is never carried out again, so an account that has returned after its erasure keeps its data.
+//
+// A place may belong to another database: a staging copy may have erased an account that is alive in production.
+// A Keeper therefore writes only to its own places, and repeats only their decisions. If another place has a
+// decision that the database lacks, the Keeper locks that account out and reports it, which destroys nothing.
+//
+// A record has one line of JSON for each decision, with the DID, the action and the time.
+package decisions

@@ -1,0 +1,291 @@
+package decisions
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"catbird/persistence"
+)
+
+const (
+	// rereadInterval is how soon a node notices that somebody else has changed or deleted a record.
+	rereadInterval = 10 * time.Minute
+	syncTimeout    = time.Minute
+)
+
+// Config configures a [Keeper]. All fields but Places are required.
+type Config struct {
+	Store  Store
+	Places []Place
+	// Changed is called when the decisions of the database have changed. It must not block.
+	Changed func()
+	Logger  *slog.Logger
+}
+
+// Keeper keeps the database and the records in agreement. Every node runs one. It is safe for concurrent use.
+type Keeper struct {
+	cfg    Config
+	places []*place
+
+	comparing semaphore // held during Compare, which alone uses version
+	version   persistence.DecisionsVersion
+
+	mu       sync.Mutex
+	stored   Set // what the database lists; it is replaced, never changed
+	own      Set // all decisions of the database and of own places since the start
+	revision int // rises when own or stored changes
+	settled  bool
+	locked   map[string]persistence.Action
+	failure  error // of repeating a decision
+}
+
+// place is a [Place] and what the Keeper knows about it. The Keeper's lock guards the fields.
+type place struct {
+	Place
+	syncing   semaphore
+	revision  int // of the Keeper, when the place was last in agreement
+	synced    time.Time
+	foreign   Set // its content, while it is not own
+	unapplied int
+	failure   error
+}
+
+type semaphore chan struct{}
+
+func (s semaphore) acquire(ctx context.Context) error {
+	select {
+	case s <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (s semaphore) release() { <-s }
+
+// New returns a Keeper. Call Sync before the node serves.
+func New(cfg Config) *Keeper {
+	k := &Keeper{cfg: cfg, comparing: make(semaphore, 1), own: Set{}}
+	for _, p := range cfg.Places {
+		k.places = append(k.places, &place{Place: p, syncing: make(semaphore, 1)})
+	}
+	return k
+}
+
+// Compare gives the database the own decisions that it has lost. It returns the accounts that must be locked out
+// because the database still lacks their ban or erasure. It uses no place, so a slow one does not delay it.
+func (k *Keeper) Compare(ctx context.Context) (locked map[string]persistence.Action, err error) {
+	if err := k.comparing.acquire(ctx); err != nil {
+		return nil, err
+	}
+	defer k.comparing.release()
+	if err := k.readDatabase(ctx); err != nil {
+		return nil, err
+	}
+	k.mu.Lock()
+	settled := k.settled
+	k.settled = true
+	k.mu.Unlock()
+	if !settled {
+		err = k.settle(ctx)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.settled = k.settled && err == nil && k.failure == nil
+	return k.locked, err
+}
+
+func (k *Keeper) readDatabase(ctx context.Context) error {
+	version, err := k.cfg.Store.DecisionsVersion(ctx)
+	if err != nil || version == k.version {
+		return err
+	}
+	stored, err := List(ctx, k.cfg.Store)
+	if err != nil {
+		return err
+	}
+	k.version = version
+	k.mu.Lock()
+	k.stored, k.settled = stored, false
+	k.own.Merge(stored)
+	k.revision++
+	k.mu.Unlock()
+	k.cfg.Changed()
+	return nil
+}
+
+// settle repeats the lost decisions, and locks out the accounts of those that it may not or cannot repeat.
+func (k *Keeper) settle(ctx context.Context) error {
+	k.mu.Lock()
+	stored, own := k.stored, k.own.without(k.stored)
+	k.mu.Unlock()
+	pending, err := own.lost(ctx, k.cfg.Store, stored)
+	if err != nil {
+		return err
+	}
+	failure := k.repeat(ctx, pending)
+	if err := k.readDatabase(ctx); err != nil {
+		return err
+	}
+	for _, p := range k.places {
+		k.mu.Lock()
+		foreign, listed := p.foreign, k.stored
+		k.mu.Unlock()
+		lost, err := foreign.lost(ctx, k.cfg.Store, listed)
+		if err != nil {
+			return err
+		}
+		pending.Merge(lost)
+		k.setUnapplied(p, len(lost))
+	}
+	locked := map[string]persistence.Action{}
+	for _, d := range pending {
+		if d.Action != persistence.ActionUnban && locked[d.Account] != persistence.ActionBan {
+			locked[d.Account] = d.Action
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if failure != nil && k.failure == nil {
+		k.cfg.Logger.Error("cannot repeat the bans and erasures that the database has lost", "error", failure)
+	}
+	k.locked, k.failure = locked, failure
+	return nil
+}
+
+// repeat carries out decisions, and removes them from the set.
+func (k *Keeper) repeat(ctx context.Context, lost Set) error {
+	n := len(lost)
+	for key, d := range lost {
+		if err := k.cfg.Store.ApplyDecision(ctx, d); err != nil {
+			return err
+		}
+		delete(lost, key)
+	}
+	if n > 0 {
+		k.cfg.Logger.Warn("repeated the bans and erasures that the database had lost", "decisions", n)
+	}
+	return nil
+}
+
+func (k *Keeper) setUnapplied(p *place, n int) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if n > 0 && n != p.unapplied {
+		k.cfg.Logger.Error("the database lacks bans or erasures of a record that is not its own", "record", p.Name, "decisions", n, "remedy", p.Remedy)
+	}
+	p.unapplied = n
+}
+
+// Sync brings all places and the database into agreement, for at most limit. [Keeper.Problems] has its failures.
+func (k *Keeper) Sync(ctx context.Context, limit time.Duration) {
+	var running sync.WaitGroup
+	for _, p := range k.places {
+		running.Go(func() { k.sync(ctx, p, limit) })
+	}
+	running.Wait()
+}
+
+// Run syncs each place after each interval, until ctx is done.
+func (k *Keeper) Run(ctx context.Context, interval time.Duration) {
+	var running sync.WaitGroup
+	for _, p := range k.places {
+		running.Go(func() {
+			for ctx.Err() == nil {
+				k.sync(ctx, p, syncTimeout)
+				select {
+				case <-ctx.Done():
+				case <-time.After(interval):
+				}
+			}
+		})
+	}
+	running.Wait()
+}
+
+func (k *Keeper) sync(running context.Context, p *place, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(running, limit)
+	defer cancel()
+	if p.syncing.acquire(ctx) != nil {
+		return
+	}
+	defer p.syncing.release()
+	if !k.isDue(p) {
+		if _, err := k.Compare(ctx); err != nil || !k.isDue(p) { // the health check reports an outage
+			return
+		}
+	}
+	revision, err := k.exchange(ctx, p)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if running.Err() != nil {
+		return
+	}
+	if err != nil && p.failure == nil {
+		k.cfg.Logger.Error("cannot keep the record of bans and erasures", "record", p.Name, "error", err)
+	}
+	p.revision, p.synced, p.failure = revision, time.Now(), err
+}
+
+func (k *Keeper) isDue(p *place) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return p.revision != k.revision || p.failure != nil || p.unapplied > 0 || time.Since(p.synced) > rereadInterval || p.Own() != (p.foreign == nil)
+}
+
+// exchange reads a place, and adds what it lacks. A record that cannot be read is never replaced. If two nodes write
+// at once, the one with fewer decisions finds the others in the database, and writes again.
+func (k *Keeper) exchange(ctx context.Context, p *place) (revision int, err error) {
+	content := Set{}
+	err = p.Read(ctx, content)
+	own := p.Own()
+	k.mu.Lock()
+	if err != nil {
+		content.Merge(p.foreign)
+	}
+	if p.foreign = content; own {
+		p.foreign = nil
+		if len(content.without(k.own)) > 0 {
+			k.own.Merge(content)
+			k.revision++
+		}
+	}
+	k.settled = false
+	k.mu.Unlock()
+	if _, failure := k.Compare(ctx); failure != nil {
+		return -1, err // the next round tries again
+	}
+	k.mu.Lock()
+	all, revision := maps.Clone(k.own), k.revision
+	k.mu.Unlock()
+	if err != nil || !own || len(all.without(content)) == 0 {
+		return revision, err
+	}
+	record, err := all.Encode()
+	if err == nil {
+		err = p.Write(ctx, record)
+	}
+	return revision, err
+}
+
+// Problems says why decisions are not saved, and why saved ones are not applied. It names no account.
+func (k *Keeper) Problems() (unsaved, unapplied []string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, p := range k.places {
+		if p.failure != nil {
+			unsaved = append(unsaved, fmt.Sprintf("the record of bans and erasures (%s) cannot be read or written, so a restore could undo them; the log has the cause", p.Name))
+		}
+		if p.unapplied > 0 {
+			unapplied = append(unapplied, fmt.Sprintf("%s has %d bans or erasures that the database lacks, and their accounts are locked out: %s", p.Name, p.unapplied, p.Remedy))
+		}
+	}
+	if k.failure != nil {
+		unapplied = append(unapplied, "the database has lost bans or erasures, and refuses to store them again; the log has the cause")
+	}
+	return unsaved, unapplied
+}
