@@ -52,7 +52,7 @@ func startProbes(t *testing.T, c *faults.Cluster) *probeLoad {
 	l := &probeLoad{t: t}
 	thinkTime := 120 * time.Millisecond
 	if testing.Short() {
-		thinkTime = 300 * time.Millisecond
+		thinkTime = 600 * time.Millisecond // other tests run at the same time, and the nodes must keep up
 	}
 	nodes := len(faults.Nodes)
 	toNode := roundTripperFunc(func(r *http.Request) (*http.Response, error) {

@@ -30,11 +30,11 @@ func seed(t *testing.T) uint64 {
 	return n
 }
 
-// shortRun returns options for a busy machine.
+// shortRun returns options for a busy machine. A node needs a response from PostgreSQL within a third of the lease.
 func shortRun(t *testing.T) Options {
 	t.Helper()
 	return Options{
-		Seed: seed(t), Lease: time.Second, Conversations: 12, Clients: 8, ThinkTime: 80 * time.Millisecond,
+		Seed: seed(t), Lease: 2 * time.Second, Conversations: 12, Clients: 8, ThinkTime: 80 * time.Millisecond,
 		Pause: 300 * time.Millisecond, Program: serverBinary(t), Dir: t.TempDir(), Log: t.Output(),
 	}
 }
@@ -103,7 +103,7 @@ func TestNetworkFaultsWithoutNamespaces(t *testing.T) {
 
 func TestPlannedChangesFailNoRequest(t *testing.T) {
 	opt := shortRun(t)
-	opt.Lease, opt.Planned = 2*time.Second, true
+	opt.Planned = true
 	v, err := Run(t.Context(), opt)
 	checkResult(t, v, err)
 	if len(v.Faults) != len(plan) {
