@@ -23,14 +23,20 @@ GOTESTFLAGS := -race -tags=nomsgpack "-gcflags=all=$(QUICK) -l" "-gcflags=std=$(
 TOOLFLAGS   := "-gcflags=all=-dwarf=false -l" -gcflags=std=
 # The benchmarks are excluded because they need large libraries that nothing else uses.
 PACKAGES = $(filter-out catbird/test/bench,$(shell go list ./...))
-# These packages start clusters and mostly wait for leases to expire. They start first and run one
-# at a time, in parallel with the other packages.
-CLUSTERS := catbird/cmd/catbird-server
-# These are the slowest of the other packages, so they start next.
-FIRST    := catbird/server catbird/persistence/postgres
+# make test and make test-more divide the tests between them. The tests of two packages start whole
+# nodes and mostly wait, so they start first, in parallel with the other packages. Of
+# cmd/catbird-server, make test runs PROCESS_TESTS. Of server, it runs all but SLOW_SERVER_TESTS.
+PROCESS_TESTS     := TestNodeFailures TestNodeStoppedInTheMiddleOfAnAppend TestRetryAcrossACrash TestLogLines
+SLOW_SERVER_TESTS := TestTwoServersOnOneDatabase TestEventsAcrossNodes TestConcurrentChangesAreNumberedConsecutively \
+	TestDatabaseOutage TestStalledDatabaseAndLostResponses TestOwnerHintAvoidsForwarding TestTraceAcrossNodes \
+	TestPushSurvivesTheKillOfASingleNode TestClusterInAdminAPI TestRedisOutageInAdminAPI TestHangingCollector \
+	TestShutdownResetsAlmostNoConnection TestClientResubscribes TestPoolExhausted
+pattern = '^($(subst $() ,|,$(strip $(1))))$$'
+# This is the slowest of the other packages, so it starts next.
+FIRST := catbird/persistence/postgres
 # make test-more tests these packages, and make test all others.
 MORE_CLUSTERS := catbird/test/chaos catbird/test/demo
-MORE          := $(addprefix catbird/,test/security cmd/catbirdctl internal/workload \
+MORE          := $(addprefix catbird/,test/security test/protected cmd/catbirdctl internal/workload \
 	$(addprefix test/,fakestore faults harness linearizability model mutations network release servers))
 
 .PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
@@ -51,17 +57,20 @@ test test-more test-web test-chart lint: export GOGC = 400
 test: cc ## Test the server with the race detector on SQLite, PostgreSQL and Redis, and the TypeScript client against three nodes
 	@$(SERVERS) $(MAKE) -sj2 test-clusters test-packages test-client-core
 
-test-more: cc ## Run the slower tests: chaos runs, hostile input, catbirdctl, the demo, other MLS libraries, and the tests of the test tools
+test-more: cc ## Run the slower tests: chaos runs, more faults of nodes and clients, hostile input, the commands, other MLS libraries, and the test tools
 	@$(SERVERS) $(MAKE) -sj2 test-more-clusters test-more-packages test-client-more
 
 .PHONY: test-more test-clusters test-packages test-more-clusters test-more-packages demo-race cc
 test-clusters: demo-race
-	$(TEST) $(GOTESTFLAGS) -short -p 1 $(CLUSTERS)
+	$(TEST) $(GOTESTFLAGS) -short -run $(call pattern,$(PROCESS_TESTS)) ./cmd/catbird-server
+	$(TEST) $(GOTESTFLAGS) -short -skip $(call pattern,$(SLOW_SERVER_TESTS)) ./server
 
 test-packages: demo-race
-	$(TEST) $(GOTESTFLAGS) -short $(FIRST) $(filter-out $(FIRST) $(CLUSTERS) $(MORE) $(MORE_CLUSTERS),$(PACKAGES))
+	$(TEST) $(GOTESTFLAGS) -short $(FIRST) $(filter-out catbird/cmd/catbird-server catbird/server $(FIRST) $(MORE) $(MORE_CLUSTERS),$(PACKAGES))
 
 test-more-clusters: demo-race
+	$(TEST) $(GOTESTFLAGS) -short -skip $(call pattern,$(PROCESS_TESTS)) ./cmd/catbird-server
+	$(TEST) $(GOTESTFLAGS) -short -run $(call pattern,$(SLOW_SERVER_TESTS)) ./server
 	$(TEST) $(GOTESTFLAGS) -short -p 1 $(MORE_CLUSTERS)
 
 test-more-packages: demo-race
@@ -125,9 +134,10 @@ chat: web ## Run three nodes and an encrypted web chat on 127.0.0.1
 test-client: test-client-core test-client-more ## Test the TypeScript client against three nodes
 
 test-client-core: client-js demo-race
-	@$(WITH_DEMO) $(NPM) test
+	@$(WITH_DEMO) $(NPM) run --silent test:core
 
 test-client-more: client-js demo-race
+	@$(WITH_DEMO) $(NPM) run --silent test:more
 	go build $(GOTESTFLAGS) -o $(BIN)/mlscheck ./test/mlscheck
 	@$(WITH_DEMO) $(NPM) run --silent test:mls
 

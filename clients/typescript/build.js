@@ -64,6 +64,8 @@ await build({
   ...common,
   entryPoints: [
     'test/all.ts',
+    'test/core.ts',
+    'test/more.ts',
     'test/mls/all.ts',
     'test/pds/all.ts',
     'test/pds/main.ts',
