@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"catbird/actor"
+	"catbird/cluster/admission"
 	"catbird/cluster/dispatch"
 	"catbird/cluster/lease"
 	"catbird/cluster/membership"
@@ -50,7 +51,7 @@ type Config struct {
 	SessionTTL time.Duration
 
 	// Redis connects the nodes of a cluster. If nil, this node is the only one, and
-	// the next four fields are not used.
+	// the next five fields are not used.
 	Redis       *redis.Client
 	Label       string                 // separates clusters that share Redis or a network
 	Credentials *transport.Credentials // authenticate this node, and verify others
@@ -59,6 +60,9 @@ type Config struct {
 	// HandoffConcurrency is how many batches of conversations move to other nodes
 	// at the same time.
 	HandoffConcurrency int
+	// OnExcluded is called when this node stops serving because the cluster uses another database.
+	// It must not block, and may be nil.
+	OnExcluded func()
 
 	// RequestContext returns the request id and the W3C traceparent to send along
 	// when a request continues on another node.
@@ -81,6 +85,7 @@ type Cluster struct {
 	log *slog.Logger
 
 	// These are nil in a cluster of one.
+	guard  *admission.Guard
 	owners *redis.Leases
 	leases *lease.Manager
 	client *transport.Client
@@ -113,7 +118,7 @@ func (c *Cluster) build() error {
 
 	dispatchConfig := dispatch.Config{
 		Node: cfg.Node, Store: cfg.Store, Policy: cfg.Policy, Flags: cfg.Flags, Cluster: c,
-		Session: c.sessionID, Trusted: c.trusted, Renewed: c.Session.RenewedSince,
+		Session: c.sessionID, Trusted: c.Session.Trusted, Renewed: c.Session.RenewedSince,
 		RequestContext: cfg.RequestContext, TracerProvider: cfg.TracerProvider, Logger: cfg.Logger, Registerer: cfg.Registerer,
 	}
 	actorConfig := cfg.Actors
@@ -126,7 +131,9 @@ func (c *Cluster) build() error {
 		return err
 	}
 	if cfg.Redis != nil {
-		c.connect()
+		if err := c.connect(); err != nil {
+			return err
+		}
 		dispatchConfig.Peers, dispatchConfig.Paused, actorConfig.Lease = c, c.hasLegacyMember, c.leases
 	}
 	c.Dispatcher = dispatch.New(dispatchConfig)
@@ -137,7 +144,7 @@ func (c *Cluster) build() error {
 	c.Session.OnReleaseRequested(c.Dispatcher.ReleaseRequested)
 	c.Session.OnLost(c.dropSession)
 	if cfg.Redis != nil {
-		c.Server = transport.NewServer(transport.ServerConfig{Handler: c.Dispatcher, Logger: cfg.Logger, Registerer: cfg.Registerer})
+		c.Server = transport.NewServer(transport.ServerConfig{Handler: c.Dispatcher, Serves: c.servesNode, Logger: cfg.Logger, Registerer: cfg.Registerer})
 	}
 	run, cancel := context.WithCancelCause(context.Background())
 	c.backgroundCtx = run
@@ -157,12 +164,18 @@ func (c *Cluster) dropSession(s *session.Session) {
 }
 
 // connect creates the components that find and call other nodes.
-func (c *Cluster) connect() {
+func (c *Cluster) connect() (err error) {
 	cfg := &c.cfg
+	c.guard, err = admission.New(admission.Config{
+		Members: c.Members, Sessions: c.Session, OnChange: c.setAdmitted, Logger: cfg.Logger, Registerer: cfg.Registerer,
+	})
+	if err != nil {
+		return fmt.Errorf("configuring admission: %w", err)
+	}
 	c.owners = redis.NewLeases(redis.LeasesConfig{Redis: cfg.Redis, Label: cfg.Label, Registerer: cfg.Registerer})
 	c.leases = lease.NewManager(lease.ManagerConfig{
 		Store: c.owners, Node: cfg.Node, Address: func() string { return c.address }, TTL: cfg.SessionTTL,
-		Session: c.sessionID, SinceRenewal: c.Session.SinceRenewal,
+		Session: c.sessionID, SinceRenewal: c.Session.SinceRenewal, Live: c.Session.Live,
 		Claims: func(yield func(string, string, int64) bool) { c.Actors.EachClaim(yield) },
 		Logger: cfg.Logger, Registerer: cfg.Registerer,
 	})
@@ -170,6 +183,7 @@ func (c *Cluster) connect() {
 	c.hooks.Add("gossip", 0, c.leaveGossip)
 	c.client = transport.NewClient(transport.ClientConfig{Credentials: cfg.Credentials, Logger: cfg.Logger, Registerer: cfg.Registerer})
 	c.hooks.Add("connections to other nodes", 0, c.client.Close)
+	return nil
 }
 
 func (c *Cluster) buildRing() (err error) {
@@ -199,7 +213,8 @@ func (c *Cluster) SetAddress(address string) error {
 }
 
 // Start begins a session, joins the other nodes and waits until this node may own
-// conversations. ctx only bounds Start. The node remains in the cluster until Stop is called.
+// conversations, which it may not while the cluster uses another database. ctx only bounds Start.
+// The node remains in the cluster until Stop is called.
 func (c *Cluster) Start(ctx context.Context) error {
 	if err := c.Session.Start(ctx); err != nil {
 		return fmt.Errorf("starting the session: %w", err)
@@ -209,16 +224,17 @@ func (c *Cluster) Start(ctx context.Context) error {
 		if err := c.Members.Start(ctx); err != nil {
 			return fmt.Errorf("joining the cluster: %w", err)
 		}
+		if err := c.awaitAdmission(ctx); err != nil {
+			return err
+		}
+	} else {
+		c.setAdmitted(true)
 	}
-	c.Members.SetState(membership.Ready)
-	if c.draining.Load() { // Drain was called in the meantime
-		c.Members.SetState(membership.Leaving)
-	}
-	if _, err := c.Ring.Set(c.Members.View().Ready()); err != nil {
+	if _, err := c.Ring.Set(c.peers().Ready()); err != nil {
 		return fmt.Errorf("building the ring: %w", err)
 	}
 	if c.cfg.Redis != nil {
-		c.background.Go(func() { _ = c.Ring.Follow(c.backgroundCtx, c.Members) }) // returns only when canceled
+		c.background.Go(func() { _ = c.Ring.Follow(c.backgroundCtx, c.guard) }) // returns only when canceled
 		c.background.Go(c.handOff)
 	}
 	return nil
@@ -257,7 +273,7 @@ func (c *Cluster) AwaitHandoff(ctx context.Context) {
 }
 
 func (c *Cluster) othersReady() bool {
-	for _, name := range c.Members.View().Ready() {
+	for _, name := range c.peers().Ready() {
 		if name != c.cfg.Node {
 			return true
 		}
@@ -338,6 +354,9 @@ func (c *Cluster) Call(ctx context.Context, node, address string, r transport.Re
 	if m, ok := c.Members.View().Member(node); ok && m.Legacy {
 		return transport.Response{}, fmt.Errorf("%w: %w", transport.ErrUnreachable, transport.ErrUnsupported)
 	}
+	if !c.guard.Shares(node, address) {
+		return transport.Response{}, fmt.Errorf("%w: %w", transport.ErrUnreachable, errOtherDatabase)
+	}
 	return c.client.Call(ctx, node, address, r)
 }
 
@@ -353,13 +372,6 @@ func (c *Cluster) Draining() bool { return c.draining.Load() }
 
 // Invalidate implements [dispatch.Cluster].
 func (c *Cluster) Invalidate(convo, session string) { c.leases.Release(session, []string{convo}) }
-
-// trusted reports whether the conversations in memory are certainly still owned by
-// this node.
-func (c *Cluster) trusted() bool {
-	s := c.Session.Current()
-	return s != nil && s.Trusted(time.Now())
-}
 
 func (c *Cluster) sessionID() string {
 	if s := c.Session.Current(); s != nil {

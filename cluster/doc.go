@@ -4,6 +4,7 @@
 //
 //   - membership tracks the nodes by gossip, and ring assigns each conversation to
 //     one of them;
+//   - admission keeps out the nodes that use another database;
 //   - session keeps this node's session in the database alive, and ends those of
 //     nodes that have stopped;
 //   - lease records in Redis which node serves a conversation, so that other nodes

@@ -9,6 +9,18 @@ func (h *Hub) SetDatabase(id uint64) (replaced bool) {
 	if old := h.publisher.database.Swap(id); old == 0 || old == id {
 		return false
 	}
+	h.resetLocked()
+	return true
+}
+
+// Reset asks all subscribers to reconnect at once, and forgets all conversations. It never blocks.
+func (h *Hub) Reset() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.resetLocked()
+}
+
+func (h *Hub) resetLocked() {
 	for _, subscriptions := range h.accounts {
 		for _, s := range subscriptions {
 			s.Reconnect(0)
@@ -21,11 +33,10 @@ func (h *Hub) SetDatabase(id uint64) (replaced bool) {
 		h.tasks.unused = append(h.tasks.unused, name)
 	}
 	h.signal()
-	return true
 }
 
 // fromOtherDatabase reports whether the sender of n used another database than this node does. One
-// of the two has not noticed the replacement yet.
+// of the two has not noticed a replacement yet, or has a wrong DATABASE_URL.
 func (h *Hub) fromOtherDatabase(n *notification) bool {
 	return n.Database != 0 && n.Database != h.publisher.database.Load()
 }

@@ -22,6 +22,7 @@ func TestDatabaseIsReplaced(t *testing.T) {
 			e.hub.receive(&notification{Convo: group, Database: database, Rev: rev, Seq: seq, BaseSeq: seq - 1, Rows: []row{{Seq: seq}}})
 		}
 		next(2, 12, 7)
+		e.hub.receive(&notification{Convo: group, Database: 2, DID: alice, Kind: Read, Seq: 6})
 		wantEvents(t, before, "")
 
 		e.db.rev, e.db.seq = 10, 5

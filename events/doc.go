@@ -18,7 +18,7 @@
 //   - If a client reads slowly, [Changed] replaces the messages that do not fit its queue.
 //
 // Revisions count only within one database. When it is replaced, [Hub.SetDatabase] ends all
-// subscriptions. A Hub never delivers a write of another database than its own.
+// subscriptions. A Hub never delivers an event of another database than its own.
 //
 // A former member receives nothing after the commit that removed it: each revision names the
 // members who have left, and a Hub never skips a revision without reading the members again.

@@ -246,6 +246,7 @@ func (h *Hub) receive(n *notification) {
 	defer h.mu.Unlock()
 	c := h.convos[n.Convo]
 	switch {
+	case n.DID != "" && h.fromOtherDatabase(n):
 	case n.DID != "":
 		h.receiveForAccount(n)
 	case n.Compare && n.Convo == "":

@@ -88,7 +88,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	}
 	node := adminNode{s}
 	s.admin = admin.New(admin.Config{
-		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, Logger: log,
+		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, CheckDatabase: s.checkDatabase, Logger: log,
 		Erasures: s.eventStore, ErasureRequested: s.erasureRequested,
 		Moderation: s.adminModeration(),
 		Files:      adminFiles{s},
@@ -136,26 +136,6 @@ func (s *Server) buildEvents(log *slog.Logger) {
 	s.hooks.Add("events", 0, s.events.Stop)
 }
 
-// watchDatabase makes the node forget what it knows when PostgreSQL is replaced or restarted,
-// because the database may have gone back in time. An embedded database cannot be replaced while
-// the node runs.
-func (s *Server) watchDatabase() {
-	db, ok := s.store.(interface{ WatchIdentity(func(uint64)) func() })
-	if !ok {
-		return
-	}
-	stop := db.WatchIdentity(func(id uint64) {
-		if s.events.SetDatabase(id) {
-			s.cluster.Session.Replace()
-			s.log.Warn("the database was restarted or replaced: reconnecting subscribers and reloading conversations")
-		}
-	})
-	s.hooks.Add("database identity", 0, func(context.Context) error {
-		stop()
-		return nil
-	})
-}
-
 func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) error {
 	c := &s.cfg.Cluster
 	keys, err := c.GossipKeys()
@@ -166,7 +146,7 @@ func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) er
 		Node: c.NodeName, Version: s.version, Store: s.eventStore, Policy: s.cfg.ConversationPolicy(), SessionTTL: c.LeaseTTL,
 		Flags:  dispatch.Flags{ActorSystem: bool(s.cfg.Actors.Enable), RolloutPercent: s.cfg.Actors.RolloutPercent},
 		Actors: actor.Config{MaxActors: s.cfg.Actors.Max, MailboxSize: s.cfg.Actors.MailboxSize, IdleTimeout: s.cfg.Actors.IdleTimeout, UnreadInterval: unreadInterval},
-		Redis:  s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency,
+		Redis:  s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency, OnExcluded: s.events.Reset,
 		Gossip: membership.Config{
 			BindHost: c.GossipHost, BindPort: c.GossipPort, Advertise: c.GossipAdvertise, Join: c.GossipJoin, Keys: keys,
 		},

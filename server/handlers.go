@@ -109,7 +109,7 @@ func (s *Server) serveClient(w http.ResponseWriter, r *http.Request) {
 		s.servePublic(w, r)
 		return
 	}
-	if !s.databaseReady.Load() {
+	if !s.databaseReady.Load() || !s.cluster.Admitted() {
 		w.Header().Set("Connection", "close") // do not wait for the body
 		writeJSON(w, http.StatusServiceUnavailable, map[string]string{
 			"error": string(conversation.Unavailable), "message": "this server is starting, or waits for its database",

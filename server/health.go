@@ -118,6 +118,7 @@ const (
 	unhealthy   = "unhealthy"
 	unreachable = "unreachable"
 	rejecting   = "rejecting"
+	mismatch    = "mismatch"
 )
 
 // checks returns the health of this node's dependencies. It takes at most probeTimeout.
@@ -133,6 +134,9 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 	c.Storage = healthy
 	if problems := s.storage.check(ctx); len(problems) > 0 {
 		c.Storage, c.problems = "full", append(c.problems, problems...)
+	}
+	if problem := s.cluster.DatabaseProblem(); problem != "" {
+		c.Database, c.problems = mismatch, append(c.problems, problem)
 	}
 	if s.probe.check(ctx) != nil {
 		c.Database = unhealthy
@@ -177,10 +181,11 @@ func (s *Server) serveLive(w http.ResponseWriter, _ *http.Request) {
 func (s *Server) serveReady(w http.ResponseWriter, r *http.Request) {
 	state := s.State()
 	checks := map[string]bool{
-		"database": state != Joining && s.probe.check(r.Context()) == nil,
-		"session":  s.cluster.Session.Current() != nil,
-		"joined":   state != Joining,
-		"staying":  state != Leaving && state != Gone,
+		"database":     state != Joining && s.probe.check(r.Context()) == nil,
+		"session":      s.cluster.Session.Current() != nil,
+		"sameDatabase": s.cluster.DatabaseProblem() == "",
+		"joined":       state != Joining,
+		"staying":      state != Leaving && state != Gone,
 	}
 	ready := readiness{Ready: true, Checks: checks}
 	status := http.StatusOK

@@ -182,5 +182,11 @@ func (s *Server) GossipAddr() string { return s.cluster.Members.View().Self().Go
 // Ready returns a channel that is closed when the node first becomes ready.
 func (s *Server) Ready() <-chan struct{} { return s.ready }
 
-// State returns the current state.
-func (s *Server) State() State { return State(s.state.Load()) }
+// State returns the current state. A node is joining again while its cluster uses another database.
+func (s *Server) State() State {
+	state := State(s.state.Load())
+	if state == Ready && !s.cluster.Admitted() {
+		return Joining
+	}
+	return state
+}

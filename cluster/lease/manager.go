@@ -30,7 +30,7 @@ type Store interface {
 	Touch(ctx context.Context, session string, convos []string) error
 }
 
-// ManagerConfig configures a Manager. All fields but Registerer are required.
+// ManagerConfig configures a Manager. All fields but Live and Registerer are required.
 type ManagerConfig struct {
 	Store Store
 	Node  string
@@ -45,6 +45,9 @@ type ManagerConfig struct {
 	// the session. The session expires in Redis no later than in the database, so
 	// that other nodes do not send requests to a node that cannot serve them.
 	SinceRenewal func() time.Duration
+	// Live reports whether a session is known to be live in this node's database. The leases of
+	// other sessions may belong to a node with another database, and are ignored. If nil, all count.
+	Live func(session string) bool
 	// Claims yields every claim in memory, in any order, until yield returns false.
 	Claims func(yield func(convo, session string, fence int64) bool)
 	Logger *slog.Logger
@@ -174,6 +177,9 @@ func (m *Manager) takeOver(ctx context.Context, session, convo string) (*persist
 			return nil, err
 		}
 		if alive && current.Session != session {
+			if m.cfg.Live != nil && !m.cfg.Live(current.Session) {
+				break
+			}
 			m.acquisitions.WithLabelValues("held").Inc()
 			return &current, nil
 		}

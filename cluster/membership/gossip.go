@@ -328,7 +328,7 @@ func (g *Gossip) encodeLocked() {
 // rebuildView replaces the view if the members have changed.
 func (g *Gossip) rebuildView() {
 	g.mu.Lock()
-	next := newView(g.self.Name, g.currentLocked())
+	next := NewView(g.self.Name, g.currentLocked())
 	old := g.view.Load()
 	changed := old == nil || !next.equal(old)
 	if changed {

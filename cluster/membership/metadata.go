@@ -14,7 +14,7 @@ import (
 // ignore extra bytes of a value, so newer nodes may add both.
 //
 // The library's limit is 512 bytes. The longest metadata has 2 + 128 + 255 + 64 bytes of
-// text and less than 40 other bytes.
+// text and less than 50 other bytes.
 const (
 	metadataMarker = 0xCB
 
@@ -25,6 +25,7 @@ const (
 	tagRollout  = 5 // percent
 	tagInternal = 6 // text, host:port
 	tagVersion  = 7 // text
+	tagDatabase = 8 // a Database
 
 	// Legacy nodes read only the first two flags. To them, other nodes have no actors, so they
 	// neither forward requests nor offer conversations to those nodes.
@@ -76,6 +77,9 @@ func (i incarnation) encode() []byte {
 	field(tagRollout, byte(i.RolloutPercent))
 	field(tagInternal, []byte(i.InternalAddress)...)
 	field(tagVersion, []byte(i.Version[:min(len(i.Version), maxVersion)])...)
+	if i.Database != (Database{}) {
+		field(tagDatabase, i.Database.encode()...)
+	}
 	return b
 }
 
@@ -110,6 +114,8 @@ func (i *incarnation) set(tag byte, v []byte) error {
 		i.InternalAddress = string(v)
 	case tagVersion:
 		i.Version = string(v)
+	case tagDatabase:
+		return i.Database.decode(v)
 	case tagStarted:
 		if len(v) < 8 {
 			return errors.New("start is too short")

@@ -66,7 +66,7 @@ func TestFlagsOfLegacyNodes(t *testing.T) {
 	if err != nil || !old.Legacy || !old.ActorsEnabled {
 		t.Errorf("a legacy node was decoded as %+v, %v", old, err)
 	}
-	if newView("a", []Member{inc.Member}).HasLegacy() || !newView("b", []Member{old.Member, {Name: "b"}}).HasLegacy() {
+	if NewView("a", []Member{inc.Member}).HasLegacy() || !NewView("b", []Member{old.Member, {Name: "b"}}).HasLegacy() {
 		t.Error("HasLegacy is wrong")
 	}
 }

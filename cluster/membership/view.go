@@ -46,6 +46,7 @@ type Member struct {
 	ActorsEnabled   bool
 	RolloutPercent  int // 0 to 100
 	Version         string
+	Database        Database
 	// Legacy is true for a node of release 21f0b9e, which neither sends nor serves calls over HTTP.
 	Legacy bool
 }
@@ -58,8 +59,8 @@ type View struct {
 	legacy  bool
 }
 
-// newView takes ownership of members, which have distinct names.
-func newView(self string, members []Member) *View {
+// NewView returns the view of the node self. It takes ownership of members, which have distinct names.
+func NewView(self string, members []Member) *View {
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
 	v := &View{self: self, members: members}
 	for _, m := range members {
@@ -96,6 +97,11 @@ func (v *View) Member(name string) (Member, bool) {
 func (v *View) Self() Member {
 	m, _ := v.Member(v.self)
 	return m
+}
+
+// Filter returns a view of this node and the other members for which keep returns true.
+func (v *View) Filter(keep func(Member) bool) *View {
+	return NewView(v.self, slices.DeleteFunc(slices.Clone(v.members), func(m Member) bool { return m.Name != v.self && !keep(m) }))
 }
 
 func (v *View) equal(o *View) bool {

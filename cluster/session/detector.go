@@ -18,7 +18,10 @@ type failureDetector struct {
 
 // heartbeat is the last observed state of one session.
 type heartbeat struct {
+	node     string
+	address  string
 	counter  int64
+	began    time.Time // the session began after this time; zero: before the first response
 	since    time.Time // arrival of the first response with this counter
 	renewed  time.Time // the session was renewed after this time; zero: never observed
 	extended bool      // since has been reset once after a gap in the responses
@@ -39,12 +42,13 @@ func (d *failureDetector) observe(sent, arrived time.Time, live []persistence.Se
 		h, known := d.seen[s.ID]
 		switch {
 		case !known:
-			h = heartbeat{counter: s.Counter, since: arrived}
+			h = heartbeat{counter: s.Counter, since: arrived, began: d.sent}
 		case h.counter != s.Counter:
 			h = heartbeat{counter: s.Counter, since: arrived, renewed: d.sent}
 		case !h.extended && gap > max(s.TTL/2, 2*pollInterval):
 			h.since, h.extended = arrived, true
 		}
+		h.node, h.address = s.Node, s.Address
 		seen[s.ID] = h
 		if s.ID == ownID {
 			continue

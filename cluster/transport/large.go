@@ -141,7 +141,7 @@ func (s *Server) serveLarge(w http.ResponseWriter, req *http.Request) {
 	defer context.AfterFunc(s.ctx, func() { abort(req) })()
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(readTimeout)) // fails only on a closed connection
 
-	resp, change, err := s.receiveLarge(ctx, req.Body, size)
+	resp, change, err := s.receiveLarge(ctx, callerOf(req), req.Body, size)
 	var out bytes.Buffer
 	if err != nil || ctx.Err() != nil || encoding.MarshalToBuffer(newResponseMessage(&resp), &out) != nil {
 		abort(req)
@@ -155,7 +155,7 @@ func (s *Server) serveLarge(w http.ResponseWriter, req *http.Request) {
 }
 
 // receiveLarge reads a request of size bytes and executes it.
-func (s *Server) receiveLarge(ctx context.Context, body io.Reader, size int) (resp Response, change bool, err error) {
+func (s *Server) receiveLarge(ctx context.Context, node string, body io.Reader, size int) (resp Response, change bool, err error) {
 	if !s.reserve(size) {
 		_, err := io.Copy(io.Discard, body) // otherwise the caller might not receive the response
 		return Response{Status: statusBusy}, true, err
@@ -171,5 +171,5 @@ func (s *Server) receiveLarge(ctx context.Context, body io.Reader, size int) (re
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return s.handle(ctx, &r), r.Change != nil, nil
+	return s.handleFrom(ctx, node, &r), r.Change != nil, nil
 }

@@ -26,7 +26,10 @@ const maxDuration = time.Minute
 
 // ServerConfig configures a Server. Handler and Logger are required.
 type ServerConfig struct {
-	Handler    Handler
+	Handler Handler
+	// Serves reports whether the requests of the named node may be executed. If not, the response
+	// is NotOwner. If nil, all nodes are served.
+	Serves     func(node string) bool
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // if nil, the metrics are not exported
 }
@@ -204,6 +207,28 @@ func (s *Server) reserve(n int) bool {
 }
 
 func (s *Server) release(n int) { s.bytes.Add(-int64(n)) }
+
+// callerOf returns the name of the node that has sent r.
+func callerOf(r *http.Request) string { return r.TLS.PeerCertificates[0].Subject.CommonName }
+
+func (s *Server) serves(node string) bool { return s.cfg.Serves == nil || s.cfg.Serves(node) }
+
+// handleFrom handles a request of the named node. The response is void if that node is no longer
+// served when it is ready: this node may have used another database in the meantime.
+func (s *Server) handleFrom(ctx context.Context, node string, r *Request) Response {
+	if !s.serves(node) {
+		return Response{Status: NotOwner}
+	}
+	resp := s.handle(ctx, r)
+	switch {
+	case s.serves(node):
+		return resp
+	case r.Change != nil:
+		return Response{Status: Refused, Refusal: conversation.NewError(conversation.OutcomeUnknown, "the database was replaced")}
+	default:
+		return Response{Status: NotOwner}
+	}
+}
 
 // handle calls the handler. If the handler panics, only this request fails.
 func (s *Server) handle(ctx context.Context, r *Request) (resp Response) {

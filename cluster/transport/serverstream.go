@@ -60,8 +60,7 @@ func (c *serverStream) run() {
 	aborted := len(c.running)
 	c.mu.Unlock()
 	if aborted > 0 {
-		node := c.request.TLS.PeerCertificates[0].Subject.CommonName
-		c.server.log.Info("lost connection from node", "peer", node, "requests", aborted, "error", err)
+		c.server.log.Info("lost connection from node", "peer", callerOf(c.request), "requests", aborted, "error", err)
 	}
 	c.cancel(err)
 	c.handlers.Wait()
@@ -153,7 +152,7 @@ func (c *serverStream) receive(id uint64, body []byte) {
 		return
 	}
 	if r.Change == nil && r.Convo != "" && !r.sampled() {
-		if resp, ok := s.cfg.Handler.TryEpoch(r.Convo, r.Caller); ok {
+		if resp, ok := s.cfg.Handler.TryEpoch(r.Convo, r.Caller); ok && s.serves(callerOf(c.request)) {
 			c.respond(id, false, &resp)
 			return
 		}
@@ -165,7 +164,7 @@ func (c *serverStream) receive(id uint64, body []byte) {
 		return
 	}
 	c.handlers.Go(func() {
-		resp := s.handle(ctx, &r)
+		resp := s.handleFrom(ctx, callerOf(c.request), &r)
 		cancel()
 		s.release(size)
 		c.respond(id, r.Change != nil, &resp)

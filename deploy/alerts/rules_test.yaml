@@ -601,6 +601,27 @@ tests:
     eval_time: 2m
     exp_samples:
     - {labels: '{alertname="CatbirdNameTaken"}', value: 1}
+- name: 'a failover, then a node with another database, then one of an earlier release'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'cluster_database_mismatch{job="catbird",instance="b"}'
+    values: '0 0 1 0x4 1x7 0x20'
+  - series: 'cluster_members_other_database{job="catbird",instance="a"}'
+    values: '0x19 1x10'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 2m
+    exp_samples: []
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 6m
+    exp_samples:
+    - {labels: '{alertname="CatbirdDatabaseMismatch"}', value: 1}
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 12m
+    exp_samples:
+    - {labels: '{alertname="CatbirdDatabaseMismatch"}', value: 1}
 - name: 'a slow hand-off'
   interval: 30s
   input_series:

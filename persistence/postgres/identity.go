@@ -19,7 +19,8 @@ const identityKey = "catbird identity"
 
 // identity tracks which database the pools are connected to. The newest connection decides.
 type identity struct {
-	current atomic.Uint64 // 0 before the first connection
+	current atomic.Uint64          // 0 before the first connection
+	schema  atomic.Pointer[string] // nil before the first connection
 
 	mu       sync.Mutex // held while watchers run, so that no new connection is used before they return
 	watchers map[*func(uint64)]bool
@@ -27,8 +28,8 @@ type identity struct {
 
 // read reads the identity of a new connection, and calls the watchers if it is another one.
 func (i *identity) read(ctx context.Context, conn *pgx.Conn) error {
-	var text string
-	if err := conn.QueryRow(ctx, identitySQL, pgx.QueryExecModeExec).Scan(&text); err != nil {
+	var text, schema string
+	if err := conn.QueryRow(ctx, `SELECT (`+identitySQL+`), coalesce(current_schema(), '')`, pgx.QueryExecModeExec).Scan(&text, &schema); err != nil {
 		return fmt.Errorf("identify the database: %w", err)
 	}
 	hash := fnv.New64a()
@@ -37,6 +38,7 @@ func (i *identity) read(ctx context.Context, conn *pgx.Conn) error {
 	conn.PgConn().CustomData()[identityKey] = id
 	i.mu.Lock()
 	defer i.mu.Unlock()
+	i.schema.Store(&schema)
 	if i.current.Swap(id) != id {
 		for f := range i.watchers {
 			(*f)(id)
@@ -49,6 +51,15 @@ func (i *identity) read(ctx context.Context, conn *pgx.Conn) error {
 func (i *identity) matches(conn *pgx.Conn) bool {
 	id, _ := conn.PgConn().CustomData()[identityKey].(uint64)
 	return id == i.current.Load()
+}
+
+// Schema returns the schema of Catbird's tables, or "" before the identity is known. One database
+// can hold several installations, each in its own schema. Watchers of the identity may call it.
+func (s *Store) Schema() string {
+	if schema := s.identity.schema.Load(); schema != nil {
+		return *schema
+	}
+	return ""
 }
 
 // WatchIdentity calls f with the identity of the database as soon as it is known, and again when a

@@ -30,8 +30,11 @@ type Config struct {
 	Files Files
 	// Drain makes the node leave the cluster without stopping it. It returns immediately
 	// and may be called any number of times.
-	Drain  func()
-	Logger *slog.Logger
+	Drain func()
+	// CheckDatabase returns an error while the node's database is not that of its cluster. Routes
+	// that use the database then return this error. It may be nil.
+	CheckDatabase func() error
+	Logger        *slog.Logger
 }
 
 const (

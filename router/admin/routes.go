@@ -3,6 +3,7 @@ package admin
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/gin-gonic/gin"
@@ -52,9 +53,25 @@ func (a *API) newRoutes() http.Handler {
 // route adds a route such as "GET /conversations/{convoId}". A route for GET also serves HEAD.
 func (a *API) route(engine *gin.Engine, pattern string, h handler) {
 	method, path, _ := strings.Cut(strings.NewReplacer("{", ":", "}", "").Replace(pattern), " ")
+	if a.cfg.CheckDatabase != nil && !slices.Contains(nodePaths, path) {
+		h = a.withDatabase(h)
+	}
 	engine.Handle(method, path, a.handle(h))
 	if method == http.MethodGet {
 		engine.HEAD(path, a.handle(h))
+	}
+}
+
+// nodePaths are the routes that describe or control the node itself.
+var nodePaths = []string{"/node", "/cluster", "/flags", "/actors", "/drain"}
+
+// withDatabase refuses requests while the node uses another database than its cluster.
+func (a *API) withDatabase(h handler) handler {
+	return func(r *http.Request) (int, any, error) {
+		if err := a.cfg.CheckDatabase(); err != nil {
+			return 0, nil, err
+		}
+		return h(r)
 	}
 }
 

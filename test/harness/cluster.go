@@ -140,10 +140,10 @@ func (c *Cluster) Start(ctx context.Context, nc NodeConfig) (*Node, error) {
 	select {
 	case <-n.ready:
 	case <-n.done:
-		return nil, fmt.Errorf("node %s exited before it was ready: %s", nc.Name, n.lastLines())
+		return nil, fmt.Errorf("node %s exited before it was ready: %s", nc.Name, n.LastLines())
 	case <-ctx.Done():
 		n.kill()
-		return nil, fmt.Errorf("node %s is not ready: %w; its last log lines: %s", nc.Name, ctx.Err(), n.lastLines())
+		return nil, fmt.Errorf("node %s is not ready: %w; its last log lines: %s", nc.Name, ctx.Err(), n.LastLines())
 	}
 	c.mu.Lock()
 	c.nodes[n.Name] = n

@@ -153,7 +153,8 @@ func (n *Node) log(text []byte) {
 	}
 }
 
-func (n *Node) lastLines() string {
+// LastLines returns the newest lines of the node's log.
+func (n *Node) LastLines() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return strings.Join(n.last, "\n")

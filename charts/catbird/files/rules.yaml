@@ -359,6 +359,16 @@ groups:
       summary: Two Catbird nodes have the same name
       description: Another node has the same NODE_NAME as {{ $labels.instance }}, which therefore stops.
       runbook_url: docs/runbooks.md#catbirdnametaken
+  - alert: CatbirdDatabaseMismatch
+    expr: |-
+      max by (namespace, job) (cluster_database_mismatch{job=~".*catbird.*"}) > 0
+      or max by (namespace, job) (cluster_members_other_database{job=~".*catbird.*"}) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: Catbird nodes use different databases
+      description: Nodes of {{ $labels.job }} use different databases, and only those of one database are ready. Check that it is the right one.
+      runbook_url: docs/runbooks.md#catbirddatabasemismatch
   - alert: CatbirdHandoffSlow
     expr: handoff_running{job=~".*catbird.*"} == 1
     for: 30s

@@ -1,0 +1,24 @@
+// Package admission keeps a cluster on one database.
+//
+// Each node announces the identity of its database in gossip. A [Guard] uses it in two ways:
+//
+//   - Nodes with different databases are isolated. They are not in each other's ring, and neither
+//     calls the other.
+//   - The databases are ranked, and only the nodes of the first are admitted: they become ready and
+//     serve clients.
+//
+// The ranking prefers established nodes: those that have served beside another node, or alone for
+// five minutes. A node with a wrong DATABASE_URL has just started, so no number of such nodes
+// displaces the others. In a failover, established nodes move to the new database, and the ranking
+// follows them.
+//
+// A node that keeps losing is refused. It serves again only together with a node that is not, so a
+// restart of the other nodes or an outage of their database never sends clients to a copy.
+//
+//	Unproven -> Established
+//	    |         |    ^
+//	    +-----> Refused
+//
+// Nodes of release 0.3 and earlier announce no database. Such a node shares this node's database if
+// its session is renewed there.
+package admission

@@ -1,0 +1,270 @@
+package admission
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"catbird/cluster/membership"
+	"catbird/cluster/session"
+)
+
+const (
+	// checkInterval is how often a Guard reads the sessions. Changes of the members wake it at once.
+	checkInterval = 100 * time.Millisecond
+	// settleTime is how long gossip takes to spread a change. A disagreement is logged after this
+	// time, and a new node is refused.
+	settleTime = time.Second
+	// failoverTime is how long an established node may lose before it is refused.
+	failoverTime = time.Minute
+	// establishTime is how long a node must serve alone to become established.
+	establishTime = 5 * time.Minute
+	// maxNames is the number of nodes that a message names.
+	maxNames = 5
+)
+
+// Members is the part of [membership.Gossip] that a Guard uses.
+type Members interface {
+	View() *membership.View
+	Subscribe() (changes <-chan struct{}, cancel func())
+	SetDatabase(membership.Database)
+}
+
+// Sessions is the part of [session.Manager] that a Guard uses.
+type Sessions interface {
+	Trusted() bool
+	Presence(node, address string, since time.Time) session.Presence
+}
+
+// Config configures a Guard. All fields but Registerer are required.
+type Config struct {
+	Members  Members
+	Sessions Sessions
+	// OnChange is called when this node is admitted, and when it no longer is. It must not block.
+	OnChange   func(admitted bool)
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer // if nil, the metrics are not exported
+}
+
+// Guard decides whether this node may serve, and which nodes it works with. It notifies its
+// subscribers when [Guard.View] changes. Its methods are safe for concurrent use.
+type Guard struct {
+	membership.Notifier
+	cfg     Config
+	log     *slog.Logger
+	metrics metrics
+
+	database atomic.Pointer[database]
+	view     atomic.Pointer[membership.View]
+	admitted atomic.Bool
+	problem  atomic.Pointer[string]
+
+	mu        sync.Mutex
+	running   bool
+	standing  membership.Standing
+	served    bool      // this node has been admitted before
+	since     time.Time // when this node was last admitted, or began to lose
+	others    string    // the members with another database
+	changedAt time.Time // when others or problem last changed; zero once that is logged
+}
+
+// database is the database that this node uses.
+type database struct {
+	id    uint64
+	since time.Time
+}
+
+// New returns a Guard that admits nothing until Run is called.
+func New(cfg Config) (*Guard, error) {
+	g := &Guard{cfg: cfg, log: cfg.Logger.With("component", "cluster")}
+	g.database.Store(&database{})
+	g.view.Store(cfg.Members.View())
+	g.problem.Store(new(string))
+	var err error
+	g.metrics, err = newMetrics(cfg.Registerer)
+	return g, err
+}
+
+// SetDatabase sets the identity of this node's database, which is never 0. If this node may not
+// serve from that database, it is no longer admitted when SetDatabase returns.
+func (g *Guard) SetDatabase(id uint64) {
+	g.database.Store(&database{id, time.Now()})
+	g.update()
+}
+
+// Run follows the members until ctx is done. Call it after the first attempt to join them.
+func (g *Guard) Run(ctx context.Context) {
+	changes, cancel := g.cfg.Members.Subscribe()
+	defer cancel()
+	tick := time.NewTicker(checkInterval)
+	defer tick.Stop()
+	g.mu.Lock()
+	g.running = true
+	g.mu.Unlock()
+	for {
+		g.update()
+		select {
+		case <-ctx.Done():
+			return
+		case <-changes:
+		case <-tick.C:
+		}
+	}
+}
+
+// Admitted reports whether this node may serve.
+func (g *Guard) Admitted() bool { return g.admitted.Load() }
+
+// Problem says why this node is not admitted, and how to fix that. It returns "" if the node is
+// admitted, or has not decided yet.
+func (g *Guard) Problem() string { return *g.problem.Load() }
+
+// View returns the members that use this node's database, this node included.
+func (g *Guard) View() *membership.View { return g.view.Load() }
+
+// Shares reports whether another node certainly uses this node's database. address is that of its
+// internal port, or "" if unknown. The node need not be a member.
+func (g *Guard) Shares(node, address string) bool {
+	db := g.database.Load()
+	if m, ok := g.cfg.Members.View().Member(node); ok && m.Database.ID != 0 && (address == "" || address == m.InternalAddress) {
+		return m.Database.ID == db.id
+	}
+	return g.cfg.Sessions.Presence(node, address, db.since) == session.Renewing
+}
+
+// update decides again, and publishes the result.
+func (g *Guard) update() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	own := membership.Database{ID: g.database.Load().id, Standing: g.standing, Connected: g.cfg.Sessions.Trusted()}
+	if g.running {
+		g.decide(g.survey(own), own)
+		own.Standing = g.standing
+	}
+	if g.cfg.Members.View().Self().Database != own {
+		g.cfg.Members.SetDatabase(own)
+	}
+	view := g.cfg.Members.View().Filter(func(m membership.Member) bool { return g.Shares(m.Name, m.InternalAddress) })
+	if old := g.view.Swap(view); !slices.Equal(old.Members(), view.Members()) {
+		g.WakeAll()
+	}
+}
+
+// survey is what this node knows about the databases of the members.
+type survey struct {
+	groups map[uint64]*group
+	// absent lists the ready members of earlier releases that have no session in this node's
+	// database. If pending is true, another one has a session that may be part of a copy.
+	absent  []string
+	pending bool
+	others  []string // all members with another database
+}
+
+func (g *Guard) survey(own membership.Database) (s survey) {
+	view, since := g.cfg.Members.View(), g.database.Load().since
+	var known []membership.Member
+	for _, m := range view.Members() {
+		switch {
+		case m.Name == view.Self().Name:
+			m.Database = own
+		case m.Database.ID == own.ID:
+		case m.Database.ID != 0:
+			s.others = append(s.others, m.Name)
+		case m.State != membership.Ready:
+			continue
+		default:
+			presence := g.cfg.Sessions.Presence(m.Name, m.InternalAddress, since)
+			if presence == session.Absent {
+				s.absent, s.others = append(s.absent, m.Name), append(s.others, m.Name)
+			}
+			s.pending = s.pending || presence == session.Listed
+			if presence != session.Renewing {
+				continue
+			}
+			m.Database = membership.Database{ID: own.ID, Standing: membership.Established, Connected: true}
+		}
+		known = append(known, m)
+	}
+	s.groups = groupByDatabase(known)
+	return s
+}
+
+// decide admits this node or not. Members of earlier releases can only keep a node from starting,
+// because one that has lost its session cannot be told from one with another database.
+func (g *Guard) decide(s survey, own membership.Database) {
+	mine, best := s.groups[own.ID], first(s.groups)
+	admitted, problem := false, ""
+	switch {
+	case best == nil: // the nodes that this one has lost against are gone
+		problem = g.Problem()
+	case best != mine:
+		problem = mismatch(best.names)
+	case !g.served && s.pending:
+	case !g.served && mine.serving == 0 && len(s.absent) > 0:
+		problem = mismatch(s.absent)
+	default:
+		admitted, g.served = true, true
+	}
+	if admitted != g.Admitted() || best == mine && !admitted || !own.Connected || g.since.IsZero() {
+		g.since = time.Now()
+	}
+	g.standing = nextStanding(g.standing, admitted, len(mine.names), time.Since(g.since))
+	g.report(problem, names(s.others))
+	g.metrics.set(problem != "", len(s.others))
+	if g.admitted.Swap(admitted) != admitted {
+		g.cfg.OnChange(admitted)
+	}
+}
+
+// nextStanding returns the standing of a node that has been admitted, or has lost, for the given
+// time. nodes is the number of members with its database.
+func nextStanding(s membership.Standing, admitted bool, nodes int, lasted time.Duration) membership.Standing {
+	switch {
+	case admitted && (nodes > 1 || lasted >= establishTime):
+		return membership.Established
+	case !admitted && (lasted >= failoverTime || lasted >= settleTime && s != membership.Established):
+		return membership.Refused
+	default:
+		return s
+	}
+}
+
+// report publishes the problem. It logs a disagreement only if it lasts, because there is one
+// during each failover.
+func (g *Guard) report(problem, others string) {
+	if problem != g.Problem() || others != g.others {
+		g.problem.Store(&problem)
+		g.others, g.changedAt = others, time.Now()
+	}
+	if g.changedAt.IsZero() || time.Since(g.changedAt) < settleTime {
+		return
+	}
+	g.changedAt = time.Time{}
+	switch {
+	case problem != "":
+		g.log.Error("this node does not use the database of its cluster", "error", problem)
+	case others != "":
+		g.log.Warn("ignoring nodes that use another database", "nodes", others)
+	default:
+		g.log.Info("all nodes use the same database")
+	}
+}
+
+func mismatch(nodes []string) string {
+	return fmt.Sprintf("this node uses another database than its cluster (%s): correct DATABASE_URL and restart the node. "+
+		"To change the cluster's database, stop all nodes first", names(nodes))
+}
+
+func names(nodes []string) string {
+	if len(nodes) > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(nodes[:maxNames], ", "), len(nodes)-maxNames)
+	}
+	return strings.Join(nodes, ", ")
+}

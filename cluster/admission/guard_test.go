@@ -1,0 +1,251 @@
+package admission
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"catbird/cluster/membership"
+	"catbird/cluster/session"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const original, other = 1, 2 // databases
+
+// world is a cluster whose gossip has no delay.
+type world struct {
+	membership.Notifier
+	t *testing.T
+
+	mu       sync.Mutex
+	members  map[string]membership.Member
+	nodes    map[string]*node
+	presence session.Presence // of members that announce no database
+}
+
+// node implements Members and Sessions.
+type node struct {
+	*world
+	name         string
+	guard        *Guard
+	stop         func()
+	disconnected bool
+}
+
+func (n *node) View() *membership.View {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	var members []membership.Member
+	for _, m := range n.members {
+		members = append(members, m)
+	}
+	return membership.NewView(n.name, members)
+}
+
+func (n *node) SetDatabase(d membership.Database) {
+	n.change(n.name, func(m *membership.Member) { m.Database = d })
+}
+
+func (n *node) Trusted() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.disconnected
+}
+
+func (n *node) Presence(string, string, time.Time) session.Presence {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.presence
+}
+
+func (w *world) change(name string, f func(*membership.Member)) {
+	w.mu.Lock()
+	m := w.members[name]
+	m.Name = name
+	f(&m)
+	w.members[name] = m
+	w.mu.Unlock()
+	w.WakeAll()
+}
+
+// start starts or restarts nodes, one after the other. The clock of each is behind that of the one before.
+func (w *world) start(database uint64, names ...string) {
+	for _, name := range names {
+		w.remove(name)
+		n := &node{world: w, name: name}
+		w.change(name, func(m *membership.Member) {
+			m.State, m.Database.ID, m.Started = membership.Joining, database, time.Unix(-time.Now().Unix(), 0)
+		})
+		var err error
+		n.guard, err = New(Config{Members: n, Sessions: n, Logger: slog.New(slog.DiscardHandler), OnChange: func(admitted bool) {
+			w.change(name, func(m *membership.Member) {
+				m.State = map[bool]membership.State{false: membership.Joining, true: membership.Ready}[admitted]
+			})
+		}})
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		n.guard.SetDatabase(database)
+		ctx, cancel := context.WithCancel(w.t.Context())
+		n.stop, w.nodes[name] = cancel, n
+		go n.guard.Run(ctx)
+		w.wait(2 * settleTime)
+	}
+}
+
+func (w *world) remove(names ...string) {
+	for _, name := range names {
+		if n := w.nodes[name]; n != nil {
+			n.stop()
+		}
+		synctest.Wait()
+		w.mu.Lock()
+		delete(w.members, name)
+		delete(w.nodes, name)
+		w.mu.Unlock()
+		w.WakeAll()
+	}
+}
+
+// connect connects nodes to a database, or disconnects them if it is 0.
+func (w *world) connect(database uint64, names ...string) {
+	for _, name := range names {
+		w.mu.Lock()
+		w.nodes[name].disconnected = database == 0
+		w.mu.Unlock()
+		if database != 0 {
+			w.nodes[name].guard.SetDatabase(database)
+		}
+	}
+}
+
+// startOld adds a ready node of release 0.3.
+func (w *world) startOld(name string, p session.Presence) {
+	w.change(name, func(m *membership.Member) { m.State, w.presence = membership.Ready, p })
+}
+
+func (*world) wait(d time.Duration) {
+	time.Sleep(d) //nolint:forbidigo // advances the clock of synctest
+	synctest.Wait()
+}
+
+func (w *world) wantAdmitted(want string) {
+	w.t.Helper()
+	w.wait(2 * settleTime)
+	var got []string
+	for name, n := range w.nodes {
+		if n.guard.Admitted() {
+			got = append(got, name)
+		} else if !strings.Contains(n.guard.Problem(), "DATABASE_URL") {
+			w.t.Errorf("node %s is not admitted, and its problem is %q", name, n.guard.Problem())
+		}
+	}
+	if slices.Sort(got); strings.Join(got, " ") != want {
+		w.t.Fatalf("admitted: %v, want %s", got, want)
+	}
+}
+
+func TestAdmission(t *testing.T) {
+	for name, run := range map[string]func(w *world){
+		"of two nodes, the first stays, and comes back after a restart": func(w *world) {
+			w.start(original, "a")
+			w.start(other, "x")
+			w.wantAdmitted("a")
+			w.remove("a")
+			w.wantAdmitted("")
+			w.start(original, "a")
+			w.wantAdmitted("a")
+		},
+		"a wrong node that starts first yields to two": func(w *world) {
+			w.start(other, "x")
+			w.start(original, "a", "b")
+			w.wantAdmitted("a b")
+		},
+		"a node that has served alone does not yield": func(w *world) {
+			w.start(original, "a")
+			w.wait(establishTime)
+			w.start(other, "x", "y")
+			w.wantAdmitted("a")
+		},
+		"a rolling change of DATABASE_URL takes effect with the last node": func(w *world) {
+			w.start(original, "a", "b", "c")
+			w.start(other, "c", "b", "d")
+			w.wantAdmitted("a")
+			w.start(other, "a")
+			w.wantAdmitted("a b c d")
+		},
+		"an outage of the database admits no wrong node": func(w *world) {
+			w.start(original, "a", "b")
+			w.start(other, "x")
+			w.connect(0, "a", "b")
+			w.wait(2 * failoverTime)
+			w.start(other, "y", "z")
+			w.wantAdmitted("a b")
+		},
+		"a failover does not wait for nodes that reach no database": func(w *world) {
+			w.start(original, "a", "b", "c")
+			w.connect(other, "a")
+			w.wantAdmitted("b c")
+			w.connect(0, "b", "c")
+			w.wantAdmitted("a")
+			w.wait(2 * failoverTime)
+			w.remove("a")
+			w.connect(other, "b", "c")
+			w.wantAdmitted("b c")
+		},
+		"a node that starts during a failover follows the others": func(w *world) {
+			w.start(original, "a", "b")
+			w.connect(0, "a", "b")
+			w.start(other, "c")
+			w.connect(other, "a")
+			w.wantAdmitted("a c")
+		},
+		"a former primary is not served again when the new one is down": func(w *world) {
+			w.start(original, "a", "b", "c")
+			w.connect(other, "a", "b")
+			w.wait(2 * failoverTime)
+			w.connect(0, "a", "b")
+			w.wantAdmitted("a b")
+		},
+		"nodes wait while nodes of 0.3 use another database": func(w *world) {
+			w.startOld("old", session.Absent)
+			w.start(other, "x", "y")
+			w.wantAdmitted("")
+		},
+		"a node of 0.3 with another database displaces nobody": func(w *world) {
+			w.start(original, "a")
+			w.startOld("old", session.Absent)
+			w.start(original, "b")
+			w.wantAdmitted("a b")
+			if ready := w.nodes["a"].guard.View().Ready(); !slices.Equal(ready, []string{"a", "b"}) {
+				w.t.Errorf("the ring has %v", ready)
+			}
+		},
+		"a session of 0.3 counts once it is renewed": func(w *world) {
+			w.startOld("old", session.Listed)
+			w.start(original, "a")
+			if g := w.nodes["a"].guard; g.Admitted() || g.Shares("old", "") {
+				w.t.Error("a session that a copy would also have counts as proof")
+			}
+			w.startOld("old", session.Renewing)
+			w.start(other, "x", "y")
+			if g := w.nodes["a"].guard; !g.Admitted() || !g.Shares("old", "") || g.Shares("x", "") {
+				w.t.Error("node a does not work with the node of 0.3, and only with it")
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				run(&world{t: t, members: map[string]membership.Member{}, nodes: map[string]*node{}})
+			})
+		})
+	}
+}

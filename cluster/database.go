@@ -1,0 +1,73 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"catbird/cluster/membership"
+)
+
+var errOtherDatabase = errors.New("the node is not known to use the same database")
+
+// SetDatabase sets the identity of this node's database, which is never 0. Call it before the node
+// uses that database. It does not block.
+func (c *Cluster) SetDatabase(id uint64) {
+	if c.guard != nil {
+		c.guard.SetDatabase(id)
+	}
+}
+
+// Admitted reports whether this node may serve clients: it has no cluster, or it has joined and
+// uses the cluster's database.
+func (c *Cluster) Admitted() bool { return c.guard == nil || c.guard.Admitted() }
+
+// DatabaseProblem returns the cause and the cure if the cluster uses another database than this
+// node, and otherwise "".
+func (c *Cluster) DatabaseProblem() string {
+	if c.guard == nil {
+		return ""
+	}
+	return c.guard.Problem()
+}
+
+// awaitAdmission waits until this node is admitted, and its own view shows that.
+func (c *Cluster) awaitAdmission(ctx context.Context) error {
+	changes, cancel := c.guard.Subscribe()
+	defer cancel()
+	c.background.Go(func() { c.guard.Run(c.backgroundCtx) })
+	for !c.guard.Admitted() || c.guard.View().Self().State == membership.Joining {
+		select {
+		case <-changes:
+		case <-ctx.Done():
+			return fmt.Errorf("waiting for the cluster to use this node's database: %w", context.Cause(ctx))
+		}
+	}
+	return nil
+}
+
+// setAdmitted puts this node into the ring of all nodes, or takes it out.
+func (c *Cluster) setAdmitted(admitted bool) {
+	state := membership.Joining
+	if admitted {
+		state = membership.Ready
+	}
+	c.Members.SetState(state)
+	if c.draining.Load() { // read last, because Drain may run concurrently
+		c.Members.SetState(membership.Leaving)
+	}
+	if !admitted && c.cfg.OnExcluded != nil {
+		c.cfg.OnExcluded()
+	}
+}
+
+// peers returns the members that use this node's database, this node included.
+func (c *Cluster) peers() *membership.View {
+	if c.guard == nil {
+		return c.Members.View()
+	}
+	return c.guard.View()
+}
+
+// servesNode reports whether this node may act on a call of the named node.
+func (c *Cluster) servesNode(node string) bool { return c.guard.Admitted() && c.guard.Shares(node, "") }

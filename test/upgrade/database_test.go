@@ -1,0 +1,35 @@
+package upgrade
+
+import (
+	"strings"
+	"testing"
+
+	catbird "catbird/clients/go"
+	"catbird/test/harness"
+	"catbird/test/servers"
+)
+
+// Nodes of a release announce no database. A node with another one is kept out nevertheless.
+func TestOtherDatabaseAmongNodesOfARelease(t *testing.T) {
+	if testing.Short() {
+		t.Skip("part of make test-long: it builds a release from git")
+	}
+	for _, commit := range []string{"21f0b9e", "7100726"} {
+		t.Run(commit, func(t *testing.T) {
+			c := startCluster(t, buildRelease(t, commit))
+			client := c.Client(t, "a")
+			groups := harness.NewGroups(t, client, 12, 2)
+			odd := harness.StartUnready(t, harness.Postgres(servers.Postgres(t)), harness.Actors(true),
+				harness.InCluster("x", servers.Redis(t), c.Nodes()[0].GossipAddr()))
+			harness.Await(t, "the node to name the cause", func() bool {
+				_, _, body := harness.Get(t, odd.URL+"/health")
+				return strings.Contains(body, "another database than its cluster (a, b, c)")
+			})
+			for _, g := range groups {
+				if _, err := client.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte{1}}); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+}
