@@ -86,7 +86,7 @@ demo-race: cc
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint model test-chart test-client-long test-web test-simulation test-pds test-lexicons ## Also run what CI skips: the models, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: cc lint model test-chart test-kubernetes test-client-long test-web test-simulation test-pds test-lexicons ## Also run what CI skips: the models, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -156,7 +156,11 @@ bench-client: web mlscheck ## Measure the client beside the released one, and th
 # The chart is outside the Go module of its tests, so test results must not be cached.
 test-chart: $(TOOLS)/staticcheck ## Test the Helm chart, the Kubernetes manifests, and the alerts and dashboard (3 minutes)
 	cd charts/test && export GOFLAGS='$(TOOLFLAGS)' SERVER_GOFLAGS='$(GOTESTFLAGS)' && \
-		go vet ./... && ../../$(TOOLS)/staticcheck ./... && go test -vet=off -count=1 ./...
+		go vet ./... && ../../$(TOOLS)/staticcheck ./... && go test -vet=off -short -count=1 ./...
+
+.PHONY: test-kubernetes
+test-kubernetes: ## Install and upgrade the chart with Helm against a real kube-apiserver on loopback (needs micromamba, or TEST_KUBERNETES)
+	cd charts/test && GOFLAGS='$(TOOLFLAGS)' go test -count=1 -parallel 8 -timeout 20m ./install
 
 vet:
 	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }

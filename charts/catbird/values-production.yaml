@@ -1,8 +1,9 @@
-# An example for production, with external PostgreSQL and Redis, a Gateway, Prometheus and
+# An example for production, with external PostgreSQL, Redis and S3, a Gateway, Prometheus and
 # Grafana. Create the secrets first:
 #
 #   kubectl create secret generic catbird-database --from-literal=url='postgresql://catbird:…@db:5432/catbird?sslmode=verify-full'
 #   kubectl create secret generic catbird-redis --from-literal=url='rediss-sentinel://:…@sentinel-0:26379,sentinel-1:26379,sentinel-2:26379/catbird'
+#   kubectl create secret generic catbird-s3 --from-literal=S3_SECRET_ACCESS_KEY='…'
 #   kubectl create secret generic catbird-cluster \
 #     --from-literal=CLUSTER_SECRET="$(openssl rand -base64 32)" --from-literal=GOSSIP_KEY="$(openssl rand -base64 32)"
 
@@ -20,6 +21,8 @@ clusterSecret:
   existingSecret: catbird-cluster
 gossipKey:
   existingSecret: catbird-cluster
+s3Secret:
+  existingSecret: catbird-s3
 
 config:
   SERVICE_DID: did:web:chat.example.com
@@ -28,6 +31,11 @@ config:
   DATABASE_MAX_CONNECTIONS: 20
   RATE_LIMIT_RPS: 50
   MESSAGE_RETENTION: 720h
+  # The bucket for attachments. Without these settings and s3Secret, clients cannot send files.
+  S3_BUCKET: catbird-attachments
+  S3_ENDPOINT: https://s3.example.com
+  S3_REGION: us-east-1
+  S3_ACCESS_KEY_ID: your-access-key-id
 
 migration:
   job:
@@ -50,7 +58,8 @@ podAntiAffinity: hard
 spread:
   zone: DoNotSchedule
   host: ScheduleAnyway
-priorityClassName: production
+# Kubernetes refuses all pods unless this PriorityClass exists.
+# priorityClassName: production
 
 # The Gateway terminates TLS. It must allow WebSockets and request bodies of 18 MiB, and its request
 # timeout must be longer than REQUEST_TIMEOUT. For an ingress controller, set `ingress` instead.

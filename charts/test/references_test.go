@@ -23,7 +23,7 @@ import (
 
 // external lists the objects that must exist before the release.
 var external = map[string]bool{
-	"Secret catbird-database": true, "Secret catbird-redis": true, "Secret catbird-cluster": true,
+	"Secret catbird-database": true, "Secret catbird-redis": true, "Secret catbird-cluster": true, "Secret catbird-s3": true,
 	"Secret mine": true, "Secret accounts": true, "Secret traces": true, "Secret registry": true,
 	"Secret tls": true, "Secret chat-example-com": true,
 	"ServiceAccount default": true, "ServiceAccount mine": true,

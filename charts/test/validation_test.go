@@ -184,6 +184,7 @@ func TestNullValues(t *testing.T) {
 		"podDisruptionBudget.maxUnavailable", "podDisruptionBudget.minAvailable", "autoscaling.behavior.", "dashboard.labels.", ".resources.", "resources.",
 		"podSecurityContext.runAsUser", "podSecurityContext.runAsGroup", "podSecurityContext.fsGroup", "podSecurityContext.fsGroupChangePolicy",
 	}
+	released := slices.Collect(leaves("", releasedDefaults(t, releases[0])))
 	c := openChart(t)
 	n := 0
 	for path := range leaves("", defaults) {
@@ -198,8 +199,8 @@ func TestNullValues(t *testing.T) {
 		_, err := c.Render(parseValues(t, text), chart.Options{})
 		name := path[strings.LastIndex(path, ".")+1:]
 		switch {
-		// helm upgrade --reuse-values from release 21f0b9e passes no s3Secret, so the chart must render without it.
-		case path == "s3Secret", slices.ContainsFunc(nullable, func(s string) bool {
+		// helm upgrade --reuse-values passes no value that is newer than the installed chart.
+		case !slices.Contains(released, path), slices.ContainsFunc(nullable, func(s string) bool {
 			return strings.HasPrefix(path, s) || strings.HasPrefix(s, ".") && strings.Contains(path, s)
 		}):
 			if err != nil {

@@ -14,7 +14,7 @@ func TestOtherDatabaseAmongNodesOfARelease(t *testing.T) {
 	if testing.Short() {
 		t.Skip("part of make test-long: it builds a release from git")
 	}
-	for _, commit := range []string{"21f0b9e", "7100726"} {
+	for _, commit := range releases[1:] {
 		t.Run(commit, func(t *testing.T) {
 			c := startCluster(t, buildRelease(t, commit))
 			client := c.Client(t, "a")

@@ -17,7 +17,7 @@ template gets the same random values. Values of an existing Secret are kept.
 {{- $_ := set $data "GOSSIP_KEY" (ternary (b64enc .Values.gossipKey.value) $kept (ne .Values.gossipKey.value "")) }}
 {{- end }}
 {{- if not .Values.jwtSecret.existingSecret }}{{ with .Values.jwtSecret.value }}{{ $_ := set $data "JWT_SECRET" (b64enc .) }}{{ end }}{{ end }}
-{{- with .Values.s3Secret }}{{ with .value }}{{ $_ := set $data "S3_SECRET_ACCESS_KEY" (b64enc .) }}{{ end }}{{ end }}
+{{- with .Values.s3Secret.value }}{{ $_ := set $data "S3_SECRET_ACCESS_KEY" (b64enc .) }}{{ end }}
 {{- $_ := set .Values "renderedSecret" $data }}
 {{- end }}
 {{- toYaml .Values.renderedSecret }}

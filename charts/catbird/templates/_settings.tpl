@@ -126,7 +126,7 @@ updateStrategy.partition excludes from an update therefore keeps its flags when 
 {{- end }}
 {{- include "catbird.secretEnv" (dict "root" . "name" "CLUSTER_SECRET" "from" .Values.clusterSecret) }}
 {{- include "catbird.secretEnv" (dict "root" . "name" "JWT_SECRET" "from" .Values.jwtSecret) }}
-{{- include "catbird.secretEnv" (dict "root" . "name" "S3_SECRET_ACCESS_KEY" "from" (.Values.s3Secret | default dict)) }}
+{{- include "catbird.secretEnv" (dict "root" . "name" "S3_SECRET_ACCESS_KEY" "from" .Values.s3Secret) }}
 {{- include "catbird.runtimeEnv" . }}
 {{- end }}
 {{- end }}

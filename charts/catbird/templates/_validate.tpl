@@ -54,7 +54,7 @@ Rejects values that contradict each other. The schema has already checked each v
 
 {{/* A bucket needs its key, unless that may come from extraEnvFrom or from AWS. */}}
 {{- define "catbird.validateBucket" -}}
-{{- $secret := .Values.s3Secret | default dict }}
+{{- $secret := .Values.s3Secret }}
 {{- if and $secret.value $secret.existingSecret }}
 {{- fail "s3Secret: set either value or existingSecret" }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- with .Values.check }}
 {{- if .enabled }}
 # Makes a node check the data every day. The node exposes the result as metrics for alerts.

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- if .Values.dashboard.enabled }}
 apiVersion: v1
 kind: ConfigMap

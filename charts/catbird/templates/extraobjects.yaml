@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- range .Values.extraObjects }}
 ---
 {{ tpl (ternary . (toYaml .) (kindIs "string" .)) $ }}

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- with .Values.autoscaling }}
 {{- if .enabled }}
 apiVersion: autoscaling/v2

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- with .Values.ingress }}
 {{- if .enabled }}
 apiVersion: networking.k8s.io/v1

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- with .Values.migration.job }}
 {{- if .enabled }}
 {{- /* The Job runs before the release's objects exist, so it must not refer to any. */}}

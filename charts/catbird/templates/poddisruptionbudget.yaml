@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- if and .Values.podDisruptionBudget.enabled (include "catbird.multiNode" .) }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

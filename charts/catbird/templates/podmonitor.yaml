@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- with .Values.podMonitor }}
 {{- if .enabled }}
 apiVersion: monitoring.coreos.com/v1

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- with include "catbird.secretData" . | fromYaml }}
 apiVersion: v1
 kind: Secret

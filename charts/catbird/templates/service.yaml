@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- $v := .Values.service }}
 # The client API, on ready nodes.
 apiVersion: v1

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- if .Values.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- include "catbird.validate" . }}
 {{- $settings := include "catbird.settings" (dict "root" $) }}
 {{- include "catbird.statefulset" (dict "root" $ "name" (include "catbird.fullname" .) "track" "stable" "actors" .Values.actors

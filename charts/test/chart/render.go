@@ -51,6 +51,8 @@ type Options struct {
 	Cluster engine.ClientProvider
 	// Files are added to the files of the chart, or replace them.
 	Files map[string]string
+	// Defaults replace the chart's values.yaml, as `helm upgrade --reuse-values` does. nil keeps it.
+	Defaults Values
 }
 
 // Release is a rendered chart.
@@ -67,6 +69,9 @@ func (c *Chart) Render(values Values, o Options) (*Release, error) {
 		return nil, err
 	}
 	addFiles(loaded, o.Files)
+	if o.Defaults != nil {
+		loaded.Values = o.Defaults
+	}
 	release := common.ReleaseOptions{Name: cmp.Or(o.Release, "catbird"), Namespace: cmp.Or(o.Namespace, "chat"), Revision: 1, IsInstall: true}
 	all, err := util.ToRenderValues(loaded, values, release, nil)
 	if err != nil {

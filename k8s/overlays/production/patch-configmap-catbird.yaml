@@ -7,6 +7,10 @@ data:
   ENFORCE_LXM: "true"
   MESSAGE_RETENTION: 720h
   RATE_LIMIT_RPS: "50"
+  S3_ACCESS_KEY_ID: your-access-key-id
+  S3_BUCKET: catbird-attachments
+  S3_ENDPOINT: https://s3.example.com
+  S3_REGION: us-east-1
 kind: ConfigMap
 metadata:
   name: catbird

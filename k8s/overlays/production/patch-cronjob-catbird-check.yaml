@@ -11,4 +11,3 @@ spec:
           containers:
           - image: registry.example.com/catbird:0.4.0
             name: check
-          priorityClassName: production

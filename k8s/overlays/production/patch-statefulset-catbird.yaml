@@ -8,7 +8,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/settings: 1b2cba08497e10831a70ccb60c72c97a39baccde5ce05722f948049ba08db453
+        checksum/settings: e727092087ef0c1bd2ed8ae0b7efcfc1026e11bf9123e88d538746ac67bc5a99
     spec:
       affinity:
         podAntiAffinity:
@@ -22,6 +22,11 @@ spec:
             topologyKey: kubernetes.io/hostname
       containers:
       - env:
+        - name: S3_SECRET_ACCESS_KEY
+          valueFrom:
+            secretKeyRef:
+              key: S3_SECRET_ACCESS_KEY
+              name: catbird-s3
         - name: GOMEMLIMIT
           value: 3686MiB
         - name: GOMAXPROCS
@@ -35,7 +40,6 @@ spec:
           requests:
             cpu: "2"
             memory: 2Gi
-      priorityClassName: production
       terminationGracePeriodSeconds: 85
       topologySpreadConstraints:
       - $patch: delete

@@ -154,6 +154,17 @@ spec:
         kind!="duplicate_epochs"}) > 0
       labels:
         severity: warning
+    - alert: CatbirdRestoreIncomplete
+      annotations:
+        description: '{{ $labels.job }} reports {{ $labels.kind }}. /health of its
+          nodes has the details.'
+        runbook_url: docs/runbooks.md#catbirdrestoreincomplete
+        summary: Files, bans or erasures are lost, or a restore would lose them
+      expr: max by (namespace, job, kind) (restore_problems{job=~".*catbird.*"}) >
+        0
+      for: 5m
+      labels:
+        severity: warning
     - alert: CatbirdDataUnchecked
       annotations:
         description: No node of {{ $labels.job }} has checked the data since it started.
@@ -448,6 +459,18 @@ spec:
       expr: cluster_evictions_total{job=~".*catbird.*"} > 0
       labels:
         severity: warning
+    - alert: CatbirdDatabaseMismatch
+      annotations:
+        description: Nodes of {{ $labels.job }} use different databases, and only
+          those of one database are ready. Check that it is the right one.
+        runbook_url: docs/runbooks.md#catbirddatabasemismatch
+        summary: Catbird nodes use different databases
+      expr: |-
+        max by (namespace, job) (cluster_database_mismatch{job=~".*catbird.*"}) > 0
+        or max by (namespace, job) (cluster_members_other_database{job=~".*catbird.*"}) > 0
+      for: 1m
+      labels:
+        severity: critical
     - alert: CatbirdHandoffSlow
       annotations:
         description: '{{ $labels.instance }} has been handing conversations over to

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- if .Values.tests.enabled }}
 # Requests the status of all nodes through the internal port.
 apiVersion: v1

@@ -1,3 +1,4 @@
+{{- include "catbird.completeValues" . -}}
 {{- if .Values.tests.enabled }}
 {{- $t := .Values.tests }}
 {{- $file := "" }}

@@ -1,0 +1,29 @@
+{{/*
+The values that an earlier chart lacks, with their defaults. `helm upgrade --reuse-values` uses the
+defaults of the installed chart instead of values.yaml. Add every new value here, and do not list it
+under "required" in the schema.
+*/}}
+{{- define "catbird.addedValues" -}}
+s3Secret:
+  existingSecret: ""
+  existingSecretKey: S3_SECRET_ACCESS_KEY
+  value: ""
+{{- end }}
+
+{{/* Completes .Values. Every template begins with this, because Helm promises no order. */}}
+{{- define "catbird.completeValues" -}}
+{{- include "catbird.setMissing" (list .Values (include "catbird.addedValues" . | fromYaml)) }}
+{{- end }}
+
+{{/* Sets the keys that a map lacks: (list map defaults). Unlike merge, it keeps false, 0 and "". */}}
+{{- define "catbird.setMissing" -}}
+{{- $values := first . }}
+{{- range $key, $default := last . }}
+{{- $value := index $values $key }}
+{{- if kindIs "invalid" $value }}
+{{- $_ := set $values $key $default }}
+{{- else if and (kindIs "map" $value) (kindIs "map" $default) }}
+{{- include "catbird.setMissing" (list $value $default) }}
+{{- end }}
+{{- end }}
+{{- end }}
