@@ -67,6 +67,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if s.cleaner, err = newCleaner(s.store, s.cfg.Policy.CommitRetention, log, s.registry); err != nil {
 		return err
 	}
+	s.cleaner.delay = o.CleanupDelay
 	s.fileCleaner = newFileCleaner(s.store, s.blobs, s.cleaner)
 	s.eraser = s.newEraser()
 	if err := s.buildRecord(o.Store != nil); err != nil {

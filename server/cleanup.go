@@ -51,6 +51,7 @@ type cleaner struct {
 	removed   *prometheus.CounterVec
 	backlog   prometheus.Gauge
 	batch     int
+	delay     time.Duration // of the first run
 }
 
 func newCleaner(store cleanupStore, commits time.Duration, log *slog.Logger, reg prometheus.Registerer) (*cleaner, error) {
@@ -84,7 +85,7 @@ func newCleaner(store cleanupStore, commits time.Duration, log *slog.Logger, reg
 
 // run deletes expired rows until ctx is done.
 func (c *cleaner) run(ctx context.Context) {
-	wait := rand.N(cleanupInterval) // jitter, for nodes that start at the same time
+	wait := c.delay + rand.N(cleanupInterval) // jitter, for nodes that start at the same time
 	for {
 		t := time.NewTimer(wait)
 		select {

@@ -44,6 +44,8 @@ type Options struct {
 	UnreadInterval time.Duration
 	// ModerationInterval is how often bans, usage and undelivered reports are read. 0 selects the default.
 	ModerationInterval time.Duration
+	// CleanupDelay postpones the first deletion of expired rows, which otherwise happens within a minute.
+	CleanupDelay time.Duration
 	// FilesInterval is how often the store for files is checked. 0 selects the default.
 	FilesInterval time.Duration
 }

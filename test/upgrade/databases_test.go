@@ -12,6 +12,7 @@ import (
 	catbird "catbird/clients/go"
 	"catbird/conversation"
 	"catbird/router/admin"
+	"catbird/server"
 	"catbird/test/harness"
 )
 
@@ -32,7 +33,7 @@ func TestReleasedDatabases(t *testing.T) {
 				}
 				t.Run(fmt.Sprintf("%s/%s/actors=%v", release, store, actors), func(t *testing.T) {
 					f := openFixture(t, release, store)
-					f.check(t, harness.Start(t, f.database, harness.Actors(actors), reusableTokens))
+					f.check(t, startWithoutCleanup(t, f.database, harness.Actors(actors), reusableTokens))
 				})
 			}
 		}
@@ -142,4 +143,10 @@ func checkNewWrites(t *testing.T, url string) {
 		}
 		f.checkResponse(t, url, e)
 	}
+}
+
+// startWithoutCleanup starts a node that keeps expired rows, which the recorded exports still have.
+func startWithoutCleanup(t *testing.T, options ...harness.Option) *harness.Node {
+	t.Helper()
+	return harness.StartWithOptions(t, server.Options{Config: harness.Settings(options...), Logger: harness.Logger(t), CleanupDelay: time.Hour})
 }

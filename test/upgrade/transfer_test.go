@@ -54,7 +54,7 @@ func TestTransferOfReleasedDatabases(t *testing.T) {
 				t.Skip("the oldest release needs the most migrations; the others run in make test-long")
 			}
 			f := openFixture(t, release, "sqlite")
-			n := harness.Start(t, f.database, transferred(t, f.dir), harness.Actors(true), reusableTokens)
+			n := startWithoutCleanup(t, f.database, transferred(t, f.dir), harness.Actors(true), reusableTokens)
 			f.check(t, n)
 		})
 	}
@@ -154,7 +154,7 @@ func callWithToken(t *testing.T, url, token string) (status int, body string) {
 
 func TestTransferKeepsEveryAnswer(t *testing.T) {
 	embedded := harness.SQLite(t)
-	old := harness.Start(t, embedded, harness.Actors(true), reusableTokens)
+	old := startWithoutCleanup(t, embedded, harness.Actors(true), reusableTokens)
 	writes, _ := script(releases[len(releases)-1])
 	writes = append(writes, historyWrites()...)
 	for _, e := range writes {
@@ -176,7 +176,7 @@ func TestTransferKeepsEveryAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	n := harness.Start(t, transferred(t, dataDirOf(embedded)), harness.Actors(true), reusableTokens)
+	n := startWithoutCleanup(t, transferred(t, dataDirOf(embedded)), harness.Actors(true), reusableTokens)
 	for _, e := range slices.Concat(retries, reads) { // the reads also show that no retry was stored
 		if _, got := e.call(t, n.URL); !reflect.DeepEqual(got, e.Response) {
 			t.Errorf("%s: %s:\n got %s\nwant %s", e.Caller, e.Endpoint, must(json.Marshal(got)), must(json.Marshal(e.Response)))
