@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test, type TestContext } from 'node:test'
 import type { Conversation, NewDevice } from '@catbird/client'
+import { Deferred } from '../src/base/async.js'
 import { safetyNumber } from '../src/trust/safety.js'
 import {
   assertTexts,
@@ -59,11 +60,15 @@ test('a withdrawn key is noticed after a day and a restart, with one lookup for 
   await identity.unpublish?.(phone)
   const before = lookupsOfPhone()
   shiftClock(t, DAY_MS)
-  const back = await open(t, alice.options)
+  // The PDS answers before the server does, so the key is rejected while 'early' is still unread.
+  const rejected = new Deferred()
+  const back = await open(t, { ...alice.options, fetch: (url, init) => rejected.promise.then(() => fetch(url, init)) })
   await eventually(() => hasRejected(back.conversation(other.id), bob.did))
   assert.equal(lookupsOfPhone(), before + 1)
+  rejected.resolve()
 
   await assertTexts(back.conversation(chat.id), 'before', 'early')
+  await back.conversation(chat.id).accept() // This resolves after the log has been read to its end.
   await phone.conversation(chat.id).send('late')
   await until(back, 'change', () => gapsOf(back.conversation(chat.id)).includes('untrusted'))
   await phone.close()

@@ -294,6 +294,7 @@ export class Worker {
     if (state.current.info.replacedBy) return this.#departure.readToEnd().then(() => this.#departure.end('replaced'))
     await this.#joiner.readWithWelcomes()
     const { group } = state.current
+    if (group && this.log.isCurrent) await this.#trust.dropRevoked(group.peers)
     if (group) this.#trust.prefetch(group.peers)
     if (state.current.lostConsent) await this.invitation.accept() // A restore may have undone that.
     if (!state.current.info.accepted) return state.ensure(membership.active())

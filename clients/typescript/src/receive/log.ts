@@ -47,6 +47,11 @@ export class Log {
     return this.#lastSeq
   }
 
+  /** Whether the server has no entry that notify() has not announced. */
+  get isCurrent(): boolean {
+    return this.context.online && this.#confirmed
+  }
+
   /** Records that the log has reached `seq`. Passing the entry saves a request. */
   notify(seq: number, entry?: Entry): void {
     const { seq: read, anchor } = this.state.current

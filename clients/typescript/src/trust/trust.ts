@@ -37,7 +37,6 @@ export class Trust implements KeyHolder {
   #prefetched?: Leaf[]
   /** The value of Verdicts.revocations up to which rejected keys were dropped. */
   #revocations?: number
-  #dropping?: Promise<void>
   readonly #watch: PeerWatch
 
   constructor(
@@ -95,15 +94,9 @@ export class Trust implements KeyHolder {
     if (!this.#round || this.#round.validUntil !== undefined) await this.#save() // Otherwise the round saves it.
   }
 
-  /**
-   * Starts to look up the new leaves of an epoch, while their keys are still published. Call it after reading
-   * the log: keys that were rejected since their last lookup stay valid for the entries up to here.
-   */
+  /** Starts to look up the new leaves of an epoch, while their keys are still published. */
   prefetch(peers: Leaf[]): void {
     this.notePeers(peers)
-    this.#dropRevoked(peers).catch((error: unknown) => {
-      this.context.report(error, this.state.id)
-    })
     if (!this.mayLookUp || this.#prefetched === peers) return
     this.#prefetched = peers
     if (this.#round?.peers !== peers) this.#start(peers)
@@ -114,7 +107,8 @@ export class Trust implements KeyHolder {
     if (!this.mayLookUp) return { rejected: [], unknown: peers.filter(leaf => !this.has(leaf)) }
     this.notePeers(peers)
     const { mailbox } = this.state
-    await mailbox.wait(this.#watch.settle().then(() => this.#dropRevoked(peers)))
+    await mailbox.wait(this.#watch.settle())
+    await this.dropRevoked(peers)
     const current = this.#round?.peers === peers && performance.now() < (this.#round.validUntil ?? Infinity)
     const round = (current && this.#round) || this.#start(peers)
     const patience = Math.max(0, round.startedAt + PATIENCE_MS - performance.now())
@@ -129,21 +123,20 @@ export class Trust implements KeyHolder {
     return patchEvidence({ trusted: [] })
   }
 
-  async #dropRevoked(peers: Leaf[]): Promise<void> {
+  /**
+   * Forgets the keys that were rejected since their last lookup. Call it only after reading the log to its end: they
+   * stay valid for the entries up to there.
+   */
+  async dropRevoked(peers: Leaf[]): Promise<void> {
     const { verdicts } = this.context.lookups
-    const drop = async () => {
-      for (const leaf of peers) {
-        if (!this.has(leaf) || (await verdicts.find(leaf))?.verified !== false) continue
-        this.#keys.delete(fingerprint(leaf))
-        this.#round = undefined
-        this.#requestSave()
-      }
+    if (this.#revocations === verdicts.revocations) return
+    this.#revocations = verdicts.revocations
+    for (const leaf of peers) {
+      if (!this.has(leaf) || (await verdicts.find(leaf))?.verified !== false) continue
+      this.#keys.delete(fingerprint(leaf))
+      this.#round = undefined
+      await this.#save()
     }
-    if (this.#revocations !== verdicts.revocations) {
-      this.#revocations = verdicts.revocations
-      this.#dropping = Promise.all([this.#dropping, drop()]).then(() => undefined)
-    }
-    await this.#dropping
   }
 
   /** Returns the Identity's answer, which may be a recent one from another conversation, or undefined if there is none. */
