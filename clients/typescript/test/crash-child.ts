@@ -50,7 +50,7 @@ const operations = {
   leave: () => chat().leave(),
   replace: () => chat().replace(),
   receive() {
-    const [accepted, read] = [new Deferred(), new Deferred()]
+    const [accepted, read] = [new Deferred<unknown>(), new Deferred()]
     me.on('conversation', invitation => accepted.resolve(invitation.accept()))
     me.on('change', c => c.info.messageCount === 2 && read.resolve())
     return Promise.all([accepted.promise, read.promise])

@@ -47,7 +47,7 @@ async function invitation(t: TestContext) {
     }
     return { client, invited, shown }
   }
-  return { bob, carol, chat, reopen }
+  return { bob, carol, chat, reopen, store }
 }
 
 test('messages keep their order if the user accepts between two pages of the log', async t => {
@@ -89,12 +89,19 @@ test('messages keep their order if the user answers between two entries of a pag
   assert.deepEqual(await shown(), ALL)
 })
 
-test('messages keep their order if one of their senders has left the group', async t => {
-  const { bob, carol, chat } = await invitation(t)
+test('messages keep their order if a sender has left the group, and the app stops while it shows them', async t => {
+  const { bob, carol, chat, store } = await invitation(t)
   await chat.remove(carol.did)
   const read = new Deferred()
+  const opened = await store.open()
+  let midway: typeof store | undefined
+  const set: typeof opened.set = (key, value) => {
+    if (key === `message/${chat.id}/3`) midway = store.copy()
+    return opened.set(key, value)
+  }
   const client = await open(t, {
     ...bob.options,
+    store: { open: async () => ({ ...opened, set }) },
     fetch(url, init) {
       if (methodOf(url) === 'confirmWelcome') read.resolve() // This follows the last page.
       return fetch(url, init)
@@ -104,4 +111,10 @@ test('messages keep their order if one of their senders has left the group', asy
   const invited = await joined(client, chat.id)
   await until(client, 'change', () => invited.info.messageCount === ALL.length)
   assert.deepEqual(await storedTexts(invited), ALL)
+
+  await client.close()
+  const restarted = await open(t, { ...bob.options, store: midway! })
+  const resumed = restarted.conversation(chat.id)
+  await until(restarted, 'change', () => resumed.info.messageCount === ALL.length)
+  assert.deepEqual(await storedTexts(resumed), ALL)
 })

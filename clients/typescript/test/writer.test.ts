@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import type { Conversation } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import { Mailbox } from '../src/state/mailbox.js'
-import { assertTexts, identity, methodOf, open, pair, storedTexts, until } from './support/clients.js'
+import { identity, methodOf, open, pair, storedTexts, until } from './support/clients.js'
 
 test('a mailbox runs requests in order, and during a step only where that waits', async () => {
   const mailbox = new Mailbox()
@@ -74,7 +74,7 @@ test('calls that need no network finish while any request of the task hangs', as
   const cases: [hangsOn: string, start: (chat: Conversation) => Promise<unknown>][] = [
     ['sendMessage', chat => chat.send('first')],
     ['commit', chat => chat.updateKeys()],
-    ['getMessages', chat => chat.updateKeys()],
+    ['getMessages', async chat => chat.delete(await chat.post('wrong'))],
     ['getMembers', chat => chat.setProfile({ name: 'Bouldering' })],
     [carol.did, chat => chat.add(carol.did)],
     ['getKeyPackages', chat => chat.add(dave.did)],
@@ -92,33 +92,62 @@ test('calls that need no network finish while any request of the task hangs', as
       check()
     })
   for (const [on, start] of cases) {
-    await aliceChat.post('old')
-    hang = { on, reached: new Deferred(), released: new Deferred() }
-    const started = start(aliceChat)
-    await hang.reached.promise
+    await t.test(`with a hanging ${on.startsWith('did:') ? 'lookup' : on}`, { timeout: 60_000 }, async () => {
+      await aliceChat.post('old')
+      hang = { on, reached: new Deferred(), released: new Deferred() }
+      const started = start(aliceChat)
+      await hang.reached.promise
 
-    await aliceChat.clearHistory()
-    assert.equal((await storedTexts(aliceChat)).join(''), '', on)
-    await aliceChat.approve({ members: [], admins: [], permissions: [] })
-    const posted = aliceChat.post(on).catch(error => error.code)
-    await shows(on, 'pending')
+      await aliceChat.clearHistory()
+      assert.equal((await storedTexts(aliceChat)).join(''), '', on)
+      await aliceChat.approve({ members: [], admins: [], permissions: [] })
+      const posted = aliceChat.post(on).catch(error => error.code)
+      await shows(on, 'pending')
 
-    hang.released.resolve()
-    hang = undefined
-    await started
-    if (on === 'createConvo') assert.equal(await posted, 'ConvoReplaced')
-    else await shows(on, 'sent')
+      hang.released.resolve()
+      hang = undefined
+      await started
+      if (on === 'createConvo') assert.equal(await posted, 'ConvoReplaced')
+      else await shows(on, 'sent')
+    })
   }
   assert.deepEqual(alice.errors, [])
 })
 
-test('a message that is written just before close() is sent after the next open()', async t => {
+test('a replacement shows while a message hangs', { timeout: 60_000 }, async t => {
+  const [reached, released] = [new Deferred(), new Deferred()]
+  const { alice, bob, aliceChat, bobChat } = await pair(t, {
+    async fetch(url, init) {
+      if (methodOf(url) === 'sendMessage') reached.resolve()
+      if (methodOf(url) === 'sendMessage') await released.promise
+      return fetch(url, init)
+    },
+  })
+  await aliceChat.appoint(bob.did)
+  const refused = assert.rejects(aliceChat.send('late'), { code: 'ConvoReplaced' })
+  await reached.promise
+  const successor = await bobChat.replace()
+  await until(alice, 'change', () => aliceChat.info.replacedBy === successor.id)
+  released.resolve()
+  await refused
+})
+
+test('changes that are made just before close() are sent after the next open()', async t => {
   const { alice, bob, aliceChat, bobChat } = await pair(t)
-  await aliceChat.send('first')
-  await until(bob, 'change', () => bobChat.info.messageCount === 1)
-  const calls = Promise.allSettled([aliceChat.send('second'), aliceChat.post('third')])
+  const [wrong, typo] = [await aliceChat.post('wrong'), await aliceChat.post('tpyo')]
+  const calls = Promise.allSettled([
+    aliceChat.send('sent'),
+    aliceChat.post('posted'),
+    aliceChat.delete(wrong),
+    aliceChat.edit(typo, 'typo'),
+    alice.create({ name: 'Skiing', members: [bob.did] }),
+  ])
   await alice.close()
   for (const call of await calls) assert.equal(call.status === 'rejected' ? call.reason.code : 'Closed', 'Closed')
   await open(t, alice.options)
-  await assertTexts(bobChat, 'first', 'second', 'third')
+  await until(bob, 'change', () => bob.conversations().some(chat => chat.info.name === 'Skiing'))
+  await until(bob, 'change', () => bobChat.info.messageCount === 6)
+  const { entries } = await bobChat.timeline()
+  const shown = entries.flatMap(entry => (entry.kind === 'message' ? [entry.text] : []))
+  assert.deepEqual(shown, ['', 'typo', 'sent', 'posted'])
 })

@@ -35,6 +35,20 @@ const timedOut = (ms: number) => (): never => {
 export class Lifetime {
   reason?: Error
   readonly #listeners = new Set<() => void>()
+  readonly #saving = new Set<Promise<unknown>>()
+
+  /** Marks work that stores what the app has asked for, so that saved() waits for it. It must need no network. */
+  saving<T>(work: Promise<T>): Promise<T> {
+    const forget = () => this.#saving.delete(work)
+    this.#saving.add(work)
+    work.then(forget, forget)
+    return work
+  }
+
+  /** Resolves when the work that was passed to saving() has settled. Returns undefined if there is none. */
+  saved(): Promise<unknown> | undefined {
+    return this.#saving.size > 0 ? Promise.allSettled(this.#saving) : undefined
+  }
 
   end(reason: Error): void {
     this.reason ??= reason

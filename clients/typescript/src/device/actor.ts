@@ -1,16 +1,17 @@
 import type { WorkerContext } from '../account/context.js'
-import type { ConvoView, Entry } from '../api/api.js'
+import type { Entry } from '../api/api.js'
 import { Deferred, Task } from '../base/async.js'
 import { ignore } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
 import type { ArchivedConversation, Unconfirmed } from '../model/types.js'
-import * as membership from '../state/membership.js'
+import { previewWelcome, type Listed } from '../send/invitation.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { Patch } from '../state/patch.js'
-import * as queue from '../state/queue.js'
 import type { Snapshot } from '../state/snapshot.js'
 import { State, type StateView } from '../state/state.js'
-import { Worker, type Host, type Listed } from './worker.js'
+import { Worker, type Host } from './worker.js'
+import * as membership from '../state/membership.js'
+import * as queue from '../state/queue.js'
 
 const JOIN_PATIENCE_MS = 10_000
 
@@ -18,7 +19,7 @@ const JOIN_PATIENCE_MS = 10_000
  * One conversation, as the rest of the device sees it. Its methods only record what its task then applies:
  *
  * - A request needs only the store. The task runs it at once, even while a step waits for the network.
- * - An input is what the server has reported. A step takes it when it is ready for it.
+ * - An input says that the server has something new. A step fetches that when it is ready for it.
  */
 export class Actor {
   readonly #state: State
@@ -29,8 +30,6 @@ export class Actor {
       this.context.report(error, this.id)
     },
   )
-  /** The newest entry of getConvos that is not applied yet, and the callers that wait for it. */
-  #listed?: { entry: Listed; applied: Deferred }
   /** Resolves after the next step that starts. */
   #nextStep?: Deferred
 
@@ -51,13 +50,6 @@ export class Actor {
     return this.#worker.outbox
   }
 
-  /** The predecessor and the successor, including those in an entry of getConvos that is not applied yet. */
-  get links(): Pick<ConvoView, 'replaces' | 'replacedBy'> {
-    const { info } = this.state.current
-    const { replaces = info.replaces, replacedBy = info.replacedBy } = this.#listed?.entry.view ?? {}
-    return { replaces, replacedBy }
-  }
-
   /** Reads the stored state. Call it before anything else. */
   load(): Promise<void> {
     return this.#state.load()
@@ -70,13 +62,6 @@ export class Actor {
   /** Starts no further step. */
   stop(): void {
     this.#task.stop()
-    this.#listed?.applied.resolve()
-  }
-
-  /** Resolves when the requests so far are stored. Returns undefined if there are none. */
-  flush(): Promise<void> | undefined {
-    const { mailbox } = this.#state
-    return mailbox.hasRequests ? mailbox.request(() => undefined) : undefined
   }
 
   // Inputs
@@ -97,34 +82,26 @@ export class Actor {
     this.#worker.roster.invalidate()
   }
 
-  /** Records an entry of getConvos. It replaces an older one that is still waiting. */
-  observe(entry: Listed): void {
-    const waiting = this.#listed
-    if (waiting && waiting.entry.asOf.time > entry.asOf.time) return
-    this.#listed = { entry, applied: waiting?.applied ?? new Deferred() }
-    this.wake()
-  }
-
-  /** Settles when the task has applied what observe() has recorded, or has failed to do so once. */
-  async observed(): Promise<void> {
-    const applied = this.#listed?.applied
-    if (applied) await this.context.lifetime.during(() => applied.promise, applied.resolve)
-    this.context.lifetime.throwIfEnded()
-  }
-
   // Requests
+
+  /** Merges an entry of getConvos. `acceptedPredecessor` carries the consent over from a replaced conversation. */
+  async observe(listed: Listed, acceptedPredecessor = false): Promise<void> {
+    const { invitation } = this.#worker
+    if (invitation.mustRenew(listed, acceptedPredecessor))
+      await this.#consent().catch(ignore('NotMember', 'ConvoReplaced'))
+    const preview = invitation.needsPreview(listed) ? await previewWelcome(this.context, this.id) : undefined
+    await this.#state.mailbox.request(() => this.#worker.observe(listed, preview))
+  }
 
   /** Accepts the invitation, and gives the device a moment to join. */
   async accept(): Promise<void> {
-    const { api, lifetime } = this.context
     const { info, holds } = this.state.current
     // Of an invitation that has ended, only the held messages are left. Accepting it allows their lookups.
     const ended = info.status === 'removed' && holds.length > 0
-    if (!ended) await api.call('acceptConvo', { convoId: this.id })
-    await (ended ? this.noteAccepted() : this.#state.mailbox.request(() => this.#worker.invitation.noteAccepted()))
+    await (ended ? this.noteAccepted() : this.#consent())
     const step = (this.#nextStep ??= new Deferred())
     this.wake()
-    await lifetime.limit(
+    await this.context.lifetime.limit(
       JOIN_PATIENCE_MS,
       () => step.promise,
       () => undefined,
@@ -174,11 +151,13 @@ export class Actor {
   }
 
   /** Runs the only step of a stopped actor, which reads the log and verifies the messages of `sender`. */
-  readOnly(entry: Listed, sender: string): Promise<void> {
-    return this.#state.mailbox.step(async () => {
-      await this.#worker.observe(entry)
-      await this.#worker.readOnly(sender)
-    })
+  readOnly(sender: string): Promise<void> {
+    return this.#state.mailbox.step(() => this.#worker.readOnly(sender))
+  }
+
+  async #consent(): Promise<void> {
+    await this.context.api.call('acceptConvo', { convoId: this.id })
+    await this.#state.mailbox.request(() => this.#worker.invitation.noteAccepted())
   }
 
   #ensure(patchFor: (current: Snapshot) => Patch): Promise<void> {
@@ -189,25 +168,9 @@ export class Actor {
     const step = this.#nextStep
     this.#nextStep = undefined
     try {
-      await this.#applyListed()
       await this.#worker.step()
     } finally {
       step?.resolve()
-    }
-  }
-
-  async #applyListed(): Promise<void> {
-    for (let listed; (listed = this.#listed);) {
-      try {
-        await this.#worker.observe(listed.entry)
-      } catch (error) {
-        listed.applied.reject(error)
-        this.#listed = { entry: (this.#listed ?? listed).entry, applied: new Deferred() }
-        throw error
-      }
-      if (this.#listed !== listed) continue
-      this.#listed = undefined
-      listed.applied.resolve()
     }
   }
 }

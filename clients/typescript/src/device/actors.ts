@@ -50,13 +50,17 @@ export class Actors implements Host {
       checkEquals(state.current.info, change, this.context.signer.did)
       return outbox.add(change)
     }
-    await this.ensure([convoId])
-    const actor = this.get(convoId)
+    const { lifetime } = this.context
     try {
-      await actor.outbox.add(change)
+      const queued = this.ensure([convoId]).then(() => this.get(convoId).outbox.queue(change))
+      await (
+        await lifetime.saving(queued)
+      ).outcome
     } catch (error) {
-      this.context.lifetime.throwIfEnded()
-      if (!this.#actors.delete(convoId)) throw error
+      lifetime.throwIfEnded()
+      const actor = this.#actors.get(convoId)
+      if (!actor) throw error
+      this.#actors.delete(convoId)
       await Promise.all([actor.delete(), this.follower.forget(convoId)])
       await this.#saveIndex()
       throw error

@@ -73,8 +73,8 @@ export class Device implements Operations, Backend {
   }
 
   async close(): Promise<void> {
-    const unsaved = this.#actors.all().flatMap(actor => actor.flush() ?? [])
-    if (unsaved.length > 0) await within<unknown>(FLUSH_TIMEOUT_MS, Promise.allSettled(unsaved), () => undefined)
+    const saved = this.context.lifetime.saved()
+    if (saved) await within(FLUSH_TIMEOUT_MS, saved, () => undefined)
     this.context.lifetime.end(new CatbirdError('Closed', 'the client is closed'))
     await this.#closed
   }

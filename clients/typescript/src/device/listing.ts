@@ -1,12 +1,10 @@
 // With more changed conversations than this, listing all of them needs fewer requests.
 import type { Context } from '../account/context.js'
-import { Task, within } from '../base/async.js'
+import { Task } from '../base/async.js'
 import type { Timelines } from '../timeline/timelines.js'
 import type { Actors } from './actors.js'
 
 const MAX_FETCHED_SINGLY = 100
-/** How long a successor waits for its predecessor's task to store whether the account has accepted. */
-const PREDECESSOR_PATIENCE_MS = 3000
 
 /** Fetches the account's conversations from the server, and passes each entry to its actor. */
 export class Listing {
@@ -31,10 +29,9 @@ export class Listing {
     this.#task.wake()
   }
 
-  /** Fetches one conversation, and resolves when its state includes the result. */
+  /** Fetches one conversation now. */
   async fetch(convoId: string): Promise<void> {
     await this.#fetchPage({ convoId })
-    await this.actors.find(convoId)?.observed()
   }
 
   stop(): void {
@@ -74,21 +71,13 @@ export class Listing {
     const page = await this.context.api.call('getConvos', query)
     await this.actors.ensure(page.conversations.map(view => view.id))
     for (const view of page.conversations) {
-      const inheritsConsent = !view.accepted && (await this.#isAccepted(view.replaces))
+      const acceptedPredecessor = this.actors.find(view.replaces)?.state.current.info.accepted
       await this.#inherit(view.replaces, view.id)
       await this.#inherit(view.id, view.replacedBy)
       this.timelines.observe(view)
-      this.actors.get(view.id).observe({ view, asOf, inheritsConsent })
+      await this.actors.get(view.id).observe({ view, asOf }, acceptedPredecessor)
     }
     return page
-  }
-
-  async #isAccepted(convoId?: string): Promise<boolean> {
-    const actor = this.actors.find(convoId)
-    if (!actor) return false
-    if (!actor.state.current.info.accepted)
-      await within(PREDECESSOR_PATIENCE_MS, actor.observed()).catch(() => undefined)
-    return actor.state.current.info.accepted
   }
 
   /** The server must not be able to bring in a reader through a successor, whichever side it links, and in whatever order. */
@@ -98,8 +87,9 @@ export class Listing {
     await this.actors.ensure([successor])
     const actor = this.actors.get(successor)
     if (!(await actor.inherit(before))) return
-    const later = this.actors.all().filter(other => other.links.replaces === successor)
-    for (const id of [actor.links.replacedBy, ...later.map(other => other.id)]) await this.#inherit(successor, id)
+    const later = this.actors.all().filter(other => other.state.current.info.replaces === successor)
+    for (const id of [actor.state.current.info.replacedBy, ...later.map(other => other.id)])
+      await this.#inherit(successor, id)
   }
 
   /** Finds the conversations to which the account was added, and from which it was removed, while this device was away. */

@@ -1,5 +1,4 @@
 import type { WorkerContext } from '../account/context.js'
-import type { ConvoView } from '../api/api.js'
 import { backoff, type Task } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
@@ -14,7 +13,7 @@ import { Rejoins } from '../receive/rejoins.js'
 import { Amendments } from '../send/amendments.js'
 import { Departure } from '../send/departure.js'
 import { evict } from '../send/evictions.js'
-import { Invitation } from '../send/invitation.js'
+import { Invitation, type Listed, type Preview } from '../send/invitation.js'
 import { Latecomers } from '../send/latecomers.js'
 import { replace } from '../send/replacement.js'
 import { Requests } from '../send/requests.js'
@@ -22,9 +21,7 @@ import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
 import { repairBy } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
-import * as membership from '../state/membership.js'
 import { Outbox } from '../state/outbox.js'
-import * as queue from '../state/queue.js'
 import { postponeIfLate, timeToRotation } from '../state/rotation.js'
 import type { Queued } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
@@ -33,6 +30,8 @@ import { Guard } from '../trust/guard.js'
 import { Holds } from '../trust/holds.js'
 import { Roster } from '../trust/roster.js'
 import { Trust } from '../trust/trust.js'
+import * as membership from '../state/membership.js'
+import * as queue from '../state/queue.js'
 
 /** The limit for conflicts in a row that reading the log does not explain. */
 const MAX_CONFLICTS = 100
@@ -48,15 +47,6 @@ export interface Host {
   reportLoss(convoId: string, loss: Loss): Promise<void>
   /** Fetches the conversation's entry of getConvos in the background. */
   refetch(convoId: string): void
-}
-
-/** An entry of getConvos. It may be older than the stored state. */
-export interface Listed {
-  view: ConvoView
-  /** The values of api.interruptions and performance.now() when it was requested. */
-  asOf: { interruptions: number; time: number }
-  /** Whether the account has accepted the conversation's predecessor. */
-  inheritsConsent?: boolean
 }
 
 /**
@@ -128,14 +118,16 @@ export class Worker {
   }
 
   /** Merges an entry of getConvos into the state. */
-  async observe({ view, asOf, inheritsConsent = false }: Listed): Promise<void> {
+  async observe(entry: Listed, preview?: Preview): Promise<void> {
     const { state } = this
+    const { view, asOf } = entry
     this.#checkReplacement ||= state.current.info.replacedBy !== undefined && view.replacedBy === undefined
-    await this.invitation.observe(view, asOf.time, inheritsConsent)
+    await this.invitation.observe(entry, preview)
     this.log.observe(view, asOf.interruptions)
     const known = listedIn(state.current)
     const listed = view.members?.map(m => m.did) ?? known
     if (state.current.info.status === 'removed' || listed.join() !== known.join()) this.checkMembers()
+    else this.task.wake()
   }
 
   /** Reads the log once and verifies the messages of `sender`. It sends nothing. */

@@ -69,7 +69,8 @@ export class Reader {
     if (await view.isStale()) return RETRY
 
     const asOf = { interruptions: this.api.interruptions, time: performance.now() }
-    await actor.readOnly({ view: onServer.convo, asOf }, onServer.entry.sender)
+    await actor.observe({ view: onServer.convo, asOf })
+    await actor.readOnly(onServer.entry.sender)
     const found = await findItem(actor, onServer.entry)
     // The app may have used the welcome in the meantime. Then the store has the keys.
     return found ?? ((await view.isStale()) ? RETRY : undefined)

@@ -18,11 +18,6 @@ export class Mailbox {
   #arrival?: Deferred
   #closed?: Error
 
-  /** Whether a request is running or waiting for its turn. */
-  get hasRequests(): boolean {
-    return this.#phase === 'request' || this.#jobs.some(job => job.phase === 'request')
-  }
-
   /** Records work that needs no network, and settles like it. The work must not await another request. */
   request<T>(work: () => T | Promise<T>): Promise<T> {
     if (this.#jobs.length < MAX_REQUESTS) return this.#add('request', work)

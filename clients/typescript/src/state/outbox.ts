@@ -47,7 +47,7 @@ export class Outbox {
 
   /** Like add, but resolves as soon as the change is stored. It replaces the failed message with the id `retried`. */
   queue(change: Change, retried = change.id): Promise<Ticket> {
-    return this.state.mailbox.request(async () => {
+    const queued = this.state.mailbox.request(async () => {
       const { outbox, finished, failed } = this.state.current
       const earlier = finished.find(f => f.id === change.id)
       if (earlier?.error) throw fromData(earlier.error)
@@ -63,6 +63,7 @@ export class Outbox {
       this.onQueued()
       return { outcome: this.#outcomeOf(change.id) }
     })
+    return this.lifetime.saving(queued)
   }
 
   /** Queues a failed message again. It keeps its content, and so the id that other messages refer to. */

@@ -40,7 +40,8 @@ export class Timelines {
 
   async act(convoId: string, changeId: string, action: Action): Promise<void> {
     const history = this.#history(convoId)
-    const { message, tickets, erased } = await this.follower.read(history, () => this.#queue(history, changeId, action))
+    const queued = this.follower.read(history, () => this.#queue(history, changeId, action))
+    const { message, tickets, erased } = await this.context.lifetime.saving(queued)
     await Promise.all(tickets.map(ticket => ticket.outcome))
     const deleted = erased && (await this.follower.read(history, () => new View(history).find(message.row.id)))
     if (!erased || !deleted) return

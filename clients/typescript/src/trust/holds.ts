@@ -84,7 +84,14 @@ export class Holds {
     if (this.#all.some(hold => hold.expiring))
       this.task.wakeWithin(Math.min(await this.#content.expire(), MAX_SLEEP_MS))
     await this.awaken()
-    await this.#releaseDecided()
+    const decided: Decided[] = []
+    for (const hold of this.#all) {
+      if (hold.dormant) continue
+      const verdict = this.trust.has(hold.sender) ? 'trusted' : this.#verdicts.get(hold.id)
+      if (verdict === undefined) this.#lookUp(hold)
+      else if (verdict !== 'waiting') decided.push({ hold, verdict, seq: (await this.#first(hold)).seq })
+    }
+    await this.#release(decided)
   }
 
   /**
@@ -95,26 +102,18 @@ export class Holds {
     const { context, state, trust } = this
     const dormant = this.#all.filter(hold => hold.dormant)
     if (dormant.length === 0 || !trust.mayLookUp) return
-    // With all verdicts at hand, the messages appear in the order of the log.
-    const lookUp = async ({ id, sender }: Hold) => {
-      const trusted = trust.has(sender) || (await context.lookups.verifyPromptly(sender))
-      if (trusted !== undefined) this.#verdicts.set(id, trusted ? 'trusted' : 'untrusted')
-    }
-    await state.mailbox.wait(Promise.all(dormant.map(lookUp)))
-    const awake = this.#all.map(hold => (hold.dormant ? { ...hold, dormant: undefined, since: Date.now() } : hold))
-    await state.update(patchFor(awake))
-    await this.#releaseDecided()
-  }
-
-  async #releaseDecided(): Promise<void> {
+    // With all verdicts at hand, the messages appear in the order of the log. The holds stay dormant until then, so
+    // that a restart collects the verdicts again.
+    const lookUp = async ({ sender }: Hold) => trust.has(sender) || context.lookups.verifyPromptly(sender)
+    const verdicts = await state.mailbox.wait(Promise.all(dormant.map(lookUp)))
     const decided: Decided[] = []
-    for (const hold of this.#all) {
-      if (hold.dormant) continue
-      const verdict = this.trust.has(hold.sender) ? 'trusted' : this.#verdicts.get(hold.id)
-      if (verdict === undefined) this.#lookUp(hold)
-      else if (verdict !== 'waiting') decided.push({ hold, verdict, seq: (await this.#first(hold)).seq })
+    for (const [i, hold] of dormant.entries()) {
+      if (verdicts[i] === undefined) continue
+      decided.push({ hold, verdict: verdicts[i] ? 'trusted' : 'untrusted', seq: (await this.#first(hold)).seq })
     }
     await this.#release(decided)
+    const awake = this.#all.map(hold => (hold.dormant ? { ...hold, dormant: undefined, since: Date.now() } : hold))
+    if (decided.length < dormant.length) await state.update(patchFor(awake))
   }
 
   get #all(): readonly Kept[] {
