@@ -1,7 +1,8 @@
 #!/bin/sh
-# Runs npm in clients/typescript, or in clients/$PACKAGE. It first installs what is missing: npm,
+# Runs npm in clients/typescript, or in clients/$PACKAGE. It first installs what is missing:
 # Node 20.19 or later, the dependencies and, if NEED_CHROMIUM is set, Chromium.
-# Node comes from conda-forge if there is micromamba. System packages need root and apt.
+# Node comes from conda-forge if there is micromamba, and else from its makers: that of Debian 12 and
+# Ubuntu 24.04 is too old. System packages need root and apt.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -22,14 +23,12 @@ has_node() {
 
 if ! has_node; then
   if command -v micromamba >/dev/null; then
-    PATH=$(sh tools/conda.sh nodejs=22)/bin:$PATH
+    node=$(sh tools/conda.sh nodejs=22)
   else
-    require npm "install Node 20.19 or later"
+    require curl "install it, or Node 20.19 or later"
+    node=$(sh tools/node.sh)
   fi
-  if ! has_node; then
-    echo "Node $(node --version) is too old: install 20.19 or later (https://nodejs.org/en/download)" >&2
-    exit 1
-  fi
+  PATH=$node/bin:$PATH
 fi
 if [ -n "${NEED_CHROMIUM:-}" ] && [ -z "${CHROMIUM:-}" ]; then
   require chromium "install it, or set CHROMIUM to the path of Chrome"
