@@ -66,6 +66,9 @@ func (c *importFilesCmd) Run(ctx context.Context, s streams) error {
 	if err != nil {
 		return &usageError{err}
 	}
+	if cfg.Attachments.S3Bucket == "" && containsFile([]string{c.Path, server.FilesDir(c.Path)}, server.FilesDir(c.DataDir)) {
+		return &usageError{fmt.Errorf("%s is where the files would be copied to: set S3_BUCKET and the other settings of the bucket", c.Path)}
+	}
 	from := &salvage{files: []filecopy.Source{blob.ReadDir(c.Path), blob.ReadDir(server.FilesDir(c.Path))}}
 	defer from.close()
 	if !info.IsDir() {

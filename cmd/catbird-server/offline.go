@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -81,6 +82,15 @@ func giveToOwner(dataDir string) (err error) {
 			return nil
 		}
 		return err
+	})
+}
+
+// containsFile reports whether one of paths leads to the same existing file or directory as path.
+func containsFile(paths []string, path string) bool {
+	want, err := os.Stat(path)
+	return err == nil && slices.ContainsFunc(paths, func(other string) bool {
+		info, err := os.Stat(other)
+		return err == nil && os.SameFile(info, want)
 	})
 }
 

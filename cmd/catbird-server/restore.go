@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"catbird/persistence/blob"
 	"catbird/persistence/filecopy"
@@ -16,7 +17,7 @@ import (
 
 type restoreCmd struct {
 	backupFlags `embed:""`
-	From        []string `name:"from" sep:"none" placeholder:"PATH" help:"The previous data directory, a later backup or a copy of the record, from which to take later bans and erasures, and missing files. Repeat the flag for several. By default, DATA_DIR.old if it exists."`
+	From        []string `name:"from" sep:"none" placeholder:"PATH" help:"The previous data directory, a later backup or a copy of the record, from which to take later bans and erasures, and missing files. Repeat the flag for several. DATA_DIR.old is always used if it exists."`
 	File        string   `arg:"" help:"File that the command backup wrote. DATA_DIR must have no database."`
 }
 
@@ -31,10 +32,13 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 	}
 	later := &salvage{decisions: decisions.Set{}}
 	defer later.close()
+	var read []string
 	for _, path := range paths {
 		// What is being replaced may well be damaged.
 		if err := later.add(ctx, path); err != nil {
 			warn(s, "cannot read all bans and erasures in %s: %v", path, err)
+		} else {
+			read = append(read, path)
 		}
 	}
 	var files filecopy.Result
@@ -57,16 +61,16 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 	}
 	fmt.Fprintf(s.out, "Restored %s to %s.\n", c.File, c.DataDir)
 	reportFiles(s, files, c.DataDir, true)
-	for _, path := range paths {
+	for _, path := range read {
 		fmt.Fprintf(s.out, "The node will repeat the later bans and erasures in %s.\n", path)
 	}
-	if _, err := os.Stat(decisions.FileOf(c.DataDir, "")); err != nil && len(paths) == 0 {
+	if _, err := os.Stat(decisions.FileOf(c.DataDir, "")); err != nil && len(read) == 0 {
 		warn(s, "bans and erasures after the backup are undone, unless the node has a bucket: run catbird-server reapply with the previous data directory, a later backup or a copy of the record")
 	}
 	return failIfAny(files.Damaged.Count+files.Unreadable.Count, c.DataDir)
 }
 
-// laterPaths returns the value of --from, or its default.
+// laterPaths returns the values of --from, and DATA_DIR.old.
 func (c *restoreCmd) laterPaths() (paths []string, err error) {
 	for _, path := range c.From {
 		if _, err := os.Stat(path); err != nil {
@@ -74,12 +78,13 @@ func (c *restoreCmd) laterPaths() (paths []string, err error) {
 		}
 	}
 	dir, err := filepath.Abs(c.DataDir)
-	if err != nil || len(c.From) > 0 {
-		return c.From, err
+	if err != nil {
+		return nil, err
 	}
+	paths = slices.Clone(c.From)
 	// If DATA_DIR.old exists, mv puts the directory inside it.
 	for _, path := range []string{dir + ".old", filepath.Join(dir+".old", filepath.Base(dir))} {
-		if info, err := os.Stat(path); err == nil && info.IsDir() {
+		if info, err := os.Stat(path); err == nil && info.IsDir() && !containsFile(paths, path) {
 			paths = append(paths, path)
 		}
 	}

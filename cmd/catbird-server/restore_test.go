@@ -66,6 +66,34 @@ func TestRestoreKeepsFilesBansAndErasures(t *testing.T) {
 	check(t, c.client.As(c.erased).Download(t.Context(), "", id, &bytes.Buffer{}))
 }
 
+func TestRestoreFindsTheRecord(t *testing.T) {
+	dir, backup := sqlitetest.Dir(t), filepath.Join(t.TempDir(), "backup.db")
+	n := harness.Start(t, harness.DataDir(dir))
+	c := newChat(t, n.URL, n.Admin(t))
+	expectExit(t, nil, exitOK, "Verified 2 files", "backup", "--data-dir", dir, backup)
+	c.moderate()
+	stop(t, n)
+	restored := filepath.Join(t.TempDir(), "data")
+	check(t, os.Rename(dir, restored+".old"))
+
+	for name, args := range map[string][2]string{
+		"DATA_DIR.old beside --from": {restored, backup},
+		"a directory of records":     {t.TempDir(), filepath.Join(restored+".old", "moderation")},
+	} {
+		expectExit(t, nil, exitOK, "Verified 2 files", "restore", "--data-dir", args[0], "--from", args[1], backup)
+		record, err := os.ReadFile(filepath.Join(args[0], "moderation", "embedded.jsonl"))
+		if err != nil || !bytes.Contains(record, []byte(c.banned)) || !bytes.Contains(record, []byte(c.erased)) {
+			t.Errorf("%s: got the record %s, %v; want the ban and the erasure", name, record, err)
+		}
+	}
+	expectExit(t, nil, exitOK, "after the backup are undone", "restore", "--data-dir", t.TempDir(), "--from", t.TempDir(), backup)
+
+	// The guide deletes the source after an import, so one without the bucket's settings must fail.
+	for _, source := range []string{restored, filepath.Join(restored, "blobs")} {
+		expectExit(t, nil, exitUsage, "S3_BUCKET", "import-files", "--data-dir", restored, source)
+	}
+}
+
 func TestLostAndDamagedFiles(t *testing.T) {
 	dir, backups, restored := sqlitetest.Dir(t), t.TempDir(), t.TempDir()
 	good, partial := filepath.Join(backups, "good.db"), filepath.Join(backups, "partial.db")

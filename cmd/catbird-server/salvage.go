@@ -38,6 +38,9 @@ func (s *salvage) add(ctx context.Context, path string) error {
 	}
 	s.files = append(s.files, blob.ReadDir(server.FilesDir(path)))
 	noRecord := s.decisions.ReadFile(decisions.FileOf(path, ""))
+	if errors.Is(noRecord, fs.ErrNotExist) { // path may be a directory of records
+		noRecord = s.decisions.ReadFile(filepath.Join(path, filepath.Base(decisions.FileOf(path, ""))))
+	}
 	noDatabase := s.addDatabase(ctx, filepath.Join(path, server.EmbeddedFile))
 	switch {
 	case errors.Is(noRecord, fs.ErrNotExist):
