@@ -30,10 +30,11 @@ files() {
 {
   git -c core.quotePath=false ls-tree -r --name-only "$baseline"
   git -c core.quotePath=false log --reverse --format= --name-status --find-renames --diff-filter=R "$baseline..HEAD"
-} | awk -F '\t' 'NF == 1 { old[$1]; print } NF == 3 && $2 in old { old[$3]; print $3 }' >"$work/old"
+} | awk -F '\t' 'NF == 1 { old[$1]; print } NF == 3 && $2 in old { old[$3]; print $3 }' >"$work/baseline"
 
 # new_files is like files, but leaves out the files of the baseline.
 new_files() {
+  sed -n "s|^$(git rev-parse --show-prefix)||p" "$work/baseline" >"$work/old"
   files "$@" | grep -vxFf "$work/old" || [ $? = 1 ]
 }
 
