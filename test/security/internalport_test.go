@@ -32,7 +32,8 @@ func secretsOf(t *testing.T, secret config.Secret) [][]byte {
 
 func nodeCredentials(t *testing.T, secret config.Secret) *transport.Credentials {
 	t.Helper()
-	c, err := transport.NodeCredentials(secretsOf(t, secret), "b")
+	// A node serves only members that use its database, so these name the node under test.
+	c, err := transport.NodeCredentials(secretsOf(t, secret), "a")
 	if err != nil {
 		t.Fatal(err)
 	}
