@@ -23,7 +23,10 @@ var addedColumns = map[string]map[string]string{
 		"catbird_last_message_at": "timestamptz", "catbird_cipher_suite": "text", "catbird_name": "text", "catbird_description": "text",
 		"catbird_silent_seq": "bigint", "catbird_silent_at": "timestamptz",
 	},
-	"members": {"catbird_counted_seq": "bigint", "catbird_left_seq": "bigint", "catbird_own": "bigint", "catbird_read": "bigint"},
+	"members": {
+		"catbird_counted_seq": "bigint", "catbird_left_seq": "bigint", "catbird_own": "bigint", "catbird_read": "bigint",
+		"catbird_read_seq": "bigint", "catbird_read_count": "bigint",
+	},
 	"messages": {
 		"catbird_v": "smallint", "catbird_embed_type": "text", "catbird_embed_uri": "text", "catbird_client_id": "text",
 		"catbird_silent": "boolean", "catbird_kept_until": "timestamptz", "catbird_digest": "bytea", "catbird_report_tag": "bytea",

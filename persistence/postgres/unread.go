@@ -98,7 +98,7 @@ var recountByConvoSQL = recountSQL(legacyMayWrite, fill(`catbird_messages = 0, c
 	catbird_last_message_at = greatest(c.catbird_last_message_at, {message}),
 	catbird_last_activity = greatest(c.catbird_last_activity, c.created_at, {row}, {commit}),
 	catbird_legacy_rows = EXISTS (SELECT FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NULL)`,
-	"message", newestLegacyMessage, "row", newestLegacyRow, "commit", newestLegacyCommit), "catbird_own = 0, catbird_read = -l.unread")
+	"message", newestLegacyMessage, "row", newestLegacyRow, "commit", newestLegacyCommit), "catbird_own = 0, catbird_read = -l.unread, catbird_read_count = NULL")
 
 // updateUnreadText returns the statement that updates conversations. byMember is their current form
 // of counts, and legacy says whether the legacy server uses the database.
