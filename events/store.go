@@ -175,13 +175,13 @@ func (s *Store) endSessions(deleted []persistence.AccessToken) {
 	}
 }
 
-// ResetUnread implements [persistence.Writes].
-func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64) error {
-	err := s.Store.ResetUnread(ctx, convo, caller, seq)
-	if err == nil {
-		s.hub.publisher.add(notification{Convo: convo, DID: caller, Kind: Read, Seq: seq})
+// MarkRead implements [persistence.Writes].
+func (s *Store) MarkRead(ctx context.Context, convo, caller string, seq int64) (marked int64, err error) {
+	marked, err = s.Store.MarkRead(ctx, convo, caller, seq)
+	if marked > 0 {
+		s.hub.publisher.add(notification{Convo: convo, DID: caller, Kind: Read, Seq: marked})
 	}
-	return err
+	return marked, err
 }
 
 // publish publishes stored writes.

@@ -101,9 +101,10 @@ type Writes interface {
 	// UpdateUnread includes new messages in the unread counts of conversations.
 	// Readers get exact counts without it, but at a higher cost.
 	UpdateUnread(ctx context.Context, convos []string) error
-	// ResetUnread marks messages up to seq as read. It never decreases what the caller
-	// has read, and does not wait for changes of the conversation.
-	ResetUnread(ctx context.Context, convo, caller string, seq int64) error
+	// MarkRead marks messages up to seq as read by an active member. It returns seq, or the end of
+	// the log if that is lower, and 0 if none of these messages was unread. It never decreases what
+	// the caller has read, and does not wait for changes of the conversation.
+	MarkRead(ctx context.Context, convo, caller string, seq int64) (marked int64, err error)
 }
 
 // Reads contains the methods that read conversations. They change nothing, and need no owner. Each call

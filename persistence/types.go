@@ -115,8 +115,6 @@ type MessagesQuery struct {
 	// returns the newest page.
 	SinceSeq *int64
 	SinceID  string
-	// PositionOnly marks a query that reads no messages, which invitees may also make.
-	PositionOnly bool
 	// Tombstones includes the rows of deleted and disappeared messages; see [Deletions].
 	Tombstones bool
 }
@@ -129,7 +127,7 @@ type MessagesPage struct {
 	// More reports whether the log continues after the page.
 	More bool
 	// Unread reports whether the caller has unread messages up to LastSeq, so that
-	// ResetUnread has an effect.
+	// MarkRead has an effect.
 	Unread bool
 	// Periods are the caller's periods of membership, oldest first. The latest is always included.
 	// Others that end before the start of the page may be missing.

@@ -64,11 +64,11 @@ func (s fakeStore) RemovedDevices(ctx context.Context, did string) ([]string, er
 	return s.Store.RemovedDevices(ctx, did)
 }
 
-func (s fakeStore) ResetUnread(ctx context.Context, convo, caller string, seq int64) error {
+func (s fakeStore) MarkRead(ctx context.Context, convo, caller string, seq int64) (int64, error) {
 	if s.reset != nil {
-		return s.reset()
+		return 0, s.reset()
 	}
-	return s.Store.ResetUnread(ctx, convo, caller, seq)
+	return s.Store.MarkRead(ctx, convo, caller, seq)
 }
 
 func (s fakeStore) Create(ctx context.Context, r persistence.CreateRequest) ([]byte, bool, error) {

@@ -2,7 +2,6 @@ package router
 
 import (
 	"fmt"
-	"math"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -117,7 +116,8 @@ func (rt *Router) getMessages(r *request, in *getMessagesInput) (getMessagesOutp
 		return getMessagesOutput{}, err
 	}
 	if page.Unread && (in.MarkRead == nil || *in.MarkRead) {
-		if err := rt.config.Store.ResetUnread(r.ctx, q.Convo, r.caller, page.LastSeq); err != nil {
+		_, err := rt.config.Store.MarkRead(r.ctx, q.Convo, r.caller, page.LastSeq)
+		if err != nil && conversation.CodeOf(err) != conversation.NotMember { // the caller may have left meanwhile
 			return getMessagesOutput{}, fmt.Errorf("reset the unread count: %w", err)
 		}
 	}
@@ -174,15 +174,8 @@ func (rt *Router) updateRead(r *request, in *updateReadInput) (updateReadOutput,
 	if in.Seq < 0 {
 		return updateReadOutput{}, conversation.NewError(conversation.InvalidRequest, "seq: must not be negative")
 	}
-	if _, err := rt.config.Store.Epoch(r.ctx, convo, r.caller); err != nil { // checks membership
-		return updateReadOutput{}, err
-	}
-	end := int64(math.MaxInt64) // reads the position without messages
-	page, err := rt.config.Store.Messages(r.ctx, persistence.MessagesQuery{Convo: convo, Caller: r.caller, Limit: 1, SinceSeq: &end, PositionOnly: true})
-	if err != nil || !page.Unread {
-		return updateReadOutput{}, err
-	}
-	return updateReadOutput{}, rt.config.Store.ResetUnread(r.ctx, convo, r.caller, min(in.Seq, page.LastSeq))
+	_, err = rt.config.Store.MarkRead(r.ctx, convo, r.caller, in.Seq)
+	return updateReadOutput{}, err
 }
 
 type getEpochInput struct {

@@ -49,7 +49,7 @@ type Store interface {
 	DeleteMessages(ctx context.Context, d persistence.Deletion) error
 	ReportTag(ctx context.Context, convo, messageID string) ([]byte, error)
 	AddReport(ctx context.Context, r persistence.Report) error
-	ResetUnread(ctx context.Context, convo, caller string, seq int64) error
+	MarkRead(ctx context.Context, convo, caller string, seq int64) (marked int64, err error)
 	Commits(ctx context.Context, q persistence.CommitsQuery) (persistence.CommitsPage, error)
 	Convos(ctx context.Context, q persistence.ConvosQuery) (persistence.ConvosPage, error)
 	Convo(ctx context.Context, convo, caller string) (persistence.ConvoView, error)

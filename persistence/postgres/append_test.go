@@ -179,7 +179,7 @@ func TestConcurrentOperations(t *testing.T) {
 			if err := s.UpdateUnread(ctx, someConvos()); err != nil {
 				return err
 			}
-			if err := s.ResetUnread(ctx, convos[rand.IntN(n)], members[2], int64(rand.IntN(20))); err != nil {
+			if _, err := s.MarkRead(ctx, convos[rand.IntN(n)], members[2], int64(rand.IntN(20))); err != nil && conversation.CodeOf(err) != conversation.NotMember {
 				return err
 			}
 			if _, err := s.DeleteExpired(ctx, persistence.Retention{Requests: time.Hour, Welcomes: time.Hour, Sessions: time.Hour}, 10); err != nil {

@@ -227,7 +227,7 @@ func TestAlternatingWritesWithLegacyServer(t *testing.T) {
 			if got := unread("did:plc:alice"); got != 1 {
 				t.Errorf("alice has %d unread, want 1", got)
 			}
-			if err := s.ResetUnread(timeout(t), legacyIntact, "did:plc:bob", 9); err != nil {
+			if _, err := s.MarkRead(timeout(t), legacyIntact, "did:plc:bob", 9); err != nil {
 				t.Fatal(err)
 			}
 			if got := unread("did:plc:bob"); got != 1 {

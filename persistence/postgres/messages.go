@@ -168,7 +168,7 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 		return persistence.MessagesPage{}, convoNotFound()
 	case !isMember:
 		return persistence.MessagesPage{}, notMember()
-	case locked && !q.PositionOnly:
+	case locked:
 		return persistence.MessagesPage{}, conversation.ErrNotAccepted
 	case since == 0:
 		return persistence.MessagesPage{}, conversation.NewError(conversation.InvalidCursor, "sinceMessage: is not a message of this conversation")

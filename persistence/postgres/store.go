@@ -29,6 +29,7 @@ type Store struct {
 	statements atomic.Pointer[statements] // nil until Prepare has succeeded
 
 	orders orderCache
+	marks  persistence.MarkBatcher
 
 	rejections *rejection.Tracker
 
@@ -53,6 +54,7 @@ func Open(_ context.Context, cfg Config) (*Store, error) {
 		return nil, fmt.Errorf("open PostgreSQL: %w", err)
 	}
 	s := &Store{cfg: cfg, log: cfg.Logger.With("component", "postgres"), base: base}
+	s.marks.Write = s.writeMarks
 	s.traceRejections()
 	if err := s.openPools(); err != nil {
 		_ = s.Close()

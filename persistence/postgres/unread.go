@@ -178,43 +178,46 @@ const recountBatch = 20
 // markReadSQL increases catbird_read to the number of messages by others up to seq. It
 // does not lock the conversation: the number stays correct if the member's row changes
 // at the same time, and PostgreSQL then checks the condition again. It returns whether
-// the conversation has counts by member.
+// the conversation has counts by member, and whether the number has increased.
 var markReadSQL = fill(`
 WITH upto AS MATERIALIZED (
 	SELECT {others} AS others FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = $2 WHERE c.id = $1
 ), raised AS (
 	UPDATE members m SET catbird_read = upto.others FROM upto
 	WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL AND upto.others > coalesce(m.catbird_read, 0)
+	RETURNING 1
 )
-SELECT others IS NULL FROM upto`, "others", othersUpTo("$3::bigint", "m.member_did", "m.catbird_own"))
+SELECT others IS NULL, EXISTS (SELECT FROM raised) FROM upto`, "others", othersUpTo("$3::bigint", "m.member_did", "m.catbird_own"))
 
 // lockMemberSQL waits for a deletion that is changing the member's count, so that markReadSQL sees
 // its tombstones.
 const lockMemberSQL = `SELECT 1 FROM members WHERE convo_id = $1 AND member_did = $2 FOR NO KEY UPDATE`
 
-// ResetUnread marks messages up to seq as read. It never decreases what the caller has
-// read.
-func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64) error {
+// raiseRead marks messages up to seq as read, and reports whether any of them was unread.
+func (s *Store) raiseRead(ctx context.Context, convo, caller string, seq int64) (raised bool, err error) {
 	legacy := s.cfg.LegacyServer
 	for range maxAttempts {
 		byMember := legacy
 		err := s.pipeline(ctx, s.main, "mark messages as read", changes, func(b *pgx.Batch) {
 			if legacy {
 				b.Queue(lockForUnreadSQL, []string{convo}).Query(eachRow(func(r pgx.Rows) error { return r.Scan(nil, &byMember) }))
-				b.Queue(markReadByMemberSQL, convo, caller, seq)
+				b.Queue(markReadByMemberSQL, convo, caller, seq).Exec(func(tag pgconn.CommandTag) error {
+					raised = tag.RowsAffected() > 0
+					return nil
+				})
 			} else {
 				b.Queue(lockMemberSQL, convo, caller)
-				b.Queue(markReadSQL, convo, caller, seq).Query(eachRow(func(r pgx.Rows) error { return r.Scan(&byMember) }))
+				b.Queue(markReadSQL, convo, caller, seq).Query(eachRow(func(r pgx.Rows) error { return r.Scan(&byMember, &raised) }))
 			}
 		})
 		if err != nil || byMember == legacy {
-			return err
+			return raised, err
 		}
 		if err := s.countUnread(ctx, []string{convo}); err != nil {
-			return err
+			return false, err
 		}
 	}
-	return nil
+	return false, nil
 }
 
 // unreadMembersSQL counts recent messages once for each sender, not once for each member. Unread

@@ -25,7 +25,7 @@ func newGroup(t testing.TB, s *Store, convo string, n int) []string {
 
 func markRead(t testing.TB, s *Store, convo, did string, seq int64) {
 	t.Helper()
-	if err := s.ResetUnread(timeout(t), convo, did, seq); err != nil {
+	if _, err := s.MarkRead(timeout(t), convo, did, seq); err != nil {
 		t.Fatalf("mark as read: %v", err)
 	}
 }
@@ -51,7 +51,7 @@ func TestResetUnreadDoesNotLockTheConversation(t *testing.T) {
 	if _, err := tx.Exec(timeout(t), lockSQL, []string{"aa"}); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.ResetUnread(timeout(t), "aa", dids[1], 10); err != nil {
+	if _, err := s.MarkRead(timeout(t), "aa", dids[1], 10); err != nil {
 		t.Errorf("mark as read while the conversation is locked: %v", err)
 	}
 	if err := tx.Rollback(timeout(t)); err != nil {
@@ -80,7 +80,7 @@ func TestUpdateUnreadWritesOnlySenders(t *testing.T) {
 	}
 }
 
-// UpdateUnread may change a member's row while ResetUnread counts what the member has
+// UpdateUnread may change a member's row while MarkRead counts what the member has
 // read.
 func TestResetUnreadDuringUpdate(t *testing.T) {
 	s, conn := newStore(t)
@@ -103,7 +103,10 @@ func TestResetUnreadDuringUpdate(t *testing.T) {
 		}
 	}
 	done := make(chan error, 1)
-	go func() { done <- s.ResetUnread(timeout(t), "aa", dids[1], c.State.Seq) }()
+	go func() {
+		_, err := s.MarkRead(timeout(t), "aa", dids[1], c.State.Seq)
+		done <- err
+	}()
 	awaitLockWaiter(t, s)
 	if err := tx.Commit(timeout(t)); err != nil {
 		t.Fatal(err)

@@ -59,7 +59,7 @@ func TestMigrationKeepsUnreadCounts(t *testing.T) {
 		}
 	}
 	unread("after the migration", map[string]int64{"alice": 1, "bob": 4})
-	if err := s.ResetUnread(t.Context(), "aa", "bob", 3); err != nil {
+	if _, err := s.MarkRead(t.Context(), "aa", "bob", 3); err != nil {
 		t.Fatal(err)
 	}
 	unread("after bob has read up to 3", map[string]int64{"alice": 1, "bob": 2})

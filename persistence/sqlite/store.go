@@ -48,6 +48,7 @@ type Store struct {
 	writeDB, readDB *sql.DB
 	writers         *pool // one connection
 	readers         *pool
+	marks           persistence.MarkBatcher
 
 	cleaning sync.Mutex // held by DeleteExpired
 	closing  sync.Once
@@ -78,6 +79,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 		log = slog.New(slog.DiscardHandler)
 	}
 	s := &Store{path: filepath.Join(dir, fileName), log: log.With("component", "sqlite"), lock: lock, instance: rand.Text()}
+	s.marks.Write = s.writeMarks
 	s.reserve = reserve(filepath.Join(dir, reserveName))
 	if err := s.open(ctx); err != nil {
 		return nil, fmt.Errorf("sqlite: open %s: %w", s.path, errors.Join(err, s.closeFiles()))

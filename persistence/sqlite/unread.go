@@ -66,16 +66,36 @@ func updateUnread(c *conn, convo string) error {
 	return err
 }
 
-var markRead = `
-	UPDATE members SET catbird_read = max(catbird_read, (SELECT ` + othersUpTo("?3", "?2", "members.catbird_own") + ` FROM conversations c WHERE c.id = ?1))
-	WHERE convo_id = ?1 AND member_did = ?2 AND left_at IS NULL`
+// readPosition returns whether the caller is an active member, the end of the log, what the caller
+// has read, and what it has read after marking ?3. Without unread messages, it skips the last count.
+var readPosition = `
+	SELECT m.member_did IS NOT NULL, c.catbird_seq, coalesce(m.catbird_read, 0),
+		CASE WHEN m.member_did IS NOT NULL AND ` + memberUnread + ` > 0 THEN ` + othersUpTo("?3", "?2", "m.catbird_own") + ` ELSE coalesce(m.catbird_read, 0) END
+	FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = ?2 AND m.left_at IS NULL WHERE c.id = ?1`
 
-// ResetUnread marks messages up to seq as read. It never decreases what the caller has
-// read.
-func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64) error {
+// MarkRead marks messages up to seq as read. Concurrent calls share a transaction.
+func (s *Store) MarkRead(ctx context.Context, convo, caller string, seq int64) (marked int64, err error) {
+	return s.marks.MarkRead(ctx, convo, caller, seq)
+}
+
+func (s *Store) writeMarks(ctx context.Context, marks []*persistence.ReadMark) error {
 	return s.write(ctx, "mark messages as read", func(c *conn) error {
-		_, err := c.exec(markRead, convo, caller, seq)
-		return err
+		for _, m := range marks {
+			var active bool
+			var last, before, after int64
+			found, err := c.row(readPosition, m.Convo, m.Caller, m.Seq).found(&active, &last, &before, &after)
+			if err != nil {
+				return err
+			}
+			if m.Marked, m.Err = 0, membershipError(found, active, nil); m.Err != nil || after <= before {
+				continue
+			}
+			if _, err := c.exec(`UPDATE members SET catbird_read = ?3 WHERE convo_id = ?1 AND member_did = ?2`, m.Convo, m.Caller, after); err != nil {
+				return err
+			}
+			m.Marked = min(m.Seq, last)
+		}
+		return nil
 	})
 }
 

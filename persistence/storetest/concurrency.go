@@ -309,7 +309,7 @@ func concurrentUnread(t *testing.T, f *fixture) {
 				if err != nil {
 					return err
 				}
-				if err := f.Store.ResetUnread(f.ctx, h.convo, did, p.LastSeq); err != nil {
+				if _, err := f.Store.MarkRead(f.ctx, h.convo, did, p.LastSeq); err != nil {
 					return err
 				}
 				mu.Lock()

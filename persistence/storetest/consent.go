@@ -65,7 +65,7 @@ func invitedUntilAccepted(_ *testing.T, f *fixture) {
 	f.failsWith(f.Store.Accept(f.ctx, h.convo, f.did("eve")), conversation.NotMember, "accept as a non-member")
 	f.ok(f.Store.Accept(f.ctx, h.convo, bob), "accept")
 	h.execute(carol, send(0, "hello"))
-	f.ok(f.Store.ResetUnread(f.ctx, h.convo, carol, h.state.Seq), "mark as read")
+	f.resetUnread(h.convo, carol, h.state.Seq)
 	h.execute(dave, conversation.Commit{Commit: []byte("a commit is not consent")})
 	h.execute(alice, send(1, "hello"))
 	expect(dave)

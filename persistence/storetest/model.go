@@ -253,10 +253,18 @@ func (m *model) updateUnread(t *rapid.T) { m.f.with(t).updateUnread(m.convo) }
 func (m *model) resetUnread(t *rapid.T) {
 	did := rapid.SampledFrom(m.dids).Draw(t, "did")
 	seq := rapid.Int64Range(0, m.state.Seq).Draw(t, "seq")
-	m.f.with(t).resetUnread(m.convo, did, seq)
-	if member := m.members[did]; member != nil && member.active {
-		member.read = max(seq, member.read)
+	f, member := m.f.with(t), m.members[did]
+	marked, err := f.Store.MarkRead(f.ctx, m.convo, did, seq)
+	if member == nil || !member.active {
+		equal(f, conversation.CodeOf(err), conversation.NotMember, "the mark of a non-member")
+		return
 	}
+	f.ok(err, "mark as read")
+	before := m.unread(did)
+	if member.read = max(seq, member.read); m.unread(did) == before {
+		seq = 0
+	}
+	equal(f, marked, seq, "the marked seq")
 }
 
 // unread returns the number of messages by others that a member has not read.

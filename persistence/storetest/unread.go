@@ -2,6 +2,8 @@ package storetest
 
 import (
 	"fmt"
+	"math"
+	"sync"
 	"testing"
 
 	"catbird/conversation"
@@ -18,6 +20,7 @@ var unreadTests = []test{
 	{name: "LateResetUnreadHasNoEffect", run: lateResetUnreadHasNoEffect},
 	{name: "ResetUnreadBeyondLog", run: resetUnreadBeyondLog},
 	{name: "ResetUnreadByFormerMember", run: resetUnreadByFormerMember},
+	{name: "ConcurrentMarksHaveTheirOwnResults", run: concurrentMarksHaveTheirOwnResults},
 	{name: "MessagesReportUnread", run: messagesReportUnread},
 	{name: "MembersWithUnreadMessages", run: membersWithUnreadMessages},
 }
@@ -32,7 +35,8 @@ func (f *fixture) expectUnread(convo string, want map[string]int64, when string)
 
 func (f *fixture) resetUnread(convo, did string, seq int64) {
 	f.t.Helper()
-	f.ok(f.Store.ResetUnread(f.ctx, convo, did, seq), "reset unread")
+	_, err := f.Store.MarkRead(f.ctx, convo, did, seq)
+	f.ok(err, "mark as read")
 }
 
 func (f *fixture) updateUnread(convos ...string) {
@@ -165,11 +169,44 @@ func resetUnreadByFormerMember(t *testing.T, f *fixture) {
 	h := f.newClaimed(alice, bob)
 	h.execute(alice, send(0, "1"))
 	h.execute(bob, conversation.Leave{})
-	f.resetUnread(h.convo, bob, 1)
+	_, err := f.Store.MarkRead(f.ctx, h.convo, bob, 1)
+	equal(f, conversation.CodeOf(err), conversation.NotMember, "the mark of a former member")
 	h.execute(alice, add(bob))
 	h.execute(alice, send(2, "4"))
 	f.updateUnread(h.convo)
 	f.expectUnread(h.convo, map[string]int64{alice: 0, bob: 1}, "after bob came back")
+}
+
+func concurrentMarksHaveTheirOwnResults(t *testing.T, f *fixture) {
+	alice, bob, carol, dave, erin := f.did("alice"), f.did("bob"), f.did("carol"), f.did("dave"), f.did("erin")
+	h := f.newClaimed(alice, bob, carol, dave, erin)
+	for _, sender := range []string{alice, bob, alice, alice} {
+		h.execute(sender, send(0, "hello"))
+	}
+	f.resetUnread(h.convo, erin, 3)
+	var wg sync.WaitGroup
+	for _, want := range []struct {
+		convo, did  string
+		seq, marked int64
+		code        conversation.Code
+	}{
+		{h.convo, alice, 1, 0, ""}, // only her own message
+		{h.convo, bob, 3, 3, ""},
+		{h.convo, carol, 3, 3, ""},
+		{h.convo, dave, math.MaxInt64, 4, ""},
+		{h.convo, erin, 2, 0, ""},
+		{h.convo, f.did("stranger"), 4, 0, conversation.NotMember},
+		{"00", bob, 4, 0, conversation.ConvoNotFound},
+	} {
+		wg.Go(func() {
+			marked, err := f.Store.MarkRead(f.ctx, want.convo, want.did, want.seq)
+			if marked != want.marked || conversation.CodeOf(err) != want.code || err != nil && want.code == "" {
+				t.Errorf("mark %+v: got %d, %v", want, marked, err)
+			}
+		})
+	}
+	wg.Wait()
+	f.expectUnread(h.convo, map[string]int64{alice: 1, bob: 1, carol: 1, dave: 0, erin: 1}, "after the marks")
 }
 
 func messagesReportUnread(t *testing.T, f *fixture) {
@@ -196,7 +233,7 @@ func membersWithUnreadMessages(_ *testing.T, f *fixture) {
 	for _, sender := range []string{alice, bob, carol, alice} {
 		h.execute(sender, send(0, "hello"))
 	}
-	f.ok(f.Store.ResetUnread(f.ctx, h.convo, carol, 2), "mark as read")
+	f.resetUnread(h.convo, carol, 2)
 	for range 2 { // before and after the counts are updated
 		for seq, want := range map[int64]map[string]int64{1: {bob: 3}, 3: {alice: 2, bob: 3}, 4: {alice: 2, bob: 3, carol: 1}} {
 			counts, err := f.Store.Unread(f.ctx, []string{h.convo}, []int64{seq})

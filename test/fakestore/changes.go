@@ -248,18 +248,23 @@ func (s *Store) UpdateUnread(ctx context.Context, convos []string) error {
 	return err
 }
 
-// ResetUnread marks messages up to seq as read. It never decreases what the caller has
-// read.
-func (s *Store) ResetUnread(ctx context.Context, convo, caller string, seq int64) error {
-	_, err := exec(ctx, s, Call{Op: ResetUnread, Convos: []string{convo}}, func() (struct{}, error) {
-		if c := s.convos[convo]; c != nil {
-			if m := c.members[caller]; m != nil && m.active {
-				m.read = max(m.read, min(seq, c.state.Seq))
-			}
+// MarkRead marks messages up to seq as read by an active member. It returns 0 if none was unread.
+func (s *Store) MarkRead(ctx context.Context, convo, caller string, seq int64) (int64, error) {
+	return exec(ctx, s, Call{Op: MarkRead, Convos: []string{convo}}, func() (int64, error) {
+		c := s.convos[convo]
+		if c == nil {
+			return 0, convoNotFound()
 		}
-		return struct{}{}, nil
+		if !c.state.Members.Has(caller) {
+			return 0, conversation.NewError(conversation.NotMember, "the caller is not a member of this conversation")
+		}
+		m, seq := c.members[caller], min(seq, c.state.Seq)
+		if seq <= m.read || c.appsByOthers(caller, m.read, seq) == 0 {
+			return 0, nil
+		}
+		m.read = seq
+		return seq, nil
 	})
-	return err
 }
 
 // Epoch returns the current epoch to an active member.

@@ -189,7 +189,7 @@ func (w *comparison) step() {
 			onBoth(w, "update unread", func(s store) (struct{}, error) { return noResult(s.UpdateUnread(ctx, []string{id, "none"})) })
 		} else {
 			seq := int64(w.rnd.IntN(20))
-			onBoth(w, "reset", func(s store) (struct{}, error) { return noResult(s.ResetUnread(ctx, id, who, seq)) })
+			onBoth(w, "reset", func(s store) (int64, error) { return s.MarkRead(ctx, id, who, seq) })
 		}
 		w.compareUnread()
 	case 15:

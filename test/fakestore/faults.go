@@ -28,7 +28,7 @@ const (
 	ExecuteDirect     Op = "execute direct"
 	Create            Op = "create"
 	UpdateUnread      Op = "update unread"
-	ResetUnread       Op = "reset unread"
+	MarkRead          Op = "mark as read"
 	LoadGroup         Op = "load group"
 	LoadConsent       Op = "load consent"
 	Epoch             Op = "epoch"
