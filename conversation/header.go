@@ -95,6 +95,15 @@ func readUint16(b []byte) (v uint16, rest []byte, ok bool) {
 // readVector reads a vector with a length prefix of variable size, which must be as short as
 // possible (RFC 9420 section 2.1.2).
 func readVector(b []byte) (v, rest []byte, ok bool) {
+	v, rest, ok = readAnyVector(b)
+	if size := len(b) - len(v) - len(rest); ok && size > 1 && len(v) < 1<<(8*size/2-2) { // a shorter prefix would suffice
+		return nil, nil, false
+	}
+	return v, rest, ok
+}
+
+// readAnyVector is like readVector, but accepts a length prefix that is longer than necessary.
+func readAnyVector(b []byte) (v, rest []byte, ok bool) {
 	if len(b) == 0 {
 		return nil, nil, false
 	}
@@ -105,9 +114,6 @@ func readVector(b []byte) (v, rest []byte, ok bool) {
 	n := uint32(b[0] & 0x3f)
 	for _, c := range b[1:size] {
 		n = n<<8 | uint32(c)
-	}
-	if size > 1 && n < 1<<(8*size/2-2) { // a shorter prefix would suffice
-		return nil, nil, false
 	}
 	b = b[size:]
 	if uint64(n) > uint64(len(b)) {

@@ -12,6 +12,7 @@ import (
 // The first bytes of an MLSMessage with each kind of content.
 var (
 	publicPrefix     = []byte{0, 1, 0, 1}
+	privatePrefix    = []byte{0, 1, 0, 2}
 	groupInfoPrefix  = []byte{0, 1, 0, 4}
 	keyPackagePrefix = []byte{0, 1, 0, 5}
 )
@@ -83,6 +84,39 @@ func checkLeaf(leaf *mls.LeafNode) error {
 		return invalid(ReasonInvalidCredential, "a credential is not a basic one with the identity did#deviceId")
 	}
 	return nil
+}
+
+// extensionAnyVersions in its capabilities means that a device can read a leaf that lists other protocol
+// versions than MLS 1.0. Clients of release 0.3 cannot, and can then neither follow the group nor join it again.
+const extensionAnyVersions uint16 = 0xF0C3
+
+func listsOtherVersions(leaf *mls.LeafNode) bool {
+	return leaf != nil && slices.ContainsFunc(leaf.Capabilities.Versions, func(v uint16) bool { return v != mlsVersion10 })
+}
+
+// checkReadable refuses new leaves that a member of g cannot read. It ignores those that are nil.
+func checkReadable(g *mls.Group, leaves ...*mls.LeafNode) error {
+	if !slices.ContainsFunc(leaves, listsOtherVersions) {
+		return nil
+	}
+	for i, leaf := range g.Leaves() {
+		if !leaf.Supports(extensionAnyVersions) && !listsOtherVersions(leaf) {
+			return invalid(mls.MissingCapability, "a new leaf lists another protocol version than MLS 1.0, which leaf %d cannot read", i)
+		}
+	}
+	return nil
+}
+
+// newLeaves returns the leaves that a commit has put into the tree. The first is nil without a path.
+func newLeaves(c *mls.Commit) []*mls.LeafNode {
+	leaves := []*mls.LeafNode{c.PathLeaf}
+	for _, a := range c.Added {
+		leaves = append(leaves, a.KeyPackage.Leaf)
+	}
+	for _, u := range c.Updated {
+		leaves = append(leaves, u.New)
+	}
+	return leaves
 }
 
 // checkNotRemoved refuses a leaf of the caller that names a removed device.

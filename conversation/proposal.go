@@ -2,6 +2,7 @@ package conversation
 
 import (
 	"bytes"
+	"cmp"
 
 	"catbird/mls"
 )
@@ -12,6 +13,9 @@ func (c Send) protect(env Env, caller string, content ContentType, ch Change, s 
 	switch {
 	case content == ContentApplication && bytes.HasPrefix(c.Ciphertext, publicPrefix):
 		err = invalid(ReasonNotPrivate, "an application message must be a PrivateMessage")
+	case content == 0 && (bytes.HasPrefix(c.Ciphertext, publicPrefix) || bytes.HasPrefix(c.Ciphertext, privatePrefix)):
+		// A client that accepts overlong lengths may find a proposal in it, which nobody has validated.
+		err = invalid(mls.Malformed, "the header of the MLS message is malformed")
 	case content == ContentProposal:
 		if s.Group, err = s.Group.withProposal(env, caller, c.Ciphertext); err == nil {
 			ch.Group = s.Group.stored(s, nil)
@@ -66,10 +70,7 @@ func (g *Group) checkProposal(caller string, p *mls.Proposal) error {
 	case p.Type != mls.ProposalUpdate:
 		return invalid(mls.InvalidProposal, "a proposal can only update or remove a leaf of the caller")
 	}
-	if err := checkLeaf(p.Leaf); err != nil {
-		return err
-	}
-	return checkSameIdentity(sender, p.Leaf)
+	return cmp.Or(checkLeaf(p.Leaf), checkSameIdentity(sender, p.Leaf), checkReadable(g.public, p.Leaf))
 }
 
 // checkConflicts refuses a proposal that cannot be committed together with the pending ones. Many

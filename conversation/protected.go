@@ -156,6 +156,9 @@ func (sub submission) checkEpoch(env Env, public *mls.Group, c *mls.Commit, info
 	if err := env.checkNotRemoved(public.Leaf(c.Sender)); err != nil {
 		return Roles{}, nil, err
 	}
+	if err := checkReadable(public, newLeaves(c)...); err != nil {
+		return Roles{}, nil, err
+	}
 	if err := sub.checkKeyPackages(c.Added); err != nil {
 		return Roles{}, nil, err
 	}

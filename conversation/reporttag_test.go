@@ -21,7 +21,8 @@ func TestReportTag(t *testing.T) {
 		complete      bool
 	}{
 		"after another field": {tagged, first, true},
-		"the last of two":     {privateMessage(ContentApplication, field(8, first), field(8, last)), last, true},
+		"the first of two":    {privateMessage(ContentApplication, field(8, first), field(8, last)), first, true},
+		"after a short one":   {privateMessage(ContentApplication, field(8, nil), field(8, last)), nil, true},
 		"of another length":   {privateMessage(ContentApplication, field(8, first[:31])), nil, true},
 		"inside a value":      {privateMessage(ContentApplication, field(9, field(8, first))), nil, true},
 		"in a cut field":      {privateMessage(ContentApplication, field(8, first)[:20]), nil, true},

@@ -70,6 +70,10 @@ func (g *Group) ApplyCommit(message []byte, pending []*Proposal, now time.Time) 
 		return nil, nil, err
 	}
 	if m.commit.path != nil {
+		// A receiver validates the proposals first, so a key that only the path replaces is still in use.
+		if err := t.checkUniqueKeys(g.tree); err != nil {
+			return nil, nil, err
+		}
 		if err := g.applyPath(t, m.commit.path, added, c); err != nil {
 			return nil, nil, err
 		}

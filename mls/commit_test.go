@@ -167,6 +167,7 @@ func TestCommitProposals(t *testing.T) {
 			{"expired", with(f.addChanged(func(c *mlstest.Client) { c.Lifetime.NotAfter = 1 })), mls.Expired},
 			{"member added again", with(mlstest.Add(f.bob.KeyPackage())), mls.DuplicateKey},
 			{"encryption key of a member", with(f.add("new", set(mlstest.EncryptionKey, f.public.Leaf(3).EncryptionKey))), mls.DuplicateKey},
+			{"key that the path replaces", with(f.add("new", set(mlstest.EncryptionKey, f.public.Leaf(0).EncryptionKey))), mls.DuplicateKey},
 			{"same init key", with(f.add("one", set(mlstest.InitKey, fresh)), f.add("two", set(mlstest.InitKey, fresh))), mls.DuplicateKey},
 		})
 	})

@@ -81,7 +81,7 @@ func (t *tree) checkFreshKeys(path *updatePath) error {
 	}
 	for x, n := range t.nodes {
 		if !n.blank() && keys[string(n.encryptionKey())] {
-			return refuse(DuplicateKey, "the path reuses the key of node %d", x)
+			return refuse(DuplicateKey, "the key of node %d is used again", x)
 		}
 	}
 	return nil

@@ -1,7 +1,6 @@
 package mls
 
 import (
-	"bytes"
 	"time"
 )
 
@@ -177,8 +176,9 @@ func (g *Group) checkUpdate(p *Proposal) error {
 		return refuse(InvalidProposal, "only a member can propose an update")
 	case p.Leaf.Source != SourceUpdate:
 		return refuse(InvalidProposal, "the source of an updated leaf is not update")
-	case bytes.Equal(p.Leaf.EncryptionKey, g.Leaf(p.Sender.Index).EncryptionKey):
-		return refuse(DuplicateKey, "an update keeps the encryption key of leaf %d", p.Sender.Index)
+	}
+	if err := g.tree.checkFreshKeys(&updatePath{leaf: p.Leaf}); err != nil {
+		return err
 	}
 	return p.Leaf.verify(g.context.Suite, g.context.GroupID, p.Sender.Index, InvalidProposal)
 }

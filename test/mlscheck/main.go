@@ -3,6 +3,8 @@
 // It reads one JSON request per line from standard input, and writes one JSON response per line. A
 // request without a commit sets the group. A request with a commit advances the group, if the commit
 // is valid and its GroupInfo describes exactly the resulting epoch. Bytes are base64.
+//
+// With the argument "differential", it responds to an [input] with what the server reads in it.
 package main
 
 import (
@@ -33,23 +35,30 @@ type response struct {
 }
 
 func main() {
-	if err := serve(os.Stdin, os.Stdout); err != nil {
+	var err error
+	if len(os.Args) > 1 && os.Args[1] == "differential" {
+		err = serve(os.Stdin, os.Stdout, new(server).read)
+	} else {
+		var group *mls.Group
+		err = serve(os.Stdin, os.Stdout, func(r request) (result response) {
+			group, result = measure(group, r)
+			return result
+		})
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "mlscheck:", err)
 		os.Exit(1)
 	}
 }
 
-func serve(in io.Reader, out io.Writer) error {
-	var group *mls.Group
+func serve[Request, Response any](in io.Reader, out io.Writer, handle func(Request) Response) error {
 	requests, responses := json.NewDecoder(in), json.NewEncoder(out)
 	for requests.More() {
-		var r request
+		var r Request
 		if err := requests.Decode(&r); err != nil {
 			return fmt.Errorf("read a request: %w", err)
 		}
-		var result response
-		group, result = measure(group, r)
-		if err := responses.Encode(result); err != nil {
+		if err := responses.Encode(handle(r)); err != nil {
 			return fmt.Errorf("write a response: %w", err)
 		}
 	}

@@ -1,6 +1,6 @@
 // The encoding of MLS structures (RFC 9420, section 2.1).
 
-/** Reads values in order. Each method throws a RangeError if the data is truncated. */
+/** Reads values in order. Each method throws a RangeError if the data is truncated or malformed. */
 export class Reader {
   #at = 0
 
@@ -23,7 +23,10 @@ export class Reader {
   vector(): Uint8Array {
     const first = this.integer(1)
     const more = (1 << (first >> 6)) - 1
-    return this.bytes((first & 0x3f) * 256 ** more + this.integer(more))
+    const length = (first & 0x3f) * 256 ** more + this.integer(more)
+    if (more !== (length < 1 << 6 ? 0 : length < 1 << 14 ? 1 : 3))
+      throw new RangeError('a length is not in its shortest form')
+    return this.bytes(length)
   }
 }
 

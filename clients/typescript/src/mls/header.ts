@@ -49,7 +49,7 @@ export interface Header {
   asks?: number
   /** The sender has proof for all members and roles. */
   confirms?: boolean
-  /** Only a typed message has one. It is not checked, not even for its length. */
+  /** Only a typed message has one. Of several, this is the first, as for the server. It is not checked, not even for its length. */
   reportTag?: Uint8Array
 }
 

@@ -11,23 +11,37 @@ interface Request {
   repeat?: number
 }
 
-/** The server's package mls, in a process of test/mlscheck. It follows one group. */
-export class Validator {
-  readonly #child = spawn('../../bin/mlscheck', { stdio: ['pipe', 'pipe', 'inherit'] })
-  readonly #lines = createInterface(this.#child.stdout)
+/** A process of test/mlscheck. */
+export class MlsCheck {
+  readonly #child
+  readonly #lines
 
-  /** Sets the group or, with a commit, advances it. Throws the reason of a refusal. */
-  async check(request: Request): Promise<{ epoch: number; cpuMs: number }> {
-    const base64 = (bytes?: Uint8Array) => bytes && Buffer.from(bytes).toString('base64')
-    const line = JSON.stringify({ ...request, groupInfo: base64(request.groupInfo), commit: base64(request.commit) })
-    this.#child.stdin.write(`${line}\n`)
+  constructor(...args: string[]) {
+    this.#child = spawn('../../bin/mlscheck', args, { stdio: ['pipe', 'pipe', 'inherit'] })
+    this.#lines = createInterface(this.#child.stdout)
+  }
+
+  protected async call(request: object): Promise<unknown> {
+    const fields = Object.entries(request).map(([name, value]: [string, unknown]) => [
+      name,
+      value instanceof Uint8Array ? Buffer.from(value).toString('base64') : value,
+    ])
+    this.#child.stdin.write(`${JSON.stringify(Object.fromEntries(fields))}\n`)
     const [reply] = (await once(this.#lines, 'line', { signal: AbortSignal.timeout(TIMEOUT_MS) })) as [string]
-    const response = JSON.parse(reply) as { error?: string; epoch: number; cpuMs: number }
-    if (response.error) throw new Error(`package mls refused: ${response.error}`)
-    return response
+    return JSON.parse(reply)
   }
 
   close(): void {
     this.#child.stdin.end()
+  }
+}
+
+/** The server's package mls. It follows one group. */
+export class Validator extends MlsCheck {
+  /** Sets the group or, with a commit, advances it. Throws the reason of a refusal. */
+  async check(request: Request): Promise<{ epoch: number; cpuMs: number }> {
+    const response = (await this.call(request)) as { error?: string; epoch: number; cpuMs: number }
+    if (response.error) throw new Error(`package mls refused: ${response.error}`)
+    return response
   }
 }

@@ -14,11 +14,13 @@ const STANDARD_FORMS = 0xf0c0
 /** The group context extension of a protected conversation, and the GroupInfo extension of its welcomes. */
 const PROTECTED = 0xf0c1
 export const WELCOME_DATA = 0xf0c2
+/** Without content. The device can read a leaf that lists unknown protocol versions, which release 0.3 cannot. */
+const ANY_VERSIONS = 0xf0c3
 
 export const capabilities: mls.Capabilities = {
   versions: ['mls10'],
   ciphersuites: [CIPHER_SUITE],
-  extensions: [STANDARD_FORMS, PROTECTED],
+  extensions: [STANDARD_FORMS, PROTECTED, ANY_VERSIONS],
   proposals: [],
   credentials: ['basic'],
 }
@@ -75,6 +77,12 @@ export const findExtension = (extensions: mls.Extension[], type: number) =>
 export const charterIn = (context: mls.GroupContext) => findExtension(context.extensions, PROTECTED)
 
 export const supportsProtection = (leaf: mls.LeafNode) => leaf.capabilities.extensions.includes(PROTECTED)
+
+export const listsOtherVersions = (leaf: mls.LeafNode) =>
+  leaf.capabilities.versions.some((version: string) => version !== 'mls10')
+
+export const readsOtherVersions = (leaf: mls.LeafNode) =>
+  leaf.capabilities.extensions.includes(ANY_VERSIONS) || listsOtherVersions(leaf)
 
 export function charterProposal(extensionData: Uint8Array): mls.Proposal {
   const required = mls.encodeRequiredCapabilities({

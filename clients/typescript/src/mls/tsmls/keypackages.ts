@@ -3,8 +3,8 @@ import { applyProposals } from 'ts-mls/clientState.js'
 import { toLeafIndex } from 'ts-mls/treemath.js'
 import { equal, toUtf8 } from '../../base/bytes.js'
 import type { Leaf, Signer } from '../engine.js'
-import { capabilities, CIPHER_SUITE } from './config.js'
-import { addProposal, invalid, pack, removeProposal, unpack } from './wire.js'
+import { capabilities, CIPHER_SUITE, listsOtherVersions, readsOtherVersions } from './config.js'
+import { addProposal, invalid, leavesOf, pack, removeProposal, unpack } from './wire.js'
 
 const DAY_SECONDS = 86_400n
 
@@ -35,16 +35,28 @@ export async function checkKeyPackages(
       .tree
   }
   await apply(remove.map(leaf => removeProposal(leaf.index)))
+  const hasOldReader = ![...leavesOf(ratchetTree), ...messages.flatMap(leafIn)].every(readsOtherVersions)
   const reasons: (string | undefined)[] = []
   for (const message of messages) {
     try {
-      await apply([addProposal(await readKeyPackage(suite, message))])
+      const keyPackage = await readKeyPackage(suite, message)
+      if (hasOldReader && listsOtherVersions(keyPackage.leafNode))
+        throw invalid('the key package lists a protocol version that another device of the group cannot read')
+      await apply([addProposal(keyPackage)])
       reasons.push(undefined)
     } catch (error) {
       reasons.push((error instanceof Error && error.message) || String(error))
     }
   }
   return reasons
+}
+
+function leafIn(message: Uint8Array): mls.LeafNode[] {
+  try {
+    return [unpack(message, 'mls_key_package').keyPackage.leafNode]
+  } catch {
+    return []
+  }
 }
 
 /** Decodes a key package, and checks what ts-mls does not check when it adds one. */
