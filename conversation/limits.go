@@ -47,6 +47,8 @@ const (
 	ReservedLeaves      = 4         // that an account can have by external commits, even in a full group
 	MaxRoles            = 256 << 10 // the extension
 	MaxCommitData       = 128 << 10 // the authenticated data of a commit
+	MaxBookmark         = 1 << 10
+	MaxRoster           = 256 << 10 // of a bookmark
 	MaxProposal         = 4 << 10
 	MaxPendingProposals = 256
 	MaxCatchUp          = 1000 // rows; see GroupSource

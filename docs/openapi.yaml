@@ -632,7 +632,7 @@ paths:
                     format: date-time
                     type: string
                   features:
-                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer.'
+                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, bookmarks.'
                     items:
                       type: string
                     type: array
@@ -1180,6 +1180,69 @@ paths:
           $ref: '#/components/responses/ServiceUnavailable'
       x-errors:
         - InvalidCursor
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+  /xrpc/blue.catbird.mls.getBookmark:
+    get:
+      description: Returns your account's newest bookmark in a conversation.
+      operationId: getBookmark
+      parameters:
+        - in: query
+          name: convoId
+          required: true
+          schema:
+            description: The MLS group id in lower-case hexadecimal.
+            maxLength: 256
+            pattern: ^[!-~]+$
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  bookmark:
+                    contentEncoding: base64
+                    description: A device's signature of the roster. The server does not read it. Base64.
+                    type: string
+                  roster:
+                    contentEncoding: base64
+                    description: The members and roles that the device has verified. The server does not read it. Base64.
+                    type: string
+                required:
+                  - bookmark
+                  - roster
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
+        - BookmarkNotFound
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -2496,6 +2559,100 @@ paths:
         - Draining
         - MessageTooLarge
         - OutcomeUnknown
+  /xrpc/blue.catbird.mls.putBookmark:
+    post:
+      description: Replaces your account's bookmark in a conversation, which may be a replaced one.
+      operationId: putBookmark
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                bookmark:
+                  description: A device's signature of the roster. The server does not read it. At most 1 KiB before encoding.
+                  oneOf:
+                    - properties:
+                        $bytes:
+                          contentEncoding: base64
+                          description: Base64.
+                          type: string
+                      required:
+                        - $bytes
+                      type: object
+                    - contentEncoding: base64
+                      description: Base64.
+                      type: string
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  maxLength: 256
+                  pattern: ^[!-~]+$
+                  type: string
+                roster:
+                  description: The members and roles that the device has verified. The server does not read it. At most 256 KiB before encoding.
+                  oneOf:
+                    - properties:
+                        $bytes:
+                          contentEncoding: base64
+                          description: Base64.
+                          type: string
+                      required:
+                        - $bytes
+                      type: object
+                    - contentEncoding: base64
+                      description: Base64.
+                      type: string
+              required:
+                - convoId
+                - bookmark
+                - roster
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
+        - NotAccepted
+        - QuotaExceeded
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
   /xrpc/blue.catbird.mls.removeDevice:
     post:
       description: Deletes a device with its key packages, welcomes and sessions, and revokes the account's earlier tokens.
@@ -2963,6 +3120,12 @@ paths:
           schema:
             description: 'Requests #devices events.'
             type: boolean
+        - in: query
+          name: bookmarks
+          required: false
+          schema:
+            description: 'Requests #bookmark events.'
+            type: boolean
       responses:
         "101":
           content:
@@ -3405,6 +3568,7 @@ components:
             properties:
               error:
                 enum:
+                  - BookmarkNotFound
                   - ConvoNotFound
                   - GroupInfoNotFound
                   - KeyPackageNotFound
@@ -3421,6 +3585,7 @@ components:
               - message
             type: object
       description: |
+        - BookmarkNotFound: Your account has no bookmark in this conversation.
         - ConvoNotFound: Unknown conversation.
         - GroupInfoNotFound: The last commit had no `groupInfo`.
         - KeyPackageNotFound: A key package is used or expired, or an invited account is inactive.
@@ -3920,6 +4085,19 @@ components:
                   type: string
               required:
                 - $type
+              type: object
+            - description: One of your devices stored a bookmark. Call getBookmark. Sent with `bookmarks=true`.
+              properties:
+                $type:
+                  enum:
+                    - blue.catbird.mls.subscribeEvents#bookmark
+                  type: string
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  type: string
+              required:
+                - $type
+                - convoId
               type: object
       required:
         - $type

@@ -21,6 +21,7 @@ const (
 	Reconnect Kind = "reconnect" // the connection is closing; reconnect after Event.After
 	Heartbeat Kind = "heartbeat" // the connection is alive
 	Devices   Kind = "devices"   // the account has a new device, one has replaced its key packages, or a history request has changed
+	Bookmark  Kind = "bookmark"  // a device of the account has stored a bookmark
 )
 
 // MaxCiphertext is the size of the largest ciphertext that an event includes, in bytes.

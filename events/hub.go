@@ -275,6 +275,8 @@ func (h *Hub) receiveForAccount(n *notification) {
 	case len(subscriptions) == 0:
 	case n.Kind == Devices:
 		h.deliverDevices(subscriptions)
+	case n.Kind == Bookmark:
+		h.deliverBookmark(subscriptions, n.Convo)
 	case n.Session != nil:
 		if h.onSessionEnd != nil {
 			h.onSessionEnd(n.DID, n.Session)

@@ -29,9 +29,10 @@ type Subscription struct {
 	did     string
 	session []byte
 	// Hub.mu guards these.
-	convos         map[*convo]consent
-	registered     bool
-	watchesDevices bool
+	convos           map[*convo]consent
+	registered       bool
+	watchesDevices   bool
+	watchesBookmarks bool
 
 	mu        sync.Mutex
 	conn      Conn // nil before Start

@@ -37,6 +37,8 @@ const (
 	RecordReport        RecordKind = "report"
 	RecordWelcome       RecordKind = "welcome"
 	RecordMembership    RecordKind = "membership"
+	RecordBookmark      RecordKind = "bookmark"
+	RecordRoster        RecordKind = "roster"
 	// RecordMessage and RecordCommit are the kinds of [Exports.SentRecords].
 	RecordMessage RecordKind = "message"
 	RecordCommit  RecordKind = "commit"
@@ -45,8 +47,12 @@ const (
 // RecordKinds are the kinds of [Exports.AccountRecords], in the order of an export.
 var RecordKinds = []RecordKind{
 	RecordDevice, RecordRemovedDevice, RecordSession, RecordKeyPackage, RecordBlock, RecordInvitation, RecordHistory,
-	RecordFile, RecordReport, RecordWelcome, RecordMembership,
+	RecordFile, RecordReport, RecordWelcome, RecordMembership, RecordBookmark, RecordRoster,
 }
+
+// exportSteps are RecordKinds, with the messages after the memberships. Cursors contain an index, and pass
+// between nodes of different releases, so a new step goes last.
+var exportSteps = slices.Insert(slices.Clone(RecordKinds), slices.Index(RecordKinds, RecordMembership)+1, RecordMessage)
 
 // Record is one thing that is stored about an account. docs/api.md says which fields each kind has.
 type Record struct {
@@ -67,7 +73,7 @@ const (
 	exportReads = 100
 )
 
-// exportCursor is the position in an export. After the last of RecordKinds come the messages.
+// exportCursor is the position in an export. Kind is an index of exportSteps.
 type exportCursor struct {
 	Kind int    `json:"k,omitempty"`
 	Key  string `json:"a,omitempty"` // of the last record; among messages, of the last finished membership
@@ -87,7 +93,7 @@ func Export(ctx context.Context, s Exports, account, cursor string, limit int) (
 	size := 0
 	for reads := 0; reads < exportReads && len(records) < limit && size < exportBytes; reads++ {
 		read := at.readRecords
-		if at.Kind == len(RecordKinds) {
+		if exportSteps[at.Kind] == RecordMessage {
 			read = at.readMessages
 		}
 		found, err := read(ctx, s, account, limit-len(records))
@@ -95,7 +101,7 @@ func Export(ctx context.Context, s Exports, account, cursor string, limit int) (
 			return nil, "", err
 		}
 		records = append(records, found...)
-		if at.Kind > len(RecordKinds) {
+		if at.Kind == len(exportSteps) {
 			return records, "", nil
 		}
 		for i := range found {
@@ -112,7 +118,7 @@ func parseExportCursor(cursor string) (*exportCursor, error) {
 		return at, nil
 	}
 	text, err := base64.RawURLEncoding.DecodeString(cursor)
-	if err != nil || json.Unmarshal(text, at) != nil || at.Kind < 0 || at.Kind > len(RecordKinds) ||
+	if err != nil || json.Unmarshal(text, at) != nil || at.Kind < 0 || at.Kind >= len(exportSteps) ||
 		at.Seq < 0 || at.Seq > 1<<62 || strings.ContainsRune(at.Key+at.ID, 0) {
 		return nil, conversation.NewError(conversation.InvalidCursor, "cursor: was not returned by this service")
 	}
@@ -121,7 +127,10 @@ func parseExportCursor(cursor string) (*exportCursor, error) {
 
 // readRecords returns the next records of the cursor's kind, and advances the cursor.
 func (at *exportCursor) readRecords(ctx context.Context, s Exports, account string, limit int) ([]Record, error) {
-	found, err := s.AccountRecords(ctx, account, RecordKinds[at.Kind], at.Key, limit)
+	if exportSteps[at.Kind] == RecordRoster {
+		limit = min(limit, exportBytes/conversation.MaxRoster)
+	}
+	found, err := s.AccountRecords(ctx, account, exportSteps[at.Kind], at.Key, limit)
 	if len(found) < limit {
 		*at = exportCursor{Kind: at.Kind + 1}
 	} else {
@@ -134,7 +143,7 @@ func (at *exportCursor) readRecords(ctx context.Context, s Exports, account stri
 func (at *exportCursor) readMessages(ctx context.Context, s Exports, account string, limit int) ([]Record, error) {
 	memberships, err := s.AccountRecords(ctx, account, RecordMembership, at.Key, 1)
 	if err != nil || len(memberships) == 0 {
-		at.Kind++
+		*at = exportCursor{Kind: at.Kind + 1}
 		return nil, err
 	}
 	m := &memberships[0]

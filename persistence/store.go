@@ -21,6 +21,7 @@ type Store interface {
 	Joins
 	Devices
 	HistoryRequests
+	Bookmarks
 	Blocks
 	Deletions
 	Reports

@@ -46,6 +46,8 @@ func endpoints() []endpoint {
 		query("getDirect", (*Router).getDirect),
 		query("getReachable", (*Router).getReachable),
 		query("getGroupInfo", (*Router).getGroupInfo),
+		procedure("putBookmark", maxBodyBookmark, (*Router).putBookmark),
+		query("getBookmark", (*Router).getBookmark),
 		query("getWelcomes", (*Router).getWelcomes),
 		procedure("acceptConvo", maxBodyDefault, (*Router).acceptConvo),
 		procedure("replaceConvo", maxBodyDefault, (*Router).replaceConvo),
@@ -91,6 +93,7 @@ const (
 	maxBodyKeyPackage  = conversation.MaxKeyPackage*3/2 + maxBodyDefault
 	maxBodyKeyPackages = conversation.MaxKeyPackages*conversation.MaxKeyPackage*7/5 + maxBodyKeyPackage
 	maxBodyMessage     = conversation.MaxMessage*7/5 + maxBodyDefault
+	maxBodyBookmark    = conversation.MaxRoster*7/5 + maxBodyDefault
 	maxBodyCommit      = (conversation.MaxCommit+conversation.MaxGroupInfo)*7/5 + maxBodyDefault
 	maxBodyMembers     = (conversation.MaxCommit+conversation.MaxWelcome+conversation.MaxGroupInfo)*7/5 + 4*maxBodyDefault
 )

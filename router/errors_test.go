@@ -113,6 +113,7 @@ var errorTests = map[conversation.Code]errorTest{
 	conversation.WelcomeNotFound:    {setUp: createTwoMemberConvo, call: func(e *env) response { return e.get(bob, "getWelcome", "convoId", group) }},
 	conversation.KeyPackageNotFound: {setUp: createTwoMemberConvo, call: postCall(alice, "addMembers", obj{"convoId": group, "didList": []string{carol}, "keyPackageHashes": []obj{{"did": carol, "hash": hashOf("x")}}})},
 	conversation.GroupInfoNotFound:  {setUp: createTwoMemberConvo, call: func(e *env) response { return e.get(bob, "getGroupInfo", "convoId", group) }},
+	conversation.BookmarkNotFound:   {setUp: createTwoMemberConvo, call: func(e *env) response { return e.get(bob, "getBookmark", "convoId", group) }},
 	conversation.MethodNotFound:     {call: postCall(alice, "deleteEverything", obj{})},
 
 	conversation.UploadsDisabled: {call: createUploadCall(1)},

@@ -37,6 +37,7 @@ type Dispatcher interface {
 // [persistence.Store] documents them.
 type Store interface {
 	persistence.HistoryRequests
+	persistence.Bookmarks
 	persistence.Devices
 	persistence.Blocks
 	persistence.Contacts

@@ -46,6 +46,7 @@ const (
 type subscribeEventsInput struct {
 	Heartbeat bool `json:"heartbeat"`
 	Devices   bool `json:"devices"`
+	Bookmarks bool `json:"bookmarks"`
 }
 
 var upgrader = websocket.Upgrader{
@@ -75,6 +76,9 @@ func (rt *Router) subscribeEvents(r *request, in *subscribeEventsInput) error {
 	}
 	if in.Devices {
 		s.WatchDevices()
+	}
+	if in.Bookmarks {
+		s.WatchBookmarks()
 	}
 	ws, err := upgrader.Upgrade(r.writer, r.http, http.Header{headerRequestID: {r.tracing.id}})
 	if err != nil {
@@ -255,7 +259,7 @@ type (
 		LastSeq int64     `json:"lastSeq"`
 		Epoch   int64     `json:"epoch"`
 	}
-	convoEvent struct { // also for welcomes
+	convoEvent struct { // also for welcomes and bookmarks
 		Type    eventType `json:"$type"`
 		ConvoID string    `json:"convoId"`
 	}
@@ -308,7 +312,7 @@ func eventPayload(e events.Event) any {
 		return messageEvent{name, e.Convo, viewEventMessage(e)}
 	case events.Changed:
 		return changedEvent{name, e.Convo, e.Seq, e.Epoch}
-	case events.Convo, events.Welcome:
+	case events.Convo, events.Welcome, events.Bookmark:
 		return convoEvent{name, e.Convo}
 	case events.Read:
 		return readEvent{name, e.Convo, e.Seq}

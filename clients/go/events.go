@@ -24,6 +24,7 @@ const (
 	EventEphemeral = "ephemeral" // a Payload from Sender that is not stored
 	EventReconnect = "reconnect" // the connection closes after AfterMs
 	EventHeartbeat = "heartbeat" // the connection is alive, see OpenEventsWithHeartbeat
+	EventBookmark  = "bookmark"  // a device of the account has stored a bookmark, see OpenEventsWithBookmarks
 )
 
 // Event is an event received from [Events]. Kind determines which fields are set.

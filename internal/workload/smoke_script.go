@@ -87,6 +87,7 @@ func (s *script) steps() []step {
 		{"a forged report is rejected", "reportMessage", []string{stepSend}, s.forgeReport},
 		{"alice uploads and downloads a file", "createUpload", []string{stepCreate}, s.storeFile},
 		{"alice replaces the conversation", "replaceConvo", []string{stepAdd}, s.replace},
+		{"alice stores a bookmark", "putBookmark", []string{stepCreate}, s.storeBookmark},
 		{stepBobLeave, "leaveConvo", []string{stepAdd}, s.leave},
 		{stepClose, "leaveConvo", []string{stepBobLeave}, s.close},
 		{"alice may not read it any more", "getEpoch", []string{stepClose}, s.checkClosed},

@@ -31,6 +31,10 @@ var recordsSQL = map[persistence.RecordKind]string{
 		FROM catbird_invitations WHERE inviter = @account`,
 	persistence.RecordHistory: `SELECT did || ' ' || requester, id, '', did, '', requester, '', 0, created_at, expires_at, ''::bytea
 		FROM catbird_history_requests WHERE account = @account`,
+	persistence.RecordBookmark: `SELECT convo_id, '', convo_id, account, '', '', '', 0, created_at, NULL::timestamptz, data
+		FROM catbird_bookmarks WHERE account = @account`,
+	persistence.RecordRoster: `SELECT b.convo_id, '', b.convo_id, b.account, '', '', '', 0, NULL::timestamptz, NULL::timestamptz, r.data
+		FROM ` + bookmarksWithRosters + ` WHERE b.account = @account`,
 	persistence.RecordFile: `SELECT id, id, convo_id, account, '', '', '', size, created_at, expires_at, ''::bytea
 		FROM catbird_uploads WHERE account = @account AND NOT deleted`,
 	persistence.RecordReport: `SELECT id, id, convo_id, account, sender, '', reason, seq, created_at, closed_at, ''::bytea

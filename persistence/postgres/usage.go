@@ -28,7 +28,9 @@ ON CONFLICT (account) DO UPDATE SET estimate = u.estimate + excluded.estimate`
 
 	// countUsageSQL also returns the estimate of the same snapshot. octet_length reads no ciphertext.
 	countUsageSQL = `
-SELECT coalesce(sum(g.bytes), 0)::bigint, coalesce((SELECT estimate FROM catbird_usage WHERE account = @account), 0)
+SELECT coalesce(sum(g.bytes), 0)::bigint + (SELECT coalesce(sum(octet_length(b.data) + octet_length(r.data) + @overhead::bigint), 0)::bigint
+		FROM ` + bookmarksWithRosters + ` WHERE b.account = @account),
+	coalesce((SELECT estimate FROM catbird_usage WHERE account = @account), 0)
 FROM members m CROSS JOIN LATERAL (
 	SELECT sum(octet_length(g.ciphertext) + @overhead::bigint) AS bytes FROM messages g
 	WHERE g.convo_id = m.convo_id AND g.catbird_v IS NOT NULL AND g.sender_did = m.member_did

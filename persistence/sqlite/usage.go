@@ -18,7 +18,9 @@ const (
 	listUsage = `SELECT account, counted, counted_at FROM catbird_usage WHERE estimate >= @bytes ORDER BY counted_at LIMIT @limit`
 
 	// countUsage also returns the estimate of the same snapshot. length reads no ciphertext.
-	countUsage = `SELECT coalesce(sum(length(g.ciphertext) + @overhead), 0), coalesce((SELECT estimate FROM catbird_usage WHERE account = @account), 0)
+	countUsage = `SELECT coalesce(sum(length(g.ciphertext) + @overhead), 0)
+			+ (SELECT coalesce(sum(length(b.data) + length(r.data) + @overhead), 0) FROM ` + bookmarksWithRosters + ` WHERE b.account = @account),
+			coalesce((SELECT estimate FROM catbird_usage WHERE account = @account), 0)
 		FROM members m CROSS JOIN messages g ON g.convo_id = m.convo_id AND g.sender_did = m.member_did
 		WHERE m.user_did = @account AND (g.message_type <> 'app' OR g.expires_at IS NULL OR g.expires_at > @now)`
 

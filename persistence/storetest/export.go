@@ -54,6 +54,7 @@ func (f *fixture) populate(account string) map[persistence.RecordKind][]persiste
 	f.ok(err, "create a conversation")
 	file := f.createUpload(newFile(created, account))
 	report := f.report(account, other, joined)
+	f.putBookmark(created, did, "bookmark", "roster")
 	return map[persistence.RecordKind][]persistence.Record{
 		persistence.RecordDevice:        {{DID: did, Device: "phone", Since: anyTime, Until: anyTime}},
 		persistence.RecordRemovedDevice: {{DID: did, Device: "lost"}},
@@ -67,6 +68,8 @@ func (f *fixture) populate(account string) map[persistence.RecordKind][]persiste
 		persistence.RecordFile:       {{ID: file, Convo: created, DID: account, Number: 10, Since: anyTime, Until: anyTime}},
 		persistence.RecordReport:     {{ID: report.ID, Convo: joined, DID: account, Other: other, Text: report.Reason, Number: report.Seq, Since: anyTime}},
 		persistence.RecordWelcome:    {{Convo: joined, DID: did, Device: "phone", Since: anyTime}},
+		persistence.RecordBookmark:   {{Convo: created, DID: account, Data: []byte("bookmark"), Since: anyTime}},
+		persistence.RecordRoster:     {{Convo: created, DID: account, Data: []byte("roster")}},
 		persistence.RecordMembership: {
 			{Convo: joined, DID: did, Other: other, Number: 1, Since: anyTime},
 			{Convo: created, DID: did, Other: did, Text: "name\ndescription", Since: anyTime},

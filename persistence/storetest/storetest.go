@@ -90,7 +90,7 @@ func tests() []test {
 		historyRequestTests, banTests, usageTests, contactTests, exportTests, erasureTests, revocationTests,
 		appendTests, deletionTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
-		decisionTests,
+		decisionTests, bookmarkTests,
 		blockTests, invitationTests, groupTests,
 		uploadTests, attachmentTests, fileStoreTests, reportTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,

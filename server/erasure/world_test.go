@@ -140,6 +140,9 @@ func (w *world) populate() {
 	w.check(phone.DeleteMessages(ctx, group, w.send(group, erin, secret)))
 	w.create(direct, erin, bob)
 	w.send(direct, erin, secret)
+	for i, convo := range []string{group, group, direct} { // the first roster is replaced
+		w.check(phone.PutBookmark(ctx, convo, catbird.Bookmark{Bookmark: []byte(secret), Roster: fmt.Append(nil, secret, i)}))
+	}
 	w.create(notes, erin)
 	w.send(notes, erin, secret)
 	w.create(hidden, erin, carol)

@@ -45,6 +45,7 @@ export const REFUSALS: Record<number, string[] | undefined> = {
   404: [
     'ConvoNotFound',
     'GroupInfoNotFound',
+    'BookmarkNotFound',
     'KeyPackageNotFound',
     'MethodNotFound',
     'UploadNotFound',

@@ -287,7 +287,7 @@ export interface Methods {
       expiresAt: string
       /** The current time on the node. */
       serverTime: string
-      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer. */
+      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, bookmarks. */
       features: string[]
     }
   }
@@ -709,6 +709,31 @@ export interface Methods {
       ratchetTree?: string
     }
   }
+  /** Replaces your account's bookmark in a conversation, which may be a replaced one. */
+  putBookmark: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId: string
+      /** A device's signature of the roster. The server does not read it. At most 1 KiB before encoding. */
+      bookmark: Bytes
+      /** The members and roles that the device has verified. The server does not read it. At most 256 KiB before encoding. */
+      roster: Bytes
+    }
+    output: Record<string, never>
+  }
+  /** Returns your account's newest bookmark in a conversation. */
+  getBookmark: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId: string
+    }
+    output: {
+      /** A device's signature of the roster. The server does not read it. Base64. */
+      bookmark: string
+      /** The members and roles that the device has verified. The server does not read it. Base64. */
+      roster: string
+    }
+  }
   /** Lists a device's unconfirmed welcomes. */
   getWelcomes: {
     input: {
@@ -901,6 +926,11 @@ export interface Events {
   heartbeat: Record<string, never>
   /** Your account has a new device, one has replaced its key packages, or a history request has changed. Call getDevices or getHistoryRequests. Sent with `devices=true`. */
   devices: Record<string, never>
+  /** One of your devices stored a bookmark. Call getBookmark. Sent with `bookmarks=true`. */
+  bookmark: {
+    /** The MLS group id in lower-case hexadecimal. */
+    convoId: string
+  }
 }
 
 export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
@@ -934,6 +964,8 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   getDirect: 'GET',
   getReachable: 'GET',
   getGroupInfo: 'GET',
+  putBookmark: 'POST',
+  getBookmark: 'GET',
   getWelcomes: 'GET',
   acceptConvo: 'POST',
   replaceConvo: 'POST',

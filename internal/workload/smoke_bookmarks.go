@@ -1,0 +1,24 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	catbird "catbird/clients/go"
+	"catbird/conversation"
+)
+
+// storeBookmark is optional, because older token files and servers lack the methods.
+func (s *script) storeBookmark(ctx context.Context) error {
+	var got catbird.Bookmark
+	err := s.alice.PutBookmark(ctx, s.id, catbird.Bookmark{Bookmark: []byte(s.id), Roster: s.keys})
+	if err == nil {
+		got, err = s.alice.GetBookmark(ctx, s.id)
+	}
+	if errors.Is(err, errMissingToken) || catbird.NameOf(err) == conversation.MethodNotFound {
+		return fmt.Errorf("%w: %w", errOptional, err)
+	}
+	return cmp.Or(err, checkEqual("bookmark", string(got.Bookmark), s.id))
+}
