@@ -177,7 +177,7 @@ lint: vet tools client ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint
 fmt: $(TOOLS)/gofumpt ## Format the code
 	$(TOOLS)/gofumpt -w $$(git ls-files '*.go')
 
-bench: ## Run the benchmarks and compare the results with their targets (FIGURES="send-many ring": only those, see docs/performance.md; FIGURES=growth: larger conversations and databases; BASE=commit: compare send, list and cluster with that commit)
+bench: ## Run the benchmarks and compare the results with their targets (FIGURES="send-many ring": only those, see docs/performance.md; FIGURES=growth: larger conversations and databases; BASE=commit: compare chat, send, list and cluster with that commit)
 	go run ./test/bench $(if $(BASE),--base=$(BASE)) $(FIGURES)
 
 GORELEASER ?= goreleaser

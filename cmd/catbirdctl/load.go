@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"runtime/debug"
-	"strings"
 	"time"
 
 	catbird "catbird/clients/go"
@@ -27,9 +25,11 @@ type loadCmd struct {
 
 	FollowOwner bool `name:"follow-owner" help:"With the URLs of several nodes, send changes and getEpoch to the node that owns the conversation, as a load balancer does with the header Catbird-Owner."`
 
+	Chat bool `name:"chat" help:"Behave like a chat app: conversations are protected, all members receive each message and mark it as read, one message in 50 has a file, and members come and go. Each account gets a device named load, so use only test accounts."`
+
 	Conversations int              `name:"conversations" default:"100" help:"Conversations to create."`
 	Members       int              `name:"members" default:"5" help:"Members of each conversation. Membership changes keep a conversation between half and twice that size."`
-	Mix           string           `name:"mix" placeholder:"OPERATION=WEIGHT,…" help:"How often to run sendMessage, commit, addMembers, leaveConvo, getEpoch, getMessages, getCommits and getConvos. The default is mostly sendMessage and getMessages."`
+	Mix           string           `name:"mix" placeholder:"OPERATION=WEIGHT,…" help:"How often to run sendMessage, commit, addMembers, leaveConvo, getEpoch, getMessages, getCommits, getConvos and updateRead. The default is mostly sendMessage and, without --chat, getMessages."`
 	Payload       workload.Payload `name:"payload" default:"random" help:"Messages and commits: random bytes, or mls for recorded ones."`
 	Size          int              `name:"size" placeholder:"BYTES" help:"Size of random messages and commits. The default is 1024."`
 	Seed          uint64           `name:"seed" default:"1" help:"Determines the sequence of operations."`
@@ -114,20 +114,6 @@ func (c *loadCmd) Run(ctx context.Context, t *tool) (err error) {
 	return nil
 }
 
-// maxAccounts limits the number of accounts in large runs. Like a real user, each account is then a
-// member of many conversations, and has a session before the load starts.
-const maxAccounts = 2000
-
-// simulatedAccounts returns new DIDs, enough for conversations to double in size.
-func simulatedAccounts(conversations, members int) []string {
-	run := strings.ToLower(rand.Text()[:16])
-	dids := make([]string, max(2*members+2, min(conversations*members, maxAccounts)))
-	for i := range dids {
-		dids[i] = fmt.Sprintf("did:plc:load%s%04d", run, i)
-	}
-	return dids
-}
-
 // engine returns the engine for the flags. Its errors name the invalid flag.
 func (c *loadCmd) engine(t *tool, progress func(workload.Progress)) (*workload.Engine, error) {
 	var mix workload.Mix // nil selects the default
@@ -141,7 +127,7 @@ func (c *loadCmd) engine(t *tool, progress func(workload.Progress)) (*workload.E
 		BaseURLs: c.URL, Conversations: c.Conversations, Members: c.Members, Mix: mix, Payload: c.Payload, MessageBytes: c.Size,
 		Clients: c.Clients, Rate: c.Rate, Duration: c.Duration, Seed: c.Seed, Timeout: t.timeout, AttemptTimeout: c.AttemptTimeout,
 		Attempts: c.Attempts, VerifyTimeout: c.VerifyTimeout, EventsFile: c.Events, Progress: progress, FollowOwner: c.FollowOwner,
-		HTTP: &http.Client{Transport: workload.NewTransport()},
+		Chat: c.Chat, HTTP: &http.Client{Transport: workload.NewTransport()},
 	}
 	switch accounts, err := c.accounts(); {
 	case err != nil:
@@ -154,7 +140,7 @@ func (c *loadCmd) engine(t *tool, progress func(workload.Progress)) (*workload.E
 		cfg.DIDs, cfg.Token, cfg.ServiceTokens = accounts.DIDs, accounts.Token, accounts.ServiceTokens
 	case c.JWTSecret != "":
 		cfg.Token = catbird.HS256([]byte(c.JWTSecret.Reveal()), c.Audience)
-		cfg.DIDs = simulatedAccounts(c.Conversations, c.Members)
+		cfg.DIDs = workload.SimulatedAccounts(c.Conversations, c.Members)
 	default:
 		return nil, errNoAccounts
 	}

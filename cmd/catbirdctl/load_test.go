@@ -49,6 +49,8 @@ func TestLoadUsage(t *testing.T) {
 		{"--members", []string{"-d1s", secret, "--members=5000", node}},
 		{"--payload", []string{"-d1s", secret, "--payload=poems", node}},
 		{"--size", []string{"-d1s", secret, "--size=3", node}},
+		{"--size", []string{"-d1s", secret, "--chat", "--size=40", node}},
+		{"--payload", []string{"-d1s", secret, "--chat", "--payload=mls", node}},
 		{"--size", []string{"-d1s", secret, "--size=300", "--payload=mls", node}},
 		{"--token", []string{"-d1s", "--token=" + dir + "/none", node}},
 		{"--token", []string{"-d1s", "--token=" + file("tokens", "abc"), node}},

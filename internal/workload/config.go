@@ -71,7 +71,15 @@ type Config struct {
 	Conversations int
 	Members       int
 
-	Mix     Mix // nil: DefaultMix
+	// Chat makes the clients behave like a chat app. Conversations are protected. All accounts of DIDs,
+	// which is required, register a device and subscribe to events. One message in 50 has a file. After
+	// a message, its client waits until all other members have received it and have marked it as read,
+	// each with a request of its own. Members fetch the list of members whenever it changes.
+	Chat bool
+	// KeepUnread leaves the read marks of Chat out.
+	KeepUnread bool
+
+	Mix     Mix // nil: DefaultMix, or ChatMix
 	Payload Payload
 	// MessageBytes is the size of Random messages and commits. It must be 0 for MLS, which uses
 	// the recorded sizes.
@@ -121,6 +129,9 @@ type Config struct {
 	Observe        func(Operation)
 	ObserveAttempt func(catbird.Observation)
 	Progress       func(Progress)
+	// ObserveDelivery, if set, is called concurrently with the time that a message of Chat took from its
+	// sender to a reader. It must not block.
+	ObserveDelivery func(time.Duration)
 }
 
 // ConfigError reports an invalid setting by its name in [Config].
@@ -133,7 +144,9 @@ type ConfigError struct {
 func (e *ConfigError) Error() string { return "workload: " + e.Field + ": " + e.Reason }
 
 func (c Config) withDefaults() (Config, error) {
-	if c.Mix == nil {
+	if c.Mix == nil && c.Chat {
+		c.Mix = ChatMix()
+	} else if c.Mix == nil {
 		c.Mix = DefaultMix()
 	}
 	c.Conversations = cmp.Or(c.Conversations, DefaultConversations)
@@ -161,6 +174,7 @@ func (c Config) validate() error {
 		checkRange("VerifyTimeout", c.VerifyTimeout, time.Millisecond, 24*time.Hour),
 		c.validatePayload(),
 		c.validateDIDs(),
+		c.validateChat(),
 	)
 }
 
@@ -192,6 +206,20 @@ func (c Config) validatePayload() error {
 	default:
 		return &ConfigError{"Payload", fmt.Sprintf("%q is neither %q nor %q", c.Payload, Random, MLS)}
 	}
+}
+
+func (c Config) validateChat() error {
+	switch {
+	case !c.Chat:
+		return nil
+	case c.Payload != Random:
+		return &ConfigError{"Payload", "a chat builds its own MLS messages"}
+	case c.Uncoordinated:
+		return &ConfigError{"Uncoordinated", "the clients of a chat are coordinated"}
+	case len(c.DIDs) == 0:
+		return &ConfigError{"DIDs", "a chat needs accounts"}
+	}
+	return checkRange("MessageBytes", c.MessageBytes, minChatMessageBytes, conversation.MaxMessage)
 }
 
 func (c Config) validateDIDs() error {

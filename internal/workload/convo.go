@@ -5,6 +5,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+
+	catbird "catbird/clients/go"
+	"catbird/mls/mlstest"
 )
 
 // convo is a conversation of the run. It tracks its members, so that only members send
@@ -14,6 +17,9 @@ type convo struct {
 	index  uint32
 	group  []byte // the bytes of the id
 	ledger *convoLedger
+
+	committing sync.Mutex     // held while a commit of Config.Chat is requested; guards mls
+	mls        *mlstest.Group // nil after a commit with an unknown outcome
 
 	mu        sync.Mutex
 	members   []*member       // the creator, who never leaves, first
@@ -29,7 +35,7 @@ type member struct {
 	joined   int64 // epoch of the commit that added the member; 0: a founder
 	returned bool  // the account was a member before, and can also read that period
 	busy     int   // operations in flight; a busy member does not leave
-	silent   bool  // never reads messages and never leaves, so that the unread count is known
+	silent   bool  // never calls getMessages and never leaves, so that the unread count is known
 }
 
 func (c *convo) creator() string { return c.Members[0] }
@@ -52,6 +58,19 @@ func (c *convo) acquireCreator() *member {
 	defer c.mu.Unlock()
 	c.members[0].busy++
 	return c.members[0]
+}
+
+// acquireOthers returns all members except did. The caller must release each.
+func (c *convo) acquireOthers(did string) (others []*member) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, m := range c.members {
+		if m.did != did {
+			m.busy++
+			others = append(others, m)
+		}
+	}
+	return others
 }
 
 func (c *convo) release(m *member) {
@@ -81,6 +100,17 @@ func (c *convo) takeLeaver(rng *rand.Rand, minSize int) *member {
 	return nil
 }
 
+// settleLeaver records the result of the request that removes a member from takeLeaver.
+func (c *convo) settleLeaver(leaver *member, err error) {
+	switch {
+	case err == nil:
+		c.markFormer(leaver.did)
+		c.leave(leaver.did)
+	case !catbird.OutcomeUnknown(err):
+		c.join(leaver.did, leaver.joined)
+	}
+}
+
 // takeNewcomer returns an account to add. It reports false if the conversation already has maxSize
 // members or no account is available.
 func (c *convo) takeNewcomer(maxSize int) (did string, ok bool) {
@@ -104,7 +134,7 @@ func (c *convo) takeNewcomer(maxSize int) (did string, ok bool) {
 func (c *convo) join(did string, epoch int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.members = append(c.members, &member{did: did, joined: epoch, returned: c.former[did], silent: did == c.ledger.silent})
+	c.members = append(c.members, &member{did: did, joined: epoch, returned: c.former[did], silent: c.ledger.tracksUnread(did)})
 }
 
 // markFormer records that an account has left. Generated accounts never return.

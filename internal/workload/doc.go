@@ -12,7 +12,8 @@
 //     traffic it checks that no response is older than one returned before the request. At
 //     the end, [Ledger.Verify] reads every conversation from its first row: every acknowledged
 //     change must be there once, in its place, byte for byte and with the acknowledged epoch,
-//     and no refused change may be there.
+//     and no refused change may be there. Unread counts must agree with the log and with the
+//     acknowledged read marks.
 //
 // The package uses only the client API. It neither manages nodes nor injects faults.
 package workload

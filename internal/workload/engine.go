@@ -42,7 +42,8 @@ type Engine struct {
 	recorder  *recorder
 	events    *eventLog
 	convos    []*convo
-	backlog   int // backlogGoal, or less in tests
+	chat      *chat // nil without Config.Chat
+	backlog   int   // backlogGoal, or less in tests
 
 	started  atomic.Bool
 	phase    atomic.Value // Phase
@@ -69,6 +70,9 @@ func New(cfg Config) (*Engine, error) {
 	if err := e.connect(); err != nil {
 		return nil, fmt.Errorf("workload: %w", err)
 	}
+	if cfg.Chat {
+		e.chat = newChat(e.client, cfg.DIDs)
+	}
 	e.enter(Preparing)
 	return e, nil
 }
@@ -83,8 +87,12 @@ func (e *Engine) connect() (err error) {
 	}
 	e.nodes = &readyNodes{http: httpClient, urls: e.cfg.BaseURLs}
 	reachability := newReachability(e.events)
+	device := ""
+	if e.cfg.Chat {
+		device = chatDevice
+	}
 	e.client, err = catbird.New(catbird.Config{
-		BaseURLs: e.cfg.BaseURLs, Token: e.cfg.Token, ServiceTokens: e.cfg.ServiceTokens, HTTP: httpClient,
+		BaseURLs: e.cfg.BaseURLs, Token: e.cfg.Token, ServiceTokens: e.cfg.ServiceTokens, HTTP: httpClient, DeviceID: device,
 		Attempts: e.cfg.Attempts, AttemptTimeout: e.cfg.AttemptTimeout, OwnerURL: e.nodes.url,
 		Observe: func(o catbird.Observation) {
 			reachability.observe(o)
@@ -170,8 +178,11 @@ func (e *Engine) Run(ctx context.Context) (*Report, error) {
 	return e.report(verification), context.Cause(ctx)
 }
 
-// Close closes the idle connections of the engine. [Engine.Run] calls it.
+// Close closes the subscriptions and the idle connections of the engine. [Engine.Run] calls it.
 func (e *Engine) Close() {
+	if e.chat != nil {
+		e.chat.close()
+	}
 	if e.transport != nil {
 		e.transport.CloseIdleConnections()
 	}
@@ -267,6 +278,11 @@ func (e *Engine) Load(ctx context.Context) {
 	stopAudit()
 }
 
+// Adjust replaces these fields of the configuration for the next [Engine.Load].
+func (e *Engine) Adjust(duration time.Duration, rate float64, keepUnread bool) {
+	e.cfg.Duration, e.cfg.Rate, e.cfg.KeepUnread = duration, rate, keepUnread
+}
+
 // operate runs operation number n.
 func (e *Engine) operate(ctx context.Context, n int64, due time.Time) {
 	e.inFlight.Add(1)
@@ -289,14 +305,22 @@ func (e *Engine) operate(ctx context.Context, n int64, due time.Time) {
 		o.Due = o.Sent
 	}
 	e.do(opCtx, rng, c, &o)
-	o.Done = time.Now()
-	o.Conflict = isConflict(o.Err)
-	e.recorder.record(&o)
-	if e.cfg.Observe != nil {
-		e.cfg.Observe(o)
+	e.finish(&o)
+	if e.chat != nil && o.Op == SendMessage && o.Err == nil {
+		e.readMessage(opCtx, c, &o)
 	}
 	if e.cfg.Rate == 0 {
 		e.think(ctx, &o)
+	}
+}
+
+// finish records an operation that has just ended.
+func (e *Engine) finish(o *Operation) {
+	o.Done = time.Now()
+	o.Conflict = isConflict(o.Err)
+	e.recorder.record(o)
+	if e.cfg.Observe != nil {
+		e.cfg.Observe(*o)
 	}
 }
 

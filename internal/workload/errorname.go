@@ -39,6 +39,8 @@ func ErrorNameOf(err error) ErrorName {
 	var refusal *catbird.Error
 	var lost *catbird.ConnectionError
 	switch {
+	case errors.Is(err, errNotDelivered):
+		n.Origin, n.Name = FromTransport, "not delivered"
 	case errors.As(err, &refusal) && isErrorName(string(refusal.Name)):
 		n.Origin, n.Name, n.Status = FromAPI, string(refusal.Name), refusal.Status
 	case errors.As(err, &refusal):

@@ -22,7 +22,7 @@ const (
 	StaleResponse    FindingKind = "stale-answer"       // a response older than one returned before the request
 	Rewritten        FindingKind = "rewritten"          // rows that changed after they were read
 	WrongResponse    FindingKind = "wrong-response"     // a response that contradicts the requests of a recorded group
-	WrongUnread      FindingKind = "wrong-unread"       // an unread count that differs from the log
+	WrongUnread      FindingKind = "wrong-unread"       // an unread count that differs from the log and the read marks
 )
 
 // maxFindings is how many findings are kept; all are counted.

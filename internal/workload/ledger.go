@@ -139,10 +139,15 @@ type convoLedger struct {
 	emptyAcks    map[int64]uint32
 	emptyRows    map[int64]catbird.Message
 	emptyUnknown int // requests of unknown outcome
+	marks        readMarks
 
 	reading sync.Mutex // held while the log is read
 	scan    scan       // what was read so far
 }
+
+// tracksUnread reports whether the ledger checks the unread count of a member, who must therefore
+// not call getMessages.
+func (c *convoLedger) tracksUnread(did string) bool { return did == c.silent || did == c.marks.did }
 
 // identityBytes is the length of the identity at the end of each payload: the run, the
 // conversation and the serial number of the change. In an MLS message these bytes

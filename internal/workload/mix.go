@@ -22,11 +22,12 @@ const (
 	GetMessages Op = "getMessages"
 	GetCommits  Op = "getCommits"
 	GetConvos   Op = "getConvos"
+	UpdateRead  Op = "updateRead"
 )
 
 // Ops returns all operations in the order of the reports.
 func Ops() []Op {
-	return []Op{SendMessage, Commit, AddMembers, LeaveConvo, GetEpoch, GetMessages, GetCommits, GetConvos}
+	return []Op{SendMessage, Commit, AddMembers, LeaveConvo, GetEpoch, GetMessages, GetCommits, GetConvos, UpdateRead}
 }
 
 const maxWeight = 1_000_000
@@ -39,6 +40,10 @@ type Mix map[Op]int
 func DefaultMix() Mix {
 	return Mix{SendMessage: 70, GetMessages: 15, GetEpoch: 10, Commit: 2, AddMembers: 2, LeaveConvo: 1}
 }
+
+// ChatMix returns the default mix of Config.Chat. Of 200 operations, one adds a member, one removes a
+// member, and one replaces a member's keys.
+func ChatMix() Mix { return Mix{SendMessage: 197, Commit: 1, AddMembers: 1, LeaveConvo: 1} }
 
 // ParseMix parses the format of [Mix.String]: operation=weight, separated by commas.
 func ParseMix(s string) (Mix, error) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	catbird "catbird/clients/go"
@@ -42,6 +43,12 @@ func (e *Engine) do(ctx context.Context, rng *rand.Rand, c *convo, o *Operation)
 		e.doUncoordinated(ctx, rng, c, o)
 		return
 	}
+	if e.chat != nil && slices.Contains([]Op{SendMessage, Commit, AddMembers, LeaveConvo}, o.Op) {
+		if o.Op == SendMessage || !e.changeGroup(ctx, rng, c, o) {
+			e.sendChatMessage(ctx, rng, c, o)
+		}
+		return
+	}
 	switch o.Op {
 	case AddMembers:
 		if !e.addMember(ctx, rng, c, o) && !e.removeMember(ctx, rng, c, o) {
@@ -61,6 +68,8 @@ func (e *Engine) do(ctx context.Context, rng *rand.Rand, c *convo, o *Operation)
 		e.getCommits(ctx, rng, c, o)
 	case GetConvos:
 		e.getConvos(ctx, rng, c, o)
+	case UpdateRead:
+		e.updateRead(ctx, rng, c, o)
 	default:
 		e.sendMessage(ctx, rng, c, o)
 	}
@@ -80,6 +89,7 @@ type request struct {
 	welcome     []byte
 	groupInfo   []byte
 	keyPackages []catbird.KeyPackageHash
+	attachments []string
 	keyless     bool // no idempotency key
 	twice       bool // send two attempts concurrently
 	rowless     bool // the change leaves no row in the log
@@ -110,7 +120,9 @@ func (r *request) send(ctx context.Context, convo, key string) (ack, error) {
 	var err error
 	switch r.op {
 	case SendMessage:
-		sent, err := r.as.SendMessage(ctx, catbird.SendMessage{ConvoID: convo, Ciphertext: r.payload, Epoch: r.epoch, IdempotencyKey: key})
+		sent, err := r.as.SendMessage(ctx, catbird.SendMessage{
+			ConvoID: convo, Ciphertext: r.payload, Epoch: r.epoch, Attachments: r.attachments, IdempotencyKey: key,
+		})
 		return ack{id: sent.MessageID, seq: sent.Seq, epoch: sent.Epoch, at: sent.ReceivedAt}, err
 	case AddMembers:
 		out, err = r.as.AddMembers(ctx, catbird.AddMembers{
@@ -118,13 +130,15 @@ func (r *request) send(ctx context.Context, convo, key string) (ack, error) {
 			ExpectedEpoch: expected, IdempotencyKey: key,
 		})
 	case LeaveConvo:
-		in := catbird.LeaveConvo{ConvoID: convo, Commit: r.payload, ExpectedEpoch: expected, IdempotencyKey: key}
+		in := catbird.LeaveConvo{ConvoID: convo, Commit: r.payload, GroupInfo: r.groupInfo, ExpectedEpoch: expected, IdempotencyKey: key}
 		if len(r.dids) > 0 {
 			in.TargetDID = r.dids[0]
 		}
 		out, err = r.as.LeaveConvo(ctx, in)
 	default:
-		out, err = r.as.Commit(ctx, catbird.SubmitCommit{ConvoID: convo, Commit: r.payload, ExpectedEpoch: expected, IdempotencyKey: key})
+		out, err = r.as.Commit(ctx, catbird.SubmitCommit{
+			ConvoID: convo, Commit: r.payload, GroupInfo: r.groupInfo, ExpectedEpoch: expected, IdempotencyKey: key,
+		})
 	}
 	return ack{epoch: out.NewEpoch}, cmp.Or(err, checkEqual("success", out.Success, true))
 }
@@ -217,13 +231,7 @@ func (e *Engine) removeMember(ctx context.Context, rng *rand.Rand, c *convo, o *
 	if r.dids = dids; dids == nil && e.cfg.Payload == MLS { // MLS members cannot commit their own removal
 		r.payload, r.checkEpoch, r.rowless = nil, false, true
 	}
-	switch err := e.change(ctx, c, o, r); {
-	case err == nil:
-		c.markFormer(leaver.did)
-		c.leave(leaver.did)
-	case !catbird.OutcomeUnknown(err):
-		c.join(leaver.did, leaver.joined)
-	}
+	c.settleLeaver(leaver, e.change(ctx, c, o, r))
 	return true
 }
 

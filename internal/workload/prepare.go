@@ -23,11 +23,22 @@ const (
 // ErrStopped is returned if the run was stopped before the load started.
 var ErrStopped = errors.New("stopped before the load started")
 
-// Prepare creates the conversations, and sessions for the accounts of Config.DIDs.
-// [Engine.Run] calls it.
+// Prepare creates the conversations, and sessions for the accounts of Config.DIDs. With Config.Chat, it
+// also subscribes them. [Engine.Run] calls it.
 func (e *Engine) Prepare(ctx context.Context) error {
+	if e.chat != nil {
+		if err := e.forEachAccount(ctx, e.register); err != nil {
+			return fmt.Errorf("workload: register devices: %w", err)
+		}
+	}
 	if err := e.createConvos(ctx); err != nil {
 		return fmt.Errorf("workload: create the conversations: %w", err)
+	}
+	if e.chat != nil {
+		if err := e.subscribe(ctx); err != nil {
+			return fmt.Errorf("workload: subscribe to events: %w", err)
+		}
+		return nil
 	}
 	if err := e.createSessions(ctx); err != nil {
 		return fmt.Errorf("workload: create sessions: %w", err)
@@ -64,15 +75,27 @@ func (e *Engine) createSessions(ctx context.Context) error {
 	if e.cfg.ServiceTokens {
 		return nil
 	}
+	return e.forEachAccount(ctx, func(ctx context.Context, did string) error {
+		_, err := e.client.As(did).GetConvosWithoutMembers(ctx, 1, "")
+		return err
+	})
+}
+
+// forEachAccount calls f concurrently for the accounts of Config.DIDs, until a call fails.
+func (e *Engine) forEachAccount(ctx context.Context, f func(ctx context.Context, did string) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(min(createConcurrency, e.cfg.Clients))
 	for _, did := range e.cfg.DIDs {
 		g.Go(func() error {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
 			if e.stopped() {
 				return ErrStopped
 			}
-			_, err := e.client.As(did).GetConvosWithoutMembers(ctx, 1, "")
-			return err
+			ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
+			defer cancel()
+			return f(ctx, did)
 		})
 	}
 	return g.Wait()
@@ -99,8 +122,11 @@ func (e *Engine) newConvo(i int) *convo {
 		c.Members = append(c.Members, did)
 	}
 	c.ledger = e.ledger.convo(c.ID, c.Members[0])
-	if e.cfg.Members >= minSilentMembers && i < maxSilentConvos {
+	if e.cfg.Members >= minSilentMembers && i < maxSilentConvos && !e.cfg.Chat {
 		c.ledger.silent = c.Members[1]
+	}
+	if e.cfg.Members >= minSilentMembers && (e.cfg.Chat || e.cfg.Mix[UpdateRead] > 0) {
+		c.ledger.marks.did = c.Members[2]
 	}
 	c.join(c.Members[0], 0)
 	if e.cfg.Uncoordinated {
@@ -122,6 +148,9 @@ func (e *Engine) maxMembers() int { return min(max(2*e.cfg.Members, e.cfg.Member
 func (e *Engine) create(ctx context.Context, c *convo) error {
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
 	defer cancel()
+	if e.chat != nil {
+		return e.createProtected(ctx, c)
+	}
 	others := c.Members[1:]
 	first := others[:min(len(others), conversation.MaxInitialMembers)]
 	in := catbird.CreateConvo{GroupID: c.ID, CipherSuite: suite, InitialMembers: first, IdempotencyKey: "create"}

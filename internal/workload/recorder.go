@@ -134,6 +134,7 @@ type recorder struct {
 	last       time.Time // end of the latest operation
 	recent     latencies // since the last call of progress
 	all        *measurement
+	deliveries latencies // from sender to reader
 	byOp       map[Op]*measurement
 	errors     errorCounts
 	attempts   errorCounts
@@ -151,7 +152,7 @@ const lateThreshold = 10 * time.Millisecond
 func newRecorder(cfg *Config) *recorder {
 	r := &recorder{
 		interval: intervalFor(cfg.Duration), recent: newLatencies(intervalDigits), all: newMeasurement(), byOp: map[Op]*measurement{},
-		errors: errorCounts{}, attempts: errorCounts{}, nodes: map[string]*NodeCount{},
+		errors: errorCounts{}, attempts: errorCounts{}, nodes: map[string]*NodeCount{}, deliveries: newLatencies(totalDigits),
 	}
 	for _, op := range Ops() {
 		r.byOp[op] = newMeasurement()
@@ -184,6 +185,13 @@ func (r *recorder) record(o *Operation) {
 	if o.Err != nil {
 		r.errors.add(string(o.Op), o.Err)
 	}
+}
+
+// recordDelivery adds the time that a message took to one reader.
+func (r *recorder) recordDelivery(d time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.deliveries.record(d)
 }
 
 // endIntervals ends the intervals that are over at time at, including empty ones.

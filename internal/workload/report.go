@@ -47,6 +47,7 @@ type Report struct {
 
 	Total      OpReport   `json:"total"`
 	Operations []OpReport `json:"operations"`
+	Delivery   Delivery   `json:"delivery,omitzero"`
 	// Late counts operations of an open loop that started more than 10 ms after they were due,
 	// because all clients or this machine were busy. LatestMs is the longest such delay; it is
 	// part of the latency. Skipped counts operations that were due but not started before the
@@ -95,6 +96,15 @@ type Settings struct {
 	DurationSeconds float64  `json:"durationSeconds"`
 	TimeoutSeconds  float64  `json:"timeoutSeconds"`
 	Seed            uint64   `json:"seed"`
+	Chat            bool     `json:"chat,omitempty"`
+}
+
+// Delivery is the time from the sender's request to a reader's event in a chat, in milliseconds.
+type Delivery struct {
+	Count int64   `json:"count"`
+	P50   float64 `json:"p50Ms"`
+	P99   float64 `json:"p99Ms"`
+	Max   float64 `json:"maxMs"`
 }
 
 // OpReport is the measurement of one kind of operation, or of all. Latencies are in

@@ -13,7 +13,7 @@ func (e *Engine) report(v Verification) *Report {
 		Settings: Settings{
 			URLs: cfg.BaseURLs, Conversations: cfg.Conversations, Members: cfg.Members, Mix: cfg.Mix, Payload: cfg.Payload,
 			MessageBytes: cfg.MessageBytes, Clients: cfg.Clients, RatePerSecond: cfg.Rate, DurationSeconds: cfg.Duration.Seconds(),
-			TimeoutSeconds: cfg.Timeout.Seconds(), Seed: cfg.Seed,
+			TimeoutSeconds: cfg.Timeout.Seconds(), Seed: cfg.Seed, Chat: cfg.Chat,
 		},
 		Verification: v,
 	}
@@ -23,6 +23,8 @@ func (e *Engine) report(v Verification) *Report {
 	out.Late, out.LatestMs, out.Skipped = r.late, millis(r.maxDelay), r.notStarted
 	out.Requests, out.Repeated = r.requests, r.repeated
 	out.Errors, out.AttemptErrors = r.errors.list(), r.attempts.list()
+	d := r.deliveries
+	out.Delivery = Delivery{Count: d.h.TotalCount(), P50: d.quantile(50), P99: d.quantile(99), Max: d.quantile(100)}
 	out.Total = r.all.report("", out.Seconds)
 	for _, op := range cfg.Mix.reportedOps(r.byOp) {
 		out.Operations = append(out.Operations, r.byOp[op].report(op, out.Seconds))

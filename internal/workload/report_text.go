@@ -73,9 +73,17 @@ func (r *Report) writeOperations(t *table) {
 }
 
 func (r *Report) writeRemarks(t *table) {
+	if d := r.Delivery; d.Count > 0 {
+		t.line("%d deliveries from sender to reader: p50 %s, p99 %s, max %s", d.Count, FormatLatency(d.P50), FormatLatency(d.P99), FormatLatency(d.Max))
+	}
 	if rate := r.Settings.RatePerSecond; rate > 0 {
-		ended := float64(r.Total.OK+r.Total.Conflicts+r.Total.Failed) / max(r.Seconds, 1e-9)
-		t.line("%.1f operations were due per second, and %.1f completed", rate, ended)
+		var ended int64
+		for _, o := range r.Operations {
+			if !r.Settings.Chat || o.Op != UpdateRead { // the marks of a chat are not scheduled
+				ended += o.OK + o.Conflicts + o.Failed
+			}
+		}
+		t.line("%.1f operations were due per second, and %.1f completed", rate, float64(ended)/max(r.Seconds, 1e-9))
 	}
 	if r.Late > 0 {
 		t.line("%d operations started late, by up to %s, because all clients or this machine were busy; their latencies include the delay", r.Late, FormatLatency(r.LatestMs))
@@ -183,6 +191,9 @@ func (s Settings) String() string {
 	size := "recorded MLS messages"
 	if s.Payload == Random {
 		size = fmt.Sprintf("messages of %d random bytes", s.MessageBytes)
+	}
+	if s.Chat {
+		loop = "chat, " + loop
 	}
 	return fmt.Sprintf("%s; %d conversations of %d members; %s; %s; seed %d", loop, s.Conversations, s.Members,
 		strings.ReplaceAll(s.Mix.String(), ",", ", "), size, s.Seed)

@@ -30,6 +30,8 @@ func (e *Engine) doUncoordinated(ctx context.Context, rng *rand.Rand, c *convo, 
 	switch o.Op {
 	case GetMessages:
 		e.readUncoordinated(ctx, rng, c, o, founder, guest)
+	case UpdateRead:
+		e.updateRead(ctx, rng, c, o)
 	case GetEpoch, GetCommits, GetConvos:
 		o.Op, o.DID = GetEpoch, founder
 		if chance(rng, shareGuests) {
@@ -46,7 +48,7 @@ func (e *Engine) doUncoordinated(ctx context.Context, rng *rand.Rand, c *convo, 
 }
 
 func (e *Engine) readUncoordinated(ctx context.Context, rng *rand.Rand, c *convo, o *Operation, founder, guest string) {
-	if o.DID = founder; founder == c.ledger.silent {
+	if o.DID = founder; c.ledger.tracksUnread(founder) {
 		o.DID = c.Members[0]
 	}
 	if chance(rng, shareGuests) {

@@ -170,8 +170,17 @@ func (c *convoLedger) verify(ctx context.Context, api *catbird.Client) (scan, er
 	}
 	c.checkRead(GetEpoch, before, position{epoch: epoch, seq: before.seq})
 
+	if c.marks.did != "" {
+		if err := c.readUnread(ctx, api); err != nil {
+			return scan{}, err
+		}
+	}
 	var now scan
+	var others []int64 // see checkViews
 	err = c.readLog(ctx, api, 0, func(m *catbird.Message) {
+		if c.marks.did != "" && m.MessageType != commitRow && m.Sender != c.marks.did {
+			others = append(others, m.Seq)
+		}
 		if now.seq >= c.scan.seq {
 			c.checkNext(&now, m)
 			return
@@ -195,6 +204,7 @@ func (c *convoLedger) verify(ctx context.Context, api *catbird.Client) (scan, er
 		c.report(WrongEpoch, "the log ends at epoch %d, but epoch %d had been returned", now.epoch, latest.epoch)
 	}
 	c.scan = now
+	c.checkViews(others)
 	if c.silent == "" {
 		return now, nil
 	}

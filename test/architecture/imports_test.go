@@ -62,7 +62,7 @@ var restrictedImports = []struct {
 }{
 	{"test/...", []string{"test/..."}, "binaries that users run contain no test tooling"},
 	{"persistence/storetest", nil, "the conformance suite is for tests only"},
-	{"mls/mlstest", []string{"test/...", "persistence/storetest"}, "groups without secrets are for tests only"},
+	{"mls/mlstest", []string{"test/...", "persistence/storetest", "internal/workload"}, "groups without secrets are for tests and simulated clients only"},
 	{"internal/workload/...", []string{"cmd/catbirdctl", "test/...", "persistence/storetest"}, "nodes contain no simulated clients"},
 	{"server", []string{"cmd/...", "test/..."}, "only binaries build whole nodes"},
 	{"github.com/jackc/pgx/...", []string{"persistence/postgres/...", "test/..."}, "PostgreSQL is used in one place"},

@@ -17,6 +17,7 @@ type benchmark struct {
 }
 
 var benchmarks = []benchmark{
+	{"chat", "", (*suite).chat},
 	{"send-many", "P1", (*suite).sendToMany},
 	{"send-one", "P2", (*suite).sendToOne},
 	{"append", "P3", (*suite).appendThroughActors},

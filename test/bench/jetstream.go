@@ -25,34 +25,104 @@ func (s *suite) buildModule(ctx context.Context, name string) (binary string, er
 	return s.path(name), s.build(ctx, filepath.Join(string(bytes.TrimSpace(root)), "test/bench", name), s.path(name), ".")
 }
 
+// jetStreamServer is a running server with its own directory.
+type jetStreamServer struct {
+	URL     string
+	dir     string
+	process *exec.Cmd
+}
+
+// start starts a server. The caller must call close, also after an error.
+func (s *jetStreamServer) start(ctx context.Context, binary string) (err error) {
+	if s.dir, err = os.MkdirTemp("", "catbird-jetstream-"); err != nil {
+		return err
+	}
+	s.process = exec.CommandContext(ctx, binary, "serve", "-dir", s.dir)
+	s.process.Stderr = os.Stderr
+	stdout, err := s.process.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := s.process.Start(); err != nil {
+		return fmt.Errorf("start JetStream: %w", err)
+	}
+	if err := json.NewDecoder(io.LimitReader(stdout, 4096)).Decode(s); err != nil {
+		return fmt.Errorf("read the address of JetStream: %w", err)
+	}
+	return nil
+}
+
+func (s *jetStreamServer) close() error {
+	kill(s.process)
+	return os.RemoveAll(s.dir)
+}
+
+// kill ends a command, if it was started.
+func kill(cmd *exec.Cmd) {
+	if cmd != nil && cmd.Process != nil {
+		_ = cmd.Process.Kill() // it may have ended
+		_ = cmd.Wait()         // it was killed
+	}
+}
+
+// jetStreamChat is a server and a process with the clients of the benchmark chat.
+type jetStreamChat struct {
+	server  jetStreamServer
+	clients *exec.Cmd
+	rounds  io.Writer
+	results *json.Decoder
+}
+
+// start returns when all consumers exist. The caller must call close, also after an error.
+func (c *jetStreamChat) start(ctx context.Context, binary string) (err error) {
+	if err := c.server.start(ctx, binary); err != nil {
+		return err
+	}
+	c.clients = exec.CommandContext(ctx, binary, "chat", "-url", c.server.URL)
+	c.clients.Stderr = os.Stderr
+	if c.rounds, err = c.clients.StdinPipe(); err != nil {
+		return err
+	}
+	stdout, err := c.clients.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := c.clients.Start(); err != nil {
+		return fmt.Errorf("start the clients of JetStream: %w", err)
+	}
+	c.results = json.NewDecoder(stdout)
+	_, err = c.load(ctx, chatRound{duration: time.Second})
+	return err
+}
+
+func (c *jetStreamChat) load(_ context.Context, r chatRound) (out chatSample, err error) {
+	if _, err = fmt.Fprintln(c.rounds, r.duration.Seconds(), r.rate); err == nil {
+		err = c.results.Decode(&out)
+	}
+	if err != nil {
+		return out, fmt.Errorf("run a round on JetStream: %w", err)
+	}
+	return out, nil
+}
+
+func (c *jetStreamChat) used(context.Context) (chatCost, error) {
+	p, err := readProcess(c.server.process.Process.Pid)
+	return chatCost{nodes: p.own}, err
+}
+
+func (c *jetStreamChat) close() error {
+	kill(c.clients)
+	return c.server.close()
+}
+
 // run starts a server and publishes messages for d.
 func (js jetStream) run(ctx context.Context, d time.Duration) (out sample, err error) {
-	dir, err := os.MkdirTemp("", "catbird-jetstream-")
-	if err != nil {
+	var server jetStreamServer
+	defer func() { err = errors.Join(err, server.close()) }()
+	if err := server.start(ctx, js.binary); err != nil {
 		return out, err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	ctx, cancel := context.WithCancel(ctx)
-	server := exec.CommandContext(ctx, js.binary, "serve", "-dir", dir)
-	server.Stderr = os.Stderr
-	stdout, err := server.StdoutPipe()
-	if err != nil {
-		cancel()
-		return out, err
-	}
-	if err := server.Start(); err != nil {
-		cancel()
-		return out, fmt.Errorf("start JetStream: %w", err)
-	}
-	defer func() {
-		cancel()
-		_ = server.Wait() // it was killed
-	}()
-	var address struct{ URL string }
-	if err := json.NewDecoder(io.LimitReader(stdout, 4096)).Decode(&address); err != nil {
-		return out, fmt.Errorf("read the address of JetStream: %w", err)
-	}
-	text, err := commandOutput(ctx, "", nil, js.binary, "load", "-url", address.URL, "-duration", d.String())
+	text, err := commandOutput(ctx, "", nil, js.binary, "load", "-url", server.URL, "-duration", d.String())
 	if err != nil {
 		return out, err
 	}

@@ -44,7 +44,7 @@ type options struct {
 	For     time.Duration `default:"4s" help:"Duration of one round."`
 	Profile string        `help:"Write a CPU profile of this process to the file."`
 	Actors  int           `default:"1000000" help:"Number of conversations in memory for actor-memory."`
-	Base    string        `placeholder:"COMMIT" help:"Compare the send, list and cluster benchmarks with the server and the load generator of this commit."`
+	Base    string        `placeholder:"COMMIT" help:"Compare the chat, send, list and cluster benchmarks with the server and the load generator of this commit."`
 	Names   []string      `arg:"" optional:"" name:"benchmarks" help:"Benchmarks to run, such as send-many ring. P1 to P19 also work. Default: all except growth."`
 }
 

@@ -44,6 +44,11 @@ func onCluster(measure func(*suite, context.Context, *testbed) ([]result, error)
 // startTestbed starts one node for each name and waits until they agree on the ring. The caller
 // must close the testbed.
 func startTestbed(ctx context.Context, binary string, names ...string) (*testbed, error) {
+	return startTestbedWith(ctx, binary, nil, names...)
+}
+
+// startTestbedWith is startTestbed with further settings.
+func startTestbedWith(ctx context.Context, binary string, settings []string, names ...string) (*testbed, error) {
 	postgres, err := servers.StartPostgresWith("shared_preload_libraries=pg_stat_statements") // for idle-traffic
 	if err != nil {
 		return nil, fmt.Errorf("start PostgreSQL: %w", err)
@@ -61,7 +66,7 @@ func startTestbed(ctx context.Context, binary string, names ...string) (*testbed
 	}})
 	c.api, err = catbird.New(catbird.Config{BaseURLs: []string{"http://balancer"}, HTTP: &http.Client{Transport: c.Balancer}, Token: reusableToken})
 	for i := 0; i < len(names) && err == nil; i++ {
-		_, err = c.Start(ctx, harness.NodeConfig{Name: names[i]})
+		_, err = c.Start(ctx, harness.NodeConfig{Name: names[i], Env: settings})
 	}
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, harness.DefaultTimeout)

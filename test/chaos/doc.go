@@ -6,7 +6,7 @@
 //
 // Both modes check that
 //   - the requests and responses of all clients are linearizable (package linearizability);
-//   - every acknowledged change is stored, and the unread counts are exact (package workload);
+//   - every acknowledged change and read mark is stored, and the unread counts are exact (package workload);
 //   - ownership of conversations changed hands correctly, according to a log in the database;
 //   - the stored data is consistent, and no node crashed.
 //

@@ -37,7 +37,7 @@ func newTraffic(ctx context.Context, opt Options, history *linearizability.Recor
 		Attempts: 8, AttemptTimeout: opt.attemptTimeout(), Timeout: 10 * opt.attemptTimeout(),
 		Mix: workload.Mix{
 			workload.SendMessage: 34, workload.Commit: 12, workload.AddMembers: 10, workload.LeaveConvo: 8,
-			workload.GetEpoch: 14, workload.GetMessages: 22,
+			workload.GetEpoch: 14, workload.GetMessages: 22, workload.UpdateRead: 12,
 		},
 	})
 	if err != nil {

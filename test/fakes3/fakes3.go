@@ -69,11 +69,17 @@ func Deny(methods ...string) Interceptor {
 
 // Start starts a service on the loopback interface. The test's cleanup stops it.
 func Start(t testing.TB) *Bucket {
-	b := &Bucket{objects: map[string]object{}}
-	server := httptest.NewServer(http.HandlerFunc(b.serve))
-	t.Cleanup(server.Close)
-	b.URL = server.URL
+	b, stop := Listen()
+	t.Cleanup(stop)
 	return b
+}
+
+// Listen is Start outside a test. The caller must call stop.
+func Listen() (b *Bucket, stop func()) {
+	b = &Bucket{objects: map[string]object{}}
+	server := httptest.NewServer(http.HandlerFunc(b.serve))
+	b.URL = server.URL
+	return b, server.Close
 }
 
 // Intercept replaces the interceptor. nil removes it.

@@ -1,5 +1,6 @@
 // Command jetstream measures ordered, durable, conditional appends in NATS JetStream, to compare them with
 // sendMessage. "serve" runs a server, and "load" publishes messages to it. Each prints one line of JSON.
+// "chat" also has a durable consumer for each member, and runs the rounds that it reads from its input.
 package main
 
 import (
@@ -30,7 +31,7 @@ func main() {
 
 func run(args []string) error {
 	if len(args) == 0 {
-		return errors.New("usage: jetstream serve|load [flags]")
+		return errors.New("usage: jetstream serve|load|chat [flags]")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -49,6 +50,10 @@ func run(args []string) error {
 		flags.DurationVar(&l.duration, "duration", 5*time.Second, "how long to publish")
 		_ = flags.Parse(args[1:])
 		return l.run(ctx)
+	case "chat":
+		url := flags.String("url", "", "URL of the server")
+		_ = flags.Parse(args[1:])
+		return chat(ctx, *url)
 	default:
 		return fmt.Errorf("unknown command %q", args[0])
 	}

@@ -1,0 +1,206 @@
+package workload
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	catbird "catbird/clients/go"
+	"catbird/conversation"
+	"catbird/mls/mlstest"
+)
+
+const (
+	// One message in filesEvery has a file of fileBytes.
+	filesEvery = 50
+	fileBytes  = 16 << 10
+	// chatDevice is the device of all accounts.
+	chatDevice = "load"
+	// sentAtBytes is the length of the time that precedes the identity in a message.
+	sentAtBytes = 8
+	// minChatMessageBytes leaves room for the MLS header, the time and the identity.
+	minChatMessageBytes = 64
+)
+
+// chat holds the accounts of Config.Chat, and their subscriptions.
+type chat struct {
+	accounts    map[string]*account // by DID; never changes
+	started     time.Time           // messages contain the time since then
+	unsubscribe context.CancelFunc  // nil before the accounts have subscribed
+	subscribers sync.WaitGroup
+}
+
+// account is a user with one device.
+type account struct {
+	as         *catbird.Caller
+	device     *mlstest.Client
+	lastResort *mlstest.KeyPackage
+
+	mu       sync.Mutex
+	received map[string]int64 // the newest seq, by conversation
+	arrival  chan struct{}    // closed by the next entry; nil if nobody waits
+}
+
+func newChat(client *catbird.Client, dids []string) *chat {
+	c := &chat{accounts: make(map[string]*account, len(dids)), started: time.Now()}
+	for _, did := range dids {
+		c.accounts[did] = &account{as: client.As(did), received: map[string]int64{}}
+	}
+	return c
+}
+
+// close ends the subscriptions.
+func (c *chat) close() {
+	if c.unsubscribe != nil {
+		c.unsubscribe()
+	}
+	c.subscribers.Wait()
+}
+
+// subscribe connects all accounts. They stay connected until [Engine.Close].
+func (e *Engine) subscribe(ctx context.Context) error {
+	known := map[string]map[string]int64{}
+	for _, c := range e.convos {
+		for _, did := range c.Members {
+			if known[did] == nil {
+				known[did] = map[string]int64{}
+			}
+			known[did][c.ID] = c.ledger.position().seq
+		}
+	}
+	lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	e.chat.unsubscribe = cancel
+	return e.forEachAccount(ctx, func(ctx context.Context, did string) error {
+		ready := make(chan error, 1)
+		report := func(err error) {
+			select {
+			case ready <- err:
+			default: // only the first result has a receiver
+			}
+		}
+		a := e.chat.accounts[did]
+		e.chat.subscribers.Go(func() {
+			report(a.as.Subscribe(lasting, known[did], func(event catbird.Event) error {
+				if event.Kind == catbird.EventReady {
+					report(nil)
+				}
+				e.receive(lasting, a, &event)
+				return nil
+			}))
+		})
+		select {
+		case err := <-ready:
+			return err
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	})
+}
+
+// receive handles an event of a.
+func (e *Engine) receive(ctx context.Context, a *account, event *catbird.Event) {
+	if event.Kind == catbird.EventConvo {
+		ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
+		defer cancel()
+		_, _ = a.as.GetMembers(ctx, event.ConvoID) // refused if the event has removed the account
+	}
+	if event.Kind != catbird.EventMessage {
+		return
+	}
+	m := event.Message
+	if sent, ok := e.sentAt(*m.Ciphertext); ok && m.Sender != a.as.DID() {
+		delay := time.Since(sent)
+		e.recorder.recordDelivery(delay)
+		if e.cfg.ObserveDelivery != nil {
+			e.cfg.ObserveDelivery(delay)
+		}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.received[event.ConvoID] = m.Seq
+	if a.arrival != nil {
+		close(a.arrival)
+		a.arrival = nil
+	}
+}
+
+// errNotDelivered is the error of a mark whose message has not arrived.
+var errNotDelivered = errors.New("the reader did not receive the message")
+
+// await waits until a has received the log of a conversation up to seq.
+func (a *account) await(ctx context.Context, convo string, seq int64) error {
+	for {
+		a.mu.Lock()
+		if a.received[convo] >= seq {
+			a.mu.Unlock()
+			return nil
+		}
+		if a.arrival == nil {
+			a.arrival = make(chan struct{})
+		}
+		arrival := a.arrival
+		a.mu.Unlock()
+		select {
+		case <-arrival:
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", errNotDelivered, context.Cause(ctx))
+		}
+	}
+}
+
+// sendChatMessage sends a message with an MLS header. If it has a file, the upload is part of the operation.
+func (e *Engine) sendChatMessage(ctx context.Context, rng *rand.Rand, c *convo, o *Operation) {
+	m := c.acquire(rng, false)
+	defer c.release(m)
+	r := request{op: SendMessage, as: e.client.As(m.did), payload: randomPayload(rng, e.cfg.MessageBytes)}
+	if rng.IntN(filesEvery) == 0 {
+		id, err := r.as.Upload(ctx, c.ID, bytes.NewReader(randomPayload(rng, fileBytes)), fileBytes)
+		if err != nil {
+			o.Op, o.DID, o.Err = SendMessage, m.did, err
+			return
+		}
+		r.attachments = []string{id}
+	}
+	r.epoch = c.ledger.position().epoch
+	header := binary.BigEndian.AppendUint64(appendVector([]byte{0, 1, 0, 2}, c.group), uint64(r.epoch)) // of a PrivateMessage
+	copy(r.payload, append(header, byte(conversation.ContentApplication)))
+	binary.BigEndian.PutUint64(r.payload[len(r.payload)-identityBytes-sentAtBytes:], uint64(time.Since(e.chat.started)))
+	_ = e.change(ctx, c, o, r) // the error is in o
+}
+
+// sentAt returns when sendChatMessage sent a message. ok is false for any other entry.
+func (e *Engine) sentAt(entry []byte) (at time.Time, ok bool) {
+	n := len(entry) - identityBytes
+	if len(entry) != e.cfg.MessageBytes || !bytes.HasPrefix(entry[n:], e.ledger.run[:]) {
+		return at, false
+	}
+	return e.chat.started.Add(time.Duration(binary.BigEndian.Uint64(entry[n-sentAtBytes:]))), true
+}
+
+// readMessage waits until each other member has received the message of sent, and has marked it as read.
+func (e *Engine) readMessage(ctx context.Context, c *convo, sent *Operation) {
+	var readers sync.WaitGroup
+	for _, m := range c.acquireOthers(sent.DID) {
+		readers.Go(func() {
+			defer c.release(m)
+			a := e.chat.accounts[m.did]
+			o := Operation{Op: UpdateRead, Convo: c.ID, DID: m.did, Client: sent.Client, Seq: sent.Seq}
+			o.Err = a.await(ctx, c.ID, sent.Seq)
+			o.Sent = time.Now()
+			o.Due = o.Sent
+			if o.Err == nil && e.cfg.KeepUnread {
+				return
+			}
+			if o.Err == nil {
+				o.Err = c.ledger.markRead(ctx, a.as, sent.Seq)
+			}
+			e.finish(&o)
+		})
+	}
+	readers.Wait()
+}

@@ -1,0 +1,185 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/redis/go-redis/v9"
+
+	catbird "catbird/clients/go"
+	"catbird/internal/workload"
+	"catbird/test/fakes3"
+	"catbird/test/harness"
+)
+
+const (
+	chatConversations = 1000
+	chatMembers       = 10
+)
+
+// chatCluster is a cluster with its own PostgreSQL, Redis, bucket and push webhook, and its clients.
+type chatCluster struct {
+	bed     *testbed
+	db      *pgx.Conn
+	engine  *workload.Engine
+	closers []func() // of the bucket and the webhook
+
+	mu     sync.Mutex
+	sample chatSample // of the current round
+	delays []float64
+}
+
+// start creates the conversations. The caller must call close, also after an error.
+func (c *chatCluster) start(ctx context.Context, binary string, nodes int) (err error) {
+	bucket, stopBucket := fakes3.Listen()
+	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // the node retries
+	}))
+	c.closers = append(c.closers, stopBucket, webhook.Close)
+	c.bed, err = startTestbedWith(ctx, binary, []string{
+		"S3_BUCKET=" + fakes3.Name, "S3_ENDPOINT=" + bucket.URL, "S3_ACCESS_KEY_ID=bench", "S3_SECRET_ACCESS_KEY=bench",
+		"PUSH_WEBHOOK_URL=" + webhook.URL, "PUSH_WEBHOOK_SECRET=" + base64.StdEncoding.EncodeToString(make([]byte, 32)),
+		"RATE_LIMIT_RPS=50", "CONVERSATION_QUOTA=10000", // the defaults
+	}, []string{"a", "b", "c"}[:nodes]...)
+	if err != nil {
+		return err
+	}
+	if c.db, err = pgx.Connect(ctx, c.bed.postgres.URL()); err != nil {
+		return fmt.Errorf("connect to PostgreSQL: %w", err)
+	}
+	var urls []string
+	for _, n := range c.bed.Nodes() {
+		urls = append(urls, "http://"+n.ClientAddr())
+	}
+	c.engine, err = workload.New(workload.Config{
+		BaseURLs: urls, Token: catbird.HS256([]byte(harness.Secret), ""), HTTP: &http.Client{Transport: workload.NewTransport()},
+		Chat: true, Conversations: chatConversations, Members: chatMembers, DIDs: workload.SimulatedAccounts(chatConversations, chatMembers),
+		Clients: 64, Duration: chatTail, Observe: c.observe, ObserveDelivery: c.observeDelivery,
+	})
+	if err != nil {
+		return err
+	}
+	if err := c.engine.Prepare(ctx); err != nil {
+		return err
+	}
+	for _, sql := range []string{"CREATE EXTENSION pg_stat_statements", "VACUUM ANALYZE", "CHECKPOINT"} { // or the first round would pay for the setup
+		if _, err := c.db.Exec(ctx, sql); err != nil {
+			return fmt.Errorf("%s: %w", sql, err)
+		}
+	}
+	return nil
+}
+
+func (c *chatCluster) observe(o workload.Operation) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if o.Failed() {
+		c.sample.Failed++
+		c.sample.Error = cmp.Or(c.sample.Error, o.Err.Error())
+	} else if o.Op == workload.SendMessage && o.Err == nil {
+		c.sample.Messages++
+	}
+}
+
+func (c *chatCluster) observeDelivery(d time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.delays = append(c.delays, millis(d))
+}
+
+func (c *chatCluster) load(ctx context.Context, r chatRound) (chatSample, error) {
+	c.engine.Adjust(r.duration, r.rate, r.keepUnread)
+	start := time.Now()
+	c.engine.Load(ctx)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	out := c.sample
+	out.Seconds, out.P50, out.P99 = time.Since(start).Seconds(), median(c.delays), quantile(c.delays, .99)
+	c.sample, c.delays = chatSample{}, nil
+	return out, context.Cause(ctx)
+}
+
+func (c *chatCluster) used(ctx context.Context) (total chatCost, err error) {
+	if err := c.db.QueryRow(ctx, `SELECT sum(calls)::float8 FROM pg_stat_statements(false)`).Scan(&total.statements); err != nil {
+		return total, fmt.Errorf("count statements: %w", err)
+	}
+	if total.database, err = postgresCPU(ctx, c.db); err != nil {
+		return total, err
+	}
+	seconds, err := c.sumMetric("process_cpu_seconds_total")
+	if total.nodes = seconds * 1e6; err != nil {
+		return total, err
+	}
+	total.redis, err = redisCPU(ctx, c.bed.redis.URL())
+	return total, err
+}
+
+func (c *chatCluster) sumMetric(name string) (sum float64, err error) {
+	for _, n := range c.bed.Nodes() {
+		v, err := readMetric(n.ClientAddr(), name)
+		if err != nil {
+			return 0, err
+		}
+		sum += v
+	}
+	return sum, nil
+}
+
+// redisCPU returns the microseconds of CPU time of a server.
+func redisCPU(ctx context.Context, url string) (float64, error) {
+	options, err := redis.ParseURL(url)
+	if err != nil {
+		return 0, err
+	}
+	client := redis.NewClient(options)
+	defer client.Close()
+	info, err := client.InfoMap(ctx, "cpu").Result()
+	user, userErr := strconv.ParseFloat(info["CPU"]["used_cpu_user"], 64)
+	system, systemErr := strconv.ParseFloat(info["CPU"]["used_cpu_sys"], 64)
+	if err := cmp.Or(err, userErr, systemErr); err != nil {
+		return 0, fmt.Errorf("read the CPU time of Redis: %w", err)
+	}
+	return (user + system) * 1e6, nil
+}
+
+// sizes returns what docs/sizing.md needs besides the cost of a message.
+func (c *chatCluster) sizes(ctx context.Context) ([]result, error) {
+	var commit, group float64
+	err := c.db.QueryRow(ctx, `SELECT (SELECT avg(octet_length(ciphertext))::float8 FROM messages WHERE message_type = 'commit' AND epoch > 1),
+		(SELECT avg(octet_length(info) + octet_length(tree))::float8 FROM catbird_groups)`).Scan(&commit, &group)
+	if err != nil {
+		return nil, fmt.Errorf("read the size of commits: %w", err)
+	}
+	memory, err := c.sumMetric("process_resident_memory_bytes")
+	return []result{
+		{Name: "commit", Catbird: fmt.Sprintf("%.0f B", commit), Target: "none", Met: true},
+		{Name: "stored group", Catbird: fmt.Sprintf("%.0f B", group), Target: "none", Met: true},
+		{Name: "memory of one node", Catbird: fmt.Sprintf("%.0f MiB", memory/(1<<20)), Target: "none", Met: true},
+	}, err
+}
+
+func (c *chatCluster) close() (err error) {
+	if c.engine != nil {
+		c.engine.Close()
+	}
+	if c.db != nil {
+		err = c.db.Close(context.Background())
+	}
+	if c.bed != nil {
+		err = errors.Join(err, c.bed.close())
+	}
+	for _, stop := range c.closers {
+		stop()
+	}
+	return err
+}
