@@ -5,7 +5,7 @@ import { checkContent, trim } from '../model/input.js'
 import type { Attachment, Sending } from '../model/types.js'
 import { toPart, uploadIdOf } from './attachment.js'
 import { MAX_EMOJI_LENGTH } from './meaning.js'
-import { Disposition, encodeContent, newContent, textPart, type Content, type Part } from './mimi.js'
+import { Disposition, encodeContent, newContent, textPart, withOrder, type Content, type Part } from './mimi.js'
 
 const MAX_FILES = 32
 /** Ten years. */
@@ -96,8 +96,8 @@ export function compose(author: Author, fields: Partial<Content> & { part: Part 
   return { data: checkContent(encodeContent(newContent(author.did, author.convoId, { ...fields, expires }))), typed }
 }
 
-/** With `replaces`, it is an edit of that message. */
-export function composeMessage(author: Author, draft: Draft, replaces?: string): Composed {
+/** With `edit`, it replaces that message. */
+export function composeMessage(author: Author, draft: Draft, edit?: { replaces: string; order: number }): Composed {
   const { text = '', files = [], replyTo, expiresIn } = draft
   const parts = [...(text === '' ? [] : [textPart(text)]), ...files.map(file => toPart(file))]
   const [first] = parts
@@ -108,8 +108,9 @@ export function composeMessage(author: Author, draft: Draft, replaces?: string):
       : { disposition: Disposition.render, language: '', kind: 'multipart', semantics: EACH_BY_ITSELF, parts }
   // An edit does not bind the files again, because they last as long as the first version.
   const attachments = [...new Set(files.flatMap(file => uploadIdOf(file, author.convoId) ?? []))]
-  const typed = replaces === undefined ? attachments.length > 0 && { attachments } : { silent: true }
-  return compose(author, { part, replaces, inReplyTo: replyTo }, { ...typed, expiresIn })
+  const typed = edit ? { silent: true } : attachments.length > 0 && { attachments }
+  const fields = edit && { replaces: edit.replaces, extensions: withOrder(edit.order) }
+  return compose(author, { ...fields, part, inReplyTo: replyTo }, { ...typed, expiresIn })
 }
 
 export const emptyPart = (disposition: number): Part => ({ disposition, language: '', kind: 'empty' })

@@ -5,6 +5,7 @@
 const MAX_EDITS = 99
 const MAX_REACTIONS_PER_SENDER = 20
 const MAX_WAITING_PER_SENDER = MAX_EDITS + MAX_REACTIONS_PER_SENDER + 1
+const AFTER_ALL_IDS = 'g'
 
 /** Where the content of a message is. */
 export interface Source {
@@ -18,6 +19,8 @@ export interface Source {
   convoId?: string
   seq: number
   at: string
+  /** For an edit whose sender has stated its order. The id decides between equal ones. */
+  signed?: { order: number; id: string }
 }
 
 export interface Reference {
@@ -93,11 +96,28 @@ export function fold(row: MessageRow, reference: Reference): Folded<MessageRow> 
   }
 }
 
-/** Edits are ordered by the server's time, because held and imported ones arrive late, and a restore reuses seqs. */
+/** Returns the order of an edit that is written now, and replaces all that the row has. */
+export const nextOrder = ({ edits = [] }: MessageRow, now: number) =>
+  Math.min(Math.max(now, ...edits.map(edit => (edit.signed?.order ?? 0) + 1)), Number.MAX_SAFE_INTEGER)
+
+/**
+ * Sorts edits by what their sender has signed. The server's time places only those of clients that state no order:
+ * each follows the edits that the server received before it.
+ */
+function inOrder(edits: Source[]): Source[] {
+  const byTime = edits.toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq)
+  let highest = 0
+  const ranked = byTime.map(edit => {
+    highest = Math.max(highest, edit.signed?.order ?? 0)
+    return { edit, order: highest, id: AFTER_ALL_IDS, ...edit.signed }
+  })
+  return ranked.sort((a, b) => a.order - b.order || Number(a.id > b.id) - Number(a.id < b.id)).map(({ edit }) => edit)
+}
+
 function addEdit(row: MessageRow, source: Source): Folded<MessageRow> {
   const { edits = [] } = row
   if (edits.some(edit => sameSource(edit, source))) return { row, erase: [] }
-  const all = [...edits, source].sort((a, b) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq)
+  const all = inOrder([...edits, source])
   return { row: { ...row, edits: all.slice(-MAX_EDITS) }, erase: all.slice(0, -MAX_EDITS) }
 }
 
@@ -116,7 +136,9 @@ export function withdraw<Row extends MessageRow | AwaitedRow>(row: Row, id: stri
   return {
     ...row,
     reactions: row.reactions?.filter(reaction => reaction.id !== id),
-    edits: row.edits?.filter(edit => edit.at !== source.at || edit.seq !== source.seq),
+    edits: row.edits?.filter(edit =>
+      edit.signed ? edit.signed.id !== id : edit.at !== source.at || edit.seq !== source.seq,
+    ),
   }
 }
 

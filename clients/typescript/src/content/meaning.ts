@@ -8,6 +8,7 @@ import {
   decodeContent,
   Disposition,
   externalParts,
+  orderOf,
   receiptIn,
   roomUri,
   textOf,
@@ -21,6 +22,8 @@ const MAX_TIME = 8.64e15
 
 export interface Meaning extends Typed {
   text: string
+  /** For an edit, its place among the others, if its sender has stated one. */
+  order?: number
 }
 
 /** The fields of a stored message from which its id and its meaning follow. */
@@ -54,7 +57,8 @@ export function meaningOf({ data, typed, createdAt, firstSent }: Omit<Raw, 'send
   }
 }
 
-function classify({ part, replaces, inReplyTo }: Content): Meaning {
+function classify(content: Content): Meaning {
+  const { part, replaces, inReplyTo } = content
   const nothing = { text: '', files: [] }
   if (replaces !== undefined && part.kind === 'empty') return { ...nothing, kind: 'deletion', target: replaces }
   const read = receiptIn(part)
@@ -63,7 +67,7 @@ function classify({ part, replaces, inReplyTo }: Content): Meaning {
   if (part.disposition === Disposition.reaction && replaces === undefined && inReplyTo !== undefined)
     return { kind: 'reaction', target: inReplyTo, text, files: [] }
   const files = externalParts(part).map(external => fromPart(external))
-  if (replaces !== undefined) return { kind: 'edit', target: replaces, text, files }
+  if (replaces !== undefined) return { kind: 'edit', target: replaces, text, files, order: orderOf(content) }
   const kind = text === '' && files.length === 0 ? 'unknown' : 'message'
   return { kind, text, files, ...(inReplyTo !== undefined && { replyTo: inReplyTo }) }
 }

@@ -62,6 +62,7 @@ const UINT16 = 0xffff
 const UINT32 = 0xffffffff
 const SENDER_EXTENSION = 1
 const ROOM_EXTENSION = 2
+const ORDER_EXTENSION = 'blue.catbird.order'
 const CHOOSE_ONE = 0
 const STATUS_READ = 2
 const TEXT_TYPE = 'text/plain;charset=utf-8'
@@ -258,6 +259,14 @@ export function newContent(sender: string, convoId: string, fields: Partial<Cont
 export function isFrom({ extensions }: Content, sender: string, convoId: string): boolean {
   const allows = (key: number, uri: string) => !extensions.has(key) || extensions.get(key) === uri
   return allows(SENDER_EXTENSION, sender) && allows(ROOM_EXTENSION, roomUri(convoId))
+}
+
+/** Returns the extensions of an edit that replaces all edits with a lower order. */
+export const withOrder = (order: number): Content['extensions'] => new Map([[ORDER_EXTENSION, order]])
+
+export function orderOf({ extensions }: Content): number | undefined {
+  const order = extensions.get(ORDER_EXTENSION)
+  return typeof order === 'number' && Number.isSafeInteger(order) && order > 0 ? order : undefined
 }
 
 export function textPart(text: string, disposition: number = Disposition.render): Part {

@@ -222,6 +222,7 @@ export class Worker {
       await this.#fail(error, change)
     } finally {
       if (!this.context.lifetime.reason) await this.#holds.review()
+      if (!this.context.lifetime.reason) await this.log.reviewMissing(this.task)
     }
     const moved = change !== this.outbox.first
     if (moved) this.#delayed = 0

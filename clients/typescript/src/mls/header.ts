@@ -14,6 +14,7 @@ const SEALED_PROFILE = 5
 const ASKS = 6
 const CONFIRMS = 7
 const REPORT_TAG = 8
+const SEALED_LINK = 9
 const MEMBER = 1
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
@@ -45,6 +46,7 @@ export interface Header {
   /** The leaf of the member who has sent a public message. */
   senderIndex?: number
   sealedProfile?: Uint8Array
+  sealedLink?: Uint8Array
   /** What the sender of a commit needs from other members. */
   asks?: number
   /** The sender has proof for all members and roles. */
@@ -63,6 +65,8 @@ export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?:
   )
 
 export const encodeReportTag = (tag: Uint8Array) => Uint8Array.of(REPORT_TAG, tag.length, ...tag)
+
+export const encodeLink = (sealed: Uint8Array) => Uint8Array.of(SEALED_LINK, sealed.length, ...sealed)
 
 export const encodeLoss = ({ fromSeq, toSeq, until }: Loss) => encodeIntegers(LOSS, [fromSeq, toSeq, until])
 
@@ -116,6 +120,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     if (type === MESSAGE_ID && value.length === ID_BYTES) fields.messageId = toHex(value)
     if (type === FIRST_SENT && value.length === 8) fields.firstSent = new Reader(value).integer(8)
     if (type === MAY_REPEAT && value.length === 8) fields.mayRepeatSince = new Reader(value).integer(8)
+    if (type === SEALED_LINK) fields.sealedLink ??= value
     if (type === SEALED_PROFILE) pieces.push(value)
     if (type === ASKS) fields.asks = value[0]
     if (type === CONFIRMS) fields.confirms = true

@@ -157,8 +157,12 @@ export interface Gap {
    * - `untrusted`: the Identity rejected the sender's device.
    * - `unverified`: the sender's device could not be verified for 30 days, or 10,000 of its messages were held.
    * - `restored`: the server was restored from a backup. Senders repeat what they can, so some may still arrive.
+   * - `withheld`: a later message of `sender` names them, but the server has not delivered them. The gap is taken
+   *   back if they or their deletions arrive.
    */
-  reason: 'expired' | 'keysLost' | 'undecryptable' | 'untrusted' | 'unverified' | 'restored'
+  reason: 'expired' | 'keysLost' | 'undecryptable' | 'untrusted' | 'unverified' | 'restored' | 'withheld'
+  /** For `withheld`, the account that has sent them. */
+  sender?: string
   /** The first and the last entry of the log that are affected. */
   fromSeq: number
   toSeq: number

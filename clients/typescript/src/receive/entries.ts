@@ -8,6 +8,7 @@ import type { Group, Leaf, Processed } from '../mls/engine.js'
 import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
 import { dropGroup, enterEpoch, keysMayBeUsed, keysUsed, repairBy } from '../state/epochs.js'
 import { missed, missedEntry } from '../state/gaps.js'
+import { entered, forgetSenders } from '../state/heard.js'
 import { listedIn } from '../state/info.js'
 import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
@@ -18,11 +19,13 @@ import type { Item, Mark, Pending, Queued } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { isTombstone, skipTombstone } from '../state/tombstones.js'
+import { noteSent } from '../state/trail.js'
 import { isAuthentic } from '../state/typed.js'
 import type { Guard } from '../trust/guard.js'
 import type { Holds } from '../trust/holds.js'
 import type { Trust } from '../trust/trust.js'
 import type { Erasures } from './erasures.js'
+import { followLink } from './links.js'
 import type { Rejoins } from './rejoins.js'
 import { Repetitions } from './repetitions.js'
 import { afterRejoin, duplicateKey, hasRead } from './rewind.js'
@@ -95,6 +98,8 @@ export class Entries {
           ? await this.guard.noteCommit(before, group, pending.message)
           : this.guard.noteEntry(group, pending.request.method === 'createConvo')
       patch.push(enterEpoch(state.current, group, mark), evidence)
+      if (!before || pending.request.method === 'createConvo' || parseHeader(pending.message)?.isExternalCommit)
+        patch.push(entered(state.current, group.epoch, pending.message))
       if (pending.profile) patch.push(this.guard.noteProfile(pending.profile))
       if (pending.rotates) patch.push(afterRotation())
       // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
@@ -124,12 +129,13 @@ export class Entries {
         const id = await messageIdOf(message)
         const item: Item = { ...mark, sender: did, deviceId, data: change.data, id, repeatable: id === change.key }
         if (change.typed) Object.assign(item, await this.#asTyped(did), { changeId: change.id, sending: change.typed })
+        const sent = noteSent(this.state.current, change.key, item)
         if (isTombstone(this.state.current, mark)) {
           const erased = change.typed?.expiresIn === undefined ? 'deleted' : 'expired'
           Object.assign(item, { messageId: idOf(item, this.state.id), data: new Uint8Array(), erased, late: true })
         }
         await this.holds.noteStored(item)
-        patches.push(await this.state.writeMessage(item), membership.accepted(true))
+        patches.push(await this.state.writeMessage(item), sent, membership.accepted(true))
         this.#repetitions.add(item)
         break
       }
@@ -160,6 +166,7 @@ export class Entries {
   async #applyCommit(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch | undefined> {
     const result = await this.#process(group, message)
     if (!result) this.rejoins.lockedOut()
+    if (result?.kind === 'removed') await this.state.update(forgetSenders())
     if (result?.kind !== 'commit') return undefined
     this.trust.notePeers(group.peers)
     this.trust.notePeers(result.group.peers)
@@ -178,9 +185,10 @@ export class Entries {
 
   async #applyMessage(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
     const id = await messageIdOf(message, header)
+    const follow = (from: Leaf) => followLink(this.context, this.state, { from, seq: entry.seq, header })
     if (await this.#isDuplicate(entry, id, header)) {
       const result = await group.process(message).catch(() => undefined)
-      return result?.kind === 'application' ? keysUsed(result.group) : []
+      return result?.kind === 'application' ? [keysUsed(result.group), await follow(result.sender)] : []
     }
     const result = await this.#process(group, message)
     if (result?.kind === 'proposal') return keysUsed(result.group)
@@ -197,8 +205,9 @@ export class Entries {
         return [keysUsed(result.group), missedEntry('undecryptable', entry)]
       Object.assign(item, await this.#asTyped(did), header.firstSent && { firstSent: header.firstSent })
     }
+    const linked = await follow(result.sender)
     const delivered = await this.#deliver(result.sender, item)
-    return [keysUsed(result.group), delivered, this.guard.noteMessage(result.sender, header)]
+    return [keysUsed(result.group), linked, delivered, this.guard.noteMessage(result.sender, header)]
   }
 
   /** Returns the fields of a typed message that `did` has sent in the current epoch. */

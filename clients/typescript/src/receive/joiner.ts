@@ -3,6 +3,7 @@ import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import type { Commit, CommitOptions } from '../mls/engine.js'
 import { enterEpoch } from '../state/epochs.js'
+import { entered } from '../state/heard.js'
 import { listedIn } from '../state/info.js'
 import * as membership from '../state/membership.js'
 import { patchPosition } from '../state/patch.js'
@@ -125,6 +126,7 @@ export class Joiner {
         welcome: { seq: found.seq, keyPackage: used.hash },
       }),
       enterEpoch(state.current, group),
+      entered(state.current, group.epoch),
       this.guard.noteWelcome(joined),
       afterWelcome(group.peers.length + 1),
       membership.active(),

@@ -1,9 +1,11 @@
 import type { ConvoView, Entry, Page, Period } from '../api/api.js'
+import type { Task } from '../base/async.js'
 import { ignore } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { parseHeader } from '../mls/header.js'
 import { epochStarted, keysMayBeUsed, keysSkipped } from '../state/epochs.js'
 import { missed, whileMember } from '../state/gaps.js'
+import { reviewHoles } from '../state/heard.js'
 import { patchPosition } from '../state/patch.js'
 import * as queue from '../state/queue.js'
 import type { Mark } from '../state/snapshot.js'
@@ -19,6 +21,10 @@ const MAX_BUFFERED = 100
 const NEW_DEVICE_LOOKBACK = 10
 /** An unknown conversation that is this old was deleted after everybody had left, rather than lost in a restore. */
 const ABANDONED_MS = 7 * 86_400_000
+/** How long a missing message waits for its deletion, which a member sends after the server has deleted it. */
+const DELETION_PATIENCE_MS = 5000
+/** The same while the log has more pages. */
+const BACKLOG_PATIENCE_MS = 60_000
 
 /**
  * Reads the server's log into a conversation, in order and exactly once.
@@ -111,6 +117,14 @@ export class Log {
     return state.current.loss?.until === loss?.until
   }
 
+  /** Brings the gaps of withheld messages up to date, and wakes the task when the next one is due. */
+  async reviewMissing(task?: Task, patience = DELETION_PATIENCE_MS): Promise<void> {
+    const { state } = this
+    const { patch, wait } = reviewHoles(state.current, state.now(), patience)
+    await state.ensure(patch)
+    if (wait < Infinity) task?.wakeWithin(wait)
+  }
+
   get #confirmed(): boolean {
     return !this.#suspect && this.#confirmedAt === this.context.api.interruptions
   }
@@ -136,6 +150,7 @@ export class Log {
       }
       if (!canApply() || state.current.seq >= end) return
       if (!page.cursor) return this.#skipExpired(Math.min(page.lastSeq, end), page.periods)
+      await this.reviewMissing(undefined, BACKLOG_PATIENCE_MS)
     }
   }
 

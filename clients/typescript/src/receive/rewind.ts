@@ -11,6 +11,7 @@ import { patchPosition, type Patch } from '../state/patch.js'
 import * as queue from '../state/queue.js'
 import type { Item, Mark, Noticed, Queued, Snapshot } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
+import { forgetEpochs } from '../state/trail.js'
 import { isWithdrawn } from '../state/typed.js'
 import type { Holds } from '../trust/holds.js'
 
@@ -259,6 +260,7 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
   return [
     keepsGroup ? (group.hasProposals || !epochStart) && repairBy('rejoin') : dropGroup(before),
     keepReaders(before),
+    !keepsGroup && forgetEpochs(state.current),
     !keepsGroup && state.current.info.status === 'active' && membership.joining(),
     accepted && membership.consentLost(true),
     patchPosition({

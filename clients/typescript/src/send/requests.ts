@@ -6,8 +6,9 @@ import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { concat } from '../base/tls.js'
 import { reportTag } from '../content/mimi.js'
 import type { Commit, CommitOptions, Group, Leaf } from '../mls/engine.js'
-import { encodeLoss, encodeMessageId, encodeProtection, encodeReportTag } from '../mls/header.js'
+import { encodeLink, encodeLoss, encodeMessageId, encodeProtection, encodeReportTag } from '../mls/header.js'
 import type { Sending } from '../model/types.js'
+import { sealLink } from '../protection/link.js'
 import { DIRECT_POLICY } from '../protection/pair.js'
 import { encodeProfile } from '../protection/profile.js'
 import type { Joiner } from '../receive/joiner.js'
@@ -20,6 +21,7 @@ import { isRotationDue } from '../state/rotation.js'
 import type { Pending, Queued } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import { linkFor } from '../state/trail.js'
 import { isWithdrawn, secondsLeft } from '../state/typed.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
@@ -245,17 +247,20 @@ export class Requests {
 
   async #encrypt(group: Group, change: Queued, data: Uint8Array, sending?: Sending): Promise<void> {
     const { key, lostAt, mayRepeatSince } = change
+    const content = { sender: this.context.signer.did, data, typed: sending && (true as const), createdAt: '' }
+    const [link, numbered] = linkFor(this.state.current, change, content, this.state.now())
     const { group: after, message } = await group.encrypt(
       data,
       concat([
         encodeMessageId(key, lostAt ? Date.parse(lostAt) : undefined, mayRepeatSince),
         encodeProtection({ confirms: this.parts.guard.confirms }),
+        link ? encodeLink(await sealLink(group, link)) : [],
         sending ? encodeReportTag(reportTag(data)) : [],
       ]),
     )
     const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId(), sending } as const
     // The message's key is used up, whether or not the server stores the message.
-    await this.state.update(keysUsed(after), queue.stage({ request, message, completes: key }))
+    await this.state.update(keysUsed(after), numbered, queue.stage({ request, message, completes: key }))
   }
 
   /** Reports whether all leaves may read what follows. Otherwise it prepares their removal, or wakes the task in time. */

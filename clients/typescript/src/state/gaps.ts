@@ -1,20 +1,25 @@
 import type { Period } from '../api/api.js'
 import type { Gap } from '../model/types.js'
-import { patchMessages } from './patch.js'
+import { patchMessages, patchTrails, type Patch } from './patch.js'
 import type { Mark } from './snapshot.js'
 
 const MAX_GAPS = 100
 
-/** Records entries that the device will never show. */
-export const missed = (reason: Gap['reason'], ...ranges: { fromSeq: number; toSeq: number }[]) =>
-  patchMessages({ missing: ranges.map(({ fromSeq, toSeq }) => ({ reason, fromSeq, toSeq })) })
+export const gapId = ({ reason, position, sender }: Pick<Gap, 'reason' | 'position' | 'sender'>) =>
+  `gap/${reason}/${String(position)}${sender === undefined ? '' : `/${sender}`}`
+
+/** Records entries that the device will never show. They can be anybody's, so no link makes a second gap of them. */
+export const missed = (reason: Gap['reason'], ...ranges: { fromSeq: number; toSeq: number }[]): Patch => [
+  patchMessages({ missing: ranges.map(({ fromSeq, toSeq }) => ({ reason, fromSeq, toSeq })) }),
+  patchTrails({ heard: undefined }),
+]
 
 export const missedEntry = (reason: Gap['reason'], { seq }: Mark) => missed(reason, { fromSeq: seq, toSeq: seq })
 
-/** Returns the list with one more gap. It extends the last gap if that has the same reason and position. */
+/** Returns the list with one more gap. It extends the last gap if that has the same id. */
 export function addGap(gaps: readonly Gap[], gap: Gap): Gap[] {
   const last = gaps.at(-1)
-  if (last?.reason !== gap.reason || last.position !== gap.position) return [...gaps, gap].slice(-MAX_GAPS)
+  if (!last || gapId(last) !== gapId(gap)) return [...gaps, gap].slice(-MAX_GAPS)
   const merged = { ...gap, fromSeq: Math.min(last.fromSeq, gap.fromSeq), toSeq: Math.max(last.toSeq, gap.toSeq) }
   return [...gaps.slice(0, -1), merged]
 }

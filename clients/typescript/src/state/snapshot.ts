@@ -7,6 +7,8 @@ import type { Change, ConversationInfo, Sending, StoredMessage } from '../model/
 import type { Standing } from '../protection/extension.js'
 import type { EncodedProfile } from '../protection/profile.js'
 import type { Claim, Proven } from '../protection/proof.js'
+import type { Heard, Hole } from './heard.js'
+import type { Deletion, Trail } from './trail.js'
 
 /** `forRejoined` is set if the server has the message, but a device that has rejoined after a restore could not read it. */
 type Resend = { kind: 'resend'; id: string; position: number; forRejoined?: boolean }
@@ -137,6 +139,18 @@ export interface Keys {
   readers: readonly [did: string, position: number][]
 }
 
+/** What shows that the server has withheld a message. `state/` owns it: see trail and heard. */
+export interface Trails {
+  trail?: Trail
+  heard?: Heard
+  /** The latest deletions that the device has stored. */
+  deletions?: readonly Deletion[]
+  /** The missing messages that are reported as gaps. */
+  holes?: readonly Hole[]
+  /** The ids of the latest gaps that were taken back. */
+  closedGaps?: readonly string[]
+}
+
 /** What the device has yet to send. `state/` owns it: see outbox and queue. */
 export interface Queue {
   outbox: readonly Queued[]
@@ -192,7 +206,9 @@ export interface Membership {
 }
 
 /** Everything about a conversation except its messages. Only a Patch changes it, and each update is atomic. */
-export type Snapshot = Readonly<Position & Keys & Queue & Evidence & Membership & { info: Readonly<ConversationInfo> }>
+export type Snapshot = Readonly<
+  Position & Keys & Trails & Queue & Evidence & Membership & { info: Readonly<ConversationInfo> }
+>
 
 export function emptySnapshot(id: string): Snapshot {
   return {

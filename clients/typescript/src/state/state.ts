@@ -11,6 +11,7 @@ import { fromParts, toParts, WHOLE_GROUP } from './layout.js'
 import { Mailbox } from './mailbox.js'
 import { fieldsOf, patchMessages, type Fields, type Patch } from './patch.js'
 import { emptySnapshot, type Item, type Snapshot } from './snapshot.js'
+import { noteDeletion } from './trail.js'
 
 const HISTORY_PAGE = 100
 const HISTORY_PAGE_BYTES = 16 << 20
@@ -92,7 +93,7 @@ export class State {
     const next = {
       ...before,
       ...patch,
-      info: { ...before.info, ...given, gaps: gaps.reduce(addGap, before.info.gaps) },
+      info: { ...before.info, ...given, gaps: gaps.reduce(addGap, given.gaps ?? before.info.gaps) },
     }
     const derived = affectsInfo(before, next, listed)
       ? deriveInfo(next, before, listed, this.context.signer.did)
@@ -128,7 +129,8 @@ export class State {
     const { messageCount } = this.current.info
     this.watcher?.written(messageCount, message)
     await this.context.records.set(`message/${this.id}/${messageCount}`, message)
-    return patchMessages({ info: { messageCount: messageCount + 1 } })
+    const deletion = noteDeletion(this.current, message, this.context.signer.did)
+    return [patchMessages({ info: { messageCount: messageCount + 1 } }), deletion]
   }
 
   readMessage(position: number): Promise<Item> {

@@ -3,7 +3,7 @@ import type { Context } from '../account/context.js'
 import { MAX_ATTEMPTS } from '../api/api.js'
 import { CatbirdError, ignore } from '../base/errors.js'
 import { compose, composeMessage, emojiKey, emptyPart, type Composed } from '../content/compose.js'
-import type { MessageRow, Source } from '../content/fold.js'
+import { nextOrder, type MessageRow, type Source } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
 import { decodeContent, Disposition, textPart } from '../content/mimi.js'
 import { deleteEntries } from '../receive/erasures.js'
@@ -58,7 +58,9 @@ export async function plan(
       if (!isOwn) throw notAllowed('only the author can edit a message')
       const { text, files } = await view.contentOf(message)
       if (text === action.text) return []
-      return [composeMessage(author, { text: action.text, files, replyTo: row.replyTo, expiresIn }, row.id)]
+      // The device's own clock, because the server must have no say in the order.
+      const edit = { replaces: row.id, order: nextOrder(row, Date.now()) }
+      return [composeMessage(author, { text: action.text, files, replyTo: row.replyTo, expiresIn }, edit)]
     }
     case 'delete':
       if (!isOwn && ![history, owner].every(({ state }) => state.current.info.admins.includes(author.did)))

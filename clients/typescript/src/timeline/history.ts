@@ -2,6 +2,7 @@ import type { Context } from '../account/context.js'
 import { randomId } from '../base/bytes.js'
 import type { Source } from '../content/fold.js'
 import type { Gap } from '../model/types.js'
+import { gapId } from '../state/gaps.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
 import { Contents, type Erasure } from './contents.js'
@@ -41,7 +42,6 @@ export interface Progress {
 /** A change that belongs before the stored message at `position`. */
 type Note = { position: number; at: string } & ({ members: string[] } | { did: string; deviceId: string })
 
-const gapId = ({ reason, position }: Gap) => `gap/${reason}/${String(position)}`
 const gapVersion = (gap: Gap) => `${gapId(gap)}/${String(gap.fromSeq)}/${String(gap.toSeq)}`
 
 /**
@@ -66,6 +66,8 @@ export class History {
   #wasBehind = false
   #notes: Note[] = []
   #unsaved = 0
+  /** The ids of the closed gaps whose rows are hidden. */
+  #closed: readonly string[] = []
 
   constructor(
     private readonly context: Context,
@@ -235,7 +237,7 @@ export class History {
     this.touch()
   }
 
-  async #indexStored({ info }: Snapshot): Promise<boolean> {
+  async #indexStored({ info, closedGaps = [] }: Snapshot): Promise<boolean> {
     const { progress } = this.rows
     const facts: Fact[] = []
     for (let at = progress.position; at < info.messageCount && facts.length < BATCH; at++)
@@ -248,7 +250,16 @@ export class History {
     }
     if (progress.position < info.messageCount) return false
     await this.#addEvents(info.gaps, this.#now())
+    for (const id of closedGaps) if (!this.#closed.includes(id)) await this.#closeGap(id)
+    this.#closed = closedGaps
     return true
+  }
+
+  async #closeGap(id: string): Promise<void> {
+    const found = await this.rows.find(id)
+    if (found?.row.kind !== 'missing' || found.row.closed) return
+    this.rows.put({ ...found, row: { ...found.row, closed: true } })
+    this.touch()
   }
 
   /** Adds the gaps and the notes that come before the next message. */
@@ -268,8 +279,8 @@ export class History {
     if (found?.row.kind !== 'missing') return
     const known = found.row.gap
     const merged = { ...gap, fromSeq: Math.min(known.fromSeq, gap.fromSeq), toSeq: Math.max(known.toSeq, gap.toSeq) }
-    if (gapVersion(merged) === gapVersion(known)) return
-    this.rows.put({ ...found, row: { ...found.row, gap: merged } })
+    if (gapVersion(merged) === gapVersion(known) && !found.row.closed) return
+    this.rows.put({ ...found, row: { kind: 'missing', id: found.row.id, at: found.row.at, gap: merged } })
     this.touch(false)
   }
 

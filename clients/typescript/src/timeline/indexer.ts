@@ -44,8 +44,9 @@ export function factOf(item: Item, convoId: string): Fact {
 }
 
 export function referenceOf(fact: Fact, source: Source): Reference | undefined {
-  const { kind, id, sender, byAdmin, text } = fact
+  const { kind, id, sender, byAdmin, text, order } = fact
   if (kind === 'message' || kind === 'unknown') return undefined
+  if (order !== undefined) return { kind, id, sender, source: { ...source, signed: { order, id } } }
   if (kind !== 'reaction') return { kind, id, sender, source, ...(kind === 'deletion' && { byAdmin }) }
   return text !== '' && text.length <= MAX_EMOJI_LENGTH ? { kind, id, sender, source, emoji: text } : undefined
 }
@@ -150,12 +151,18 @@ function store(history: History, found: Found, { row, erase }: Folded<Row>, why:
   history.touch()
 }
 
+const disappearsWith = ({ expiresAt, edits }: MessageRow, id: string) =>
+  expiresAt !== undefined && edits?.at(-1)?.signed?.id === id
+
 async function retract(history: History, found: Found<ReferenceRow>, why: 'deleted' | 'expired'): Promise<void> {
   const { row } = found
   store(history, found, { row: { ...row, erased: why }, erase: [row.source] }, why)
   for (const owner of history.chain()) {
     const target = await owner.rows.find(row.target ?? '')
-    if (target?.row.kind === 'message' || target?.row.kind === 'awaited')
+    // Otherwise the server could bring an older version back, by making the edit expire first.
+    if (target?.row.kind === 'message' && disappearsWith(target.row, row.id))
+      store(owner, target, erase(target.row, why), why)
+    else if (target?.row.kind === 'message' || target?.row.kind === 'awaited')
       store(owner, target, { row: withdraw(target.row, row.id, row.source), erase: [] }, why)
   }
 }

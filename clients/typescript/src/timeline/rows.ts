@@ -16,7 +16,7 @@ export const HIDDEN = 'hidden'
 export type EventRow = { id: string; at: string } & (
   | { kind: 'joined' | 'left'; did: string }
   | { kind: 'device'; did: string; deviceId: string }
-  | { kind: 'missing'; gap: Gap }
+  | { kind: 'missing'; gap: Gap; closed?: true }
 )
 
 /** An edit, a deletion, a reaction or a receipt. */
@@ -56,7 +56,8 @@ interface Head<Progress> {
   progress: Progress
 }
 
-export const isShown = (row: Row) => row.kind !== 'message' || row.erased !== 'expired'
+export const isShown = (row: Row) =>
+  row.kind === 'missing' ? !row.closed : row.kind !== 'message' || row.erased !== 'expired'
 export const dueAt = (row: Row) =>
   (row.kind === 'message' || row.kind === 'reference') && row.erased !== 'expired' ? row.expiresAt : undefined
 

@@ -45,6 +45,15 @@ describe('the ledger of the simulation', () => {
     assert.match(check('a', gap('restored', 2, 3), restore), /^bob in chat: lacks b[^\n]*$/)
   })
 
+  test('rejects a withheld message, whatever has happened', () => {
+    const causes: Cause[] = [
+      ...expiry(3),
+      { kind: 'restore', from: 0, to: 100 },
+      { kind: 'rollback', device: 'bob', at: 1 },
+    ]
+    assert.match(check('abc', gap('withheld', 2, 2), causes), /nothing explains the gap/)
+  })
+
   test('rejects a gap without a cause, and any gap in place of a fresh message', () => {
     for (const reason of ['expired', 'keysLost', 'undecryptable', 'untrusted', 'unverified', 'restored'])
       assert.match(check('abc', gap(reason, 2, 2)), /nothing explains the gap/)

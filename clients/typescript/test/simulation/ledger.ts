@@ -250,6 +250,8 @@ export class Ledger {
         return this.#befell('deletedRecord', sender?.device) || this.#befell('removedDevice', sender?.device)
       case 'unverified':
         return outage(sender?.account)
+      case 'withheld':
+        return false // The server is honest.
       default:
         return gap.reason === 'restored' && restored
     }

@@ -11,6 +11,7 @@ const GAPS: Record<Gap['reason'], string> = {
   untrusted: 'Messages from a device that failed verification are hidden.',
   unverified: 'Messages from a device that could not be verified are missing.',
   restored: 'Some messages were lost when the server was restored. They may still arrive.',
+  withheld: 'The server has not delivered something that was sent earlier.',
 }
 
 /** An entry that is not a message. */
@@ -18,7 +19,11 @@ export function Notice({ entry }: { entry: Exclude<TimelineEntry, MessageEntry> 
   const { me } = useSession()
   return (
     <p class="chat-notice" data-key={entry.key} tabIndex={-1} title={formatMoment(entry.at)}>
-      {entry.kind === 'missing' ? (
+      {entry.kind === 'missing' && entry.gap.sender !== undefined ? (
+        <>
+          <Icon name="warning" /> <Name did={entry.gap.sender} /> sent something earlier that the server has not delivered. It may be a message, an edit or a reaction.
+        </>
+      ) : entry.kind === 'missing' ? (
         <>
           <Icon name="warning" /> {GAPS[entry.gap.reason]}
         </>

@@ -1,0 +1,68 @@
+// The link by which a message names the earlier messages of its device. See docs/protocol.md.
+import { importKey, seal, unseal } from '../base/bytes.js'
+import { concat, Reader } from '../base/tls.js'
+import type { Group } from '../mls/engine.js'
+
+/** A link always has this many places, so that its size reveals nothing. */
+export const LINK_PLACES = 6
+const NUMBER_BYTES = 6
+const WORD_BYTES = 4
+const PLACE_BYTES = NUMBER_BYTES + 4 * WORD_BYTES
+
+/** A message that the server has stored for a device. Zero means none in all fields but `number`. */
+export interface Earlier {
+  number: number
+  epoch: number
+  /** The short id of the message whose deletion by the author or an admin covers this one. */
+  subject: number
+  /** For a reaction, the short id of the message that it reacts to. */
+  parent: number
+  /** When it disappears, in Unix seconds. */
+  expires: number
+}
+
+export interface Link {
+  number: number
+  earlier: Earlier[]
+}
+
+/** Returns the last four bytes of a message's id. */
+export const shortId = (id: string) => parseInt(id.slice(-2 * WORD_BYTES), 16)
+
+/** By the peers, which all states of an epoch share. */
+const keys = new WeakMap<object, Promise<CryptoKey>>()
+
+function keyOf(group: Group): Promise<CryptoKey> {
+  const key = keys.get(group.peers) ?? group.exportSecret('blue.catbird.mls.link').then(importKey)
+  keys.set(group.peers, key)
+  return key
+}
+
+const integer = (value: number, length: number) =>
+  Array.from({ length }, (_, i) => Math.floor(value / 256 ** (length - 1 - i)) % 256)
+
+export async function sealLink(group: Group, link: Link): Promise<Uint8Array> {
+  const places = link.earlier.flatMap(({ number, epoch, subject, parent, expires }) => [
+    integer(number, NUMBER_BYTES),
+    ...[epoch, subject, parent, expires].map(value => integer(value, WORD_BYTES)),
+  ])
+  const unused = new Uint8Array((LINK_PLACES - link.earlier.length) * PLACE_BYTES)
+  return seal(await keyOf(group), '', concat([integer(link.number, NUMBER_BYTES), ...places, unused]))
+}
+
+/** Returns undefined if the link is malformed. */
+export async function openLink(group: Group, sealed: Uint8Array): Promise<Link | undefined> {
+  try {
+    const reader = new Reader(await unseal(await keyOf(group), '', sealed))
+    const word = () => reader.integer(WORD_BYTES)
+    const link: Link = { number: reader.integer(NUMBER_BYTES), earlier: [] }
+    while (!reader.done) {
+      const number = reader.integer(NUMBER_BYTES)
+      const place = { number, epoch: word(), subject: word(), parent: word(), expires: word() }
+      if (number > 0 && number < link.number) link.earlier.push(place)
+    }
+    return link
+  } catch {
+    return undefined
+  }
+}

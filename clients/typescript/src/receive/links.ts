@@ -1,0 +1,25 @@
+import { equal } from '../base/bytes.js'
+import type { Leaf } from '../mls/engine.js'
+import type { Header } from '../mls/header.js'
+import { openLink } from '../protection/link.js'
+import { noteHeard } from '../state/heard.js'
+import type { Patch } from '../state/patch.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
+import { skipNumbers } from '../state/trail.js'
+
+/** Returns the patch for the link of a message that the device has just decrypted, in its current epoch. */
+export async function followLink(
+  { registration, signer }: TaskContext,
+  state: State,
+  { from, seq, header }: { from: Leaf; seq: number; header?: Header },
+): Promise<Patch> {
+  const { group } = state.current
+  // The device drops a repetition that claims to be older than itself, so that one has not arrived.
+  if (!group || !header?.sealedLink || (header.firstSent ?? Infinity) < registration.since) return []
+  const link = await openLink(group, header.sealedLink)
+  if (!link) return []
+  if (equal(from.signatureKey, signer.signatureKey)) return skipNumbers(state.current, link.number + 1)
+  const isRepetition = header.firstSent !== undefined
+  return noteHeard(state.current, { from, link, seq, epoch: group.epoch, isRepetition }, state.now())
+}

@@ -1,0 +1,157 @@
+// Finds the messages that the server has withheld: a later one names them, and nothing else explains their absence.
+// Only what members have signed decides that. Tombstones and the status of the conversation only delay the report.
+import { toHex } from '../base/bytes.js'
+import type { DeviceKey } from '../mls/engine.js'
+import { replacesLeaf } from '../mls/external.js'
+import type { Earlier, Link } from '../protection/link.js'
+import { gapId } from './gaps.js'
+import { patchMessages, patchTrails, type Patch } from './patch.js'
+import type { Snapshot } from './snapshot.js'
+import { hasDisappeared, isDeleted, skipNumbers } from './trail.js'
+
+const MAX_SENDERS = 200
+const MAX_RANGES = 8
+const MAX_HOLES = 500
+const MAX_CLOSED = 100
+
+type Range = [first: number, last: number]
+
+interface Sender {
+  /** The start of the device's signature key. */
+  key: string
+  /** The number of the first message that was no repetition. The device is owed all later ones. */
+  first?: number
+  /** The numbers that have arrived or were found missing, in order. */
+  known: Range[]
+  /** The place of the latest message. */
+  seq: number
+  epoch: number
+}
+
+/** A missing message. */
+export interface Hole extends Earlier {
+  key: string
+  sender: string
+  fromSeq: number
+  toSeq: number
+  /** When it was found, by the device's clock. */
+  at: number
+  /** The id of its gap, once it is reported. */
+  gap?: string
+}
+
+/** What the device has received since it joined the group, or since a gap that can stand for any sender's messages. */
+export interface Heard {
+  /** The device is owed all messages from this epoch on. */
+  since: number
+  /** The least recent one comes first. */
+  senders: readonly Sender[]
+  /** The holes that a deletion may still explain. */
+  waiting: readonly Hole[]
+}
+
+/** A message whose signature was verified. */
+export interface Arrival {
+  from: DeviceKey
+  link: Link
+  seq: number
+  epoch: number
+  isRepetition: boolean
+}
+
+function including(ranges: Range[], numbers: number[]): Range[] {
+  const merged: Range[] = []
+  for (const [first, last] of [...ranges, ...numbers.map((n): Range => [n, n])].sort((a, b) => a[0] - b[0])) {
+    const previous = merged.at(-1)
+    if (previous && first <= previous[1] + 1) previous[1] = Math.max(previous[1], last)
+    else merged.push([first, last])
+  }
+  // The oldest ranges become one.
+  const oldest = merged.splice(0, Math.max(0, merged.length - MAX_RANGES + 1)).flat()
+  return oldest.length > 0 ? [[Math.min(...oldest), Math.max(...oldest)], ...merged] : merged
+}
+
+/**
+ * Returns the patch for a device that has got the keys of `epoch`, from a welcome or with its own `commit`.
+ * If that commit replaces its leaf, it has been in the group all along, whatever the server says.
+ */
+export function entered(before: Snapshot, epoch: number, commit?: Uint8Array): Patch {
+  const stayed = commit && replacesLeaf(commit) ? before.heard : undefined
+  const heard = { senders: [], waiting: [], ...stayed, since: Math.min(epoch, stayed?.since ?? epoch) }
+  return [patchTrails({ heard }), skipNumbers(before, Date.now())]
+}
+
+/** The device has processed the commit that removes it, and is owed nothing until it enters again. */
+export const forgetSenders = () => patchTrails({ heard: undefined })
+
+/** Returns the patch for a message of another device. It must come before any other gap in the same update. */
+export function noteHeard(before: Snapshot, { from, link, seq, epoch, isRepetition }: Arrival, now: number): Patch {
+  const { since, senders, waiting } = before.heard ?? { since: epoch + 1, senders: [], waiting: [] }
+  const key = toHex(from.signatureKey.subarray(0, 8))
+  const last = senders.find(sender => sender.key === key)
+  const { first = isRepetition ? undefined : link.number, known = [], seq: lastSeq = 0 } = last ?? {}
+  const isOwed = (sent: Earlier) => sent.number > (first ?? Infinity) || sent.epoch >= Math.max(since, 1)
+  const range = { fromSeq: Math.min(lastSeq + 1, seq), toSeq: lastSeq + 1 < seq ? seq - 1 : seq }
+  const found = link.earlier
+    .filter(sent => isOwed(sent) && !known.some(([low, high]) => low <= sent.number && sent.number <= high))
+    .map((sent): Hole => ({ ...sent, ...range, key, sender: from.did, at: Date.now() }))
+  const numbers = [link, ...found].map(({ number }) => number)
+  const others = senders.filter(sender => sender !== last)
+  const evicted = others.length >= MAX_SENDERS ? others.shift() : undefined
+  const heard = {
+    since: Math.max(since, evicted ? evicted.epoch + 1 : 0),
+    senders: [...others, { key, first, known: including(known, numbers), seq, epoch }],
+    waiting: [...waiting, ...found],
+  }
+  // A deletion leaves a tombstone, which is before the sender's last message only if the hole is.
+  const mayBeDeleted = (hole: Hole) =>
+    (before.tombstones ?? []).some(mark => mark.seq > lastSeq || hole.number < (known.at(-1)?.[1] ?? 0))
+  return settle(before, heard, {
+    isExplained: hole => (hole.key === key && hole.number === link.number) || isWithdrawn(before, hole, now),
+    isDue: hole => heard.waiting.length > MAX_HOLES || (found.includes(hole) && !mayBeDeleted(hole)),
+  })
+}
+
+/**
+ * Closes the holes that deletions have explained, and reports those that have waited for `patience` milliseconds.
+ * `wait` is the time until the next one is due.
+ */
+export function reviewHoles(before: Snapshot, now: number, patience: number): { patch: Patch; wait: number } {
+  const { heard, holds, info } = before
+  // The deletion may be held, in the successor, or after the account's membership.
+  const canTell = holds.length === 0 && !info.replacedBy && info.status === 'active'
+  const left = ({ at }: Hole) => (canTell ? patience - Math.abs(Date.now() - at) : Infinity)
+  const isExplained = (hole: Hole) => isWithdrawn(before, hole, now)
+  const patch = settle(before, heard, { isExplained, isDue: hole => left(hole) <= 0 })
+  return { patch, wait: Math.min(...(heard?.waiting ?? []).map(left).filter(ms => ms > 0)) }
+}
+
+/** A gap stays if the message could have been read before it disappeared. */
+const isWithdrawn = ({ deletions }: Snapshot, hole: Hole, now: number) =>
+  isDeleted(hole, hole.sender, deletions) || (hole.gap === undefined && hasDisappeared(hole, now))
+
+type Rules = Record<'isExplained' | 'isDue', (hole: Hole) => boolean>
+
+/** Stores `heard` without the holes that are explained or due, and brings the gaps up to date. */
+function settle(before: Snapshot, heard: Heard | undefined, { isExplained, isDue }: Rules): Patch {
+  const { holes = [], closedGaps = [], info } = before
+  const open = heard?.waiting.filter(hole => !isExplained(hole)) ?? []
+  const due = open.filter(isDue)
+  const missing = due.map(({ sender, fromSeq, toSeq }) => ({ reason: 'withheld' as const, sender, fromSeq, toSeq }))
+  const idOf = ({ sender }: Hole) => gapId({ reason: 'withheld', sender, position: info.messageCount })
+  const explained = holes.filter(isExplained)
+  const remaining = [...holes.filter(hole => !explained.includes(hole)), ...due.map(h => ({ ...h, gap: idOf(h) }))]
+  const isOpen = (id: string) => remaining.some(({ gap }) => gap === id)
+  const closed = explained.flatMap(({ gap }) => (gap === undefined || isOpen(gap) ? [] : [gap]))
+  const waiting = open.filter(hole => !due.includes(hole))
+  return [
+    patchTrails({ heard: heard && waiting.length < heard.waiting.length ? { ...heard, waiting } : heard }),
+    explained.length + due.length > 0 &&
+      patchTrails({
+        holes: remaining.slice(-MAX_HOLES),
+        closedGaps: [...new Set([...closedGaps, ...closed])].filter(id => !isOpen(id)).slice(-MAX_CLOSED),
+      }),
+    closed.length > 0 && patchMessages({ info: { gaps: info.gaps.filter(gap => !closed.includes(gapId(gap))) } }),
+    missing.length > 0 && patchMessages({ missing }),
+  ]
+}

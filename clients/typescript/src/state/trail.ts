@@ -1,0 +1,108 @@
+// The messages that this device has sent, which its next ones name, and the deletions that take them off that list.
+import { idOf, meaningOf } from '../content/meaning.js'
+import { LINK_PLACES, shortId, type Earlier, type Link } from '../protection/link.js'
+import { patchTrails, type Patch } from './patch.js'
+import type { Item, Queued, Snapshot } from './snapshot.js'
+
+/** A device keeps more than a link names, because deletions bring older ones back into it. */
+const MAX_LASTING = 24
+const MAX_DISAPPEARING = 8
+/** Disappearing messages leave these places of a link to the others. */
+const LASTING_PLACES = 4
+const MAX_DELETIONS = 500
+/** A message that disappears this soon is not missed, because devices know the server's time only roughly. */
+const EXPIRY_MARGIN_MS = 30_000
+/** The largest messages leave no room for a link within the server's limit. */
+const MAX_LINKED_BYTES = (10 << 20) - 512
+
+export interface Trail {
+  /** The number of the next message. */
+  next: number
+  /** The latest message that was encrypted. It keeps its number in every attempt. */
+  attempt?: { key: string; number: number; epoch: number }
+  /** The messages that the server has stored, oldest first, with the keys of their changes. */
+  stored: readonly (Earlier & { key: string })[]
+}
+
+/** `by` is missing if an admin has sent the deletion. */
+export type Deletion = { target: number; by?: string }
+
+type Content = Pick<Item, 'sender' | 'data' | 'typed' | 'byAdmin' | 'createdAt'>
+
+function deletionsIn(item: Content): Deletion[] {
+  const { kind, target } = meaningOf(item, 0)
+  if (kind !== 'deletion' || target === undefined) return []
+  return [{ target: shortId(target), ...(!item.byAdmin && { by: item.sender }) }]
+}
+
+/** A reaction goes with its parent, whose author a device that lacks the parent cannot know. */
+export const isDeleted = ({ subject, parent }: Earlier, author: string, deletions: readonly Deletion[] = []) =>
+  deletions.some(
+    ({ target, by = author }) => (target === subject && by === author) || (parent > 0 && target === parent),
+  )
+
+export const hasDisappeared = ({ expires }: Earlier, now: number) =>
+  expires > 0 && expires * 1000 <= now + EXPIRY_MARGIN_MS
+
+const trailOf = ({ trail }: Snapshot): Trail => trail ?? { next: Date.now(), stored: [] }
+
+const withTrail = (before: Snapshot, fields: Partial<Trail>) =>
+  patchTrails({ trail: { ...trailOf(before), ...fields } })
+
+/** Returns the link for a message that is encrypted now, and the patch that reserves its number. */
+export function linkFor(before: Snapshot, change: Queued, message: Content, now: number): [Link | undefined, Patch] {
+  const { next, attempt, stored } = trailOf(before)
+  const isNew = change.kind === 'send'
+  const known = isNew ? attempt?.key === change.key && attempt : stored.find(({ key }) => key === change.key)
+  if ((!isNew && !known) || message.data.length > MAX_LINKED_BYTES) return [undefined, []]
+  const number = known ? known.number : next
+  const deletions = deletionsIn(message)
+  const owed = stored.filter(
+    other => other.number < number && !hasDisappeared(other, now) && !isDeleted(other, message.sender, deletions),
+  )
+  const lasting = owed.filter(other => other.expires === 0).slice(-LASTING_PLACES)
+  const earlier = [...owed.filter(other => !lasting.includes(other)), ...lasting].slice(-LINK_PLACES)
+  const epoch = before.group?.epoch ?? 0
+  const reserved = { next: Math.max(next, number + 1), attempt: { key: change.key, number, epoch } }
+  return [{ number, earlier }, isNew ? withTrail(before, reserved) : []]
+}
+
+/** Returns the patch for a message of this device that the server has stored. It must follow that of noteDeletion. */
+export function noteSent(before: Snapshot, key: string, item: Item): Patch {
+  const { attempt, stored } = trailOf(before)
+  if (attempt?.key !== key) return []
+  const { kind, target = '', expiresAt } = meaningOf(item, 0)
+  const sent = {
+    ...attempt,
+    subject: shortId(kind === 'edit' ? target : idOf(item, before.info.id)),
+    parent: kind === 'reaction' ? shortId(target) : 0,
+    expires: expiresAt === undefined ? 0 : Math.floor(Date.parse(expiresAt) / 1000),
+  }
+  const deletions = deletionsIn(item)
+  const all = [...stored, ...(isDeleted(sent, item.sender, before.deletions) ? [] : [sent])].filter(
+    other => !isDeleted(other, item.sender, deletions),
+  )
+  const kept = [
+    ...all.filter(other => other.expires === 0).slice(-MAX_LASTING),
+    ...all.filter(other => other.expires > 0).slice(-MAX_DISAPPEARING),
+  ]
+  return withTrail(before, { attempt: undefined, stored: all.filter(other => kept.includes(other)) })
+}
+
+/** Returns the patch for a message that is being stored, if it is a deletion. `self` is this device's account. */
+export function noteDeletion(before: Snapshot, item: Item, self: string): Patch {
+  const added = deletionsIn(item)
+  if (added.length === 0) return []
+  return [
+    patchTrails({ deletions: [...(before.deletions ?? []), ...added].slice(-MAX_DELETIONS) }),
+    withTrail(before, { stored: trailOf(before).stored.filter(sent => !isDeleted(sent, self, added)) }),
+  ]
+}
+
+/** A copy of this device's store may have used the numbers before `next`. */
+export const skipNumbers = (before: Snapshot, next: number) =>
+  withTrail(before, { next: Math.max(trailOf(before).next, next) })
+
+/** A restore has lost epochs. Their numbers are used again, and no longer say who could read a message. */
+export const forgetEpochs = (before: Snapshot) =>
+  withTrail(before, { stored: trailOf(before).stored.map(sent => ({ ...sent, epoch: 0 })) })

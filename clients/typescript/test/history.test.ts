@@ -1,0 +1,333 @@
+// A server that lies cannot drop a sender's message or reorder its edits unnoticed, and an honest one causes no gap.
+import assert from 'node:assert/strict'
+import { describe, test, type TestContext } from 'node:test'
+import type { Conversation } from '@catbird/client'
+import type { Entry, Page } from '../src/api/api.js'
+import { Deferred } from '../src/base/async.js'
+import { bytesOf } from '../src/base/json.js'
+import { parseHeader } from '../src/mls/header.js'
+import {
+  cluster,
+  copyableStore,
+  gapsOf,
+  joined,
+  methodOf,
+  open,
+  pair,
+  shiftClock,
+  texts,
+  until,
+  type Client,
+} from './support/clients.js'
+import { Liar } from './support/liar.js'
+import { shows, showsMessages } from './support/timeline.js'
+
+type Lie = (page: Page) => void
+
+const logOf = async (did: string, convoId: string) =>
+  (await cluster.call<Page>(did, 'getMessages', { convoId, sinceSeq: 0, limit: 100 })).messages
+
+/** Alice writes while Bob is away. `read` then brings him back to a server that changes each page of the log. */
+async function away(t: TestContext) {
+  const started = await Liar.start(t)
+  const { liar, alice, bob, bobChat, id } = started
+  await texts(bobChat, 'before')
+  await bob.close()
+  const latest = async () => (await logOf(alice.did, id)).findLast(entry => entry.messageType === 'app')!.seq
+  const read = async (...lies: Lie[]) => {
+    await alice.close()
+    liar.lies.getMessages = (page: Page) => {
+      for (const lie of lies) lie(page)
+    }
+    const back = await liar.open(t, bob.options)
+    return { back, chat: back.conversation(id) }
+  }
+  return { ...started, latest, read }
+}
+
+/** Leaves an entry out, and claims that the account was no member then. */
+const outsidePeriods =
+  (seq: number): Lie =>
+  page => {
+    page.messages = page.messages.filter(entry => entry.seq !== seq)
+    page.periods = [{ fromSeq: 0, toSeq: seq - 1 }, { fromSeq: seq + 1 }]
+  }
+
+const asDeleted =
+  (seq: number): Lie =>
+  page => {
+    const dropped = page.messages.filter(entry => entry.seq === seq)
+    page.messages = page.messages.filter(entry => entry.seq !== seq)
+    page.deleted = [...(page.deleted ?? []), ...dropped.map(({ ciphertext: _, messageType: __, ...rest }) => rest)]
+  }
+
+/** Gives an entry's place to the next one. */
+const renumbered =
+  (seq: number): Lie =>
+  page => {
+    page.messages = page.messages.flatMap(e => (e.seq === seq ? [] : { ...e, seq: e.seq - (e.seq > seq ? 1 : 0) }))
+    page.lastSeq--
+  }
+
+const redated =
+  (seq: number, ms: number): Lie =>
+  page => {
+    const move = (entry: Entry) => ({ ...entry, createdAt: new Date(Date.parse(entry.createdAt) + ms).toISOString() })
+    page.messages = page.messages.map(entry => (entry.seq === seq ? move(entry) : entry))
+  }
+
+async function assertWithheld(client: Client, chat: Conversation, sender: string): Promise<void> {
+  await until(client, 'change', () => chat.info.gaps.length > 0)
+  assert.deepEqual(
+    chat.info.gaps.map(gap => [gap.reason, gap.sender]),
+    [['withheld', sender]],
+  )
+}
+
+/** Waits until the device has read `last`, and has nothing left that could become a gap. */
+async function assertComplete(t: TestContext, client: Client, chat: Conversation, last: string): Promise<void> {
+  await texts(chat, last)
+  shiftClock(t, 10_000)
+  await chat.updateKeys()
+  await chat.updateKeys()
+  assert.deepEqual([gapsOf(chat), client.errors], [[], []])
+}
+
+describe('a dropped message is a gap', () => {
+  for (const [name, lie] of Object.entries({ outsidePeriods, asDeleted, renumbered })) {
+    test(`if it is the last before a commit: ${name}`, async t => {
+      const { alice, aliceChat, latest, read } = await away(t)
+      await aliceChat.post('dropped')
+      const seq = await latest()
+      await aliceChat.updateKeys()
+      await aliceChat.post('later')
+      const { back, chat } = await read(lie(seq))
+      await assertWithheld(back, chat, alice.did)
+      const expected = lie === asDeleted ? ['later', '[missing]'] : ['[missing]', 'later']
+      await shows(await chat.timeline(), 'before', ...expected)
+    })
+  }
+
+  test('if it is the first of its sender', async t => {
+    const { liar, alice, bob, aliceChat, id, latest, read } = await away(t)
+    const carol = await liar.open(t)
+    await aliceChat.add(carol.did)
+    const carolChat = await joined(carol, id)
+    await carolChat.send('dropped')
+    const seq = await latest()
+    await carolChat.updateKeys()
+    await carolChat.send('later')
+    await carol.close()
+    const { back, chat } = await read(outsidePeriods(seq))
+    await assertWithheld(back, chat, carol.did)
+    assert.deepEqual([alice.errors, bob.errors], [[], []])
+  })
+
+  test('if it is an edit, or has yet to disappear', async t => {
+    for (const kind of ['edit', 'disappearing']) {
+      const { alice, aliceChat, latest, read } = await away(t)
+      const first = await aliceChat.post('first')
+      await (kind === 'edit' ? aliceChat.edit(first, 'dropped') : aliceChat.post({ text: 'dropped', expiresIn: 3600 }))
+      const seq = await latest()
+      await aliceChat.post('later')
+      const { back, chat } = await read(outsidePeriods(seq))
+      await assertWithheld(back, chat, alice.did)
+    }
+  })
+
+  test('if the messages after it are deleted', async t => {
+    const { alice, aliceChat, latest, read } = await away(t)
+    await aliceChat.post('dropped')
+    const seq = await latest()
+    const deleted = await aliceChat.post('version')
+    for (let i = 0; i < 7; i++) await aliceChat.edit(deleted, `version ${i}`)
+    await aliceChat.delete(deleted)
+    const { back, chat } = await read(asDeleted(seq))
+    await until(back, 'change', () => chat.info.messageCount === 2)
+    shiftClock(t, 10_000)
+    await chat.updateKeys()
+    await assertWithheld(back, chat, alice.did)
+  })
+
+  test('if the server also hides a commit, so that the device joins again', async t => {
+    const { alice, aliceChat, liar, latest, read, id } = await away(t)
+    await aliceChat.updateKeys()
+    await aliceChat.send('dropped')
+    const seq = await latest()
+    await aliceChat.updateKeys()
+    const { back, chat } = await read(page => {
+      page.messages = page.messages.filter(entry => entry.seq !== seq && entry.seq !== seq - 1)
+      page.periods = [{ fromSeq: 0, toSeq: seq - 2 }, { fromSeq: seq + 1 }]
+    })
+    await chat.send('back')
+    liar.lies.getMessages = undefined
+    await (await liar.open(t, alice.options)).conversation(id).send('later')
+    await assertWithheld(back, chat, alice.did)
+  })
+
+  test('if the server claims a restore, and drops one of the repetitions', async t => {
+    const { alice, bob, aliceChat, liar, id } = await away(t)
+    const backup = await cluster.backup()
+    for (const text of ['dropped', 'later']) await aliceChat.post(text)
+    await cluster.restore(backup)
+    await aliceChat.updateKeys()
+    await alice.close()
+    const repeated = (await logOf(alice.did, id)).filter(entry => parseHeader(bytesOf(entry.ciphertext))?.firstSent)
+    assert.equal(repeated.length, 2)
+    liar.lies.getMessages = outsidePeriods(repeated[0]!.seq)
+    const back = await liar.open(t, bob.options)
+    await assertWithheld(back, back.conversation(id), alice.did)
+  })
+})
+
+describe('the latest edit wins', () => {
+  test('whatever the server’s times and the clocks of two devices say', async t => {
+    const { alice, aliceChat, liar, id, latest, read } = await away(t)
+    const phone = await liar.open(t, { did: alice.did, deviceId: 'phone' })
+    const phoneChat = await joined(phone, id)
+    const message = await aliceChat.post('first')
+    await aliceChat.edit(message, 'second')
+    const second = await latest()
+    await aliceChat.edit(message, 'third')
+    const third = await latest()
+    await showsMessages(phoneChat, 'third (edited)')
+    shiftClock(t, -60_000)
+    await phoneChat.edit(message, 'fourth')
+    await phone.close()
+    await aliceChat.post('end')
+    const { chat } = await read(redated(second, 7_200_000), redated(third, 3_600_000))
+    await showsMessages(chat, 'before', 'fourth (edited)', 'end')
+  })
+
+  test('over an older one that is repeated after a restore', async t => {
+    const { alice, aliceChat, bobChat, id } = await pair(t)
+    const phoneChat = await joined(await open(t, { did: alice.did, deviceId: 'phone' }), id)
+    await phoneChat.updateKeys()
+    await bobChat.updateKeys()
+    const message = await aliceChat.post('first')
+    const backup = await cluster.backup()
+    await aliceChat.edit(message, 'second')
+    await showsMessages(phoneChat, 'second (edited)')
+    await alice.close()
+    await cluster.restore(backup)
+    await phoneChat.edit(message, 'third')
+    const again = (await open(t, alice.options)).conversation(id)
+    await again.post('end')
+    for (const chat of [again, bobChat]) await showsMessages(chat, 'third (edited)', 'end')
+  })
+
+  test('or disappears with its message, if the server makes it expire early', async t => {
+    const { aliceChat, latest, read } = await away(t)
+    await aliceChat.edit(await aliceChat.post({ text: 'first', expiresIn: 3600 }), 'second')
+    const seq = await latest()
+    await aliceChat.post('end')
+    await showsMessages((await read(redated(seq, -7_200_000))).chat, 'before', 'end')
+  })
+})
+
+describe('an honest server causes no gap', () => {
+  test('for deleted messages, their edits and reactions, and those that have disappeared', async t => {
+    const { bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    const carol = await open(t)
+    await aliceChat.add(carol.did)
+    const carolChat = await joined(carol, id)
+    const [own, spam] = [await aliceChat.post('own'), await carolChat.post('spam')]
+    await showsMessages(carolChat, 'own', 'spam')
+    await carolChat.react(own, '👍')
+    await carolChat.edit(spam, 'more spam')
+    await carolChat.post({ text: 'brief', expiresIn: 1 })
+    await carolChat.post('stays')
+    await showsMessages(aliceChat, 'own 👍1', 'more spam (edited)', 'stays')
+    for (const message of [own, spam]) await aliceChat.delete(message)
+    await showsMessages(carolChat, '(deleted)', '(deleted)', 'stays')
+    await carolChat.post('end')
+    const back = await open(t, bob.options)
+    await assertComplete(t, back, back.conversation(id), 'end')
+  })
+
+  test('once a deletion arrives that is long after its tombstone', async t => {
+    let delay: Deferred | undefined
+    const reached = new Deferred()
+    const slow: typeof fetch = async (url, init) => {
+      if (delay && methodOf(url) === 'sendMessage') reached.resolve()
+      if (methodOf(url) === 'sendMessage') await delay?.promise
+      return fetch(url, init)
+    }
+    const { alice, bob, aliceChat, id } = await pair(t, { fetch: slow })
+    await bob.close()
+    const message = await aliceChat.post('deleted')
+    await aliceChat.post('later')
+    delay = new Deferred()
+    const deleting = aliceChat.delete(message)
+    await reached.promise
+    const back = await open(t, bob.options)
+    const chat = back.conversation(id)
+    const timeline = await showsMessages(chat, 'later')
+    await assertWithheld(back, chat, alice.did)
+    await shows(timeline, 'later', '[missing]')
+    delay.resolve()
+    await deleting
+    await shows(timeline, 'later')
+    assert.deepEqual(gapsOf(chat), [])
+  })
+
+  test('for a refused message, a lost response, or a copy of the sender’s store', async t => {
+    const store = copyableStore()
+    let fault: 'refuse' | 'lose' | undefined
+    const faulty: typeof fetch = async (url, init) => {
+      const now = methodOf(url) === 'sendMessage' ? fault : undefined
+      if (now) fault = undefined
+      if (now === 'refuse') return Response.json({ error: 'InvalidRequest' }, { status: 400 })
+      const response = await fetch(url, init)
+      if (now === 'lose') throw new Error('connection reset')
+      return response
+    }
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t, { store, fetch: faulty })
+    await aliceChat.send('first')
+    const copy = store.copy()
+    fault = 'refuse'
+    await assert.rejects(aliceChat.send('refused'))
+    fault = 'lose'
+    await aliceChat.send('lost response')
+    await aliceChat.updateKeys()
+    await aliceChat.send('unknown to the copy')
+    await alice.close()
+    const copyChat = (await open(t, { ...alice.options, store: copy })).conversation(id)
+    for (const text of ['from the copy', 'end']) await copyChat.send(text)
+    await assertComplete(t, bob, bobChat, 'end')
+  })
+
+  test('for what was sent before a device came, or while its account was away', async t => {
+    const { bob, aliceChat, id } = await pair(t)
+    await aliceChat.send('first')
+    await aliceChat.remove(bob.did)
+    await aliceChat.send('secret')
+    await aliceChat.add(bob.did)
+    await aliceChat.send('second')
+    await texts(await joined(bob, id), 'second')
+    await bob.conversation(id).leave()
+    await aliceChat.send('also secret')
+    await aliceChat.add(bob.did)
+    const bobChat = await joined(bob, id)
+    const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+    const phoneChat = await joined(phone, id)
+    await phoneChat.updateKeys()
+    await aliceChat.send('end')
+    await assertComplete(t, bob, bobChat, 'end')
+    await assertComplete(t, phone, phoneChat, 'end')
+  })
+})
+
+test('the link has one size, and shows the server nothing of the earlier messages', async t => {
+  const { alice, aliceChat, id } = await pair(t)
+  const message = await aliceChat.post('first')
+  await aliceChat.react(message, '👍')
+  await aliceChat.send('third')
+  const links = (await logOf(alice.did, id)).flatMap(entry => parseHeader(bytesOf(entry.ciphertext))?.sealedLink ?? [])
+  assert.deepEqual(
+    links.map(link => link.length),
+    [166, 166, 166],
+  )
+  for (const link of links) assert(!Buffer.from(link).includes(Buffer.from(message.slice(-8), 'hex')))
+})
