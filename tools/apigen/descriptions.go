@@ -273,8 +273,19 @@ var deviceRecord = lexicon{
 		Type:     "object",
 		Required: []string{"signatureKey", "createdAt"},
 		Properties: map[string]*lexicon{
-			"signatureKey": {Type: "bytes", Description: "The public signature key in the device's MLS leaf nodes."},
+			"signatureKey": {Type: "bytes", Description: "The public signature key in the device's MLS leaf nodes. Empty if the device has only retired keys."},
 			"createdAt":    {Type: "string", Format: "datetime"},
+			"retiredKeys":  {Type: "array", Description: "The device's earlier keys, oldest first.", MaxLength: 100, Items: &lexicon{Type: "ref", Ref: "#retiredKey"}},
 		},
+	},
+}
+
+var retiredKey = lexicon{
+	Type:        "object",
+	Description: "A key that is no longer in use. Nothing is encrypted to it, but what it has signed stays valid.",
+	Required:    []string{"signatureKey", "retiredAt"},
+	Properties: map[string]*lexicon{
+		"signatureKey": {Type: "bytes"},
+		"retiredAt":    {Type: "string", Format: "datetime"},
 	},
 }

@@ -42,7 +42,7 @@ type lexicon struct {
 
 // lexicons returns the lexicon files by path.
 func (a *api) lexicons() (map[string][]byte, error) {
-	documents := map[string]map[string]*lexicon{"defs": {}, "device": {"main": &deviceRecord}}
+	documents := map[string]map[string]*lexicon{"defs": {}, "device": {"main": &deviceRecord, "retiredKey": &retiredKey}}
 	documents[permissionSetName] = map[string]*lexicon{"main": a.permissionSet()}
 	for name, v := range a.defs {
 		documents["defs"][name] = v.lexicon()

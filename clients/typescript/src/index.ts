@@ -6,7 +6,7 @@ export type * from './mls/engine.js'
 export { CatbirdError, type ClientErrorCode, type ErrorCode } from './base/errors.js'
 export type { UploadOptions } from './files/files.js'
 export type { TransferOptions } from './files/transfer.js'
-export { trustOnFirstUse, type Identity, type IdentityStore } from './model/identity.js'
+export { trustOnFirstUse, type Identity, type IdentityLookup, type IdentityStore } from './model/identity.js'
 export { indexedDBStore, memoryStore, type OpenStore, type Store } from './store/store.js'
 export type { MessageEntry, Timeline, TimelineEntry, TimelineOptions } from './timeline/types.js'
 export { tsMls } from './mls/tsmls.js'
@@ -25,6 +25,7 @@ export type {
   AccountOptions,
   ConversationInfo,
   DeviceInfo,
+  RemoveDeviceOptions,
   Gap,
   MemberDevice,
   Message,

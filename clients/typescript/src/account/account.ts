@@ -3,7 +3,7 @@ import { backoff, Lifetime } from '../base/async.js'
 import { CatbirdError, forApp, toError } from '../base/errors.js'
 import { IDENTITY_TIMEOUT_MS } from '../model/identity.js'
 import { checkAccountOptions } from '../model/input.js'
-import type { AccountOptions, DeviceInfo } from '../model/types.js'
+import type { AccountOptions, DeviceInfo, RemoveDeviceOptions } from '../model/types.js'
 
 const UNPUBLISH_ATTEMPTS = 3
 
@@ -20,24 +20,29 @@ export class Account {
   }
 
   /** `onRemoved` runs between the removal at the server and that of the record, which may fail. */
-  async removeDevice(deviceId: string, onRemoved?: () => Promise<void>): Promise<void> {
+  async removeDevice(deviceId: string, how: RemoveDeviceOptions, onRemoved?: () => Promise<void>): Promise<void> {
     await this.api.call('removeDevice', { deviceId })
     await onRemoved?.()
-    await this.unpublish(deviceId)
+    await this.unpublish(deviceId, how)
   }
 
-  async unpublish(deviceId: string, attempts = UNPUBLISH_ATTEMPTS): Promise<void> {
+  async unpublish(deviceId: string, { retire }: RemoveDeviceOptions, attempts = UNPUBLISH_ATTEMPTS): Promise<void> {
     const { did, identity } = this.options
     if (deviceId === '') return
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.callIdentity(async () => identity?.unpublish?.({ did, deviceId }))
+        await this.callIdentity(async () => identity?.unpublish?.({ did, deviceId, ...(retire && { retire }) }))
         return
       } catch (error) {
         if (attempt >= attempts || !toError(error).temporary) throw error
         await this.lifetime.sleep(backoff(attempt))
       }
     }
+  }
+
+  deleteRetired(before: Date): Promise<void> {
+    const { did, identity } = this.options
+    return this.callIdentity(async () => identity?.deleteRetired?.({ did, before }))
   }
 
   callIdentity(call: () => Promise<void>): Promise<void> {

@@ -5,6 +5,8 @@ import { refusesAccount, toError } from '../base/errors.js'
 import type { AccountOptions } from '../model/types.js'
 import { withAccount } from './account.js'
 
+const END_OF_TIME = new Date('9999-12-31')
+
 /** An account that is banned or inactive gets no session, but the server accepts its service tokens for these. */
 async function call<M extends 'exportAccount' | 'deleteAccount'>(
   api: Api,
@@ -70,9 +72,10 @@ export class AccountDeletion {
       await onDeleted()
       if (api.refusal === 'AccountInactive') return // Its PDS neither serves nor deletes records.
       for (const deviceId of this.#published) {
-        await account.unpublish(deviceId)
+        await account.unpublish(deviceId, { retire: false })
         this.#published.delete(deviceId)
       }
+      await account.deleteRetired(END_OF_TIME)
     })
   }
 }

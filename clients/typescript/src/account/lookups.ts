@@ -4,12 +4,16 @@ import { CatbirdError } from '../base/errors.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { IDENTITY_TIMEOUT_MS, type Identity, type IdentityStore } from '../model/identity.js'
 import type { Context } from './context.js'
-import { Verdicts } from './verdicts.js'
+import { standingOf, Verdicts, type Standing } from './verdicts.js'
 
 /** How long a lookup may delay a conversation. */
 export const PATIENCE_MS = 3000
 const MAX_RETRY_MS = 60_000
 const MAX_FAILED = 10_000
+/** A new device joins all conversations of its account within a short time, and they share one lookup. */
+const SHARED_MS = 60_000
+/** A device repairs its own record, so a rejection is valid only briefly. */
+export const REJECTION_VALID_MS = 10_000
 
 export const nameOf = ({ did, deviceId }: Omit<DeviceKey, 'signatureKey'>) => `${did}#${deviceId}`
 export const fingerprint = (device: DeviceKey) => `${nameOf(device)} ${toBase64(device.signatureKey)}`
@@ -25,7 +29,7 @@ export const publicPart = ({ did, deviceId, signatureKey }: DeviceKey): DeviceKe
 })
 
 interface Lookup {
-  result: Promise<boolean>
+  result: Promise<Standing>
   startedAt: number
   failures: number
   /** Until then, callers share this result. */
@@ -36,6 +40,8 @@ interface Lookup {
 export class Lookups {
   readonly verdicts: Verdicts
   readonly #lookups = new Map<string, Lookup>()
+  /** When keys were last rejected, oldest first. */
+  readonly #rejectedAt = new Map<string, number>()
   readonly #store: IdentityStore
 
   constructor(
@@ -49,16 +55,46 @@ export class Lookups {
     }
   }
 
-  /** Reports whether the key belongs to the device, or throws IdentityUnavailable. Emits both kinds of failure. */
-  verify(device: DeviceKey): Promise<boolean> {
-    return this.#lookUp(device).result
+  /** Reports whether the key is the device's current one, or throws IdentityUnavailable. Emits that, and a rejection. */
+  async verify(device: DeviceKey): Promise<boolean> {
+    return (await this.#lookUp(device).result) === 'current'
   }
 
-  /** Like verify, but returns undefined if the lookup fails or is slow. */
-  verifyPromptly(device: DeviceKey): Promise<boolean | undefined> {
-    const { result, startedAt } = this.#lookUp(device)
-    const answer = result.catch(() => undefined)
-    return within(Math.max(0, startedAt + PATIENCE_MS - performance.now()), answer, () => undefined)
+  /** Reports whether the key is current or retired, or throws IdentityUnavailable. It uses any recent answer. */
+  async hasSigned(device: DeviceKey): Promise<boolean> {
+    if (await this.recent(device)) return true
+    const rejectedAt = this.#rejectedAt.get(fingerprint(device)) ?? -Infinity
+    return performance.now() >= rejectedAt + REJECTION_VALID_MS && (await this.#lookUp(device).result) !== 'rejected'
+  }
+
+  /** Returns the standing of a key that a recent lookup has found to be current or retired. */
+  async recent(device: DeviceKey): Promise<Standing | undefined> {
+    const verdict = await this.verdicts.find(device)
+    if (!verdict || Math.abs(Date.now() - verdict.checkedAt) >= SHARED_MS || verdict.dueAt <= Date.now())
+      return undefined
+    return verdict.verified || verdict.retired ? standingOf(verdict) : undefined
+  }
+
+  /**
+   * Returns the standing of a key that has signed something, or throws IdentityUnavailable. A key that was current or
+   * retired at its last lookup, and cannot be checked now, counts as retired.
+   */
+  async ofSender(device: DeviceKey): Promise<Standing> {
+    if ((await this.recent(device)) === 'retired') return 'retired'
+    try {
+      return await this.#lookUp(device).result
+    } catch (error) {
+      if (await this.#wasGenuine(device)) return 'retired'
+      throw error
+    }
+  }
+
+  /** Like ofSender, but returns undefined if the lookup fails or is slow. */
+  async ofSenderPromptly(device: DeviceKey): Promise<Standing | undefined> {
+    const { startedAt, failures } = this.#lookups.get(fingerprint(device)) ?? { startedAt: performance.now() }
+    const answer = this.ofSender(device).catch(() => undefined)
+    const standing = await within(Math.max(0, startedAt + PATIENCE_MS - performance.now()), answer, () => undefined)
+    return standing ?? (failures && (await this.#wasGenuine(device)) ? 'retired' : undefined)
   }
 
   /** Returns the milliseconds until a key whose lookup has failed is looked up again. */
@@ -74,21 +110,39 @@ export class Lookups {
 
   /** Calls Identity.verify without sharing or emitting the result. */
   async ask(device: DeviceKey): Promise<boolean> {
+    return (await this.#ask(device)) === 'current'
+  }
+
+  /** Like ask, but stores the result for all conversations. */
+  async askAndRecord(device: DeviceKey): Promise<Standing> {
+    const standing = await this.#ask(device)
+    await this.verdicts.record(device, standing)
+    const key = fingerprint(device)
+    this.#rejectedAt.delete(key)
+    if (standing === 'rejected') this.#rejectedAt.set(key, performance.now())
+    if (this.#rejectedAt.size > MAX_FAILED) this.#rejectedAt.delete(this.#rejectedAt.keys().next().value ?? key)
+    return standing
+  }
+
+  async #ask(device: DeviceKey): Promise<Standing> {
+    let otherwise: Standing = 'rejected'
+    const markRetired = () => {
+      otherwise = 'retired'
+    }
     try {
-      return await this.context.lifetime.limit(IDENTITY_TIMEOUT_MS, () =>
-        this.identity.verify(publicPart(device), this.#store),
+      const verified = await this.context.lifetime.limit(IDENTITY_TIMEOUT_MS, () =>
+        this.identity.verify(publicPart(device), { ...this.#store, markRetired }),
       )
+      return verified ? 'current' : otherwise
     } catch (cause) {
       const message = `cannot verify ${JSON.stringify(nameOf(device))}: ${String(cause)}`
       throw new CatbirdError('IdentityUnavailable', message, { cause, temporary: true })
     }
   }
 
-  /** Like ask, but stores the result for all conversations. */
-  async askAndRecord(device: DeviceKey): Promise<boolean> {
-    const verified = await this.ask(device)
-    await this.verdicts.record(device, verified)
-    return verified
+  async #wasGenuine(device: DeviceKey): Promise<boolean> {
+    const verdict = await this.verdicts.find(device)
+    return verdict !== undefined && standingOf(verdict) !== 'rejected'
   }
 
   #lookUp(device: DeviceKey): Lookup {
@@ -107,9 +161,9 @@ export class Lookups {
     this.#lookups.set(key, lookup)
     if (this.#lookups.size > MAX_FAILED) this.#lookups.delete(this.#lookups.keys().next().value ?? key)
     lookup.result.then(
-      trusted => {
+      standing => {
         this.#lookups.delete(key)
-        if (!trusted) this.context.report(untrusted(device))
+        if (standing === 'rejected') this.context.report(untrusted(device))
       },
       (error: unknown) => {
         lookup.retryAt = performance.now() + backoff(++lookup.failures, MAX_RETRY_MS)

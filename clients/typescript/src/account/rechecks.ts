@@ -102,7 +102,7 @@ export class Rechecks {
 
   async #checkAccount(did: string): Promise<void> {
     const { verdicts } = this.context.lookups
-    const keys = (await verdicts.of(did)).filter(key => key.verified)
+    const keys = (await verdicts.of(did)).filter(key => key.verified || key.retired)
     const due = keys.map(async key => {
       await verdicts.put(key, { dueAt: 0 }) // in case the process ends, or no conversation that has the key is loaded
       if ([...this.#watchers].some(watcher => watcher.has(key))) await this.#check(key)

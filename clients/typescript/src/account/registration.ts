@@ -2,9 +2,10 @@ import type { Devices } from '../api/api.js'
 import { Deferred, Task, within } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
-import type { Options } from '../model/types.js'
+import type { Options, RemoveDeviceOptions } from '../model/types.js'
 import { Account } from './account.js'
 import type { Context } from './context.js'
+import { expireRetiredKeys } from './expiry.js'
 import type { KeyPackages } from './keypackages.js'
 import { PATIENCE_MS, publicPart } from './lookups.js'
 import { Withdrawals } from './withdrawals.js'
@@ -26,6 +27,7 @@ interface Stored {
 export class Registration {
   readonly account: Account
   readonly withdrawals: Withdrawals
+  readonly expiry: Task
   /** Publishes the device's key again if others could not verify it. */
   readonly repairRecord = new Task(
     () => this.#repairRecord(),
@@ -43,6 +45,7 @@ export class Registration {
   ) {
     this.account = new Account(options, context.api, context.lifetime)
     this.withdrawals = new Withdrawals(context, this.account)
+    this.expiry = expireRetiredKeys(context, this.account)
   }
 
   /** The device did not exist before this time, so it cannot miss earlier messages. */
@@ -91,7 +94,7 @@ export class Registration {
     return this.awaitRecord()
   }
 
-  async removeDevice(deviceId: string): Promise<void> {
+  async removeDevice(deviceId: string, how: RemoveDeviceOptions): Promise<void> {
     const listed = (await this.account.listDevices()).find(device => device.deviceId === deviceId)
     const remember = async () => {
       if (!listed) return
@@ -99,7 +102,7 @@ export class Registration {
       const others = this.#stored.removals.filter(r => r.deviceId !== deviceId)
       await this.#save({ removals: [...others, removal].slice(-MAX_REMOVALS) })
     }
-    await this.withdrawals.track(deviceId, () => this.account.removeDevice(deviceId, remember))
+    await this.withdrawals.track(deviceId, how, how => this.account.removeDevice(deviceId, how, remember))
     this.context.directory.rechecks.request(this.context.signer.did, randomId())
   }
 
@@ -117,7 +120,7 @@ export class Registration {
     await this.#publishRecord()
     await this.keyPackages.publish().catch(async (error: unknown) => {
       if (!known && !toError(error).temporary)
-        await this.account.unpublish(signer.deviceId).catch((cause: unknown) => {
+        await this.account.unpublish(signer.deviceId, { retire: true }).catch((cause: unknown) => {
           this.context.report(cause)
         })
       throw error

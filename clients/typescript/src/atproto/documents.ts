@@ -71,10 +71,10 @@ export class Documents {
   }
 
   /** Fetches from a permitted host that another account has chosen. An app's own fetch may resolve names differently. */
-  async getForeign(url: string | URL): Promise<Json> {
+  async getForeign(url: string | URL, maxBytes?: number): Promise<Json> {
     const { hostname } = new URL(url)
     if (!this.#allowed.allowPrivate && !this.#fetch && !isLoopback(hostname)) await checkAddresses(hostname)
-    return getJson(url, this.#fetch)
+    return getJson(url, this.#fetch, maxBytes)
   }
 
   async resolve(handle: string): Promise<string | undefined> {

@@ -1,18 +1,29 @@
-import { toBase64 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import type { Identity } from '../model/identity.js'
+import {
+  COLLECTION,
+  DeviceRecords,
+  encodeKey,
+  retireAll,
+  toRecord,
+  type DeviceRecord,
+  type Keys,
+} from './devicerecords.js'
 import { Documents, RESOLVABLE_DID } from './documents.js'
-import { XrpcError, xrpcPath } from './xrpc.js'
 
-const COLLECTION = 'blue.catbird.mls.device'
-
-export type DeviceRecord = { $type: typeof COLLECTION; signatureKey: { $bytes: string }; createdAt: string }
+export type { DeviceRecord }
 
 export interface RepositoryOptions {
   /** Calls com.atproto.repo.putRecord on the user's PDS with this JSON input. */
-  putRecord(input: { repo: string; collection: string; rkey: string; record: DeviceRecord }): Promise<unknown>
+  putRecord(input: {
+    repo: string
+    collection: string
+    rkey: string
+    record: DeviceRecord
+    swapRecord?: string | null
+  }): Promise<unknown>
   /** Calls com.atproto.repo.deleteRecord. Without it, the records of removed devices stay in the repository. */
-  deleteRecord?(input: { repo: string; collection: string; rkey: string }): Promise<unknown>
+  deleteRecord?(input: { repo: string; collection: string; rkey: string; swapRecord?: string }): Promise<unknown>
   /** Default: https://plc.directory. */
   plcDirectory?: string
   /** Enables handles: the URL of a service with com.atproto.identity.resolveHandle, or a function that returns the DID. */
@@ -29,12 +40,15 @@ export interface RepositoryOptions {
  * Accepts a device if the record blue.catbird.mls.device/<deviceId> in its account's repository
  * has the same key. It trusts the DID directory and the account's PDS, over HTTPS.
  *
- * Only the PDS's RecordNotFound or another key rejects a device. Any other response, such as that
- * for a deactivated account, means that the key cannot be checked now.
+ * Only another key, or RecordNotFound from the PDS that hosts the active account, rejects a device.
+ * Any other response, such as that for a deactivated account, means that the key cannot be checked now.
  */
 export function repositoryIdentity(options: RepositoryOptions): Identity {
   const documents = new Documents(options)
-  const encodeKey = (key: Uint8Array) => toBase64(key).replaceAll('=', '')
+  const at = (repo: string, rkey: string) => ({ repo, collection: COLLECTION, rkey })
+  // With swapRecord, a write cannot bring back a key that another device has deleted since it was read.
+  const put = (did: string, deviceId: string, keys: Keys, swapRecord?: string | null) =>
+    options.putRecord({ ...at(did, deviceId), record: toRecord(keys), ...(swapRecord !== undefined && { swapRecord }) })
 
   return {
     ...(options.handleResolver !== undefined && {
@@ -42,34 +56,46 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
       handleOf: did => documents.handleOf(did),
     }),
 
-    async verify({ did, deviceId, signatureKey }) {
-      const pds = await documents.pdsOf(did)
-      if (!pds) return false
-      const path = xrpcPath('com.atproto.repo.getRecord', { repo: did, collection: COLLECTION, rkey: deviceId })
-      const found: { value?: Partial<DeviceRecord> } | undefined = await documents
-        .getForeign(new URL(path, pds))
-        .catch((error: unknown) => {
-          if (error instanceof XrpcError && error.status < 500 && error.error === 'RecordNotFound') return undefined
-          throw error
-        })
-      if (found && !found.value) throw new Error(`the response of ${pds} is not a record`)
-      const key = found?.value?.signatureKey?.$bytes
-      return key === encodeKey(signatureKey) || key === toBase64(signatureKey)
+    async verify({ did, deviceId, signatureKey }, lookup) {
+      const found = await (await DeviceRecords.of(documents, did))?.get(deviceId)
+      const key = encodeKey(signatureKey)
+      if (key && found?.current === key) return true
+      if (found?.retired.some(retired => retired.key === key)) lookup.markRetired?.()
+      return false
     },
 
     async publish({ did, deviceId, signatureKey }) {
       if (!RESOLVABLE_DID.test(did))
         throw new CatbirdError('InvalidRequest', `nobody can verify ${did}: use a did:plc or did:web in lower case`)
-      const record: DeviceRecord = {
-        $type: COLLECTION,
-        signatureKey: { $bytes: encodeKey(signatureKey) },
-        createdAt: new Date().toISOString(),
+      const read = async () => {
+        const records = await DeviceRecords.of(documents, did)
+        return records && ((await records.peek(deviceId)) ?? null)
       }
-      await options.putRecord({ repo: did, collection: COLLECTION, rkey: deviceId, record })
+      // If the record cannot be read, the write succeeds only if there is none.
+      const before = await read().catch(() => null)
+      const current = encodeKey(signatureKey)
+      const retired = before ? retireAll(before).filter(({ key }) => key !== current) : []
+      await put(did, deviceId, { current, createdAt: new Date().toISOString(), retired }, before && before.cid)
     },
 
-    async unpublish({ did, deviceId }) {
-      await options.deleteRecord?.({ repo: did, collection: COLLECTION, rkey: deviceId })
+    async unpublish({ did, deviceId, retire }) {
+      const records = retire ? await DeviceRecords.of(documents, did) : undefined
+      if (!records) {
+        await options.deleteRecord?.(at(did, deviceId))
+        return
+      }
+      const found = await records.get(deviceId)
+      if (found?.current) await put(did, deviceId, { ...found, current: '', retired: retireAll(found) }, found.cid)
+    },
+
+    async deleteRetired({ did, before }) {
+      for await (const [deviceId, found] of (await DeviceRecords.of(documents, did))?.list() ?? []) {
+        const { cid, current } = found
+        const retired = found.retired.filter(key => Date.parse(key.at) >= before.getTime())
+        if (retired.length === found.retired.length) continue
+        if (current || retired.length > 0 || !options.deleteRecord) await put(did, deviceId, { ...found, retired }, cid)
+        else await options.deleteRecord({ ...at(did, deviceId), ...(cid && { swapRecord: cid }) })
+      }
     },
   }
 }

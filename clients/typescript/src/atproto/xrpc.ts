@@ -22,17 +22,17 @@ export class XrpcError extends Error {
 export async function requestJson(
   source: string,
   send: (signal: AbortSignal) => Promise<Response>,
-  { mayBeEmpty = false } = {},
+  { mayBeEmpty = false, maxBytes = MAX_RESPONSE_BYTES } = {},
 ): Promise<Record<string, unknown>> {
   const response = await send(AbortSignal.timeout(TIMEOUT_MS))
-  const json = await readObject(response, MAX_RESPONSE_BYTES)
+  const json = await readObject(response, maxBytes)
   if (response.ok && (json ?? mayBeEmpty)) return json ?? {}
   throw new XrpcError(source, response.status, json)
 }
 
 /** Fetches a JSON object. It follows no redirect, which could lead to a private address. */
-export const getJson = (url: string | URL, fetch = globalThis.fetch) =>
-  requestJson(String(url), signal => fetch(url, { redirect: 'error', cache: 'no-store', signal }))
+export const getJson = (url: string | URL, fetch = globalThis.fetch, maxBytes?: number) =>
+  requestJson(String(url), signal => fetch(url, { redirect: 'error', cache: 'no-store', signal }), { maxBytes })
 
 export function xrpcPath(method: string, params: Record<string, string>): string {
   const query = new URLSearchParams(params).toString()

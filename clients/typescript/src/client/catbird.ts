@@ -18,6 +18,7 @@ import {
   checkOptions,
   checkPolicy,
   checkProfile,
+  checkRetire,
   trim,
 } from '../model/input.js'
 import type {
@@ -29,6 +30,7 @@ import type {
   Gap,
   NewDevice,
   Options,
+  RemoveDeviceOptions,
 } from '../model/types.js'
 import { Conversation, type Owner } from './conversation.js'
 import { inboxOf } from './inbox.js'
@@ -125,8 +127,10 @@ export class Catbird {
   }
 
   /** Removes a device from the account, without opening or registering one. */
-  static removeDevice(options: AccountOptions, deviceId: string): Promise<void> {
-    return withAccount(options, account => account.removeDevice(checkListedDeviceId(deviceId)))
+  static removeDevice(options: AccountOptions, deviceId: string, how?: RemoveDeviceOptions): Promise<void> {
+    return withAccount(options, account =>
+      account.removeDevice(checkListedDeviceId(deviceId), { retire: checkRetire(how) }),
+    )
   }
 
   /** Whether the user must sign in before the client can connect. */
@@ -247,10 +251,10 @@ export class Catbird {
 
   /**
    * Removes a device from the account, and withdraws its key with Identity.unpublish. In each conversation,
-   * the next sender removes its keys. If the device was stolen, first end its PDS session.
+   * the next sender removes its keys. If the device was stolen, first end its PDS session. Otherwise set `retire`.
    */
-  async removeDevice(deviceId: string): Promise<void> {
-    await this.#backend.call('removeDevice', checkListedDeviceId(deviceId))
+  async removeDevice(deviceId: string, how?: RemoveDeviceOptions): Promise<void> {
+    await this.#backend.call('removeDevice', checkListedDeviceId(deviceId), checkRetire(how))
   }
 
   /** Returns what the server stores about the account, one JSON object per line. Messages are encrypted in it. */
@@ -281,7 +285,7 @@ export class Catbird {
   }
 
   /**
-   * Removes this device and its record, closes the client in all tabs, and wipes the store. It also works on a
+   * Removes this device, retires its key, closes the client in all tabs, and wipes the store. It also works on a
    * closed client. Offline, it still wipes the store, and the device stays listed until another one removes it.
    */
   signOut(): Promise<void> {

@@ -230,9 +230,9 @@ export class Device implements Operations, Backend {
     return safetyNumberIn(this.context, this.#actors.get(convoId).state.current, did)
   }
 
-  async removeDevice(deviceId: string) {
+  async removeDevice(deviceId: string, retire = false) {
     try {
-      await this.context.registration.removeDevice(deviceId)
+      await this.context.registration.removeDevice(deviceId, { retire })
     } finally {
       for (const actor of this.#actors.all()) actor.doubtDevices()
     }
@@ -252,6 +252,7 @@ export class Device implements Operations, Backend {
     void subscribe(this.context, event => this.#receive(event))
     registration.repairRecord.wake()
     registration.withdrawals.task.wake()
+    registration.expiry.wake()
     this.#timelines.follower.review()
     for (const actor of this.#actors.all()) actor.wake()
 
@@ -263,6 +264,7 @@ export class Device implements Operations, Backend {
     this.context.directory.stop()
     registration.repairRecord.stop()
     registration.withdrawals.task.stop()
+    registration.expiry.stop()
     for (const actor of this.#actors.all()) actor.stop()
     await records.close().catch(error => emit({ kind: 'error', error: toData(toError(error, 'StoreFailed')) }))
     if (!hasCode(lifetime.reason, 'Closed')) emit({ kind: 'failed', error: toData(lifetime.reason) })

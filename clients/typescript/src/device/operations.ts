@@ -33,7 +33,7 @@ export interface Operations extends TimelineOperations {
   writeNote(name: string, value: unknown): Promise<void>
   devices(): Promise<string[]>
   listDevices(): Promise<DeviceInfo[]>
-  removeDevice(deviceId: string): Promise<void>
+  removeDevice(deviceId: string, retire?: boolean): Promise<void>
   memberDevices(convoId: string, did: string): Promise<MemberDevice[]>
   safetyNumber(convoId: string, did: string): Promise<string>
 }

@@ -43,7 +43,7 @@ async function unregister({ deviceId, ...options }: Options): Promise<void> {
     if (devices.some(device => device.deviceId === deviceId)) await api.call('removeDevice', { deviceId }, ATTEMPTS)
     await api.call('deleteSession', {}, 1)
   }
-  const steps = [remove(), new Account(options, api, lifetime).unpublish(deviceId)]
+  const steps = [remove(), new Account(options, api, lifetime).unpublish(deviceId, { retire: true })]
   await within<unknown>(NETWORK_TIMEOUT_MS, Promise.allSettled(steps), () => undefined)
   lifetime.end(new CatbirdError('Closed', 'the user has signed out'))
 }

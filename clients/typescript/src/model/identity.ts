@@ -13,11 +13,16 @@ export interface Identity {
    * account's devices change. Throw if the key cannot be checked now: the client holds the device's messages
    * and tries again. A call that takes more than 30 seconds counts as failed.
    */
-  verify(device: DeviceKey, store: IdentityStore): Promise<boolean>
+  verify(device: DeviceKey, store: IdentityLookup): Promise<boolean>
   /** Publishes the key of this device before its first use, and again whenever verify rejects that key. */
   publish?(device: DeviceKey): Promise<void>
-  /** Withdraws the key of a device that was removed or could not register. */
-  unpublish?(device: Omit<DeviceKey, 'signatureKey'>): Promise<void>
+  /**
+   * Withdraws the key of a device that was removed or could not register. With `retire`, the device was not
+   * stolen, so what it has signed can stay valid. Without it, also withdraw the device's retired keys.
+   */
+  unpublish?(device: Omit<DeviceKey, 'signatureKey'> & { retire?: boolean }): Promise<void>
+  /** Deletes the keys of this device's account that were retired before a time. */
+  deleteRetired?(keys: { did: string; before: Date }): Promise<void>
   /** Returns the DID of a handle in lower case, if each points to the other. Throw if that cannot be checked now. */
   resolve?(handle: string): Promise<string | undefined>
   /** Returns the handle of a DID, if each points to the other. Throw if that cannot be checked now. */
@@ -28,6 +33,12 @@ export interface Identity {
 export interface IdentityStore {
   get(key: string): Promise<Uint8Array | undefined>
   set(key: string, value: Uint8Array): Promise<void>
+}
+
+/** What one call of Identity.verify can use. */
+export interface IdentityLookup extends IdentityStore {
+  /** Call it before returning false for a retired key. Nothing is encrypted to it, but what it has signed stays valid. */
+  markRetired?(): void
 }
 
 /** For development only: accepts the first key of each device, so the server can add fake devices. */

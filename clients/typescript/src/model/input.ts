@@ -2,7 +2,7 @@
 import { toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { ACTIONS, MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PICTURE_TYPES } from './limits.js'
-import type { AccountOptions, Options, Picture, Policy, ProfileChange } from './types.js'
+import type { AccountOptions, Options, Picture, Policy, ProfileChange, RemoveDeviceOptions } from './types.js'
 
 const MAX_DID_LENGTH = 512
 // The server's limit of 10 MiB includes the framing and the signature of MLS.
@@ -148,4 +148,10 @@ export function checkOptions(options: Options): Options {
     identity,
     engine: options.engine,
   }
+}
+
+export function checkRetire(options: RemoveDeviceOptions | undefined): boolean {
+  const retire: unknown = options?.retire ?? false
+  if (typeof retire !== 'boolean') throw invalid('retire must be true or false')
+  return retire
 }

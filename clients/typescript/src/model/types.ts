@@ -265,3 +265,11 @@ export type DeviceEvent =
   | { kind: 'online'; online: boolean }
   | { kind: 'error'; convoId?: string; error: ErrorData }
   | { kind: 'failed'; error: ErrorData }
+
+export interface RemoveDeviceOptions {
+  /**
+   * Keeps valid what the device has signed, so that members who are offline still get its messages. Set it unless the
+   * device was lost or stolen. Default: false.
+   */
+  retire?: boolean
+}

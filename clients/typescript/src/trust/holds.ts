@@ -1,5 +1,6 @@
 import type { Context } from '../account/context.js'
 import { fingerprint, publicPart } from '../account/lookups.js'
+import type { Standing } from '../account/verdicts.js'
 import type { Task } from '../base/async.js'
 import { sha256, toUtf8 } from '../base/bytes.js'
 import { meaningOf } from '../content/meaning.js'
@@ -28,7 +29,7 @@ const count = (holds: readonly Hold[]) => holds.reduce((sum, hold) => sum + hold
 const patchFor = (holds: Kept[]): Patch =>
   patchEvidence({ holds, info: { held: count(holds.filter(hold => !hold.dormant)) } })
 
-type Verdict = 'trusted' | 'untrusted' | 'unverified'
+type Verdict = Standing | 'unverified'
 /** `seq` is that of the hold's first message. */
 type Decided = { hold: Hold; verdict: Verdict; seq: number }
 
@@ -87,7 +88,7 @@ export class Holds {
     const decided: Decided[] = []
     for (const hold of this.#all) {
       if (hold.dormant) continue
-      const verdict = this.trust.has(hold.sender) ? 'trusted' : this.#verdicts.get(hold.id)
+      const verdict = this.trust.has(hold.sender) ? 'current' : this.#verdicts.get(hold.id)
       if (verdict === undefined) this.#lookUp(hold)
       else if (verdict !== 'waiting') decided.push({ hold, verdict, seq: (await this.#first(hold)).seq })
     }
@@ -104,12 +105,13 @@ export class Holds {
     if (dormant.length === 0 || !trust.mayLookUp) return
     // With all verdicts at hand, the messages appear in the order of the log. The holds stay dormant until then, so
     // that a restart collects the verdicts again.
-    const lookUp = async ({ sender }: Hold) => trust.has(sender) || context.lookups.verifyPromptly(sender)
+    const lookUp = async ({ sender }: Hold) =>
+      trust.has(sender) ? 'current' : context.lookups.ofSenderPromptly(sender)
     const verdicts = await state.mailbox.wait(Promise.all(dormant.map(lookUp)))
     const decided: Decided[] = []
     for (const [i, hold] of dormant.entries()) {
-      if (verdicts[i] === undefined) continue
-      decided.push({ hold, verdict: verdicts[i] ? 'trusted' : 'untrusted', seq: (await this.#first(hold)).seq })
+      const verdict = verdicts[i]
+      if (verdict) decided.push({ hold, verdict, seq: (await this.#first(hold)).seq })
     }
     await this.#release(decided)
     const awake = this.#all.map(hold => (hold.dormant ? { ...hold, dormant: undefined, since: Date.now() } : hold))
@@ -143,35 +145,32 @@ export class Holds {
       this.task.wake()
     }
     this.#verdicts.set(id, 'waiting')
-    lookups.verify(sender).then(
-      trusted => {
-        decide(trusted ? 'trusted' : 'untrusted')
-      },
-      () => {
-        if (Date.now() - since > MAX_HOLD_MS) {
-          decide('unverified')
-          return
-        }
-        this.#verdicts.delete(id)
-        this.task.wakeWithin(lookups.retryIn(sender))
-      },
-    )
+    lookups.ofSender(sender).then(decide, () => {
+      if (Date.now() - since > MAX_HOLD_MS) {
+        decide('unverified')
+        return
+      }
+      this.#verdicts.delete(id)
+      this.task.wakeWithin(lookups.retryIn(sender))
+    })
   }
 
   /** Shows or drops the messages of these holds, merged by seq. */
   async #release(decided: Decided[]): Promise<void> {
     const { context, state } = this
-    for (const { hold, verdict } of decided) if (verdict === 'trusted') await this.trust.accept(hold.sender)
+    for (const { hold, verdict } of decided) if (verdict === 'current') await this.trust.accept(hold.sender)
     for (let next; (next = decided.sort((a, b) => b.seq - a.seq).pop());) {
       const { hold, verdict } = next
       const message = await this.#first(hold)
-      const outcome =
-        verdict === 'trusted' ? await state.writeMessage({ ...message, late: true }) : missedEntry(verdict, message)
+      const isValid = verdict === 'current' || verdict === 'retired'
+      const outcome = isValid
+        ? await state.writeMessage({ ...message, late: true })
+        : missedEntry(verdict === 'rejected' ? 'untrusted' : verdict, message)
       const rest = { ...hold, first: hold.first + 1 }
       await state.update(this.#replace(rest), outcome)
       await context.records.delete(this.#key(hold, hold.first))
       this.#content.remove(this.#key(hold, hold.first))
-      if (verdict === 'trusted') await this.noteStored(message)
+      if (isValid) await this.noteStored(message)
       if (rest.first < rest.next) decided.push({ hold: rest, verdict, seq: (await this.#first(rest)).seq })
       else this.#verdicts.delete(hold.id)
       await state.mailbox.serve()

@@ -1,6 +1,7 @@
 import type { Context } from '../account/context.js'
-import { fingerprint, PATIENCE_MS, untrusted } from '../account/lookups.js'
+import { fingerprint, PATIENCE_MS, REJECTION_VALID_MS, untrusted } from '../account/lookups.js'
 import type { KeyHolder } from '../account/rechecks.js'
+import { standingOf } from '../account/verdicts.js'
 import type { Member } from '../api/api.js'
 import { within, type Task } from '../base/async.js'
 import { hasCode } from '../base/errors.js'
@@ -10,13 +11,10 @@ import type { State } from '../state/state.js'
 import { PeerWatch } from './peerwatch.js'
 
 const CONCURRENT_LOOKUPS = 8
-// A device repairs its own record, so only a recent rejection justifies removing it.
-const REJECTION_VALID_MS = 10_000
-/** A new device joins all conversations of its account within a short time, and they share one lookup. */
-const SHARED_MS = 60_000
 
 /** The leaves of a group that the Identity has not accepted. */
 export interface Doubts {
+  /** Their key is rejected or retired. */
   rejected: Leaf[]
   /** Their lookup has failed. */
   unknown: Leaf[]
@@ -78,15 +76,21 @@ export class Trust implements KeyHolder {
     this.#watch.report(peers)
   }
 
-  /** Reports whether the sender's key is genuine, or returns undefined if that cannot be found out quickly. */
+  /**
+   * Reports whether what the key has signed is valid, or returns undefined if that cannot be found out quickly. Only a
+   * current key is also accepted as a reader.
+   */
   async checkSender(sender: DeviceKey): Promise<boolean | undefined> {
     if (this.has(sender)) return true
     const { lookups } = this.context
-    const known = !this.mayLookUp && (await lookups.verdicts.find(sender))?.verified
-    const trusted =
-      known || (this.mayLookUp ? await this.state.mailbox.wait(lookups.verifyPromptly(sender)) : undefined)
-    if (trusted) await this.accept(sender)
-    return trusted
+    if (!this.mayLookUp) {
+      const verdict = await lookups.verdicts.find(sender)
+      if (verdict?.verified) await this.accept(sender)
+      return verdict && standingOf(verdict) !== 'rejected' ? true : undefined
+    }
+    const standing = await this.state.mailbox.wait(lookups.ofSenderPromptly(sender))
+    if (standing === 'current') await this.accept(sender)
+    return standing && standing !== 'rejected'
   }
 
   async accept(device: DeviceKey): Promise<void> {
@@ -142,14 +146,14 @@ export class Trust implements KeyHolder {
   /** Returns the Identity's answer, which may be a recent one from another conversation, or undefined if there is none. */
   async #verify(leaf: Leaf): Promise<boolean | undefined> {
     const { lookups } = this.context
+    if ((await lookups.recent(leaf)) === 'current') return true
     const verdict = await lookups.verdicts.find(leaf)
-    const age = Math.abs(Date.now() - (verdict?.checkedAt ?? 0))
-    if (verdict?.verified && age < SHARED_MS && verdict.dueAt > Date.now()) return true
     if (verdict?.verified !== false) return lookups.verify(leaf).catch(() => undefined)
-    // A key that was withdrawn stays rejected until the Identity accepts it again.
-    const restored = age >= REJECTION_VALID_MS && (await lookups.askAndRecord(leaf).catch(() => false))
-    if (!restored && !this.#watch.isUnlisted(leaf)) this.context.report(untrusted(leaf))
-    return restored
+    // A key that was withdrawn gets no messages until the Identity accepts it again.
+    const isFresh = Math.abs(Date.now() - verdict.checkedAt) < REJECTION_VALID_MS
+    const standing = isFresh ? standingOf(verdict) : await lookups.askAndRecord(leaf).catch(() => standingOf(verdict))
+    if (standing === 'rejected' && !this.#watch.isUnlisted(leaf)) this.context.report(untrusted(leaf))
+    return standing === 'current'
   }
 
   get #keys(): Set<string> {

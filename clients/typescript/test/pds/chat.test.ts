@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { memoryStore } from '@catbird/client'
+import { optionsFor } from '@catbird/client/atproto'
 import { assertChat, deviceRecords, eventually, network, newUser, open, pair } from './support.js'
 
 test('accounts at different PDSes chat, however their handles are typed', async t => {
@@ -36,7 +38,7 @@ test('after a change of handle, only the new one names the account', async t => 
   await assert.rejects(alice.client.resolve(bob.handle), { code: 'HandleNotFound' })
 })
 
-test('removing a device and signing out delete its record', async t => {
+test('removing a device deletes its key, and signing out retires it', async t => {
   const { alice, bob, id } = await pair(t)
   const [laptop, phone] = [alice.client, await open(t, alice.agent)]
   await assertChat(id, phone, laptop, bob.client)
@@ -50,6 +52,21 @@ test('removing a device and signing out delete its record', async t => {
   await assertChat(id, laptop, bob.client)
   assert.deepEqual(await deviceRecords(alice), [laptop.deviceId], 'the removed device published its record again')
 
+  const { identity } = await optionsFor(alice.agent, { ...network.options, store: memoryStore() })
+  const [key] = await bob.client.conversation(id).devices(alice.did)
+  assert(key)
+  const signer = { did: alice.did, deviceId: key.deviceId, signatureKey: key.signatureKey }
+  async function standing(device = signer) {
+    let otherwise = 'rejected'
+    const lookup = { ...(await memoryStore().open()), markRetired: () => (otherwise = 'retired') }
+    return (await identity.verify(device, lookup)) ? 'current' : otherwise
+  }
   await laptop.signOut()
-  assert.deepEqual(await deviceRecords(alice), [])
+  assert.deepEqual([await deviceRecords(alice), await standing()], [[], 'retired'])
+  const reinstalled = { ...signer, signatureKey: new Uint8Array(32) }
+  await identity.publish?.(reinstalled)
+  assert.deepEqual([await standing(), await standing(reinstalled)], ['retired', 'current'])
+  await identity.unpublish?.({ ...signer, retire: true })
+  await identity.deleteRetired?.({ did: alice.did, before: new Date(Date.now() + 60_000) })
+  assert.deepEqual([await standing(), await standing(reinstalled)], ['rejected', 'rejected'])
 })

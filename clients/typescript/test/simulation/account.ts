@@ -1,5 +1,6 @@
 import { repositoryIdentity, type DeviceRecord, type Identity } from '@catbird/client'
 import { randomId } from '../../src/base/bytes.js'
+import { accountIn, answerQuery } from '../support/repository.js'
 
 const DIRECTORY = 'https://plc.example'
 
@@ -21,7 +22,7 @@ export class Account {
       async fetch(input: unknown) {
         const { origin, pathname, searchParams } = new URL(String(input))
         if (origin !== DIRECTORY)
-          return accounts.find(a => a.did === searchParams.get('repo'))!.#getRecord(searchParams.get('rkey')!)
+          return accounts.find(a => a.did === accountIn(searchParams))!.#answer(new URL(String(input)))
         const service = [{ id: '#atproto_pds', serviceEndpoint: 'https://pds.example' }]
         return Response.json({ id: pathname.slice(1), service })
       },
@@ -34,10 +35,9 @@ export class Account {
     return this.records
   }
 
-  #getRecord(deviceId: string): Response {
+  #answer(url: URL): Response {
     if (this.pds === 'unreachable') throw new TypeError('the PDS is unreachable')
     if (this.pds === 'deactivated') return Response.json({ error: 'RepoDeactivated' }, { status: 400 })
-    const value = this.records.get(deviceId)
-    return value ? Response.json({ value }) : Response.json({ error: 'RecordNotFound' }, { status: 400 })
+    return answerQuery(url, this.records)
   }
 }

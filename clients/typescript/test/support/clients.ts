@@ -16,6 +16,7 @@ import {
 } from '@catbird/client'
 import { randomId } from '../../src/base/bytes.js'
 import { Cluster } from './cluster.js'
+import { accountIn, answerQuery } from './repository.js'
 
 /** How long a test waits for an event, in milliseconds. */
 const PATIENCE = Number(process.env.PATIENCE ?? 60_000)
@@ -31,16 +32,18 @@ export const newDid = () => `did:plc:${randomId()}`
 /** The accounts whose PDS is down. */
 export const unreachable = new Set<string>()
 export const deactivated = new Set<string>()
-const records = new Map<string, DeviceRecord>()
+const repositories = new Map<string, Map<string, DeviceRecord>>()
 
-const recordKey = ({ did, deviceId }: { did: string; deviceId: string }) =>
-  [did, 'blue.catbird.mls.device', deviceId].join()
-export const hasRecord = (device: { did: string; deviceId: string }) => records.has(recordKey(device))
+/** Returns the device records of an account, by device id. */
+export const recordsOf = (did: string) => repositories.get(did) ?? repositories.set(did, new Map()).get(did)!
+/** Reports whether the device's record has a current key. */
+export const hasRecord = ({ did, deviceId }: { did: string; deviceId: string }) =>
+  Boolean(recordsOf(did).get(deviceId)?.signatureKey.$bytes)
 
 /** repositoryIdentity with a simulated PLC directory and PDS. */
 export const identity = repositoryIdentity({
-  putRecord: async ({ repo, collection, rkey, record }) => records.set([repo, collection, rkey].join(), record),
-  deleteRecord: async ({ repo, collection, rkey }) => records.delete([repo, collection, rkey].join()),
+  putRecord: async ({ repo, rkey, record }) => recordsOf(repo).set(rkey, record),
+  deleteRecord: async ({ repo, rkey }) => recordsOf(repo).delete(rkey),
   async fetch(input) {
     const { origin, pathname, searchParams } = new URL(String(input))
     if (origin === 'https://plc.directory') {
@@ -49,11 +52,11 @@ export const identity = repositoryIdentity({
         service: [{ id: '#atproto_pds', serviceEndpoint: 'https://pds.example' }],
       })
     }
-    assert.equal(origin + pathname, 'https://pds.example/xrpc/com.atproto.repo.getRecord')
-    if (unreachable.has(searchParams.get('repo')!)) return new Response(null, { status: 503 })
-    if (deactivated.has(searchParams.get('repo')!)) return Response.json({ error: 'RepoDeactivated' }, { status: 400 })
-    const value = records.get(['repo', 'collection', 'rkey'].map(name => searchParams.get(name)).join())
-    return value ? Response.json({ value }) : Response.json({ error: 'RecordNotFound' }, { status: 400 })
+    assert.equal(origin, 'https://pds.example')
+    const did = accountIn(searchParams)
+    if (unreachable.has(did)) return new Response(null, { status: 503 })
+    if (deactivated.has(did)) return Response.json({ error: 'RepoDeactivated' }, { status: 400 })
+    return answerQuery(new URL(String(input)), recordsOf(did))
   },
 })
 
