@@ -2,9 +2,9 @@ package postgres
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -34,38 +34,30 @@ type write struct {
 	overLimit      bool // it uses too many key packages of one account
 }
 
-// Append stores the batches whose conversations have not changed. Refusable
-// batches depend on other rows, so each of them gets its own transaction.
+// Append stores the batches whose conversations have not changed, usually in one transaction. A
+// refusal rolls that transaction back. The refusable batches then get one each.
 func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	st, err := s.requirePrepared()
 	if err != nil {
 		return nil, err
 	}
 	out := make([]persistence.AppendOutcome, len(batches))
-	var shared, separate []int
-	for i, wb := range batches {
-		if wb.Refusable() {
-			separate = append(separate, i)
-		} else {
-			shared = append(shared, i)
-		}
+	shared, separate := splitBatches(batches)
+	err = s.appendTransaction(ctx, st, batches, shared, false, out)
+	if conversation.CodeOf(err) != "" {
+		refusable := func(i int) bool { return batches[i].Refusable() }
+		separate = append(slices.DeleteFunc(slices.Clone(shared), func(i int) bool { return !refusable(i) }), separate...)
+		shared = slices.DeleteFunc(shared, refusable)
+		err = s.appendTransaction(ctx, st, batches, shared, false, out)
 	}
-	if len(shared) > 0 {
-		err := s.appendTransaction(ctx, st, batches, shared, false, out)
-		if err != nil {
-			err = s.retryAppend(ctx, st, batches, shared, err, out)
-		}
-		if err != nil {
+	if err != nil {
+		if err := s.retryAppend(ctx, st, batches, shared, err, out); err != nil {
 			return nil, err
 		}
 	}
 	for n, i := range separate {
-		err := s.appendTransaction(ctx, st, batches, []int{i}, true, out)
+		err := s.appendAlone(ctx, st, batches, i, out)
 		if err == nil {
-			continue
-		}
-		if refusal := (*conversation.Error)(nil); errors.As(err, &refusal) {
-			out[i] = refusedOutcome(batches[i], refusal)
 			continue
 		}
 		if isUnavailable(err) {
@@ -78,6 +70,16 @@ func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) 
 		out[i] = persistence.Failed
 	}
 	return out, nil
+}
+
+// appendAlone stores the batch at index i in its own transaction. A refusal is an outcome, not an error.
+func (s *Store) appendAlone(ctx context.Context, st *statements, batches []*conversation.WriteBatch, i int, out []persistence.AppendOutcome) error {
+	err := s.appendTransaction(ctx, st, batches, []int{i}, true, out)
+	if refusal, ok := errors.AsType[*conversation.Error](err); ok {
+		out[i] = refusedOutcome(batches[i], refusal)
+		return nil
+	}
+	return err
 }
 
 // isUnavailable reports whether err is a failure of the database itself, as opposed to a rejection
@@ -113,7 +115,7 @@ func (s *Store) retryAppend(ctx context.Context, st *statements, batches []*conv
 	s.log.WarnContext(ctx, "append rejected, storing each batch in its own transaction", "batches", len(selected), "error", err)
 	stored := false
 	for _, i := range selected {
-		err := s.appendTransaction(ctx, st, batches, []int{i}, true, out)
+		err := s.appendAlone(ctx, st, batches, i, out)
 		switch {
 		case err == nil:
 			stored = true
@@ -140,11 +142,14 @@ func (s *Store) logRejected(ctx context.Context, wb *conversation.WriteBatch, er
 
 // appendTransaction stores the batches at the selected indexes in one transaction.
 func (s *Store) appendTransaction(ctx context.Context, st *statements, batches []*conversation.WriteBatch, selected []int, mayExist bool, out []persistence.AppendOutcome) error {
+	if len(selected) == 0 {
+		return nil
+	}
 	writes := make([]*write, len(selected))
 	ids := make([]string, len(selected))
 	for n, i := range selected {
 		wb := batches[i]
-		writes[n] = &write{batch: wb, base: wb.Base, fence: wb.Base.Fence, mayExist: mayExist}
+		writes[n] = &write{batch: wb, base: wb.Base, fence: wb.Base.Fence, mayExist: mayExist || wb.Refusable()}
 		ids[n] = wb.Convo
 		if wb.ReplacedBy != "" {
 			ids = append(ids, wb.ReplacedBy)
@@ -174,36 +179,30 @@ func (s *Store) appendTransaction(ctx context.Context, st *statements, batches [
 	return nil
 }
 
-// queueWrites queues the statements that store writes, whose conversations are locked. A write that
-// uses key packages must be the only one in writes.
+// queueWrites queues the statements that store writes, whose conversations are locked. No two of them may
+// use key packages of the same account.
 func (st *statements) queueWrites(b *pgx.Batch, writes []*write) {
-	dids, hashes, uses := []string{}, []string{}, newUseColumns(nil)
-	if len(writes) == 1 {
-		uses = newUseColumns(writes[0].batch.KeyPackageUses)
-		for _, k := range writes[0].batch.KeyPackages {
-			dids, hashes = append(dids, k.DID), append(hashes, hex.EncodeToString(k.Hash))
-		}
+	packages, uses := newPackageColumns(writes...), newUseColumns(writes...)
+	for _, caller := range slices.Compact(slices.Sorted(slices.Values(uses.caller))) { // in order, to prevent deadlocks
+		b.Queue(lockKeyPackageUsesSQL, caller)
 	}
-	if len(uses.caller) > 0 {
-		b.Queue(lockKeyPackageUsesSQL, uses.caller[0])
+	if len(packages.did) > 0 {
+		b.Queue(st.lockKeyPackages, packages.did, packages.hash)
 	}
-	if len(dids) > 0 {
-		b.Queue(st.lockKeyPackages, dids, hashes)
-	}
-	st.queueAppend(b, writes, dids, hashes, uses)
+	st.queueAppend(b, writes, packages, uses)
 	queuePeriods(b, writes)
 	st.queueMembers(b, writes)
 	queueChecks(b, writes)
 	st.queueWelcomes(b, writes)
 	queueRequests(b, writes)
-	if len(dids) > 0 {
-		b.Queue(st.consumeKeyPackages, dids, hashes, writes[0].batch.Convo)
-	}
-	if len(uses.caller) > 0 {
-		b.Queue(insertKeyPackageUsesSQL, uses.caller, uses.owner, uses.packages, writes[0].batch.Convo)
-	}
 	var replaced, successors []string
 	for _, w := range writes {
+		if k := newPackageColumns(w); len(k.did) > 0 {
+			b.Queue(st.consumeKeyPackages, k.did, k.hash, w.batch.Convo)
+		}
+		if u := newUseColumns(w); len(u.caller) > 0 {
+			b.Queue(insertKeyPackageUsesSQL, u.caller, u.owner, u.packages, w.batch.Convo)
+		}
 		if len(w.batch.GroupInfo) > 0 {
 			b.Queue(upsertGroupInfoSQL, w.batch.Convo, w.batch.GroupInfo)
 		}
@@ -217,8 +216,8 @@ func (st *statements) queueWrites(b *pgx.Batch, writes []*write) {
 	}
 }
 
-func (st *statements) queueAppend(b *pgx.Batch, writes []*write, dids, hashes []string, uses useColumns) {
-	c := &appendColumns{batches: newBatchColumns(writes), rows: newRowColumns(writes), packageDIDs: dids, packageHashes: hashes, uses: uses}
+func (st *statements) queueAppend(b *pgx.Batch, writes []*write, packages packageColumns, uses useColumns) {
+	c := &appendColumns{batches: newBatchColumns(writes), rows: newRowColumns(writes), packages: packages, uses: uses}
 	for i, w := range writes {
 		n := int32(i + 1)
 		w.atBase, w.stored, w.repeated, w.overLimit, w.batch.Rev = false, false, false, false, 0 // from an earlier attempt
@@ -231,7 +230,7 @@ func (st *statements) queueAppend(b *pgx.Batch, writes []*write, dids, hashes []
 	}
 	c.options = newOptionColumns(writes)
 	statement := &st.appendMessages
-	if len(c.recorded.id)+len(c.keys.key)+len(dids)+len(c.options.silent) > 0 {
+	if len(c.recorded.id)+len(c.keys.key)+len(packages.did)+len(c.options.silent) > 0 {
 		statement = &st.appendChanges
 	}
 	statement.queue(b, c).Query(eachRow(func(r pgx.Rows) error {

@@ -43,22 +43,23 @@ WITH batch AS MATERIALIZED (
 				WHERE r.convo_id = k.convo AND r.caller = k.caller AND r.endpoint = k.endpoint AND r.key = k.key)
 			-- end changes
 		)) AS repeated,
-		-- A key package is used up or has expired. A batch with key packages is alone in its transaction.
+		-- A key package is used up or has expired. No other batch has key packages of the same account.
 		false
 			-- begin changes
-			OR (SELECT count(*) < cardinality(@package_did::text[]) FROM unnest(@package_did::text[], @package_hash::text[]) p (did, hash)
+			OR b.n = ANY(ARRAY(SELECT p.batch FROM unnest(@package_batch::int[], @package_did::text[], @package_hash::text[]) p (batch, did, hash)
 				WHERE (SELECT true FROM {key_packages} k
-					WHERE k.did = p.did AND {same_hash} AND k.consumed IS NOT TRUE AND k.expires_at > now() LIMIT 1))
+					WHERE k.did = p.did AND {same_hash} AND k.consumed IS NOT TRUE AND k.expires_at > now() LIMIT 1) IS NULL))
 			-- end changes
 		AS package_gone,
 		-- The caller would use too many key packages of one account.
 		false
 			-- begin changes
-			OR EXISTS (SELECT FROM unnest(@use_caller::text[], @use_owner::text[], @use_packages::bigint[]) u (caller, owner, packages)
+			OR b.n = ANY(ARRAY(SELECT u.batch
+				FROM unnest(@use_batch::int[], @use_caller::text[], @use_owner::text[], @use_packages::bigint[]) u (batch, caller, owner, packages)
 				WHERE u.packages + (SELECT coalesce(sum(k.packages), 0) FROM catbird_key_package_uses k
 					WHERE k.caller = u.caller AND k.owner = u.owner AND k.used_at > now() - {window})
 					> {max_uses} * greatest(1, (SELECT count(*) FROM catbird_devices d WHERE d.account = u.owner AND NOT d.removed
-						AND (SELECT true FROM catbird_blocks b WHERE b.account = u.owner AND b.blocked = u.caller) IS NULL)))
+						AND (SELECT true FROM catbird_blocks b WHERE b.account = u.owner AND b.blocked = u.caller) IS NULL))))
 			-- end changes
 		AS over_limit
 	FROM (
@@ -121,13 +122,13 @@ SELECT b.n, b.n = ANY(ARRAY(SELECT n FROM stored)), b.repeated, b.over_limit, b.
 
 // appendColumns holds the arguments of appendSQL.
 type appendColumns struct {
-	batches                    batchColumns
-	rows                       rowColumns
-	logged, recorded           changeColumns
-	keys                       keyColumns
-	packageDIDs, packageHashes []string
-	uses                       useColumns
-	options                    optionColumns
+	batches          batchColumns
+	rows             rowColumns
+	logged, recorded changeColumns
+	keys             keyColumns
+	packages         packageColumns
+	uses             useColumns
+	options          optionColumns
 }
 
 // appendParameters maps each parameter of appendSQL to its column.
@@ -174,11 +175,13 @@ var appendParameters = map[string]func(*appendColumns) any{
 	"key_endpoint":   func(c *appendColumns) any { return c.keys.endpoint },
 	"key":            func(c *appendColumns) any { return c.keys.key },
 
-	"package_did":  func(c *appendColumns) any { return c.packageDIDs },
-	"package_hash": func(c *appendColumns) any { return c.packageHashes },
-	"use_caller":   func(c *appendColumns) any { return c.uses.caller },
-	"use_owner":    func(c *appendColumns) any { return c.uses.owner },
-	"use_packages": func(c *appendColumns) any { return c.uses.packages },
+	"package_batch": func(c *appendColumns) any { return c.packages.batch },
+	"package_did":   func(c *appendColumns) any { return c.packages.did },
+	"package_hash":  func(c *appendColumns) any { return c.packages.hash },
+	"use_batch":     func(c *appendColumns) any { return c.uses.batch },
+	"use_caller":    func(c *appendColumns) any { return c.uses.caller },
+	"use_owner":     func(c *appendColumns) any { return c.uses.owner },
+	"use_packages":  func(c *appendColumns) any { return c.uses.packages },
 }
 
 // appendStatement is appendSQL with numbered parameters, so that no call has to rewrite it.

@@ -51,6 +51,14 @@ DELETE FROM catbird_invitations WHERE (invitee, convo_id, member_did, joined_seq
 	SELECT invitee, convo_id, member_did, joined_seq FROM catbird_invitations
 	WHERE created_at <= now() - make_interval(secs => @seconds) ORDER BY created_at LIMIT @limit)`
 
+// inviterOf returns the account that invites in a batch, or "".
+func inviterOf(wb *conversation.WriteBatch) string {
+	if invitations := wb.Invitations(); len(invitations) > 0 {
+		return conversation.Account(invitations[0].AddedBy)
+	}
+	return ""
+}
+
 // queueInvitations checks and records the invitations of a batch.
 func queueInvitations(b *pgx.Batch, wb *conversation.WriteBatch) {
 	var c memberColumns
@@ -61,7 +69,7 @@ func queueInvitations(b *pgx.Batch, wb *conversation.WriteBatch) {
 		return
 	}
 	if l := wb.InvitationLimits; l != nil {
-		inviter := conversation.Account(c.addedBy[0])
+		inviter := inviterOf(wb)
 		b.Queue(lockInviterSQL, inviter)
 		b.Queue(checkInvitationsSQL, pgx.NamedArgs{
 			"convo": wb.Convo, "dids": c.did, "inviter": inviter, "since": wb.At.Add(-conversation.InvitationWindow),

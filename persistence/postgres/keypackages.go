@@ -216,14 +216,32 @@ DELETE FROM catbird_used_key_packages WHERE (did, hash) IN (
 
 // useColumns are the uses of key packages in a batch.
 type useColumns struct {
+	batch         []int32
 	caller, owner []string
 	packages      []int64
 }
 
-func newUseColumns(uses []conversation.KeyPackageUse) useColumns {
-	c := useColumns{caller: []string{}, owner: []string{}, packages: []int64{}}
-	for _, n := range uses {
-		c.caller, c.owner, c.packages = append(c.caller, n.Caller), append(c.owner, n.Owner), append(c.packages, n.Count)
+func newUseColumns(writes ...*write) (c useColumns) {
+	for i, w := range writes {
+		for _, n := range w.batch.KeyPackageUses {
+			c.batch, c.caller = append(c.batch, int32(i+1)), append(c.caller, n.Caller)
+			c.owner, c.packages = append(c.owner, n.Owner), append(c.packages, n.Count)
+		}
+	}
+	return c
+}
+
+// packageColumns holds the key packages of writes, with hexadecimal hashes.
+type packageColumns struct {
+	batch     []int32
+	did, hash []string
+}
+
+func newPackageColumns(writes ...*write) (c packageColumns) {
+	for i, w := range writes {
+		for _, k := range w.batch.KeyPackages {
+			c.batch, c.did, c.hash = append(c.batch, int32(i+1)), append(c.did, k.DID), append(c.hash, hex.EncodeToString(k.Hash))
+		}
 	}
 	return c
 }

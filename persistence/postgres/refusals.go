@@ -1,7 +1,9 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -12,8 +14,32 @@ import (
 
 // Some changes depend on rows outside their conversation: blocks, invitations, uploads, and the successor.
 // Their checks follow the append in the same pipeline, and roll the transaction back by calling
-// catbird_refuse. Such a change is therefore alone in its transaction. Each check applies only if
-// the append has stored the batch, so a repeated request is never refused.
+// catbird_refuse. Refusals are rare, so such a change shares a transaction with others first, and gets
+// its own only after a refusal. Each check applies only if the append has stored the batch, so a
+// repeated request is never refused.
+
+// splitBatches returns the indexes of the batches that can share a transaction, and those of the others.
+// A replacement and a direct conversation need locks beyond their own row. The append checks all key
+// packages before it consumes any, so only one batch can use those of an account.
+func splitBatches(batches []*conversation.WriteBatch) (shared, separate []int) {
+	owners := map[string]int{} // the first batch that uses an account's key packages
+	for i, wb := range batches {
+		alone := wb.ReplacedBy != "" || wb.Completes != "" || len(batches) == 1 && wb.Refusable()
+		for _, k := range wb.KeyPackages {
+			first, found := owners[conversation.Account(k.DID)]
+			if !found {
+				owners[conversation.Account(k.DID)] = i
+			}
+			alone = alone || found && first != i
+		}
+		if alone {
+			separate = append(separate, i)
+		} else {
+			shared = append(shared, i)
+		}
+	}
+	return shared, separate
+}
 
 // refusedState is the SQLSTATE that catbird_refuse raises.
 const refusedState = "CB001"
@@ -34,11 +60,13 @@ SELECT CASE
 FROM conversations c JOIN conversations s ON s.id = @successor WHERE c.id = @convo AND ` + convoWritten
 
 // queueChecks queues the checks of writes, after their members are written. Blocks come first,
-// because the append reports a missing key package before any other check runs.
+// because the append reports a missing key package before any other check runs. The writes are
+// ordered by their inviters, whose locks the checks take.
 func queueChecks(b *pgx.Batch, writes []*write) {
-	for _, w := range writes {
+	byInviter := func(a, b *write) int { return cmp.Compare(inviterOf(a.batch), inviterOf(b.batch)) }
+	for _, w := range slices.SortedStableFunc(slices.Values(writes), byInviter) {
 		wb := w.batch
-		if uses := newUseColumns(wb.KeyPackageUses); len(uses.caller) > 0 {
+		if uses := newUseColumns(w); len(uses.caller) > 0 {
 			b.Queue(checkBlocksSQL, pgx.NamedArgs{"convo": wb.Convo, "owners": uses.owner, "caller": uses.caller[0]})
 		}
 		if wb.ReplacedBy != "" {

@@ -91,7 +91,7 @@ func tests() []test {
 		appendTests, deletionTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
 		decisionTests, bookmarkTests,
-		blockTests, invitationTests, groupTests,
+		blockTests, invitationTests, refusalTests, groupTests,
 		uploadTests, attachmentTests, fileStoreTests, reportTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,
 		concurrencyTests, transcriptTests, periodTests, deviceHistoryTests, retentionTests, pushTests, propertyTests,
