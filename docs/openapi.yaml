@@ -2790,7 +2790,7 @@ paths:
         - OutcomeUnknown
   /xrpc/blue.catbird.mls.reportMessage:
     post:
-      description: Reveals a typed message to the operator. The server verifies `content` against the message's report tag. A repeat returns the same `reportId`.
+      description: Reveals a message and its `earlier` versions to the operator. The server verifies each `content` against its report tag. With `sender`, a version without proof is marked as unproven instead of being refused. A repeat returns the same `reportId`.
       operationId: reportMessage
       requestBody:
         content:
@@ -2815,13 +2815,25 @@ paths:
                   maxLength: 256
                   pattern: ^[!-~]+$
                   type: string
+                earlier:
+                  description: The other versions of an edited message, newest first.
+                  items:
+                    $ref: '#/components/schemas/reportedVersion'
+                  maxItems: 99
+                  type: array
                 reason:
+                  type: string
+                sender:
+                  description: The account that has sent the message. It permits versions without proof, whose content may be empty.
                   type: string
                 seq:
                   description: A position in the log, which numbers messages and commits together from 1.
                   format: int64
                   minimum: 0
                   type: integer
+                untyped:
+                  description: True if the content is text, and not a typed message.
+                  type: boolean
               required:
                 - convoId
                 - seq
@@ -2834,6 +2846,9 @@ paths:
             application/json:
               schema:
                 properties:
+                  proven:
+                    description: True if report tags prove all versions. Missing if a node of release 0.3 has responded, which ignores earlier.
+                    type: boolean
                   reportId:
                     type: string
                 required:
@@ -4475,6 +4490,39 @@ components:
       required:
         - kind
         - did
+      type: object
+    reportedVersion:
+      properties:
+        content:
+          oneOf:
+            - properties:
+                $bytes:
+                  contentEncoding: base64
+                  description: Base64.
+                  type: string
+              required:
+                - $bytes
+              type: object
+            - contentEncoding: base64
+              description: Base64.
+              type: string
+        convoId:
+          description: The MLS group id in lower-case hexadecimal.
+          maxLength: 256
+          pattern: ^[!-~]+$
+          type: string
+        seq:
+          description: A position in the log, which numbers messages and commits together from 1.
+          format: int64
+          minimum: 0
+          type: integer
+        untyped:
+          description: True if the content is text, and not a typed message.
+          type: boolean
+      required:
+        - convoId
+        - seq
+        - content
       type: object
     supplyView:
       properties:

@@ -15,6 +15,8 @@ type Reports interface {
 	// AddReport stores a report, unless one has its ID. It returns QuotaExceeded if the reporter has too
 	// many open ones. The store sets CreatedAt.
 	AddReport(ctx context.Context, r Report) error
+	// FindKeptUpload returns an upload that an open report keeps, or UploadNotFound.
+	FindKeptUpload(ctx context.Context, report, id string) (Upload, error)
 	// ListReports returns reports, oldest first.
 	ListReports(ctx context.Context, q ReportsQuery) ([]Report, error)
 	// CloseReport closes a report, unless it is closed or does not exist.
@@ -28,7 +30,7 @@ type Reports interface {
 	DeleteReports(ctx context.Context, age time.Duration, limit int) (int, error)
 }
 
-// Report is a message whose content and sender the server has verified.
+// Report is a message that a member has revealed. The server has verified Content, which may be empty.
 type Report struct {
 	ID        string     `json:"id"`
 	Reporter  string     `json:"reporter"`
@@ -41,11 +43,18 @@ type Report struct {
 	ClosedAt  *time.Time `json:"closedAt,omitempty"`
 	Note      string     `json:"note,omitempty"` // by the operator who closed it
 	Content   []byte     `json:"content,omitempty"`
+	// Unproven means that the server could not verify some version of the message.
+	Unproven bool `json:"unproven,omitempty"`
+	// Versions encodes the versions of the message other than Content.
+	Versions []byte `json:"-"`
+	// Uploads are the ids of the message's files, for AddReport. Those that any message still has stay
+	// until the report is closed or deleted, also if their owner is erased.
+	Uploads []string `json:"-" db:"-"`
 }
 
 // ReportsQuery selects reports.
 type ReportsQuery struct {
-	// ID selects one report, open or closed. Only then does the result have its Content.
+	// ID selects one report, open or closed. Only then does the result have its Content and Versions.
 	ID string
 	// Closed includes closed reports.
 	Closed bool
@@ -63,7 +72,7 @@ type OpenReports struct {
 
 // Check returns QuotaExceeded unless r fits or is already stored.
 func (o OpenReports) Check(r Report) error {
-	if o.Repeated || o.Count < conversation.MaxOpenReports && o.Bytes+int64(len(r.Content)) <= conversation.MaxOpenReportBytes {
+	if o.Repeated || o.Count < conversation.MaxOpenReports && o.Bytes+int64(len(r.Content)+len(r.Versions)) <= conversation.MaxOpenReportBytes {
 		return nil
 	}
 	return conversation.NewError(conversation.QuotaExceeded, "an account can have %d open reports with %d MiB; try again when the operator has closed some",

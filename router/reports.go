@@ -1,75 +1,143 @@
 package router
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"catbird/conversation"
 	"catbird/internal/mimi"
 	"catbird/persistence"
+	"catbird/router/moderation"
 	"catbird/router/xrpc"
 )
 
 type reportMessageInput struct {
+	ConvoID string            `json:"convoId" xrpc:"required"`
+	Seq     int64             `json:"seq" xrpc:"required"`
+	Content xrpc.Bytes        `json:"content" xrpc:"required"`
+	Reason  string            `json:"reason"`
+	Sender  string            `json:"sender"`
+	Untyped bool              `json:"untyped"`
+	Earlier []reportedVersion `json:"earlier"`
+}
+
+type reportedVersion struct {
 	ConvoID string     `json:"convoId" xrpc:"required"`
 	Seq     int64      `json:"seq" xrpc:"required"`
 	Content xrpc.Bytes `json:"content" xrpc:"required"`
-	Reason  string     `json:"reason"`
+	Untyped bool       `json:"untyped"`
 }
 
 type reportMessageOutput struct {
 	ReportID string `json:"reportId"`
+	// Proven is always set. Its absence shows that a node of release 0.3 has ignored earlier.
+	Proven *bool `json:"proven,omitempty"`
 }
 
-func (in *reportMessageInput) validate() error {
-	switch {
-	case len(in.Content) == 0:
-		return conversation.NewError(conversation.InvalidRequest, "content: must not be empty")
-	case len(in.Content) > conversation.MaxMessage:
-		return conversation.NewError(conversation.MessageTooLarge, "content: more than %d bytes", conversation.MaxMessage)
-	case utf8.RuneCountInString(in.Reason) > conversation.MaxReportReason:
-		return conversation.NewError(conversation.InvalidRequest, "reason: must have at most %d characters", conversation.MaxReportReason)
+// versions validates the request, and returns its versions of the message, newest first.
+func (in *reportMessageInput) versions() ([]reportedVersion, error) {
+	all, size := append([]reportedVersion{{in.ConvoID, in.Seq, in.Content, in.Untyped}}, in.Earlier...), 0
+	for i, v := range all {
+		var err error
+		if all[i].ConvoID, err = conversation.ParseConvoID(v.ConvoID); err != nil {
+			return nil, err
+		}
+		if size += len(v.Content); len(v.Content) == 0 && in.Sender == "" {
+			return nil, conversation.NewError(conversation.InvalidRequest, "content: must not be empty")
+		}
 	}
-	return nil
+	switch {
+	case len(all) > conversation.MaxReportVersions:
+		return nil, conversation.NewError(conversation.InvalidRequest, "earlier: must have fewer than %d versions", conversation.MaxReportVersions)
+	case size > conversation.MaxMessage:
+		return nil, conversation.NewError(conversation.MessageTooLarge, "content: more than %d bytes", conversation.MaxMessage)
+	case utf8.RuneCountInString(in.Reason) > conversation.MaxReportReason:
+		return nil, conversation.NewError(conversation.InvalidRequest, "reason: must have at most %d characters", conversation.MaxReportReason)
+	case in.Sender != "" && !conversation.IsValidDID(in.Sender):
+		return nil, conversation.NewError(conversation.InvalidRequest, "sender: is not a DID")
+	}
+	return all, nil
 }
 
-// reportMessage stores the content of a message for the operator, if the message's report tag proves it.
-func (rt *Router) reportMessage(r *request, in *reportMessageInput) (reportMessageOutput, error) {
-	convo, err := r.setConvo(in.ConvoID)
-	if err != nil {
-		return reportMessageOutput{}, err
+// reportMessage stores the versions of a message for the operator. If the request names the sender, a
+// version that its report tag does not prove is marked as unproven. Otherwise it is refused.
+func (rt *Router) reportMessage(r *request, in *reportMessageInput) (out reportMessageOutput, err error) {
+	if _, err := r.setConvo(in.ConvoID); err != nil {
+		return out, err
 	}
 	in.Reason = strings.TrimSpace(in.Reason)
-	if err := in.validate(); err != nil {
-		return reportMessageOutput{}, err
+	versions, err := in.versions()
+	if err != nil {
+		return out, err
 	}
 	r.mayHaveWritten = false
-	m, tag, err := rt.findReported(r, in.Seq)
-	if err != nil {
-		return reportMessageOutput{}, err
-	}
-	if err := checkProof(convo, m.Sender, tag, in.Content); err != nil {
-		return reportMessageOutput{}, err
+	sender, evidence := in.Sender, make([]moderation.Evidence, len(versions))
+	for i, v := range versions {
+		evidence[i], sender, err = rt.examine(r, v, sender)
+		// The caller must belong to the first conversation. Its predecessors may be gone.
+		excused := conversation.CodeOf(err) == conversation.InvalidReport || i > 0 && isInaccessible(err)
+		if err != nil && (in.Sender == "" || !excused) {
+			return out, err
+		}
 	}
 	reporter := conversation.Account(r.caller)
-	id := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %x", reporter, convo, m.Sender, tag)) // the same for a repetition of the message
-	report := persistence.Report{
-		ID: hex.EncodeToString(id[:8]), Reporter: reporter, Sender: conversation.Account(m.Sender),
-		Convo: convo, Seq: m.Seq, SentAt: m.CreatedAt, Reason: in.Reason, Content: in.Content,
+	report, err := moderation.WithEvidence(persistence.Report{
+		ID: reportID(reporter, sender, evidence), Reporter: reporter, Sender: conversation.Account(sender), Reason: in.Reason,
+	}, evidence)
+	if err != nil {
+		return out, err
 	}
 	r.mayHaveWritten = true
-	return reportMessageOutput{report.ID}, rt.config.Store.AddReport(r.ctx, report)
+	return reportMessageOutput{report.ID, new(!report.Unproven)}, rt.config.Store.AddReport(r.ctx, report)
+}
+
+func isInaccessible(err error) bool {
+	return slices.Contains([]conversation.Code{conversation.NotMember, conversation.ConvoNotFound, conversation.NotAccepted}, conversation.CodeOf(err))
+}
+
+// reportID is the same for a repetition of a proved message, which has another seq.
+func reportID(reporter, sender string, versions []moderation.Evidence) string {
+	var b []byte
+	for _, v := range versions {
+		b = fmt.Appendf(b, "%q %q %q %x", reporter, v.Convo, sender, mimi.Tag(v.Content))
+		if v.Unproven {
+			b = fmt.Appendf(b, " unproven %d", v.Seq)
+		}
+	}
+	id := sha256.Sum256(b)
+	return hex.EncodeToString(id[:8])
+}
+
+// examine compares a version with the log. If sender is empty, it returns the one in the log. With an
+// error, the evidence is unproven.
+func (rt *Router) examine(r *request, v reportedVersion, sender string) (moderation.Evidence, string, error) {
+	e := moderation.Evidence{Convo: v.ConvoID, Seq: v.Seq, Content: v.Content, Untyped: v.Untyped, Unproven: true}
+	m, tag, err := rt.findReported(r, v.ConvoID, v.Seq)
+	if err != nil {
+		return e, sender, err
+	}
+	if sender = cmp.Or(sender, m.Sender); conversation.Account(m.Sender) != conversation.Account(sender) {
+		return e, sender, conversation.NewError(conversation.InvalidReport, "earlier: a version has another sender")
+	}
+	e.SentAt = m.CreatedAt
+	if err := checkProof(v.ConvoID, m.Sender, tag, v.Content); err != nil {
+		return e, sender, err
+	}
+	e.Unproven, e.Untyped = false, false
+	return e, sender, nil
 }
 
 // findReported returns a message or a tombstone that the caller can read, and its report tag. The
 // error is the same for an entry that does not exist and for one outside the caller's periods.
-func (rt *Router) findReported(r *request, seq int64) (m persistence.Message, tag []byte, err error) {
+func (rt *Router) findReported(r *request, convo string, seq int64) (m persistence.Message, tag []byte, err error) {
 	page, err := rt.config.Store.Messages(r.ctx, persistence.MessagesQuery{
-		Convo: r.convo, Caller: r.caller, SinceSeq: new(max(seq, 1) - 1), Limit: 1, Tombstones: true,
+		Convo: convo, Caller: r.caller, SinceSeq: new(max(seq, 1) - 1), Limit: 1, Tombstones: true,
 	})
 	if err != nil {
 		return m, nil, err
@@ -79,7 +147,7 @@ func (rt *Router) findReported(r *request, seq int64) (m persistence.Message, ta
 	}
 	m = page.Messages[0]
 	if m.Deleted {
-		tag, err = rt.config.Store.ReportTag(r.ctx, r.convo, m.ID)
+		tag, err = rt.config.Store.ReportTag(r.ctx, convo, m.ID)
 		return m, tag, err
 	}
 	tag, _ = conversation.ReportTag(m.Ciphertext)
@@ -92,7 +160,7 @@ func checkProof(convo, sender string, tag, content []byte) error {
 	if len(tag) == 0 {
 		return conversation.NewError(conversation.InvalidReport, "seq: the message has no report tag, so its content cannot be proved")
 	}
-	if !hmac.Equal(tag, mimi.Tag(content)) {
+	if len(content) == 0 || !hmac.Equal(tag, mimi.Tag(content)) {
 		return conversation.NewError(conversation.InvalidReport, "content: is not the content of this message")
 	}
 	if c, _ := mimi.Decode(content); !c.IsFrom(sender, convo) && !c.IsFrom(conversation.Account(sender), convo) {

@@ -1,6 +1,9 @@
 package catbird
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // ReportMessage is the input of [Caller.ReportMessage].
 type ReportMessage struct {
@@ -9,11 +12,35 @@ type ReportMessage struct {
 	// Content is the decrypted message, exactly as it was received.
 	Content []byte `json:"content"`
 	Reason  string `json:"reason,omitempty"`
+	// Sender is the account that has sent the message. With it, a version that cannot be proved is marked as
+	// unproven instead of being refused, and its content may be empty.
+	Sender string `json:"sender,omitempty"`
+	// Untyped means that Content is text, and not a typed message.
+	Untyped bool `json:"untyped,omitempty"`
+	// Earlier are the other versions of an edited message, newest first. Nodes of release 0.3 ignore them.
+	Earlier []ReportedVersion `json:"earlier,omitempty"`
 }
 
-// ReportMessage reveals a typed message to the operator, and returns the id of the report. It fails
-// with InvalidReport unless the message's report tag proves the content.
+// ReportedVersion is an earlier version of a reported message. Its fields are those of [ReportMessage].
+type ReportedVersion struct {
+	ConvoID string `json:"convoId"`
+	Seq     int64  `json:"seq"`
+	Content []byte `json:"content"`
+	Untyped bool   `json:"untyped,omitempty"`
+}
+
+// ReportMessage reveals a message to the operator, and returns the id of the report. Without
+// Sender, it fails with InvalidReport unless report tags prove all versions.
 func (a *Caller) ReportMessage(ctx context.Context, in ReportMessage) (id string, err error) {
+	if in.Content == nil { // null would count as missing
+		in.Content = []byte{}
+	}
+	in.Earlier = slices.Clone(in.Earlier)
+	for i, v := range in.Earlier {
+		if v.Content == nil {
+			in.Earlier[i].Content = []byte{}
+		}
+	}
 	var out struct {
 		ReportID string `json:"reportId"`
 	}

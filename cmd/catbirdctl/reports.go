@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"catbird/internal/mimi"
 	"catbird/router/admin"
 	"catbird/router/moderation"
 )
@@ -53,19 +54,26 @@ func writeReports(w io.Writer, p admin.ReportsPage) error {
 		return printLine(w, "There are no reports to list.")
 	}
 	t := newTable(w)
-	t.row("REPORT", "STATE", "REPORTED", "SENDER", "REASON")
+	t.row("REPORT", "STATE", "REPORTED", "SENDER", "PROOF", "REASON")
 	for _, r := range p.Reports {
 		state := "open"
 		if r.ClosedAt != nil {
 			state = "closed"
 		}
-		t.row(r.ID, state, formatTime(r.CreatedAt), r.Sender, summarize(r.Reason))
+		t.row(r.ID, state, formatTime(r.CreatedAt), r.Sender, proofOf(r.Unproven), summarize(r.Reason))
 	}
 	if err := t.Flush(); err != nil || p.Cursor == "" {
 		return err
 	}
 	fmt.Fprintln(w)
 	return printLine(w, "There may be more: add --cursor %s", p.Cursor)
+}
+
+func proofOf(unproven bool) string {
+	if unproven {
+		return "UNPROVEN"
+	}
+	return "verified"
 }
 
 // summarize returns the start of a text on one line.
@@ -79,12 +87,19 @@ func summarize(text string) string {
 }
 
 func writeReport(w io.Writer, r moderation.Report) error {
+	versions := r.Versions
+	if len(versions) == 0 { // from a node of release 0.3
+		versions = []moderation.Version{{Evidence: moderation.Evidence{SentAt: r.SentAt}, Decoded: r.Decoded}}
+	}
 	t := newTable(w)
 	t.row("report", r.ID)
 	t.row("reporter", r.Reporter)
 	t.row("reported", formatTime(r.CreatedAt))
 	t.row("sender", r.Sender)
-	t.row("sent", formatTime(r.SentAt))
+	t.row("proof", proofOf(r.Unproven))
+	if !versions[0].SentAt.IsZero() {
+		t.row("sent", formatTime(r.SentAt))
+	}
 	t.row("conversation", r.Convo)
 	t.row("seq", r.Seq)
 	if r.ClosedAt != nil {
@@ -95,22 +110,55 @@ func writeReport(w io.Writer, r moderation.Report) error {
 	}
 	writeQuoted(w, "Reason, in the reporter's words:", r.Reason)
 	writeQuoted(w, "Operator's note:", r.Note)
-	switch {
-	case r.Text == "" && len(r.Files) == 0:
-		fmt.Fprintln(w, "\nThe message has no text or file that clients show. --json prints its bytes.")
-	case r.Edit:
-		writeQuoted(w, "Verified text of an edit:", r.Text)
-	default:
-		writeQuoted(w, "Verified text:", r.Text)
+	firstFile := 1
+	for i, v := range versions {
+		if len(versions) > 1 {
+			fmt.Fprintf(w, "\nVersion %d of %d, seq %d of conversation %s", len(versions)-i, len(versions), v.Seq, sanitize(v.Convo))
+			if !v.SentAt.IsZero() {
+				fmt.Fprint(w, ", sent ", formatTime(v.SentAt))
+			}
+			fmt.Fprintln(w)
+		}
+		writeText(w, v)
+		if err := writeReportedFiles(w, v.Files, firstFile); err != nil {
+			return err
+		}
+		firstFile += len(v.Files)
 	}
-	if len(r.Files) == 0 {
+	return nil
+}
+
+func writeText(w io.Writer, v moderation.Version) {
+	title := "Verified text"
+	if v.Unproven {
+		title = "UNPROVEN text"
+		fact := "The log has a message by this sender, but does not prove its content."
+		if v.SentAt.IsZero() {
+			fact = "The log has no such message by this sender."
+		}
+		fmt.Fprintf(w, "\nUNPROVEN: the reporter may have made this up. %s\n", fact)
+	}
+	switch {
+	case v.Unproven && len(v.Content) == 0:
+		fmt.Fprintln(w, "\nThe reporter no longer has the content.")
+	case v.Text == "" && len(v.Files) == 0:
+		fmt.Fprintln(w, "\nThe message has no text or file that clients show. --json prints its bytes.")
+	case v.Edit:
+		writeQuoted(w, title+" of an edit:", v.Text)
+	default:
+		writeQuoted(w, title+":", v.Text)
+	}
+}
+
+func writeReportedFiles(w io.Writer, files []mimi.File, firstNumber int) error {
+	if len(files) == 0 {
 		return nil
 	}
 	fmt.Fprintln(w)
-	t = newTable(w)
+	t := newTable(w)
 	t.row("FILE", "BYTES", "TYPE", "NAME", "DESCRIPTION")
-	for i, f := range r.Files {
-		t.row(i+1, max(f.Size, gcmTagSize)-gcmTagSize, f.Type, f.Name, f.Description)
+	for i, f := range files {
+		t.row(firstNumber+i, max(f.Size, gcmTagSize)-gcmTagSize, f.Type, f.Name, f.Description)
 	}
 	return t.Flush()
 }

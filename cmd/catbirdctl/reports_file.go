@@ -68,7 +68,7 @@ func (c *reportFileCmd) fetch(ctx context.Context, node *admin.Client) ([]byte, 
 	if err != nil {
 		return nil, fmt.Errorf("downloading the file (check --url): %w", err)
 	}
-	return decryptFile(report.Files[c.Number-1], encrypted)
+	return decryptFile(report.AllFiles()[c.Number-1], encrypted)
 }
 
 func fetchEncrypted(ctx context.Context, d admin.Download) ([]byte, error) {

@@ -168,18 +168,109 @@ func TestReportsOfDisappearedMessagesAndTheirLimit(t *testing.T) {
 	})
 }
 
-func TestReportedFile(t *testing.T) {
+// claim reports the versions of a message by m.sender, newest first, and returns what the operator sees.
+func (m *moderated) claim(versions ...catbird.ReportedVersion) moderation.Report {
+	m.t.Helper()
+	v := versions[0]
+	id, err := m.api.As(m.reporter).ReportMessage(m.t.Context(), catbird.ReportMessage{
+		ConvoID: v.ConvoID, Seq: v.Seq, Content: v.Content, Untyped: v.Untyped, Sender: m.sender, Earlier: versions[1:],
+	})
+	m.expect(err, "", "report")
+	report, err := m.node.Admin(m.t).Report(m.t.Context(), id)
+	m.expect(err, "", "read the report")
+	return report
+}
+
+func (m *moderated) sent(did string, content []byte, uploads ...string) catbird.ReportedVersion {
+	m.t.Helper()
+	return catbird.ReportedVersion{ConvoID: m.convo, Seq: m.send(did, content, catbird.SendMessage{Attachments: uploads}), Content: content}
+}
+
+func TestReportsWithVersionsOrWithoutProof(t *testing.T) {
 	t.Parallel()
-	m := newModerated(t, harness.SQLite(t))
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
+		m := newModerated(t, database)
+		rude, nice, other := m.sent(m.sender, m.text("rude")), m.sent(m.sender, m.text("nice")), m.sent(m.third, m.text("other"))
+		m.expect(m.api.As(m.sender).DeleteMessages(t.Context(), m.convo, rude.Seq), "", "delete the first version")
+		alone, both := m.report(m.reporter, nice.Seq, nice.Content, "", "the edit alone"), m.claim(nice, rude)
+		if both.ID == alone || m.claim(nice).ID != alone || m.claim(nice, rude).ID != both.ID || both.Unproven || both.Text != "nice" {
+			t.Errorf("the edit alone is report %s, and both versions are %+v", alone, both)
+		}
+		m.tool([]string{"reports", "show", both.ID}, "Version 2 of 2", "Verified text:\n  | nice", "Version 1 of 2", "Verified text:\n  | rude")
+
+		const logged, unlogged = "does not prove its content", "no such message"
+		for want, v := range map[[2]string]catbird.ReportedVersion{
+			{"| forged", logged}:      {ConvoID: m.convo, Seq: nice.Seq, Content: m.text("forged")},
+			{"| plain", logged}:       {ConvoID: m.convo, Seq: nice.Seq, Content: []byte("plain"), Untyped: true},
+			{"no longer has", logged}: {ConvoID: m.convo, Seq: rude.Seq},
+			{"| lost", unlogged}:      {ConvoID: m.convo, Seq: 999, Content: m.text("lost")},
+			{"| other", unlogged}:     other,
+		} {
+			r := m.claim(v)
+			if !r.Unproven || r.Text != "" || len(r.Content) > 0 {
+				t.Errorf("%s: a tool of release 0.3 would show %+v as verified", want[0], r)
+			}
+			if out := m.tool([]string{"reports", "show", r.ID}, "UNPROVEN", want[0], want[1]); strings.Contains(strings.ToLower(out), "verified") {
+				t.Errorf("%s is shown as verified", want[0])
+			}
+		}
+		mixed := m.claim(nice, catbird.ReportedVersion{ConvoID: "abcd", Seq: 1, Content: m.text("in a lost predecessor")})
+		m.tool([]string{"reports", "show", mixed.ID}, "Verified text:\n  | nice", "UNPROVEN text:\n  | in a lost predecessor")
+		if out := m.tool([]string{"reports"}); strings.Count(out, "UNPROVEN") != 6 || strings.Count(out, "verified") != 2 {
+			t.Errorf("want 6 reports without proof, and 2 with it: %s", out)
+		}
+
+		refused := func(did string, code conversation.Code, sender string, earlier ...catbird.ReportedVersion) {
+			in := catbird.ReportMessage{ConvoID: m.convo, Seq: nice.Seq, Content: nice.Content, Sender: sender, Earlier: earlier}
+			_, err := m.api.As(did).ReportMessage(t.Context(), in)
+			m.expect(err, code, "a refused report")
+		}
+		refused("did:plc:stranger", conversation.NotMember, m.sender)
+		refused(m.reporter, conversation.InvalidReport, "", other)
+		refused(m.reporter, conversation.InvalidRequest, "mallory")
+		refused(m.reporter, conversation.InvalidRequest, m.sender, slices.Repeat([]catbird.ReportedVersion{rude}, conversation.MaxReportVersions)...)
+	})
+}
+
+// picture uploads a file, and returns its id and a message that has it.
+func (m *moderated) picture(data string) (upload string, content []byte) {
+	t := m.t
 	key, nonce := bytes.Repeat([]byte{1}, 16), bytes.Repeat([]byte{2}, 12)
 	block, _ := aes.NewCipher(key)
 	gcm, _ := cipher.NewGCM(block)
-	encrypted := gcm.Seal(nil, nonce, []byte("a picture"), nil)
+	encrypted := gcm.Seal(nil, nonce, []byte(data), nil)
 	upload, err := m.api.As(m.sender).Upload(t.Context(), m.convo, bytes.NewReader(encrypted), int64(len(encrypted)))
 	m.expect(err, "", "upload")
 	hash := sha256.Sum256(encrypted)
 	file := []any{6, "", 2, "image/png", "catbird:" + m.convo + "/" + upload, 0, len(encrypted), 1, key, nonce, []byte{}, 1, hash[:], "", "cat.png"}
-	content := m.content(1, "", 3, 1, []any{[]any{1, "", 1, "text/plain", []byte("look")}, file})
+	return upload, m.content(1, "", 3, 1, []any{[]any{1, "", 1, "text/plain", []byte("look")}, file})
+}
+
+func TestErasureKeepsTheFilesOfOpenReports(t *testing.T) {
+	t.Parallel()
+	m := newModerated(t, harness.SQLite(t))
+	upload, content := m.picture("first")
+	first := m.sent(m.sender, content, upload)
+	upload, content = m.picture("the edit")
+	edit := m.sent(m.sender, content, upload)
+	id := m.claim(edit, first).ID
+	m.tool([]string{"erase", m.sender, "--yes"})
+	for number, want := range map[string]string{"1": "8 verified bytes", "2": "5 verified bytes"} {
+		m.tool([]string{"reports", "file", id, number, "--output", filepath.Join(t.TempDir(), "evidence"), "--url", m.node.URL}, want)
+	}
+	_, err := m.api.As(m.third).GetDownload(t.Context(), m.convo, upload)
+	m.expect(err, conversation.UploadNotFound, "a member's download")
+	m.tool([]string{"reports", "close", id})
+	if _, err := m.node.Admin(t).ReportedFile(t.Context(), id, 1); err == nil {
+		t.Error("the file has outlasted its report")
+	}
+	m.tool([]string{"reports", "show", m.claim(first).ID}, m.sender, "UNPROVEN text:\n  | look")
+}
+
+func TestReportedFile(t *testing.T) {
+	t.Parallel()
+	m := newModerated(t, harness.SQLite(t))
+	upload, content := m.picture("a picture")
 	id := m.report(m.reporter, m.send(m.sender, content, catbird.SendMessage{Attachments: []string{upload}}), content, "", "report")
 	m.tool([]string{"reports", "show", id}, "| look", "cat.png")
 	path := filepath.Join(t.TempDir(), "evidence")

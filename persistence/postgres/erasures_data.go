@@ -82,7 +82,8 @@ func (s *Store) ForgetMember(ctx context.Context, convo, did string) error {
 // is limited for each account.
 var eraseAccountSQL = []string{
 	`UPDATE catbird_uploads SET deleted = true, expires_at = created_at, key = NULL WHERE account = @account AND id = ANY(ARRAY(
-		SELECT id FROM catbird_uploads WHERE account = @account AND NOT deleted LIMIT @limit))`,
+		SELECT id FROM catbird_uploads u WHERE account = @account AND NOT deleted
+			AND NOT EXISTS (SELECT FROM catbird_report_files f WHERE f.account = u.account AND f.upload_id = u.id) LIMIT @limit))`,
 	`DELETE FROM {key_packages} WHERE id = ANY(ARRAY(SELECT id FROM {key_packages} WHERE {key_package_account} = @account LIMIT @limit))`,
 	`DELETE FROM catbird_used_key_packages WHERE (did, hash) IN (SELECT did, hash FROM catbird_used_key_packages WHERE did = ANY(ARRAY(
 		SELECT @account::text UNION SELECT did FROM catbird_removed_devices WHERE account = @account

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -17,18 +18,30 @@ const (
 	lockReportsSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird reports of ' || @account, 0))`
 
 	openReportsSQL = `
-SELECT count(*), coalesce(sum(octet_length(content)), 0)::bigint, EXISTS (SELECT FROM catbird_reports WHERE account = @account AND id = @id)
+SELECT count(*), coalesce(sum(octet_length(content) + coalesce(octet_length(versions), 0)), 0)::bigint, EXISTS (SELECT FROM catbird_reports WHERE account = @account AND id = @id)
 FROM catbird_reports WHERE account = @account AND closed_at IS NULL`
 
 	insertReportSQL = `
-INSERT INTO catbird_reports (account, id, sender, convo_id, seq, sent_at, created_at, deliver_at, reason, content)
-VALUES (@account, @id, @sender, @convo, @seq, @sent, now(), now(), @reason, @content)`
+INSERT INTO catbird_reports (account, id, sender, convo_id, seq, sent_at, created_at, deliver_at, reason, content, unproven, versions)
+VALUES (@account, @id, @sender, @convo, @seq, @sent, now(), now(), @reason, @content, @unproven, @versions)`
+
+	// keepUploadsSQL waits for a concurrent deletion or cleanup of an upload, and then checks it again.
+	keepUploadsSQL = `
+WITH kept AS (
+	UPDATE catbird_uploads SET key = NULL, expires_at = greatest(expires_at, now() + @retention::interval)
+	WHERE id = ANY(@uploads::text[]) AND attached AND NOT deleted AND expires_at > now() RETURNING account, id
+)
+INSERT INTO catbird_report_files (account, upload_id, report_id, expires_at) SELECT account, id, @id, now() + @retention::interval FROM kept`
+
+	findKeptUploadSQL = `
+SELECT u.id, u.size, u.confirmed FROM catbird_uploads u JOIN catbird_report_files f ON f.account = u.account AND f.upload_id = u.id
+WHERE u.id = @id AND f.report_id = @report AND NOT u.deleted AND u.expires_at > now()`
 
 	findReportSQL = `
-SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, content FROM catbird_reports WHERE id = @id`
+SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, content, unproven, versions FROM catbird_reports WHERE id = @id`
 
 	listReportsSQL = `
-SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, NULL::bytea FROM catbird_reports
+SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, NULL::bytea, unproven, NULL::bytea FROM catbird_reports
 WHERE (created_at, id) > (@after_time::timestamptz, @after_id::text) AND (@closed::boolean OR closed_at IS NULL)
 ORDER BY created_at, id LIMIT @limit`
 
@@ -63,6 +76,7 @@ func (s *Store) ReportTag(ctx context.Context, convo, messageID string) ([]byte,
 func (s *Store) AddReport(ctx context.Context, r persistence.Report) error {
 	args := pgx.NamedArgs{
 		"account": r.Reporter, "id": r.ID, "sender": r.Sender, "convo": r.Convo, "seq": r.Seq, "sent": r.SentAt, "reason": r.Reason, "content": r.Content,
+		"unproven": r.Unproven, "versions": r.Versions, "uploads": r.Uploads, "retention": conversation.ReportRetention,
 	}
 	var refusal error
 	err := s.transaction(ctx, "add a report", func(ctx context.Context, conn *pgx.Conn) error {
@@ -79,6 +93,7 @@ func (s *Store) AddReport(ctx context.Context, r persistence.Report) error {
 		return send(ctx, conn, func(b *pgx.Batch) {
 			if refusal == nil && !open[0].Repeated {
 				b.Queue(insertReportSQL, args)
+				b.Queue(keepUploadsSQL, args)
 			}
 			b.Queue("COMMIT")
 		})
@@ -87,6 +102,15 @@ func (s *Store) AddReport(ctx context.Context, r persistence.Report) error {
 		return err
 	}
 	return refusal
+}
+
+// FindKeptUpload returns an upload that an open report keeps.
+func (s *Store) FindKeptUpload(ctx context.Context, report, id string) (persistence.Upload, error) {
+	found, err := selectAll[persistence.Upload](ctx, s, "find a reported upload", reads, findKeptUploadSQL, pgx.NamedArgs{"report": report, "id": id})
+	if len(found) == 0 {
+		return persistence.Upload{}, cmp.Or[error](err, conversation.ErrUploadNotFound)
+	}
+	return found[0], nil
 }
 
 // ListReports returns reports, oldest first.

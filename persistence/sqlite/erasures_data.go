@@ -62,7 +62,8 @@ func ofAccount(column string) string {
 // limited for each account. Deleting a used key package stores its hash, so the hashes go afterwards.
 var eraseAccount = []string{
 	`UPDATE catbird_uploads SET deleted = 1, expires_at = created_at, key = NULL WHERE account = @account AND id IN (
-		SELECT id FROM catbird_uploads WHERE account = @account AND NOT deleted LIMIT @limit)`,
+		SELECT id FROM catbird_uploads u WHERE account = @account AND NOT deleted
+			AND NOT EXISTS (SELECT 1 FROM catbird_report_files f WHERE f.account = u.account AND f.upload_id = u.id) LIMIT @limit)`,
 	`DELETE FROM catbird_key_packages WHERE id IN (SELECT id FROM catbird_key_packages WHERE ` + ofAccount("did") + ` LIMIT @limit)`,
 	`DELETE FROM catbird_used_key_packages WHERE (did, hash) IN (SELECT did, hash FROM catbird_used_key_packages WHERE ` + ofAccount("did") + ` LIMIT @limit)`,
 	`DELETE FROM catbird_key_package_uses WHERE id IN (

@@ -78,3 +78,20 @@ func TestMigrationPassesCreatorToAcceptedMember(t *testing.T) {
 		}
 	}
 }
+
+// Reports from before migration 66 name no uploads.
+func TestMigrationKeepsTheFilesOfOpenReports(t *testing.T) {
+	s := migratedFrom(t, 50, `
+		INSERT INTO conversations (id, creator_did, created_at, updated_at, group_id, catbird_last_activity) VALUES ('aa', 'alice', 1, 1, 'aa', 1);
+		INSERT INTO catbird_uploads (account, id, convo_id, size, sha256, attached, created_at, writable_until, expires_at)
+			SELECT 'alice', value, 'aa', 1, x'', 1, 1, 1, (unixepoch() + 3600) * 1000000 FROM json_each('["open", "closed"]');
+		INSERT INTO catbird_attachments (convo_id, seq, upload_id, account, expires_at) SELECT 'aa', length(id), id, account, expires_at FROM catbird_uploads;
+		INSERT INTO catbird_reports (account, id, sender, convo_id, seq, sent_at, created_at, closed_at, reason, content)
+			SELECT 'bob', id, account, 'aa', length(id), 1, unixepoch() * 1000000, iif(id = 'closed', 1, NULL), '', x'00' FROM catbird_uploads`)
+	if _, err := s.EraseAccountRows(t.Context(), "alice", 10); err != nil {
+		t.Fatal(err)
+	}
+	if taken, err := s.TakeExpiredUploads(t.Context(), 0, 10); err != nil || len(taken) != 1 || taken[0].ID != "closed" {
+		t.Errorf("the erasure deletes %v, %v, want only the file of the closed report", taken, err)
+	}
+}

@@ -12,15 +12,25 @@ import (
 const (
 	selectReportTag = `SELECT catbird_report_tag, ciphertext FROM messages WHERE id = @id AND convo_id = @convo`
 
-	selectOpenReports = `SELECT count(*), coalesce(sum(length(content)), 0), EXISTS (SELECT 1 FROM catbird_reports WHERE account = @account AND id = @id)
+	selectOpenReports = `SELECT count(*), coalesce(sum(length(content) + coalesce(length(versions), 0)), 0), EXISTS (SELECT 1 FROM catbird_reports WHERE account = @account AND id = @id)
 		FROM catbird_reports WHERE account = @account AND closed_at IS NULL`
 
-	insertReport = `INSERT INTO catbird_reports (account, id, sender, convo_id, seq, sent_at, created_at, deliver_at, reason, content)
-		VALUES (@account, @id, @sender, @convo, @seq, @sent, @now, @now, @reason, @content)`
+	insertReport = `INSERT INTO catbird_reports (account, id, sender, convo_id, seq, sent_at, created_at, deliver_at, reason, content, unproven, versions)
+		VALUES (@account, @id, @sender, @convo, @seq, @sent, @now, @now, @reason, @content, @unproven, nullif(@versions, x''))`
 
-	findReport = `SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, content FROM catbird_reports WHERE id = @id`
+	insertReportFiles = `INSERT INTO catbird_report_files (account, upload_id, report_id, expires_at)
+		SELECT account, id, @id, @now + @retention FROM catbird_uploads
+		WHERE id IN (SELECT value FROM json_each(@uploads)) AND attached AND NOT deleted AND expires_at > @now`
 
-	listReports = `SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, NULL FROM catbird_reports
+	keepUploads = `UPDATE catbird_uploads SET key = NULL, expires_at = max(expires_at, @now + @retention)
+		WHERE id IN (SELECT upload_id FROM catbird_report_files WHERE report_id = @id)`
+
+	findKeptUpload = `SELECT u.id, u.size, u.confirmed FROM catbird_uploads u JOIN catbird_report_files f ON f.account = u.account AND f.upload_id = u.id
+		WHERE u.id = @id AND f.report_id = @report AND NOT u.deleted AND u.expires_at > @now`
+
+	findReport = `SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, content, unproven, versions FROM catbird_reports WHERE id = @id`
+
+	listReports = `SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, NULL, unproven, NULL FROM catbird_reports
 		WHERE (created_at, id) > (@after_time, @after_id) AND (@closed OR closed_at IS NULL) ORDER BY created_at, id LIMIT @limit`
 
 	closeReport = `UPDATE catbird_reports SET closed_at = @now, note = @note WHERE id = @id AND closed_at IS NULL`
@@ -58,13 +68,27 @@ func (s *Store) AddReport(ctx context.Context, r persistence.Report) error {
 		if err := open.Check(r); err != nil || open.Repeated {
 			return err
 		}
-		if err := c.takeRoom(len(r.Content)); err != nil {
+		if err := c.takeRoom(len(r.Content) + len(r.Versions)); err != nil {
 			return err
 		}
-		_, err := c.exec(insertReport, account, id, sql.Named("sender", r.Sender), sql.Named("convo", r.Convo), sql.Named("seq", r.Seq),
-			sql.Named("sent", micros(r.SentAt)), namedNow(), sql.Named("reason", r.Reason), sql.Named("content", blob(r.Content)))
+		_, err := execAll(c, []string{insertReport, insertReportFiles, keepUploads}, account, id, sql.Named("sender", r.Sender), sql.Named("convo", r.Convo), sql.Named("seq", r.Seq),
+			sql.Named("sent", micros(r.SentAt)), namedNow(), sql.Named("reason", r.Reason), sql.Named("content", blob(r.Content)),
+			sql.Named("unproven", r.Unproven), sql.Named("versions", blob(r.Versions)),
+			sql.Named("uploads", jsonList(r.Uploads)), sql.Named("retention", conversation.ReportRetention.Microseconds()))
 		return err
 	})
+}
+
+// FindKeptUpload returns an upload that an open report keeps.
+func (s *Store) FindKeptUpload(ctx context.Context, report, id string) (u persistence.Upload, err error) {
+	err = s.query(ctx, "find a reported upload", func(c *conn) error {
+		found, err := c.row(findKeptUpload, sql.Named("report", report), sql.Named("id", id), namedNow()).found(uploadFields(&u)...)
+		if err == nil && !found {
+			return conversation.ErrUploadNotFound
+		}
+		return err
+	})
+	return u, err
 }
 
 // ListReports returns reports, oldest first.
@@ -78,7 +102,7 @@ func (s *Store) ListReports(ctx context.Context, q persistence.ReportsQuery) ([]
 			&r.ID, &r.Reporter, &r.Sender, &r.Convo, &r.Seq, (*storedTime)(&r.SentAt), &r.Reason,
 			(*storedTime)(&r.CreatedAt),
 			optionalTime{&r.ClosedAt},
-			&r.Note, &r.Content,
+			&r.Note, &r.Content, &r.Unproven, &r.Versions,
 		}
 	}, text, sql.Named("id", q.ID), sql.Named("closed", q.Closed), sql.Named("after_time", micros(q.AfterTime)),
 		sql.Named("after_id", q.AfterID), sql.Named("limit", q.Limit))

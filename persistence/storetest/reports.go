@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
+	"fmt"
 	"reflect"
 	"slices"
 	"testing"
@@ -17,6 +18,7 @@ import (
 var reportTests = []test{
 	{name: "ReportsAreDeliveredAndExpire", ownStore: true, run: testReportsAreDeliveredAndExpire},
 	{name: "ReportsAreListedAndClosed", run: reportsAreListedAndClosed},
+	{name: "OpenReportsKeepTheirFiles", ownStore: true, run: openReportsKeepTheirFiles},
 	{name: "ReportTagOutlastsDeletion", run: reportTagOutlastsDeletion},
 }
 
@@ -95,6 +97,45 @@ func reportsAreListedAndClosed(_ *testing.T, f *fixture) {
 	expect(persistence.ReportsQuery{Closed: true}, first, second)
 	expect(persistence.ReportsQuery{ID: first.ID}, first)
 	expect(persistence.ReportsQuery{ID: "unknown"})
+}
+
+func openReportsKeepTheirFiles(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo := f.convo(alice)
+	shared, single, unreported, unsent := f.arrived(convo, alice), f.arrived(convo, alice), f.arrived(convo, alice), f.arrived(convo, alice)
+	message := send(0, "files")
+	message.Attachments = []string{shared, single, unreported}
+	seq := f.executeDirect(convo, alice, message).Seq
+	for id, uploads := range map[string][]string{"a": {shared, single, single, unsent, "unknown"}, "b": {shared}} {
+		r := persistence.Report{ID: id, Reporter: bob, Sender: alice, Convo: convo, SentAt: now(), Content: []byte{}, Unproven: true, Versions: []byte("v"), Uploads: uploads}
+		f.ok(f.Store.AddReport(f.ctx, r), "add a report")
+		stored := f.findReport(id)[0]
+		equal(f, stored.Unproven && string(stored.Versions) == "v", true, "the report is unproven and has its versions")
+	}
+	expectDeleted := func(when string, want ...string) {
+		f.t.Helper()
+		taken, err := f.Store.TakeExpiredUploads(f.ctx, time.Hour, 10)
+		f.ok(err, "take expired uploads")
+		var got []string
+		for _, u := range taken {
+			got = append(got, u.ID)
+		}
+		equal(f, fmt.Sprint(slices.Sorted(slices.Values(got))), fmt.Sprint(slices.Sorted(slices.Values(want))), "files deleted "+when)
+	}
+	f.deleteMessages(convo, alice, seq)
+	expectDeleted("with the message", unreported)
+	_, err := f.Store.EraseAccountRows(f.ctx, alice, 10)
+	f.ok(err, "erase the owner")
+	expectDeleted("with the account", unsent)
+	_, err = f.Store.FindKeptUpload(f.ctx, "a", single)
+	f.ok(err, "find a file of the report")
+	_, err = f.Store.FindKeptUpload(f.ctx, "b", single)
+	f.failsWith(err, conversation.UploadNotFound, "find a file of another report")
+	f.ok(f.Store.CloseReport(f.ctx, "a", ""), "close a report")
+	expectDeleted("with the first report", single)
+	_, err = f.Store.DeleteReports(f.ctx, 0, 10)
+	f.ok(err, "delete old reports")
+	expectDeleted("with the last report", shared)
 }
 
 // testTag is the report tag of the messages from tagged.

@@ -68,10 +68,7 @@ const (
 	downloadLife   = 5 * time.Minute
 )
 
-var (
-	reportID = regexp.MustCompile(`^[0-9a-f]{16}$`)
-	fileURL  = regexp.MustCompile(`^catbird:([!-~]{1,256})/([\w-]{1,128})$`)
-)
+var reportID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 
 // limited returns a handler that runs f with the time limit of a request.
 func limited[T any](f func(context.Context, *http.Request) (T, error)) handler {
@@ -140,24 +137,28 @@ func (a *API) closeReport(ctx context.Context, r *http.Request) (moderation.Repo
 	return a.getReport(ctx, r)
 }
 
-// getReportedFile signs the download of a file that the sender or the reporter can download. It never
-// returns a URL from the message, which the sender has chosen.
+// getReportedFile signs the download of a file that the report keeps, or that the sender or the reporter
+// can download. It never returns a URL from the message, which the sender has chosen.
 func (a *API) getReportedFile(ctx context.Context, r *http.Request) (Download, error) {
 	report, err := a.getReport(ctx, r)
 	if err != nil {
 		return Download{}, err
 	}
 	n, err := strconv.Atoi(r.PathValue("number"))
-	if err != nil || n < 1 || n > len(report.Files) {
-		return Download{}, invalid("the message has no such file: it has %d", len(report.Files))
+	files := report.AllFiles()
+	if err != nil || n < 1 || n > len(files) {
+		return Download{}, invalid("the message has no such file: it has %d", len(files))
 	}
-	m, place := a.cfg.Moderation, fileURL.FindStringSubmatch(report.Files[n-1].URL)
-	if place == nil || m.Files == nil {
+	m := a.cfg.Moderation
+	convo, id, ok := moderation.ParseFileURL(files[n-1].URL)
+	if !ok || m.Files == nil {
 		return Download{}, conversation.NewError(conversation.UploadNotFound, "the file is not stored on this service")
 	}
-	upload, err := m.Store.FindUpload(ctx, place[1], report.Sender, place[2])
-	if conversation.CodeOf(err) == conversation.UploadNotFound {
-		upload, err = m.Store.FindUpload(ctx, place[1], report.Reporter, place[2])
+	upload, err := m.Store.FindKeptUpload(ctx, report.ID, id)
+	for _, account := range []string{report.Sender, report.Reporter} {
+		if conversation.CodeOf(err) == conversation.UploadNotFound {
+			upload, err = m.Store.FindUpload(ctx, convo, account, id)
+		}
 	}
 	if err != nil {
 		return Download{}, err

@@ -13,11 +13,21 @@ import (
 // Report is a stored report with its decoded content. The admin API and the webhook use it.
 type Report struct {
 	persistence.Report
-	// Malformed is true if the content cannot be decoded. Clients show nothing of such a message.
-	Malformed bool        `json:"malformed,omitempty"`
-	Edit      bool        `json:"edit,omitempty"`
-	Text      string      `json:"text"`
-	Files     []mimi.File `json:"files"`
+	// Decoded describes the newest version if that is proved, and is empty otherwise.
+	Decoded
+	// Versions has all versions of the message, newest first.
+	Versions []Version `json:"versions"`
+}
+
+// AllFiles returns the files of all versions, in the order in which the admin API numbers them.
+func (r Report) AllFiles() (files []mimi.File) {
+	if len(r.Versions) == 0 { // from a node of release 0.3
+		return r.Files
+	}
+	for _, v := range r.Versions {
+		files = append(files, v.Files...)
+	}
+	return files
 }
 
 // FindReport returns a report, or InvalidRequest if there is none with this id.
@@ -29,8 +39,8 @@ func FindReport(ctx context.Context, store persistence.Reports, id string) (Repo
 	if len(found) == 0 {
 		return Report{}, conversation.NewError(conversation.InvalidRequest, "there is no report %s", id)
 	}
-	c, ok := mimi.Decode(found[0].Content)
-	return Report{Report: found[0], Malformed: !ok, Edit: c.Edit, Text: c.Text, Files: append([]mimi.File{}, c.Files...)}, nil
+	versions, err := versionsOf(found[0])
+	return Report{Report: found[0], Decoded: Evidence{Content: found[0].Content}.decode(), Versions: versions}, err
 }
 
 // DeleteOldReports deletes the reports whose retention has ended.
@@ -73,6 +83,9 @@ func (c Courier) deliver(ctx context.Context, id string) error {
 		return err
 	}
 	report.Content = nil // the text and the files say the same
+	for i := range report.Versions {
+		report.Versions[i].Content = nil
+	}
 	if err := c.Post(ctx, id, map[string]Report{"report": report}); err != nil {
 		return err
 	}

@@ -187,7 +187,7 @@ func (*server) keyPackage(in input) (reading, error) {
 	if !k.Leaf.Supports(conversation.ExtensionRoles) {
 		return reading{}, errors.New("no protected conversation takes this key package")
 	}
-	return reading{Leaves: []leaf{l}}, conversation.CheckKeyPackage(in.Data, suiteName, l.DID, l.DeviceID, time.Now())
+	return reading{Leaves: []leaf{l}}, errors.Join(k.Verify(time.Now()), conversation.CheckKeyPackage(in.Data, suiteName, l.DID, l.DeviceID, time.Now()))
 }
 
 func (s *server) message(in input) (result reading, err error) {

@@ -44,6 +44,27 @@ async function sendAll(chat: Conversation, ...all: string[]) {
 }
 
 const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>> = {
+  async 'a report proves a lost message by its repetition'(t, { backup, restore }) {
+    const proven: unknown[] = []
+    const { aliceChat, bobChat } = await pair(t, {
+      async fetch(url, init) {
+        const response = await fetch(url, init)
+        if (methodOf(url) === 'reportMessage')
+          proven.push(((await response.clone().json()) as { proven: unknown }).proven)
+        return response
+      },
+    })
+    await backup()
+    const id = await bobChat.post('rude')
+    await bobChat.edit(id, 'nice')
+    await texts(aliceChat, 'nice')
+    await restore()
+    await bobChat.send('after')
+    await texts(aliceChat, 'after')
+    await aliceChat.report(id)
+    assert.deepEqual(proven, [true])
+  },
+
   async 'a lost direct conversation comes back as the one of its accounts'(t, { backup, restore }) {
     const [alice, bob] = await Promise.all([open(t), open(t)])
     await backup()

@@ -137,6 +137,14 @@ test('a conversation', async t => {
     await bob.getByText('Replying to').waitFor({ state: 'detached' })
   })
 
+  await t.test('a deleted message can still be reported', async () => {
+    await choose(bob, 'This message was deleted.', 'Report')
+    await bob.getByText('Its content is gone').waitFor()
+    await bob.getByLabel('Reason').fill('An insult')
+    await button(dialog(bob, 'Report this message'), 'Report').click()
+    await bob.getByText('Your report was sent.').waitFor()
+  })
+
   await t.test('pictures are shown, and other files are downloaded', async () => {
     const svg = { name: 'route.svg', mimeType: 'image/svg+xml', buffer: Buffer.from('<svg onload="alert(1)"/>') }
     await bob.locator('.composer [type=file]').setInputFiles([picture, svg])

@@ -98,7 +98,7 @@ var tables = []table{
 		same: "did deleted_at", computed: []computedColumn{{"hash", "unhex(hash)"}},
 	},
 	{name: "catbird_blocks", order: "account, blocked", same: "account blocked created_at"},
-	{name: "catbird_reports", order: "account, id", same: "account id sender convo_id seq sent_at created_at closed_at deliver_at reason note content"},
+	{name: "catbird_reports", order: "account, id", same: "account id sender convo_id seq sent_at created_at closed_at deliver_at reason note content unproven versions"},
 	// The decisions precede the bans and the erasures, whose triggers would add them.
 	{name: "catbird_decisions", order: "account, subject", same: "account subject action decided_at"},
 	{name: "catbird_bans", order: "account", same: "account reason created_at"},
@@ -107,6 +107,7 @@ var tables = []table{
 		name: "catbird_uploads", order: "account, id",
 		same: "account id convo_id key size sha256 confirmed attached deleted created_at writable_until expires_at",
 	},
+	{name: "catbird_report_files", order: "account, upload_id, report_id", same: "account upload_id report_id expires_at"},
 	{name: "catbird_file_stores", order: "store, term", same: "store term counter files strays"},
 	{name: "catbird_stray_files", order: "term, id", same: "term id found_at"},
 	{name: "catbird_attachments", order: "convo_id, seq, upload_id", same: "convo_id seq upload_id account expires_at"},

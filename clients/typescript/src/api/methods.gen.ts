@@ -244,6 +244,16 @@ export interface RecordView {
   data?: Bytes
 }
 
+export interface ReportedVersion {
+  /** The MLS group id in lower-case hexadecimal. */
+  convoId: string
+  /** A position in the log, which numbers messages and commits together from 1. */
+  seq: number
+  content: Bytes
+  /** True if the content is text, and not a typed message. */
+  untyped?: boolean
+}
+
 export interface SupplyView {
   cipherSuite: string
   /** Unused key packages, excluding the last-resort one. */
@@ -425,7 +435,7 @@ export interface Methods {
     }
     output: Record<string, never>
   }
-  /** Reveals a typed message to the operator. The server verifies `content` against the message's report tag. A repeat returns the same `reportId`. */
+  /** Reveals a message and its `earlier` versions to the operator. The server verifies each `content` against its report tag. With `sender`, a version without proof is marked as unproven instead of being refused. A repeat returns the same `reportId`. */
   reportMessage: {
     input: {
       /** The MLS group id in lower-case hexadecimal. */
@@ -434,9 +444,17 @@ export interface Methods {
       seq: number
       content: Bytes
       reason?: string
+      /** The account that has sent the message. It permits versions without proof, whose content may be empty. */
+      sender?: string
+      /** True if the content is text, and not a typed message. */
+      untyped?: boolean
+      /** The other versions of an edited message, newest first. */
+      earlier?: ReportedVersion[]
     }
     output: {
       reportId: string
+      /** True if report tags prove all versions. Missing if a node of release 0.3 has responded, which ignores earlier. */
+      proven?: boolean
     }
   }
   /** Returns the log, oldest first: after `sinceSeq`, or the newest page. Marks the conversation as read unless `markRead` is false. */

@@ -25,7 +25,7 @@ import type {
   Policy,
   ProfileChange,
 } from '../model/types.js'
-import { checkReason } from '../timeline/reports.js'
+import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
 import { toMessage } from './message.js'
@@ -110,9 +110,12 @@ export class Conversation {
     await this.#act({ kind: 'unreact', target: checkMessageId(id), emoji: checkEmoji(emoji) })
   }
 
-  /** Reveals a message to the operator of the service, as the timeline shows it, with proof of its sender. */
-  async report(id: string, { reason }: { reason?: string } = {}): Promise<void> {
-    await this.#owner.call('reportMessage', this.id, checkMessageId(id), checkReason(reason))
+  /**
+   * Reveals a message to the operator of the service, with all its versions, and with proof where there is any.
+   * `text` is what the user has seen. It is sent only if the device has erased the message since.
+   */
+  async report(id: string, { reason, text }: { reason?: string; text?: string } = {}): Promise<void> {
+    await this.#owner.call('reportMessage', this.id, checkMessageId(id), checkReason(reason), checkShownText(text))
   }
 
   /** Sends a failed message again. It keeps its id. */

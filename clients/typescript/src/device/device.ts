@@ -110,8 +110,8 @@ export class Device implements Operations, Backend {
     return this.#timelines.entry(convoId, id)
   }
 
-  reportMessage(convoId: string, id: string, reason: string) {
-    return this.#timelines.report(convoId, id, reason)
+  reportMessage(convoId: string, id: string, reason: string, text = '') {
+    return this.#timelines.report(convoId, id, reason, text)
   }
 
   clearHistory(convoId: string) {

@@ -1,20 +1,35 @@
-// Reveals one message to the operator of the service.
+// Reveals one message, with all its versions, to the operator of the service.
 import type { Context } from '../account/context.js'
-import { toBase64 } from '../base/bytes.js'
-import { CatbirdError, hasCode } from '../base/errors.js'
+import { toBase64, toUtf8 } from '../base/bytes.js'
+import { CatbirdError, hasCode, ignore } from '../base/errors.js'
 import { marksOf } from '../receive/erasures.js'
+import type { Mark } from '../state/snapshot.js'
 import { notFound } from './actions.js'
 import type { History } from './history.js'
 import { locate } from './indexer.js'
 import { View } from './view.js'
 
 const MAX_REASON = 2000
+/** What one report can have. */
+const MAX_VERSIONS = 100
+const MAX_BYTES = 10 << 20
+/** Fits into one report, whatever the characters. */
+const MAX_TEXT = 1 << 20
 
-/** The content of a message, and the entries of the log that may prove it. A restore can leave only a repetition. */
-interface Evidence {
+interface Version {
   convoId: string
-  seqs: number[]
-  content: string
+  /** The entries of the log that may prove it. A restore can leave only a repetition. */
+  marks: Mark[]
+  content: Uint8Array
+  untyped: boolean
+}
+
+interface Evidence {
+  /** The conversation in which the user reports. The versions may be in its predecessors. */
+  convoId: string
+  sender: string
+  /** Newest first. */
+  versions: Version[]
 }
 
 export function checkReason(reason: unknown = ''): string {
@@ -24,31 +39,80 @@ export function checkReason(reason: unknown = ''): string {
   return text
 }
 
-/** Returns the version of a message that the timeline shows. */
-export async function evidenceOf(context: Context, history: History, id: string): Promise<Evidence> {
+export function checkShownText(text: unknown = ''): string {
+  if (typeof text !== 'string') throw new CatbirdError('InvalidRequest', 'text must be a string')
+  return text.slice(0, MAX_TEXT)
+}
+
+/** Returns the versions of a message that the device has. If it has erased them all, `shownText` takes their place. */
+export async function evidenceOf(context: Context, history: History, id: string, shownText: string): Promise<Evidence> {
   const found = await locate(history, id)
   if (found?.row.kind !== 'message') {
     if (await new View(history).find(id)) throw new CatbirdError('InvalidReport', 'the message has not been sent')
     throw notFound(id)
   }
   const { owner, row } = found
-  const source = row.edits?.at(-1) ?? row.source
-  const holder = owner.holderOf(source)
-  const item = row.erased ? undefined : await holder?.contents.read(source)
-  if (!holder || !item || item.erased) throw notFound(id)
-  if (!item.typed)
-    throw new CatbirdError('InvalidReport', 'the message was sent with send(), so its content cannot be proved')
-  const marks = await marksOf(context.records, holder.id, item)
-  return { convoId: holder.id, seqs: [...new Set(marks.map(({ seq }) => seq))], content: toBase64(item.data) }
+  const versions: Version[] = []
+  for (const source of row.erased ? [] : [row.source, ...(row.edits ?? [])]) {
+    const holder = owner.holderOf(source)
+    const item = await holder?.contents.read(source)
+    if (!holder || !item || item.erased) continue
+    const marks = await marksOf(context.records, holder.id, item)
+    versions.unshift({ convoId: holder.id, marks, content: item.data, untyped: !item.typed })
+  }
+  if (versions.length === 0) {
+    const marks = [{ seq: row.source.seq, createdAt: row.source.at }]
+    versions.push({ convoId: owner.id, marks, content: toUtf8(shownText), untyped: true })
+  }
+  return { convoId: history.id, sender: row.sender, versions }
 }
 
-export async function submitReport({ api }: Context, { convoId, seqs, content }: Evidence, reason: string) {
-  for (const seq of seqs) {
-    try {
-      await api.call('reportMessage', { convoId, seq, content: { $bytes: content }, reason })
-      return
-    } catch (error) {
-      if (!hasCode(error, 'InvalidReport') || seq === seqs.at(-1)) throw error
-    }
+/** Versions that are too large for one report become several reports. */
+export async function submitReport(context: Context, evidence: Evidence, reason: string): Promise<void> {
+  const { api } = context
+  const { sender } = evidence
+  for (const batch of batchesOf(evidence.versions)) {
+    const inputs = []
+    for (const version of batch) inputs.push(await inputOf(context, version))
+    const [newest, ...earlier] = inputs
+    if (!newest) continue
+    const report = { ...newest, earlier, sender, reason }
+    const { proven } = await api.call('reportMessage', report).catch((error: unknown) => {
+      if (newest.convoId === evidence.convoId || !hasCode(error, 'NotMember', 'ConvoNotFound')) throw error
+      // The server has no such predecessor for this account, as with imported history.
+      return api.call('reportMessage', { ...report, convoId: evidence.convoId, seq: 0 })
+    })
+    // A node of release 0.3 has stored only the newest version, and takes others only with proof.
+    for (const input of proven === undefined ? earlier : [])
+      await api.call('reportMessage', { ...input, reason }).catch(ignore('InvalidReport', 'NotMember', 'ConvoNotFound'))
   }
+}
+
+function* batchesOf(versions: Version[]): Generator<Version[]> {
+  let [batch, bytes] = [[] as Version[], 0]
+  for (const version of versions) {
+    if (batch.length === MAX_VERSIONS || bytes + version.content.length > MAX_BYTES) {
+      yield batch
+      ;[batch, bytes] = [[], 0]
+    }
+    batch.push(version)
+    bytes += version.content.length
+  }
+  yield batch
+}
+
+async function inputOf(context: Context, { convoId, marks, content, untyped }: Version) {
+  const seq = (await firstInLog(context, convoId, marks))?.seq ?? 0
+  return { convoId, seq, content: { $bytes: toBase64(content) }, untyped }
+}
+
+/** After a restore, a seq can belong to another message. */
+async function firstInLog({ api }: Context, convoId: string, marks: Mark[]): Promise<Mark | undefined> {
+  for (const mark of marks.slice(0, -1)) {
+    const query = { convoId, sinceSeq: mark.seq - 1, limit: 1, markRead: false, deleted: true }
+    const page = await api.call('getMessages', query).catch(ignore('NotMember', 'ConvoNotFound'))
+    const entry = page?.messages[0]
+    if (entry?.seq === mark.seq && entry.createdAt === mark.createdAt) return mark
+  }
+  return marks.at(-1)
 }

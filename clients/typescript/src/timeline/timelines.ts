@@ -64,9 +64,9 @@ export class Timelines {
     })
   }
 
-  async report(convoId: string, id: string, reason: string): Promise<void> {
+  async report(convoId: string, id: string, reason: string, text: string): Promise<void> {
     const history = this.#history(convoId)
-    const evidence = await this.follower.read(history, () => evidenceOf(this.context, history, id))
+    const evidence = await this.follower.read(history, () => evidenceOf(this.context, history, id, text))
     await submitReport(this.context, evidence, reason)
   }
 

@@ -119,7 +119,7 @@ export interface TimelineOperations {
   act(convoId: string, changeId: string, action: Action): Promise<void>
   timeline(convoId: string, query: Query): Promise<Slice>
   entry(convoId: string, id: string): Promise<MessageEntry | undefined>
-  reportMessage(convoId: string, id: string, reason: string): Promise<void>
+  reportMessage(convoId: string, id: string, reason: string, text: string): Promise<void>
   clearHistory(convoId: string): Promise<void>
   /** Returns a page of messages, oldest first, without erased and disappearing ones. */
   exportMessages(convoId: string, cursor?: string): Promise<ArchivedPage>

@@ -93,7 +93,7 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
             <Meta entry={entry} />
           </div>
         </div>
-        {!deleted && (
+        {!(deleted && own) && (
           <button
             class="icon-button message-more"
             tabIndex={-1}

@@ -27,7 +27,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
   const [allEmoji, setAllEmoji] = useState(false)
   const draft = draftOf(chat, me)
   const sent = entry.status === 'sent'
-  const writable = canWrite(chat.info) && entry.status !== 'failed'
+  const writable = canWrite(chat.info) && entry.status !== 'failed' && !entry.deleted
 
   const copy = async () => {
     await navigator.clipboard.writeText(entry.text)

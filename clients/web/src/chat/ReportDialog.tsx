@@ -21,7 +21,7 @@ export function ReportDialog({
   const [block, setBlock] = useState(false)
   const [busy, run] = useAction()
   const report = async () => {
-    await chat.report(entry.id, { reason: reason.trim() || undefined })
+    await chat.report(entry.id, { reason: reason.trim() || undefined, text: entry.text })
     onClose()
     toast('Your report was sent.')
     if (block) await blockAccount(me, entry.sender)
@@ -40,12 +40,14 @@ export function ReportDialog({
             <Name did={entry.sender} />
           </b>
           <span class="ellipsis" dir="auto">
-            {plain(excerpt(entry.text, 4)) || <i>Attachment</i>}
+            {plain(excerpt(entry.text, 4)) || <i>{entry.deleted ? 'This message was deleted.' : 'Attachment'}</i>}
           </span>
         </blockquote>
         <p class="muted">
-          The operator of this service receives this message with its files, its sender, and your account. All other
-          messages stay private.
+          {entry.deleted
+            ? 'Its content is gone, so the operator of this service receives only its sender, your account and your reason, without proof. Describe what it said.'
+            : `The operator of this service receives this message with its ${entry.edited ? 'earlier versions and ' : ''}files, its sender, and your account.`}{' '}
+          All other messages stay private.
         </p>
         <label class="field">
           Reason (optional)
