@@ -1,7 +1,7 @@
 // A server that lies cannot drop a sender's message or reorder its edits unnoticed, and an honest one causes no gap.
 import assert from 'node:assert/strict'
 import { describe, test, type TestContext } from 'node:test'
-import type { Conversation } from '@catbird/client'
+import { memoryStore, type Conversation } from '@catbird/client'
 import type { Entry, Page } from '../src/api/api.js'
 import { Deferred } from '../src/base/async.js'
 import { bytesOf } from '../src/base/json.js'
@@ -12,6 +12,7 @@ import {
   gapsOf,
   joined,
   methodOf,
+  newDid,
   open,
   pair,
   shiftClock,
@@ -19,7 +20,9 @@ import {
   until,
   type Client,
 } from './support/clients.js'
+import { LONG } from './support/cluster.js'
 import { Liar } from './support/liar.js'
+import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { shows, showsMessages } from './support/timeline.js'
 
 type Lie = (page: Page) => void
@@ -244,6 +247,40 @@ describe('an honest server causes no gap', () => {
     await carolChat.post('end')
     const back = await open(t, bob.options)
     await assertComplete(t, back, back.conversation(id), 'end')
+  })
+
+  test('for the oldest of 100 edits, which its author deletes', { skip: !LONG }, async t => {
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    const message = await aliceChat.post('first')
+    for (let i = 1; i <= 100; i++) await aliceChat.edit(message, `version ${i}`)
+    await aliceChat.post('end')
+    const input = { convoId: id, sinceSeq: 0, limit: 10, deleted: true }
+    for (let i = 0; !(await cluster.call<Page>(alice.did, 'getMessages', input)).deleted?.length; i++) {
+      assert(i < 20, 'the oldest edit is still on the server')
+      await aliceChat.updateKeys()
+    }
+    const back = await open(t, bob.options)
+    await assertComplete(t, back, back.conversation(id), 'end')
+  })
+
+  test('if a device of release 0.3, which sends no link, deletes a message', { skip: !LONG }, async t => {
+    const { Catbird } = await importClient(releasedUrl(RELEASES['0.3']))
+    const [bob, carol] = await Promise.all([open(t), open(t)])
+    const did = newDid()
+    const admin = await Catbird.open({ ...bob.options, did, token: () => cluster.token(did), store: memoryStore() })
+    t.after(() => admin.close())
+    const adminChat = await admin.create({ members: [bob.did, carol.did] })
+    const [carolChat] = await Promise.all([joined(carol, adminChat.id), joined(bob, adminChat.id)])
+    await bob.close()
+    const spam = await carolChat.post('spam')
+    await carolChat.edit(spam, 'more spam')
+    await carolChat.post('stays')
+    await showsMessages(adminChat, 'more spam (edited)', 'stays')
+    await adminChat.delete(spam)
+    await adminChat.post('end')
+    const back = await open(t, bob.options)
+    await assertComplete(t, back, back.conversation(adminChat.id), 'end')
   })
 
   test('once a deletion arrives that is long after its tombstone', async t => {

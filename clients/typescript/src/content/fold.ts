@@ -2,7 +2,7 @@
 // Rows say where content is stored and hold none themselves, except for the emoji of reactions.
 
 /** With the first version, all versions of a message fit into one call of deleteMessages. */
-const MAX_EDITS = 99
+export const MAX_EDITS = 99
 const MAX_REACTIONS_PER_SENDER = 20
 const MAX_WAITING_PER_SENDER = MAX_EDITS + MAX_REACTIONS_PER_SENDER + 1
 const AFTER_ALL_IDS = 'g'

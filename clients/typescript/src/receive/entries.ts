@@ -185,10 +185,11 @@ export class Entries {
 
   async #applyMessage(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
     const id = await messageIdOf(message, header)
-    const follow = (from: Leaf) => followLink(this.context, this.state, { from, seq: entry.seq, header })
     if (await this.#isDuplicate(entry, id, header)) {
       const result = await group.process(message).catch(() => undefined)
-      return result?.kind === 'application' ? [keysUsed(result.group), await follow(result.sender)] : []
+      return result?.kind === 'application'
+        ? [keysUsed(result.group), await followLink(this.context, this.state, result, entry, header)]
+        : []
     }
     const result = await this.#process(group, message)
     if (result?.kind === 'proposal') return keysUsed(result.group)
@@ -205,7 +206,7 @@ export class Entries {
         return [keysUsed(result.group), missedEntry('undecryptable', entry)]
       Object.assign(item, await this.#asTyped(did), header.firstSent && { firstSent: header.firstSent })
     }
-    const linked = await follow(result.sender)
+    const linked = await followLink(this.context, this.state, result, entry, header)
     const delivered = await this.#deliver(result.sender, item)
     return [keysUsed(result.group), linked, delivered, this.guard.noteMessage(result.sender, header)]
   }

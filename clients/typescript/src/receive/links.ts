@@ -1,9 +1,11 @@
 import { equal } from '../base/bytes.js'
+import { meaningOf } from '../content/meaning.js'
 import type { Leaf } from '../mls/engine.js'
 import type { Header } from '../mls/header.js'
-import { openLink } from '../protection/link.js'
+import { openLink, shortId } from '../protection/link.js'
 import { noteHeard } from '../state/heard.js'
 import type { Patch } from '../state/patch.js'
+import type { Mark } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { skipNumbers } from '../state/trail.js'
@@ -12,7 +14,9 @@ import { skipNumbers } from '../state/trail.js'
 export async function followLink(
   { registration, signer }: TaskContext,
   state: State,
-  { from, seq, header }: { from: Leaf; seq: number; header?: Header },
+  { sender: from, data }: { sender: Leaf; data: Uint8Array },
+  { seq, createdAt }: Mark,
+  header?: Header,
 ): Promise<Patch> {
   const { group } = state.current
   // The device drops a repetition that claims to be older than itself, so that one has not arrived.
@@ -21,5 +25,7 @@ export async function followLink(
   if (!link) return []
   if (equal(from.signatureKey, signer.signatureKey)) return skipNumbers(state.current, link.number + 1)
   const isRepetition = header.firstSent !== undefined
-  return noteHeard(state.current, { from, link, seq, epoch: group.epoch, isRepetition }, state.now())
+  const { kind, target = '' } = meaningOf({ data, createdAt, typed: header.reportTag && true }, 0)
+  const edited = kind === 'edit' ? shortId(target) : undefined
+  return noteHeard(state.current, { from, link, seq, epoch: group.epoch, isRepetition, edited }, state.now())
 }

@@ -1,6 +1,7 @@
 // Finds the messages that the server has withheld: a later one names them, and nothing else explains their absence.
 // Only what members have signed decides that. Tombstones and the status of the conversation only delay the report.
 import { toHex } from '../base/bytes.js'
+import { MAX_EDITS } from '../content/fold.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { replacesLeaf } from '../mls/external.js'
 import type { Earlier, Link } from '../protection/link.js'
@@ -36,6 +37,8 @@ export interface Hole extends Earlier {
   toSeq: number
   /** When it was found, by the device's clock. */
   at: number
+  /** The number of edits of the same message that have arrived since. */
+  edits?: number
   /** The id of its gap, once it is reported. */
   gap?: string
 }
@@ -57,6 +60,8 @@ export interface Arrival {
   seq: number
   epoch: number
   isRepetition: boolean
+  /** For an edit, the short id of its target. */
+  edited?: number
 }
 
 function including(ranges: Range[], numbers: number[]): Range[] {
@@ -85,7 +90,8 @@ export function entered(before: Snapshot, epoch: number, commit?: Uint8Array): P
 export const forgetSenders = () => patchTrails({ heard: undefined })
 
 /** Returns the patch for a message of another device. It must come before any other gap in the same update. */
-export function noteHeard(before: Snapshot, { from, link, seq, epoch, isRepetition }: Arrival, now: number): Patch {
+export function noteHeard(before: Snapshot, arrival: Arrival, now: number): Patch {
+  const { from, link, seq, epoch, isRepetition, edited } = arrival
   const { since, senders, waiting } = before.heard ?? { since: epoch + 1, senders: [], waiting: [] }
   const key = toHex(from.signatureKey.subarray(0, 8))
   const last = senders.find(sender => sender.key === key)
@@ -101,14 +107,17 @@ export function noteHeard(before: Snapshot, { from, link, seq, epoch, isRepetiti
   const heard = {
     since: Math.max(since, evicted ? evicted.epoch + 1 : 0),
     senders: [...others, { key, first, known: including(known, numbers), seq, epoch }],
-    waiting: [...waiting, ...found],
+    waiting: [...waiting, ...found].map(hole =>
+      hole.subject === edited && hole.sender === from.did ? { ...hole, edits: (hole.edits ?? 0) + 1 } : hole,
+    ),
   }
   // A deletion leaves a tombstone, which is before the sender's last message only if the hole is.
   const mayBeDeleted = (hole: Hole) =>
     (before.tombstones ?? []).some(mark => mark.seq > lastSeq || hole.number < (known.at(-1)?.[1] ?? 0))
   return settle(before, heard, {
     isExplained: hole => (hole.key === key && hole.number === link.number) || isWithdrawn(before, hole, now),
-    isDue: hole => heard.waiting.length > MAX_HOLES || (found.includes(hole) && !mayBeDeleted(hole)),
+    isDue: hole =>
+      heard.waiting.length > MAX_HOLES || (heard.waiting.indexOf(hole) >= waiting.length && !mayBeDeleted(hole)),
   })
 }
 
@@ -126,9 +135,11 @@ export function reviewHoles(before: Snapshot, now: number, patience: number): { 
   return { patch, wait: Math.min(...(heard?.waiting ?? []).map(left).filter(ms => ms > 0)) }
 }
 
-/** A gap stays if the message could have been read before it disappeared. */
+/** An author deletes all but the latest edits without saying so. A gap stays when its message disappears. */
 const isWithdrawn = ({ deletions }: Snapshot, hole: Hole, now: number) =>
-  isDeleted(hole, hole.sender, deletions) || (hole.gap === undefined && hasDisappeared(hole, now))
+  isDeleted(hole, hole.sender, deletions) ||
+  (hole.edits ?? 0) >= MAX_EDITS ||
+  (hole.gap === undefined && hasDisappeared(hole, now))
 
 type Rules = Record<'isExplained' | 'isDue', (hole: Hole) => boolean>
 
