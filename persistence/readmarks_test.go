@@ -38,7 +38,7 @@ func TestMarksShareATransaction(t *testing.T) {
 		wg.Go(func() { mark("bob", 2, 3) })
 		wg.Go(func() { mark("carol", 2, 2) })
 		wg.Wait()
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		mark("alice", 4, 4)
 		if want := []string{"1 at 0s", "2 at 10ms", "1 at 1.01s"}; !slices.Equal(writes, want) {
 			t.Errorf("got the transactions %q, want %q", writes, want)

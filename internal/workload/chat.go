@@ -105,9 +105,9 @@ func (e *Engine) subscribe(ctx context.Context) error {
 // receive handles an event of a.
 func (e *Engine) receive(ctx context.Context, a *account, event *catbird.Event) {
 	if event.Kind == catbird.EventConvo {
-		ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
+		limited, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
 		defer cancel()
-		_, _ = a.as.GetMembers(ctx, event.ConvoID) // refused if the event has removed the account
+		_, _ = a.as.GetMembers(limited, event.ConvoID) // refused if the event has removed the account
 	}
 	if event.Kind != catbird.EventMessage {
 		return

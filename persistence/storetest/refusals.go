@@ -22,7 +22,9 @@ func (f *fixture) newBatch(caller string, command func(convo string) conversatio
 }
 
 func (f *fixture) invitation(caller, did string, refs ...conversation.KeyPackageRef) *conversation.WriteBatch {
-	return f.newBatch(caller, func(string) conversation.Command { return conversation.AddMembers{DIDs: []string{did}, KeyPackages: refs} })
+	return f.newBatch(caller, func(string) conversation.Command {
+		return conversation.AddMembers{DIDs: []string{did}, KeyPackages: refs}
+	})
 }
 
 // expectOutcomes appends batches in one call, and checks that exactly the appended ones are in their logs.
@@ -30,7 +32,7 @@ func (f *fixture) expectOutcomes(batches []*conversation.WriteBatch, want ...per
 	f.t.Helper()
 	got, err := f.Store.Append(f.ctx, batches)
 	f.ok(err, "append")
-	equal(f, fmt.Sprint(got), fmt.Sprint(want), "outcomes")
+	equal(f, fmt.Sprintf("%d", got), fmt.Sprintf("%d", want), "outcomes")
 	for i, wb := range batches {
 		equal(f, f.log(wb.Convo, wb.Rows[0].Sender).LastSeq == wb.Seq, want[i] == persistence.Appended, fmt.Sprint("batch ", i, " is stored"))
 	}

@@ -47,8 +47,9 @@ type chatSample struct {
 	cost                        chatCost
 }
 
-// chatCost is an amount of work. CPU times are in microseconds.
-type chatCost struct{ statements, database, nodes, redis float64 }
+// chatCost is an amount of work. CPU times are in microseconds. tokens counts the statements that
+// look up an access token.
+type chatCost struct{ statements, tokens, database, nodes, redis float64 }
 
 // chatSide is one kind of round on one system, and its results.
 type chatSide struct {
@@ -134,7 +135,7 @@ func runChatRounds(ctx context.Context, order []*chatSide) error {
 			after, err := side.system.used(ctx)
 			n := max(sample.Messages, 1)
 			sample.cost = chatCost{
-				(after.statements - before.statements) / n, (after.database - before.database) / n,
+				(after.statements - before.statements) / n, (after.tokens - before.tokens) / n, (after.database - before.database) / n,
 				(after.nodes - before.nodes) / n, (after.redis - before.redis) / n,
 			}
 			side.samples = append(side.samples, sample)
@@ -165,8 +166,9 @@ func (c *chatSide) result() result {
 	}
 	cost := fmt.Sprintf("server %.0f µs", c.median(func(s chatSample) float64 { return s.cost.nodes }))
 	if c.median(statements) > 0 {
-		cost += fmt.Sprintf(", PostgreSQL %.0f µs, Redis %.0f µs, %.2f statements",
-			c.median(databaseCPU), c.median(func(s chatSample) float64 { return s.cost.redis }), c.median(statements))
+		cost += fmt.Sprintf(", PostgreSQL %.0f µs, Redis %.0f µs, %.2f statements (%.2f for tokens)",
+			c.median(databaseCPU), c.median(func(s chatSample) float64 { return s.cost.redis }), c.median(statements),
+			c.median(func(s chatSample) float64 { return s.cost.tokens }))
 	}
 	return result{
 		Name: c.name, Catbird: samples{rates: c.values(perSecond)}.String(), Target: "none", Met: failed == 0,

@@ -110,7 +110,9 @@ func (c *chatCluster) load(ctx context.Context, r chatRound) (chatSample, error)
 }
 
 func (c *chatCluster) used(ctx context.Context) (total chatCost, err error) {
-	if err := c.db.QueryRow(ctx, `SELECT sum(calls)::float8 FROM pg_stat_statements(false)`).Scan(&total.statements); err != nil {
+	err = c.db.QueryRow(ctx, `SELECT sum(calls)::float8, coalesce(sum(calls) FILTER (WHERE query ~ 'FROM catbird_access_tokens WHERE hash ='), 0)::float8
+		FROM pg_stat_statements`).Scan(&total.statements, &total.tokens)
+	if err != nil {
 		return total, fmt.Errorf("count statements: %w", err)
 	}
 	if total.database, err = postgresCPU(ctx, c.db); err != nil {
@@ -142,11 +144,10 @@ func redisCPU(ctx context.Context, url string) (float64, error) {
 		return 0, err
 	}
 	client := redis.NewClient(options)
-	defer client.Close()
 	info, err := client.InfoMap(ctx, "cpu").Result()
 	user, userErr := strconv.ParseFloat(info["CPU"]["used_cpu_user"], 64)
 	system, systemErr := strconv.ParseFloat(info["CPU"]["used_cpu_sys"], 64)
-	if err := cmp.Or(err, userErr, systemErr); err != nil {
+	if err := cmp.Or(err, userErr, systemErr, client.Close()); err != nil {
 		return 0, fmt.Errorf("read the CPU time of Redis: %w", err)
 	}
 	return (user + system) * 1e6, nil
