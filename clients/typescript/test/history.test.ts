@@ -284,18 +284,20 @@ describe('an honest server causes no gap', () => {
   })
 
   test('once a deletion arrives that is long after its tombstone', async t => {
-    let delay: Deferred | undefined
-    const reached = new Deferred()
+    let isSlow = false
+    const [reached, delay] = [new Deferred(), new Deferred()]
     const slow: typeof fetch = async (url, init) => {
-      if (delay && methodOf(url) === 'sendMessage') reached.resolve()
-      if (methodOf(url) === 'sendMessage') await delay?.promise
+      if (isSlow && methodOf(url) === 'sendMessage') {
+        reached.resolve()
+        await delay.promise
+      }
       return fetch(url, init)
     }
     const { alice, bob, aliceChat, id } = await pair(t, { fetch: slow })
     await bob.close()
     const message = await aliceChat.post('deleted')
     await aliceChat.post('later')
-    delay = new Deferred()
+    isSlow = true
     const deleting = aliceChat.delete(message)
     await reached.promise
     const back = await open(t, bob.options)

@@ -21,7 +21,8 @@ export function Notice({ entry }: { entry: Exclude<TimelineEntry, MessageEntry> 
     <p class="chat-notice" data-key={entry.key} tabIndex={-1} title={formatMoment(entry.at)}>
       {entry.kind === 'missing' && entry.gap.sender !== undefined ? (
         <>
-          <Icon name="warning" /> <Name did={entry.gap.sender} /> sent something earlier that the server has not delivered. It may be a message, an edit or a reaction.
+          <Icon name="warning" /> <Name did={entry.gap.sender} /> sent something earlier that the server has not
+          delivered. It may be a message, an edit or a reaction.
         </>
       ) : entry.kind === 'missing' ? (
         <>
