@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, type TestContext } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { memoryStore, type Catbird, type Conversation, type Store, type DeviceRecord } from '@catbird/client'
+import { memoryStore, type Catbird, type Conversation, type Store } from '@catbird/client'
 import { openWithAgent, type AtprotoAgent } from '@catbird/client/atproto'
 import { Network, type Account, type NetworkOptions } from './network.js'
 
@@ -113,12 +113,12 @@ export async function createSession(token: string): Promise<Reply> {
 /** Returns the ids of the devices that have a current key in the account's repository. */
 export async function deviceRecords({ agent, did }: Account): Promise<string[]> {
   const params = { repo: did, collection: `${PREFIX}device` }
-  const { data } = await agent.call<{ records: { uri: string; value: DeviceRecord }[] }>(
+  const { data } = await agent.call<{ records: { uri: string; value: { signatureKey: Uint8Array } }[] }>(
     'com.atproto.repo.listRecords',
     params,
   )
   return data.records
-    .filter(({ value }) => value.signatureKey.$bytes)
+    .filter(({ value }) => value.signatureKey.length > 0)
     .map(({ uri }) => uri.slice(uri.lastIndexOf('/') + 1))
     .sort()
 }
