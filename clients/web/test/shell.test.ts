@@ -156,8 +156,16 @@ test('a removed device says so, starts again, and restores a backup', async () =
 
   await press(alice, /^Remove phone/)
   await screenshots(alice, 'remove-device')
+  assert(await alice.getByLabel('Yes, it is lost').isChecked())
+  await alice.getByLabel('No, I just stopped using it').check()
+  const asked = await alice.evaluateHandle(() => {
+    const [remove, calls] = [me.removeDevice.bind(me), [] as unknown[]]
+    me.removeDevice = (id, how) => (calls.push(how), remove(id, how))
+    return calls
+  })
   await press(alice, 'Remove device')
   await heading(phone, 'This device was removed')
+  assert.deepEqual(await asked.jsonValue(), [{ retire: true }])
   await phone.reload()
   await heading(phone, 'This device was removed')
   await screenshots(phone, 'removed')

@@ -1,25 +1,22 @@
-import type { DeviceInfo } from '@catbird/client'
+import type { DeviceInfo, RemoveDeviceOptions } from '@catbird/client'
+import { useState } from 'preact/hooks'
 import { dayOrTime, deviceName } from '../format.js'
 import { useAction } from '../hooks.js'
 import { Problem } from '../ui/Form.js'
-import { confirm, Icon } from '../ui/index.js'
+import { Icon } from '../ui/index.js'
+import { RemoveDeviceDialog } from './RemoveDeviceDialog.js'
 
 interface Props {
   devices?: DeviceInfo[]
   problem?: string
   /** The id of this device. */
   own?: string
-  remove: (deviceId: string) => Promise<void>
+  remove: (deviceId: string, how: RemoveDeviceOptions) => Promise<void>
 }
 
 export function DeviceList({ devices, problem, own, remove }: Props) {
   const action = useAction()
-  async function ask(deviceId: string) {
-    const text =
-      'It stops receiving messages. If it was lost or stolen, also end its session at your account’s server, or it can come back.'
-    if (await confirm({ title: `Remove ${deviceName(deviceId)}?`, text, action: 'Remove device' }))
-      await remove(deviceId)
-  }
+  const [chosen, choose] = useState<string>()
   return (
     <>
       <ul class="card" aria-label="Devices">
@@ -37,9 +34,10 @@ export function DeviceList({ devices, problem, own, remove }: Props) {
             ) : (
               <button
                 class="danger"
+                aria-disabled={action.busy}
                 aria-label={`Remove ${deviceName(deviceId)}`}
                 onClick={() => {
-                  action.run(() => ask(deviceId))
+                  if (!action.busy) choose(deviceId)
                 }}
               >
                 Remove
@@ -49,6 +47,17 @@ export function DeviceList({ devices, problem, own, remove }: Props) {
         ))}
       </ul>
       <Problem text={action.error || problem} />
+      {chosen !== undefined && (
+        <RemoveDeviceDialog
+          deviceId={chosen}
+          onRemove={retire => {
+            action.run(() => remove(chosen, { retire }))
+          }}
+          onClose={() => {
+            choose(undefined)
+          }}
+        />
+      )}
     </>
   )
 }

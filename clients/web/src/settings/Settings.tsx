@@ -106,7 +106,12 @@ function Devices() {
   useEffect(() => me.on('device', reload), [me])
   useEffect(() => me.on('online', reload), [me])
   return (
-    <DeviceList devices={value} problem={error} own={me.deviceId} remove={id => me.removeDevice(id).then(reload)} />
+    <DeviceList
+      devices={value}
+      problem={error}
+      own={me.deviceId}
+      remove={(id, how) => me.removeDevice(id, how).then(reload)}
+    />
   )
 }
 

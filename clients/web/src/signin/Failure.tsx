@@ -1,4 +1,4 @@
-import { Catbird } from '@catbird/client'
+import { Catbird, type RemoveDeviceOptions } from '@catbird/client'
 import type { Account } from '../account.js'
 import { codeOf, describe } from '../errors.js'
 import { useAction, useLoaded } from '../hooks.js'
@@ -91,8 +91,8 @@ export function Failure({ error, account, onRetry, onRestart, onSignOut }: Props
 
 function DeviceChoice({ account, onRemoved }: { account: Account; onRemoved: () => void }) {
   const devices = useLoaded(async () => Catbird.listDevices(await account.options()), [account])
-  async function remove(deviceId: string) {
-    await Catbird.removeDevice(await account.options(), deviceId)
+  async function remove(deviceId: string, how: RemoveDeviceOptions) {
+    await Catbird.removeDevice(await account.options(), deviceId, how)
     onRemoved()
   }
   return <DeviceList devices={devices.value} problem={devices.error} remove={remove} />

@@ -60,9 +60,14 @@ after(async () => {
   assert.deepEqual(problems, [])
 })
 
+/** Counts the records that have a current key. */
 async function deviceRecords(): Promise<number> {
   const query = { repo: alice.did, collection: 'blue.catbird.mls.device' }
-  return (await alice.agent.call<{ records: unknown[] }>('com.atproto.repo.listRecords', query)).data.records.length
+  const { data } = await alice.agent.call<{ records: { value: { signatureKey: Uint8Array } }[] }>(
+    'com.atproto.repo.listRecords',
+    query,
+  )
+  return data.records.filter(({ value }) => value.signatureKey.length > 0).length
 }
 
 test('the release has no demo code, and says what is not configured', async () => {
