@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"catbird/persistence"
 )
@@ -68,7 +69,7 @@ func Backup(ctx context.Context, dir, file string, add ...AddFiles) (err error) 
 // [fs.ErrExist] if dir has a database or a part of one.
 //
 // Restore calls complete when it has checked the copy. The database appears only afterward, so an
-// interrupted restore can be repeated.
+// interrupted restore can be repeated. Until then, [Open] refuses dir.
 func Restore(ctx context.Context, file, dir string, complete ...func(backup *Reader) error) (err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -83,6 +84,13 @@ func Restore(ctx context.Context, file, dir string, complete ...func(backup *Rea
 		if err := requireAbsent(filepath.Join(dir, name)); err != nil {
 			return fmt.Errorf("%w: move the data directory away, or restore into another one", err)
 		}
+	}
+	unfinished := filepath.Join(dir, partialPrefix+"restore")
+	if err := os.WriteFile(unfinished, nil, 0o600); err != nil {
+		return err
+	}
+	if err := syncPath(dir); err != nil {
+		return err
 	}
 	backup, err := OpenReader(ctx, file)
 	if err != nil {
@@ -105,7 +113,22 @@ func Restore(ctx context.Context, file, dir string, complete ...func(backup *Rea
 			return err
 		}
 	}
-	return publishFile(d.path, filepath.Join(dir, fileName))
+	if err := publishFile(d.path, filepath.Join(dir, fileName)); err != nil {
+		return err
+	}
+	return os.Remove(unfinished)
+}
+
+// refuseUnfinishedRestore returns an error if dir has no database because a restore has failed or was killed.
+func refuseUnfinishedRestore(dir string) error {
+	if _, err := os.Lstat(filepath.Join(dir, fileName)); err == nil {
+		return nil
+	}
+	entries, err := os.ReadDir(dir)
+	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), partialPrefix) }) {
+		return fmt.Errorf("a restore into %s has not finished: run catbird-server restore again, or delete %s* there to start with an empty database", dir, partialPrefix)
+	}
+	return err
 }
 
 func requireAbsent(path string) error {

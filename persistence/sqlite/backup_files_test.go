@@ -152,6 +152,6 @@ func TestInterruptedRestoreLeavesNoDatabase(t *testing.T) {
 	if err := sqlite.Restore(t.Context(), file, dir, func(*sqlite.Reader) error { return context.Canceled }); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want the error of the files", err)
 	}
-	expectFiles(t, dir, "catbird.lock")
+	expectFiles(t, dir, ".catbird-partial-restore", "catbird.lock")
 	expectNoError(t, sqlite.Restore(t.Context(), file, dir))
 }

@@ -117,6 +117,6 @@ func TestRestoreRefusals(t *testing.T) {
 		if sqlite.Restore(t.Context(), file, dir) == nil {
 			t.Errorf("a broken backup of %d bytes was restored", len(content))
 		}
-		expectFiles(t, dir, "catbird.lock")
+		expectFiles(t, dir, ".catbird-partial-restore", "catbird.lock")
 	}
 }

@@ -74,6 +74,9 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("sqlite: %w", err)
 	}
+	if err := refuseUnfinishedRestore(dir); err != nil {
+		return nil, fmt.Errorf("sqlite: %w", errors.Join(err, lock.Close()))
+	}
 	log := cfg.Logger
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
