@@ -9,6 +9,7 @@ import (
 	"github.com/rs/cors"
 
 	"catbird/persistence/blob"
+	"catbird/server/files"
 )
 
 // openBlobs opens the store of attachments. A cluster without a bucket has none.
@@ -29,7 +30,9 @@ func (s *Server) openBlobs(ctx context.Context, log *slog.Logger, interval time.
 		dir.Logger, dir.Reserve, s.blobDir = log.With("component", "app"), s.cfg.Attachments.ReserveBytes, dir
 		s.transfers = newTransfers(dir, max(1, s.cfg.Limits.MaxConnections/4), s.cfg.Server.CORSOrigins)
 	}
-	s.files = newGuard(&s.cfg, store, s.store, log, interval)
+	guard := guardConfig(&s.cfg, store, s.store, log)
+	guard.Interval, guard.Excluded = interval, s.excluded
+	s.files = files.New(guard)
 	s.blobs = s.files
 	return nil
 }

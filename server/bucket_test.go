@@ -2,13 +2,18 @@ package server_test
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	catbird "catbird/clients/go"
+	"catbird/conversation"
+	"catbird/persistence"
+	"catbird/persistence/postgres"
 	"catbird/server"
 	"catbird/server/config"
 	"catbird/test/fakes3"
@@ -16,13 +21,18 @@ import (
 	"catbird/test/servers"
 )
 
-func startOnBucket(t *testing.T, bucket *fakes3.Bucket, options ...harness.Option) *harness.Node {
-	t.Helper()
-	cfg := harness.Settings(append([]harness.Option{func(c *config.Config) {
+func onBucket(bucket *fakes3.Bucket) harness.Option {
+	return func(c *config.Config) {
 		a := &c.Attachments
 		a.S3Bucket, a.S3Endpoint, a.S3AccessKeyID, a.S3SecretAccessKey = fakes3.Name, bucket.URL, "id", "secret"
-	}}, options...)...)
-	return harness.StartWithOptions(t, server.Options{Config: cfg, Logger: harness.Logger(t), FilesInterval: 50 * time.Millisecond})
+	}
+}
+
+func startOnBucket(t *testing.T, bucket *fakes3.Bucket, options ...harness.Option) *harness.Node {
+	t.Helper()
+	const interval = 50 * time.Millisecond
+	cfg := harness.Settings(append([]harness.Option{onBucket(bucket)}, options...)...)
+	return harness.StartWithOptions(t, server.Options{Config: cfg, Logger: harness.Logger(t), FilesInterval: interval, ModerationInterval: interval})
 }
 
 // awaitFiles waits until /health and /metrics report this state of the files, with a problem that contains text.
@@ -82,6 +92,64 @@ func TestCopyOfTheDatabaseDeletesNothingUntilItTakesTheBucket(t *testing.T) {
 	}
 	awaitFiles(t, staging, "healthy", "")
 	harness.Await(t, "the deletion that has waited", func() bool { return len(bucket.Keys("uploads/")) == 0 })
+}
+
+// The copy has a session that nobody renews, because it was made while a node of release 0.3 was running.
+func TestCopyOfARunningInstallationDoesNotAdoptTheBucket(t *testing.T) {
+	t.Parallel()
+	url := servers.Postgres(t)
+	n := startOnBucket(t, fakes3.Start(t), harness.Postgres(url))
+	id, err := harness.Client(t, nil, n.URL).As(alive).Upload(t.Context(), "", patternFile{}, 10)
+	succeeds(t, err)
+	succeeds(t, n.Server.Stop(t.Context()))
+	execSQL(t, url, "DELETE FROM catbird_file_stores")
+	copied, bucket := servers.CopyPostgres(t, url), fakes3.Start(t)
+	bucket.Set(persistence.UploadKey(id), "x", time.Now())
+	db, err := postgres.Open(t.Context(), postgres.Config{URL: copied})
+	succeeds(t, err)
+	succeeds(t, db.Prepare(t.Context()))
+	succeeds(t, errors.Join(db.StartSession(t.Context(), persistence.Session{ID: "old", Node: "test", TTL: time.Second}), db.Close()))
+
+	for range 2 { // the second start finds no such session
+		staging := startOnBucket(t, bucket, harness.Postgres(copied))
+		awaitFiles(t, staging, "resuming", "copy of a running installation")
+		succeeds(t, staging.Server.Stop(t.Context()))
+	}
+	awaitFiles(t, startOnBucket(t, bucket, harness.Postgres(url)), "healthy", "")
+	awaitFiles(t, startOnBucket(t, bucket, harness.Postgres(copied)), "foreign", "another database")
+}
+
+func TestTotalOfAClusterWithABucket(t *testing.T) {
+	t.Parallel()
+	bucket, database, redis := fakes3.Start(t), harness.Postgres(servers.Postgres(t)), servers.Redis(t)
+	total := func(c *config.Config) { c.Attachments.TotalBytes = 30 }
+	a := startOnBucket(t, bucket, database, total, harness.InCluster("a", redis))
+	nodes := []*harness.Node{a, startOnBucket(t, bucket, database, total, harness.InCluster("b", redis, a.Server.GossipAddr()))}
+	upload := func(i int) (string, error) {
+		return harness.Client(t, nil, nodes[i%2].URL).As(harness.DID("user", i)).Upload(t.Context(), "", patternFile{}, 10)
+	}
+	var running sync.WaitGroup
+	ids := make([]string, 8)
+	for i := range ids {
+		running.Go(func() {
+			if id, err := upload(i); err == nil {
+				ids[i] = id
+			} else if catbird.NameOf(err) != conversation.QuotaExceeded {
+				t.Error(err)
+			}
+		})
+	}
+	running.Wait()
+	if keys := bucket.Keys("uploads/"); len(keys) != 3 {
+		t.Fatalf("the bucket has %d files of 10 bytes, want 3", len(keys))
+	}
+	for _, n := range nodes {
+		awaitBody(t, n, "/health", "UPLOAD_TOTAL_BYTES")
+	}
+	i := slices.IndexFunc(ids, func(id string) bool { return id != "" })
+	succeeds(t, harness.Client(t, nil, a.URL).As(harness.DID("user", i)).DeleteUpload(t.Context(), "", ids[i]))
+	_, err := upload(1)
+	succeeds(t, err)
 }
 
 func TestHealthFollowsTheBucket(t *testing.T) {

@@ -93,6 +93,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		Erasures: s.eventStore, ErasureRequested: s.erasureRequested,
 		Moderation: s.adminModeration(),
 		Files:      adminFiles{s},
+		Decisions:  adminDecisions{s},
 	})
 	return s.buildAPI(log, o.DIDTransport)
 }

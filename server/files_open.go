@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
-	"time"
 
 	"catbird/persistence/blob"
 	"catbird/persistence/blob/awschain"
@@ -59,13 +58,25 @@ func GuardFiles(ctx context.Context, cfg *config.Config, db files.Database, log 
 	if store == nil {
 		return nil, release, err
 	}
-	return newGuard(cfg, store, db, log, 0), release, nil
+	return files.New(guardConfig(cfg, store, db, log)), release, nil
 }
 
-func newGuard(cfg *config.Config, store blob.Store, db files.Database, log *slog.Logger, interval time.Duration) *files.Guard {
-	return files.New(files.Config{
-		Store: store, Database: db, Embedded: cfg.Embedded(), Service: cfg.Auth.ServiceDID, Interval: interval, Logger: log.With("component", "app"),
-	})
+func guardConfig(cfg *config.Config, store blob.Store, db files.Database, log *slog.Logger) files.Config {
+	return files.Config{Store: store, Database: db, Embedded: cfg.Embedded(), Service: cfg.Auth.ServiceDID, Logger: log.With("component", "app")}
+}
+
+// storeWithOrigin calls [files.Guard.CheckOrigin] as the last step of Prepare.
+type storeWithOrigin struct {
+	Store
+	files *files.Guard // may be nil
+}
+
+// Prepare implements [Store].
+func (s storeWithOrigin) Prepare(ctx context.Context) error {
+	if err := s.Store.Prepare(ctx); err != nil || s.files == nil {
+		return err
+	}
+	return s.files.CheckOrigin(ctx)
 }
 
 // TakeFiles migrates the database configured in cfg, and makes it the owner of the configured files.

@@ -12,6 +12,8 @@ import (
 	"catbird/server/files"
 )
 
+var errNotReady = conversation.NewError(conversation.Unavailable, "this node is not ready")
+
 // fileStatus returns the latest status of the store for files. It is empty if there is no store.
 func (s *Server) fileStatus() files.Status {
 	if s.files == nil {
@@ -85,6 +87,9 @@ func (a adminFiles) Take(ctx context.Context, force bool) error {
 	}
 	_, err := a.s.files.Take(ctx, force)
 	a.s.fileCleaner.wake()
+	if err == nil {
+		a.s.record.Sync(ctx, recordLoadTimeout)
+	}
 	return explainFileError(err)
 }
 
@@ -102,7 +107,7 @@ func (a adminFiles) ready() error {
 	case a.s.files == nil:
 		return conversation.NewError(conversation.InvalidRequest, "this node has no store for files; set S3_BUCKET")
 	case a.s.State() == Joining:
-		return conversation.NewError(conversation.Unavailable, "this node is not ready")
+		return errNotReady
 	default:
 		return nil
 	}

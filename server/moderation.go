@@ -15,7 +15,6 @@ import (
 	"catbird/router/admin"
 	"catbird/router/auth"
 	"catbird/router/moderation"
-	"catbird/server/decisions"
 )
 
 // reportRetryRounds is the number of rounds after which the webhook gets a report again: 30 seconds.
@@ -77,20 +76,4 @@ func (m *moderator) run(ctx context.Context) {
 		repeat(m.interval, "deliver reports", moderation.Courier{Store: m.store, Post: m.webhook.Post, Retry: reportRetryRounds * m.interval}.Deliver)
 	}
 	running.Wait()
-}
-
-// storeWithBans reads the record and the bans as the last steps of Prepare, so that a node serves no request without them.
-type storeWithBans struct {
-	Store
-	gate   *moderation.Gate
-	record *decisions.Keeper
-}
-
-// Prepare implements [Store].
-func (s storeWithBans) Prepare(ctx context.Context) error {
-	if err := s.Store.Prepare(ctx); err != nil {
-		return err
-	}
-	s.record.Sync(ctx, recordLoadTimeout)
-	return s.gate.Refresh(ctx)
 }

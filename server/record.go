@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/persistence"
 	"catbird/persistence/blob"
 	"catbird/persistence/postgres"
+	"catbird/persistence/redis"
 	"catbird/persistence/sqlite"
 	"catbird/server/decisions"
-	"catbird/server/files"
 )
 
 // A node waits this long for the record of bans and erasures: before it serves, and before it confirms a decision.
@@ -20,30 +21,78 @@ const (
 	recordSaveTimeout = 2 * time.Second
 )
 
-// buildRecord keeps the record in DATA_DIR if that is writable, and in the bucket if there is one.
-func (s *Server) buildRecord(sharedStore bool) error {
+// buildRecord keeps the record in DATA_DIR if that is writable, in the bucket if there is one, and otherwise in Redis.
+func (s *Server) buildRecord(sharedStore bool) (err error) {
+	var address string
+	if !s.cfg.Embedded() && !sharedStore {
+		if address, err = postgres.Address(s.cfg.Database.URL.Reveal()); err != nil {
+			return fmt.Errorf("DATABASE_URL: %w", err)
+		}
+	}
 	var places []decisions.Place
 	if _, err := blob.OpenDir(s.cfg.Database.DataDir + "/" + decisions.DirName); err == nil && !sharedStore {
-		var address string
-		if !s.cfg.Embedded() {
-			if address, err = postgres.Address(s.cfg.Database.URL.Reveal()); err != nil {
-				return fmt.Errorf("DATABASE_URL: %w", err)
-			}
-		}
 		path := decisions.FileOf(s.cfg.Database.DataDir, address)
 		places = append(places, s.withReserve(decisions.InFile(path)), decisions.Beside(path))
 	}
 	if s.cfg.Attachments.S3Bucket != "" {
-		places = append(places, decisions.InBucket(s.files, func() bool {
-			state := s.files.Status().State
-			return state == files.Owned || state == files.Resuming
-		}))
+		places = append(places, decisions.InBucket(s.files)...)
 	}
-	if s.recorded = len(places) > 0; !s.recorded && !sharedStore {
+	switch {
+	case len(places) > 0 || sharedStore:
+	case s.redis != nil:
+		places = decisions.InRedis(redis.Record{Client: s.redis, Label: s.cfg.Cluster.Label}, address)
+		s.log.Warn("the record of bans and erasures is only in Redis: turn its persistence on, or set S3_BUCKET")
+	default:
 		s.log.Warn("no place for the record of bans and erasures, so a restore undoes them: set S3_BUCKET, or DATA_DIR to a writable directory")
 	}
-	s.record = decisions.New(decisions.Config{Store: s.store, Places: places, Changed: s.eraser.Wake, Logger: s.log})
+	s.recorded = len(places) > 0
+	s.record = decisions.New(decisions.Config{Store: s.store, Places: places, Changed: s.eraser.Wake, Excluded: s.excluded, Logger: s.log})
 	return nil
+}
+
+// excluded reports whether the cluster has not admitted this node's database.
+func (s *Server) excluded() bool { return !s.cluster.Admitted() }
+
+// loadBans reads the record and the bans, so that the node serves no request without them. It runs after the node's
+// admission, because a node with the wrong database must not mix its decisions with those of the cluster.
+func (s *Server) loadBans(ctx context.Context) error {
+	for wait := minBackoff; ; wait = min(2*wait, maxBackoff) {
+		if !s.excluded() {
+			s.record.Sync(ctx, recordLoadTimeout)
+			if err := s.moderator.gate.Refresh(ctx); err != nil {
+				s.log.Warn("cannot read the bans: trying again", "wait", wait, "error", err)
+			} else if !s.excluded() {
+				return nil
+			}
+		}
+		if !ctxwait.Sleep(ctx, wait) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// adminDecisions gives the admin API access to the decisions of other databases.
+type adminDecisions struct{ s *Server }
+
+// Unconfirmed implements [admin.Decisions].
+func (a adminDecisions) Unconfirmed(ctx context.Context) ([]persistence.Decision, error) {
+	list, err := a.s.record.Unconfirmed(ctx)
+	return list, explainFileError(err)
+}
+
+// Resolve implements [admin.Decisions].
+func (a adminDecisions) Resolve(ctx context.Context, count int, repeat bool) error {
+	if a.s.State() == Joining {
+		return errNotReady
+	}
+	resolve := a.s.record.Discard
+	if repeat {
+		resolve = a.s.record.Repeat
+	}
+	if err := resolve(ctx, count); err != nil {
+		return explainFileError(err)
+	}
+	return a.s.moderator.gate.Refresh(ctx)
 }
 
 // withReserve lets a place on the disk of the embedded database be written when that disk is full.

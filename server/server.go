@@ -90,7 +90,7 @@ type Server struct {
 
 	hooks         *shutdown.Hooks
 	state         atomic.Int32
-	databaseReady atomic.Bool   // the schema has been migrated
+	databaseReady atomic.Bool   // the schema has been migrated, and the bans have been read
 	ready         chan struct{} // closed when the node is ready for the first time
 	drain         sync.Once
 	killed        atomic.Bool

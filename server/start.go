@@ -93,13 +93,16 @@ func (s *Server) start(ctx context.Context) error {
 
 // join migrates the database, joins the cluster and makes the node ready.
 func (s *Server) join(ctx context.Context) error {
-	if err := migrateWithRetry(ctx, storeWithBans{s.store, s.moderator.gate, s.record}, s.log); err != nil {
+	if err := migrateWithRetry(ctx, storeWithOrigin{s.store, s.files}, s.log); err != nil {
 		return err
 	}
-	s.databaseReady.Store(true)
 	if err := s.cluster.Start(ctx); err != nil {
 		return err
 	}
+	if err := s.loadBans(ctx); err != nil {
+		return err
+	}
+	s.databaseReady.Store(true)
 	s.beginPushRecovery(ctx)
 	if s.state.CompareAndSwap(int32(Joining), int32(Ready)) { // unless it is already draining
 		s.log.Info("node ready")

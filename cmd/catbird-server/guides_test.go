@@ -76,6 +76,7 @@ func (c *chat) sendAndLoseFile() (id string, lose func()) {
 }
 
 func TestBackupGuideEmbedded(t *testing.T) {
+	t.Parallel()
 	m, sections := newMachine(t), guide(t, "backup.md")
 	c := m.startChat()
 	m.backUp()
@@ -93,6 +94,7 @@ func TestBackupGuideEmbedded(t *testing.T) {
 
 // The disk is lost, and only the bucket has the record.
 func TestBackupGuideEmbeddedWithBucket(t *testing.T) {
+	t.Parallel()
 	m, sections := newMachine(t), guide(t, "backup.md")
 	m.useBucket()
 	c := m.startChat()
@@ -112,8 +114,10 @@ func TestBackupGuideEmbeddedWithBucket(t *testing.T) {
 }
 
 func TestBackupGuidePostgreSQL(t *testing.T) {
+	t.Parallel()
 	for _, store := range []string{"directory", "bucket"} {
 		t.Run(store, func(t *testing.T) {
+			t.Parallel()
 			m, sections := newMachine(t), guide(t, "backup.md")
 			if store == "bucket" {
 				m.useBucket()
@@ -153,6 +157,7 @@ func newMove(t *testing.T) (*machine, *chat, []string) {
 }
 
 func TestGuideFromOneNodeToACluster(t *testing.T) {
+	t.Parallel()
 	m, c, lines := newMove(t)
 	m.run(lines...)
 	if left, err := filepath.Glob(m.root + "/var/lib/catbird/[bc]*"); err != nil || len(left) > 0 {
@@ -166,6 +171,7 @@ func TestGuideFromOneNodeToACluster(t *testing.T) {
 
 // An operator skips the bucket. The last step then fails, and deletes nothing.
 func TestGuideFromOneNodeToAClusterWithoutBucket(t *testing.T) {
+	t.Parallel()
 	m, c, lines := newMove(t)
 	bucket := slices.DeleteFunc(slices.Clone(lines), func(line string) bool {
 		return !strings.HasPrefix(line, "S3_") && !strings.HasPrefix(line, "export S3_")

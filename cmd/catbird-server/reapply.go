@@ -74,7 +74,7 @@ func readDecisions(ctx context.Context, source config.Secret) (found decisions.S
 		return later.decisions, err
 	}
 	for _, dir := range []string{path, filepath.Join(path, decisions.DirName)} {
-		if err := later.decisions.ReadDir(dir, ""); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := later.decisions.ReadDir(ctx, dir); err != nil {
 			return nil, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 
 	"catbird/router/admin"
@@ -23,13 +24,31 @@ func (filesStatusCmd) Run(ctx context.Context, t *tool) error {
 }
 
 type filesTakeCmd struct {
-	Force bool `name:"force" help:"Take it even if another database is using it, or if this one lacks most of its files."`
+	Force bool `name:"force" help:"Take it at once, even if another database is using it, or if this one lacks most of its files."`
 }
 
 // Run takes the store over.
 func (c *filesTakeCmd) Run(ctx context.Context, t *tool) error {
 	t.timeout = t.timeoutOr(checkTimeout)
-	return query(ctx, t, func(node *admin.Client) (admin.FilesStatus, error) { return node.TakeFiles(ctx, c.Force) }, writeFilesStatus)
+	node, err := t.connect(ctx, t.timeout)
+	if err != nil {
+		return err
+	}
+	if !c.Force {
+		fmt.Fprintln(t.err, "Checking that no other database uses the store. With a bucket, this takes up to 90 seconds.")
+	}
+	status, err := node.TakeFiles(ctx, c.Force)
+	if err != nil {
+		return err
+	}
+	if err := write(t, status, writeFilesStatus); err != nil || t.json {
+		return err
+	}
+	waiting, err := node.Decisions(ctx)
+	if err != nil || len(waiting.Decisions) == 0 {
+		return err
+	}
+	return write(t, waiting, writeDecisions)
 }
 
 type filesSweepCmd struct {
@@ -44,7 +63,7 @@ func (c *filesSweepCmd) Run(ctx context.Context, t *tool) error {
 
 var fileStates = map[string]string{
 	"owned":    "it belongs to this database",
-	"resuming": "the database has restarted, and deletions wait for about three minutes",
+	"resuming": "deletions wait, for about three minutes after a restart of the database",
 	"foreign":  "it does not belong to this database",
 }
 

@@ -8,6 +8,7 @@ import (
 	"catbird/conversation"
 	"catbird/persistence"
 	"catbird/persistence/blob"
+	"catbird/server/decisions"
 	"catbird/test/harness"
 	"catbird/test/sqlitetest"
 )
@@ -24,6 +25,10 @@ func TestFilesOfAnotherDatabase(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	record := `{"did":"did:plc:a","action":"erase","at":"2026-01-01T00:00:00Z"}`
+	if err := decisions.InFile(decisions.FileOf(dataDir, "staging")).Write(t.Context(), []byte(record)); err != nil {
+		t.Fatal(err)
+	}
 	node := harness.Start(t, harness.DataDir(dataDir))
 	for _, step := range []struct {
 		command string
@@ -34,7 +39,11 @@ func TestFilesOfAnotherDatabase(t *testing.T) {
 		{"files", exitOK, "does not belong to this database"},
 		{"nodes", exitOK, "files foreign"},
 		{"files take", exitFailure, "--force"},
-		{"files take --force", exitOK, "it belongs to this database"},
+		{"files take --force", exitOK, "catbirdctl decisions --discard 1"},
+		{"decisions", exitOK, "locked out until you decide"},
+		{"decisions --repeat 2", exitFailure, "nothing was changed"},
+		{"decisions --repeat 1 --discard 1", exitFailure, "together"},
+		{"decisions --discard 1", exitOK, "No ban or erasure waits"},
 		{"files sweep", exitOK, "catbirdctl files sweep --delete 3"},
 		{"files sweep --delete 2", exitFailure, "nothing was deleted"},
 		{"files sweep --delete=-1", exitFailure, "negative"},

@@ -64,6 +64,8 @@ type cli struct {
 	Unban   unbanCmd   `cmd:"" help:"End the ban of an account."`
 	Bans    bansCmd    `cmd:"" help:"List the banned accounts."`
 
+	Decisions decisionsCmd `cmd:"" help:"After a restore: list the bans and erasures that another database has recorded, and repeat or discard them."`
+
 	Completion kongcompletion.Completion `cmd:"" help:"Print how to enable tab completion in a shell."`
 
 	JSON    bool             `name:"json" help:"Print JSON instead of tables."`

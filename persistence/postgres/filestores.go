@@ -13,12 +13,14 @@ import (
 )
 
 const locateSQL = `
-SELECT extract(epoch FROM pg_postmaster_start_time())::text || ' ' || oid::text, coalesce(current_schema(), '')::text
+SELECT extract(epoch FROM pg_postmaster_start_time())::text || ' ' || oid::text, coalesce(current_schema(), '')::text,
+	coalesce(to_regclass('catbird_file_stores')::oid::text, '')
 FROM pg_database WHERE datname = current_database()`
 
-// Locate returns the current run of the server, and the hosts and the database in the URL.
+// Locate returns the current run of the server, and the hosts and the database in the URL. The address also has
+// the OID of a table, which a standby and pg_upgrade keep, and a restored dump does not.
 func (s *Store) Locate(ctx context.Context) (persistence.Location, error) {
-	rows, err := selectAll[struct{ Run, Schema string }](ctx, s, "locate the database", reads, locateSQL)
+	rows, err := selectAll[struct{ Run, Schema, Table string }](ctx, s, "locate the database", reads, locateSQL)
 	if err != nil {
 		return persistence.Location{}, err
 	}
@@ -29,7 +31,7 @@ func (s *Store) Locate(ctx context.Context) (persistence.Location, error) {
 	}
 	slices.Sort(hosts)
 	address := strings.Join(slices.Compact(hosts), ",") + "/" + c.Database
-	return persistence.Location{Instance: rows[0].Run + " " + rows[0].Schema, Address: address + " " + rows[0].Schema}, nil
+	return persistence.Location{Instance: rows[0].Run + " " + rows[0].Schema, Address: address + " " + rows[0].Schema + " " + rows[0].Table}, nil
 }
 
 const fileClaimsSQL = `SELECT term, counter, files, strays FROM catbird_file_stores WHERE store = @store`

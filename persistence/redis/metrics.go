@@ -39,7 +39,7 @@ func newClientMetrics(reg prometheus.Registerer) *clientMetrics {
 		}, []string{"op"}),
 	}
 	m.up.Set(1)
-	for _, op := range []string{"ping", "renew", "end", "acquire", "fence", "find", "alive", "release", "touch", "replay", "publish", "subscribe", "check"} {
+	for _, op := range []string{"ping", "renew", "end", "acquire", "fence", "find", "alive", "release", "touch", "replay", "record", "publish", "subscribe", "check"} {
 		m.errors.WithLabelValues(op)
 		m.seconds.WithLabelValues(op)
 	}

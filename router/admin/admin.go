@@ -28,6 +28,8 @@ type Config struct {
 	Moderation Moderation
 	// Files serves the routes for the store of files.
 	Files Files
+	// Decisions serves the routes for the bans and erasures of other databases.
+	Decisions Decisions
 	// Drain makes the node leave the cluster without stopping it. It returns immediately
 	// and may be called any number of times.
 	Drain func()

@@ -40,6 +40,8 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /bans", limited(a.getBans))
 	a.route(engine, "PUT /bans/{account}", limited(a.putBan))
 	a.route(engine, "DELETE /bans/{account}", limited(a.deleteBan))
+	a.route(engine, "GET /decisions", a.getDecisions)
+	a.route(engine, "POST /decisions", a.resolveDecisions)
 	a.route(engine, "GET /files", a.getFiles)
 	a.route(engine, "POST /files/take", a.takeFiles)
 	a.route(engine, "POST /files/sweep", a.sweepFiles)

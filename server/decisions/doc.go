@@ -6,7 +6,9 @@
 //
 // A place may belong to another database: a staging copy may have erased an account that is alive in production.
 // A Keeper therefore writes only to its own places, and repeats only their decisions. If another place has a
-// decision that the database lacks, the Keeper locks that account out and reports it, which destroys nothing.
+// decision that the database lacks, the Keeper locks that account out and reports it, which destroys nothing. The
+// operator then chooses between [Keeper.Repeat] and [Keeper.Discard]. A bucket has a record for each term of an owner,
+// so that a takeover does not make the decisions of a copy those of the original.
 //
 // A record has one line of JSON for each decision, with the DID, the action and the time.
 package decisions

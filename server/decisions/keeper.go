@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,13 +18,15 @@ const (
 	syncTimeout    = time.Minute
 )
 
-// Config configures a [Keeper]. All fields but Places are required.
+// Config configures a [Keeper]. All fields but Places and Excluded are required.
 type Config struct {
 	Store  Store
 	Places []Place
 	// Changed is called when the decisions of the database have changed. It must not block.
 	Changed func()
-	Logger  *slog.Logger
+	// Excluded reports whether the node's cluster uses another database. The Keeper then reads and changes nothing.
+	Excluded func() bool
+	Logger   *slog.Logger
 }
 
 // Keeper keeps the database and the records in agreement. Every node runs one. It is safe for concurrent use.
@@ -83,6 +86,11 @@ func (k *Keeper) Compare(ctx context.Context) (locked map[string]persistence.Act
 		return nil, err
 	}
 	defer k.comparing.release()
+	if k.excluded() {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		return k.locked, nil
+	}
 	if err := k.readDatabase(ctx); err != nil {
 		return nil, err
 	}
@@ -98,6 +106,8 @@ func (k *Keeper) Compare(ctx context.Context) (locked map[string]persistence.Act
 	k.settled = k.settled && err == nil && k.failure == nil
 	return k.locked, err
 }
+
+func (k *Keeper) excluded() bool { return k.cfg.Excluded != nil && k.cfg.Excluded() }
 
 func (k *Keeper) readDatabase(ctx context.Context) error {
 	version, err := k.cfg.Store.DecisionsVersion(ctx)
@@ -210,7 +220,7 @@ func (k *Keeper) Run(ctx context.Context, interval time.Duration) {
 func (k *Keeper) sync(running context.Context, p *place, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(running, limit)
 	defer cancel()
-	if p.syncing.acquire(ctx) != nil {
+	if k.excluded() || p.syncing.acquire(ctx) != nil {
 		return
 	}
 	defer p.syncing.release()
@@ -287,5 +297,5 @@ func (k *Keeper) Problems() (unsaved, unapplied []string) {
 	if k.failure != nil {
 		unapplied = append(unapplied, "the database has lost bans or erasures, and refuses to store them again; the log has the cause")
 	}
-	return unsaved, unapplied
+	return slices.Compact(unsaved), unapplied // two places can have one name
 }

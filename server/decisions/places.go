@@ -1,7 +1,7 @@
 package decisions
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -9,17 +9,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"catbird/persistence/blob"
+	"catbird/server/files"
 )
 
 const (
 	// DirName is the directory of the records in DATA_DIR. It has a file for each database that a node has used.
 	DirName   = "moderation"
 	extension = ".jsonl"
-	// bucketKey is the key of the record in a bucket.
-	bucketKey = "moderation/record"
 )
 
 // Place holds a record.
@@ -32,15 +30,33 @@ type Place struct {
 	Write func(ctx context.Context, record []byte) error
 	// Own reports whether the place belongs to the node's database now. It must not block.
 	Own func() bool
+
+	others *section // nil unless the place has the records of other databases
+}
+
+// ofOthers returns the place for the records on a shelf that do not have one of the names.
+func ofOthers(name string, s shelf, names func(context.Context) ([]string, error)) Place {
+	others := &section{shelf: s, names: names}
+	return Place{
+		Name: name, Remedy: "another database has recorded them; list them, and repeat or discard them, with catbirdctl decisions",
+		Read: others.readInto, Own: func() bool { return false }, others: others,
+	}
+}
+
+func only(name string) func(context.Context) ([]string, error) {
+	return func(context.Context) ([]string, error) { return []string{name}, nil }
 }
 
 // FileOf returns the path of the record for the database at an address, which is "" for the embedded one.
 func FileOf(dataDir, address string) string {
-	name := "embedded"
-	if address != "" {
-		name = fmt.Sprintf("postgresql-%.6x", sha256.Sum256([]byte(address)))
+	return filepath.Join(dataDir, DirName, nameOf(address)+extension)
+}
+
+func nameOf(address string) string {
+	if address == "" {
+		return "embedded"
 	}
-	return filepath.Join(dataDir, DirName, name+extension)
+	return fmt.Sprintf("postgresql-%.6x", sha256.Sum256([]byte(address)))
 }
 
 // InFile returns the place at a path of [FileOf].
@@ -55,33 +71,45 @@ func InFile(path string) Place {
 
 // Beside returns the records of other databases in the directory of path.
 func Beside(path string) Place {
-	dir := filepath.Dir(path)
-	return Place{
-		Name:   dir,
-		Remedy: "after a restore, run catbird-server reapply with this directory; otherwise delete the other database's file in it",
-		Read:   func(_ context.Context, into Set) error { return ignoreAbsent(into.ReadDir(dir, filepath.Base(path))) },
-		Own:    func() bool { return false },
-	}
+	dir, name := filepath.Dir(path), filepath.Base(path)
+	return ofOthers(dir, dirShelf{dir, name}, only(name))
 }
 
-// InBucket returns the place in a bucket.
-func InBucket(bucket blob.Store, own func() bool) Place {
-	return Place{
-		Name:   bucketKey + " in S3_BUCKET",
-		Remedy: "after a restore, run catbirdctl files take",
-		Read: func(ctx context.Context, into Set) error {
-			body, err := bucket.Open(ctx, bucketKey)
-			if err != nil {
-				return ignoreAbsent(err)
-			}
-			defer body.Close()
-			return into.Decode(body)
-		},
-		Write: func(ctx context.Context, record []byte) error {
-			return bucket.Put(ctx, blob.Object{Key: bucketKey, Size: int64(len(record)), SHA256: sha256.Sum256(record)}, bytes.NewReader(record))
-		},
-		Own: own,
+// InBucket returns two places in a bucket: the records of the terms in the database's lineage, and all others.
+func InBucket(bucket *files.Guard) []Place {
+	const name = bucketPrefix + " in S3_BUCKET"
+	s := bucketShelf{bucket}
+	terms := func(ctx context.Context) ([]string, error) {
+		lineage, err := bucket.Lineage(ctx)
+		return lineage.Terms, err
 	}
+	return []Place{ofOthers(name, s, terms), {
+		Name:   name,
+		Remedy: "if this database replaces the bucket's owner after a restore, run catbirdctl files take",
+		Read:   section{shelf: s, names: terms, named: true}.readInto,
+		Write: func(ctx context.Context, record []byte) error {
+			lineage, err := bucket.Lineage(ctx)
+			if err != nil || lineage.Current == "" {
+				return cmp.Or(err, files.ErrNotOwned)
+			}
+			return s.write(ctx, lineage.Current, record)
+		},
+		Own: func() bool {
+			state := bucket.Status().State
+			return state == files.Owned || state == files.Resuming
+		},
+	}}
+}
+
+// InRedis returns two places in Redis: the record for the database at an address, and all others.
+func InRedis(value Value, address string) []Place {
+	s, name := valueShelf{value}, nameOf(address)
+	return []Place{ofOthers("Redis", s, only(name)), {
+		Name:  "Redis",
+		Read:  section{shelf: s, names: only(name), named: true}.readInto,
+		Write: func(ctx context.Context, record []byte) error { return s.write(ctx, name, record) },
+		Own:   func() bool { return true },
+	}}
 }
 
 // ReadFile adds the decisions of a record.
@@ -96,15 +124,9 @@ func (s Set) ReadFile(path string) error {
 	return nil
 }
 
-// ReadDir adds the decisions of all records in a directory, apart from the one named except.
-func (s Set) ReadDir(dir, except string) error {
-	entries, err := os.ReadDir(dir)
-	for _, entry := range entries {
-		if name := entry.Name(); name != except && strings.HasSuffix(name, extension) {
-			err = errors.Join(err, ignoreAbsent(s.ReadFile(filepath.Join(dir, name))))
-		}
-	}
-	return err
+// ReadDir adds the decisions of all records in a directory, if it exists.
+func (s Set) ReadDir(ctx context.Context, dir string) error {
+	return section{shelf: dirShelf{dir: dir}, names: only("")}.readInto(ctx, s)
 }
 
 // replaceFile replaces a file atomically and durably.

@@ -1,12 +1,9 @@
 package files
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
-
-	"catbird/conversation"
 )
 
 const (
@@ -14,6 +11,8 @@ const (
 	sampleSize = 20_000
 	// adoptionRounds is how long the result of this comparison is used.
 	adoptionRounds = 40
+	// probationRounds is how long a database that may be a copy watches the bucket before it adopts it: one day.
+	probationRounds = 144 * adoptionRounds
 )
 
 // adoption is the latest comparison of an unmarked store with the database.
@@ -21,7 +20,36 @@ type adoption struct {
 	instance string
 	rounds   int // left until it is repeated
 	files    int64
+	strays   int64
 	refusal  string // empty if the store may be adopted
+	waiting  bool   // the database is on probation
+}
+
+// probation is what a database that may be a copy has seen in an unmarked bucket.
+type probation struct {
+	rounds  int
+	started bool
+	strays  int64 // the fewest that a comparison has found
+	failed  bool  // another installation has added files
+}
+
+// judgeOrigin puts the database on probation if it may be a copy of an installation that ignores markers.
+func (g *Guard) judgeOrigin(ctx context.Context, a *adoption) error {
+	if g.bucket == nil || a.files == 0 {
+		return nil
+	}
+	if interrupted, err := g.wasInterrupted(ctx); err != nil || !interrupted {
+		return err
+	}
+	p := &g.history.probation
+	if !p.started || a.strays < p.strays {
+		p.started, p.strays = true, a.strays
+	}
+	if p.failed = p.failed || a.strays > p.strays; p.failed {
+		a.refusal = filesOfOthers
+	}
+	a.waiting = p.rounds < probationRounds
+	return nil
 }
 
 // refuseAdoption returns why a database may not adopt the files of a survey, or "". A real owner lacks only a few old
@@ -38,9 +66,10 @@ func (g *Guard) adopt(ctx context.Context, v view, why occasion) (status Status,
 	a := &g.history.adoption
 	if why == round {
 		a.rounds--
+		g.history.probation.rounds++
 	}
 	// A bucket is claimed only right after a comparison, because nodes that ignore markers may be adding files.
-	if a.rounds <= 0 || a.instance != v.instance || a.refusal == "" && g.bucket != nil {
+	if a.rounds <= 0 || a.instance != v.instance || a.refusal == "" && !a.waiting && g.bucket != nil {
 		if a.refusal == "" && g.history.probeError != nil && why != round {
 			return status, false, inStore(g.history.probeError)
 		}
@@ -48,7 +77,11 @@ func (g *Guard) adopt(ctx context.Context, v view, why occasion) (status Status,
 		if err != nil {
 			return status, false, err
 		}
-		*a = adoption{instance: v.instance, rounds: adoptionRounds, files: s.files, refusal: refuseAdoption(s)}
+		next := adoption{instance: v.instance, rounds: adoptionRounds, files: s.files, strays: s.strays, refusal: refuseAdoption(s)}
+		if err := g.judgeOrigin(ctx, &next); err != nil {
+			return status, false, err
+		}
+		*a = next
 	}
 	if a.refusal != "" {
 		return Status{State: Foreign, Reason: a.refusal}, false, nil
@@ -58,6 +91,9 @@ func (g *Guard) adopt(ctx context.Context, v view, why occasion) (status Status,
 	}
 	if err := g.probe(ctx, why); err != nil {
 		return status, false, err
+	}
+	if a.waiting {
+		return Status{State: Resuming, Reason: onProbation}, false, nil
 	}
 	if now, err := g.read(ctx); err != nil || now.marked { // another node was faster
 		return now.decide(g.bucket != nil), now.marked, err
@@ -71,61 +107,4 @@ func (g *Guard) adopt(ctx context.Context, v view, why occasion) (status Status,
 	g.log.Info("claimed the store for files", "compared_files", a.files)
 	g.history.renewed, *a = true, adoption{}
 	return Status{State: Owned}, true, nil
-}
-
-// Take makes the database the owner of the store. The nodes of every other database stop changing it.
-//
-// Unless force is set, it refuses with InvalidRequest if it has seen another database at work in the store, or if
-// the database has nothing to do with the store's files.
-func (g *Guard) Take(ctx context.Context, force bool) (Status, error) {
-	if _, err := g.check(ctx, beforeDelete); err != nil {
-		return Status{}, err
-	}
-	if err := g.startTerm(ctx, force); err != nil {
-		return Status{}, err
-	}
-	return g.check(ctx, beforeWrite)
-}
-
-func (g *Guard) startTerm(ctx context.Context, force bool) error {
-	done, err := g.takeTurn(ctx)
-	if err != nil {
-		return err
-	}
-	defer done()
-	v, err := g.read(ctx)
-	if err != nil {
-		return err
-	}
-	if !force && g.Status().State != Owned {
-		if err := g.checkTake(ctx, v); err != nil {
-			return err
-		}
-	}
-	// After a restore, the messages of these uploads may be in the database that was replaced.
-	if err := g.db.HoldUnattachedUploads(ctx, hold); err != nil {
-		return err
-	}
-	if err := g.write(ctx, v, marker{Store: cmp.Or(v.marker.Store, rand.Text()), Term: rand.Text()}); err != nil {
-		return err
-	}
-	g.history.adoption = adoption{}
-	g.log.Info("took over the store for files", "forced", force)
-	return nil
-}
-
-func (g *Guard) checkTake(ctx context.Context, v view) error {
-	if h := &g.history; h.contested && h.unchanged <= renewRounds+1 {
-		return conversation.NewError(conversation.InvalidRequest,
-			"the nodes of another database have used this store in the last two minutes; stop them and wait, or use --force")
-	}
-	if len(v.claims) > 0 {
-		return nil
-	}
-	s, err := g.survey(ctx, sampleSize)
-	if err == nil && s.strays*2 > s.files {
-		return conversation.NewError(conversation.InvalidRequest,
-			"this database has never owned this store, and lacks %d of its %d files; check DATABASE_URL and S3_BUCKET, or use --force", s.strays, s.files)
-	}
-	return err
 }

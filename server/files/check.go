@@ -15,7 +15,9 @@ const (
 	// renewRounds is how often the owner raises the counter, and how often a node probes the bucket.
 	renewRounds = 4
 	// quietRounds is how long the marker must be unchanged before a restarted database resumes.
-	quietRounds  = 3 * renewRounds
+	quietRounds = 3 * renewRounds
+	// takeRounds is how long a takeover watches the bucket: longer than a running owner is ever silent.
+	takeRounds   = renewRounds + 2
 	checkTimeout = 2 * time.Minute
 )
 
@@ -41,7 +43,8 @@ type history struct {
 	probeError error
 	writeError error // of the latest attempt to write the marker
 
-	adoption adoption
+	adoption  adoption
+	probation probation
 }
 
 // Run checks the store until ctx is done. The database must be prepared.
@@ -77,6 +80,10 @@ func (g *Guard) check(ctx context.Context, why occasion) (Status, error) {
 		return Status{}, err
 	}
 	defer done()
+	if g.excluded != nil && g.excluded() {
+		g.history.unchanged = 0
+		return Status{}, errExcluded
+	}
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	h := &g.history
@@ -115,6 +122,7 @@ func (g *Guard) evaluate(ctx context.Context, why occasion) (status Status, mark
 		h.unchanged++
 	}
 	if status.State == Foreign {
+		status.InUse = h.contested && h.unchanged < takeRounds
 		return status, true, nil
 	}
 	if err := g.probe(ctx, why); err != nil {
@@ -122,6 +130,8 @@ func (g *Guard) evaluate(ctx context.Context, why occasion) (status Status, mark
 	}
 	if why == round && g.mustRenew(v, status.State) {
 		status.State, err = g.renew(ctx, v, status.State)
+	} else if why == round && status.State == Resuming {
+		h.writeError = g.writeHeartbeat(ctx, v)
 	}
 	return status, true, err
 }
@@ -145,7 +155,11 @@ func (g *Guard) renew(ctx context.Context, v view, state State) (State, error) {
 	if now, err := g.read(ctx); err != nil || !now.marker.equal(v.marker) || now.instance != v.instance {
 		return state, err
 	}
-	err := g.write(ctx, v, v.marker)
+	next := v.marker
+	if state == Resuming {
+		next = next.resumed()
+	}
+	err := g.write(ctx, v, next)
 	if _, ok := errors.AsType[storeError](err); err != nil && !ok {
 		return state, nil // the next round tries again
 	}
@@ -198,10 +212,12 @@ func (g *Guard) publish(status Status, marked bool, failure error) {
 		g.log.Error("the directory for files is not usable", "error", failure)
 	}
 	switch {
-	case status.State == old.State && status.Reason == old.Reason:
+	case status.State == old.State && status.Reason == old.Reason && status.InUse == old.InUse:
 	case status.State == Foreign:
 		g.log.Error("the store for files does not belong to this database: uploads are refused, and deletions wait", "reason", status.Reason,
-			"cure", "check DATABASE_URL, S3_BUCKET and DATA_DIR; after a restore or a move of the database, run: catbirdctl files take")
+			"cure", status.cure())
+	case status.State == Resuming && status.Reason != "":
+		g.log.Warn("deletions of files wait", "reason", status.Reason, "cure", probationCure)
 	case status.State == Resuming:
 		g.log.Info("the database has restarted: deletions of files wait until no other database uses the bucket", "wait", quietRounds*g.interval)
 	case status.State == Owned && marked:

@@ -17,6 +17,7 @@ import (
 // Database is the part of a node's database that a Guard uses.
 type Database interface {
 	persistence.FileStores
+	LiveSessions(ctx context.Context) ([]persistence.Session, error)
 	UnknownUploads(ctx context.Context, ids []string) ([]string, error)
 }
 
@@ -28,6 +29,8 @@ type Config struct {
 	Embedded bool
 	// Service is the DID of the service. It distinguishes deployments whose databases have the same address.
 	Service string
+	// Excluded reports whether the node's cluster uses another database. The Guard then changes nothing. It may be nil.
+	Excluded func() bool
 	// Interval is the time between two checks. 0 selects 15 seconds. All nodes of a bucket must use the same one.
 	Interval time.Duration
 	Logger   *slog.Logger
@@ -39,7 +42,9 @@ type Guard struct {
 	store          blob.Store
 	bucket         *blob.S3 // nil if store is a directory
 	db             Database
+	embedded       bool
 	besideDatabase bool
+	excluded       func() bool
 	service        string
 	interval       time.Duration
 	log            *slog.Logger
@@ -59,7 +64,7 @@ var _ blob.Store = (*Guard)(nil)
 // New returns a Guard without using the store or the database.
 func New(cfg Config) *Guard {
 	g := &Guard{
-		store: cfg.Store, db: cfg.Database, interval: cmp.Or(cfg.Interval, defaultInterval), log: cfg.Logger,
+		store: cfg.Store, db: cfg.Database, embedded: cfg.Embedded, excluded: cfg.Excluded, interval: cmp.Or(cfg.Interval, defaultInterval), log: cfg.Logger,
 		turn: make(chan struct{}, 1), status: Status{State: Checking}, changed: make(chan struct{}),
 	}
 	if g.bucket, _ = cfg.Store.(*blob.S3); g.bucket != nil {

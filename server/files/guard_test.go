@@ -2,9 +2,11 @@ package files
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,7 +36,8 @@ func TestOtherDatabasesChangeNothing(t *testing.T) {
 func TestCloneNeverWinsFromTheOriginal(t *testing.T) {
 	bucket, db, owner := production(t)
 	key := bucket.Keys("uploads/")[0]
-	clone := onBucket(t, bucket, db.clone(t)).is(Resuming, "")
+	cloned := db.clone(t)
+	clone := onBucket(t, bucket, cloned).is(Resuming, "")
 	bucket.Intercept(fakes3.Deny(http.MethodGet)) // an outage does not count as silence
 	clone.rounds(2*quietRounds).is(Unusable, "")
 	bucket.Intercept(nil)
@@ -45,10 +48,82 @@ func TestCloneNeverWinsFromTheOriginal(t *testing.T) {
 		}
 		owner.rounds(1).is(Owned, "")
 	}
-	if err := clone.take(false); err == nil || !strings.Contains(err.Error(), "--force") {
-		t.Errorf("a takeover from a running owner: %v", err)
+	if problem := clone.Status().Problems()[0]; strings.Contains(problem, "files take") {
+		t.Errorf("the clone recommends a takeover from a running owner: %s", problem)
 	}
 	clone.is(Foreign, behind).changesNothing(bucket)
+}
+
+// A copy that has just started has not seen the marker change yet. An owner that has restarted does not change it.
+func TestTakeRefusesWhileTheOwnerRuns(t *testing.T) {
+	for _, restarted := range []bool{false, true} {
+		t.Run(fmt.Sprint("restarted=", restarted), func(t *testing.T) {
+			bucket, db, owner := production(t)
+			copied := db.snapshot(t)
+			if restarted {
+				owner = onBucket(t, bucket, db.restart(t)).is(Resuming, "")
+			}
+			staging := onBucket(t, bucket, copied)
+			copied.onRead = func() { owner.rounds(1) }
+			if err := staging.take(false); err == nil || !strings.Contains(err.Error(), "another database") {
+				t.Fatalf("got %v, want a refusal", err)
+			}
+			copied.onRead = nil
+			owner.rounds(quietRounds).is(Owned, "")
+			must(t, staging.take(true))
+			staging.is(Owned, "")
+		})
+	}
+}
+
+// The clone looks like a restart while the original is stopped. What it records is not the original's history.
+func TestLineageEndsWhereACloneHasResumed(t *testing.T) {
+	bucket, db, owner := production(t)
+	backup := db.snapshot(t)
+	owner.rounds(4 * renewRounds)
+	term := owner.lineage().Current
+	cloned := db.clone(t)
+	clone := onBucket(t, bucket, cloned).is(Resuming, "")
+	if l := clone.lineage(); l.Current != "" {
+		t.Errorf("a database that is resuming may write in the term %s", l.Current)
+	}
+	clone.rounds(quietRounds).is(Owned, "")
+	onBucket(t, bucket, cloned.restart(t)).rounds(quietRounds).is(Owned, "")
+	if l := owner.lineage(); len(l.Terms) > 0 { // even before its next round
+		t.Errorf("the original has the lineage %+v", l)
+	}
+	must(t, owner.rounds(1).is(Foreign, behind).take(false))
+	if l := owner.lineage(); !slices.Equal(l.Terms, []string{l.Current}) {
+		t.Errorf("after the takeover, the original has the lineage %+v", l)
+	}
+	if l := onBucket(t, bucket, backup).lineage(); !slices.Equal(l.Terms, []string{term}) {
+		t.Errorf("an older backup has the lineage %+v, want %s", l, term)
+	}
+}
+
+func TestProbation(t *testing.T) {
+	for _, uploads := range []bool{false, true} {
+		t.Run(fmt.Sprint("another installation uploads=", uploads), func(t *testing.T) {
+			t.Parallel()
+			bucket, db := fakes3.Start(t), newDatabase(t)
+			fill(t, bucket, db, 20, 0, 0)
+			must(t, db.SaveFileClaim(t.Context(), originStore, originInterrupted, 0))
+			n := onBucket(t, bucket, db).is(Resuming, onProbation)
+			must(t, n.AllowUpload(t.Context()))
+			if err := n.Delete(t.Context(), bucket.Keys("uploads/")[0]); !errors.Is(err, ErrNotOwned) {
+				t.Errorf("a deletion: %v", err)
+			}
+			if uploads { // the newest file is the copy's own
+				fill(t, bucket, db, 0, 1, 2*time.Hour)
+			}
+			n.history.probation.rounds += probationRounds
+			if n.rounds(adoptionRounds); uploads {
+				n.is(Foreign, filesOfOthers).changesNothing(bucket)
+			} else {
+				n.is(Owned, "")
+			}
+		})
+	}
 }
 
 func TestRestartNeedsNoCommand(t *testing.T) {

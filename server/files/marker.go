@@ -26,6 +26,7 @@ type marker struct {
 	Counter  int64    `json:"counter"`
 	Instance string   `json:"instance"`
 	Sites    []string `json:"sites"`
+	Forks    []fork   `json:"forks,omitempty"` // of all terms
 }
 
 func (m marker) equal(other marker) bool {

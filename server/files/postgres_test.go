@@ -1,8 +1,14 @@
 package files
 
 import (
+	"context"
+	"errors"
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5"
+
+	"catbird/persistence"
 	"catbird/persistence/postgres"
 	"catbird/test/fakes3"
 	"catbird/test/servers"
@@ -15,6 +21,48 @@ func openPostgres(t *testing.T, url string) *postgres.Store {
 	t.Cleanup(func() { must(t, db.Close()) })
 	must(t, db.Prepare(t.Context()))
 	return db
+}
+
+// A dump is restored at the address of the original, as in a second deployment with the same host names.
+func TestDumpAtTheSameAddress(t *testing.T) {
+	t.Parallel()
+	url := servers.Postgres(t)
+	bucket, db := fakes3.Start(t), openPostgres(t, url)
+	onBucket(t, bucket, db).is(Owned, "")
+	conn, err := pgx.Connect(t.Context(), url)
+	must(t, err)
+	_, err = conn.Exec(t.Context(), `CREATE TABLE restored (LIKE catbird_file_stores INCLUDING ALL); INSERT INTO restored TABLE catbird_file_stores;
+		DROP TABLE catbird_file_stores; ALTER TABLE restored RENAME TO catbird_file_stores`)
+	must(t, errors.Join(err, conn.Close(t.Context())))
+	onBucket(t, bucket, restarted{openPostgres(t, url)}).is(Foreign, otherSite).changesNothing(bucket)
+}
+
+func TestRollingUpgradeAdoptsAtOnce(t *testing.T) {
+	t.Parallel()
+	bucket, db := fakes3.Start(t), openPostgres(t, servers.Postgres(t))
+	n := onBucket(t, bucket, renewing{db})
+	must(t, db.StartSession(t.Context(), persistence.Session{ID: "old", Node: "old", TTL: time.Minute}))
+	must(t, n.CheckOrigin(t.Context()))
+	if interrupted, err := n.wasInterrupted(t.Context()); err != nil || interrupted {
+		t.Errorf("got %v, %v; want no probation", interrupted, err)
+	}
+}
+
+// renewing is a database in which the session of another node is renewed after each reading.
+type renewing struct{ *postgres.Store }
+
+func (r renewing) LiveSessions(ctx context.Context) ([]persistence.Session, error) {
+	sessions, err := r.Store.LiveSessions(ctx)
+	return sessions, errors.Join(err, r.RenewSession(ctx, "old"))
+}
+
+// restarted is a database whose server has another start time.
+type restarted struct{ *postgres.Store }
+
+func (r restarted) Locate(ctx context.Context) (persistence.Location, error) {
+	location, err := r.Store.Locate(ctx)
+	location.Instance += " again"
+	return location, err
 }
 
 func TestStandbyAndCrashOfPostgreSQL(t *testing.T) {

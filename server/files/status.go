@@ -12,6 +12,8 @@ import (
 // ErrNotOwned means that the node cannot show that the store belongs to its database. Nothing was changed.
 var ErrNotOwned = errors.New("the store for files is not confirmed to belong to this database")
 
+var errExcluded = fmt.Errorf("%w: the cluster uses another database", ErrNotOwned)
+
 // State says what a node may do in its store. It may always read.
 type State string
 
@@ -27,8 +29,10 @@ const (
 // Status is the result of the latest check. Its texts contain no addresses or names, so they can be public.
 type Status struct {
 	State State
-	// Reason says why the store is Foreign.
+	// Reason says why the store is Foreign, or why it is Resuming for longer than after a restart.
 	Reason string
+	// InUse is true if the store is Foreign, and its owner has just been seen at work.
+	InUse bool
 	// Failure says why the store does not work. An Owned store has one if it refuses to write or to delete.
 	Failure string
 	// Files and Strays are the result of the last sweep of any node.
@@ -42,13 +46,29 @@ const (
 	behind        = "this database is a copy or an older backup of its owner"
 	otherSite     = "this database is a copy of its owner, or has moved to another address"
 	damagedMarker = "its marker " + markerKey + " is damaged"
+	filesOfOthers = "no database has claimed it, and another installation adds files to it"
 )
+
+const (
+	onProbation   = "this database is a copy of a running installation of an earlier release, or its nodes were killed before the upgrade"
+	probationCure = "Give a copy a bucket of its own. The original adopts the bucket after a day, or at once with: catbirdctl files take"
+)
+
+// cure says what to do about a Foreign store.
+func (s Status) cure() string {
+	if s.InUse {
+		return "The nodes of its owner are running. Check DATABASE_URL and S3_BUCKET, and give a staging copy a bucket of its own"
+	}
+	return "Check DATABASE_URL, S3_BUCKET and DATA_DIR, and give a staging copy a bucket of its own. " +
+		"Only if this database replaces the owner, after a restore or a move, run: catbirdctl files take"
+}
 
 // Problems describes what stops users, and what the operator can do about it.
 func (s Status) Problems() (problems []string) {
 	if s.State == Foreign {
-		problems = append(problems, "the store for files does not belong to this database: "+s.Reason+". Uploads are refused, and deletions wait. "+
-			"Check DATABASE_URL, S3_BUCKET and DATA_DIR. After a restore or a move of the database, run: catbirdctl files take")
+		problems = append(problems, "the store for files does not belong to this database: "+s.Reason+". Uploads are refused, and deletions wait. "+s.cure())
+	} else if s.Reason != "" {
+		problems = append(problems, "deletions of files wait: "+s.Reason+". "+probationCure)
 	}
 	if s.Failure != "" {
 		problems = append(problems, "the store for files does not work: "+s.Failure)
@@ -61,10 +81,10 @@ func (s Status) SweepRefused() bool { return implausible(s.Files, s.Strays) }
 
 // refusal returns the error for a change that the state does not allow.
 func (s Status) refusal() error {
-	switch s.State {
-	case Foreign:
+	switch {
+	case s.Reason != "":
 		return fmt.Errorf("%w: %s", ErrNotOwned, s.Reason)
-	case Unusable:
+	case s.State == Unusable:
 		return fmt.Errorf("%w: %s", ErrNotOwned, s.Failure)
 	default:
 		return fmt.Errorf("%w: the check takes about three minutes after a restart of the database", ErrNotOwned)

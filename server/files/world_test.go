@@ -36,6 +36,14 @@ type database struct {
 	dir     string
 	address string        // replaces the real one
 	elapsed time.Duration // shortens the hold of strays
+	onRead  func()        // runs whenever a node reads the claims
+}
+
+func (d *database) FileClaims(ctx context.Context, store string) ([]persistence.FileClaim, error) {
+	if d.onRead != nil {
+		d.onRead()
+	}
+	return d.Store.FileClaims(ctx, store)
 }
 
 func (d *database) Locate(ctx context.Context) (persistence.Location, error) {
@@ -85,7 +93,9 @@ func (d *database) clone(t *testing.T) *database {
 func (d *database) restart(t *testing.T) *database {
 	t.Helper()
 	must(t, d.Close())
-	return openDatabase(t, d.dir)
+	again := openDatabase(t, d.dir)
+	again.address = d.address
+	return again
 }
 
 // record records an upload and returns its key.
@@ -122,6 +132,7 @@ type node struct {
 
 func newNode(t *testing.T, cfg Config) *node {
 	n := &node{t: t}
+	cfg.Interval = time.Millisecond // only a takeover waits
 	cfg.Logger = slog.New(slog.NewTextHandler(&n.logged, nil))
 	n.Guard = New(cfg)
 	n.rounds(1)
@@ -151,6 +162,13 @@ func (n *node) is(want State, reason string) *node {
 		n.t.Fatalf("status %+v, want %s with %q", got, want, reason)
 	}
 	return n
+}
+
+func (n *node) lineage() Lineage {
+	n.t.Helper()
+	l, err := n.Lineage(n.t.Context())
+	must(n.t, err)
+	return l
 }
 
 func (n *node) take(force bool) error {

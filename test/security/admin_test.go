@@ -71,6 +71,8 @@ var injectionPoints = []injectionPoint{
 	{"PUT /flags", func(text string) (string, string) { return "/flags", text }, nil},
 	{"GET /files", inQuery("/files?%s"), acceptAny},
 	{"POST /files/take", inJSON("/files/take", `{"force":%s}`), nil},
+	{"POST /decisions", inJSON("/decisions", `{"repeat":%s}`), nil},
+	{"POST /decisions", inJSON("/decisions", `{"discard":%s}`), nil},
 	{"POST /files/sweep", inJSON("/files/sweep", `{"delete":%s}`), nil},
 	{"GET /flags", inQuery("/flags?%s=x"), acceptAny},
 	{"GET /node", inQuery("/node?x=%s"), acceptAny},

@@ -202,7 +202,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: The store for files belongs to another database
-      description: 'A node of {{ $labels.job }} refuses uploads and deletes no files. After a restore, run catbirdctl files take.'
+      description: 'A node of {{ $labels.job }} refuses uploads and deletes no files. If its database replaces the owner, run catbirdctl files take.'
       runbook_url: docs/runbooks.md#catbirdfilestoreforeign
   - alert: CatbirdFileSweepRefused
     expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="sweep_refused"}) > 0

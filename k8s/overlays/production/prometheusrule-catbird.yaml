@@ -256,7 +256,7 @@ spec:
     - alert: CatbirdFileStoreForeign
       annotations:
         description: A node of {{ $labels.job }} refuses uploads and deletes no files.
-          After a restore, run catbirdctl files take.
+          If its database replaces the owner, run catbirdctl files take.
         runbook_url: docs/runbooks.md#catbirdfilestoreforeign
         summary: The store for files belongs to another database
       expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="foreign"})

@@ -1,0 +1,212 @@
+package server_test
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	catbird "catbird/clients/go"
+	"catbird/conversation"
+	"catbird/persistence/sqlite"
+	"catbird/router/admin"
+	"catbird/server"
+	"catbird/test/fakes3"
+	"catbird/test/harness"
+	"catbird/test/servers"
+	"catbird/test/sqlitetest"
+)
+
+const (
+	alive   = "did:plc:alive"
+	spammer = "did:plc:spammer"
+)
+
+func succeeds(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func ban(t *testing.T, n *harness.Node, account string) {
+	t.Helper()
+	_, err := n.Admin(t).Ban(t.Context(), account, "")
+	succeeds(t, err)
+}
+
+func expectBans(t *testing.T, n *harness.Node, want ...string) {
+	t.Helper()
+	page, err := n.Admin(t).Bans(t.Context(), "")
+	succeeds(t, err)
+	var got []string
+	for _, b := range page.Bans {
+		got = append(got, b.Account)
+	}
+	if !slices.Equal(got, want) {
+		t.Fatalf("the database has the bans %q, want %q", got, want)
+	}
+}
+
+// refusal returns the name of the error with which a node refuses an account, or "".
+func refusal(t *testing.T, n *harness.Node, account string) conversation.Code {
+	t.Helper()
+	_, err := harness.Client(t, func(c *catbird.Config) { c.Attempts = 1 }, n.URL).As(account).GetConvos(t.Context(), 1, "")
+	return catbird.NameOf(err)
+}
+
+func take(t *testing.T, n *harness.Node) {
+	t.Helper()
+	_, err := n.Admin(t).TakeFiles(t.Context(), false)
+	succeeds(t, err)
+}
+
+// A copy owns the bucket while the original is stopped.
+func TestDecisionsOfACopyNeedAConfirmation(t *testing.T) {
+	t.Parallel()
+	bucket, url := fakes3.Start(t), servers.Postgres(t)
+	start := func(url string) *harness.Node {
+		return startOnBucket(t, bucket, harness.Postgres(url), harness.DataDir(os.DevNull))
+	}
+	production := start(url)
+	file, err := harness.Client(t, nil, production.URL).As(alive).Upload(t.Context(), "", patternFile{}, 10)
+	succeeds(t, err)
+	succeeds(t, production.Server.Stop(t.Context()))
+
+	staging := start(servers.CopyPostgres(t, url))
+	take(t, staging)
+	bucket.Intercept(fakes3.Deny("DELETE")) // keeps the file, which shows that the original has not erased its owner
+	ban(t, staging, spammer)
+	_, err = staging.Admin(t).Erase(t.Context(), alive)
+	succeeds(t, err)
+	awaitBody(t, staging, "/health", `"moderationRecord":"healthy"`)
+	succeeds(t, staging.Server.Stop(t.Context()))
+	bucket.Intercept(nil)
+
+	production = start(url)
+	take(t, production)
+	ban(t, production, "did:plc:other") // compares the record before it returns
+	expectBans(t, production, "did:plc:other")
+	awaitBody(t, production, "/health", "catbirdctl decisions")
+	node := production.Admin(t)
+	if list, err := node.Decisions(t.Context()); err != nil || len(list.Decisions) != 2 || list.Decisions[1].Account != alive {
+		t.Fatalf("got %+v, %v; want the ban and the erasure of the copy", list, err)
+	}
+	for _, r := range []admin.Resolution{{Repeat: 1}, {Discard: 3}, {Repeat: 2, Discard: 2}, {Repeat: -2}, {}} {
+		if _, err := node.ResolveDecisions(t.Context(), r); err == nil {
+			t.Fatalf("%+v was accepted", r)
+		}
+	}
+	if list, err := node.ResolveDecisions(t.Context(), admin.Resolution{Discard: 2}); err != nil || len(list.Decisions) > 0 {
+		t.Fatalf("got %+v, %v; want an empty list", list, err)
+	}
+	succeeds(t, production.Server.Stop(t.Context()))
+
+	production = start(url)
+	awaitFiles(t, production, "healthy", "")
+	if got := refusal(t, production, spammer); got != "" {
+		t.Errorf("the account that the copy has banned gets %s", got)
+	}
+	succeeds(t, harness.Client(t, nil, production.URL).As(alive).Download(t.Context(), "", file, io.Discard))
+}
+
+// The backup is from before a restart, which a clone at the same address would also look like.
+func TestRestoreNeedsOnlyATakeover(t *testing.T) {
+	t.Parallel()
+	bucket, dir, backup := fakes3.Start(t), sqlitetest.Dir(t), filepath.Join(t.TempDir(), "backup.db")
+	n := startOnBucket(t, bucket, harness.DataDir(dir))
+	awaitFiles(t, n, "healthy", "")
+	succeeds(t, sqlite.Backup(t.Context(), dir, backup))
+	bucket.TakeChanges()
+	renewals := 0
+	harness.Await(t, "the backup to fall behind", func() bool {
+		renewals += strings.Count(strings.Join(bucket.TakeChanges(), " "), "catbird/owner")
+		return renewals > 3
+	})
+	succeeds(t, n.Server.Stop(t.Context()))
+	n = startOnBucket(t, bucket, harness.DataDir(dir))
+	ban(t, n, spammer)
+	harness.Await(t, "the record", func() bool { return len(bucket.Keys("moderation/")) > 0 })
+	succeeds(t, n.Server.Stop(t.Context()))
+
+	dir = t.TempDir()
+	succeeds(t, sqlite.Restore(t.Context(), backup, dir))
+	n = startOnBucket(t, bucket, harness.DataDir(dir))
+	if got := refusal(t, n, spammer); got != conversation.AccountBanned {
+		t.Fatalf("before the takeover, the banned account gets %q", got)
+	}
+	take(t, n)
+	awaitFiles(t, n, "healthy", "")
+	expectBans(t, n, spammer)
+}
+
+// As in the pods of the chart, the nodes have no bucket and no writable directory.
+func TestRecordInRedis(t *testing.T) {
+	t.Parallel()
+	url, redis := servers.Postgres(t), servers.Redis(t)
+	backup := servers.CopyPostgres(t, url)
+	start := func(url string) *harness.Node {
+		return harness.Start(t, harness.Postgres(url), harness.DataDir(os.DevNull), harness.InCluster("a", redis))
+	}
+	n := start(url)
+	ban(t, n, spammer)
+	execSQL(t, url, "DELETE FROM catbird_bans", "DELETE FROM catbird_decisions") // the database goes back in time
+	n.Server.Kill()
+	n = start(url)
+	expectBans(t, n, spammer)
+	succeeds(t, n.Server.Stop(t.Context()))
+
+	n = start(backup)
+	if got := refusal(t, n, spammer); got != conversation.AccountBanned {
+		t.Fatalf("after a restore to another address, the banned account gets %q", got)
+	}
+	_, err := n.Admin(t).ResolveDecisions(t.Context(), admin.Resolution{Repeat: 1})
+	succeeds(t, err)
+	expectBans(t, n, spammer)
+	awaitBody(t, n, "/health", `"moderationRecord":"healthy"`)
+}
+
+// The odd node's database has a ban that the cluster's lacks.
+func TestNodeWithAnotherDatabaseWritesNoRecord(t *testing.T) {
+	t.Parallel()
+	bucket, url, redis, dir := fakes3.Start(t), servers.Postgres(t), servers.Redis(t), t.TempDir()
+	other := harness.Postgres(servers.Postgres(t))
+	n := harness.Start(t, other)
+	ban(t, n, alive)
+	succeeds(t, n.Server.Stop(t.Context()))
+
+	nodes := harness.StartCluster(t, redis, harness.Postgres(url), "a", "b")
+	odd := harness.StartUnready(t, other, onBucket(bucket), harness.DataDir(dir), harness.InCluster("x", redis, nodes[0].Server.GossipAddr()))
+	awaitMismatch(t, odd, "a, b")
+	if records, _ := filepath.Glob(dir + "/moderation/*"); len(records) > 0 || len(bucket.TakeChanges()) > 0 {
+		t.Errorf("the node has written the records %q and the objects %q", records, bucket.Keys(""))
+	}
+}
+
+func TestExcludedNodeLeavesTheBucketAlone(t *testing.T) {
+	t.Parallel()
+	bucket, redis, other := fakes3.Start(t), servers.Redis(t), servers.Postgres(t)
+	dir := t.TempDir()
+	odd := harness.StartWithOptions(t, server.Options{
+		Config: harness.Settings(harness.Postgres(other), onBucket(bucket), harness.DataDir(dir), harness.InCluster("x", redis)),
+		Logger: harness.Logger(t), FilesInterval: 20 * time.Millisecond, ModerationInterval: 20 * time.Millisecond,
+	})
+	awaitFiles(t, odd, "healthy", "")
+	database := harness.Postgres(servers.Postgres(t))
+	harness.StartUnready(t, database, harness.InCluster("a", redis, odd.Server.GossipAddr()))
+	harness.Start(t, database, harness.InCluster("b", redis, odd.Server.GossipAddr()))
+	awaitMismatch(t, odd, "a, b") // takes a second, so the last check of the bucket has ended
+	bucket.TakeChanges()
+
+	execSQL(t, other, "INSERT INTO catbird_bans (account, reason, created_at) VALUES ('"+alive+"', '', now())")
+	harness.Await(t, "fifty rounds of the node", func() bool {
+		return execSQL(t, other, "SELECT FROM catbird_bans WHERE created_at < now() - interval '1 second'") == 1
+	})
+	records, _ := filepath.Glob(dir + "/moderation/*")
+	if changes := bucket.TakeChanges(); len(changes)+len(records) > 0 {
+		t.Errorf("the node has written %q, and sent %s", records, strings.Join(changes, ", "))
+	}
+}
