@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -34,6 +35,9 @@ type machine struct {
 	node            *exec.Cmd
 }
 
+// building makes parallel tests take turns, so that only the first compiles catbirdctl.
+var building sync.Mutex
+
 func newMachine(t *testing.T) *machine {
 	if testing.Short() {
 		t.Skip("builds catbirdctl and runs the commands of a guide: make test-long")
@@ -51,7 +55,10 @@ func newMachine(t *testing.T) *machine {
 	check(t, err)
 	check(t, os.Symlink(self, m.root+"/bin/catbird-server"))
 	check(t, os.Symlink("private/catbird", m.root+"/var/lib/catbird"))
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", m.root+"/bin/", "../catbirdctl").CombinedOutput(); err != nil {
+	building.Lock()
+	out, err := exec.CommandContext(t.Context(), "go", "build", "-o", m.root+"/bin/", "../catbirdctl").CombinedOutput()
+	building.Unlock()
+	if err != nil {
 		t.Fatalf("build catbirdctl: %v: %s", err, out)
 	}
 	port, internal := freePort(t), freePort(t)

@@ -113,6 +113,9 @@ func TestProbation(t *testing.T) {
 			if err := n.Delete(t.Context(), bucket.Keys("uploads/")[0]); !errors.Is(err, ErrNotOwned) {
 				t.Errorf("a deletion: %v", err)
 			}
+			if err := n.take(false); err == nil || !strings.Contains(err.Error(), "--force") {
+				t.Fatalf("a takeover: %v", err)
+			}
 			if uploads { // the newest file is the copy's own
 				fill(t, bucket, db, 0, 1, 2*time.Hour)
 			}

@@ -51,7 +51,7 @@ const (
 
 const (
 	onProbation   = "this database is a copy of a running installation of an earlier release, or its nodes were killed before the upgrade"
-	probationCure = "Give a copy a bucket of its own. The original adopts the bucket after a day, or at once with: catbirdctl files take"
+	probationCure = "Give a copy a bucket of its own. The original adopts the bucket after a day, or at once with: catbirdctl files take --force"
 )
 
 // cure says what to do about a Foreign store.

@@ -51,10 +51,18 @@ func (g *Guard) checkTake(ctx context.Context) error {
 				"this database has never owned this store, and lacks %d of its %d files; check DATABASE_URL and S3_BUCKET, or use --force", s.strays, s.files)
 		}
 	}
-	if g.bucket == nil || v.marker.Store == "" { // no owner that runs could be seen
+	switch {
+	case g.bucket == nil:
 		return nil
+	case v.marked:
+		return g.awaitSilence(ctx, v)
 	}
-	return g.awaitSilence(ctx, v)
+	// Nodes of release 0.3 show no sign of life in the bucket.
+	interrupted, err := g.wasInterrupted(ctx)
+	if interrupted {
+		return conversation.NewError(conversation.InvalidRequest, "%s; if no other installation uses the bucket, use --force", onProbation)
+	}
+	return err
 }
 
 // awaitSilence returns nil when no other database has shown a sign of life for longer than a running owner would.

@@ -97,14 +97,22 @@ func createWorkDir(name string, a *account) (string, error) {
 	return dir, nil
 }
 
+// givenPorts has the ports that FreeAddress has tried. Their servers may not listen yet, or be restarting.
+var givenPorts sync.Map
+
 // FreeAddress returns an unused address of the loopback interface. The operating system never
 // gives its port to another listener or connection, because the port is below the range from
-// which it chooses (Linux: 32768, others: 49152).
+// which it chooses (Linux: 32768, others: 49152). A process gets no port twice.
 func FreeAddress() (host, port string, err error) {
 	const first, last, attempts = 20_000, 32_000, 100
 	for range attempts {
+		candidate := first + rand.IntN(last-first)
+		if _, taken := givenPorts.LoadOrStore(candidate, true); taken {
+			err = errors.New("this process has used the port before")
+			continue
+		}
 		var l net.Listener
-		if l, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", first+rand.IntN(last-first))); err == nil {
+		if l, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", candidate)); err == nil {
 			defer l.Close()
 			return net.SplitHostPort(l.Addr().String())
 		}
