@@ -15,7 +15,7 @@ func ReportTag(message []byte) (tag []byte, complete bool) {
 		return nil, true
 	}
 	const versionAndFormat, epochAndContent = 4, 9
-	_, rest, _ := readVector(message[versionAndFormat:]) // the group id
+	_, rest, _ := readVector(message[versionAndFormat:])         // the group id
 	fields, _, complete := readAnyVector(rest[epochAndContent:]) // as clients of release 0.3 do
 	for len(fields) >= 2 {
 		end := min(2+int(fields[1]), len(fields))

@@ -69,6 +69,7 @@ var injectionPoints = []injectionPoint{
 	{"PUT /flags", inJSON("/flags", `{"rolloutPercent":%s}`), nil},
 	{"PUT /flags", inJSON("/flags", `{%s:0}`), nil},
 	{"PUT /flags", func(text string) (string, string) { return "/flags", text }, nil},
+	{"GET /decisions", inQuery("/decisions?%s"), acceptAny},
 	{"GET /files", inQuery("/files?%s"), acceptAny},
 	{"POST /files/take", inJSON("/files/take", `{"force":%s}`), nil},
 	{"POST /decisions", inJSON("/decisions", `{"repeat":%s}`), nil},
