@@ -1,6 +1,7 @@
 package protected
 
 import (
+	"slices"
 	"testing"
 
 	catbird "catbird/clients/go"
@@ -44,6 +45,24 @@ func TestCluster(t *testing.T) {
 	t.Parallel()
 	nodes := harness.StartCluster(t, servers.Redis(t), harness.Postgres(servers.Postgres(t)), "a", "b")
 	runScenarios(t, newClient(t, nodes[0].URL, nodes[1].URL))
+}
+
+// Clients of release 0.3 cannot decode a leaf with a second protocol version, and they accept overlong lengths.
+func TestNothingThatOldClientsMisread(t *testing.T) {
+	t.Parallel()
+	w := newAccepted(t, newClient(t, harness.Start(t, harness.SQLite(t)).URL))
+	message := w.message(private, conversation.ContentProposal)
+	w.fails(w.send(w.bob, slices.Insert(message, 4, 0x40)), conversation.InvalidRequest, mls.Malformed)
+
+	w.bob.device.Capabilities.Versions = []uint16{1, 2}
+	update := w.group.Propose(w.bob.device, w.group.Update(w.bob.device))
+	w.fails(w.send(w.bob, update.Message), conversation.InvalidRequest, mls.MissingCapability)
+	for _, u := range []*user{w.alice, w.carol} {
+		w.fails(w.commit(w.bob, mlstest.Change{}).send(), conversation.InvalidCommit, mls.MissingCapability)
+		u.device.Capabilities.Extensions = []uint16{conversation.ExtensionRoles, 0xF0C3}
+		w.ok(w.commit(u, mlstest.Change{}).send())
+	}
+	w.ok(w.commit(w.bob, mlstest.Change{}).send())
 }
 
 func TestRestartKeepsGroupAndProposals(t *testing.T) {
