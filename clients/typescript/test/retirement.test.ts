@@ -124,7 +124,10 @@ for (const retire of [true, false]) {
     await assert.rejects(laptop.removeDevice('phone', { retire }), { code: 'IdentityUnavailable' })
     await laptop.close()
     const withdrawn = new Promise(resolve => (done = resolve))
-    const unpublish: Identity['unpublish'] = device => Promise.resolve(done(device.retire === true))
+    const unpublish: Identity['unpublish'] = device => {
+      done(device.retire === true)
+      return Promise.resolve()
+    }
     await open(t, { ...laptop.options, identity: { ...identity, unpublish } })
     assert.equal(await withdrawn, retire)
   })
@@ -134,7 +137,10 @@ for (const retire of [true, false]) {
 async function openAndExpire(t: TestContext, did: string): Promise<Client> {
   let finish: (work?: Promise<void>) => void = () => undefined
   const expired = new Promise<void>(resolve => (finish = resolve))
-  const deleteRetired: Identity['deleteRetired'] = keys => (finish(identity.deleteRetired?.(keys)), expired)
+  const deleteRetired: Identity['deleteRetired'] = keys => {
+    finish(identity.deleteRetired?.(keys))
+    return expired
+  }
   const client = await open(t, { did, identity: { ...identity, deleteRetired } })
   await expired
   return client
