@@ -36,7 +36,7 @@ test('admins are appointed and dismissed, set the policy, and always have a succ
     bobChat.appoint(bob.did),
     bobChat.setProfile({ name: 'x' }),
   ]
-  for (const change of forbidden) await assert.rejects(change, { code: 'NotAuthorized' })
+  await Promise.all(forbidden.map(change => assert.rejects(change, { code: 'NotAuthorized' })))
   await assert.rejects(aliceChat.dismiss(alice.did), { code: 'InvalidRequest' })
   await assert.rejects(aliceChat.appoint(carol.did), { code: 'TargetNotMember' })
   await assert.rejects(aliceChat.setPolicy({ ad: 'admins' } as never), { code: 'InvalidRequest' })

@@ -1,40 +1,16 @@
 // A server that lies cannot get a message of a protected conversation encrypted to an account that no member added.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Conversation, Group, Signer } from '@catbird/client'
-import { fromBase64, randomId, toBase64 } from '../src/base/bytes.js'
+import type { Conversation, Group } from '@catbird/client'
+import { randomId, toBase64 } from '../src/base/bytes.js'
 import { charterOf, encodeCharter } from '../src/protection/extension.js'
 import { assertTexts, cluster, identity, joined, open, reaches, until, type Client } from './support/clients.js'
 import { LONG } from './support/cluster.js'
-import { damaged, enter, Liar, readableWith, store } from './support/liar.js'
+import { counterfeit, damaged, enter, epochOf, forceRejoin, Liar, readableWith, store } from './support/liar.js'
 import { engine } from './support/mls.js'
 
 const doubts = (client: Client, chat: Conversation) => until(client, 'change', () => chat.info.unconfirmed)
 const long = { skip: !LONG }
-
-/** Makes up a group with the conversation's id, in the given epoch, and with a key package of each account. */
-async function counterfeit(mallory: Signer, id: string, epoch: number, dids: string[], protect = true) {
-  let group: Group = await engine.createGroup(mallory, id)
-  while (group.epoch < epoch - 1) group = (await group.commit([], [])).group
-  const packages = []
-  for (const did of dids) {
-    type Found = { keyPackages: { keyPackage: string }[] }
-    const { keyPackages } = await cluster.call<Found>(mallory.did, 'getKeyPackages', { dids: did })
-    packages.push(...keyPackages.map(k => fromBase64(k.keyPackage)))
-  }
-  const policy = { add: 'members', remove: 'admins', profile: 'admins' } as const
-  const charter = encodeCharter({ admins: [dids[0]!], deviceless: [], policy, profileHash: '' })
-  return group.commit(packages, [], { extension: protect ? charter : undefined, welcomeExtension: Uint8Array.of(1) })
-}
-
-/** Stores a commit that nobody can process, so that every device joins again from `groupInfo`. */
-async function forceRejoin(member: string, id: string, mallory: Signer, groupInfo: Uint8Array, added?: string) {
-  const { message } = await enter(mallory, member, id)
-  await store(member, id, { message: message.slice(0, 40), groupInfo }, added)
-}
-
-const epochOf = async (did: string, convoId: string) =>
-  (await cluster.call<{ currentEpoch: number }>(did, 'getEpoch', { convoId })).currentEpoch
 
 test('a server that lists an account and lets it join gets nothing encrypted to it', async t => {
   const { alice, bob, mallory, aliceChat, bobChat, id } = await Liar.start(t)

@@ -82,6 +82,7 @@ const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
   getMembers: 'members',
   getMessages: 'lastSeq',
   getReachable: 'dids',
+  getBookmark: 'bookmark',
   getWelcome: 'welcome',
   getWelcomes: 'welcomes',
   leaveConvo: 'newEpoch',

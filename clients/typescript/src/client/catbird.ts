@@ -2,7 +2,7 @@ import { withAccount } from '../account/account.js'
 import { AccountDeletion, exportAccount } from '../account/accountdata.js'
 import { CallOrder } from '../atproto/callorder.js'
 import { Handles } from '../atproto/handles.js'
-import { Lifetime } from '../base/async.js'
+import { Lifetime, within } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData } from '../base/errors.js'
 import { Device } from '../device/device.js'
@@ -37,6 +37,7 @@ import { inboxOf } from './inbox.js'
 
 const MAX_INVITED = 99
 const MAX_ASKED = 1000
+const BOOKMARKS_TIMEOUT_MS = 2000
 
 /** The events of a client, and the arguments of their listeners. */
 export interface Events {
@@ -288,7 +289,10 @@ export class Catbird {
    * Removes this device, retires its key, closes the client in all tabs, and wipes the store. It also works on a
    * closed client. Offline, it still wipes the store, and the device stays listed until another one removes it.
    */
-  signOut(): Promise<void> {
+  async signOut(): Promise<void> {
+    // The account's next device starts from these.
+    const saving = this.#online && this.#backend.call('saveBookmarks').catch(() => undefined)
+    if (saving) await within(BOOKMARKS_TIMEOUT_MS, saving, () => undefined)
     return signOut(this.#options, () => this.close())
   }
 

@@ -4,8 +4,17 @@ import type { Item } from '../state/snapshot.js'
 
 /** Returns a stored message as messages() yields it. */
 export function toMessage(item: Item, convoId: string): Message {
-  const { seq, createdAt, sender, deviceId, data, erased } = item
+  const { seq, createdAt, sender, deviceId, data, erased, missedBy } = item
   const { text, order: _order, ...typed } = meaningOf(item)
-  const message = { seq, createdAt, sender, deviceId, data, text, id: idOf(item, convoId) }
+  const message = {
+    seq,
+    createdAt,
+    sender,
+    deviceId,
+    data,
+    text,
+    id: idOf(item, convoId),
+    ...(missedBy && { missedBy }),
+  }
   return erased ? { ...message, text: '', erased } : item.typed ? { ...message, typed } : message
 }

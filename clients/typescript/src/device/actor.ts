@@ -1,14 +1,16 @@
 import type { WorkerContext } from '../account/context.js'
 import type { Entry } from '../api/api.js'
-import { Deferred, Task } from '../base/async.js'
-import { ignore } from '../base/errors.js'
+import { backoff, Deferred, Task } from '../base/async.js'
+import { hasCode, ignore } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
 import type { ArchivedConversation, Unconfirmed } from '../model/types.js'
+import type { Vouched } from '../protection/bookmark.js'
 import { previewWelcome, type Listed } from '../send/invitation.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { Patch } from '../state/patch.js'
 import type { Snapshot } from '../state/snapshot.js'
 import { State, type StateView } from '../state/state.js'
+import { Bookmarks, fetchBookmark } from '../trust/bookmarks.js'
 import { Worker, type Host } from './worker.js'
 import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
@@ -24,6 +26,7 @@ const JOIN_PATIENCE_MS = 10_000
 export class Actor {
   readonly #state: State
   readonly #worker: Worker
+  readonly #bookmarks: Bookmarks
   readonly #task = new Task(
     () => this.#state.mailbox.step(() => this.#step()),
     error => {
@@ -32,14 +35,16 @@ export class Actor {
   )
   /** Resolves after the next step that starts. */
   #nextStep?: Deferred
+  #bookmarkFailures = 0
 
   constructor(
     private readonly context: WorkerContext,
-    host: Host,
+    private readonly host: Host,
     readonly id: string,
   ) {
     this.#state = new State(context, id)
     this.#worker = new Worker(context, host, this.#state, this.#task)
+    this.#bookmarks = new Bookmarks(context, this.#state)
   }
 
   get state(): StateView {
@@ -48,6 +53,15 @@ export class Actor {
 
   get outbox(): OutboxRequests {
     return this.#worker.outbox
+  }
+
+  /** Whether the roster has proof for every account that can read the current epoch. */
+  get mayEncrypt(): boolean {
+    return this.#worker.guard.objection('message') === undefined
+  }
+
+  get wantsBookmark(): boolean {
+    return this.#worker.starts.wantsBookmark
   }
 
   /** Reads the stored state. Call it before anything else. */
@@ -62,6 +76,7 @@ export class Actor {
   /** Starts no further step. */
   stop(): void {
     this.#task.stop()
+    this.#bookmarks.stop()
   }
 
   // Inputs
@@ -89,23 +104,25 @@ export class Actor {
     const { invitation } = this.#worker
     if (invitation.mustRenew(listed, acceptedPredecessor))
       await this.#consent().catch(ignore('NotMember', 'ConvoReplaced'))
-    const preview = invitation.needsPreview(listed) ? await previewWelcome(this.context, this.id) : undefined
+    const isProtected = listed.view.protected === true || this.state.current.info.protected
+    const wantsBookmark = listed.view.accepted && isProtected && this.wantsBookmark
+    const vouched =
+      wantsBookmark ? await this.#fetchBookmark() : undefined
+    const preview =
+      !vouched && invitation.needsWelcome(listed) ? await previewWelcome(this.context, this.id) : { vouched }
     await this.#state.mailbox.request(() => this.#worker.observe(listed, preview))
   }
 
-  /** Accepts the invitation, and gives the device a moment to join. */
-  async accept(): Promise<void> {
+  /** Accepts the invitation, or with `directWith` only that account, and gives the device a moment to join. */
+  async accept(directWith?: string): Promise<void> {
     const { info, holds } = this.state.current
+    const { starts } = this.#worker
     // Of an invitation that has ended, only the held messages are left. Accepting it allows their lookups.
     const ended = info.status === 'removed' && holds.length > 0
+    if (info.status !== 'removed')
+      await this.#ensure(() => (directWith === undefined ? starts.noteAcceptance(true) : starts.noteDirect(directWith)))
     await (ended ? this.noteAccepted() : this.#consent())
-    const step = (this.#nextStep ??= new Deferred())
-    this.wake()
-    await this.context.lifetime.limit(
-      JOIN_PATIENCE_MS,
-      () => step.promise,
-      () => undefined,
-    )
+    await this.#awaitStep(() => this.saveBookmark())
     if (ended) await this.#ensure(current => (current.info.status === 'removed' ? membership.accepted(false) : []))
   }
 
@@ -118,9 +135,16 @@ export class Actor {
     await this.#state.mailbox.request(() => this.#worker.guard.approve(shown))
   }
 
-  /** Takes over what was proven in a predecessor. Reports whether that was new. */
-  inherit(predecessor: Snapshot): Promise<boolean> {
-    return this.#state.mailbox.request(() => this.#worker.guard.inherit(predecessor))
+  /** Whether the conversation can still become the successor of another one. */
+  get isNew(): boolean {
+    return this.#worker.starts.isNew
+  }
+
+  /** Makes this the successor of a replaced conversation, once that has read its log. */
+  async inherit(predecessor: Actor): Promise<void> {
+    await predecessor.#awaitStep()
+    await this.#ensure(() => (this.isNew ? this.#worker.starts.notePredecessor(predecessor.state.current) : []))
+    this.wake()
   }
 
   /** Makes the next commit report a loss in the predecessor. */
@@ -150,9 +174,42 @@ export class Actor {
     return (own ? own.addedBy : this.#worker.roster.addedBy(signer.did))?.split('#')[0]
   }
 
+  /** Stores the bookmark that is not due yet. A failure is left to the background. */
+  saveBookmark(): Promise<void> {
+    return this.#bookmarks.save(true).catch(() => undefined)
+  }
+
   /** Runs the only step of a stopped actor, which reads the log and verifies the messages of `sender`. */
   readOnly(sender: string): Promise<void> {
     return this.#state.mailbox.step(() => this.#worker.readOnly(sender))
+  }
+
+  /** A bookmark that cannot be checked now must not hold up the other conversations. */
+  #fetchBookmark(): Promise<Vouched | undefined> {
+    return fetchBookmark(this.context, this.id).then(
+      vouched => {
+        this.#bookmarkFailures = 0
+        return vouched
+      },
+      (error: unknown) => {
+        if (!hasCode(error, 'IdentityUnavailable')) throw error
+        void this.context.lifetime.sleep(backoff(this.#bookmarkFailures++ + 3, 600_000)).then(() => {
+          this.host.refetch(this.id)
+        })
+        return undefined
+      },
+    )
+  }
+
+  /** Waits for the next step and then for `more`, but not for long. */
+  async #awaitStep(more?: () => Promise<void>): Promise<void> {
+    const step = (this.#nextStep ??= new Deferred())
+    this.wake()
+    await this.context.lifetime.limit(
+      JOIN_PATIENCE_MS,
+      () => step.promise.then(more),
+      () => undefined,
+    )
   }
 
   async #consent(): Promise<void> {
@@ -170,6 +227,7 @@ export class Actor {
     try {
       await this.#worker.step()
     } finally {
+      this.#bookmarks.review()
       step?.resolve()
     }
   }

@@ -22,6 +22,7 @@ import { receiveTyping, sendTyping } from './typing.js'
 
 /** How long close() waits for the changes that the app has just made to be stored. */
 const FLUSH_TIMEOUT_MS = 5000
+const CONCURRENT_BOOKMARKS = 4
 
 /** Owns the store and the connection, and routes calls and events to the actors of conversations. */
 export class Device implements Operations, Backend {
@@ -135,6 +136,14 @@ export class Device implements Operations, Backend {
     return this.#actors.get(convoId).approve(shown)
   }
 
+  async saveBookmarks() {
+    const queue = this.#actors.all()
+    const save = async () => {
+      for (let actor; (actor = queue.pop());) await actor.saveBookmark()
+    }
+    await Promise.all(Array.from({ length: CONCURRENT_BOOKMARKS }, save))
+  }
+
   inviter(convoId: string) {
     return this.#actors.get(convoId).inviter()
   }
@@ -144,7 +153,8 @@ export class Device implements Operations, Backend {
   }
 
   typing(convoId: string) {
-    return sendTyping(this.context, this.#actors.get(convoId).state.current)
+    const { state, mayEncrypt } = this.#actors.get(convoId)
+    return sendTyping(this.context, state.current, mayEncrypt)
   }
 
   createUpload(input: Input<'createUpload'>) {
@@ -287,6 +297,9 @@ export class Device implements Operations, Backend {
       case 'welcome':
         actor.checkMembers()
         return this.#listing.refetch(actor.id)
+      case 'bookmark':
+        if (actor.wantsBookmark) this.#listing.refetch(actor.id)
+        return
       case 'read':
         this.#timelines.noteRead(actor.id, event.seq)
         return this.context.emit({ kind: 'read', convoId: actor.id, seq: event.seq })

@@ -5,6 +5,7 @@ import { backoff } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { strangersIn } from '../protection/pair.js'
+import { shownInfo } from '../state/standing.js'
 import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
 import type { Listing } from './listing.js'
@@ -108,14 +109,16 @@ export class Directs {
   async #enter(id: string, did: string): Promise<string | undefined> {
     const { actors } = this
     const isReady = (actor?: Actor) => {
-      const { group, info } = actor?.state.current ?? {}
-      return info?.direct && info.accepted && info.members.includes(did) && (group ?? info.status === 'broken')
+      if (!actor) return false
+      const { group } = actor.state.current
+      const info = shownInfo(actor.state.current, this.context.signer.did)
+      return info.direct && info.accepted && info.members.includes(did) && (group ?? info.status === 'broken')
     }
     if (!isReady(actors.find(id))) await this.listing.fetch(id)
     const actor = actors.find(id)
     if (!actor || actor.state.current.info.members.length === 0) return undefined
     this.#check(actor, did)
-    if (!isReady(actor)) await actor.accept()
+    if (!isReady(actor)) await actor.accept(did)
     this.#check(actor, did)
     return isReady(actor) ? id : undefined
   }

@@ -1,10 +1,16 @@
-// With more changed conversations than this, listing all of them needs fewer requests.
 import type { Context } from '../account/context.js'
 import { Task } from '../base/async.js'
+import type { Listed } from '../send/invitation.js'
+import { hasBasis, isNeverPlain } from '../state/standing.js'
 import type { Timelines } from '../timeline/timelines.js'
+import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
 
+// With more changed conversations than this, listing all of them needs fewer requests.
 const MAX_FETCHED_SINGLY = 100
+const MAX_PREDECESSORS = 8
+
+const isProtected = (actor?: Actor) => actor !== undefined && isNeverPlain(actor.state.current)
 
 /** Fetches the account's conversations from the server, and passes each entry to its actor. */
 export class Listing {
@@ -66,30 +72,47 @@ export class Listing {
     for (const actor of unlisted) actor.checkMembers()
   }
 
-  async #fetchPage(query: { convoId?: string; limit?: number; cursor?: string }) {
+  async #fetchPage(query: { convoId?: string; limit?: number; cursor?: string }, depth = 0) {
     const asOf = { interruptions: this.context.api.interruptions, time: performance.now() }
     const page = await this.context.api.call('getConvos', query)
     await this.actors.ensure(page.conversations.map(view => view.id))
-    for (const view of page.conversations) {
-      const acceptedPredecessor = this.actors.find(view.replaces)?.state.current.info.accepted
-      await this.#inherit(view.replaces, view.id)
-      await this.#inherit(view.id, view.replacedBy)
-      this.timelines.observe(view)
-      await this.actors.get(view.id).observe({ view, asOf }, acceptedPredecessor)
-    }
+    for (const view of page.conversations) await this.#observe({ view, asOf }, depth)
     return page
   }
 
-  /** The server must not be able to bring in a reader through a successor, whichever side it links, and in whatever order. */
-  async #inherit(predecessor?: string, successor?: string): Promise<void> {
-    const before = this.actors.find(predecessor)?.state.current
-    if (!before?.proven || successor === undefined) return
-    await this.actors.ensure([successor])
-    const actor = this.actors.get(successor)
-    if (!(await actor.inherit(before))) return
-    const later = this.actors.all().filter(other => other.state.current.info.replaces === successor)
-    for (const id of [actor.state.current.info.replacedBy, ...later.map(other => other.id)])
-      await this.#inherit(successor, id)
+  /**
+   * A link between conversations is only the server's word. So one of them can be protected only if the successor is
+   * new to the device. It then starts with the roster of its predecessor, and never gets another link.
+   */
+  async #observe({ view, asOf }: Listed, depth: number): Promise<void> {
+    const { actors } = this
+    const actor = actors.get(view.id)
+    const isLinked = (from: string | undefined, to: Actor) =>
+      from !== undefined && to.state.current.info.replaces === from
+    if (view.replaces !== undefined && !isLinked(view.replaces, actor) && actor.isNew && depth < MAX_PREDECESSORS)
+      await this.#fetchPage({ convoId: view.replaces }, depth + 1)
+    if (view.replacedBy !== undefined) await actors.ensure([view.replacedBy])
+    const [predecessor, successor] = [actors.find(view.replaces), actors.find(view.replacedBy)]
+    const isPlain = !view.protected && !isProtected(actor)
+    const keepsPredecessor = isLinked(view.replaces, actor) || (isPlain && !isProtected(predecessor))
+    const keepsSuccessor = !successor || isLinked(view.id, successor) || successor.isNew || !isProtected(actor)
+    const links = {
+      replaces: keepsPredecessor ? view.replaces : undefined,
+      replacedBy: keepsSuccessor ? view.replacedBy : undefined,
+    }
+    this.timelines.observe(view)
+    const carriesConsent = keepsPredecessor && predecessor?.state.current.info.accepted
+    await actor.observe({ view: { ...view, ...links }, asOf }, carriesConsent)
+    if (successor?.isNew && successor !== actor && !isLinked(view.id, successor) && this.#passesOn(actor))
+      await successor.inherit(actor)
+  }
+
+  /** Where protection is required, the members of a plain conversation count only if the user has accepted it here. */
+  #passesOn({ state }: Actor): boolean {
+    const { protection, signer } = this.context
+    const { info } = state.current
+    const trustsPlain = !info.protected && protection !== 'required' && protection !== 'strict'
+    return info.accepted && (trustsPlain || hasBasis(state.current, signer.did))
   }
 
   /** Finds the conversations to which the account was added, and from which it was removed, while this device was away. */

@@ -30,8 +30,8 @@ export async function createContext(
   emit: Context['emit'],
   api = new Api(options, lifetime),
 ): Promise<WorkerContext> {
-  await migrate(records, options)
   const engine = options.engine ?? (await tsMls())
+  await migrate(records, options, engine)
   let signer = await records.get<Signer>('device')
   if (signer === undefined) {
     signer = await engine.createSigner(options.did, options.deviceId)

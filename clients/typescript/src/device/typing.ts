@@ -8,8 +8,12 @@ const TYPING = 'typing'
 
 const ephemeralKey = async (group: Group) => importKey(await group.exportSecret('blue.catbird.mls.ephemeral'))
 
-export async function sendTyping({ api, signer }: Context, { group, info }: Snapshot): Promise<void> {
-  if (!group || !info.accepted) return
+export async function sendTyping(
+  { api, signer }: Context,
+  { group, info }: Snapshot,
+  mayEncrypt: boolean,
+): Promise<void> {
+  if (!group || !info.accepted || !mayEncrypt) return
   const payload = await seal(await ephemeralKey(group), signer.did, toUtf8(TYPING))
   await api.call('sendEphemeral', { convoId: info.id, payload: { $bytes: toBase64(payload) } }, 1)
 }

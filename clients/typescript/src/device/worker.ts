@@ -29,6 +29,7 @@ import { taskContext, type TaskContext } from '../state/taskcontext.js'
 import { Guard } from '../trust/guard.js'
 import { Holds } from '../trust/holds.js'
 import { Roster } from '../trust/roster.js'
+import { Starts } from '../trust/starts.js'
 import { Trust } from '../trust/trust.js'
 import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
@@ -63,6 +64,7 @@ export class Worker {
   readonly outbox: Outbox
   readonly log: Log
   readonly guard: Guard
+  readonly starts: Starts
   readonly invitation: Invitation
   private readonly context: TaskContext
   readonly #trust: Trust
@@ -88,12 +90,14 @@ export class Worker {
     private readonly task: Task,
   ) {
     const context = (this.context = taskContext(device, state.mailbox))
-    const outbox = (this.outbox = new Outbox(state, device.lifetime, () => task.wake()))
     const trust = (this.#trust = new Trust(device, state, task))
-    const holds = (this.#holds = new Holds(device, state, trust, task))
-    const roster = (this.roster = new Roster(context, state, trust, task))
-    const guard = (this.guard = new Guard(context, state, trust, task))
-    this.invitation = new Invitation(context, state, guard)
+    const starts = (this.starts = new Starts(context, state, trust, task))
+    const guard = (this.guard = new Guard(context, state, trust, starts, task))
+    const noteChange = (change: Change) => guard.noteChange(change)
+    const outbox = (this.outbox = new Outbox(state, device.lifetime, () => task.wake(), noteChange))
+    const holds = (this.#holds = new Holds(device, state, trust, guard, task))
+    const roster = (this.roster = new Roster(context, state, trust, guard, task))
+    this.invitation = new Invitation(context, state, starts)
     const erasures = (this.#erasures = new Erasures(context, state))
     // The deletion may have missed an edit or a repetition.
     state.onOwnDeleted = position => erasures.queue(position).then(() => task.wake())
@@ -105,7 +109,7 @@ export class Worker {
     this.#requests = new Requests(context, state, { ...parts, latecomers: this.#latecomers }, task)
     this.#upkeep = new Upkeep(context, state, { ...parts, requests: this.#requests }, task)
     const reportLoss = (convoId: string, loss: Loss) => host.reportLoss(convoId, loss)
-    this.#departure = new Departure(context, state, { ...parts, log, task, joiner, trust, reportLoss })
+    this.#departure = new Departure(context, state, { ...parts, holds, starts, log, task, joiner, trust, reportLoss })
     this.#submitter = new Submitter(context, state, log, entries, joiner, outbox, erasures)
   }
 
@@ -134,6 +138,7 @@ export class Worker {
   async readOnly(sender: string): Promise<void> {
     if (this.state.current.group) await this.log.fetch()
     await this.#joiner.readWithWelcomes()
+    await this.#holds.awaken(true)
     await this.#holds.review()
     const held = this.state.current.holds.filter(hold => hold.sender.did === sender)
     await this.context.wait(({ lookups }) => Promise.allSettled(held.map(hold => lookups.verify(hold.sender))))
@@ -206,7 +211,8 @@ export class Worker {
       this.#conflicts.total > 0 || !group || repair === 'rejoin' || outbox.some(c => c.eviction === 'started')
     if (obstructed && info.accepted && !info.replacedBy) await evict(this.context, state, this.outbox, this.roster)
     const { pending } = state.current
-    const change = this.outbox.first
+    // A removal can overtake the change that is being sent.
+    const change = this.outbox.find(pending?.completes) ?? this.outbox.first
     let waiting = false
     try {
       if (pending) await this.#submit()
@@ -289,6 +295,7 @@ export class Worker {
     const { group } = state.current
     if (group && this.log.isCurrent) await this.#trust.dropRevoked(group.peers)
     if (group) this.#trust.prefetch(group.peers)
+    await this.guard.settle()
     if (state.current.lostConsent) await this.invitation.accept() // A restore may have undone that.
     if (!state.current.info.accepted) return state.ensure(membership.active())
     if (!group || (state.current.repair === 'rejoin' && this.outbox.first)) await this.#rejoin()
@@ -341,7 +348,6 @@ export class Worker {
     const { context, state } = this
     await this.#sync()
     await this.#erasures.eraseQueued()
-    await this.guard.settle()
     const { group, pending, info, repair, loss } = state.current
     if (!group || pending || this.outbox.first || !context.online || !info.accepted) return
     const leaves = group.peers.length + 1

@@ -133,6 +133,9 @@ export interface Group {
 export interface Engine {
   readonly cipherSuite: string
   createSigner(did: string, deviceId: string): Promise<Signer>
+  /** SignWithLabel and VerifyWithLabel of RFC 9420, section 5.1.2. Without them, the device uses no bookmarks. */
+  sign?(signer: Signer, label: string, content: Uint8Array): Promise<Uint8Array>
+  verify?(key: DeviceKey, label: string, content: Uint8Array, signature: Uint8Array): Promise<boolean>
   createKeyPackage(signer: Signer, now?: number): Promise<KeyPackage>
   keyPackageOwner(message: Uint8Array): DeviceKey
   /** Reports whether the key package is from a device of release 21f0b9e, which cannot read a standard GroupInfo. */

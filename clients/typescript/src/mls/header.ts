@@ -21,9 +21,8 @@ const ID_BYTES = 16
 const LOSS_BYTES = 24
 const MAX_FIELD_BYTES = 255
 
-/** The bits of `Header.asks`. */
+/** The bit of `Header.asks` that requests the profile. */
 export const ASK_PROFILE = 1
-export const ASK_CONFIRMATION = 2
 
 /** Entries that the server lost when it was restored from a backup. */
 export interface Loss {
@@ -49,7 +48,7 @@ export interface Header {
   sealedLink?: Uint8Array
   /** What the sender of a commit needs from other members. */
   asks?: number
-  /** The sender has proof for all members and roles. */
+  /** The sender has proof for all members and roles. Only devices of release 0.3 rely on it. */
   confirms?: boolean
   /** Only a typed message has one. Of several, this is the first, as for the server. It is not checked, not even for its length. */
   reportTag?: Uint8Array

@@ -1,4 +1,5 @@
 import { decode, encode } from '@msgpack/msgpack'
+import { signWithLabel, verifyWithLabel } from 'ts-mls/crypto/signature.js'
 import { ratchetTreeFromExtension } from 'ts-mls/groupInfo.js'
 import { makeKeyPackageRef } from 'ts-mls/keyPackage.js'
 import { decodeRatchetTree } from 'ts-mls/ratchetTree.js'
@@ -47,6 +48,9 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
   return {
     cipherSuite: CIPHER_SUITE,
     createSigner,
+    sign: (signer, label, content) => signWithLabel(signer.privateKey, label, content, suite.signature),
+    verify: (key, label, content, signature) =>
+      verifyWithLabel(key.signatureKey, label, content, signature, suite.signature),
 
     async createKeyPackage(signer, now) {
       const { publicPackage, privatePackage } = await generateKeyPackage(suite, signer, now)

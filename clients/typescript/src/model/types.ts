@@ -25,7 +25,7 @@ export interface Options {
    * - `off`: creates only plain conversations, and upgrades none.
    * - `preferred` (default): protects a conversation if all its devices support that.
    * - `required`: also refuses to create or send to a plain one.
-   * - `strict`: also asks for a confirmation when this device first joins without a welcome.
+   * - `strict`: also takes no member without proof, unless the user accepts a pending invitation or approves it.
    */
   protection?: Protection
   /** Whether markRead() also tells the other members which messages were read. Default: false. */
@@ -115,6 +115,8 @@ export interface Message {
   typed?: Typed
   /** Why `data` and `text` are empty. */
   erased?: 'deleted' | 'expired' | 'cleared'
+  /** For a message of this device, the members who did not get it, because they had no device in the group. */
+  missedBy?: string[]
 }
 
 /** What a typed message is. Nothing here proves that its sender may edit or delete the target. */
@@ -181,11 +183,13 @@ export interface ConversationInfo extends Profile {
   policy?: Policy
   /** This device encrypts nothing to these members until there is proof or the user approves them. */
   unconfirmed?: Unconfirmed
+  /** The members who have no device in the group. They do not get a message that is sent now. */
+  unreachable?: string[]
   /** A `broken` conversation has an MLS group that this device cannot join. */
   status: 'joining' | 'active' | 'broken' | 'replaced' | 'removed'
   /** False for an invitation, which shows no messages until accept() or send(). */
   accepted: boolean
-  /** The account that has added this one, according to the server. */
+  /** The account that has added this one. For a protected invitation, the signer of its welcome, if it has one. */
   invitedBy?: string
   /** Whether the conversation is from Catbird.direct, and has no third account. */
   direct: boolean
@@ -239,7 +243,7 @@ export interface Sending {
 
 /** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
 export type Intent =
-  | ({ kind: 'create'; name: string; dids: string[]; protect?: boolean; directWith?: string } & Omit<
+  | ({ kind: 'create'; name: string; dids: string[]; protect?: boolean; directWith?: string; replaces?: string } & Omit<
       CreateOptions,
       'members'
     >)

@@ -23,25 +23,39 @@ export interface Charter extends Standing {
   profileHash: string
 }
 
-export const union = (...lists: string[][]) => [...new Set(lists.flat())]
+export const union = <T extends string>(...lists: T[][]) => [...new Set(lists.flat())]
 
-export function minus(list: string[], others: string[]): string[] {
+export function minus<T extends string>(list: T[], others: string[]): T[] {
   const set = new Set(others)
   return list.filter(item => !set.has(item))
 }
 
-export const both = (list: string[], others: string[]) => minus(list, minus(list, others))
+export const both = <T extends string>(list: T[], others: string[]) => minus(list, minus(list, others))
 
 export const accountsOf = (leaves: Pick<Leaf, 'did'>[]) => union(leaves.map(leaf => leaf.did))
 
 export const may = ({ admins, policy }: Standing, did: string, action: keyof Policy) =>
   policy[action] === 'members' || admins.includes(did)
 
+// DIDs are ASCII, so the default order is that of their bytes.
+export const encodeAccounts = (dids: string[]) => vector(concat([...dids].sort().map(did => vector(toUtf8(did)))))
+
+export const encodePolicy = (policy: Policy) => ACTIONS.map(action => PERMISSIONS.indexOf(policy[action]))
+
+export function readAccounts(reader: Reader): string[] {
+  const dids: string[] = []
+  for (const list = new Reader(reader.vector()); !list.done;) dids.push(fromUtf8(list.vector()))
+  return dids
+}
+
+export function readPolicy(reader: Reader): Policy {
+  const permission = () => PERMISSIONS[reader.integer(1)] ?? 'admins'
+  return { add: permission(), remove: permission(), profile: permission() }
+}
+
 export function encodeCharter({ admins, deviceless, policy, profileHash }: Omit<Charter, 'members'>): Uint8Array {
-  // DIDs are ASCII, so the default order is that of their bytes.
-  const accounts = (dids: string[]) => vector(concat([...dids].sort().map(did => vector(toUtf8(did)))))
-  const permissions = ACTIONS.map(action => PERMISSIONS.indexOf(policy[action]))
-  return concat([[VERSION], accounts(admins), accounts(deviceless), permissions, vector(fromHex(profileHash))])
+  const accounts = [encodeAccounts(admins), encodeAccounts(deviceless)]
+  return concat([[VERSION], ...accounts, encodePolicy(policy), vector(fromHex(profileHash))])
 }
 
 /** Returns undefined if the extension is missing or malformed. */
@@ -54,16 +68,10 @@ export function readCharter({
 }): Charter | undefined {
   if (!extension) return undefined
   const reader = new Reader(extension)
-  const accounts = () => {
-    const dids: string[] = []
-    for (const list = new Reader(reader.vector()); !list.done;) dids.push(fromUtf8(list.vector()))
-    return dids
-  }
-  const permission = () => PERMISSIONS[reader.integer(1)] ?? 'admins'
   try {
     if (reader.integer(1) !== VERSION) return undefined
-    const [admins, deviceless] = [accounts(), accounts()]
-    const policy = { add: permission(), remove: permission(), profile: permission() }
+    const [admins, deviceless] = [readAccounts(reader), readAccounts(reader)]
+    const policy = readPolicy(reader)
     const profileHash = toHex(reader.vector())
     const members = union(accountsOf(leaves), deviceless)
     return reader.done ? { members, admins, policy, deviceless, profileHash } : undefined

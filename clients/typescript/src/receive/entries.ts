@@ -10,12 +10,11 @@ import { dropGroup, enterEpoch, keysMayBeUsed, keysUsed, repairBy } from '../sta
 import { missed, missedEntry } from '../state/gaps.js'
 import { entered, forgetSenders } from '../state/heard.js'
 import { listedIn } from '../state/info.js'
-import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
 import { patchPosition, type Patch } from '../state/patch.js'
-import * as queue from '../state/queue.js'
 import { afterRotation } from '../state/rotation.js'
 import type { Item, Mark, Pending, Queued } from '../state/snapshot.js'
+import { isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { isTombstone, skipTombstone } from '../state/tombstones.js'
@@ -29,6 +28,8 @@ import { followLink } from './links.js'
 import type { Rejoins } from './rejoins.js'
 import { Repetitions } from './repetitions.js'
 import { afterRejoin, duplicateKey, hasRead } from './rewind.js'
+import * as membership from '../state/membership.js'
+import * as queue from '../state/queue.js'
 
 const MAX_JOURNAL = 100
 
@@ -91,12 +92,9 @@ export class Entries {
     const { context, state } = this
     const patch = [read, queue.unstage(), membership.active()]
     if (pending.next) {
-      const { group: before, loss } = state.current
       const group = context.engine.decode(pending.next)
-      const evidence =
-        before && pending.request.method !== 'createConvo' && !parseHeader(pending.message)?.isExternalCommit
-          ? await this.guard.noteCommit(before, group, pending.message)
-          : this.guard.noteEntry(group, pending.request.method === 'createConvo')
+      const evidence = await this.guard.noteOwnCommit(group, pending, this.outbox.find(pending.completes))
+      const { group: before, loss } = state.current
       patch.push(enterEpoch(state.current, group, mark), evidence)
       if (!before || pending.request.method === 'createConvo' || parseHeader(pending.message)?.isExternalCommit)
         patch.push(entered(state.current, group.epoch, pending.message))
@@ -128,6 +126,8 @@ export class Entries {
       case 'send': {
         const id = await messageIdOf(message)
         const item: Item = { ...mark, sender: did, deviceId, data: change.data, id, repeatable: id === change.key }
+        const missedBy = this.state.current.pending?.missedBy
+        if (missedBy) item.missedBy = missedBy
         if (change.typed) Object.assign(item, await this.#asTyped(did), { changeId: change.id, sending: change.typed })
         const sent = noteSent(this.state.current, change.key, item)
         if (isTombstone(this.state.current, mark)) {
@@ -172,7 +172,7 @@ export class Entries {
     this.trust.notePeers(result.group.peers)
     return [
       await this.#noteCommit(entry, header),
-      await this.guard.noteCommit(group, result.group, message, entry.sender),
+      await this.guard.noteCommit(group, result.group, message),
       enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
     ]
   }
@@ -208,7 +208,7 @@ export class Entries {
     }
     const linked = await followLink(this.context, this.state, result, entry, header)
     const delivered = await this.#deliver(result.sender, item)
-    return [keysUsed(result.group), linked, delivered, this.guard.noteMessage(result.sender, header)]
+    return [keysUsed(result.group), linked, delivered]
   }
 
   /** Returns the fields of a typed message that `did` has sent in the current epoch. */
@@ -218,17 +218,9 @@ export class Entries {
 
   /** Uses the roles of the epoch, so that devices agree however late they read the message. */
   async #isAdmin(did: string): Promise<boolean> {
-    const { guard, state } = this
-    if (state.current.info.directWith !== undefined) return false
-    if (state.current.info.direct) return false
-    const charter = guard.charter()
-    if (!charter) return state.current.proven?.admins.includes(did) ?? state.current.creator === did
-    if (!charter.admins.includes(did)) return false
-    const lacksProof = () => guard.unconfirmed?.admins.includes(did) === true
-    // An invitation causes no lookups, so it has no proof of anything.
-    if (!lacksProof() || !this.trust.mayLookUp) return true
-    await guard.settle()
-    return !lacksProof()
+    const { current } = this.state
+    if (current.info.directWith !== undefined || current.info.direct) return false
+    return isNeverPlain(current) ? this.guard.isAdmin(did) : current.creator === did
   }
 
   async #deliver(sender: Leaf, item: Item): Promise<Patch> {

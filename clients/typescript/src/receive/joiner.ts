@@ -127,7 +127,7 @@ export class Joiner {
       }),
       enterEpoch(state.current, group),
       entered(state.current, group.epoch),
-      this.guard.noteWelcome(joined),
+      this.guard.noteWelcome(joined, found.seq),
       afterWelcome(group.peers.length + 1),
       membership.active(),
       members && membership.withMembers(members),

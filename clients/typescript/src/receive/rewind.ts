@@ -4,16 +4,18 @@ import { randomId } from '../base/bytes.js'
 import { bytesOf } from '../base/json.js'
 import { messageIdOf, type Loss } from '../mls/header.js'
 import { both } from '../protection/extension.js'
+import { membersIn } from '../protection/grants.js'
 import { dropGroup, keepReaders, readersOf, repairBy } from '../state/epochs.js'
 import { missed, whileMember } from '../state/gaps.js'
-import * as membership from '../state/membership.js'
 import { patchPosition, type Patch } from '../state/patch.js'
-import * as queue from '../state/queue.js'
 import type { Item, Mark, Noticed, Queued, Snapshot } from '../state/snapshot.js'
+import { rosterIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import { forgetEpochs } from '../state/trail.js'
 import { isWithdrawn } from '../state/typed.js'
 import type { Holds } from '../trust/holds.js'
+import * as membership from '../state/membership.js'
+import * as queue from '../state/queue.js'
 
 const PAGE = 100
 export const MAX_COMPARED = 10_000
@@ -184,7 +186,8 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, se
       redo.push({ ...change, ...again, dids: change.dids.filter(did => members.has(did)), allowMissing: true })
   }
   // The role may have passed to this account, or another of its devices may have created the conversation.
-  if (log.isEmpty && before.creator === self && members.size > 0 && !redo.some(change => change.kind === 'create')) {
+  const dids = before.rosterLog ? both([...members], membersIn(rosterIn(before, self).granted)) : [...members]
+  if (log.isEmpty && before.creator === self && dids.length > 0 && !redo.some(change => change.kind === 'create')) {
     const again = () => ({
       id: randomId(),
       key: randomId(),
@@ -192,7 +195,6 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, se
       position: 0,
       allowMissing: true,
     })
-    const dids = before.proven ? both([...members], before.proven.members) : [...members]
     const changes: typeof redo = [
       { ...again(), kind: 'create', name: before.info.name, dids: dids.splice(0, ADDED_AT_ONCE) },
     ]
@@ -242,7 +244,7 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
   const changes = await lostChanges(before, log, forkSeq, did)
   // A protected group takes no message and no addition while a removed account is back.
   const order = (change: { kind: string; position: number }) =>
-    before.proven && change.kind === 'remove' && !log.isEmpty ? -1 : change.position
+    before.rosterLog && change.kind === 'remove' && !log.isEmpty ? -1 : change.position
   const redo = [...changes.redo, ...resends].sort((a, b) => order(a) - order(b))
 
   const range = { fromSeq: forkSeq + 1, toSeq: before.seq }

@@ -3,12 +3,14 @@ import { fromBase64 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { concat } from '../base/tls.js'
 import type { CommitOptions, Group, Leaf } from '../mls/engine.js'
-import { ASK_CONFIRMATION, ASK_PROFILE, encodeProtection } from '../mls/header.js'
+import { ASK_PROFILE, encodeProtection } from '../mls/header.js'
 import type { Policy } from '../model/types.js'
 import { accountsOf, amend, both, encodeCharter, may, minus, union, type Charter } from '../protection/extension.js'
 import { decodeProfile, encodeProfile, NO_PROFILE, sealProfile, type EncodedProfile } from '../protection/profile.js'
+import { unprovenAmong } from '../protection/roster.js'
 import { listedIn } from '../state/info.js'
 import type { Queued } from '../state/snapshot.js'
+import { isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { notProtected, type Guard } from '../trust/guard.js'
@@ -30,7 +32,6 @@ export interface Amendment {
   policy?: Policy
   /** The profile that it sets or passes on to the group. */
   profile?: EncodedProfile
-  confirms?: boolean
 }
 
 const notAuthorized = (message: string) => new CatbirdError('NotAuthorized', message)
@@ -45,11 +46,6 @@ export class Amendments {
     private readonly roster: Roster,
     private readonly guard: Guard,
   ) {}
-
-  /** Whether the engine, the leaves and the server allow protecting this group. */
-  supported(group: Group): boolean {
-    return group.canProtect === true && this.#serverValidates
-  }
 
   /** Throws unless the group is plain or its policy allows this account the action. */
   requireRight(group: Group, action: 'add' | 'profile'): void {
@@ -80,16 +76,17 @@ export class Amendments {
   /** Returns the milliseconds until this device should upgrade the plain group, or Infinity. */
   async timeToUpgrade(group: Group): Promise<number> {
     const { api, signer } = this.context
-    const { creator, proven, info } = this.state.current
-    const wanted = creator === signer.did && (this.context.protection !== 'off' || proven !== undefined)
-    if (!wanted || group.extension || !this.supported(group)) return Infinity
+    const { creator, info } = this.state.current
+    const wasProtected = isNeverPlain(this.state.current)
+    const wanted = creator === signer.did && (this.context.protection !== 'off' || wasProtected)
+    if (!wanted || group.extension || !group.canProtect || !this.#serverValidates) return Infinity
     const unlisted = await this.roster.unlisted(group)
     const listed = listedIn(this.state.current)
     if (this.roster.admins[0] !== signer.did || listed.some(did => did.includes('#'))) return Infinity
     if (!(await this.#absentCanJoin(group))) return Infinity
-    // After a restore, only accounts that were proven before become members of the protected group again.
-    if (proven && minus(listed, proven.members).length > 0) return Infinity
-    if (unlisted.length > 0 || proven || (listed.length > 1 && !info.replaces)) return 0
+    // After a restore, only accounts of the roster become members of the protected group again.
+    if (wasProtected && unprovenAmong(this.guard.roster, listed).length > 0) return Infinity
+    if (unlisted.length > 0 || wasProtected || (listed.length > 1 && !info.replaces)) return 0
     return Date.parse(this.roster.joinedAt(signer.did) ?? '') + FILLING_MS - api.session.now()
   }
 
@@ -97,7 +94,7 @@ export class Amendments {
   async options(group: Group, remove: Leaf[], amendment: Amendment = {}): Promise<CommitOptions> {
     const charter = this.guard.charter(group)
     if (!charter) return {}
-    const { added = [], withLeaf = [], removed = '', profile, confirms } = amendment
+    const { added = [], withLeaf = [], removed = '', profile } = amendment
     const members = union(minus(charter.members, [removed, ...this.roster.departed(group)]), added)
     const kept = both(amendment.admins ?? charter.admins, members)
     const admins = kept.length > 0 ? kept : both([...this.roster.admins, this.context.signer.did], members).slice(0, 1)
@@ -112,41 +109,30 @@ export class Amendments {
     return {
       extension: amend(charter, next, [this.context.signer.did, ...accountsOf(staying), ...withLeaf]),
       welcomeExtension: concat([[Number(this.guard.confirms)], this.#profile(charter)?.bytes ?? []]),
-      authenticatedData: encodeProtection({ sealedProfile, confirms, asks: this.needs.bits }),
+      authenticatedData: encodeProtection({ sealedProfile, asks: this.lackedProfile ? ASK_PROFILE : 0 }),
       omitTree: this.#serverValidates,
     }
   }
 
   /** Returns the options of an external commit. */
   joinOptions(): CommitOptions {
-    const { guarded, profile, proven } = this.state.current
-    const unproven = proven ? this.guard.unconfirmed !== undefined : this.context.protection === 'strict'
-    const asks = guarded || proven ? (profile ? 0 : ASK_PROFILE) | (unproven ? ASK_CONFIRMATION : 0) : 0
+    const { info, profile } = this.state.current
+    const asks = info.protected && !profile ? ASK_PROFILE : 0
     return { authenticatedData: encodeProtection({ asks }), omitTree: this.#serverValidates }
   }
 
-  /** What this device lacks and other members can provide. `key` changes when the need is a new one. */
-  get needs(): { bits: number; key: string } {
+  /** The hash of the group's profile, if this device has to ask the other members for it. */
+  get lackedProfile(): string | undefined {
     const charter = this.guard.charter()
-    if (!charter || this.state.current.claims.length > 0) return { bits: 0, key: '' }
-    const { unconfirmed } = this.guard
-    const lacked = this.#profile(charter) ? '' : charter.profileHash
-    const bits = (lacked ? ASK_PROFILE : 0) | (unconfirmed ? ASK_CONFIRMATION : 0)
-    return { bits, key: bits === 0 ? '' : [lacked, unconfirmed?.members.at(-1), unconfirmed?.admins.at(-1)].join() }
+    const isWaiting = this.guard.awaitsLookup && this.state.current.nextProfile !== undefined
+    return charter && !this.#profile(charter) && !isWaiting ? charter.profileHash : undefined
   }
 
   /** Returns the answer to the requests of other devices, if this one has any. */
   get answer(): Amendment | undefined {
-    const { asked, group } = this.state.current
-    const charter = this.guard.charter()
-    // Every answer begins with the removal of barred leaves, after which the other device can send again.
-    if (asked && group && asked.bits & ASK_CONFIRMATION && this.guard.barred(group).length > 0) return {}
-    if (!asked || !charter || this.guard.unconfirmed?.members.length) return undefined
-    const profile = asked.bits & ASK_PROFILE && charter.profileHash ? this.#profile(charter) : undefined
-    const { did } = this.context.signer
-    const weight = this.guard.weight(charter, did, asked.did)
-    const confirms = (asked.bits & ASK_CONFIRMATION) !== 0 && this.guard.confirms && weight > 0
-    return profile || confirms ? { profile, confirms } : undefined
+    const charter = this.state.current.askedForProfile ? this.guard.charter() : undefined
+    const profile = charter?.profileHash && !this.guard.objection('message') ? this.#profile(charter) : undefined
+    return profile && { profile }
   }
 
   /** Checks a change of the roles or the profile against this device's role, and returns its amendment. */

@@ -4,19 +4,25 @@ import type { Loss } from '../mls/header.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
 import { dropGroup, publicState } from '../state/epochs.js'
-import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
 import type { Queued } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import type { Guard } from '../trust/guard.js'
+import type { Holds } from '../trust/holds.js'
 import type { Roster } from '../trust/roster.js'
+import type { Starts } from '../trust/starts.js'
 import type { Trust } from '../trust/trust.js'
+import * as membership from '../state/membership.js'
 
 interface Parts {
+  guard: Guard
+  holds: Holds
   joiner: Joiner
   log: Log
   outbox: Outbox
   roster: Roster
+  starts: Starts
   task: Task
   trust: Trust
   reportLoss(convoId: string, loss: Loss): Promise<void>
@@ -37,6 +43,7 @@ export class Departure {
     const { lastSeq } = this.parts.log // Any welcome up to here is found below. A later one must not be skipped.
     await this.parts.joiner.readWithWelcomes()
     if (!this.state.current.group) await this.parts.log.skipTo(lastSeq + 1)
+    await this.parts.guard.settle()
   }
 
   /** Marks the conversation as removed. Returns false if the account is a member again, or this device can make it one. */
@@ -62,7 +69,9 @@ export class Departure {
     const successor = status === 'replaced' ? info.replacedBy : undefined
     if (successor && loss && (loss.notice === 'due' || redo.some(c => c.kind === 'resend')))
       await this.context.wait(() => this.parts.reportLoss(successor, loss))
+    await this.parts.holds.awaken(true)
     await this.state.update(
+      status === 'removed' && this.parts.starts.noteEnd(),
       this.parts.trust.clear(),
       dropGroup(current),
       publicState(undefined),
@@ -80,7 +89,7 @@ export class Departure {
       await state.update(membership.left(joinedAt))
     }
     await this.endMembership()
-    await this.parts.outbox.finish(change)
+    await this.parts.outbox.finish(change, change.lostAt ? [] : this.parts.guard.noteLeave())
   }
 
   /** Another device may have accepted while this one was away. After a removal, only the welcome tells. */

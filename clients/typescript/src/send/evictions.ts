@@ -15,11 +15,9 @@ import type { Roster } from '../trust/roster.js'
 export async function evict({ api }: TaskContext, state: State, outbox: Outbox, roster: Roster): Promise<void> {
   const mark = (change: Queued, eviction: Queued['eviction']) =>
     state.update(queue.evicting(state.current, change, eviction))
-  const addedEarlier = new Set<string>()
   for (const change of state.current.outbox) {
     if (change.kind === 'create' || change.kind === 'leave' || change.kind === 'replace') return
-    if (change.kind === 'add') for (const did of change.dids) addedEarlier.add(did)
-    if (change.kind !== 'remove' || change.eviction === 'done' || addedEarlier.has(change.did)) continue
+    if (change.kind !== 'remove' || change.eviction === 'done') continue
     if (state.current.pending?.completes === change.key) continue
     if (!change.eviction && !listedIn(state.current).includes(change.did)) continue
     await mark(change, 'started')

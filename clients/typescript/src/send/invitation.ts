@@ -2,12 +2,12 @@ import type { WorkerContext } from '../account/context.js'
 import type { ConvoView } from '../api/api.js'
 import { fromBase64 } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
-import { charterOf } from '../protection/extension.js'
-import { matchProfile, type EncodedProfile } from '../protection/profile.js'
-import type { Snapshot } from '../state/snapshot.js'
+import type { Vouched } from '../protection/bookmark.js'
+import { isVacant } from '../protection/offer.js'
+import { hasBasis, isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
-import type { Guard } from '../trust/guard.js'
+import { readWelcome, type Starts, type Welcomed } from '../trust/starts.js'
 import * as membership from '../state/membership.js'
 
 /** An entry of getConvos. It may be older than the stored state. */
@@ -17,11 +17,12 @@ export interface Listed {
   asOf: { interruptions: number; time: number }
 }
 
-/** What a welcome shows of a protected conversation before the account has accepted. */
+/** What the server has for a device that is not in a protected conversation yet. */
 export interface Preview {
+  /** The place of the newest welcome, even an unusable one. */
   seq?: number
-  roles?: Snapshot['preview']
-  profile?: EncodedProfile
+  welcomed?: Welcomed
+  vouched?: Vouched
 }
 
 /**
@@ -34,7 +35,7 @@ export class Invitation {
   constructor(
     private readonly context: TaskContext,
     private readonly state: State,
-    private readonly guard: Guard,
+    private readonly starts: Starts,
   ) {}
 
   async accept(): Promise<void> {
@@ -63,28 +64,35 @@ export class Invitation {
     return this.#isOpen(listed) && (acceptedPredecessor || undone)
   }
 
-  /** Reports whether observe() needs the result of previewWelcome(). */
-  needsPreview(listed: Listed): boolean {
-    const { locked, info } = this.state.current
-    return listed.view.protected === true && this.#isOpen(listed) && (!locked || info.accepted)
+  /** Reports whether observe() needs the newest welcome. */
+  needsWelcome(listed: Listed): boolean {
+    const { current } = this.state
+    const { locked, info, offer } = current
+    const lacksOffer = isVacant(offer, Date.now())
+    if (!listed.view.protected && !isNeverPlain(current)) return false
+    if (this.#isOpen(listed)) return !locked || info.accepted || lacksOffer
+    return lacksOffer && !hasBasis(current, this.context.signer.did)
   }
 
   /** Stores an entry of getConvos. */
-  async observe(listed: Listed, fetched?: Preview): Promise<void> {
+  async observe(listed: Listed, preview: Preview = {}): Promise<void> {
     const { current } = this.state
+    const { did } = this.context.signer
     const { view } = listed
-    const isOpen = this.#isOpen(listed)
-    const preview = isOpen ? fetched : undefined // The user may have accepted while the welcome was fetched.
-    const { seq, anchor, info, acceptedUntil, profile, proven } = current
+    const isOpen = this.#isOpen(listed) // The user may have accepted while the preview was fetched.
+    const { seq, anchor, info, acceptedUntil, profile } = current
     // If the log has gone back, the invitation only repeats an addition that a restore has lost.
     const wentBack =
-      view.lastSeq < seq || (preview?.seq ?? Infinity) <= seq || view.createdAt > (anchor ?? view).createdAt
-    const hasProfile = (preview?.profile ?? profile ?? proven) !== undefined
+      view.lastSeq < seq || (preview.seq ?? Infinity) <= seq || view.createdAt > (anchor ?? view).createdAt
+    const invites = (view.protected === true || isNeverPlain(current)) && (isOpen || (!preview.vouched && !hasBasis(current, did)))
+    const members = view.members?.map(member => member.did) ?? []
+    const hasProfile = (preview.welcomed?.profile ?? profile) !== undefined || isNeverPlain(current)
+    const lostConsent = view.protected === true && isOpen && wentBack && (info.accepted || acceptedUntil === seq)
     await this.state.ensure(
-      membership.viewed(current, view, this.context.signer.did, !isOpen, hasProfile),
-      preview && membership.previewed(preview.roles),
-      preview?.profile && this.guard.noteProfile(preview.profile),
-      preview && wentBack && (info.accepted || acceptedUntil === seq) && membership.consentLost(true),
+      membership.viewed(current, view, did, !isOpen, hasProfile),
+      invites && this.starts.noteInvitation(isOpen, members, preview.welcomed),
+      preview.vouched && this.starts.noteVouched(preview.vouched),
+      lostConsent && (!current.locked || info.accepted) && membership.consentLost(true),
     )
   }
 
@@ -94,19 +102,14 @@ export class Invitation {
   }
 }
 
-/** Reads the profile and the roles from the newest welcome, which stays unused. */
-export async function previewWelcome(
-  { api, engine, keyPackages, signer }: WorkerContext,
-  convoId: string,
-): Promise<Preview> {
+/** Reads the newest welcome, which stays unused. One from the own account is as good as its bookmark. */
+export async function previewWelcome(context: WorkerContext, convoId: string): Promise<Preview> {
+  const { api, engine, keyPackages, lookups, signer } = context
   const found = await api
     .call('getWelcome', { convoId, deviceId: signer.deviceId })
     .catch(ignore('WelcomeNotFound', 'NotMember', 'ConvoNotFound'))
   const joined = found && (await engine.join(fromBase64(found.welcome), keyPackages.stored).catch(() => undefined))
-  const charter = joined?.group.id === convoId ? charterOf(joined.group, signer.did) : undefined
-  return {
-    seq: found?.seq,
-    roles: charter && { admins: charter.admins, policy: charter.policy },
-    profile: charter && matchProfile(charter.profileHash, joined?.extension?.subarray(1)),
-  }
+  const welcomed = found && joined?.group.id === convoId ? readWelcome(joined, found.seq, signer.did) : undefined
+  const isOwn = welcomed?.by?.did === signer.did && (await lookups.hasSigned(welcomed.by).catch(() => false))
+  return { seq: found?.seq, welcomed, vouched: isOwn ? welcomed : undefined }
 }

@@ -2,10 +2,12 @@ import { randomId } from '../base/bytes.js'
 import { ignore, toError } from '../base/errors.js'
 import type { Change } from '../model/types.js'
 import { both, minus } from '../protection/extension.js'
-import * as membership from '../state/membership.js'
+import { membersIn } from '../protection/grants.js'
 import type { Queued } from '../state/snapshot.js'
+import { basisOf, isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import * as membership from '../state/membership.js'
 
 const MAX_ADDED_AT_ONCE = 50
 
@@ -17,11 +19,11 @@ export async function replace(
   { id, successor, without = [] }: Extract<Queued, { kind: 'replace' }>,
 ): Promise<void> {
   const change = (next: Change) => context.wait(() => device.change(successor, next))
-  const { proven, info } = state.current
+  const { info } = state.current
   const { name, description, picture, policy, directWith } = info
-  const members = minus(proven ? both(info.members, proven.members) : info.members, without)
   // The successor of a plain conversation starts plain, because its members may have older devices.
-  const protect = proven !== undefined || state.current.guarded === true
+  const protect = isNeverPlain(state.current) || state.current.guarded === true
+  const members = minus(protect ? both(info.members, membersIn(basisOf(state.current, context.signer.did))) : info.members, without)
   await change({
     kind: 'create',
     id,
@@ -29,6 +31,7 @@ export async function replace(
     dids: [],
     protect,
     directWith,
+    replaces: state.id,
     ...(protect && { description, picture, policy }),
   })
   const link = () => context.api.call('replaceConvo', { convoId: state.id, newConvoId: successor, idempotencyKey: id })

@@ -7,18 +7,22 @@ import { concat } from '../base/tls.js'
 import { reportTag } from '../content/mimi.js'
 import type { Commit, CommitOptions, Group, Leaf } from '../mls/engine.js'
 import { encodeLink, encodeLoss, encodeMessageId, encodeProtection, encodeReportTag } from '../mls/header.js'
-import type { Sending } from '../model/types.js'
+import { ACTIONS } from '../model/limits.js'
+import type { Policy, Sending } from '../model/types.js'
+import { both, minus } from '../protection/extension.js'
+import { admin, member, open, standingOf } from '../protection/grants.js'
 import { sealLink } from '../protection/link.js'
 import { DIRECT_POLICY } from '../protection/pair.js'
 import { encodeProfile } from '../protection/profile.js'
+import { hasStarted, removedSince } from '../protection/roster.js'
+import { NO_LOG } from '../protection/rosterlog.js'
 import type { Joiner } from '../receive/joiner.js'
 import { keysUsed, readersOf } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
-import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
-import * as queue from '../state/queue.js'
 import { isRotationDue } from '../state/rotation.js'
 import type { Pending, Queued } from '../state/snapshot.js'
+import { isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { linkFor } from '../state/trail.js'
@@ -27,10 +31,13 @@ import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
 import type { Amendment, Amendments } from './amendments.js'
 import type { Latecomers } from './latecomers.js'
+import * as membership from '../state/membership.js'
+import * as queue from '../state/queue.js'
 
 /** How long adding an account waits for its PDS. The changes behind it in the outbox wait too. */
 const INVITATION_PATIENCE_MS = 10_000
-/** How long a change waits for a confirmation, or for a removal that a restore has undone. */
+/** How long a change waits for the lookups that can confirm a member, and otherwise for a bookmark or a removal. */
+const LOOKUP_PATIENCE_MS = 30_000
 const PROOF_PATIENCE_MS = 5000
 
 type Effects = Pick<Pending, 'completes' | 'rotates' | 'profile'>
@@ -40,8 +47,8 @@ type Of<K extends Queued['kind']> = Extract<Queued, { kind: K }>
 export class Requests {
   #invitation?: { change: Queued; startedAt: number }
   #doubtSince?: number
-  /** The need that this device's commits have last stated. */
-  #askedFor = ''
+  /** The profile that this device's commits have last asked for. */
+  #askedFor?: string
   /** The peers of the epoch in which this device has last tried an upgrade. */
   #upgraded?: Leaf[]
 
@@ -58,10 +65,9 @@ export class Requests {
     private readonly task: Task,
   ) {}
 
-  /** Whether this device lacks something that it has not asked the other members for. */
-  get hasNewNeed(): boolean {
-    const { bits, key } = this.parts.amendments.needs
-    return bits !== 0 && key !== this.#askedFor
+  get mustAskForProfile(): boolean {
+    const { lackedProfile } = this.parts.amendments
+    return lackedProfile !== undefined && lackedProfile !== this.#askedFor
   }
 
   /** Prepares the message, or a commit that must come before it. Returns false if it has to wait for a lookup. */
@@ -95,26 +101,25 @@ export class Requests {
   async create(change: Of<'create'>): Promise<void> {
     const { api, engine, protection, signer } = this.context
     const { amendments } = this.parts
-    const { proven, profile: known } = this.state.current
-    const initialMembers = [...new Set(change.dids)].filter(did => did !== signer.did)
+    const { profile: known } = this.state.current
+    const initialMembers = this.#stillWanted(change).filter(did => did !== signer.did)
     const { directWith = change.directWith } = this.state.current.info
     await this.state.ensure(membership.direct(directWith))
     await this.context.wait(device => device.api.session.accessToken()) // for the server's time and features
     const group = await engine.createGroup(signer, this.state.id, api.session.now())
-    const insists =
-      change.protect === true || proven !== undefined || protection === 'required' || protection === 'strict'
-    if (insists && !amendments.supported(group))
-      throw notProtected('the server or the engine does not support protection')
+    const wasProtected = isNeverPlain(this.state.current)
+    const insists = change.protect === true || wasProtected || protection === 'required' || protection === 'strict'
+    if (insists && !group.canProtect) throw notProtected('the engine does not support protection')
     const invitation = { dids: [signer.did, ...initialMembers], required: initialMembers, group, remove: [] }
     const { messages, hashes } = await this.#invite(change, { ...invitation, protect: insists })
     // A conversation that is created again, or replaces a plain one, may still have older devices to add.
-    const prefers = protection !== 'off' && change.protect !== false && !change.lostAt && amendments.supported(group)
+    const prefers = protection !== 'off' && change.protect !== false && !change.lostAt && group.canProtect === true
     const protect = insists || (prefers && messages.every(message => engine.supportsProtection?.(message)))
     const profile = protect ? (known ?? encodeProfile({ ...change, description: change.description ?? '' })) : undefined
     const others = {
       added: initialMembers,
       withLeaf: hashes.map(({ did }) => did),
-      policy: directWith ? DIRECT_POLICY : (proven?.policy ?? change.policy),
+      policy: directWith ? DIRECT_POLICY : (this.#provenPolicy ?? change.policy),
     }
     const options = this.#options(profile && (await amendments.protect(group, others, profile)), change)
     const commit = await group.commit(messages, [], options)
@@ -136,7 +141,7 @@ export class Requests {
     roster.invalidate() // A cached member may have just left.
     const remove = await roster.unwantedInCommit(group)
     if (roster.departed(group).length > 0) return this.#commit(group, remove).then(() => true)
-    const didList = [...new Set(change.dids)].filter(did => !this.state.current.info.members.includes(did))
+    const didList = this.#stillWanted(change).filter(did => !this.state.current.info.members.includes(did))
     if (didList.length === 0) return outbox.finish(change).then(() => true)
     if (!(await this.#isProven(group, 'invitation'))) return this.state.current.pending !== undefined
     amendments.requireRight(group, 'add')
@@ -150,6 +155,9 @@ export class Requests {
           protect: group.extension !== undefined,
         })
     const amendment = { added: didList, withLeaf: hashes.map(({ did }) => did) }
+    // The user may have removed somebody while the key packages were fetched.
+    if (this.parts.guard.objection('invitation') || change !== outbox.first) return true
+    await this.state.ensure(this.parts.guard.noteEncryption())
     const commit = await group.commit(
       messages,
       remove,
@@ -162,7 +170,7 @@ export class Requests {
 
   // A removal reveals nothing, and must work while several accounts cannot be verified.
   async remove(group: Group, change: Of<'remove'>): Promise<void> {
-    const { amendments, outbox, roster } = this.parts
+    const { amendments, guard, outbox, roster } = this.parts
     if (change.lostAt) roster.invalidate()
     const unlisted = await roster.unlisted(group)
     // Since the restore, somebody may have removed the account or added it again.
@@ -175,6 +183,10 @@ export class Requests {
     const amendment = { removed: change.did }
     if (change.eviction || roster.departed(group).includes(change.did))
       return this.#commit(group, remove, change, amendment)
+    if (group.extension && !guard.mayRemove(change.did))
+      throw new CatbirdError('NotAuthorized', `only an admin can remove ${change.did}`)
+    // When the user asked, the device may not have known of its role yet.
+    if (!change.lostAt) await this.state.ensure(guard.noteRemoval(both([member(change.did)], guard.roster.granted)))
     const commit = await group.commit([], remove, this.#options(await amendments.options(group, remove, amendment)))
     const input = { convoId: this.state.id, targetDid: change.did, ...commitInput(commit) }
     roster.invalidate()
@@ -188,15 +200,27 @@ export class Requests {
     const remove = await roster.unwantedInCommit(group)
     if (roster.departed(group).length > 0) await this.#commit(group, remove)
     else if (!group.extension && (await this.upgrade(group)) === 0) return true
-    else if (!change.profile) await this.#commit(group, remove, change, amendments.configure(group, change))
+    else if (!change.profile) await this.#changeRoles(group, remove, change)
     else if ((await this.#clearReaders(group)) && (await this.#isProven(group, 'message')))
       await this.#commit(group, [], change, amendments.configure(group, change))
     return this.state.current.pending !== undefined
   }
 
+  /** What the change takes away counts at once, whatever the server answers. */
+  async #changeRoles(group: Group, remove: Leaf[], change: Of<'configure'>): Promise<void> {
+    const { amendments, guard } = this.parts
+    const amendment = amendments.configure(group, change)
+    const closed = ACTIONS.filter(action => change.policy?.[action] === 'admins').map(open)
+    const taken = change.dismiss === undefined ? closed : [admin(change.dismiss)]
+    // The commit counts only with this account's role.
+    await this.state.ensure(guard.noteRemoval(minus(both(taken, guard.roster.state), [admin(this.context.signer.did)])))
+    await this.#commit(group, remove, change, amendment)
+  }
+
   /** Prepares the answer to other devices' requests, or a commit that must come before it. */
   async answer(group: Group, answer: Amendment): Promise<void> {
-    if (await this.#clearReaders(group)) await this.#commit(group, [], undefined, answer)
+    if ((await this.#clearReaders(group)) && !this.parts.guard.objection('message'))
+      await this.#commit(group, [], undefined, answer)
   }
 
   /** Returns 0 if it has prepared a commit towards protecting a plain group, or else the milliseconds until it can. */
@@ -207,11 +231,11 @@ export class Requests {
     this.#upgraded = group.peers
     const remove = await roster.unwantedInCommit(group)
     if (remove.length > 0) return this.#commit(group, remove).then(() => 0)
-    const { info, proven, profile: known } = this.state.current
+    const { info, profile: known } = this.state.current
     const profile = known ?? encodeProfile(info)
     const options = await amendments.protect(
       group,
-      { added: listedIn(this.state.current), policy: info.directWith ? DIRECT_POLICY : proven?.policy },
+      { added: listedIn(this.state.current), policy: info.directWith ? DIRECT_POLICY : this.#provenPolicy },
       profile,
     )
     await this.#stageCommit(await group.commit([], [], this.#options(options)), { profile })
@@ -259,36 +283,53 @@ export class Requests {
       ]),
     )
     const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId(), sending } as const
+    const missed = this.parts.roster.leafless(group)
+    const pending = { request, message, completes: key, ...(missed.length > 0 && { missedBy: missed }) }
     // The message's key is used up, whether or not the server stores the message.
-    await this.state.update(keysUsed(after), numbered, queue.stage({ request, message, completes: key }))
+    await this.state.update(keysUsed(after), numbered, queue.stage(pending), this.parts.guard.noteEncryption())
   }
 
   /** Reports whether all leaves may read what follows. Otherwise it prepares their removal, or wakes the task in time. */
   async #clearReaders(group: Group): Promise<boolean> {
-    const { guard, roster } = this.parts
+    const { roster } = this.parts
     const unwanted = await roster.unwantedInMessage(group)
     if (!unwanted) return false
-    const mustCommit = unwanted.length + roster.departed(group).length > 0
-    if (!mustCommit && !(await guard.settle())) return false
-    const remove = [...new Set([...unwanted, ...guard.barred(group)])]
-    if (!mustCommit && remove.length === 0) return true
-    await this.#commit(group, remove)
+    if (unwanted.length + roster.departed(group).length === 0) return true
+    await this.#commit(group, unwanted)
     return false
   }
 
-  /** Throws if the group must not receive this. It first tries for a while to get the proof or the protection. */
+  /** Throws if the group must not receive this. It first waits for a while for the proof or the protection. */
   async #isProven(group: Group, purpose: 'message' | 'invitation'): Promise<boolean> {
-    const { guard } = this.parts
-    if (!(await guard.settle())) return false
+    const { guard, outbox } = this.parts
+    const change = outbox.first
+    await guard.settle()
     const objection = guard.objection(purpose)
     if (!objection) this.#doubtSince = undefined
     if (!objection) return true
     if (!group.extension && (await this.upgrade(group)) === 0) return false
-    if (this.hasNewNeed) return this.updateKeys(group).then(() => false)
-    const wait = (this.#doubtSince ??= performance.now()) + PROOF_PATIENCE_MS - performance.now()
-    if (wait <= 0 || !this.state.current.proven) throw objection
-    this.task.wakeWithin(wait)
+    const patience = guard.awaitsLookup ? LOOKUP_PATIENCE_MS : PROOF_PATIENCE_MS
+    const wait = (this.#doubtSince ??= performance.now()) + patience - performance.now()
+    const isOvertaken = change?.kind === 'remove' || change !== outbox.first
+    if (!isOvertaken && (wait <= 0 || !isNeverPlain(this.state.current))) throw objection
+    this.task.wakeWithin(isOvertaken ? 0 : wait)
     return false
+  }
+
+  get #provenPolicy(): Policy | undefined {
+    const { roster } = this.parts.guard
+    return hasStarted(roster) ? standingOf(roster.granted).policy : undefined
+  }
+
+  /** Returns the accounts of an addition that nobody has removed since. It throws if the caller cannot know of that. */
+  #stillWanted({ dids, asOf, lostAt }: Of<'create' | 'add'>): string[] {
+    const { roster } = this.parts.guard
+    return [...new Set(dids)].filter(did => {
+      const by = removedSince(roster, did, asOf?.time ?? 1, !lostAt && asOf?.present.includes(did) === true)
+      if (by === 'commit' && !lostAt)
+        throw new CatbirdError('NotAuthorized', `${did} was removed in the meantime; add it again if you mean to`)
+      return by === undefined
+    })
   }
 
   /** The next commit reports a loss. So does a repeated addition, because new members cannot read earlier commits. */
@@ -305,7 +346,7 @@ export class Requests {
 
   async #commit(group: Group, remove: Leaf[], change?: Queued, amendment?: Amendment): Promise<void> {
     const options = this.#options(await this.parts.amendments.options(group, remove, amendment))
-    this.#askedFor = this.parts.amendments.needs.key
+    this.#askedFor = this.parts.amendments.lackedProfile
     await this.#stageCommit(await group.commit([], remove, options), { completes: change?.key })
   }
 
@@ -317,7 +358,8 @@ export class Requests {
 
   #stage({ message, group }: Commit, request: Request, effects: Effects): Promise<void> {
     const announces = this.state.current.loss?.notice === 'due'
-    return this.state.update(queue.stage({ request, message, next: group.encode(), announces, ...effects }))
+    const { now: signedAt } = this.state.current.rosterLog ?? NO_LOG
+    return this.state.update(queue.stage({ request, message, next: group.encode(), announces, signedAt, ...effects }))
   }
 
   /** A restore can bring back a removed member, who must not receive what was sent after its removal. */

@@ -32,7 +32,7 @@ export class Upkeep {
     const orphaned = both(charter.admins, listedIn(this.state.current)).length === 0
     const succeeds = orphaned && roster.admins[0] === this.context.signer.did
     const { answer } = amendments
-    if (!succeeds && !answer && !requests.hasNewNeed) {
+    if (!succeeds && !answer && !requests.mustAskForProfile) {
       this.#dueAt = undefined
       return false
     }

@@ -52,6 +52,6 @@ export const dropGroup = (before: Snapshot): Patch =>
   patchKeys({
     group: undefined,
     repair: undefined,
-    observed: before.observed ?? (before.proven && before.group?.observe?.()),
+    observed: before.observed ?? (before.rosterLog && before.group?.observe?.()),
     readers: before.redo.length > 0 ? before.readers : readersOf(before),
   })

@@ -1,15 +1,17 @@
 // Derives what an app sees of a conversation's members, roles and profile.
-import type { ConversationInfo } from '../model/types.js'
-import { both, charterOf, minus } from '../protection/extension.js'
+import type { ConversationInfo, Unconfirmed } from '../model/types.js'
+import { both, charterOf, minus, type Standing } from '../protection/extension.js'
+import { fromLists, membersIn, standingOf, toLists } from '../protection/grants.js'
 import { strangersIn } from '../protection/pair.js'
 import { decodeProfile } from '../protection/profile.js'
-import { unconfirmedIn } from '../protection/proof.js'
-import type { Snapshot } from './snapshot.js'
+import { hasStarted, unconfirmedIn } from '../protection/roster.js'
+import type { Queued, Snapshot } from './snapshot.js'
+import { hasBasis, isNeverPlain, leaflessIn, rosterIn } from './standing.js'
 
 /** Returns the accounts that the server has last listed. */
 export const listedIn = ({ listed, info }: Snapshot) => listed ?? info.members
 
-const SOURCES = ['creator', 'guarded', 'preview', 'proven', 'claims', 'profile'] as const
+const SOURCES = ['creator', 'guarded', 'rosterLog', 'offer', 'vouched', 'profile'] as const
 
 /** Most updates are messages, which change nothing that deriveInfo reads. */
 export const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) =>
@@ -17,6 +19,7 @@ export const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) 
   next.group?.peers !== before.group?.peers ||
   next.info.accepted !== before.info.accepted ||
   next.info.directWith !== before.info.directWith ||
+  isRemoving(next) !== isRemoving(before) ||
   SOURCES.some(name => next[name] !== before[name])
 
 /** Returns the fields of `info` that follow from the snapshot and the server's list. Equal values keep their identity. */
@@ -26,29 +29,22 @@ export function deriveInfo(
   listed: string[],
   self: string,
 ): Partial<ConversationInfo> {
-  const { info, proven, claims, creator, profile } = next
-  const charter = charterOf(next.group, self)
-  // Between two sets of keys, the group is taken to be as it was. An invitation has only the server's list.
-  const inGroup = charter?.members ?? (proven && info.accepted ? before.info.members : [])
-  const members = inGroup.length > 0 ? both(listed, inGroup) : listed
-  const roles =
-    (info.accepted && claims[0]?.kind !== 'welcome' ? proven : (charter ?? next.preview)) ?? next.preview ?? proven
-  const admins = both(roles?.admins ?? [], members)
-  const doubts =
-    charter && proven && claims.length === 0
-      ? unconfirmedIn({ ...charter, members, admins: both(charter.admins, members) }, proven)
-      : undefined
+  const { info, creator, profile } = next
+  const { members, ...roles } = standingIn(next, listed, self)
+  const admins = both(roles.admins ?? [], members)
+  const unreachable = next.group ? leaflessIn(next.group.peers, members, self) : []
   const { directWith } = info
   const pair = directWith !== undefined && {
     direct: minus(members, [self, directWith]).length + strangersIn(next.group, directWith, self).length === 0,
     admins: [],
   }
   const derived: Partial<ConversationInfo> = {
-    protected: charter !== undefined || (next.group === undefined && (proven ?? next.guarded) !== undefined),
+    protected: next.group ? charterOf(next.group, self) !== undefined : isNeverPlain(next) || next.guarded === true,
     members,
     admins: admins.length > 0 ? admins : both([creator ?? ''], members),
-    policy: roles?.policy,
-    unconfirmed: doubts,
+    policy: roles.policy,
+    unconfirmed: doubtsIn(next, members, self),
+    unreachable: unreachable.length > 0 ? unreachable : undefined,
     ...pair,
   }
   const differs = ([name, value]: [string, unknown]) =>
@@ -57,4 +53,29 @@ export function deriveInfo(
     ...Object.fromEntries(Object.entries(derived).filter(differs)),
     ...(profile && profile.hash !== before.profile?.hash && decodeProfile(profile)),
   }
+}
+
+function standingIn(snapshot: Snapshot, listed: string[], self: string): Partial<Standing> & { members: string[] } {
+  const { info, offer, vouched } = snapshot
+  const roster = rosterIn(snapshot, self)
+  const isShown = offer?.kind === 'invitation' && !(info.accepted && hasBasis(snapshot, self))
+  if (isShown) return offer.withRoles ? { members: membersIn(offer.grants) } : standingOf(offer.grants)
+  // Between two sets of keys, the group is taken to be as it was.
+  const isPlain = snapshot.group !== undefined && !charterOf(snapshot.group, self)
+  const inGroup = info.accepted && !isPlain ? membersIn(roster.state) : []
+  const roles = hasStarted(roster) ? roster.granted : (vouched ?? (offer?.withRoles ? undefined : offer?.grants))
+  return { ...(roles && standingOf(roles)), members: inGroup.length > 0 ? both(listed, inGroup) : listed }
+}
+
+const isRemoval = ({ kind }: Queued) => kind === 'remove' || kind === 'configure'
+const isRemoving = ({ outbox, redo }: Snapshot) => outbox.some(isRemoval) || redo.some(isRemoval)
+
+/** Leaves out the accounts that have left, and what the user's own changes are about to take away. */
+function doubtsIn(snapshot: Snapshot, members: string[], self: string): Unconfirmed | undefined {
+  const roster = rosterIn(snapshot, self)
+  if (!hasStarted(roster)) return undefined
+  const going = isRemoving(snapshot) ? roster.removed.filter(old => old.byUser).map(old => old.grant) : []
+  const all = toLists(minus(unconfirmedIn(roster), going))
+  const doubts = { ...all, members: both(all.members, members), admins: both(all.admins, members) }
+  return fromLists(doubts).length > 0 ? doubts : undefined
 }

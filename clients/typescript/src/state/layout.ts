@@ -1,4 +1,6 @@
 // How a snapshot is divided into the parts of the store.
+import { CatbirdError } from '../base/errors.js'
+import type { Engine, Group } from '../mls/engine.js'
 import { emptySnapshot, type Outgoing, type Queued, type Snapshot } from './snapshot.js'
 
 /** The fields that can be large. Each is a part of its own, so that other updates do not write it. */
@@ -21,9 +23,10 @@ const LARGE = [
   'holes',
   'closedGaps',
   'listed',
-  'proven',
-  'claims',
-  'parked',
+  'rosterLog',
+  'offer',
+  'vouched',
+  'nextProfile',
   'observed',
   'profile',
 ] as const
@@ -35,7 +38,7 @@ export const WHOLE_GROUP = '-'
 
 /** Splits a snapshot into the values that Parts stores. Empty lists are left out. */
 export function toParts(snapshot: Snapshot, group: Record<string, Uint8Array> = {}): Record<string, unknown> {
-  const { members, gaps, unconfirmed, picture: _inProfile, ...info } = snapshot.info
+  const { members, gaps, unconfirmed, unreachable: _derived, picture: _inProfile, ...info } = snapshot.info
   const main: Record<string, unknown> = { ...snapshot, info, group: undefined, outbox: snapshot.outbox.map(c => c.key) }
   const parts: Record<string, unknown> = {}
   const set = (name: string, value: unknown) => {
@@ -70,4 +73,11 @@ export function fromParts(id: string, parts: Record<string, unknown>) {
     failed: (main.failed ?? []).map(key => parts[FAILED + key] as Outgoing),
   }
   return { snapshot, group: group.length > 0 ? Object.fromEntries(group) : undefined }
+}
+
+export function decodeGroup(engine: Engine, parts: Record<string, Uint8Array>): Group {
+  const whole = parts[WHOLE_GROUP]
+  const group = whole ? engine.decode(whole) : engine.decodeParts?.(parts)
+  if (!group) throw new CatbirdError('StoreFailed', 'another engine has written the MLS state')
+  return group
 }

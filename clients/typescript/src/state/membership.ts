@@ -44,6 +44,8 @@ export const left = (joinedAt: string | undefined) => patchMembership({ left: jo
 
 export const replacedBy = (successor: string) => patchMembership({ info: { replacedBy: successor } })
 
+export const replaces = (predecessor: string) => patchMembership({ info: { replaces: predecessor } })
+
 /** A restore has lost the link to the successor. */
 export const notReplaced = ({ info }: Snapshot): Patch => [
   patchMembership({ info: { replacedBy: undefined } }),
@@ -64,8 +66,6 @@ export const locked = (value: boolean) => patchMembership({ locked: value || und
 
 /** Whether a restore may have undone the account's acceptance, which the device then repeats. */
 export const consentLost = (value: boolean) => patchMembership({ lostConsent: value || undefined })
-
-export const previewed = (preview: Snapshot['preview']) => patchMembership({ preview })
 
 /**
  * Merges an entry of getConvos, which may be older than the snapshot. So its members are taken only if none are

@@ -3,21 +3,23 @@
 import type { Request } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
-import type { Signer } from '../mls/engine.js'
+import type { Engine, Signer } from '../mls/engine.js'
 import { trim } from '../model/input.js'
 import type { Change, Options } from '../model/types.js'
 import { Parts } from '../store/parts.js'
 import type { Records } from '../store/store.js'
 import { toParts, WHOLE_GROUP } from './layout.js'
+import { startRosters } from './startrosters.js'
 import { emptySnapshot, type Mark, type Pending, type Snapshot } from './snapshot.js'
 
 /** The migration at index i converts version i + 1. */
-const migrations = [splitConversations]
+const migrations = [splitConversations, startRosters]
 
 const STORE_VERSION = migrations.length + 1
 
 /** Checks that the store can be used by this device, and migrates it. It writes nothing before the checks pass. */
-export async function migrate(records: Records, { did, deviceId }: Pick<Options, 'did' | 'deviceId'>): Promise<void> {
+export async function migrate(records: Records, options: Pick<Options, 'did' | 'deviceId'>, engine: Engine): Promise<void> {
+  const { did, deviceId } = options
   const version = (await records.get<number>('version')) ?? 1
   if (version > STORE_VERSION) {
     const message = `the store has version ${String(version)}, but this client reads up to ${String(STORE_VERSION)}: update the client`
@@ -30,7 +32,7 @@ export async function migrate(records: Records, { did, deviceId }: Pick<Options,
     throw new CatbirdError('StoreFailed', `the store belongs to ${owner.did}#${owner.deviceId}`)
   for (const [i, migration] of migrations.entries()) {
     if (i + 1 < version) continue
-    await migration(records)
+    await migration(records, did, engine)
     await records.set('version', i + 2)
   }
 }

@@ -24,12 +24,18 @@ export class Outbox {
     private readonly state: State,
     private readonly lifetime: Lifetime,
     private readonly onQueued: () => void,
+    /** Returns what is stored together with a new change. */
+    private readonly noteChange: (change: Change) => { patch?: Patch; asOf?: Queued['asOf'] },
   ) {}
 
-  /** The next change. Those that the server has lost come first, but wait while the device cannot be in the group. */
+  /**
+   * The next change. Those that the server has lost come first, but wait while the device cannot be in the group.
+   * A removal also overtakes their messages.
+   */
   get first(): Queued | undefined {
     const { info, outbox, redo } = this.state.current
     const waiting = (info.status === 'removed' || info.status === 'broken') && redo[0]?.kind !== 'create'
+    if (outbox[0]?.kind === 'remove' && redo[0]?.kind === 'resend') return outbox[0]
     return (waiting ? undefined : redo[0]) ?? outbox[0]
   }
 
@@ -55,9 +61,16 @@ export class Outbox {
       if (!outbox.some(c => c.id === change.id)) {
         if (outbox.length >= MAX_QUEUED)
           throw new CatbirdError('QueueFull', `${MAX_QUEUED} changes are waiting to be sent`, { temporary: true })
-        const entry = { ...change, key: randomId(), ...(change.kind === 'send' && { queuedAt: this.state.now() }) }
+        const { patch, asOf } = this.noteChange(change)
+        const entry = {
+          ...change,
+          key: randomId(),
+          asOf,
+          ...(change.kind === 'send' && { queuedAt: this.state.now() }),
+        }
         await this.state.update(
-          patchQueue({ outbox: [...outbox, entry], failed: failed.filter(c => c.id !== retried) }),
+          patch,
+          patchQueue({ outbox: enqueue(outbox, entry), failed: failed.filter(c => c.id !== retried) }),
         )
       }
       this.onQueued()
@@ -133,4 +146,11 @@ export class Outbox {
     else waiter?.resolve()
     return this.#waiters.delete(change.id)
   }
+}
+
+/** A removal overtakes the changes that wait, so that the account reads none of them. */
+function enqueue(outbox: readonly Queued[], change: Queued): Queued[] {
+  const isOvertaken = ({ kind }: Queued) => kind !== 'create' && kind !== 'remove' && kind !== 'leave'
+  const place = change.kind === 'remove' ? outbox.map(isOvertaken).lastIndexOf(false) + 1 : outbox.length
+  return [...outbox.slice(0, place), change, ...outbox.slice(place)]
 }

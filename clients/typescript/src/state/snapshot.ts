@@ -4,9 +4,10 @@ import type { ErrorData } from '../base/errors.js'
 import type { DeviceKey, Group } from '../mls/engine.js'
 import type { Loss } from '../mls/header.js'
 import type { Change, ConversationInfo, Sending, StoredMessage } from '../model/types.js'
-import type { Standing } from '../protection/extension.js'
+import type { Grant } from '../protection/grants.js'
+import type { Offer } from '../protection/offer.js'
 import type { EncodedProfile } from '../protection/profile.js'
-import type { Claim, Proven } from '../protection/proof.js'
+import type { RosterLog } from '../protection/rosterlog.js'
 import type { Heard, Hole } from './heard.js'
 import type { Deletion, Trail } from './trail.js'
 
@@ -24,6 +25,8 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   eviction?: 'started' | 'done'
   /** For a message, when it was written, by the server's clock. */
   queuedAt?: number
+  /** For an addition, the roster's time when the user asked for it, and the accounts that the state had then. */
+  asOf?: { time: number; present: string[] }
 }
 
 /** A message that the server does not have. `error` is set once it has failed. */
@@ -49,6 +52,10 @@ export interface Pending {
   tombstones?: Mark[]
   /** The profile with which the commit protects the conversation. */
   profile?: EncodedProfile
+  /** For a commit, the roster's time when it was signed. */
+  signedAt?: number
+  /** For a message, the members who cannot read it. */
+  missedBy?: string[]
 }
 
 /** Identifies an entry of the log, even after a restore, when the server uses its seq again. */
@@ -173,16 +180,20 @@ export interface Evidence {
   /** Since when a message has been waiting for a leaf that cannot be verified. */
   blockedSince?: number
   /** Set once the conversation is protected, and never cleared. */
-  proven?: Proven
-  /** The changes that `proven` does not include yet. */
-  claims: readonly Claim[]
-  /** Claims that were passed over because their author could not be checked. They are tried again. */
-  parked: readonly Claim[]
-  /** The predecessors from which `proven` was taken over. */
-  ancestors?: readonly string[]
+  rosterLog?: RosterLog
+  /** What the roster can start from, until it has. */
+  offer?: Offer
+  /** The grants of the account's bookmark, for as long as they can add to the roster. */
+  vouched?: Grant[]
+  /** When the user last changed the roster, in the time of `rosterLog`. */
+  changedAt?: number
+  /** The hashes of the roster that this device has last signed and of its reason, and when the next one is due. */
+  bookmarked?: { roster: string; occasion: string; dueAt?: number }
   profile?: EncodedProfile
-  /** What other devices have requested, and the account of the last one. */
-  asked?: { did: string; bits: number }
+  /** The profile of the group's state, until the roster allows showing it. */
+  nextProfile?: EncodedProfile
+  /** Whether another device has asked for the profile, and nobody has answered. */
+  askedForProfile?: boolean
 }
 
 /** The account's part in the conversation, as the server reports it. `state/` owns it: see membership. */
@@ -201,8 +212,6 @@ export interface Membership {
   guarded?: boolean
   /** Whether the server refuses the log until the account accepts. */
   locked?: boolean
-  /** The roles in the welcome of such an invitation. */
-  preview?: Omit<Standing, 'members'>
 }
 
 /** Everything about a conversation except its messages. Only a Patch changes it, and each update is atomic. */
@@ -212,8 +221,6 @@ export type Snapshot = Readonly<
 
 export function emptySnapshot(id: string): Snapshot {
   return {
-    claims: [],
-    parked: [],
     info: {
       id,
       name: '',

@@ -7,10 +7,11 @@ import { decodeProfile } from '../protection/profile.js'
 import { Parts } from '../store/parts.js'
 import { addGap } from './gaps.js'
 import { affectsInfo, deriveInfo, listedIn } from './info.js'
-import { fromParts, toParts, WHOLE_GROUP } from './layout.js'
+import { decodeGroup, fromParts, toParts, WHOLE_GROUP } from './layout.js'
 import { Mailbox } from './mailbox.js'
 import { fieldsOf, patchMessages, type Fields, type Patch } from './patch.js'
 import { emptySnapshot, type Item, type Snapshot } from './snapshot.js'
+import { isUndecided, shownInfo } from './standing.js'
 import { noteDeletion } from './trail.js'
 
 const HISTORY_PAGE = 100
@@ -41,7 +42,7 @@ export class State {
   readonly #parts: Parts
   /** The fields of `info` that follow from the messages. They are never stored, so that no preview is left behind. */
   #summary: Partial<Summary> = {}
-  #storedInfo?: ConversationInfo
+  #stored?: Snapshot
   #encoded?: { group: Group; parts: Record<string, Uint8Array> }
 
   constructor(
@@ -64,7 +65,7 @@ export class State {
     const { info, profile } = loaded
     const derived = deriveInfo(loaded, loaded, listedIn(loaded), this.context.signer.did)
     this.#current = { ...loaded, info: { ...info, ...derived, ...(profile && decodeProfile(profile)) } }
-    this.#storedInfo = this.#current.info
+    this.#stored = this.#current
   }
 
   /** Applies the patches in memory immediately, and resolves when they are stored. */
@@ -99,17 +100,20 @@ export class State {
       ? deriveInfo(next, before, listed, this.context.signer.did)
       : undefined
     const info = { ...next.info, ...derived }
-    const unlike = derived ? listed.length !== info.members.length : before.listed !== undefined
+    const unlike = derived ? listed.join() !== info.members.join() : before.listed !== undefined
     const snapshot = (this.#current = { ...next, info, listed: unlike ? listed : undefined })
     await this.#parts.save(toParts(snapshot, this.#encode()))
-    this.#storedInfo = info
+    this.#stored = snapshot
     this.watcher?.stored(snapshot)
-    if (patch.info || gaps.length > 0 || Object.keys(derived ?? {}).length > 0) this.announce(info)
+    const { did } = this.context.signer
+    const decided = snapshot.offer !== before.offer || isUndecided(snapshot, did) !== isUndecided(before, did)
+    if (patch.info || decided || gaps.length > 0 || Object.keys(derived ?? {}).length > 0) this.announce(snapshot)
     for (const gap of gaps.reduce(addGap, [])) this.context.emit({ kind: 'gap', convoId: this.id, gap })
   }
 
   /** Emits the conversation's info to the app, once the server has confirmed that it exists. */
-  announce(info = this.current.info): void {
+  announce(snapshot = this.current): void {
+    const info = shownInfo(snapshot, this.context.signer.did)
     if (info.members.length > 0) this.context.emit({ kind: 'info', info: { ...info, ...this.#summary } })
   }
 
@@ -117,7 +121,7 @@ export class State {
   summarize(summary: Partial<Summary>): void {
     if (JSON.stringify(summary) === JSON.stringify(this.#summary)) return
     this.#summary = summary
-    if (this.#storedInfo) this.announce(this.#storedInfo)
+    if (this.#stored) this.announce(this.#stored)
   }
 
   /**
@@ -186,10 +190,7 @@ export class State {
   }
 
   #decode(parts: Record<string, Uint8Array>): Group {
-    const { engine } = this.context
-    const whole = parts[WHOLE_GROUP]
-    const group = whole ? engine.decode(whole) : engine.decodeParts?.(parts)
-    if (!group) throw new CatbirdError('StoreFailed', 'another engine has written the MLS state')
+    const group = decodeGroup(this.context.engine, parts)
     this.#encoded = { group, parts }
     return group
   }

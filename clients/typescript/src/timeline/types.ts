@@ -17,6 +17,8 @@ export interface MessageEntry {
   own: boolean
   status: 'pending' | 'sent' | 'failed'
   error?: { code: string; message: string }
+  /** For a message of this device, the members who did not get it, because they had no device in the group. */
+  missedBy?: string[]
   text: string
   files: Attachment[]
   /** It has no `sender` if the device lacks that message, and no `text` if that is deleted or has expired. */

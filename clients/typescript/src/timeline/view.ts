@@ -92,6 +92,7 @@ export class View {
   async entryOf(message: Message): Promise<MessageEntry> {
     const { owner, row, change } = message
     const { kind, text, files } = await this.contentOf(message)
+    const sent = row.sender === owner.did && !change && !row.erased && (await owner.contents.read(row.source))
     const error = change?.error && { code: change.error.code, message: change.error.message }
     return {
       kind: 'message',
@@ -104,6 +105,7 @@ export class View {
       own: row.sender === owner.did,
       status: error ? 'failed' : change ? 'pending' : 'sent',
       ...(error && { error }),
+      ...(sent && sent.missedBy && { missedBy: [...sent.missedBy] }),
       text,
       files,
       ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),

@@ -1,52 +1,51 @@
-import { fingerprint, publicPart } from '../account/lookups.js'
+import { publicPart } from '../account/lookups.js'
 import type { Task } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
 import type { DeviceKey, Group, Joined, Leaf } from '../mls/engine.js'
-import { ASK_CONFIRMATION, ASK_PROFILE, parseHeader, type Header } from '../mls/header.js'
-import type { Unconfirmed } from '../model/types.js'
-import { accountsOf, charterOf, may, minus, readCharter, union, type Charter } from '../protection/extension.js'
+import { ASK_PROFILE, parseHeader, type Header } from '../mls/header.js'
+import type { Change, Unconfirmed } from '../model/types.js'
+import { accountsOf, both, charterOf, may, minus, readCharter, type Charter } from '../protection/extension.js'
+import { admin, fromLists, grantsOf, member, membersIn, standingOf, type Grant } from '../protection/grants.js'
 import { strangersIn } from '../protection/pair.js'
-import { matchProfile, NO_PROFILE, openProfile, type EncodedProfile } from '../protection/profile.js'
-import {
-  applyClaim,
-  approve,
-  changesOf,
-  provenFrom,
-  remainderOf,
-  statementOf,
-  unconfirmedIn,
-  type Claim,
-  type Proven,
-} from '../protection/proof.js'
+import { matchProfile, openProfile, type EncodedProfile } from '../protection/profile.js'
+import { hasStarted, unconfirmedIn, unprovenAmong, type Happening, type Roster } from '../protection/roster.js'
+import { answer, awaitedKeys, NO_LOG } from '../protection/rosterlog.js'
 import { publicState } from '../state/epochs.js'
+import { listedIn } from '../state/info.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
-import type { Snapshot } from '../state/snapshot.js'
+import type { Pending, Queued } from '../state/snapshot.js'
+import { basisOf, isNeverPlain, isUndecided, rosterIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import { recorded } from './events.js'
+import type { Starts } from './starts.js'
 import type { Trust } from './trust.js'
 
-const MAX_CLAIMS = 200
-const MAX_PARKED = 20
-/** How long a claim waits for its author's PDS. Then later claims pass it, and it is parked. */
-const MAX_WAIT_MS = 30_000
-
-/** The stored state that claims change. */
-type Proof = Pick<Snapshot, 'proven' | 'claims' | 'parked' | 'profile'>
+/** A commit that continues the device's state. `by` is the leaf that has signed it. */
+interface Step {
+  from?: Charter
+  to: Charter
+  by?: DeviceKey
+  header?: Header
+  /** The profile that it carries, if the device could open that. */
+  profile?: Uint8Array
+}
 
 /**
  * Keeps messages of a protected conversation from accounts that no member has added.
  *
- * The MLS state follows every valid commit, because refusing one would cut the device off from the group. Each
- * change becomes a claim, and claims are applied in order once their authors are verified. The methods that
- * start with "note" return a patch, which the caller stores together with the new MLS state.
+ * The MLS state follows every valid commit, because refusing one would cut the device off from the group. The guard
+ * turns what the device reads into events of the roster. The methods that start with "note" return a patch, which the
+ * caller stores together with the new MLS state.
  */
 export class Guard {
-  #compared?: { charter: Charter; proven: Proven; unconfirmed?: Unconfirmed; agrees: boolean }
+  #checked?: { roster: Roster; peers?: Leaf[]; strangers: string[]; isComplete: boolean }
 
   constructor(
     private readonly context: TaskContext,
     private readonly state: State,
     private readonly trust: Trust,
+    private readonly starts: Starts,
     private readonly task: Task,
   ) {}
 
@@ -54,292 +53,224 @@ export class Guard {
     return charterOf(group, this.#self)
   }
 
-  /** What the group grants without proof. */
-  get unconfirmed(): Unconfirmed | undefined {
-    return this.#compare()?.unconfirmed
+  get roster(): Roster {
+    return rosterIn(this.state.current, this.#self)
   }
 
-  /** Whether this device can confirm the members and roles to others. */
+  /** Whether this device has proof for all members and roles. It tells the devices of release 0.3, which rely on that. */
   get confirms(): boolean {
-    const { proven, claims } = this.state.current
-    return this.#compare() !== undefined && !this.unconfirmed && !proven?.assumed && claims.length === 0
+    return this.charter() !== undefined && this.#check().isComplete
   }
 
-  /** Notes a commit that needed the keys of `before`. `account` is its sender according to the server, unless it is this device. */
-  async noteCommit(before: Group, after: Group, message: Uint8Array, account?: string): Promise<Patch> {
-    const own = account === undefined
-    const [from, to] = [this.charter(before), this.charter(after)]
+  /** Whether a lookup can still confirm something. */
+  get awaitsLookup(): boolean {
+    return awaitedKeys(this.state.current.rosterLog).length > 0 || this.starts.awaitsLookup
+  }
+
+  /** Notes another device's commit that needed the keys of `before`. */
+  async noteCommit(before: Group, after: Group, message: Uint8Array): Promise<Patch> {
+    const to = this.charter(after)
     if (!to) return []
     const header = parseHeader(message)
-    const by = own ? this.context.signer : before.peers.find(leaf => leaf.index === header?.senderIndex)
-    const opened = header?.sealedProfile && (await openProfile(before, header.sealedProfile))
-    let evidence = this.#noteChange(from, to, by, header, opened)
-    const { proven, ...rest } = { ...this.state.current, ...evidence }
-    if (proven?.inviter !== undefined && header?.isExternalCommit) {
-      const known = new Set(before.peers.map(fingerprint))
-      const joiner = after.peers.find(leaf => leaf.did === proven.inviter && !known.has(fingerprint(leaf)))
-      if (joiner)
-        evidence = this.#add([this.#statement('return', to, { ...rest, proven }, joiner)], { ...rest, proven })
-    }
-    return patchEvidence({ ...evidence, asked: this.#noteRequests(to, account, header) })
-  }
-
-  /** Notes the external commit of this device, or its creation of the group. */
-  noteEntry(group: Group, created: boolean): Patch {
-    const charter = this.charter(group)
-    const { proven } = this.state.current
-    if (!charter) return []
-    if (created) return patchEvidence({ proven: provenFrom(charter), claims: [], parked: [] })
-    if (proven) return patchEvidence(this.#add([this.#statement('jump', charter, { ...this.state.current, proven })]))
-    const alone = { ...charter, members: [this.#self], admins: [] }
-    return patchEvidence({
-      proven: this.context.protection === 'strict' ? provenFrom(alone) : { ...provenFrom(charter), assumed: true },
-    })
-  }
-
-  /** Notes a profile that needs no proof: this device has set it, or an invitation shows it. */
-  noteProfile(profile: EncodedProfile): Patch {
-    return patchEvidence({ profile })
-  }
-
-  noteWelcome({ group, signer, extension }: Joined): Patch {
-    const charter = this.charter(group)
-    if (!charter) return []
-    const confirms = extension?.[0] === 1
-    const current = this.state.current
-    const inviter = signer ? [signer.did] : []
-    const proven = current.proven ?? {
-      ...provenFrom({ members: union([this.#self], inviter), admins: inviter, policy: charter.policy }),
-      assumed: confirms ? undefined : true,
-      inviter: this.context.protection === 'strict' ? undefined : signer?.did,
-    }
-    const evidence = { ...current, proven }
-    const profile = matchProfile(charter.profileHash, extension?.subarray(1))
-    const claim: Claim =
-      confirms || !current.proven
-        ? { ...this.#statement('welcome', charter, evidence, signer), profile }
-        : this.#statement('jump', charter, evidence)
-    return patchEvidence(this.#add([claim], evidence))
-  }
-
-  /** Notes an application message of the current epoch. */
-  noteMessage(sender: Leaf, header?: Header): Patch {
-    const { proven, claims } = this.state.current
-    const compared = header?.confirms ? this.#compare() : undefined
-    if (!compared || !proven) return []
-    const needed =
-      !compared.agrees ||
-      this.#emptied(compared.charter) !== undefined ||
-      claims.length > 0 ||
-      (proven.assumed === true && sender.did === this.#self)
-    const recent = claims.slice(claims.map(claim => claim.kind === 'confirmation').lastIndexOf(false) + 1)
-    if (
-      !needed ||
-      claims.length >= MAX_CLAIMS / 2 ||
-      recent.some(c => c.by && fingerprint(c.by) === fingerprint(sender))
-    )
-      return []
-    const claim = this.#statement('confirmation', compared.charter, { ...this.state.current, proven }, sender)
-    return patchEvidence(this.#add([claim]))
+    const by = before.peers.find(leaf => leaf.index === header?.senderIndex)
+    const profile = header?.sealedProfile && (await openProfile(before, header.sealedProfile))
+    const patch = await this.#noteStep({ from: this.charter(before), to, by, header, profile })
+    const asks = ((header?.asks ?? 0) & ASK_PROFILE) !== 0
+    return [patch, (asks || header?.sealedProfile !== undefined) && patchEvidence({ askedForProfile: asks })]
   }
 
   /** Notes a commit that the device has no keys for, or a proposal, which such a commit may refer to. */
   async notePublic(message: Uint8Array, header?: Header): Promise<Patch> {
-    const { group, observed, proven } = this.state.current
-    const from = proven && (observed ?? group?.observe?.())
+    const { group, observed, rosterLog } = this.state.current
+    const from = rosterLog && (observed ?? group?.observe?.())
     // After a restore, the log has commits of other epochs.
     const followed = from && (await this.context.engine.follow?.(from, message).catch(() => undefined))
     if (!followed) return []
     const to = header?.isProposal ? undefined : readCharter(followed.after)
-    const evidence = to && this.#noteChange(readCharter(followed.before), to, followed.sender, header)
-    return [evidence && patchEvidence(evidence), publicState(followed.state)]
+    const patch = to && (await this.#noteStep({ from: readCharter(followed.before), to, by: followed.sender, header }))
+    return [patch, publicState(followed.state)]
   }
 
-  /**
-   * Makes the proven state of a replaced conversation the start of this one. It does that again whenever the chain of
-   * predecessors has grown, and reports whether it did.
-   */
-  async inherit(predecessor: Snapshot): Promise<boolean> {
-    const { proven: own, ancestors = [] } = this.state.current
-    const { proven } = predecessor
-    const further = minus([predecessor.info.id, ...(predecessor.ancestors ?? [])], [...ancestors])
-    if (!proven || further.length === 0) return false
-    const charter = this.charter()
-    const agrees = own && charter && !unconfirmedIn(charter, proven)
-    await this.state.update(patchEvidence({ proven: agrees ? own : proven, ancestors: [...ancestors, ...further] }))
-    return true
+  /** Notes a commit of this device that is in the log. `change` is what it carries. */
+  async noteOwnCommit(after: Group, { message, request, signedAt = 0 }: Pending, change?: Queued): Promise<Patch> {
+    const { group: before, rosterLog } = this.state.current
+    const [from, to] = [this.charter(before), this.charter(after)]
+    if (change?.kind === 'create' && !change.lostAt) return this.starts.noteCreation(to, change)
+    if (!to) return []
+    const header = parseHeader(message)
+    // The server can show the commit after the device has moved on to another state.
+    const continues =
+      before?.epoch === after.epoch - 1 &&
+      (signedAt === 0 || (rosterLog?.rejoinedAt ?? 0) < signedAt) &&
+      request.method !== 'createConvo' &&
+      !header?.isExternalCommit
+    if (!continues) return this.#record({ kind: 'rejoin', state: grantsOf(to), signedAt })
+    if (!from) return this.starts.noteUpgrade(to, signedAt)
+    const commit = { ...changesOf(from, to), by: publicPart(this.context.signer), verified: true, signedAt }
+    const changes = commit.gained.length + commit.lost.length > 0
+    const unlocks = this.roster.removed.some(old => old.lockedAt !== undefined)
+    const opened = header?.sealedProfile && (await openProfile(before, header.sealedProfile))
+    const profile = from.profileHash === to.profileHash ? undefined : matchProfile(to.profileHash, opened)
+    return [
+      (changes || unlocks) && this.#record({ kind: 'commit', ...commit }),
+      changes && this.#changed(),
+      profile && this.noteProfile(profile),
+      opened && patchEvidence({ askedForProfile: undefined }),
+    ]
+  }
+
+  /** Notes a profile that needs no proof, because this device has set it. */
+  noteProfile(profile: EncodedProfile): Patch {
+    return patchEvidence({ profile, nextProfile: undefined })
+  }
+
+  noteWelcome(joined: Joined, seq: number): Patch {
+    const { group, signer, extension } = joined
+    const charter = this.charter(group)
+    if (!charter) return []
+    const events: Happening[] = [{ kind: 'rejoin', state: grantsOf(charter) }]
+    const profile = matchProfile(charter.profileHash, extension?.subarray(1))
+    if (signer && profile && profile.hash !== (this.state.current.profile?.hash ?? ''))
+      events.push({ kind: 'profile', hash: profile.hash, isNew: false, by: publicPart(signer) })
+    return [this.starts.noteWelcome(joined, seq), recorded(this.state.current, this.#self, events, profile)]
+  }
+
+  /** Notes the server's list of the members, which must be that of the device's epoch. */
+  noteListed(listed: string[]): Patch {
+    const gone = minus(membersIn(this.roster.granted), listed)
+    return gone.length > 0 ? this.#record({ kind: 'remove', grants: gone.map(member), byUser: false }) : []
+  }
+
+  /** Notes what the user asks for. A removal counts at once, whatever the server answers. */
+  noteChange(change: Change): { patch: Patch; asOf?: Queued['asOf'] } {
+    const { rosterLog = NO_LOG } = this.state.current
+    const isRemoval = change.kind === 'remove' && this.mayRemove(change.did)
+    const present = change.kind === 'add' ? both(change.dids, membersIn(this.roster.state)) : []
+    return {
+      patch: isRemoval ? this.noteRemoval([member(change.did)]) : this.starts.noteChange(change),
+      asOf: change.kind === 'add' || change.kind === 'create' ? { time: rosterLog.now, present } : undefined,
+    }
+  }
+
+  /** Reports whether an honest server lets this account remove `did`, as far as the device knows. */
+  mayRemove(did: string): boolean {
+    const standing = standingOf(this.roster.state)
+    if (!standing.members.includes(did)) return true
+    // Once all admins have left, the server chooses their successor before a commit names it.
+    if (both(standing.admins, listedIn(this.state.current)).length === 0) return true
+    return standing.admins.includes(did) ? standing.admins.includes(this.#self) : may(standing, this.#self, 'remove')
+  }
+
+  /** Notes that the user takes a member or a role away. */
+  noteRemoval(grants: Grant[]): Patch {
+    if (!this.state.current.rosterLog || grants.length === 0) return []
+    return [this.#record({ kind: 'remove', grants, byUser: true }), this.#changed()]
+  }
+
+  /** Notes that the device encrypts something to the group. */
+  noteEncryption(): Patch {
+    return this.roster.provisional ? this.#record({ kind: 'encrypt' }) : []
+  }
+
+  /** Notes that the user has left on this device. */
+  noteLeave(): Patch {
+    const forgotten = patchEvidence({ offer: undefined, vouched: undefined, bookmarked: undefined })
+    return [this.state.current.rosterLog && this.#record({ kind: 'leave' }), forgotten]
   }
 
   async approve(shown: Unconfirmed): Promise<void> {
-    const { proven } = this.state.current
-    const charter = this.charter()
-    if (proven && charter) await this.state.update(patchEvidence({ proven: approve(proven, charter, shown) }))
+    if (hasStarted(this.roster))
+      await this.state.update(this.#record({ kind: 'approve', grants: fromLists(shown) }), this.#changed())
     this.task.wake()
   }
 
-  /** Applies the claims whose authors can be checked now. Reports whether none is left, or wakes the task in time. */
-  async settle(): Promise<boolean> {
+  /** Starts the roster if that is due, and applies the lookups that answer quickly. It wakes the task for the others. */
+  async settle(isCaughtUp = true): Promise<void> {
     const { context, state } = this
-    for (let claim; (claim = state.current.claims[0]) && this.trust.mayLookUp;) {
-      const verified = claim.by && (await this.trust.checkSender(claim.by))
-      if (claim.by && verified === undefined && Math.abs(Date.now() - claim.at) < MAX_WAIT_MS) {
-        this.task.wakeWithin(Math.min(1000, Math.max(100, context.lookups.retryIn(claim.by))))
-        return false
-      }
-      const [, ...rest] = state.current.claims
-      const { parked: before } = state.current
-      const parked = claim.by && verified === undefined ? [...before, claim].slice(0, MAX_PARKED) : before
-      const claims = [{ ...claim, verified: verified === true }, ...rest]
-      await state.update(patchEvidence(this.#add([], { ...state.current, claims, parked })))
+    if (!this.trust.mayLookUp) return
+    for (const key of awaitedKeys(state.current.rosterLog)) {
+      const verified = await this.trust.checkSender(key)
+      const { rosterLog = NO_LOG } = state.current
+      if (verified === undefined) this.task.wakeWithin(Math.max(250, context.lookups.retryIn(key)))
+      else await state.update(recorded(state.current, this.#self, answer(rosterLog, key, verified, this.#self)))
     }
-    if (state.current.claims.length > 0) return false
-    await this.#retryParked()
-    await this.#barLeafless()
-    return true
+    await this.starts.run(isCaughtUp)
   }
 
-  async #retryParked(): Promise<void> {
-    const { context, state } = this
-    const charter = this.charter()
-    if (!charter || !this.trust.mayLookUp) return
-    for (let i = 0, claim; (claim = state.current.parked[i]);) {
-      const needed = this.unconfirmed !== undefined || charter.profileHash !== (state.current.profile?.hash ?? '')
-      const verified = needed && claim.by ? await this.trust.checkSender(claim.by) : false
-      if (verified === undefined && claim.by) {
-        this.task.wakeWithin(Math.max(100, context.lookups.retryIn(claim.by)))
-        i++
-        continue
-      }
-      const parked = state.current.parked.filter((_, index) => index !== i)
-      const late = verified ? [{ ...remainderOf(claim, charter), verified }] : []
-      await state.update(patchEvidence(this.#add(late, { ...state.current, parked })))
-    }
+  /** Reports whether `did` can delete the messages of others in the current epoch. */
+  async isAdmin(did: string): Promise<boolean> {
+    if (this.charter()?.admins.includes(did) === false) return false
+    if (!this.roster.granted.includes(admin(did))) await this.settle(false)
+    // An invitation shows no message yet, so the question comes again.
+    return isUndecided(this.state.current, this.#self) || this.upholdsAdmin(did)
   }
 
-  /**
-   * An unproven account without a leaf receives nothing, so it need not hold up messages. That is how a device that
-   * has missed the addition finds an account which the others have barred.
-   */
-  async #barLeafless(): Promise<void> {
-    const { proven, group } = this.state.current
-    const doubtful = minus(this.unconfirmed?.members ?? [], proven?.barred ?? [])
-    if (!proven || !group || doubtful.length === 0) return
-    const leafless = minus(doubtful, accountsOf(group.peers))
-    if (leafless.length > 0)
-      await this.state.update(patchEvidence({ proven: { ...proven, barred: union(proven.barred, leafless) } }))
+  /** Reports whether the roster, or what it will start from, has the admin. A plain conversation has no roster. */
+  upholdsAdmin(did: string): boolean {
+    const { current } = this.state
+    return !isNeverPlain(current) || basisOf(current, this.#self).includes(admin(did))
   }
 
-  /** Returns the leaves that must go before a message is sent, because their accounts were added without the right to. */
-  barred({ peers }: Group): Leaf[] {
-    const barred = this.state.current.proven?.barred ?? []
-    return barred.length > 0 ? peers.filter(leaf => barred.includes(leaf.did)) : []
-  }
-
-  /** Returns why the group must not receive this, if so. An `invitation` also passes on the members that have no leaf. */
+  /** Returns why the group must not receive this, if so. An `invitation` also passes on the roles and leafless members. */
   objection(purpose: 'message' | 'invitation'): CatbirdError | undefined {
-    const { proven, group, info } = this.state.current
+    const { group, info } = this.state.current
     const [stranger] = strangersIn(group, info.directWith, this.#self)
-    if (stranger !== undefined)
-      return new CatbirdError('UnconfirmedMembers', `${JSON.stringify(stranger)} is in this direct conversation`)
+    if (stranger !== undefined) return unconfirmed(`${JSON.stringify(stranger)} is in this direct conversation`)
     if (!this.charter()) {
-      if (proven) return notProtected('the conversation has lost its protection')
+      if (isNeverPlain(this.state.current)) return notProtected('the conversation has lost its protection')
       const insists = this.context.protection === 'required' || this.context.protection === 'strict'
       return insists ? notProtected('the conversation is plain until all its devices support protection') : undefined
     }
-    const doubtful = minus(this.unconfirmed?.members ?? [], purpose === 'message' ? (proven?.barred ?? []) : [])
-    if (doubtful.length === 0) return undefined
-    const names = JSON.stringify(doubtful.slice(0, 3)) + (doubtful.length > 3 ? ' and others' : '')
-    return new CatbirdError('UnconfirmedMembers', `there is no proof that a member has added ${names}`)
-  }
-
-  /** Ranks how much a confirmation by `did` proves to a device of the account `asker`. 0 is nothing. */
-  weight(charter: Charter, did: string, asker: string): number {
-    return did === asker ? 3 : charter.admins.includes(did) ? 2 : Number(may(charter, did, 'add'))
+    const { strangers, isComplete } = this.#check()
+    if (!hasStarted(this.roster)) return unconfirmed('this device knows no members yet: accept the invitation first')
+    if (strangers.length === 0 && (isComplete || purpose === 'message')) return undefined
+    const doubts = strangers.length > 0 ? strangers.map(member) : unconfirmedIn(this.roster)
+    return unconfirmed(`there is no proof for ${JSON.stringify(doubts.slice(0, 3))}${doubts[3] ? ' and more' : ''}`)
   }
 
   get #self(): string {
     return this.context.signer.did
   }
 
-  #compare() {
-    const { proven } = this.state.current
-    const charter = this.charter()
-    if (!proven || !charter) return undefined
-    if (this.#compared?.charter !== charter || this.#compared.proven !== proven) {
-      const unconfirmed = unconfirmedIn(charter, proven)
-      const agrees = !unconfirmed && !unconfirmedIn({ ...charter, ...proven }, provenFrom(charter))
-      this.#compared = { charter, proven, unconfirmed, agrees }
+  #check() {
+    const { roster } = this
+    const peers = this.state.current.group?.peers
+    if (this.#checked?.roster !== roster || this.#checked.peers !== peers) {
+      const strangers = unprovenAmong(roster, accountsOf(peers ?? []))
+      const isComplete = hasStarted(roster) && strangers.length + unconfirmedIn(roster).length === 0
+      this.#checked = { roster, peers, strangers, isComplete }
     }
-    return this.#compared
+    return this.#checked
   }
 
-  #noteChange(from: Charter | undefined, to: Charter, by?: DeviceKey, header?: Header, profile?: Uint8Array): Proof {
-    const { current } = this.state
-    // A conversation is protected from its upgrade on, with the members that it has then.
-    const evidence = { ...current, proven: current.proven ?? provenFrom(to) }
-    const changes = changesOf(from ?? to, to, knownIn(evidence))
-    const offered = profile !== undefined || changes.newProfileHash !== undefined
-    const claim: Claim = { ...this.#claim('commit', by), ...changes }
-    if (offered && to.profileHash !== current.profile?.hash) claim.profile = matchProfile(to.profileHash, profile)
-    const idle = from && !offered && isIdle(claim, from)
-    const confirmation = header?.confirms && by ? [this.#statement('confirmation', to, evidence, by)] : []
-    return this.#add([...(idle ? [] : [claim]), ...confirmation], evidence)
+  async #noteStep({ from, to, by, header, profile: bytes }: Step): Promise<Patch> {
+    if (!from) return this.starts.noteUpgrade(to, 0, matchProfile(to.profileHash, bytes))
+    const changes = changesOf(from, to)
+    const isNew = from.profileHash !== to.profileHash
+    const profile = isNew || header?.sealedProfile ? matchProfile(to.profileHash, bytes) : undefined
+    const offers = isNew || (profile !== undefined && profile.hash !== this.state.current.profile?.hash)
+    const grants = changes.gained.length > 0 || changes.lost.includes(member(this.#self))
+    // Most lookups answer at once, and then the app never shows a doubt.
+    const signed = by && (offers || grants) && { by: publicPart(by), verified: await this.trust.checkSender(by) }
+    const events: Happening[] = []
+    if (offers) events.push({ kind: 'profile', hash: to.profileHash, isNew, ...signed })
+    if (grants || changes.lost.length > 0) events.push({ kind: 'commit', ...changes, ...(grants && signed) })
+    return events.length > 0 ? recorded(this.state.current, this.#self, events, profile) : []
   }
 
-  /** Keeps the requests of other devices until a commit answers them at least as well as this device could. */
-  #noteRequests(charter: Charter, sender?: string, header?: Header): Snapshot['asked'] {
-    const { asked } = this.state.current
-    let bits = asked?.bits ?? 0
-    if (header?.sealedProfile) bits &= ~ASK_PROFILE
-    const weight = (did = this.#self) => this.weight(charter, did, asked?.did ?? '')
-    if (header?.confirms && weight(sender) >= weight()) bits &= ~ASK_CONFIRMATION
-    if (header?.asks && sender) return { did: sender, bits: bits | header.asks }
-    return asked && bits !== 0 ? { ...asked, bits } : undefined
+  #record(event: Happening): Patch {
+    return recorded(this.state.current, this.#self, [event])
   }
 
-  #claim(kind: Claim['kind'], by?: DeviceKey) {
-    const known = by && (by === this.context.signer || this.trust.has(by))
-    return { kind, by: by && publicPart(by), verified: by ? known === true || undefined : false, at: Date.now() }
-  }
-
-  #statement(kind: Claim['kind'], charter: Charter, evidence: Known, by?: DeviceKey): Claim {
-    const statement = statementOf(charter, evidence.proven, knownIn(evidence))
-    return { ...this.#claim(kind, by), ...statement, profile: this.#emptied(charter) }
-  }
-
-  /** Returns the empty profile if the group has none, but this device still has one. Nobody passes that on. */
-  #emptied({ profileHash }: Charter): EncodedProfile | undefined {
-    const { profile, info } = this.state.current
-    return profileHash === '' && (profile ? profile.hash : info.name) ? NO_PROFILE : undefined
-  }
-
-  /** Queues claims, and applies those at the front that need no lookup. */
-  #add(claims: Claim[], evidence: Proof = this.state.current): Proof {
-    let { proven, profile, parked } = evidence
-    const queue = [...evidence.claims, ...claims]
-    for (let claim; proven && (claim = queue[0]); queue.shift()) {
-      const genuine = applyClaim(proven, claim, claim.by?.did, this.#self)
-      const forged = applyClaim(proven, claim, undefined, this.#self)
-      const matters = genuine.profile !== undefined || JSON.stringify(genuine.proven) !== JSON.stringify(forged.proven)
-      if (claim.verified === undefined && matters && queue.length <= MAX_CLAIMS) break
-      const result = claim.verified ? genuine : forged
-      if (JSON.stringify(result.proven) !== JSON.stringify(proven)) proven = result.proven
-      profile = result.profile ?? profile
-      const { removed } = claim
-      if (removed.length > 0 && parked.length > 0)
-        parked = parked.map(old => ({ ...old, added: minus(old.added, removed) }))
-    }
-    return { proven, profile, parked, claims: queue.length + evidence.claims.length === 0 ? evidence.claims : queue }
+  #changed(): Patch {
+    return patchEvidence({ changedAt: this.state.current.rosterLog?.now })
   }
 }
 
-type Known = Proof & { proven: Proven }
+function changesOf(from: Charter, to: Charter) {
+  const [before, after] = [grantsOf(from), grantsOf(to)]
+  return { gained: minus(after, before), lost: minus(before, after) }
+}
 
-const knownIn = ({ proven, claims, parked }: Known) =>
-  union(proven.members, proven.barred, ...[...claims, ...parked].map(claim => claim.added))
-
-const isIdle = ({ added, removed, appointed, admins, policy }: Claim, before: Charter) =>
-  added.length + removed.length + appointed.length + Object.keys(policy).length === 0 &&
-  admins.length === before.admins.length
-
+const unconfirmed = (message: string) => new CatbirdError('UnconfirmedMembers', message)
 export const notProtected = (message: string) => new CatbirdError('NotProtected', message)

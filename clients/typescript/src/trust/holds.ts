@@ -8,7 +8,9 @@ import type { DeviceKey } from '../mls/engine.js'
 import { missedEntry } from '../state/gaps.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
 import type { Hold, Item } from '../state/snapshot.js'
+import { isUndecided } from '../state/standing.js'
 import type { State } from '../state/state.js'
+import type { Guard } from './guard.js'
 import { HeldContent, type Held } from './heldcontent.js'
 import type { Trust } from './trust.js'
 
@@ -31,7 +33,7 @@ const patchFor = (holds: Kept[]): Patch =>
 
 type Verdict = Standing | 'unverified'
 /** `seq` is that of the hold's first message. */
-type Decided = { hold: Hold; verdict: Verdict; seq: number }
+type Decided = { hold: Kept; verdict: Verdict; seq: number }
 
 /** Keeps the decrypted messages of devices that cannot be verified yet, so that the log can go on without them. */
 export class Holds {
@@ -42,6 +44,7 @@ export class Holds {
     private readonly context: Context,
     private readonly state: State,
     private readonly trust: Trust,
+    private readonly guard: Guard,
     private readonly task: Task,
   ) {
     this.#content = new HeldContent(context, state.id, () => this.#records())
@@ -49,7 +52,7 @@ export class Holds {
 
   /** Reports whether the device's next message must wait: behind its own held ones, or behind those of an invitation. */
   delays(sender: DeviceKey): boolean {
-    return this.#find(sender) !== undefined || this.#all.some(hold => hold.dormant)
+    return this.#find(sender) !== undefined || this.#all.some(hold => hold.dormant) || this.#isUndecided
   }
 
   /** Writes a held message, and returns the patch that the caller must store. */
@@ -57,7 +60,7 @@ export class Holds {
     const id = (await sha256(toUtf8(fingerprint(sender)))).slice(0, 16)
     const hold: Kept = this.#find(sender) ?? {
       ...{ id, sender: publicPart(sender), first: 0, next: 0, since: Date.now() },
-      ...(!this.trust.mayLookUp && { dormant: { bytes: 0 } }),
+      ...((!this.trust.mayLookUp || this.#isUndecided) && { dormant: { bytes: 0 } }),
     }
     if (count([hold]) >= MAX_HELD_PER_DEVICE || (hold.dormant && !this.#hasRoomFor(hold, message)))
       return missedEntry('unverified', message)
@@ -97,12 +100,14 @@ export class Holds {
 
   /**
    * Shows the messages of an invitation once the user has accepted it. Call it before each entry of the log: consent
-   * can arrive between any two, and later messages must not overtake these.
+   * can arrive between any two, and later messages must not overtake these. With `anyway`, the consent of another
+   * device of the account is enough.
    */
-  async awaken(): Promise<void> {
+  async awaken(anyway = false): Promise<void> {
     const { context, state, trust } = this
     const dormant = this.#all.filter(hold => hold.dormant)
-    if (dormant.length === 0 || !trust.mayLookUp) return
+    if (dormant.length === 0 || !trust.mayLookUp || (this.#isUndecided && !anyway)) return
+    await this.guard.settle(false)
     // With all verdicts at hand, the messages appear in the order of the log. The holds stay dormant until then, so
     // that a restart collects the verdicts again.
     const lookUp = async ({ sender }: Hold) =>
@@ -116,6 +121,10 @@ export class Holds {
     await this.#release(decided)
     const awake = this.#all.map(hold => (hold.dormant ? { ...hold, dormant: undefined, since: Date.now() } : hold))
     if (decided.length < dormant.length) await state.update(patchFor(awake))
+  }
+
+  get #isUndecided(): boolean {
+    return isUndecided(this.state.current, this.context.signer.did)
   }
 
   get #all(): readonly Kept[] {
@@ -162,6 +171,7 @@ export class Holds {
     for (let next; (next = decided.sort((a, b) => b.seq - a.seq).pop());) {
       const { hold, verdict } = next
       const message = await this.#first(hold)
+      if (hold.dormant && !this.guard.upholdsAdmin(message.sender)) delete message.byAdmin
       const isValid = verdict === 'current' || verdict === 'retired'
       const outcome = isValid
         ? await state.writeMessage({ ...message, late: true })

@@ -6,8 +6,10 @@ import type { Group, Leaf } from '../mls/engine.js'
 import { charterOf } from '../protection/extension.js'
 import * as membership from '../state/membership.js'
 import { patchEvidence } from '../state/patch.js'
+import { leaflessIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import type { Guard } from './guard.js'
 import { Stalls } from './stalls.js'
 import type { Trust } from './trust.js'
 
@@ -36,6 +38,7 @@ export class Roster {
   /** The peers that were last found to be listed, so that a message does not check each of them again. */
   #allListed?: Leaf[]
   #absent?: { peers: Leaf[]; devices: Device[] }
+  #leafless?: { peers: Leaf[]; dids: string[] }
   #blockedHereSince?: number
   /** The epoch and the members after the last refusal of a commit. */
   #refusedWith?: string
@@ -45,6 +48,7 @@ export class Roster {
     private readonly context: TaskContext,
     private readonly state: State,
     private readonly trust: Trust,
+    private readonly guard: Guard,
     private readonly task: Task,
   ) {}
 
@@ -88,13 +92,13 @@ export class Roster {
     this.#members = members
     this.trust.noteMembers(members)
     this.#listed = listed
-    this.#allListed = this.#absent = undefined
+    this.#allListed = this.#absent = this.#leafless = undefined
     this.#fetchedVersion = version
+    const dids = members.map(m => m.did)
+    const { current } = this.state
     await this.state.ensure(
-      membership.listed(
-        this.state.current,
-        members.map(m => m.did),
-      ),
+      membership.listed(current, dids),
+      epoch === current.group?.epoch && this.guard.noteListed(dids),
     )
     return epoch
   }
@@ -136,6 +140,15 @@ export class Roster {
       this.#absent = { peers, devices: devicesOf(this.#members).filter(device => !present.has(nameOf(device))) }
     }
     return this.#absent.devices
+  }
+
+  /** Returns the accounts that the last refresh() has listed, but that have no leaf, and so get no message. */
+  leafless({ peers }: Group): string[] {
+    if (this.#leafless?.peers !== peers) {
+      const listed = this.#members.map(member => member.did)
+      this.#leafless = { peers, dids: leaflessIn(peers, listed, this.context.signer.did) }
+    }
+    return this.#leafless.dids
   }
 
   /** Returns the leaves that a commit removes in passing. It reveals no content, so unverified leaves can stay. */

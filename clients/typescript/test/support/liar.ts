@@ -3,6 +3,7 @@
 import type { TestContext } from 'node:test'
 import type { Commit, Group, Options, Signer } from '@catbird/client'
 import { fromBase64, fromUtf8, toBase64 } from '../../src/base/bytes.js'
+import { encodeCharter } from '../../src/protection/extension.js'
 import { cluster, identity, joined, methodOf, open } from './clients.js'
 import { engine } from './mls.js'
 
@@ -21,7 +22,8 @@ export class Liar {
     if (!response.ok) return response
     const body = await response.json()
     const method = methodOf(url)!
-    if (method === 'createSession' && !this.#validates) body.features = []
+    if (method === 'createSession' && !this.#validates)
+      body.features = body.features.filter((name: string) => name !== 'protectedConversations')
     if (method === 'getGroupInfo') body.groupInfo = body.groupInfo.slice(4)
     this.lies[method]?.(body as never)
     return Response.json(body)
@@ -83,3 +85,27 @@ export async function readableWith(group: Group, member: string): Promise<string
   }
   return texts
 }
+
+/** Makes up a group with the conversation's id, in the given epoch, and with a key package of each account. */
+export async function counterfeit(mallory: Signer, id: string, epoch: number, dids: string[], protect = true) {
+  let group: Group = await engine.createGroup(mallory, id)
+  while (group.epoch < epoch - 1) group = (await group.commit([], [])).group
+  const packages = []
+  for (const did of dids) {
+    type Found = { keyPackages: { keyPackage: string }[] }
+    const { keyPackages } = await cluster.call<Found>(mallory.did, 'getKeyPackages', { dids: did })
+    packages.push(...keyPackages.map(k => fromBase64(k.keyPackage)))
+  }
+  const policy = { add: 'members', remove: 'admins', profile: 'admins' } as const
+  const charter = encodeCharter({ admins: [dids[0]!], deviceless: [], policy, profileHash: '' })
+  return group.commit(packages, [], { extension: protect ? charter : undefined, welcomeExtension: Uint8Array.of(1) })
+}
+
+/** Stores a commit that nobody can process, so that every device joins again from `groupInfo`. */
+export async function forceRejoin(member: string, id: string, mallory: Signer, groupInfo: Uint8Array, added?: string) {
+  const { message } = await enter(mallory, member, id)
+  await store(member, id, { message: message.slice(0, 40), groupInfo }, added)
+}
+
+export const epochOf = async (did: string, convoId: string) =>
+  (await cluster.call<{ currentEpoch: number }>(did, 'getEpoch', { convoId })).currentEpoch

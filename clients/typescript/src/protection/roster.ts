@@ -1,0 +1,184 @@
+// The roster of a protected conversation, and the one function that changes it. Pure. See docs/protocol.md.
+import type { DeviceKey } from '../mls/engine.js'
+import type { Policy } from '../model/types.js'
+import { both, minus, union } from './extension.js'
+import { admin, adminsIn, isRole, member, open, type Grant } from './grants.js'
+
+const MAX_REMOVALS = 10_000
+
+/** A grant that the device has seen end. All times count the events of the conversation on this device. */
+export interface Removal {
+  grant: Grant
+  at: number
+  /** When a commit, and when the user, last took it away. */
+  byCommit?: number
+  byUser?: number
+  /** No commit gives it back until the log has one that this device has signed after this time. */
+  lockedAt?: number
+}
+
+export interface Roster {
+  /** What the device's latest protected state grants. Nothing in it is proven. */
+  state: Grant[]
+  /** The part of `state` for which the device has proof. It is empty until the roster starts. */
+  granted: Grant[]
+  removed: Removal[]
+  /** Whether bookmarks can still add to it. */
+  provisional?: boolean
+  /** The hash of the profile to show, and of the last one that was set without the role for it. */
+  profile?: string
+  refusedProfile?: string
+}
+
+/** `verified` says whether the key is in its account's record. It is missing until the lookup has answered. */
+export type Signed = { by?: DeviceKey; verified?: boolean }
+
+/** `signedAt` is set for a commit of this device, to the time of its signature. */
+export type Happening =
+  /** With `withRoles`, the grants name only members, and the roles are those of the state. */
+  | { kind: 'start'; grants: Grant[]; withRoles?: boolean; provisional?: boolean }
+  | { kind: 'bookmark'; grants: Grant[] }
+  /** A commit that continues the device's state. */
+  | ({ kind: 'commit'; gained: Grant[]; lost: Grant[]; signedAt?: number } & Signed)
+  /** Any other new state. */
+  | { kind: 'rejoin'; state: Grant[]; signedAt?: number }
+  /** A member has set the profile, or passed it on. */
+  | ({ kind: 'profile'; hash: string; isNew: boolean } & Signed)
+  | { kind: 'remove'; grants: Grant[]; byUser: boolean }
+  | { kind: 'approve'; grants: Grant[] }
+  | { kind: 'encrypt' }
+  | { kind: 'leave' }
+
+export type RosterEvent = Happening & { at: number }
+
+export const NO_ROSTER: Roster = { state: [], granted: [], removed: [] }
+
+export const hasStarted = ({ granted }: Roster) => granted.length > 0
+
+/** Returns what the state grants without proof. */
+export const unconfirmedIn = ({ state, granted }: Roster) => minus(state, granted)
+
+/** Returns the accounts to which the device must encrypt nothing. */
+export function unprovenAmong({ granted }: Roster, accounts: string[]): string[] {
+  const proven = new Set(granted)
+  return accounts.filter(did => !proven.has(member(did)))
+}
+
+/**
+ * Returns who has removed the account since the user asked to add it at `since`. If it was in the state then, the
+ * user meant to add it after a removal that the device had yet to read.
+ */
+export function removedSince({ removed }: Roster, did: string, since: number, wasInState: boolean) {
+  const { byUser = -1, byCommit = -1 } = removed.find(({ grant }) => grant === member(did)) ?? {}
+  if (byUser >= since) return 'user'
+  return byCommit >= since && !wasInState ? 'commit' : undefined
+}
+
+/** Returns the roster after an event. `self` is the account of this device. */
+export function apply(before: Roster, event: RosterEvent, self: string): Roster {
+  const roster = succeed(change(before, event, self), self)
+  const isSettled = roster.provisional && (event.kind === 'encrypt' || unconfirmedIn(roster).length === 0)
+  return isSettled ? { ...roster, provisional: undefined } : roster
+}
+
+function change(roster: Roster, event: RosterEvent, self: string): Roster {
+  switch (event.kind) {
+    case 'start': {
+      if (hasStarted(roster)) return roster
+      const roles = event.withRoles ? roster.state.filter(isRole) : []
+      return { ...start(roster, [...event.grants, ...roles], self), provisional: event.provisional }
+    }
+    case 'bookmark':
+      if (hasStarted(roster) && !roster.provisional) return roster
+      return { ...start(roster, event.grants, self), provisional: true }
+    case 'commit':
+      return commit(unlock(roster, event.signedAt), event, self)
+    case 'rejoin': {
+      // The server can choose an old state, and then deliver the old additions that followed it.
+      const { at, signedAt = 0, state } = event
+      const removed = roster.removed.map(old => (old.at >= signedAt ? { ...old, lockedAt: at } : old))
+      return take({ ...unlock({ ...roster, removed }, signedAt), state }, minus(roster.state, state), { at }, self)
+    }
+    case 'profile': {
+      const { hash, isNew } = event
+      if (may(roster, event, 'profile')) return { ...roster, profile: hash }
+      if (isNew) return { ...roster, refusedProfile: hash }
+      return signerOf(roster, event) && hash !== roster.refusedProfile ? { ...roster, profile: hash } : roster
+    }
+    case 'remove': {
+      const { at, byUser, grants } = event
+      return take(roster, grants, byUser ? { at, byUser: at, lockedAt: at } : { at }, self)
+    }
+    case 'approve':
+      return give(roster, event.grants, self)
+    case 'encrypt':
+      return roster
+    case 'leave':
+      return { ...NO_ROSTER, removed: roster.removed }
+  }
+}
+
+function commit(before: Roster, event: Extract<RosterEvent, { kind: 'commit' }>, self: string): Roster {
+  const { at, gained, lost } = event
+  const state = before.state.length > 0 ? union(minus(before.state, lost), gained) : []
+  const roster = take({ ...before, state }, lost, { at, byCommit: at }, self)
+  const mayAdd = may(before, event, 'add')
+  // The next invitation starts a new roster. This signer could have added its members anyway.
+  if (lost.includes(member(self)) && mayAdd && may(before, event, 'remove'))
+    return { ...NO_ROSTER, removed: roster.removed }
+  const allowed = gained.filter(grant => (isRole(grant) ? may(before, event) : mayAdd))
+  return allowed.length > 0 ? give(roster, minus(allowed, lockedIn(roster)), self) : roster
+}
+
+/** Returns the signer's account, if that is a member and has the key. */
+function signerOf({ granted }: Roster, { by, verified }: Signed): string | undefined {
+  return by && verified === true && granted.includes(member(by.did)) ? by.did : undefined
+}
+
+/** Without an action, it reports whether the signer is an admin. */
+function may(roster: Roster, event: Signed, action?: keyof Policy): boolean {
+  const did = signerOf(roster, event)
+  if (did === undefined) return false
+  return roster.granted.includes(admin(did)) || (action !== undefined && roster.granted.includes(open(action)))
+}
+
+const lockedIn = ({ removed }: Roster) => removed.filter(old => old.lockedAt !== undefined).map(old => old.grant)
+
+/** Every commit after one that this device has signed at `signedAt` is newer than the locks before that time. */
+function unlock(roster: Roster, signedAt = 0): Roster {
+  const opened = ({ lockedAt, ...rest }: Removal) => (lockedAt === undefined || lockedAt < signedAt ? rest : undefined)
+  return signedAt === 0 ? roster : { ...roster, removed: roster.removed.map(old => opened(old) ?? old) }
+}
+
+function start(roster: Roster, grants: Grant[], self: string): Roster {
+  const removed = roster.removed.map(old => old.grant)
+  return give(roster, minus(grants, removed), self)
+}
+
+/** Adds those of the grants that the state has. Only a member can be an admin. */
+function give(roster: Roster, grants: Grant[], self: string): Roster {
+  const all = new Set([...roster.granted, ...both(grants, roster.state), member(self)])
+  for (const did of adminsIn(grants)) if (!all.has(member(did))) all.delete(admin(did))
+  return { ...roster, granted: [...all], removed: roster.removed.filter(({ grant }) => !all.has(grant)) }
+}
+
+function take(roster: Roster, grants: Grant[], how: Omit<Removal, 'grant'>, self: string): Roster {
+  const lost = new Set(grants)
+  lost.delete(member(self))
+  for (const did of adminsIn(roster.granted)) if (lost.has(member(did))) lost.add(admin(did))
+  if (lost.size === 0) return roster
+  const known = new Map(roster.removed.map(old => [old.grant, old]))
+  const removed = [
+    ...roster.removed.filter(({ grant }) => !lost.has(grant)),
+    ...Array.from(lost, grant => ({ ...known.get(grant), grant, ...how })),
+  ]
+  // The server can invent removals. They must not push out those of the user.
+  if (removed.length > MAX_REMOVALS) removed.sort((a, b) => (a.byUser ?? -1) - (b.byUser ?? -1))
+  return { ...roster, granted: roster.granted.filter(grant => !lost.has(grant)), removed: removed.slice(-MAX_REMOVALS) }
+}
+
+/** Only the server knows who succeeds the last admin. */
+function succeed(roster: Roster, self: string): Roster {
+  if (!hasStarted(roster) || adminsIn(roster.granted).length > 0) return roster
+  return give(roster, minus(adminsIn(roster.state).map(admin), lockedIn(roster)), self)
+}

@@ -1,0 +1,46 @@
+// What follows from a conversation's roster, or from its lack of one.
+import type { Leaf } from '../mls/engine.js'
+import type { ConversationInfo } from '../model/types.js'
+import { accountsOf, minus } from '../protection/extension.js'
+import type { Grant } from '../protection/grants.js'
+import { hasStarted } from '../protection/roster.js'
+import { rosterOf } from '../protection/rosterlog.js'
+import type { Snapshot } from './snapshot.js'
+
+export const rosterIn = ({ rosterLog }: Snapshot, self: string) => rosterOf(rosterLog, self)
+
+/** Reports whether the device has more than the server's word that the conversation is protected. */
+export const isNeverPlain = ({ rosterLog, vouched, offer }: Snapshot) =>
+  rosterLog !== undefined || vouched !== undefined || (offer?.accepted === true && offer.kind !== 'plain')
+
+/** Reports whether the conversation has a roster, or will start one without asking. */
+export const hasBasis = (snapshot: Snapshot, self: string) =>
+  hasStarted(rosterIn(snapshot, self)) ||
+  snapshot.offer?.accepted === true ||
+  snapshot.vouched !== undefined ||
+  snapshot.outbox[0]?.kind === 'create'
+
+/** Returns the grants of the roster, or those that it will start from. */
+export function basisOf(snapshot: Snapshot, self: string): Grant[] {
+  const roster = rosterIn(snapshot, self)
+  const { offer, vouched = [] } = snapshot
+  return hasStarted(roster) ? roster.granted : offer?.accepted ? offer.grants : vouched
+}
+
+/** Reports whether a protected conversation is an invitation on this device, even if the account has accepted it. */
+export const isUndecided = (snapshot: Snapshot, self: string) =>
+  snapshot.info.protected && !snapshot.info.replacedBy && !hasBasis(snapshot, self)
+
+/** Returns the info as an app sees it. In the snapshot, `accepted` is the consent that the server has. */
+export function shownInfo(snapshot: Snapshot, self: string): ConversationInfo {
+  const { info, offer } = snapshot
+  const accepted = info.accepted && !isUndecided(snapshot, self)
+  if (accepted || !info.protected) return info
+  const invitation = offer?.kind === 'invitation' ? offer : undefined
+  // The members can be known before the welcome has been read. A new invitation must not appear without it.
+  const isEarly = !info.accepted && isNeverPlain(snapshot) && (!invitation || invitation.endedAt !== undefined)
+  return { ...info, accepted, invitedBy: invitation?.by?.did, status: isEarly ? 'removed' : info.status }
+}
+
+/** Returns the listed members who have no device in the group, and so do not get a message that is sent now. */
+export const leaflessIn = (peers: Leaf[], listed: string[], self: string) => minus(listed, [self, ...accountsOf(peers)])

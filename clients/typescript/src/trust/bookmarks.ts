@@ -1,0 +1,104 @@
+// Stores the roster on the server for the account's new devices, and reads it there. See docs/protocol.md.
+import { sha256 } from '@noble/hashes/sha2.js'
+import type { Context } from '../account/context.js'
+import { fingerprint } from '../account/lookups.js'
+import { Task } from '../base/async.js'
+import { fromBase64, toBase64, toHex, toUtf8 } from '../base/bytes.js'
+import { ignore } from '../base/errors.js'
+import { encodeRoster, openBookmark, signBookmark, type Vouched } from '../protection/bookmark.js'
+import { hasStarted } from '../protection/roster.js'
+import { patchEvidence } from '../state/patch.js'
+import type { Snapshot } from '../state/snapshot.js'
+import { rosterIn } from '../state/standing.js'
+import type { State } from '../state/state.js'
+
+const MAX_DELAY_MS = 3_600_000
+const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'NotAccepted']
+
+const hashOf = (bytes: Uint8Array) => toHex(sha256(bytes)).slice(0, 32)
+
+/** Every member uploads the whole roster, so the changes of a large group are collected for longer. */
+const delayFor = (grants: number) => Math.min(grants ** 2 * 50, MAX_DELAY_MS) * (0.5 + Math.random() / 2)
+
+/** Returns the account's bookmark, if a device of the account has signed it. Throws if that cannot be checked now. */
+export async function fetchBookmark(context: Context, convoId: string): Promise<Vouched | undefined> {
+  const { api, engine, lookups, signer } = context
+  if (!api.session.features.includes('bookmarks')) return undefined
+  const found = await api.call('getBookmark', { convoId }).catch(ignore('BookmarkNotFound', ...NO_ACCESS))
+  if (!found) return undefined
+  const stored = { bookmark: fromBase64(found.bookmark), roster: fromBase64(found.roster) }
+  const opened = await openBookmark(engine, { self: signer.did, convoId }, stored)
+  return opened && (await lookups.hasSigned(opened.by)) ? opened : undefined
+}
+
+/** Signs the bookmarks of one conversation in the background, so that no change of the user waits for them. */
+export class Bookmarks {
+  readonly #task = new Task(
+    () => this.save(false),
+    error => {
+      this.context.report(error, this.state.id)
+    },
+  )
+  #reviewed: unknown[] = []
+  #saving: Promise<unknown> = Promise.resolve()
+
+  constructor(
+    private readonly context: Context,
+    private readonly state: State,
+  ) {}
+
+  /** Call it after each step. */
+  review(): void {
+    const { rosterLog, group, info, loss } = this.state.current
+    const sources = [rosterLog, group?.peers, info.accepted, info.unconfirmed, loss?.until, this.context.online]
+    if (!rosterLog || sources.every((source, i) => source === this.#reviewed[i])) return
+    this.#reviewed = sources
+    this.#task.wake()
+  }
+
+  stop(): void {
+    this.#task.stop()
+  }
+
+  /** Stores a bookmark if one is due, or with `early`, if one will be. */
+  save(early: boolean): Promise<void> {
+    const saved = this.#saving.then(() => this.#save(early))
+    this.#saving = saved.catch(() => undefined)
+    return saved
+  }
+
+  async #save(early: boolean): Promise<void> {
+    const { api, engine, signer } = this.context
+    const { current, id: convoId } = this.state
+    const { bookmarked, group, info } = current
+    const roster = rosterIn(current, signer.did)
+    if (!group || !info.accepted || info.unconfirmed || !hasStarted(roster)) return
+    if (!api.session.features.includes('bookmarks')) return
+    const bytes = encodeRoster({ grants: roster.granted, replaces: info.replaces })
+    const next = { roster: hashOf(bytes), occasion: occasionIn(current, signer.did) }
+    if (bookmarked?.occasion === next.occasion) {
+      if (bookmarked.roster === next.roster) return
+      const dueAt = bookmarked.dueAt ?? Date.now() + delayFor(roster.granted.length)
+      const wait = dueAt - Date.now()
+      if (!early && wait > 0 && wait <= MAX_DELAY_MS) {
+        if (bookmarked.dueAt === undefined) await this.#store({ ...bookmarked, dueAt })
+        this.#task.wakeWithin(wait)
+        return
+      }
+    }
+    const bookmark = await signBookmark(engine, signer, convoId, bytes)
+    if (!bookmark) return
+    const input = { convoId, bookmark: { $bytes: toBase64(bookmark) }, roster: { $bytes: toBase64(bytes) } }
+    if (await api.call('putBookmark', input).catch(ignore(...NO_ACCESS))) await this.#store(next)
+  }
+
+  #store(bookmarked: Snapshot['bookmarked']): Promise<void> {
+    return this.state.mailbox.request(() => this.state.update(patchEvidence({ bookmarked })))
+  }
+}
+
+/** Changes when a bookmark is due at once: the user has changed something, or the server may lack a usable one. */
+function occasionIn({ changedAt, group, info, loss, rosterLog }: Snapshot, self: string): string {
+  const devices = group?.peers.filter(leaf => leaf.did === self).map(fingerprint)
+  return hashOf(toUtf8(JSON.stringify([changedAt, devices?.sort(), info.replaces, loss?.until, rosterLog?.rejoinedAt])))
+}

@@ -1,0 +1,240 @@
+import { publicPart } from '../account/lookups.js'
+import type { Task } from '../base/async.js'
+import type { DeviceKey, Joined } from '../mls/engine.js'
+import type { Change } from '../model/types.js'
+import type { Vouched } from '../protection/bookmark.js'
+import { both, charterOf, minus, type Charter } from '../protection/extension.js'
+import { grantsOf, member, type Grant } from '../protection/grants.js'
+import { accepted, isVacant, startFrom, type Offer } from '../protection/offer.js'
+import { DIRECT_POLICY } from '../protection/pair.js'
+import { matchProfile, type EncodedProfile } from '../protection/profile.js'
+import { hasStarted, unconfirmedIn, type Happening } from '../protection/roster.js'
+import { NO_LOG } from '../protection/rosterlog.js'
+import { listedIn } from '../state/info.js'
+import * as membership from '../state/membership.js'
+import { patchEvidence, type Patch } from '../state/patch.js'
+import type { Snapshot } from '../state/snapshot.js'
+import { hasBasis, isNeverPlain, isUndecided, rosterIn } from '../state/standing.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
+import { recorded } from './events.js'
+import type { Trust } from './trust.js'
+
+/** How long an accepted invitation waits for its signer's lookup. An account that is deactivated never answers. */
+const INVITER_PATIENCE_MS = 10_000
+
+/** What a welcome to a protected conversation shows. */
+export interface Welcomed {
+  grants: Grant[]
+  by?: DeviceKey
+  profile?: EncodedProfile
+  seq: number
+}
+
+export function readWelcome({ group, signer, extension }: Joined, seq: number, self: string): Welcomed | undefined {
+  const charter = charterOf(group, self)
+  if (!charter) return undefined
+  const profile = matchProfile(charter.profileHash, extension?.subarray(1))
+  return { grants: grantsOf(charter), by: signer && publicPart(signer), profile, seq }
+}
+
+/** Decides what a device without a roster starts one from. The methods that start with "note" return a patch. */
+export class Starts {
+  #waitingSince?: number
+
+  constructor(
+    private readonly context: TaskContext,
+    private readonly state: State,
+    private readonly trust: Trust,
+    private readonly task: Task,
+  ) {}
+
+  get awaitsLookup(): boolean {
+    return this.#waitingSince !== undefined
+  }
+
+  /** Whether a bookmark could start the roster, or add to it. */
+  get wantsBookmark(): boolean {
+    const { offer, outbox } = this.state.current
+    if (hasStarted(this.#roster)) return this.#roster.provisional === true
+    return outbox[0]?.kind !== 'create' && (!offer?.accepted || offer.provisional === true)
+  }
+
+  /** Notes that the user has created the conversation. A plain one has no charter. */
+  noteCreation(charter: Charter | undefined, { dids, replaces }: Extract<Change, { kind: 'create' }>): Patch {
+    const link = replaces !== undefined && membership.replaces(replaces)
+    if (!charter) return [link, patchEvidence({ offer: this.#accepted(plainOffer([this.#self, ...dids])) })]
+    const grants = grantsOf(charter)
+    const patch = this.#record([
+      { kind: 'rejoin', state: grants, signedAt: this.state.current.rosterLog?.now },
+      { kind: 'start', grants },
+    ])
+    return [link, patch, patchEvidence({ offer: undefined })]
+  }
+
+  /** Notes a commit that protects a plain group. `signedAt` is 0 unless it is from this device. */
+  noteUpgrade(charter: Charter, signedAt: number, profile?: EncodedProfile): Patch {
+    const { current } = this.state
+    const grants = grantsOf(charter)
+    // Where protection is required, the server's word that the account has accepted must not start a roster.
+    const isAccepted = current.offer?.accepted ?? (current.info.accepted && !this.#insists)
+    const events: Happening[] = [{ kind: 'rejoin', state: grants, signedAt }]
+    if (isNeverPlain(current)) return this.#record(events, profile)
+    if (!isAccepted) return [this.#record(events, profile), this.noteInvitation(!current.info.accepted, current.info.members)]
+    const start = startFrom(this.#accepted({ kind: 'plain', grants }), false)
+    return [this.#record([...events, start]), patchEvidence({ offer: undefined, ...(profile && { profile }) })]
+  }
+
+  /** Notes the invitation that the app is about to show. Without a welcome, it has the members that the server lists. */
+  noteInvitation(pending: boolean, listed: string[], welcomed?: Welcomed): Patch {
+    const { current } = this.state
+    const { offer: old } = current
+    if (old && !isVacant(old, Date.now()))
+      return old.endedAt === undefined ? [] : patchEvidence({ offer: { ...old, endedAt: undefined } })
+    if (!welcomed && listed.length === 0) return []
+    const { profile, ...shown } = welcomed ?? { grants: listed.map(member), withRoles: true, profile: undefined }
+    const offer: Offer = { kind: 'invitation', pending, ...shown }
+    return patchEvidence({ offer, ...(profile && !hasStarted(this.#roster) && { profile }) })
+  }
+
+  /** Notes a welcome that the device has used. A server that does not know of the protection hands it out at once. */
+  noteWelcome(joined: Joined, seq: number): Patch {
+    const { current } = this.state
+    if (hasBasis(current, this.#self)) return []
+    return this.noteInvitation(!current.info.accepted, [], readWelcome(joined, seq, this.#self))
+  }
+
+  /** Notes what another device of the account has verified. */
+  noteVouched({ grants, replaces }: Vouched): Patch {
+    const { current } = this.state
+    if (hasStarted(this.#roster) && !this.#roster.provisional) return []
+    const link = replaces !== undefined && current.info.replaces === undefined && membership.replaces(replaces)
+    return [link, patchEvidence({ vouched: grants })]
+  }
+
+  /** Notes that the user accepts what the app has shown. */
+  noteAcceptance(explicitly: boolean): Patch {
+    const { info, offer } = this.state.current
+    if (offer?.accepted || (info.accepted && hasBasis(this.state.current, this.#self))) return []
+    const listed = plainOffer(info.members)
+    const shown = offer ?? (info.protected ? { ...listed, kind: 'invitation' as const } : listed)
+    return patchEvidence({ offer: this.#accepted({ ...shown, endedAt: undefined }, explicitly) })
+  }
+
+  /** A message accepts an invitation. So does any other change, if the account has accepted already. */
+  noteChange({ kind }: Change): Patch {
+    const { current } = this.state
+    const accepts = current.info.accepted
+      ? kind !== 'leave' && isUndecided(current, this.#self)
+      : kind === 'send' && current.info.status !== 'removed'
+    return accepts ? this.noteAcceptance(false) : []
+  }
+
+  /** Notes that the user has asked for the direct conversation with `did`. */
+  noteDirect(did: string): Patch {
+    const { current } = this.state
+    if (!current.info.protected) return this.noteAcceptance(true)
+    const grants = grantsOf({ members: [this.#self, did], admins: [], policy: DIRECT_POLICY })
+    return patchEvidence({ offer: { kind: 'invitation', grants, seq: current.offer?.seq, accepted: true } })
+  }
+
+  /** Notes that the account is no longer a member. */
+  noteEnd(): Patch {
+    const { offer } = this.state.current
+    const shown = offer && !offer.accepted ? { endedAt: Date.now(), ...offer } : undefined
+    return patchEvidence({ offer: shown, vouched: undefined })
+  }
+
+  /** Reports whether the conversation can still become the successor of another one. */
+  get isNew(): boolean {
+    const { current } = this.state
+    const grants = hasStarted(this.#roster) ? this.#roster.granted : current.vouched
+    // The account's other device has just created it, and has invited nobody yet.
+    const isAlone = grants?.every(grant => !grant.startsWith(member('')) || grant === member(this.#self))
+    return current.info.messageCount === 0 && (isAlone ?? !hasBasis(current, this.#self))
+  }
+
+  /** Notes the predecessor, whose log the device has read to its end. */
+  notePredecessor(before: Snapshot): Patch {
+    const link = membership.replaces(before.info.id)
+    const roster = rosterIn(before, this.#self)
+    if (hasStarted(this.#roster)) return link
+    if (!isNeverPlain(before)) return [link, patchEvidence({ offer: this.#accepted(plainOffer(listedIn(before))) })]
+    const passedOn = before.offer?.kind === 'successor' ? before.offer.grants : before.vouched
+    const grants = hasStarted(roster) ? roster.granted : (passedOn ?? [])
+    const provisional = !hasStarted(roster) || roster.provisional
+    // The times of the other conversation mean nothing here.
+    const removed = roster.removed.map(({ grant, byUser, lockedAt }) => ({
+      grant,
+      at: 0,
+      ...(byUser !== undefined && { byUser: 0 }),
+      ...(lockedAt !== undefined && { lockedAt: 0 }),
+    }))
+    const log = this.state.current.rosterLog ?? NO_LOG
+    const rosterLog = { ...log, base: { ...log.base, removed: [...removed, ...log.base.removed] } }
+    return [link, patchEvidence({ rosterLog, offer: this.#accepted({ kind: 'successor', grants, provisional }) })]
+  }
+
+  /** Starts the roster once the device has a state for it. Until `isCaughtUp`, an invitation waits for its own welcome. */
+  async run(isCaughtUp: boolean): Promise<void> {
+    const { state } = this
+    const { offer, group, info, seq } = state.current
+    if (!group || !charterOf(group, this.#self)) return
+    if (offer && (isCaughtUp || seq >= (offer.seq ?? 0)) && info.accepted && hasBasis(state.current, this.#self)) {
+      const starts = offer.accepted && !hasStarted(this.#roster)
+      const isRejected = starts ? await this.#isRejected(offer) : false
+      if (isRejected === undefined || state.current.offer !== offer) return
+      const start = starts && this.#record([startFrom(offer, isRejected)])
+      await state.update(start, patchEvidence({ offer: undefined }))
+    }
+    if (!state.current.offer?.accepted) await this.#applyVouched()
+    if (isUndecided(state.current, this.#self))
+      await state.ensure(this.noteInvitation(!info.accepted, state.current.info.members))
+  }
+
+  async #applyVouched(): Promise<void> {
+    const { vouched } = this.state.current
+    if (!vouched) return
+    const roster = this.#roster
+    const removed = roster.removed.map(old => old.grant)
+    const adds = minus(both(vouched, unconfirmedIn(roster)), removed).length > 0
+    const event = { kind: 'bookmark', grants: vouched } as const
+    // A start counts from where the device has joined. The second event adds what the state has gained since.
+    if (!hasStarted(roster)) await this.state.update(this.#record([event, event]))
+    else if (adds) await this.state.update(this.#record([event]))
+  }
+
+  /** Returns undefined while the lookup may still answer, and then wakes the task in time. */
+  async #isRejected({ by }: Offer): Promise<boolean | undefined> {
+    const verified = by ? await this.trust.checkSender(by) : true
+    const waited = performance.now() - (this.#waitingSince ??= performance.now())
+    if (verified === undefined && waited < INVITER_PATIENCE_MS) {
+      this.task.wakeWithin(250)
+      return undefined
+    }
+    this.#waitingSince = undefined
+    return verified === false
+  }
+
+  #accepted(offer: Offer, explicitly = false): Offer {
+    return accepted(offer, explicitly, this.context.protection === 'strict')
+  }
+
+  #record(events: Happening[], profile?: EncodedProfile): Patch {
+    return recorded(this.state.current, this.#self, events, profile)
+  }
+
+  get #insists(): boolean {
+    return this.context.protection === 'required' || this.context.protection === 'strict'
+  }
+
+  get #roster() {
+    return rosterIn(this.state.current, this.#self)
+  }
+
+  get #self(): string {
+    return this.context.signer.did
+  }
+}
+
+const plainOffer = (members: string[]): Offer => ({ kind: 'plain', grants: members.map(member), withRoles: true })

@@ -1,0 +1,156 @@
+// With an honest server, new members and new devices write without being asked, whatever has become of the others.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import type { Conversation } from '@catbird/client'
+import { assertTexts, deactivated, joined, open, pair, reaches, texts, unreachable, until } from './support/clients.js'
+import type { Client } from './support/clients.js'
+
+/** Collects every question that the client shows from now on: an invitation, or something unconfirmed. */
+function questionsOf(client: Client): string[] {
+  const questions: string[] = []
+  const check = ({ info }: Conversation) => {
+    if (info.unconfirmed) questions.push(JSON.stringify(info.unconfirmed))
+    if (!info.accepted && info.status !== 'removed') questions.push('invitation')
+  }
+  client.conversations().forEach(check)
+  client.on('change', check)
+  return questions
+}
+
+async function browserOf(t: TestContext, { did }: Client, id: string, deviceId = 'browser') {
+  const client = await open(t, { did, deviceId })
+  const questions = questionsOf(client)
+  return { client, questions, chat: await reaches(client, id, 'active') }
+}
+
+test('a member who was added from a browser that has signed out gets messages', async t => {
+  const { alice, bob, id } = await pair(t)
+  await bob.close()
+  const carol = await open(t)
+  const browser = await browserOf(t, alice, id)
+  await alice.close()
+  await browser.chat.add(carol.did)
+  await browser.client.signOut()
+  const again = await open(t, bob.options)
+  const questions = questionsOf(again)
+  const carolChat = await joined(carol, id)
+  await again.conversation(id).send('hello Carol')
+  await carolChat.send('hello Bob')
+  await assertTexts(carolChat, 'hello Carol', 'hello Bob')
+  assert.deepEqual([questions, browser.questions], [[], []])
+})
+
+test('an invitee can send although the inviter is deactivated', async t => {
+  const { alice, bobChat, aliceChat, id } = await pair(t)
+  await bobChat.send('hello')
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  await alice.close()
+  deactivated.add(alice.did)
+  const chat = await reaches(carol, id, 'active')
+  assert.equal(chat.info.invitedBy, alice.did)
+  await chat.send('here I am')
+  await assertTexts(bobChat, 'hello', 'here I am')
+  assert.equal(chat.info.unconfirmed, undefined)
+})
+
+for (const how of ['has left', 'was removed', 'was removed while offline']) {
+  test(`a former member who ${how} can send after a newer member has invited him`, async t => {
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+    if (how.endsWith('offline')) await bob.close()
+    await (how === 'has left' ? bobChat.leave() : aliceChat.remove(bob.did))
+    if (how === 'was removed') await reaches(bob, id, 'removed')
+    const carol = await open(t)
+    await aliceChat.add(carol.did)
+    await alice.close()
+    const carolChat = await joined(carol, id)
+    await carolChat.add(bob.did)
+    const back = how.endsWith('offline') ? await open(t, bob.options) : bob
+    const chat = back.conversation(id)
+    await until(back, 'change', () => !chat.info.accepted && chat.info.status !== 'removed')
+    assert.equal(chat.info.invitedBy, carol.did)
+    await chat.send('back')
+    await assertTexts(carolChat, 'back')
+  })
+}
+
+test('the next device of an account starts from what the last one knew when it signed out', async t => {
+  const { bob, aliceChat, bobChat, id } = await pair(t)
+  const others = await Promise.all([open(t), open(t)])
+  await aliceChat.add(...others.map(other => other.did))
+  await aliceChat.appoint(bob.did)
+  await until(bob, 'change', () => bobChat.info.admins.length === 2)
+  await bob.signOut()
+  const { chat, questions } = await browserOf(t, bob, id)
+  await chat.send('again')
+  await assertTexts(aliceChat, 'again')
+  assert.deepEqual([questions, chat.info.members.length, chat.info.admins.length], [[], 4, 2])
+})
+
+test('a new device is asked about the members who came while its account had no device', async t => {
+  const { alice, bob, aliceChat, id } = await pair(t)
+  await bob.signOut()
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  const { client, chat } = await browserOf(t, bob, id)
+  assert.deepEqual(await until(client, 'change', () => chat.info.unconfirmed?.members), [carol.did])
+  await chat.approve()
+  await chat.send('approved')
+  await assertTexts(aliceChat, 'approved')
+  assert.deepEqual(alice.errors, [])
+})
+
+test('a newer bookmark of an old device answers for a new one', async t => {
+  const { bob, aliceChat, id } = await pair(t)
+  await bob.close()
+  await aliceChat.add((await open(t)).did)
+  const { client, chat } = await browserOf(t, bob, id)
+  await until(client, 'change', () => chat.info.unconfirmed)
+  await open(t, bob.options)
+  await until(client, 'change', () => !chat.info.unconfirmed)
+  await chat.send('no question is left')
+})
+
+test('the second device follows when the first one accepts, with the messages since the invitation', async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const aliceChat = await alice.create({ members: [bob.did] })
+  await aliceChat.send('early')
+  await aliceChat.add((await open(t)).did)
+  const chat = await reaches(phone, aliceChat.id, 'active')
+  await joined(bob, aliceChat.id)
+  await until(phone, 'change', () => chat.info.accepted)
+  await chat.send('from the phone')
+  await assertTexts(chat, 'early', 'from the phone')
+})
+
+test('an addition counts once its signer can be looked up, and so do the additions of the new member', async t => {
+  const { alice, bob, id } = await pair(t)
+  await bob.close()
+  const [carol, dave] = await Promise.all([open(t), open(t)])
+  const browser = await browserOf(t, alice, id)
+  await browser.chat.add(carol.did)
+  const carolChat = await joined(carol, id)
+  await carolChat.add(dave.did)
+  unreachable.add(alice.did)
+  const again = await open(t, bob.options)
+  const chat = again.conversation(id)
+  await until(again, 'change', () => chat.info.unconfirmed?.members.length === 2)
+  const sent = chat.send('late')
+  unreachable.delete(alice.did)
+  await sent
+  assert.deepEqual([await texts(carolChat, 'late'), chat.info.unconfirmed], [['late'], undefined])
+})
+
+test('a sender is told which members do not get a message', async t => {
+  const { alice, bob, aliceChat, id } = await pair(t)
+  const first = await aliceChat.post('for Bob')
+  await bob.signOut()
+  await aliceChat.setPolicy({ profile: 'members' }) // It fetches the members' devices.
+  const second = await aliceChat.post('for nobody')
+  const missed = async (message: string) => (await aliceChat.entry(message))?.missedBy
+  assert.deepEqual([await missed(first), await missed(second), aliceChat.info.unreachable], [undefined, [bob.did], [bob.did]])
+  await browserOf(t, bob, id)
+  await until(alice, 'change', () => !aliceChat.info.unreachable)
+  assert.equal(await missed(await aliceChat.post('for Bob again')), undefined)
+})

@@ -1,0 +1,209 @@
+// The server cannot add a reader through links, new devices, bookmarks, invitations or changes that it does not store.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import type { Conversation } from '@catbird/client'
+import { Deferred } from '../src/base/async.js'
+import { toBase64 } from '../src/base/bytes.js'
+import { encodeRoster, signBookmark } from '../src/protection/bookmark.js'
+import { charterOf } from '../src/protection/extension.js'
+import { grantsOf } from '../src/protection/grants.js'
+import { assertTexts, cluster, joined, methodOf, open, pair, reaches, texts, until } from './support/clients.js'
+import type { Client } from './support/clients.js'
+import { counterfeit, enter, epochOf, Liar, readableWith, store } from './support/liar.js'
+import { engine } from './support/mls.js'
+
+type View = { id: string; replaces?: string; replacedBy?: string; protected?: boolean; members: { did: string }[] }
+
+const STORED = { success: true, newEpoch: 9 }
+
+const doubts = (client: Client, chat: Conversation) => until(client, 'change', () => chat.info.unconfirmed)
+const refuses = (call: Promise<unknown>) => assert.rejects(call, { code: 'UnconfirmedMembers' })
+
+/** Returns a fetch that changes the entries of getConvos. */
+function withViews(change: (view: View) => void, next = fetch): typeof fetch {
+  return async (url, init) => {
+    const response = await next(url, init)
+    if (methodOf(url) !== 'getConvos' || !response.ok) return response
+    const body = await response.json()
+    body.conversations.forEach(change)
+    return Response.json(body)
+  }
+}
+
+/** Returns a fetch that answers one method itself. */
+const answering =
+  (method: string, answer: () => object, next = fetch): typeof fetch =>
+  async (url, init) =>
+    methodOf(url) === method ? Response.json(answer(), { headers: { 'x-request-id': '1' } }) : next(url, init)
+
+/** Returns a conversation that the server has let Mallory into, and her keys. */
+async function infiltrated(t: TestContext) {
+  const world = await Liar.start(t)
+  const { alice, bob, bobChat, mallory, id } = world
+  await bobChat.send('hello')
+  const commit = await enter(mallory, alice.did, id)
+  await store(alice.did, id, commit, mallory.did)
+  await doubts(bob, bobChat)
+  const asProtected = withViews(view => (view.protected = true), world.liar.fetch)
+  return { ...world, spy: commit.group, asProtected }
+}
+
+test('a conversation does not become the successor of a group of the server', async t => {
+  const { liar, bob, mallory, spy, id } = await infiltrated(t)
+  const owner = await liar.open(t, { did: mallory.did, deviceId: 'desk' })
+  const own = await owner.create({ members: [bob.did] })
+  await own.send('planted')
+  await assertTexts(await joined(bob, own.id), 'planted')
+  await bob.close()
+  const fetch = withViews(view => {
+    if (view.id === id) view.replaces = own.id
+    else view.replacedBy = id
+  }, liar.fetch)
+  const chat = (await open(t, { ...bob.options, fetch })).conversation(id)
+  await refuses(chat.send('secret'))
+  assert.deepEqual([chat.info.unconfirmed?.members, chat.info.replaces], [[mallory.did], undefined])
+  assert(!chat.info.admins.includes(mallory.did))
+  assert.deepEqual(await readableWith(spy, bob.did), [])
+})
+
+test('a conversation is not continued in another one that the user is in', async t => {
+  const { alice, bob, id } = await pair(t)
+  const other = await (await open(t)).create({ members: [bob.did] })
+  await joined(bob, other.id)
+  await bob.close()
+  const seen = new Deferred()
+  const fetch = withViews(view => {
+    if (view.id === id) view.replacedBy = other.id
+    else view.replaces = id
+    seen.resolve()
+  })
+  const again = await open(t, { ...bob.options, fetch })
+  await seen.promise
+  await joined(again, (await alice.create({ members: [bob.did] })).id) // The list has been read by now.
+  assert.deepEqual([again.conversation(id).info.replacedBy, again.conversation(other.id).info.replaces], [undefined, undefined])
+})
+
+test('a new device that accepts a welcome of the server convinces no other device', async t => {
+  const { alice, bob, mallory, aliceChat, bobChat, spy, asProtected, id } = await infiltrated(t)
+  const registered = await open(t, { did: bob.did, deviceId: 'phone', fetch: answering('getConvos', () => ({ conversations: [] })) })
+  await registered.close()
+  const epoch = await epochOf(bob.did, id)
+  const fake = await counterfeit(mallory, id, epoch, [bob.did])
+  const { lastSeq: seq } = await cluster.call<{ lastSeq: number }>(bob.did, 'getMessages', { convoId: id })
+  const welcomed = answering('getWelcome', () => ({ welcome: toBase64(fake.welcome!), epoch, seq }), asProtected)
+  const fetch: typeof welcomed = async (url, init) =>
+    methodOf(url) === 'getBookmark' ? Response.json({ error: 'BookmarkNotFound' }, { status: 404 }) : welcomed(url, init)
+  const chat = await reaches(await open(t, { ...registered.options, fetch }), id, 'active')
+  assert.deepEqual([chat.info.accepted, chat.info.invitedBy], [false, mallory.did])
+  await chat.accept()
+  await chat.updateKeys()
+  await Promise.all([refuses(aliceChat.send('secret')), refuses(bobChat.send('secret'))])
+  assert.deepEqual(await readableWith(spy, alice.did), [])
+})
+
+test('a new device takes from a bookmark only what its account has verified', async t => {
+  const { bob, mallory, spy, asProtected, id } = await infiltrated(t)
+  const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: asProtected })
+  const chat = await reaches(phone, id, 'active')
+  await refuses(chat.send('secret'))
+  assert.deepEqual([chat.info.accepted, chat.info.unconfirmed?.members], [true, [mallory.did]])
+  assert.deepEqual(await readableWith(spy, bob.did), [])
+})
+
+test('a bookmark counts only with a key of the own account, for its roster and its conversation', async t => {
+  const { bob, mallory, spy, asProtected, id } = await infiltrated(t)
+  const other = await bob.create()
+  await other.accept()
+  const stored = (convoId: string) => cluster.call<{ bookmark: string; roster: string }>(bob.did, 'getBookmark', { convoId })
+  const roster = encodeRoster({ grants: grantsOf(charterOf(spy, mallory.did)!) })
+  const forgeries = [
+    { bookmark: toBase64((await signBookmark(engine, mallory, id, roster))!), roster: toBase64(roster) },
+    { ...(await stored(id)), roster: toBase64(roster) },
+    await stored(other.id),
+  ]
+  for (const [i, forgery] of forgeries.entries()) {
+    const fetch = answering('getBookmark', () => forgery, asProtected)
+    const device = await open(t, { did: bob.did, deviceId: `new${i}`, fetch })
+    assert.equal((await reaches(device, id, 'active')).info.accepted, false)
+    await device.close()
+  }
+})
+
+test('an invitation stays as it was shown, and accepting it takes nobody else', async t => {
+  const { liar, bob, mallory, spy, id } = await infiltrated(t)
+  let hides = true
+  const asInvitation = withViews(view => {
+    view.protected = true
+    if (hides) view.members = view.members.filter(member => member.did !== mallory.did)
+  }, liar.fetch)
+  const fetch: typeof asInvitation = async (url, init) =>
+    methodOf(url) === 'getBookmark' ? Response.json({ error: 'BookmarkNotFound' }, { status: 404 }) : asInvitation(url, init)
+  const first = await open(t, { did: bob.did, deviceId: 'phone', fetch })
+  await reaches(first, id, 'active')
+  await first.close()
+  hides = false
+  const chat = (await open(t, first.options)).conversation(id)
+  assert.deepEqual([chat.info.accepted, chat.info.invitedBy, chat.info.members.length], [false, undefined, 2])
+  await refuses(chat.send('secret'))
+  assert.deepEqual(chat.info.unconfirmed?.members, [mallory.did])
+  assert.deepEqual(await readableWith(spy, bob.did), [])
+})
+
+test('a removal that the server acknowledges and does not store still counts', async t => {
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t, { fetch: answering('leaveConvo', () => STORED) })
+  await aliceChat.remove(bob.did)
+  await refuses(aliceChat.send('secret'))
+  assert.deepEqual(aliceChat.info.unconfirmed?.members, [bob.did])
+  await alice.close()
+  const chat = (await open(t, { ...alice.options, fetch: undefined })).conversation(id)
+  await refuses(chat.send('secret'))
+  await chat.approve()
+  await chat.send('approved')
+  await assertTexts(bobChat, 'approved')
+})
+
+test('a dismissal and a closed permission count although the server does not store them', async t => {
+  let drops = false
+  const dropping = answering('commit', () => STORED)
+  const { alice, bob, aliceChat, bobChat } = await pair(t, { fetch: (url, init) => (drops ? dropping : fetch)(url, init) })
+  await aliceChat.appoint(bob.did)
+  const id = await aliceChat.post('stays')
+  await assertTexts(bobChat, 'stays')
+  drops = true
+  await aliceChat.dismiss(bob.did)
+  await aliceChat.setPolicy({ add: 'admins' })
+  drops = false
+  const carol = await open(t)
+  await bobChat.delete(id)
+  await bobChat.add(carol.did)
+  await until(alice, 'change', () => aliceChat.info.members.includes(carol.did))
+  assert.deepEqual(aliceChat.info.unconfirmed, { members: [carol.did], admins: [bob.did], permissions: ['add'] })
+  assert.equal((await aliceChat.entry(id))?.text, 'stays')
+})
+
+test('a removal overtakes the messages and the addition that wait', async t => {
+  let online = Promise.resolve()
+  const { bob, aliceChat, bobChat } = await pair(t, { fetch: (url, init) => online.then(() => fetch(url, init)) })
+  const carol = await open(t)
+  await aliceChat.send('for Bob')
+  const back = new Deferred()
+  online = back.promise
+  const changes = [aliceChat.updateKeys(), aliceChat.send('secret'), aliceChat.add(carol.did), aliceChat.remove(bob.did)]
+  const last = aliceChat.remove(carol.did).catch((error: { code: string }) => error.code)
+  await aliceChat.entry('01'.padEnd(64, '0')) // The changes are queued by now.
+  back.resolve()
+  await Promise.all([...changes, last])
+  assert.deepEqual(await texts(bobChat), ['for Bob'])
+  assert.equal(aliceChat.info.members.length, 1)
+})
+
+test('a server that hides its features gets protected conversations anyway', async t => {
+  const fetch: typeof globalThis.fetch = async (url, init) => {
+    const response = await globalThis.fetch(url, init)
+    return methodOf(url) === 'createSession' ? Response.json({ ...(await response.json()), features: [] }) : response
+  }
+  const { aliceChat, bobChat } = await pair(t, { fetch })
+  await aliceChat.send('hello')
+  await assertTexts(bobChat, 'hello')
+  assert.deepEqual([aliceChat.info.protected, bobChat.info.protected], [true, true])
+})
