@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, test, type TestContext } from 'node:test'
 import { repositoryIdentity, type Conversation } from '@catbird/client'
-import { cluster, joined, newDid, next, open, texts, until } from '../support/clients.js'
+import { cluster, joined, newDid, next, open, reaches, texts, until } from '../support/clients.js'
 import { Device, type Account } from './device/device.js'
 import { encodeProfile, safetyNumber } from './device/formats.js'
 import type { Library } from './device/library.js'
@@ -184,6 +184,20 @@ describe('a test device in a protected conversation', () => {
     await talk('joined', [[alice.did, chat]], [bob, tablet])
     assert.equal(await chat.safetyNumber(bob.did), safetyNumber([alice.did, bob.did], await tablet.library.leaves()))
     assert.deepEqual(alice.errors, [])
+  })
+
+  test('reads the bookmark of a client, and stores one that a new client starts from', async t => {
+    const { alice, bob, chat } = await invite(t)
+    const roster = { members: [alice.did, bob.did].sort(), admins: [alice.did], ...chat.info.policy!, replaces: '' }
+    await chat.accept() // It waits for the bookmark.
+    const tablet = await device(t, TsMls.open, alice.did, 'tablet')
+    await tablet.joinExternally(chat.id)
+    assert.deepEqual(await tablet.getBookmark(), roster)
+
+    await bob.putBookmark(roster, data => bob.library.sign(data))
+    const laptop = await reaches(await client(t, bob.did), chat.id, 'active')
+    assert.equal(laptop.info.accepted, true)
+    await laptop.send('nobody was asked')
   })
 
   test('creates the conversation, and removes an account', async t => {

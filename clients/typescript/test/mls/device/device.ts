@@ -2,6 +2,7 @@
 // import the client. The device has one conversation, and does not collect proofs of membership.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { readBookmark, writeBookmark, type Roster } from './bookmarks.js'
 import { accountOf, base64, CIPHER_SUITE, fromBase64, LABEL, seal, sha256, text, unseal, utf8 } from './formats.js'
 import type { Library, Submit } from './library.js'
 import { Refusal, Service, type Bytes } from './service.js'
@@ -64,7 +65,6 @@ export class Device<L extends Library = Library> {
 
   /** With a profile, the conversation is protected. */
   async create(initialMembers: string[], profile?: Uint8Array) {
-    if (profile) assert(this.features.includes('protectedConversations'))
     const groupId = randomBytes(16)
     this.convoId = groupId.toString('hex')
     await this.library.create(new Uint8Array(groupId), profile && { admin: this.did, profile })
@@ -121,6 +121,23 @@ export class Device<L extends Library = Library> {
       const epoch = await this.library.epoch()
       await this.service.procedure('sendMessage', { convoId: this.convoId, epoch, ciphertext })
     })
+  }
+
+  async putBookmark(roster: Roster, sign: (data: Uint8Array) => Promise<Uint8Array>) {
+    assert(this.features.includes('bookmarks'))
+    const signer = { deviceId: this.deviceId, signatureKey: this.library.signatureKey, sign }
+    const signed = await writeBookmark(this.convoId, roster, signer)
+    const input = { bookmark: { $bytes: base64(signed.bookmark) }, roster: { $bytes: base64(signed.roster) } }
+    await this.service.procedure('putBookmark', { convoId: this.convoId, ...input })
+  }
+
+  /** Returns the roster that a device of the own account has signed. */
+  async getBookmark() {
+    const stored = await this.#query<{ bookmark: string; roster: string }>('getBookmark')
+    const found = readBookmark(this.convoId, fromBase64(stored.bookmark), fromBase64(stored.roster))
+    const record = this.account.records.get(`at://${this.did}/${COLLECTION}/${found.deviceId}`)
+    assert.deepEqual(record && fromBase64(record.signatureKey.$bytes), found.signatureKey)
+    return found.roster
   }
 
   async sendTyping() {

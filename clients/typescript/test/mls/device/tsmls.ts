@@ -57,6 +57,10 @@ export class TsMls implements Library {
     return new TsMls(identity, await suite.signature.keygen())
   }
 
+  sign(data: Uint8Array) {
+    return suite.signature.sign(this.keys.signKey, data)
+  }
+
   get signatureKey() {
     return this.keys.publicKey
   }
