@@ -1,15 +1,16 @@
 // A server that lies cannot get a message of a protected conversation encrypted to an account that no member added.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Conversation, Group } from '@catbird/client'
+import type { Conversation } from '@catbird/client'
 import { randomId, toBase64 } from '../src/base/bytes.js'
 import { charterOf, encodeCharter } from '../src/protection/extension.js'
 import { assertTexts, cluster, identity, joined, open, reaches, until, type Client } from './support/clients.js'
 import { LONG } from './support/cluster.js'
-import { counterfeit, damaged, enter, epochOf, forceRejoin, Liar, readableWith, store } from './support/liar.js'
+import { counterfeit, damaged, enter, epochOf, forceRejoin, hide, Liar, readableWith, store } from './support/liar.js'
 import { engine } from './support/mls.js'
 
 const doubts = (client: Client, chat: Conversation) => until(client, 'change', () => chat.info.unconfirmed)
+const refuses = (call: Promise<unknown>) => assert.rejects(call, { code: 'UnconfirmedMembers' })
 const long = { skip: !LONG }
 
 test('a server that lists an account and lets it join gets nothing encrypted to it', async t => {
@@ -17,11 +18,11 @@ test('a server that lists an account and lets it join gets nothing encrypted to 
   const commit = await enter(mallory, alice.did, id)
   await store(alice.did, id, commit, mallory.did)
   assert.deepEqual((await doubts(bob, bobChat)).members, [mallory.did])
-  await bobChat.send('secret')
-  await aliceChat.send('also secret')
-  await assertTexts(aliceChat, 'before', 'secret', 'also secret')
-  assert.deepEqual(await readableWith(commit.group, alice.did), [])
+  await Promise.all([refuses(bobChat.send('secret')), refuses(aliceChat.send('also secret'))])
   await aliceChat.remove(mallory.did)
+  await aliceChat.send('after')
+  await assertTexts(bobChat, 'before', 'after')
+  assert.deepEqual(await readableWith(commit.group, alice.did), [])
   assert.deepEqual(
     [aliceChat.info.members.sort(), aliceChat.info.unconfirmed],
     [[alice.did, bob.did].sort(), undefined],
@@ -47,7 +48,7 @@ test('a server that joins under the name of an admin cannot add, appoint or rena
   const commit = await impostor.group.commit([keyPackage.message], [], { extension })
   await store(alice.did, id, commit, mallory.did)
   await until(bob, 'change', () => bobChat.info.unconfirmed?.members.length)
-  await bobChat.send('secret')
+  await refuses(bobChat.send('secret'))
   const { unconfirmed, admins, name } = bobChat.info
   assert.deepEqual(
     [unconfirmed, admins, name],
@@ -72,7 +73,7 @@ test('a member cannot use a server that ignores the roles', async t => {
   const add = await coup.group.commit([keyPackage.message], [])
   await store(bob.did, id, add, mallory.did)
   await until(alice, 'change', () => aliceChat.info.unconfirmed?.members.length)
-  await aliceChat.send('secret')
+  await refuses(aliceChat.send('secret'))
   assert.deepEqual(aliceChat.info.unconfirmed, { members: [mallory.did], admins: [bob.did], permissions: ['add'] })
   assert.deepEqual([aliceChat.info.admins, aliceChat.info.policy?.add], [[alice.did], 'admins'])
   assert.deepEqual(await readableWith((await engine.join(add.welcome!, [keyPackage])).group, alice.did), [])
@@ -121,7 +122,7 @@ test('a forged welcome does not replace the members that a device knows', long, 
   const again = await open(t, { ...bob.options, fetch: forge })
   await doubts(again, again.conversation(id))
   await assert.rejects(again.conversation(id).send('secret'), { code: 'UnconfirmedMembers' })
-  assert.equal(await epochOf(bob.did, id), epoch + 1) // It has used the welcome, and asked for proof.
+  assert.equal(await epochOf(bob.did, id), epoch) // It has used the welcome, and not joined by itself.
   assert.deepEqual(await readableWith(fake.group, bob.did), [])
 })
 
@@ -142,8 +143,8 @@ test('a first welcome in the name of another account proves nothing', long, asyn
       ? Response.json({ welcome: toBase64(fake.welcome!), epoch: 1, seq: 1 })
       : liar.fetch(url, init)
   const chat = await joined(await open(t, { ...bob.options, fetch: forge }), id)
-  await chat.send('secret')
-  assert.deepEqual(chat.info.unconfirmed?.members, [mallory.did])
+  await refuses(chat.send('secret'))
+  assert(chat.info.unconfirmed?.members.includes(mallory.did))
   assert.deepEqual(await readableWith((await engine.join(add.welcome!, [keyPackage])).group, bob.did), [])
 })
 
@@ -165,7 +166,7 @@ test('a server that withholds a removal and lists the account again does not bri
   assert.deepEqual(await readableWith(fake.group, bob.did), [])
 })
 
-test('a device that is denied the commit of an addition waits until a member confirms it', { skip: !LONG }, async t => {
+test('a device that is denied the commit of an addition asks its user, whatever members confirm', { skip: !LONG }, async t => {
   const { liar, alice, bob, aliceChat, bobChat, id } = await Liar.start(t)
   await assertTexts(bobChat, 'before')
   await bob.close()
@@ -179,8 +180,10 @@ test('a device that is denied the commit of an addition waits until a member con
   await chat.updateKeys()
   assert.deepEqual((await doubts(again, chat)).members, [carol.did])
 
-  await liar.open(t, alice.options)
-  await until(again, 'change', () => !chat.info.unconfirmed)
+  await (await liar.open(t, alice.options)).conversation(id).send('confirmed')
+  await assertTexts(chat, 'before', 'confirmed')
+  await refuses(chat.send('after'))
+  await chat.approve()
   await chat.send('after')
 })
 
@@ -210,7 +213,7 @@ test('a server cannot bring in a reader through a successor', long, async t => {
   await cluster.call(alice.did, 'createConvo', {
     ...input,
     initialMembers: [bob.did, mallory.did],
-    groupInfo: `AAAA${toBase64(fake.groupInfo)}`,
+    groupInfo: hide(toBase64(fake.groupInfo)),
   })
   await cluster.call(alice.did, 'replaceConvo', { convoId: id, newConvoId: successor })
   await reaches(bob, id, 'replaced')
@@ -218,36 +221,35 @@ test('a server cannot bring in a reader through a successor', long, async t => {
   assert.deepEqual(await readableWith(fake.group, bob.did), [])
 })
 
-test('a chain of successors that is linked late brings in no reader either', { skip: !LONG }, async t => {
+test('a chain of successors that is linked late is not followed', { skip: !LONG }, async t => {
   const { liar, alice, bob, mallory, bobChat, id } = await Liar.start(t)
   await alice.close()
   await assertTexts(bobChat, 'before')
   const chain = [randomId(), randomId()]
-  let group!: Group
   for (const groupId of chain) {
     const fake = await counterfeit(mallory, groupId, 1, [alice.did])
     const input = { groupId, cipherSuite: engine.cipherSuite, commit: toBase64(fake.message) }
-    const groupInfo = `AAAA${toBase64(fake.groupInfo)}`
+    const groupInfo = hide(toBase64(fake.groupInfo))
     await cluster.call(alice.did, 'createConvo', { ...input, initialMembers: [bob.did, mallory.did], groupInfo })
     await (await joined(bob, groupId)).updateKeys()
-    group = fake.group
   }
-  await cluster.call(alice.did, 'replaceConvo', { convoId: chain[0], newConvoId: chain[1] })
-  await reaches(bob, chain[0]!, 'replaced')
   await bob.close()
+  await cluster.call(alice.did, 'replaceConvo', { convoId: chain[0], newConvoId: chain[1] })
   liar.lies.getConvos = (body: { conversations: { id: string; replacedBy?: string }[] }) => {
     for (const view of body.conversations) if (view.id === id) view.replacedBy = chain[0]
   }
   const again = await liar.open(t, bob.options)
-  await reaches(again, id, 'replaced')
-  const last = again.conversation(chain[1]!)
-  assert.deepEqual(last.info.unconfirmed?.members, [mallory.did])
-  await assert.rejects(last.send('secret'), { code: 'UnconfirmedMembers' })
-  assert.deepEqual(await readableWith(group, bob.did), [])
+  await joined(again, (await (await liar.open(t)).create({ members: [bob.did] })).id) // The list has been read by now.
+  const { info } = again.conversation(id)
+  assert.deepEqual([info.status, info.replacedBy], ['active', undefined])
+  assert.equal(again.conversation(chain[0]!).info.replaces, undefined)
 })
 
 test('a strict new device takes the members only from another device of its account', long, async t => {
   const { liar, alice, bob, mallory, id } = await Liar.start(t)
+  liar.lies.getConvos = (body: { conversations: { protected?: boolean }[] }) => {
+    for (const view of body.conversations) view.protected = true
+  }
   const phone = await liar.open(t, { did: bob.did, deviceId: 'phone', protection: 'strict' })
   const chat = await reaches(phone, id, 'active')
   await until(phone, 'change', () => chat.info.name === 'Climbing' && !chat.info.unconfirmed)

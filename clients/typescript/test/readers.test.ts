@@ -144,6 +144,8 @@ test('an invitation stays as it was shown, and accepting it takes nobody else', 
   hides = false
   const chat = (await open(t, first.options)).conversation(id)
   assert.deepEqual([chat.info.accepted, chat.info.invitedBy, chat.info.members.length], [false, undefined, 2])
+  assert(chat.info.acceptedElsewhere)
+  await assert.rejects(chat.decline(), { code: 'InvalidRequest' })
   await refuses(chat.send('secret'))
   assert.deepEqual(chat.info.unconfirmed?.members, [mallory.did])
   assert.deepEqual(await readableWith(spy, bob.did), [])

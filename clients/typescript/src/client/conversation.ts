@@ -225,6 +225,9 @@ export class Conversation {
 
   /** Declines an invitation. With `block`, the account that has sent it cannot invite this one again. */
   async decline({ block = false }: { block?: boolean } = {}): Promise<void> {
+    // A program that declines strangers must not leave its conversations when it gets a new device.
+    if (this.#info.acceptedElsewhere)
+      throw new CatbirdError('InvalidRequest', 'the account has accepted on another device; call leave() to leave')
     const inviter = block ? await this.#owner.call('inviter', this.id) : undefined
     await this.leave()
     if (inviter && inviter !== this.#owner.did) await this.#owner.call('block', inviter)

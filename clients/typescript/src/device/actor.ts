@@ -140,11 +140,14 @@ export class Actor {
     return this.#worker.starts.isNew
   }
 
-  /** Makes this the successor of a replaced conversation, once that has read its log. */
-  async inherit(predecessor: Actor): Promise<void> {
-    await predecessor.#awaitStep()
-    await this.#ensure(() => (this.isNew ? this.#worker.starts.notePredecessor(predecessor.state.current) : []))
-    this.wake()
+  /** Makes this the successor of a replaced conversation, if it can still become that. */
+  inherit(predecessor: Actor): Promise<void> {
+    return this.#ensure(() => this.#worker.starts.notePredecessor(predecessor.state.current))
+  }
+
+  /** Waits until the task has read what it knows of, but not for long. */
+  catchUp(): Promise<void> {
+    return this.#awaitStep()
   }
 
   /** Makes the next commit report a loss in the predecessor. */

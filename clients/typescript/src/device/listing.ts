@@ -93,9 +93,12 @@ export class Listing {
       await this.#fetchPage({ convoId: view.replaces }, depth + 1)
     if (view.replacedBy !== undefined) await actors.ensure([view.replacedBy])
     const [predecessor, successor] = [actors.find(view.replaces), actors.find(view.replacedBy)]
+    // An app follows the link as soon as it sees it, so the successor is bound first.
+    const heir = successor?.isNew && successor !== actor && !isLinked(view.id, successor) && this.#passesOn(actor) ? successor : undefined
+    await heir?.inherit(actor)
     const isPlain = !view.protected && !isProtected(actor)
     const keepsPredecessor = isLinked(view.replaces, actor) || (isPlain && !isProtected(predecessor))
-    const keepsSuccessor = !successor || isLinked(view.id, successor) || successor.isNew || !isProtected(actor)
+    const keepsSuccessor = !successor || isLinked(view.id, successor) || !isProtected(actor) || !this.#passesOn(actor)
     const links = {
       replaces: keepsPredecessor ? view.replaces : undefined,
       replacedBy: keepsSuccessor ? view.replacedBy : undefined,
@@ -103,8 +106,7 @@ export class Listing {
     this.timelines.observe(view)
     const carriesConsent = keepsPredecessor && predecessor?.state.current.info.accepted
     await actor.observe({ view: { ...view, ...links }, asOf }, carriesConsent)
-    if (successor?.isNew && successor !== actor && !isLinked(view.id, successor) && this.#passesOn(actor))
-      await successor.inherit(actor)
+    if (heir) await actor.catchUp().then(() => heir.inherit(actor))
   }
 
   /** Where protection is required, the members of a plain conversation count only if the user has accepted it here. */
@@ -112,7 +114,7 @@ export class Listing {
     const { protection, signer } = this.context
     const { info } = state.current
     const trustsPlain = !info.protected && protection !== 'required' && protection !== 'strict'
-    return info.accepted && (trustsPlain || hasBasis(state.current, signer.did))
+    return (info.accepted && trustsPlain) || hasBasis(state.current, signer.did)
   }
 
   /** Finds the conversations to which the account was added, and from which it was removed, while this device was away. */

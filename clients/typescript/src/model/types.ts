@@ -189,6 +189,8 @@ export interface ConversationInfo extends Profile {
   status: 'joining' | 'active' | 'broken' | 'replaced' | 'removed'
   /** False for an invitation, which shows no messages until accept() or send(). */
   accepted: boolean
+  /** Set for an invitation that the account has already accepted, according to the server. Only this device lacks proof. */
+  acceptedElsewhere?: true
   /** The account that has added this one. For a protected invitation, the signer of its welcome, if it has one. */
   invitedBy?: string
   /** Whether the conversation is from Catbird.direct, and has no third account. */

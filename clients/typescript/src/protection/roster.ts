@@ -23,6 +23,8 @@ export interface Roster {
   /** The part of `state` for which the device has proof. It is empty until the roster starts. */
   granted: Grant[]
   removed: Removal[]
+  /** The last admins that `granted` had, while it has none. */
+  lastAdmins?: string[]
   /** Whether bookmarks can still add to it. */
   provisional?: boolean
   /** The hash of the profile to show, and of the last one that was set without the role for it. */
@@ -76,7 +78,7 @@ export function removedSince({ removed }: Roster, did: string, since: number, wa
 
 /** Returns the roster after an event. `self` is the account of this device. */
 export function apply(before: Roster, event: RosterEvent, self: string): Roster {
-  const roster = succeed(change(before, event, self), self)
+  const roster = succeed(change(before, event, self), before, self)
   const isSettled = roster.provisional && (event.kind === 'encrypt' || unconfirmedIn(roster).length === 0)
   return isSettled ? { ...roster, provisional: undefined } : roster
 }
@@ -177,8 +179,11 @@ function take(roster: Roster, grants: Grant[], how: Omit<Removal, 'grant'>, self
   return { ...roster, granted: roster.granted.filter(grant => !lost.has(grant)), removed: removed.slice(-MAX_REMOVALS) }
 }
 
-/** Only the server knows who succeeds the last admin. */
-function succeed(roster: Roster, self: string): Roster {
-  if (!hasStarted(roster) || adminsIn(roster.granted).length > 0) return roster
-  return give(roster, minus(adminsIn(roster.state).map(admin), lockedIn(roster)), self)
+/** Only the server knows who succeeds the last admin. It cannot depose one who stays a member. */
+function succeed(roster: Roster, before: Roster, self: string): Roster {
+  if (!hasStarted(roster) || adminsIn(roster.granted).length > 0) return { ...roster, lastAdmins: undefined }
+  const lastAdmins = before.lastAdmins ?? adminsIn(before.granted)
+  const stays = lastAdmins.some(did => roster.granted.includes(member(did)))
+  const next = stays ? roster : give(roster, minus(adminsIn(roster.state).map(admin), lockedIn(roster)), self)
+  return { ...next, lastAdmins: adminsIn(next.granted).length > 0 ? undefined : lastAdmins }
 }

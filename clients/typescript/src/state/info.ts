@@ -76,6 +76,7 @@ function doubtsIn(snapshot: Snapshot, members: string[], self: string): Unconfir
   if (!hasStarted(roster)) return undefined
   const going = isRemoving(snapshot) ? roster.removed.filter(old => old.byUser).map(old => old.grant) : []
   const all = toLists(minus(unconfirmedIn(roster), going))
-  const doubts = { ...all, members: both(all.members, members), admins: both(all.admins, members) }
+  const admins = snapshot.info.directWith === undefined ? both(all.admins, members) : []
+  const doubts = { ...all, members: both(all.members, members), admins }
   return fromLists(doubts).length > 0 ? doubts : undefined
 }

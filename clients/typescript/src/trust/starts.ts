@@ -89,7 +89,7 @@ export class Starts {
   noteInvitation(pending: boolean, listed: string[], welcomed?: Welcomed): Patch {
     const { current } = this.state
     const { offer: old } = current
-    if (old && !isVacant(old, Date.now()))
+    if (old && !isVacant(old, Date.now()) && !(pending && old.kind === 'plain'))
       return old.endedAt === undefined ? [] : patchEvidence({ offer: { ...old, endedAt: undefined } })
     if (!welcomed && listed.length === 0) return []
     const { profile, ...shown } = welcomed ?? { grants: listed.map(member), withRoles: true, profile: undefined }
@@ -154,8 +154,9 @@ export class Starts {
     return current.info.messageCount === 0 && (isAlone ?? !hasBasis(current, this.#self))
   }
 
-  /** Notes the predecessor, whose log the device has read to its end. */
+  /** Notes the predecessor. Call it again once the device has read its log to the end. */
   notePredecessor(before: Snapshot): Patch {
+    if (!this.isNew && this.state.current.info.replaces !== before.info.id) return []
     const link = membership.replaces(before.info.id)
     const roster = rosterIn(before, this.#self)
     if (hasStarted(this.#roster)) return link
@@ -171,7 +172,8 @@ export class Starts {
       ...(lockedAt !== undefined && { lockedAt: 0 }),
     }))
     const log = this.state.current.rosterLog ?? NO_LOG
-    const rosterLog = { ...log, base: { ...log.base, removed: [...removed, ...log.base.removed] } }
+    const own = log.base.removed.filter(old => old.at > 0)
+    const rosterLog = { ...log, base: { ...log.base, removed: [...removed, ...own] } }
     return [link, patchEvidence({ rosterLog, offer: this.#accepted({ kind: 'successor', grants, provisional }) })]
   }
 

@@ -7,7 +7,9 @@ import { encodeCharter } from '../../src/protection/extension.js'
 import { cluster, identity, joined, methodOf, open } from './clients.js'
 import { engine } from './mls.js'
 
-const hide = (groupInfo: string) => `AAAA${groupInfo}`
+/** The prefix is no valid length, so the server never finds an extension by chance. */
+const PREFIX = '////////'
+export const hide = (groupInfo: string) => PREFIX + groupInfo
 
 export class Liar {
   /** Functions that change the response of a method in place. */
@@ -24,7 +26,7 @@ export class Liar {
     const method = methodOf(url)!
     if (method === 'createSession' && !this.#validates)
       body.features = body.features.filter((name: string) => name !== 'protectedConversations')
-    if (method === 'getGroupInfo') body.groupInfo = body.groupInfo.slice(4)
+    if (method === 'getGroupInfo') body.groupInfo = body.groupInfo.slice(PREFIX.length)
     this.lies[method]?.(body as never)
     return Response.json(body)
   }
@@ -53,7 +55,7 @@ export class Liar {
 /** Makes an external commit for any key, as only the server and members can. */
 export async function enter(signer: Signer, member: string, convoId: string): Promise<Commit> {
   const { groupInfo } = await cluster.call<{ groupInfo: string }>(member, 'getGroupInfo', { convoId })
-  return engine.joinExternally(signer, fromBase64(groupInfo.slice(4)))
+  return engine.joinExternally(signer, fromBase64(groupInfo.slice(PREFIX.length)))
 }
 
 /** Stores a commit in the name of `member`. With `added`, the server also lists that account from then on. */
