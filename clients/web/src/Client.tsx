@@ -55,7 +55,7 @@ export function Client({ account, onOpen }: { account: Account; onOpen: (me: Cat
   async function open() {
     current.current?.unwatch()
     await current.current?.me.close()
-    const me = await account.open({ readReceipts })
+    const me = await account.open({ readReceipts, protection: 'required' })
     current.current = { me, unwatch: watch(me, setState) }
     onOpen(me)
   }

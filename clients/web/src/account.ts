@@ -6,7 +6,7 @@ export interface Account {
   did: string
   /** The name of the IndexedDB database, and the prefix of the account's keys in localStorage. */
   storeName: string
-  open: (options: Pick<Options, 'readReceipts'>) => Promise<Catbird>
+  open: (options: Pick<Options, 'readReceipts' | 'protection'>) => Promise<Catbird>
   /** Returns the options for managing devices while this one cannot open. */
   options: () => Promise<AccountOptions>
   /** Starts a new session of the same account. */

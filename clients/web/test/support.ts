@@ -16,6 +16,8 @@ export interface PageOptions {
   device?: string
   /** Shows the cluster panel, and starts the conversation of Alice and Bob, as `make chat` does. */
   tour?: boolean
+  /** Runs before the app is loaded. */
+  prepare?: (page: Page) => Promise<unknown>
 }
 
 /** Returns a new browser profile. Its page errors, CSP violations and requests to other origins go to `problems`. */
@@ -63,9 +65,10 @@ export class Demo {
   }
 
   /** Like `open`, but does not wait. */
-  async visit(user: string, { size = 'desktop', device = 'laptop', tour }: PageOptions = {}): Promise<Page> {
+  async visit(user: string, { size = 'desktop', device = 'laptop', tour, prepare }: PageOptions = {}): Promise<Page> {
     const page = await (await watchedContext(this.browser, [this.cluster.url], this.problems)).newPage()
     await page.setViewportSize(SIZES[size])
+    await prepare?.(page)
     await page.goto(`${this.cluster.url}/?user=${user}&device=${device}${tour ? '' : '&plain'}`)
     return page
   }

@@ -1,22 +1,14 @@
-// The bars that ask for a decision, or explain why the user cannot write.
-import type { Conversation, Policy, Unconfirmed } from '@catbird/client'
+// The bars that explain why the user cannot write.
+import type { Conversation } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
 import { navigate, routeOf } from '../route.js'
 import { useInfo, useSession } from '../session.js'
-import { confirm } from '../ui/index.js'
 import { openDirect } from './block.js'
-import { formatList } from './format.js'
 import { useAction } from './hooks.js'
 import { Name } from './Name.js'
 import { may } from './rights.js'
 
-const PERMISSIONS: Record<keyof Policy, string> = {
-  add: 'add people',
-  remove: 'remove people',
-  profile: 'edit the group',
-}
-
-function Bar({ label, text, children }: { label: string; text: ComponentChildren; children?: ComponentChildren }) {
+export function Bar({ label, text, children }: { label: string; text: ComponentChildren; children?: ComponentChildren }) {
   return (
     <section class="chat-bar" aria-label={label}>
       <div>{text}</div>
@@ -25,104 +17,15 @@ function Bar({ label, text, children }: { label: string; text: ComponentChildren
   )
 }
 
-export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDeclined: () => void }) {
-  const { nameOf } = useSession()
-  const { invitedBy, direct } = useInfo(chat)
-  const [busy, run] = useAction()
-  const decline = async (block: boolean) => {
-    const title = `Block ${invitedBy ? nameOf(invitedBy) : 'the sender'}?`
-    const text = 'This declines the invitation, and they cannot invite you again. You can unblock them in the settings.'
-    if (block && !(await confirm({ title, text, action: 'Block' }))) return
-    await chat.decline({ block })
-    onDeclined()
-  }
+/** Takes the composer's place in a conversation whose members are only the server's word. */
+export function UnprotectedBar() {
   const text = (
     <>
-      <p>
-        <b>{invitedBy ? <Name did={invitedBy} /> : 'Somebody'}</b>{' '}
-        {direct ? 'wants to chat with you.' : 'invited you to this group.'}
-      </p>
-      <small>Until you accept, nobody sees whether you are online.</small>
+      <p>You cannot write here yet, because the server could add a reader to this conversation.</p>
+      <small>It becomes protected once all members have updated their apps, and its creator has been online.</small>
     </>
   )
-  return (
-    <Bar label="Invitation" text={text}>
-      <button
-        class="danger"
-        aria-disabled={busy}
-        onClick={() => {
-          run(() => decline(true))
-        }}
-      >
-        Block
-      </button>
-      <button
-        aria-disabled={busy}
-        onClick={() => {
-          run(() => decline(false))
-        }}
-      >
-        Decline
-      </button>
-      <button
-        class="primary"
-        aria-disabled={busy}
-        onClick={() => {
-          run(() => chat.accept())
-        }}
-      >
-        Accept
-      </button>
-    </Bar>
-  )
-}
-
-export function UnconfirmedBar({ chat, unconfirmed }: { chat: Conversation; unconfirmed: Unconfirmed }) {
-  const { me, nameOf } = useSession()
-  const [busy, run] = useAction()
-  const { members, admins, permissions } = unconfirmed
-  const names = (dids: string[]) => <b>{formatList(dids.map(nameOf))}</b>
-  const removeAll = async () => {
-    for (const did of members) await chat.remove(did)
-  }
-  const text = (
-    <>
-      {members.length > 0 && (
-        <p>This device has no proof that a member added {names(members)}. It sends them nothing until you approve.</p>
-      )}
-      {admins.length > 0 && <p>This device has no proof that an admin appointed {names(admins)}.</p>}
-      {permissions.length > 0 && (
-        <p>
-          This device has no proof that an admin allowed everybody to{' '}
-          {formatList(permissions.map(name => PERMISSIONS[name]))}.
-        </p>
-      )}
-      <small>If you are unsure, ask a member that you trust.</small>
-    </>
-  )
-  return (
-    <Bar label="Unconfirmed changes" text={text}>
-      {members.length > 0 && may(chat.info, me.did, 'remove') && (
-        <button
-          class="danger"
-          aria-disabled={busy}
-          onClick={() => {
-            run(removeAll)
-          }}
-        >
-          Remove
-        </button>
-      )}
-      <button
-        aria-disabled={busy}
-        onClick={() => {
-          run(() => chat.approve(unconfirmed))
-        }}
-      >
-        Approve
-      </button>
-    </Bar>
-  )
+  return <Bar label="Not protected" text={text} />
 }
 
 /** Takes the composer's place in a conversation that is removed, replaced or broken. */

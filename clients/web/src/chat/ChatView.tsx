@@ -8,12 +8,13 @@ import { useInfo, useSession } from '../session.js'
 import { titleOf } from '../titles.js'
 import { Avatar, Icon } from '../ui/index.js'
 import { Activity } from './Activity.js'
-import { AloneBar, ClosedBar, InvitationBar, UnconfirmedBar } from './Bars.js'
+import { AloneBar, ClosedBar, UnprotectedBar } from './Bars.js'
 import { Composer } from './Composer.js'
 import { Details } from './Details.js'
 import { draftOf } from './draft.js'
 import { count } from './format.js'
-import { canWrite, isInvitation, isMember } from './rights.js'
+import { InvitationBar, UnconfirmedBar } from './Questions.js'
+import { canWrite, isInvitation, isMember, isOpen } from './rights.js'
 import { plain } from './text.js'
 import { Timeline } from './Timeline.js'
 import { Viewport } from './viewport.js'
@@ -25,7 +26,7 @@ interface Props {
 
 function subtitleOf(info: ConversationInfo): string {
   if (!isMember(info)) return 'Ended'
-  if (!info.accepted) return info.direct ? 'Invitation' : `Invitation · ${count(info.members.length, 'member')}`
+  if (!info.accepted && !info.acceptedElsewhere) return info.direct ? 'Invitation' : `Invitation · ${count(info.members.length, 'member')}`
   return info.direct ? 'Direct chat' : count(info.members.length, 'member')
 }
 
@@ -84,6 +85,8 @@ export function ChatView({ chat, onBack }: Props) {
         <Composer chat={chat} viewport={viewport} />
       ) : isInvitation(info) ? (
         <InvitationBar chat={chat} onDeclined={onLeft} />
+      ) : isOpen(info) ? (
+        <UnprotectedBar />
       ) : (
         <ClosedBar chat={chat} />
       )}

@@ -12,7 +12,8 @@ import { excerpt, isEmojiOnly, plain, toSpans } from './text.js'
 const FIRST_LINES = 24
 const MAX_REACTIONS = 24
 const FAILURES: Record<string, string | undefined> = {
-  UnconfirmedMembers: 'Not sent, because a member is unconfirmed.',
+  UnconfirmedMembers: 'Not sent, because you have yet to approve a member.',
+  NotProtected: 'Not sent, because the conversation is not protected.',
   NotMember: 'Not sent, because you are no longer a member.',
   ConvoReplaced: 'Not sent, because the conversation has moved.',
   MessageTooLarge: 'Not sent, because it is too large.',
@@ -106,6 +107,11 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
         )}
       </div>
       {entry.reactions.length > 0 && <Reactions chat={chat} entry={entry} writable={writable} />}
+      {entry.missedBy && (
+        <div class="failure">
+          Not delivered to {formatList(entry.missedBy.map(nameOf))}, who had no device in this conversation.
+        </div>
+      )}
       {entry.status === 'failed' && (
         <div class="failure" role="alert">
           <span title={entry.error?.message}>{explainFailure(entry.error)}</span>

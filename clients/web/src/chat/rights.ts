@@ -4,8 +4,11 @@ import type { ConversationInfo, Policy } from '@catbird/client'
 /** The policy of a conversation that is not protected. */
 const PLAIN: Policy = { add: 'members', remove: 'admins', profile: 'admins' }
 
-export const canWrite = ({ accepted, status }: ConversationInfo): boolean =>
+export const isOpen = ({ accepted, status }: ConversationInfo): boolean =>
   accepted && (status === 'active' || status === 'joining')
+
+/** The app requires protection. */
+export const canWrite = (info: ConversationInfo): boolean => isOpen(info) && info.protected
 
 export const isMember = ({ status }: ConversationInfo): boolean => status !== 'removed' && status !== 'replaced'
 

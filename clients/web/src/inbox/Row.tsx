@@ -25,6 +25,7 @@ export function Link({ to, route, children }: { to: string; route: string; child
 
 function previewOf(info: ConversationInfo, { me, nameOf }: Session): string {
   if (isInvitation(info)) {
+    if (info.acceptedElsewhere) return 'Check the members to continue'
     if (info.direct) return 'Wants to chat with you'
     return info.invitedBy ? `Invited by ${nameOf(info.invitedBy)}` : 'You are invited'
   }
