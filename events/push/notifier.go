@@ -3,7 +3,8 @@
 //
 // A message costs one map update. Five seconds later, the [Notifier] of the node that stored it
 // reads which members have not read it. It reads a busy conversation at most once in five
-// seconds, however many messages arrive.
+// seconds, however many messages arrive. A conversation whose read is slow or fails is set apart,
+// so that it does not delay the others.
 //
 // Each account has at most one waiting notification for each conversation: a newer one replaces it.
 // Throttling and a failing webhook therefore delay notifications but do not drop them. They are
@@ -81,6 +82,8 @@ type Notifier struct {
 	convos map[string]*convo
 	// waitingSince is the time of the oldest message behind a waiting notification, or earlier.
 	waitingSince time.Time
+	slowReading  bool // until the result has been taken from slowDone
+	slowDone     chan slowRead
 
 	// These fields are used only by run, and by Stop after run has returned.
 	waiting     map[recipient]waitingNotification
@@ -108,7 +111,10 @@ type convo struct {
 	due      newestMessages // messages that are older than readDelay
 	lastRead time.Time
 	newlyDue time.Time // like due.since, for the messages that became due after dueConvos
+	strikes  int       // see readPatience
 }
+
+func (c *convo) isDue(now time.Time) bool { return c.due.seq > 0 && now.Sub(c.lastRead) >= readDelay }
 
 // period contains the messages of one tick.
 type period struct {
@@ -159,6 +165,7 @@ func Start(cfg Config) *Notifier {
 		cfg: cfg, cancel: cancel,
 		sent: outcomes.WithLabelValues("sent"), failed: outcomes.WithLabelValues("failed"), dropped: outcomes.WithLabelValues("dropped"),
 		convos: map[string]*convo{}, waiting: map[recipient]waitingNotification{}, throttled: map[string]time.Time{},
+		slowDone: make(chan slowRead, 1),
 	}
 	n.running.Go(func() { n.run(ctx) })
 	return n
@@ -222,7 +229,8 @@ func (n *Notifier) run(ctx context.Context) {
 		if ctxwait.Sleep(ctx, wait); ctx.Err() != nil {
 			return
 		}
-		if err := n.report(ctx, time.Now()); err != nil && ctx.Err() == nil {
+		err := n.report(ctx, time.Now())
+		if n.startSlowRead(ctx, time.Now()); err != nil && ctx.Err() == nil {
 			wait = retry.NextBackOff()
 			n.cfg.Logger.Warn("push notifications delayed", "waiting", len(n.waiting), "retry_in", wait, "error", err)
 			continue
@@ -234,13 +242,11 @@ func (n *Notifier) run(ctx context.Context) {
 
 // report reads the conversations and sends the notifications that are due at now.
 func (n *Notifier) report(ctx context.Context, now time.Time) error {
+	n.finishSlowRead(now)
+	due, byStrikes := n.dueConvos(now)
 	var err error
-	due := n.dueConvos(now)
-	for ids := range slices.Chunk(slices.Collect(maps.Keys(due)), readBatch) {
-		if err != nil || len(n.waiting) >= maxWaiting {
-			break
-		}
-		err = n.read(ctx, ids, due, now)
+	for strikes := 0; strikes < slowStrikes && err == nil; strikes++ {
+		err = n.readBatches(ctx, byStrikes[strikes], batchSizes[strikes], due, now)
 	}
 	err = errors.Join(err, n.send(ctx, now))
 	var since time.Time
@@ -253,34 +259,48 @@ func (n *Notifier) report(ctx context.Context, now time.Time) error {
 	return err
 }
 
-// dueConvos returns the conversations to read, and forgets those without new messages.
-func (n *Notifier) dueConvos(now time.Time) map[string]newestMessages {
+// dueConvos returns the conversations to read, apart from slow ones, and forgets those without new messages.
+func (n *Notifier) dueConvos(now time.Time) (due map[string]newestMessages, byStrikes [slowStrikes][]string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	due := map[string]newestMessages{}
+	due = map[string]newestMessages{}
 	for id, c := range n.convos {
 		c.age(now)
-		if c.due.seq == 0 && len(c.recent) == 0 {
+		slow := c.strikes == slowStrikes
+		if c.due.seq == 0 && len(c.recent) == 0 && (!slow || now.Sub(c.lastRead) > slowMemory) {
 			delete(n.convos, id)
-		} else if c.due.seq > 0 && now.Sub(c.lastRead) >= readDelay {
-			due[id], c.newlyDue = c.due, time.Time{}
+		} else if c.isDue(now) && !slow {
+			due[id], c.newlyDue, byStrikes[c.strikes] = c.due, time.Time{}, append(byStrikes[c.strikes], id)
 		}
 	}
-	return due
+	return due, byStrikes
 }
 
-// read turns the due messages of some conversations into waiting notifications.
-func (n *Notifier) read(ctx context.Context, ids []string, due map[string]newestMessages, now time.Time) error {
-	seqs := make([]int64, len(ids))
-	for i, id := range ids {
-		seqs[i] = due[id].seq
+// readBatches reads conversations. After a read that was given up, the rest wait for the next tick.
+func (n *Notifier) readBatches(ctx context.Context, convos []string, size int, due map[string]newestMessages, now time.Time) error {
+	for ids := range slices.Chunk(convos, size) {
+		if len(n.waiting) >= maxWaiting {
+			break
+		}
+		seqs := make([]int64, len(ids))
+		for i, id := range ids {
+			seqs[i] = due[id].seq
+		}
+		counts, err := n.readQuickly(ctx, ids, seqs)
+		if errors.Is(err, errSlow) {
+			n.strike(ids...)
+			break
+		}
+		if err != nil {
+			return err
+		}
+		n.enqueue(ids, due, counts, now)
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	counts, err := n.cfg.Store.Unread(ctx, ids, seqs)
-	if err != nil {
-		return err
-	}
+	return nil
+}
+
+// enqueue turns the due messages of conversations that were read into waiting notifications.
+func (n *Notifier) enqueue(ids []string, due map[string]newestMessages, counts []persistence.UnreadCount, now time.Time) {
 	for _, u := range counts {
 		messages := due[u.Convo]
 		if seq := messages.lastSeqFromOthers(u.DID); seq > 0 {
@@ -296,13 +316,12 @@ func (n *Notifier) read(ctx context.Context, ids []string, due map[string]newest
 	for _, id := range ids {
 		n.waitingSince = earliest(n.waitingSince, due[id].since)
 		c := n.convos[id]
-		if c.lastRead = now; c.newlyDue.IsZero() {
+		if c.lastRead, c.strikes = now, 0; c.newlyDue.IsZero() {
 			c.due = newestMessages{}
 		} else { // more messages became due during the read
 			c.due.since = c.newlyDue
 		}
 	}
-	return nil
 }
 
 // send repeats the request that failed, and then sends the waiting notifications of the accounts

@@ -2,6 +2,7 @@ package push
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -66,7 +67,7 @@ func (n *Notifier) fallBack(ctx context.Context, recipients []recipient, earlier
 		pending[to.did] = true
 	}
 	for _, m := range earlier {
-		counts, err := n.cfg.Store.Unread(ctx, []string{m.Convo}, []int64{m.Seq})
+		counts, err := n.unreadUpTo(ctx, m, recipients)
 		if err != nil {
 			return err
 		}
@@ -84,4 +85,19 @@ func (n *Notifier) fallBack(ctx context.Context, recipients []recipient, earlier
 		}
 	}
 	return nil
+}
+
+// unreadUpTo returns the members who have not read m. In a slow conversation, it assumes that of all
+// recipients, because a needless notification is better than a lost one.
+func (n *Notifier) unreadUpTo(ctx context.Context, m persistence.RecentMessage, recipients []recipient) (counts []persistence.UnreadCount, err error) {
+	if !n.isSlow(m.Convo) {
+		if counts, err = n.readQuickly(ctx, []string{m.Convo}, []int64{m.Seq}); !errors.Is(err, errSlow) {
+			return counts, err
+		}
+		n.strike(m.Convo)
+	}
+	for _, to := range recipients {
+		counts = append(counts, persistence.UnreadCount{DID: to.did, Convo: to.convo, Count: n.waiting[to].Unread})
+	}
+	return counts, nil
 }
