@@ -1853,7 +1853,7 @@ paths:
         - Draining
   /xrpc/blue.catbird.mls.getMembers:
     get:
-      description: Lists members with their devices.
+      description: 'Lists members with their devices: all of them, or with `since` those who have changed.'
       operationId: getMembers
       parameters:
         - in: query
@@ -1864,18 +1864,40 @@ paths:
             maxLength: 256
             pattern: ^[!-~]+$
             type: string
+        - in: query
+          name: since
+          required: false
+          schema:
+            description: The cursor of an earlier response to this account about this conversation. Any other value returns the whole list.
+            type: string
       responses:
         "200":
           content:
             application/json:
               schema:
                 properties:
+                  admins:
+                    description: 'With partial: all admins, including those who are not in members.'
+                    items:
+                      type: string
+                    type: array
+                  cursor:
+                    description: Send it as since in the next call. Nodes of release 0.3 omit it.
+                    type: string
                   epoch:
                     format: int64
                     type: integer
                   members:
                     items:
                       $ref: '#/components/schemas/memberDevicesView'
+                    type: array
+                  partial:
+                    description: If true, members has only those who have joined or changed, each with all of its devices. Otherwise it replaces the whole list.
+                    type: boolean
+                  removed:
+                    description: 'With partial: the accounts that have left. It can name one that was never listed.'
+                    items:
+                      type: string
                     type: array
                 required:
                   - members
@@ -3998,7 +4020,7 @@ components:
                 - lastSeq
                 - epoch
               type: object
-            - description: Members, devices or other properties changed, or you were removed. Call getConvos and getMembers.
+            - description: Members, devices or other properties changed, or you were removed. Call getConvos, and getMembers with `since`.
               properties:
                 $type:
                   enum:

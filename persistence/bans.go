@@ -24,5 +24,5 @@ type Ban struct {
 	CreatedAt time.Time `json:"createdAt"`
 }
 
-// BansVersion is the number of bans and a checksum of their times.
-type BansVersion struct{ Count, Checksum int64 }
+// BansVersion is a random number, or 0 if there has never been a ban.
+type BansVersion int64

@@ -61,8 +61,8 @@ type DecisionKey struct{ Account, Subject string }
 // Key returns the key of d.
 func (d Decision) Key() DecisionKey { return DecisionKey{d.Account, d.Action.Subject()} }
 
-// DecisionsVersion is the number of decisions and a checksum of their times.
-type DecisionsVersion struct{ Count, Checksum int64 }
+// DecisionsVersion is a random number, or 0 if there has never been a decision.
+type DecisionsVersion int64
 
 // RestoredBanReason is the reason of a ban that ApplyDecision has repeated. Decisions have no reasons.
 const RestoredBanReason = "repeated after a restore"

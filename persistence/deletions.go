@@ -2,7 +2,9 @@ package persistence
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"catbird/conversation"
@@ -53,10 +55,11 @@ const PrefixSize = 4096
 
 // Erasable is a row of the log that is about to become a tombstone.
 type Erasable struct {
-	ID, Sender string
-	Kind       conversation.Kind
-	Seq        int64
-	Prefix     []byte // the start of the ciphertext
+	ID, Convo, Sender string
+	Kind              conversation.Kind
+	Seq               int64
+	Silent            bool
+	Prefix            []byte // the start of the ciphertext
 }
 
 // ReportTag returns the message's report tag, or nil. It calls whole for the ciphertext if the
@@ -71,27 +74,57 @@ func (e Erasable) ReportTag(whole func() ([]byte, error)) ([]byte, error) {
 	return bytes.Clone(tag), err
 }
 
-// UnreadErasures counts the erased messages that each member has not read. Stores keep no read
-// position. But unread messages are always the newest ones, so a message is unread if the member's
-// count exceeds the number of later messages by others.
+// Reader is a member who has unread messages.
+type Reader struct {
+	UnreadCount
+	// Position is the seq up to which the member has read. It is nil if the member's count was last
+	// changed by an earlier release, or with the legacy server.
+	Position *int64
+}
+
+// UnreadErasures counts the erased messages of one conversation that each member has not read. For a
+// member without a position, it needs the log: unread messages are always the newest ones, so a message
+// is unread if the member's count exceeds the number of later messages by others.
 type UnreadErasures struct {
 	// Counts is the result, by member. Members without such a message are missing.
 	Counts map[string]int64
 
 	erased        map[string]bool
+	seqs          []int64 // of erased, sorted
 	unread        []UnreadCount
 	later         int64
 	laterBySender map[string]int64
 }
 
-// NewUnreadErasures starts a count for the members who have unread messages.
-func NewUnreadErasures(erased []Erasable, unread []UnreadCount) *UnreadErasures {
-	u := &UnreadErasures{Counts: map[string]int64{}, erased: map[string]bool{}, unread: unread, laterBySender: map[string]int64{}}
-	for _, e := range erased {
-		u.erased[e.ID] = true
+// NewUnreadErasures counts for the readers who have a position.
+func NewUnreadErasures(erased []Erasable, readers []Reader) *UnreadErasures {
+	u := &UnreadErasures{Counts: map[string]int64{}, erased: map[string]bool{}, laterBySender: map[string]int64{}}
+	bySender := map[string][]int64{}
+	for _, e := range slices.SortedFunc(slices.Values(erased), func(a, b Erasable) int { return cmp.Compare(a.Seq, b.Seq) }) {
+		if !e.Silent && !u.erased[e.ID] {
+			u.erased[e.ID], u.seqs, bySender[e.Sender] = true, append(u.seqs, e.Seq), append(bySender[e.Sender], e.Seq)
+		}
+	}
+	for _, r := range readers {
+		if r.Position == nil {
+			u.unread = append(u.unread, r.UnreadCount)
+		} else if n := countAfter(u.seqs, *r.Position) - countAfter(bySender[r.DID], *r.Position); n > 0 {
+			u.Counts[r.DID] = n
+		}
 	}
 	return u
 }
+
+func countAfter(sorted []int64, seq int64) int64 {
+	i, _ := slices.BinarySearch(sorted, seq+1)
+	return int64(len(sorted) - i)
+}
+
+// NeedsLog reports whether Counts is complete only after the calls of Visit.
+func (u *UnreadErasures) NeedsLog() bool { return len(u.unread) > 0 && len(u.seqs) > 0 }
+
+// Oldest returns the seq of the oldest erased message. NeedsLog must be true.
+func (u *UnreadErasures) Oldest() int64 { return u.seqs[0] }
 
 // Visit must be called for each message that is not silent, from the newest one back to the oldest
 // erased one.

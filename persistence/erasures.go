@@ -30,10 +30,11 @@ type Erasures interface {
 	// conversation, and ends its uploads. more is false if none are left.
 	EraseAccountRows(ctx context.Context, account string, limit int) (more bool, err error)
 
-	// AbandonedConvos examines limit conversations after an id, and returns those for which PurgeConvo
-	// has work. next is the id to continue after, or "" at the end. It examines none while the legacy
-	// server uses the database.
-	AbandonedConvos(ctx context.Context, after string, kept time.Duration, limit int) (ids []string, next string, err error)
+	// AbandonedConvos examines up to limit conversations that a member has left at least kept ago, and
+	// returns those for which PurgeConvo has work. It does not examine one that has members again until the
+	// next of them leaves. after and next are zero at the start and at the end. It examines none while the
+	// legacy server uses the database.
+	AbandonedConvos(ctx context.Context, after Departure, kept time.Duration, limit int) (ids []string, next Departure, err error)
 	// PurgeConvo deletes a part of a conversation that everybody has left, and reports whether more
 	// remains. It does nothing to any other conversation.
 	//
@@ -61,6 +62,12 @@ type SentRange struct {
 
 // SentWindow is the width of a [SentRange] that one call can handle. The log has no index by sender.
 const SentWindow = 2000
+
+// Departure is a conversation, and when a member has last left it.
+type Departure struct {
+	At    time.Time
+	Convo string
+}
 
 // Purge is the input of [Erasures.PurgeConvo].
 type Purge struct {

@@ -37,6 +37,7 @@ type Store interface {
 	Decisions
 	LiveUploads
 	Exports
+	Jobs
 	Operations
 }
 
@@ -131,8 +132,9 @@ type Reads interface {
 	Unread(ctx context.Context, convos []string, seqs []int64) ([]UnreadCount, error)
 	// Convo returns a conversation as the caller sees it.
 	Convo(ctx context.Context, convo, caller string) (ConvoView, error)
-	// Roster returns the members of a conversation with their roles.
-	Roster(ctx context.Context, convo, caller string) (Roster, error)
+	// Roster returns the members of a conversation with their roles. If since is the Cursor of an earlier
+	// Roster, the result may be partial. Any other value selects the whole list.
+	Roster(ctx context.Context, convo, caller, since string) (Roster, error)
 	// Accepted reports whether a current or former member has accepted its latest membership.
 	Accepted(ctx context.Context, convo, caller string) (bool, error)
 	// GroupInfo returns the GroupInfo of the current epoch, or GroupInfoNotFound.

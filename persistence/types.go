@@ -187,24 +187,6 @@ type MemberView struct {
 	AddedBy  string // "" if unknown
 }
 
-// Roster is the list of a conversation's active members, in the order in which they joined.
-type Roster struct {
-	Epoch     int64
-	Creator   string
-	Protected bool
-	Admins    []string // as listed in the extension of a protected conversation
-	Direct    bool
-	Members   []RosterMember
-}
-
-// RosterMember is an active member with its consent.
-type RosterMember struct {
-	MemberView
-	Invited bool
-	// BlocksCaller is true if the member's block of the caller's account hides the invitation.
-	BlocksCaller bool
-}
-
 // Membership is an account's membership in a conversation, with the conversation's state at the
 // time of the read.
 type Membership struct {
@@ -411,6 +393,9 @@ type Retention struct {
 	PendingWelcomes time.Duration
 	// Sessions is how long sessions are kept after they end.
 	Sessions time.Duration
+	// SweepInterval is the shortest time between two calls, on any nodes, that examine the next
+	// conversations for work that no index finds. With 0, every call does.
+	SweepInterval time.Duration
 }
 
 // CleanupCounts reports how many rows a DeleteExpired call deleted, and in how many conversations

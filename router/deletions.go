@@ -33,7 +33,7 @@ func (rt *Router) deleteMessages(r *request, in *deleteMessagesInput) (deleteMes
 	if err = rt.config.Store.DeleteMessages(r.ctx, d); !errors.Is(err, conversation.ErrNotAuthor) {
 		return deleteMessagesOutput{}, err
 	}
-	roster, err := rt.config.Store.Roster(r.ctx, convo, r.caller)
+	roster, err := rt.config.Store.Roster(r.ctx, convo, r.caller, "")
 	if err != nil {
 		return deleteMessagesOutput{}, err
 	}

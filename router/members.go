@@ -45,6 +45,7 @@ func (rt *Router) leaveConvo(r *request, in *leaveConvoInput) (changeResult, err
 
 type getMembersInput struct {
 	ConvoID string `json:"convoId" xrpc:"required"`
+	Since   string `json:"since"`
 }
 
 type memberDevicesView struct {
@@ -59,26 +60,38 @@ type memberDevicesView struct {
 type getMembersOutput struct {
 	Members []memberDevicesView `json:"members"`
 	Epoch   int64               `json:"epoch"`
+	Cursor  string              `json:"cursor,omitempty"`
+	Partial bool                `json:"partial,omitempty"`
+	Removed []string            `json:"removed,omitempty"`
+	Admins  []string            `json:"admins,omitempty"`
 }
 
 // getMembers returns the accounts and devices that belong in the MLS group. It reads the devices
-// last, so that the list includes every device that had joined by the returned epoch.
+// last, so that the list includes every device that had joined by the returned epoch, or had changed by the cursor.
 func (rt *Router) getMembers(r *request, in *getMembersInput) (getMembersOutput, error) {
 	convo, err := r.setConvo(in.ConvoID)
 	if err != nil {
 		return getMembersOutput{}, err
 	}
-	v, err := rt.config.Store.Roster(r.ctx, convo, r.caller)
+	v, err := rt.config.Store.Roster(r.ctx, convo, r.caller, in.Since)
 	if err != nil {
 		return getMembersOutput{}, err
 	}
-	dids := make([]string, len(v.Members))
-	for i, m := range v.Members {
+	admins := adminsOf(v)
+	out := getMembersOutput{Members: []memberDevicesView{}, Epoch: v.Epoch, Cursor: v.Cursor, Partial: v.Partial, Removed: v.Removed}
+	if v.Partial {
+		out.Admins = admins
+	}
+	changed := slices.DeleteFunc(v.Members, func(m persistence.RosterMember) bool { return !m.Changed })
+	if len(changed) == 0 {
+		return out, nil
+	}
+	dids := make([]string, len(changed))
+	for i, m := range changed {
 		dids[i] = m.DID
 	}
 	devices, err := rt.devicesOf(r, dids...)
-	out, admins := getMembersOutput{Epoch: v.Epoch}, adminsOf(v)
-	for _, m := range v.Members {
+	for _, m := range changed {
 		if m.BlocksCaller && err == nil {
 			devices[m.DID] = []deviceView{}
 		}

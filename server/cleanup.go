@@ -59,6 +59,7 @@ func newCleaner(store cleanupStore, commits time.Duration, log *slog.Logger, reg
 		store: store, log: log.With("component", "housekeeping"),
 		retention: persistence.Retention{
 			Commits: commits, Requests: keepRequests, Welcomes: keepWelcomes, PendingWelcomes: keepPendingWelcomes, Sessions: keepSessions,
+			SweepInterval: cleanupInterval,
 		},
 		runs: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "housekeeping_runs_total", Help: "Batches of expired rows that this node tried to delete, by outcome.",

@@ -22,8 +22,8 @@ const (
 	fileRetry = 10 * time.Minute
 	// filePause is the shortest time between two runs, however many requests delete files.
 	filePause = 200 * time.Millisecond
-	// A node looks for files without a record within an hour of its start, and then once a day.
-	firstSweep    = time.Hour
+	// One node looks for files without a record once a day. Each asks for its turn at least once an hour.
+	sweepPoll     = time.Hour
 	sweepInterval = 24 * time.Hour
 	sweepTimeout  = 6 * time.Hour
 )
@@ -66,9 +66,12 @@ func (c *fileCleaner) run(ctx context.Context, guard *files.Guard) {
 }
 
 // runSweeps deletes files without a record until ctx is done.
-func (c *fileCleaner) runSweeps(ctx context.Context, guard *files.Guard) {
-	for wait := rand.N(firstSweep); pauseFor(ctx, wait, nil) && awaitOwned(ctx, guard); wait = sweepInterval {
-		_, err := c.sweep(ctx, guard, 0)
+func (c *fileCleaner) runSweeps(ctx context.Context, guard *files.Guard, jobs persistence.Jobs) {
+	for pauseFor(ctx, rand.N(sweepPoll), nil) && awaitOwned(ctx, guard) {
+		taken, err := jobs.TakeTurn(ctx, "sweep files", sweepInterval)
+		if taken {
+			_, err = c.sweep(ctx, guard, 0)
+		}
 		c.report(ctx, err)
 	}
 }

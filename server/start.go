@@ -80,7 +80,7 @@ func (s *Server) start(ctx context.Context) error {
 		if s.files != nil {
 			background.Go(func() { s.files.Run(run) })
 			background.Go(func() { s.fileCleaner.run(run, s.files) })
-			background.Go(func() { s.fileCleaner.runSweeps(run, s.files) })
+			background.Go(func() { s.fileCleaner.runSweeps(run, s.files, s.store) })
 		}
 		background.Go(func() { s.eraser.Run(run) })
 		background.Go(func() { s.eraser.RunSweeps(run) })

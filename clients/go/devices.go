@@ -1,9 +1,11 @@
 package catbird
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"net/url"
+	"slices"
 	"time"
 )
 
@@ -99,12 +101,45 @@ func (a *Caller) RemoveDevice(ctx context.Context, deviceID string) error {
 type Members struct {
 	Members []Member `json:"members"`
 	Epoch   int64    `json:"epoch"`
+	Cursor  string   `json:"cursor"` // for [Caller.UpdateMembers]
 }
 
 // GetMembers returns the members of a conversation with their devices.
 func (a *Caller) GetMembers(ctx context.Context, convoID string) (out Members, err error) {
 	err = a.query(ctx, "getMembers", url.Values{"convoId": {convoID}}, &out)
 	return out, err
+}
+
+// UpdateMembers is like GetMembers, but transfers only what has changed since known, which is an
+// earlier result of either method. It does not modify known.
+func (a *Caller) UpdateMembers(ctx context.Context, convoID string, known Members) (Members, error) {
+	var out struct {
+		Members []Member `json:"members"`
+		Epoch   int64    `json:"epoch"`
+		Cursor  string   `json:"cursor"`
+		Partial bool     `json:"partial"`
+		Removed []string `json:"removed"`
+		Admins  []string `json:"admins"`
+	}
+	if err := a.query(ctx, "getMembers", url.Values{"convoId": {convoID}, "since": {known.Cursor}}, &out); err != nil {
+		return Members{}, err
+	}
+	if out.Partial {
+		replaced := map[string]bool{}
+		for _, did := range out.Removed {
+			replaced[did] = true
+		}
+		for _, m := range out.Members {
+			replaced[m.DID] = true
+		}
+		for _, m := range known.Members {
+			if m.Admin = slices.Contains(out.Admins, m.DID); !replaced[m.DID] {
+				out.Members = append(out.Members, m)
+			}
+		}
+		slices.SortFunc(out.Members, func(a, b Member) int { return cmp.Or(a.JoinedAt.Compare(b.JoinedAt), cmp.Compare(a.DID, b.DID)) })
+	}
+	return Members{Members: out.Members, Epoch: out.Epoch, Cursor: out.Cursor}, nil
 }
 
 // GroupInfo is the MLS GroupInfo of an epoch.

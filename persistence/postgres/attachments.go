@@ -29,7 +29,9 @@ const pruneAttachmentsSQL = `
 DELETE FROM catbird_attachments WHERE convo_id = @convo AND account = @account AND upload_id = ANY(@ids::text[]) AND expires_at <= now()`
 
 // detachSQL ends the attachments of deleted messages. A trigger makes uploads expire that have no other.
-const detachSQL = `DELETE FROM catbird_attachments WHERE convo_id = @convo AND seq = ANY(ARRAY(SELECT seq FROM messages WHERE id = ANY(@ids::text[])))`
+const detachSQL = `
+DELETE FROM catbird_attachments WHERE ctid = ANY(ARRAY(SELECT a.ctid FROM unnest(@convos::text[], @seqs::bigint[]) u (convo, seq)
+	CROSS JOIN LATERAL (SELECT ctid FROM catbird_attachments WHERE convo_id = u.convo AND seq = u.seq OFFSET 0) a))`
 
 func queueAttachments(b *pgx.Batch, wb *conversation.WriteBatch) {
 	row := wb.RowWithAttachments()

@@ -17,8 +17,7 @@ ON CONFLICT (account) DO UPDATE SET reason = coalesce(nullif(excluded.reason, ''
 
 	listBansSQL = `SELECT account, reason, created_at FROM catbird_bans WHERE account > @after ORDER BY account LIMIT @limit`
 
-	bansVersionSQL = `
-SELECT count(*), coalesce(sum((extract(epoch FROM created_at) * 1000000)::bigint % 1000000007), 0)::bigint FROM catbird_bans`
+	versionSQL = `SELECT coalesce((SELECT version FROM catbird_versions WHERE name = @table), 0)`
 )
 
 // Ban bans an account.
@@ -42,9 +41,11 @@ func (s *Store) ListBans(ctx context.Context, after string, limit int) ([]persis
 
 // BansVersion returns a value that changes with the bans.
 func (s *Store) BansVersion(ctx context.Context) (persistence.BansVersion, error) {
-	rows, err := selectAll[persistence.BansVersion](ctx, s, "check the bans", reads, bansVersionSQL)
-	if err != nil {
-		return persistence.BansVersion{}, err
-	}
-	return rows[0], nil
+	version, err := s.versionOf(ctx, "check the bans", "catbird_bans")
+	return persistence.BansVersion(version), err
+}
+
+func (s *Store) versionOf(ctx context.Context, operation, table string) (version int64, err error) {
+	err = s.queryRow(ctx, s.main, operation, reads, versionSQL, []any{pgx.NamedArgs{"table": table}}, func(row pgx.Row) error { return row.Scan(&version) })
+	return version, err
 }

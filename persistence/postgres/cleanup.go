@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -25,7 +26,7 @@ const sweepFactor = 10
 
 // DeleteExpired deletes one batch of each kind of expired rows. It also checks the next
 // conversations for old commits, and for unread counts that a crashed node did not
-// update; it continues where the last call stopped. The lock belongs to a connection, so
+// update; it continues where the last node stopped. The lock belongs to a connection, so
 // it is released if the node crashes.
 func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batch int) (counts persistence.CleanupCounts, err error) {
 	st, err := s.requirePrepared()
@@ -76,12 +77,15 @@ type cleanup struct {
 }
 
 func (c *cleanup) run() error {
-	for _, step := range []func() error{c.deleteMessages, c.deleteTombstones, c.deleteWithoutLock, c.deleteUnusedWelcomes, c.sweep} {
+	for _, step := range []func() error{c.deleteMessages, c.deleteTombstones, c.deleteWithoutLock} {
 		if err := step(); err != nil {
 			return err
 		}
 	}
-	return nil
+	if err := c.resume("sweep welcomes", c.deleteUnusedWelcomes); err != nil {
+		return err
+	}
+	return c.resume("sweep conversations", c.sweep)
 }
 
 func (c *cleanup) sendWithRetry(operation string, build func(*pgx.Batch)) error {
@@ -186,13 +190,10 @@ CROSS JOIN LATERAL (
 WHERE g.epoch < c.newest AND g.created_at <= now() - make_interval(secs => $2) LIMIT $3`
 
 // sweep updates unread counts and deletes old commits in the next range of conversations.
-func (c *cleanup) sweep() error {
-	c.s.sweepMu.Lock()
-	from := c.s.sweepAt
-	c.s.sweepMu.Unlock()
+func (c *cleanup) sweep(from string) (next string, done bool, err error) {
 	limit := min(c.batch, defaultBatch) * sweepFactor
 	var ids, outdated []string
-	err := c.sendWithRetry("check conversations", func(b *pgx.Batch) {
+	err = c.sendWithRetry("check conversations", func(b *pgx.Batch) {
 		ids, outdated = nil, nil
 		b.Queue(sweepText, from, limit, c.s.cfg.LegacyServer).Query(eachRow(func(rows pgx.Rows) error {
 			var id string
@@ -206,30 +207,18 @@ func (c *cleanup) sweep() error {
 		}))
 	})
 	if err != nil {
-		return err
+		return "", false, err
 	}
-	for len(outdated) > 0 {
-		n := min(len(outdated), c.batch)
-		if err := c.updateUnread(outdated[:n]); err != nil {
-			return err
+	for part := range slices.Chunk(outdated, c.batch) {
+		if err := c.updateUnread(part); err != nil {
+			return "", false, err
 		}
-		outdated = outdated[n:]
 	}
-	done, err := c.deleteCommits(ids)
-	if err != nil {
-		return err
+	if len(ids) == limit {
+		next = ids[limit-1]
 	}
-	next := ""
-	switch {
-	case !done:
-		next = from
-	case len(ids) == limit:
-		next = ids[len(ids)-1]
-	}
-	c.s.sweepMu.Lock()
-	c.s.sweepAt = next
-	c.s.sweepMu.Unlock()
-	return nil
+	done, err = c.deleteCommits(ids)
+	return next, done, err
 }
 
 // deleteCommits deletes expired commits, but never the newest one of a conversation.

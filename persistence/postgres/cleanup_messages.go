@@ -131,8 +131,8 @@ func (c *cleanup) deleteMessages() error {
 
 // swapExpiredFrom sets where the next batch of expired messages starts, and returns the earlier value.
 func (s *Store) swapExpiredFrom(next time.Time) (from time.Time) {
-	s.sweepMu.Lock()
-	defer s.sweepMu.Unlock()
+	s.expiredMu.Lock()
+	defer s.expiredMu.Unlock()
 	from, s.expiredFrom = s.expiredFrom, next
 	return from
 }

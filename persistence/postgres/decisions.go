@@ -12,9 +12,6 @@ const (
 	listDecisionsSQL = `
 SELECT account, action, decided_at FROM catbird_decisions WHERE (account, subject) > (@account, @subject) ORDER BY account, subject LIMIT @limit`
 
-	decisionsVersionSQL = `
-SELECT count(*), coalesce(sum((extract(epoch FROM decided_at) * 1000000)::bigint % 1000000007), 0)::bigint FROM catbird_decisions`
-
 	// applyDecisionSQL lists the decision first. Of several nodes, only one then carries it out, and the triggers
 	// find nothing to add.
 	applyDecisionSQL = `
@@ -42,11 +39,8 @@ func (s *Store) ListDecisions(ctx context.Context, after persistence.DecisionKey
 
 // DecisionsVersion returns a value that changes with the decisions.
 func (s *Store) DecisionsVersion(ctx context.Context) (persistence.DecisionsVersion, error) {
-	rows, err := selectAll[persistence.DecisionsVersion](ctx, s, "check the decisions", reads, decisionsVersionSQL)
-	if err != nil {
-		return persistence.DecisionsVersion{}, err
-	}
-	return rows[0], nil
+	version, err := s.versionOf(ctx, "check the decisions", "catbird_decisions")
+	return persistence.DecisionsVersion(version), err
 }
 
 // ApplyDecision repeats a decision that the database has lost.

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"math"
 
 	"github.com/jackc/pgx/v5"
 
@@ -12,12 +11,16 @@ import (
 // tombstoneExpiry is [persistence.TombstoneExpiry].
 const tombstoneExpiry = `'epoch'::timestamptz`
 
+// erasableColumns are the fields of a [persistence.Erasable] for m, a row of messages.
+const erasableColumns = `m.id, m.convo_id, coalesce(m.sender_did, ''), m.message_type, coalesce(m.seq, 0), m.catbird_silent IS TRUE,
+	substring(m.ciphertext from 1 for @prefix::int)`
+
 const (
 	isActiveSQL = `SELECT true FROM members WHERE convo_id = @convo AND member_did = @caller AND left_at IS NULL`
 
 	// deletableSQL finds readable rows by seq. Catbird's rows and legacy rows are in separate indexes.
 	deletableSQL = `
-SELECT m.id, coalesce(m.sender_did, ''), m.message_type, m.seq, substring(m.ciphertext from 1 for @prefix::int)
+SELECT ` + erasableColumns + `
 FROM unnest(@seqs::bigint[]) u (seq) CROSS JOIN LATERAL (
 	SELECT * FROM messages m WHERE m.convo_id = @convo AND m.catbird_v IS NOT NULL AND m.seq = u.seq
 	UNION ALL
@@ -28,32 +31,30 @@ FROM unnest(@seqs::bigint[]) u (seq) CROSS JOIN LATERAL (
 	// lockUnreadSQL returns the members who have unread messages. The lock keeps them from marking
 	// messages as read until their counts are corrected.
 	lockUnreadSQL = `
-SELECT m.member_did, c.id, ` + memberUnread + `::bigint
-FROM conversations c JOIN members m ON m.convo_id = c.id
-WHERE c.id = @convo AND m.left_at IS NULL AND ` + memberUnread + ` > 0 FOR NO KEY UPDATE OF m`
+SELECT m.* FROM unnest(@convos::text[]) u (id) CROSS JOIN LATERAL (
+	SELECT m.member_did, c.id, ` + memberUnread + `::bigint, ` + readSeq + ` FROM conversations c JOIN members m ON m.convo_id = c.id
+	WHERE c.id = u.id AND m.left_at IS NULL AND ` + memberUnread + ` > 0 FOR NO KEY UPDATE OF m
+) m`
 
 	countedSinceSQL = `
-SELECT g.id, coalesce(g.sender_did, '') FROM (
-	SELECT id, sender_did, seq FROM messages
-	WHERE convo_id = @convo AND catbird_v IS NOT NULL AND seq >= @seq AND message_type = 'app' AND catbird_silent IS NULL
-	UNION ALL
-	SELECT id, sender_did, coalesce(seq, 0) FROM messages
-	WHERE convo_id = @convo AND catbird_v IS NULL AND coalesce(seq, 0) >= @seq AND message_type = 'app' AND catbird_silent IS NULL
-) g ORDER BY g.seq DESC`
+SELECT g.id, coalesce(g.sender_did, '') FROM (SELECT @convo::text AS id) c CROSS JOIN LATERAL ` + countedMessages + ` g
+WHERE g.seq >= @seq ORDER BY g.seq DESC`
 
-	// discountSQL counts erased messages as read, in the form of counts that the conversation has.
+	// discountSQL counts erased messages as read, in the form of counts that the conversations have.
+	// A known position stays known.
 	discountSQL = `
 UPDATE members m SET
 	catbird_read = CASE WHEN @by_member::boolean THEN m.catbird_read ELSE coalesce(m.catbird_read, 0) + u.erased END,
+	catbird_read_count = CASE WHEN NOT @by_member::boolean THEN m.catbird_read_count + u.erased END,
 	unread_count = CASE WHEN @by_member::boolean THEN greatest(m.unread_count - u.erased, 0) ELSE m.unread_count END
-FROM unnest(@dids::text[], @erased::bigint[]) u (did, erased)
-WHERE m.convo_id = @convo AND m.member_did = u.did`
+FROM unnest(@convos::text[], @dids::text[], @erased::bigint[]) u (convo, did, erased)
+WHERE m.convo_id = ANY(ARRAY[u.convo]) AND m.member_did = ANY(ARRAY[u.did])`
 
 	eraseSQL = `
 UPDATE messages m SET ciphertext = '', catbird_embed_type = NULL, catbird_embed_uri = NULL, catbird_client_id = NULL, catbird_digest = NULL,
-	catbird_report_tag = (@tags::bytea[])[array_position(@ids::text[], m.id)], catbird_silent = true,
+	catbird_report_tag = u.tag, catbird_silent = true,
 	catbird_kept_until = coalesce(m.catbird_kept_until, m.expires_at, '9999-01-01 00:00:00+00'), expires_at = ` + tombstoneExpiry + `
-WHERE m.id = ANY(@ids::text[])`
+FROM unnest(@ids::text[], @tags::bytea[]) u (id, tag) WHERE m.id = ANY(ARRAY[u.id])`
 )
 
 // DeleteMessages turns messages into tombstones.
@@ -63,7 +64,7 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 		return err
 	}
 	return s.transaction(ctx, "delete messages", func(ctx context.Context, conn *pgx.Conn) error {
-		e := &erasure{conn: conn, convo: d.Convo, legacy: st.legacy}
+		e := &erasure{conn: conn, convos: []string{d.Convo}, legacy: st.legacy}
 		active := false
 		err := e.begin(ctx, func(b *pgx.Batch) {
 			b.Queue(isActiveSQL, pgx.NamedArgs{"convo": d.Convo, "caller": d.Caller}).Query(eachRow(func(r pgx.Rows) error { return r.Scan(&active) }))
@@ -72,7 +73,7 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 		switch {
 		case err != nil:
 			return &uncommittedError{reads, err}
-		case !e.exists:
+		case len(e.byForm) == 0:
 			return convoNotFound()
 		case !active:
 			return notMember()
@@ -84,22 +85,26 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 	})
 }
 
-// erasure is a transaction that turns rows of one conversation into tombstones.
+// erasure is a transaction that turns rows of some conversations into tombstones.
 type erasure struct {
-	conn             *pgx.Conn
-	convo            string
-	legacy           bool
-	exists, byMember bool
-	rows             []persistence.Erasable
+	conn   *pgx.Conn
+	convos []string
+	legacy bool
+	byForm map[bool][]string // those that exist, by whether they have counts by member
+	rows   []persistence.Erasable
 }
 
-// begin locks the conversation, and then runs the statements of find, which set e.rows.
+// begin locks the conversations, and then runs the statements of find, which set e.rows.
 func (e *erasure) begin(ctx context.Context, find func(*pgx.Batch)) error {
+	e.byForm = map[bool][]string{}
 	return send(ctx, e.conn, func(b *pgx.Batch) {
 		b.Queue("BEGIN")
-		b.Queue(lockForUnreadSQL, []string{e.convo}).Query(eachRow(func(r pgx.Rows) error {
-			e.exists = true
-			return r.Scan(nil, &e.byMember)
+		b.Queue(lockForUnreadSQL, e.convos).Query(eachRow(func(r pgx.Rows) error {
+			var id string
+			var byMember bool
+			err := r.Scan(&id, &byMember)
+			e.byForm[byMember] = append(e.byForm[byMember], id)
+			return err
 		}))
 		find(b)
 	})
@@ -107,7 +112,8 @@ func (e *erasure) begin(ctx context.Context, find func(*pgx.Batch)) error {
 
 // commit erases e.rows, and removes them from the unread counts.
 func (e *erasure) commit(ctx context.Context) error {
-	ids, tags := make([]string, len(e.rows)), make([][]byte, len(e.rows))
+	n := len(e.rows)
+	ids, convos, seqs, tags := make([]string, n), make([]string, n), make([]int64, n), make([][]byte, n)
 	for i, row := range e.rows {
 		tag, err := row.ReportTag(func() (whole []byte, err error) {
 			err = e.conn.QueryRow(ctx, `SELECT ciphertext FROM messages WHERE id = @id`, pgx.NamedArgs{"id": row.ID}).Scan(&whole)
@@ -116,51 +122,69 @@ func (e *erasure) commit(ctx context.Context) error {
 		if err != nil {
 			return &uncommittedError{reads, err}
 		}
-		ids[i], tags[i] = row.ID, tag
+		ids[i], convos[i], seqs[i], tags[i] = row.ID, row.Convo, row.Seq, tag
 	}
-	counts, err := e.countUnread(ctx)
+	unread, err := e.countUnread(ctx)
 	if err != nil {
 		return &uncommittedError{reads, err}
 	}
-	var dids []string
-	var erased []int64
-	for did, n := range counts {
-		dids, erased = append(dids, did), append(erased, n)
-	}
 	return send(ctx, e.conn, func(b *pgx.Batch) {
-		b.Queue(discountSQL, pgx.NamedArgs{"convo": e.convo, "by_member": e.legacy, "dids": dids, "erased": erased})
+		e.queueDiscount(b, unread)
 		b.Queue(eraseSQL, pgx.NamedArgs{"ids": ids, "tags": tags})
-		b.Queue(detachSQL, pgx.NamedArgs{"convo": e.convo, "ids": ids})
+		b.Queue(detachSQL, pgx.NamedArgs{"convos": convos, "seqs": seqs})
 		b.Queue("COMMIT")
 	})
 }
 
-// countUnread returns how many of e.rows each member has not read. It first updates the stored
-// counts, so that they include these rows.
-func (e *erasure) countUnread(ctx context.Context) (map[string]int64, error) {
+func (e *erasure) queueDiscount(b *pgx.Batch, unread map[string]*persistence.UnreadErasures) {
+	var convos, dids []string
+	var erased []int64
+	for convo, u := range unread {
+		for did, n := range u.Counts {
+			convos, dids, erased = append(convos, convo), append(dids, did), append(erased, n)
+		}
+	}
+	b.Queue(discountSQL, pgx.NamedArgs{"by_member": e.legacy, "convos": convos, "dids": dids, "erased": erased})
+}
+
+// countUnread returns how many of e.rows each member has not read, by conversation. It first updates
+// the stored counts, so that they include these rows.
+func (e *erasure) countUnread(ctx context.Context) (map[string]*persistence.UnreadErasures, error) {
 	if len(e.rows) == 0 {
 		return nil, nil
 	}
-	var unread []persistence.UnreadCount
+	var readers []persistence.Reader
 	err := send(ctx, e.conn, func(b *pgx.Batch) {
-		b.Queue(updateUnreadText(e.byMember, e.legacy), []string{e.convo})
-		b.Queue(lockUnreadSQL, pgx.NamedArgs{"convo": e.convo}).Query(collectInto(&unread))
+		for byMember, ids := range e.byForm {
+			b.Queue(updateUnreadText(byMember, e.legacy), ids)
+		}
+		b.Queue(lockUnreadSQL, pgx.NamedArgs{"convos": e.convos}).Query(collectInto(&readers))
 	})
-	if err != nil || len(unread) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	oldest := int64(math.MaxInt64)
+	rowsOf, readersOf := map[string][]persistence.Erasable{}, map[string][]persistence.Reader{}
 	for _, row := range e.rows {
-		oldest = min(oldest, row.Seq)
+		rowsOf[row.Convo] = append(rowsOf[row.Convo], row)
 	}
-	erasures := persistence.NewUnreadErasures(e.rows, unread)
-	err = send(ctx, e.conn, func(b *pgx.Batch) {
-		b.Queue(countedSinceSQL, pgx.NamedArgs{"convo": e.convo, "seq": oldest}).Query(eachRow(func(r pgx.Rows) error {
-			var id, sender string
-			err := r.Scan(&id, &sender)
-			erasures.Visit(id, sender)
-			return err
-		}))
-	})
-	return erasures.Counts, err
+	for _, r := range readers {
+		readersOf[r.Convo] = append(readersOf[r.Convo], r)
+	}
+	unread := map[string]*persistence.UnreadErasures{}
+	var walks pgx.Batch
+	for convo, rows := range rowsOf {
+		u := persistence.NewUnreadErasures(rows, readersOf[convo])
+		if unread[convo] = u; u.NeedsLog() {
+			walks.Queue(countedSinceSQL, pgx.NamedArgs{"convo": convo, "seq": u.Oldest()}).Query(eachRow(func(r pgx.Rows) error {
+				var id, sender string
+				err := r.Scan(&id, &sender)
+				u.Visit(id, sender)
+				return err
+			}))
+		}
+	}
+	if walks.Len() > 0 {
+		err = e.conn.SendBatch(ctx, &walks).Close()
+	}
+	return unread, err
 }

@@ -45,9 +45,9 @@ func (sch schema) listDevicesSQL() string {
 SELECT d.did COLLATE "C", d.id COLLATE "C" FROM catbird_devices d WHERE d.did = ANY($1::text[]) AND NOT d.removed
 UNION ALL
 SELECT u.did, '' FROM unnest($1::text[]) u (did)
-WHERE (SELECT true FROM catbird_devices d WHERE d.did = u.did AND d.id = '') IS NULL
-	AND ((SELECT true FROM ` + sch.keyPackages + ` k WHERE k.did = u.did AND k.catbird_device IS NULL LIMIT 1)
-		OR (SELECT true FROM members m WHERE m.member_did = u.did AND m.catbird_added_by IS NULL LIMIT 1))
+WHERE CASE WHEN (SELECT true FROM ` + sch.keyPackages + ` k WHERE k.did = u.did AND k.catbird_device IS NULL LIMIT 1)
+		OR (SELECT true FROM members m WHERE m.member_did = u.did AND m.catbird_added_by IS NULL LIMIT 1)
+	THEN (SELECT true FROM catbird_devices d WHERE d.did = u.did AND d.id = '') IS NULL END
 ORDER BY 1, 2`
 }
 
@@ -116,5 +116,8 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change pe
 		b.Queue(`DELETE FROM catbird_access_tokens WHERE account = $1 AND did = $2 AND device = $3 RETURNING hash, did`, account, did, device).
 			Query(collectInto(&change.DeletedTokens))
 	})
+	if err == nil {
+		s.noteDevices(ctx, did)
+	}
 	return change, err
 }

@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -11,18 +13,24 @@ import (
 // A disappearing message has an early expires_at, and the end of the normal retention in
 // catbird_kept_until. Between its expiry and the next cleanup, readers treat it as a tombstone.
 
-// disappearedUnread is the number of unread messages of m, a row of members, in c, its
-// conversation, that have disappeared but are still in the stored counts.
-const disappearedUnread = `CASE WHEN (SELECT true FROM messages g WHERE g.convo_id = c.id AND g.catbird_kept_until IS NOT NULL
-		AND g.catbird_silent IS NULL AND g.expires_at <= now() ORDER BY g.expires_at LIMIT 1)
-	THEN (SELECT count(*) FILTER (WHERE g.gone) FROM (
-		SELECT g.gone FROM (
-			SELECT g.seq, g.sender_did, g.catbird_kept_until IS NOT NULL AND g.expires_at <= now() AS gone FROM messages g
-			WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.catbird_silent IS NULL
-			UNION ALL
-			SELECT coalesce(g.seq, 0), g.sender_did, false FROM messages g
-			WHERE g.convo_id = c.id AND g.catbird_v IS NULL AND g.message_type = 'app' AND g.catbird_silent IS NULL
-		) g WHERE g.sender_did IS DISTINCT FROM m.member_did ORDER BY g.seq DESC LIMIT greatest(` + memberUnread + `, 0)) g)
+// hasDisappeared is true if g, a row of messages, has disappeared but is still in the stored counts.
+const hasDisappeared = `g.catbird_kept_until IS NOT NULL AND g.catbird_silent IS NULL AND g.expires_at <= now()`
+
+// countedMessages are the messages of c that are in the unread counts.
+const countedMessages = `(
+	SELECT g.id, g.seq, g.sender_did, ` + hasDisappeared + ` AS gone FROM messages g
+	WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.catbird_silent IS NULL
+	UNION ALL
+	SELECT g.id, coalesce(g.seq, 0), g.sender_did, false FROM messages g
+	WHERE g.convo_id = c.id AND g.catbird_v IS NULL AND g.message_type = 'app' AND g.catbird_silent IS NULL)`
+
+// disappearedUnread is the number of unread messages of m, a row of members, in c, its conversation,
+// that have disappeared. If the member's position is unknown, it reads all unread messages.
+const disappearedUnread = `CASE WHEN ` + readSeq + ` IS NOT NULL
+	THEN (SELECT count(*) FILTER (WHERE g.seq > m.catbird_read_seq AND g.sender_did <> m.member_did) FROM messages g WHERE g.convo_id = c.id AND ` + hasDisappeared + `)
+	WHEN (SELECT true FROM messages g WHERE g.convo_id = c.id AND ` + hasDisappeared + ` ORDER BY g.expires_at LIMIT 1)
+	THEN (SELECT count(*) FILTER (WHERE g.gone) FROM (SELECT g.gone FROM ` + countedMessages + ` g
+		WHERE g.sender_did IS DISTINCT FROM m.member_did ORDER BY g.seq DESC LIMIT greatest(` + memberUnread + `, 0)) g)
 	ELSE 0 END`
 
 // shownUnread is the unread count that clients receive.
@@ -31,7 +39,7 @@ const shownUnread = `(` + memberUnread + ` - ` + disappearedUnread + `)`
 const (
 	// disappearedSQL skips the rows that have become tombstones since the cleanup found them.
 	disappearedSQL = `
-SELECT m.id, coalesce(m.sender_did, ''), m.message_type, m.seq, substring(m.ciphertext from 1 for @prefix::int)
+SELECT ` + erasableColumns + `
 FROM messages m WHERE m.id = ANY(@ids::text[]) AND m.expires_at <> ` + tombstoneExpiry
 
 	oldTombstonesSQL = `
@@ -39,10 +47,17 @@ SELECT m.id, m.convo_id FROM messages m WHERE m.catbird_kept_until <= now() AND 
 ORDER BY m.catbird_kept_until LIMIT @limit`
 )
 
-// eraseDisappeared turns expired disappearing messages into tombstones. ids are by conversation.
-func (c *cleanup) eraseDisappeared(ids map[string][]string) (erased int64, err error) {
-	for convo, ids := range ids {
-		e := &erasure{conn: c.conn, convo: convo, legacy: c.st.legacy}
+// erasureBatch is the number of conversations in one transaction, which writes the rows of their members.
+const erasureBatch = 50
+
+// eraseDisappeared turns expired disappearing messages into tombstones. byConvo has their IDs.
+func (c *cleanup) eraseDisappeared(byConvo map[string][]string) (erased int64, err error) {
+	for convos := range slices.Chunk(slices.Sorted(maps.Keys(byConvo)), erasureBatch) {
+		var ids []string
+		for _, convo := range convos {
+			ids = append(ids, byConvo[convo]...)
+		}
+		e := &erasure{conn: c.conn, convos: convos, legacy: c.st.legacy}
 		err := e.begin(c.ctx, func(b *pgx.Batch) {
 			b.Queue(disappearedSQL, pgx.NamedArgs{"ids": ids, "prefix": persistence.PrefixSize}).Query(collectInto(&e.rows))
 		})

@@ -19,7 +19,7 @@ const (
 )`
 
 	sentMessagesSQL = `
-SELECT m.id, m.sender_did, m.message_type, coalesce(m.seq, 0), substring(m.ciphertext from 1 for @prefix::int)
+SELECT ` + erasableColumns + `
 FROM ` + sentRows + ` m WHERE m.message_type = 'app' AND m.expires_at IS DISTINCT FROM ` + tombstoneExpiry
 
 	anonymizeTombstonesSQL = `
@@ -38,7 +38,7 @@ func (s *Store) EraseMessages(ctx context.Context, r persistence.SentRange) erro
 		return err
 	}
 	err = s.transaction(ctx, "erase messages", func(ctx context.Context, conn *pgx.Conn) error {
-		e := &erasure{conn: conn, convo: r.Convo, legacy: st.legacy}
+		e := &erasure{conn: conn, convos: []string{r.Convo}, legacy: st.legacy}
 		if err := e.begin(ctx, func(b *pgx.Batch) { b.Queue(sentMessagesSQL, sentRangeArgs(r)).Query(collectInto(&e.rows)) }); err != nil {
 			return &uncommittedError{reads, err}
 		}

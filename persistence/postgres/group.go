@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"catbird/conversation"
-	"catbird/persistence"
 )
 
 const (
@@ -42,17 +41,6 @@ CROSS JOIN LATERAL (SELECT ` + currentEpoch + ` AS epoch) now
 WHERE c.id = @convo`
 )
 
-// rosterSQL returns a row for each active member, and one without a member if there are none.
-var rosterSQL = `
-SELECT (SELECT ` + currentEpoch + ` FROM conversations c WHERE c.id = @convo), coalesce(c.creator_did, ''), c.catbird_protected IS TRUE,
-	c.catbird_direct IS NOT NULL,
-	CASE WHEN m.member_did = @caller AND ` + memberVisible("@caller") + ` THEN coalesce((SELECT g.admins FROM catbird_groups g WHERE g.convo_id = @convo), '') END,
-	coalesce(m.member_did, ''), coalesce(m.joined_at, 'epoch'), coalesce(m.catbird_added_by, ''), ` + memberInvited + `,
-	CASE WHEN m.catbird_invited AND ` + accountOf("m.catbird_added_by") + ` = ` + accountOf("@caller") + `
-		THEN NOT ` + notHidden("m.convo_id", "m.member_did") + ` ELSE false END
-FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.left_at IS NULL
-WHERE c.id = @convo ORDER BY m.joined_at, m.member_did COLLATE "C"`
-
 // queueGroup queues the statement that stores the group of a protected conversation.
 func queueGroup(b *pgx.Batch, wb *conversation.WriteBatch) {
 	g := wb.Group
@@ -84,29 +72,4 @@ func queueLoadGroup(b *pgx.Batch, convo string, src *conversation.GroupSource) {
 func (s *Store) LoadGroup(ctx context.Context, convo string) (src conversation.GroupSource, err error) {
 	err = s.pipeline(ctx, s.main, "read a group", reads, func(b *pgx.Batch) { queueLoadGroup(b, convo, &src) })
 	return src, err
-}
-
-// Roster returns the members of a conversation to an active member.
-func (s *Store) Roster(ctx context.Context, convo, caller string) (r persistence.Roster, err error) {
-	var member bool
-	err = s.queryRows(ctx, s.main, "read members", rosterSQL, []any{pgx.NamedArgs{"convo": convo, "caller": caller}},
-		func() { r, member = persistence.Roster{}, false }, func(rows pgx.Rows) error {
-			var m persistence.RosterMember
-			var admins *string // only in the caller's row
-			err := rows.Scan(&r.Epoch, &r.Creator, &r.Protected, &r.Direct, &admins, &m.DID, (*utcTime)(&m.JoinedAt), &m.AddedBy, &m.Invited, &m.BlocksCaller)
-			if admins != nil {
-				r.Admins, member = strings.Fields(*admins), true
-			}
-			r.Members = append(r.Members, m)
-			return err
-		})
-	switch {
-	case err != nil:
-		return persistence.Roster{}, err
-	case len(r.Members) == 0:
-		return persistence.Roster{}, convoNotFound()
-	case !member:
-		return persistence.Roster{}, notMember()
-	}
-	return r, nil
 }

@@ -39,13 +39,13 @@ FROM (
 SELECT * FROM (
 	SELECT x.convo_id, NULL::bigint, x.first, x.seq - x.first, 'seq ' || x.first || ' to ' || x.seq - 1 || ' missing'
 	FROM (
-		SELECT g.convo_id, g.seq, g.at, greatest(g.before, c.catbird_trimmed_seq) + 1 AS first, g.before >= g.oldest AS kept
+		SELECT g.convo_id, g.seq, g.at, greatest(g.before, (SELECT c.catbird_trimmed_seq FROM conversations c WHERE c.id = g.convo_id)) + 1 AS first, g.before >= g.oldest AS kept
 		FROM (
 			SELECT m.convo_id, m.seq, max(m.created_at) AS at, lag(m.seq) OVER w AS before,
 				min(CASE WHEN bool_or(m.expires_by_age) THEN m.seq END) OVER (PARTITION BY m.convo_id) AS oldest
 			FROM {log} m WHERE m.seq > 0
 			GROUP BY m.convo_id, m.seq WINDOW w AS (PARTITION BY m.convo_id ORDER BY m.seq)
-		) g JOIN conversations c ON c.id = g.convo_id
+		) g WHERE g.seq > g.before + 1
 	) x WHERE x.seq > x.first AND x.kept AND x.at >= $2
 	UNION ALL
 	SELECT m.convo_id, NULL, m.seq, count(*) - 1, 'seq ' || m.seq || ' is there ' || count(*) || ' times'

@@ -65,6 +65,9 @@ func (s *Store) PublishKeyPackages(ctx context.Context, p persistence.KeyPackage
 		change = persistence.DeviceChange{}
 		return st.publish(ctx, conn, p, &change)
 	})
+	if err == nil && change.Registered {
+		s.noteDevices(ctx, p.Request.Caller)
+	}
 	return change, err
 }
 

@@ -81,12 +81,13 @@ func queueLookup(b *pgx.Batch, convos []string, requests []persistence.RequestKe
 	return found
 }
 
-// HasMessageRecords reports whether the idempotency key of any message has a record. It may read
-// all records.
+// isMessageRecord is the condition of the index catbird_requests_messages.
+const isMessageRecord = `endpoint = '` + string(conversation.OpSend) + `' AND key IS NOT NULL`
+
+// HasMessageRecords reports whether the idempotency key of any message has a record.
 func (s *Store) HasMessageRecords(ctx context.Context) (found bool, err error) {
 	err = s.pipeline(ctx, s.main, "look for records of messages", reads, func(b *pgx.Batch) {
-		b.Queue(`SELECT EXISTS (SELECT FROM catbird_requests WHERE endpoint = @endpoint AND key IS NOT NULL)`,
-			pgx.NamedArgs{"endpoint": string(conversation.OpSend)}).QueryRow(func(row pgx.Row) error { return row.Scan(&found) })
+		b.Queue(`SELECT EXISTS (SELECT FROM catbird_requests WHERE ` + isMessageRecord + `)`).QueryRow(func(row pgx.Row) error { return row.Scan(&found) })
 	})
 	return found, err
 }

@@ -105,6 +105,7 @@ func (s *Store) provider(db *sql.DB) (*goose.Provider, error) {
 			goose.NewGoMigration(10, &goose.GoFunc{RunDB: buildIndexes}, nil),
 			goose.NewGoMigration(13, &goose.GoFunc{RunDB: addKeyPackageColumns}, nil),
 			goose.NewGoMigration(20, &goose.GoFunc{RunDB: addTombstones}, nil),
+			goose.NewGoMigration(64, &goose.GoFunc{RunDB: buildLookupIndexes}, nil),
 		),
 	)
 }
@@ -175,28 +176,33 @@ func addKeyPackageColumns(ctx context.Context, db *sql.DB) error {
 	return nil
 }
 
+// onKeyPackageTables returns the indexes for each table of key packages. Their names are suffixes.
+func onKeyPackageTables(ctx context.Context, conn *sql.Conn, indexes []index) (all []index, err error) {
+	tables, err := keyPackageTables(ctx, conn)
+	for _, table := range tables {
+		prefix := "catbird_key_packages"
+		if table == "key_packages" {
+			prefix = "catbird_old_key_packages"
+		}
+		for _, i := range indexes {
+			i.name, i.table = prefix+i.name, table
+			all = append(all, i)
+		}
+	}
+	return all, err
+}
+
 func buildIndexes(ctx context.Context, db *sql.DB) error {
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	all := slices.Clone(indexes)
-	tables, err := keyPackageTables(ctx, conn)
+	more, err := onKeyPackageTables(ctx, conn, keyPackageIndexes)
 	if err != nil {
 		return err
 	}
-	for _, table := range tables {
-		prefix := "catbird_key_packages"
-		if table == "key_packages" {
-			prefix = "catbird_old_key_packages"
-		}
-		for _, i := range keyPackageIndexes {
-			i.name, i.table = prefix+i.name, table
-			all = append(all, i)
-		}
-	}
-	for _, i := range all {
+	for _, i := range slices.Concat(indexes, more) {
 		if err := i.build(ctx, conn); err != nil {
 			return fmt.Errorf("build index %s: %w", i.name, err)
 		}

@@ -20,15 +20,42 @@ const (
 	idInUse = `(EXISTS (SELECT FROM catbird_sessions s WHERE s.id = c.catbird_claim AND NOT s.ended)
 	OR EXISTS (SELECT FROM conversations p WHERE p.id = c.catbird_replaces AND p.catbird_replaced_by = c.id))`
 
+	// abandonedConvosSQL forgets the conversations that have members, and postpones those that former members
+	// can still read. It changes a row only if no other member has left since the statement's snapshot.
 	abandonedConvosSQL = `
-SELECT c.id, coalesce(` + abandoned + ` AND (c.creator_did <> '' OR EXISTS (SELECT FROM members m WHERE m.convo_id = c.id) OR NOT ` + idInUse + `), false)
-FROM conversations c WHERE c.id > @after ORDER BY c.id LIMIT @limit`
+WITH due AS MATERIALIZED (
+	SELECT d.convo_id, d.left_at, d.xmin AS version, x.* FROM (
+		SELECT *, xmin FROM catbird_departures WHERE (left_at, convo_id) > (@at::timestamptz, @after::text) AND left_at <= now() - @kept::interval
+		ORDER BY left_at, convo_id LIMIT @limit
+	) d LEFT JOIN LATERAL (
+		SELECT ` + abandoned + ` AS abandoned,
+			c.creator_did <> '' OR EXISTS (SELECT FROM members m WHERE m.convo_id = c.id) OR NOT ` + idInUse + ` AS has_work,
+			CASE WHEN (SELECT true FROM members m WHERE m.convo_id = c.id AND m.left_at IS NULL LIMIT 1) IS NULL
+				THEN coalesce((SELECT max(m.left_at) FROM members m WHERE m.convo_id = c.id), c.created_at) END AS empty_since
+		FROM conversations c WHERE c.id = d.convo_id OFFSET 0
+	) x ON true
+), stale AS MATERIALIZED (
+	SELECT d.convo_id, d.empty_since FROM due d WHERE d.abandoned IS NOT TRUE
+		AND (SELECT true FROM catbird_departures l WHERE l.convo_id = d.convo_id AND l.xmin = d.version FOR UPDATE SKIP LOCKED)
+), forgotten AS (
+	DELETE FROM catbird_departures WHERE convo_id = ANY(ARRAY(SELECT convo_id FROM stale WHERE empty_since IS NULL))
+), postponed AS (
+	UPDATE catbird_departures d SET left_at = (SELECT s.empty_since FROM stale s WHERE s.convo_id = d.convo_id)
+	WHERE d.convo_id = ANY(ARRAY(SELECT convo_id FROM stale WHERE empty_since IS NOT NULL))
+)
+SELECT left_at, convo_id, (abandoned AND has_work) IS TRUE FROM due ORDER BY left_at, convo_id`
 
 	// startPurgeSQL records the whole log as trimmed, so that its holes are not reported as damage.
-	startPurgeSQL = `UPDATE conversations c SET catbird_trimmed_seq = ` + currentSeq + ` WHERE c.id = @convo AND ` + abandoned + ` RETURNING true`
+	startPurgeSQL = `UPDATE conversations c SET catbird_trimmed_seq = ` + currentSeq + ` WHERE c.id = @convo AND ` + abandoned + ` RETURNING ` + legacyRows
 
-	// purgeLogSQL deletes the commits last and in order, so that no epoch is missing in between.
+	// purgeLogSQL deletes the oldest rows first, so that no epoch is missing in between.
 	purgeLogSQL = `
+WITH gone AS (DELETE FROM messages WHERE id = ANY(ARRAY(
+	SELECT id FROM messages WHERE convo_id = @convo AND catbird_v IS NOT NULL ORDER BY seq LIMIT @limit)) RETURNING id)
+SELECT count(*) >= @limit FROM gone`
+
+	// purgeLegacyLogSQL sorts the log instead, because commits of the legacy server have no seq.
+	purgeLegacyLogSQL = `
 WITH gone AS (DELETE FROM messages WHERE id = ANY(ARRAY(SELECT m.id FROM (
 	SELECT id, message_type, epoch FROM messages WHERE convo_id = @convo AND catbird_v IS NOT NULL
 	UNION ALL
@@ -54,23 +81,22 @@ var purgeRestSQL = []string{
 
 // AbandonedConvos returns those of the next conversations that can be purged. It finds none while the
 // legacy server uses the database.
-func (s *Store) AbandonedConvos(ctx context.Context, after string, kept time.Duration, limit int) (ids []string, next string, err error) {
+func (s *Store) AbandonedConvos(ctx context.Context, after persistence.Departure, kept time.Duration, limit int) (ids []string, next persistence.Departure, err error) {
 	if s.cfg.LegacyServer {
-		return nil, "", nil
+		return nil, next, nil
 	}
-	type convo struct {
-		ID        string
+	found, err := selectAll[struct {
+		persistence.Departure
 		Abandoned bool
-	}
-	found, err := selectAll[convo](ctx, s, "find abandoned conversations", reads, abandonedConvosSQL,
-		pgx.NamedArgs{"after": after, "kept": kept, "erased": "", "limit": limit})
-	for _, c := range found {
-		if c.Abandoned {
-			ids = append(ids, c.ID)
+	}](ctx, s, "find abandoned conversations", reads, abandonedConvosSQL,
+		pgx.NamedArgs{"at": after.At, "after": after.Convo, "kept": kept, "erased": "", "limit": limit})
+	for _, d := range found {
+		if d.Abandoned {
+			ids = append(ids, d.Convo)
 		}
 	}
 	if len(found) == limit {
-		next = found[limit-1].ID
+		next = found[limit-1].Departure
 	}
 	return ids, next, err
 }
@@ -79,14 +105,21 @@ func (s *Store) AbandonedConvos(ctx context.Context, after string, kept time.Dur
 func (s *Store) PurgeConvo(ctx context.Context, p persistence.Purge) (more bool, err error) {
 	args := pgx.NamedArgs{"convo": p.Convo, "kept": p.Kept, "erased": p.Erased, "limit": p.Limit}
 	err = s.transaction(ctx, "purge a conversation", func(ctx context.Context, conn *pgx.Conn) error {
-		isAbandoned := false
+		isAbandoned, hasLegacyRows := false, false
 		err := send(ctx, conn, func(b *pgx.Batch) {
 			queueBegin(ctx, b, 0)
 			b.Queue(lockSQL, []string{p.Convo})
-			b.Queue(startPurgeSQL, args).Query(eachRow(func(r pgx.Rows) error { return r.Scan(&isAbandoned) }))
+			b.Queue(startPurgeSQL, args).Query(eachRow(func(r pgx.Rows) error {
+				isAbandoned = true
+				return r.Scan(&hasLegacyRows)
+			}))
 		})
 		if err == nil && isAbandoned {
-			err = conn.QueryRow(ctx, purgeLogSQL, args).Scan(&more)
+			sql := purgeLogSQL
+			if hasLegacyRows {
+				sql = purgeLegacyLogSQL
+			}
+			err = conn.QueryRow(ctx, sql, args).Scan(&more)
 		}
 		if err != nil {
 			return &uncommittedError{reads, err}

@@ -29,7 +29,7 @@ WITH mark AS MATERIALIZED (
 		OFFSET 0
 	) x
 ), raised AS (
-	UPDATE members m SET catbird_read = k.others FROM mark k
+	UPDATE members m SET catbird_read = k.others, catbird_read_count = k.others, catbird_read_seq = k.seq FROM mark k
 	WHERE m.ctid = k.at AND k.others > k.read
 		AND (SELECT true FROM members l WHERE l.ctid = k.at AND l.xmin = k.version FOR NO KEY UPDATE SKIP LOCKED)
 	RETURNING k.n, k.seq

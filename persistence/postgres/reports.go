@@ -40,10 +40,12 @@ WHERE u.id = @id AND f.report_id = @report AND NOT u.deleted AND u.expires_at > 
 	findReportSQL = `
 SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, content, unproven, versions FROM catbird_reports WHERE id = @id`
 
-	listReportsSQL = `
+	// Open reports have their own index.
+	listReportsSQL     = reportsAfterSQL + ` ORDER BY created_at, id LIMIT @limit`
+	listOpenReportsSQL = reportsAfterSQL + ` AND closed_at IS NULL ORDER BY created_at, id LIMIT @limit`
+	reportsAfterSQL    = `
 SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, NULL::bytea, unproven, NULL::bytea FROM catbird_reports
-WHERE (created_at, id) > (@after_time::timestamptz, @after_id::text) AND (@closed::boolean OR closed_at IS NULL)
-ORDER BY created_at, id LIMIT @limit`
+WHERE (created_at, id) > (@after_time::timestamptz, @after_id::text)`
 
 	closeReportSQL = `UPDATE catbird_reports SET closed_at = now(), note = @note WHERE id = @id AND closed_at IS NULL`
 
@@ -115,12 +117,14 @@ func (s *Store) FindKeptUpload(ctx context.Context, report, id string) (persiste
 
 // ListReports returns reports, oldest first.
 func (s *Store) ListReports(ctx context.Context, q persistence.ReportsQuery) ([]persistence.Report, error) {
-	text := listReportsSQL
+	text := listOpenReportsSQL
 	if q.ID != "" {
 		text = findReportSQL
+	} else if q.Closed {
+		text = listReportsSQL
 	}
 	reports, err := selectAll[persistence.Report](ctx, s, "list reports", reads, text,
-		pgx.NamedArgs{"id": q.ID, "closed": q.Closed, "after_time": q.AfterTime, "after_id": q.AfterID, "limit": q.Limit})
+		pgx.NamedArgs{"id": q.ID, "after_time": q.AfterTime, "after_id": q.AfterID, "limit": q.Limit})
 	for i := range reports {
 		r := &reports[i]
 		r.SentAt, r.CreatedAt = r.SentAt.UTC(), r.CreatedAt.UTC()

@@ -33,11 +33,8 @@ type Store struct {
 
 	rejections *rejection.Tracker
 
-	// Where the next DeleteExpired continues.
-	sweepMu     sync.Mutex
-	sweepAt     string    // among conversations
-	welcomesAt  string    // among welcomes
-	expiredFrom time.Time // among expired messages
+	expiredMu   sync.Mutex
+	expiredFrom time.Time // where the next DeleteExpired continues among expired messages
 }
 
 var _ persistence.Store = (*Store)(nil)

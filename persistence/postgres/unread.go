@@ -35,6 +35,9 @@ const memberUnread = `(CASE WHEN ` + legacyMayWrite + ` THEN coalesce(m.unread_c
 			AND (NOT ` + legacyMayWrite + ` OR m.catbird_counted_seq IS NOT NULL OR g.created_at > m.joined_at)
 			AND g.sender_did IS DISTINCT FROM m.member_did) ELSE 0 END)`
 
+// readSeq is the seq up to which m has read, or NULL if only its unread count is known.
+const readSeq = `CASE WHEN NOT ` + legacyMayWrite + ` AND m.catbird_read_count = m.catbird_read THEN m.catbird_read_seq END`
+
 // othersUpTo is the number of messages in c not sent by did, up to seq; own is the
 // member's catbird_own. Later updates of the counts do not change it. It is NULL if c
 // has counts by member. Deleted messages after seq count as if they were before it.
@@ -179,15 +182,25 @@ const recountBatch = 20
 // does not lock the conversation: the number stays correct if the member's row changes
 // at the same time, and PostgreSQL then checks the condition again. It returns whether
 // the conversation has counts by member, and whether the number has increased.
+//
+// If the member's position is nearer to seq than the end of the log is, the statement counts from
+// there. That needs all rows in between, so none of them may have been deleted.
 var markReadSQL = fill(`
 WITH upto AS MATERIALIZED (
-	SELECT {others} AS others FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = $2 WHERE c.id = $1
+	SELECT least($3::bigint, c.catbird_seq) AS seq,
+		CASE WHEN $3 - {read} < c.catbird_folded_seq - $3 AND {read} >= coalesce(c.catbird_trimmed_seq, 0) THEN m.catbird_read + (SELECT count(*) FROM (
+				SELECT * FROM messages WHERE convo_id = c.id AND catbird_v IS NOT NULL AND seq > m.catbird_read_seq AND seq <= $3
+				UNION ALL
+				SELECT * FROM messages WHERE convo_id = c.id AND catbird_v IS NULL AND coalesce(seq, 0) > m.catbird_read_seq AND coalesce(seq, 0) <= $3
+			) g WHERE g.message_type = 'app' AND g.catbird_silent IS NULL AND g.sender_did IS DISTINCT FROM m.member_did)
+		ELSE {others} END AS others
+	FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = $2 WHERE c.id = $1
 ), raised AS (
-	UPDATE members m SET catbird_read = upto.others FROM upto
+	UPDATE members m SET catbird_read = upto.others, catbird_read_count = upto.others, catbird_read_seq = upto.seq FROM upto
 	WHERE m.convo_id = $1 AND m.member_did = $2 AND m.left_at IS NULL AND upto.others > coalesce(m.catbird_read, 0)
 	RETURNING 1
 )
-SELECT others IS NULL, EXISTS (SELECT FROM raised) FROM upto`, "others", othersUpTo("$3::bigint", "m.member_did", "m.catbird_own"))
+SELECT others IS NULL, EXISTS (SELECT FROM raised) FROM upto`, "read", readSeq, "others", othersUpTo("$3::bigint", "m.member_did", "m.catbird_own"))
 
 // lockMemberSQL waits for a deletion that is changing the member's count, so that markReadSQL sees
 // its tombstones.
@@ -223,6 +236,10 @@ func (s *Store) raiseRead(ctx context.Context, convo, caller string, seq int64) 
 // unreadMembersSQL counts recent messages once for each sender, not once for each member. Unread
 // messages are always the newest ones. A member therefore has one up to a seq if the unread
 // count exceeds the number of later messages by others.
+//
+// Messages that have disappeared are also read once. Only if a member's position is unknown, the
+// statement reads the log back to them, and numbers it from the end. width_bucket then counts the
+// member's own messages up to such a number.
 const unreadMembersSQL = `
 SELECT x.did, c.id, (x.unread - x.disappeared)::bigint FROM unnest($1::text[], $2::bigint[]) u (id, seq)
 CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = u.id OFFSET 0) c
@@ -233,17 +250,30 @@ CROSS JOIN LATERAL (
 		FROM messages g
 		WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.message_type = 'app' AND g.seq > least(u.seq, c.catbird_folded_seq)
 		GROUP BY g.sender_did
+	), gone AS MATERIALIZED (
+		SELECT g.seq, g.sender_did FROM messages g WHERE g.convo_id = c.id AND ` + hasDisappeared + `
+	), tail AS MATERIALIZED (
+		SELECT g.sender_did, g.gone, row_number() OVER (ORDER BY g.seq DESC) AS n FROM ` + countedMessages + ` g WHERE g.seq >= (SELECT min(seq) FROM gone)
+	), tail_gone AS MATERIALIZED (
+		SELECT sender_did, n FROM tail WHERE gone
+	), tail_own AS MATERIALIZED (
+		SELECT sender_did, array_agg(n ORDER BY n) AS numbers FROM tail GROUP BY sender_did
 	)
-	SELECT m.member_did AS did, (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0) AS later, ` + disappearedUnread + ` AS disappeared,
-		CASE WHEN ` + legacyMayWrite + ` THEN ` + memberUnread + ` ELSE c.catbird_messages - coalesce(m.catbird_own, 0) - coalesce(m.catbird_read, 0)
-			+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) END AS unread
-	FROM members m LEFT JOIN sent own ON own.did = m.member_did
-	WHERE m.convo_id = c.id AND m.left_at IS NULL
-		AND (CASE WHEN ` + legacyMayWrite + ` THEN NOT ` + memberInvited + ` ELSE m.catbird_invited IS NOT TRUE OR own.last > m.catbird_joined_seq END
-			OR c.catbird_replaces IS NOT NULL AND catbird_inherits_consent(c.id, m.member_did))
+	SELECT m.did, m.later, m.unread, CASE WHEN m.read IS NOT NULL THEN (SELECT count(*) FROM gone g WHERE g.seq > m.read AND g.sender_did <> m.did)
+		ELSE (SELECT count(*) FROM tail_gone g WHERE g.sender_did <> m.did
+			AND g.n - coalesce(width_bucket(g.n, (SELECT o.numbers FROM tail_own o WHERE o.sender_did = m.did)), 0) <= m.unread) END AS disappeared
+	FROM (
+		SELECT m.member_did AS did, (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0) AS later, ` + readSeq + ` AS read,
+			CASE WHEN ` + legacyMayWrite + ` THEN ` + memberUnread + ` ELSE c.catbird_messages - coalesce(m.catbird_own, 0) - coalesce(m.catbird_read, 0)
+				+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) END AS unread
+		FROM members m LEFT JOIN sent own ON own.did = m.member_did
+		WHERE m.convo_id = c.id AND m.left_at IS NULL
+			AND (CASE WHEN ` + legacyMayWrite + ` THEN NOT ` + memberInvited + ` ELSE m.catbird_invited IS NOT TRUE OR own.last > m.catbird_joined_seq END
+				OR c.catbird_replaces IS NOT NULL AND catbird_inherits_consent(c.id, m.member_did))
+		OFFSET 0
+	) m WHERE m.unread > m.later
 	OFFSET 0
-) x
-WHERE x.unread > x.later`
+) x`
 
 // Unread returns the members who have an unread message up to a seq.
 func (s *Store) Unread(ctx context.Context, convos []string, seqs []int64) ([]persistence.UnreadCount, error) {

@@ -183,15 +183,11 @@ FROM catbird_welcomes d WHERE d.id > $1 ORDER BY d.id LIMIT $2`
 	deleteWelcomeDataSQL = `DELETE FROM catbird_welcomes WHERE id = ANY($1::text[])`
 )
 
-// deleteUnusedWelcomes deletes data without recipients. It continues where the last call
-// stopped.
-func (c *cleanup) deleteUnusedWelcomes() error {
-	c.s.sweepMu.Lock()
-	from := c.s.welcomesAt
-	c.s.sweepMu.Unlock()
-	limit, seen, next := c.batch*sweepFactor, 0, ""
+// deleteUnusedWelcomes deletes data without recipients in the next range of welcomes.
+func (c *cleanup) deleteUnusedWelcomes(from string) (next string, done bool, err error) {
+	limit, seen := c.batch*sweepFactor, 0
 	var unused []string
-	err := c.sendWithRetry("find unused welcomes", func(b *pgx.Batch) {
+	err = c.sendWithRetry("find unused welcomes", func(b *pgx.Batch) {
 		seen, next, unused = 0, "", nil
 		b.Queue(unusedWelcomesSQL, from, limit).Query(eachRow(func(rows pgx.Rows) error {
 			var id string
@@ -207,17 +203,14 @@ func (c *cleanup) deleteUnusedWelcomes() error {
 		}))
 	})
 	if err != nil {
-		return err
+		return "", false, err
 	}
 	for part := range slices.Chunk(unused, c.batch) {
 		if err := c.sendWithRetry("delete welcomes", func(b *pgx.Batch) { b.Queue(deleteWelcomeDataSQL, part) }); err != nil {
-			return err
+			return "", false, err
 		}
 	}
-	c.s.sweepMu.Lock()
-	c.s.welcomesAt = next
-	c.s.sweepMu.Unlock()
-	return nil
+	return next, true, nil
 }
 
 // fillBatch is the number of copies per transaction in fillLegacyWelcomes.

@@ -15,7 +15,7 @@ const (
 
 	listBans = `SELECT account, reason, created_at FROM catbird_bans WHERE account > @after ORDER BY account LIMIT @limit`
 
-	selectBansVersion = `SELECT count(*), coalesce(sum(created_at % 1000000007), 0) FROM catbird_bans`
+	selectBansVersion = `SELECT version FROM catbird_versions WHERE name = 'catbird_bans'`
 )
 
 // Ban bans an account.
@@ -39,6 +39,6 @@ func (s *Store) ListBans(ctx context.Context, after string, limit int) ([]persis
 
 // BansVersion returns a value that changes with the bans.
 func (s *Store) BansVersion(ctx context.Context) (v persistence.BansVersion, err error) {
-	err = s.query(ctx, "check the bans", func(c *conn) error { return c.row(selectBansVersion).scan(&v.Count, &v.Checksum) })
+	err = s.query(ctx, "check the bans", func(c *conn) error { return c.row(selectBansVersion).scan(&v) })
 	return v, err
 }

@@ -56,7 +56,7 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 			if r.Commits == 0 {
 				return 0, nil
 			}
-			return deleteLogRows(c, deleteOldCommits, before(r.Commits), batch)
+			return sweepCommits(c, r.SweepInterval, before(r.Commits), batch)
 		}},
 		{"delete key packages", &out.KeyPackages, deleteRows(deleteKeyPackages, micros(now), before(r.Requests), batch)},
 		{"delete hashes of key packages", new(int64), deleteRows(deleteUsedKeyPackages, before(conversation.MaxKeyPackageLife), batch)},
@@ -93,11 +93,13 @@ const (
 			ORDER BY m.expires_at LIMIT ?2`
 	deleteExpiredMessages = `DELETE FROM messages WHERE catbird_no IN (SELECT m.catbird_no ` + expiredMessages + `)
 		RETURNING convo_id, coalesce(seq, 0)`
-	oldestExpiry     = `SELECT coalesce((SELECT expires_at FROM messages WHERE expires_at BETWEEN 1 AND ?1 AND message_type = 'app' ORDER BY expires_at LIMIT 1), ?1)`
+	oldestExpiry = `SELECT coalesce((SELECT expires_at FROM messages WHERE expires_at BETWEEN 1 AND ?1 AND message_type = 'app' ORDER BY expires_at LIMIT 1), ?1)`
+	// deleteOldCommits looks at the oldest commit of each conversation with an id in (?3, ?4] before it reads the others.
 	deleteOldCommits = `DELETE FROM messages WHERE catbird_no IN (
-			SELECT catbird_no FROM messages m WHERE created_at <= ?1 AND message_type = 'commit'
-				AND epoch < (SELECT max(epoch) FROM messages WHERE convo_id = m.convo_id AND message_type = 'commit')
-			ORDER BY created_at LIMIT ?2)
+			SELECT m.catbird_no FROM conversations c CROSS JOIN messages m INDEXED BY catbird_messages_epoch ON m.convo_id = c.id AND m.message_type = 'commit'
+			WHERE c.id > ?3 AND c.id <= ?4 AND (SELECT created_at FROM messages WHERE convo_id = c.id AND message_type = 'commit' ORDER BY epoch LIMIT 1) <= ?1
+				AND m.created_at <= ?1 AND m.epoch < (SELECT max(epoch) FROM messages WHERE convo_id = c.id AND message_type = 'commit')
+			ORDER BY c.id, m.epoch LIMIT ?2)
 		RETURNING convo_id, coalesce(seq, 0)`
 	deleteKeyPackages = `DELETE FROM catbird_key_packages WHERE id IN (
 			SELECT id FROM catbird_key_packages WHERE expires_at <= ?1
@@ -168,9 +170,36 @@ func keepProposals(c *conn, until int64, batch int) error {
 	}
 }
 
+// sweepPage is the number of conversations that one call examines for old commits. An index by age would
+// lead through the newest commits of all quiet conversations, which are kept.
+const sweepPage = 5000
+
+// sweepCommits deletes the commits before until in the next range of conversations.
+func sweepCommits(c *conn, interval time.Duration, until int64, batch int) (int64, error) {
+	const job = "sweep conversations"
+	from, due, err := readJob(c, job, interval)
+	if err != nil || !due {
+		return 0, err
+	}
+	var last string
+	var examined int
+	err = c.row(`SELECT coalesce(max(id), ''), count(*) FROM (SELECT id FROM conversations WHERE id > ?1 ORDER BY id LIMIT ?2)`, from, sweepPage).scan(&last, &examined)
+	if err != nil {
+		return 0, err
+	}
+	n, err := deleteLogRows(c, deleteOldCommits, until, batch, from, last)
+	if err != nil || n == int64(batch) {
+		return n, err
+	}
+	if examined < sweepPage {
+		last = ""
+	}
+	return n, saveJob(c, job, last)
+}
+
 // deleteLogRows deletes rows of the log. It records the highest seq of each
 // conversation, so that the gap is not reported as damage.
-func deleteLogRows(c *conn, text string, until int64, batch int) (int64, error) {
+func deleteLogRows(c *conn, text string, args ...any) (int64, error) {
 	trimmed := map[string]int64{}
 	n := int64(0)
 	err := c.eachRow(func(rows *sql.Rows) error {
@@ -180,7 +209,7 @@ func deleteLogRows(c *conn, text string, until int64, batch int) (int64, error) 
 		trimmed[convo] = max(trimmed[convo], seq)
 		n++
 		return err
-	}, text, until, batch)
+	}, text, args...)
 	if err != nil {
 		return 0, err
 	}

@@ -164,15 +164,27 @@ func memberViews(c *conn, convo string) ([]persistence.MemberView, error) {
 
 // Memberships returns the memberships of the given accounts.
 func (s *Store) Memberships(ctx context.Context, dids, convos []string) ([]persistence.Membership, error) {
+	text, args := activeMemberships, []any{jsonList(dids)}
+	if convos != nil {
+		text, args = someMemberships, append(args, jsonList(convos))
+	}
 	return queryAll(ctx, s, "read memberships", func(m *persistence.Membership) []any {
 		return []any{&m.DID, &m.Convo, &m.Epoch, &m.Seq, &m.Rev, &m.Ended, &m.Invited, &m.Protected}
-	}, `
+	}, text, args...)
+}
+
+// Each form has its own statement, because each needs another index.
+var (
+	activeMemberships = selectMemberships("m.left_at IS NULL")
+	someMemberships   = selectMemberships("m.convo_id IN (SELECT value FROM json_each(?2))")
+)
+
+func selectMemberships(where string) string {
+	return `
 		SELECT m.member_did, c.id,
 			CASE WHEN m.left_at IS NULL THEN c.current_epoch ELSE coalesce(
 				(SELECT epoch FROM messages WHERE convo_id = c.id AND seq <= m.catbird_left_seq ORDER BY seq DESC LIMIT 1), 0) END,
 			coalesce(m.catbird_left_seq, c.catbird_seq), c.catbird_rev, m.left_at IS NOT NULL, m.catbird_invited, c.catbird_protected
-		FROM members m JOIN conversations c ON c.id = m.convo_id
-		WHERE m.member_did IN (SELECT value FROM json_each(?1))
-			AND (?2 AND m.left_at IS NULL OR c.id IN (SELECT value FROM json_each(?3)))
-			AND NOT `+hiddenFromMember, jsonList(dids), convos == nil, jsonList(convos))
+		FROM members m CROSS JOIN conversations c ON c.id = m.convo_id
+		WHERE m.member_did IN (SELECT value FROM json_each(?1)) AND ` + where + ` AND NOT ` + hiddenFromMember
 }

@@ -11,7 +11,7 @@ const (
 	listDecisions = `SELECT account, action, decided_at FROM catbird_decisions
 		WHERE (account, subject) > (@account, @subject) ORDER BY account, subject LIMIT @limit`
 
-	selectDecisionsVersion = `SELECT count(*), coalesce(sum(decided_at % 1000000007), 0) FROM catbird_decisions`
+	selectDecisionsVersion = `SELECT version FROM catbird_versions WHERE name = 'catbird_decisions'`
 
 	insertDecision = `INSERT INTO catbird_decisions VALUES (@account, @subject, @action, @at)
 		ON CONFLICT (account, subject) DO UPDATE SET action = excluded.action, decided_at = excluded.decided_at
@@ -49,7 +49,7 @@ func selectDecisions(c *conn, after persistence.DecisionKey, limit int) (out []p
 
 // DecisionsVersion returns a value that changes with the decisions.
 func (s *Store) DecisionsVersion(ctx context.Context) (v persistence.DecisionsVersion, err error) {
-	err = s.query(ctx, "check the decisions", func(c *conn) error { return c.row(selectDecisionsVersion).scan(&v.Count, &v.Checksum) })
+	err = s.query(ctx, "check the decisions", func(c *conn) error { return c.row(selectDecisionsVersion).scan(&v) })
 	return v, err
 }
 

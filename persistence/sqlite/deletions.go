@@ -3,7 +3,6 @@ package sqlite
 import (
 	"context"
 	"database/sql"
-	"math"
 	"time"
 
 	"catbird/conversation"
@@ -17,10 +16,15 @@ import (
 // nowMicros is the current time in the stored form.
 const nowMicros = `(unixepoch('subsec') * 1000000)`
 
-// disappearedUnread is the number of unread messages of m, a row of members, in c, its
-// conversation, that have disappeared but are still in the stored counts.
-const disappearedUnread = `CASE WHEN EXISTS (SELECT 1 FROM messages t INDEXED BY catbird_messages_disappearing WHERE t.convo_id = c.id
-		AND t.catbird_kept_until IS NOT NULL AND t.catbird_silent IS NULL AND t.expires_at <= ` + nowMicros + `)
+// hasDisappeared is true if t, a row of messages, has disappeared but is still in the stored counts.
+const hasDisappeared = `t.catbird_kept_until IS NOT NULL AND t.catbird_silent IS NULL AND t.expires_at <= ` + nowMicros
+
+// disappearedUnread is the number of unread messages of m, a row of members, in c, its conversation,
+// that have disappeared. If the member's position is unknown, it reads the log back to them.
+const disappearedUnread = `CASE WHEN ` + readSeq + ` IS NOT NULL
+	THEN (SELECT count(*) FROM messages t INDEXED BY catbird_messages_disappearing
+		WHERE t.convo_id = c.id AND ` + hasDisappeared + ` AND t.seq > m.catbird_read_seq AND t.sender_did IS NOT m.member_did)
+	WHEN EXISTS (SELECT 1 FROM messages t INDEXED BY catbird_messages_disappearing WHERE t.convo_id = c.id AND ` + hasDisappeared + `)
 	THEN (SELECT count(*) FROM (
 		SELECT t.catbird_kept_until, t.expires_at, row_number() OVER (ORDER BY t.seq DESC) AS n FROM messages t
 		WHERE t.convo_id = c.id AND t.message_type = 'app' AND t.catbird_silent IS NULL AND t.sender_did IS NOT m.member_did
@@ -32,12 +36,17 @@ const disappearedUnread = `CASE WHEN EXISTS (SELECT 1 FROM messages t INDEXED BY
 // shownUnread is the unread count that clients receive.
 const shownUnread = `(` + memberUnread + ` - ` + disappearedUnread + `)`
 
+// erasableColumns are followed by the prefix.
+const erasableColumns = `id, convo_id, coalesce(sender_did, ''), message_type, seq, catbird_silent IS NOT NULL`
+
 // selectErasable takes the size of the prefix as ?2.
-const selectErasable = `SELECT id, coalesce(sender_did, ''), message_type, seq, substr(ciphertext, 1, ?2) FROM messages `
+const selectErasable = `SELECT ` + erasableColumns + `, substr(ciphertext, 1, ?2) FROM messages `
 
 func erasableFields(e *persistence.Erasable) []any {
-	return []any{&e.ID, &e.Sender, &e.Kind, &e.Seq, &e.Prefix}
+	return []any{&e.ID, &e.Convo, &e.Sender, &e.Kind, &e.Seq, &e.Silent, &e.Prefix}
 }
+
+func readerFields(r *persistence.Reader) []any { return []any{&r.DID, &r.Convo, &r.Count, &r.Position} }
 
 // DeleteMessages turns messages into tombstones.
 func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) error {
@@ -92,58 +101,59 @@ func discountUnread(c *conn, convo string, rows []persistence.Erasable) error {
 	if err := updateUnread(c, convo); err != nil {
 		return err
 	}
-	unread, err := selectAll(c, func(u *persistence.UnreadCount) []any { return []any{&u.DID, &u.Count} }, `
-		SELECT m.member_did, `+memberUnread+` AS unread FROM conversations c JOIN members m ON m.convo_id = c.id
+	readers, err := selectAll(c, readerFields, `
+		SELECT m.member_did, c.id, `+memberUnread+` AS unread, `+readSeq+` FROM conversations c JOIN members m ON m.convo_id = c.id
 		WHERE c.id = ?1 AND m.left_at IS NULL AND unread > 0`, convo)
-	if err != nil || len(unread) == 0 {
-		return err
-	}
-	oldest := int64(math.MaxInt64)
-	for _, row := range rows {
-		oldest = min(oldest, row.Seq)
-	}
-	erasures := persistence.NewUnreadErasures(rows, unread)
-	err = c.eachRow(func(r *sql.Rows) error {
-		var id, sender string
-		err := r.Scan(&id, &sender)
-		erasures.Visit(id, sender)
-		return err
-	}, `SELECT id, coalesce(sender_did, '') FROM messages
-		WHERE convo_id = ?1 AND seq >= ?2 AND message_type = 'app' AND catbird_silent IS NULL ORDER BY seq DESC`, convo, oldest)
 	if err != nil {
 		return err
 	}
-	for did, n := range erasures.Counts {
-		if _, err := c.exec(`UPDATE members SET catbird_read = catbird_read + ?3 WHERE convo_id = ?1 AND member_did = ?2`, convo, did, n); err != nil {
+	counts, err := countUnread(c, convo, rows, readers)
+	if err != nil {
+		return err
+	}
+	for did, n := range counts {
+		_, err := c.exec(`UPDATE members SET catbird_read = catbird_read + ?3, catbird_read_count = catbird_read_count + ?3
+			WHERE convo_id = ?1 AND member_did = ?2`, convo, did, n)
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// countUnread returns how many of rows each reader has not read.
+func countUnread(c *conn, convo string, rows []persistence.Erasable, readers []persistence.Reader) (map[string]int64, error) {
+	erasures := persistence.NewUnreadErasures(rows, readers)
+	if !erasures.NeedsLog() {
+		return erasures.Counts, nil
+	}
+	return erasures.Counts, c.eachRow(func(r *sql.Rows) error {
+		var id, sender string
+		err := r.Scan(&id, &sender)
+		erasures.Visit(id, sender)
+		return err
+	}, `SELECT id, coalesce(sender_did, '') FROM messages
+		WHERE convo_id = ?1 AND seq >= ?2 AND message_type = 'app' AND catbird_silent IS NULL ORDER BY seq DESC`, convo, erasures.Oldest())
+}
+
 // eraseDisappeared turns the disappearing messages among the next expired ones into tombstones.
 func eraseDisappeared(c *conn, until int64, batch int) (int64, error) {
-	byConvo := map[string][]persistence.Erasable{}
-	n := int64(0)
-	err := c.eachRow(func(r *sql.Rows) error {
-		var convo string
-		var e persistence.Erasable
-		err := r.Scan(append(erasableFields(&e), &convo)...)
-		byConvo[convo] = append(byConvo[convo], e)
-		n++
-		return err
-	}, `SELECT id, coalesce(sender_did, ''), message_type, seq, substr(ciphertext, 1, ?3), convo_id FROM messages
-		WHERE catbird_no IN (SELECT catbird_no FROM messages WHERE expires_at BETWEEN 1 AND ?1 ORDER BY expires_at LIMIT ?2)
-			AND catbird_kept_until IS NOT NULL`, until, batch, persistence.PrefixSize)
+	found, err := selectAll(c, erasableFields, selectErasable+`
+		WHERE catbird_no IN (SELECT catbird_no FROM messages WHERE expires_at BETWEEN 1 AND ?1 ORDER BY expires_at LIMIT ?3)
+			AND catbird_kept_until IS NOT NULL`, until, persistence.PrefixSize, batch)
 	if err != nil {
 		return 0, err
+	}
+	byConvo := map[string][]persistence.Erasable{}
+	for _, e := range found {
+		byConvo[e.Convo] = append(byConvo[e.Convo], e)
 	}
 	for convo, rows := range byConvo {
 		if err := erase(c, convo, rows); err != nil {
 			return 0, err
 		}
 	}
-	return n, nil
+	return int64(len(found)), nil
 }
 
 const deleteOldTombstones = `DELETE FROM messages WHERE catbird_no IN (

@@ -12,7 +12,7 @@ const (
 	// inSentRange selects the rows of a [persistence.SentRange].
 	inSentRange = `convo_id = @convo AND seq >= @from AND seq < @to AND sender_did = @sender`
 
-	sentMessages = `SELECT id, sender_did, message_type, seq, substr(ciphertext, 1, @prefix) FROM messages
+	sentMessages = `SELECT ` + erasableColumns + `, substr(ciphertext, 1, @prefix) FROM messages
 		WHERE ` + inSentRange + ` AND message_type = 'app' AND expires_at IS NOT 0`
 	anonymizeTombstones = `UPDATE messages SET sender_did = '', catbird_report_tag = NULL WHERE ` + inSentRange + ` AND +expires_at = 0`
 )

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"catbird/conversation"
-	"catbird/persistence"
 )
 
 // storeGroup stores the group of a protected conversation.
@@ -54,30 +53,4 @@ func loadGroup(c *conn, convo string) (src conversation.GroupSource, err error) 
 		src.Later = append(src.Later, b.messages[i].Ciphertext)
 	}
 	return src, err
-}
-
-// Roster returns the members of a conversation to an active member.
-func (s *Store) Roster(ctx context.Context, convo, caller string) (r persistence.Roster, err error) {
-	err = s.snapshot(ctx, "read members", func(c *conn) error {
-		if err := checkActive(c, convo, caller); err != nil {
-			return err
-		}
-		if err := checkVisible(c, convo, caller, notMember); err != nil {
-			return err
-		}
-		var admins string
-		err := c.row(`SELECT c.current_epoch, c.creator_did, c.catbird_protected, c.catbird_direct IS NOT NULL, coalesce(g.admins, '')
-			FROM conversations c LEFT JOIN catbird_groups g ON g.convo_id = c.id WHERE c.id = ?1`, convo).scan(&r.Epoch, &r.Creator, &r.Protected, &r.Direct, &admins)
-		if err != nil {
-			return err
-		}
-		r.Admins = strings.Fields(admins)
-		r.Members, err = selectAll(c, func(m *persistence.RosterMember) []any {
-			return []any{&m.DID, (*storedTime)(&m.JoinedAt), &m.AddedBy, &m.Invited, &m.BlocksCaller}
-		}, `SELECT member_did, joined_at, catbird_added_by, catbird_invited,
-				`+accountOf("m.catbird_added_by")+` = ?2 AND `+hiddenFromMember+`
-			FROM members m WHERE convo_id = ?1 AND left_at IS NULL ORDER BY joined_at, member_did`, convo, conversation.Account(caller))
-		return err
-	})
-	return r, err
 }

@@ -88,12 +88,14 @@ func scanPriorResult(r row) (*conversation.PriorResult, error) {
 	return &e, nil
 }
 
-// HasMessageRecords reports whether the idempotency key of any message has a record. It may read
-// all records.
+// isMessageRecord is the condition of the index catbird_requests_messages.
+const isMessageRecord = `endpoint = '` + string(conversation.OpSend) + `' AND key IS NOT NULL`
+
+// HasMessageRecords reports whether the idempotency key of any message has a record.
 func (s *Store) HasMessageRecords(ctx context.Context) (found bool, err error) {
 	err = s.snapshot(ctx, "look for records of messages", func(c *conn) (err error) {
 		var id string
-		found, err = c.row(`SELECT id FROM catbird_requests WHERE endpoint = ?1 AND key IS NOT NULL LIMIT 1`, string(conversation.OpSend)).found(&id)
+		found, err = c.row(`SELECT id FROM catbird_requests INDEXED BY catbird_requests_messages WHERE ` + isMessageRecord + ` LIMIT 1`).found(&id)
 		return err
 	})
 	return found, err

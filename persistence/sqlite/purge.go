@@ -16,15 +16,20 @@ const (
 	idInUse = `(EXISTS (SELECT 1 FROM catbird_sessions s WHERE s.id = c.catbird_claim AND s.ended = 0)
 		OR EXISTS (SELECT 1 FROM conversations p WHERE p.id = c.catbird_replaces AND p.catbird_replaced_by = c.id))`
 
-	abandonedConvos = `SELECT c.id, ` + abandoned + ` AND (c.creator_did <> '' OR EXISTS (SELECT 1 FROM members m WHERE m.convo_id = c.id) OR NOT ` + idInUse + `)
-		FROM conversations c WHERE c.id > @after ORDER BY c.id LIMIT @limit`
+	// dueDepartures also returns when the last member has left, which is NULL if there are members.
+	dueDepartures = `SELECT d.left_at, d.convo_id, ` + abandoned + `,
+			c.creator_did <> '' OR EXISTS (SELECT 1 FROM members m WHERE m.convo_id = c.id) OR NOT ` + idInUse + `,
+			CASE WHEN NOT EXISTS (SELECT 1 FROM members m WHERE m.convo_id = c.id AND m.left_at IS NULL)
+				THEN (SELECT max(m.left_at) FROM members m WHERE m.convo_id = c.id) END
+		FROM catbird_departures d CROSS JOIN conversations c ON c.id = d.convo_id
+		WHERE (d.left_at, d.convo_id) > (@at, @after) AND d.left_at <= @before ORDER BY d.left_at, d.convo_id LIMIT @limit`
 
 	// startPurge records the whole log as trimmed, so that its holes are not reported as damage.
 	startPurge = `UPDATE conversations AS c SET catbird_trimmed_seq = catbird_seq WHERE c.id = @convo AND ` + abandoned
 
-	// purgeLog deletes the commits last and in order, so that no epoch is missing in between.
+	// purgeLog deletes the oldest rows first, so that no epoch is missing in between.
 	purgeLog = `DELETE FROM messages WHERE catbird_no IN (
-		SELECT catbird_no FROM messages WHERE convo_id = @convo ORDER BY message_type = 'commit', epoch LIMIT @limit)`
+		SELECT catbird_no FROM messages WHERE convo_id = @convo ORDER BY seq LIMIT @limit)`
 )
 
 // purgeRest deletes what a conversation has apart from its log.
@@ -42,21 +47,33 @@ var purgeRest = []string{
 }
 
 // AbandonedConvos returns those of the next conversations that can be purged.
-func (s *Store) AbandonedConvos(ctx context.Context, after string, kept time.Duration, limit int) (ids []string, next string, err error) {
-	examined := 0
-	err = s.query(ctx, "find abandoned conversations", func(c *conn) error {
-		return c.eachRow(func(rows *sql.Rows) error {
-			var isAbandoned bool
-			err := rows.Scan(&next, &isAbandoned)
-			if examined++; isAbandoned {
-				ids = append(ids, next)
-			}
-			return err
-		}, abandonedConvos, sql.Named("after", after), sql.Named("before", micros(time.Now().Add(-kept))), sql.Named("erased", ""), sql.Named("limit", limit))
-	})
-	if examined < limit {
-		next = ""
+func (s *Store) AbandonedConvos(ctx context.Context, after persistence.Departure, kept time.Duration, limit int) (ids []string, next persistence.Departure, err error) {
+	type departure struct {
+		persistence.Departure
+		abandoned, hasWork bool
+		emptySince         *int64
 	}
+	err = s.write(ctx, "find abandoned conversations", func(c *conn) error {
+		found, err := selectAll(c, func(d *departure) []any {
+			return []any{(*storedTime)(&d.At), &d.Convo, &d.abandoned, &d.hasWork, &d.emptySince}
+		}, dueDepartures, sql.Named("at", micros(after.At)), sql.Named("after", after.Convo),
+			sql.Named("before", micros(time.Now().Add(-kept))), sql.Named("erased", ""), sql.Named("limit", limit))
+		if ids, next = nil, (persistence.Departure{}); len(found) == limit {
+			next = found[limit-1].Departure
+		}
+		for i := 0; i < len(found) && err == nil; i++ {
+			switch d := found[i]; {
+			case d.abandoned && d.hasWork:
+				ids = append(ids, d.Convo)
+			case d.abandoned:
+			case d.emptySince == nil:
+				_, err = c.exec(`DELETE FROM catbird_departures WHERE convo_id = ?1`, d.Convo)
+			default:
+				_, err = c.exec(`UPDATE catbird_departures SET left_at = ?2 WHERE convo_id = ?1`, d.Convo, *d.emptySince)
+			}
+		}
+		return err
+	})
 	return ids, next, err
 }
 

@@ -30,8 +30,11 @@ const (
 
 	findReport = `SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, content, unproven, versions FROM catbird_reports WHERE id = @id`
 
-	listReports = `SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, NULL, unproven, NULL FROM catbird_reports
-		WHERE (created_at, id) > (@after_time, @after_id) AND (@closed OR closed_at IS NULL) ORDER BY created_at, id LIMIT @limit`
+	// Open reports have their own index.
+	listReports     = reportsAfter + ` ORDER BY created_at, id LIMIT @limit`
+	listOpenReports = reportsAfter + ` AND closed_at IS NULL ORDER BY created_at, id LIMIT @limit`
+	reportsAfter    = `SELECT id, account, sender, convo_id, seq, sent_at, reason, created_at, closed_at, note, NULL, unproven, NULL FROM catbird_reports
+		WHERE (created_at, id) > (@after_time, @after_id)`
 
 	closeReport = `UPDATE catbird_reports SET closed_at = @now, note = @note WHERE id = @id AND closed_at IS NULL`
 
@@ -93,9 +96,11 @@ func (s *Store) FindKeptUpload(ctx context.Context, report, id string) (u persis
 
 // ListReports returns reports, oldest first.
 func (s *Store) ListReports(ctx context.Context, q persistence.ReportsQuery) ([]persistence.Report, error) {
-	text := listReports
+	text := listOpenReports
 	if q.ID != "" {
 		text = findReport
+	} else if q.Closed {
+		text = listReports
 	}
 	return queryAll(ctx, s, "list reports", func(r *persistence.Report) []any {
 		return []any{
@@ -104,7 +109,7 @@ func (s *Store) ListReports(ctx context.Context, q persistence.ReportsQuery) ([]
 			optionalTime{&r.ClosedAt},
 			&r.Note, &r.Content, &r.Unproven, &r.Versions,
 		}
-	}, text, sql.Named("id", q.ID), sql.Named("closed", q.Closed), sql.Named("after_time", micros(q.AfterTime)),
+	}, text, sql.Named("id", q.ID), sql.Named("after_time", micros(q.AfterTime)),
 		sql.Named("after_id", q.AfterID), sql.Named("limit", q.Limit))
 }
 

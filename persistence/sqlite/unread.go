@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 	"strings"
 
 	"catbird/persistence"
@@ -19,6 +18,9 @@ import (
 // memberUnread is the unread count of m, a row of members, in c, its conversation.
 const memberUnread = `(c.catbird_messages - m.catbird_own - m.catbird_read + (SELECT count(*) FROM messages t WHERE t.convo_id = c.id
 	AND t.seq > c.catbird_folded_seq AND t.message_type = 'app' AND t.catbird_silent IS NULL AND t.sender_did IS NOT m.member_did))`
+
+// readSeq is the seq up to which m has read, or NULL if only its unread count is known.
+const readSeq = `CASE WHEN m.catbird_read_count = m.catbird_read THEN m.catbird_read_seq END`
 
 // othersUpTo is the number of messages in c not sent by did, up to seq; own is the member's
 // catbird_own. Deleted messages after seq count as if they were before it.
@@ -68,9 +70,14 @@ func updateUnread(c *conn, convo string) error {
 
 // readPosition returns whether the caller is an active member, the end of the log, what the caller
 // has read, and what it has read after marking ?3. Without unread messages, it skips the last count.
+// It counts from the member's position if that is nearer than the end of the log, and no row in between was deleted.
 var readPosition = `
 	SELECT m.member_did IS NOT NULL, c.catbird_seq, coalesce(m.catbird_read, 0),
-		CASE WHEN m.member_did IS NOT NULL AND ` + memberUnread + ` > 0 THEN ` + othersUpTo("?3", "?2", "m.catbird_own") + ` ELSE coalesce(m.catbird_read, 0) END
+		CASE WHEN m.member_did IS NULL OR ` + memberUnread + ` <= 0 THEN coalesce(m.catbird_read, 0)
+			WHEN ?3 - ` + readSeq + ` < c.catbird_folded_seq - ?3 AND m.catbird_read_seq >= c.catbird_trimmed_seq
+			THEN m.catbird_read + (SELECT count(*) FROM messages t WHERE t.convo_id = c.id
+				AND t.seq > m.catbird_read_seq AND t.seq <= ?3 AND t.message_type = 'app' AND t.catbird_silent IS NULL AND t.sender_did IS NOT ?2)
+			ELSE ` + othersUpTo("?3", "?2", "m.catbird_own") + ` END
 	FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = ?2 AND m.left_at IS NULL WHERE c.id = ?1`
 
 // MarkRead marks messages up to seq as read. Concurrent calls share a transaction.
@@ -90,10 +97,12 @@ func (s *Store) writeMarks(ctx context.Context, marks []*persistence.ReadMark) e
 			if m.Marked, m.Err = 0, membershipError(found, active, nil); m.Err != nil || after <= before {
 				continue
 			}
-			if _, err := c.exec(`UPDATE members SET catbird_read = ?3 WHERE convo_id = ?1 AND member_did = ?2`, m.Convo, m.Caller, after); err != nil {
+			m.Marked = min(m.Seq, last)
+			_, err = c.exec(`UPDATE members SET catbird_read = ?3, catbird_read_count = ?3, catbird_read_seq = ?4 WHERE convo_id = ?1 AND member_did = ?2`,
+				m.Convo, m.Caller, after, m.Marked)
+			if err != nil {
 				return err
 			}
-			m.Marked = min(m.Seq, last)
 		}
 		return nil
 	})
@@ -107,26 +116,31 @@ var unreadMembers = `
 		SELECT t.sender_did AS did, sum(t.seq > c.catbird_folded_seq) AS uncounted, sum(t.seq > ?2) AS later
 		FROM conversations c JOIN messages t ON t.convo_id = c.id AND t.seq > min(?2, c.catbird_folded_seq)
 		WHERE c.id = ?1 AND t.message_type = 'app' AND t.catbird_silent IS NULL GROUP BY t.sender_did)
-	SELECT m.member_did, c.catbird_messages - m.catbird_own - m.catbird_read
-		+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) AS unread, ` + disappearedUnread + `
+	SELECT m.member_did, c.id, c.catbird_messages - m.catbird_own - m.catbird_read
+		+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) AS unread, ` + readSeq + `
 	FROM conversations c JOIN members m ON m.convo_id = c.id LEFT JOIN sent own ON own.did = m.member_did
 	WHERE c.id = ?1 AND m.left_at IS NULL AND unread > (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0)
 		AND (NOT m.catbird_invited OR c.catbird_replaces IS NOT NULL AND ` + inheritsConsent("?1", "m.member_did") + `)`
 
 // Unread returns the members who have an unread message up to a seq.
 func (s *Store) Unread(ctx context.Context, convos []string, seqs []int64) (out []persistence.UnreadCount, err error) {
-	err = s.query(ctx, "read unread counts", func(c *conn) error {
+	err = s.snapshot(ctx, "read unread counts", func(c *conn) error {
 		for i, convo := range convos {
-			err := c.eachRow(func(rows *sql.Rows) error {
-				u := persistence.UnreadCount{Convo: convo}
-				var disappeared int64
-				err := rows.Scan(&u.DID, &u.Count, &disappeared)
-				u.Count -= disappeared
-				out = append(out, u)
-				return err
-			}, unreadMembers, convo, seqs[i])
+			readers, err := selectAll(c, readerFields, unreadMembers, convo, seqs[i])
 			if err != nil {
 				return err
+			}
+			gone, err := selectAll(c, erasableFields, selectErasable+`t INDEXED BY catbird_messages_disappearing WHERE convo_id = ?1 AND `+hasDisappeared, convo, 0)
+			if err != nil {
+				return err
+			}
+			disappeared, err := countUnread(c, convo, gone, readers)
+			if err != nil {
+				return err
+			}
+			for _, r := range readers {
+				r.Count -= disappeared[r.DID]
+				out = append(out, r.UnreadCount)
 			}
 		}
 		return nil

@@ -150,7 +150,7 @@ func blockHidesDevices(_ *testing.T, f *fixture) {
 	f.ok(f.Store.Accept(f.ctx, accepted, bob), "accept")
 	f.block(bob, eve)
 	blocks := func(convo, caller string) bool {
-		roster, err := f.Store.Roster(f.ctx, convo, caller)
+		roster, err := f.Store.Roster(f.ctx, convo, caller, "")
 		f.ok(err, "read the members")
 		return slices.ContainsFunc(roster.Members, func(m persistence.RosterMember) bool { return m.BlocksCaller })
 	}

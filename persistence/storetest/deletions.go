@@ -199,12 +199,14 @@ func unreadIsExactWithDeletions(_ *testing.T, f *fixture) {
 	h := f.newClaimed(dids[0], dids[1:]...)
 	random := rand.New(rand.NewPCG(1, 2))
 	unread := map[string][]int64{}
-	for step := range 120 {
+	for step := range 160 {
 		did, seq := dids[random.IntN(len(dids))], 1+max(0, h.state.Seq-random.Int64N(8))
-		switch action := random.IntN(12); action {
+		switch action := random.IntN(14); action {
 		case 0:
 			h.execute(did, silent("silent"))
-		case 1:
+		case 7:
+			f.ok(f.Raw.ForgetReadPosition(f.ctx, h.convo, did), "forget a position")
+		case 1, 8:
 			h.appendAt(envAt(now().Add(-time.Minute)), f.request(h.convo, did, disappearing("gone", 1)))
 		case 2, 3:
 			f.ok(f.Store.DeleteMessages(f.ctx, persistence.Deletion{Convo: h.convo, Caller: did, Seqs: []int64{seq, seq + 2}, Admin: true}), "delete")
@@ -212,6 +214,7 @@ func unreadIsExactWithDeletions(_ *testing.T, f *fixture) {
 				unread[did] = slices.DeleteFunc(unread[did], func(s int64) bool { return s == seq || s == seq+2 })
 			}
 		case 4, 5:
+			seq = min(seq, 1+random.Int64N(2*seq)) // sometimes far from the end
 			f.resetUnread(h.convo, did, seq)
 			unread[did] = slices.DeleteFunc(unread[did], func(s int64) bool { return s <= seq })
 		case 6:
@@ -223,6 +226,11 @@ func unreadIsExactWithDeletions(_ *testing.T, f *fixture) {
 					unread[other] = append(unread[other], sent.Seq)
 				}
 			}
+		}
+		counts, err := f.Store.Unread(f.ctx, []string{h.convo}, []int64{h.state.Seq})
+		f.ok(err, "read the counts for push notifications")
+		for _, u := range counts {
+			equal(f, u.Count, int64(len(unread[u.DID])), fmt.Sprintf("step %d: pushed count of %s", step, u.DID))
 		}
 		for _, did := range dids {
 			equal(f, f.unread(h.convo, did), int64(len(unread[did])), fmt.Sprintf("step %d: unread of %s", step, did))

@@ -158,12 +158,16 @@ func eraseAccountRows(_ *testing.T, f *fixture) {
 	f.expectRecords(neighbor, untouched)
 }
 
-// isAbandoned reports whether AbandonedConvos returns a conversation. It examines only a few.
+// isAbandoned reports whether a page of AbandonedConvos has a conversation.
 func (f *fixture) isAbandoned(convo string, kept time.Duration) bool {
 	f.t.Helper()
-	ids, _, err := f.Store.AbandonedConvos(f.ctx, convo[:len(convo)-1], kept, 2)
-	f.ok(err, "find abandoned conversations")
-	return slices.Contains(ids, convo)
+	for after := (persistence.Departure{}); ; {
+		ids, next, err := f.Store.AbandonedConvos(f.ctx, after, kept, 2)
+		f.ok(err, "find abandoned conversations")
+		if after = next; next.Convo == "" || slices.Contains(ids, convo) {
+			return slices.Contains(ids, convo)
+		}
+	}
 }
 
 func (f *fixture) purge(p persistence.Purge) (more bool) {
@@ -202,13 +206,6 @@ func purgeConvo(_ *testing.T, f *fixture) {
 	expectKept(persistence.Purge{Kept: time.Hour}, "while a former member can read")
 	expectKept(persistence.Purge{Kept: persistence.Forever, Erased: alice}, "while another former member can read")
 	equal(f, f.isAbandoned(convo, time.Second), !f.LegacyServer, "abandoned after the retention")
-
-	_, next, err := f.Store.AbandonedConvos(f.ctx, convo[:len(convo)-1], time.Hour, 1)
-	f.ok(err, "examine one conversation")
-	equal(f, next == convo, !f.LegacyServer, "the examined id is the one to continue after")
-	_, next, err = f.Store.AbandonedConvos(f.ctx, "zz", time.Hour, 1)
-	f.ok(err, "examine none")
-	equal(f, next, "", "id to continue after, at the end")
 
 	p := persistence.Purge{Convo: convo, Kept: time.Hour, Erased: alice, Limit: 2}
 	equal(f, f.purge(p), true, "more after two of three rows")

@@ -32,6 +32,8 @@ type Raw interface {
 	InsertMessage(ctx context.Context, m RawMessage) error
 	// DeleteMessage deletes a row from a log.
 	DeleteMessage(ctx context.Context, id string) error
+	// ForgetReadPosition leaves a member's row as a mark by an earlier release would.
+	ForgetReadPosition(ctx context.Context, convo, did string) error
 	// SetVersion overwrites the epoch and the seq of a conversation.
 	SetVersion(ctx context.Context, convo string, epoch, seq int64) error
 }
@@ -90,7 +92,7 @@ func tests() []test {
 		historyRequestTests, banTests, usageTests, contactTests, exportTests, erasureTests, revocationTests,
 		appendTests, deletionTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
-		decisionTests, bookmarkTests,
+		decisionTests, bookmarkTests, rosterTests,
 		blockTests, invitationTests, refusalTests, groupTests,
 		uploadTests, attachmentTests, fileStoreTests, reportTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,

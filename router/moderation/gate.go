@@ -103,7 +103,7 @@ func (g *Gate) readBans(ctx context.Context) error {
 	if err != nil || version == g.version {
 		return err
 	}
-	banned := make(map[string]bool, version.Count)
+	banned := map[string]bool{}
 	for after := ""; ; {
 		page, err := g.store.ListBans(ctx, after, bansPage)
 		if err != nil {
@@ -115,9 +115,6 @@ func (g *Gate) readBans(ctx context.Context) error {
 		if len(page) < bansPage {
 			break
 		}
-	}
-	if int64(len(banned)) != version.Count { // the version may return to this value
-		version.Count = -1
 	}
 	g.version = version
 	g.banned.Store(&banned)

@@ -10,7 +10,7 @@ import (
 	"catbird/persistence"
 )
 
-// A node looks for abandoned conversations at least once an hour, more often if the retention is shorter.
+// One node looks for abandoned conversations about once an hour, more often if the retention is shorter.
 // It pauses between its transactions.
 const (
 	sweepInterval = time.Hour
@@ -21,7 +21,11 @@ const (
 func (e *Eraser) RunSweeps(ctx context.Context) {
 	interval := min(max(cmp.Or(e.cfg.Retention, sweepInterval), pollInterval), sweepInterval)
 	for pause(ctx, interval/2+rand.N(interval/2)) {
-		e.report(ctx, "abandoned conversations", e.Sweep(ctx))
+		taken, err := e.cfg.Store.TakeTurn(ctx, "abandoned conversations", interval/2)
+		if taken {
+			err = e.Sweep(ctx)
+		}
+		e.report(ctx, "abandoned conversations", err)
 	}
 }
 
@@ -30,7 +34,7 @@ func (e *Eraser) RunSweeps(ctx context.Context) {
 func (e *Eraser) Sweep(ctx context.Context) error {
 	kept := cmp.Or(e.cfg.Retention, persistence.Forever)
 	var failure error
-	for after := ""; ; {
+	for after := (persistence.Departure{}); ; {
 		ids, next, err := e.cfg.Store.AbandonedConvos(ctx, after, kept, rowBatch)
 		if err != nil {
 			return err
@@ -40,7 +44,7 @@ func (e *Eraser) Sweep(ctx context.Context) error {
 				failure = fmt.Errorf("delete conversation %s: %w", id, err)
 			}
 		}
-		if after = next; after == "" || !pause(ctx, sweepPause) {
+		if after = next; after.Convo == "" || !pause(ctx, sweepPause) {
 			return cmp.Or(failure, ctx.Err())
 		}
 	}

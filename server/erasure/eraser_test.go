@@ -275,7 +275,8 @@ func TestAbandonedConversations(t *testing.T) {
 		if found := other(gone); len(found) > 0 || len(w.search("text in "+predecessor)) == 0 {
 			t.Errorf("%v are left, or the conversation with a member is gone", found)
 		}
-		if found := other(successor); fmt.Sprint(found) != "[conversations.catbird_replaced_by conversations.id]" {
+		if found := other(successor); fmt.Sprint(found) !=
+			"[catbird_departures.convo_id catbird_member_changes.convo_id conversations.catbird_replaced_by conversations.id]" {
 			t.Errorf("of the successor, %v are left", found)
 		}
 		w.leave(predecessor, carol)

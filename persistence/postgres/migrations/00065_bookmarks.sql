@@ -43,6 +43,16 @@ BEGIN
 END $$;
 -- +goose StatementEnd
 
+-- See migration 61.
+-- +goose StatementBegin
+DO $$
+BEGIN
+	PERFORM set_config('search_path', current_setting('search_path') || ', pg_temp', true);
+	ALTER FUNCTION catbird_end_bookmark SECURITY DEFINER SET search_path FROM CURRENT;
+	REVOKE EXECUTE ON FUNCTION catbird_end_bookmark FROM PUBLIC;
+END $$;
+-- +goose StatementEnd
+
 -- One write can remove a member and add it again.
 CREATE OR REPLACE TRIGGER catbird_end_bookmark AFTER UPDATE OF left_at, catbird_joined_seq ON members FOR EACH ROW
 	WHEN (OLD.left_at IS NULL AND (NEW.left_at IS NOT NULL OR NEW.catbird_joined_seq > OLD.catbird_joined_seq))

@@ -11,7 +11,9 @@ import (
 )
 
 // uncopied are the tables of SQLite that have no content of users.
-var uncopied = []string{"catbird_schema_version", "sqlite_sequence", "catbird_upload_bytes"}
+var uncopied = []string{
+	"catbird_schema_version", "sqlite_sequence", "catbird_upload_bytes", "catbird_member_changes", "catbird_departures", "catbird_jobs", "catbird_versions",
+}
 
 // covers reports whether t copies a column of SQLite, or omits it on purpose.
 func (t table) covers(column string) bool {

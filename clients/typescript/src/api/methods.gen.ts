@@ -680,15 +680,25 @@ export interface Methods {
     }
     output: Record<string, never>
   }
-  /** Lists members with their devices. */
+  /** Lists members with their devices: all of them, or with `since` those who have changed. */
   getMembers: {
     input: {
       /** The MLS group id in lower-case hexadecimal. */
       convoId: string
+      /** The cursor of an earlier response to this account about this conversation. Any other value returns the whole list. */
+      since?: string
     }
     output: {
       members: MemberDevicesView[]
       epoch: number
+      /** Send it as since in the next call. Nodes of release 0.3 omit it. */
+      cursor?: string
+      /** If true, members has only those who have joined or changed, each with all of its devices. Otherwise it replaces the whole list. */
+      partial?: boolean
+      /** With partial: the accounts that have left. It can name one that was never listed. */
+      removed?: string[]
+      /** With partial: all admins, including those who are not in members. */
+      admins?: string[]
     }
   }
   /** Returns your live direct conversation with an account, if there is one. */
@@ -910,7 +920,7 @@ export interface Events {
     lastSeq: number
     epoch: number
   }
-  /** Members, devices or other properties changed, or you were removed. Call getConvos and getMembers. */
+  /** Members, devices or other properties changed, or you were removed. Call getConvos, and getMembers with `since`. */
   convo: {
     /** The MLS group id in lower-case hexadecimal. */
     convoId: string
