@@ -40,6 +40,8 @@ var benchmarks = []benchmark{
 	{"cleanup", "", (*suite).cleanupUnderLoad},
 	{"protected-send", "", (*suite).protectedSend},
 	{"protected-memory", "", (*suite).protectedMemory},
+	{"buffers", "", growthTest("TestBuffers|Test.*Cover.*", "every route and job, at one size and at ten times that size", "no more than its own work")},
+	{"member-changes", "", growthTest("TestChangeOfMembers", "a join with 1,000 members online / 100", "<= 15")},
 	{"growth-members", "", (*suite).growMembers},
 	{"growth-conversations", "", (*suite).growConvos},
 	{"growth-messages", "", (*suite).growMessages},
