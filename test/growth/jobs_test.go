@@ -3,7 +3,6 @@ package growth
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -142,7 +141,7 @@ var jobSteps = []step{
 	call("fileCleaner.runSweeps", data, func(ctx context.Context, w *world) error {
 		ids := make([]string, w.others) // the bucket has a file for each upload
 		for i := range ids {
-			ids[i] = fmt.Sprintf("%08x%024x", uint32(i+1)*2654435761, i+1)
+			ids[i] = otherID(uint32(i + 1))
 		}
 		return errorOf(w.store.UnknownUploads(ctx, ids))
 	}),

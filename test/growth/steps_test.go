@@ -312,7 +312,7 @@ var adminSteps = []step{
 		if _, err := w.admin.ReportedFile(ctx, w.report, 1); err == nil || !strings.Contains(err.Error(), string(conversation.InvalidRequest)) {
 			return errors.Join(errors.New("want a refusal, because the report has no file"), err)
 		}
-		return nil
+		return errorOf(w.store.FindKeptUpload(ctx, otherID(1)[:16], otherID(1))) // what it reads for a report with a file
 	}),
 	route("POST /reports/{id}/close", 0, "/reports/{report}/close", `{}`),
 	route("GET /bans", 0, "/bans", ""),

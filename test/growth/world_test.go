@@ -35,6 +35,9 @@ const (
 	suite      = "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"
 )
 
+// otherID is the id of the conversation and of the upload of another person.
+func otherID(i uint32) string { return fmt.Sprintf("%08x%024x", i*2654435761, i) }
+
 var reportedContent = []byte("the content of a reported message")
 
 // size is the size of an installation.
