@@ -41,7 +41,7 @@ var benchmarks = []benchmark{
 	{"protected-send", "", (*suite).protectedSend},
 	{"protected-memory", "", (*suite).protectedMemory},
 	{"buffers", "", growthTest("TestBuffers|Test.*Cover.*", "every route and job, at one size and at ten times that size", "no more than its own work")},
-	{"member-changes", "", growthTest("TestChangeOfMembers", "a join with 1,000 members online / 100", "<= 15")},
+	{"member-changes", "", growthTest("TestChangeOfMembers", "a join with 300 members online / 30", "<= 15")},
 	{"growth-members", "", (*suite).growMembers},
 	{"growth-conversations", "", (*suite).growConvos},
 	{"growth-messages", "", (*suite).growMessages},

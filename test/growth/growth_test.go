@@ -66,7 +66,7 @@ func measureAll(t *testing.T, s size) map[string][]cost {
 	for _, database := range databases {
 		t.Run(database.name, func(t *testing.T) { costs[database.name] = database.start(t, s, dir).run() })
 	}
-	if len(costs) < 2 {
+	if t.Failed() {
 		t.FailNow()
 	}
 	return costs

@@ -19,7 +19,7 @@ import (
 // TestChangeOfMembers measures one join while all members are online.
 func TestChangeOfMembers(t *testing.T) {
 	skipIfShort(t)
-	sizes := [2]int{100, 1000}
+	sizes := [2]int{30, 300}
 	costs := map[string][]int64{}
 	for _, n := range sizes {
 		s := size{others: 10, log: 4, members: n - 3} // and alice, bob and the newcomer

@@ -10,9 +10,12 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
+	"catbird/persistence"
+	"catbird/router/admin"
 )
 
 // step is one use of a route or a job. Steps run in order, and may rely on earlier ones.
@@ -289,6 +292,13 @@ func route(name string, grows dimension, path, body string) step {
 	})
 }
 
+func wantInvalid(err error) error {
+	if err == nil || !strings.Contains(err.Error(), string(conversation.InvalidRequest)) {
+		return errors.Join(errors.New("want InvalidRequest"), err)
+	}
+	return nil
+}
+
 var adminSteps = []step{
 	route("GET /node", 0, "/node", ""),
 	route("GET /cluster", 0, "/cluster", ""),
@@ -309,15 +319,20 @@ var adminSteps = []step{
 	route("GET /reports", 0, "/reports", ""),
 	route("GET /reports/{id}", 0, "/reports/{report}", ""),
 	call("GET /reports/{id}/files/{number}", 0, func(ctx context.Context, w *world) error {
-		if _, err := w.admin.ReportedFile(ctx, w.report, 1); err == nil || !strings.Contains(err.Error(), string(conversation.InvalidRequest)) {
-			return errors.Join(errors.New("want a refusal, because the report has no file"), err)
-		}
-		return errorOf(w.store.FindKeptUpload(ctx, otherID(1)[:16], otherID(1))) // what it reads for a report with a file
+		// The report has no file. The second call is what the route reads for one that has.
+		return errors.Join(wantInvalid(errorOf(w.admin.ReportedFile(ctx, w.report, 1))), errorOf(w.store.FindKeptUpload(ctx, otherID(1)[:16], otherID(1))))
 	}),
 	route("POST /reports/{id}/close", 0, "/reports/{report}/close", `{}`),
 	route("GET /bans", 0, "/bans", ""),
 	route("PUT /bans/{account}", data, "/bans/{newcomer}", `{}`),
 	route("DELETE /bans/{account}", data, "/bans/{newcomer}", ""),
+	route("GET /decisions", data, "/decisions", ""),
+	call("POST /decisions", data, func(ctx context.Context, w *world) error {
+		return wantInvalid(errorOf(w.admin.ResolveDecisions(ctx, admin.Resolution{Repeat: 1}))) // none is waiting
+	}),
+	call("POST /decisions: what it does for each", 0, func(ctx context.Context, w *world) error {
+		return w.store.ApplyDecision(ctx, persistence.Decision{Account: w.did(newcomer) + "lost", Action: persistence.ActionBan, At: time.Now()})
+	}),
 	route("GET /files", 0, "/files", ""),
 	route("POST /files/take", 0, "/files/take", `{"force": true}`),
 	route("POST /files/sweep", 0, "/files/sweep", `{}`),
