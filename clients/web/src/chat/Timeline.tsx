@@ -101,7 +101,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
           <Icon name="down" />
         </button>
       )}
-      {menu && chosen?.kind === 'message' && !chosen.deleted && (
+      {menu && chosen?.kind === 'message' && !(chosen.deleted && chosen.own) && (
         <MessageMenu
           chat={chat}
           entry={chosen}
