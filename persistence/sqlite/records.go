@@ -27,8 +27,10 @@ var recordStatements = map[persistence.RecordKind]string{
 		FROM catbird_bookmarks WHERE account = @account`,
 	persistence.RecordRoster: `SELECT b.convo_id, '', b.convo_id, b.account, '', '', '', 0, NULL, NULL, r.data
 		FROM ` + bookmarksWithRosters + ` WHERE b.account = @account`,
-	persistence.RecordFile: `SELECT id, id, convo_id, account, '', '', '', size, created_at, expires_at, NULL
-		FROM catbird_uploads WHERE account = @account AND NOT deleted`,
+	// The time is that of the file's last message, so that it does not reveal a report.
+	persistence.RecordFile: `SELECT id, id, convo_id, account, '', '', '', size, created_at,
+			coalesce((SELECT max(a.expires_at) FROM catbird_attachments a WHERE a.account = u.account AND a.upload_id = u.id), expires_at), NULL
+		FROM catbird_uploads u WHERE account = @account AND NOT deleted`,
 	persistence.RecordReport: `SELECT id, id, convo_id, account, sender, '', reason, seq, created_at, closed_at, NULL
 		FROM catbird_reports WHERE account = @account`,
 	persistence.RecordWelcome: `SELECT w.id, '', w.convo_id, w.recipient_did, '', w.catbird_device, '', 0, w.created_at, w.consumed_at, NULL
