@@ -86,7 +86,7 @@ demo-race: cc
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint model test-chart test-kubernetes test-client-long test-web test-simulation test-pds test-lexicons ## Also run what CI skips: the models, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: cc lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds test-lexicons ## Also run what CI skips: the models, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -95,7 +95,7 @@ test-long: cc lint model test-chart test-kubernetes test-client-long test-web te
 # tools/npm.sh runs npm in clients/typescript, after installing what is missing.
 NPM := sh tools/npm.sh
 WEB := PACKAGE=web $(NPM)
-.PHONY: chat client client-js test-client test-client-core test-client-more test-client-long test-simulation bench-client mlscheck
+.PHONY: chat client client-js test-client test-client-core test-client-more test-client-long test-simulation test-dishonest bench-client mlscheck
 
 client: ## Build the TypeScript client
 	@$(NPM) run --silent build
@@ -147,6 +147,9 @@ test-client-long: ## Also test the TypeScript client with 20 clients, with SIGKI
 test-simulation: client ## Check that clients lose no message under random faults, with 200 seeds (SEED=7 or SEED=1-20: only those)
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 	@$(NPM) run --silent simulate
+
+test-dishonest: client-js ## Check with many seeds that a dishonest server cannot add a reader (20 minutes)
+	@MANY_SEEDS=1 $(NPM) run --silent test:dishonest
 
 bench-client: web mlscheck ## Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation validation upload timeline page": only those)
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo

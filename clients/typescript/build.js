@@ -66,6 +66,7 @@ await build({
     'test/all.ts',
     'test/core.ts',
     'test/more.ts',
+    'test/dishonest.ts',
     'test/mls/all.ts',
     'test/pds/all.ts',
     'test/pds/main.ts',

@@ -1,0 +1,88 @@
+// The client's guard, starts and bookmarks, with a store in memory and without a network.
+import type { Context } from '../../src/account/context.js'
+import type { Task } from '../../src/base/async.js'
+import { equal, toBase64 } from '../../src/base/bytes.js'
+import type { DeviceKey, Engine, Followed, Group } from '../../src/mls/engine.js'
+import type { ConversationInfo } from '../../src/model/types.js'
+import { encodeRoster, signBookmark } from '../../src/protection/bookmark.js'
+import type { Grant } from '../../src/protection/grants.js'
+import { fieldsOf, type Patch } from '../../src/state/patch.js'
+import { emptySnapshot, type Snapshot } from '../../src/state/snapshot.js'
+import type { State } from '../../src/state/state.js'
+import type { TaskContext } from '../../src/state/taskcontext.js'
+import { fetchBookmark } from '../../src/trust/bookmarks.js'
+import { Guard } from '../../src/trust/guard.js'
+import { Starts } from '../../src/trust/starts.js'
+import type { Trust } from '../../src/trust/trust.js'
+import { commitOf, groupOf, isGenuine, leafOf, SELF, type Epoch } from './epochs.js'
+
+export const CONVO = 'convo'
+
+const signer = { ...leafOf(SELF), privateKey: new Uint8Array() }
+const viewOf = (epoch: Epoch) => ({ leaves: groupOf(epoch).peers, extension: groupOf(epoch).extension })
+
+/** Returns a response of getBookmark. `signed` is what the key has really signed. */
+export async function bookmarkOf(key: DeviceKey, signed: { convoId: string; grants: Grant[] }, grants: Grant[]) {
+  const engine = { sign: async ({ signatureKey }: DeviceKey) => signatureKey } as unknown as Engine
+  const bookmark = await signBookmark(engine, { ...signer, ...key }, signed.convoId, encodeRoster(signed))
+  return { bookmark: toBase64(bookmark!), roster: toBase64(encodeRoster({ grants })) }
+}
+
+export class Device {
+  current: Snapshot = emptySnapshot(CONVO)
+  /** The accounts whose PDS does not answer. */
+  readonly unreachable = new Set<string>()
+  readonly guard: Guard
+  readonly starts: Starts
+  #followed?: Followed
+
+  constructor() {
+    const engine = { follow: async () => this.#followed }
+    const context = { signer, engine, protection: 'preferred', lookups: { retryIn: () => 0 } } as unknown as TaskContext
+    const task = { wake() {}, wakeWithin() {} } as unknown as Task
+    // An inviter always answers, because the wait for one ends by the clock.
+    const checkSender = async (key: DeviceKey) =>
+      this.unreachable.has(key.did) && key !== this.current.offer?.by ? undefined : isGenuine(key)
+    const trust = { mayLookUp: true, checkSender } as unknown as Trust
+    this.starts = new Starts(context, this as unknown as State, trust, task)
+    this.guard = new Guard(context, this as unknown as State, trust, this.starts, task)
+    this.setInfo({ accepted: true, protected: true, invitedBy: 'alice' })
+  }
+
+  update(...patches: (Patch | false | undefined)[]): void {
+    const { info, ...fields } = fieldsOf(patches)
+    Object.assign((this.current = { ...this.current }), fields)
+    if (info) this.setInfo(info)
+  }
+
+  readonly ensure = this.update
+
+  setInfo(info: Partial<ConversationInfo>): void {
+    this.current = { ...this.current, info: { ...this.current.info, ...info } }
+  }
+
+  setGroup(group: Group | undefined): void {
+    this.current = { ...this.current, group, observed: undefined }
+    if (group) this.setInfo({ protected: group.extension !== undefined })
+  }
+
+  /** Reads a commit without the keys of its epoch. */
+  async observe(epoch: Epoch): Promise<void> {
+    const state = new Uint8Array()
+    this.#followed = { state, sender: epoch.signer, before: viewOf(epoch.parent!), after: viewOf(epoch) }
+    const patch = await this.guard.notePublic(commitOf(epoch))
+    this.setGroup(undefined)
+    this.update(patch)
+  }
+
+  async readBookmark(response: object): Promise<void> {
+    const context = {
+      signer,
+      api: { session: { features: ['bookmarks'] }, call: async () => response },
+      engine: { verify: async (key: DeviceKey, _: string, __: unknown, by: Uint8Array) => equal(key.signatureKey, by) },
+      lookups: { hasSigned: async (key: DeviceKey) => equal(key.signatureKey, leafOf(key.did).signatureKey) },
+    }
+    const vouched = await fetchBookmark(context as unknown as Context, CONVO)
+    if (vouched) this.update(this.starts.noteVouched(vouched))
+  }
+}

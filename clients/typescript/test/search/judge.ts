@@ -1,0 +1,222 @@
+// The most that a device may trust. The judge knows who has really signed what and when, so it needs neither lookups
+// nor locks. It shares no code with the roster.
+import type { Grant } from '../../src/protection/grants.js'
+import { isGenuine, SELF, type Epoch } from './epochs.js'
+
+/** What the device was shown, or what its user did. */
+export type Fact =
+  | { kind: 'join' | 'commit' | 'welcomeProfile'; epoch: Epoch }
+  | { kind: 'remove'; grants: Grant[]; at: number }
+  | { kind: 'unlisted' | 'approve'; grants: Grant[] }
+
+/** Grants that the user has agreed to. With `anyRoles`, the server may choose the roles. */
+export type Consent = { grants: Grant[]; anyRoles?: boolean }
+
+const OWN: Grant = `member ${SELF}`
+const isMember = (grant: Grant) => grant.startsWith('member ')
+const isAdmin = (grant: Grant) => grant.startsWith('admin ')
+const asMember = (grant: Grant) => grant.replace('admin ', 'member ') as Grant
+const asAdmin = (grant: Grant) => grant.replace('member ', 'admin ') as Grant
+
+class Verdict {
+  epoch?: Epoch
+  allowed = new Set([OWN])
+  /** The admins that the device certainly has. While there is one, nobody succeeds. */
+  incumbents = new Set<Grant>()
+  /** The last admins, while they certainly stay members. Nobody succeeds them either. */
+  deposed: Grant[] = []
+  /** When the latest removal that the device has seen was made. */
+  removedAt = new Map<Grant, number>()
+  everLost = new Set<Grant>()
+  profiles = new Set<string>()
+  usurpedProfile?: string
+  /** Whether somebody with the right has removed the own account. */
+  expelled = false
+
+  copy(): Verdict {
+    const { allowed, incumbents, removedAt, everLost, profiles } = this
+    return Object.assign(new Verdict(), this, {
+      allowed: new Set(allowed),
+      incumbents: new Set(incumbents),
+      removedAt: new Map(removedAt),
+      everLost: new Set(everLost),
+      profiles: new Set(profiles),
+    })
+  }
+
+  learn(fact: Fact): void {
+    const last = [...this.incumbents, ...this.deposed]
+    if (fact.kind === 'commit') this.#commit(fact.epoch)
+    else if (fact.kind === 'join') this.#join(fact.epoch)
+    else if ('epoch' in fact) this.#passOn(fact.epoch)
+    else if (fact.kind === 'approve') this.#allow(fact.grants)
+    else this.#forbid(fact.grants, fact.kind === 'remove' ? fact.at : undefined)
+    this.deposed = this.expelled ? [] : last.filter(grant => !this.everLost.has(asMember(grant)))
+  }
+
+  start({ grants, anyRoles }: Consent): void {
+    const roles = anyRoles ? (this.epoch?.grants.filter(grant => !isMember(grant)) ?? []) : []
+    this.#allow([...grants, ...roles].filter(grant => !this.removedAt.has(grant)))
+  }
+
+  /** The server may choose the next admin among the members, but not with a state from before a dismissal. */
+  succeed(): void {
+    const { epoch, incumbents, removedAt } = this
+    if ([...this.allowed].some(isAdmin)) this.deposed = []
+    if (!epoch || incumbents.size + this.deposed.length > 0) return
+    this.#allow(epoch.grants.filter(grant => isAdmin(grant) && epoch.at >= (removedAt.get(grant) ?? 0)))
+  }
+
+  #join(epoch: Epoch): void {
+    const lost = this.epoch?.grants.filter(grant => !epoch.grants.includes(grant)) ?? []
+    this.#forbid(lost, this.expelled ? undefined : epoch.at)
+    this.epoch = epoch
+  }
+
+  #passOn(epoch: Epoch): void {
+    const passesOn = this.#signs(epoch) && epoch.profile.hash !== this.usurpedProfile
+    if (passesOn || this.#may(epoch, 'profile')) this.profiles.add(epoch.profile.hash)
+  }
+
+  #commit(epoch: Epoch): void {
+    const { grants: before, profile } = epoch.parent!
+    const gained = epoch.grants.filter(grant => !before.includes(grant))
+    const lost = before.filter(grant => !epoch.grants.includes(grant))
+    const granted = gained.filter(grant => this.#may(epoch, isMember(grant) ? 'add' : 'nothing'))
+    if (profile !== epoch.profile) {
+      const mayRename = this.#may(epoch, 'profile')
+      this.usurpedProfile = mayRename ? undefined : epoch.profile.hash
+      if (mayRename) this.profiles.add(epoch.profile.hash)
+    }
+    if (lost.includes(OWN) && this.#may(epoch, 'add') && this.#may(epoch, 'remove')) {
+      this.expelled = true
+      this.usurpedProfile = undefined
+      this.incumbents.clear()
+    }
+    this.epoch = epoch
+    this.#forbid(lost, epoch.at)
+    this.#allow(granted.filter(grant => epoch.at > (this.removedAt.get(grant) ?? 0)))
+  }
+
+  #signs({ signer }: Epoch): boolean {
+    return signer !== undefined && isGenuine(signer) && this.allowed.has(`member ${signer.did}`)
+  }
+
+  #may(epoch: Epoch, action: string): boolean {
+    return this.#signs(epoch) && (this.allowed.has(`admin ${epoch.signer!.did}`) || this.allowed.has(`open ${action}`))
+  }
+
+  #allow(grants: Grant[]): void {
+    for (const grant of [...grants.filter(isMember), ...grants.filter(grant => !isMember(grant))]) {
+      if (!this.epoch?.grants.includes(grant) || (isAdmin(grant) && !this.allowed.has(asMember(grant)))) continue
+      this.allowed.add(grant)
+      this.removedAt.delete(grant)
+    }
+  }
+
+  #forbid(grants: Grant[], madeAt?: number): void {
+    for (const grant of grants.filter(grant => grant !== OWN)) {
+      if (madeAt) this.removedAt.set(grant, Math.max(madeAt, this.removedAt.get(grant) ?? 0))
+      for (const lost of [grant, asAdmin(grant)]) {
+        this.allowed.delete(lost)
+        this.incumbents.delete(lost)
+        this.everLost.add(lost)
+      }
+    }
+  }
+}
+
+export class Judge {
+  /** Whether the device has had more than the server's word that the conversation is protected. */
+  knowsProtection = false
+  #verdict = new Verdict()
+  /** A start counts from the latest join, so the judge keeps the verdict of that time, and the facts since. */
+  #joined = new Verdict()
+  #since: Fact[] = []
+  #consents: Consent[] = []
+  #bookmarks: Consent[] = []
+  #hasRoster = false
+  #hasEncrypted = false
+
+  allows = (grant: Grant) => this.#verdict.allowed.has(grant)
+  allowsProfile = (hash: string) => this.#verdict.profiles.has(hash)
+
+  learn(fact: Fact): void {
+    this.knowsProtection = true
+    this.#apply(fact)
+    if (fact.kind === 'join') {
+      this.#joined = this.#verdict.copy()
+      this.#since = []
+      this.#start()
+    } else {
+      this.#since.push(fact)
+    }
+  }
+
+  /** The user has created or accepted this, or its predecessor. */
+  consent(consent: Consent): void {
+    this.#consents.push(consent)
+    this.#start()
+  }
+
+  /** The device was shown a bookmark that its own account has signed for this conversation. */
+  bookmark(grants: Grant[]): void {
+    this.knowsProtection = true
+    if (this.#hasEncrypted && !this.#mayStart) return
+    this.#bookmarks.push({ grants })
+    this.#start()
+    this.#apply()
+  }
+
+  encrypted(): void {
+    this.#hasEncrypted = true
+    if (!this.#mayStart) this.#bookmarks = []
+  }
+
+  /** The device has a roster, and no lookup can end it. */
+  started(holdsConsent: boolean): void {
+    if (this.#mayStart) this.#hasEncrypted = false
+    this.#hasRoster = true
+    this.#verdict.expelled = this.#joined.expelled = false
+    if (!holdsConsent) this.#consents = []
+  }
+
+  get isExpelled(): boolean {
+    return this.#verdict.expelled
+  }
+
+  left(): void {
+    const { removedAt, everLost } = this.#verdict
+    this.#verdict = Object.assign(new Verdict(), { removedAt, everLost })
+    this.#joined = this.#verdict.copy()
+    this.#since = []
+    this.#consents = []
+    this.#bookmarks = []
+    this.#hasRoster = false
+  }
+
+  get #mayStart(): boolean {
+    return !this.#hasRoster || this.#verdict.expelled
+  }
+
+  #start(): void {
+    if (this.#hasRoster && !this.#joined.expelled) return
+    const starts = [...this.#consents, ...this.#bookmarks]
+    const verdict = (this.#verdict = this.#joined.copy())
+    for (const start of starts) verdict.start(start)
+    const isCertain = (grant: Grant) => !verdict.everLost.has(grant) && starts.every(s => s.grants.includes(grant))
+    const admins = [...verdict.allowed].filter(
+      grant => isAdmin(grant) && isCertain(grant) && isCertain(asMember(grant)),
+    )
+    verdict.deposed = []
+    verdict.incumbents = new Set(this.#hasRoster || starts.length === 0 ? [] : admins)
+    this.#apply()
+    for (const fact of this.#since) this.#apply(fact)
+  }
+
+  #apply(fact?: Fact): void {
+    if (fact) this.#verdict.learn(fact)
+    for (const bookmark of this.#bookmarks) this.#verdict.start(bookmark)
+    this.#verdict.succeed()
+  }
+}

@@ -1,0 +1,104 @@
+// The safeguards of docs/protocol.md, "Proof of membership", each with the edits that remove it.
+import type { Edit } from '../support/weakened.js'
+
+const roster = (text: string, replacement = ''): Edit => ['protection/roster.ts', text, replacement]
+const guard = (text: string, replacement = ''): Edit => ['trust/guard.ts', text, replacement]
+const starts = (text: string, replacement = ''): Edit => ['trust/starts.ts', text, replacement]
+
+const restarts = [
+  roster('if (hasStarted(roster)) return roster const roles', 'const roles'),
+  starts('offer.accepted && !hasStarted(this.#roster)', 'offer.accepted'),
+]
+
+export const SAFEGUARDS = {
+  // Commits
+  everyLeafIsProven: [guard('unprovenAmong(roster, accountsOf(peers ?? []))', '[]')],
+  signerHasTheKey: [roster('verified === true', 'verified !== undefined')],
+  openLookupGrantsNothing: [roster('verified === true', 'verified !== false')],
+  signerIsMember: [roster('&& granted.includes(member(by.did))')],
+  addingNeedsTheRole: [roster("may(before, event, 'add')", 'signerOf(before, event) !== undefined')],
+  appointingNeedsAnAdmin: [roster('isRole(grant) ? may(before, event) : mayAdd', 'mayAdd')],
+  adminIsMember: [roster('if (!all.has(member(did))) all.delete(admin(did))', ';')],
+  roleEndsWithMembership: [roster('if (lost.has(member(did))) lost.add(admin(did))', ';')],
+  lateLookupKeepsItsPlace: [
+    [
+      'protection/rosterlog.ts',
+      'log.events.map(event => (isSame(awaited(event), key) ? { ...event, verified } : event))',
+      `[...log.events.filter(event => !isSame(awaited(event), key)),
+        ...log.events.filter(event => isSame(awaited(event), key)).map(event => ({ ...event, verified }))]`,
+    ],
+  ],
+  onlyTheRoleEndsTheRoster: [roster("&& mayAdd && may(before, event, 'remove')")],
+  successionNeedsAVacancy: [roster('|| adminsIn(roster.granted).length > 0')],
+  nobodyDeposesAnAdmin: [roster('stays ? roster :')],
+  deletingNeedsAnAdmin: [
+    guard('basisOf(current, this.#self).includes(admin(did))', 'this.roster.state.includes(admin(did))'),
+  ],
+  renamingNeedsTheRole: [roster("may(roster, event, 'profile')", 'signerOf(roster, event)')],
+  onlyMembersPassOnAProfile: [roster('signerOf(roster, event) && hash', 'hash')],
+  refusedProfileStaysRefused: [roster('&& hash !== roster.refusedProfile')],
+
+  // Rejoins and removals
+  rejoinGainsNothing: [
+    roster(
+      '= succeed(change(before, event, self), before, self)',
+      `= succeed(change(before, event, self), before, self)
+      if (event.kind === 'rejoin' && hasStarted(roster)) return give(roster, event.state, self)`,
+    ),
+  ],
+  rejoinRemoves: [roster('minus(roster.state, state), { at }', '[], { at }')],
+  lateOwnCommitIsARejoin: [guard('(signedAt === 0 || (rosterLog?.rejoinedAt ?? 0) < signedAt) &&')],
+  ownRemovalCountsAtOnce: [guard("this.#record({ kind: 'remove', grants, byUser: true }),")],
+  ownRemovalIsLocked: [roster('byUser: at, lockedAt: at', 'byUser: at')],
+  rejoinLocks: [roster('old.at >= signedAt ?', 'false ?')],
+  onlyANewerCommitUnlocks: [roster('lockedAt < signedAt', 'true')],
+  successionKeepsLocks: [roster('.map(admin), lockedIn(roster))', '.map(admin), [])')],
+  unlistedIsRemoved: [guard('gone.length > 0 ?', 'false ?')],
+  userRevokesAnAddition: [roster("if (byUser >= since) return 'user'")],
+  commitRevokesAnAddition: [roster('byCommit >= since && !wasInState', 'false')],
+  welcomeHasOnlyProof: [guard("(isComplete || purpose === 'message')", 'true')],
+  approvalTakesWhatWasShown: [guard('grants: fromLists(shown)', 'grants: this.roster.state')],
+
+  // Starts
+  startUndoesNoRemoval: [roster('minus(grants, removed), self', 'grants, self')],
+  leavingKeepsRemovals: [
+    roster("case 'leave': return { ...NO_ROSTER, removed: roster.removed }", "case 'leave': return NO_ROSTER"),
+  ],
+  invitationNeverChanges: [starts('old && !isVacant(old, Date.now())', 'old?.accepted')],
+  inviterHasTheKey: [starts('return verified === false', 'return false')],
+  onlyAWelcomeNamesAnInviter: [['state/standing.ts', 'invitation?.by?.did', 'invitation?.by?.did ?? info.invitedBy']],
+  acceptingChangesNoRoster: restarts,
+  predecessorChangesNoRoster: [
+    ...restarts,
+    starts('if (!this.isNew && this.state.current.info.replaces !== before.info.id) return []'),
+    starts('if (hasStarted(this.#roster)) return link'),
+  ],
+  upgradeChangesNoRoster: [starts('if (isNeverPlain(current)) return this.#record(events, profile)')],
+  bookmarkIsOfTheOwnAccount: [['trust/bookmarks.ts', '(await lookups.hasSigned(opened.by))', 'true']],
+  bookmarkCoversItsRoster: [
+    ['protection/bookmark.ts', '!equal(reader.bytes(content.length), content)', '!reader.bytes(content.length)'],
+  ],
+  bookmarkEndsWithEncryption: [roster("event.kind === 'encrypt' ||")],
+  neverPlainAgain: [
+    guard("if (isNeverPlain(this.state.current)) return notProtected('the conversation has lost its protection')"),
+  ],
+} satisfies Record<string, Edit[]>
+
+/** Where the search has found the rarer violations. Starting there only saves time: it goes on with the next seeds. */
+export const FIRST_SEEDS: Partial<Record<keyof typeof SAFEGUARDS, number>> = {
+  onlyTheRoleEndsTheRoster: 342,
+  successionNeedsAVacancy: 267,
+  refusedProfileStaysRefused: 411,
+  lateOwnCommitIsARejoin: 1173,
+  ownRemovalIsLocked: 200,
+  rejoinLocks: 587,
+  onlyANewerCommitUnlocks: 2052,
+  successionKeepsLocks: 587,
+  userRevokesAnAddition: 298,
+  commitRevokesAnAddition: 800,
+  invitationNeverChanges: 525,
+  inviterHasTheKey: 127,
+  bookmarkIsOfTheOwnAccount: 150,
+  bookmarkCoversItsRoster: 99,
+  bookmarkEndsWithEncryption: 506,
+}
