@@ -1,7 +1,17 @@
 // Keeps the events of a roster for as long as an answer can still change their effect. Pure.
 import { equal } from '../base/bytes.js'
 import type { DeviceKey } from '../mls/engine.js'
-import { apply, hasStarted, NO_ROSTER, type Happening, type Roster, type RosterEvent, type Signed } from './roster.js'
+import { member } from './grants.js'
+import {
+  apply,
+  hasStarted,
+  NO_ROSTER,
+  unconfirmedIn,
+  type Happening,
+  type Roster,
+  type RosterEvent,
+  type Signed,
+} from './roster.js'
 
 const MAX_EVENTS = 200
 
@@ -65,10 +75,15 @@ function trim(log: RosterLog, self: string, roster = rosterOf(log, self)): Roste
   const events = [...log.events]
   for (let event; (event = events[0]); events.shift()) {
     const awaitsStart = !hasStarted(roster) && !hasStarted(base) && event.kind !== 'rejoin'
-    if ((awaitsStart || awaited(event)) && events.length <= MAX_EVENTS) break
+    if ((awaitsStart || (awaited(event) && matters(event, roster, self))) && events.length <= MAX_EVENTS) break
     base = events.length === 1 ? roster : apply(base, event, self)
   }
   const trimmed = { ...log, base, events }
   rosters.set(trimmed, roster)
   return trimmed
+}
+
+/** A signer that is never found must not keep the lookups going once the user has decided. */
+function matters(event: RosterEvent, roster: Roster, self: string): boolean {
+  return event.kind !== 'commit' || event.lost.includes(member(self)) || unconfirmedIn(roster).length > 0
 }

@@ -175,7 +175,10 @@ export class Requests {
     const unlisted = await roster.unlisted(group)
     // Since the restore, somebody may have removed the account or added it again.
     const joinedAt = roster.joinedAt(change.did)
-    if (change.lostAt && (!joinedAt || joinedAt > change.lostAt)) {
+    const isAbsent = !joinedAt && guard.charter()?.members.includes(change.did) === false
+    const cancelsAddition =
+      isAbsent && this.state.current.outbox.some(c => c.kind === 'add' && c.dids.includes(change.did))
+    if (change.lostAt ? !joinedAt || joinedAt > change.lostAt : cancelsAddition) {
       await outbox.finish(change)
       return undefined
     }

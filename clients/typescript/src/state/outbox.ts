@@ -3,7 +3,7 @@ import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, toData } from '../base/errors.js'
 import type { Change } from '../model/types.js'
 import { patchQueue, type Patch } from './patch.js'
-import type { Outgoing, Queued } from './snapshot.js'
+import type { Outgoing, Queued, Snapshot } from './snapshot.js'
 import type { State } from './state.js'
 
 const MAX_QUEUED = 100
@@ -70,7 +70,7 @@ export class Outbox {
         }
         await this.state.update(
           patch,
-          patchQueue({ outbox: enqueue(outbox, entry), failed: failed.filter(c => c.id !== retried) }),
+          patchQueue({ outbox: enqueue(this.state.current, entry), failed: failed.filter(c => c.id !== retried) }),
         )
       }
       this.onQueued()
@@ -148,9 +148,16 @@ export class Outbox {
   }
 }
 
-/** A removal overtakes the changes that wait, so that the account reads none of them. */
-function enqueue(outbox: readonly Queued[], change: Queued): Queued[] {
-  const isOvertaken = ({ kind }: Queued) => kind !== 'create' && kind !== 'remove' && kind !== 'leave'
-  const place = change.kind === 'remove' ? outbox.map(isOvertaken).lastIndexOf(false) + 1 : outbox.length
+/**
+ * A removal overtakes the changes that wait, so that the account reads none of them. The roster then drops an addition
+ * of that account. A plain conversation has none, and keeps the order.
+ */
+function enqueue({ outbox, rosterLog }: Snapshot, change: Queued): Queued[] {
+  if (change.kind !== 'remove') return [...outbox, change]
+  const staysAhead = (other: Queued) =>
+    other.kind === 'add'
+      ? !rosterLog && other.dids.includes(change.did)
+      : ['create', 'remove', 'leave'].includes(other.kind)
+  const place = outbox.map(staysAhead).lastIndexOf(true) + 1
   return [...outbox.slice(0, place), change, ...outbox.slice(place)]
 }

@@ -80,7 +80,8 @@ export class Starts {
     const isAccepted = current.offer?.accepted ?? (current.info.accepted && !this.#insists)
     const events: Happening[] = [{ kind: 'rejoin', state: grants, signedAt }]
     if (isNeverPlain(current)) return this.#record(events, profile)
-    if (!isAccepted) return [this.#record(events, profile), this.noteInvitation(!current.info.accepted, current.info.members)]
+    if (!isAccepted)
+      return [this.#record(events, profile), this.noteInvitation(!current.info.accepted, current.info.members)]
     const start = startFrom(this.#accepted({ kind: 'plain', grants }), false)
     return [this.#record([...events, start]), patchEvidence({ offer: undefined, ...(profile && { profile }) })]
   }
@@ -141,6 +142,8 @@ export class Starts {
   /** Notes that the account is no longer a member. */
   noteEnd(): Patch {
     const { offer } = this.state.current
+    // A successor is linked before its members are added.
+    if (offer?.kind === 'successor') return []
     const shown = offer && !offer.accepted ? { endedAt: Date.now(), ...offer } : undefined
     return patchEvidence({ offer: shown, vouched: undefined })
   }
