@@ -2,12 +2,26 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Conversation } from '@catbird/client'
-import { Deferred } from '../src/base/async.js'
+import { Deferred, Lifetime } from '../src/base/async.js'
 import { toBase64 } from '../src/base/bytes.js'
 import { encodeRoster, signBookmark } from '../src/protection/bookmark.js'
-import { charterOf } from '../src/protection/extension.js'
+import { charterOf, encodeCharter } from '../src/protection/extension.js'
 import { grantsOf } from '../src/protection/grants.js'
-import { assertTexts, cluster, joined, methodOf, open, pair, reaches, texts, until } from './support/clients.js'
+import { decodeGroup, fromParts } from '../src/state/layout.js'
+import { Parts } from '../src/store/parts.js'
+import { Records } from '../src/store/store.js'
+import {
+  assertTexts,
+  cluster,
+  copyableStore,
+  joined,
+  methodOf,
+  open,
+  pair,
+  reaches,
+  texts,
+  until,
+} from './support/clients.js'
 import type { Client } from './support/clients.js'
 import { counterfeit, enter, epochOf, Liar, readableWith, store } from './support/liar.js'
 import { engine } from './support/mls.js'
@@ -80,19 +94,28 @@ test('a conversation is not continued in another one that the user is in', async
   const again = await open(t, { ...bob.options, fetch })
   await seen.promise
   await joined(again, (await alice.create({ members: [bob.did] })).id) // The list has been read by now.
-  assert.deepEqual([again.conversation(id).info.replacedBy, again.conversation(other.id).info.replaces], [undefined, undefined])
+  assert.deepEqual(
+    [again.conversation(id).info.replacedBy, again.conversation(other.id).info.replaces],
+    [undefined, undefined],
+  )
 })
 
 test('a new device that accepts a welcome of the server convinces no other device', async t => {
   const { alice, bob, mallory, aliceChat, bobChat, spy, asProtected, id } = await infiltrated(t)
-  const registered = await open(t, { did: bob.did, deviceId: 'phone', fetch: answering('getConvos', () => ({ conversations: [] })) })
+  const registered = await open(t, {
+    did: bob.did,
+    deviceId: 'phone',
+    fetch: answering('getConvos', () => ({ conversations: [] })),
+  })
   await registered.close()
   const epoch = await epochOf(bob.did, id)
   const fake = await counterfeit(mallory, id, epoch, [bob.did])
   const { lastSeq: seq } = await cluster.call<{ lastSeq: number }>(bob.did, 'getMessages', { convoId: id })
   const welcomed = answering('getWelcome', () => ({ welcome: toBase64(fake.welcome!), epoch, seq }), asProtected)
   const fetch: typeof welcomed = async (url, init) =>
-    methodOf(url) === 'getBookmark' ? Response.json({ error: 'BookmarkNotFound' }, { status: 404 }) : welcomed(url, init)
+    methodOf(url) === 'getBookmark'
+      ? Response.json({ error: 'BookmarkNotFound' }, { status: 404 })
+      : welcomed(url, init)
   const chat = await reaches(await open(t, { ...registered.options, fetch }), id, 'active')
   assert.deepEqual([chat.info.accepted, chat.info.invitedBy], [false, mallory.did])
   await chat.accept()
@@ -114,7 +137,8 @@ test('a bookmark counts only with a key of the own account, for its roster and i
   const { bob, mallory, spy, asProtected, id } = await infiltrated(t)
   const other = await bob.create()
   await other.accept()
-  const stored = (convoId: string) => cluster.call<{ bookmark: string; roster: string }>(bob.did, 'getBookmark', { convoId })
+  const stored = (convoId: string) =>
+    cluster.call<{ bookmark: string; roster: string }>(bob.did, 'getBookmark', { convoId })
   const roster = encodeRoster({ grants: grantsOf(charterOf(spy, mallory.did)!) })
   const forgeries = [
     { bookmark: toBase64((await signBookmark(engine, mallory, id, roster))!), roster: toBase64(roster) },
@@ -137,7 +161,9 @@ test('an invitation stays as it was shown, and accepting it takes nobody else', 
     if (hides) view.members = view.members.filter(member => member.did !== mallory.did)
   }, liar.fetch)
   const fetch: typeof asInvitation = async (url, init) =>
-    methodOf(url) === 'getBookmark' ? Response.json({ error: 'BookmarkNotFound' }, { status: 404 }) : asInvitation(url, init)
+    methodOf(url) === 'getBookmark'
+      ? Response.json({ error: 'BookmarkNotFound' }, { status: 404 })
+      : asInvitation(url, init)
   const first = await open(t, { did: bob.did, deviceId: 'phone', fetch })
   await reaches(first, id, 'active')
   await first.close()
@@ -167,7 +193,9 @@ test('a removal that the server acknowledges and does not store still counts', a
 test('a dismissal and a closed permission count although the server does not store them', async t => {
   let drops = false
   const dropping = answering('commit', () => STORED)
-  const { alice, bob, aliceChat, bobChat } = await pair(t, { fetch: (url, init) => (drops ? dropping : fetch)(url, init) })
+  const { alice, bob, aliceChat, bobChat } = await pair(t, {
+    fetch: (url, init) => (drops ? dropping : fetch)(url, init),
+  })
   await aliceChat.appoint(bob.did)
   const id = await aliceChat.post('stays')
   await assertTexts(bobChat, 'stays')
@@ -190,13 +218,25 @@ test('a removal overtakes the messages and the addition that wait', async t => {
   await aliceChat.send('for Bob')
   const back = new Deferred()
   online = back.promise
-  const changes = [aliceChat.updateKeys(), aliceChat.send('secret'), aliceChat.add(carol.did), aliceChat.remove(bob.did)]
-  const last = aliceChat.remove(carol.did).catch((error: { code: string }) => error.code)
+  const changes = [
+    aliceChat.updateKeys(),
+    aliceChat.send('secret'),
+    aliceChat.add(carol.did),
+    aliceChat.remove(bob.did),
+  ]
+  const last = aliceChat.remove(carol.did)
   await aliceChat.entry('01'.padEnd(64, '0')) // The changes are queued by now.
   back.resolve()
   await Promise.all([...changes, last])
   assert.deepEqual(await texts(bobChat), ['for Bob'])
   assert.equal(aliceChat.info.members.length, 1)
+})
+
+test('an addition and a removal in a plain conversation keep their order', async t => {
+  const { aliceChat } = await pair(t, { protection: 'off' })
+  const carol = await open(t)
+  await Promise.all([aliceChat.updateKeys(), aliceChat.add(carol.did), aliceChat.remove(carol.did)])
+  assert.equal(aliceChat.info.members.length, 2)
 })
 
 test('a server that hides its features gets protected conversations anyway', async t => {
@@ -208,4 +248,63 @@ test('a server that hides its features gets protected conversations anyway', asy
   await aliceChat.send('hello')
   await assertTexts(bobChat, 'hello')
   assert.deepEqual([aliceChat.info.protected, bobChat.info.protected], [true, true])
+})
+
+test('no typing indicator is encrypted to an unconfirmed member', async t => {
+  const { liar, bob, id } = await infiltrated(t)
+  await bob.close()
+  const methods: unknown[] = []
+  const fetch: typeof liar.fetch = (url, init) => (methods.push(methodOf(url)), liar.fetch(url, init))
+  const chat = (await open(t, { ...bob.options, fetch })).conversation(id)
+  chat.typing()
+  await chat.updateKeys()
+  assert(!methods.includes('sendEphemeral'))
+})
+
+test('a server that drops the last admin chooses the next one among the members', async t => {
+  const { alice, bob, bobChat, mallory, spy, id } = await infiltrated(t)
+  await alice.close()
+  const charter = charterOf(spy, mallory.did)!
+  const leaves = spy.peers.filter(leaf => leaf.did === alice.did)
+  const extension = encodeCharter({ ...charter, admins: [bob.did, mallory.did] })
+  await store(alice.did, id, await spy.commit([], leaves, { extension }))
+  await until(bob, 'change', () => !bobChat.info.members.includes(alice.did))
+  assert.deepEqual([bobChat.info.admins, bobChat.info.unconfirmed?.admins], [[bob.did], [mallory.did]])
+})
+
+test('a removal that is hidden from a device holds only on the others', async t => {
+  const { alice, aliceChat, bobChat, id } = await pair(t, { fetch: answering('leaveConvo', () => STORED) })
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  const carolChat = await joined(carol, id)
+  await aliceChat.remove(carol.did)
+  await refuses(aliceChat.send('secret'))
+  await bobChat.send('from a device that knows of no removal')
+  await assertTexts(carolChat, 'from a device that knows of no removal')
+  assert.deepEqual(alice.errors, [])
+})
+
+test('a plain group and its upgrade give the server nothing where protection is required', async t => {
+  const [mallory, bob] = await Promise.all([open(t, { protection: 'off' }), open(t, { protection: 'off' })])
+  const { id } = await mallory.create({ members: [bob.did] })
+  await cluster.call(bob.did, 'acceptConvo', { convoId: id })
+  await bob.close()
+  const phone = await open(t, { did: bob.did, deviceId: 'phone', protection: 'required' })
+  const chat = await reaches(phone, id, 'active')
+  await assert.rejects(chat.send('secret'), { code: 'NotProtected' })
+  await mallory.close()
+  await open(t, { ...mallory.options, protection: 'preferred' })
+  await until(phone, 'change', () => chat.info.protected)
+  assert.deepEqual([chat.info.accepted, chat.info.members.includes(mallory.did)], [false, true])
+})
+
+test('a copy of a message is of no use with the store of a device that has read it', async t => {
+  const stored = copyableStore()
+  const { alice, aliceChat, bobChat, id } = await pair(t, { store: stored })
+  await bobChat.send('secret')
+  await assertTexts(aliceChat, 'secret')
+  await alice.close()
+  const records = new Records(await stored.open(), new Lifetime())
+  const { group } = fromParts(id, (await new Parts(records, `conversation/${id}`).load())!)
+  assert.deepEqual(await readableWith(decodeGroup(engine, group!), alice.did), [])
 })
