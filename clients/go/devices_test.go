@@ -47,6 +47,8 @@ func TestDevices(t *testing.T) {
 	check(members, err, len(members.Members) == 2 && len(members.Members[1].Devices) == 1)
 
 	check(nil, bob.AcceptConvo(ctx, "aa"), true)
+	updated, err := alice.UpdateMembers(ctx, "aa", members)
+	check(updated, err, len(updated.Members) == 2 && updated.Members[0].Admin && updated.Members[1].Accepted && !members.Members[1].Accepted)
 	check(nil, alice.ReplaceConvo(ctx, "aa", "bb"), true)
 	invited, err := bob.GetInvitations(ctx, 0, "")
 	check(invited, err, len(invited.Conversations) == 1 && invited.Conversations[0].Replaces == "aa")

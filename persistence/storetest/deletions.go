@@ -17,6 +17,7 @@ var deletionTests = []test{
 	{name: "DeletionIsRefusedAsAWhole", run: deletionIsRefusedAsAWhole},
 	{name: "RetryFindsMessageWithOptions", run: retryFindsMessageWithOptions},
 	{name: "DisappearingMessages", ownStore: true, run: disappearingMessages},
+	{name: "MessagesDisappearInSeveralConversations", ownStore: true, run: messagesDisappearInSeveralConversations},
 	{name: "UnreadIsExactWithDeletions", ownStore: true, run: unreadIsExactWithDeletions},
 }
 
@@ -191,6 +192,25 @@ func disappearingMessages(_ *testing.T, f *fixture) {
 	integrity, err := f.Store.Integrity(f.ctx, time.Time{})
 	f.ok(err, "check integrity")
 	equal(f, integrity.Clean(), true, "the log is intact")
+}
+
+// messagesDisappearInSeveralConversations has one batch with the same seqs and members in each conversation.
+func messagesDisappearInSeveralConversations(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	read, unread, unknown := f.convo(alice, bob), f.convo(alice, bob), f.convo(alice, bob)
+	for _, convo := range []string{read, unread, unknown} {
+		f.executeDirectAt(envAt(now().Add(-time.Minute)), convo, alice, disappearing("gone", 1))
+		f.executeDirect(convo, alice, send(0, "a"))
+	}
+	f.resetUnread(read, bob, 1)
+	f.ok(f.Raw.ForgetReadPosition(f.ctx, unknown, bob), "forget a position")
+	counts, err := f.Store.DeleteExpired(f.ctx, persistence.Retention{Requests: time.Hour, Sessions: time.Hour}, 10)
+	f.ok(err, "delete expired rows")
+	equal(f, counts.Messages, 3, "erased messages")
+	for _, convo := range []string{read, unread, unknown} {
+		f.expectLog(convo, bob, true, "[- a]")
+		f.expectUnread(convo, map[string]int64{alice: 0, bob: 1}, "after the cleanup")
+	}
 }
 
 // unreadIsExactWithDeletions compares the counts with a list of each member's unread messages.

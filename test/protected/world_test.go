@@ -25,7 +25,8 @@ const suite = "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"
 // user is an account with one device.
 type user struct {
 	*catbird.Caller
-	device *mlstest.Client
+	device   *mlstest.Client
+	followed catbird.Members // at the last wantAdmins
 }
 
 func (u *user) newDevice(id string) *mlstest.Client {
@@ -245,7 +246,7 @@ func (w *world) visible() string {
 	info, _ := w.bob.GetGroupInfo(w.t.Context(), w.id)
 	packages, err := w.dave.ListKeyPackages(w.t.Context())
 	w.ok(err)
-	return fmt.Sprint(v.Epoch, v.LastSeq, v.Creator, v.Protected, members, info, packages)
+	return fmt.Sprint(v.Epoch, v.LastSeq, v.Creator, v.Protected, members.Members, members.Epoch, info, packages)
 }
 
 // wantAdmins checks the admins that reader sees, and that the creator is one of them.
@@ -253,6 +254,11 @@ func (w *world) wantAdmins(reader *user, want ...*user) {
 	w.t.Helper()
 	members, err := reader.GetMembers(w.t.Context(), w.id)
 	w.ok(err)
+	reader.followed, err = reader.UpdateMembers(w.t.Context(), w.id, reader.followed)
+	w.ok(err)
+	if fmt.Sprint(reader.followed.Members) != fmt.Sprint(members.Members) {
+		w.t.Errorf("the changes add up to %v, but the whole list is %v", reader.followed.Members, members.Members)
+	}
 	var got []string
 	for _, m := range members.Members {
 		if m.Admin {

@@ -54,6 +54,7 @@ func (e *fixture) probe(caller, target, prefix string) (responses []string) {
 		status, out := e.call(caller, e.methods[name], in)
 		delete(out, "createdAt")
 		delete(out, "lastEntryAt")
+		delete(out, "cursor")
 		members, _ := out["members"].([]any)
 		for _, m := range members {
 			delete(m.(object), "joinedAt")

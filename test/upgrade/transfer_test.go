@@ -179,7 +179,12 @@ func TestTransferKeepsEveryAnswer(t *testing.T) {
 
 	n := startWithoutCleanup(t, transferred(t, dataDirOf(embedded)), harness.Actors(true), reusableTokens)
 	for _, e := range slices.Concat(retries, reads) { // the reads also show that no retry was stored
-		if _, got := e.call(t, n.URL); !reflect.DeepEqual(got, e.Response) {
+		_, got := e.call(t, n.URL)
+		if strings.HasPrefix(e.Endpoint, "getMembers?") { // a cursor belongs to one database
+			delete(got.(object), "cursor")
+			delete(e.Response.(object), "cursor")
+		}
+		if !reflect.DeepEqual(got, e.Response) {
 			t.Errorf("%s: %s:\n got %s\nwant %s", e.Caller, e.Endpoint, must(json.Marshal(got)), must(json.Marshal(e.Response)))
 		}
 	}
