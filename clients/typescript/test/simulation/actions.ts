@@ -2,21 +2,31 @@
 import type { Conversation, Policy } from '@catbird/client'
 import type { Account } from './account.js'
 import type { Device } from './device.js'
+import type { Membership } from './membership.js'
 import type { Random } from './random.js'
 import type { Group, World } from './world.js'
 
 export type Action = (world: World, random: Random) => Promise<unknown> | undefined
 
+/** A device, and one of its conversations. */
+export interface Choice {
+  device: Device
+  chat: Conversation
+}
+
 const MAX_DEVICES = 6
 const MAX_GROUPS = 3
 const isGone = (code: string) => ['NotMember', 'ConvoNotFound', 'ConvoReplaced'].includes(code)
+
+const wasInstalled = (world: World, account: Account) => world.devices.some(device => device.account === account)
 
 /** Picks an open device and one of its conversations. */
 export function pickChat(world: World, random: Random) {
   const choices = world.remaining.flatMap(device =>
     [...world.groups.values()].flatMap(group => {
       const chat = device.chat(group.id)
-      return chat && !['removed', 'replaced'].includes(chat.info.status) ? [{ device, group, chat }] : []
+      const isOpen = chat && !['removed', 'replaced'].includes(chat.info.status) && !device.user.isInvitedAgain(chat)
+      return isOpen ? [{ device, group, chat }] : []
     }),
   )
   const choice = random.pick(choices)
@@ -28,10 +38,12 @@ export function pickChat(world: World, random: Random) {
 export function refusals(world: World, device: Device, chat: Conversation): (code: string) => boolean {
   const { ledger } = world
   const wasInvitation = !chat.info.accepted
+  const call = { device: device.name, convo: chat.id, from: ledger.now(), to: Infinity }
   return code =>
     isGone(code) ||
     // The app has not accepted yet, or the account may have been invited again in the meantime.
     (code === 'NotAccepted' && (wasInvitation || !device.chat(chat.id)?.info.accepted)) ||
+    (code === 'UnconfirmedMembers' && ledger.wasInDoubt(call)) ||
     (code === 'GroupBroken' && world.hostile !== undefined && ledger.breakable.has(chat.id))
 }
 
@@ -53,11 +65,13 @@ function lacksRight(
   return () => before || lacks()
 }
 
-/** A restore, an accomplice or the removal of a device can leave members without proof. */
-const mayLackProof = (world: World, { id }: Conversation) =>
-  world.wasRestored ||
-  world.ledger.hasUnprovableGrant(id) ||
-  world.ledger.causes.some(c => c.kind === 'attack' && c.name === 'addAccomplice')
+/** Records a call that takes away a role, or the account `removed`. */
+async function takeAway(world: World, device: Device, convo: string, work: () => Promise<void>, removed?: Account) {
+  const removal = { device: device.name, convo, removed: removed?.name, from: world.ledger.now(), done: false }
+  world.ledger.removals.push(removal)
+  await work()
+  removal.done = true
+}
 
 /** Inviting may also fail if one of the accounts has no device that was sound all along, or if a PDS is down. */
 export function inviteRefusals(world: World, accounts: Account[]): (code: string) => boolean {
@@ -99,7 +113,7 @@ const create: Action = (world, random) => {
   return createGroup(
     world,
     device,
-    world.accounts.filter(a => a !== device.account && random.chance(0.7)),
+    world.accounts.filter(a => a !== device.account && wasInstalled(world, a) && random.chance(0.7)),
   )
 }
 
@@ -107,25 +121,38 @@ const create: Action = (world, random) => {
 const changeMembers: Action = (world, random) => {
   const choice = pickChat(world, random)
   if (!choice || choice.group.replaced) return undefined
-  const { device, group, chat } = choice
+  const { device, group } = choice
   const certain = [...group.memberships.values()].filter(m => m.period)
-  const outside = certain.filter(m => !m.period?.member && m.account !== device.account)
+  const outside = certain.filter(
+    m => !m.period?.member && m.account !== device.account && wasInstalled(world, m.account),
+  )
+  const inside = certain.filter(m => m.period?.member)
   const joining = random.pick(outside)
-  const membership = joining ?? random.pick(certain.length > 2 ? certain.filter(m => m.period?.member) : [])
+  const membership = joining ?? random.pick(inside.length > 2 ? inside : [])
   if (!membership) return undefined
+  return setMember(world, choice, membership, Boolean(joining))
+}
+
+/** Adds or removes an account whose membership is certain. */
+export function setMember(world: World, { device, chat }: Choice, membership: Membership, joining: boolean) {
   const { account } = membership
   const [usual, ofInvitation] = [refusals(world, device, chat), inviteRefusals(world, [account])]
   const lacked = lacksRight(world, device, chat, joining ? 'add' : 'remove', account.did)
   const isRefusal = (code: string) =>
     usual(code) ||
     (code === 'NotAuthorized' && lacked()) ||
-    (joining
-      ? ofInvitation(code) || (code === 'UnconfirmedMembers' && mayLackProof(world, chat))
-      : code === 'TargetNotMember' && world.wasRestored) // A restore may lose the addition before the removal arrives.
+    // A restore may lose the addition before the removal arrives.
+    (joining ? ofInvitation(code) : code === 'TargetNotMember' && world.wasRestored)
+  const add = async () => {
+    await chat.add(account.did)
+    if (world.ledger.removals.some(r => r.convo === chat.id && r.removed === account.name))
+      world.count('secondInvitation')
+  }
+  const remove = () => takeAway(world, device, chat.id, () => chat.remove(account.did), account)
   const stored = joining
-    ? world.call(device, `adds ${account.name} to ${chat.id}`, isRefusal, () => chat.add(account.did))
-    : world.call(device, `removes ${account.name} from ${chat.id}`, isRefusal, () => chat.remove(account.did))
-  return membership.change(device, Boolean(joining), stored)
+    ? world.call(device, `adds ${account.name} to ${chat.id}`, isRefusal, add)
+    : world.call(device, `removes ${account.name} from ${chat.id}`, isRefusal, remove)
+  return membership.change(device, joining, stored)
 }
 
 const updateKeys: Action = (world, random) => {
@@ -154,14 +181,14 @@ const configure: Action = (world, random) => {
   const lacked = lacksRight(world, device, chat, what.includes('sets the profile') ? 'profile' : undefined)
   const wasProtected = chat.info.protected
   if (/^appoints|^sets the policy/.test(what))
-    world.ledger.grants.push({ device: device.name, convo: chat.id, added: [] })
+    world.ledger.grants.push({ device: device.name, convo: chat.id, added: [], at: world.ledger.now() })
   const isRefusal = (code: string) =>
     usual(code) ||
     codes.includes(code) ||
     (code === 'NotAuthorized' && lacked()) ||
-    (code === 'UnconfirmedMembers' && mayLackProof(world, chat)) ||
     (code === 'NotProtected' && world.kind !== 'protected' && (!wasProtected || world.wasRestored))
-  return world.call(device, `${what} in ${chat.id}`, isRefusal, change)
+  const work = /^dismisses|"admins"/.test(what) ? () => takeAway(world, device, chat.id, change) : change
+  return world.call(device, `${what} in ${chat.id}`, isRefusal, work)
 }
 
 const replace: Action = (world, random) => {
@@ -190,7 +217,7 @@ export function replaceGroup(world: World, device: Device, group: Group, chat: C
 }
 
 const install: Action = (world, random) => {
-  if (world.devices.length >= MAX_DEVICES) return undefined
+  if (world.remaining.length >= MAX_DEVICES) return undefined
   const device = world.install(random.pick(world.accounts)!)
   world.ledger.causes.push({ kind: 'newDevice', device: device.name })
   return Promise.resolve()
@@ -200,15 +227,16 @@ const removeDevice: Action = (world, random) => {
   const device = random.pick(world.remaining.filter(d => d.client))
   const target = random.pick(world.remaining.filter(d => d.client && d !== device && d.account === device?.account))
   if (!device || !target) return undefined
-  target.retired = true
-  world.ledger.causes.push({ kind: 'removedDevice', device: target.name })
+  const retire = random.chance(0.5) // Otherwise it was stolen.
+  target.retire()
+  if (!retire) world.loseKeys('removedDevice', target)
   // This call is not queued, so temporary failures reach the app.
   return world.call(
     device,
-    `removes ${target.name}`,
+    `${retire ? 'retires' : 'removes'} ${target.name}`,
     () => false,
     () =>
-      device.client!.removeDevice(target.name).catch(error => {
+      device.client!.removeDevice(target.deviceId, { retire }).catch(error => {
         if (!error.temporary && error.code !== 'IdentityUnavailable') throw error
       }),
   )

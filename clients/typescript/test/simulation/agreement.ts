@@ -26,8 +26,7 @@ export async function disagreements(world: World): Promise<string[]> {
       const admins = info.direct ? [] : members.filter(m => m.admin).map(m => m.did)
       expect('the admins are', sorted(info.admins), sorted(admins))
       expect('having an admin is', info.admins.length > 0, !info.direct)
-      if (!members.some(m => m.did === world.hostile?.accomplice.did))
-        expect('unconfirmed is', JSON.stringify(info.unconfirmed), undefined)
+      expect('unconfirmed is', JSON.stringify(info.unconfirmed), undefined)
       if (world.kind === 'plain') expect('protected is', info.protected, false)
       else if (world.mustBeProtected(id)) expect('protected is', info.protected, true)
     }

@@ -30,8 +30,12 @@ export class Consent {
 
   /** Consent carries over to a successor. */
   has(account: Account, convo: string | undefined): boolean {
-    if (convo === undefined) return false
-    return this.#given.get(account)?.has(convo) || this.has(account, this.#predecessors.get(convo))
+    return this.lineage(convo).some(id => this.#given.get(account)?.has(id))
+  }
+
+  /** Returns the conversation and its predecessors. */
+  lineage(convo: string | undefined): string[] {
+    return convo === undefined ? [] : [convo, ...this.lineage(this.#predecessors.get(convo))]
   }
 
   noteRequest({ account, name }: Device, { method, input, status }: Exchange): void {

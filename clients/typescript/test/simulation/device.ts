@@ -1,24 +1,25 @@
 import { Catbird, CatbirdError, type Conversation, type Message, type Store } from '@catbird/client'
 import type { Account } from './account.js'
 import { Clock, inRealTime } from './clock.js'
-import { needsApproval } from './doubts.js'
 import type { Gap, Sent } from './ledger.js'
 import { Link, type Exchange } from './link.js'
 import type { Draft } from './posts.js'
+import { Traffic } from './traffic.js'
+import { User } from './user.js'
 import type { World } from './world.js'
 
 export const codeOf = (error: unknown) => (error instanceof CatbirdError ? error.code : String(error))
 /** After these errors, a stored change continues when the client is opened again. */
 export const INTERRUPTED = ['Closed', 'StoreFailed']
 
-/** How long the user looks at unconfirmed members before approving them, by the device's clock. */
-const APPROVAL_MS = 3000
 const MAX_LISTED_GAPS = 100
 
 /** One installation of an app: it keeps its client open, accepts invitations, and repeats interrupted sends. */
 export class Device {
   readonly clock = new Clock()
   readonly link: Link
+  readonly traffic = new Traffic()
+  readonly user: User
   readonly installedAt: number
   client?: Catbird
   /** The messages that the open client has yielded, by conversation. */
@@ -29,7 +30,7 @@ export class Device {
   token: 'works' | 'hangs' | 'throws' = 'works'
   /** Whether the app is running. */
   running = true
-  /** Another device has called removeDevice for this one. */
+  /** Another device has called removeDevice for this one, or it has ended. */
   retired = false
   /** Since this time, others can certainly add the device to a group. */
   soundSince = Infinity
@@ -37,7 +38,7 @@ export class Device {
   readonly #unsent = new Set<Sent>()
   readonly #busy = new Set<Conversation>()
   readonly #gaps = new Map<string, Gap[]>()
-  readonly #doubtSince = new Map<string, number>()
+  #ended = false
   #impaired = false
   #opening?: Promise<void>
   #closing?: Promise<void>
@@ -46,8 +47,10 @@ export class Device {
     private readonly world: World,
     readonly account: Account,
     readonly name: string,
+    readonly deviceId = name,
   ) {
     this.installedAt = world.ledger.now()
+    this.user = new User(world, this)
     this.link = new Link(new URL(world.cluster.url), world.random(name), exchange => this.#observe(exchange))
     this.#url = this.link.listen()
   }
@@ -64,7 +67,7 @@ export class Device {
 
   /** Does what the app has left to do: opens the client, and accepts invitations. */
   tend(): void {
-    if (this.running && !this.client && !this.#closing)
+    if (this.running && !this.#ended && !this.client && !this.#closing)
       this.#opening ??= this.#open().finally(() => (this.#opening = undefined))
     for (const chat of this.client?.conversations() ?? []) void this.#attend(chat)
   }
@@ -72,6 +75,22 @@ export class Device {
   /** Closes the client. It opens again at the next tend(), if the app is running. */
   close(): Promise<void> {
     return (this.#closing ??= this.#close().finally(() => (this.#closing = undefined)))
+  }
+
+  retire(): void {
+    this.retired = true
+    this.world.ledger.gone.push({ device: this.name, account: this.account.name })
+  }
+
+  /** Signs out, or with `wipes`, loses the store without telling anybody. */
+  async end(wipes: boolean): Promise<void> {
+    const { client, world } = this
+    this.retire()
+    this.#ended = true
+    this.abandonSends()
+    if (wipes || !client) world.note(`${this.name} loses its store`)
+    else await world.call(this, 'signs out', () => false, client.signOut.bind(client))
+    await this.close()
   }
 
   /** Replaces the store with its copy. The app loses track of its unfinished sends. */
@@ -107,12 +126,15 @@ export class Device {
     this.world.note(
       `${this.name} sends ${text} to ${convo}${message.draft ? ` as a post ${Object.keys(message.draft).join()}` : ''}`,
     )
-    return this.#submit(message)
+    return this.#submit(message, true)
   }
 
-  async #submit(message: Sent): Promise<void> {
+  async #submit(message: Sent, isFirst = false): Promise<void> {
     const { text, convo, draft } = message
     const options = { id: text.slice(1, -1) }
+    const { accounts, devices } = this.world
+    const { deviceless } = this.traffic.of(convo)
+    const gone = accounts.filter(account => deviceless.includes(account.did))
     const sending = this.clock.run(async () => {
       const chat = this.client?.conversation(convo)
       if (!chat) throw new CatbirdError('Closed', 'the app is not running')
@@ -122,6 +144,10 @@ export class Device {
     if (INTERRUPTED.includes(outcome) || !this.#unsent.delete(message)) return
     message.outcome = outcome === 'DeviceRemoved' && this.retired ? 'abandoned' : outcome
     message.to = this.world.ledger.now()
+    const isBack = (account: Account) =>
+      devices.some(device => device.account === account && (!device.retired || device.installedAt > message.from))
+    // An attempt that was interrupted may have encrypted the message earlier.
+    if (isFirst) message.deviceless = gone.filter(account => !isBack(account)).map(({ name }) => name)
     this.world.trace(`${text}: ${outcome}`)
   }
 
@@ -135,7 +161,7 @@ export class Device {
     const options = {
       service: await this.#url,
       did: account.did,
-      deviceId: name,
+      deviceId: this.deviceId,
       token: () => this.#token(),
       store: this.#store(),
       identity: { ...identity, verify },
@@ -161,6 +187,7 @@ export class Device {
         world.admins.set(key, world.admins.get(key) ?? 'seen')
       if (chat.info.protected) world.seenProtected.add(chat.id)
       else if (world.kind !== 'protected') world.ledger.breakable.add(chat.id)
+      this.clock.run(() => this.user.look(chat))
       void this.#attend(chat)
     })
     client.on(
@@ -203,43 +230,38 @@ export class Device {
         const sent = this.world.ledger.sent.get(message.text)
         sent?.seqs.add(message.seq)
         if (sent) Object.assign(sent, { id: message.id, times: new Set(sent.times).add(message.createdAt) })
+        if (sent) (sent.readers ??= []).push({ device: this.name, account: this.account.name })
+        if (sent?.device === this.name) sent.missedBy ??= this.#namesOf(message.missedBy ?? [])
         if (shown.push(message) >= chat.info.messageCount) break
       }
     }
-    await this.#approve(chat)
-    const { world, account } = this
-    const hesitates = world.step < world.random(`hesitation of ${account.name}`).between(-6, 6)
-    if (chat.info.accepted || chat.info.status !== 'active' || hesitates) return
-    world.consent.give(account, chat.id)
-    await chat.accept()
+    if (!this.#ended) await this.user.answer(chat)
   }
 
-  async #approve(chat: Conversation): Promise<void> {
-    const { unconfirmed } = chat.info
-    if (!unconfirmed || !needsApproval(this.world, this, chat)) return void this.#doubtSince.delete(chat.id)
-    if (!this.#doubtSince.has(chat.id)) this.#doubtSince.set(chat.id, performance.now())
-    if (performance.now() - this.#doubtSince.get(chat.id)! < APPROVAL_MS) return
-    // After a restore, the user cannot tell who has added the accomplice.
-    const refused = this.world.wasRestored ? undefined : this.world.hostile?.accomplice.did
-    const approved = { ...unconfirmed, members: unconfirmed.members.filter(did => did !== refused) }
-    if (Object.values(approved).flat().length === 0) return
-    this.world.trace(`${this.name} approves ${JSON.stringify(approved)} in ${chat.id}`)
-    await chat.approve(approved)
+  #namesOf(dids: string[]): string[] {
+    return this.world.accounts.filter(({ did }) => dids.includes(did)).map(({ name }) => name)
   }
 
   #observe(exchange: Exchange): void {
     const { method, input, status, output } = exchange
     this.world.consent.noteRequest(this, exchange)
     const { ledger } = this.world
+    this.traffic.note(exchange, ledger.now())
     if (status === 200) this.world.responses++
+    // Without a response, the server may still have stored it.
+    const mayBeStored = status < 400 || status >= 500
+    if (method === 'putBookmark' && status === 200) {
+      const { convoId: convo } = JSON.parse(input)
+      ledger.bookmarks.push({ device: this.name, account: this.account.name, convo, at: ledger.now() })
+    }
     if (method === 'sendMessage' && status === 200) {
       const { convoId: convo } = JSON.parse(input)
       ledger.stored.push({ device: this.name, convo, seq: JSON.parse(output).seq, at: ledger.now() })
     }
-    if (['createConvo', 'addMembers'].includes(method) && status === 200) {
+    if (['createConvo', 'addMembers'].includes(method) && mayBeStored) {
       const { groupId, convoId: convo = groupId, initialMembers, didList = initialMembers } = JSON.parse(input)
-      const added = this.world.accounts.filter(({ did }) => didList.includes(did)).map(({ name }) => name)
-      ledger.grants.push({ device: this.name, convo, added })
+      const added = this.#namesOf(didList)
+      ledger.grants.push({ device: this.name, convo, added, at: ledger.now() })
     }
     if (!process.env.TRACE) return
     const shorten = (json: string) => json.replace(/"[\w+/=]{40,}"/g, '…').slice(0, 600)
@@ -259,6 +281,7 @@ export class Device {
       values.set(key, value.slice())
     }
     return {
+      wipe: async () => values.clear(),
       open: async () => ({
         get: async key => values.get(key)?.slice(),
         set,

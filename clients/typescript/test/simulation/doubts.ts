@@ -1,38 +1,113 @@
-// When a device may lack proof of members or roles, although the server is honest and keeps all commits.
+// When a device may have to ask its user, although the server is honest. Nothing here uses the client's roster.
 import type { Conversation } from '@catbird/client'
 import type { Device } from './device.js'
+import type { Grant } from './ledger.js'
 import type { World } from './world.js'
 
-/** Reports whether the user has to decide about what the device shows as unconfirmed. */
-export function needsApproval(world: World, device: Device, chat: Conversation): boolean {
-  if (world.wasRestored) return true
-  return (
-    world.ledger.hasUnprovableGrant(chat.id) && !world.remaining.some(other => canConfirm(world, other, device, chat))
-  )
+export const REASONS = {
+  restore: 'the database or the store has gone back to a copy',
+  accomplice: 'a hostile member has added somebody',
+  deletedKey: 'the signer was reported stolen, or has lost its record',
+  expiry: 'commits have expired before the device read them',
+  refusedRemoval: 'the user has taken away a member or a role, in vain',
+  absence: 'members or roles were granted while the account was out of the group',
+  readdition: 'a former member has returned between a second invitation and the first commit after it',
+  noBookmark: 'no device of the account has stored a bookmark',
+  oldBookmark: 'a new device has found a bookmark that lacks the latest changes',
+  outage: "the signer's account is deactivated, or its PDS is down",
+  lateBookmark: "the bookmark of the account's other device is still on its way",
 }
 
-/** Reports whether `witness` certainly has the proof that `asker` lacks, and the role to pass it on. */
-function canConfirm({ ledger }: World, witness: Device, asker: Device, { id, info }: Conversation): boolean {
-  const seen = witness.chat(id)?.info
-  const { did } = witness.account
-  const { members = [], admins = [], permissions = [] } = info.unconfirmed ?? {}
-  // A device that has joined without a welcome confirms nothing.
-  const isNew = ledger.causes.some(cause => cause.kind === 'newDevice' && cause.device === witness.name)
-  if (seen?.status !== 'active' || !seen.accepted || seen.unconfirmed || isNew || witness.soundSince === Infinity)
-    return false
-  if (witness.account === asker.account || info.admins.includes(did)) return true
-  const isProven = info.members.includes(did) && !members.includes(did)
-  return isProven && info.policy?.add === 'members' && admins.length + permissions.length === 0
+export type Reason = keyof typeof REASONS
+
+/** These questions must go away without an answer. */
+export const isPassing = (reason: Reason) => reason === 'outage' || reason === 'lateBookmark'
+
+/** Returns why the device may lack proof for what it shows as unconfirmed. */
+export function whyUnconfirmed(world: World, device: Device, chat: Conversation): Reason | undefined {
+  if (wasRestored(world, device)) return 'restore'
+  const { members = [], admins = [], permissions = [] } = chat.info.unconfirmed ?? {}
+  const doubted = [...members, ...(admins.length + permissions.length > 0 ? [undefined] : [])]
+  const reasons = doubted.map(did => whyDoubted(world, device, chat, did))
+  return reasons.includes(undefined) ? undefined : (reasons.find(reason => reason && !isPassing(reason)) ?? reasons[0])
 }
 
-/** Returns the devices that have no proof of an honest member. They keep messages from it, or send none. */
+/** Returns why the device may show an invitation that its account has accepted. */
+export function whyInvited(world: World, device: Device, chat: Conversation): Reason {
+  if (wasRestored(world, device)) return 'restore'
+  const { ledger } = world
+  const { account } = device
+  const addedAt = ledger.grants.findLast(g => g.convo === chat.id && g.added.includes(account.name))?.at ?? 0
+  const stored = ledger.bookmarks.filter(b => b.convo === chat.id && b.account === account.name && b.at > addedAt)
+  if (account.pds !== 'up') return 'outage'
+  if (stored.some(bookmark => ledger.hasLostKey(bookmark.device))) return 'deletedKey'
+  return stored.length > 0 || hasWitness(world, device, chat) ? 'lateBookmark' : 'noBookmark'
+}
+
+const wasRestored = (world: World, { name }: Device) =>
+  world.wasRestored || world.ledger.causes.some(cause => cause.kind === 'rollback' && cause.device === name)
+
+/** Without `did`, the doubt is about a role. */
+function whyDoubted(world: World, device: Device, chat: Conversation, did?: string): Reason | undefined {
+  const { ledger, hostile } = world
+  if (did !== undefined && did === hostile?.accomplice.did) return 'accomplice'
+  const name = world.everybody.find(account => account.did === did)?.name
+  // A successor inherits the doubts about its predecessor.
+  const convos = world.consent.lineage(chat.id)
+  const all = ledger.grants.filter(grant => convos.includes(grant.convo))
+  // What an unproven member or admin grants is unproven too, so every earlier grant can be the reason.
+  const last = name === undefined ? Infinity : (all.findLast(grant => grant.added.includes(name))?.at ?? Infinity)
+  const grants = all.filter(grant => grant.at <= last)
+
+  if (grants.some(grant => ledger.hasLostKey(grant.device))) return 'deletedKey'
+  if (ledger.causes.some(cause => cause.kind === 'expiry' && convos.includes(cause.convo))) return 'expiry'
+  if (ledger.removals.some(r => r.device === device.name && convos.includes(r.convo) && !r.done))
+    return 'refusedRemoval'
+  const unseen = grants.map(grant => whyUnseen(world, device, grant, name === undefined))
+  if (unseen.includes('absence')) return 'absence'
+  if (unseen.includes('readdition')) return 'readdition'
+  if (convos.some(convo => device.traffic.of(convo).mayLack(did))) {
+    // A bookmark adds nothing once the device has encrypted something.
+    const canLearn = !device.traffic.of(chat.id).hasEncrypted && hasWitness(world, device, chat)
+    return canLearn ? 'lateBookmark' : 'oldBookmark'
+  }
+  const signers = [device, ...world.devices.filter(({ name }) => grants.some(grant => grant.device === name))]
+  const wasDown = ({ account }: Device) => ledger.causes.some(c => c.kind === 'outage' && c.account === account.name)
+  return signers.some(wasDown) ? 'outage' : undefined
+}
+
+/** A role can be granted long after the call that causes it: the next commit names the successor of the last admin. */
+function whyUnseen({ ledger }: World, device: Device, grant: Grant, isRole: boolean): Reason | undefined {
+  const { convo, at } = grant
+  const { name } = device.account
+  for (const { from } of ledger.removals.filter(r => r.convo === convo && r.removed === name)) {
+    const back = ledger.grants.find(g => g.convo === convo && g.added.includes(name) && g.at > from)
+    if (!back || back.at < device.installedAt || grant === back || (at < from && !isRole)) continue
+    if (at < back.at) return 'absence'
+    if (!device.traffic.of(convo).commits.some(time => back.at < time && time < at)) return 'readdition'
+  }
+  return undefined
+}
+
+/** Reports whether another device of the account is there to sign a bookmark. */
+function hasWitness(world: World, asker: Device, { id }: Conversation): boolean {
+  return world.remaining.some(device => {
+    const info = device.chat(id)?.info
+    const isSound = device.client?.online && device.soundSince < Infinity
+    const hasProof = info?.status === 'active' && info.accepted && !info.unconfirmed
+    return device !== asker && device.account === asker.account && isSound && hasProof
+  })
+}
+
+/** Returns the questions that are still open. */
 export async function doubts(world: World): Promise<string[]> {
   const found = []
   for (const device of world.remaining) {
     for (const id of await world.writableBy(device.account)) {
-      const unconfirmed = device.chat(id)?.info.unconfirmed?.members ?? []
-      for (const { did, name } of world.accounts)
-        if (unconfirmed.includes(did)) found.push(`${device.name} in ${id}: ${name} stays unconfirmed`)
+      const info = device.chat(id)?.info
+      if (info?.unconfirmed)
+        found.push(`${device.name} in ${id}: ${JSON.stringify(info.unconfirmed)} stays unconfirmed`)
+      if (info?.accepted === false) found.push(`${device.name} in ${id}: it stays an invitation`)
     }
   }
   return found

@@ -17,12 +17,10 @@ function set<T, K extends keyof T>(target: T, key: K, during: T[K], after: T[K])
   return () => (target[key] = after)
 }
 
-const devicesOf = (world: World, device: Device) => world.devices.filter(d => d.account === device.account)
-
 function outage(state: 'unreachable' | 'deactivated'): Fault {
   return (world, device) => {
     world.ledger.causes.push({ kind: 'outage', account: device.account.name })
-    for (const sibling of devicesOf(world, device)) sibling.impair()
+    for (const sibling of world.devicesOf(device.account)) sibling.impair()
     return set(device.account, 'pds', state, 'up')
   }
 }
@@ -74,11 +72,11 @@ const badKeyPackages: Fault = async (world, device) => {
   const { did } = device.account
   if (!device.client) return // It may not be registered.
   const engine = await tsMls()
-  const { message } = await engine.createKeyPackage(await engine.createSigner(did, device.name))
+  const { message } = await engine.createKeyPackage(await engine.createSigner(did, device.deviceId))
   world.ledger.causes.push({ kind: 'badKeyPackages', device: device.name })
   device.impair()
   const bad = { keyPackage: toBase64(message), cipherSuite: CIPHER_SUITE, lastResort: true }
-  await cluster.call(did, 'publishKeyPackages', { deviceId: device.name, replace: true, keyPackages: [bad] })
+  await cluster.call(did, 'publishKeyPackages', { deviceId: device.deviceId, replace: true, keyPackages: [bad] })
   return () => void device.close() // A client repairs its key packages and its record when it opens.
 }
 
@@ -102,9 +100,9 @@ export const faults: Record<string, Fault> = {
   pdsUnreachable: outage('unreachable'),
   pdsDeactivated: outage('deactivated'),
   deletedRecord(world, device) {
-    world.ledger.causes.push({ kind: 'deletedRecord', device: device.name })
+    world.loseKeys('deletedRecord', device)
     device.impair()
-    device.account.records.delete(device.name)
+    device.account.records.delete(device.deviceId)
     return () => void device.close()
   },
   async restartNode({ cluster }, _, random) {

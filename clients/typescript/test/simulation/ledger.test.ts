@@ -63,6 +63,25 @@ describe('the ledger of the simulation', () => {
     )
   })
 
+  test('lets a member go without a message only if the sender was told', () => {
+    const outage: Cause[] = [{ kind: 'outage', account: 'bob' }]
+    const told = (missedBy: string[], deviceless?: string[]) => (l: Ledger) =>
+      Object.assign(l.sent.get('b')!, { missedBy, deviceless })
+    assert.equal(check('ac', gap('keysLost', 2, 2), outage, told(['bob'])), '')
+    assert.match(check('ac', gap('keysLost', 2, 2), outage, told([])), /lacks b/)
+    assert.equal(check('abc', [], [], told(['bob'], ['bob'])), '')
+    assert.match(check('abc', [], [], told([], ['bob'])), /was not told that bob does not get b/)
+  })
+
+  test('lets a send fail for unconfirmed members only while its device shows them', () => {
+    const doubted = (from: number, to: number) => (l: Ledger) => {
+      l.sent.get('c')!.outcome = 'UnconfirmedMembers'
+      l.doubts.push({ device: 'alice', convo: 'chat', from, to })
+    }
+    assert.doesNotMatch(check('ab', [], [], doubted(25, 35)), /outcome of c/)
+    assert.match(check('ab', [], [], doubted(15, 25)), /outcome of c is UnconfirmedMembers/)
+  })
+
   test('notices a stuck or wrongly rejected send, and a reader who was no member', () => {
     assert.match(
       check('abc', [], [], l => (l.sent.get('c')!.outcome = 'pending')),

@@ -23,6 +23,12 @@ export interface Sent extends Span, Holder {
   /** Its id in the timeline, and every createdAt with which a device has shown it. */
   id?: string
   times?: Set<string>
+  /** The devices that have shown it. */
+  readers?: Holder[]
+  /** The accounts that do not get it, according to what its sender was told. */
+  missedBy?: string[]
+  /** The accounts that had no device while it was sent, and that the server had listed to its sender as such. */
+  deviceless?: string[]
 }
 
 /** A time during which an account certainly was, or was not, a member. */
@@ -34,6 +40,14 @@ export interface Period extends Span {
   invitedAt?: number
   /** The time since which each device certainly was in the group. */
   devices: Map<string, number>
+}
+
+/** A change with which a device may have granted a membership or a right. */
+export interface Grant {
+  device: string
+  convo: string
+  added: string[]
+  at: number
 }
 
 export type Cause =
@@ -66,8 +80,15 @@ export class Ledger {
   readonly stored: { device: string; convo: string; seq: number; at: number }[] = []
   /** The requests with which accounts have accepted conversations. */
   readonly accepted: { account: string; convo: string; at: number }[] = []
-  /** The changes with which devices may have granted a membership or a right. */
-  readonly grants: { device: string; convo: string; added: string[] }[] = []
+  readonly grants: Grant[] = []
+  /** The calls that take away a role, or the member `removed`. */
+  readonly removals: { device: string; convo: string; removed?: string; from: number; done?: boolean }[] = []
+  /** The devices that were removed, signed out or wiped. */
+  readonly gone: Holder[] = []
+  /** The bookmarks that the server has stored. */
+  readonly bookmarks: (Holder & { convo: string; at: number })[] = []
+  /** The times during which devices have shown something as unconfirmed. */
+  readonly doubts: (Span & { device: string; convo: string })[] = []
   /** The conversations that a hostile member can break, because they were plain. */
   readonly breakable = new Set<string>()
   #time = 0
@@ -78,7 +99,7 @@ export class Ledger {
 
   /** Returns the violations of the promise. `views` has an entry for each remaining device and each conversation. */
   check(views: View[]): string[] {
-    const problems = [...this.sent.values()].flatMap(m => this.#checkOutcome(m))
+    const problems = [...this.sent.values()].flatMap(m => [...this.#checkOutcome(m), ...this.#checkTold(m)])
     for (const view of views) {
       const found = [...this.#checkShown(view), ...this.#checkGaps(view), ...this.#checkMissing(view, views)]
       problems.push(...found.map(problem => `${view.device} in ${view.convo}: ${problem}`))
@@ -86,13 +107,15 @@ export class Ledger {
     return problems
   }
 
-  /** Reports whether a device has added `account`, or granted anything, and has lost its record since. */
-  hasUnprovableGrant(convo: string, account?: string): boolean {
-    return this.grants.some(
-      grant =>
-        grant.convo === convo &&
-        (!account || grant.added.includes(account)) &&
-        (this.#befell('removedDevice', grant.device) || this.#befell('deletedRecord', grant.device)),
+  /** Reports whether the key of the device, or without one of any device, was deleted instead of retired. */
+  hasLostKey(device?: string): boolean {
+    return this.#befell('removedDevice', device) || this.#befell('deletedRecord', device)
+  }
+
+  /** Reports whether the device has shown its user something as unconfirmed during a call. */
+  wasInDoubt(call: Span & { device: string; convo: string }): boolean {
+    return this.doubts.some(
+      doubt => doubt.device === call.device && doubt.convo === call.convo && overlaps(doubt, call),
     )
   }
 
@@ -108,9 +131,7 @@ export class Ledger {
       NotMember: !this.#periodOf(m, m.account)?.member,
       ConvoNotFound: !this.#periodOf(m, m.account)?.member,
       ConvoReplaced: this.#causes('replace').some(c => c.convo === m.convo),
-      UnconfirmedMembers:
-        this.#causes('restore').length > 0 ||
-        (!m.fresh && (this.#missedAccomplice(m) || this.hasUnprovableGrant(m.convo))),
+      UnconfirmedMembers: !m.fresh && this.wasInDoubt(m),
       // A restore can undo an upgrade. Devices that have seen it send nothing until the creator has repeated it.
       NotProtected: !m.fresh && this.breakable.has(m.convo) && this.#causes('restore').length > 0,
       GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo),
@@ -118,6 +139,20 @@ export class Ledger {
       OutcomeUnknown: this.#causes('expiry').some(c => c.convo === m.convo) || this.#befell('rollback', m.device),
     }
     return acceptable[m.outcome] ? [] : [`${m.device} in ${m.convo}: the outcome of ${m.text} is ${m.outcome}`]
+  }
+
+  *#checkTold(m: Sent): Generator<string> {
+    for (const account of m.deviceless ?? []) {
+      if (this.#periodOf(m, account)?.member && m.missedBy?.includes(account) === false)
+        yield `${m.device} in ${m.convo}: was not told that ${account} does not get ${m.text}`
+    }
+  }
+
+  /** Reports whether an account's outage can have kept the message from one of its devices. */
+  #wasLeftOut({ missedBy, readers }: Sent, { account, device }: View): boolean {
+    // The sender is not told if the account has another leaf. A device that is gone can have one.
+    const mayHaveLeaf = [...(readers ?? []), ...this.gone].some(d => d.account === account && d.device !== device)
+    return missedBy?.includes(account) !== false || mayHaveLeaf
   }
 
   *#checkShown(view: View): Generator<string> {
@@ -197,12 +232,6 @@ export class Ledger {
     return this.accepted.some(a => a.account === account && a.convo === convo && invitedAt < a.at && a.at < end)
   }
 
-  /** An account that was away when an accomplice came has to wait for a member who saw that, and may find none. */
-  #missedAccomplice({ convo, account }: Sent): boolean {
-    const attacks = this.#causes('attack').filter(c => c.convo === convo && c.name === 'addAccomplice')
-    return this.periods.some(p => p.convo === convo && p.account === account && attacks.some(c => c.at < p.from))
-  }
-
   #wasAttacked(convo: string): boolean {
     return this.#causes('attack').some(c => c.convo === convo)
   }
@@ -228,7 +257,7 @@ export class Ledger {
   }
 
   /** Reports whether the run explains the gap, and if `sender` is given, for a message of that device. */
-  #hasCause(gap: Gap, view: View, sender?: Holder): boolean {
+  #hasCause(gap: Gap, view: View, sender?: Sent): boolean {
     const restored = this.#causes('restore').length > 0
     const outage = (account?: string) => this.#causes('outage').some(c => !account || c.account === account)
     // A hostile member can take a device's keys. Only its own messages can be untrusted.
@@ -240,14 +269,13 @@ export class Ledger {
       case 'keysLost':
         return (
           restored ||
-          outage(view.account) ||
-          this.hasUnprovableGrant(view.convo, view.account) ||
+          (outage(view.account) && (!sender || this.#wasLeftOut(sender, view))) ||
           (['rollback', 'badKeyPackages', 'deletedRecord'] as const).some(kind => this.#befell(kind, view.device))
         )
       case 'undecryptable':
         return restored || this.#befell('rollback', view.device) || this.#befell('rollback', sender?.device)
       case 'untrusted':
-        return this.#befell('deletedRecord', sender?.device) || this.#befell('removedDevice', sender?.device)
+        return this.hasLostKey(sender?.device)
       case 'unverified':
         return outage(sender?.account)
       case 'withheld':

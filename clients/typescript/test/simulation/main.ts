@@ -4,9 +4,11 @@ import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { Cluster } from '../support/cluster.js'
 import { simulate } from './run.js'
+import { summarize, type Tally } from './tally.js'
 
 const STEPS = 30
 const MAX_PROCESSES = 4
+const tallies: Tally[] = []
 
 function parseSeeds(text: string): number[] {
   return text.split(',').flatMap(range => {
@@ -22,11 +24,13 @@ async function runHere(seeds: number[]): Promise<boolean> {
   const failed: number[] = []
   for (const seed of seeds) {
     try {
-      const { ledger, views, kind, attacks, imports } = await simulate(cluster, seed, STEPS)
+      const { ledger, views, kind, attacks, imports, tally } = await simulate(cluster, seed, STEPS)
+      tallies.push(tally)
+      process.send?.(tally)
       const reasons = new Set(views.flatMap(view => view.gaps.map(gap => gap.reason)))
       const shown = views.reduce((sum, view) => sum + view.messages.length, 0)
       console.log(
-        `seed ${seed} (${kind}${[...(attacks ?? [])].map(name => `, ${name}`).join('')}): ${ledger.sent.size} sent, ${shown} shown, ${imports} imports, gaps: ${[...reasons].join(', ') || 'none'}`,
+        `seed ${seed} (${kind}${[...(attacks ?? [])].map(name => `, ${name}`).join('')}): ${ledger.sent.size} sent, ${shown} shown, ${imports} imports, ${tally.events.length} events, questions: ${tally.questions.join(', ') || 'none'}, gaps: ${[...reasons].join(', ') || 'none'}`,
       )
     } catch (error) {
       failed.push(seed)
@@ -43,6 +47,7 @@ async function runInChildren(seeds: number[], count: number): Promise<boolean> {
     const SEED = seeds.filter((_, n) => n % count === i).join()
     const child = fork(process.argv[1]!, { env: { ...process.env, SEED } })
     process.once('exit', () => child.kill())
+    child.on('message', tally => tallies.push(tally as Tally))
     return once(child, 'exit')
   })
   process.once('SIGTERM', () => process.exit(1))
@@ -52,3 +57,4 @@ async function runInChildren(seeds: number[], count: number): Promise<boolean> {
 const seeds = parseSeeds(process.env.SEED || '1-200')
 const processes = process.send ? 1 : Math.min(seeds.length, availableParallelism(), MAX_PROCESSES)
 process.exitCode = (await (processes > 1 ? runInChildren(seeds, processes) : runHere(seeds))) ? 0 : 1
+if (!process.send) console.log(`\n${summarize(tallies)}`)

@@ -1,6 +1,6 @@
 // Faults that the simulation has found.
 import assert from 'node:assert/strict'
-import { test, type TestContext } from 'node:test'
+import { test } from 'node:test'
 import type { Commit } from '@catbird/client'
 import { Deferred } from '../../src/base/async.js'
 import { fromBase64, toBase64 } from '../../src/base/bytes.js'
@@ -83,7 +83,7 @@ test('replace() succeeds although a restore loses the successor halfway', async 
   await assertTexts(await joined(bob, successor.id), 'hello')
 })
 
-test('a member who was away when an accomplice was added can send without asking the user', async t => {
+test('a new device does not take an accomplice, and a member who returns after its removal is not asked', async t => {
   const { alice, bob, aliceChat, bobChat, id: convoId } = await pair(t)
   const [mallory, trudy] = await Promise.all([open(t), open(t)])
   await aliceChat.add(mallory.did)
@@ -104,13 +104,15 @@ test('a member who was away when an accomplice was added can send without asking
   await store('addMembers', await entry.group.commit([fromBase64(found.keyPackage)], []), added)
   await until(alice, 'change', () => aliceChat.info.unconfirmed)
 
-  // A new device takes the members as it finds them, and so it can add Bob.
   const phone = await open(t, { did: alice.did, deviceId: 'phone' })
-  await (await reaches(phone, convoId, 'active')).add(bob.did)
+  const phoneChat = await reaches(phone, convoId, 'active')
+  assert.deepEqual((await until(phone, 'change', () => phoneChat.info.unconfirmed)).members, [trudy.did])
+  await phoneChat.remove(trudy.did)
+  await phoneChat.add(bob.did)
   await phone.close()
   await (await joined(bob, convoId)).send('back')
   await assertTexts(aliceChat, 'back')
-  assert.deepEqual([bobChat.info.unconfirmed?.members, await bobChat.devices(trudy.did)], [[trudy.did], []])
+  assert.deepEqual([bobChat.info.unconfirmed, await bobChat.devices(trudy.did)], [undefined, []])
 })
 
 test('a repeated message that a second restore loses is repeated again', { skip: !LONG }, async t => {
@@ -164,54 +166,26 @@ for (const count of [1, 3]) {
   })
 }
 
-/** While Alice is away, Bob's phone adds Carol and is removed. With `witnessed`, Bob's laptop has seen the addition. */
-async function addFromRemovedDevice(t: TestContext, witnessed: boolean) {
+test('an addition by a stolen device holds for those who saw it, or approve it', { skip: !LONG }, async t => {
   const { alice, bob, bobChat, id } = await pair(t)
   await alice.close()
-  if (!witnessed) await bob.close()
   const [phone, carol] = await Promise.all([open(t, { did: bob.did, deviceId: 'phone' }), open(t)])
   await (await reaches(phone, id, 'active')).add(carol.did)
   const carolChat = await joined(carol, id)
   await phone.close()
-  if (witnessed) await bobChat.updateKeys()
-  await bob.close()
-  const tablet = await open(t, { did: bob.did, deviceId: 'tablet' })
-  await tablet.removeDevice('phone')
-  await tablet.close()
+  await bobChat.updateKeys()
+  await bob.removeDevice('phone')
+  await bobChat.send('from Bob')
 
-  const reopen = async ({ options }: typeof alice) => {
-    const client = await open(t, options)
-    return { client, chat: client.conversation(id) }
-  }
-  const doubter = await reopen(alice)
-  await until(doubter.client, 'change', () => doubter.chat.info.unconfirmed)
-  await doubter.chat.send('without Carol')
-  assert.deepEqual([doubter.chat.info.unconfirmed?.members, await doubter.chat.devices(carol.did)], [[carol.did], []])
-  return { alice: doubter, bob: await reopen(bob), carolChat }
-}
-
-test('a member who has proof of an addition by a removed device confirms it', { skip: !LONG }, async t => {
-  const { alice, carolChat } = await addFromRemovedDevice(t, true)
-  await until(alice.client, 'change', () => !alice.chat.info.unconfirmed)
-  await carolChat.send('back')
-  await alice.chat.send('with Carol')
-  await assertTexts(carolChat, 'back', 'with Carol')
+  const aliceAgain = await open(t, alice.options)
+  const chat = aliceAgain.conversation(id)
+  const unconfirmed = await until(aliceAgain, 'change', () => chat.info.unconfirmed)
+  assert.deepEqual(unconfirmed.members, [carol.did])
+  await assert.rejects(chat.send('too early'), { code: 'UnconfirmedMembers' })
+  await chat.approve(unconfirmed)
+  await chat.send('from Alice')
+  await assertTexts(carolChat, 'from Bob', 'from Alice')
 })
-
-test(
-  'an addition by a removed device that nobody can prove holds once a user approves it',
-  { skip: !LONG },
-  async t => {
-    const { alice, bob, carolChat } = await addFromRemovedDevice(t, false)
-    await until(bob.client, 'change', () => bob.chat.info.unconfirmed)
-    await alice.chat.approve(alice.chat.info.unconfirmed!)
-    await until(bob.client, 'change', () => !bob.chat.info.unconfirmed)
-    await carolChat.send('back')
-    await bob.chat.send('from Bob')
-    await alice.chat.send('from Alice')
-    await assertTexts(carolChat, 'back', 'from Bob', 'from Alice')
-  },
-)
 
 test(
   'all devices show the same profile after one that lacked it has created the group again',

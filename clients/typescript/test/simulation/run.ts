@@ -9,6 +9,7 @@ import type { Hostile } from './hostile.js'
 import type { View } from './ledger.js'
 import { postActions } from './posts.js'
 import type { Random } from './random.js'
+import { stories, type Steps } from './stories.js'
 import { timelineProblems } from './timelines.js'
 import { World } from './world.js'
 
@@ -16,8 +17,9 @@ import { World } from './world.js'
 const STEP_MS = 1500
 const IDLE_MS = 120
 const SETTLE_MS = Number(process.env.SETTLE_MS ?? 60_000)
-// Replaces the seed's choice of faults.
-const FAULTS = process.env.FAULTS?.split(',')
+// Replaces the seed's choice of faults and stories.
+const FAULTS = process.env.FAULTS?.split(',').filter(Boolean)
+const STORIES = process.env.STORIES?.split(',').filter(Boolean)
 
 type Listed = { id: string; replacedBy?: string }
 
@@ -31,7 +33,14 @@ export async function simulate(cluster: Cluster, seed: number, steps: number) {
     if (world.hostile) await expel(world, world.hostile)
     const views = await settle(world)
     const imports = world.archives.filter(archive => archive.attempt?.resolved).length
-    return { ledger: world.ledger, views, kind: world.kind, attacks: world.hostile?.successes, imports }
+    return {
+      ledger: world.ledger,
+      views,
+      kind: world.kind,
+      attacks: world.hostile?.successes,
+      imports,
+      tally: world.tally,
+    }
   } catch (error) {
     throw new Error(report(world, error), { cause: error })
   } finally {
@@ -41,10 +50,11 @@ export async function simulate(cluster: Cluster, seed: number, steps: number) {
 }
 
 async function populate(world: World): Promise<void> {
-  const [creator] = [...world.accounts, world.accounts[1]!].map(account => world.install(account))
+  const founders = world.accounts.slice(0, 3)
+  const [creator] = [...founders, founders[1]!].map(account => world.install(account))
   await until(world, () => world.devices.filter(d => !d.client).map(d => `${d.name} does not open`))
   await world.hostile?.register()
-  await createGroup(world, creator!, world.accounts.slice(1), world.hostile && [world.hostile.mallory])
+  await createGroup(world, creator!, founders.slice(1), world.hostile && [world.hostile.mallory])
   await world.tend()
 }
 
@@ -53,7 +63,10 @@ async function play(world: World, steps: number): Promise<void> {
   const choose = world.random('faults')
   const kinds = FAULTS ?? Object.keys(faults).filter(() => choose.chance(0.35))
   for (const kind of kinds) if (!(kind in faults)) throw new Error(`unknown fault ${kind}`)
-  world.note(`${world.kind}, with the faults: ${kinds.join(', ')}`)
+  const plots = STORIES ?? Object.keys(stories).filter(() => choose.chance(0.7))
+  for (const plot of plots) if (!(plot in stories)) throw new Error(`unknown story ${plot}`)
+  world.note(`${world.kind}, with the faults: ${kinds.join(', ')}; and the stories: ${plots.join(', ')}`)
+  const told = new Set<Steps>()
   const lasting: { name: string; until: number; end: End }[] = []
   const endFaults = async (step: number) => {
     for (const fault of lasting.filter(f => f.until <= step)) {
@@ -80,12 +93,26 @@ async function play(world: World, steps: number): Promise<void> {
     await post(world, world.random(`post ${step}`))
     const moving = moveHistory(world, world.random(`archive ${step}`))
     if (moving) await whileBusy(world, moving)
+    const chance = world.random(`story ${String(step)}`)
+    const plot = chance.chance(0.35) && chance.pick(plots)
+    if (plot) told.add(stories[plot]!(world, chance))
+    await advance(world, told)
     await attack
     await endFaults(step)
     await world.tend()
   }
   world.step = Infinity
   await endFaults(Infinity)
+  while (told.size > 0) await advance(world, told).then(() => world.tend())
+}
+
+/** Takes the next step of each story. */
+async function advance(world: World, told: Set<Steps>): Promise<void> {
+  for (const story of told) {
+    const { done, value } = story.next()
+    if (done) told.delete(story)
+    else if (value) await whileBusy(world, value)
+  }
 }
 
 async function post(world: World, random: Random): Promise<void> {
@@ -170,6 +197,7 @@ async function exchangeMessages(world: World): Promise<void> {
   let listed = await listConversations(world)
   for (let before = ''; before !== JSON.stringify([...listed]); listed = await listConversations(world)) {
     before = JSON.stringify([...listed])
+    await until(world, () => doubts(world))
     await sendEverywhere(world, false)
     if ((await doubts(world)).length === 0) continue
     await until(world, () => doubts(world))

@@ -9,6 +9,7 @@ import { Ledger } from './ledger.js'
 import { Membership } from './membership.js'
 import type { Amendment } from './posts.js'
 import { Random } from './random.js'
+import type { Tally } from './tally.js'
 
 /** `upgraded` starts like `plain`, and the apps turn protection on during the run. */
 const KINDS = ['protected', 'plain', 'upgraded', 'protected'] as const
@@ -23,7 +24,8 @@ export interface Group {
 /** The accounts, devices and conversations of one run. */
 export class World {
   readonly ledger = new Ledger()
-  readonly accounts = ['alice', 'bob', 'carol'].map(name => new Account(name))
+  /** Dave has no device at first. */
+  readonly accounts = ['alice', 'bob', 'carol', 'dave'].map(name => new Account(name))
   readonly kind: (typeof KINDS)[number]
   protection: 'off' | 'preferred'
   readonly hostile?: Hostile
@@ -42,6 +44,7 @@ export class World {
   readonly directs = new Map<string, string>()
   readonly amendments: Amendment[] = []
   readonly archives: Archive[] = []
+  readonly tally: Tally = { events: [], questions: [] }
   /** Violations that the ledger does not check. */
   readonly problems: string[] = []
   /** The calls other than send() that have not returned. */
@@ -93,19 +96,32 @@ export class World {
     this.note(`    ${event}`)
   }
 
-  /** The devices that have not been removed. */
+  /** Records that the device's record is deleted, and with it the retired keys of its deviceId. */
+  loseKeys(kind: 'removedDevice' | 'deletedRecord', { account, deviceId }: Device): void {
+    for (const { name } of this.devices.filter(device => device.account === account && device.deviceId === deviceId))
+      this.ledger.causes.push({ kind, device: name })
+  }
+
+  /** The devices that have not been removed, signed out or wiped. */
   get remaining(): Device[] {
     return this.devices.filter(device => !device.retired)
   }
 
-  install(account: Account): Device {
-    const device = new Device(
-      this,
-      account,
-      account.name + (this.devices.filter(d => d.account === account).length + 1),
-    )
+  devicesOf(account: Account): Device[] {
+    return this.remaining.filter(device => device.account === account)
+  }
+
+  /** Counts an event that could make a device ask its user. Questions after a restore are counted apart. */
+  count(event: string): void {
+    if (this.protection !== 'off' && !this.wasRestored) this.tally.events.push(event)
+  }
+
+  /** With `deviceId`, the new device takes the place of an earlier one. */
+  install(account: Account, deviceId?: string): Device {
+    const name = account.name + String(this.devices.filter(d => d.account === account).length + 1)
+    const device = new Device(this, account, name, deviceId ?? name)
     this.devices.push(device)
-    this.note(`${device.name} is installed`)
+    this.note(`${device.name} is installed${deviceId ? ` as ${deviceId}` : ''}`)
     device.tend()
     return device
   }

@@ -1,0 +1,53 @@
+// What a device's requests reveal of its conversations.
+import type { Exchange } from './link.js'
+
+interface Output {
+  conversations?: { id: string; accepted?: boolean }[]
+  members?: { did: string; devices: unknown[] }[]
+  roster?: string
+}
+
+class Facts {
+  /** Whether the server has last told the device that its account has accepted. */
+  accepted = false
+  /** The members that the server has last listed without a device. */
+  deviceless: string[] = []
+  /** When the server has stored the device's commits. */
+  readonly commits: number[] = []
+  hasEncrypted = false
+  /** How the device has first got keys. */
+  entry?: 'welcome' | 'groupInfo'
+  /** The roster in the first answer to getBookmark. It is empty if there was none. */
+  bookmark?: Buffer
+
+  /** Reports whether the device has come without a welcome, and its bookmark lacks the member, or may lack a role. */
+  mayLack(did?: string): boolean {
+    return this.entry === 'groupInfo' && (did === undefined || !this.bookmark?.includes(did))
+  }
+}
+
+export class Traffic {
+  readonly #facts = new Map<string, Facts>()
+
+  of(convo: string): Facts {
+    const facts = this.#facts.get(convo) ?? new Facts()
+    this.#facts.set(convo, facts)
+    return facts
+  }
+
+  note({ method, input, status, output }: Exchange, at: number): void {
+    const query = input.startsWith('{') ? JSON.parse(input) : Object.fromEntries(new URLSearchParams(input))
+    const { groupId = '', convoId = groupId, commit } = query as Record<string, string | undefined>
+    const facts = this.of(convoId)
+    const found = (status === 200 && output.startsWith('{') ? JSON.parse(output) : {}) as Output
+    if (method === 'getBookmark') facts.bookmark ??= Buffer.from(found.roster ?? '', 'base64')
+    if (['sendMessage', 'addMembers'].includes(method)) facts.hasEncrypted = true
+    if (status !== 200) return
+    if (commit) facts.commits.push(at)
+    if (method === 'getWelcome' || method === 'createConvo') facts.entry ??= 'welcome'
+    if (method === 'getGroupInfo') facts.entry ??= 'groupInfo'
+    if (method === 'getMembers')
+      facts.deviceless = found.members?.flatMap(({ did, devices }) => (devices.length > 0 ? [] : [did])) ?? []
+    for (const { id, accepted = false } of found.conversations ?? []) this.of(id).accepted = accepted
+  }
+}
