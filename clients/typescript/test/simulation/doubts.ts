@@ -93,9 +93,8 @@ function whyUnseen({ ledger }: World, device: Device, grant: Grant, isRole: bool
 function hasWitness(world: World, asker: Device, { id }: Conversation): boolean {
   return world.remaining.some(device => {
     const info = device.chat(id)?.info
-    const isSound = device.client?.online && device.soundSince < Infinity
-    const hasProof = info?.status === 'active' && info.accepted && !info.unconfirmed
-    return device !== asker && device.account === asker.account && isSound && hasProof
+    const hasProof = info?.accepted && !info.unconfirmed && ['active', 'joining'].includes(info.status)
+    return device !== asker && device.account === asker.account && device.client?.online && hasProof
   })
 }
 

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { Cluster } from '../support/cluster.js'
 import { simulate } from './run.js'
-import { summarize, type Tally } from './tally.js'
+import { reasonsIn, summarize, type Tally } from './tally.js'
 
 const STEPS = 30
 const MAX_PROCESSES = 4
@@ -30,7 +30,7 @@ async function runHere(seeds: number[]): Promise<boolean> {
       const reasons = new Set(views.flatMap(view => view.gaps.map(gap => gap.reason)))
       const shown = views.reduce((sum, view) => sum + view.messages.length, 0)
       console.log(
-        `seed ${seed} (${kind}${[...(attacks ?? [])].map(name => `, ${name}`).join('')}): ${ledger.sent.size} sent, ${shown} shown, ${imports} imports, ${tally.events.length} events, questions: ${tally.questions.join(', ') || 'none'}, gaps: ${[...reasons].join(', ') || 'none'}`,
+        `seed ${seed} (${kind}${[...(attacks ?? [])].map(name => `, ${name}`).join('')}): ${ledger.sent.size} sent, ${shown} shown, ${imports} imports, ${tally.events.length} events, questions: ${reasonsIn(tally).join(', ') || 'none'}, gaps: ${[...reasons].join(', ') || 'none'}`,
       )
     } catch (error) {
       failed.push(seed)

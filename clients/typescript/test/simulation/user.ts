@@ -12,7 +12,8 @@ interface Shown {
   kind: 'invitation' | 'acceptedInvitation' | 'unconfirmed'
   since: number
   span: Span
-  counted?: boolean
+  /** Set once it counts as a question. */
+  question?: { reason?: Reason }
 }
 
 export class User {
@@ -53,8 +54,7 @@ export class User {
     if (!isDue || !this.device.client?.online) return
     const why = shown.kind === 'unconfirmed' ? whyUnconfirmed : whyInvited
     const reason = why(this.world, this.device, chat)
-    if (!shown.counted) this.#count(chat, reason)
-    shown.counted = true
+    if (!shown.question || shown.question.reason !== reason) this.#count(chat, shown, reason)
     if (!reason || isPassing(reason)) return
     await (shown.kind === 'unconfirmed' ? this.#decide(chat) : this.#accept(chat))
   }
@@ -72,12 +72,14 @@ export class User {
     return this.world.remaining.find(d => d.account === account && d.client?.online) === this.device
   }
 
-  #count({ id, info }: Conversation, reason?: Reason): void {
+  /** A question counts once, with its last reason. */
+  #count({ id, info }: Conversation, shown: Shown, reason?: Reason): void {
     const { world, device } = this
-    const question = `${device.name} in ${id} asks about ${JSON.stringify(info.unconfirmed ?? 'the invitation')}`
-    world.trace(`${question}: ${reason ?? 'no reason'}`)
-    if (reason) world.tally.questions.push(reason)
-    else world.problems.push(`${question} without a reason`)
+    const text = `${device.name} in ${id} asks about ${JSON.stringify(info.unconfirmed ?? 'the invitation')}`
+    world.trace(`${text}: ${reason ?? 'no reason'}`)
+    if (!reason) world.problems.push(`${text} without a reason`)
+    if (!shown.question) world.tally.questions.push((shown.question = {}))
+    shown.question.reason = reason
   }
 
   async #accept(chat: Conversation): Promise<void> {
