@@ -128,11 +128,14 @@ export class Amendments {
     return charter && !this.#profile(charter) && !isWaiting ? charter.profileHash : undefined
   }
 
-  /** Returns the answer to the requests of other devices, if this one has any. */
+  /** Returns the profile that other devices have asked for, or that the group has lost when it was created again. */
   get answer(): Amendment | undefined {
-    const charter = this.state.current.askedForProfile ? this.guard.charter() : undefined
-    const profile = charter?.profileHash && !this.guard.objection('message') ? this.#profile(charter) : undefined
-    return profile && { profile }
+    const { askedForProfile, profile: shown, nextProfile } = this.state.current
+    const charter = this.guard.charter()
+    if (!charter || !shown?.hash) return undefined
+    const isLost = charter.profileHash === '' && !nextProfile && may(charter, this.context.signer.did, 'profile')
+    const isDue = isLost || (askedForProfile === true && shown.hash === charter.profileHash)
+    return isDue && !this.guard.objection('message') ? { profile: shown } : undefined
   }
 
   /** Checks a change of the roles or the profile against this device's role, and returns its amendment. */

@@ -75,8 +75,7 @@ export class Guard {
     const by = before.peers.find(leaf => leaf.index === header?.senderIndex)
     const profile = header?.sealedProfile && (await openProfile(before, header.sealedProfile))
     const patch = await this.#noteStep({ from: this.charter(before), to, by, header, profile })
-    const asks = ((header?.asks ?? 0) & ASK_PROFILE) !== 0
-    return [patch, (asks || header?.sealedProfile !== undefined) && patchEvidence({ askedForProfile: asks })]
+    return [patch, noteRequest(header)]
   }
 
   /** Notes a commit that the device has no keys for, or a proposal, which such a commit may refer to. */
@@ -85,10 +84,10 @@ export class Guard {
     const from = rosterLog && (observed ?? group?.observe?.())
     // After a restore, the log has commits of other epochs.
     const followed = from && (await this.context.engine.follow?.(from, message).catch(() => undefined))
-    if (!followed) return []
+    if (!followed) return noteRequest(header)
     const to = header?.isProposal ? undefined : readCharter(followed.after)
     const patch = to && (await this.#noteStep({ from: readCharter(followed.before), to, by: followed.sender, header }))
-    return [patch, publicState(followed.state)]
+    return [patch, publicState(followed.state), noteRequest(header)]
   }
 
   /** Notes a commit of this device that is in the log. `change` is what it carries. */
@@ -265,6 +264,12 @@ export class Guard {
   #changed(): Patch {
     return patchEvidence({ changedAt: this.state.current.rosterLog?.now })
   }
+}
+
+/** A request for the profile stays open until a commit carries the profile. */
+function noteRequest(header?: Header): Patch {
+  const asks = ((header?.asks ?? 0) & ASK_PROFILE) !== 0
+  return asks || header?.sealedProfile !== undefined ? patchEvidence({ askedForProfile: asks }) : []
 }
 
 function changesOf(from: Charter, to: Charter) {

@@ -14,7 +14,6 @@ import {
   open,
   pair,
   reaches,
-  texts,
   until,
 } from '../support/clients.js'
 import { LONG } from '../support/cluster.js'
@@ -205,13 +204,7 @@ test(
       await (await reaches(client, id, 'active')).send(options.deviceId)
       clients.push(client)
     }
-    const chats = clients.map(client => client.conversation(id))
-    await chats[0]!.send('end')
-    for (const chat of chats) await texts(chat, 'end')
-    assert.deepEqual(
-      chats.map(chat => chat.info.name),
-      chats.map(() => chats[0]!.info.name),
-    )
+    for (const client of clients) await until(client, 'change', () => client.conversation(id).info.name === 'Climbing')
   },
 )
 
@@ -245,4 +238,19 @@ test('a device that knows only the invitation shows what its account received un
   await chat.send('hello')
   await chat.remove(bob.did)
   await assertTexts(await reaches(await open(t, phone.options), chat.id, 'removed'), 'hello')
+})
+
+test('a device that was without keys answers a request for the profile once it has rejoined', async t => {
+  const { alice, bob, aliceChat, id } = await pair(t)
+  await bob.close()
+  const backup = await cluster.backup()
+  await aliceChat.updateKeys()
+  await alice.close()
+  await cluster.restore(backup)
+
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const chat = await reaches(phone, id, 'active')
+  await chat.send('after the request')
+  await open(t, alice.options)
+  assert.equal(await until(phone, 'change', () => chat.info.name || undefined), aliceChat.info.name)
 })
