@@ -69,7 +69,8 @@ function whyDoubted(world: World, device: Device, chat: Conversation, did?: stri
   if (convos.some(convo => device.traffic.of(convo).mayLack(did))) {
     // A bookmark adds nothing once the device has encrypted something.
     const canLearn = !device.traffic.of(chat.id).hasEncrypted && hasWitness(world, device, chat)
-    return canLearn ? 'lateBookmark' : 'oldBookmark'
+    if (canLearn) return 'lateBookmark'
+    return convos.some(convo => device.traffic.of(convo).bookmark?.length) ? 'oldBookmark' : 'noBookmark'
   }
   const signers = [device, ...world.devices.filter(({ name }) => grants.some(grant => grant.device === name))]
   const wasDown = ({ account }: Device) => ledger.causes.some(c => c.kind === 'outage' && c.account === account.name)

@@ -3,6 +3,8 @@ import type { Device } from './device.js'
 import type { Period, Span } from './ledger.js'
 import type { World } from './world.js'
 
+const LAST_REQUEST_MS = 5000
+
 /**
  * Tracks whether an account is in a conversation, and gives the ledger the periods in which that is certain.
  * It is uncertain from the call that changes it until the server shows the result.
@@ -14,6 +16,7 @@ export class Membership {
   #calling = false
   #unknowable = false
   #doubts = 0
+  #orphanedAt?: number
   readonly #changes: (Span & { by: Device })[] = []
 
   constructor(
@@ -39,7 +42,8 @@ export class Membership {
     if (this.period || this.#calling || this.#unknowable) return
     const doubts = this.#doubts
     const member = await this.world.isMember(this.account, this.convo)
-    if (member !== this.#intended || doubts !== this.#doubts || this.period) return
+    if (doubts !== this.#doubts || this.period) return
+    if (member !== this.#intended) return this.#dropIfOrphaned()
     const period = this.#begin()
     const change = this.#changes.at(-1)
     if (change?.to !== Infinity) return
@@ -73,7 +77,18 @@ export class Membership {
     this.#unknowable = true
   }
 
+  /** Nobody finishes or repeats the change of a device that is gone, but its last request may still arrive. */
+  #dropIfOrphaned(): void {
+    const { by, to } = this.#changes.at(-1) ?? {}
+    if (!by?.retired || by.client || to !== Infinity || this.world.wasRestored) return
+    if (Date.now() - (this.#orphanedAt ??= Date.now()) < LAST_REQUEST_MS) return
+    this.#changes.pop()
+    this.#intended = !this.#intended
+    this.#doubt()
+  }
+
   #doubt(): void {
+    this.#orphanedAt = undefined
     this.#doubts++
     if (this.period) this.period.to = this.world.ledger.now()
     this.period = undefined

@@ -111,7 +111,7 @@ async function advance(world: World, told: Set<Steps>): Promise<void> {
   for (const story of told) {
     const { done, value } = story.next()
     if (done) told.delete(story)
-    else if (value) await whileBusy(world, value)
+    else if (value) await Promise.race([value, sleep(STEP_MS)])
   }
 }
 
@@ -193,6 +193,7 @@ async function settle(world: World): Promise<View[]> {
 
 /** Waits until the devices have caught up, sends fresh messages between all of them, and checks the ledger. */
 async function exchangeMessages(world: World): Promise<void> {
+  for (const message of world.ledger.sent.values()) message.fresh = false
   // A device has repaired a conversation by the time it can send there. Repairs may change the members.
   let listed = await listConversations(world)
   for (let before = ''; before !== JSON.stringify([...listed]); listed = await listConversations(world)) {
@@ -205,7 +206,6 @@ async function exchangeMessages(world: World): Promise<void> {
   }
   await sendEverywhere(world, true)
   await until(world, async () => [...world.problems, ...world.ledger.check(await collectViews(world))])
-  for (const message of world.ledger.sent.values()) message.fresh = false
 }
 
 function unfinished(world: World): string[] {

@@ -1,4 +1,5 @@
 // What happens to honest accounts and their devices. A story takes several steps, and yields the call of each.
+import { setTimeout as sleep } from 'node:timers/promises'
 import { pickChat, setMember, type Choice } from './actions.js'
 import type { Account } from './account.js'
 import type { Device } from './device.js'
@@ -10,14 +11,15 @@ type Story = (world: World, random: Random) => Steps
 
 const MAX_INSTALLATIONS = 12
 /** How many steps a story waits for something before it gives up. */
-const PATIENCE = 5
+const PATIENCE = 8
+const WAIT_MS = 250
 
 function* pause(steps: number): Steps {
   for (let i = 0; i < steps; i++) yield undefined
 }
 
 function* waitFor(condition: () => unknown): Steps {
-  for (let i = 0; i < PATIENCE && !condition(); i++) yield undefined
+  for (let i = 0; i < PATIENCE && !condition(); i++) yield sleep(WAIT_MS)
 }
 
 /** Returns the account's device that can write in the group. */
@@ -59,6 +61,8 @@ function* giveUp(world: World, random: Random, wipes: boolean): Steps {
   const last = hasRoom ? lastAction(world, random) : undefined
   if (!last) return
   const { device, call } = last
+  // The ledger checks the devices that are left at the end, so one of the first stays.
+  if (device === world.devices[world.random('survivor').between(0, 3)]) return
   let ending: Promise<void> | undefined
   const end = () => (ending ??= device.retired || world.remaining.length < 2 ? undefined : device.end(wipes))
   yield Promise.resolve(call).then(end)
@@ -111,11 +115,13 @@ function* secondInvitation(world: World, random: Random): Steps {
     yield setMember(world, choice, membership, joining)
     yield* waitFor(() => membership.period)
   }
+  yield* waitFor(() => inside().length > 1)
   const former = inside().length > 1 ? random.pick(inside()) : undefined
   if (!former) return
   const newcomer = random.chance(0.6) ? all.find(m => m.period?.member === false) : undefined
   if (newcomer && !world.devices.some(({ account }) => account === newcomer.account)) world.install(newcomer.account)
   yield* change(random.chance(0.5) ? former.account : anybody(), former, false)
+  yield* change(former.account, former, false) // The other member may have lacked the right.
   if (newcomer) {
     yield* change(anybody(), newcomer, true)
     yield* waitFor(() => inside().includes(newcomer))

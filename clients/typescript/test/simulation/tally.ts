@@ -28,7 +28,10 @@ export function summarize(tallies: Tally[]): string {
   ]
   return [
     `${String(events.length)} events in ${String(tallies.length)} runs: ${kinds.join(', ')}`,
-    ...table('Questions that need an answer', usual.filter(reason => !isPassing(reason))),
+    ...table(
+      'Questions that need an answer',
+      usual.filter(reason => !isPassing(reason)),
+    ),
     ...table('Questions that go away by themselves', usual.filter(isPassing)),
     'The number of other questions:',
     ...APART.map(reason => line(String(countIn(questions, reason)), describe(reason))),
