@@ -91,9 +91,9 @@ func (n *Notifier) startSlowRead(ctx context.Context, now time.Time) {
 	}
 	r.due, next.newlyDue, n.slowReading = next.due, time.Time{}, true
 	n.running.Go(func() {
-		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		call, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
-		r.counts, r.err = n.cfg.Store.Unread(ctx, []string{r.convo}, []int64{r.due.seq})
+		r.counts, r.err = n.cfg.Store.Unread(call, []string{r.convo}, []int64{r.due.seq})
 		r.took = time.Since(now)
 		n.slowDone <- r
 	})
