@@ -6,7 +6,6 @@ import { useInfo, useSession } from '../session.js'
 import { openDirect } from './block.js'
 import { useAction } from './hooks.js'
 import { Name } from './Name.js'
-import { may } from './rights.js'
 
 export function Bar({ label, text, children }: { label: string; text: ComponentChildren; children?: ComponentChildren }) {
   return (
