@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Identity, Signer } from '@catbird/client'
+import { Catbird, type Identity, type Signer } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import { fromBase64, toBase64, toUtf8 } from '../src/base/bytes.js'
 import {
@@ -13,7 +13,6 @@ import {
   open,
   pair,
   reaches,
-  shiftClock,
   texts,
   unreachable,
   until,
@@ -164,16 +163,14 @@ test('an invitee whose PDS is down holds up messages only for seconds', { skip: 
   assert(aliceChat.info.members.includes(mallory.did))
 })
 
-test("a welcome counts as proof once the inviter's PDS is back, however late", { skip: !LONG }, async t => {
+test('an invitation from a device that turns out to be stolen takes nobody', { skip: !LONG }, async t => {
   const [alice, bob, carol] = await Promise.all([open(t), open(t), open(t)])
   const { id } = await alice.create({ members: [bob.did, carol.did] })
   await alice.close()
-  unreachable.add(alice.did)
+  await Catbird.removeDevice(alice.options, alice.deviceId)
   const chat = await joined(bob, id)
-  shiftClock(t, 3_600_000)
-  await until(bob, 'change', () => chat.info.unconfirmed)
-  unreachable.delete(alice.did)
-  await until(bob, 'change', () => !chat.info.unconfirmed)
+  assert((await until(bob, 'change', () => chat.info.unconfirmed)).members.includes(carol.did))
+  await chat.approve()
   await chat.send('hello')
   await assertTexts(await joined(carol, id), 'hello')
 })
@@ -185,7 +182,7 @@ test('an invitation stays usable if its sender changes to a new device first', {
   await alice.close()
   const phone = await open(t, { did: alice.did, deviceId: 'phone' })
   await reaches(phone, id, 'active')
-  await phone.removeDevice(alice.deviceId)
+  await phone.removeDevice(alice.deviceId, { retire: true })
   await (await joined(dan, id)).send('hello')
   await assertTexts(bobChat, 'hello')
 })

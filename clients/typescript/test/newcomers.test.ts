@@ -100,6 +100,16 @@ test('a new device is asked about the members who came while its account had no 
   assert.deepEqual(alice.errors, [])
 })
 
+test('a new device follows a replacement that happened while its account had no device', async t => {
+  const { bob, aliceChat } = await pair(t)
+  await bob.signOut()
+  const successor = await aliceChat.replace()
+  const { chat, questions } = await browserOf(t, bob, successor.id)
+  await chat.send('found you')
+  await assertTexts(successor, 'found you')
+  assert.deepEqual([questions, chat.info.replaces], [[], aliceChat.id])
+})
+
 test('a newer bookmark of an old device answers for a new one', async t => {
   const { bob, aliceChat, id } = await pair(t)
   await bob.close()
@@ -149,7 +159,10 @@ test('a sender is told which members do not get a message', async t => {
   await aliceChat.setPolicy({ profile: 'members' }) // It fetches the members' devices.
   const second = await aliceChat.post('for nobody')
   const missed = async (message: string) => (await aliceChat.entry(message))?.missedBy
-  assert.deepEqual([await missed(first), await missed(second), aliceChat.info.unreachable], [undefined, [bob.did], [bob.did]])
+  assert.deepEqual(
+    [await missed(first), await missed(second), aliceChat.info.unreachable],
+    [undefined, [bob.did], [bob.did]],
+  )
   await browserOf(t, bob, id)
   await until(alice, 'change', () => !aliceChat.info.unreachable)
   assert.equal(await missed(await aliceChat.post('for Bob again')), undefined)

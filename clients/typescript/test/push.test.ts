@@ -160,7 +160,7 @@ test(
       text: 'hello',
       files: 0,
     })
-    await assertTexts(await reaches(await open(t, bob.options), chat.id, 'active'), 'hello')
+    await assertTexts(await joined(await open(t, bob.options), chat.id), 'hello')
   },
 )
 

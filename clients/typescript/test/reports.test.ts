@@ -94,3 +94,12 @@ test('padding keeps no version out of the reports', { skip: !LONG && 'runs with 
   await aliceChat.report(id)
   assert.deepEqual(accepted, ['nice......//proven', 'rude......//proven'])
 })
+
+test('a reaction can be reported, because it can carry text', async t => {
+  const { aliceChat, bobChat, accepted } = await reporting(t)
+  const id = await aliceChat.post('hello')
+  await texts(bobChat, 'hello')
+  await bobChat.react(id, 'rude')
+  await aliceChat.report(await idOf(aliceChat, 'rude'))
+  assert.deepEqual(accepted, ['rude//proven'])
+})

@@ -1,10 +1,9 @@
 import type { WorkerContext } from '../account/context.js'
-import type { Entry } from '../api/api.js'
+import type { ConvoView, Entry } from '../api/api.js'
 import { backoff, Deferred, Task } from '../base/async.js'
 import { hasCode, ignore } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
 import type { ArchivedConversation, Unconfirmed } from '../model/types.js'
-import type { Vouched } from '../protection/bookmark.js'
 import { previewWelcome, type Listed } from '../send/invitation.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { Patch } from '../state/patch.js'
@@ -99,17 +98,28 @@ export class Actor {
 
   // Requests
 
+  /** Takes the account's bookmark, if the roster can use it. Call it before observe(), so that no invitation is shown. */
+  async loadBookmark({ accepted, protected: guarded }: ConvoView): Promise<void> {
+    if (!accepted || !(guarded === true || this.state.current.info.protected) || !this.wantsBookmark) return
+    try {
+      const vouched = await fetchBookmark(this.context, this.id)
+      this.#bookmarkFailures = 0
+      if (vouched) await this.#ensure(() => this.#worker.starts.noteVouched(vouched))
+    } catch (error) {
+      // A signer that cannot be checked now must not hold up the other conversations.
+      if (!hasCode(error, 'IdentityUnavailable')) throw error
+      void this.context.lifetime.sleep(backoff(this.#bookmarkFailures++ + 3, 600_000)).then(() => {
+        this.host.refetch(this.id)
+      })
+    }
+  }
+
   /** Merges an entry of getConvos. `acceptedPredecessor` carries the consent over from a replaced conversation. */
   async observe(listed: Listed, acceptedPredecessor = false): Promise<void> {
     const { invitation } = this.#worker
     if (invitation.mustRenew(listed, acceptedPredecessor))
       await this.#consent().catch(ignore('NotMember', 'ConvoReplaced'))
-    const isProtected = listed.view.protected === true || this.state.current.info.protected
-    const wantsBookmark = listed.view.accepted && isProtected && this.wantsBookmark
-    const vouched =
-      wantsBookmark ? await this.#fetchBookmark() : undefined
-    const preview =
-      !vouched && invitation.needsWelcome(listed) ? await previewWelcome(this.context, this.id) : { vouched }
+    const preview = invitation.needsWelcome(listed) ? await previewWelcome(this.context, this.id) : undefined
     await this.#state.mailbox.request(() => this.#worker.observe(listed, preview))
   }
 
@@ -185,23 +195,6 @@ export class Actor {
   /** Runs the only step of a stopped actor, which reads the log and verifies the messages of `sender`. */
   readOnly(sender: string): Promise<void> {
     return this.#state.mailbox.step(() => this.#worker.readOnly(sender))
-  }
-
-  /** A bookmark that cannot be checked now must not hold up the other conversations. */
-  #fetchBookmark(): Promise<Vouched | undefined> {
-    return fetchBookmark(this.context, this.id).then(
-      vouched => {
-        this.#bookmarkFailures = 0
-        return vouched
-      },
-      (error: unknown) => {
-        if (!hasCode(error, 'IdentityUnavailable')) throw error
-        void this.context.lifetime.sleep(backoff(this.#bookmarkFailures++ + 3, 600_000)).then(() => {
-          this.host.refetch(this.id)
-        })
-        return undefined
-      },
-    )
   }
 
   /** Waits for the next step and then for `more`, but not for long. */

@@ -91,10 +91,14 @@ export class Listing {
       from !== undefined && to.state.current.info.replaces === from
     if (view.replaces !== undefined && !isLinked(view.replaces, actor) && actor.isNew && depth < MAX_PREDECESSORS)
       await this.#fetchPage({ convoId: view.replaces }, depth + 1)
+    await actor.loadBookmark(view)
     if (view.replacedBy !== undefined) await actors.ensure([view.replacedBy])
     const [predecessor, successor] = [actors.find(view.replaces), actors.find(view.replacedBy)]
     // An app follows the link as soon as it sees it, so the successor is bound first.
-    const heir = successor?.isNew && successor !== actor && !isLinked(view.id, successor) && this.#passesOn(actor) ? successor : undefined
+    const heir =
+      successor?.isNew && successor !== actor && !isLinked(view.id, successor) && this.#passesOn(actor)
+        ? successor
+        : undefined
     await heir?.inherit(actor)
     const isPlain = !view.protected && !isProtected(actor)
     const keepsPredecessor = isLinked(view.replaces, actor) || (isPlain && !isProtected(predecessor))

@@ -2,7 +2,7 @@ import { Api } from '../api/api.js'
 import type { Input, Method, Output } from '../api/http.js'
 import { CatbirdError } from '../base/errors.js'
 
-const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getWelcome', 'getBookmark', 'acceptConvo', 'deleteSession']
+const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getWelcome', 'acceptConvo', 'deleteSession']
 
 /** Leaves everything on the server as the app expects to find it. */
 export class ReadOnlyApi extends Api {

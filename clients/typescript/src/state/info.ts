@@ -59,7 +59,12 @@ function standingIn(snapshot: Snapshot, listed: string[], self: string): Partial
   const { info, offer, vouched } = snapshot
   const roster = rosterIn(snapshot, self)
   const isShown = offer?.kind === 'invitation' && !(info.accepted && hasBasis(snapshot, self))
-  if (isShown) return offer.withRoles ? { members: membersIn(offer.grants) } : standingOf(offer.grants)
+  if (isShown) {
+    const { members, ...roles } = standingOf(offer.grants)
+    // A direct conversation can have nobody else, so it can show that the inviter has left.
+    const gone = minus(info.directWith === undefined ? [] : [info.directWith], listed)
+    return { ...(!offer.withRoles && roles), members: minus(members, gone) }
+  }
   // Between two sets of keys, the group is taken to be as it was.
   const isPlain = snapshot.group !== undefined && !charterOf(snapshot.group, self)
   const inGroup = info.accepted && !isPlain ? membersIn(roster.state) : []

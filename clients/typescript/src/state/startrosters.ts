@@ -28,10 +28,12 @@ export async function startRosters(records: Records, self: string, engine: Engin
 
 /** Whatever the account has accepted stays accepted. */
 function plainOffer({ info }: Snapshot): Snapshot['offer'] {
-  return info.accepted ? { kind: 'plain', grants: info.members.map(member), withRoles: true, accepted: true } : undefined
+  return info.accepted
+    ? { kind: 'plain', grants: info.members.map(member), withRoles: true, accepted: true }
+    : undefined
 }
 
-function convert({ info, left, outbox }: Snapshot, self: string, proven: Proven, claims: Claim[], charter?: Charter) {
+function convert({ info, outbox, redo }: Snapshot, self: string, proven: Proven, claims: Claim[], charter?: Charter) {
   const state = grantsOf(charter ?? proven)
   const leaving = outbox.flatMap(change => (change.kind === 'remove' ? [change.did] : []))
   const gone = minus(union(...claims.map(claim => claim.removed), proven.barred, leaving), [self])
@@ -40,7 +42,7 @@ function convert({ info, left, outbox }: Snapshot, self: string, proven: Proven,
   const byUser = new Set(leaving.map(member))
   const removed = taken.map(grant => ({ grant, at: 0, ...(byUser.has(grant) && { byUser: 0, lockedAt: 0 }) }))
   const log = (base: Roster) => ({ base, events: [], now: 1 })
-  if (info.status === 'removed' && left !== undefined) return { rosterLog: log({ state: [], granted: [], removed }) }
+  if (info.status === 'removed' && redo.length === 0) return { rosterLog: log({ state: [], granted: [], removed }) }
   // The first welcome has not counted yet, because its invitation is open or its signer was not checked.
   const [first] = claims
   if (first?.kind === 'welcome' && proven.inviter !== undefined) {

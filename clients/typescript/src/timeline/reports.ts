@@ -47,13 +47,13 @@ export function checkShownText(text: unknown = ''): string {
 /** Returns the versions of a message that the device has. If it has erased them all, `shownText` takes their place. */
 export async function evidenceOf(context: Context, history: History, id: string, shownText: string): Promise<Evidence> {
   const found = await locate(history, id)
-  if (found?.row.kind !== 'message') {
+  if (found?.row.kind !== 'message' && found?.row.kind !== 'reference') {
     if (await new View(history).find(id)) throw new CatbirdError('InvalidReport', 'the message has not been sent')
     throw notFound(id)
   }
   const { owner, row } = found
   const versions: Version[] = []
-  for (const source of row.erased ? [] : [row.source, ...(row.edits ?? [])]) {
+  for (const source of row.erased ? [] : [row.source, ...(row.kind === 'message' ? (row.edits ?? []) : [])]) {
     const holder = owner.holderOf(source)
     const item = await holder?.contents.read(source)
     if (!holder || !item || item.erased) continue
