@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import type * as client from '@catbird/client'
+import { SAFEGUARDS } from '../search/safeguards.js'
+import { importWeakened } from '../support/weakened.js'
+import { simulate } from './run.js'
+
+const MANY = Boolean(process.env.MANY_SEEDS)
+const SEEDS = MANY ? Array.from({ length: 100 }, (_, i) => i + 1) : [1, 2]
+const MAX_SEEDS_WITHOUT_A_SAFEGUARD = 40
+
+/** Safeguards, each with the attacks that it prevents. Only the first one is part of a short run. */
+const TARGETS: [keyof typeof SAFEGUARDS, string[]][] = [
+  ['rejoinGainsNothing', ['counterfeit']],
+  ['everyLeafIsProven', ['intrude']],
+  ['signerHasTheKey', ['addAccomplice']],
+  ['ownRemovalCountsAtOnce', ['dropCommits']],
+  ['neverPlainAgain', ['counterfeit']],
+  ['inviterHasTheKey', ['invite']],
+  ['bookmarkIsOfTheOwnAccount', ['intrude', 'changeBookmark']],
+]
+
+describe('the simulation with a dishonest server', () => {
+  for (const seed of SEEDS) {
+    test(`has no reader without a reason with seed ${seed}`, async t => {
+      const { violations, encrypted, read, trace } = await simulate(seed)
+      t.diagnostic(`${encrypted} messages, ${read} read`)
+      assert.deepEqual(violations, [], `${violations.join('\n')}\n\n${trace}`)
+      assert(read > 0, 'Carol must be able to read the message from before her removal')
+    })
+  }
+
+  for (const [name, attacks] of MANY ? TARGETS : TARGETS.slice(0, 1)) {
+    test(`finds a reader without the safeguard ${name}`, async t => {
+      const { Catbird } = await importWeakened<typeof client>('src/index.ts', name, SAFEGUARDS[name])
+      for (let seed = 1; seed <= MAX_SEEDS_WITHOUT_A_SAFEGUARD; seed++) {
+        const [violation] = (await simulate(seed, attacks, Catbird)).violations
+        if (violation) return t.diagnostic(`with seed ${seed}, ${violation}`)
+      }
+      assert.fail('no seed has found a reader')
+    })
+  }
+})
