@@ -190,6 +190,31 @@ test('a removal that the server acknowledges and does not store still counts', a
   await assertTexts(bobChat, 'approved')
 })
 
+for (const hasBookmark of [true, false]) {
+  test(`a removal before a new device has joined counts, ${hasBookmark ? 'with' : 'without'} a bookmark`, async t => {
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await aliceChat.accept() // The bookmark is stored by now.
+    const asked = new Deferred()
+    let commits = 0
+    const lying: typeof fetch = async (url, init) => {
+      const method = methodOf(url)
+      if (method === 'getGroupInfo') await asked.promise
+      if (method === 'getBookmark' && !hasBookmark) return Response.json({ error: 'BookmarkNotFound' }, { status: 404 })
+      const drops = method === 'leaveConvo' || (method === 'commit' && ++commits === 2) // The first one joins.
+      return drops ? Response.json(STORED) : fetch(url, init)
+    }
+    await alice.close()
+    const phone = await open(t, { did: alice.did, deviceId: 'phone', fetch: lying })
+    const chat = await reaches(phone, id, 'joining')
+    const removed = chat.remove(bob.did)
+    await chat.approve({ members: [], admins: [], permissions: [] }) // The removal is queued by now.
+    asked.resolve()
+    await removed
+    await refuses(chat.send('secret'))
+    assert.deepEqual(chat.info.unconfirmed?.members, [bob.did])
+  })
+}
+
 test('a dismissal and a closed permission count although the server does not store them', async t => {
   let drops = false
   const dropping = answering('commit', () => STORED)

@@ -258,7 +258,8 @@ export class Worker {
       await this.state.ensure(membership.broken())
       if (change?.kind === 'remove' && !change.lostAt) {
         await evict(this.context, this.state, this.outbox, this.roster)
-        if (this.outbox.find(change.key)?.eviction) return void (await this.outbox.finish(change))
+        if (this.outbox.find(change.key)?.eviction)
+          return void (await this.outbox.finish(change, this.guard.noteRemovalOnce(change.did)))
       }
       if (change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'ConvoReplaced') && !change) {

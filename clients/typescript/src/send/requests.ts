@@ -10,7 +10,7 @@ import { encodeLink, encodeLoss, encodeMessageId, encodeProtection, encodeReport
 import { ACTIONS } from '../model/limits.js'
 import type { Policy, Sending } from '../model/types.js'
 import { both, minus } from '../protection/extension.js'
-import { admin, member, open, standingOf } from '../protection/grants.js'
+import { admin, open, standingOf } from '../protection/grants.js'
 import { sealLink } from '../protection/link.js'
 import { DIRECT_POLICY } from '../protection/pair.js'
 import { encodeProfile } from '../protection/profile.js'
@@ -184,12 +184,11 @@ export class Requests {
     }
     const remove = group.peers.filter(leaf => leaf.did === change.did || unlisted.includes(leaf))
     const amendment = { removed: change.did }
-    if (change.eviction || roster.departed(group).includes(change.did))
-      return this.#commit(group, remove, change, amendment)
-    if (group.extension && !guard.mayRemove(change.did))
+    const hasLeft = change.eviction !== undefined || roster.departed(group).includes(change.did)
+    if (!hasLeft && group.extension && !guard.mayRemove(change.did))
       throw new CatbirdError('NotAuthorized', `only an admin can remove ${change.did}`)
-    // When the user asked, the device may not have known of its role yet.
-    if (!change.lostAt) await this.state.ensure(guard.noteRemoval(both([member(change.did)], guard.roster.granted)))
+    if (!change.lostAt) await this.state.ensure(guard.noteRemovalOnce(change.did))
+    if (hasLeft) return this.#commit(group, remove, change, amendment)
     const commit = await group.commit([], remove, this.#options(await amendments.options(group, remove, amendment)))
     const input = { convoId: this.state.id, targetDid: change.did, ...commitInput(commit) }
     roster.invalidate()

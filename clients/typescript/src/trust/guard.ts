@@ -162,8 +162,14 @@ export class Guard {
 
   /** Notes that the user takes a member or a role away. */
   noteRemoval(grants: Grant[]): Patch {
-    if (!this.state.current.rosterLog || grants.length === 0) return []
+    if (!isNeverPlain(this.state.current) || grants.length === 0) return []
     return [this.#record({ kind: 'remove', grants, byUser: true }), this.#changed()]
+  }
+
+  /** Notes a removal that goes ahead. When the user asked, the device may not have known of its role or the group yet. */
+  noteRemovalOnce(did: string): Patch {
+    const isNoted = this.roster.removed.some(({ grant, byUser }) => grant === member(did) && byUser !== undefined)
+    return isNoted ? [] : this.noteRemoval([member(did)])
   }
 
   /** Notes that the device encrypts something to the group. */
