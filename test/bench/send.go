@@ -17,7 +17,7 @@ func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
 	const name = "sendMessage, 1,000 conversations of 10"
 	load := sendLoad{conversations: 1000, members: 10}
 	if s.Base != "" {
-		return s.compareWithBase(ctx, name, load)
+		return s.compareWithBase(ctx, name, .95, load)
 	}
 	js, err := s.buildModule(ctx, "jetstream")
 	if err != nil {
@@ -45,7 +45,7 @@ func (s *suite) sendToOne(ctx context.Context) ([]result, error) {
 	const name = "sendMessage, one conversation of 10"
 	load := sendLoad{conversations: 1, members: 10, settings: []string{"RATE_LIMIT_RPS=0"}} // ten senders would exceed the default limit
 	if s.Base != "" {
-		return s.compareWithBase(ctx, name, load)
+		return s.compareWithBase(ctx, name, 0, load)
 	}
 	direct := load
 	direct.settings = append([]string{actorsOff}, load.settings...)
@@ -57,12 +57,12 @@ func (s *suite) sendToOne(ctx context.Context) ([]result, error) {
 }
 
 // compareWithBase runs a load with the current binaries and with those of the commit Base.
-func (s *suite) compareWithBase(ctx context.Context, name string, load sendLoad) ([]result, error) {
+func (s *suite) compareWithBase(ctx context.Context, name string, target float64, load sendLoad) ([]result, error) {
 	old := load
 	old.binaries = s.baseDir
 	sides, err := s.alternate(ctx, s.loadSide(load), s.loadSide(old))
 	if err != nil {
 		return nil, err
 	}
-	return []result{compare(name+", now / "+s.Base, 0, sides[0], sides[1])}, nil
+	return []result{compare(name+", now / "+s.Base, target, sides[0], sides[1])}, nil
 }
