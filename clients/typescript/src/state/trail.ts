@@ -3,6 +3,7 @@ import { idOf, meaningOf } from '../content/meaning.js'
 import { LINK_PLACES, shortId, type Earlier, type Link } from '../protection/link.js'
 import { patchTrails, type Patch } from './patch.js'
 import type { Item, Queued, Snapshot } from './snapshot.js'
+import { isNeverPlain } from './standing.js'
 
 /** A device keeps more than a link names, because deletions bring older ones back into it. */
 const MAX_LASTING = 24
@@ -91,7 +92,9 @@ export function noteSent(before: Snapshot, key: string, item: Item): Patch {
 
 /** Returns the patch for a message that is being stored, if it is a deletion. `self` is this device's account. */
 export function noteDeletion(before: Snapshot, item: Item, self: string): Patch {
-  const added = deletionsIn(item)
+  // The server names the admin of a plain group, and does not say who it was when the deletion was sent.
+  const mayBeAdmin = !isNeverPlain(before) && !before.info.direct && before.info.directWith === undefined
+  const added = deletionsIn(mayBeAdmin ? { ...item, byAdmin: true } : item)
   if (added.length === 0) return []
   return [
     patchTrails({ deletions: [...(before.deletions ?? []), ...added].slice(-MAX_DELETIONS) }),

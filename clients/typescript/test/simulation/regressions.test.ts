@@ -14,6 +14,7 @@ import {
   open,
   pair,
   reaches,
+  shiftClock,
   until,
 } from '../support/clients.js'
 import { LONG } from '../support/cluster.js'
@@ -253,4 +254,25 @@ test('a device that was without keys answers a request for the profile once it h
   await chat.send('after the request')
   await open(t, alice.options)
   assert.equal(await until(phone, 'change', () => chat.info.name || undefined), aliceChat.info.name)
+})
+
+test('a deletion by the former admin of a plain conversation is no withheld message', async t => {
+  const [alice, bob, carol] = await Promise.all([open(t, { protection: 'off' }), open(t), open(t)])
+  await carol.close()
+  const aliceChat = await alice.create({ members: [bob.did, carol.did] })
+  const bobChat = await joined(bob, aliceChat.id)
+  await bobChat.post('deleted')
+  await bobChat.post('kept')
+  for await (const { id, text } of aliceChat.messages()) {
+    if (text === 'kept') break
+    await aliceChat.delete(id)
+  }
+  await aliceChat.leave()
+
+  const chat = await joined(await open(t, carol.options), aliceChat.id)
+  await chat.send('read')
+  shiftClock(t, 10_000) // A missing message waits for its deletion.
+  await chat.updateKeys()
+  await chat.updateKeys()
+  assert.deepEqual(gapsOf(chat), [])
 })
