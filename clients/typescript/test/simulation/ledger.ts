@@ -56,7 +56,7 @@ export type Cause =
   | { kind: 'rollback'; device: string; at: number }
   | { kind: 'newDevice' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
   | { kind: 'outage'; account: string }
-  | { kind: 'replace'; convo: string }
+  | { kind: 'replace' | 'unfinishedDeletion'; convo: string }
   | { kind: 'attack'; convo: string; name: string; at: number }
 
 /** What one device has of one conversation at the end. */
@@ -279,7 +279,8 @@ export class Ledger {
       case 'unverified':
         return outage(sender?.account)
       case 'withheld':
-        return false // The server is honest.
+        // The server is honest. But it deletes a message first, and the device may end before it tells the members.
+        return !sender && this.#causes('unfinishedDeletion').some(c => c.convo === view.convo)
       default:
         return gap.reason === 'restored' && restored
     }

@@ -51,7 +51,10 @@ function amend(world: World, target: Target, kind: Amendment['kind'], call: (id:
     (outcome === 'NotAuthorized' && kind === 'delete' && !isAuthor(target)) || // The role may be gone.
     world.ledger.allows({ ...asMessage, to: world.ledger.now(), text: kind, outcome, seqs: new Set() })
   return world.call(device, `calls ${kind} for ${sent.text} in ${chat.id}`, isRefusal, async () => {
-    await call(message.id)
+    await call(message.id).catch((error: unknown) => {
+      if (kind === 'delete' && device.retired) world.ledger.causes.push({ kind: 'unfinishedDeletion', convo: chat.id })
+      throw error
+    })
     amendment.resolved = true
   })
 }
