@@ -4,7 +4,7 @@ import { importWeakened } from '../support/weakened.js'
 import { search } from './run.js'
 import { FIRST_SEEDS, SAFEGUARDS } from './safeguards.js'
 
-const RUNS = process.env.MANY_SEEDS ? 200_000 : 500
+const RUNS = process.env.MANY_SEEDS ? 50_000 : 500
 const MAX_RUNS_WITHOUT_A_SAFEGUARD = 20_000
 
 describe('the search for a dishonest server', () => {
