@@ -333,3 +333,62 @@ test('a copy of a message is of no use with the store of a device that has read 
   const { group } = fromParts(id, (await new Parts(records, `conversation/${id}`).load())!)
   assert.deepEqual(await readableWith(decodeGroup(engine, group!), alice.did), [])
 })
+
+/** Alice's server can link her group with Bob and Mallory to any other conversation. */
+async function linkable(t: TestContext, policy = {}) {
+  let successor: string | undefined
+  const lying = withViews(view => {
+    if (view.id === id) view.replacedBy = successor
+    if (view.id === successor) view.replaces = id
+  })
+  let alice = await open(t)
+  const [bob, mallory] = await Promise.all([open(t), open(t)])
+  const { id } = await alice.create({ members: [bob.did, mallory.did], policy })
+  const own = await mallory.create()
+  /** Restarts Alice's client with the link, and waits until it has read the list. */
+  const link = async (to: string | undefined, meanwhile?: () => Promise<void>) => {
+    await alice.close()
+    await meanwhile?.()
+    successor = to
+    const { id: marker } = await bob.create({ members: [alice.did] })
+    alice = await open(t, { ...alice.options, fetch: lying })
+    await reaches(alice, marker, 'active')
+    await joined(alice, (await bob.create({ members: [alice.did] })).id)
+    return alice
+  }
+  return { alice, mallory, own, link, id, invite: () => own.add(alice.did, bob.did) }
+}
+
+for (const joins of ['before', 'after']) {
+  test(`a link that the server takes back and restores keeps no removed member, if the device joins ${joins}`, async t => {
+    const { mallory, own, link, invite, id } = await linkable(t)
+    const early = await link(own.id, joins === 'before' ? invite : undefined)
+    if (joins === 'before') await joined(early, own.id)
+    await (await reaches(await link(undefined), id, 'active')).remove(mallory.did)
+    const chat = await reaches(await link(own.id, joins === 'after' ? invite : undefined), own.id, 'active')
+    await refuses(chat.send('secret'))
+    assert.deepEqual(chat.info.unconfirmed?.members, [mallory.did])
+  })
+}
+
+test('a replaced conversation gets no other successor, and does not come back with a member that was left out', async t => {
+  const { alice, mallory, own, link, invite, id } = await linkable(t)
+  const successor = await alice.conversation(id).replace({ without: [mallory.did] })
+  const again = await link(own.id, invite)
+  const { accepted, replaces } = again.conversation(own.id).info
+  assert.deepEqual([again.conversation(id).info.replacedBy, accepted, replaces], [successor.id, false, undefined])
+  const last = await link(undefined)
+  const { info } = await until(last, 'change', () => !last.conversation(id).info.replacedBy && last.conversation(id))
+  assert.deepEqual(info.unconfirmed?.members, [mallory.did])
+})
+
+test('a member does not become an admin through a successor', async t => {
+  const { mallory, own, link, invite } = await linkable(t, { add: 'admins' })
+  const alice = await link(own.id, invite)
+  const outsider = await open(t)
+  await own.add(outsider.did)
+  const chat = await reaches(alice, own.id, 'active')
+  await until(alice, 'change', () => chat.info.members.includes(outsider.did))
+  await refuses(chat.send('secret'))
+  assert.deepEqual(chat.info.unconfirmed, { members: [outsider.did], admins: [mallory.did], permissions: ['add'] })
+})

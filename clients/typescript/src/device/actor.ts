@@ -155,6 +155,11 @@ export class Actor {
     return this.#ensure(() => this.#worker.starts.notePredecessor(predecessor.state.current))
   }
 
+  /** Takes the members that a linked conversation has lost out of the roster. */
+  loseMembers(dids: string[]): Promise<void> {
+    return this.#ensure(() => this.#worker.guard.noteGone(dids))
+  }
+
   /** Waits until the task has read what it knows of, but not for long. */
   catchUp(): Promise<void> {
     return this.#awaitStep()

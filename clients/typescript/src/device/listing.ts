@@ -1,16 +1,12 @@
 import type { Context } from '../account/context.js'
 import { Task } from '../base/async.js'
 import type { Listed } from '../send/invitation.js'
-import { hasBasis, isNeverPlain } from '../state/standing.js'
 import type { Timelines } from '../timeline/timelines.js'
-import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
+import { isLinked, Links, MAX_PREDECESSORS } from './links.js'
 
 // With more changed conversations than this, listing all of them needs fewer requests.
 const MAX_FETCHED_SINGLY = 100
-const MAX_PREDECESSORS = 8
-
-const isProtected = (actor?: Actor) => actor !== undefined && isNeverPlain(actor.state.current)
 
 /** Fetches the account's conversations from the server, and passes each entry to its actor. */
 export class Listing {
@@ -20,6 +16,7 @@ export class Listing {
       this.context.report(error)
     },
   )
+  readonly #links: Links
   /** The conversations to fetch, or undefined if events may have been lost and all of them must be listed. */
   #changed?: Set<string>
 
@@ -27,7 +24,9 @@ export class Listing {
     private readonly context: Context,
     private readonly actors: Actors,
     private readonly timelines: Timelines,
-  ) {}
+  ) {
+    this.#links = new Links(context, actors)
+  }
 
   /** Fetches one conversation in the background, or without an id, all of them. */
   refetch(convoId?: string): void {
@@ -80,45 +79,17 @@ export class Listing {
     return page
   }
 
-  /**
-   * A link between conversations is only the server's word. So one of them can be protected only if the successor is
-   * new to the device. It then starts with the roster of its predecessor, and never gets another link.
-   */
   async #observe({ view, asOf }: Listed, depth: number): Promise<void> {
-    const { actors } = this
-    const actor = actors.get(view.id)
-    const isLinked = (from: string | undefined, to: Actor) =>
-      from !== undefined && to.state.current.info.replaces === from
+    const actor = this.actors.get(view.id)
+    // The predecessor's entry binds its successor.
     if (view.replaces !== undefined && !isLinked(view.replaces, actor) && actor.isNew && depth < MAX_PREDECESSORS)
       await this.#fetchPage({ convoId: view.replaces }, depth + 1)
     await actor.loadBookmark(view)
-    if (view.replacedBy !== undefined) await actors.ensure([view.replacedBy])
-    const [predecessor, successor] = [actors.find(view.replaces), actors.find(view.replacedBy)]
-    // An app follows the link as soon as it sees it, so the successor is bound first.
-    const heir =
-      successor?.isNew && successor !== actor && !isLinked(view.id, successor) && this.#passesOn(actor)
-        ? successor
-        : undefined
-    await heir?.inherit(actor)
-    const isPlain = !view.protected && !isProtected(actor)
-    const keepsPredecessor = isLinked(view.replaces, actor) || (isPlain && !isProtected(predecessor))
-    const keepsSuccessor = !successor || isLinked(view.id, successor) || !isProtected(actor) || !this.#passesOn(actor)
-    const links = {
-      replaces: keepsPredecessor ? view.replaces : undefined,
-      replacedBy: keepsSuccessor ? view.replacedBy : undefined,
-    }
+    const { heir, ...links } = await this.#links.check(actor, view)
     this.timelines.observe(view)
-    const carriesConsent = keepsPredecessor && predecessor?.state.current.info.accepted
+    const carriesConsent = this.actors.find(links.replaces)?.state.current.info.accepted
     await actor.observe({ view: { ...view, ...links }, asOf }, carriesConsent)
     if (heir) await actor.catchUp().then(() => heir.inherit(actor))
-  }
-
-  /** Where protection is required, the members of a plain conversation count only if the user has accepted it here. */
-  #passesOn({ state }: Actor): boolean {
-    const { protection, signer } = this.context
-    const { info } = state.current
-    const trustsPlain = !info.protected && protection !== 'required' && protection !== 'strict'
-    return (info.accepted && trustsPlain) || hasBasis(state.current, signer.did)
   }
 
   /** Finds the conversations to which the account was added, and from which it was removed, while this device was away. */

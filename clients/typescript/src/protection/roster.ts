@@ -23,7 +23,7 @@ export interface Roster {
   /** The part of `state` for which the device has proof. It is empty until the roster starts. */
   granted: Grant[]
   removed: Removal[]
-  /** The last admins that `granted` had, while it has none. */
+  /** The last admins that `granted` or its start had, while it has none. */
   lastAdmins?: string[]
   /** Whether bookmarks can still add to it. */
   provisional?: boolean
@@ -154,7 +154,8 @@ function unlock(roster: Roster, signedAt = 0): Roster {
 
 function start(roster: Roster, grants: Grant[], self: string): Roster {
   const removed = roster.removed.map(old => old.grant)
-  return give(roster, minus(grants, removed), self)
+  const lastAdmins = hasStarted(roster) ? roster.lastAdmins : adminsIn(grants)
+  return { ...give(roster, minus(grants, removed), self), lastAdmins }
 }
 
 /** Adds those of the grants that the state has. Only a member can be an admin. */
@@ -182,7 +183,7 @@ function take(roster: Roster, grants: Grant[], how: Omit<Removal, 'grant'>, self
 /** Only the server knows who succeeds the last admin. It cannot depose one who stays a member. */
 function succeed(roster: Roster, before: Roster, self: string): Roster {
   if (!hasStarted(roster) || adminsIn(roster.granted).length > 0) return { ...roster, lastAdmins: undefined }
-  const lastAdmins = before.lastAdmins ?? adminsIn(before.granted)
+  const lastAdmins = roster.lastAdmins ?? adminsIn(before.granted)
   const stays = lastAdmins.some(did => roster.granted.includes(member(did)))
   const next = stays ? roster : give(roster, minus(adminsIn(roster.state).map(admin), lockedIn(roster)), self)
   return { ...next, lastAdmins: adminsIn(next.granted).length > 0 ? undefined : lastAdmins }

@@ -19,6 +19,7 @@ export const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) 
   next.group?.peers !== before.group?.peers ||
   next.info.accepted !== before.info.accepted ||
   next.info.directWith !== before.info.directWith ||
+  next.info.replacedBy !== before.info.replacedBy ||
   isRemoving(next) !== isRemoving(before) ||
   SOURCES.some(name => next[name] !== before[name])
 
@@ -78,7 +79,7 @@ const isRemoving = ({ outbox, redo }: Snapshot) => outbox.some(isRemoval) || red
 /** Leaves out the accounts that have left, and what the user's own changes are about to take away. */
 function doubtsIn(snapshot: Snapshot, members: string[], self: string): Unconfirmed | undefined {
   const roster = rosterIn(snapshot, self)
-  if (!hasStarted(roster)) return undefined
+  if (!hasStarted(roster) || snapshot.info.replacedBy) return undefined
   const going = isRemoving(snapshot) ? roster.removed.filter(old => old.byUser).map(old => old.grant) : []
   const all = toLists(minus(unconfirmedIn(roster), going))
   const admins = snapshot.info.directWith === undefined ? both(all.admins, members) : []

@@ -42,13 +42,13 @@ export const direct = (directWith: string | undefined) => patchMembership({ info
 /** This device has ended the membership that began at `joinedAt`. Undefined forgets that. */
 export const left = (joinedAt: string | undefined) => patchMembership({ left: joinedAt })
 
-export const replacedBy = (successor: string) => patchMembership({ info: { replacedBy: successor } })
+export const replacedBy = (successor: string) => patchMembership({ successor, info: { replacedBy: successor } })
 
 export const replaces = (predecessor: string) => patchMembership({ info: { replaces: predecessor } })
 
 /** A restore has lost the link to the successor. */
 export const notReplaced = ({ info }: Snapshot): Patch => [
-  patchMembership({ info: { replacedBy: undefined } }),
+  patchMembership({ successor: info.replacedBy, info: { replacedBy: undefined } }),
   info.status === 'replaced' && joining(),
 ]
 
@@ -74,6 +74,8 @@ export const consentLost = (value: boolean) => patchMembership({ lostConsent: va
 export function viewed(before: Snapshot, view: ConvoView, self: string, isAccepted: boolean, hasProfile: boolean) {
   const { acceptedUntil, info, seq } = before
   const known = listedIn(before)
+  // A protected group does not turn into a direct conversation, whose members cannot remove each other.
+  const isSettled = before.rosterLog !== undefined && before.creator !== undefined
   return patchMembership({
     creator: view.creator,
     guarded: view.protected,
@@ -83,7 +85,7 @@ export function viewed(before: Snapshot, view: ConvoView, self: string, isAccept
       name: hasProfile ? info.name : (view.metadata?.name ?? ''),
       members: known.length === 0 && info.status !== 'removed' ? (view.members?.map(m => m.did) ?? known) : known,
       accepted: isAccepted,
-      ...relationsIn(view, info, self),
+      ...relationsIn(isSettled ? { ...view, directWith: undefined } : view, info, self),
       replacedBy: view.replacedBy ?? info.replacedBy,
       replaces: view.replaces ?? info.replaces,
     },

@@ -202,6 +202,8 @@ export interface Membership {
   creator?: string
   /** The accounts that the server lists, unless they are `info.members`. Set `info.members` in a patch to change it. */
   listed?: string[]
+  /** The successor that the device has followed. It stays when the server takes the link back. */
+  successor?: string
   /** The joinedAt of the membership that this device has left. */
   left?: string
   /** The value of `seq` when the server last reported an accepted conversation as a new invitation. */

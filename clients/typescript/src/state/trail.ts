@@ -45,6 +45,10 @@ export const isDeleted = ({ subject, parent }: Earlier, author: string, deletion
 export const hasDisappeared = ({ expires }: Earlier, now: number) =>
   expires > 0 && expires * 1000 <= now + EXPIRY_MARGIN_MS
 
+/** Returns the disappearing messages, the one that stays longest last. Those that go sooner cannot vouch for it. */
+const byExpiry = <T extends Earlier>(sent: readonly T[]) =>
+  sent.filter(other => other.expires > 0).sort((a, b) => a.expires - b.expires)
+
 const trailOf = ({ trail }: Snapshot): Trail => trail ?? { next: Date.now(), stored: [] }
 
 const withTrail = (before: Snapshot, fields: Partial<Trail>) =>
@@ -62,7 +66,8 @@ export function linkFor(before: Snapshot, change: Queued, message: Content, now:
     other => other.number < number && !hasDisappeared(other, now) && !isDeleted(other, message.sender, deletions),
   )
   const lasting = owed.filter(other => other.expires === 0).slice(-LASTING_PLACES)
-  const earlier = [...owed.filter(other => !lasting.includes(other)), ...lasting].slice(-LINK_PLACES)
+  const others = [...owed.filter(other => other.expires === 0 && !lasting.includes(other)), ...byExpiry(owed)]
+  const earlier = [...others, ...lasting].slice(-LINK_PLACES)
   const epoch = before.group?.epoch ?? 0
   const reserved = { next: Math.max(next, number + 1), attempt: { key: change.key, number, epoch } }
   return [{ number, earlier }, isNew ? withTrail(before, reserved) : []]
@@ -85,7 +90,7 @@ export function noteSent(before: Snapshot, key: string, item: Item): Patch {
   )
   const kept = [
     ...all.filter(other => other.expires === 0).slice(-MAX_LASTING),
-    ...all.filter(other => other.expires > 0).slice(-MAX_DISAPPEARING),
+    ...byExpiry(all).slice(-MAX_DISAPPEARING),
   ]
   return withTrail(before, { attempt: undefined, stored: all.filter(other => kept.includes(other)) })
 }

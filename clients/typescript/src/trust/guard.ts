@@ -136,8 +136,13 @@ export class Guard {
 
   /** Notes the server's list of the members, which must be that of the device's epoch. */
   noteListed(listed: string[]): Patch {
-    const gone = minus(membersIn(this.roster.granted), listed)
-    return gone.length > 0 ? this.#record({ kind: 'remove', grants: gone.map(member), byUser: false }) : []
+    return this.noteGone(minus(membersIn(this.roster.granted), listed))
+  }
+
+  /** Notes that accounts are no longer members, although no commit has said so. */
+  noteGone(dids: string[]): Patch {
+    const grants = both(dids.map(member), this.roster.granted)
+    return grants.length > 0 ? this.#record({ kind: 'remove', grants, byUser: false }) : []
   }
 
   /** Notes what the user asks for. A removal counts at once, whatever the server answers. */

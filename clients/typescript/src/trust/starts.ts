@@ -167,13 +167,9 @@ export class Starts {
     const passedOn = before.offer?.kind === 'successor' ? before.offer.grants : before.vouched
     const grants = hasStarted(roster) ? roster.granted : (passedOn ?? [])
     const provisional = !hasStarted(roster) || roster.provisional
-    // The times of the other conversation mean nothing here.
-    const removed = roster.removed.map(({ grant, byUser, lockedAt }) => ({
-      grant,
-      at: 0,
-      ...(byUser !== undefined && { byUser: 0 }),
-      ...(lockedAt !== undefined && { lockedAt: 0 }),
-    }))
+    // An addition to the other group cannot be replayed here, so only its locks matter. Its times mean nothing here.
+    const locked = roster.removed.filter(old => old.lockedAt !== undefined)
+    const removed = locked.map(({ grant }) => ({ grant, at: 0, byUser: 0, lockedAt: 0 }))
     const log = this.state.current.rosterLog ?? NO_LOG
     const own = log.base.removed.filter(old => old.at > 0)
     const rosterLog = { ...log, base: { ...log.base, removed: [...removed, ...own] } }

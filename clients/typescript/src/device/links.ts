@@ -1,0 +1,87 @@
+import type { Context } from '../account/context.js'
+import type { ConvoView } from '../api/api.js'
+import { minus } from '../protection/extension.js'
+import { membersIn } from '../protection/grants.js'
+import { hasStarted } from '../protection/roster.js'
+import { hasBasis, isNeverPlain, rosterIn } from '../state/standing.js'
+import type { Actor } from './actor.js'
+import type { Actors } from './actors.js'
+
+export const MAX_PREDECESSORS = 8
+
+export const isLinked = (from: string | undefined, to: Actor) =>
+  from !== undefined && to.state.current.info.replaces === from
+
+const isProtected = (actor?: Actor) => actor !== undefined && isNeverPlain(actor.state.current)
+
+/** The links that the device follows. `heir` has just got a copy of the roster, which may lack the end of the log. */
+type Checked = Pick<ConvoView, 'replaces' | 'replacedBy'> & { heir?: Actor }
+
+/**
+ * Decides which links between conversations count. A link is only the server's word. So one of the two can be
+ * protected only if the successor is new to the device. It then starts with the roster of its predecessor, and neither
+ * gets another link.
+ */
+export class Links {
+  constructor(
+    private readonly context: Context,
+    private readonly actors: Actors,
+  ) {}
+
+  /** An app follows a link as soon as it sees it, so this binds the successor first. */
+  async check(actor: Actor, view: ConvoView): Promise<Checked> {
+    const { info, successor: followed = info.replacedBy } = actor.state.current
+    const isPlain = !view.protected && !isProtected(actor) && !isProtected(this.actors.find(view.replaces))
+    const replaces = isPlain || isLinked(view.replaces, actor) ? view.replaces : undefined
+    const isGuarded = isProtected(actor) && this.#passesOn(actor)
+    const replacedBy = view.replacedBy && isGuarded ? (followed ?? view.replacedBy) : view.replacedBy
+    if (replacedBy === undefined) {
+      await this.#takeBack(actor)
+      return { replaces, replacedBy }
+    }
+    await this.actors.ensure([replacedBy])
+    const successor = this.actors.get(replacedBy)
+    const binds = replacedBy !== info.replacedBy || !isLinked(view.id, successor)
+    const mayBind = successor !== actor && (successor.isNew || isLinked(view.id, successor)) && this.#passesOn(actor)
+    const heir = binds && mayBind ? successor : undefined
+    if (heir) await this.#bind(actor, heir)
+    const counts = !isGuarded || isLinked(view.id, successor) || replacedBy === followed
+    return { replaces, replacedBy: counts ? replacedBy : undefined, heir }
+  }
+
+  /** The server may have taken the link back for a while, in which members were removed. */
+  async #bind(actor: Actor, heir: Actor): Promise<void> {
+    await heir.inherit(actor)
+    const removed = membersIn(this.#rosterOf(actor).removed.map(old => old.grant))
+    if (actor.state.current.successor === heir.id)
+      for (const later of this.#chainFrom(heir.id)) await later.loseMembers(removed)
+  }
+
+  /** A conversation that is no longer replaced, as after a restore, must not bring back whom its successors have lost. */
+  async #takeBack(actor: Actor): Promise<void> {
+    for (const later of this.#chainFrom(actor.state.current.info.replacedBy)) {
+      const roster = this.#rosterOf(later)
+      if (hasStarted(roster))
+        await actor.loseMembers(minus(membersIn(this.#rosterOf(actor).granted), membersIn(roster.granted)))
+    }
+  }
+
+  #chainFrom(id: string | undefined): Actor[] {
+    const chain: Actor[] = []
+    for (let next; (next = this.actors.find(id)) && !chain.includes(next); chain.push(next))
+      id = next.state.current.info.replacedBy ?? next.state.current.successor
+    return chain
+  }
+
+  /** Where protection is required, the members of a plain conversation count only if the user has accepted it here. */
+  #passesOn({ state }: Actor): boolean {
+    const { protection, signer } = this.context
+    const { info } = state.current
+    const trustsPlain = !info.protected && protection !== 'required' && protection !== 'strict'
+    return (info.accepted && trustsPlain) || hasBasis(state.current, signer.did)
+  }
+
+  #rosterOf({ state }: Actor) {
+    return rosterIn(state.current, this.context.signer.did)
+  }
+}
