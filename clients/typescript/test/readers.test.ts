@@ -391,4 +391,5 @@ test('a member does not become an admin through a successor', async t => {
   await until(alice, 'change', () => chat.info.members.includes(outsider.did))
   await refuses(chat.send('secret'))
   assert.deepEqual(chat.info.unconfirmed, { members: [outsider.did], admins: [mallory.did], permissions: ['add'] })
+  assert.deepEqual(chat.info.admins, [])
 })

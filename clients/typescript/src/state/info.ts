@@ -33,6 +33,7 @@ export function deriveInfo(
   const { info, creator, profile } = next
   const { members, ...roles } = standingIn(next, listed, self)
   const admins = both(roles.admins ?? [], members)
+  const unconfirmed = doubtsIn(next, members, self)
   const unreachable = next.group ? leaflessIn(next.group.peers, members, self) : []
   const { directWith } = info
   const pair = directWith !== undefined && {
@@ -42,9 +43,9 @@ export function deriveInfo(
   const derived: Partial<ConversationInfo> = {
     protected: next.group ? charterOf(next.group, self) !== undefined : isNeverPlain(next) || next.guarded === true,
     members,
-    admins: admins.length > 0 ? admins : both([creator ?? ''], members),
+    admins: admins.length > 0 ? admins : minus(both([creator ?? ''], members), unconfirmed?.admins ?? []),
     policy: roles.policy,
-    unconfirmed: doubtsIn(next, members, self),
+    unconfirmed,
     unreachable: unreachable.length > 0 ? unreachable : undefined,
     ...pair,
   }
