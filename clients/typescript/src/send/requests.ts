@@ -14,7 +14,7 @@ import { admin, open, standingOf } from '../protection/grants.js'
 import { sealLink } from '../protection/link.js'
 import { DIRECT_POLICY } from '../protection/pair.js'
 import { encodeProfile } from '../protection/profile.js'
-import { hasStarted, removedSince } from '../protection/roster.js'
+import { hasStarted } from '../protection/roster.js'
 import { NO_LOG } from '../protection/rosterlog.js'
 import type { Joiner } from '../receive/joiner.js'
 import { keysUsed, readersOf } from '../state/epochs.js'
@@ -30,15 +30,13 @@ import { isWithdrawn, secondsLeft } from '../state/typed.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
 import type { Amendment, Amendments } from './amendments.js'
+import { Clearance, type Purpose } from './clearance.js'
 import type { Latecomers } from './latecomers.js'
 import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
 
 /** How long adding an account waits for its PDS. The changes behind it in the outbox wait too. */
 const INVITATION_PATIENCE_MS = 10_000
-/** How long a change waits for the lookups that can confirm a member, and otherwise for a bookmark or a removal. */
-const LOOKUP_PATIENCE_MS = 30_000
-const PROOF_PATIENCE_MS = 5000
 
 type Effects = Pick<Pending, 'completes' | 'rotates' | 'profile'>
 type Of<K extends Queued['kind']> = Extract<Queued, { kind: K }>
@@ -46,7 +44,7 @@ type Of<K extends Queued['kind']> = Extract<Queued, { kind: K }>
 /** Turns changes into requests for the current epoch, and stores each as the pending one. */
 export class Requests {
   #invitation?: { change: Queued; startedAt: number }
-  #doubtSince?: number
+  readonly #clearance: Clearance
   /** The profile that this device's commits have last asked for. */
   #askedFor?: string
   /** The peers of the epoch in which this device has last tried an upgrade. */
@@ -62,8 +60,10 @@ export class Requests {
       guard: Guard
       amendments: Amendments
     },
-    private readonly task: Task,
-  ) {}
+    task: Task,
+  ) {
+    this.#clearance = new Clearance(state, parts.guard, parts.outbox, task)
+  }
 
   get mustAskForProfile(): boolean {
     const { lackedProfile } = this.parts.amendments
@@ -102,7 +102,7 @@ export class Requests {
     const { api, engine, protection, signer } = this.context
     const { amendments } = this.parts
     const { profile: known } = this.state.current
-    const initialMembers = this.#stillWanted(change).filter(did => did !== signer.did)
+    const initialMembers = this.#clearance.stillWanted(change).filter(did => did !== signer.did)
     const { directWith = change.directWith } = this.state.current.info
     await this.state.ensure(membership.direct(directWith))
     await this.context.wait(device => device.api.session.accessToken()) // for the server's time and features
@@ -141,7 +141,7 @@ export class Requests {
     roster.invalidate() // A cached member may have just left.
     const remove = await roster.unwantedInCommit(group)
     if (roster.departed(group).length > 0) return this.#commit(group, remove).then(() => true)
-    const didList = this.#stillWanted(change).filter(did => !this.state.current.info.members.includes(did))
+    const didList = this.#clearance.stillWanted(change).filter(did => !this.state.current.info.members.includes(did))
     if (didList.length === 0) return outbox.finish(change).then(() => true)
     if (!(await this.#isProven(group, 'invitation'))) return this.state.current.pending !== undefined
     amendments.requireRight(group, 'add')
@@ -301,37 +301,13 @@ export class Requests {
     return false
   }
 
-  /** Throws if the group must not receive this. It first waits for a while for the proof or the protection. */
-  async #isProven(group: Group, purpose: 'message' | 'invitation'): Promise<boolean> {
-    const { guard, outbox } = this.parts
-    const change = outbox.first
-    await guard.settle()
-    const objection = guard.objection(purpose)
-    if (!objection) this.#doubtSince = undefined
-    if (!objection) return true
-    if (!group.extension && (await this.upgrade(group)) === 0) return false
-    const patience = guard.awaitsLookup ? LOOKUP_PATIENCE_MS : PROOF_PATIENCE_MS
-    const wait = (this.#doubtSince ??= performance.now()) + patience - performance.now()
-    const isOvertaken = change?.kind === 'remove' || change !== outbox.first
-    if (!isOvertaken && (wait <= 0 || !isNeverPlain(this.state.current))) throw objection
-    this.task.wakeWithin(isOvertaken ? 0 : wait)
-    return false
+  #isProven(group: Group, purpose: Purpose): Promise<boolean> {
+    return this.#clearance.check(purpose, async () => !group.extension && (await this.upgrade(group)) === 0)
   }
 
   get #provenPolicy(): Policy | undefined {
     const { roster } = this.parts.guard
     return hasStarted(roster) ? standingOf(roster.granted).policy : undefined
-  }
-
-  /** Returns the accounts of an addition that nobody has removed since. It throws if the caller cannot know of that. */
-  #stillWanted({ dids, asOf, lostAt }: Of<'create' | 'add'>): string[] {
-    const { roster } = this.parts.guard
-    return [...new Set(dids)].filter(did => {
-      const by = removedSince(roster, did, asOf?.time ?? 1, !lostAt && asOf?.present.includes(did) === true)
-      if (by === 'commit' && !lostAt)
-        throw new CatbirdError('NotAuthorized', `${did} was removed in the meantime; add it again if you mean to`)
-      return by === undefined
-    })
   }
 
   /** The next commit reports a loss. So does a repeated addition, because new members cannot read earlier commits. */
