@@ -34,6 +34,7 @@ func (s *Store) Prepare(ctx context.Context) error {
 }
 
 func (s *Store) prepare(ctx context.Context) error {
+	s.main.dropViews()
 	if err := s.Migrate(ctx); err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ var addedColumns = map[string]map[string]string{
 
 // PrepareReadOnly prepares the store for reading, like [Store.Prepare], but without changing the
 // database. If the tables lack columns of this version, each connection gets temporary views that
-// add them as NULL. Only methods that read may be called afterward.
+// add them as NULL. Only methods that read may be called afterward, until [Store.Prepare].
 func (s *Store) PrepareReadOnly(ctx context.Context) error {
 	ctx = beforePrepared(ctx)
 	sch, err := s.inspect(ctx)
@@ -81,7 +81,19 @@ func (s *Store) viewFor(ctx context.Context, sch schema, table string) (view str
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("CREATE TEMP VIEW %s AS SELECT t.*%s FROM %s t", table, missing.String(), name), nil
+	// The columns are listed, because a migration may add the missing ones before a connection creates the view.
+	var present []string
+	for _, column := range slices.Sorted(maps.Keys(sch.columns[table])) {
+		present = append(present, pgx.Identifier{column}.Sanitize())
+	}
+	return fmt.Sprintf("CREATE TEMP VIEW %s AS SELECT %s%s FROM %s", table, strings.Join(present, ", "), missing.String(), name), nil
+}
+
+// dropViews closes the connections on which views hide the tables.
+func (p *pool) dropViews() {
+	if p.views.Swap(nil) != nil {
+		p.p.Reset()
+	}
 }
 
 // viewsCreated marks a connection that has the views.

@@ -40,7 +40,18 @@ func TestPrepareReadOnly(t *testing.T) {
 	if n := value[int](t, conn, `SELECT count(*)::int FROM pg_attribute WHERE attrelid = 'messages'::regclass AND attname LIKE 'catbird%'`); n != 0 {
 		t.Errorf("PrepareReadOnly added %d columns, want 0", n)
 	}
+	// The views outlast neither a migration by another process nor one by this store.
 	prepare(t, url)
+	s.main.p.Reset()
+	if _, err := s.Overview(timeout(t), "aa"); err != nil {
+		t.Errorf("a new connection after a migration: %v", err)
+	}
+	if err := s.Prepare(timeout(t)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.main.p.Exec(timeout(t), `UPDATE members SET catbird_read_seq = 1`); err != nil {
+		t.Errorf("a write to a new column: %v", err)
+	}
 	s = openStore(t, url)
 	if err := s.PrepareReadOnly(timeout(t)); err != nil {
 		t.Fatal(err)
