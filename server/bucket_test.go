@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -110,11 +111,16 @@ func TestCopyOfARunningInstallationDoesNotAdoptTheBucket(t *testing.T) {
 	succeeds(t, db.Prepare(t.Context()))
 	succeeds(t, errors.Join(db.StartSession(t.Context(), persistence.Session{ID: "old", Node: "test", TTL: time.Second}), db.Close()))
 
-	for range 2 { // the second start finds no such session
-		staging := startOnBucket(t, bucket, harness.Postgres(copied))
-		awaitFiles(t, staging, "resuming", "copy of a running installation")
-		succeeds(t, staging.Server.Stop(t.Context()))
-	}
+	// The first start has no store for files. The second finds no such session.
+	succeeds(t, harness.Start(t, harness.Postgres(copied), harness.DataDir(os.DevNull)).Server.Stop(t.Context()))
+	execSQL(t, copied, "UPDATE catbird_sessions SET ended = true, ended_at = now()")
+	staging := startOnBucket(t, bucket, harness.Postgres(copied))
+	awaitFiles(t, staging, "resuming", "copy of a running installation")
+	_, err = harness.Client(t, nil, staging.URL).As(alive).Upload(t.Context(), "", patternFile{}, 10)
+	succeeds(t, err)
+	succeeds(t, staging.Server.Stop(t.Context()))
+
+	// The original adopts the bucket, although it lacks the file of the copy.
 	awaitFiles(t, startOnBucket(t, bucket, harness.Postgres(url)), "healthy", "")
 	awaitFiles(t, startOnBucket(t, bucket, harness.Postgres(copied)), "foreign", "another database")
 }

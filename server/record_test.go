@@ -129,6 +129,7 @@ func TestRestoreNeedsOnlyATakeover(t *testing.T) {
 	succeeds(t, n.Server.Stop(t.Context()))
 	n = startOnBucket(t, bucket, harness.DataDir(dir))
 	ban(t, n, spammer)
+	awaitFiles(t, n, "healthy", "")
 	harness.Await(t, "the record", func() bool { return len(bucket.Keys("moderation/")) > 0 })
 	succeeds(t, n.Server.Stop(t.Context()))
 
@@ -141,6 +142,39 @@ func TestRestoreNeedsOnlyATakeover(t *testing.T) {
 	take(t, n)
 	awaitFiles(t, n, "healthy", "")
 	expectBans(t, n, spammer)
+}
+
+// startResuming starts a node that stays resuming for minutes.
+func startResuming(t *testing.T, bucket *fakes3.Bucket, dir string) *harness.Node {
+	t.Helper()
+	n := harness.Start(t, onBucket(bucket), harness.DataDir(dir))
+	awaitBody(t, n, "/health", `"files":"resuming"`)
+	return n
+}
+
+func TestDecisionsRightAfterARestartAreInTheBucket(t *testing.T) {
+	t.Parallel()
+	bucket, dir, backup := fakes3.Start(t), sqlitetest.Dir(t), filepath.Join(t.TempDir(), "backup.db")
+	n := startOnBucket(t, bucket, harness.DataDir(dir))
+	awaitFiles(t, n, "healthy", "")
+	succeeds(t, n.Server.Stop(t.Context()))
+	succeeds(t, sqlite.Backup(t.Context(), dir, backup))
+	n = startResuming(t, bucket, dir)
+	ban(t, n, "did:plc:other")
+	ban(t, n, spammer) // replaces the record
+	awaitBody(t, n, "/health", `"moderationRecord":"healthy"`)
+	n.Server.Kill()
+
+	dir = t.TempDir()
+	succeeds(t, sqlite.Restore(t.Context(), backup, dir))
+	n = startOnBucket(t, bucket, harness.DataDir(dir))
+	take(t, n)
+	if got := refusal(t, n, spammer); got != conversation.AccountBanned {
+		t.Fatalf("after the takeover, the banned account gets %q", got)
+	}
+	_, err := n.Admin(t).ResolveDecisions(t.Context(), admin.Resolution{Repeat: 2})
+	succeeds(t, err)
+	expectBans(t, n, "did:plc:other", spammer)
 }
 
 // As in the pods of the chart, the nodes have no bucket and no writable directory.

@@ -12,9 +12,11 @@ import (
 	"strings"
 
 	"catbird/persistence/blob"
+	"catbird/server/files"
 )
 
-// bucketPrefix starts the keys of the records in a bucket. It has one for each term of an owner.
+// bucketPrefix starts the keys of the records in a bucket. It has one for each term of an owner, and for
+// each restart after which a decision could not wait for the ownership.
 const bucketPrefix = "moderation/"
 
 // shelf has the records of several databases, by name.
@@ -44,9 +46,20 @@ func (d dirShelf) write(_ context.Context, name string, record []byte) error {
 	return replaceFile(filepath.Join(d.dir, name), record)
 }
 
-type bucketShelf struct{ bucket blob.Store }
+type bucketShelf struct{ bucket *files.Guard }
 
-func (b bucketShelf) read(ctx context.Context) (records map[string]Set, err error) {
+// read leaves out what a clone has recorded beside the running owner, so that it locks nobody out.
+func (b bucketShelf) read(ctx context.Context) (map[string]Set, error) {
+	records, err := b.readAll(ctx)
+	if len(records) == 0 {
+		return nil, err
+	}
+	lineage, failure := b.bucket.Lineage(ctx)
+	maps.DeleteFunc(records, func(name string, _ Set) bool { return failure != nil || lineage.Refutes(name) })
+	return records, errors.Join(err, failure)
+}
+
+func (b bucketShelf) readAll(ctx context.Context) (records map[string]Set, err error) {
 	records = map[string]Set{}
 	for entry, failure := range b.bucket.List(ctx, bucketPrefix) {
 		if failure != nil {

@@ -4,6 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"strings"
+
+	"catbird/persistence/blob"
 )
 
 const (
@@ -13,6 +16,8 @@ const (
 	adoptionRounds = 40
 	// probationRounds is how long a database that may be a copy watches the bucket before it adopts it: one day.
 	probationRounds = 144 * adoptionRounds
+	// notePrefix, followed by its key, marks a file that a database on probation has added. Sweeps delete the notes.
+	notePrefix = blob.TempPrefix + "probation/"
 )
 
 // adoption is the latest comparison of an unmarked store with the database.
@@ -52,6 +57,28 @@ func (g *Guard) judgeOrigin(ctx context.Context, a *adoption) error {
 	return nil
 }
 
+// surveyUnmarked compares a store without a marker with the database. What a copy on probation has added does not
+// count against a database that is not on probation itself.
+func (g *Guard) surveyUnmarked(ctx context.Context) (survey, error) {
+	interrupted, err := g.wasInterrupted(ctx)
+	if err != nil {
+		return survey{}, err
+	}
+	if interrupted || g.bucket == nil {
+		return g.survey(ctx, sampleSize, nil)
+	}
+	noted := map[string]bool{}
+	for e, err := range g.store.List(ctx, notePrefix) {
+		if err != nil {
+			return survey{}, inStore(err)
+		}
+		if noted[strings.TrimPrefix(e.Key, notePrefix)] = true; len(noted) == sampleSize {
+			break
+		}
+	}
+	return g.survey(ctx, sampleSize, noted)
+}
+
 // refuseAdoption returns why a database may not adopt the files of a survey, or "". A real owner lacks only a few old
 // ones. A copy lacks those that were uploaded since it was made.
 func refuseAdoption(s survey) string {
@@ -73,7 +100,7 @@ func (g *Guard) adopt(ctx context.Context, v view, why occasion) (status Status,
 		if a.refusal == "" && g.history.probeError != nil && why != round {
 			return status, false, inStore(g.history.probeError)
 		}
-		s, err := g.survey(ctx, sampleSize)
+		s, err := g.surveyUnmarked(ctx)
 		if err != nil {
 			return status, false, err
 		}

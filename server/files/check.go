@@ -157,7 +157,7 @@ func (g *Guard) renew(ctx context.Context, v view, state State) (State, error) {
 	}
 	next := v.marker
 	if state == Resuming {
-		next = next.resumed()
+		next = v.resumed()
 	}
 	err := g.write(ctx, v, next)
 	if _, ok := errors.AsType[storeError](err); err != nil && !ok {

@@ -12,6 +12,6 @@
 // network. It is [Resuming]: it deletes and replaces nothing until the marker has been unchanged for three minutes,
 // which cannot happen while the owner has a node.
 //
-// A store without a marker is adopted if the database lists its files; see also [Guard.CheckOrigin]. [Guard.Take]
+// A store without a marker is adopted if the database lists its files; see also [CheckOrigin]. [Guard.Take]
 // starts a new term, once the previous owner is silent. [Guard.Lineage] says in which terms the owner was not a copy.
 package files

@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"log/slog"
+	"path"
 	"sync"
 	"time"
 
@@ -42,7 +43,6 @@ type Guard struct {
 	store          blob.Store
 	bucket         *blob.S3 // nil if store is a directory
 	db             Database
-	embedded       bool
 	besideDatabase bool
 	excluded       func() bool
 	service        string
@@ -64,7 +64,7 @@ var _ blob.Store = (*Guard)(nil)
 // New returns a Guard without using the store or the database.
 func New(cfg Config) *Guard {
 	g := &Guard{
-		store: cfg.Store, db: cfg.Database, embedded: cfg.Embedded, excluded: cfg.Excluded, interval: cmp.Or(cfg.Interval, defaultInterval), log: cfg.Logger,
+		store: cfg.Store, db: cfg.Database, excluded: cfg.Excluded, interval: cmp.Or(cfg.Interval, defaultInterval), log: cfg.Logger,
 		turn: make(chan struct{}, 1), status: Status{State: Checking}, changed: make(chan struct{}),
 	}
 	if g.bucket, _ = cfg.Store.(*blob.S3); g.bucket != nil {
@@ -106,15 +106,24 @@ func (g *Guard) AllowUpload(ctx context.Context) (err error) {
 	return nil
 }
 
+// BeginUpload is AllowUpload for an object that is about to be added. On probation, it leaves a note in the bucket.
+func (g *Guard) BeginUpload(ctx context.Context, key string) error {
+	if err := g.AllowUpload(ctx); err != nil || g.Status().Reason != onProbation {
+		return err
+	}
+	return blob.Write(ctx, g.store, notePrefix+key, []byte(key))
+}
+
 // SignPut implements [blob.Store].
 func (g *Guard) SignPut(ctx context.Context, o blob.Object, ttl time.Duration) (blob.Request, error) {
-	if err := g.AllowUpload(ctx); err != nil {
+	if err := g.BeginUpload(ctx, o.Key); err != nil {
 		return blob.Request{}, err
 	}
 	return g.store.SignPut(ctx, o, ttl)
 }
 
-// Put implements [blob.Store]. It checks the marker first.
+// Put implements [blob.Store]. It checks the marker first. A database that is Resuming replaces only objects that
+// have the name [Lineage.Current].
 func (g *Guard) Put(ctx context.Context, o blob.Object, body io.Reader) error {
 	status, err := g.check(ctx, beforeWrite)
 	if err != nil {
@@ -122,8 +131,12 @@ func (g *Guard) Put(ctx context.Context, o blob.Object, body io.Reader) error {
 	}
 	allowed := status.State == Owned
 	if status.State == Resuming {
-		_, err := g.store.Stat(ctx, o.Key)
-		allowed = errors.Is(err, blob.ErrNotFound)
+		lineage, err := g.Lineage(ctx)
+		if err != nil {
+			return err
+		}
+		_, err = g.store.Stat(ctx, o.Key)
+		allowed = errors.Is(err, blob.ErrNotFound) || path.Base(o.Key) == lineage.Current
 	}
 	if !allowed {
 		return status.refusal()

@@ -84,8 +84,9 @@ func TestLineageEndsWhereACloneHasResumed(t *testing.T) {
 	term := owner.lineage().Current
 	cloned := db.clone(t)
 	clone := onBucket(t, bucket, cloned).is(Resuming, "")
-	if l := clone.lineage(); l.Current != "" {
-		t.Errorf("a database that is resuming may write in the term %s", l.Current)
+	attempt := clone.lineage().Current
+	if attempt == term || !owner.lineage().Refutes(attempt) {
+		t.Errorf("the owner of the term %s does not refute what a clone writes as %s", term, attempt)
 	}
 	clone.rounds(quietRounds).is(Owned, "")
 	onBucket(t, bucket, cloned.restart(t)).rounds(quietRounds).is(Owned, "")
@@ -96,8 +97,8 @@ func TestLineageEndsWhereACloneHasResumed(t *testing.T) {
 	if l := owner.lineage(); !slices.Equal(l.Terms, []string{l.Current}) {
 		t.Errorf("after the takeover, the original has the lineage %+v", l)
 	}
-	if l := onBucket(t, bucket, backup).lineage(); !slices.Equal(l.Terms, []string{term}) {
-		t.Errorf("an older backup has the lineage %+v, want %s", l, term)
+	if l := onBucket(t, bucket, backup).lineage(); len(l.Terms) != 3 || !slices.Equal(l.Terms[:2], []string{term, attempt}) {
+		t.Errorf("an older backup has the lineage %+v, want %s and its two restarts", l, term)
 	}
 }
 

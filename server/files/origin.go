@@ -9,7 +9,7 @@ import (
 	"catbird/persistence"
 )
 
-// The result of [Guard.CheckOrigin] is stored as a claim on this name, which no store has.
+// The result of [CheckOrigin] is stored as a claim on this name, which no store has.
 const (
 	originStore = "origin"
 	originSound = "sound"
@@ -26,37 +26,35 @@ const (
 // no marker. Such a copy has the sessions of the original's nodes, and nobody renews them. So has the original after
 // a crash. The first call for a database waits up to the TTL of these sessions, and stores the result.
 //
-// Call it before the node starts its own session.
-func (g *Guard) CheckOrigin(ctx context.Context) error {
-	if g.bucket == nil {
-		return nil
-	}
-	sessions, err := g.db.LiveSessions(ctx) // first, because a node stores its result before it starts a session
+// Call it before the node starts its own session, also without a bucket: the node ends abandoned sessions, and its
+// next start may have one.
+func CheckOrigin(ctx context.Context, db Database, embedded bool) error {
+	sessions, err := db.LiveSessions(ctx) // first, because a node stores its result before it starts a session
 	if err != nil {
 		return err
 	}
-	if known, err := g.db.FileClaims(ctx, originStore); err != nil || len(known) > 0 {
+	if known, err := db.FileClaims(ctx, originStore); err != nil || len(known) > 0 {
 		return err
 	}
 	origin := originSound
-	if abandoned, err := g.areAbandoned(ctx, sessions); err != nil {
+	if abandoned, err := areAbandoned(ctx, db, embedded, sessions); err != nil {
 		return err
 	} else if abandoned {
 		origin = originInterrupted
 	}
-	return g.db.SaveFileClaim(ctx, originStore, origin, 0)
+	return db.SaveFileClaim(ctx, originStore, origin, 0)
 }
 
 // areAbandoned reports whether there are sessions, and none of them is renewed or ended within its TTL.
-func (g *Guard) areAbandoned(ctx context.Context, sessions []persistence.Session) (bool, error) {
-	if len(sessions) == 0 || g.embedded { // no other node can use an embedded database
+func areAbandoned(ctx context.Context, db Database, embedded bool, sessions []persistence.Session) (bool, error) {
+	if len(sessions) == 0 || embedded { // no other node can use an embedded database
 		return len(sessions) > 0, nil
 	}
 	for range min(sessions[0].TTL, maxSessionWait) / sessionPollInterval {
 		if !ctxwait.Sleep(ctx, sessionPollInterval) {
 			return false, context.Cause(ctx)
 		}
-		now, err := g.db.LiveSessions(ctx)
+		now, err := db.LiveSessions(ctx)
 		if err != nil || slices.ContainsFunc(sessions, func(s persistence.Session) bool { return !slices.Contains(now, s) }) {
 			return false, err
 		}

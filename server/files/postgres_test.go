@@ -42,7 +42,7 @@ func TestRollingUpgradeAdoptsAtOnce(t *testing.T) {
 	bucket, db := fakes3.Start(t), openPostgres(t, servers.Postgres(t))
 	n := onBucket(t, bucket, renewing{db})
 	must(t, db.StartSession(t.Context(), persistence.Session{ID: "old", Node: "old", TTL: time.Minute}))
-	must(t, n.CheckOrigin(t.Context()))
+	must(t, CheckOrigin(t.Context(), renewing{db}, false))
 	if interrupted, err := n.wasInterrupted(t.Context()); err != nil || interrupted {
 		t.Errorf("got %v, %v; want no probation", interrupted, err)
 	}

@@ -27,9 +27,12 @@ type survey struct {
 	newestListed, newestStray time.Time
 }
 
-// survey compares about limit files.
-func (g *Guard) survey(ctx context.Context, limit int64) (s survey, err error) {
+// survey compares about limit files. It leaves out the strays whose keys are in ignored.
+func (g *Guard) survey(ctx context.Context, limit int64, ignored map[string]bool) (s survey, err error) {
 	err = g.eachFile(ctx, func(id string, e blob.Entry, stray bool) (bool, error) {
+		if stray && ignored[e.Key] {
+			return true, nil
+		}
 		// A file that was deleted after the listing has no record either.
 		if stray && len(s.ids) < maxStrays && (s.strays < lookupBatch/strayShare || !implausible(s.files, s.strays)) {
 			if _, err := g.store.Stat(ctx, e.Key); errors.Is(err, blob.ErrNotFound) {

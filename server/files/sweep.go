@@ -37,7 +37,7 @@ func (g *Guard) Sweep(ctx context.Context, confirmed int64) (result Sweep, err e
 	if err != nil {
 		return result, err
 	}
-	s, err := g.survey(ctx, math.MaxInt64)
+	s, err := g.survey(ctx, math.MaxInt64, nil)
 	if err != nil {
 		return result, err
 	}

@@ -42,7 +42,7 @@ func (g *Guard) checkTake(ctx context.Context) error {
 		return err
 	}
 	if len(v.claims) == 0 {
-		s, err := g.survey(ctx, sampleSize)
+		s, err := g.survey(ctx, sampleSize, nil)
 		if err != nil {
 			return err
 		}
