@@ -303,3 +303,26 @@ func TestDiskFullOfMessages(t *testing.T) {
 		}
 	})
 }
+
+func TestBackupAndRestoreOnAFullDisk(t *testing.T) {
+	smalldisk.Run(t, diskSize, func(t *testing.T, d smalldisk.Disk) {
+		dir, backup := filepath.Join(string(d), "data"), filepath.Join(t.TempDir(), "backup.db")
+		n := harness.Start(t, harness.DataDir(dir))
+		for range 5 { // more than half of the disk
+			_, err := harness.Client(t, nil, n.URL).As("did:plc:alice").Upload(t.Context(), "", bytes.NewReader(make([]byte, 4*mib)), 4*mib)
+			check(t, err)
+		}
+		stop(t, n)
+		d.Fill(t)
+		t.Run("backup", func(t *testing.T) {
+			expectExit(t, nil, exitOK, "Verified 5 files", "backup", "--data-dir", dir, backup)
+		})
+
+		check(t, os.Rename(dir, dir+".old"))
+		t.Run("no space", func(t *testing.T) { expectExit(t, nil, exitFailure, "--from", "restore", "--data-dir", dir, backup) })
+		d.Free(t)
+		expectExit(t, nil, exitOK, "Verified 5 files", "restore", "--data-dir", dir, backup)
+		check(t, os.RemoveAll(dir+".old"))
+		expectCleanData(t, harness.Start(t, harness.DataDir(dir)))
+	})
+}

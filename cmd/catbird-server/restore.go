@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"catbird/persistence/blob"
@@ -17,7 +16,7 @@ import (
 
 type restoreCmd struct {
 	backupFlags `embed:""`
-	From        []string `name:"from" sep:"none" placeholder:"PATH" help:"The previous data directory, a later backup or a copy of the record, from which to take later bans and erasures, and missing files. Repeat the flag for several. DATA_DIR.old is always used if it exists."`
+	From        []string `name:"from" sep:"none" placeholder:"PATH" help:"The previous data directory, a later backup or a copy of the record, from which to take later bans and erasures, and missing files. Repeat the flag for several. All directories DATA_DIR.old* are always used."`
 	File        string   `arg:"" help:"File that the command backup wrote. DATA_DIR must have no database."`
 }
 
@@ -26,7 +25,11 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	paths, err := c.laterPaths()
+	previous, err := previousDirs(c.DataDir)
+	if err != nil {
+		return err
+	}
+	paths, err := c.laterPaths(previous)
 	if err != nil {
 		return err
 	}
@@ -48,14 +51,17 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 			return err
 		}
 		sources := append([]filecopy.Source{backup}, later.files...)
-		if files, err = filecopy.Copy(ctx, filecopy.Job{Listed: backup, To: dir, From: sources, Progress: fileProgress(s)}); err != nil {
+		if files, err = filecopy.Copy(ctx, filecopy.Job{Listed: backup, To: linkingDir{dir, c.DataDir, paths}, From: sources, Progress: fileProgress(s)}); err != nil {
 			return err
 		}
 		return addToRecord(ctx, c.DataDir, later.decisions)
 	})
-	if err != nil {
+	if sqlite.IsFull(err) {
+		return fmt.Errorf("%w: free some space, or move the previous data directory to another disk and name it with --from; then run the command again", err)
+	} else if err != nil {
 		return err
 	}
+	markReplaced(s, previous)
 	if err := giveToOwner(c.DataDir); err != nil {
 		return err
 	}
@@ -70,21 +76,21 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 	return failIfAny(files.Damaged.Count+files.Unreadable.Count, c.DataDir)
 }
 
-// laterPaths returns the values of --from, and DATA_DIR.old.
-func (c *restoreCmd) laterPaths() (paths []string, err error) {
+// laterPaths returns the values of --from, and the previous directories. It refuses to rely on these alone if they
+// are all from before the last restore.
+func (c *restoreCmd) laterPaths(previous []string) ([]string, error) {
 	for _, path := range c.From {
 		if _, err := os.Stat(path); err != nil {
 			return nil, &usageError{fmt.Errorf("--from: %w", err)}
 		}
 	}
-	dir, err := filepath.Abs(c.DataDir)
-	if err != nil {
-		return nil, err
+	if len(c.From) == 0 && len(previous) > 0 && !slices.ContainsFunc(previous, isFresh) {
+		return nil, &usageError{fmt.Errorf("%[1]s is left from an earlier restore, and lacks the bans and erasures since then: "+
+			"name the directory that the node used last with --from, or %[1]s if there is no later one", previous[len(previous)-1])}
 	}
-	paths = slices.Clone(c.From)
-	// If DATA_DIR.old exists, mv puts the directory inside it.
-	for _, path := range []string{dir + ".old", filepath.Join(dir+".old", filepath.Base(dir))} {
-		if info, err := os.Stat(path); err == nil && info.IsDir() && !containsFile(paths, path) {
+	paths := slices.Clone(c.From)
+	for _, path := range previous {
+		if !containsFile(paths, path) {
 			paths = append(paths, path)
 		}
 	}

@@ -94,6 +94,30 @@ func TestRestoreFindsTheRecord(t *testing.T) {
 	}
 }
 
+func TestRepeatedRestores(t *testing.T) {
+	dir, backup := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "backup.db")
+	check(t, os.Rename(sqlitetest.Dir(t), dir))
+	expectExit(t, nil, exitOK, "Saved", "backup", "--data-dir", dir, backup)
+	check(t, os.Rename(dir, dir+".old"))
+	expectExit(t, nil, exitOK, "Restored", "restore", "--data-dir", dir, backup)
+
+	const banned = "did:plc:banned"
+	n := harness.Start(t, harness.DataDir(dir))
+	_, err := n.Admin(t).Ban(t.Context(), banned, "")
+	check(t, err)
+	stop(t, n)
+	check(t, os.Rename(dir, dir+".old3"))
+	expectExit(t, nil, exitOK, "Restored", "restore", "--data-dir", dir, backup)
+	if record, err := os.ReadFile(filepath.Join(dir, "moderation", "embedded.jsonl")); !bytes.Contains(record, []byte(banned)) {
+		t.Errorf("got the record %s, %v; want the ban", record, err)
+	}
+
+	elsewhere := filepath.Join(t.TempDir(), "elsewhere")
+	check(t, os.Rename(dir, elsewhere))
+	expectExit(t, nil, exitUsage, "--from", "restore", "--data-dir", dir, backup)
+	expectExit(t, nil, exitOK, "Restored", "restore", "--data-dir", dir, "--from", elsewhere, backup)
+}
+
 func TestLostAndDamagedFiles(t *testing.T) {
 	dir, backups, restored := sqlitetest.Dir(t), t.TempDir(), t.TempDir()
 	good, partial := filepath.Join(backups, "good.db"), filepath.Join(backups, "partial.db")

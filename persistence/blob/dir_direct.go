@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 )
 
 // Put implements [Store]. The object is on the disk when Put returns. Of two concurrent calls for one key, the
@@ -22,6 +23,27 @@ func (d *Dir) Put(ctx context.Context, o Object, body io.Reader) error {
 		err = f.Sync()
 	}
 	if err := d.replace(o.Key, f, err); err != nil {
+		return err
+	}
+	return d.syncParents(o.Key)
+}
+
+// Link gives d an object of the Dir in path without using more space. It fails unless that has the right bytes and is
+// on the same file system, and if d has the key. Objects are never changed in place, so the two stay independent.
+func (d *Dir) Link(ctx context.Context, o Object, path string) error {
+	from := &Dir{path: path}
+	body, err := from.Open(ctx, o.Key)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	if err := os.MkdirAll(filepath.Dir(d.file(o.Key)), 0o700); err != nil {
+		return err
+	}
+	if _, err := io.Copy(io.Discard, verified(o, body)); err != nil {
+		return err
+	}
+	if err := os.Link(from.file(o.Key), d.file(o.Key)); err != nil {
 		return err
 	}
 	return d.syncParents(o.Key)

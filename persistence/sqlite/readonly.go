@@ -22,7 +22,15 @@ func openReadOnly(ctx context.Context, path string) (db *sql.DB, version int64, 
 	if _, err := os.Stat(path); err != nil {
 		return nil, 0, fmt.Errorf("there is no Catbird database: %w", err)
 	}
-	u := url.URL{Scheme: "file", Path: path, RawQuery: "mode=ro&_pragma=busy_timeout(5000)"}
+	if db, version, err = openVersion(ctx, path, ""); IsFull(err) {
+		// There is no space for the index of the write-ahead log. SQLite then keeps it in memory.
+		return openVersion(ctx, path, "&readonly_shm=1")
+	}
+	return db, version, err
+}
+
+func openVersion(ctx context.Context, path, options string) (db *sql.DB, version int64, err error) {
+	u := url.URL{Scheme: "file", Path: path, RawQuery: "mode=ro&_pragma=busy_timeout(5000)" + options}
 	if db, err = sql.Open("sqlite", u.String()); err != nil {
 		return nil, 0, err
 	}

@@ -63,7 +63,7 @@ func (r reserve) refill(b budget, keepFree int64) {
 func (r reserve) use(write func() error) error {
 	for release := int64(firstRelease); ; release *= 2 {
 		err := write()
-		if !isFull(err) {
+		if !IsFull(err) {
 			return err
 		}
 		held := disk.Occupied(string(r))
@@ -73,7 +73,8 @@ func (r reserve) use(write func() error) error {
 	}
 }
 
-func isFull(err error) bool {
+// IsFull reports whether a full disk has caused err.
+func IsFull(err error) bool {
 	if e, ok := errors.AsType[*driver.Error](err); ok {
 		return e.Code() == sqlite3.SQLITE_FULL || e.Code() == sqlite3.SQLITE_IOERR_SHMSIZE
 	}

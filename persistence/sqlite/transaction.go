@@ -35,7 +35,7 @@ func (s *Store) transact(ctx context.Context, operation string, urgent bool, f f
 		c.room, c.roomHasFreePages = space.room(), false
 		return transactOnce(ctx, c, operation, f)
 	}
-	if err := attempt(); !isFull(err) {
+	if err := attempt(); !IsFull(err) {
 		return err
 	}
 	s.restartLog(c)
