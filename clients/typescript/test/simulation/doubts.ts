@@ -9,7 +9,7 @@ export const REASONS = {
   accomplice: 'a hostile member has added somebody',
   deletedKey: 'the signer was reported stolen, or has lost its record',
   expiry: 'commits have expired before the device read them',
-  refusedRemoval: 'the user has taken away a member or a role, in vain',
+  refusedRemoval: 'the user has taken away a member or a role, and the server has not stored that',
   absence: 'members or roles were granted while the account was out of the group',
   readdition: 'a former member has returned between a second invitation and the first commit after it',
   noBookmark: 'no device of the account has stored a bookmark',
