@@ -96,18 +96,18 @@ async function play(world: World, steps: number): Promise<void> {
     const chance = world.random(`story ${String(step)}`)
     const plot = chance.chance(0.35) && chance.pick(plots)
     if (plot) told.add(stories[plot]!(world, chance))
-    await advance(world, told)
+    await advance(told)
     await attack
     await endFaults(step)
     await world.tend()
   }
   world.step = Infinity
   await endFaults(Infinity)
-  while (told.size > 0) await advance(world, told).then(() => world.tend())
+  while (told.size > 0) await advance(told).then(() => world.tend())
 }
 
 /** Takes the next step of each story. */
-async function advance(world: World, told: Set<Steps>): Promise<void> {
+async function advance(told: Set<Steps>): Promise<void> {
   for (const story of told) {
     const { done, value } = story.next()
     if (done) told.delete(story)
