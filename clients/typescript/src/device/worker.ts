@@ -298,7 +298,8 @@ export class Worker {
     if (group) this.#trust.prefetch(group.peers)
     await this.guard.settle()
     if (state.current.lostConsent) await this.invitation.accept() // A restore may have undone that.
-    if (!state.current.info.accepted) return state.ensure(membership.active())
+    // Only an entry of getConvos, which names the creator, shows whether the conversation is an invitation.
+    if (!state.current.info.accepted) return state.ensure(state.current.creator !== undefined && membership.active())
     if (!group || (state.current.repair === 'rejoin' && this.outbox.first)) await this.#rejoin()
   }
 

@@ -72,7 +72,7 @@ export const consentLost = (value: boolean) => patchMembership({ lostConsent: va
  * known. `isAccepted` replaces its `accepted`, and `hasProfile` says that the name is not the server's to tell.
  */
 export function viewed(before: Snapshot, view: ConvoView, self: string, isAccepted: boolean, hasProfile: boolean) {
-  const { acceptedUntil, info, seq } = before
+  const { acceptedUntil, group, info, seq } = before
   const known = listedIn(before)
   // A protected group does not turn into a direct conversation, whose members cannot remove each other.
   const isSettled = before.rosterLog !== undefined && before.creator !== undefined
@@ -85,6 +85,8 @@ export function viewed(before: Snapshot, view: ConvoView, self: string, isAccept
       name: hasProfile ? info.name : (view.metadata?.name ?? ''),
       members: known.length === 0 && info.status !== 'removed' ? (view.members?.map(m => m.did) ?? known) : known,
       accepted: isAccepted,
+      // Only an invitation is active without keys.
+      status: isAccepted && !group && info.status === 'active' ? 'joining' : info.status,
       ...relationsIn(isSettled ? { ...view, directWith: undefined } : view, info, self),
       replacedBy: view.replacedBy ?? info.replacedBy,
       replaces: view.replaces ?? info.replaces,

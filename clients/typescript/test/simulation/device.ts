@@ -182,7 +182,9 @@ export class Device {
     this.client = client
     this.shown = new Map()
     client.on('change', chat => {
-      if (chat.info.status === 'active') world.groups.get(chat.id)?.memberships.get(this.account)?.joined(this)
+      // An invitation without a welcome is active before the device is in the group.
+      const hasKeys = chat.info.status === 'active' && (chat.info.accepted || chat.info.acceptedElsewhere)
+      if (hasKeys) world.groups.get(chat.id)?.memberships.get(this.account)?.joined(this)
       for (const key of chat.info.admins.map(did => `${chat.id} ${did}`))
         world.admins.set(key, world.admins.get(key) ?? 'seen')
       if (chat.info.protected) world.seenProtected.add(chat.id)

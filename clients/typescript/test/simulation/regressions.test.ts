@@ -276,3 +276,24 @@ test('a deletion by the former admin of a plain conversation is no withheld mess
   await chat.updateKeys()
   assert.deepEqual(gapsOf(chat), [])
 })
+
+test('a device without a welcome is not active until it has joined, after another one has accepted', async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const { id } = await alice.create({ members: [bob.did] })
+  const [asked, answer] = [new Deferred(), new Deferred()]
+  const slow: typeof fetch = async (url, init) => {
+    if (methodOf(url) === 'getGroupInfo') {
+      asked.resolve()
+      await answer.promise
+    }
+    return fetch(url, init)
+  }
+  const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: slow })
+  const chat = await reaches(phone, id, 'active')
+  await joined(bob, id)
+  await asked.promise
+  const { status } = chat.info
+  answer.resolve()
+  assert.equal(status, 'joining')
+  await reaches(phone, id, 'active')
+})
