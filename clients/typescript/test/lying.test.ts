@@ -166,26 +166,30 @@ test('a server that withholds a removal and lists the account again does not bri
   assert.deepEqual(await readableWith(fake.group, bob.did), [])
 })
 
-test('a device that is denied the commit of an addition asks its user, whatever members confirm', { skip: !LONG }, async t => {
-  const { liar, alice, bob, aliceChat, bobChat, id } = await Liar.start(t)
-  await assertTexts(bobChat, 'before')
-  await bob.close()
-  const carol = await liar.open(t)
-  await aliceChat.add(carol.did)
-  await alice.close()
-  const withhold = (body: { messages: { seq: number }[] }) => (body.messages = body.messages.filter(m => m.seq !== 3))
-  liar.lies.getMessages = withhold
-  const again = await liar.open(t, bob.options)
-  const chat = again.conversation(id)
-  await chat.updateKeys()
-  assert.deepEqual((await doubts(again, chat)).members, [carol.did])
+test(
+  'a device that is denied the commit of an addition asks its user, whatever members confirm',
+  { skip: !LONG },
+  async t => {
+    const { liar, alice, bob, aliceChat, bobChat, id } = await Liar.start(t)
+    await assertTexts(bobChat, 'before')
+    await bob.close()
+    const carol = await liar.open(t)
+    await aliceChat.add(carol.did)
+    await alice.close()
+    const withhold = (body: { messages: { seq: number }[] }) => (body.messages = body.messages.filter(m => m.seq !== 3))
+    liar.lies.getMessages = withhold
+    const again = await liar.open(t, bob.options)
+    const chat = again.conversation(id)
+    await chat.updateKeys()
+    assert.deepEqual((await doubts(again, chat)).members, [carol.did])
 
-  await (await liar.open(t, alice.options)).conversation(id).send('confirmed')
-  await assertTexts(chat, 'before', 'confirmed')
-  await refuses(chat.send('after'))
-  await chat.approve()
-  await chat.send('after')
-})
+    await (await liar.open(t, alice.options)).conversation(id).send('confirmed')
+    await assertTexts(chat, 'before', 'confirmed')
+    await refuses(chat.send('after'))
+    await chat.approve()
+    await chat.send('after')
+  },
+)
 
 test('a device without keys still collects the proof for additions', async t => {
   const { liar, alice, bob, aliceChat, id } = await Liar.start(t, { add: 'admins' })

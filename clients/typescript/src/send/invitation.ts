@@ -84,7 +84,8 @@ export class Invitation {
     // If the log has gone back, the invitation only repeats an addition that a restore has lost.
     const wentBack =
       view.lastSeq < seq || (preview.seq ?? Infinity) <= seq || view.createdAt > (anchor ?? view).createdAt
-    const invites = (view.protected === true || isNeverPlain(current)) && (isOpen || (!preview.vouched && !hasBasis(current, did)))
+    const invites =
+      (view.protected === true || isNeverPlain(current)) && (isOpen || (!preview.vouched && !hasBasis(current, did)))
     const members = view.members?.map(member => member.did) ?? []
     const hasProfile = (preview.welcomed?.profile ?? profile) !== undefined || isNeverPlain(current)
     const lostConsent = view.protected === true && isOpen && wentBack && (info.accepted || acceptedUntil === seq)

@@ -23,7 +23,10 @@ export async function replace(
   const { name, description, picture, policy, directWith } = info
   // The successor of a plain conversation starts plain, because its members may have older devices.
   const protect = isNeverPlain(state.current) || state.current.guarded === true
-  const members = minus(protect ? both(info.members, membersIn(basisOf(state.current, context.signer.did))) : info.members, without)
+  const members = minus(
+    protect ? both(info.members, membersIn(basisOf(state.current, context.signer.did))) : info.members,
+    without,
+  )
   await change({
     kind: 'create',
     id,

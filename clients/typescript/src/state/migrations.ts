@@ -18,7 +18,11 @@ const migrations = [splitConversations, startRosters]
 const STORE_VERSION = migrations.length + 1
 
 /** Checks that the store can be used by this device, and migrates it. It writes nothing before the checks pass. */
-export async function migrate(records: Records, options: Pick<Options, 'did' | 'deviceId'>, engine: Engine): Promise<void> {
+export async function migrate(
+  records: Records,
+  options: Pick<Options, 'did' | 'deviceId'>,
+  engine: Engine,
+): Promise<void> {
   const { did, deviceId } = options
   const version = (await records.get<number>('version')) ?? 1
   if (version > STORE_VERSION) {

@@ -40,7 +40,13 @@ export function shownInfo(snapshot: Snapshot, self: string): ConversationInfo {
   // The members can be known before the welcome has been read. A new invitation must not appear without it.
   const isEarly = !info.accepted && isNeverPlain(snapshot) && (!offer || offer.endedAt !== undefined)
   const status = isEarly ? 'removed' : info.status
-  return { ...info, accepted, status, invitedBy: invitation?.by?.did, ...(info.accepted && { acceptedElsewhere: true }) }
+  return {
+    ...info,
+    accepted,
+    status,
+    invitedBy: invitation?.by?.did,
+    ...(info.accepted && { acceptedElsewhere: true }),
+  }
 }
 
 /** Returns the listed members who have no device in the group, and so do not get a message that is sent now. */

@@ -7,7 +7,15 @@ import { openDirect } from './block.js'
 import { useAction } from './hooks.js'
 import { Name } from './Name.js'
 
-export function Bar({ label, text, children }: { label: string; text: ComponentChildren; children?: ComponentChildren }) {
+export function Bar({
+  label,
+  text,
+  children,
+}: {
+  label: string
+  text: ComponentChildren
+  children?: ComponentChildren
+}) {
   return (
     <section class="chat-bar" aria-label={label}>
       <div>{text}</div>

@@ -26,7 +26,8 @@ interface Props {
 
 function subtitleOf(info: ConversationInfo): string {
   if (!isMember(info)) return 'Ended'
-  if (!info.accepted && !info.acceptedElsewhere) return info.direct ? 'Invitation' : `Invitation · ${count(info.members.length, 'member')}`
+  if (!info.accepted && !info.acceptedElsewhere)
+    return info.direct ? 'Invitation' : `Invitation · ${count(info.members.length, 'member')}`
   return info.direct ? 'Direct chat' : count(info.members.length, 'member')
 }
 

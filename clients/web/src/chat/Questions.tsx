@@ -132,8 +132,8 @@ export function UnconfirmedBar({ chat, unconfirmed }: { chat: Conversation; unco
         </p>
       )}
       <small>
-        That is normal if it happened while you were signed out. It can also be the server’s doing, so ask a member if you
-        are unsure.
+        That is normal if it happened while you were signed out. It can also be the server’s doing, so ask a member if
+        you are unsure.
       </small>
     </Question>
   )
