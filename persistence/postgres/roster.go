@@ -40,13 +40,18 @@ WHERE c.id = @convo ORDER BY m.joined_at, m.member_did COLLATE "C"`,
 var (
 	wholeRosterSQL = rosterSQL(`SELECT *, true AS changed FROM members WHERE convo_id = c.id AND left_at IS NULL`)
 
-	// After a restore from a dump, rows can have numbers that no transaction has reached yet.
+	// After a restore from a dump, rows can have numbers that no transaction has reached yet. An invitee who
+	// sends has accepted, but its row changes only when the message is counted.
 	partialRosterSQL = rosterSQL(`
 	SELECT m.*, d.changed FROM (
 		SELECT did, bool_or(changed) AS changed FROM (
 			SELECT x.member_did AS did, true AS changed FROM catbird_member_changes x
 			WHERE x.convo_id = c.id AND x.xact >= pg_snapshot_xmin(@snapshot::text::pg_snapshot) AND x.xact < pg_snapshot_xmax(pg_current_snapshot())
 				AND NOT pg_visible_in_snapshot(x.xact, @snapshot::text::pg_snapshot)
+			UNION ALL
+			SELECT g.did, true FROM (SELECT DISTINCT sender_did AS did FROM messages
+				WHERE convo_id = c.id AND catbird_v IS NOT NULL AND seq > c.catbird_folded_seq) g
+			WHERE (SELECT m.catbird_invited FROM members m WHERE m.convo_id = c.id AND m.member_did = g.did)
 			UNION ALL
 			SELECT unnest(string_to_array({admins}, ' ') || ARRAY[c.creator_did, @caller]), false
 		) d GROUP BY did

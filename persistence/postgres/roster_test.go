@@ -66,3 +66,21 @@ func TestTriggersNeedNoPrivileges(t *testing.T) {
 	}
 	run(t, conn, `ROLLBACK`)
 }
+
+// An actor stores a message without changing its sender's row.
+func TestRosterHasAnInviteeWhoseMessageIsNotCountedYet(t *testing.T) {
+	s, conn := newStore(t)
+	const alice, bob = "did:plc:alice", "did:plc:bob"
+	newConvo(t, s, "aa", alice, bob)
+	execute(t, s, "aa", bob, message("accepts"))
+	run(t, conn, `UPDATE members SET catbird_invited = true WHERE member_did = $1`, bob)
+	before, err := s.Roster(timeout(t), "aa", alice, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	run(t, conn, `UPDATE conversations SET catbird_folded_seq = 0`)
+	r, err := s.Roster(timeout(t), "aa", alice, before.Cursor)
+	if err != nil || len(r.Members) != 2 || !r.Members[1].Changed || r.Members[1].Invited {
+		t.Errorf("got %+v, %v, want bob's acceptance", r, err)
+	}
+}
