@@ -89,6 +89,7 @@ test('a device reads every period of a membership that began and ended while it 
   await aliceChat.add(bob.did)
   await aliceChat.send('third')
   const back = await open(t, bob.options)
+  await until(back, 'change', () => !back.conversation(id).info.accepted) // accept() takes only what was shown.
   await assertTexts(await joined(back, id), 'first', 'second', 'third')
   assert.deepEqual(await storedTexts(await reaches(back, brief.id, 'removed')), ['first', 'second'])
   assert.deepEqual([back.conversations().flatMap(gapsOf), back.errors], [[], []])

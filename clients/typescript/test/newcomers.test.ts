@@ -74,6 +74,26 @@ for (const how of ['has left', 'was removed', 'was removed while offline']) {
   })
 }
 
+test('a device that has missed a removal and the next invitation follows the device that has accepted', async t => {
+  const { bob, aliceChat, id } = await pair(t)
+  await bob.close()
+  await aliceChat.remove(bob.did)
+  await aliceChat.add((await open(t)).did, bob.did)
+  await joined(await open(t, { did: bob.did, deviceId: 'phone' }), id)
+  await aliceChat.send('welcome back')
+  await assertTexts((await open(t, bob.options)).conversation(id), 'welcome back')
+})
+
+test('a former member passes on the name that its inviter lacks', async t => {
+  const { alice, bob, aliceChat, id } = await pair(t)
+  await aliceChat.leave()
+  await bob.signOut()
+  const { client, chat } = await browserOf(t, bob, id)
+  await chat.add(alice.did)
+  await joined(alice, id)
+  await until(client, 'change', () => chat.info.name === 'Climbing')
+})
+
 test('the next device of an account starts from what the last one knew when it signed out', async t => {
   const { bob, aliceChat, bobChat, id } = await pair(t)
   const others = await Promise.all([open(t), open(t)])

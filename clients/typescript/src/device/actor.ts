@@ -224,10 +224,13 @@ export class Actor {
 
   async #step(): Promise<void> {
     const step = this.#nextStep
+    const wantedBookmark = this.wantsBookmark
     this.#nextStep = undefined
     try {
       await this.#worker.step()
     } finally {
+      // The roster has ended, and another device may have accepted the next invitation already.
+      if (this.wantsBookmark && !wantedBookmark && this.state.current.group) this.host.refetch(this.id)
       this.#bookmarks.review()
       step?.resolve()
     }

@@ -232,6 +232,7 @@ export class Entries {
     if (trusted === false) return missedEntry('untrusted', item)
     this.#repetitions.add(item)
     if (!trusted) return this.holds.add(sender, item)
+    if (item.byAdmin && !this.guard.upholdsAdmin(item.sender)) delete item.byAdmin
     await this.holds.noteStored(item)
     return [await state.writeMessage(item), fromCopy && keysMayBeUsed(state.current)]
   }

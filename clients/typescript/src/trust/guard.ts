@@ -131,7 +131,13 @@ export class Guard {
     const profile = matchProfile(charter.profileHash, extension?.subarray(1))
     if (signer && profile && profile.hash !== (this.state.current.profile?.hash ?? ''))
       events.push({ kind: 'profile', hash: profile.hash, isNew: false, by: publicPart(signer) })
-    return [this.starts.noteWelcome(joined, seq), recorded(this.state.current, this.#self, events, profile)]
+    // A former member may have the profile that its inviter lacks.
+    const asked = !profile && charter.profileHash === this.state.current.profile?.hash
+    return [
+      this.starts.noteWelcome(joined, seq),
+      recorded(this.state.current, this.#self, events, profile),
+      asked && patchEvidence({ askedForProfile: true }),
+    ]
   }
 
   /** Notes the server's list of the members, which must be that of the device's epoch. */

@@ -123,8 +123,10 @@ export class Holds {
     if (decided.length < dormant.length) await state.update(patchFor(awake))
   }
 
+  /** Whether only this device has yet to accept. It then keeps even the messages of devices that it knows. */
   get #isUndecided(): boolean {
-    return isUndecided(this.state.current, this.context.signer.did)
+    const isOpen = this.trust.mayLookUp && this.state.current.info.status !== 'removed'
+    return isOpen && isUndecided(this.state.current, this.context.signer.did)
   }
 
   get #all(): readonly Kept[] {

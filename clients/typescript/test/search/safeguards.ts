@@ -29,7 +29,8 @@ export const SAFEGUARDS = {
     ],
   ],
   onlyTheRoleEndsTheRoster: [roster("&& mayAdd && may(before, event, 'remove')")],
-  successionNeedsAVacancy: [roster('|| adminsIn(roster.granted).length > 0')],
+  // An admin who is left also stays a member, so the next safeguard would take this one's place.
+  successionNeedsAVacancy: [roster('|| adminsIn(roster.granted).length > 0'), roster('stays ? roster :')],
   nobodyDeposesAnAdmin: [roster('stays ? roster :')],
   deletingNeedsAnAdmin: [
     guard('basisOf(current, this.#self).includes(admin(did))', 'this.roster.state.includes(admin(did))'),
@@ -53,7 +54,7 @@ export const SAFEGUARDS = {
   rejoinLocks: [roster('old.at >= signedAt ?', 'false ?')],
   onlyANewerCommitUnlocks: [roster('lockedAt < signedAt', 'true')],
   successionKeepsLocks: [roster('.map(admin), lockedIn(roster))', '.map(admin), [])')],
-  unlistedIsRemoved: [guard('gone.length > 0 ?', 'false ?')],
+  unlistedIsRemoved: [guard('minus(membersIn(this.roster.granted), listed)', '[]')],
   userRevokesAnAddition: [roster("if (byUser >= since) return 'user'")],
   commitRevokesAnAddition: [roster('byCommit >= since && !wasInState', 'false')],
   welcomeHasOnlyProof: [guard("(isComplete || purpose === 'message')", 'true')],
@@ -87,7 +88,6 @@ export const SAFEGUARDS = {
 /** Where the search has found the rarer violations. Starting there only saves time: it goes on with the next seeds. */
 export const FIRST_SEEDS: Partial<Record<keyof typeof SAFEGUARDS, number>> = {
   onlyTheRoleEndsTheRoster: 342,
-  successionNeedsAVacancy: 267,
   refusedProfileStaysRefused: 411,
   lateOwnCommitIsARejoin: 1173,
   ownRemovalIsLocked: 200,
