@@ -34,7 +34,7 @@ test('a conversation', async t => {
   await t.test('an invitation shows its messages once it is accepted', async () => {
     await say(alice, 'Climbing on Tuesday?')
     await show(bob, id)
-    await bob.getByRole('region', { name: 'Invitation', exact: true }).getByText('alice').waitFor()
+    await bob.getByRole('region', { name: 'Invitation', exact: true }).getByText('alice invited you').waitFor()
     assert.equal(await box(bob).count(), 0)
     await screenshots(bob, 'chat-invitation')
     await button(bob, 'Accept').click()
