@@ -22,6 +22,7 @@ import { receiveTyping, sendTyping } from './typing.js'
 
 /** How long close() waits for the changes that the app has just made to be stored. */
 const FLUSH_TIMEOUT_MS = 5000
+const LISTING_PATIENCE_MS = 10_000
 const CONCURRENT_BOOKMARKS = 4
 
 /** Owns the store and the connection, and routes calls and events to the actors of conversations. */
@@ -124,6 +125,9 @@ export class Device implements Operations, Backend {
   }
 
   async importMessages(conversation: ArchivedConversation, messages: Archived[]) {
+    // The list may be on its way to this conversation. The app expects to find it after the import.
+    if (this.#actors.find(conversation.id)?.state.current.info.members.length === 0)
+      await within(LISTING_PATIENCE_MS, this.#listing.fetch(conversation.id)).catch(() => undefined)
     await this.#actors.adopt(conversation)
     await this.#timelines.import(conversation.id, messages)
   }
