@@ -85,6 +85,7 @@ func (c checkedFiles) Integrity(ctx context.Context, since time.Time) (persisten
 	found, err := c.Store.Integrity(ctx, since)
 	if err == nil {
 		found.MissingFiles, err = filecopy.FindMissing(ctx, c.node.store, c.node.blobs, since)
+		err = explainFileError(err)
 	}
 	return found, err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	catbird "catbird/clients/go"
 	"catbird/server"
 	"catbird/server/config"
+	"catbird/test/fakes3"
 	"catbird/test/harness"
 	"catbird/test/network"
 	"catbird/test/servers"
@@ -50,6 +52,9 @@ func TestRestoreKeepsFilesBansAndErasures(t *testing.T) {
 	restored := filepath.Join(t.TempDir(), "data")
 	expectExit(t, nil, exitOK, "Verified 2 files", "restore", "--data-dir", restored, "--from", filepath.Join(dir, "moderation", "embedded.jsonl"), before)
 	n = harness.Start(t, harness.DataDir(restored))
+	if _, err := harness.Client(t, func(c *catbird.Config) { c.Attempts = 1 }, n.URL).As(c.erased).GetMessages(t.Context(), catbird.GetMessages{ConvoID: c.id}); err == nil {
+		t.Error("the erased account reads with its first request")
+	}
 	c.on(n).expectModerated()
 	c.expectFile(c.file, fileContent)
 	expectCleanData(t, n)
@@ -247,5 +252,18 @@ func execSQL(t *testing.T, database string, statements ...string) {
 	for _, text := range statements {
 		_, err := conn.Exec(ctx, text)
 		check(t, err)
+	}
+}
+
+func TestCheckNamesTheRefusalOfTheBucket(t *testing.T) {
+	bucket := fakes3.Start(t)
+	n := harness.Start(t, func(c *config.Config) {
+		a := &c.Attachments
+		a.S3Bucket, a.S3Endpoint, a.S3AccessKeyID, a.S3SecretAccessKey = fakes3.Name, bucket.URL, "id", "secret"
+	})
+	newChat(t, n.URL, n.Admin(t))
+	bucket.Intercept(func(*http.Request) (int, string) { return http.StatusBadRequest, "ExpiredToken" })
+	if _, err := n.Admin(t).Integrity(t.Context(), ""); err == nil || !strings.Contains(err.Error(), "ExpiredToken") {
+		t.Fatalf("got %v, want the code of the bucket", err)
 	}
 }

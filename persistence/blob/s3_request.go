@@ -93,19 +93,31 @@ func (s *S3) call(ctx context.Context, r s3Request) ([]byte, error) {
 }
 
 // send sends a request, and repeats it while the service is overloaded. Its errors never contain the signed URL.
-func (s *S3) send(ctx context.Context, r s3Request) (*s3Response, error) {
+func (s *S3) send(ctx context.Context, r s3Request) (response *s3Response, err error) {
 	attempts, nextBody := bodies(r.body)
+	err = retry(ctx, attempts, func() (err error) {
+		r.body = nextBody()
+		response, err = s.sendOnce(ctx, r)
+		return err
+	})
+	return response, err
+}
+
+// Retry repeats f while a bucket is overloaded. [S3.Put] does that itself only for a body that it can read again,
+// so f should open any other body anew.
+func Retry(ctx context.Context, f func() error) error { return retry(ctx, s3Attempts, f) }
+
+func retry(ctx context.Context, attempts int, f func() error) error {
 	pauses := backoff.NewExponentialBackOff()
 	pauses.InitialInterval, pauses.Multiplier = s3FirstPause, 2
 	for attempt := 1; ; attempt++ {
-		r.body = nextBody()
-		response, err := s.sendOnce(ctx, r)
+		err := f()
 		if failure, ok := errors.AsType[*ResponseError](err); !ok || !failure.temporary() || attempt == attempts {
-			return response, err
+			return err
 		}
 		select {
 		case <-ctx.Done():
-			return nil, err
+			return err
 		case <-time.After(pauses.NextBackOff()):
 		}
 	}

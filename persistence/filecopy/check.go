@@ -68,7 +68,7 @@ func whyMissing(ctx context.Context, db persistence.LiveUploads, files blob.Read
 	case errors.Is(err, blob.ErrNotFound):
 		cause = errAbsent
 	case err != nil:
-		return nil, fmt.Errorf("look for upload %s: %w", u.ID, err)
+		return nil, fmt.Errorf("look for upload %s: %w", u.ID, withCode(ctx, files, u, err))
 	case size != u.Size:
 		cause = errWrongSize
 	default:
@@ -78,4 +78,19 @@ func whyMissing(ctx context.Context, db persistence.LiveUploads, files blob.Read
 		return nil, err
 	}
 	return cause, nil
+}
+
+// withCode asks a bucket that has refused Stat for its reason, which the response to HEAD cannot carry.
+func withCode(ctx context.Context, files blob.Reader, u persistence.ListedUpload, refusal error) error {
+	if _, ok := errors.AsType[*blob.ResponseError](refusal); !ok {
+		return refusal
+	}
+	body, err := files.Open(ctx, persistence.UploadKey(u.ID))
+	if err == nil {
+		return errors.Join(refusal, body.Close())
+	}
+	if _, ok := errors.AsType[*blob.ResponseError](err); ok {
+		return err
+	}
+	return refusal
 }

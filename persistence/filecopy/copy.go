@@ -112,7 +112,11 @@ func (j *Job) copyFile(ctx context.Context, u persistence.ListedUpload) (copied 
 	o := blob.Object{Key: persistence.UploadKey(u.ID), Size: u.Size}
 	copy(o.SHA256[:], u.SHA256)
 	for _, source := range j.From {
-		failure, err := read(ctx, source, u, func(body io.Reader) error { return j.To.Put(ctx, o, body) })
+		var failure error
+		err := blob.Retry(ctx, func() (err error) {
+			failure, err = read(ctx, source, u, func(body io.Reader) error { return j.To.Put(ctx, o, body) })
+			return err
+		})
 		if failure == nil && err == nil {
 			if err := verify(ctx, j.To, u); err != nil {
 				return false, nil, fmt.Errorf("read the copy back: %w", err)

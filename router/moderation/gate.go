@@ -19,7 +19,7 @@ const (
 var (
 	errBanned     = conversation.NewError(conversation.AccountBanned, "the operator of this service has banned the account")
 	errNotAllowed = conversation.NewError(conversation.AccountNotAllowed, "this is a private service: ask its operator to allow the account")
-	errErased     = conversation.NewError(conversation.Unavailable, "the account was erased, and the operator must repeat that after a restore")
+	errErased     = conversation.NewError(conversation.Unavailable, "the account was erased, and is locked out until that has been repeated after a restore")
 )
 
 // Gate decides which accounts may use the service. It is safe for concurrent use. A nil Gate admits

@@ -34,8 +34,9 @@ type Keeper struct {
 	cfg    Config
 	places []*place
 
-	comparing semaphore // held during Compare, which alone uses version
+	comparing semaphore // held during Compare, which alone uses version and erasing
 	version   persistence.DecisionsVersion
+	erasing   map[string]bool // the accounts whose erasure this Keeper has repeated, until it is finished
 
 	mu       sync.Mutex
 	stored   Set // what the database lists; it is replaced, never changed
@@ -72,7 +73,7 @@ func (s semaphore) release() { <-s }
 
 // New returns a Keeper. Call Sync before the node serves.
 func New(cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, comparing: make(semaphore, 1), own: Set{}}
+	k := &Keeper{cfg: cfg, comparing: make(semaphore, 1), own: Set{}, erasing: map[string]bool{}}
 	for _, p := range cfg.Places {
 		k.places = append(k.places, &place{Place: p, syncing: make(semaphore, 1)})
 	}
@@ -80,7 +81,8 @@ func New(cfg Config) *Keeper {
 }
 
 // Compare gives the database the own decisions that it has lost. It returns the accounts that must be locked out
-// because the database still lacks their ban or erasure. It uses no place, so a slow one does not delay it.
+// because the database still lacks their ban or erasure, or has not finished the repeated erasure. It uses no place,
+// so a slow one does not delay it.
 func (k *Keeper) Compare(ctx context.Context) (locked map[string]persistence.Action, err error) {
 	if err := k.comparing.acquire(ctx); err != nil {
 		return nil, err
@@ -89,9 +91,12 @@ func (k *Keeper) Compare(ctx context.Context) (locked map[string]persistence.Act
 	if k.excluded() {
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		return k.locked, nil
+		return k.lockedOut(), nil
 	}
 	if err := k.readDatabase(ctx); err != nil {
+		return nil, err
+	}
+	if err := k.forgetFinished(ctx); err != nil {
 		return nil, err
 	}
 	k.mu.Lock()
@@ -104,7 +109,41 @@ func (k *Keeper) Compare(ctx context.Context) (locked map[string]persistence.Act
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.settled = k.settled && err == nil && k.failure == nil
-	return k.locked, err
+	return k.lockedOut(), err
+}
+
+// lockedOut returns the result of Compare. The caller holds comparing and the lock.
+func (k *Keeper) lockedOut() map[string]persistence.Action {
+	if len(k.erasing) == 0 {
+		return k.locked
+	}
+	all := map[string]persistence.Action{}
+	for account := range k.erasing {
+		all[account] = persistence.ActionErase
+	}
+	maps.Copy(all, k.locked)
+	return all
+}
+
+func (k *Keeper) forgetFinished(ctx context.Context) error {
+	for account := range k.erasing {
+		unfinished, err := k.cfg.Store.FindErasure(ctx, account)
+		if err != nil {
+			return err
+		}
+		if unfinished == nil {
+			delete(k.erasing, account)
+		}
+	}
+	return nil
+}
+
+// apply repeats a decision. For an erasure, that only starts the work. The caller holds comparing.
+func (k *Keeper) apply(ctx context.Context, d persistence.Decision) error {
+	if d.Action.Subject() == persistence.SubjectErasure {
+		k.erasing[d.Account] = true
+	}
+	return k.cfg.Store.ApplyDecision(ctx, d)
 }
 
 func (k *Keeper) excluded() bool { return k.cfg.Excluded != nil && k.cfg.Excluded() }
@@ -171,7 +210,7 @@ func (k *Keeper) settle(ctx context.Context) error {
 func (k *Keeper) repeat(ctx context.Context, lost Set) error {
 	n := len(lost)
 	for key, d := range lost {
-		if err := k.cfg.Store.ApplyDecision(ctx, d); err != nil {
+		if err := k.apply(ctx, d); err != nil {
 			return err
 		}
 		delete(lost, key)

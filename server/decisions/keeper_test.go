@@ -131,9 +131,27 @@ func TestErasureFromBeforeTheUpgrade(t *testing.T) {
 	for revoked, want := range map[int64]bool{at.Unix() - 1: true, at.Unix(): false} {
 		store := openStore(t)
 		check(t, store.RevokeTokens(t.Context(), account, revoked))
-		expectAfterSync(t, newKeeper(store, InFile(path)), 0, 0, "")
+		expectAfterSync(t, newKeeper(store, InFile(path)), 0, 0, map[bool]persistence.Action{true: persistence.ActionErase}[want])
 		if e, err := store.FindErasure(t.Context(), account); err != nil || (e != nil) != want {
 			t.Errorf("with a revocation at %d: got the erasure %v, %v; want one: %v", revoked, e, err, want)
 		}
+	}
+}
+
+func TestRepeatedErasureLocksOutUntilItIsFinished(t *testing.T) {
+	for _, own := range []bool{true, false} {
+		store, dir := openStore(t), t.TempDir()
+		record := FileOf(dir, "")
+		check(t, replaceFile(record, []byte(strings.Replace(banLine, "ban", "erase", 1))))
+		k := newKeeper(store, InFile(record))
+		if !own {
+			k = newKeeper(store, Beside(FileOf(dir, "another")))
+			check(t, k.Repeat(t.Context(), 1))
+		}
+		expectAfterSync(t, k, 0, 0, persistence.ActionErase)
+		job, err := store.TakeErasure(t.Context(), "node", time.Minute)
+		check(t, err)
+		check(t, store.FinishErasure(t.Context(), *job))
+		expectAfterSync(t, k, 0, 0, "")
 	}
 }

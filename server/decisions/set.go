@@ -83,6 +83,7 @@ func (s Set) Encode() ([]byte, error) {
 type Store interface {
 	persistence.Decisions
 	RevokedUntil(ctx context.Context, account string) (int64, error)
+	FindErasure(ctx context.Context, account string) (*persistence.Erasure, error)
 }
 
 // List returns the decisions of a database.
