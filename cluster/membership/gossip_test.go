@@ -78,7 +78,7 @@ func TestRestartAtAnotherAddress(t *testing.T) {
 	t.Parallel()
 	all := startGroup(t, "a", "b", "c")
 	before := all[2].View().Self()
-	stopMember(t, all[2])
+	stopForGood(t, all[2])
 
 	restarted := newMember(t, "c", withSeeds(all[0]))
 	restarted.pingTimeout = time.Hour // only a refused connection shows earlier that the old incarnation is dead
@@ -100,7 +100,7 @@ func TestRestartWithClockBehind(t *testing.T) {
 	ahead.updateSelf(func(i *incarnation) { i.Started = i.Started.Add(time.Hour) })
 	startMember(t, ahead)
 	awaitView(t, all[1], "c", seesAt("c", gossipAddress(ahead)))
-	stopMember(t, ahead)
+	stopForGood(t, ahead)
 
 	restarted := startMember(t, newMember(t, "c", withSeeds(all[0])))
 	for _, m := range all {

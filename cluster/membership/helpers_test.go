@@ -63,6 +63,17 @@ func stopMember(t testing.TB, m *Gossip) {
 	}
 }
 
+// stopForGood stops m, and keeps the system from giving its address to another member. Members
+// need the port for UDP too, so connections to it are still refused.
+func stopForGood(t testing.TB, m *Gossip) {
+	t.Helper()
+	stopMember(t, m)
+	// If this fails, something else has the port, which has the same effect.
+	if conn, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", gossipAddress(m)); err == nil {
+		t.Cleanup(func() { _ = conn.Close() })
+	}
+}
+
 func withSeeds(others ...*Gossip) func(*Config) {
 	return func(c *Config) {
 		for _, o := range others {
