@@ -9,7 +9,7 @@ import (
 
 const (
 	// markInterval is the shortest time between the starts of two transactions with read marks.
-	markInterval = 10 * time.Millisecond
+	markInterval = 25 * time.Millisecond
 	// maxMarks limits the marks that wait. It exceeds the requests that a node serves at once.
 	maxMarks = 4096
 	// markTimeout limits one transaction.
@@ -26,7 +26,7 @@ type ReadMark struct {
 }
 
 // MarkBatcher combines concurrent read marks into one transaction. A mark that finds it idle is
-// written at once. Later ones wait until 10 ms have passed since the previous transaction began. It
+// written at once. Later ones wait until 25 ms have passed since the previous transaction began. It
 // is safe for concurrent use, and has no goroutine while no mark waits.
 type MarkBatcher struct {
 	// Write stores marks of different members, and sets their results. An error applies to all marks.

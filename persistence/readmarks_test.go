@@ -40,7 +40,7 @@ func TestMarksShareATransaction(t *testing.T) {
 		wg.Wait()
 		<-time.After(time.Second)
 		mark("alice", 4, 4)
-		if want := []string{"1 at 0s", "2 at 10ms", "1 at 1.01s"}; !slices.Equal(writes, want) {
+		if want := []string{"1 at 0s", "2 at 25ms", "1 at 1.025s"}; !slices.Equal(writes, want) {
 			t.Errorf("got the transactions %q, want %q", writes, want)
 		}
 	})

@@ -196,6 +196,13 @@ type Devices interface {
 	RemoveDevice(ctx context.Context, did, device string) (DeviceChange, error)
 }
 
+// ValidToken is an access token, with the DID that it was stored for and how much longer it is valid.
+type ValidToken struct {
+	Hash  []byte
+	DID   string
+	Valid time.Duration
+}
+
 // AccessTokens stores the access tokens of API clients, keyed by their SHA-256 hashes. Expiry uses
 // the database's clock, so clock skew between nodes does not matter.
 type AccessTokens interface {
@@ -203,9 +210,8 @@ type AccessTokens interface {
 	// expires. An account keeps its newest max tokens across all of its devices; older ones are
 	// deleted.
 	AddAccessToken(ctx context.Context, hash []byte, did, device string, origin TokenOrigin, lifetime time.Duration, max int) (expires time.Time, err error)
-	// FindAccessToken returns the DID that a token was stored for, and how much longer the
-	// token is valid. did is "" if there is no valid token.
-	FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error)
+	// FindAccessTokens returns those of the tokens that are valid, in any order.
+	FindAccessTokens(ctx context.Context, hashes [][]byte) ([]ValidToken, error)
 	// DeleteAccessTokens deletes one token of an account, or all of them if hash is nil. It
 	// returns the deleted tokens.
 	DeleteAccessTokens(ctx context.Context, account string, hash []byte) ([]AccessToken, error)

@@ -19,8 +19,11 @@ WITH surplus AS (
 INSERT INTO catbird_access_tokens (hash, account, did, expires_at, device, issued, earliest, ahead_ms)
 VALUES (@hash, @account, @did, now() + make_interval(secs => @lifetime), @device, @issued, @earliest, @ahead_ms) RETURNING expires_at`
 
-	findAccessTokenSQL = `
-SELECT did, extract(epoch FROM expires_at - now())::float8 FROM catbird_access_tokens WHERE hash = $1 AND expires_at > now()`
+	// The subquery keeps the planner from using the index of expiries, which would read every valid token.
+	findAccessTokensSQL = `
+SELECT t.hash, did, expires_at - now() FROM unnest($1::bytea[]) AS wanted (hash),
+	LATERAL (SELECT hash, did, expires_at FROM catbird_access_tokens WHERE hash = wanted.hash OFFSET 0) t
+WHERE expires_at > now()`
 
 	deleteAccessTokensSQL = `DELETE FROM catbird_access_tokens WHERE account = $1 AND ($2::bytea IS NULL OR hash = $2) RETURNING hash, did`
 
@@ -41,12 +44,9 @@ func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device str
 	return expires, err
 }
 
-// FindAccessToken returns the DID of a valid token.
-func (s *Store) FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error) {
-	var seconds float64
-	err = s.queryRows(ctx, s.main, "find an access token", findAccessTokenSQL, []any{hash},
-		func() { did = "" }, func(rows pgx.Rows) error { return rows.Scan(&did, &seconds) })
-	return did, time.Duration(seconds * float64(time.Second)), err
+// FindAccessTokens returns those of the tokens that are valid.
+func (s *Store) FindAccessTokens(ctx context.Context, hashes [][]byte) ([]persistence.ValidToken, error) {
+	return selectAll[persistence.ValidToken](ctx, s, "find an access token", reads, findAccessTokensSQL, hashes)
 }
 
 // DeleteAccessTokens deletes one token of an account, or all of them.

@@ -29,17 +29,26 @@ func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device str
 	return expires, err
 }
 
-// FindAccessToken returns the DID of a valid token.
-func (s *Store) FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error) {
+// FindAccessTokens returns those of the tokens that are valid.
+func (s *Store) FindAccessTokens(ctx context.Context, hashes [][]byte) (tokens []persistence.ValidToken, err error) {
 	err = s.query(ctx, "find access token", func(c *conn) error {
+		tokens = nil
 		now := time.Now()
-		var expires int64
-		_, err := c.row(`SELECT did, expires_at FROM catbird_access_tokens WHERE hash = ?1 AND expires_at > ?2`, hash, micros(now)).
-			found(&did, &expires)
-		valid = fromMicros(expires).Sub(now)
-		return err
+		for _, hash := range hashes {
+			var did string
+			var expires int64
+			found, err := c.row(`SELECT did, expires_at FROM catbird_access_tokens WHERE hash = ?1 AND expires_at > ?2`, hash, micros(now)).
+				found(&did, &expires)
+			if err != nil {
+				return err
+			}
+			if found {
+				tokens = append(tokens, persistence.ValidToken{Hash: hash, DID: did, Valid: fromMicros(expires).Sub(now)})
+			}
+		}
+		return nil
 	})
-	return did, valid, err
+	return tokens, err
 }
 
 // DeleteAccessTokens deletes one token of an account, or all of them.

@@ -35,8 +35,14 @@ func (f *fixture) addAccessToken(did string, lifetime time.Duration) []byte {
 // token.
 func (f *fixture) expectAccessToken(hash []byte, did, what string) {
 	f.t.Helper()
-	got, valid, err := f.Store.FindAccessToken(f.ctx, hash)
+	tokens, err := f.Store.FindAccessTokens(f.ctx, [][]byte{[]byte("unknown"), hash})
 	f.ok(err, "find "+what)
+	var got string
+	var valid time.Duration
+	for _, t := range tokens {
+		equal(f, string(t.Hash), string(hash), "the hash of "+what)
+		got, valid = t.DID, t.Valid
+	}
 	equal(f, got, did, what)
 	if did != "" && (valid <= time.Minute || valid > time.Hour) {
 		f.t.Fatalf("%s is valid for %v, want nearly an hour", what, valid)

@@ -17,7 +17,7 @@ import (
 type AccessTokenStore interface {
 	persistence.Revocations
 	AddAccessToken(ctx context.Context, hash []byte, did, device string, origin persistence.TokenOrigin, lifetime time.Duration, max int) (expires time.Time, err error)
-	FindAccessToken(ctx context.Context, hash []byte) (did string, valid time.Duration, err error)
+	FindAccessTokens(ctx context.Context, hashes [][]byte) ([]persistence.ValidToken, error)
 	DeleteAccessTokens(ctx context.Context, account string, hash []byte) ([]persistence.AccessToken, error)
 }
 
@@ -26,8 +26,6 @@ const (
 	accessTokenBytes     = 24 // of randomness
 	accessTokenLength    = accessTokenBytes * 4 / 3
 	accessTokensPerOwner = 100 // including those of all devices
-	// accessTokenCacheTTL is how long a node accepts a token without looking in the store.
-	accessTokenCacheTTL = time.Minute
 	// maxAccessTokenLookups limits concurrent lookups, so that bogus tokens cannot use
 	// all connections to the database.
 	maxAccessTokenLookups = 16
@@ -79,7 +77,7 @@ func (v *Verifier) forgetDeleted(deleted []persistence.AccessToken, err error) e
 
 // Forget removes an access token from this node's cache, so that its next use is checked
 // against the store.
-func (v *Verifier) Forget(hash [sha256.Size]byte) { v.accessTokens.remove(hash) }
+func (v *Verifier) Forget(hash [sha256.Size]byte) { v.accessTokens.forget(hash) }
 
 // verifyAccessToken returns the DID that the token was created for.
 func (v *Verifier) verifyAccessToken(ctx context.Context, token string) (caller string, err error) {
@@ -97,13 +95,12 @@ func (v *Verifier) verifyAccessToken(ctx context.Context, token string) (caller 
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
-	caller, valid, err := v.config.AccessTokens.FindAccessToken(ctx, sum[:])
+	caller, err = v.accessTokens.lookUp(ctx, v.config.AccessTokens, sum, v.config.Clock())
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("find an access token: %w", err)
 	case caller == "":
 		return "", errSessionEnded
 	}
-	v.accessTokens.add(sum, &claims{Issuer: caller}, v.config.Clock().Add(min(valid, accessTokenCacheTTL)))
 	return caller, nil
 }

@@ -44,18 +44,20 @@ func (r *fakeAccessTokenStore) AddAccessToken(_ context.Context, hash []byte, di
 	return expires, r.err
 }
 
-func (r *fakeAccessTokenStore) FindAccessToken(ctx context.Context, hash []byte) (string, time.Duration, error) {
+func (r *fakeAccessTokenStore) FindAccessTokens(ctx context.Context, hashes [][]byte) (tokens []persistence.ValidToken, err error) {
+	r.mu.Lock()
+	r.lookups++
+	for _, hash := range hashes {
+		if found := r.records[string(hash)]; r.clock().Before(found.expires) {
+			tokens = append(tokens, persistence.ValidToken{Hash: hash, DID: found.did, Valid: found.expires.Sub(r.clock())})
+		}
+	}
+	err = r.err
+	r.mu.Unlock()
 	if r.wait != nil {
 		r.wait(ctx)
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.lookups++
-	found := r.records[string(hash)]
-	if !r.clock().Before(found.expires) {
-		return "", 0, r.err
-	}
-	return found.did, found.expires.Sub(r.clock()), r.err
+	return tokens, err
 }
 
 func (r *fakeAccessTokenStore) DeleteAccessTokens(_ context.Context, account string, hash []byte) (deleted []persistence.AccessToken, err error) {
@@ -154,6 +156,35 @@ func TestDeletedAccessTokensEndWithinAMinute(t *testing.T) {
 	wantCaller(t, a, second, "")
 	wantCaller(t, b, second, "")
 	wantCaller(t, b, others, bob)
+}
+
+func TestAccessTokensAreRenewedTogether(t *testing.T) {
+	t.Parallel()
+	a, b, store, now := newTokenNodes(t)
+	tokens := make([]string, 2*tokensPerLookup)
+	for i := range tokens {
+		tokens[i] = createToken(t, a, alice)
+		wantCaller(t, b, tokens[i], alice)
+	}
+	revoke := func(v *Verifier, token string) {
+		if err := v.DeleteAccessTokens(t.Context(), alice, token); err != nil {
+			t.Fatal(err)
+		}
+	}
+	revoke(a, tokens[1])
+	now.Add(time.Minute)
+	store.lookups = 0
+	store.wait = func(context.Context) { revoke(b, tokens[2]) } // after the statement has read it
+	for i, token := range tokens {
+		if i != 1 && i != 2 {
+			wantCaller(t, b, token, alice)
+		}
+	}
+	if store.lookups != 2 {
+		t.Errorf("%d statements for %d tokens, want 2", store.lookups, len(tokens))
+	}
+	wantCaller(t, b, tokens[1], "")
+	wantCaller(t, b, tokens[2], "")
 }
 
 // Bogus tokens cannot use up the database connections. Tokens in the cache do not wait, and an

@@ -86,7 +86,7 @@ type Verifier struct {
 	config       Config
 	cache        *tokenCache[claims] // of service tokens; nil with EnforceJTI
 	replays      *replayCache
-	accessTokens *tokenCache[claims]
+	accessTokens *accessCache
 	revocations  *tokenCache[int64] // the last revoked second, by the hash of the account
 	lookups      chan struct{}      // one element for each lookup in the store
 	metrics      *verifierMetrics
@@ -120,7 +120,7 @@ func New(c Config) (*Verifier, error) {
 	v := &Verifier{
 		config: c, metrics: newVerifierMetrics(c.Registerer), log: c.Logger.With("component", "auth"),
 		replays:      newReplayCache(c.UsedTokens, defaultReplayCacheSize, c.Clock, c.Registerer),
-		accessTokens: newTokenCache[claims](c.CacheSize), lookups: make(chan struct{}, maxAccessTokenLookups),
+		accessTokens: newAccessCache(c.CacheSize), lookups: make(chan struct{}, maxAccessTokenLookups),
 		revocations: newTokenCache[int64](c.CacheSize),
 	}
 	if !c.EnforceJTI {

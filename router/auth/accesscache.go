@@ -1,0 +1,79 @@
+package auth
+
+import (
+	"context"
+	"crypto/sha256"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"catbird/persistence"
+)
+
+const (
+	// accessTokenCacheTTL is how long a node accepts a token without looking in the store.
+	accessTokenCacheTTL = time.Minute
+	// tokensPerLookup limits the tokens in one statement.
+	tokensPerLookup = 100
+)
+
+type tokenHash = [sha256.Size]byte
+
+// accessCache has the access tokens that the store has confirmed within a minute. The lookup of one token
+// also renews others whose minute is over, so that many sessions need few statements.
+type accessCache struct {
+	*tokenCache[claims]
+
+	mu       sync.Mutex
+	lookedUp *simplelru.LRU[tokenHash, time.Time] // in the order of their last lookup
+}
+
+func newAccessCache(size int) *accessCache {
+	return &accessCache{tokenCache: newTokenCache[claims](size), lookedUp: newLRU[tokenHash, time.Time](size)}
+}
+
+// lookUp returns the DID of a token, or "" if the store has no valid one.
+func (c *accessCache) lookUp(ctx context.Context, store AccessTokenStore, hash tokenHash, now time.Time) (string, error) {
+	hashes := c.begin(hash, now)
+	rows, err := store.FindAccessTokens(ctx, hashes)
+	if err != nil {
+		return "", err
+	}
+	found := make(map[tokenHash]persistence.ValidToken, len(rows))
+	for _, t := range rows {
+		found[tokenHash(t.Hash)] = t
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, h := range hashes {
+		if t, ok := found[tokenHash(h)]; !ok {
+			c.lookedUp.Remove(tokenHash(h))
+			c.remove(tokenHash(h))
+		} else if c.lookedUp.Contains(tokenHash(h)) { // or it was forgotten during the statement
+			c.add(tokenHash(h), &claims{Issuer: t.DID}, now.Add(min(t.Valid, accessTokenCacheTTL)))
+		}
+	}
+	return found[hash].DID, nil
+}
+
+// begin returns hash and the tokens that are due.
+func (c *accessCache) begin(hash tokenHash, now time.Time) (hashes [][]byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for {
+		c.lookedUp.Add(hash, now)
+		hashes = append(hashes, append([]byte(nil), hash[:]...))
+		var last time.Time
+		if hash, last, _ = c.lookedUp.GetOldest(); len(hashes) == tokensPerLookup || now.Sub(last) < accessTokenCacheTTL {
+			return hashes
+		}
+	}
+}
+
+func (c *accessCache) forget(hash tokenHash) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lookedUp.Remove(hash)
+	c.remove(hash)
+}
