@@ -2,7 +2,18 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Conversation } from '@catbird/client'
-import { assertTexts, deactivated, joined, open, pair, reaches, texts, unreachable, until } from './support/clients.js'
+import {
+  assertTexts,
+  deactivated,
+  joined,
+  methodOf,
+  open,
+  pair,
+  reaches,
+  texts,
+  unreachable,
+  until,
+} from './support/clients.js'
 import type { Client } from './support/clients.js'
 
 /** Collects every question that the client shows from now on: an invitation, or something unconfirmed. */
@@ -105,6 +116,40 @@ test('the next device of an account starts from what the last one knew when it s
   await chat.send('again')
   await assertTexts(aliceChat, 'again')
   assert.deepEqual([questions, chat.info.members.length, chat.info.admins.length], [[], 4, 2])
+})
+
+test('a sign-out in the middle of a replacement leaves nobody out', async t => {
+  let signingOut: Promise<void> | undefined
+  const { alice, bob, aliceChat } = await pair(t, {
+    fetch(url, init) {
+      if (methodOf(url) === 'replaceConvo') signingOut ??= alice.signOut()
+      return fetch(url, init)
+    },
+  })
+  const { id } = await aliceChat.replace()
+  await signingOut
+  await joined(bob, id)
+})
+
+test('a leave that is repeated after a restart does not end a later membership', async t => {
+  const { alice, bob, aliceChat, id } = await pair(t)
+  await bob.close()
+  const unanswered = await open(t, {
+    ...bob.options,
+    async fetch(url, init) {
+      const response = await fetch(url, init)
+      if (methodOf(url) === 'leaveConvo') await unanswered.close()
+      return response
+    },
+  })
+  await assert.rejects(unanswered.conversation(id).leave(), { code: 'Closed' })
+  await until(alice, 'change', () => aliceChat.info.members.length === 1)
+  await aliceChat.add(bob.did)
+  const again = await open(t, bob.options)
+  await until(again, 'change', () => !again.conversation(id).info.accepted)
+  await (await joined(again, id)).send('back')
+  await again.conversation(id).send('and staying')
+  await assertTexts(aliceChat, 'back', 'and staying')
 })
 
 test('a new device is asked about the members who came while its account had no device', async t => {

@@ -96,10 +96,13 @@ test('padding keeps no version out of the reports', { skip: !LONG && 'runs with 
 })
 
 test('a reaction can be reported, because it can carry text', async t => {
-  const { aliceChat, bobChat, accepted } = await reporting(t)
+  const { bob, aliceChat, bobChat, accepted } = await reporting(t)
   const id = await aliceChat.post('hello')
   await texts(bobChat, 'hello')
   await bobChat.react(id, 'rude')
   await aliceChat.report(await idOf(aliceChat, 'rude'))
-  assert.deepEqual(accepted, ['rude//proven'])
+  const reaction = { sender: bob.did, emoji: 'rude' }
+  await aliceChat.report(id, { reaction })
+  await aliceChat.report(id, { reaction: { ...reaction, emoji: 'taken back' } })
+  assert.deepEqual(accepted, ['rude//proven', 'rude//proven', 'taken back//unproven'])
 })

@@ -119,6 +119,11 @@ test('a conversation', async t => {
     await button(bob, '👍 from carol and alice').click()
     await button(bob, '👍 from carol, alice, and you').click()
     await button(bob, '👍 from carol and alice').waitFor()
+    await choose(bob, 'the rope', 'Report')
+    await bob.getByLabel('What do you want to report?').selectOption('The reaction 👍 from alice')
+    await screenshots(bob, 'chat-report-reaction')
+    await button(dialog(bob, 'Report this reaction'), 'Report').click()
+    await dialog(bob, 'Report this reaction').waitFor({ state: 'detached' })
 
     await say(alice, 'See you at five')
     await alice.keyboard.press('ArrowUp')

@@ -37,7 +37,7 @@ import { inboxOf } from './inbox.js'
 
 const MAX_INVITED = 99
 const MAX_ASKED = 1000
-const BOOKMARKS_TIMEOUT_MS = 2000
+const WIND_UP_TIMEOUT_MS = 5000
 
 /** The events of a client, and the arguments of their listeners. */
 export interface Events {
@@ -290,9 +290,8 @@ export class Catbird {
    * closed client. Offline, it still wipes the store, and the device stays listed until another one removes it.
    */
   async signOut(): Promise<void> {
-    // The account's next device starts from these.
-    const saving = this.#online && this.#backend.call('saveBookmarks').catch(() => undefined)
-    if (saving) await within(BOOKMARKS_TIMEOUT_MS, saving, () => undefined)
+    const finishing = this.#online && this.#backend.call('windUp').catch(() => undefined)
+    if (finishing) await within(WIND_UP_TIMEOUT_MS, finishing, () => undefined)
     return signOut(this.#options, () => this.close())
   }
 

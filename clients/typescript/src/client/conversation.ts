@@ -113,9 +113,15 @@ export class Conversation {
   /**
    * Reveals a message to the operator of the service, with all its versions, and with proof where there is any.
    * `text` is what the user has seen. It is sent only if the device has erased the message since.
+   * With `reaction`, it reveals that reaction to the message instead.
    */
-  async report(id: string, { reason, text }: { reason?: string; text?: string } = {}): Promise<void> {
-    await this.#owner.call('reportMessage', this.id, checkMessageId(id), checkReason(reason), checkShownText(text))
+  async report(
+    id: string,
+    { reason, text, reaction }: { reason?: string; text?: string; reaction?: { sender: string; emoji: string } } = {},
+  ): Promise<void> {
+    const reacted = reaction && { sender: checkDid(reaction.sender), emoji: checkEmoji(reaction.emoji) }
+    const target = checkMessageId(id)
+    await this.#owner.call('reportMessage', this.id, target, checkReason(reason), checkShownText(text), reacted)
   }
 
   /** Sends a failed message again. It keeps its id. */

@@ -192,6 +192,10 @@ export class Actor {
     return (own ? own.addedBy : this.#worker.roster.addedBy(signer.did))?.split('#')[0]
   }
 
+  drained(): Promise<void> {
+    return this.#worker.outbox.drained()
+  }
+
   /** Stores the bookmark that is not due yet. A failure is left to the background. */
   saveBookmark(): Promise<void> {
     return this.#bookmarks.save(true).catch(() => undefined)

@@ -11,7 +11,7 @@ import type { Composed } from '../content/compose.js'
 import type { ArchivedConversation, Change, DeviceEvent, Options, Unconfirmed } from '../model/types.js'
 import { Records } from '../store/store.js'
 import { Timelines } from '../timeline/timelines.js'
-import type { Action, Archived, Query } from '../timeline/types.js'
+import type { Action, Archived, Query, Reacted } from '../timeline/types.js'
 import { devicesIn, safetyNumberIn } from '../trust/safety.js'
 import { Actors } from './actors.js'
 import { Directs } from './direct.js'
@@ -112,8 +112,8 @@ export class Device implements Operations, Backend {
     return this.#timelines.entry(convoId, id)
   }
 
-  reportMessage(convoId: string, id: string, reason: string, text = '') {
-    return this.#timelines.report(convoId, id, reason, text)
+  reportMessage(convoId: string, id: string, reason: string, text = '', reaction?: Reacted) {
+    return this.#timelines.report(convoId, id, reason, text, reaction)
   }
 
   clearHistory(convoId: string) {
@@ -140,7 +140,13 @@ export class Device implements Operations, Backend {
     return this.#actors.get(convoId).approve(shown)
   }
 
-  async saveBookmarks() {
+  async windUp() {
+    // A change that is stuck must not hold up the bookmarks.
+    await Promise.all([this.#saveBookmarks(), ...this.#actors.all().map(actor => actor.drained())])
+    await this.#saveBookmarks()
+  }
+
+  async #saveBookmarks() {
     const queue = this.#actors.all()
     const save = async () => {
       for (let actor; (actor = queue.pop());) await actor.saveBookmark()

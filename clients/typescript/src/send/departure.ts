@@ -83,12 +83,15 @@ export class Departure {
   async leave(change: Queued): Promise<void> {
     const { context, state } = this
     const notMember = ignore('NotMember', 'ConvoNotFound')
+    const joinedAt = () => this.parts.roster.joinedAt(context.signer.did)
     if ((await this.parts.roster.refresh().catch(notMember)) !== undefined) {
-      const joinedAt = this.parts.roster.joinedAt(context.signer.did)
+      const left = membership.left(joinedAt())
       await context.api.call('leaveConvo', { convoId: state.id, idempotencyKey: change.id }).catch(notMember)
-      await state.update(membership.left(joinedAt))
+      await state.update(left)
     }
-    await this.endMembership()
+    // The server answers a repeated request from its records. A membership that began since the first one goes on.
+    if (!(await this.endMembership()) && joinedAt() === state.current.left)
+      await state.update(membership.left(undefined))
     await this.parts.outbox.finish(change, change.lostAt ? [] : this.parts.guard.noteLeave())
   }
 

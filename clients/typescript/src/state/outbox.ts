@@ -93,6 +93,11 @@ export class Outbox {
     })
   }
 
+  /** Resolves once every change that is queued now has an outcome. */
+  async drained(): Promise<void> {
+    await Promise.allSettled(this.state.current.outbox.map(({ id }) => this.#outcomeOf(id)))
+  }
+
   #outcomeOf(id: string): Promise<void> {
     const waiter = this.#waiters.get(id) ?? new Deferred()
     this.#waiters.set(id, waiter)

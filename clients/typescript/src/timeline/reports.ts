@@ -2,11 +2,13 @@
 import type { Context } from '../account/context.js'
 import { toBase64, toUtf8 } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore } from '../base/errors.js'
+import { emojiKey } from '../content/compose.js'
 import { marksOf } from '../receive/erasures.js'
 import type { Mark } from '../state/snapshot.js'
 import { notFound } from './actions.js'
 import type { History } from './history.js'
 import { locate } from './indexer.js'
+import type { Reacted } from './types.js'
 import { View } from './view.js'
 
 const MAX_REASON = 2000
@@ -65,6 +67,21 @@ export async function evidenceOf(context: Context, history: History, id: string,
     versions.push({ convoId: owner.id, marks, content: toUtf8(shownText), untyped: true })
   }
   return { convoId: history.id, sender: row.sender, versions }
+}
+
+/** A reaction that was taken back is reported without proof. */
+export async function evidenceOfReaction(
+  context: Context,
+  history: History,
+  id: string,
+  { sender, emoji }: Reacted,
+): Promise<Evidence> {
+  const row = (await locate(history, id))?.row
+  if (row?.kind !== 'message') throw notFound(id)
+  const found = row.reactions?.find(other => other.sender === sender && emojiKey(other.emoji ?? '') === emojiKey(emoji))
+  if (found) return evidenceOf(context, history, found.id, emoji)
+  const version = { convoId: history.id, marks: [], content: toUtf8(emoji), untyped: true }
+  return { convoId: history.id, sender, versions: [version] }
 }
 
 /** Versions that are too large for one report become several reports. */

@@ -10,9 +10,9 @@ import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js
 import { Follower } from './follower.js'
 import type { History } from './history.js'
 import { MAX_RECEIPT } from './indexer.js'
-import { evidenceOf, submitReport } from './reports.js'
+import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
 import { checkArchived, exportPage, importPage } from './transfer.js'
-import type { Action, Archived, ArchivedPage, MessageEntry, Query, Slice } from './types.js'
+import type { Action, Archived, ArchivedPage, MessageEntry, Query, Reacted, Slice } from './types.js'
 import { readUpTo } from './unread.js'
 import { View } from './view.js'
 
@@ -64,9 +64,11 @@ export class Timelines {
     })
   }
 
-  async report(convoId: string, id: string, reason: string, text: string): Promise<void> {
+  async report(convoId: string, id: string, reason: string, text: string, reaction?: Reacted): Promise<void> {
     const history = this.#history(convoId)
-    const evidence = await this.follower.read(history, () => evidenceOf(this.context, history, id, text))
+    const evidence = await this.follower.read(history, () =>
+      reaction ? evidenceOfReaction(this.context, history, id, reaction) : evidenceOf(this.context, history, id, text),
+    )
     await submitReport(this.context, evidence, reason)
   }
 

@@ -121,10 +121,16 @@ export interface TimelineOperations {
   act(convoId: string, changeId: string, action: Action): Promise<void>
   timeline(convoId: string, query: Query): Promise<Slice>
   entry(convoId: string, id: string): Promise<MessageEntry | undefined>
-  reportMessage(convoId: string, id: string, reason: string, text: string): Promise<void>
+  reportMessage(convoId: string, id: string, reason: string, text: string, reaction?: Reacted): Promise<void>
   clearHistory(convoId: string): Promise<void>
   /** Returns a page of messages, oldest first, without erased and disappearing ones. */
   exportMessages(convoId: string, cursor?: string): Promise<ArchivedPage>
   /** Adds the messages that the device lacks. It creates a `removed` conversation if the device lacks that too. */
   importMessages(conversation: ArchivedConversation, messages: Archived[]): Promise<void>
+}
+
+/** Names one account's reaction to a message. */
+export interface Reacted {
+  sender: string
+  emoji: string
 }

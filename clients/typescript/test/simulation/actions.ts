@@ -200,6 +200,7 @@ const replace: Action = (world, random) => {
 export function replaceGroup(world: World, device: Device, group: Group, chat: Conversation, without?: string[]) {
   const memberships = [...group.memberships.values()]
   const members = memberships.filter(m => m.period?.member).map(m => m.account)
+  const uncertain = memberships.filter(m => !m.period).map(m => m.account)
   const from = world.ledger.now()
   const [usual, lacked] = [refusals(world, device, chat), lacksRight(world, device, chat)]
   const cause = { kind: 'replace', convo: group.id } as const
@@ -212,7 +213,7 @@ export function replaceGroup(world: World, device: Device, group: Group, chat: C
     return lacked()
   }
   return world.call(device, `replaces ${chat.id}`, isRefusal, async () =>
-    world.addGroup((await chat.replace({ without })).id, device, members, from),
+    world.addGroup((await chat.replace({ without })).id, device, members, from, uncertain),
   )
 }
 

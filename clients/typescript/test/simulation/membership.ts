@@ -72,7 +72,11 @@ export class Membership {
 
   /** Records that a device's store goes back to the time `since`, when a change may have been in its queue. */
   rolledBack(device: Device, since: number): void {
-    if (!this.#changes.some(change => change.by === device && change.from < since && change.to > since)) return
+    if (this.#changes.some(change => change.by === device && change.from < since && change.to > since)) this.giveUp()
+  }
+
+  /** Leaves the membership uncertain for the rest of the run. */
+  giveUp(): void {
     this.#doubt()
     this.#unknowable = true
   }

@@ -127,8 +127,9 @@ export class World {
   }
 
   /** Records a conversation that `by` began to create at the time `from`. */
-  addGroup(id: string, by: Device, members: Account[], from: number): void {
+  addGroup(id: string, by: Device, members: Account[], from: number, uncertain: Account[] = []): void {
     const memberships = new Map(this.accounts.map(account => [account, new Membership(this, id, account)]))
+    for (const account of uncertain) memberships.get(account)?.giveUp()
     for (const account of members) void memberships.get(account)!.change(by, true, Promise.resolve(true), from)
     this.groups.set(id, { id, memberships, replaced: false })
     this.trace(`${id} has ${members.map(account => account.name).join(', ')}`)

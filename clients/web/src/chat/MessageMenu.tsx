@@ -6,6 +6,7 @@ import { draftOf } from './draft.js'
 import { formatList, formatMoment } from './format.js'
 import { Menu, MenuItem } from './Menu.js'
 import { toggleReaction } from './Message.js'
+import { reactionsOfOthers } from './ReportDialog.js'
 import { canWrite } from './rights.js'
 import { plain } from './text.js'
 
@@ -94,7 +95,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
           Edit
         </MenuItem>
       )}
-      {sent && !entry.own && (
+      {sent && (!entry.own || reactionsOfOthers(entry, me.did).length > 0) && (
         <MenuItem icon="flag" onClick={onReport}>
           Report
         </MenuItem>

@@ -7,6 +7,9 @@ import { useAction } from './hooks.js'
 import { Name } from './Name.js'
 import { excerpt, plain } from './text.js'
 
+export const reactionsOfOthers = ({ reactions }: MessageEntry, self: string) =>
+  reactions.flatMap(({ emoji, senders }) => senders.filter(did => did !== self).map(sender => ({ sender, emoji })))
+
 export function ReportDialog({
   chat,
   entry,
@@ -16,18 +19,22 @@ export function ReportDialog({
   entry: MessageEntry
   onClose: () => void
 }) {
-  const { me } = useSession()
+  const { me, nameOf } = useSession()
+  const choices = [...(entry.own ? [] : [undefined]), ...reactionsOfOthers(entry, me.did)]
+  const [chosen, choose] = useState(0)
+  const reaction = choices[chosen]
+  const sender = reaction?.sender ?? entry.sender
   const [reason, setReason] = useState('')
   const [block, setBlock] = useState(false)
   const [busy, run] = useAction()
   const report = async () => {
-    await chat.report(entry.id, { reason: reason.trim() || undefined, text: entry.text })
+    await chat.report(entry.id, { reason: reason.trim() || undefined, text: entry.text, reaction })
     onClose()
     toast('Your report was sent.')
-    if (block) await blockAccount(me, entry.sender)
+    if (block) await blockAccount(me, sender)
   }
   return (
-    <Dialog title="Report this message" onClose={onClose}>
+    <Dialog title={reaction ? 'Report this reaction' : 'Report this message'} onClose={onClose}>
       <form
         class="stack"
         onSubmit={event => {
@@ -35,18 +42,35 @@ export function ReportDialog({
           run(report)
         }}
       >
+        {choices.length > 1 && (
+          <label class="field">
+            What do you want to report?
+            <select
+              value={chosen}
+              onChange={event => {
+                choose(Number(event.currentTarget.value))
+              }}
+            >
+              {choices.map((choice, i) => (
+                <option key={i} value={i}>
+                  {choice ? `The reaction ${plain(choice.emoji)} from ${nameOf(choice.sender)}` : 'The message'}
+                </option>
+              ))}
+            </select>
+          </label>
+        )}
         <blockquote class="quote">
           <b class="ellipsis">
-            <Name did={entry.sender} />
+            <Name did={sender} />
           </b>
           <span class="ellipsis" dir="auto">
-            {plain(excerpt(entry.text, 4)) || <i>{entry.deleted ? 'This message was deleted.' : 'Attachment'}</i>}
+            {plain(reaction?.emoji ?? excerpt(entry.text, 4)) || <i>{entry.deleted ? 'This message was deleted.' : 'Attachment'}</i>}
           </span>
         </blockquote>
         <p class="muted">
           {entry.deleted
             ? 'Its content is gone, so the operator of this service receives only its sender, your account and your reason, without proof. Describe what it said.'
-            : `The operator of this service receives this message with its ${entry.edited ? 'earlier versions and ' : ''}files, its sender, and your account.`}{' '}
+            : `The operator of this service receives this ${reaction ? 'reaction' : `message with its ${entry.edited ? 'earlier versions and ' : ''}files`}, its sender, and your account.`}{' '}
           All other messages stay private.
         </p>
         <label class="field">
@@ -69,7 +93,7 @@ export function ReportDialog({
             }}
           />
           <span>
-            Also block <Name did={entry.sender} />
+            Also block <Name did={sender} />
           </span>
         </label>
         <div class="dialog-actions">
