@@ -80,8 +80,8 @@ func (rt *Router) reportMessage(r *request, in *reportMessageInput) (out reportM
 	sender, evidence := in.Sender, make([]moderation.Evidence, len(versions))
 	for i, v := range versions {
 		evidence[i], sender, err = rt.examine(r, v, sender)
-		// The caller must belong to the first conversation. Its predecessors may be gone.
-		excused := conversation.CodeOf(err) == conversation.InvalidReport || i > 0 && isInaccessible(err)
+		// Predecessors may be gone. So may the first conversation, but then the report names none of its entries.
+		excused := conversation.CodeOf(err) == conversation.InvalidReport || (i > 0 || v.Seq == 0) && isInaccessible(err)
 		if err != nil && (in.Sender == "" || !excused) {
 			return out, err
 		}

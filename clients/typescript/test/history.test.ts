@@ -1,9 +1,10 @@
 // A server that lies cannot drop a sender's message or reorder its edits unnoticed, and an honest one causes no gap.
 import assert from 'node:assert/strict'
 import { describe, test, type TestContext } from 'node:test'
-import { memoryStore, type Conversation } from '@catbird/client'
+import { memoryStore, type Conversation, type Group } from '@catbird/client'
 import type { Entry, Page } from '../src/api/api.js'
 import { Deferred } from '../src/base/async.js'
+import { fromUtf8 } from '../src/base/bytes.js'
 import { bytesOf } from '../src/base/json.js'
 import { parseHeader } from '../src/mls/header.js'
 import {
@@ -21,6 +22,7 @@ import {
   type Client,
 } from './support/clients.js'
 import { LONG } from './support/cluster.js'
+import { engine } from './support/mls.js'
 import { Liar } from './support/liar.js'
 import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { shows, showsMessages } from './support/timeline.js'
@@ -110,6 +112,48 @@ describe('a dropped message is a gap', () => {
       await shows(await chat.timeline(), 'before', ...expected)
     })
   }
+
+  test('if the server names another sender, who has used the same id', async t => {
+    const { liar, alice, bob, aliceChat, id, read } = await away(t)
+    const carol = await liar.open(t)
+    await aliceChat.add(carol.did)
+    const carolChat = await joined(carol, id)
+    await aliceChat.post('dropped')
+    const victim = (await logOf(alice.did, id)).at(-1)!
+    const { messageId } = parseHeader(bytesOf(victim.ciphertext))!
+    const prototype = Object.getPrototypeOf(
+      await engine.createGroup(await engine.createSigner(carol.did, 'x'), 'aa'),
+    ) as Group
+    const encrypt = prototype.encrypt
+    const forged = t.mock.method(prototype, 'encrypt', function (this: Group, data: Uint8Array, header: Uint8Array) {
+      if (fromUtf8(data) === 'same id') header.set(Buffer.from(messageId!, 'hex'), 2)
+      return encrypt.call(this, data, header)
+    })
+    await carolChat.send('same id')
+    forged.mock.restore()
+    await aliceChat.post('later')
+    await carol.close()
+    const twin = (await logOf(alice.did, id)).at(-2)!
+    // A claimed restore makes the device expect its latest messages again.
+    const first = await read(page => {
+      page.messages = page.messages.flatMap(e =>
+        e.seq < victim.seq ? e : e.seq === twin.seq ? { ...e, seq: victim.seq, createdAt: victim.createdAt } : [],
+      )
+      page.lastSeq = victim.seq
+    })
+    await texts(first.chat, 'same id')
+    await first.back.close()
+    const { back, chat } = await read(page => {
+      const swapped = {
+        [victim.seq]: { ...twin, seq: victim.seq },
+        [twin.seq]: { ...victim, seq: twin.seq, createdAt: twin.createdAt, sender: carol.did },
+      }
+      page.messages = page.messages.map(e => swapped[e.seq] ?? e)
+    })
+    await texts(chat, 'later')
+    await until(back, 'change', () => gapsOf(chat).includes('undecryptable'))
+    assert.deepEqual(bob.errors, [])
+  })
 
   test('if it is the first of its sender', async t => {
     const { liar, alice, bob, aliceChat, id, latest, read } = await away(t)
@@ -356,6 +400,31 @@ describe('an honest server causes no gap', () => {
     await assertComplete(t, bob, bobChat, 'end')
     await assertComplete(t, phone, phoneChat, 'end')
   })
+})
+
+test('an invented tombstone does not take a message from its sender', async t => {
+  const { liar, alice, bob, id } = await Liar.start(t)
+  await alice.close()
+  const stored = new Deferred()
+  const sender = await open(t, {
+    ...alice.options,
+    async fetch(url, init) {
+      const response = await liar.fetch(url, init)
+      if (methodOf(url) !== 'sendMessage') return response
+      stored.resolve()
+      throw new Error('connection reset')
+    },
+  })
+  sender
+    .conversation(id)
+    .post('mine')
+    .catch(() => undefined)
+  await stored.promise
+  await sender.close()
+  liar.lies.getMessages = asDeleted((await logOf(bob.did, id)).at(-1)!.seq)
+  const chat = (await liar.open(t, alice.options)).conversation(id)
+  await chat.post('next')
+  await shows(await chat.timeline(), 'before', 'mine', 'next')
 })
 
 test('the link has one size, and shows the server nothing of the earlier messages', async t => {

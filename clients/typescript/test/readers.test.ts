@@ -80,6 +80,36 @@ test('a conversation does not become the successor of a group of the server', as
   assert.deepEqual(await readableWith(spy, bob.did), [])
 })
 
+for (const bookmark of ['at once', 'after the link'])
+  test(`a false link gives a new device no reader if its bookmark arrives ${bookmark}`, async t => {
+    const { liar, alice, bob, mallory, id } = await Liar.start(t)
+    const accomplice = await open(t, { did: mallory.did, deviceId: 'phone' })
+    const direct = await accomplice.direct(bob.did)
+    await joined(bob, direct.id)
+    await Promise.all([accomplice.close(), alice.close(), bob.signOut()])
+    const intrusion = await enter(mallory, alice.did, id)
+    await store(alice.did, id, intrusion, mallory.did)
+    liar.lies.getConvos = (body: { conversations: { id: string }[] }) => {
+      for (const view of body.conversations)
+        Object.assign(view, view.id === id ? { protected: true, replaces: direct.id } : { replacedBy: id })
+    }
+    let withholds = bookmark !== 'at once'
+    const browser = await open(t, {
+      did: bob.did,
+      deviceId: 'browser',
+      fetch(url, init) {
+        if (!withholds || methodOf(url) !== 'getBookmark' || !String(url).includes(id)) return liar.fetch(url, init)
+        withholds = false
+        return Promise.resolve(Response.json({ error: 'BookmarkNotFound' }, { status: 404 }))
+      },
+    })
+    const chat = await reaches(browser, id, 'active')
+    await assert.rejects(chat.send('secret'), { code: 'UnconfirmedMembers' })
+    assert.deepEqual(await readableWith(intrusion.group, alice.did), [])
+    if (bookmark === 'at once')
+      assert.deepEqual([chat.info.replaces, chat.info.unconfirmed?.members], [undefined, [mallory.did]])
+  })
+
 test('a conversation is not continued in another one that the user is in', async t => {
   const { alice, bob, id } = await pair(t)
   const other = await (await open(t)).create({ members: [bob.did] })

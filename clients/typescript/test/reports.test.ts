@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { Conversation } from '@catbird/client'
 import { fromBase64, fromUtf8 } from '../src/base/bytes.js'
 import { decodeContent, textOf } from '../src/content/mimi.js'
-import { joined, methodOf, pair, reaches, texts } from './support/clients.js'
+import { cluster, joined, methodOf, pair, reaches, texts } from './support/clients.js'
 import { LONG } from './support/cluster.js'
 
 async function idOf(chat: Conversation, text: string): Promise<string> {
@@ -93,6 +93,19 @@ test('padding keeps no version out of the reports', { skip: !LONG && 'runs with 
   await texts(aliceChat, 'end')
   await aliceChat.report(id)
   assert.deepEqual(accepted, ['nice......//proven', 'rude......//proven'])
+})
+
+test('a message can be reported after a restore has lost its conversation', async t => {
+  const { alice, bob, accepted } = await reporting(t)
+  const backup = await cluster.backup()
+  const direct = await bob.direct(alice.did)
+  const id = await direct.post('abuse')
+  const chat = await joined(alice, direct.id)
+  await texts(chat, 'abuse')
+  await bob.close()
+  await cluster.restore(backup)
+  await chat.report(id)
+  assert.deepEqual(accepted, ['abuse//unproven'])
 })
 
 test('a reaction can be reported, because it can carry text', async t => {

@@ -99,7 +99,7 @@ export class Actor {
   // Requests
 
   /** Takes the account's bookmark, if the roster can use it. Call it before observe(), so that no invitation is shown. */
-  async loadBookmark({ accepted, protected: guarded }: ConvoView): Promise<void> {
+  async loadBookmark({ accepted, protected: guarded }: Pick<ConvoView, 'accepted' | 'protected'>): Promise<void> {
     if (!accepted || !(guarded === true || this.state.current.info.protected) || !this.wantsBookmark) return
     try {
       const vouched = await fetchBookmark(this.context, this.id)

@@ -42,6 +42,8 @@ export class Links {
     await this.actors.ensure([replacedBy])
     const successor = this.actors.get(replacedBy)
     const binds = replacedBy !== info.replacedBy || !isLinked(view.id, successor)
+    // A conversation that the account's other devices know is not new, and its bookmark names its predecessor.
+    if (binds && successor.isNew) await successor.loadBookmark({ accepted: true, protected: true })
     const mayBind = successor !== actor && (successor.isNew || isLinked(view.id, successor)) && this.#passesOn(actor)
     const heir = binds && mayBind ? successor : undefined
     if (heir) await this.#bind(actor, heir)

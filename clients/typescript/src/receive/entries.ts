@@ -131,8 +131,10 @@ export class Entries {
         if (change.typed) Object.assign(item, await this.#asTyped(did), { changeId: change.id, sending: change.typed })
         const sent = noteSent(this.state.current, change.key, item)
         if (isTombstone(this.state.current, mark)) {
-          const erased = change.typed?.expiresIn === undefined ? 'deleted' : 'expired'
-          Object.assign(item, { messageId: idOf(item, this.state.id), data: new Uint8Array(), erased, late: true })
+          item.late = true
+          // Only a member's deletion erases a message that does not disappear.
+          if (change.typed?.expiresIn !== undefined)
+            Object.assign(item, { messageId: idOf(item, this.state.id), data: new Uint8Array(), erased: 'expired' })
         }
         await this.holds.noteStored(item)
         patches.push(await this.state.writeMessage(item), sent, membership.accepted(true))
@@ -187,9 +189,10 @@ export class Entries {
     const id = await messageIdOf(message, header)
     if (await this.#isDuplicate(entry, id, header)) {
       const result = await group.process(message).catch(() => undefined)
-      return result?.kind === 'application'
-        ? [keysUsed(result.group), await followLink(this.context, this.state, result, entry, header)]
-        : []
+      if (result?.kind !== 'application') return []
+      // Any member can reuse an id, and the entry's sender is only the server's word.
+      if (result.sender.did === entry.sender)
+        return [keysUsed(result.group), await followLink(this.context, this.state, result, entry, header)]
     }
     const result = await this.#process(group, message)
     if (result?.kind === 'proposal') return keysUsed(result.group)

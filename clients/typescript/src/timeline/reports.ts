@@ -95,8 +95,8 @@ export async function submitReport(context: Context, evidence: Evidence, reason:
     if (!newest) continue
     const report = { ...newest, earlier, sender, reason }
     const { proven } = await api.call('reportMessage', report).catch((error: unknown) => {
-      if (newest.convoId === evidence.convoId || !hasCode(error, 'NotMember', 'ConvoNotFound')) throw error
-      // The server has no such predecessor for this account, as with imported history.
+      if (!hasCode(error, 'NotMember', 'ConvoNotFound', 'NotAccepted')) throw error
+      // The server has no such conversation for this account, as after a restore or with imported history.
       return api.call('reportMessage', { ...report, convoId: evidence.convoId, seq: 0 })
     })
     // A node of release 0.3 has stored only the newest version, and takes others only with proof.

@@ -109,6 +109,8 @@ export class Starts {
   noteVouched({ grants, replaces }: Vouched): Patch {
     const { current } = this.state
     if (hasStarted(this.#roster) && !this.#roster.provisional) return []
+    // The server may have made up the link. Its predecessor's members must not get to join those of the bookmark.
+    if ((current.info.replaces ?? replaces) !== replaces && hasBasis(current, this.#self)) return []
     const link = replaces !== undefined && current.info.replaces === undefined && membership.replaces(replaces)
     return [link, patchEvidence({ vouched: grants })]
   }
