@@ -1,12 +1,16 @@
-import { backoff, type Lifetime } from '../base/async.js'
+import { backoff, within, type Lifetime } from '../base/async.js'
 import { fromBase64 } from '../base/bytes.js'
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { parseObject } from '../base/json.js'
 import type { AccountOptions } from '../model/types.js'
+import { Clock } from './clock.js'
 import { PREFIX, ResponseError, type Http, type Method } from './http.js'
 
 const TOKEN_TIMEOUT_MS = 30_000
 const MAX_BAN_PAUSE_MS = 60_000
+/** How long a caller waits for the server's time, and how soon it is requested again. */
+const TIME_PATIENCE_MS = 2000
+const TIME_RETRY_MS = 5000
 // A single refusal may be a reused token or a key that the server has not fetched yet.
 const REFUSALS_UNTIL_SIGNED_OUT = 3
 
@@ -27,6 +31,7 @@ class TokenTimeout extends Error {}
 
 /** Exchanges the app's service tokens for an access token, and learns the server's time from the exchange. */
 export class Session {
+  readonly clock = new Clock()
   /** Whether the user must sign in before the device can connect. */
   signedOut = false
   /** What the server supports, according to the last session. */
@@ -37,7 +42,7 @@ export class Session {
   admit?: (accessToken: string) => Promise<void>
   #accessToken?: Promise<string>
   #refusals = 0
-  #clockOffset?: number
+  #timeCheck?: { startedAt: number; done: Promise<void> }
   /** The operator's refusal of the account, and until when it answers calls in place of the server. */
   #ban?: { error: CatbirdError; until: number; count: number }
 
@@ -54,7 +59,22 @@ export class Session {
 
   /** Returns the server's time in milliseconds. It is the device's time until there is a session. */
   now(): number {
-    return this.#clockOffset === undefined ? Date.now() : Math.round(performance.now() + this.#clockOffset)
+    return this.clock.isLive ? this.clock.earliest() : Date.now()
+  }
+
+  /** Requests the server's time if the clock is in doubt, and waits briefly for it. It never rejects. */
+  checkTime(): Promise<void> {
+    if (!this.clock.isInDoubt || this.lifetime.reason) return Promise.resolve()
+    const startedAt = performance.now()
+    if (this.#timeCheck && startedAt < this.#timeCheck.startedAt + TIME_RETRY_MS) return this.#timeCheck.done
+    // The old token stays in use until then, because it works while the PDS is down.
+    const renew = async () => {
+      const token = await (this.clock.isLive ? this.#create() : this.accessToken())
+      this.#accessToken = Promise.resolve(token)
+    }
+    const renewed = renew().catch(() => undefined)
+    this.#timeCheck = { startedAt, done: within(TIME_PATIENCE_MS, renewed, () => undefined) }
+    return this.#timeCheck.done
   }
 
   accessToken(): Promise<string> {
@@ -91,7 +111,8 @@ export class Session {
         if (refused && ++this.#refusals >= REFUSALS_UNTIL_SIGNED_OUT) this.#setSignedOut(true)
         throw error
       })
-    if (serverTime) this.#clockOffset = Date.parse(serverTime) - performance.now()
+    this.clock.set(serverTime ? Date.parse(serverTime) : Date.now())
+    this.#timeCheck = undefined
     this.features = Array.isArray(features) ? features : [] // Release 21f0b9e sends none.
     this.#refusals = 0
     this.#ban = undefined

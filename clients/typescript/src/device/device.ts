@@ -93,7 +93,7 @@ export class Device implements Operations, Backend {
   }
 
   history(convoId: string, from: number) {
-    return this.#actors.get(convoId).state.history(from)
+    return this.#timelines.stored(convoId, from)
   }
 
   post(convoId: string, changeId: string, message: Composed, named: boolean) {
@@ -260,10 +260,21 @@ export class Device implements Operations, Backend {
 
   async #load(): Promise<void> {
     const { keyPackages, registration } = this.context
+    await this.#loadClock()
     await keyPackages.load()
     await registration.load()
     await this.#actors.load()
     await this.#timelines.follower.load()
+  }
+
+  /** Without a connection, the last reading of the server's clock says which messages have disappeared. */
+  async #loadClock(): Promise<void> {
+    const { api, records, report } = this.context
+    api.session.clock.restore(await records.get('clock'))
+    api.session.clock.onReading = reading => {
+      records.set('clock', reading).catch(report)
+      this.#timelines.follower.review()
+    }
   }
 
   /** Runs until the lifetime ends, and then releases the store. */
@@ -326,6 +337,7 @@ export class Device implements Operations, Backend {
     if (!online) return
     for (const actor of this.#actors.all()) actor.doubtDevices()
     this.#listing.refetch()
+    void this.context.api.session.checkTime()
     this.#timelines.follower.review()
     this.context.keyPackages.check()
   }

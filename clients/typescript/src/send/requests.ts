@@ -80,6 +80,8 @@ export class Requests {
     const { repair, loss } = state.current
     if (group.hasProposals || repair || loss?.notice === 'due' || isRotationDue(state.current)) {
       await this.#commit(group, [])
+    } else if (change.canceled) {
+      await outbox.finish(change)
     } else if (change.kind === 'resend' && !this.#couldAllRead(group, change)) {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members now')
       await outbox.finish(change, [], change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
@@ -273,6 +275,7 @@ export class Requests {
 
   async #encrypt(group: Group, change: Queued, data: Uint8Array, sending?: Sending): Promise<void> {
     const { key, lostAt, mayRepeatSince } = change
+    if (!this.parts.outbox.find(key)) return // The user has deleted it in the meantime.
     const content = { sender: this.context.signer.did, data, typed: sending && (true as const), createdAt: '' }
     const [link, numbered] = linkFor(this.state.current, change, content, this.state.now())
     const { group: after, message } = await group.encrypt(

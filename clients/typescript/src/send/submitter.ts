@@ -6,6 +6,7 @@ import type { Entries } from '../receive/entries.js'
 import type { Erasures } from '../receive/erasures.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
+import { keysMayBeUsed } from '../state/epochs.js'
 import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
 import * as queue from '../state/queue.js'
@@ -67,6 +68,11 @@ export class Submitter {
       if (pending.mayHaveExpired && !pending.next) {
         const message = 'the message may have been delivered, but has expired since; it is not sent again'
         return { refusal: new CatbirdError('OutcomeUnknown', message) }
+      }
+      if (this.outbox.find(pending.completes)?.canceled) {
+        // An earlier attempt may still arrive. After the next commit it is in the log, or the server refuses it.
+        await state.update(queue.unstage(), keysMayBeUsed(state.current))
+        return undefined
       }
       try {
         return await this.#send(pending)

@@ -1,6 +1,7 @@
 import { Deferred, type Lifetime } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, toData } from '../base/errors.js'
+import { idOf, meaningOf } from '../content/meaning.js'
 import type { Change } from '../model/types.js'
 import { patchQueue, type Patch } from './patch.js'
 import type { Outgoing, Queued, Snapshot } from './snapshot.js'
@@ -14,7 +15,7 @@ const MAX_FAILED = 100
 export type Ticket = { outcome: Promise<void> }
 
 /** What code outside the conversation's task can use. Each method records a request. */
-export type OutboxRequests = Pick<Outbox, 'add' | 'queue' | 'retry' | 'discard'>
+export type OutboxRequests = Pick<Outbox, 'add' | 'queue' | 'retry' | 'discard' | 'cancel'>
 
 /** The stored queue of a conversation's changes, and the callers that wait for them. */
 export class Outbox {
@@ -93,9 +94,39 @@ export class Outbox {
     })
   }
 
+
   /** Resolves once every change that is queued now has an outcome. */
   async drained(): Promise<void> {
     await Promise.allSettled(this.state.current.outbox.map(({ id }) => this.#outcomeOf(id)))
+  }
+
+  /**
+   * Takes back an unsent message with its edits and reactions. Their calls resolve. It returns false if somebody may
+   * have the message, which then needs a deletion.
+   */
+  cancel({ key }: Outgoing, sender: string): Promise<boolean> {
+    return this.state.mailbox.request(async () => {
+      const { outbox, pending, trail } = this.state.current
+      const message = outbox.find(change => change.key === key)
+      if (message?.kind !== 'send') return false
+      const raw = ({ data, typed }: Outgoing) => ({
+        sender,
+        createdAt: '',
+        id: key,
+        data,
+        typed: typed && (true as const),
+      })
+      const id = idOf(raw(message), this.state.id)
+      for (const change of outbox) {
+        const { kind, target } = change.kind === 'send' ? meaningOf(raw(change), 0) : {}
+        if (target === id && kind !== 'deletion') await this.finish(change)
+      }
+      const isPending = pending?.completes === key || message.canceled === true
+      const marked = this.state.current.outbox.map(c => (c === message ? { ...c, canceled: true as const } : c))
+      await (isPending ? this.state.update(patchQueue({ outbox: marked })) : this.finish(message))
+      this.onQueued()
+      return !isPending && trail?.attempt?.key !== key && message.mayRepeatSince === undefined
+    })
   }
 
   #outcomeOf(id: string): Promise<void> {
@@ -136,7 +167,7 @@ export class Outbox {
             },
           ]
     const finished = [...this.state.current.finished, ...outcome].slice(-MAX_FINISHED)
-    const kept = error && change.kind === 'send' && change.typed && !change.typed.silent
+    const kept = error && change.kind === 'send' && change.typed && !change.typed.silent && !change.canceled
     const failed = kept && [...this.state.current.failed, { ...change, error: toData(error) }].slice(-MAX_FAILED)
     await this.state.update(
       patch,

@@ -23,6 +23,8 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   mayRepeatSince?: number
   /** For a removal, whether the server was asked to end the membership without a commit. */
   eviction?: 'started' | 'done'
+  /** Set if the user has deleted the message while the server may have stored it. It is not sent again. */
+  canceled?: true
   /** For a message, when it was written, by the server's clock. */
   queuedAt?: number
   /** For an addition, the roster's time when the user asked for it, and the accounts that the state had then. */

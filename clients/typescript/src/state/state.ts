@@ -160,7 +160,7 @@ export class State {
     const end = Math.min(from + HISTORY_PAGE, this.current.info.messageCount)
     for (let i = from, bytes = 0; i < end && bytes < HISTORY_PAGE_BYTES; i++) {
       const message = await this.readMessage(i)
-      const expired = message.typed && !message.erased && hasExpired(meaningOf(message), this.now())
+      const expired = !message.erased && hasExpired(meaningOf(message, 0), this.context.api.session.clock.estimate())
       page.push(expired ? this.#erased(message, 'expired') : message)
       bytes += message.data.length
     }

@@ -24,7 +24,7 @@ const positionsIn = (history: History, owner: History, sources: Source[]) =>
 
 export const versionsOf = ({ source, edits = [] }: MessageRow) => [source, ...edits]
 
-/** Returns the messages that carry out an action. There are none if it is already done. */
+/** Returns the messages that carry out an action. There are none if it is already done. `now` must not be too late. */
 export async function plan(
   history: History,
   view: View,
@@ -39,8 +39,10 @@ export async function plan(
     if (action.kind === 'edit' || action.kind === 'react') throw notFound(row.id)
     return []
   }
+  const secondsUntil = (time: number) =>
+    Math.max(1, Math.ceil((time - Math.max(now, Date.parse(row.source.at))) / 1000))
   // What refers to a disappearing message must not outlast it on the server.
-  const left = row.expiresAt === undefined ? undefined : Math.max(1, Math.ceil((row.expiresAt - now) / 1000))
+  const left = row.expiresAt === undefined ? undefined : secondsUntil(row.expiresAt)
   const expiresIn = left ?? change?.typed?.expiresIn
   const reactionsWith = (emoji: string) =>
     (row.reactions ?? []).filter(

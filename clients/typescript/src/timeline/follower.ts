@@ -7,7 +7,7 @@ import { lastMessageOf } from './view.js'
 
 const SAVE_DELAY_MS = 10_000
 // Timers stand still while a computer sleeps.
-const MAX_SLEEP_MS = 60_000
+const MAX_SLEEP_MS = 1000
 
 /**
  * Keeps the indexes of all conversations up to date in the background, and erases content when it expires.
@@ -18,6 +18,8 @@ export class Follower {
   readonly histories = new Map<string, History>()
   readonly #cache: Cache
   readonly #behind = new Set<History>()
+  /** The conversations with hidden messages that are not erased yet, and when the app was last told. */
+  readonly #overdue = new Map<History, number>()
   readonly #task = new Task(
     () => this.#run(),
     error => {
@@ -52,6 +54,7 @@ export class Follower {
       const history = this.histories.get(id)
       this.histories.delete(id)
       if (history) this.#behind.delete(history)
+      if (history) this.#overdue.delete(history)
       await this.context.records.delete(`timeline/${id}`)
     })
   }
@@ -128,8 +131,20 @@ export class Follower {
   async #step(history: History): Promise<boolean> {
     this.context.lifetime.throwIfEnded()
     const done = await history.step()
+    if (done) this.#noteOverdue(history)
     await this.#settle(history, done)
     return done
+  }
+
+  /** While only the device's clock says that messages have disappeared, the app hears of each change of that. */
+  #noteOverdue(history: History): void {
+    const isOverdue = history.isOverdue({ expiresAt: history.rows.nextDue?.time })
+    if (isOverdue) void this.context.api.session.checkTime()
+    const since = this.#overdue.get(history)
+    if (isOverdue && performance.now() < (since ?? -Infinity) + MAX_SLEEP_MS) return
+    history.changed ||= isOverdue || since !== undefined
+    if (isOverdue) this.#overdue.set(history, performance.now())
+    else this.#overdue.delete(history)
   }
 
   /** Saves what is due, and tells the app. Predecessors come first, because a successor can apply its changes again. */
@@ -142,9 +157,8 @@ export class Follower {
     }
     for (const owner of chain) {
       owner.contents.forget()
-      this.#reviewBy(
-        Math.min(owner.rows.nextDue?.time ?? Infinity, owner.isSaved ? Infinity : this.#now() + SAVE_DELAY_MS),
-      )
+      const due = owner.rows.nextDue?.time ?? Infinity
+      this.#reviewBy(Math.min(due, owner.isSaved ? Infinity : this.#now() + SAVE_DELAY_MS))
     }
   }
 
@@ -162,11 +176,11 @@ export class Follower {
 
   #reviewBy(time: number): void {
     this.#reviewAt = Math.min(this.#reviewAt, time)
-    if (this.#started && this.#reviewAt < Infinity)
-      this.#task.wakeWithin(Math.min(this.#reviewAt - this.#now(), MAX_SLEEP_MS))
+    const wait = this.#overdue.size > 0 ? MAX_SLEEP_MS : Math.min(this.#reviewAt - this.#now(), MAX_SLEEP_MS)
+    if (this.#started && this.#reviewAt < Infinity) this.#task.wakeWithin(wait)
   }
 
   #now(): number {
-    return this.context.api.session.now()
+    return this.context.api.session.clock.estimate()
   }
 }

@@ -91,6 +91,11 @@ export class History {
     return this.context.signer.did
   }
 
+  /** Reports whether a row has probably disappeared. It is hidden at once, and erased when that is certain. */
+  isOverdue({ expiresAt = Infinity }: { expiresAt?: number }): boolean {
+    return expiresAt <= this.context.api.session.clock.estimate()
+  }
+
   get isSaved(): boolean {
     return this.#unsaved === 0
   }
@@ -309,7 +314,7 @@ export class History {
 
   /** Reports whether nothing was due. */
   async #expire(): Promise<boolean> {
-    const [due, now] = [this.rows.nextDue, this.context.api.session.now()]
+    const [due, now] = [this.rows.nextDue, this.context.api.session.clock.earliest()]
     if (!due || due.time > now) return true
     await this.rows.sweep(due.list, due.page, now, found => expire(this, found))
     this.touch()

@@ -3,9 +3,11 @@ import type { ConvoView } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, ignore } from '../base/errors.js'
 import { compose, type Composed } from '../content/compose.js'
+import { meaningOf } from '../content/meaning.js'
 import { contentId, encodeReceipt, roomUri } from '../content/mimi.js'
 import type { NewDevice } from '../model/types.js'
 import type { OutboxRequests, Ticket } from '../state/outbox.js'
+import type { Item } from '../state/snapshot.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Follower } from './follower.js'
 import type { History } from './history.js'
@@ -40,24 +42,36 @@ export class Timelines {
 
   async act(convoId: string, changeId: string, action: Action): Promise<void> {
     const history = this.#history(convoId)
-    const queued = this.follower.read(history, () => this.#queue(history, changeId, action))
+    const queued = this.#show(history, () => this.#queue(history, changeId, action))
     const { message, tickets, erased } = await this.context.lifetime.saving(queued)
     await Promise.all(tickets.map(ticket => ticket.outcome))
     const deleted = erased && (await this.follower.read(history, () => new View(history).find(message.row.id)))
     if (!erased || !deleted) return
-    // The message was pending, and has failed since.
+    // The message has failed.
     if (deleted.change) await this.outboxOf(deleted.owner.id).discard(deleted.change)
     else await eraseRest(this.context, history, deleted, erased)
   }
 
+  /** Returns a page of the stored messages. */
+  async stored(convoId: string, from: number): Promise<Item[]> {
+    const history = this.#history(convoId)
+    const page = await history.state.history(from)
+    // A reader sees each message once. The index may yet discard an edit, and the clock may be wrong.
+    const isEdit = (item: Item) => meaningOf(item, 0).kind === 'edit'
+    const inDoubt = this.context.api.session.clock.isInDoubt && page.some(item => item.erased === 'expired')
+    if (!inDoubt && !page.some(isEdit)) return page
+    await this.#show(history, () => undefined)
+    return (await history.state.history(from)).slice(0, page.length)
+  }
+
   slice(convoId: string, query: Query): Promise<Slice> {
     const history = this.#history(convoId)
-    return this.follower.read(history, () => new View(history).slice(query))
+    return this.#show(history, () => new View(history).slice(query))
   }
 
   entry(convoId: string, id: string): Promise<MessageEntry | undefined> {
     const history = this.#history(convoId)
-    return this.follower.read(history, async () => {
+    return this.#show(history, async () => {
       const view = new View(history)
       const message = await view.find(id)
       return message && message.row.erased !== 'expired' ? view.entryOf(message) : undefined
@@ -93,7 +107,7 @@ export class Timelines {
     checkArchived(messages)
     for (let at = 0; at < messages.length; at += IMPORT_BATCH) {
       const batch = messages.slice(at, at + IMPORT_BATCH)
-      await this.follower.read(history, () => importPage(history, batch, this.context.api.session.now()))
+      await this.follower.read(history, () => importPage(history, batch, this.context.api.session.clock.earliest()))
     }
     await this.follower.read(history, () => undefined)
   }
@@ -147,6 +161,14 @@ export class Timelines {
     this.follower.wake(history)
   }
 
+  /** Like Follower.read, but first gives the server a moment to say whether a message has really disappeared. */
+  async #show<T>(history: History, work: () => T | Promise<T>): Promise<T> {
+    const { session } = this.context.api
+    const hasOverdue = () => history.chain().some(owner => owner.isOverdue({ expiresAt: owner.rows.nextDue?.time }))
+    if (session.clock.isInDoubt && (await this.follower.read(history, hasOverdue))) await session.checkTime()
+    return this.follower.read(history, work)
+  }
+
   /** It runs while the index is locked, so that the next action sees this one in the outbox. */
   async #queue(history: History, changeId: string, action: Action) {
     const view = new View(history)
@@ -156,7 +178,8 @@ export class Timelines {
     const outbox = this.outboxOf(owner.id)
     const tickets: Ticket[] = []
     let erased: number[] | undefined
-    if (change?.error) {
+    const mayHaveArrived = action.kind === 'delete' && change?.error?.code === 'OutcomeUnknown'
+    if (change?.error && !mayHaveArrived) {
       if (action.kind === 'retry' && owner !== history) {
         // The new message is stored before the old one goes.
         const copy = await carryOver(history, view, message)
@@ -169,8 +192,8 @@ export class Timelines {
       throw new CatbirdError('InvalidRequest', 'only a failed message can be discarded: delete it instead')
     } else if (action.kind === 'retry') {
       if (change) tickets.push(await outbox.queue(change))
-    } else {
-      const messages = await plan(history, view, message, action, this.context.api.session.now())
+    } else if (action.kind !== 'delete' || !change || !(await outbox.cancel(change, history.did))) {
+      const messages = await plan(history, view, message, action, this.context.api.session.clock.earliest())
       const send = (composed: Composed, i: number) =>
         this.outboxOf(history.id).queue({ kind: 'send', id: `${changeId}/${String(i)}`, ...composed })
       tickets.push(

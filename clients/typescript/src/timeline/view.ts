@@ -85,8 +85,9 @@ export class View {
   /** Returns a message that is stored, pending or failed. It may have expired. */
   async find(id: string): Promise<Message | undefined> {
     const found = await locate(this.history, id)
-    if (found?.row.kind === 'message') return this.#withUnsent({ owner: found.owner, row: found.row })
-    return (await this.#unsentMessages()).find(message => message.row.id === id)
+    if (found?.row.kind !== 'message') return (await this.#unsentMessages()).find(message => message.row.id === id)
+    const { owner, row } = found
+    return this.#withUnsent({ owner, row: owner.isOverdue(row) ? { ...row, erased: 'expired' } : row })
   }
 
   async entryOf(message: Message): Promise<MessageEntry> {
@@ -205,6 +206,7 @@ async function* walk(chain: History[], start: Omit<Place, 'generation'>, step: 1
     const begin = at === first ? start.index : step > 0 ? from : to - 1
     for await (const { index, row } of owner.rows.walk(list, begin, step)) {
       if (index < from || index >= to) break
+      if (row.kind === 'message' && owner.isOverdue(row)) continue
       const place: Place = { convoId: owner.id, generation: owner.rows.generation, list, index }
       yield { place, owner, row }
     }

@@ -47,7 +47,7 @@ export class HeldContent {
 
   /** Erases what has disappeared, and returns the milliseconds until the next message does. */
   async expire(): Promise<number> {
-    const now = this.context.api.session.now()
+    const now = this.context.api.session.clock.earliest()
     let next = Infinity
     for (const [key, { expiresAt }] of await this.#load()) {
       if (expiresAt <= now) await this.#erase(key, 'expired')

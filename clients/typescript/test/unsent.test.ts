@@ -1,0 +1,78 @@
+// A message that is deleted before it was sent.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Conversation } from '@catbird/client'
+import { Deferred } from '../src/base/async.js'
+import { copyableStore, gapsOf, methodOf, open, pair, texts } from './support/clients.js'
+import { Network } from './support/network.js'
+import { messagesIn, recordsWith, showsMessages, when } from './support/timeline.js'
+
+async function unsentId(chat: Conversation, text: string): Promise<string> {
+  const timeline = await chat.timeline()
+  const find = () => messagesIn(timeline).find(entry => entry.text === text)?.id ?? ''
+  await when(timeline, find)
+  const id = find()
+  timeline.close()
+  return id
+}
+
+test('a message that is deleted in the outbox is never sent, and neither is its edit', async t => {
+  const [network, store] = [new Network(), copyableStore()]
+  const { alice, bobChat, id } = await pair(t, { fetch: network.fetch, store })
+  await alice.close()
+  network.cut()
+  const chat = (await open(t, alice.options)).conversation(id)
+  const calls = [chat.post('regretted'), chat.send('regretted too'), chat.post('kept')]
+  const first = await unsentId(chat, 'regretted')
+  calls.push(chat.edit(first, 'regretted edit'), chat.react(first, '👍'))
+  await chat.delete(first)
+  await chat.delete(await unsentId(chat, 'regretted too'))
+  await showsMessages(chat, 'kept (pending)')
+  assert.deepEqual(recordsWith(store, 'regretted'), [])
+  network.mend()
+  await Promise.all(calls)
+  assert.deepEqual(await texts(bobChat, 'kept'), ['kept'])
+})
+
+test('a message whose request has failed is not sent again after its deletion, also after a restart', async t => {
+  const network = new Network()
+  const { alice, aliceChat, bobChat, id } = await pair(t, { fetch: network.fetch })
+  network.refuses = method => method === 'sendMessage'
+  aliceChat.post('regretted').catch(() => undefined)
+  await network.refused.promise
+  aliceChat.delete(await unsentId(aliceChat, 'regretted')).catch(() => undefined)
+  await showsMessages(aliceChat, '(deleted) (pending)')
+  await alice.close()
+  network.mend()
+  const chat = (await open(t, alice.options)).conversation(id)
+  await chat.post('last')
+  for (const side of [chat, bobChat]) await showsMessages(side, 'last')
+  assert.deepEqual([await texts(bobChat, 'last'), gapsOf(bobChat)], [['', 'last'], []])
+})
+
+test('a message that arrives although its request has failed is deleted', async t => {
+  const late = new Deferred<() => Promise<Response>>()
+  let state: 'up' | 'failing' | 'overtaken' = 'up'
+  const { aliceChat, bobChat } = await pair(t, {
+    async fetch(url, init) {
+      if (state === 'failing' && methodOf(url) === 'sendMessage') {
+        late.resolve(() => fetch(url, { ...init, signal: null }))
+        throw new TypeError('offline')
+      }
+      if (state === 'failing' && methodOf(url) === 'commit') {
+        state = 'overtaken'
+        await (
+          await late.promise
+        )()
+      }
+      return fetch(url, init)
+    },
+  })
+  state = 'failing'
+  const posted = aliceChat.post('regretted')
+  await late.promise
+  await aliceChat.delete(await unsentId(aliceChat, 'regretted'))
+  await posted
+  for (const chat of [aliceChat, bobChat]) await showsMessages(chat, '(deleted)')
+  assert.deepEqual([gapsOf(aliceChat), gapsOf(bobChat)], [[], []])
+})
