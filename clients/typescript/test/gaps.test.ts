@@ -95,7 +95,7 @@ test('a device reads every period of a membership that began and ended while it 
   assert.deepEqual([back.conversations().flatMap(gapsOf), back.errors], [[], []])
 })
 
-test('a new device reports what was sent between its registration and its joining, but nothing older', async t => {
+test('a new device reports what was sent between its registration and its joining apart from what is older', async t => {
   const { alice, bobChat, id } = await pair(t)
   await bobChat.send('older')
   const noJoin: typeof fetch = (url, init) =>
@@ -104,7 +104,13 @@ test('a new device reports what was sent between its registration and its joinin
   await phone.close()
   await bobChat.send('missed')
   const chat = await joined(await open(t, { ...phone.options, fetch }), id)
-  assert.deepEqual(chat.info.gaps, [{ reason: 'keysLost', fromSeq: 3, toSeq: 3, position: 0 }])
+  assert.deepEqual(
+    chat.info.gaps.map(({ reason, fromSeq, toSeq, position }) => [reason, fromSeq, toSeq, position]),
+    [
+      ['newDevice', 2, 2, 0],
+      ['keysLost', 3, 3, 0],
+    ],
+  )
 })
 
 test('a message whose response was lost is not sent again after it has expired', async t => {

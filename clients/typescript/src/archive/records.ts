@@ -1,5 +1,6 @@
 // What the frames of an archive contain. Readers ignore unknown fields and unknown kinds of records.
-import type { ArchivedConversation } from '../model/types.js'
+import type { ArchivedConversation, Covered } from '../model/types.js'
+import { MAX_ENCODED_BYTES } from '../protection/profile.js'
 import type { Archived } from '../timeline/types.js'
 import { damaged } from './format.js'
 
@@ -26,6 +27,7 @@ const list = <T>(value: unknown, read: (value: unknown) => T) =>
   Array.isArray(value) ? value.map(read) : refuse('a list')
 // A copy, because a view would keep the whole frame in memory.
 const bytes = (value: unknown) => (value instanceof Uint8Array ? value.slice() : refuse('binary'))
+const profile = (value: unknown) => (bytes(value).length <= MAX_ENCODED_BYTES ? bytes(value) : refuse('a profile'))
 
 /** Returns only the fields that belong into an archive. */
 export function toConversation(value: unknown): ArchivedConversation {
@@ -38,7 +40,14 @@ export function toConversation(value: unknown): ArchivedConversation {
     direct: flag(fields.direct),
     replaces: optional(fields.replaces, convoId),
     replacedBy: optional(fields.replacedBy, convoId),
+    profile: optional(fields.profile, profile),
+    covers: optional(fields.covers, covers => list(covers, toCovered)),
   }
+}
+
+function toCovered(value: unknown): Covered {
+  const fields = fieldsOf(value)
+  return { fromSeq: count(fields.fromSeq), toSeq: count(fields.toSeq), until: optional(fields.until, time) }
 }
 
 function toMessage(value: unknown): Archived {

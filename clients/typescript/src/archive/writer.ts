@@ -1,6 +1,6 @@
 // Turns the history of a device into the frames of an archive.
 import type { Catbird } from '../client/catbird.js'
-import type { Archived } from '../timeline/types.js'
+import type { Archived, ArchivedPage } from '../timeline/types.js'
 import type { Container } from './format.js'
 import { toConversation, type ArchiveRecord } from './records.js'
 import { concat } from './streams.js'
@@ -24,6 +24,8 @@ export interface WritePosition {
   total: number
   ended?: true
 }
+
+const NO_PAGE: ArchivedPage = { messages: [], total: 0 }
 
 const sizeOf = (messages: Archived[]) => messages.reduce((sum, m) => sum + m.data.length + MESSAGE_OVERHEAD, 0)
 
@@ -66,9 +68,14 @@ async function nextRecords(
   if (id === undefined) return { records: [{ kind: 'end' }], position: { ...from, ended: true } }
 
   const info = me.conversations().find(chat => chat.id === id)?.info
-  const { messages, cursor } = info ? await readPages(me, id, from.cursor) : { messages: [], cursor: undefined }
+  const { messages, cursor, closing } = info ? await readPages(me, id, from.cursor) : NO_PAGE
+  const parts = split(messages)
+  // A conversation without messages can still have a profile, and a last page can be empty.
+  const isWorthAFrame = closing && (from.cursor !== undefined || (closing.profile && info?.accepted))
+  if (parts.length === 0 && isWorthAFrame) parts.push([])
+  const conversationAt = (i: number) => toConversation({ ...info, covers: [], ...(i === parts.length - 1 && closing) })
   return {
-    records: split(messages).map(part => ({ kind: 'messages', conversation: toConversation(info), messages: part })),
+    records: parts.map((part, i) => ({ kind: 'messages', conversation: conversationAt(i), messages: part })),
     position: {
       ...from,
       convoIds: cursor === undefined ? from.convoIds.slice(1) : from.convoIds,
@@ -82,12 +89,13 @@ async function nextRecords(
 /** Reads pages until they fill a frame. */
 async function readPages(me: Catbird, convoId: string, cursor?: string) {
   const messages: Archived[] = []
+  let page: ArchivedPage
   do {
-    const page = await me.link.call('exportMessages', convoId, cursor)
+    page = await me.link.call('exportMessages', convoId, cursor)
     messages.push(...page.messages)
     cursor = page.cursor
   } while (cursor !== undefined && messages.length < FRAME_MESSAGES && sizeOf(messages) < FRAME_BYTES)
-  return { messages, cursor }
+  return { ...page, messages }
 }
 
 function split(messages: Archived[]): Archived[][] {

@@ -16,6 +16,7 @@ export type ClientErrorCode =
   | 'NoKeyPackages' // The account has no trusted device that can be added.
   | 'NotProtected' // The call needs a protected conversation.
   | 'OutcomeUnknown' // The response was lost, and the message would have expired by now. It is not sent again.
+  | 'ProfileMissing' // The device lacks the profile, so a change of a part would erase the rest.
   | 'QueueFull'
   | 'SignedOut' // The user must sign in again. Queued changes are kept.
   | 'StoreFailed' // The store cannot be read or written, or the key is wrong.

@@ -134,6 +134,17 @@ export class Conversation {
     await this.#act({ kind: 'discard', target: checkMessageId(id) })
   }
 
+  /** In a direct conversation, sends the messages that `info.toSendAgain` counts. They keep their ids. */
+  async sendAgain(): Promise<void> {
+    if (!this.#info.direct) throw new CatbirdError('InvalidRequest', 'only a direct conversation sends messages again')
+    await this.#change({ kind: 'sendAgain', end: this.#info.messageCount })
+  }
+
+  /** Ends the offer in `info.toSendAgain`, on this device. */
+  skipSendAgain(): Promise<void> {
+    return this.#owner.call('skipSendAgain', this.id)
+  }
+
   /** Returns the newest entries, which stay up to date until you call close() on the result. */
   timeline(options: TimelineOptions = {}): Promise<Timeline> {
     return TimelineWindow.open(

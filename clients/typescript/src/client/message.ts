@@ -4,7 +4,7 @@ import type { Item } from '../state/snapshot.js'
 
 /** Returns a stored message as messages() yields it. */
 export function toMessage(item: Item, convoId: string): Message {
-  const { seq, createdAt, sender, deviceId, data, erased, missedBy } = item
+  const { seq, createdAt, sender, deviceId, data, erased, missedBy, partlyMissedBy } = item
   const { text, order: _order, ...typed } = meaningOf(item)
   const message = {
     seq,
@@ -15,6 +15,7 @@ export function toMessage(item: Item, convoId: string): Message {
     text,
     id: idOf(item, convoId),
     ...(missedBy && { missedBy }),
+    ...(partlyMissedBy && { partlyMissedBy }),
   }
   return erased ? { ...message, text: '', erased } : item.typed ? { ...message, typed } : message
 }

@@ -3,8 +3,11 @@ import type { ConvoView, Entry } from '../api/api.js'
 import { backoff, Deferred, Task } from '../base/async.js'
 import { hasCode, ignore } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
-import type { ArchivedConversation, Unconfirmed } from '../model/types.js'
+import type { ArchivedConversation, Covered, Unconfirmed } from '../model/types.js'
+import { encodeProfile, withHash } from '../protection/profile.js'
 import { previewWelcome, type Listed } from '../send/invitation.js'
+import { noteImported } from '../state/coverage.js'
+import { forgetLacked } from '../state/delivery.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { Patch } from '../state/patch.js'
 import type { Snapshot } from '../state/snapshot.js'
@@ -96,6 +99,11 @@ export class Actor {
     this.#worker.roster.invalidate()
   }
 
+  /** The user is looking at the conversation. */
+  reviewDevices(): void {
+    this.#worker.reviewDevices()
+  }
+
   // Requests
 
   /** Takes the account's bookmark, if the roster can use it. Call it before observe(), so that no invitation is shown. */
@@ -173,7 +181,20 @@ export class Actor {
 
   /** Takes from an archive what the device lacks. `isNew` says that it had no such conversation. */
   adopt(archived: ArchivedConversation, isNew: boolean): Promise<void> {
-    return this.#ensure(current => membership.archived(current, archived, this.context.signer.did, isNew))
+    const profile = archived.profile ? withHash(archived.profile) : encodeProfile(archived)
+    return this.#ensure(current => [
+      membership.archived(current, archived, this.context.signer.did, isNew),
+      this.#worker.guard.noteArchived(profile),
+    ])
+  }
+
+  /** Closes the gaps that an archive has filled. */
+  async noteImported(covers: Covered[]): Promise<void> {
+    if (covers.length > 0) await this.#ensure(current => noteImported(current, covers))
+  }
+
+  skipSendAgain(): Promise<void> {
+    return this.#ensure(forgetLacked)
   }
 
   /** Stops the task and deletes the state. */

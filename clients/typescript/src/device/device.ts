@@ -11,6 +11,7 @@ import type { Composed } from '../content/compose.js'
 import type { ArchivedConversation, Change, DeviceEvent, Options, Unconfirmed } from '../model/types.js'
 import { Records } from '../store/store.js'
 import { Timelines } from '../timeline/timelines.js'
+import { spanOf } from '../timeline/transfer.js'
 import type { Action, Archived, Query, Reacted } from '../timeline/types.js'
 import { devicesIn, safetyNumberIn } from '../trust/safety.js'
 import { Actors } from './actors.js'
@@ -32,6 +33,8 @@ export class Device implements Operations, Backend {
   readonly #timelines: Timelines
   readonly #directs: Directs
   #closed?: Promise<void>
+  /** The conversation whose timeline was read last. */
+  #shown?: string
   #lastBlock: Promise<unknown> = Promise.resolve()
 
   private constructor(
@@ -105,6 +108,8 @@ export class Device implements Operations, Backend {
   }
 
   timeline(convoId: string, query: Query) {
+    this.#shown = convoId
+    this.#actors.find(convoId)?.reviewDevices()
     return this.#timelines.slice(convoId, query)
   }
 
@@ -130,6 +135,7 @@ export class Device implements Operations, Backend {
       await within(LISTING_PATIENCE_MS, this.#listing.fetch(conversation.id)).catch(() => undefined)
     await this.#actors.adopt(conversation)
     await this.#timelines.import(conversation.id, messages)
+    await this.#actors.get(conversation.id).noteImported(conversation.covers ?? spanOf(messages))
   }
 
   async accept(convoId: string) {
@@ -138,6 +144,10 @@ export class Device implements Operations, Backend {
 
   approve(convoId: string, shown: Unconfirmed) {
     return this.#actors.get(convoId).approve(shown)
+  }
+
+  skipSendAgain(convoId: string) {
+    return this.#actors.get(convoId).skipSendAgain()
   }
 
   async windUp() {
@@ -336,6 +346,7 @@ export class Device implements Operations, Backend {
     this.context.emit({ kind: 'online', online })
     if (!online) return
     for (const actor of this.#actors.all()) actor.doubtDevices()
+    this.#actors.find(this.#shown)?.reviewDevices()
     this.#listing.refetch()
     void this.context.api.session.checkTime()
     this.#timelines.follower.review()

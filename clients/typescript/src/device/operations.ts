@@ -11,6 +11,7 @@ export interface Operations extends TimelineOperations {
   history(convoId: string, from: number): Promise<Item[]>
   accept(convoId: string): Promise<void>
   approve(convoId: string, shown: Unconfirmed): Promise<void>
+  skipSendAgain(convoId: string): Promise<void>
   /** Finishes the queued changes, and stores the bookmarks that are not due yet. */
   windUp(): Promise<void>
   /** Returns the account that has added this one, according to the server. */

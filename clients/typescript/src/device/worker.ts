@@ -121,6 +121,14 @@ export class Worker {
     this.task.wake()
   }
 
+  /** Fetches the members unless they are up to date, so that the app can warn before the user writes. */
+  reviewDevices(): void {
+    const { group, info } = this.state.current
+    if (!this.context.online || !group || info.status !== 'active' || !this.roster.isStale) return
+    this.#checkMembers = true
+    this.task.wake()
+  }
+
   /** Merges an entry of getConvos into the state. */
   async observe(entry: Listed, preview?: Preview): Promise<void> {
     const { state } = this
@@ -407,6 +415,7 @@ export class Worker {
     switch (change.kind) {
       case 'send':
       case 'resend':
+      case 'sendAgain':
         return this.#requests.send(group, change)
       case 'add':
         return this.#requests.add(group, change)

@@ -15,6 +15,7 @@ const ASKS = 6
 const CONFIRMS = 7
 const REPORT_TAG = 8
 const SEALED_LINK = 9
+const SENT_AGAIN = 10
 const MEMBER = 1
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
@@ -40,6 +41,8 @@ export interface Header {
   firstSent?: number
   /** The sender cannot tell whether it has sent the message before. If so, that was at this time or later. */
   mayRepeatSince?: number
+  /** The user has sent the message again, so it is also for devices that are newer than the original. */
+  isSentAgain?: boolean
   loss?: Loss
   isExternalCommit?: boolean
   /** The leaf of the member who has sent a public message. */
@@ -62,6 +65,8 @@ export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?:
     ...(firstSent ? encodeIntegers(FIRST_SENT, [firstSent]) : []),
     ...(mayRepeatSince === undefined ? [] : encodeIntegers(MAY_REPEAT, [mayRepeatSince])),
   )
+
+export const encodeSentAgain = () => Uint8Array.of(SENT_AGAIN, 0)
 
 export const encodeReportTag = (tag: Uint8Array) => Uint8Array.of(REPORT_TAG, tag.length, ...tag)
 
@@ -122,6 +127,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     if (type === SEALED_LINK) fields.sealedLink ??= value
     if (type === SEALED_PROFILE) pieces.push(value)
     if (type === ASKS) fields.asks = value[0]
+    if (type === SENT_AGAIN) fields.isSentAgain = true
     if (type === CONFIRMS) fields.confirms = true
     if (type === REPORT_TAG) fields.reportTag ??= value
     if (type === LOSS && value.length === LOSS_BYTES) {

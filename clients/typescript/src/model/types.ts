@@ -115,8 +115,10 @@ export interface Message {
   typed?: Typed
   /** Why `data` and `text` are empty. */
   erased?: 'deleted' | 'expired' | 'cleared'
-  /** For a message of this device, the members who did not get it, because they had no device in the group. */
+  /** For a message of this account, the members who did not get it, because they had no device in the group. */
   missedBy?: string[]
+  /** For a message of this device, the members who got it on only some devices, because another had not joined yet. */
+  partlyMissedBy?: string[]
 }
 
 /** What a typed message is. Nothing here proves that its sender may edit or delete the target. */
@@ -150,11 +152,12 @@ export interface Attachment {
 
 export type StoredMessage = Omit<Message, 'text' | 'id' | 'typed'>
 
-/** Messages that this device will never show. */
+/** Messages that this device cannot show. */
 export interface Gap {
   /**
    * - `expired`: the server deleted them before this device read them.
    * - `keysLost`: they were sent while this device did not have the group's keys.
+   * - `newDevice`: they were sent to the account before this device existed.
    * - `undecryptable`: they are damaged, or their key is gone.
    * - `untrusted`: the Identity rejected the sender's device.
    * - `unverified`: the sender's device could not be verified for 30 days, or 10,000 of its messages were held.
@@ -162,14 +165,23 @@ export interface Gap {
    * - `withheld`: a later message of `sender` names them, but the server has not delivered them. The gap is taken
    *   back if they or their deletions arrive.
    */
-  reason: 'expired' | 'keysLost' | 'undecryptable' | 'untrusted' | 'unverified' | 'restored' | 'withheld'
+  reason: 'expired' | 'keysLost' | 'newDevice' | 'undecryptable' | 'untrusted' | 'unverified' | 'restored' | 'withheld'
   /** For `withheld`, the account that has sent them. */
   sender?: string
   /** The first and the last entry of the log that are affected. */
   fromSeq: number
   toSeq: number
+  /** For `newDevice`, when the last of them was sent, if that is known. */
+  until?: string
   /** The number of stored messages that come before the gap. */
   position: number
+}
+
+/** A part of the log whose messages an archive has. `until` is the time of its last entry, if that is known. */
+export interface Covered {
+  fromSeq: number
+  toSeq: number
+  until?: string
 }
 
 export interface ConversationInfo extends Profile {
@@ -185,6 +197,10 @@ export interface ConversationInfo extends Profile {
   unconfirmed?: Unconfirmed
   /** The members who have no device in the group. They do not get a message that is sent now. */
   unreachable?: string[]
+  /** In a direct conversation, the number of messages that sendAgain() would send to the other account's new device. */
+  toSendAgain?: number
+  /** Set while the device lacks the current profile. It shows an earlier one or none, until a member passes it on. */
+  profileMissing?: true
   /** A `broken` conversation has an MLS group that this device cannot join. */
   status: 'joining' | 'active' | 'broken' | 'replaced' | 'removed'
   /** False for an invitation, which shows no messages until accept() or send(). */
@@ -223,12 +239,16 @@ export interface LastMessage {
   at: string
 }
 
-export type Summary = Pick<ConversationInfo, 'lastMessage' | 'unread' | 'activeAt'>
+export type Summary = Pick<ConversationInfo, 'lastMessage' | 'unread' | 'activeAt' | 'toSendAgain'>
 
 export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'name' | 'description' | 'members'> {
   direct?: boolean
   replaces?: string
   replacedBy?: string
+  /** The encoded profile of a protected conversation. */
+  profile?: Uint8Array
+  /** What the archive has of the log, once these messages are stored. Archives of release 0.3 do not say. */
+  covers?: Covered[]
 }
 
 /** What the server must do with a typed message. */
@@ -245,15 +265,23 @@ export interface Sending {
 
 /** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
 export type Intent =
-  | ({ kind: 'create'; name: string; dids: string[]; protect?: boolean; directWith?: string; replaces?: string } & Omit<
-      CreateOptions,
-      'members'
-    >)
+  | ({
+      kind: 'create'
+      name: string
+      dids: string[]
+      protect?: boolean
+      directWith?: string
+      replaces?: string
+      /** The hash of the profile that the conversation keeps, even if this device lacks it. */
+      profileHash?: string
+    } & Omit<CreateOptions, 'members'>)
   | { kind: 'configure'; appoint?: string; dismiss?: string; policy?: Partial<Policy>; profile?: ProfileChange }
   | { kind: 'send'; data: Uint8Array; typed?: Sending; messageId?: string }
   | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean }
   | { kind: 'remove'; did: string }
   | { kind: 'replace'; successor: string; without?: string[] }
+  /** `end` is the number of stored messages when the user asked. */
+  | { kind: 'sendAgain'; end: number }
   | { kind: 'updateKeys' }
   | { kind: 'leave' }
 

@@ -7,19 +7,24 @@ import { MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PICTURE_TYP
 import type { Profile } from '../model/types.js'
 
 const SALT_BYTES = 16
-const MAX_ENCODED_BYTES = MAX_PICTURE_BYTES + 4096
+export const MAX_ENCODED_BYTES = MAX_PICTURE_BYTES + 4096
 
 /** An encoded profile and its hash. Both are empty if a conversation has no profile. */
 export type EncodedProfile = { bytes: Uint8Array; hash: string }
 
 export const NO_PROFILE: EncodedProfile = { bytes: new Uint8Array(), hash: '' }
 
-export function encodeProfile({ name, description, picture }: Profile): EncodedProfile {
-  if (!name && !description && !picture) return NO_PROFILE
+/** Returns the first profile of a conversation. An empty one is none. */
+export const encodeProfile = (profile: Profile) =>
+  profile.name || profile.description || profile.picture ? encodeChangedProfile(profile) : NO_PROFILE
+
+/** Even an empty profile gets a hash. A device that has missed the change would take none for a lost one. */
+export function encodeChangedProfile({ name, description, picture }: Profile): EncodedProfile {
   const fields = [toUtf8(name), toUtf8(description), toUtf8(picture?.type ?? ''), picture?.data ?? new Uint8Array()]
-  const bytes = concat([crypto.getRandomValues(new Uint8Array(SALT_BYTES)), ...fields.map(vector)])
-  return { bytes, hash: toHex(sha256(bytes)) }
+  return withHash(concat([crypto.getRandomValues(new Uint8Array(SALT_BYTES)), ...fields.map(vector)]))
 }
+
+export const withHash = (bytes: Uint8Array): EncodedProfile => ({ bytes, hash: toHex(sha256(bytes)) })
 
 /** Cuts text to its limit, and leaves out a picture that breaks the rules. A malformed profile is empty. */
 export function decodeProfile({ bytes }: EncodedProfile): Profile {

@@ -6,15 +6,18 @@ import { bytesOf } from '../base/json.js'
 import { idOf } from '../content/meaning.js'
 import type { Group, Leaf, Processed } from '../mls/engine.js'
 import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
+import { charterOf } from '../protection/extension.js'
+import { matchProfile } from '../protection/profile.js'
+import { noteLeaves } from '../state/delivery.js'
 import { dropGroup, enterEpoch, keysMayBeUsed, keysUsed, repairBy } from '../state/epochs.js'
-import { missed, missedEntry } from '../state/gaps.js'
+import { missed, missedEarlier, missedEntry } from '../state/gaps.js'
 import { entered, forgetSenders } from '../state/heard.js'
 import { listedIn } from '../state/info.js'
 import type { Outbox } from '../state/outbox.js'
 import { patchPosition, type Patch } from '../state/patch.js'
 import { afterRotation } from '../state/rotation.js'
 import type { Item, Mark, Pending, Queued } from '../state/snapshot.js'
-import { isNeverPlain } from '../state/standing.js'
+import { isNeverPlain, leaflessIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { isTombstone, skipTombstone } from '../state/tombstones.js'
@@ -27,7 +30,7 @@ import type { Erasures } from './erasures.js'
 import { followLink } from './links.js'
 import type { Rejoins } from './rejoins.js'
 import { Repetitions } from './repetitions.js'
-import { afterRejoin, duplicateKey, hasRead } from './rewind.js'
+import { afterRejoin, duplicateKey, hasRead, MAX_COMPARED } from './rewind.js'
 import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
 
@@ -95,14 +98,17 @@ export class Entries {
       const group = context.engine.decode(pending.next)
       const evidence = await this.guard.noteOwnCommit(group, pending, this.outbox.find(pending.completes))
       const { group: before, loss } = state.current
-      patch.push(enterEpoch(state.current, group, mark), evidence)
+      patch.push(enterEpoch(state.current, group, mark), noteLeaves(state.current, group, context.signer.did), evidence)
       if (!before || pending.request.method === 'createConvo' || parseHeader(pending.message)?.isExternalCommit)
         patch.push(entered(state.current, group.epoch, pending.message))
-      if (pending.profile) patch.push(this.guard.noteProfile(pending.profile))
+      const profile = pending.profile && matchProfile(pending.profile.hash, pending.profile.bytes)
+      if (profile) patch.push(this.guard.noteProfile(profile))
       if (pending.rotates) patch.push(afterRotation())
       // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
       if (loss?.notice === 'due' && pending.announces) patch.push(queue.lossReported(loss, mark))
     }
+    // sendAgain() stays in the outbox for its next message.
+    if (pending.position !== undefined) return state.update(patch, await state.noteSentAgain(pending.position))
     const change = this.outbox.find(pending.completes)
     await (change ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
   }
@@ -126,8 +132,8 @@ export class Entries {
       case 'send': {
         const id = await messageIdOf(message)
         const item: Item = { ...mark, sender: did, deviceId, data: change.data, id, repeatable: id === change.key }
-        const missedBy = this.state.current.pending?.missedBy
-        if (missedBy) item.missedBy = missedBy
+        const { missedBy, partlyMissedBy } = this.state.current.pending ?? this.#missedBy()
+        Object.assign(item, missedBy && { missedBy }, partlyMissedBy && { partlyMissedBy })
         if (change.typed) Object.assign(item, await this.#asTyped(did), { changeId: change.id, sending: change.typed })
         const sent = noteSent(this.state.current, change.key, item)
         if (isTombstone(this.state.current, mark)) {
@@ -176,6 +182,7 @@ export class Entries {
       await this.#noteCommit(entry, header),
       await this.guard.noteCommit(group, result.group, message),
       enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
+      noteLeaves(this.state.current, result.group, this.context.signer.did),
     ]
   }
 
@@ -191,8 +198,10 @@ export class Entries {
       const result = await group.process(message).catch(() => undefined)
       if (result?.kind !== 'application') return []
       // Any member can reuse an id, and the entry's sender is only the server's word.
-      if (result.sender.did === entry.sender)
-        return [keysUsed(result.group), await followLink(this.context, this.state, result, entry, header)]
+      if (result.sender.did === entry.sender) {
+        const sentAgain = header?.isSentAgain && (await this.#noteSentAgain(result.sender, header))
+        return [keysUsed(result.group), await followLink(this.context, this.state, result, entry, header), sentAgain]
+      }
     }
     const result = await this.#process(group, message)
     if (result?.kind === 'proposal') return keysUsed(result.group)
@@ -204,6 +213,7 @@ export class Entries {
     const { seq, createdAt } = entry
     const { did, deviceId } = result.sender
     const item: Item = { seq, createdAt, sender: did, deviceId, data: result.data, id }
+    if (did === this.context.signer.did) Object.assign(item, this.#missedBy())
     if (header?.reportTag) {
       if (!isAuthentic(item, header.reportTag, entry.sender, this.state.id))
         return [keysUsed(result.group), missedEntry('undecryptable', entry)]
@@ -212,6 +222,27 @@ export class Entries {
     const linked = await followLink(this.context, this.state, result, entry, header)
     const delivered = await this.#deliver(result.sender, item)
     return [keysUsed(result.group), linked, delivered]
+  }
+
+  /** Returns who cannot read a message that the account has sent in this epoch, according to the group alone. */
+  #missedBy(): Pick<Item, 'missedBy' | 'partlyMissedBy'> {
+    const { group } = this.state.current
+    const { did } = this.context.signer
+    const missedBy = leaflessIn(group?.peers ?? [], charterOf(group, did)?.members ?? [], did)
+    return missedBy.length > 0 ? { missedBy } : {}
+  }
+
+  /** Returns the patch for a stored message that another device of the account has sent again. */
+  async #noteSentAgain(sender: Leaf, { messageId, mayRepeatSince = 0 }: Header): Promise<Patch> {
+    const { state } = this
+    if (sender.did !== this.context.signer.did || !(await this.trust.checkSender(sender))) return []
+    const { messageCount } = state.current.info
+    for (let position = messageCount - 1; position >= Math.max(0, messageCount - MAX_COMPARED); position--) {
+      const item = await state.readMessage(position)
+      if (item.sender === sender.did && item.id === messageId) return state.noteSentAgain(position)
+      if (!item.late && Date.parse(item.createdAt) < mayRepeatSince) break
+    }
+    return []
   }
 
   /** Returns the fields of a typed message that `did` has sent in the current epoch. */
@@ -241,7 +272,8 @@ export class Entries {
   }
 
   async #skipMessage(entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
-    if (header?.isProposal || Date.parse(entry.createdAt) < this.context.registration.since) return []
+    if (header?.isProposal) return []
+    if (Date.parse(entry.createdAt) < this.context.registration.since) return missedEarlier(entry.seq, entry.createdAt)
     return (await this.#isDuplicate(entry, await messageIdOf(message, header), header))
       ? []
       : missedEntry('keysLost', entry)
@@ -249,7 +281,7 @@ export class Entries {
 
   /** A repetition is also of no concern to a device that is newer than the original. */
   async #isDuplicate({ sender }: Entry, id: string, header?: Header): Promise<boolean> {
-    if ((header?.firstSent ?? Infinity) < this.context.registration.since) return true
+    if (!header?.isSentAgain && (header?.firstSent ?? Infinity) < this.context.registration.since) return true
     const keys = [id, header?.firstSent ?? id].map(key => duplicateKey(sender, key))
     const since = header?.firstSent ?? header?.mayRepeatSince
     if (since !== undefined && (await this.#repetitions.has(keys, since))) return true

@@ -4,14 +4,14 @@ import { ignore } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { parseHeader } from '../mls/header.js'
 import { epochStarted, keysMayBeUsed, keysSkipped } from '../state/epochs.js'
-import { missed, whileMember } from '../state/gaps.js'
+import { missed, missedEarlier, whileMember } from '../state/gaps.js'
 import { reviewHoles } from '../state/heard.js'
 import { patchPosition } from '../state/patch.js'
 import * as queue from '../state/queue.js'
 import type { Mark } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
-import { withTombstones } from '../state/tombstones.js'
+import { isTombstone, withTombstones } from '../state/tombstones.js'
 import type { Holds } from '../trust/holds.js'
 import { readUpTo, type Entries } from './entries.js'
 import { contradicts, rewind } from './rewind.js'
@@ -38,6 +38,8 @@ export class Log {
   /** The value of api.interruptions at which the log was last found to agree with the device. */
   #confirmedAt = -1
   #suspect = false
+  /** When the account's newest message was sent, according to getConvos. */
+  #lastMessageAt?: string
   /** Set if getConvos has named another time for the anchor's seq. */
   #reused?: { anchor: Mark; createdAt: string }
 
@@ -67,7 +69,8 @@ export class Log {
   }
 
   /** Compares the end of the log with a view that was requested when api.interruptions had the given value. */
-  observe({ lastSeq, lastEntryAt }: ConvoView, interruptions: number): void {
+  observe({ lastSeq, lastEntryAt, lastMessageAt }: ConvoView, interruptions: number): void {
+    this.#lastMessageAt = lastMessageAt
     const { seq, anchor } = this.state.current
     const isCurrent = interruptions === this.context.api.interruptions
     if (isCurrent && anchor?.seq === lastSeq && lastEntryAt && lastEntryAt !== anchor.createdAt)
@@ -106,15 +109,28 @@ export class Log {
 
   /** Records what the device has missed before `seq`, where it gets new keys. It stops early if the log was restored. */
   async skipTo(seq: number): Promise<boolean> {
-    const { context, state } = this
-    if (state.current.seq === 0 && seq > NEW_DEVICE_LOOKBACK) {
-      const [entry] = (await this.#page(seq - NEW_DEVICE_LOOKBACK, 1)).messages
-      if (entry && entry.seq < seq && Date.parse(entry.createdAt) < context.registration.since)
-        await state.update(readUpTo(entry))
-    }
+    const { state } = this
+    if (state.current.seq === 0 && seq > 2) await this.#skipEarlier(seq)
     const { loss } = state.current
     if (state.current.seq < seq - 1) await this.#read(() => state.current.loss?.until === loss?.until, seq - 1)
     return state.current.loss?.until === loss?.until
+  }
+
+  /** Skips the entries before `end` that are older than the device, with a gap if there were messages among them. */
+  async #skipEarlier(end: number): Promise<void> {
+    const { context, state } = this
+    const isEarlier = (time: string) => Date.parse(time) < context.registration.since
+    const { messages } = await this.#page(Math.max(0, end - 1 - NEW_DEVICE_LOOKBACK), NEW_DEVICE_LOOKBACK)
+    const entries = messages.filter(entry => entry.seq < end && isEarlier(entry.createdAt))
+    const isMessage = (entry: Entry) =>
+      entry.messageType !== 'commit' &&
+      !isTombstone(state.current, entry) &&
+      !parseHeader(bytesOf(entry.ciphertext))?.isProposal
+    const [last, message] = [entries.at(-1), entries.findLast(isMessage)]
+    // The messages may be further back, or have expired.
+    const until = message?.createdAt ?? this.#lastMessageAt
+    const gap = until !== undefined && isEarlier(until) && missedEarlier(message?.seq ?? last?.seq ?? end - 1, until)
+    if (last || gap) await state.update(last && readUpTo(last), gap)
   }
 
   /** Brings the gaps of withheld messages up to date, and wakes the task when the next one is due. */

@@ -5,9 +5,11 @@ import { bytesOf } from '../base/json.js'
 import { messageIdOf, type Loss } from '../mls/header.js'
 import { both } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
+import { forgetCoverage } from '../state/coverage.js'
 import { dropGroup, keepReaders, readersOf, repairBy } from '../state/epochs.js'
 import { missed, whileMember } from '../state/gaps.js'
 import { patchPosition, type Patch } from '../state/patch.js'
+import { profileHashIn } from '../state/profiles.js'
 import type { Item, Mark, Noticed, Queued, Snapshot } from '../state/snapshot.js'
 import { rosterIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
@@ -195,13 +197,14 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, se
       position: 0,
       allowMissing: true,
     })
-    const changes: typeof redo = [
-      { ...again(), kind: 'create', name: before.info.name, dids: dids.splice(0, ADDED_AT_ONCE) },
-    ]
+    // A name without the rest of the profile would replace the profile that other members have.
+    const name = before.rosterLog ? '' : before.info.name
+    const changes: typeof redo = [{ ...again(), kind: 'create', name, dids: dids.splice(0, ADDED_AT_ONCE) }]
     while (dids.length > 0) changes.push({ ...again(), kind: 'add', dids: dids.splice(0, ADDED_AT_ONCE) })
     redo.unshift(...changes)
   }
-  return { journal: kept, redo }
+  const profileHash = profileHashIn(before, self)
+  return { journal: kept, redo: redo.map(change => (change.kind === 'create' ? { ...change, profileHash } : change)) }
 }
 
 /**
@@ -262,6 +265,7 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
   return [
     keepsGroup ? (group.hasProposals || !epochStart) && repairBy('rejoin') : dropGroup(before),
     keepReaders(before),
+    forgetCoverage(state.current, forkSeq + 1),
     !keepsGroup && forgetEpochs(state.current),
     !keepsGroup && state.current.info.status === 'active' && membership.joining(),
     accepted && membership.consentLost(true),

@@ -6,9 +6,16 @@ import type { CommitOptions, Group, Leaf } from '../mls/engine.js'
 import { ASK_PROFILE, encodeProtection } from '../mls/header.js'
 import type { Policy } from '../model/types.js'
 import { accountsOf, amend, both, encodeCharter, may, minus, union, type Charter } from '../protection/extension.js'
-import { decodeProfile, encodeProfile, NO_PROFILE, sealProfile, type EncodedProfile } from '../protection/profile.js'
+import {
+  decodeProfile,
+  encodeChangedProfile,
+  NO_PROFILE,
+  sealProfile,
+  type EncodedProfile,
+} from '../protection/profile.js'
 import { unprovenAmong } from '../protection/roster.js'
 import { listedIn } from '../state/info.js'
+import { shownProfile } from '../state/profiles.js'
 import type { Queued } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
@@ -130,7 +137,8 @@ export class Amendments {
 
   /** Returns the profile that other devices have asked for, or that the group has lost when it was created again. */
   get answer(): Amendment | undefined {
-    const { askedForProfile, profile: shown, nextProfile } = this.state.current
+    const { askedForProfile, nextProfile } = this.state.current
+    const shown = this.#shown
     const charter = this.guard.charter()
     if (!charter || !shown?.hash) return undefined
     const isLost = charter.profileHash === '' && !nextProfile && may(charter, this.context.signer.did, 'profile')
@@ -145,9 +153,9 @@ export class Amendments {
     if (!charter) throw notProtected('only a protected conversation has roles and a profile that can change')
     if (profile) {
       this.requireRight(group, 'profile')
-      const old = decodeProfile(this.state.current.profile ?? NO_PROFILE)
+      const old = decodeProfile(this.#shown ?? NO_PROFILE)
       const { name = old.name, description = old.description, picture = old.picture } = profile
-      return { profile: encodeProfile({ name, description, picture: picture ?? undefined }) }
+      return { profile: encodeChangedProfile({ name, description, picture: picture ?? undefined }) }
     }
     if (!charter.admins.includes(did)) throw notAuthorized('only an admin can change the roles')
     if (appoint !== undefined && !charter.members.includes(appoint))
@@ -173,8 +181,12 @@ export class Amendments {
   }
 
   #profile(charter: Charter): EncodedProfile | undefined {
-    const { profile } = this.state.current
+    const profile = this.#shown
     return charter.profileHash === '' ? NO_PROFILE : profile?.hash === charter.profileHash ? profile : undefined
+  }
+
+  get #shown(): EncodedProfile | undefined {
+    return shownProfile(this.state.current, this.context.signer.did)
   }
 
   get #serverValidates(): boolean {

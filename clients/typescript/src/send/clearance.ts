@@ -10,12 +10,15 @@ import type { Guard } from '../trust/guard.js'
 /** How long a change waits for the lookups that can confirm a member, and otherwise for a bookmark or a removal. */
 const LOOKUP_PATIENCE_MS = 30_000
 const PROOF_PATIENCE_MS = 5000
+/** How long a change of the profile waits for a member to pass the current one on. */
+const PROFILE_PATIENCE_MS = 15_000
 
 export type Purpose = Parameters<Guard['objection']>[0]
 
 /** Checks a change against the roster before it is encrypted. */
 export class Clearance {
   #doubtSince?: number
+  #awaited?: { change: Queued; until: number }
 
   constructor(
     private readonly state: State,
@@ -42,6 +45,15 @@ export class Clearance {
     if (!isOvertaken && (wait <= 0 || !isNeverPlain(this.state.current))) throw objection
     this.task.wakeWithin(isOvertaken ? 0 : wait)
     return false
+  }
+
+  /** Wakes the task when the change has waited long enough for the profile, and then throws. */
+  awaitProfile(change: Queued): void {
+    if (this.#awaited?.change !== change) this.#awaited = { change, until: performance.now() + PROFILE_PATIENCE_MS }
+    const wait = this.#awaited.until - performance.now()
+    if (wait > 0) return this.task.wakeWithin(wait)
+    const cure = 'try again when another member has been online, or set name, description and picture together'
+    throw new CatbirdError('ProfileMissing', `this device lacks the current profile: ${cure}`)
   }
 
   /** Returns the accounts of an addition that nobody has removed since. It throws if the caller cannot know of that. */

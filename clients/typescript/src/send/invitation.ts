@@ -80,7 +80,8 @@ export class Invitation {
     const { did } = this.context.signer
     const { view } = listed
     const isOpen = this.#isOpen(listed) // The user may have accepted while the preview was fetched.
-    const { seq, anchor, info, acceptedUntil, profile } = current
+    const { seq, anchor, info, acceptedUntil } = current
+    const profile = current.profile ?? (view.protected ? current.spareProfile : undefined)
     // If the log has gone back, the invitation only repeats an addition that a restore has lost.
     const wentBack =
       view.lastSeq < seq || (preview.seq ?? Infinity) <= seq || view.createdAt > (anchor ?? view).createdAt

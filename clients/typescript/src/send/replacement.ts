@@ -3,13 +3,24 @@ import { ignore, toError } from '../base/errors.js'
 import type { Change } from '../model/types.js'
 import { both, minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
-import type { Queued } from '../state/snapshot.js'
+import { lacksProfile, profileHashIn } from '../state/profiles.js'
+import type { Queued, Snapshot } from '../state/snapshot.js'
 import { basisOf, isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import * as membership from '../state/membership.js'
 
 const MAX_ADDED_AT_ONCE = 50
+
+/**
+ * Returns the hash of a profile that the device lacks. One that has never joined makes a hash up, so that the members
+ * keep showing the profile that they have.
+ */
+function lackedHash(snapshot: Snapshot, self: string): string | undefined {
+  const { group, profile, info } = snapshot
+  if (!group && !profile && info.directWith === undefined) return randomId() + randomId()
+  return lacksProfile(snapshot, self) ? profileHashIn(snapshot, self) : undefined
+}
 
 /** Creates the successor, links it, and adds the members. They come last, so that a caller who loses the race has invited nobody. */
 export async function replace(
@@ -35,7 +46,7 @@ export async function replace(
     protect,
     directWith,
     replaces: state.id,
-    ...(protect && { description, picture, policy }),
+    ...(protect && { description, picture, policy, profileHash: lackedHash(state.current, context.signer.did) }),
   })
   const link = () => context.api.call('replaceConvo', { convoId: state.id, newConvoId: successor, idempotencyKey: id })
   try {

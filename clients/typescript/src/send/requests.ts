@@ -4,22 +4,32 @@ import type { Task } from '../base/async.js'
 import { randomId, toBase64 } from '../base/bytes.js'
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { concat } from '../base/tls.js'
+import { meaningOf } from '../content/meaning.js'
 import { reportTag } from '../content/mimi.js'
 import type { Commit, CommitOptions, Group, Leaf } from '../mls/engine.js'
-import { encodeLink, encodeLoss, encodeMessageId, encodeProtection, encodeReportTag } from '../mls/header.js'
+import {
+  encodeLink,
+  encodeLoss,
+  encodeMessageId,
+  encodeProtection,
+  encodeReportTag,
+  encodeSentAgain,
+} from '../mls/header.js'
 import { ACTIONS } from '../model/limits.js'
-import type { Policy, Sending } from '../model/types.js'
-import { both, minus } from '../protection/extension.js'
+import type { Policy, ProfileChange, Sending } from '../model/types.js'
+import { accountsOf, both, minus } from '../protection/extension.js'
 import { admin, open, standingOf } from '../protection/grants.js'
 import { sealLink } from '../protection/link.js'
 import { DIRECT_POLICY } from '../protection/pair.js'
-import { encodeProfile } from '../protection/profile.js'
+import { encodeProfile, type EncodedProfile } from '../protection/profile.js'
 import { hasStarted } from '../protection/roster.js'
 import { NO_LOG } from '../protection/rosterlog.js'
 import type { Joiner } from '../receive/joiner.js'
+import { settleLacked } from '../state/delivery.js'
 import { keysUsed, readersOf } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import type { Outbox } from '../state/outbox.js'
+import { lacksProfile } from '../state/profiles.js'
 import { isRotationDue } from '../state/rotation.js'
 import type { Pending, Queued } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
@@ -29,6 +39,7 @@ import { linkFor } from '../state/trail.js'
 import { isWithdrawn, secondsLeft } from '../state/typed.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
+import { isWorthSending, nextToSendAgain } from './again.js'
 import type { Amendment, Amendments } from './amendments.js'
 import { Clearance, type Purpose } from './clearance.js'
 import type { Latecomers } from './latecomers.js'
@@ -71,7 +82,7 @@ export class Requests {
   }
 
   /** Prepares the message, or a commit that must come before it. Returns false if it has to wait for a lookup. */
-  async send(group: Group, change: Of<'send' | 'resend'>): Promise<boolean> {
+  async send(group: Group, change: Of<'send' | 'resend' | 'sendAgain'>): Promise<boolean> {
     const { state } = this
     const { outbox } = this.parts
     if (change.kind === 'resend' && (await this.#dropIfErased(change))) return true
@@ -86,9 +97,8 @@ export class Requests {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members now')
       await outbox.finish(change, [], change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
     } else if (await this.#isProven(group, 'message')) {
-      await (change.kind === 'send'
-        ? this.#encrypt(group, change, change.data, change.typed)
-        : this.#repeat(group, change))
+      if (change.kind === 'send') await this.#encrypt(group, change, change.data, change.typed)
+      else await (change.kind === 'resend' ? this.#repeat(group, change) : this.#sendAgain(group, change))
     } else {
       return state.current.pending !== undefined
     }
@@ -103,7 +113,6 @@ export class Requests {
   async create(change: Of<'create'>): Promise<void> {
     const { api, engine, protection, signer } = this.context
     const { amendments } = this.parts
-    const { profile: known } = this.state.current
     const initialMembers = this.#clearance.stillWanted(change).filter(did => did !== signer.did)
     const { directWith = change.directWith } = this.state.current.info
     await this.state.ensure(membership.direct(directWith))
@@ -117,7 +126,7 @@ export class Requests {
     // A conversation that is created again, or replaces a plain one, may still have older devices to add.
     const prefers = protection !== 'off' && change.protect !== false && !change.lostAt && group.canProtect === true
     const protect = insists || (prefers && messages.every(message => engine.supportsProtection?.(message)))
-    const profile = protect ? (known ?? encodeProfile({ ...change, description: change.description ?? '' })) : undefined
+    const profile = protect ? this.#firstProfile(change) : undefined
     const others = {
       added: initialMembers,
       withLeaf: hashes.map(({ did }) => did),
@@ -205,9 +214,27 @@ export class Requests {
     if (roster.departed(group).length > 0) await this.#commit(group, remove)
     else if (!group.extension && (await this.upgrade(group)) === 0) return true
     else if (!change.profile) await this.#changeRoles(group, remove, change)
+    else if (this.#wouldErase(change.profile)) await this.#awaitProfile(group, change)
     else if ((await this.#clearReaders(group)) && (await this.#isProven(group, 'message')))
       await this.#commit(group, [], change, amendments.configure(group, change))
     return this.state.current.pending !== undefined
+  }
+
+  #wouldErase({ name, description, picture }: ProfileChange): boolean {
+    return [name, description, picture].includes(undefined) && lacksProfile(this.state.current, this.context.signer.did)
+  }
+
+  async #awaitProfile(group: Group, change: Queued): Promise<void> {
+    this.parts.amendments.requireRight(group, 'profile')
+    if (this.mustAskForProfile) await this.updateKeys(group)
+    else this.#clearance.awaitProfile(change)
+  }
+
+  /** A device that lacks the profile sets only its hash. The members who have it then pass it on. */
+  #firstProfile({ name, description = '', picture, profileHash: hash }: Of<'create'>): EncodedProfile {
+    const { profile, spareProfile } = this.state.current
+    if (hash === undefined) return profile ?? encodeProfile({ name, description, picture })
+    return [profile, spareProfile].find(known => known?.hash === hash) ?? { hash, bytes: new Uint8Array() }
   }
 
   /** What the change takes away counts at once, whatever the server answers. */
@@ -273,7 +300,33 @@ export class Requests {
     await this.#encrypt(group, change, item.data, item.typed && { ...item.sending, expiresIn })
   }
 
-  async #encrypt(group: Group, change: Queued, data: Uint8Array, sending?: Sending): Promise<void> {
+  /** Prepares the next message, or finishes the change. Devices that have the message recognize it by its id. */
+  async #sendAgain(group: Group, change: Of<'sendAgain'>): Promise<void> {
+    const { context, state } = this
+    const position = await nextToSendAgain(context, state, change.end)
+    if (position === undefined)
+      return void (await this.parts.outbox.finish(change, settleLacked(state.current, change.end)))
+    if (!group.peers.some(leaf => leaf.did === state.current.info.directWith))
+      throw new CatbirdError('NoKeyPackages', 'the other account has no device in the conversation')
+    const item = await state.readMessage(position)
+    // A request may have run in the meantime.
+    if (!isWorthSending(state, item, position, context.signer.did) || this.parts.guard.objection('message')) return
+    const { kind, expiresAt } = meaningOf(item, 0)
+    const expiresIn = expiresAt === undefined ? undefined : Math.ceil((Date.parse(expiresAt) - state.now()) / 1000)
+    const sentAt = item.firstSent ?? Date.parse(item.createdAt)
+    // New devices of release 0.3 drop a message with the time of its original, so only a disappearing one has it.
+    const id = encodeMessageId(item.id ?? change.key, expiresIn === undefined ? undefined : sentAt, sentAt)
+    const sending = item.typed && { attachments: item.sending?.attachments, silent: kind === 'edit', expiresIn }
+    await this.#encrypt(group, change, item.data, sending, { position, header: concat([id, encodeSentAgain()]) })
+  }
+
+  async #encrypt(
+    group: Group,
+    change: Queued,
+    data: Uint8Array,
+    sending?: Sending,
+    again?: { position: number; header: Uint8Array },
+  ): Promise<void> {
     const { key, lostAt, mayRepeatSince } = change
     if (!this.parts.outbox.find(key)) return // The user has deleted it in the meantime.
     const content = { sender: this.context.signer.did, data, typed: sending && (true as const), createdAt: '' }
@@ -281,7 +334,7 @@ export class Requests {
     const { group: after, message } = await group.encrypt(
       data,
       concat([
-        encodeMessageId(key, lostAt ? Date.parse(lostAt) : undefined, mayRepeatSince),
+        again?.header ?? encodeMessageId(key, lostAt ? Date.parse(lostAt) : undefined, mayRepeatSince),
         encodeProtection({ confirms: this.parts.guard.confirms }),
         link ? encodeLink(await sealLink(group, link)) : [],
         sending ? encodeReportTag(reportTag(data)) : [],
@@ -289,7 +342,12 @@ export class Requests {
     )
     const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId(), sending } as const
     const missed = this.parts.roster.leafless(group)
-    const pending = { request, message, completes: key, ...(missed.length > 0 && { missedBy: missed }) }
+    const partly = minus(accountsOf(this.parts.roster.absent(group)), [this.context.signer.did, ...missed])
+    const pending: Pending = {
+      ...{ request, message, completes: key, position: again?.position },
+      ...(missed.length > 0 && { missedBy: missed }),
+      ...(partly.length > 0 && { partlyMissedBy: partly }),
+    }
     // The message's key is used up, whether or not the server stores the message.
     await this.state.update(keysUsed(after), numbered, queue.stage(pending), this.parts.guard.noteEncryption())
   }

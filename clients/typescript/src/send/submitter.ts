@@ -95,8 +95,9 @@ export class Submitter {
     const ciphertext = { $bytes: message }
     const input = { convoId: this.state.id, epoch, idempotencyKey, ciphertext }
     const sending = request.method === 'send' ? request.sending : undefined
+    const kind = this.outbox.find(completes)?.kind
     const { seq, receivedAt: createdAt } = await (sending
-      ? this.#sendTyped(input, sending, this.outbox.find(completes)?.kind === 'resend')
+      ? this.#sendTyped(input, sending, kind === 'resend' || kind === 'sendAgain')
       : api.call('sendMessage', input, 1))
     this.log.notify(seq, { seq, epoch, createdAt, sender: signer.did, messageType: 'app', ciphertext })
     return { stored: { seq, createdAt } }

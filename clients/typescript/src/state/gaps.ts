@@ -3,7 +3,7 @@ import type { Gap } from '../model/types.js'
 import { patchMessages, patchTrails, type Patch } from './patch.js'
 import type { Mark } from './snapshot.js'
 
-const MAX_GAPS = 100
+export const MAX_GAPS = 100
 
 export const gapId = ({ reason, position, sender }: Pick<Gap, 'reason' | 'position' | 'sender'>) =>
   `gap/${reason}/${String(position)}${sender === undefined ? '' : `/${sender}`}`
@@ -13,6 +13,10 @@ export const missed = (reason: Gap['reason'], ...ranges: { fromSeq: number; toSe
   patchMessages({ missing: ranges.map(({ fromSeq, toSeq }) => ({ reason, fromSeq, toSeq })) }),
   patchTrails({ heard: undefined }),
 ]
+
+/** Records that messages up to this entry were sent before the device existed. The first entry is always a commit. */
+export const missedEarlier = (toSeq: number, until: string) =>
+  patchMessages({ missing: [{ reason: 'newDevice', fromSeq: Math.min(2, toSeq), toSeq, until }] })
 
 export const missedEntry = (reason: Gap['reason'], { seq }: Mark) => missed(reason, { fromSeq: seq, toSeq: seq })
 

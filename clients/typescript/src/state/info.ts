@@ -1,17 +1,19 @@
 // Derives what an app sees of a conversation's members, roles and profile.
+import { nameOf } from '../account/lookups.js'
 import type { ConversationInfo, Unconfirmed } from '../model/types.js'
 import { both, charterOf, minus, type Standing } from '../protection/extension.js'
 import { fromLists, membersIn, standingOf, toLists } from '../protection/grants.js'
 import { strangersIn } from '../protection/pair.js'
 import { decodeProfile } from '../protection/profile.js'
 import { hasStarted, unconfirmedIn } from '../protection/roster.js'
+import { lacksProfile, shownProfile } from './profiles.js'
 import type { Queued, Snapshot } from './snapshot.js'
 import { hasBasis, isNeverPlain, leaflessIn, rosterIn } from './standing.js'
 
 /** Returns the accounts that the server has last listed. */
 export const listedIn = ({ listed, info }: Snapshot) => listed ?? info.members
 
-const SOURCES = ['creator', 'guarded', 'rosterLog', 'offer', 'vouched', 'profile'] as const
+const SOURCES = ['creator', 'guarded', 'rosterLog', 'offer', 'vouched', 'profile', 'spareProfile', 'unlisted'] as const
 
 /** Most updates are messages, which change nothing that deriveInfo reads. */
 export const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) =>
@@ -30,11 +32,13 @@ export function deriveInfo(
   listed: string[],
   self: string,
 ): Partial<ConversationInfo> {
-  const { info, creator, profile } = next
+  const { info, creator, unlisted = [] } = next
+  const profile = shownProfile(next, self)
   const { members, ...roles } = standingIn(next, listed, self)
   const admins = both(roles.admins ?? [], members)
   const unconfirmed = doubtsIn(next, members, self)
-  const unreachable = next.group ? leaflessIn(next.group.peers, members, self) : []
+  const peers = next.group?.peers.filter(leaf => !unlisted.includes(nameOf(leaf)))
+  const unreachable = peers ? leaflessIn(peers, members, self) : []
   const { directWith } = info
   const pair = directWith !== undefined && {
     direct: minus(members, [self, directWith]).length + strangersIn(next.group, directWith, self).length === 0,
@@ -47,13 +51,14 @@ export function deriveInfo(
     policy: roles.policy,
     unconfirmed,
     unreachable: unreachable.length > 0 ? unreachable : undefined,
+    profileMissing: lacksProfile(next, self) || undefined,
     ...pair,
   }
   const differs = ([name, value]: [string, unknown]) =>
     JSON.stringify(value) !== JSON.stringify(info[name as keyof ConversationInfo])
   return {
     ...Object.fromEntries(Object.entries(derived).filter(differs)),
-    ...(profile && profile.hash !== before.profile?.hash && decodeProfile(profile)),
+    ...(profile && profile.hash !== shownProfile(before, self)?.hash && decodeProfile(profile)),
   }
 }
 

@@ -27,6 +27,9 @@ const LARGE = [
   'offer',
   'vouched',
   'nextProfile',
+  'spareProfile',
+  'imported',
+  'unlisted',
   'observed',
   'profile',
 ] as const

@@ -30,6 +30,10 @@ export const listed = ({ info }: Snapshot, members: string[]): Patch => [
   info.status === 'removed' && joining(),
 ]
 
+/** The server's list lacks the devices of these leaves. */
+export const unlisted = (before: Snapshot, names: string[]): Patch =>
+  names.join() === (before.unlisted ?? []).join() ? [] : patchMembership({ unlisted: names })
+
 /** This device has created the conversation. A protected one has its name in the profile instead. */
 export const created = (self: string, others: string[], name?: string) =>
   patchMembership({

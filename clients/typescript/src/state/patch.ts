@@ -1,7 +1,7 @@
 // A patch is the only way to change a snapshot. Each function here makes patches for one group of fields, and only
 // the folder that owns the group may import it. Other folders get finished patches from the owner, and combine them.
 import type { ConversationInfo, Gap } from '../model/types.js'
-import type { Evidence, Keys, Membership, Position, Queue, Snapshot, Trails } from './snapshot.js'
+import type { Evidence, Keys, Membership, Messages, Position, Queue, Snapshot, Trails } from './snapshot.js'
 
 declare const opaque: unique symbol
 
@@ -31,7 +31,7 @@ export const patchTrails: Patcher<keyof Trails> = seal
 export const patchQueue: Patcher<keyof Queue> = seal
 export const patchEvidence: Patcher<keyof Evidence, 'held'> = seal
 export const patchMembership: Patcher<keyof Membership, ListedInfo | LinkedInfo> = seal
-export const patchMessages: Patcher<'missing', 'messageCount' | 'gaps'> = seal
+export const patchMessages: Patcher<keyof Messages | 'missing', 'messageCount' | 'gaps'> = seal
 
 const isList = (patch: Patch) => Array.isArray(patch)
 

@@ -3,7 +3,7 @@ import type { Request } from '../api/api.js'
 import type { ErrorData } from '../base/errors.js'
 import type { DeviceKey, Group } from '../mls/engine.js'
 import type { Loss } from '../mls/header.js'
-import type { Change, ConversationInfo, Sending, StoredMessage } from '../model/types.js'
+import type { Change, ConversationInfo, Covered, Sending, StoredMessage } from '../model/types.js'
 import type { Grant } from '../protection/grants.js'
 import type { Offer } from '../protection/offer.js'
 import type { EncodedProfile } from '../protection/profile.js'
@@ -58,6 +58,9 @@ export interface Pending {
   signedAt?: number
   /** For a message, the members who cannot read it. */
   missedBy?: string[]
+  partlyMissedBy?: string[]
+  /** For sendAgain(), the position of the message. */
+  position?: number
 }
 
 /** Identifies an entry of the log, even after a restore, when the server uses its seq again. */
@@ -194,6 +197,8 @@ export interface Evidence {
   profile?: EncodedProfile
   /** The profile of the group's state, until the roster allows showing it. */
   nextProfile?: EncodedProfile
+  /** The profile from an archive or the predecessor. It counts as the group's only if their hashes agree. */
+  spareProfile?: EncodedProfile
   /** Whether another device has asked for the profile, and nobody has answered. */
   askedForProfile?: boolean
 }
@@ -204,6 +209,8 @@ export interface Membership {
   creator?: string
   /** The accounts that the server lists, unless they are `info.members`. Set `info.members` in a patch to change it. */
   listed?: string[]
+  /** The leaves of devices that the server no longer lists. The next sender removes them. */
+  unlisted?: string[]
   /** The successor that the device has followed. It stays when the server takes the link back. */
   successor?: string
   /** The joinedAt of the membership that this device has left. */
@@ -218,9 +225,26 @@ export interface Membership {
   locked?: boolean
 }
 
+/** The account's messages that the other account of a direct conversation may lack, by their positions. */
+export interface Delivery {
+  /** The first one since the other account's last message. */
+  unanswered?: number
+  /** Those that were unanswered when a new device of that account joined. */
+  lacked: [start: number, end: number][]
+  /** Rises when a message was sent again, so that timelines read its `missedBy` again. */
+  sentAgain: number
+}
+
+/** What follows from the stored and imported messages. `state/` owns it: see coverage and delivery. */
+export interface Messages {
+  /** The parts of the log that archives have filled. */
+  imported?: readonly Covered[]
+  delivery?: Delivery
+}
+
 /** Everything about a conversation except its messages. Only a Patch changes it, and each update is atomic. */
 export type Snapshot = Readonly<
-  Position & Keys & Trails & Queue & Evidence & Membership & { info: Readonly<ConversationInfo> }
+  Position & Keys & Trails & Queue & Evidence & Membership & Messages & { info: Readonly<ConversationInfo> }
 >
 
 export function emptySnapshot(id: string): Snapshot {

@@ -5,11 +5,14 @@ import type { Group } from '../mls/engine.js'
 import type { ConversationInfo, Summary } from '../model/types.js'
 import { decodeProfile } from '../protection/profile.js'
 import { Parts } from '../store/parts.js'
+import { unfilled } from './coverage.js'
+import { noteAnswer, settleLacked } from './delivery.js'
 import { addGap } from './gaps.js'
 import { affectsInfo, deriveInfo, listedIn } from './info.js'
 import { decodeGroup, fromParts, toParts, WHOLE_GROUP } from './layout.js'
 import { Mailbox } from './mailbox.js'
 import { fieldsOf, patchMessages, type Fields, type Patch } from './patch.js'
+import { shownProfile } from './profiles.js'
 import { emptySnapshot, type Item, type Snapshot } from './snapshot.js'
 import { isUndecided, shownInfo } from './standing.js'
 import { noteDeletion } from './trail.js'
@@ -62,7 +65,8 @@ export class State {
     if (!parts) return
     const { snapshot, group } = fromParts(this.id, parts)
     const loaded = { ...snapshot, group: group && this.#decode(group) }
-    const { info, profile } = loaded
+    const { info } = loaded
+    const profile = shownProfile(loaded, this.context.signer.did)
     const derived = deriveInfo(loaded, loaded, listedIn(loaded), this.context.signer.did)
     this.#current = { ...loaded, info: { ...info, ...derived, ...(profile && decodeProfile(profile)) } }
     this.#stored = this.#current
@@ -88,7 +92,7 @@ export class State {
   async #write({ missing = [], ...patch }: Fields): Promise<void> {
     this.mailbox.checkWriter()
     const position = this.current.info.messageCount
-    const gaps = missing.map(range => ({ ...range, position }))
+    const gaps = missing.flatMap(range => unfilled({ ...range, position }, this.current.imported))
     const before = this.current
     const { members: listed = listedIn(before), ...given } = patch.info ?? {}
     const next = {
@@ -134,7 +138,8 @@ export class State {
     this.watcher?.written(messageCount, message)
     await this.context.records.set(`message/${this.id}/${messageCount}`, message)
     const deletion = noteDeletion(this.current, message, this.context.signer.did)
-    return [patchMessages({ info: { messageCount: messageCount + 1 } }), deletion]
+    const answer = noteAnswer(this.current, message, this.context.signer.did)
+    return [patchMessages({ info: { messageCount: messageCount + 1 } }), deletion, answer]
   }
 
   readMessage(position: number): Promise<Item> {
@@ -149,6 +154,14 @@ export class State {
       if (message.repeatable && why === 'deleted') await this.onOwnDeleted?.(position)
       await this.context.records.set(`message/${this.id}/${position}`, this.#erased(message, why))
     })
+  }
+
+  /** Notes that the other account of a direct conversation has got a message after all. The caller stores the patch. */
+  async noteSentAgain(position: number): Promise<Patch> {
+    this.mailbox.checkWriter()
+    const { missedBy, partlyMissedBy, ...message } = await this.readMessage(position)
+    if (missedBy ?? partlyMissedBy) await this.context.records.set(`message/${this.id}/${position}`, message)
+    return settleLacked(this.current, position + 1)
   }
 
   #erased(message: Item, erased: Item['erased']): Item {

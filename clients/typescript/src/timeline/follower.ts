@@ -2,6 +2,7 @@ import type { Context } from '../account/context.js'
 import { Task } from '../base/async.js'
 import type { StateView } from '../state/state.js'
 import { BATCH, History } from './history.js'
+import { countToSendAgain } from './lacked.js'
 import { Cache } from './rows.js'
 import { lastMessageOf } from './view.js'
 
@@ -168,6 +169,7 @@ export class Follower {
     const lastMessage = await lastMessageOf(history)
     history.state.summarize({
       lastMessage,
+      toSendAgain: await countToSendAgain(history),
       unread: history.chain().reduce((sum, owner) => sum + owner.rows.progress.reading.count, 0),
       ...(activeAt > 0 && { activeAt: new Date(activeAt).toISOString() }),
     })

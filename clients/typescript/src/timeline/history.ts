@@ -2,14 +2,14 @@ import type { Context } from '../account/context.js'
 import { randomId } from '../base/bytes.js'
 import type { Source } from '../content/fold.js'
 import type { Gap } from '../model/types.js'
-import { gapId } from '../state/gaps.js'
+import { addGap, gapId } from '../state/gaps.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
 import { Contents, type Erasure } from './contents.js'
 import { add, expire, factOf, type Fact } from './indexer.js'
 import { membersIn, membersOnTheWay } from './members.js'
-import { MAIN, Rows, type Cache, type EventRow } from './rows.js'
-import type { Range, Run } from './runs.js'
+import { MAIN, Rows, type Cache, type EventRow, type Found } from './rows.js'
+import { placeGap, rangesOf, type Range, type Run } from './runs.js'
 import { adopt, type Reading } from './unread.js'
 
 /** The number of messages that one step handles. */
@@ -26,7 +26,7 @@ export interface Progress {
   position: number
   /** The pages of imported messages: the first that exists, the next to index, and the next to write. */
   imports: { first: number; next: number; end: number; messages: number }
-  /** The imported messages, oldest first. */
+  /** The imported messages and the stored ones among them, oldest first. */
   runs: Run[]
   reading: Reading
   activeAt: number
@@ -68,6 +68,8 @@ export class History {
   #unsaved = 0
   /** The ids of the closed gaps whose rows are hidden. */
   #closed: readonly string[] = []
+  /** The imports that the rows of gaps reflect. */
+  #imported: Snapshot['imported']
 
   constructor(
     private readonly context: Context,
@@ -107,7 +109,7 @@ export class History {
 
   /** What the timeline shows, oldest first. */
   get ranges(): Range[] {
-    return [...this.rows.progress.runs, { list: MAIN }]
+    return rangesOf(this.rows.progress.runs)
   }
 
   /** Returns this conversation and its predecessors, newest first. Both sides of a link must agree. */
@@ -150,7 +152,10 @@ export class History {
       membersChanged ||
       snapshot.outbox !== before.outbox ||
       snapshot.failed !== before.failed ||
-      (['messageCount', 'gaps', 'replaces', 'replacedBy'] as const).some(name => info[name] !== before.info[name])
+      snapshot.delivery !== before.delivery ||
+      (['messageCount', 'gaps', 'replaces', 'replacedBy', 'unreachable', 'status'] as const).some(
+        name => info[name] !== before.info[name],
+      )
     this.changed ||= isNews
     return isNews || this.counted !== undefined
   }
@@ -242,7 +247,7 @@ export class History {
     this.touch()
   }
 
-  async #indexStored({ info, closedGaps = [] }: Snapshot): Promise<boolean> {
+  async #indexStored({ info, imported, closedGaps = [] }: Snapshot): Promise<boolean> {
     const { progress } = this.rows
     const facts: Fact[] = []
     for (let at = progress.position; at < info.messageCount && facts.length < BATCH; at++)
@@ -255,8 +260,12 @@ export class History {
     }
     if (progress.position < info.messageCount) return false
     await this.#addEvents(info.gaps, this.#now())
-    for (const id of closedGaps) if (!this.#closed.includes(id)) await this.#closeGap(id)
-    this.#closed = closedGaps
+    // A new gap can have the id of a closed one.
+    const closed = closedGaps.filter(id => !info.gaps.some(gap => gapId(gap) === id))
+    for (const id of closed) if (!this.#closed.includes(id)) await this.#closeGap(id)
+    this.#closed = closed
+    if (imported !== this.#imported) for (const gap of info.gaps) await this.#updateGap(gap, info.gaps)
+    this.#imported = imported
     return true
   }
 
@@ -271,22 +280,27 @@ export class History {
   async #addEvents(gaps: Gap[], at: string): Promise<void> {
     const { position, cleared } = this.rows.progress
     for (const gap of gaps)
-      if (gap.position === position && !cleared?.gaps.includes(gapVersion(gap))) await this.#addGap(gap, at)
+      if (gap.position === position && !cleared?.gaps.includes(gapVersion(gap))) await this.#updateGap(gap, gaps, at)
     for (let note; (note = this.#notes[0]) && note.position <= position; this.#notes.shift()) {
       if ('members' in note) this.#addMembers(note.members, note.at)
       else this.#addEvent({ kind: 'device', id: randomId(), at: note.at, did: note.did, deviceId: note.deviceId })
     }
   }
 
-  async #addGap(gap: Gap, at: string): Promise<void> {
-    const found = await this.rows.find(gapId(gap))
-    if (!found) this.#addEvent({ kind: 'missing', id: gapId(gap), at, gap })
+  /** Gaps with the same id share a row. With `at`, the row is added if there is none. */
+  async #updateGap(gap: Gap, gaps: Gap[], at?: string): Promise<void> {
+    const id = gapId(gap)
+    const [merged = gap] = gaps.filter(other => gapId(other) === id).reduce(addGap, [])
+    const known = await this.rows.find(id)
+    const found: Found | undefined =
+      known ?? (at === undefined ? at : this.rows.append(MAIN, { kind: 'missing', id, at, gap: merged }))
     if (found?.row.kind !== 'missing') return
-    const known = found.row.gap
-    const merged = { ...gap, fromSeq: Math.min(known.fromSeq, gap.fromSeq), toSeq: Math.max(known.toSeq, gap.toSeq) }
-    if (gapVersion(merged) === gapVersion(known) && !found.row.closed) return
-    this.rows.put({ ...found, row: { kind: 'missing', id: found.row.id, at: found.row.at, gap: merged } })
-    this.touch(false)
+    const isSame = known && gapVersion(merged) === gapVersion(found.row.gap) && !found.row.closed
+    if (isSame && at !== undefined) return
+    const updated = { ...found, row: { kind: 'missing', id, at: found.row.at, gap: merged } as const }
+    if (!isSame) this.rows.put(updated)
+    const isMoved = await placeGap(this.rows, updated)
+    if (isMoved || !isSame) this.touch(isMoved || !known)
   }
 
   /** The first list of members causes no entries, and neither do those whom replace() brings along. */

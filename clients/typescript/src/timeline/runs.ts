@@ -1,8 +1,12 @@
-// Keeps imported messages in the order of time, whichever archive brings them first.
-import type { Rows } from './rows.js'
+// Gives imported messages their place by time, among each other and among the stored ones. No row ever moves: the
+// timeline is a sequence of ranges of lists.
+import { randomId } from '../base/bytes.js'
+import { MAIN, PAGE_ROWS, type EventRow, type Found, type Rows } from './rows.js'
 
-/** Beyond this number of runs, a message is added to the end of an existing list. */
-const MAX_RUNS = 32
+/** Beyond this number of runs, a message follows the one that was imported last. */
+const MAX_RUNS = 512
+/** Stores of release 0.3 have further lists of imported messages. */
+const IMPORTED = 'imported'
 
 /** A range of a list. Without `to`, it includes the rows that are added later. */
 export interface Range {
@@ -11,41 +15,91 @@ export interface Range {
   to?: number
 }
 
-/** A range of imported messages, with the time of the first one. */
+/** A range with the time of its first row. */
 export interface Run extends Range {
   since: number
 }
 
-/** Returns the list to which a message with this time must be added. To make room for it, a run may be split. */
-export async function listFor(rows: Rows<{ runs: Run[] }>, time: number): Promise<string> {
+type Index = Rows<{ runs: Run[] }>
+
+/** The rows of the main list that come after all imported ones. */
+const tailOf = (runs: Run[]) => ({ list: MAIN, from: runs.findLast(({ list }) => list === MAIN)?.to ?? 0 })
+
+/** Returns what the timeline shows, oldest first. */
+export const rangesOf = (runs: Run[]): Range[] => [...runs, tailOf(runs)]
+
+export const contains = ({ list, from = 0, to = Infinity }: Range, place: { list: string; index: number }) =>
+  list === place.list && from <= place.index && place.index < to
+
+/** Returns the list to which a row with this time must be added. To make room for it, a run may be split. */
+export async function listFor(rows: Index, time: number): Promise<string> {
   const { runs } = rows.progress
+  if (runs.length >= MAX_RUNS) return IMPORTED
+  const tail = tailOf(runs)
+  const to = await firstAfter(rows, tail, time)
+  if (to > tail.from) {
+    const since = Math.min(time, Math.max(await timeAt(rows, MAIN, tail.from), runs.at(-1)?.since ?? 0))
+    runs.push({ ...tail, to, since })
+  }
   const at = runs.findLastIndex(({ since }) => since <= time)
   const run = runs[at]
-  const nearest = run ?? runs[0]
-  if (nearest && runs.length >= MAX_RUNS) return nearest.list
-  const added = { list: `import${String(runs.length)}`, since: time }
   if (run) {
-    const end = run.to ?? rows.count(run.list)
-    const cut = await firstAfter(rows, run, end, time)
-    if (cut === end && run.to === undefined) return run.list
-    if (cut < end) runs.splice(at, 1, { ...run, to: cut }, { ...run, from: cut, since: await timeAt(rows, run, cut) })
+    const cut = await firstAfter(rows, run, time)
+    if (cut < (run.to ?? rows.count(run.list)))
+      runs.splice(at, 1, { ...run, to: cut }, { ...run, from: cut, since: await timeAt(rows, run.list, cut) })
+    else if (run.to === undefined) return run.list
   }
-  runs.splice(at + 1, 0, added)
-  return added.list
+  const from = rows.count(IMPORTED)
+  for (const open of runs) if (open.list === IMPORTED) open.to ??= from
+  runs.splice(at + 1, 0, { list: IMPORTED, from, since: time })
+  return IMPORTED
 }
 
-async function firstAfter(rows: Rows<unknown>, run: Run, end: number, time: number): Promise<number> {
-  if ((await timeAt(rows, run, end - 1)) <= time) return end
-  let [low, high] = [run.from ?? 0, end - 1]
+/** Moves a gap before the imported messages that follow it in the log. Reports whether there were any. */
+export async function placeGap(rows: Index, found: Found<EventRow & { kind: 'missing' }>): Promise<boolean> {
+  const time = await firstImportedAfter(rows, found)
+  if (time === undefined) return false
+  rows.put({ ...found, row: { ...found.row, id: randomId(), closed: true } })
+  rows.append(await listFor(rows, time - 1), { ...found.row, at: new Date(time - 1).toISOString() })
+  return true
+}
+
+async function firstImportedAfter(rows: Index, gap: Found<EventRow & { kind: 'missing' }>) {
+  const ranges = rangesOf(rows.progress.runs)
+  const earlier = ranges.slice(0, ranges.findIndex(range => contains(range, gap)) + 1).reverse()
+  let time: number | undefined
+  for (const [i, { list, from = 0, to = rows.count(list) }] of earlier.entries()) {
+    for await (const { index, row } of rows.walk(list, (i === 0 ? gap.index : to) - 1, -1)) {
+      if (index < from) break
+      if (row.kind !== 'message') continue
+      if (list === MAIN || row.source.seq <= gap.row.gap.toSeq) return time
+      time = Date.parse(row.source.at)
+    }
+  }
+  return time
+}
+
+async function firstAfter(rows: Index, { list, from = 0, to = rows.count(list) }: Range, time: number) {
+  if (from === to || (await timeAt(rows, list, to - 1)) <= time) return to
+  if ((await timeAt(rows, list, from)) > time) return from
+  let [low, high] = [from, to - 1]
   while (low < high) {
     const middle = Math.floor((low + high) / 2)
-    if ((await timeAt(rows, run, middle)) <= time) low = middle + 1
+    if ((await timeAt(rows, list, middle)) <= time) low = middle + 1
     else high = middle
   }
   return low
 }
 
-async function timeAt(rows: Rows<unknown>, { list }: Run, index: number): Promise<number> {
-  const row = await rows.get(list, index)
-  return row.kind === 'message' ? Date.parse(row.source.at) : 0
+/** An event has the time at which the device learned of it, but it is no newer than the next message. */
+async function timeAt(rows: Index, list: string, index: number): Promise<number> {
+  let time = Infinity
+  for (let at = index; at < Math.min(rows.count(list), index + PAGE_ROWS); at++) {
+    const row = await rows.get(list, at)
+    if (row.kind === 'message') return Math.min(time, Date.parse(row.source.at))
+    if (list !== MAIN && 'at' in row) return Date.parse(row.at)
+    // A gap grows until the next message.
+    if ('at' in row && row.kind !== 'missing') time = Math.min(time, Date.parse(row.at))
+  }
+  return time
 }

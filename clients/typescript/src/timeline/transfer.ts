@@ -1,6 +1,9 @@
 // Moves the messages of a conversation out of the store and into it, for archives.
 import { CatbirdError } from '../base/errors.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
+import type { Covered } from '../model/types.js'
+import { coverageOf } from '../state/coverage.js'
+import { shownProfile } from '../state/profiles.js'
 import type { Item } from '../state/snapshot.js'
 import type { History } from './history.js'
 import { locate } from './indexer.js'
@@ -45,7 +48,18 @@ export async function exportPage(history: History, cursor = '0.0'): Promise<Arch
     }
   }
   const total = imports.messages + end - start
-  return { messages, total, ...(hasMore() && { cursor: `${String(page)}.${String(position)}` }) }
+  if (hasMore()) return { messages, total, cursor: `${String(page)}.${String(position)}` }
+  const { snapshot, state, did } = history
+  const clearedTo = cleared && (start < end ? (await state.readMessage(start)).seq - 1 : snapshot.seq)
+  const profile = shownProfile(state.current, did)
+  const closing = { covers: coverageOf(snapshot, clearedTo), ...(profile?.hash && { profile: profile.bytes }) }
+  return { messages, total, closing }
+}
+
+/** Returns what a part of an archive of release 0.3 is taken to cover. */
+export function spanOf(messages: Archived[]): Covered[] {
+  const [first, last] = [messages[0], messages.at(-1)]
+  return first && last && first.seq <= last.seq ? [{ fromSeq: first.seq, toSeq: last.seq, until: last.createdAt }] : []
 }
 
 export function checkArchived(messages: Archived[]): void {

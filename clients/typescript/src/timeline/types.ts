@@ -17,8 +17,10 @@ export interface MessageEntry {
   own: boolean
   status: 'pending' | 'sent' | 'failed'
   error?: { code: string; message: string }
-  /** For a message of this device, the members who did not get it, because they had no device in the group. */
+  /** For a message of this account, the members who did not get it, because they had no device in the group. */
   missedBy?: string[]
+  /** For a message of this device, the members who got it on only some devices, because another had not joined yet. */
+  partlyMissedBy?: string[]
   text: string
   files: Attachment[]
   /** It has no `sender` if the device lacks that message, and no `text` if that is deleted or has expired. */
@@ -80,6 +82,8 @@ export interface ArchivedPage {
   cursor?: string
   /** An upper bound for the number of messages in all pages. */
   total: number
+  /** On the last page, what an archive says about the conversation after its messages. */
+  closing?: Pick<ArchivedConversation, 'profile' | 'covers'>
 }
 
 /** The place of a row. It is void once the history has been cleared, which starts a new generation. */

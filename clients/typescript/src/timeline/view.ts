@@ -7,6 +7,7 @@ import type { Item, Outgoing } from '../state/snapshot.js'
 import type { History } from './history.js'
 import { factOf, locate, preview, referenceOf, type Fact } from './indexer.js'
 import { MAIN, type EventRow } from './rows.js'
+import { contains } from './runs.js'
 import type { MessageEntry, Place, Query, Slice, TimelineEntry } from './types.js'
 
 /** A message, and the conversation that it is in. `change` is set until the server has it. */
@@ -107,6 +108,7 @@ export class View {
       status: error ? 'failed' : change ? 'pending' : 'sent',
       ...(error && { error }),
       ...(sent && sent.missedBy && { missedBy: [...sent.missedBy] }),
+      ...(sent && sent.partlyMissedBy && { partlyMissedBy: [...sent.partlyMissedBy] }),
       text,
       files,
       ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),
@@ -147,7 +149,7 @@ export class View {
   }
 
   /** Returns a text that changes whenever the entry does. */
-  async #versionOf({ row, change }: Message): Promise<string> {
+  async #versionOf({ owner, row, change }: Message): Promise<string> {
     const content = (of?: MessageRow) => of && (of.erased ?? of.edits?.at(-1) ?? 0)
     const quoted = row.replyTo === undefined ? undefined : await this.find(row.replyTo)
     const reactions = row.reactions?.map(({ id }) => id.slice(0, 16))
@@ -158,6 +160,7 @@ export class View {
       row.readBy?.length,
       change?.key,
       change?.error,
+      row.sender === owner.did && owner.state.current.delivery?.sentAgain,
     ])
   }
 
@@ -199,7 +202,7 @@ async function* walk(chain: History[], start: Omit<Place, 'generation'>, step: 1
   // A walk backwards starts just before a known row, which may be the first of its range.
   const anchor = step > 0 ? start.index : start.index + 1
   const first = ranges.findIndex(
-    ({ owner, list, to = Infinity }) => owner.id === start.convoId && list === start.list && anchor < to,
+    range => range.owner.id === start.convoId && contains(range, { ...start, index: anchor }),
   )
   for (let at = first, next; (next = ranges[at]); at += step) {
     const { owner, list, from = 0, to = owner.rows.count(list) } = next

@@ -14,6 +14,7 @@ import { publicState } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
 import type { Pending, Queued } from '../state/snapshot.js'
+import { shownProfile } from '../state/profiles.js'
 import { basisOf, isNeverPlain, isUndecided, rosterIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
@@ -123,6 +124,13 @@ export class Guard {
     return patchEvidence({ profile, nextProfile: undefined })
   }
 
+  /** Notes the profile from an archive of the account, unless the device has a better one. */
+  noteArchived(spareProfile: EncodedProfile): Patch {
+    const { profile, spareProfile: known } = this.state.current
+    const isSettled = profile !== undefined || (known !== undefined && known.hash === this.charter()?.profileHash)
+    return isSettled || spareProfile.hash === '' ? [] : patchEvidence({ spareProfile })
+  }
+
   noteWelcome(joined: Joined, seq: number): Patch {
     const { group, signer, extension } = joined
     const charter = this.charter(group)
@@ -132,7 +140,7 @@ export class Guard {
     if (signer && profile && profile.hash !== (this.state.current.profile?.hash ?? ''))
       events.push({ kind: 'profile', hash: profile.hash, isNew: false, by: publicPart(signer) })
     // A former member may have the profile that its inviter lacks.
-    const asked = !profile && charter.profileHash === this.state.current.profile?.hash
+    const asked = !profile && charter.profileHash === shownProfile(this.state.current, this.#self)?.hash
     return [
       this.starts.noteWelcome(joined, seq),
       recorded(this.state.current, this.#self, events, profile),

@@ -57,6 +57,11 @@ export class Roster {
     this.#version++
   }
 
+  /** Whether the server's list may have changed since the last refresh(). */
+  get isStale(): boolean {
+    return this.#fetchedVersion !== this.#version
+  }
+
   /** Returns the time of the account's latest addition, according to the last refresh(). */
   joinedAt(did: string): string | undefined {
     return this.#members.find(member => member.did === did)?.joinedAt
@@ -98,6 +103,7 @@ export class Roster {
     const { current } = this.state
     await this.state.ensure(
       membership.listed(current, dids),
+      membership.unlisted(current, current.group?.peers.map(nameOf).filter(name => !listed.has(name)) ?? []),
       epoch === current.group?.epoch && this.guard.noteListed(dids),
     )
     return epoch
@@ -120,11 +126,7 @@ export class Roster {
     const { peers, epoch } = group
     const find = () => (this.#allListed === peers ? [] : peers.filter(leaf => !this.#listed.has(nameOf(leaf))))
     // Only a fresh list justifies a removal: a leaf may be newer than the cached list.
-    if (
-      this.#fetchedVersion !== this.#version ||
-      !this.context.online ||
-      find().length + this.departed(group).length > 0
-    ) {
+    if (this.isStale || !this.context.online || find().length + this.departed(group).length > 0) {
       if ((await this.refresh()) !== epoch)
         throw new CatbirdError('EpochMismatch', 'the conversation is at another epoch')
     }

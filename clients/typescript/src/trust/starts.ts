@@ -13,6 +13,7 @@ import { NO_LOG } from '../protection/rosterlog.js'
 import { listedIn } from '../state/info.js'
 import * as membership from '../state/membership.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
+import { shownProfile } from '../state/profiles.js'
 import type { Snapshot } from '../state/snapshot.js'
 import { hasBasis, isNeverPlain, isUndecided, rosterIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
@@ -162,7 +163,10 @@ export class Starts {
   /** Notes the predecessor. Call it again once the device has read its log to the end. */
   notePredecessor(before: Snapshot): Patch {
     if (!this.isNew && this.state.current.info.replaces !== before.info.id) return []
-    const link = membership.replaces(before.info.id)
+    const link = [
+      membership.replaces(before.info.id),
+      patchEvidence({ spareProfile: shownProfile(before, this.#self) }),
+    ]
     const roster = rosterIn(before, this.#self)
     if (hasStarted(this.#roster)) return link
     if (!isNeverPlain(before)) return [link, patchEvidence({ offer: this.#accepted(plainOffer(listedIn(before))) })]
