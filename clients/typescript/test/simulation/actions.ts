@@ -2,6 +2,7 @@
 import type { Conversation, Policy } from '@catbird/client'
 import type { Account } from './account.js'
 import type { Device } from './device.js'
+import { rename } from './lacks.js'
 import type { Membership } from './membership.js'
 import type { Random } from './random.js'
 import type { Group, World } from './world.js'
@@ -170,12 +171,12 @@ const configure: Action = (world, random) => {
   const { device, chat } = choice
   const { did, name } = random.pick(world.accounts)!
   const policy = { [random.pick(['add', 'remove', 'profile'])!]: random.pick(['members', 'admins'] as const) }
-  const profile = { [random.pick(['name', 'description'])!]: `text ${world.step}` }
+  const field = random.pick(['name', 'description', 'picture'] as const) ?? 'name'
   const [what, change, ...codes] = random.pick<[string, () => Promise<void>, ...string[]]>([
     [`appoints ${name}`, () => chat.appoint(did), 'TargetNotMember', 'InvalidCommit'], // It may not have accepted.
     [`dismisses ${name}`, () => chat.dismiss(did), 'InvalidRequest'], // It may be the last admin.
     [`sets the policy ${JSON.stringify(policy)}`, () => chat.setPolicy(policy)],
-    [`sets the profile ${JSON.stringify(profile)}`, () => chat.setProfile(profile)],
+    [`sets the profile's ${field}`, () => rename(world, chat, field), 'ProfileMissing'],
   ])!
   const usual = refusals(world, device, chat)
   const lacked = lacksRight(world, device, chat, what.includes('sets the profile') ? 'profile' : undefined)

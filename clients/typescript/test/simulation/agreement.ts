@@ -1,4 +1,5 @@
 import type { ConversationInfo } from '@catbird/client'
+import { isProfileLost } from './lacks.js'
 import type { World } from './world.js'
 
 type Member = { did: string; admin?: boolean }
@@ -20,7 +21,7 @@ export async function disagreements(world: World): Promise<string[]> {
         if (found !== expected) problems.push(`${name} in ${id}: ${what} ${found}, expected ${expected}`)
       }
       if (!first.has(id)) first.set(id, settingsOf(info))
-      expect('policy and profile are', settingsOf(info), first.get(id))
+      if (!isProfileLost(world, id)) expect('policy and profile are', settingsOf(info), first.get(id))
       expect('the members are', sorted(info.members), sorted(members.map(m => m.did)))
       // Apps see no admin in a direct conversation.
       const admins = info.direct ? [] : members.filter(m => m.admin).map(m => m.did)

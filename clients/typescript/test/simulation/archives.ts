@@ -63,6 +63,18 @@ async function importArchive(world: World, archive: Archive): Promise<void> {
 export const hasReceived = ({ shown }: Device, { convo, id }: Sent) =>
   shown.get(convo)?.some(message => message.id === id) === true
 
+/** Returns the messages that each device has only from an archive. They have no gap any more. */
+export async function importedTexts(world: World): Promise<Map<Device, string[]>> {
+  const imported = new Map<Device, string[]>()
+  for (const to of new Set(world.archives.map(archive => archive.to))) {
+    const texts: string[] = []
+    for (const sent of world.ledger.sent.values())
+      if (sent.id && !hasReceived(to, sent) && (await to.chat(sent.convo)?.entry(sent.id))) texts.push(sent.text)
+    imported.set(to, texts)
+  }
+  return imported
+}
+
 /** Only the author's deletions count, because the others depend on roles. */
 function hasDeletion(world: World, { shown }: Device, { convo, id, account }: Sent): boolean {
   const author = world.accounts.find(({ name }) => name === account)?.did

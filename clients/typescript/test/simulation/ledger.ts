@@ -29,6 +29,8 @@ export interface Sent extends Span, Holder {
   missedBy?: string[]
   /** The accounts that had no device while it was sent, and that the server had listed to its sender as such. */
   deviceless?: string[]
+  /** Its account may have sent it again for a new device. */
+  sentAgain?: boolean
 }
 
 /** A time during which an account certainly was, or was not, a member. */
@@ -68,6 +70,8 @@ export interface View extends Holder {
   member: boolean
   messages: { text: string; seq: number }[]
   gaps: Gap[]
+  /** The texts that it has only from an archive. */
+  imported?: string[]
 }
 
 const overlaps = (a: Span, b: Span) => a.from <= b.to && b.from <= a.to
@@ -194,14 +198,15 @@ export class Ledger {
   *#checkGaps(view: View): Generator<string> {
     for (const gap of view.gaps) {
       // A new device lacks what is sent between its registration and its first commit. That excuses no owed message.
-      const beforeJoining = gap.reason === 'keysLost' && gap.position === 0 && this.#befell('newDevice', view.device)
+      const beforeJoining =
+        ['keysLost', 'newDevice'].includes(gap.reason) && gap.position === 0 && this.#befell('newDevice', view.device)
       if (!beforeJoining && !this.#hasCause(gap, view)) yield `nothing explains the gap ${JSON.stringify(gap)}`
     }
   }
 
   *#checkMissing(view: View, views: View[]): Generator<string> {
     for (const m of this.sent.values()) {
-      if (m.withdrawn) continue
+      if (m.withdrawn || (!m.fresh && view.imported?.includes(m.text))) continue
       if (m.convo !== view.convo || m.outcome !== 'resolved' || view.messages.some(s => s.text === m.text)) continue
       const missing = m.fresh
         ? view.member
@@ -293,6 +298,7 @@ export class Ledger {
 
   /** Senders repeat lost messages, and later ones for a device that has rejoined after the restore. */
   #mayBeRepeated(m: Sent): boolean {
+    if (m.sentAgain) return true
     return this.#isLost(m) || (m.seqs.size > 1 && this.#causes('restore').some(restore => restore.from <= m.to))
   }
 

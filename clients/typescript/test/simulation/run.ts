@@ -2,10 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../support/cluster.js'
 import { actions, createGroup, refusals, replaceGroup, send } from './actions.js'
 import { disagreements } from './agreement.js'
-import { archiveProblems, moveHistory } from './archives.js'
+import { archiveProblems, importedTexts, moveHistory } from './archives.js'
 import { doubts } from './doubts.js'
 import { faults, type End } from './faults.js'
 import type { Hostile } from './hostile.js'
+import { lackProblems } from './lacks.js'
 import type { View } from './ledger.js'
 import { postActions } from './posts.js'
 import type { Random } from './random.js'
@@ -188,6 +189,7 @@ async function settle(world: World): Promise<View[]> {
   await until(world, () => disagreements(world))
   await until(world, () => timelineProblems(world))
   await until(world, () => archiveProblems(world))
+  await until(world, () => lackProblems(world))
   return collectViews(world)
 }
 
@@ -249,6 +251,7 @@ async function sendEverywhere(world: World, fresh: boolean): Promise<void> {
 async function collectViews(world: World): Promise<View[]> {
   const listed = await listConversations(world)
   const ids = new Set([...world.ledger.sent.values()].map(m => m.convo))
+  const imported = await importedTexts(world)
   return world.remaining.flatMap(device =>
     [...ids].map(convo => ({
       convo,
@@ -260,6 +263,7 @@ async function collectViews(world: World): Promise<View[]> {
         m => m.sender !== world.hostile?.mallory.did && !m.erased && (m.typed?.kind ?? 'message') === 'message',
       ),
       gaps: device.gaps(convo),
+      imported: imported.get(device),
     })),
   )
 }

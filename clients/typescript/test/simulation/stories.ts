@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { pickChat, setMember, type Choice } from './actions.js'
 import type { Account } from './account.js'
 import type { Device } from './device.js'
+import { onlyDeviceLost, renameFromNewDevice } from './lacks.js'
 import type { Random } from './random.js'
 import type { Group, World } from './world.js'
 
@@ -18,7 +19,7 @@ function* pause(steps: number): Steps {
   for (let i = 0; i < steps; i++) yield undefined
 }
 
-function* waitFor(condition: () => unknown): Steps {
+export function* waitFor(condition: () => unknown): Steps {
   for (let i = 0; i < PATIENCE && !condition(); i++) yield sleep(WAIT_MS)
 }
 
@@ -134,4 +135,6 @@ export const stories: Record<string, Story> = {
   reinstall: (world, random) => giveUp(world, random, true),
   deactivation,
   secondInvitation,
+  onlyDeviceLost,
+  renameFromNewDevice,
 }

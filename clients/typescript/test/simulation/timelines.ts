@@ -45,7 +45,9 @@ function isMemberSince(world: World, { account }: Device, { convo, from }: Sent)
 
 /** A device that has only imported a message has missed what happened between the export and its joining. */
 const hasMissedNothing = (world: World, device: Device, sent: Sent) =>
-  isMemberSince(world, device, sent) && hasReceived(device, sent) && device.gaps(sent.convo).length === 0
+  isMemberSince(world, device, sent) &&
+  hasReceived(device, sent) &&
+  device.gaps(sent.convo).every(gap => gap.reason === 'newDevice')
 
 /** After a restore, a change lasts only if its device could repeat it. */
 function isLasting(world: World, { by, target }: Amendment): boolean {

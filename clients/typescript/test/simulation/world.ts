@@ -5,6 +5,7 @@ import { inRealTime } from './clock.js'
 import { Consent } from './consent.js'
 import { codeOf, Device, INTERRUPTED } from './device.js'
 import { Hostile } from './hostile.js'
+import type { Missed, Renaming } from './lacks.js'
 import { Ledger } from './ledger.js'
 import { Membership } from './membership.js'
 import type { Amendment } from './posts.js'
@@ -44,6 +45,8 @@ export class World {
   readonly directs = new Map<string, string>()
   readonly amendments: Amendment[] = []
   readonly archives: Archive[] = []
+  readonly renamings: Renaming[] = []
+  readonly missed: Missed[] = []
   readonly tally: Tally = { events: [], questions: [] }
   /** Violations that the ledger does not check. */
   readonly problems: string[] = []
