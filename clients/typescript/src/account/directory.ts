@@ -95,7 +95,7 @@ export class Directory {
 
   async #refreshOwn(): Promise<void> {
     const { api, signer } = this.context
-    const { devices } = await api.call('getDevices', {})
+    const { devices } = await api.background().call('getDevices', {})
     await this.noteListed(signer.did, devices)
     // A device that registers under an id that is in use does not change the list.
     const others = idsOf(devices).filter(id => id !== signer.deviceId)

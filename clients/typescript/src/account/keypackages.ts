@@ -53,7 +53,7 @@ export class KeyPackages {
   publish(): Promise<void> {
     return this.#inTurn(async () => {
       const { api, signer } = this.context
-      const { keyPackages: listed } = await api.call('listKeyPackages', { deviceId: signer.deviceId })
+      const { keyPackages: listed } = await api.background().call('listKeyPackages', { deviceId: signer.deviceId })
       let replace = false
       for (const { keyPackageHash } of listed) replace ||= !(await this.#isValid(keyPackageHash))
       const usable = replace ? [] : listed.filter(k => Date.parse(k.expires) > api.session.now() + RENEW_BEFORE_MS)

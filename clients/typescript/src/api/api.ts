@@ -1,8 +1,9 @@
 import { backoff, type Lifetime } from '../base/async.js'
-import { refusesAccount, toError, type CatbirdError } from '../base/errors.js'
+import { CatbirdError, refusesAccount, toError } from '../base/errors.js'
 import type { AccountOptions } from '../model/types.js'
 import { Http, ResponseError, type Input, type Method, type Output } from './http.js'
 import type { MessageView } from './methods.gen.js'
+import { Pace, type Origin } from './pace.js'
 import { Session } from './session.js'
 
 // The types of the API are generated. See docs/api.md.
@@ -14,11 +15,16 @@ export type Devices = Output<'getDevices'>
 export type Entry = Omit<MessageView, 'id' | 'convoId'>
 export type Request = { [M in Method]: { method: M; input: Input<M> } }[Method]
 
+export type Caller = { call<M extends Method>(method: M, input: Input<M>, attempts?: number): Promise<Output<M>> }
+
 export const MAX_ATTEMPTS = 8
+/** The methods whose 429 is usually that of a limit of their own, and says nothing about other requests. */
+const OWN_LIMITS: Method[] = ['commit', 'removeDevice', 'sendEphemeral']
 
 /** Calls the server, managing the session and retries. After a temporary error, the outcome of a call is unknown. */
 export class Api {
   readonly http: Http
+  readonly pace: Pace
   readonly session: Session
   /** Increases whenever contact with the server was interrupted, which is when its database may have been restored. */
   interruptions = 0
@@ -29,25 +35,60 @@ export class Api {
     options: AccountOptions & { deviceId?: string },
     private readonly lifetime: Lifetime,
   ) {
-    this.http = new Http(options, lifetime)
+    this.pace = new Pace(lifetime)
+    this.http = new Http(options, lifetime, headers => {
+this.pace.noteQuota(headers)
+})
     this.session = new Session(options, this.http, lifetime)
   }
 
-  async call<M extends Method>(method: M, input: Input<M>, attempts = MAX_ATTEMPTS): Promise<Output<M>> {
+  /** Calls the server for the user. With one attempt, the request is not sent if an interruption comes before its turn. */
+  async call<M extends Method>(
+    method: M,
+    input: Input<M>,
+    attempts = MAX_ATTEMPTS,
+    origin: Origin = { priority: 'user' },
+  ): Promise<Output<M>> {
+    const { interruptions } = this
+    const send = () => {
+      // The caller has compared the log with its state, and the database may have been restored since.
+      if (attempts === 1 && interruptions !== this.interruptions)
+        throw new CatbirdError('Unavailable', 'the connection was interrupted', { temporary: true })
+      return this.#attempt(method, input, origin.convoId ?? method)
+    }
     for (let attempt = 1; ; attempt++) {
-      const session = this.refusal ? this.session.serviceToken(method) : this.session.accessToken()
       try {
-        return await this.http.request(method, input, await session)
+        return await this.pace.request(origin, send)
       } catch (cause) {
         this.lifetime.throwIfEnded()
-        const error = toError(cause, 'NetworkError', true)
-        const status = error instanceof ResponseError ? error.status : undefined
-        if (status === 401) this.session.discard(session)
-        this.session.noteBan(error)
-        if (error.temporary && status !== 429) this.interruptions++
+        const error = toError(cause)
         if (attempt >= attempts || !isWorthRepeating(error)) throw error
         await this.pause(error, attempt)
       }
+    }
+  }
+
+  /** Makes calls that the user does not wait for. Those for a conversation go first once the user does. */
+  background(convoId?: string): Caller {
+    return { call: (method, input, attempts) => this.call(method, input, attempts, { priority: 'background', convoId }) }
+  }
+
+  async #attempt<M extends Method>(method: M, input: Input<M>, subject: string): Promise<Output<M>> {
+    const session = this.refusal ? this.session.serviceToken(method) : this.session.accessToken()
+    try {
+      const output = await this.http.request(method, input, await session)
+      this.pace.noteSuccess()
+      return output
+    } catch (cause) {
+      const error = toError(cause, 'NetworkError', true)
+      const { status, retryAfterMs = 0 } = error instanceof ResponseError ? error : {}
+      if (status === 401) this.session.discard(session)
+      this.session.noteBan(error)
+      if (error.temporary && status !== 429) this.interruptions++
+      if (!error.temporary) this.pace.noteSuccess()
+      else if (status !== 429) this.pace.noteFailure(subject, retryAfterMs)
+      else if (!OWN_LIMITS.includes(method)) this.pace.noteRefusal(retryAfterMs)
+      throw error
     }
   }
 

@@ -116,6 +116,7 @@ export class Http {
   constructor(
     private readonly options: Pick<AccountOptions, 'service' | 'fetch'>,
     private readonly lifetime: Lifetime,
+    private readonly onHeaders?: (headers: Headers) => void,
   ) {}
 
   url(method: string): URL {
@@ -147,6 +148,7 @@ export class Http {
       throw error
     })
     this.#setOwner(convo, response.headers.get(OWNER_HEADER))
+    this.onHeaders?.(response.headers)
     const length = body?.length ?? 0
     if (!response.ok) throw this.#toError(response, json, length)
     const field = RESULT_FIELDS[method]

@@ -132,7 +132,13 @@ export class Actor {
   }
 
   /** Accepts the invitation, or with `directWith` only that account, and gives the device a moment to join. */
-  async accept(directWith?: string): Promise<void> {
+  accept(directWith?: string): Promise<void> {
+    const accepted = this.#accept(directWith)
+    this.#state.attend(accepted)
+    return accepted
+  }
+
+  async #accept(directWith?: string): Promise<void> {
     const { info, holds } = this.state.current
     const { starts } = this.#worker
     // Of an invitation that has ended, only the held messages are left. Accepting it allows their lookups.

@@ -70,6 +70,8 @@ export class Device implements Operations, Backend {
 
   async call<M extends keyof Operations>(method: M, ...args: Parameters<Operations[M]>): Promise<Result<M>> {
     this.context.lifetime.throwIfEnded()
+    const [convoId] = args
+    if (typeof convoId === 'string' && this.#actors.find(convoId)) this.context.api.pace.focus(convoId)
     try {
       return await Reflect.apply(this[method], this, args)
     } catch (error) {

@@ -36,6 +36,7 @@ export class Listing {
 
   /** Fetches one conversation now. */
   async fetch(convoId: string): Promise<void> {
+    this.context.api.pace.focus(convoId)
     await this.#fetchPage({ convoId })
   }
 
@@ -73,7 +74,7 @@ export class Listing {
 
   async #fetchPage(query: { convoId?: string; limit?: number; cursor?: string }, depth = 0) {
     const asOf = { interruptions: this.context.api.interruptions, time: performance.now() }
-    const page = await this.context.api.call('getConvos', query)
+    const page = await this.context.api.background(query.convoId).call('getConvos', query)
     await this.actors.ensure(page.conversations.map(view => view.id))
     for (const view of page.conversations) await this.#observe({ view, asOf }, depth)
     return page
@@ -98,7 +99,7 @@ export class Listing {
     const { deviceId } = context.signer
     let cursor: string | undefined
     do {
-      const page = await context.api.call('getWelcomes', { deviceId, former: true, limit: 100, cursor })
+      const page = await context.api.background().call('getWelcomes', { deviceId, former: true, limit: 100, cursor })
       const ids = page.welcomes.map(welcome => welcome.convoId)
       const past = ids.filter(id => (actors.find(id)?.state.current.info.status ?? 'removed') === 'removed')
       await actors.ensure(past)

@@ -89,7 +89,7 @@ export class Worker {
     private readonly state: State,
     private readonly task: Task,
   ) {
-    const context = (this.context = taskContext(device, state.mailbox))
+    const context = (this.context = taskContext(device, state))
     const trust = (this.#trust = new Trust(device, state, task))
     const starts = (this.starts = new Starts(context, state, trust, task))
     const guard = (this.guard = new Guard(context, state, trust, starts, task))

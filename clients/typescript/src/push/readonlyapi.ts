@@ -1,15 +1,16 @@
 import { Api } from '../api/api.js'
 import type { Input, Method, Output } from '../api/http.js'
+import type { Origin } from '../api/pace.js'
 import { CatbirdError } from '../base/errors.js'
 
 const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getWelcome', 'acceptConvo', 'deleteSession']
 
 /** Leaves everything on the server as the app expects to find it. */
 export class ReadOnlyApi extends Api {
-  override async call<M extends Method>(method: M, input: Input<M>, attempts?: number): Promise<Output<M>> {
+  override async call<M extends Method>(method: M, input: Input<M>, attempts?: number, origin?: Origin): Promise<Output<M>> {
     // The welcome must stay available, because the keys that it has yielded here are not stored.
     if (method === 'confirmWelcome') return { confirmed: true } satisfies Output<'confirmWelcome'>
     if (!ALLOWED.includes(method)) throw new CatbirdError('Unexpected', `a notification must not call ${method}`)
-    return super.call(method, input, attempts)
+    return super.call(method, input, attempts, origin)
   }
 }

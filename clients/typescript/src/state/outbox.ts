@@ -77,6 +77,7 @@ export class Outbox {
       this.onQueued()
       return { outcome: this.#outcomeOf(change.id) }
     })
+    this.state.attend(queued.then(ticket => ticket.outcome))
     return this.lifetime.saving(queued)
   }
 

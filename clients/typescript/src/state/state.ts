@@ -37,7 +37,7 @@ export type StateView = Pick<
 
 /** The stored state of one conversation. Only the work that its mailbox runs can change it. */
 export class State {
-  readonly mailbox = new Mailbox()
+  readonly mailbox: Mailbox
   watcher?: Watcher
   /** Called before a message that this device has sent is erased because it was deleted. */
   onOwnDeleted?: (position: number) => Promise<void>
@@ -52,6 +52,8 @@ export class State {
     private readonly context: Context,
     readonly id: string,
   ) {
+    const { pace } = context.api
+    this.mailbox = new Mailbox({ take: () => pace.step(id), mustYield: () => pace.pauses(id) })
     this.#current = emptySnapshot(id)
     this.#parts = new Parts(context.records, `conversation/${id}`)
   }
@@ -178,6 +180,11 @@ export class State {
       bytes += message.data.length
     }
     return page
+  }
+
+  /** Puts this conversation's requests and writes before those of the others until the user's `work` has settled. */
+  attend(work: Promise<unknown>): void {
+    this.context.api.pace.attend(this.id, work)
   }
 
   /** The time by the server's clock. */

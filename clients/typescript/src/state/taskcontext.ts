@@ -1,12 +1,12 @@
 import type { WorkerContext } from '../account/context.js'
-import type { Api } from '../api/api.js'
+import type { Api, Caller } from '../api/api.js'
 import type { Mailbox } from './mailbox.js'
 
 /** What the steps of a conversation can use. Each way to the network leads through Mailbox.wait. */
 export interface TaskContext extends Readonly<
   Pick<WorkerContext, 'engine' | 'online' | 'protection' | 'records' | 'signer' | 'report'>
 > {
-  api: Pick<Api, 'call' | 'interruptions'> & { session: Pick<Api['session'], 'features' | 'now'> }
+  api: Caller & Pick<Api, 'interruptions'> & { session: Pick<Api['session'], 'features' | 'now'> }
   keyPackages: Pick<WorkerContext['keyPackages'], 'consume' | 'stored' | 'topUp'>
   lifetime: Pick<WorkerContext['lifetime'], 'reason'>
   lookups: Pick<WorkerContext['lookups'], 'isOpen' | 'retryIn'>
@@ -15,8 +15,9 @@ export interface TaskContext extends Readonly<
   wait<T>(work: (device: WorkerContext) => Promise<T>): Promise<T>
 }
 
-export function taskContext(device: WorkerContext, mailbox: Mailbox): TaskContext {
+export function taskContext(device: WorkerContext, { id, mailbox }: { id: string; mailbox: Mailbox }): TaskContext {
   const { api } = device
+  const caller = api.background(id)
   return {
     ...device,
     get online() {
@@ -27,7 +28,7 @@ export function taskContext(device: WorkerContext, mailbox: Mailbox): TaskContex
       get interruptions() {
         return api.interruptions
       },
-      call: (method, input, attempts) => mailbox.wait(api.call(method, input, attempts)),
+      call: (method, input, attempts) => mailbox.wait(caller.call(method, input, attempts)),
     },
     wait: work => mailbox.wait(work(device)),
   }

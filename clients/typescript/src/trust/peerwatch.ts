@@ -62,7 +62,7 @@ export class PeerWatch {
   /** Returns a function that finds a member. It fetches the list at most once. */
   #finder(): (did: string) => Promise<Member | undefined> {
     let fetched: Promise<{ members: Member[] } | undefined> | undefined
-    const fetch = () => this.context.api.call('getMembers', { convoId: this.convoId }, 1).catch(() => undefined)
+    const fetch = () => this.context.api.background(this.convoId).call('getMembers', { convoId: this.convoId }, 1).catch(() => undefined)
     return async did =>
       this.#members?.find(m => m.did === did) ?? (await (fetched ??= fetch()))?.members.find(m => m.did === did)
   }
