@@ -29,6 +29,8 @@ for (const [when, later] of [
     const aliceChat = await alice.create({ members: [bob.did] })
     const bobChat = await joined(bob, aliceChat.id)
     if (when !== 'soon after joining') await bobChat.updateKeys()
+    await aliceChat.send('hello')
+    await assertTexts(bobChat, 'hello')
     await bob.close()
     const copy = store.copy()
 
@@ -44,18 +46,18 @@ for (const [when, later] of [
     })
     await committed.promise
     await aliceChat.send('secret')
-    await assertTexts(back.conversation(aliceChat.id), 'secret')
+    await assertTexts(back.conversation(aliceChat.id), 'hello', 'secret')
     await back.close()
 
     const thief = await open(t, { ...bob.options, store: copy })
     await until(thief, 'change', () => gapsOf(thief.conversation(aliceChat.id)).includes('keysLost'))
-    assert.deepEqual(await storedTexts(thief.conversation(aliceChat.id)), [])
+    assert.deepEqual(await storedTexts(thief.conversation(aliceChat.id)), ['hello'])
   })
 }
 
 test('the rotations of 1,000 devices are spread out, and each is at most a week after the last', () => {
   const overdue = { ...emptySnapshot('00'), rotateAt: Date.now() - DAY }
-  for (const schedule of [() => afterWelcome(1000), afterRotation, () => postponeIfLate(overdue, 1000)]) {
+  for (const schedule of [() => afterWelcome(1000), () => afterRotation(overdue), () => postponeIfLate(overdue, 1000)]) {
     const times = Array.from({ length: 1000 }, () => fieldsOf(schedule()).rotateAt! - Date.now()).sort((a, b) => a - b)
     assert(times.at(-1)! < 7 * DAY)
     assert(

@@ -279,7 +279,7 @@ export class Conversation {
     await this.#owner.call('approve', this.id, { members, admins, permissions })
   }
 
-  /** Replaces this device's encryption keys in the group now. The client also does that at least once a week. */
+  /** Replaces this device's encryption keys in the group now. The client also does that weekly, if there are new messages. */
   updateKeys(): Promise<void> {
     return this.#change({ kind: 'updateKeys' })
   }

@@ -22,7 +22,7 @@ import { Upkeep } from '../send/upkeep.js'
 import { repairBy } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import { Outbox } from '../state/outbox.js'
-import { postponeIfLate, timeToRotation } from '../state/rotation.js'
+import { isKeyUnused, postponeIfLate, timeToRotation } from '../state/rotation.js'
 import type { Queued } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import { taskContext, type TaskContext } from '../state/taskcontext.js'
@@ -370,6 +370,7 @@ export class Worker {
     this.#repairAt = undefined
     if (await this.#upkeep.run(group)) return
     if (await this.#latecomers.awaitCommit(group)) return this.#updateKeys(group)
+    if (isKeyUnused(state.current)) return
     const postponed = postponeIfLate(state.current, leaves)
     if (postponed) await state.update(postponed)
     const wait = timeToRotation(state.current)

@@ -103,7 +103,7 @@ export class Entries {
         patch.push(entered(state.current, group.epoch, pending.message))
       const profile = pending.profile && matchProfile(pending.profile.hash, pending.profile.bytes)
       if (profile) patch.push(this.guard.noteProfile(profile))
-      if (pending.rotates) patch.push(afterRotation())
+      if (pending.rotates) patch.push(afterRotation(state.current))
       // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
       if (loss?.notice === 'due' && pending.announces) patch.push(queue.lossReported(loss, mark))
     }

@@ -1,5 +1,6 @@
 import { isWorthRepeating, MAX_ATTEMPTS } from '../api/api.js'
 import type { Input } from '../api/http.js'
+import { backoff } from '../base/async.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Sending } from '../model/types.js'
 import type { Entries } from '../receive/entries.js'
@@ -20,6 +21,9 @@ type Outcome = { refusal?: CatbirdError; stored?: Mark }
 
 /** Sends the pending request until its outcome is known, and then reads the log up to its entry. */
 export class Submitter {
+  /** The commits in a row that the server has acknowledged, but that its log lacks. */
+  #vanished = 0
+
   constructor(
     private readonly context: TaskContext,
     private readonly state: State,
@@ -43,7 +47,7 @@ export class Submitter {
       await log.catchUp()
     }
     const { pending } = state.current
-    if (!pending) return
+    if (!pending) return void (this.#vanished = 0)
 
     const { refusal, stored } = outcome
     if (stored && (pending.mayHaveExpired || isTombstone(state.current, stored)))
@@ -55,6 +59,8 @@ export class Submitter {
     const change = refusal ? undefined : this.outbox.find(pending.completes)
     await (change ? this.outbox.finish(change, queue.unstage()) : state.update(queue.unstage()))
     if (refusal) throw refusal
+    // The next step has the same reason to commit.
+    if (!change) await this.context.wait(({ lifetime }) => lifetime.sleep(backoff(++this.#vanished)))
   }
 
   /** Returns undefined if reading the log has settled the request. */

@@ -18,8 +18,11 @@ export const afterWelcome = (leaves: number): Patch =>
     postponed: undefined,
   })
 
-export const afterRotation = (): Patch =>
-  patchKeys({ rotateAt: Date.now() + between(4 * DAY, 6 * DAY), postponed: undefined })
+export const afterRotation = ({ info }: Snapshot): Patch =>
+  patchKeys({ rotateAt: Date.now() + between(4 * DAY, 6 * DAY), rotatedAt: info.messageCount, postponed: undefined })
+
+/** The server keeps commits for ever, so a key is replaced only once a message was written under it, or is about to be. */
+export const isKeyUnused = ({ info, rotatedAt = 0 }: Snapshot) => info.messageCount === rotatedAt
 
 /** Returns the milliseconds until the rotation. A time that is too far ahead means that the clock was set back. */
 export function timeToRotation({ rotateAt = 0 }: Snapshot): number {

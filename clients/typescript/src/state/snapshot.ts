@@ -141,6 +141,8 @@ export interface Keys {
   repair?: 'commit' | 'rejoin'
   /** When the leaf key must be replaced, by the device's clock. */
   rotateAt?: number
+  /** The messageCount when the device last replaced its leaf key. */
+  rotatedAt?: number
   /** Whether `rotateAt` has passed and was moved to a random later time. */
   postponed?: boolean
   /** The public state of the group, while the device has no keys or the epoch has proposals. */
