@@ -80,6 +80,7 @@ export class Device implements Operations, Backend {
   }
 
   async close(): Promise<void> {
+    this.#timelines.flushReceipts()
     const saved = this.context.lifetime.saved()
     if (saved) await within(FLUSH_TIMEOUT_MS, saved, () => undefined)
     this.context.lifetime.end(new CatbirdError('Closed', 'the client is closed'))
@@ -170,7 +171,7 @@ export class Device implements Operations, Backend {
     return this.#actors.get(convoId).inviter()
   }
 
-  async markRead(convoId: string, seq = this.#actors.get(convoId).state.current.seq) {
+  async markRead(convoId: string, seq = this.#actors.get(convoId).state.stored.seq) {
     await this.#timelines.markRead(convoId, seq)
   }
 

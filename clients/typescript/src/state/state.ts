@@ -32,7 +32,7 @@ export interface Watcher {
 /** What code outside the conversation's task can use. */
 export type StateView = Pick<
   State,
-  'id' | 'current' | 'watcher' | 'announce' | 'summarize' | 'readMessage' | 'eraseMessage' | 'history'
+  'id' | 'current' | 'stored' | 'watcher' | 'announce' | 'summarize' | 'readMessage' | 'eraseMessage' | 'history'
 >
 
 /** The stored state of one conversation. Only the work that its mailbox runs can change it. */
@@ -60,6 +60,11 @@ export class State {
 
   get current(): Snapshot {
     return this.#current
+  }
+
+  /** The latest snapshot that is in the store. */
+  get stored(): Snapshot {
+    return this.#stored ?? this.#current
   }
 
   async load(): Promise<void> {

@@ -61,6 +61,8 @@ export class History {
   changed = true
   /** What the server has last counted as unread. It applies once the device has read that far. */
   counted?: { lastSeq: number; count: number }
+  /** When the device last stored a message, by performance.now(). */
+  arrivedAt = -Infinity
   #latest: Snapshot
   /** Whether the device was reading entries that the server already had when it connected. */
   #wasBehind = false
@@ -127,6 +129,7 @@ export class History {
   }
 
   written(position: number, item: Item): void {
+    this.arrivedAt = performance.now()
     this.#remember(position, factOf(item, this.id))
   }
 

@@ -13,6 +13,7 @@ import { Follower } from './follower.js'
 import type { History } from './history.js'
 import { MAX_RECEIPT } from './indexer.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
+import { Marks } from './marks.js'
 import { checkArchived, exportPage, importPage } from './transfer.js'
 import type { Action, Archived, ArchivedPage, MessageEntry, Query, Reacted, Slice } from './types.js'
 import { readUpTo } from './unread.js'
@@ -23,6 +24,7 @@ const IMPORT_BATCH = 1024
 /** The device's side of typed messages, timelines and unread counts. */
 export class Timelines {
   readonly follower: Follower
+  readonly #marks = new WeakMap<History, Marks>()
 
   constructor(
     private readonly context: Context,
@@ -118,17 +120,15 @@ export class Timelines {
     const isBehind = ({ state, rows }: History) => state.current.seq > rows.progress.reading.seq
     const predecessors = history.chain().slice(1).filter(isBehind)
     for (const earlier of predecessors) await this.#read(earlier, earlier.state.current.seq, true)
-    const ids = await this.#read(history, Math.min(seq, history.state.current.seq), true)
-    const { accepted, status } = history.state.current.info
-    // Sending would accept an invitation.
-    if (ids.length > 0 && accepted && status === 'active') {
-      const author = { did: history.did, convoId }
-      const receipt = compose(author, { part: encodeReceipt(ids) }, { silent: true })
-      this.#inBackground(convoId, this.outboxOf(convoId).add({ kind: 'send', id: randomId(), ...receipt }))
-    }
-    await this.#sendRead(history, seq)
+    const ids = await this.#read(history, Math.min(seq, history.state.stored.seq), true)
+    await this.#marksOf(history).mark(seq, ids)
     for (const earlier of predecessors)
-      await this.#sendRead(earlier, earlier.rows.progress.reading.seq).catch(ignore('NotMember', 'ConvoNotFound'))
+      await this.#marksOf(earlier).mark(earlier.rows.progress.reading.seq).catch(ignore('NotMember', 'ConvoNotFound'))
+  }
+
+  /** Queues the receipts that wait for the end of a burst. */
+  flushReceipts(): void {
+    for (const history of this.follower.histories.values()) this.#marks.get(history)?.flushReceipt()
   }
 
   /** Another device of the account, or this one, has read up to `seq`. */
@@ -156,7 +156,7 @@ export class Timelines {
       progress.activeAt = activeAt
       history.touch(false)
     }
-    if (progress.reading.unsent) this.#inBackground(view.id, this.#sendRead(history, progress.reading.seq))
+    if (progress.reading.unsent) this.#inBackground(view.id, this.#marksOf(history).mark(progress.reading.seq))
     history.counted = { lastSeq: view.lastSeq, count: view.unreadCount }
     this.follower.wake(history)
   }
@@ -227,12 +227,19 @@ export class Timelines {
     return this.follower.read(history, work, 1)
   }
 
-  async #sendRead(history: History, seq: number): Promise<void> {
-    await this.context.api.call('updateRead', { convoId: history.id, seq })
-    const { reading } = history.rows.progress
-    if (!reading.unsent || reading.seq > seq) return
-    reading.unsent = undefined
-    history.touch(false)
+  #marksOf(history: History): Marks {
+    const marks = this.#marks.get(history) ?? new Marks(this.context, history, ids => {
+      this.#sendReceipt(history, ids)
+    })
+    this.#marks.set(history, marks)
+    return marks
+  }
+
+  #sendReceipt({ did, id: convoId, state }: History, ids: string[]): void {
+    const { accepted, status } = state.current.info
+    if (!accepted || status !== 'active') return // Sending would accept an invitation.
+    const receipt = compose({ did, convoId }, { part: encodeReceipt(ids.slice(-MAX_RECEIPT)) }, { silent: true })
+    this.#inBackground(convoId, this.outboxOf(convoId).add({ kind: 'send', id: randomId(), ...receipt }))
   }
 
   #inBackground(convoId: string, work: Promise<unknown>): void {
