@@ -94,6 +94,11 @@ export class Actor {
     this.#worker.checkMembers()
   }
 
+  /** The server has announced a change of the members or of other properties. */
+  noteChanged(): void {
+    this.#worker.noteChanged()
+  }
+
   /** The devices of the members may have changed. The next change fetches them. */
   doubtDevices(): void {
     this.#worker.roster.invalidate()

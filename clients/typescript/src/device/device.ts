@@ -328,6 +328,7 @@ export class Device implements Operations, Backend {
       case 'changed':
         return actor.noteEntry(event.lastSeq)
       case 'convo':
+        return actor.noteChanged()
       case 'welcome':
         actor.checkMembers()
         return this.#listing.refetch(actor.id)

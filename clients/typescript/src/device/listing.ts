@@ -1,6 +1,9 @@
 import type { Context } from '../account/context.js'
+import type { ConvoView } from '../api/api.js'
+import type { Input, Output } from '../api/http.js'
 import { Task } from '../base/async.js'
 import type { Listed } from '../send/invitation.js'
+import { isEstablished } from '../state/standing.js'
 import type { Timelines } from '../timeline/timelines.js'
 import type { Actors } from './actors.js'
 import { isLinked, Links, MAX_PREDECESSORS } from './links.js'
@@ -51,7 +54,7 @@ export class Listing {
       let allKnown = changed !== undefined
       if (!changed) await this.#listAll()
       for (const convoId of changed ?? []) {
-        await this.#fetchPage({ convoId })
+        await this.#fetchPage({ convoId, members: this.#isEstablished(convoId) ? false : undefined })
         allKnown &&= this.actors.find(convoId) !== undefined
       }
       if (!allKnown) await this.#findPastInvitations()
@@ -72,12 +75,22 @@ export class Listing {
     for (const actor of unlisted) actor.checkMembers()
   }
 
-  async #fetchPage(query: { convoId?: string; limit?: number; cursor?: string }, depth = 0) {
+  async #fetchPage(query: Input<'getConvos'>, depth = 0): Promise<Output<'getConvos'>> {
     const asOf = { interruptions: this.context.api.interruptions, time: performance.now() }
     const page = await this.context.api.background(query.convoId).call('getConvos', query)
+    // The account has been invited again, or the conversation has changed its kind.
+    const isUsual = ({ id, accepted, protected: guarded }: ConvoView) =>
+      accepted && this.#isEstablished(id) && guarded === this.actors.get(id).state.current.guarded
+    if (query.members === false && !page.conversations.every(isUsual))
+      return this.#fetchPage({ convoId: query.convoId }, depth)
     await this.actors.ensure(page.conversations.map(view => view.id))
     for (const view of page.conversations) await this.#observe({ view, asOf }, depth)
     return page
+  }
+
+  #isEstablished(convoId: string): boolean {
+    const actor = this.actors.find(convoId)
+    return actor !== undefined && isEstablished(actor.state.current, this.context.signer.did)
   }
 
   async #observe({ view, asOf }: Listed, depth: number): Promise<void> {

@@ -24,6 +24,7 @@ import { listedIn } from '../state/info.js'
 import { Outbox } from '../state/outbox.js'
 import { isKeyUnused, postponeIfLate, timeToRotation } from '../state/rotation.js'
 import type { Queued } from '../state/snapshot.js'
+import { isEstablished } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import { taskContext, type TaskContext } from '../state/taskcontext.js'
 import { Guard } from '../trust/guard.js'
@@ -78,6 +79,8 @@ export class Worker {
   readonly #requests: Requests
   readonly #submitter: Submitter
   #checkMembers = false
+  /** The events that getMembers has yet to explain. */
+  #events = 0
   #checkReplacement = false
   #conflicts = { total: 0, unexplained: 0, seq: 0 }
   #delayed = 0
@@ -129,6 +132,13 @@ export class Worker {
     this.task.wake()
   }
 
+  /** The members or other properties have changed. Usually it is the members, and then one request is enough. */
+  noteChanged(): void {
+    this.checkMembers()
+    if (isEstablished(this.state.current, this.context.signer.did)) this.#events++
+    else this.host.refetch(this.state.id)
+  }
+
   /** Merges an entry of getConvos into the state. */
   async observe(entry: Listed, preview?: Preview): Promise<void> {
     const { state } = this
@@ -169,6 +179,8 @@ export class Worker {
   /** Takes the next step for an invitation to a protected conversation. */
   async #runLocked(): Promise<void> {
     const { state } = this
+    if (this.#events > 0) this.host.refetch(state.id)
+    this.#events = 0
     const change = this.outbox.first
     const notMember = ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced')
     if (change?.kind === 'leave') await this.#departure.leave(change)
@@ -270,8 +282,8 @@ export class Worker {
           return void (await this.outbox.finish(change, this.guard.noteRemovalOnce(change.did)))
       }
       if (change?.lostAt || change?.kind === 'leave') return
-    } else if (hasCode(error, 'ConvoReplaced') && !change) {
-      return // The event about the replacement follows.
+    } else if (hasCode(error, 'ConvoReplaced')) {
+      if (!this.state.current.info.replacedBy) this.host.refetch(this.state.id)
     } else if (hasCode(error, 'ConvoAlreadyExists') && change?.lostAt) {
       await this.outbox.finish(change) // Another device has created it again.
       return this.checkMembers()
@@ -314,12 +326,16 @@ export class Worker {
   async #refreshMembers(): Promise<void> {
     const { context, state } = this
     this.#checkMembers = false
+    let unexplained = this.#events
+    this.#events = 0
     try {
       if (!state.current.group) await this.log.confirm()
-      await this.roster.refresh()
+      if (await this.roster.update()) unexplained--
     } catch (error) {
       this.#checkMembers ||= toError(error).temporary
       throw error
+    } finally {
+      if (unexplained > 0) this.host.refetch(state.id)
     }
     const { left, redo } = state.current
     if (!left || redo.some(change => change.kind === 'leave')) return

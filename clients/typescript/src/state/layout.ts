@@ -23,6 +23,7 @@ const LARGE = [
   'holes',
   'closedGaps',
   'listed',
+  'knownMembers',
   'rosterLog',
   'offer',
   'vouched',

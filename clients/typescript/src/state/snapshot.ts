@@ -1,5 +1,5 @@
 // The stored state of a conversation. Its fields form groups, and each group has one folder that changes it.
-import type { Request } from '../api/api.js'
+import type { Member, Request } from '../api/api.js'
 import type { ErrorData } from '../base/errors.js'
 import type { DeviceKey, Group } from '../mls/engine.js'
 import type { Loss } from '../mls/header.js'
@@ -179,6 +179,9 @@ export interface Queue {
   loss?: Noticed
 }
 
+/** A response of getMembers, with which the next one needs only the changes. */
+export type KnownMembers = { members: Member[]; cursor?: string }
+
 /** What the device has verified, and what waits for that. `trust/` owns it. */
 export interface Evidence {
   /** The leaves that the Identity has accepted. */
@@ -186,6 +189,7 @@ export interface Evidence {
   holds: readonly Hold[]
   /** Since when a message has been waiting for a leaf that cannot be verified. */
   blockedSince?: number
+  knownMembers?: KnownMembers
   /** Set once the conversation is protected, and never cleared. */
   rosterLog?: RosterLog
   /** What the roster can start from, until it has. */

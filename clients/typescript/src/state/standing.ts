@@ -51,3 +51,10 @@ export function shownInfo(snapshot: Snapshot, self: string): ConversationInfo {
 
 /** Returns the listed members who have no device in the group, and so do not get a message that is sent now. */
 export const leaflessIn = (peers: Leaf[], listed: string[], self: string) => minus(listed, [self, ...accountsOf(peers)])
+
+/** Reports whether the device takes part in the conversation, so that it needs no list of members from getConvos. */
+export function isEstablished(snapshot: Snapshot, self: string): boolean {
+  const { group, info, locked, guarded } = snapshot
+  const hasStanding = !(guarded === true || isNeverPlain(snapshot)) || hasBasis(snapshot, self)
+  return group !== undefined && info.status === 'active' && info.accepted && !info.replacedBy && !locked && hasStanding
+}

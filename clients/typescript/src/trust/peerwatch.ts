@@ -4,6 +4,7 @@ import type { Member } from '../api/api.js'
 import { within } from '../base/async.js'
 import { equal } from '../base/bytes.js'
 import type { DeviceKey, Leaf } from '../mls/engine.js'
+import type { MemberList } from './memberlist.js'
 
 /** Returns the leaves of `a` that are not in `b`. */
 function without(a: Leaf[], b: Leaf[]): Leaf[] {
@@ -24,6 +25,7 @@ export class PeerWatch {
   constructor(
     private readonly context: Context,
     private readonly convoId: string,
+    private readonly list: MemberList,
   ) {}
 
   /** Keeps the server's list until the next report(). */
@@ -62,7 +64,7 @@ export class PeerWatch {
   /** Returns a function that finds a member. It fetches the list at most once. */
   #finder(): (did: string) => Promise<Member | undefined> {
     let fetched: Promise<{ members: Member[] } | undefined> | undefined
-    const fetch = () => this.context.api.background(this.convoId).call('getMembers', { convoId: this.convoId }, 1).catch(() => undefined)
+    const fetch = () => this.list.current(1).catch(() => undefined)
     return async did =>
       this.#members?.find(m => m.did === did) ?? (await (fetched ??= fetch()))?.members.find(m => m.did === did)
   }

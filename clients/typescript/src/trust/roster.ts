@@ -10,6 +10,7 @@ import { leaflessIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import type { Guard } from './guard.js'
+import type { Fetched } from './memberlist.js'
 import { Stalls } from './stalls.js'
 import type { Trust } from './trust.js'
 
@@ -33,7 +34,6 @@ const devicesOf = (members: Member[]): Device[] =>
 export class Roster {
   #members: Member[] = []
   #listed = new Set<string>()
-  #version = 1
   #fetchedVersion = 0
   /** The peers that were last found to be listed, so that a message does not check each of them again. */
   #allListed?: Leaf[]
@@ -54,12 +54,12 @@ export class Roster {
 
   /** Records that the server's list may have changed. */
   invalidate(): void {
-    this.#version++
+    this.trust.members.version++
   }
 
   /** Whether the server's list may have changed since the last refresh(). */
   get isStale(): boolean {
-    return this.#fetchedVersion !== this.#version
+    return this.#fetchedVersion !== this.trust.members.version
   }
 
   /** Returns the time of the account's latest addition, according to the last refresh(). */
@@ -86,11 +86,26 @@ export class Roster {
 
   /** Fetches the server's list, and returns its epoch. */
   async refresh(): Promise<number> {
-    const { api, signer } = this.context
-    const version = this.#version
-    const { members, epoch } = await api.call('getMembers', { convoId: this.state.id })
+    return this.#adopt(await this.context.wait(() => this.trust.members.fetch()))
+  }
+
+  /** Like refresh, but shares the request since invalidate(). Reports whether the list has a change that explains an event. */
+  async update(): Promise<boolean> {
+    const fetched = await this.context.wait(() => this.trust.members.current())
+    await this.#adopt(fetched)
+    const { creator } = this.state.current
+    return fetched.hasNews && this.admins.some(did => did === creator) && this.#self?.accepted === true
+  }
+
+  get #self(): Member | undefined {
+    return this.#members.find(member => member.did === this.context.signer.did)
+  }
+
+  async #adopt({ members, cursor, epoch, version }: Fetched): Promise<number> {
+    const { signer } = this.context
     const listed = new Set(devicesOf(members).map(nameOf))
     if (!listed.has(nameOf(signer))) {
+      this.invalidate()
       await this.context.wait(({ registration }) => registration.check())
       throw new CatbirdError('Unavailable', 'the server had lost the registration of this device', { temporary: true })
     }
@@ -104,6 +119,7 @@ export class Roster {
     await this.state.ensure(
       membership.listed(current, dids),
       membership.unlisted(current, current.group?.peers.map(nameOf).filter(name => !listed.has(name)) ?? []),
+      cursor !== undefined && members !== current.knownMembers?.members && patchEvidence({ knownMembers: { members, cursor } }),
       epoch === current.group?.epoch && this.guard.noteListed(dids),
     )
     return epoch

@@ -8,6 +8,7 @@ import { hasCode } from '../base/errors.js'
 import type { DeviceKey, Leaf } from '../mls/engine.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
 import type { State } from '../state/state.js'
+import { MemberList } from './memberlist.js'
 import { PeerWatch } from './peerwatch.js'
 
 const CONCURRENT_LOOKUPS = 8
@@ -36,13 +37,15 @@ export class Trust implements KeyHolder {
   /** The value of Verdicts.revocations up to which rejected keys were dropped. */
   #revocations?: number
   readonly #watch: PeerWatch
+  readonly members: MemberList
 
   constructor(
     private readonly context: Context,
     private readonly state: State,
     private readonly task: Task,
   ) {
-    this.#watch = new PeerWatch(context, state.id)
+    this.members = new MemberList(context, state)
+    this.#watch = new PeerWatch(context, state.id, this.members)
   }
 
   /** Whether the user has accepted the conversation, which sending also does. Lookups reveal the device to the inviter. */
@@ -124,7 +127,7 @@ export class Trust implements KeyHolder {
     this.#accepted = new Set()
     this.#round = this.#prefetched = undefined
     this.context.directory.rechecks.unwatch(this)
-    return patchEvidence({ trusted: [] })
+    return patchEvidence({ trusted: [], knownMembers: undefined })
   }
 
   /**

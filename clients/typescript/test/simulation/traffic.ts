@@ -4,6 +4,8 @@ import type { Exchange } from './link.js'
 interface Output {
   conversations?: { id: string; accepted?: boolean }[]
   members?: { did: string; devices: unknown[] }[]
+  partial?: boolean
+  removed?: string[]
   roster?: string
 }
 
@@ -46,8 +48,12 @@ export class Traffic {
     if (commit) facts.commits.push(at)
     if (method === 'getWelcome' || method === 'createConvo') facts.entry ??= 'welcome'
     if (method === 'getGroupInfo') facts.entry ??= 'groupInfo'
-    if (method === 'getMembers')
-      facts.deviceless = found.members?.flatMap(({ did, devices }) => (devices.length > 0 ? [] : [did])) ?? []
+    if (method === 'getMembers') {
+      const { members = [], partial, removed = [] } = found
+      const isUnchanged = (did: string) => partial && !removed.includes(did) && members.every(m => m.did !== did)
+      const deviceless = members.flatMap(({ did, devices }) => (devices.length > 0 ? [] : [did]))
+      facts.deviceless = [...facts.deviceless.filter(isUnchanged), ...deviceless]
+    }
     for (const { id, accepted = false } of found.conversations ?? []) this.of(id).accepted = accepted
   }
 }

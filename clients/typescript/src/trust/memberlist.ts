@@ -1,0 +1,76 @@
+import type { Context } from '../account/context.js'
+import type { Member } from '../api/api.js'
+import type { Output } from '../api/http.js'
+import { listedIn } from '../state/info.js'
+import type { KnownMembers } from '../state/snapshot.js'
+import type { StateView } from '../state/state.js'
+
+/** The server's list of a conversation's members. */
+export interface Fetched extends KnownMembers {
+  epoch: number
+  /** The value of `version` when it was requested. */
+  version: number
+  /** Whether it shows a change that has happened while the device was connected, which has caused an event. */
+  hasNews: boolean
+}
+
+const didsIn = (members: Member[]) => members.map(member => member.did).join()
+const devicesIn = (members: Member[]) => JSON.stringify(members.map(({ did, devices }) => [did, devices]))
+
+/** Applies a response to the list whose cursor was sent. See docs/api.md. */
+function merge(known: Member[], { members, partial, removed = [], admins = [] }: Output<'getMembers'>): Member[] {
+  if (!partial) return members
+  const byDid = new Map(known.map(member => [member.did, member]))
+  for (const did of removed) byDid.delete(did)
+  for (const member of members) byDid.set(member.did, member)
+  const isAdmin = new Set(admins)
+  // The server's times are finer than these, so equal ones stay in its order.
+  const all = [...byDid.values()]
+    .map(member => (isAdmin.has(member.did) === (member.admin ?? false) ? member : { ...member, admin: !member.admin }))
+    .sort((a, b) => Number(a.joinedAt > b.joinedAt) - Number(a.joinedAt < b.joinedAt))
+  return all.length === known.length && all.every((member, i) => member === known[i]) ? known : all
+}
+
+/** Fetches the members of a conversation, and asks only for what has changed since the last time. */
+export class MemberList {
+  /** Increases whenever the server's list may have changed. */
+  version = 1
+  #last?: Fetched & { interruptions: number }
+  #running?: { version: number; result: Promise<Fetched> }
+
+  constructor(
+    private readonly context: Context,
+    private readonly state: StateView,
+  ) {}
+
+  /** Returns a list that is at least as new as `version`, with a request only if there is none. */
+  current(attempts?: number): Promise<Fetched> {
+    if (this.#running?.version === this.version) return this.#running.result.catch(() => this.fetch(attempts))
+    return this.#last?.version === this.version ? Promise.resolve(this.#last) : this.fetch(attempts)
+  }
+
+  fetch(attempts?: number): Promise<Fetched> {
+    const running = { version: this.version, result: this.#fetch(attempts) }
+    this.#running = running
+    return running.result.finally(() => {
+      if (this.#running === running) this.#running = undefined
+    })
+  }
+
+  async #fetch(attempts?: number): Promise<Fetched> {
+    const { api } = this.context
+    const { id: convoId, current } = this.state
+    const [{ version }, { interruptions }, last] = [this, api, this.#last]
+    const known = last ?? current.knownMembers
+    const response = await api.background(convoId).call('getMembers', { convoId, since: known?.cursor }, attempts)
+    const members = merge(known?.members ?? [], response)
+    // A reconnection compares only the accounts, so other differences may be from the time before.
+    const hasNews =
+      last?.interruptions === interruptions
+        ? devicesIn(members) !== devicesIn(last.members)
+        : didsIn(members) !== listedIn(current).join()
+    const fetched = { members, cursor: response.cursor, epoch: response.epoch, version, hasNews, interruptions }
+    if (version >= (this.#last?.version ?? 0)) this.#last = fetched
+    return fetched
+  }
+}
