@@ -17,6 +17,8 @@ export interface Context {
   signer: Signer
   /** Whether the device is connected and receives live events. */
   online: boolean
+  /** Set during the first moments after the start. It resolves when the device is connected, or has failed to connect. */
+  connecting?: Promise<void>
   lookups: Lookups
   directory: Directory
   protection: Protection

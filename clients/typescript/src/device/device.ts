@@ -24,6 +24,7 @@ import { receiveTyping, sendTyping } from './typing.js'
 /** How long close() waits for the changes that the app has just made to be stored. */
 const FLUSH_TIMEOUT_MS = 5000
 const LISTING_PATIENCE_MS = 10_000
+const CONNECT_PATIENCE_MS = 2000
 const CONCURRENT_BOOKMARKS = 4
 
 /** Owns the store and the connection, and routes calls and events to the actors of conversations. */
@@ -32,6 +33,7 @@ export class Device implements Operations, Backend {
   readonly #listing: Listing
   readonly #timelines: Timelines
   readonly #directs: Directs
+  readonly #connected = new Deferred()
   #closed?: Promise<void>
   /** The conversation whose timeline was read last. */
   #shown?: string
@@ -293,6 +295,9 @@ export class Device implements Operations, Backend {
   /** Runs until the lifetime ends, and then releases the store. */
   async #run(): Promise<void> {
     const { keyPackages, lifetime, records, registration, emit } = this.context
+    this.context.connecting = within(CONNECT_PATIENCE_MS, this.#connected.promise, () => undefined).then(() => {
+ this.context.connecting = undefined
+})
     void subscribe(this.context, event => this.#receive(event))
     registration.repairRecord.wake()
     registration.withdrawals.task.wake()
@@ -344,6 +349,7 @@ export class Device implements Operations, Backend {
   }
 
   #setOnline(online: boolean): void {
+    this.#connected.resolve()
     if (this.context.lifetime.reason) return
     this.context.online = online
     this.context.api.interruptions++

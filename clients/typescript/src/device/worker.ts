@@ -404,7 +404,8 @@ export class Worker {
   async #prepare(change: Queued): Promise<boolean> {
     const { state } = this
     if (change.kind === 'create') return this.#requests.create(change).then(() => true)
-    // Without live events, the device does not notice an interruption.
+    // Without live events, the device does not notice an interruption, and checks the log before each request.
+    if (!this.context.online) await this.context.wait(async device => device.connecting)
     if (!this.context.online) this.log.doubt()
     await this.log.confirm()
     if (change !== this.outbox.first) return true
