@@ -57,7 +57,11 @@ for (const [when, later] of [
 
 test('the rotations of 1,000 devices are spread out, and each is at most a week after the last', () => {
   const overdue = { ...emptySnapshot('00'), rotateAt: Date.now() - DAY }
-  for (const schedule of [() => afterWelcome(1000), () => afterRotation(overdue), () => postponeIfLate(overdue, 1000)]) {
+  for (const schedule of [
+    () => afterWelcome(1000),
+    () => afterRotation(overdue),
+    () => postponeIfLate(overdue, 1000),
+  ]) {
     const times = Array.from({ length: 1000 }, () => fieldsOf(schedule()).rotateAt! - Date.now()).sort((a, b) => a - b)
     assert(times.at(-1)! < 7 * DAY)
     assert(

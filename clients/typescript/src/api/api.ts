@@ -37,8 +37,8 @@ export class Api {
   ) {
     this.pace = new Pace(lifetime)
     this.http = new Http(options, lifetime, headers => {
-this.pace.noteQuota(headers)
-})
+      this.pace.noteQuota(headers)
+    })
     this.session = new Session(options, this.http, lifetime)
   }
 
@@ -70,7 +70,9 @@ this.pace.noteQuota(headers)
 
   /** Makes calls that the user does not wait for. Those for a conversation go first once the user does. */
   background(convoId?: string): Caller {
-    return { call: (method, input, attempts) => this.call(method, input, attempts, { priority: 'background', convoId }) }
+    return {
+      call: (method, input, attempts) => this.call(method, input, attempts, { priority: 'background', convoId }),
+    }
   }
 
   async #attempt<M extends Method>(method: M, input: Input<M>, subject: string): Promise<Output<M>> {

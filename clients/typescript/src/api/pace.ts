@@ -34,9 +34,9 @@ export class Pace {
   readonly #steps = new Lane(STEPS, priority => priority === 'background' && this.#isBefore(this.#pauseEnd))
   readonly #alarm = new Task(
     () => {
- this.#advance()
- return Promise.resolve()
- },
+      this.#advance()
+      return Promise.resolve()
+    },
     () => undefined,
   )
   readonly #awaited = new Map<string, Awaited>()

@@ -7,7 +7,12 @@ const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getWelcome', 'acceptConv
 
 /** Leaves everything on the server as the app expects to find it. */
 export class ReadOnlyApi extends Api {
-  override async call<M extends Method>(method: M, input: Input<M>, attempts?: number, origin?: Origin): Promise<Output<M>> {
+  override async call<M extends Method>(
+    method: M,
+    input: Input<M>,
+    attempts?: number,
+    origin?: Origin,
+  ): Promise<Output<M>> {
     // The welcome must stay available, because the keys that it has yielded here are not stored.
     if (method === 'confirmWelcome') return { confirmed: true } satisfies Output<'confirmWelcome'>
     if (!ALLOWED.includes(method)) throw new CatbirdError('Unexpected', `a notification must not call ${method}`)

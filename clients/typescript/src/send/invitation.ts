@@ -107,7 +107,8 @@ export class Invitation {
 /** Reads the newest welcome, which stays unused. One from the own account is as good as its bookmark. */
 export async function previewWelcome(context: WorkerContext, convoId: string): Promise<Preview> {
   const { api, engine, keyPackages, lookups, signer } = context
-  const found = await api.background(convoId)
+  const found = await api
+    .background(convoId)
     .call('getWelcome', { convoId, deviceId: signer.deviceId })
     .catch(ignore('WelcomeNotFound', 'NotMember', 'ConvoNotFound'))
   const joined = found && (await engine.join(fromBase64(found.welcome), keyPackages.stored).catch(() => undefined))

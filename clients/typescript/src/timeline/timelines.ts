@@ -228,9 +228,11 @@ export class Timelines {
   }
 
   #marksOf(history: History): Marks {
-    const marks = this.#marks.get(history) ?? new Marks(this.context, history, ids => {
-      this.#sendReceipt(history, ids)
-    })
+    const marks =
+      this.#marks.get(history) ??
+      new Marks(this.context, history, ids => {
+        this.#sendReceipt(history, ids)
+      })
     this.#marks.set(history, marks)
     return marks
   }

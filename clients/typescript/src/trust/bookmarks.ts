@@ -24,7 +24,10 @@ const delayFor = (grants: number) => Math.min(grants ** 2 * 50, MAX_DELAY_MS) * 
 export async function fetchBookmark(context: Context, convoId: string): Promise<Vouched | undefined> {
   const { api, engine, lookups, signer } = context
   if (!api.session.features.includes('bookmarks')) return undefined
-  const found = await api.background(convoId).call('getBookmark', { convoId }).catch(ignore('BookmarkNotFound', ...NO_ACCESS))
+  const found = await api
+    .background(convoId)
+    .call('getBookmark', { convoId })
+    .catch(ignore('BookmarkNotFound', ...NO_ACCESS))
   if (!found) return undefined
   const stored = { bookmark: fromBase64(found.bookmark), roster: fromBase64(found.roster) }
   const opened = await openBookmark(engine, { self: signer.did, convoId }, stored)
@@ -89,7 +92,8 @@ export class Bookmarks {
     const bookmark = await signBookmark(engine, signer, convoId, bytes)
     if (!bookmark) return
     const input = { convoId, bookmark: { $bytes: toBase64(bookmark) }, roster: { $bytes: toBase64(bytes) } }
-    if (await (early ? api : api.background(convoId)).call('putBookmark', input).catch(ignore(...NO_ACCESS))) await this.#store(next)
+    if (await (early ? api : api.background(convoId)).call('putBookmark', input).catch(ignore(...NO_ACCESS)))
+      await this.#store(next)
   }
 
   #store(bookmarked: Snapshot['bookmarked']): Promise<void> {

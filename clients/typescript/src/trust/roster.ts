@@ -119,7 +119,9 @@ export class Roster {
     await this.state.ensure(
       membership.listed(current, dids),
       membership.unlisted(current, current.group?.peers.map(nameOf).filter(name => !listed.has(name)) ?? []),
-      cursor !== undefined && members !== current.knownMembers?.members && patchEvidence({ knownMembers: { members, cursor } }),
+      cursor !== undefined &&
+        members !== current.knownMembers?.members &&
+        patchEvidence({ knownMembers: { members, cursor } }),
       epoch === current.group?.epoch && this.guard.noteListed(dids),
     )
     return epoch
