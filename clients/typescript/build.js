@@ -74,6 +74,7 @@ await build({
     'test/push-child.ts',
     'test/bench.ts',
     'test/bench-child.ts',
+    'test/bench-catchup-child.ts',
     'test/archive-child.ts',
     'test/simulation/main.ts',
   ],

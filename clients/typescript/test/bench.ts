@@ -1,4 +1,5 @@
 // Runs the benchmarks of the client: all of them, or those that FIGURES names.
+import { catchup } from './bench-catchup.js'
 import { cpu, invitation, join, memory, stored } from './bench-cost.js'
 import { page } from './bench-page.js'
 import { timeline } from './bench-timeline.js'
@@ -16,6 +17,7 @@ const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   validation,
   upload,
   timeline,
+  catchup,
   page,
 }
 const chosen = process.env.FIGURES?.match(/\S+/g) ?? Object.keys(figures)

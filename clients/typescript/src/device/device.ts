@@ -296,8 +296,8 @@ export class Device implements Operations, Backend {
   async #run(): Promise<void> {
     const { keyPackages, lifetime, records, registration, emit } = this.context
     this.context.connecting = within(CONNECT_PATIENCE_MS, this.#connected.promise, () => undefined).then(() => {
- this.context.connecting = undefined
-})
+      this.context.connecting = undefined
+    })
     void subscribe(this.context, event => this.#receive(event))
     registration.repairRecord.wake()
     registration.withdrawals.task.wake()

@@ -87,7 +87,8 @@ export class Entries {
     else patch = await this.#applyMessage(group, entry, message, header)
     if (patch && (header?.isProposal || (isCommit && !group)))
       patch = [patch, await this.guard.notePublic(message, header)]
-    await state.update(patch ? [read, patch] : [dropGroup(state.current), membership.joining()])
+    if (!patch) return state.update(dropGroup(state.current), membership.joining())
+    await (isCommit ? state.update(read, patch) : state.updateSoon(read, patch))
   }
 
   /** Applies the pending request, which the server has stored at `mark`. */

@@ -158,16 +158,22 @@ export class Log {
       const page = await this.#nextPage(canApply() ? undefined : 1)
       // An announcement that the server does not confirm is from a log that has been lost.
       this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
-      for (const entry of page.messages) {
-        if (entry.seq <= state.current.seq) continue
-        if (canApply()) await this.#skipExpired(Math.min(entry.seq - 1, end), page.periods)
-        if (!canApply() || entry.seq > end) return
-        await this.entries.apply(entry)
-      }
+      if (!(await state.batch(() => this.#applyPage(page, canApply, end)))) return
       if (!canApply() || state.current.seq >= end) return
       if (!page.cursor) return this.#skipExpired(Math.min(page.lastSeq, end), page.periods)
       await this.reviewMissing(undefined, BACKLOG_PATIENCE_MS)
     }
+  }
+
+  /** Reports whether it has reached the end of the page. */
+  async #applyPage({ messages, periods }: Page, canApply: () => boolean, end: number): Promise<boolean> {
+    for (const entry of messages) {
+      if (entry.seq <= this.state.current.seq) continue
+      if (canApply()) await this.#skipExpired(Math.min(entry.seq - 1, end), periods)
+      if (!canApply() || entry.seq > end) return false
+      await this.entries.apply(entry)
+    }
+    return true
   }
 
   /** Returns a page that continues the device's log, after going back if the server has lost entries. */

@@ -11,6 +11,7 @@ import { addGap } from './gaps.js'
 import { affectsInfo, deriveInfo, listedIn } from './info.js'
 import { decodeGroup, fromParts, toParts, WHOLE_GROUP } from './layout.js'
 import { Mailbox } from './mailbox.js'
+import { Messages } from './messages.js'
 import { fieldsOf, patchMessages, type Fields, type Patch } from './patch.js'
 import { shownProfile } from './profiles.js'
 import { emptySnapshot, type Item, type Snapshot } from './snapshot.js'
@@ -43,6 +44,10 @@ export class State {
   onOwnDeleted?: (position: number) => Promise<void>
   #current: Snapshot
   readonly #parts: Parts
+  readonly #messages: Messages
+  #batching = false
+  /** Set while the snapshot in memory has changes that no write includes. */
+  #deferred = false
   /** The fields of `info` that follow from the messages. They are never stored, so that no preview is left behind. */
   #summary: Partial<Summary> = {}
   #stored?: Snapshot
@@ -55,6 +60,7 @@ export class State {
     const { pace } = context.api
     this.mailbox = new Mailbox({ take: () => pace.step(id), mustYield: () => pace.pauses(id) })
     this.#current = emptySnapshot(id)
+    this.#messages = new Messages(context.records, id)
     this.#parts = new Parts(context.records, `conversation/${id}`)
   }
 
@@ -77,11 +83,39 @@ export class State {
     const derived = deriveInfo(loaded, loaded, listedIn(loaded), this.context.signer.did)
     this.#current = { ...loaded, info: { ...info, ...derived, ...(profile && decodeProfile(profile)) } }
     this.#stored = this.#current
+    await this.#messages.recover(info.messageCount)
   }
 
   /** Applies the patches in memory immediately, and resolves when they are stored. */
   update(...patches: (Patch | false | undefined)[]): Promise<void> {
     return this.#write(fieldsOf(patches))
+  }
+
+  /**
+   * Like update, for an entry that the device would read again after a crash. Within batch(), a later write includes
+   * the change. Until then, the app does not see it.
+   */
+  async updateSoon(...patches: Patch[]): Promise<void> {
+    const fields = fieldsOf(patches)
+    const { info, missing, ...others } = fields
+    const { messageCount = this.current.info.messageCount, ...shown } = info ?? {}
+    const next = { ...this.current, ...others, info: { ...this.current.info, messageCount } }
+    const isQuiet = !missing && Object.keys(shown).length === 0 && !affectsInfo(this.current, next, listedIn(next))
+    if (!this.#batching || !isQuiet || !this.#messages.hasRoom(messageCount)) return this.#write(fields)
+    this.mailbox.checkWriter()
+    this.#current = next
+    this.#deferred = true
+  }
+
+  /** Lets the calls of updateSoon() in `work` share their writes. */
+  async batch<T>(work: () => Promise<T>): Promise<T> {
+    this.#batching = true
+    try {
+      return await work()
+    } finally {
+      this.#batching = false
+      if (this.#deferred) await this.#write({})
+    }
   }
 
   /** Like update, but skips the write if nothing differs. */
@@ -113,12 +147,16 @@ export class State {
     const info = { ...next.info, ...derived }
     const unlike = derived ? listed.join() !== info.members.join() : before.listed !== undefined
     const snapshot = (this.#current = { ...next, info, listed: unlike ? listed : undefined })
+    const wasDeferred = this.#deferred
+    this.#deferred = false
+    await this.#messages.flush(info.messageCount)
     await this.#parts.save(toParts(snapshot, this.#encode()))
     this.#stored = snapshot
     this.watcher?.stored(snapshot)
     const { did } = this.context.signer
     const decided = snapshot.offer !== before.offer || isUndecided(snapshot, did) !== isUndecided(before, did)
-    if (patch.info || decided || gaps.length > 0 || Object.keys(derived ?? {}).length > 0) this.announce(snapshot)
+    if (patch.info || wasDeferred || decided || gaps.length > 0 || Object.keys(derived ?? {}).length > 0)
+      this.announce(snapshot)
     for (const gap of gaps.reduce(addGap, [])) this.context.emit({ kind: 'gap', convoId: this.id, gap })
   }
 
@@ -136,21 +174,21 @@ export class State {
   }
 
   /**
-   * Writes the next message and returns the patch that counts it, which the caller must store. If the
+   * Returns the patch that counts the next message. The update that stores the patch writes the message first. If the
    * process crashes in between, the device processes the entry again and overwrites the message.
    */
   async writeMessage(message: Item): Promise<Patch> {
     this.mailbox.checkWriter()
     const { messageCount } = this.current.info
     this.watcher?.written(messageCount, message)
-    await this.context.records.set(`message/${this.id}/${messageCount}`, message)
+    this.#messages.add(messageCount, message)
     const deletion = noteDeletion(this.current, message, this.context.signer.did)
     const answer = noteAnswer(this.current, message, this.context.signer.did)
     return [patchMessages({ info: { messageCount: messageCount + 1 } }), deletion, answer]
   }
 
   readMessage(position: number): Promise<Item> {
-    return this.context.records.require<Item>(`message/${this.id}/${position}`)
+    return this.#messages.read(position)
   }
 
   /** Requests that the content of a message is removed. It keeps its position. */
@@ -159,7 +197,7 @@ export class State {
       const message = await this.readMessage(position)
       if (message.erased) return
       if (message.repeatable && why === 'deleted') await this.onOwnDeleted?.(position)
-      await this.context.records.set(`message/${this.id}/${position}`, this.#erased(message, why))
+      await this.#messages.replace(position, this.#erased(message, why))
     })
   }
 
@@ -177,7 +215,7 @@ export class State {
 
   async history(from: number): Promise<Item[]> {
     const page: Item[] = []
-    const end = Math.min(from + HISTORY_PAGE, this.current.info.messageCount)
+    const end = Math.min(from + HISTORY_PAGE, this.stored.info.messageCount)
     for (let i = from, bytes = 0; i < end && bytes < HISTORY_PAGE_BYTES; i++) {
       const message = await this.readMessage(i)
       const expired = !message.erased && hasExpired(meaningOf(message, 0), this.context.api.session.clock.estimate())

@@ -1,0 +1,48 @@
+// Opens a store with one version of the client, waits until a conversation has enough unread messages, and prints the cost.
+import { once } from 'node:events'
+import type * as node from '@catbird/client/node'
+import type { Options } from '@catbird/client'
+import { DevServer } from './support/dev.js'
+import { importClient } from './support/released.js'
+
+export interface Job {
+  /** The URL of the client's dist/index.js. */
+  module: string
+  service: string
+  did: string
+  directory: string
+  convoId: string
+  unread: number
+}
+
+export interface Cost {
+  cpuMs: number
+  ms: number
+  writes: number
+}
+
+const [job] = (await once(process, 'message')) as [Job]
+const { Catbird } = await importClient(job.module)
+const { fileStore } = (await import(new URL('node.js', job.module).href)) as typeof node
+const token = () => new DevServer(job.service).token(job.did)
+await token() // Loads Node's HTTP client.
+
+let writes = 0
+const store: Options['store'] = {
+  async open() {
+    const opened = await fileStore(job.directory).open()
+    return { ...opened, set: (key, value) => (writes++, opened.set(key, value)) }
+  },
+}
+const identity = { verify: () => Promise.resolve(true) }
+const [before, start] = [process.cpuUsage(), performance.now()]
+const client = await Catbird.open({ service: job.service, did: job.did, deviceId: 'laptop', token, store, identity })
+await new Promise<void>(resolve => {
+  client.on('change', ({ id, info }) => {
+    if (id === job.convoId && info.unread >= job.unread) resolve()
+  })
+})
+await client.close()
+const { user, system } = process.cpuUsage(before)
+const cost: Cost = { cpuMs: (user + system) / 1000, ms: performance.now() - start, writes }
+process.send?.(cost, () => process.exit())

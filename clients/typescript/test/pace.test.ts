@@ -1,0 +1,240 @@
+// Counts the requests and writes of a device. The server has its default rate limit.
+import assert from 'node:assert/strict'
+import { after, before, test, type TestContext } from 'node:test'
+import type { Conversation, Options } from '@catbird/client'
+import { Deferred } from '../src/base/async.js'
+import { copyableStore, joined, methodOf, newDid, open, shiftClock, storedTexts, until } from './support/clients.js'
+import { Cluster, LONG } from './support/cluster.js'
+
+const DAY = 86_400_000
+const SIZES = process.env.CONVERSATIONS?.split(' ').map(Number) ?? (LONG ? [300, 1000] : [40])
+
+let limited: Cluster
+before(async () => {
+  limited = await Cluster.start({ RATE_LIMIT_RPS: '50' }, 1)
+})
+after(() => limited.close())
+
+type Exchange = { method: string; query: URLSearchParams; status: number; body: string; sent: number; ended: number }
+
+/** Records the requests of a device. */
+function recorder(send: typeof fetch = fetch) {
+  const all: Exchange[] = []
+  const running = { now: 0, most: 0 }
+  let changed = new Deferred()
+  const recording: typeof fetch = async (url, init) => {
+    const sent = performance.now()
+    running.most = Math.max(running.most, ++running.now)
+    try {
+      const response = await send(url, init)
+      const { searchParams: query } = new URL(url instanceof Request ? url.url : url)
+      const [{ status }, body] = [response, await response.clone().text()]
+      all.push({ method: methodOf(url) ?? '', query, status, body, sent, ended: performance.now() })
+      return response
+    } finally {
+      running.now--
+      changed.resolve()
+      changed = new Deferred()
+    }
+  }
+  const of = (...methods: string[]) => all.filter(({ method }) => methods.includes(method))
+  const reach = async (count: number, method: string) => {
+    while (of(method).length < count) await changed.promise
+  }
+  return { all, running, of, reach, fetch: recording }
+}
+
+const identity = { verify: () => Promise.resolve(true) }
+const countsOf = (all: Exchange[]) =>
+  JSON.stringify(all.reduce<Record<string, number>>((n, { method }) => ({ ...n, [method]: (n[method] ?? 0) + 1 }), {}))
+
+/** Posts a message, and returns the requests that have ended in the meantime. */
+async function during(all: Exchange[], chat: Conversation): Promise<Exchange[]> {
+  const start = all.length
+  await chat.post('first')
+  return all.slice(start)
+}
+
+for (const size of SIZES) {
+  test(`with ${String(size)} conversations, a week away and a new device cause no 429 and delay no post`, async t => {
+    const did = newDid()
+    const base = { did, identity, service: limited.url, token: () => limited.token(did) }
+    const [setup, back, added] = [recorder(), recorder(), recorder()]
+    const first = await open(t, { ...base, fetch: setup.fetch })
+    const chats = await Promise.all(Array.from({ length: size }, () => first.create()))
+    const [used, quiet] = [chats.slice(0, size / 2), chats.slice(size / 2)]
+    await Promise.all(used.map(chat => chat.post('hello')))
+    await setup.reach(size, 'putBookmark')
+    await first.close()
+
+    shiftClock(t, 7 * DAY)
+    const laptop = await open(t, { ...first.options, fetch: back.fetch })
+    const post = async (when: string, chat?: Conversation) => {
+      const waited = await during(back.all, laptop.conversation(chat?.id ?? ''))
+      t.diagnostic(`post() ${when}: ${waited.map(({ method }) => method).join(' ')}`)
+      assert(waited.length <= 10, `${when}, post() has waited for ${countsOf(waited)}`)
+    }
+    await post('right after open()', quiet[0])
+    await back.reach(5, 'commit')
+    await post('during the rotations', quiet[1])
+    await back.reach(used.length + 2, 'commit')
+    t.diagnostic(`a week away: ${countsOf(back.all)}`)
+    const weekAway = back.all.length
+
+    const start = performance.now()
+    const phone = await open(t, { ...base, deviceId: 'phone', fetch: added.fetch })
+    await added.reach(3, 'commit')
+    await post('while a device is added', used[0])
+    await added.reach(size, 'putBookmark')
+    await until(phone, 'change', () => phone.conversations().every(({ info }) => info.status === 'active'))
+    t.diagnostic(`joined in ${(performance.now() - start).toFixed()} ms: ${countsOf(added.all)}`)
+    t.diagnostic(`the old device: ${countsOf(back.all.slice(weekAway))}`)
+
+    assert.equal(back.of('commit').length, used.length + 2, 'a quiet conversation has replaced its keys')
+    for (const { all } of [setup, back, added]) assert.equal(countsOf(all.filter(({ status }) => status === 429)), '{}')
+    for (const { running } of [setup, back, added]) assert(running.most <= 12, `${String(running.most)} at once`)
+    assert.deepEqual([...laptop.errors, ...phone.errors], [])
+  })
+}
+
+test('conversations share one backoff while the server refuses them', async t => {
+  const first = await open(t, { identity })
+  const chats = await Promise.all(Array.from({ length: 16 }, () => first.create()))
+  const outage = { status: 0 }
+  const refuse = () => Response.json({ error: 'Overloaded' }, { ...outage, headers: { 'retry-after': '1' } })
+  const wire = recorder((url, init) =>
+    outage.status > 0 && methodOf(url) === 'getMembers' ? Promise.resolve(refuse()) : fetch(url, init),
+  )
+  await first.close()
+  const laptop = await open(t, { ...first.options, fetch: wire.fetch })
+  await wire.reach(1, 'getConvos')
+  outage.status = 429
+  await open(t, { did: laptop.did, identity, deviceId: 'phone' })
+  await wire.reach(chats.length / 2, 'getMembers')
+  const [one, eighth] = [wire.of('getMembers')[0], wire.of('getMembers')[7]]
+  assert(one && eighth && eighth.sent - one.ended >= 990, 'other conversations have ignored Retry-After')
+})
+
+async function group(t: TestContext, options: Partial<Options>) {
+  const [alice, bob] = await Promise.all([open(t, { identity }), open(t, { identity, ...options })])
+  const chat = await alice.create({ members: [bob.did] })
+  const bobChat = await joined(bob, chat.id)
+  await bobChat.post('hello')
+  return { alice, bob, chat, bobChat }
+}
+
+for (const release of ['0.4', '0.3']) {
+  test(`a change of members costs an online device one request to a node of ${release}`, async t => {
+    // Such a node ignores `since`, and sends no cursor.
+    const wire = recorder(async (url, init) => {
+      const response = await fetch(url, init)
+      if (release === '0.4' || methodOf(url) !== 'getMembers' || !response.ok) return response
+      return Response.json({ ...((await response.json()) as object), cursor: undefined })
+    })
+    const { alice, bob: closed, chat } = await group(t, { fetch: wire.fetch })
+    await closed.close()
+    const [listings, carol] = [wire.of('getConvos').length, await open(t, { identity })]
+    const bob = await open(t, closed.options)
+    const bobChat = bob.conversation(chat.id)
+    await wire.reach(listings + 1, 'getConvos')
+
+    const changes: [() => Promise<unknown>, string[]][] = [
+      [() => chat.add(carol.did), [alice.did, bob.did, carol.did]],
+      [async () => (await joined(carol, chat.id)).leave(), [alice.did, bob.did]],
+    ]
+    for (const [change, members] of changes) {
+      wire.all.length = 0
+      await change()
+      await wire.reach(1, 'getMembers')
+      await until(bob, 'change', () => bobChat.info.members.toSorted().join() === members.toSorted().join())
+      const { messageCount } = bobChat.info
+      await chat.post('after')
+      await until(bob, 'change', () => bobChat.info.messageCount > messageCount)
+      assert.equal(countsOf(wire.of('getMembers', 'getConvos')), '{"getMembers":1}')
+      const listed = JSON.parse(wire.of('getMembers')[0]?.body ?? '') as { members: { did: string }[] }
+      assert.equal(
+        listed.members.some(({ did }) => did === alice.did),
+        release === '0.3',
+      )
+    }
+
+    await chat.replace({ without: [bob.did] })
+    await until(bob, 'change', () => bobChat.info.status === 'replaced')
+    assert.deepEqual(bob.errors, [])
+  })
+}
+
+test('a burst of messages gets one read mark and one receipt, and the server has the mark when the calls resolve', async t => {
+  const wire = recorder()
+  const { bob, chat, bobChat } = await group(t, { fetch: wire.fetch, readReceipts: true })
+  const start = performance.now()
+  const posts = Promise.all(Array.from({ length: 20 }, () => chat.post('burst')))
+  const marks: Promise<void>[] = []
+  for await (const { seq } of bobChat.messages({ from: 1 })) if (marks.push(bobChat.markRead(seq)) === 20) break
+  // On a slow machine, the burst has pauses, each of which ends one mark.
+  const allowed = 2 + Math.floor((performance.now() - start) / 500)
+  await Promise.all([posts, ...marks])
+  await bobChat.markRead()
+  t.diagnostic(countsOf(wire.of('updateRead', 'sendMessage')))
+  assert(wire.of('updateRead').length <= allowed && wire.of('sendMessage').length <= 1 + allowed)
+  await bob.close()
+  const phone = await open(t, { did: bob.did, identity, deviceId: 'phone', fetch: wire.fetch })
+  await until(phone, 'change', () => phone.conversations().length > 0)
+  assert.match(wire.of('getConvos').at(-1)?.body ?? '', /"unreadCount":0/)
+})
+
+test('a device pauses before it repeats an external commit that the server has acknowledged and dropped', async t => {
+  const laptop = await open(t, { identity })
+  const { id } = await laptop.create()
+  const wire = recorder((url, init) =>
+    methodOf(url) === 'commit' && wire.of('commit').length < 4
+      ? Promise.resolve(Response.json({ success: true, newEpoch: 2 }))
+      : fetch(url, init),
+  )
+  const phone = await open(t, { did: laptop.did, identity, deviceId: 'phone', fetch: wire.fetch })
+  await wire.reach(5, 'commit')
+  const [fourth, fifth] = wire.of('commit').slice(3)
+  assert(fourth && fifth && fifth.sent - fourth.ended >= 790)
+  await joined(phone, id)
+})
+
+test('a backlog is stored with few writes, and survives a crash at each of them', async t => {
+  const store = copyableStore()
+  const { bob, chat } = await group(t, { store })
+  await bob.close()
+  const texts = Array.from({ length: 70 }, (_, i) => (i === 30 ? 'large '.repeat(1000) : `text ${String(i)}.`))
+  const ids: string[] = []
+  for (const text of texts) ids.push(await chat.post(text))
+
+  const crashes: (typeof store)[] = []
+  const opened = await store.open()
+  const set: typeof opened.set = (key, value) => opened.set(key, value).then(() => void crashes.push(store.copy()))
+  async function catchUp(options: Partial<Options>, count: number) {
+    const client = await open(t, { ...bob.options, ...options })
+    const bobChat = client.conversation(chat.id)
+    await until(client, 'change', () => bobChat.info.messageCount >= count)
+    const shown = await storedTexts(bobChat)
+    await bobChat.entry(ids[0] ?? '') // Waits for the index, which erases.
+    await client.close()
+    assert.deepEqual([client.errors, bobChat.info.gaps], [[], []])
+    return shown.slice(1)
+  }
+  assert.deepEqual(await catchUp({ store: { open: () => Promise.resolve({ ...opened, set }) } }, 71), texts)
+  assert(crashes.length <= 25, `${String(crashes.length)} writes`)
+  for (const crashed of crashes) assert.deepEqual(await catchUp({ store: crashed.copy() }, 71), texts)
+
+  // What a crash has left must not outlast its deletion, or take the place of another message.
+  await chat.delete(ids[5] ?? '')
+  for (const crashed of crashes) {
+    const had = await open(t, {
+      ...bob.options,
+      store: crashed.copy(),
+      fetch: () => Promise.reject(new Error('offline')),
+    })
+    const hasText = had.conversation(chat.id).info.messageCount > 6
+    await had.close()
+    const shown = await catchUp({ store: crashed }, hasText ? 72 : 71)
+    assert.deepEqual(shown.filter(Boolean), texts.toSpliced(5, 1))
+    assert([...crashed.values.values()].every(value => !Buffer.from(value).includes('text 5.')))
+  }
+})
