@@ -213,8 +213,8 @@ test('a backlog is stored with few writes, and survives a crash at each of them'
     const client = await open(t, { ...bob.options, ...options })
     const bobChat = client.conversation(chat.id)
     await until(client, 'change', () => bobChat.info.messageCount >= count)
-    const shown = await storedTexts(bobChat)
     await bobChat.entry(ids[0] ?? '') // Waits for the index, which erases.
+    const shown = await storedTexts(bobChat)
     await client.close()
     assert.deepEqual([client.errors, bobChat.info.gaps], [[], []])
     return shown.slice(1)
