@@ -205,7 +205,7 @@ export class State {
   async noteSentAgain(position: number): Promise<Patch> {
     this.mailbox.checkWriter()
     const { missedBy, partlyMissedBy, ...message } = await this.readMessage(position)
-    if (missedBy ?? partlyMissedBy) await this.context.records.set(`message/${this.id}/${position}`, message)
+    if (missedBy ?? partlyMissedBy) await this.#messages.replace(position, message)
     return settleLacked(this.current, position + 1)
   }
 
