@@ -15,6 +15,10 @@ type Decisions interface {
 	// ApplyDecision repeats a decision that the database has lost, with its original time. It does nothing if the
 	// database has this decision or a later one with the same key. An erasure also deletes the access tokens.
 	ApplyDecision(ctx context.Context, d Decision) error
+	// RecordLocation returns the value that SaveRecordLocation has stored, or 0.
+	RecordLocation(ctx context.Context) (int64, error)
+	// SaveRecordLocation stores a hash of the [Location] at which the database had all decisions of the record.
+	SaveRecordLocation(ctx context.Context, hash int64) error
 }
 
 // Action is what was decided about an account.

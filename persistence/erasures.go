@@ -12,6 +12,8 @@ type Erasures interface {
 	RequestErasure(ctx context.Context, account string) error
 	// FindErasure returns the unfinished erasure of an account, or nil.
 	FindErasure(ctx context.Context, account string) (*Erasure, error)
+	// ErasingAccounts returns up to limit accounts whose erasure is unfinished.
+	ErasingAccounts(ctx context.Context, limit int) ([]string, error)
 	// TakeErasure reserves the erasure that has waited longest for holder, or returns nil.
 	TakeErasure(ctx context.Context, holder string, lease time.Duration) (*Erasure, error)
 	// SaveErasure stores the progress of e, and reserves it for lease from now. It returns false if

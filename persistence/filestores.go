@@ -19,7 +19,10 @@ type FileStores interface {
 	// HoldStrayFiles makes ids the list of a claim's files without a record. It returns those that have been on
 	// the list for at least hold.
 	HoldStrayFiles(ctx context.Context, term string, ids []string, hold time.Duration) (due []string, err error)
-	// HoldUnattachedUploads keeps the uploads that no message has for at least hold.
+	// HoldUploads postpones the deletion of uploads that TakeExpiredUploads has returned. Of their records, it keeps
+	// only the ids and times, under [HeldAccount].
+	HoldUploads(ctx context.Context, ids []string, hold time.Duration) error
+	// HoldUnattachedUploads keeps the uploads that no message has, and the held ones, for at least hold.
 	HoldUnattachedUploads(ctx context.Context, hold time.Duration) error
 }
 

@@ -67,7 +67,13 @@ type Upload struct {
 type ExpiredUpload struct {
 	ID    string
 	Final bool
+	// Held is true if [FileStores.HoldUploads] has postponed the deletion.
+	Held      bool
+	CreatedAt time.Time
 }
+
+// HeldAccount has the held uploads, so that they name nobody and count towards no limit. It is not a DID.
+const HeldAccount = "held"
 
 // UploadUsage is what an account's uploads use.
 type UploadUsage struct {

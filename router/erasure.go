@@ -6,6 +6,7 @@ import (
 	"catbird/conversation"
 	"catbird/persistence"
 	"catbird/router/auth"
+	"catbird/router/moderation"
 	"catbird/router/xrpc"
 )
 
@@ -108,8 +109,6 @@ func (rt *Router) deleteAccount(r *request, in *deleteAccountInput) (deleteAccou
 	return deleteAccountOutput{}, nil
 }
 
-var errBeingErased = conversation.NewError(conversation.Unavailable, "the account is being erased; it can start anew when that has finished")
-
 // checkNotErasing refuses the service tokens of an account that is being erased, which has no access tokens.
 func (rt *Router) checkNotErasing(r *request) error {
 	if auth.IsAccessToken(r.token) {
@@ -117,7 +116,7 @@ func (rt *Router) checkNotErasing(r *request) error {
 	}
 	erasure, err := rt.config.Store.FindErasure(r.ctx, conversation.Account(r.caller))
 	if err == nil && erasure != nil {
-		return errBeingErased
+		return moderation.ErrErasing
 	}
 	return err
 }

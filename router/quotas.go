@@ -2,18 +2,25 @@ package router
 
 import (
 	"cmp"
+	"errors"
 
 	"catbird/conversation"
 	"catbird/persistence"
+	"catbird/router/moderation"
 )
 
 // maxUpkeepMessage is the size of the largest silent message that counts as upkeep. Deletions fit.
 const maxUpkeepMessage = 2 << 10
 
-// checkGate refuses accounts that are banned or not allowed. They keep control of their data.
+// checkGate refuses accounts that are banned or not allowed, which keep control of their data, and those that are
+// being erased.
 func (rt *Router) checkGate(r *request) error {
-	err := rt.config.Gate.Check(r.caller)
-	if name := r.endpoint.name; err != nil && (name == "deleteSession" || name == "exportAccount" || name == "deleteAccount") {
+	name := r.endpoint.name
+	if name == "deleteSession" || name == "deleteAccount" {
+		return nil
+	}
+	err := rt.config.Gate.Admit(r.ctx, r.caller)
+	if name == "exportAccount" && !errors.Is(err, moderation.ErrErasing) {
 		return nil
 	}
 	return err

@@ -2,9 +2,7 @@ package server_test
 
 import (
 	"encoding/json"
-	"errors"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -13,8 +11,6 @@ import (
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
-	"catbird/persistence"
-	"catbird/persistence/postgres"
 	"catbird/server"
 	"catbird/server/config"
 	"catbird/test/fakes3"
@@ -58,7 +54,7 @@ func awaitFiles(t *testing.T, n *harness.Node, state, text string) {
 	})
 }
 
-func TestCopyOfTheDatabaseDeletesNothingUntilItTakesTheBucket(t *testing.T) {
+func TestCopyOfTheDatabaseChangesNothingUntilItTakesTheBucket(t *testing.T) {
 	t.Parallel()
 	bucket, url := fakes3.Start(t), servers.Postgres(t)
 	alice := func(n *harness.Node) *catbird.Caller {
@@ -92,37 +88,6 @@ func TestCopyOfTheDatabaseDeletesNothingUntilItTakesTheBucket(t *testing.T) {
 		t.Fatalf("status %+v, error %v", status, err)
 	}
 	awaitFiles(t, staging, "healthy", "")
-	harness.Await(t, "the deletion that has waited", func() bool { return len(bucket.Keys("uploads/")) == 0 })
-}
-
-// The copy has a session that nobody renews, because it was made while a node of release 0.3 was running.
-func TestCopyOfARunningInstallationDoesNotAdoptTheBucket(t *testing.T) {
-	t.Parallel()
-	url := servers.Postgres(t)
-	n := startOnBucket(t, fakes3.Start(t), harness.Postgres(url))
-	id, err := harness.Client(t, nil, n.URL).As(alive).Upload(t.Context(), "", patternFile{}, 10)
-	succeeds(t, err)
-	succeeds(t, n.Server.Stop(t.Context()))
-	execSQL(t, url, "DELETE FROM catbird_file_stores")
-	copied, bucket := servers.CopyPostgres(t, url), fakes3.Start(t)
-	bucket.Set(persistence.UploadKey(id), "x", time.Now())
-	db, err := postgres.Open(t.Context(), postgres.Config{URL: copied})
-	succeeds(t, err)
-	succeeds(t, db.Prepare(t.Context()))
-	succeeds(t, errors.Join(db.StartSession(t.Context(), persistence.Session{ID: "old", Node: "test", TTL: time.Second}), db.Close()))
-
-	// The first start has no store for files. The second finds no such session.
-	succeeds(t, harness.Start(t, harness.Postgres(copied), harness.DataDir(os.DevNull)).Server.Stop(t.Context()))
-	execSQL(t, copied, "UPDATE catbird_sessions SET ended = true, ended_at = now()")
-	staging := startOnBucket(t, bucket, harness.Postgres(copied))
-	awaitFiles(t, staging, "resuming", "copy of a running installation")
-	_, err = harness.Client(t, nil, staging.URL).As(alive).Upload(t.Context(), "", patternFile{}, 10)
-	succeeds(t, err)
-	succeeds(t, staging.Server.Stop(t.Context()))
-
-	// The original adopts the bucket, although it lacks the file of the copy.
-	awaitFiles(t, startOnBucket(t, bucket, harness.Postgres(url)), "healthy", "")
-	awaitFiles(t, startOnBucket(t, bucket, harness.Postgres(copied)), "foreign", "another database")
 }
 
 func TestTotalOfAClusterWithABucket(t *testing.T) {

@@ -90,7 +90,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	node := adminNode{s}
 	s.admin = admin.New(admin.Config{
 		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, CheckDatabase: s.checkDatabase, Logger: log,
-		Erasures: s.eventStore, ErasureRequested: s.erasureRequested,
+		Erasures: s.eventStore, ErasureRequested: s.erasureRequested, Unrecorded: s.record.Unsaved,
 		Moderation: s.adminModeration(),
 		Files:      adminFiles{s},
 		Decisions:  adminDecisions{s},

@@ -57,7 +57,7 @@ func (c *fileCleaner) wake() {
 // run deletes the bytes of expired uploads until ctx is done. Their records wait while the store is not owned.
 func (c *fileCleaner) run(ctx context.Context, guard *files.Guard) {
 	for awaitOwned(ctx, guard) {
-		more, err := c.deleteExpired(ctx)
+		more, err := c.deleteExpired(ctx, guard.Hold)
 		c.report(ctx, err)
 		if !pauseFor(ctx, filePause, nil) || (!more || err != nil) && !pauseFor(ctx, cleanupInterval, c.wakeups) {
 			return
@@ -122,17 +122,24 @@ func (c *fileCleaner) report(ctx context.Context, err error) {
 	c.log.Log(ctx, level, "cleanup of files failed", "error", err)
 }
 
+// holdFunc is [files.Guard.Hold].
+type holdFunc func(context.Context, []persistence.ExpiredUpload) (due []persistence.ExpiredUpload, err error)
+
 // deleteExpired deletes one batch. A record goes only after its bytes, and only if they cannot arrive again.
-func (c *fileCleaner) deleteExpired(ctx context.Context) (more bool, err error) {
+func (c *fileCleaner) deleteExpired(ctx context.Context, hold holdFunc) (more bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fileRetry/2)
 	defer cancel()
 	uploads, err := c.store.TakeExpiredUploads(ctx, fileRetry, fileBatch)
 	if err != nil {
 		return false, err
 	}
+	due, err := hold(ctx, uploads)
+	if err != nil {
+		return false, err
+	}
 	var done []string
 	var failure error
-	for _, u := range uploads {
+	for _, u := range due {
 		if err := c.blobs.Delete(ctx, persistence.UploadKey(u.ID)); err != nil {
 			failure = fmt.Errorf("delete upload %s: %w", u.ID, err)
 			if errors.Is(err, files.ErrNotOwned) {

@@ -78,7 +78,9 @@ func (f *fileFixture) expect(when string, exists map[string]bool) {
 }
 
 func (f *fileFixture) deleteExpired() error {
-	_, err := f.cleaner.deleteExpired(f.t.Context())
+	_, err := f.cleaner.deleteExpired(f.t.Context(), func(_ context.Context, all []persistence.ExpiredUpload) ([]persistence.ExpiredUpload, error) {
+		return all, nil
+	})
 	return err
 }
 

@@ -54,9 +54,6 @@ func openBucket(ctx context.Context, a *config.Attachments) (bucket *blob.S3, er
 
 // GuardFiles is [OpenFiles] for a store that is changed only while it belongs to db, which must be prepared.
 func GuardFiles(ctx context.Context, cfg *config.Config, db files.Database, log *slog.Logger) (guard *files.Guard, release func(), err error) {
-	if err := files.CheckOrigin(ctx, db, cfg.Embedded()); err != nil {
-		return nil, nil, err
-	}
 	store, release, err := OpenFiles(ctx, cfg)
 	if store == nil {
 		return nil, release, err
@@ -66,20 +63,6 @@ func GuardFiles(ctx context.Context, cfg *config.Config, db files.Database, log 
 
 func guardConfig(cfg *config.Config, store blob.Store, db files.Database, log *slog.Logger) files.Config {
 	return files.Config{Store: store, Database: db, Embedded: cfg.Embedded(), Service: cfg.Auth.ServiceDID, Logger: log.With("component", "app")}
-}
-
-// storeWithOrigin calls [files.CheckOrigin] as the last step of Prepare.
-type storeWithOrigin struct {
-	Store
-	embedded bool
-}
-
-// Prepare implements [Store].
-func (s storeWithOrigin) Prepare(ctx context.Context) error {
-	if err := s.Store.Prepare(ctx); err != nil {
-		return err
-	}
-	return files.CheckOrigin(ctx, s.Store, s.embedded)
 }
 
 // TakeFiles migrates the database configured in cfg, and makes it the owner of the configured files.

@@ -46,6 +46,7 @@ func (s *Server) registerFileMetrics() error {
 		"unusable":      func(f files.Status) bool { return f.Failure != "" },
 		"foreign":       func(f files.Status) bool { return f.State == files.Foreign },
 		"resuming":      func(f files.Status) bool { return f.State == files.Resuming },
+		"contested":     func(f files.Status) bool { return f.State == files.Contested },
 		"sweep_refused": files.Status.SweepRefused,
 	} {
 		collectors = append(collectors, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -75,7 +76,7 @@ func (a adminFiles) Status() admin.FilesStatus {
 	}
 	f := a.s.files.Status()
 	return admin.FilesStatus{
-		State: string(f.State), Problems: append([]string{}, f.Problems()...),
+		State: string(f.State), Problems: append([]string{}, f.Problems()...), HeldUntil: f.HeldUntil.UTC(),
 		LastSweep: admin.Sweep{Files: f.Files, Strays: f.Strays, Refused: f.SweepRefused()},
 	}
 }

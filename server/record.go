@@ -1,7 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -15,7 +17,7 @@ import (
 )
 
 // A node waits this long for the record of bans and erasures: before it serves, and before it confirms a decision.
-// Messages work without the bucket, so it then goes on, and keeps trying.
+// Messages work without the bucket, so it then goes on and keeps trying, unless its database may have been restored.
 const (
 	recordLoadTimeout = 5 * time.Second
 	recordSaveTimeout = 2 * time.Second
@@ -41,12 +43,14 @@ func (s *Server) buildRecord(sharedStore bool) (err error) {
 	case len(places) > 0 || sharedStore:
 	case s.redis != nil:
 		places = decisions.InRedis(redis.Record{Client: s.redis, Label: s.cfg.Cluster.Label}, address)
-		s.log.Warn("the record of bans and erasures is only in Redis: turn its persistence on, or set S3_BUCKET")
 	default:
 		s.log.Warn("no place for the record of bans and erasures, so a restore undoes them: set S3_BUCKET, or DATA_DIR to a writable directory")
 	}
 	s.recorded = len(places) > 0
-	s.record = decisions.New(decisions.Config{Store: s.store, Places: places, Changed: s.eraser.Wake, Excluded: s.excluded, Logger: s.log})
+	s.record = decisions.New(decisions.Config{
+		Store: s.store, Places: places, Embedded: s.cfg.Embedded(), Optional: sharedStore,
+		Changed: s.eraser.Wake, Excluded: s.excluded, Logger: s.log,
+	})
 	return nil
 }
 
@@ -56,10 +60,12 @@ func (s *Server) excluded() bool { return !s.cluster.Admitted() }
 // loadBans reads the record and the bans, so that the node serves no request without them. It runs after the node's
 // admission, because a node with the wrong database must not mix its decisions with those of the cluster.
 func (s *Server) loadBans(ctx context.Context) error {
-	for wait := minBackoff; ; wait = min(2*wait, maxBackoff) {
+	for wait, limit := minBackoff, recordLoadTimeout; ; wait = min(2*wait, maxBackoff) {
 		if !s.excluded() {
-			s.record.Sync(ctx, recordLoadTimeout)
-			if err := s.moderator.gate.Refresh(ctx); err != nil {
+			s.record.Sync(ctx, limit)
+			limit = min(2*limit, time.Minute) // for a large record in a slow bucket
+			err := cmp.Or(s.record.CheckLoaded(ctx), s.moderator.gate.Refresh(ctx))
+			if s.recordUnread.Store(errors.Is(err, decisions.ErrUnread)); err != nil {
 				s.log.Warn("cannot read the bans: trying again", "wait", wait, "error", err)
 			} else if !s.excluded() {
 				return nil

@@ -54,7 +54,7 @@ func expectBans(t *testing.T, n *harness.Node, want ...string) {
 // refusal returns the name of the error with which a node refuses an account, or "".
 func refusal(t *testing.T, n *harness.Node, account string) conversation.Code {
 	t.Helper()
-	_, err := harness.Client(t, func(c *catbird.Config) { c.Attempts = 1 }, n.URL).As(account).GetConvos(t.Context(), 1, "")
+	_, err := harness.Client(t, func(c *catbird.Config) { c.ServiceTokens = true }, n.URL).As(account).GetConvos(t.Context(), 1, "")
 	return catbird.NameOf(err)
 }
 
@@ -180,10 +180,13 @@ func TestDecisionsRightAfterARestartAreInTheBucket(t *testing.T) {
 // As in the pods of the chart, the nodes have no bucket and no writable directory.
 func TestRecordInRedis(t *testing.T) {
 	t.Parallel()
-	url, redis := servers.Postgres(t), servers.Redis(t)
+	redis, err := servers.StartRedisWith("--appendonly", "yes")
+	succeeds(t, err)
+	t.Cleanup(redis.Close)
+	url := servers.Postgres(t)
 	backup := servers.CopyPostgres(t, url)
 	start := func(url string) *harness.Node {
-		return harness.Start(t, harness.Postgres(url), harness.DataDir(os.DevNull), harness.InCluster("a", redis))
+		return harness.Start(t, harness.Postgres(url), harness.DataDir(os.DevNull), harness.InCluster("a", redis.URL()))
 	}
 	n := start(url)
 	ban(t, n, spammer)
@@ -197,7 +200,7 @@ func TestRecordInRedis(t *testing.T) {
 	if got := refusal(t, n, spammer); got != conversation.AccountBanned {
 		t.Fatalf("after a restore to another address, the banned account gets %q", got)
 	}
-	_, err := n.Admin(t).ResolveDecisions(t.Context(), admin.Resolution{Repeat: 1})
+	_, err = n.Admin(t).ResolveDecisions(t.Context(), admin.Resolution{Repeat: 1})
 	succeeds(t, err)
 	expectBans(t, n, spammer)
 	awaitBody(t, n, "/health", `"moderationRecord":"healthy"`)
@@ -243,4 +246,48 @@ func TestExcludedNodeLeavesTheBucketAlone(t *testing.T) {
 	if changes := bucket.TakeChanges(); len(changes)+len(records) > 0 {
 		t.Errorf("the node has written %q, and sent %s", records, strings.Join(changes, ", "))
 	}
+}
+
+// A node has begun to repeat the erasure, and has failed. No other one has a record.
+func TestUnfinishedErasureLocksTheAccountOutEverywhere(t *testing.T) {
+	t.Parallel()
+	url := servers.Postgres(t)
+	start := func() *harness.Node {
+		cfg := harness.Settings(harness.Postgres(url), harness.DataDir(os.DevNull))
+		return harness.StartWithOptions(t, server.Options{Config: cfg, Logger: harness.Logger(t), ModerationInterval: time.Hour})
+	}
+	succeeds(t, start().Server.Stop(t.Context()))
+	execSQL(t, url, "INSERT INTO catbird_erasures (account, requested_at, due_at) VALUES ('"+alive+"', now(), now() + interval '1 hour')")
+	n := start()
+	if got := refusal(t, n, alive); got != conversation.Unavailable {
+		t.Fatalf("during its erasure, the account gets %q", got)
+	}
+	execSQL(t, url, "DELETE FROM catbird_erasures")
+	if got := refusal(t, n, alive); got != "" {
+		t.Errorf("after its erasure, the account gets %q", got)
+	}
+}
+
+func TestRestoredDatabaseWaitsForTheRecord(t *testing.T) {
+	t.Parallel()
+	bucket, dir, backup := fakes3.Start(t), sqlitetest.Dir(t), filepath.Join(t.TempDir(), "backup.db")
+	n := startOnBucket(t, bucket, harness.DataDir(dir))
+	awaitFiles(t, n, "healthy", "")
+	succeeds(t, sqlite.Backup(t.Context(), dir, backup))
+	ban(t, n, spammer)
+	harness.Await(t, "the record", func() bool { return len(bucket.Keys("moderation/")) > 0 })
+	succeeds(t, n.Server.Stop(t.Context()))
+
+	bucket.Intercept(fakes3.Deny("GET"))
+	succeeds(t, startOnBucket(t, bucket, harness.DataDir(dir)).Server.Stop(t.Context())) // a restart needs no bucket
+	succeeds(t, os.RemoveAll(dir))
+	succeeds(t, sqlite.Restore(t.Context(), backup, dir))
+	n = harness.StartUnready(t, onBucket(bucket), harness.DataDir(dir))
+	awaitBody(t, n, "/health", "cannot be read")
+	if got := refusal(t, n, spammer); got != conversation.Unavailable {
+		t.Fatalf("without the record, the banned account gets %q", got)
+	}
+	awaitBody(t, n, "/health", "may have been restored")
+	bucket.Intercept(nil)
+	harness.Await(t, "the ban", func() bool { return refusal(t, n, spammer) == conversation.AccountBanned })
 }

@@ -10,6 +10,7 @@ import (
 	"catbird/persistence"
 	"catbird/persistence/filecopy"
 	"catbird/router/admin"
+	"catbird/server/decisions"
 )
 
 const (
@@ -40,6 +41,9 @@ var restoreKinds = [...]string{"record_unsaved", "record_unapplied", "files_miss
 // restoreProblems returns what the last restore has lost, and what the next one would.
 func (s *Server) restoreProblems() (problems [len(restoreKinds)][]string) {
 	problems[0], problems[1] = s.record.Problems()
+	if s.recordUnread.Load() {
+		problems[1] = append(problems[1], decisions.ErrUnread.Error())
+	}
 	if s.filesGone.Load() {
 		problems[2] = []string{filesAreGone}
 	}

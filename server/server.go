@@ -86,6 +86,7 @@ type Server struct {
 	internal *listener
 
 	noMessageRecords atomic.Bool // see awaitNoMessageRecords
+	recordUnread     atomic.Bool // see loadBans
 	filesGone        atomic.Bool // see sampleFiles
 
 	hooks         *shutdown.Hooks

@@ -93,7 +93,7 @@ func (s *Server) start(ctx context.Context) error {
 
 // join migrates the database, joins the cluster and makes the node ready.
 func (s *Server) join(ctx context.Context) error {
-	if err := migrateWithRetry(ctx, storeWithOrigin{s.store, s.cfg.Embedded()}, s.log); err != nil {
+	if err := migrateWithRetry(ctx, s.store, s.log); err != nil {
 		return err
 	}
 	if err := s.cluster.Start(ctx); err != nil {

@@ -116,7 +116,7 @@ type ownStore struct {
 }
 
 func (o ownStore) Put(ctx context.Context, object blob.Object, body io.Reader) error {
-	if err := o.guard.BeginUpload(ctx, object.Key); err != nil {
+	if err := o.guard.AllowUpload(ctx); err != nil {
 		if status := o.guard.Status(); status.State == files.Foreign {
 			return fmt.Errorf("the store for files is not this database's (%s): check the settings; after a restore, start a node and run catbirdctl files take first", status.Reason)
 		}

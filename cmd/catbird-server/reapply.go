@@ -10,8 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/internal/printable"
 	"catbird/persistence"
+	"catbird/router/moderation"
 	"catbird/server/config"
 	"catbird/server/decisions"
 )
@@ -45,6 +47,11 @@ func (c *reapplyCmd) Run(ctx context.Context, s streams) error {
 			}
 			fmt.Fprintln(printable.NewWriter(s.out), d.At.Format(time.RFC3339), d.Action, d.Account)
 		}
+		if c.Yes && len(lost) > 0 && !cfg.Embedded() {
+			if err := awaitNodes(ctx, db); err != nil {
+				return err
+			}
+		}
 		if c.Yes {
 			fmt.Fprintf(s.out, "Repeated %d of %d bans and erasures. The database had the others.\n", len(lost), len(found))
 		} else {
@@ -52,6 +59,15 @@ func (c *reapplyCmd) Run(ctx context.Context, s streams) error {
 		}
 		return nil
 	})
+}
+
+// awaitNodes waits until running nodes have read the decisions again.
+func awaitNodes(ctx context.Context, db persistence.Store) error {
+	sessions, err := db.LiveSessions(ctx)
+	if len(sessions) > 0 && !ctxwait.Sleep(ctx, moderation.Interval+time.Second) {
+		return context.Cause(ctx)
+	}
+	return err
 }
 
 func readDecisions(ctx context.Context, source config.Secret) (found decisions.Set, err error) {

@@ -52,7 +52,7 @@ func TestRestoreKeepsFilesBansAndErasures(t *testing.T) {
 	restored := filepath.Join(t.TempDir(), "data")
 	expectExit(t, nil, exitOK, "Verified 2 files", "restore", "--data-dir", restored, "--from", filepath.Join(dir, "moderation", "embedded.jsonl"), before)
 	n = harness.Start(t, harness.DataDir(restored))
-	if _, err := harness.Client(t, func(c *catbird.Config) { c.Attempts = 1 }, n.URL).As(c.erased).GetMessages(t.Context(), catbird.GetMessages{ConvoID: c.id}); err == nil {
+	if _, err := harness.Client(t, func(c *catbird.Config) { c.ServiceTokens = true }, n.URL).As(c.erased).GetMessages(t.Context(), catbird.GetMessages{ConvoID: c.id}); err == nil {
 		t.Error("the erased account reads with its first request")
 	}
 	c.on(n).expectModerated()

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"io"
 
 	"catbird/persistence"
@@ -15,7 +17,10 @@ type banCmd struct {
 
 // Run bans an account.
 func (c *banCmd) Run(ctx context.Context, t *tool) error {
-	return query(ctx, t, func(node *admin.Client) (admin.BanChange, error) { return node.Ban(ctx, c.Account, c.Reason) }, writeBanChange)
+	return query(ctx, t, func(node *admin.Client) (admin.BanChange, error) {
+		change, err := node.Ban(ctx, c.Account, c.Reason)
+		return change, cmp.Or(err, t.warn(change.Warnings))
+	}, writeBanChange)
 }
 
 type unbanCmd struct {
@@ -24,7 +29,17 @@ type unbanCmd struct {
 
 // Run ends a ban.
 func (c *unbanCmd) Run(ctx context.Context, t *tool) error {
-	return query(ctx, t, func(node *admin.Client) (admin.BanChange, error) { return node.Unban(ctx, c.Account) }, writeBanChange)
+	return query(ctx, t, func(node *admin.Client) (admin.BanChange, error) {
+		change, err := node.Unban(ctx, c.Account)
+		return change, cmp.Or(err, t.warn(change.Warnings))
+	}, writeBanChange)
+}
+
+func (t *tool) warn(warnings []string) (err error) {
+	for _, w := range warnings {
+		err = errors.Join(err, printLine(t.err, "Warning: %s.", w))
+	}
+	return err
 }
 
 func writeBanChange(w io.Writer, c admin.BanChange) error {

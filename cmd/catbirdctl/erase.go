@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,6 +85,7 @@ func (c *eraseCmd) Run(ctx context.Context, t *tool) error {
 			return status, err
 		}
 		status, err = node.Erase(ctx, status.Account)
+		err = cmp.Or(err, t.warn(status.Warnings))
 		deadline := time.After(t.timeoutOr(checkTimeout))
 		for err == nil && status.Erasing {
 			select {

@@ -62,15 +62,19 @@ func (c *filesSweepCmd) Run(ctx context.Context, t *tool) error {
 }
 
 var fileStates = map[string]string{
-	"owned":    "it belongs to this database",
-	"resuming": "deletions wait, for about three minutes after a restart of the database",
-	"foreign":  "it does not belong to this database",
+	"owned":     "it belongs to this database",
+	"resuming":  "deletions wait, for about three minutes after a restart of the database",
+	"contested": "deletions wait, because it may belong to another database",
+	"foreign":   "it does not belong to this database",
 }
 
 func writeFilesStatus(w io.Writer, s admin.FilesStatus) error {
 	err := printLine(w, "Store for files: %s.", cmp.Or(fileStates[s.State], s.State))
 	for _, problem := range s.Problems {
 		err = errors.Join(err, printLine(w, "Problem: %s", problem))
+	}
+	if !s.HeldUntil.IsZero() {
+		err = errors.Join(err, printLine(w, "Files from before this database got the bucket stay there until %s, also if users delete them.", formatTime(s.HeldUntil)))
 	}
 	if s.LastSweep.Files == 0 {
 		return err

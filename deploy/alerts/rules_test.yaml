@@ -687,6 +687,21 @@ tests:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 7m
     exp_samples: []
+- name: 'two installations use one bucket'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'file_store_blocked{job="catbird",instance="a",cause="contested"}'
+    values: '1x14 0x30'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 6m
+    exp_samples:
+    - {labels: '{alertname="CatbirdFileStoreContested"}', value: 1}
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 10m
+    exp_samples: []
 - name: 'A disk fills up, and is freed'
   interval: 30s
   input_series:

@@ -49,3 +49,16 @@ func (s *Store) ApplyDecision(ctx context.Context, d persistence.Decision) error
 		"account": d.Account, "subject": d.Action.Subject(), "action": string(d.Action), "at": d.At, "reason": persistence.RestoredBanReason,
 	})
 }
+
+// RecordLocation returns where the database last had all decisions of the record.
+func (s *Store) RecordLocation(ctx context.Context) (int64, error) {
+	return s.versionOf(ctx, "read the location of the record", "record_location")
+}
+
+const saveRecordLocationSQL = `
+INSERT INTO catbird_versions VALUES ('record_location', @hash) ON CONFLICT (name) DO UPDATE SET version = excluded.version`
+
+// SaveRecordLocation stores where the database has all decisions of the record.
+func (s *Store) SaveRecordLocation(ctx context.Context, hash int64) error {
+	return s.moderate(ctx, "save the location of the record", saveRecordLocationSQL, pgx.NamedArgs{"hash": hash})
+}

@@ -14,6 +14,8 @@ const (
 
 	findErasureSQL = `SELECT account, requested_at, holder, step, position, seq FROM catbird_erasures WHERE account = @account`
 
+	erasingAccountsSQL = `SELECT account FROM catbird_erasures ORDER BY account LIMIT @limit`
+
 	takeErasureSQL = `
 UPDATE catbird_erasures SET holder = @holder, due_at = now() + @lease::interval
 WHERE account = (SELECT account FROM catbird_erasures WHERE due_at <= now() ORDER BY due_at LIMIT 1 FOR UPDATE SKIP LOCKED)
@@ -35,6 +37,15 @@ func (s *Store) RequestErasure(ctx context.Context, account string) error {
 // FindErasure returns the unfinished erasure of an account, or nil.
 func (s *Store) FindErasure(ctx context.Context, account string) (*persistence.Erasure, error) {
 	return s.oneErasure(ctx, "find an erasure", reads, findErasureSQL, pgx.NamedArgs{"account": account})
+}
+
+// ErasingAccounts returns the accounts whose erasure is unfinished.
+func (s *Store) ErasingAccounts(ctx context.Context, limit int) (accounts []string, err error) {
+	rows, err := selectAll[struct{ Account string }](ctx, s, "list erasures", reads, erasingAccountsSQL, pgx.NamedArgs{"limit": limit})
+	for _, r := range rows {
+		accounts = append(accounts, r.Account)
+	}
+	return accounts, err
 }
 
 // TakeErasure reserves the erasure that has waited longest.

@@ -73,10 +73,21 @@ func (s *Store) HoldStrayFiles(ctx context.Context, term string, ids []string, h
 	return due, err
 }
 
+const holdUploadsSQL = `
+WITH gone AS (DELETE FROM catbird_uploads WHERE id = ANY(@ids::text[]) AND deleted RETURNING id, created_at, writable_until)
+INSERT INTO catbird_uploads (account, id, convo_id, size, sha256, deleted, created_at, writable_until, expires_at)
+SELECT @held, id, '', 0, '', true, created_at, writable_until, now() + @hold::interval FROM gone`
+
+// HoldUploads postpones the deletion of expired uploads.
+func (s *Store) HoldUploads(ctx context.Context, ids []string, hold time.Duration) error {
+	return s.changeUploads(ctx, "hold uploads", holdUploadsSQL, pgx.NamedArgs{"ids": ids, "hold": hold, "held": persistence.HeldAccount})
+}
+
 const holdUnattachedUploadsSQL = `
-UPDATE catbird_uploads SET expires_at = now() + @hold::interval WHERE NOT attached AND NOT deleted AND expires_at < now() + @hold::interval`
+UPDATE catbird_uploads SET expires_at = now() + @hold::interval
+WHERE (NOT attached AND NOT deleted OR account = @held) AND expires_at < now() + @hold::interval`
 
 // HoldUnattachedUploads postpones the expiry of uploads that no message has.
 func (s *Store) HoldUnattachedUploads(ctx context.Context, hold time.Duration) error {
-	return s.changeUploads(ctx, "hold unattached uploads", holdUnattachedUploadsSQL, pgx.NamedArgs{"hold": hold})
+	return s.changeUploads(ctx, "hold unattached uploads", holdUnattachedUploadsSQL, pgx.NamedArgs{"hold": hold, "held": persistence.HeldAccount})
 }

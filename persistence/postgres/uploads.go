@@ -148,11 +148,12 @@ func (s *Store) DeleteUpload(ctx context.Context, convo, account, id string) err
 const takeExpiredUploadsSQL = `
 UPDATE catbird_uploads SET deleted = true, expires_at = now() + @retry::interval
 WHERE id = ANY(ARRAY(SELECT id FROM catbird_uploads WHERE expires_at <= now() ORDER BY expires_at LIMIT @limit FOR UPDATE SKIP LOCKED))
-RETURNING id, writable_until <= now()`
+RETURNING id, writable_until <= now(), account = @held, created_at`
 
 // TakeExpiredUploads returns uploads whose bytes must be deleted.
 func (s *Store) TakeExpiredUploads(ctx context.Context, retry time.Duration, limit int) ([]persistence.ExpiredUpload, error) {
-	return selectAll[persistence.ExpiredUpload](ctx, s, "take expired uploads", reads, takeExpiredUploadsSQL, pgx.NamedArgs{"retry": retry, "limit": limit})
+	return selectAll[persistence.ExpiredUpload](ctx, s, "take expired uploads", reads, takeExpiredUploadsSQL,
+		pgx.NamedArgs{"retry": retry, "limit": limit, "held": persistence.HeldAccount})
 }
 
 // ForgetUploads deletes the records of deleted uploads.

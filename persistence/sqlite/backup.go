@@ -58,6 +58,9 @@ func Backup(ctx context.Context, dir, file string, add ...AddFiles) (err error) 
 	if err := d.settleFiles(len(add) > 0); err != nil {
 		return err
 	}
+	if err := d.runEach(ctx, resetRecordLocationSQL); err != nil {
+		return err
+	}
 	if err := d.check(ctx); err != nil {
 		return fmt.Errorf("check the copy of %s: %w", live.path, err)
 	}

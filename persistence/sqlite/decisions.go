@@ -67,3 +67,23 @@ func (s *Store) ApplyDecision(ctx context.Context, d persistence.Decision) error
 		return err
 	})
 }
+
+// RecordLocation returns where the database last had all decisions of the record.
+func (s *Store) RecordLocation(ctx context.Context) (hash int64, err error) {
+	err = s.query(ctx, "read the location of the record", func(c *conn) error {
+		_, err := c.row(`SELECT version FROM catbird_versions WHERE name = 'record_location'`).found(&hash)
+		return err
+	})
+	return hash, err
+}
+
+// SaveRecordLocation stores where the database has all decisions of the record.
+func (s *Store) SaveRecordLocation(ctx context.Context, hash int64) error {
+	_, err := s.moderate(ctx, "save the location of the record", `REPLACE INTO catbird_versions VALUES ('record_location', @hash)`, sql.Named("hash", hash))
+	return err
+}
+
+// resetRecordLocationSQL returns the statement for a restored database, which can get the path and the inode of its
+// original. Backups of earlier releases lack the table.
+const resetRecordLocationSQL = `SELECT 'UPDATE main.catbird_versions SET version = 1 WHERE name = ''record_location'''
+	FROM main.sqlite_schema WHERE name = 'catbird_versions'`

@@ -36,6 +36,15 @@ func (s *Store) FindErasure(ctx context.Context, account string) (e *persistence
 	return e, err
 }
 
+// ErasingAccounts returns the accounts whose erasure is unfinished.
+func (s *Store) ErasingAccounts(ctx context.Context, limit int) (accounts []string, err error) {
+	err = s.query(ctx, "list erasures", func(c *conn) (err error) {
+		accounts, err = selectAll(c, oneField[string], `SELECT account FROM catbird_erasures ORDER BY account LIMIT @limit`, sql.Named("limit", limit))
+		return err
+	})
+	return accounts, err
+}
+
 // TakeErasure reserves the erasure that has waited longest.
 func (s *Store) TakeErasure(ctx context.Context, holder string, lease time.Duration) (e *persistence.Erasure, err error) {
 	err = s.write(ctx, "take erasure", func(c *conn) error {

@@ -75,9 +75,20 @@ func (s *Store) HoldStrayFiles(ctx context.Context, term string, ids []string, h
 	return due, nil
 }
 
+// holdUpload replaces the record, which also deletes the rows that refer to it.
+const holdUpload = `REPLACE INTO catbird_uploads (account, id, convo_id, size, sha256, deleted, created_at, writable_until, expires_at)
+	SELECT @held, id, '', 0, x'', 1, created_at, writable_until, @now + @hold FROM catbird_uploads
+	WHERE id IN (SELECT value FROM json_each(@ids)) AND deleted`
+
+// HoldUploads postpones the deletion of expired uploads.
+func (s *Store) HoldUploads(ctx context.Context, ids []string, hold time.Duration) error {
+	return s.changeUploads(ctx, "hold uploads", holdUpload,
+		sql.Named("held", persistence.HeldAccount), sql.Named("ids", jsonList(ids)), sql.Named("hold", hold.Microseconds()), namedNow())
+}
+
 // HoldUnattachedUploads postpones the expiry of uploads that no message has.
 func (s *Store) HoldUnattachedUploads(ctx context.Context, hold time.Duration) error {
 	return s.changeUploads(ctx, "hold unattached uploads",
-		`UPDATE catbird_uploads SET expires_at = @until WHERE NOT attached AND NOT deleted AND expires_at < @until`,
-		sql.Named("until", micros(time.Now().Add(hold))))
+		`UPDATE catbird_uploads SET expires_at = @until WHERE (NOT attached AND NOT deleted OR account = @held) AND expires_at < @until`,
+		sql.Named("until", micros(time.Now().Add(hold))), sql.Named("held", persistence.HeldAccount))
 }

@@ -152,11 +152,14 @@ func (s *Store) DeleteUpload(ctx context.Context, convo, account, id string) err
 // TakeExpiredUploads returns uploads whose bytes must be deleted.
 func (s *Store) TakeExpiredUploads(ctx context.Context, retry time.Duration, limit int) (out []persistence.ExpiredUpload, err error) {
 	err = s.write(ctx, "take expired uploads", func(c *conn) (err error) {
-		out, err = selectAll(c, func(u *persistence.ExpiredUpload) []any { return []any{&u.ID, &u.Final} }, `
+		fields := func(u *persistence.ExpiredUpload) []any {
+			return []any{&u.ID, &u.Final, &u.Held, (*storedTime)(&u.CreatedAt)}
+		}
+		out, err = selectAll(c, fields, `
 			UPDATE catbird_uploads SET deleted = 1, expires_at = @now + @retry
 			WHERE id IN (SELECT id FROM catbird_uploads WHERE expires_at <= @now ORDER BY expires_at LIMIT @limit)
-			RETURNING id, writable_until <= @now`,
-			namedNow(), sql.Named("retry", retry.Microseconds()), sql.Named("limit", limit))
+			RETURNING id, writable_until <= @now, account = @held, created_at`,
+			namedNow(), sql.Named("retry", retry.Microseconds()), sql.Named("limit", limit), sql.Named("held", persistence.HeldAccount))
 		return err
 	})
 	if err != nil {

@@ -12,6 +12,18 @@ import (
 var decisionTests = []test{
 	{name: "DecisionsFollowBansAndErasures", ownStore: true, run: decisionsFollowBansAndErasures},
 	{name: "LiveUploadsAreListed", ownStore: true, run: liveUploadsAreListed},
+	{name: "RecordLocation", ownStore: true, run: recordLocation},
+}
+
+func recordLocation(_ *testing.T, f *fixture) {
+	for _, hash := range []int64{0, -7, 8} {
+		if hash != 0 {
+			f.ok(f.Store.SaveRecordLocation(f.ctx, hash), "save the location")
+		}
+		got, err := f.Store.RecordLocation(f.ctx)
+		f.ok(err, "read the location")
+		equal(f, got, hash, "location")
+	}
 }
 
 func decisionsFollowBansAndErasures(t *testing.T, f *fixture) {
@@ -33,6 +45,9 @@ func decisionsFollowBansAndErasures(t *testing.T, f *fixture) {
 		f.ok(err, what)
 		erasure, err := f.Store.FindErasure(f.ctx, account)
 		f.ok(err, what)
+		erasing, err := f.Store.ErasingAccounts(f.ctx, 10)
+		f.ok(err, what)
+		equal(f, slices.Equal(erasing, []string{account}), erasure != nil, what+": the account is listed as being erased")
 		equal(f, fmt.Sprintf("%v changed=%v bans=%d erasing=%v", actions, version != before, len(bans), erasure != nil), want, what)
 		return all
 	}

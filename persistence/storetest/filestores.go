@@ -13,6 +13,7 @@ var fileStoreTests = []test{
 	{name: "FileClaims", run: fileClaims},
 	{name: "StrayFilesAreHeld", run: strayFilesAreHeld},
 	{name: "UnattachedUploadsAreHeld", ownStore: true, run: unattachedUploadsAreHeld},
+	{name: "ExpiredUploadsAreHeld", ownStore: true, run: expiredUploadsAreHeld},
 }
 
 func fileClaims(t *testing.T, f *fixture) {
@@ -66,4 +67,30 @@ func unattachedUploadsAreHeld(t *testing.T, f *fixture) {
 	if due, err := f.Store.TakeExpiredUploads(f.ctx, time.Hour, 10); err != nil || len(due) != 1 || due[0].ID != deleted {
 		t.Errorf("due = %v, %v, want only the deleted upload", due, err)
 	}
+}
+
+func expiredUploadsAreHeld(_ *testing.T, f *fixture) {
+	const account = "did:plc:holder"
+	take := func() []persistence.ExpiredUpload {
+		taken, err := f.Store.TakeExpiredUploads(f.ctx, 0, 10)
+		f.ok(err, "take expired uploads")
+		return taken
+	}
+	live, id := f.createUpload(newFile("", account)), f.createUpload(newFile("", account))
+	f.ok(f.Store.DeleteUpload(f.ctx, "", account, id), "delete an upload")
+	first := take()[0]
+	f.recent(first.CreatedAt.UTC(), "time of the upload")
+	for range 2 {
+		f.ok(f.Store.HoldUploads(f.ctx, []string{id, live}, 0), "hold the uploads")
+	}
+	again := take()
+	equal(f, !first.Held && len(again) == 1 && again[0].ID == id && again[0].Held, true, "the upload returns as held")
+	records, err := f.Store.AccountRecords(f.ctx, account, persistence.RecordFile, "", 10)
+	f.ok(err, "export the files")
+	equal(f, len(records) == 1 && records[0].ID == live, true, "the account has only the live upload")
+
+	f.ok(f.Store.HoldUnattachedUploads(f.ctx, time.Hour), "hold it for longer")
+	unknown, err := f.Store.UnknownUploads(f.ctx, []string{id})
+	f.ok(err, "look for its record")
+	equal(f, len(take())+len(unknown), 0, "uploads that are due or unknown")
 }

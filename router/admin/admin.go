@@ -24,6 +24,8 @@ type Config struct {
 	// ErasureRequested is called when an account must be erased. It must not block.
 	ErasureRequested func()
 	Erasures         Erasures
+	// Unrecorded says why a restore could undo the latest ban or erasure of an account. It may be nil.
+	Unrecorded func(ctx context.Context, account string) []string
 	// Moderation serves the routes for reports and bans.
 	Moderation Moderation
 	// Files serves the routes for the store of files.

@@ -13,7 +13,7 @@ type Checks struct {
 	Database string `json:"database"` // "healthy" or "unhealthy"
 	Redis    string `json:"redis"`    // "healthy", "unreachable" or "not configured"
 	Cluster  string `json:"cluster"`  // how many members the node sees: "alone" or "3 members"
-	// Files is "healthy", "checking", "resuming", "foreign", "unusable" or "not configured". Older nodes omit it.
+	// Files is "healthy", "checking", "resuming", "contested", "foreign", "unusable" or "not configured". Older nodes omit it.
 	Files string `json:"files,omitempty"`
 }
 

@@ -28,6 +28,8 @@ type ErasureStatus struct {
 	Erasing     bool      `json:"erasing"`
 	Step        string    `json:"step,omitempty"`
 	RequestedAt time.Time `json:"requestedAt,omitzero"`
+	// Warnings says why a restore could undo the erasure. Only the response to its request has them.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // ExportPage is a page of what is stored about an account, as exportAccount returns it.
@@ -58,6 +60,10 @@ func (a *API) getExport(ctx context.Context, account string, query url.Values) (
 }
 
 func (a *API) getErasure(ctx context.Context, account string, _ url.Values) (any, error) {
+	return a.erasureStatus(ctx, account)
+}
+
+func (a *API) erasureStatus(ctx context.Context, account string) (ErasureStatus, error) {
 	e, err := a.cfg.Erasures.FindErasure(ctx, account)
 	if err != nil || e == nil {
 		return ErasureStatus{Account: account}, err
@@ -65,13 +71,21 @@ func (a *API) getErasure(ctx context.Context, account string, _ url.Values) (any
 	return ErasureStatus{Account: account, Erasing: true, Step: e.Step, RequestedAt: e.RequestedAt.UTC()}, nil
 }
 
-func (a *API) putErasure(ctx context.Context, account string, query url.Values) (any, error) {
+func (a *API) putErasure(ctx context.Context, account string, _ url.Values) (any, error) {
+	status, err := a.requestErasure(ctx, account)
+	if err == nil {
+		status.Warnings = a.unrecorded(ctx, account)
+	}
+	return status, err
+}
+
+func (a *API) requestErasure(ctx context.Context, account string) (ErasureStatus, error) {
 	defer a.cfg.ErasureRequested()
 	if err := a.cfg.Erasures.RequestErasure(ctx, account); err != nil {
-		return nil, fmt.Errorf("recording the erasure: %w", err)
+		return ErasureStatus{}, fmt.Errorf("recording the erasure: %w", err)
 	}
 	a.log.Info("erasure requested")
-	return a.getErasure(ctx, account, query)
+	return a.erasureStatus(ctx, account)
 }
 
 // Export returns a page of what is stored about an account.

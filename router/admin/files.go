@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"time"
 )
 
 // Files is the node's bucket or directory for files.
@@ -17,10 +18,12 @@ type Files interface {
 
 // FilesStatus says whether the store for files works, and whether it belongs to the node's database.
 type FilesStatus struct {
-	// State is owned, resuming, foreign, unusable, checking, or "not configured".
+	// State is owned, resuming, contested, foreign, unusable, checking, or "not configured".
 	State     string   `json:"state"`
 	Problems  []string `json:"problems"`
 	LastSweep Sweep    `json:"lastSweep"`
+	// HeldUntil is when the database may delete the files from before it got the bucket. It is absent from then on.
+	HeldUntil time.Time `json:"heldUntil,omitzero"`
 }
 
 // Sweep is the result of a search for strays, which are files without a record in the database.

@@ -50,6 +50,8 @@ type BanChange struct {
 	Banned bool   `json:"banned"`
 	// WasBanned is set if a ban has ended.
 	WasBanned bool `json:"wasBanned,omitempty"`
+	// Warnings says why a restore could undo the change.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Download is where to GET an encrypted file. A URL that starts with a slash is on the client port.
@@ -193,7 +195,7 @@ func (a *API) putBan(ctx context.Context, r *http.Request) (BanChange, error) {
 		return BanChange{}, err
 	}
 	a.log.Info("account banned", "did", did)
-	return BanChange{DID: did, Banned: true}, nil
+	return BanChange{DID: did, Banned: true, Warnings: a.unrecorded(ctx, did)}, nil
 }
 
 func (a *API) deleteBan(ctx context.Context, r *http.Request) (BanChange, error) {
@@ -205,7 +207,14 @@ func (a *API) deleteBan(ctx context.Context, r *http.Request) (BanChange, error)
 	if was {
 		a.log.Info("account unbanned", "did", did)
 	}
-	return BanChange{DID: did, WasBanned: was}, err
+	return BanChange{DID: did, WasBanned: was, Warnings: a.unrecorded(ctx, did)}, err
+}
+
+func (a *API) unrecorded(ctx context.Context, account string) []string {
+	if a.cfg.Unrecorded == nil {
+		return nil
+	}
+	return a.cfg.Unrecorded(ctx, account)
 }
 
 // resolveAccount returns the DID of an account that the operator has typed or pasted.

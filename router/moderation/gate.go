@@ -2,6 +2,7 @@ package moderation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"sync/atomic"
@@ -19,14 +20,17 @@ const (
 var (
 	errBanned     = conversation.NewError(conversation.AccountBanned, "the operator of this service has banned the account")
 	errNotAllowed = conversation.NewError(conversation.AccountNotAllowed, "this is a private service: ask its operator to allow the account")
-	errErased     = conversation.NewError(conversation.Unavailable, "the account was erased, and is locked out until that has been repeated after a restore")
 )
+
+// ErrErasing refuses an account whose erasure is unfinished, or waits to be repeated after a restore.
+var ErrErasing = conversation.NewError(conversation.Unavailable, "the account is being erased; it can start anew when that has finished")
 
 // Gate decides which accounts may use the service. It is safe for concurrent use. A nil Gate admits
 // every account.
 type Gate struct {
 	// Restore runs before each reading of the bans, to repeat those that a restore has undone. It returns the
-	// accounts whose ban or erasure the database still lacks. It may be nil, and must be set before Refresh.
+	// accounts whose ban or erasure the database still lacks, or has not finished. It may be nil, and must be set
+	// before Refresh.
 	Restore func(context.Context) (map[string]persistence.Action, error)
 
 	store    persistence.Bans
@@ -61,11 +65,20 @@ func (g *Gate) Check(did string) error {
 	case locked == persistence.ActionBan, (*g.banned.Load())[account]:
 		return errBanned
 	case locked != "":
-		return errErased
+		return ErrErasing
 	case len(g.allowed) > 0 && !g.allowed[account]:
 		return errNotAllowed
 	}
 	return nil
+}
+
+// Admit is like Check, but notices at once that an erasure has finished.
+func (g *Gate) Admit(ctx context.Context, did string) error {
+	if err := g.Check(did); !errors.Is(err, ErrErasing) {
+		return err
+	}
+	_ = g.Refresh(ctx) // after a failure, the account stays locked out
+	return g.Check(did)
 }
 
 // Refresh reads the bans if they have changed. It reads the version first, so a change between two

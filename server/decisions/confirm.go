@@ -33,12 +33,8 @@ func (k *Keeper) Repeat(ctx context.Context, count int) error {
 		return err
 	}
 	defer k.Sync(ctx, resolveSyncTimeout)
-	if err := k.comparing.acquire(ctx); err != nil {
-		return err
-	}
-	defer k.comparing.release()
 	for _, d := range list {
-		if err := k.apply(ctx, d); err != nil {
+		if err := k.cfg.Store.ApplyDecision(ctx, d); err != nil {
 			return err
 		}
 	}

@@ -10,5 +10,8 @@
 // operator then chooses between [Keeper.Repeat] and [Keeper.Discard]. A bucket has a record for each term of an owner,
 // so that a takeover does not make the decisions of a copy those of the original.
 //
+// A node serves only after it has read the record, unless its database cannot have been restored; see
+// [Keeper.CheckLoaded]. An erasure that the database has begun and not finished locks its account out on every node.
+//
 // A record has one line of JSON for each decision, with the DID, the action and the time.
 package decisions

@@ -2,10 +2,8 @@ package decisions
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -15,13 +13,21 @@ import (
 const (
 	// rereadInterval is how soon a node notices that somebody else has changed or deleted a record.
 	rereadInterval = 10 * time.Minute
-	syncTimeout    = time.Minute
+	// volatileInterval is the same for Redis, which is emptied more often.
+	volatileInterval = 15 * time.Second
+	syncTimeout      = time.Minute
+	// maxErasing is the number of unfinished erasures whose accounts are locked out.
+	maxErasing = 100_000
 )
 
-// Config configures a [Keeper]. All fields but Places and Excluded are required.
+// Config configures a [Keeper]. Store, Changed and Logger are required.
 type Config struct {
 	Store  Store
 	Places []Place
+	// Embedded is true if the database is in DATA_DIR, where it restarts with every node.
+	Embedded bool
+	// Optional is true if the node needs no place, as in a cluster for development.
+	Optional bool
 	// Changed is called when the decisions of the database have changed. It must not block.
 	Changed func()
 	// Excluded reports whether the node's cluster uses another database. The Keeper then reads and changes nothing.
@@ -34,9 +40,10 @@ type Keeper struct {
 	cfg    Config
 	places []*place
 
-	comparing semaphore // held during Compare, which alone uses version and erasing
+	comparing semaphore // held during Compare, which alone uses these fields
 	version   persistence.DecisionsVersion
-	erasing   map[string]bool // the accounts whose erasure this Keeper has repeated, until it is finished
+	erasing   []string                     // the accounts whose erasure is unfinished
+	erasingAt persistence.DecisionsVersion // when that was read; every new erasure changes the version
 
 	mu       sync.Mutex
 	stored   Set // what the database lists; it is replaced, never changed
@@ -53,7 +60,11 @@ type place struct {
 	syncing   semaphore
 	revision  int // of the Keeper, when the place was last in agreement
 	synced    time.Time
-	foreign   Set // its content, while it is not own
+	loaded    bool // the latest exchange has read the place, and compared it with the database
+	volatile  bool // a restart of the place loses the record
+	behind    bool // it lacked decisions, and was not own
+	saved     Set  // its content after the latest exchange
+	foreign   Set  // its content, while it is not own
 	unapplied int
 	failure   error
 }
@@ -73,7 +84,7 @@ func (s semaphore) release() { <-s }
 
 // New returns a Keeper. Call Sync before the node serves.
 func New(cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, comparing: make(semaphore, 1), own: Set{}, erasing: map[string]bool{}}
+	k := &Keeper{cfg: cfg, comparing: make(semaphore, 1), own: Set{}}
 	for _, p := range cfg.Places {
 		k.places = append(k.places, &place{Place: p, syncing: make(semaphore, 1)})
 	}
@@ -81,7 +92,7 @@ func New(cfg Config) *Keeper {
 }
 
 // Compare gives the database the own decisions that it has lost. It returns the accounts that must be locked out
-// because the database still lacks their ban or erasure, or has not finished the repeated erasure. It uses no place,
+// because the database still lacks their ban or erasure, or has not finished their erasure. It uses no place,
 // so a slow one does not delay it.
 func (k *Keeper) Compare(ctx context.Context) (locked map[string]persistence.Action, err error) {
 	if err := k.comparing.acquire(ctx); err != nil {
@@ -96,15 +107,15 @@ func (k *Keeper) Compare(ctx context.Context) (locked map[string]persistence.Act
 	if err := k.readDatabase(ctx); err != nil {
 		return nil, err
 	}
-	if err := k.forgetFinished(ctx); err != nil {
-		return nil, err
-	}
 	k.mu.Lock()
 	settled := k.settled
 	k.settled = true
 	k.mu.Unlock()
 	if !settled {
 		err = k.settle(ctx)
+	}
+	if err == nil { // last, so that it includes each erasure that is no longer missing
+		err = k.readErasing(ctx)
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -118,32 +129,22 @@ func (k *Keeper) lockedOut() map[string]persistence.Action {
 		return k.locked
 	}
 	all := map[string]persistence.Action{}
-	for account := range k.erasing {
+	for _, account := range k.erasing {
 		all[account] = persistence.ActionErase
 	}
 	maps.Copy(all, k.locked)
 	return all
 }
 
-func (k *Keeper) forgetFinished(ctx context.Context) error {
-	for account := range k.erasing {
-		unfinished, err := k.cfg.Store.FindErasure(ctx, account)
-		if err != nil {
-			return err
-		}
-		if unfinished == nil {
-			delete(k.erasing, account)
-		}
+func (k *Keeper) readErasing(ctx context.Context) error {
+	if k.erasingAt == k.version && len(k.erasing) == 0 {
+		return nil
 	}
-	return nil
-}
-
-// apply repeats a decision. For an erasure, that only starts the work. The caller holds comparing.
-func (k *Keeper) apply(ctx context.Context, d persistence.Decision) error {
-	if d.Action.Subject() == persistence.SubjectErasure {
-		k.erasing[d.Account] = true
+	accounts, err := k.cfg.Store.ErasingAccounts(ctx, maxErasing)
+	if err == nil {
+		k.erasing, k.erasingAt = accounts, k.version
 	}
-	return k.cfg.Store.ApplyDecision(ctx, d)
+	return err
 }
 
 func (k *Keeper) excluded() bool { return k.cfg.Excluded != nil && k.cfg.Excluded() }
@@ -210,7 +211,7 @@ func (k *Keeper) settle(ctx context.Context) error {
 func (k *Keeper) repeat(ctx context.Context, lost Set) error {
 	n := len(lost)
 	for key, d := range lost {
-		if err := k.apply(ctx, d); err != nil {
+		if err := k.cfg.Store.ApplyDecision(ctx, d); err != nil {
 			return err
 		}
 		delete(lost, key)
@@ -269,6 +270,10 @@ func (k *Keeper) sync(running context.Context, p *place, limit time.Duration) {
 		}
 	}
 	revision, err := k.exchange(ctx, p)
+	if err == nil {
+		err = k.checkDurable(ctx, p)
+	}
+	k.saveLocation(ctx)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if running.Err() != nil {
@@ -283,7 +288,11 @@ func (k *Keeper) sync(running context.Context, p *place, limit time.Duration) {
 func (k *Keeper) isDue(p *place) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return p.revision != k.revision || p.failure != nil || p.unapplied > 0 || time.Since(p.synced) > rereadInterval || p.Own() != (p.foreign == nil)
+	interval := rereadInterval
+	if p.durable != nil {
+		interval = volatileInterval
+	}
+	return p.revision != k.revision || p.failure != nil || p.unapplied > 0 || time.Since(p.synced) > interval || p.Own() != (p.foreign == nil)
 }
 
 // exchange reads a place, and adds what it lacks. A record that cannot be read is never replaced. If two nodes write
@@ -296,6 +305,7 @@ func (k *Keeper) exchange(ctx context.Context, p *place) (revision int, err erro
 	if err != nil {
 		content.Merge(p.foreign)
 	}
+	p.loaded = false
 	if p.foreign = content; own {
 		p.foreign = nil
 		if len(content.without(k.own)) > 0 {
@@ -310,31 +320,20 @@ func (k *Keeper) exchange(ctx context.Context, p *place) (revision int, err erro
 	}
 	k.mu.Lock()
 	all, revision := maps.Clone(k.own), k.revision
+	lacking := len(all.without(content)) > 0
+	p.loaded, p.saved, p.behind = err == nil, content, lacking && !own
 	k.mu.Unlock()
-	if err != nil || !own || len(all.without(content)) == 0 {
+	if err != nil || !own || !lacking {
 		return revision, err
 	}
 	record, err := all.Encode()
 	if err == nil {
 		err = p.Write(ctx, record)
 	}
+	if err == nil {
+		k.mu.Lock()
+		p.saved = all
+		k.mu.Unlock()
+	}
 	return revision, err
-}
-
-// Problems says why decisions are not saved, and why saved ones are not applied. It names no account.
-func (k *Keeper) Problems() (unsaved, unapplied []string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, p := range k.places {
-		if p.failure != nil {
-			unsaved = append(unsaved, fmt.Sprintf("the record of bans and erasures (%s) cannot be read or written, so a restore could undo them; the log has the cause", p.Name))
-		}
-		if p.unapplied > 0 {
-			unapplied = append(unapplied, fmt.Sprintf("%s has %d bans or erasures that the database lacks, and their accounts are locked out: %s", p.Name, p.unapplied, p.Remedy))
-		}
-	}
-	if k.failure != nil {
-		unapplied = append(unapplied, "the database has lost bans or erasures, and refuses to store them again; the log has the cause")
-	}
-	return slices.Compact(unsaved), unapplied // two places can have one name
 }

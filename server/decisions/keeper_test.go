@@ -86,9 +86,9 @@ func TestFailedWriteIsRepeated(t *testing.T) {
 	k := newKeeper(store, place)
 	expectAfterSync(t, k, 0, 0, "")
 	check(t, store.RequestErasure(t.Context(), account))
-	expectAfterSync(t, k, 1, 0, "")
+	expectAfterSync(t, k, 1, 0, persistence.ActionErase)
 	full = false
-	expectAfterSync(t, k, 0, 0, "")
+	expectAfterSync(t, k, 0, 0, persistence.ActionErase)
 	if got := content(t, path); !strings.Contains(got, `"erase"`) {
 		t.Errorf("the record is %q, want the erasure", got)
 	}
@@ -149,6 +149,7 @@ func TestRepeatedErasureLocksOutUntilItIsFinished(t *testing.T) {
 			check(t, k.Repeat(t.Context(), 1))
 		}
 		expectAfterSync(t, k, 0, 0, persistence.ActionErase)
+		expectAfterSync(t, newKeeper(store, InFile(FileOf(t.TempDir(), ""))), 0, 0, persistence.ActionErase) // another node
 		job, err := store.TakeErasure(t.Context(), "node", time.Minute)
 		check(t, err)
 		check(t, store.FinishErasure(t.Context(), *job))

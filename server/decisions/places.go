@@ -31,7 +31,11 @@ type Place struct {
 	// Own reports whether the place belongs to the node's database now. It must not block.
 	Own func() bool
 
-	others *section // nil unless the place has the records of other databases
+	// refuses reports whether the place is known not to be own. It may be nil, and must not block.
+	refuses func() bool
+	// durable reports whether the place keeps the record through a restart. It is nil if the place always does.
+	durable func(ctx context.Context) (bool, error)
+	others  *section // nil unless the place has the records of other databases
 }
 
 // ofOthers returns the place for the records on a shelf that do not have one of the names.
@@ -96,7 +100,11 @@ func InBucket(bucket *files.Guard) []Place {
 		},
 		Own: func() bool {
 			state := bucket.Status().State
-			return state == files.Owned || state == files.Resuming
+			return state == files.Owned || state == files.Resuming || state == files.Contested
+		},
+		refuses: func() bool {
+			state := bucket.Status().State
+			return state == files.Foreign || state == files.Unusable
 		},
 	}}
 }
@@ -105,10 +113,11 @@ func InBucket(bucket *files.Guard) []Place {
 func InRedis(value Value, address string) []Place {
 	s, name := valueShelf{value}, nameOf(address)
 	return []Place{ofOthers("Redis", s, only(name)), {
-		Name:  "Redis",
-		Read:  section{shelf: s, names: only(name), named: true}.readInto,
-		Write: func(ctx context.Context, record []byte) error { return s.write(ctx, name, record) },
-		Own:   func() bool { return true },
+		Name:    "Redis",
+		Read:    section{shelf: s, names: only(name), named: true}.readInto,
+		Write:   func(ctx context.Context, record []byte) error { return s.write(ctx, name, record) },
+		Own:     func() bool { return true },
+		durable: value.Durable,
 	}}
 }
 

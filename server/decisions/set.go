@@ -83,7 +83,8 @@ func (s Set) Encode() ([]byte, error) {
 type Store interface {
 	persistence.Decisions
 	RevokedUntil(ctx context.Context, account string) (int64, error)
-	FindErasure(ctx context.Context, account string) (*persistence.Erasure, error)
+	ErasingAccounts(ctx context.Context, limit int) ([]string, error)
+	Locate(ctx context.Context) (persistence.Location, error)
 }
 
 // List returns the decisions of a database.

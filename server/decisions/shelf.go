@@ -87,6 +87,8 @@ type Value interface {
 	// Get returns nil if there is no value.
 	Get(ctx context.Context) ([]byte, error)
 	Set(ctx context.Context, value []byte) error
+	// Durable reports whether the value outlasts a restart of Redis.
+	Durable(ctx context.Context) (bool, error)
 }
 
 // valueShelf keeps all records in one JSON object, because the ACL of a node allows no command that lists keys.

@@ -4,134 +4,87 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"strings"
-
-	"catbird/persistence/blob"
+	"time"
 )
 
 const (
-	// sampleSize limits how many files are compared with the database before an adoption. Their ids are random.
+	// sampleSize limits how many files are compared with the database. Their ids are random.
 	sampleSize = 20_000
-	// adoptionRounds is how long the result of this comparison is used.
-	adoptionRounds = 40
-	// probationRounds is how long a database that may be a copy watches the bucket before it adopts it: one day.
-	probationRounds = 144 * adoptionRounds
-	// notePrefix, followed by its key, marks a file that a database on probation has added. Sweeps delete the notes.
-	notePrefix = blob.TempPrefix + "probation/"
+	// comparisonRounds is how long the result of a comparison is used.
+	comparisonRounds = 40
 )
 
-// adoption is the latest comparison of an unmarked store with the database.
+// adoption is in the marker of a bucket that had files before it had an owner. Their database may be another one,
+// whose nodes ignore markers. It is removed when a term has lasted for hold without a rival.
 type adoption struct {
-	instance string
-	rounds   int // left until it is repeated
-	files    int64
-	strays   int64
-	refusal  string // empty if the store may be adopted
-	waiting  bool   // the database is on probation
+	First time.Time `json:"first"` // when the bucket got its marker
+	Taken bool      `json:"taken"` // the term began with a takeover
 }
 
-// probation is what a database that may be a copy has seen in an unmarked bucket.
-type probation struct {
-	rounds  int
-	started bool
-	strays  int64 // the fewest that a comparison has found
-	failed  bool  // another installation has added files
+// comparison is the latest survey of a sample, and what it was made for.
+type comparison struct {
+	survey
+	instance, term string
+	afterHold      bool // the end of the hold needs a new one
+	rounds         int  // left until it is repeated
 }
 
-// judgeOrigin puts the database on probation if it may be a copy of an installation that ignores markers.
-func (g *Guard) judgeOrigin(ctx context.Context, a *adoption) error {
-	if g.bucket == nil || a.files == 0 {
-		return nil
-	}
-	if interrupted, err := g.wasInterrupted(ctx); err != nil || !interrupted {
-		return err
-	}
-	p := &g.history.probation
-	if !p.started || a.strays < p.strays {
-		p.started, p.strays = true, a.strays
-	}
-	if p.failed = p.failed || a.strays > p.strays; p.failed {
-		a.refusal = filesOfOthers
-	}
-	a.waiting = p.rounds < probationRounds
-	return nil
-}
-
-// surveyUnmarked compares a store without a marker with the database. What a copy on probation has added does not
-// count against a database that is not on probation itself.
-func (g *Guard) surveyUnmarked(ctx context.Context) (survey, error) {
-	interrupted, err := g.wasInterrupted(ctx)
-	if err != nil {
-		return survey{}, err
-	}
-	if interrupted || g.bucket == nil {
-		return g.survey(ctx, sampleSize, nil)
-	}
-	noted := map[string]bool{}
-	for e, err := range g.store.List(ctx, notePrefix) {
+// compare surveys a sample of the files, unless a recent result exists. It leaves out the strays that were added
+// from ignoreFrom on, unless that is zero.
+func (g *Guard) compare(ctx context.Context, v view, ignoreFrom time.Time) (survey, error) {
+	c, afterHold := &g.history.comparison, g.holdEnd(v.marker.Began).IsZero()
+	if c.rounds <= 0 || c.instance != v.instance || c.term != v.marker.Term || c.afterHold != afterHold {
+		s, err := g.survey(ctx, sampleSize, ignoreFrom)
 		if err != nil {
-			return survey{}, inStore(err)
+			return s, err
 		}
-		if noted[strings.TrimPrefix(e.Key, notePrefix)] = true; len(noted) == sampleSize {
-			break
-		}
+		*c = comparison{s, v.instance, v.marker.Term, afterHold, comparisonRounds}
 	}
-	return g.survey(ctx, sampleSize, noted)
+	return c.survey, nil
 }
 
-// refuseAdoption returns why a database may not adopt the files of a survey, or "". A real owner lacks only a few old
-// ones. A copy lacks those that were uploaded since it was made.
-func refuseAdoption(s survey) string {
-	if s.strays*strayShare <= s.files && !s.newestStray.After(s.newestListed) {
-		return ""
-	}
-	return fmt.Sprintf("no database has claimed it, and this one lacks %d of %d files", s.strays, s.files)
+// adoptable reports whether the files may be the database's. A real owner lacks only a few old ones. A copy lacks
+// those that were uploaded since it was made.
+func (s survey) adoptable() bool {
+	return s.strays*strayShare <= s.files && !s.newestStray.After(s.newestListed)
 }
 
 // adopt claims a store without a marker if the database lists its files.
 func (g *Guard) adopt(ctx context.Context, v view, why occasion) (status Status, marked bool, err error) {
-	a := &g.history.adoption
-	if why == round {
-		a.rounds--
-		g.history.probation.rounds++
-	}
 	// A bucket is claimed only right after a comparison, because nodes that ignore markers may be adding files.
-	if a.rounds <= 0 || a.instance != v.instance || a.refusal == "" && !a.waiting && g.bucket != nil {
-		if a.refusal == "" && g.history.probeError != nil && why != round {
-			return status, false, inStore(g.history.probeError)
+	if h := &g.history; g.bucket != nil && h.comparison.adoptable() {
+		if h.probeError != nil && why != round {
+			return status, false, inStore(h.probeError)
 		}
-		s, err := g.surveyUnmarked(ctx)
-		if err != nil {
-			return status, false, err
-		}
-		next := adoption{instance: v.instance, rounds: adoptionRounds, files: s.files, strays: s.strays, refusal: refuseAdoption(s)}
-		if err := g.judgeOrigin(ctx, &next); err != nil {
-			return status, false, err
-		}
-		*a = next
+		h.comparison.rounds = 0
 	}
-	if a.refusal != "" {
-		return Status{State: Foreign, Reason: a.refusal}, false, nil
+	s, err := g.compare(ctx, v, time.Time{})
+	if err != nil {
+		return status, false, err
 	}
-	if g.bucket == nil && a.files == 0 && why != beforeWrite { // a node that stores nothing creates no directory
+	if !s.adoptable() {
+		return Status{State: Foreign, Reason: fmt.Sprintf("no database has claimed it, and this one lacks %d of %d files", s.strays, s.files)}, false, nil
+	}
+	if g.bucket == nil && s.files == 0 && why != beforeWrite { // a node that stores nothing creates no directory
 		return Status{State: Owned}, false, nil
 	}
 	if err := g.probe(ctx, why); err != nil {
 		return status, false, err
 	}
-	if a.waiting {
-		return Status{State: Resuming, Reason: onProbation}, false, nil
-	}
 	if now, err := g.read(ctx); err != nil || now.marked { // another node was faster
 		return now.decide(g.bucket != nil), now.marked, err
 	}
-	if err := g.write(ctx, v, marker{Store: rand.Text(), Term: rand.Text()}); err != nil {
+	m := marker{Store: rand.Text(), Term: rand.Text()}
+	if s.files > 0 {
+		m = g.nextTerm(v, false)
+	}
+	if err := g.write(ctx, v, m); err != nil {
 		if g.bucket == nil { // on a full disk, deletions must work without the marker
 			return Status{State: Owned}, false, nil
 		}
 		return status, false, err
 	}
-	g.log.Info("claimed the store for files", "compared_files", a.files)
-	g.history.renewed, *a = true, adoption{}
-	return Status{State: Owned}, true, nil
+	g.log.Info("claimed the store for files", "compared_files", s.files)
+	g.history.renewed = true
+	return Status{State: Owned, HeldUntil: g.holdEnd(m.Since)}, true, nil
 }

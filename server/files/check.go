@@ -34,7 +34,7 @@ const (
 type history struct {
 	marker    marker // as last read
 	unchanged int    // successful rounds in a row that have read this marker
-	contested bool   // another database wrote this marker while this node was watching
+	busy      bool   // another database wrote this marker while this node was watching
 	renewed   bool   // this node has written a marker
 
 	sinceProbe int // rounds
@@ -43,8 +43,7 @@ type history struct {
 	probeError error
 	writeError error // of the latest attempt to write the marker
 
-	adoption  adoption
-	probation probation
+	comparison comparison
 }
 
 // Run checks the store until ctx is done. The database must be prepared.
@@ -110,30 +109,48 @@ func (g *Guard) evaluate(ctx context.Context, why occasion) (status Status, mark
 	if err != nil {
 		return status, false, err
 	}
+	h := &g.history
+	if why == round {
+		h.comparison.rounds--
+	}
 	if !v.marked {
 		return g.adopt(ctx, v, why)
 	}
-	h := &g.history
 	status = v.decide(g.bucket != nil)
 	if !v.marker.equal(h.marker) {
-		h.contested = status.State != Owned && v.marker.Term == h.marker.Term && g.Status().State != Owned
+		h.busy = status.State != Owned && v.marker.Term == h.marker.Term && g.Status().State != Owned
 		h.marker, h.unchanged = v.marker, 0
 	} else if why == round {
 		h.unchanged++
 	}
 	if status.State == Foreign {
-		status.InUse = h.contested && h.unchanged < takeRounds
-		return status, true, nil
-	}
-	if err := g.probe(ctx, why); err != nil {
-		return status, true, err
-	}
-	if why == round && g.mustRenew(v, status.State) {
-		status.State, err = g.renew(ctx, v, status.State)
-	} else if why == round && status.State == Resuming {
-		h.writeError = g.writeHeartbeat(ctx, v)
+		status.InUse = h.busy && h.unchanged < takeRounds
+		status, err = g.contest(ctx, v, status, why)
+	} else {
+		status, err = g.maintain(ctx, v, status, why)
 	}
 	return status, true, err
+}
+
+// maintain keeps up the claim on a store that is Owned or Resuming.
+func (g *Guard) maintain(ctx context.Context, v view, status Status, why occasion) (_ Status, err error) {
+	if err := g.probe(ctx, why); err != nil {
+		return status, err
+	}
+	if status.State == Owned {
+		if v.objection, err = g.watch(ctx, v); err != nil {
+			return status, err
+		}
+	}
+	if why == round && g.mustRenew(v, status.State) {
+		status.State, err = g.renew(ctx, &v, status.State)
+	} else if why == round && status.State == Resuming {
+		g.history.writeError = g.writeHeartbeat(ctx, v)
+	}
+	if status.HeldUntil = g.holdEnd(v.marker.Since); v.objection {
+		status.State = Contested
+	}
+	return status, err
 }
 
 func (g *Guard) mustRenew(v view, state State) bool {
@@ -148,25 +165,27 @@ func (g *Guard) mustRenew(v view, state State) bool {
 	}
 }
 
-// renew writes the marker again, and returns the new state. An owner that cannot write stays the owner, so that it
+// renew writes the marker of v again, and returns the new state. An owner that cannot write stays the owner, so that it
 // can still delete in a full store.
-func (g *Guard) renew(ctx context.Context, v view, state State) (State, error) {
+func (g *Guard) renew(ctx context.Context, v *view, state State) (State, error) {
 	// The probe may have taken long enough for a takeover, which this write must not undo.
 	if now, err := g.read(ctx); err != nil || !now.marker.equal(v.marker) || now.instance != v.instance {
 		return state, err
 	}
 	next := v.marker
 	if state == Resuming {
-		next = v.resumed()
+		next = v.resumed(g.now())
+	} else if c := &g.history.comparison; !v.objection && c.afterHold && c.term == next.Term {
+		next.Adoption = nil
 	}
-	err := g.write(ctx, v, next)
+	err := g.write(ctx, *v, next)
 	if _, ok := errors.AsType[storeError](err); err != nil && !ok {
 		return state, nil // the next round tries again
 	}
 	if g.history.writeError = err; err != nil {
 		return state, nil //nolint:nilerr // check reports writeError
 	}
-	g.history.renewed = true
+	g.history.renewed, v.marker = true, next
 	return Owned, nil
 }
 
@@ -216,8 +235,8 @@ func (g *Guard) publish(status Status, marked bool, failure error) {
 	case status.State == Foreign:
 		g.log.Error("the store for files does not belong to this database: uploads are refused, and deletions wait", "reason", status.Reason,
 			"cure", status.cure())
-	case status.State == Resuming && status.Reason != "":
-		g.log.Warn("deletions of files wait", "reason", status.Reason, "cure", probationCure)
+	case status.State == Contested:
+		g.log.Error("deletions of files wait", "reason", hasRival, "cure", rivalCure)
 	case status.State == Resuming:
 		g.log.Info("the database has restarted: deletions of files wait until no other database uses the bucket", "wait", quietRounds*g.interval)
 	case status.State == Owned && marked:

@@ -8,10 +8,14 @@
 //   - The instance identifies one run of one database. If it is the marker's, the database is the owner.
 //   - The sites are the addresses at which nodes have reached the owner. A database at another address is a copy.
 //
-// Another instance at a known site is either the owner after a restart or a failover, or a fresh copy in another
-// network. It is [Resuming]: it deletes and replaces nothing until the marker has been unchanged for three minutes,
-// which cannot happen while the owner has a node.
+// A database becomes the owner in three ways. It adopts a store without a marker if it lists the files. It resumes
+// after a restart or a failover, when the marker has been unchanged for three minutes. Or [Guard.Take] starts a term.
 //
-// A store without a marker is adopted if the database lists its files; see also [CheckOrigin]. [Guard.Take]
-// starts a new term, once the previous owner is silent. [Guard.Lineage] says in which terms the owner was not a copy.
+// Each of these can choose a copy, if the original is silent. Two rules keep that from destroying anything in a bucket:
+//
+//   - For seven days, the new owner deletes no file from before that moment. See [Guard.Hold].
+//   - A rival stops all deletions until the next term: the bucket is [Contested]. A rival is the database that was
+//     displaced, one that could also have adopted the bucket, or whatever adds files to an adopted bucket.
+//
+// [Guard.Lineage] says in which terms the owner was not a copy.
 package files

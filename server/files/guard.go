@@ -18,7 +18,6 @@ import (
 // Database is the part of a node's database that a Guard uses.
 type Database interface {
 	persistence.FileStores
-	LiveSessions(ctx context.Context) ([]persistence.Session, error)
 	UnknownUploads(ctx context.Context, ids []string) ([]string, error)
 }
 
@@ -48,6 +47,7 @@ type Guard struct {
 	service        string
 	interval       time.Duration
 	log            *slog.Logger
+	now            func() time.Time
 
 	// turn is full during a check. Its holder owns history.
 	turn    chan struct{}
@@ -65,7 +65,7 @@ var _ blob.Store = (*Guard)(nil)
 func New(cfg Config) *Guard {
 	g := &Guard{
 		store: cfg.Store, db: cfg.Database, excluded: cfg.Excluded, interval: cmp.Or(cfg.Interval, defaultInterval), log: cfg.Logger,
-		turn: make(chan struct{}, 1), status: Status{State: Checking}, changed: make(chan struct{}),
+		now: time.Now, turn: make(chan struct{}, 1), status: Status{State: Checking}, changed: make(chan struct{}),
 	}
 	if g.bucket, _ = cfg.Store.(*blob.S3); g.bucket != nil {
 		g.service = cfg.Service
@@ -100,37 +100,29 @@ func (g *Guard) AllowUpload(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if status.State != Owned && status.State != Resuming {
+	if status.State != Owned && !status.addsOnly() {
 		return status.refusal()
 	}
 	return nil
 }
 
-// BeginUpload is AllowUpload for an object that is about to be added. On probation, it leaves a note in the bucket.
-func (g *Guard) BeginUpload(ctx context.Context, key string) error {
-	if err := g.AllowUpload(ctx); err != nil || g.Status().Reason != onProbation {
-		return err
-	}
-	return blob.Write(ctx, g.store, notePrefix+key, []byte(key))
-}
-
 // SignPut implements [blob.Store].
 func (g *Guard) SignPut(ctx context.Context, o blob.Object, ttl time.Duration) (blob.Request, error) {
-	if err := g.BeginUpload(ctx, o.Key); err != nil {
+	if err := g.AllowUpload(ctx); err != nil {
 		return blob.Request{}, err
 	}
 	return g.store.SignPut(ctx, o, ttl)
 }
 
-// Put implements [blob.Store]. It checks the marker first. A database that is Resuming replaces only objects that
-// have the name [Lineage.Current].
+// Put implements [blob.Store]. It checks the marker first. While the store is Resuming or Contested, it replaces only
+// objects that have the name [Lineage.Current].
 func (g *Guard) Put(ctx context.Context, o blob.Object, body io.Reader) error {
 	status, err := g.check(ctx, beforeWrite)
 	if err != nil {
 		return err
 	}
 	allowed := status.State == Owned
-	if status.State == Resuming {
+	if status.addsOnly() {
 		lineage, err := g.Lineage(ctx)
 		if err != nil {
 			return err

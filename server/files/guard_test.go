@@ -24,6 +24,14 @@ func production(t *testing.T) (*fakes3.Bucket, *database, *node) {
 	return bucket, db, onBucket(t, bucket, db).is(Owned, "")
 }
 
+// established is production a week after the adoption.
+func established(t *testing.T) (*fakes3.Bucket, *database, *node) {
+	t.Helper()
+	bucket, db, n := production(t)
+	n.after(hold).now = time.Now
+	return bucket, db, n
+}
+
 func TestOtherDatabasesChangeNothing(t *testing.T) {
 	bucket, db, owner := production(t)
 	onBucket(t, bucket, newDatabase(t)).is(Foreign, otherDatabase).changesNothing(bucket)
@@ -102,34 +110,6 @@ func TestLineageEndsWhereACloneHasResumed(t *testing.T) {
 	}
 }
 
-func TestProbation(t *testing.T) {
-	for _, uploads := range []bool{false, true} {
-		t.Run(fmt.Sprint("another installation uploads=", uploads), func(t *testing.T) {
-			t.Parallel()
-			bucket, db := fakes3.Start(t), newDatabase(t)
-			fill(t, bucket, db, 20, 0, 0)
-			must(t, db.SaveFileClaim(t.Context(), originStore, originInterrupted, 0))
-			n := onBucket(t, bucket, db).is(Resuming, onProbation)
-			must(t, n.AllowUpload(t.Context()))
-			if err := n.Delete(t.Context(), bucket.Keys("uploads/")[0]); !errors.Is(err, ErrNotOwned) {
-				t.Errorf("a deletion: %v", err)
-			}
-			if err := n.take(false); err == nil || !strings.Contains(err.Error(), "--force") {
-				t.Fatalf("a takeover: %v", err)
-			}
-			if uploads { // the newest file is the copy's own
-				fill(t, bucket, db, 0, 1, 2*time.Hour)
-			}
-			n.history.probation.rounds += probationRounds
-			if n.rounds(adoptionRounds); uploads {
-				n.is(Foreign, filesOfOthers).changesNothing(bucket)
-			} else {
-				n.is(Owned, "")
-			}
-		})
-	}
-}
-
 func TestRestartNeedsNoCommand(t *testing.T) {
 	bucket, db, _ := production(t)
 	onBucket(t, bucket, db).is(Owned, "") // a node has restarted
@@ -151,10 +131,11 @@ func TestTakeoverAndItsUndoing(t *testing.T) {
 	must(t, restored.take(false))
 	must(t, second.AllowUpload(t.Context()))
 	restored.is(Owned, "")
-	original.changesNothing(bucket) // even before its next round
-	original.is(Foreign, takenOver)
+	original.deletesNothing(bucket) // even before its next round
+	original.is(Foreign, takenOver).changesNothing(bucket)
 	must(t, original.take(false))
-	restored.changesNothing(bucket)
+	restored.deletesNothing(bucket).changesNothing(bucket)
+	must(t, original.take(false))
 
 	stranger := onBucket(t, bucket, newDatabase(t))
 	if err := stranger.take(false); err == nil || !strings.Contains(err.Error(), "lacks 3 of its 3 files") {

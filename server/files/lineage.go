@@ -5,18 +5,28 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"catbird/persistence"
 )
 
-// maxForks is the number of restarts that a marker remembers.
+// maxForks is the number of restarts and takeovers that a marker remembers.
 const maxForks = 64
 
-// fork is a point at which another instance continued a term without a takeover. That is a restart or a failover,
-// unless a database turns up that has stopped at this point: it may be the original, and the other one a clone.
+// fork is a point at which another instance continued. Within a term, that is a restart or a failover, unless a
+// database turns up that has stopped at this point: it may be the original, and the other one a clone.
 type fork struct {
-	Term    string `json:"term"`
-	Counter int64  `json:"counter"` // the last one of the previous instance
-	// Instance is the one that has continued.
+	Term    string   `json:"term"`
+	Counter int64    `json:"counter"`         // the last one of the previous instance
+	Sites   []string `json:"sites,omitempty"` // of the previous instance
+	// Instance is the one that has continued the term. It is "" if a new term began.
 	Instance string `json:"instance,omitempty"`
+}
+
+// ends reports whether a database with this claim has stopped at f. The claim is one ahead if it stopped before it
+// had written the marker.
+func (f fork) ends(c persistence.FileClaim) bool {
+	return f.Term == c.Term && f.Counter-counterSlack <= c.Counter && c.Counter <= f.Counter+1
 }
 
 // point starts the names of all attempts to continue at the same point as f.
@@ -26,12 +36,18 @@ func (f fork) point() string { return fmt.Sprintf("%s-%d-", f.Term, f.Counter) }
 func (f fork) name() string { return f.point() + f.Instance }
 
 // attempt returns the fork that the database of v adds if it resumes.
-func (v view) attempt() fork { return fork{v.marker.Term, v.marker.Counter, v.instance} }
+func (v view) attempt() fork {
+	return fork{v.marker.Term, v.marker.Counter, v.marker.Sites, v.instance}
+}
+
+func (m marker) forksWith(f fork) []fork {
+	return append(slices.Clone(m.Forks[max(0, len(m.Forks)+1-maxForks):]), f)
+}
 
 // resumed returns the marker with a fork. Its counter jumps, so that the previous instance is behind at once.
-func (v view) resumed() marker {
+func (v view) resumed(now time.Time) marker {
 	m := v.marker
-	m.Forks = append(slices.Clone(m.Forks[max(0, len(m.Forks)+1-maxForks):]), v.attempt())
+	m.Forks, m.Since = m.forksWith(v.attempt()), now
 	m.Counter += counterSlack + 1
 	return m
 }
@@ -76,16 +92,12 @@ func (g *Guard) Lineage(ctx context.Context) (l Lineage, err error) {
 		l.Terms = append(l.Terms, l.Current)
 	}
 	for _, c := range v.claims {
-		// The claim is one ahead if the owner stopped before it had written the marker.
-		stoppedAt := func(f fork) bool {
-			return f.Term == c.Term && f.Counter-counterSlack <= c.Counter && c.Counter <= f.Counter+1
-		}
-		if slices.ContainsFunc(v.marker.Forks, stoppedAt) {
+		if slices.ContainsFunc(v.marker.Forks, func(f fork) bool { return f.Instance != "" && f.ends(c) }) {
 			continue
 		}
 		l.Terms = append(l.Terms, c.Term)
 		for _, f := range v.marker.Forks {
-			if f.Term == c.Term {
+			if f.Term == c.Term && f.Instance != "" {
 				l.Terms = append(l.Terms, f.name())
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"time"
 
 	"catbird/persistence"
 	"catbird/persistence/blob"
@@ -27,6 +28,11 @@ type marker struct {
 	Instance string   `json:"instance"`
 	Sites    []string `json:"sites"`
 	Forks    []fork   `json:"forks,omitempty"` // of all terms
+	// Began is when the term began, and Since is when it began or was last resumed. Both are zero if the store could
+	// not have another database's files then.
+	Began    time.Time `json:"began,omitzero"`
+	Since    time.Time `json:"since,omitzero"`
+	Adoption *adoption `json:"adoption,omitempty"`
 }
 
 func (m marker) equal(other marker) bool {
@@ -37,6 +43,7 @@ func (m marker) equal(other marker) bool {
 type view struct {
 	marked         bool
 	marker         marker
+	objection      bool                    // a rival has shown itself in the marker's term
 	claims         []persistence.FileClaim // on the marker's store
 	instance, site string                  // of the database, as this node reaches it
 }
@@ -53,6 +60,11 @@ func (g *Guard) read(ctx context.Context) (v view, err error) {
 		}
 	} else {
 		v.marker = marker{}
+	}
+	if g.bucket != nil && v.marker.Store != "" {
+		if v.objection, err = g.hasObjection(ctx, v.marker.Term); err != nil {
+			return v, err
+		}
 	}
 	if g.besideDatabase {
 		return v, nil

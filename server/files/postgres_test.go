@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -35,25 +34,6 @@ func TestDumpAtTheSameAddress(t *testing.T) {
 		DROP TABLE catbird_file_stores; ALTER TABLE restored RENAME TO catbird_file_stores`)
 	must(t, errors.Join(err, conn.Close(t.Context())))
 	onBucket(t, bucket, restarted{openPostgres(t, url)}).is(Foreign, otherSite).changesNothing(bucket)
-}
-
-func TestRollingUpgradeAdoptsAtOnce(t *testing.T) {
-	t.Parallel()
-	bucket, db := fakes3.Start(t), openPostgres(t, servers.Postgres(t))
-	n := onBucket(t, bucket, renewing{db})
-	must(t, db.StartSession(t.Context(), persistence.Session{ID: "old", Node: "old", TTL: time.Minute}))
-	must(t, CheckOrigin(t.Context(), renewing{db}, false))
-	if interrupted, err := n.wasInterrupted(t.Context()); err != nil || interrupted {
-		t.Errorf("got %v, %v; want no probation", interrupted, err)
-	}
-}
-
-// renewing is a database in which the session of another node is renewed after each reading.
-type renewing struct{ *postgres.Store }
-
-func (r renewing) LiveSessions(ctx context.Context) ([]persistence.Session, error) {
-	sessions, err := r.Store.LiveSessions(ctx)
-	return sessions, errors.Join(err, r.RenewSession(ctx, "old"))
 }
 
 // restarted is a database whose server has another start time.

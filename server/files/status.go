@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"time"
 
 	"catbird/persistence/blob"
 )
@@ -19,22 +20,25 @@ type State string
 
 // The states of a store.
 const (
-	Checking State = "checking" // no check has finished yet
-	Owned    State = "owned"    // the node may do everything
-	Resuming State = "resuming" // the node may only add objects
-	Foreign  State = "foreign"  // the node may not change anything
-	Unusable State = "unusable" // the marker cannot be read, or cannot be created
+	Checking  State = "checking"  // no check has finished yet
+	Owned     State = "owned"     // the node may do everything
+	Resuming  State = "resuming"  // the node may only add objects
+	Contested State = "contested" // likewise, until it is settled which database is the owner
+	Foreign   State = "foreign"   // the node may only object
+	Unusable  State = "unusable"  // the marker cannot be read, or cannot be created
 )
 
 // Status is the result of the latest check. Its texts contain no addresses or names, so they can be public.
 type Status struct {
 	State State
-	// Reason says why the store is Foreign, or why it is Resuming for longer than after a restart.
+	// Reason says why the store is Foreign.
 	Reason string
 	// InUse is true if the store is Foreign, and its owner has just been seen at work.
 	InUse bool
 	// Failure says why the store does not work. An Owned store has one if it refuses to write or to delete.
 	Failure string
+	// HeldUntil is when the owner may delete the files from before it got the bucket. It is zero from then on.
+	HeldUntil time.Time
 	// Files and Strays are the result of the last sweep of any node.
 	Files, Strays int64
 }
@@ -46,12 +50,11 @@ const (
 	behind        = "this database is a copy or an older backup of its owner"
 	otherSite     = "this database is a copy of its owner, or has moved to another address"
 	damagedMarker = "its marker " + markerKey + " is damaged"
-	filesOfOthers = "no database has claimed it, and another installation adds files to it"
 )
 
 const (
-	onProbation   = "this database is a copy of a running installation of an earlier release, or its nodes were killed before the upgrade"
-	probationCure = "Give a copy a bucket of its own. The original adopts the bucket after a day, or at once with: catbirdctl files take --force"
+	hasRival  = "another installation uses the bucket, and either of the two may be a copy"
+	rivalCure = "Stop the copy, or give it a bucket of its own. Then run on the original: catbirdctl files take"
 )
 
 // cure says what to do about a Foreign store.
@@ -60,21 +63,23 @@ func (s Status) cure() string {
 		return "The nodes of its owner are running. Check DATABASE_URL and S3_BUCKET, and give a staging copy a bucket of its own"
 	}
 	return "Check DATABASE_URL, S3_BUCKET and DATA_DIR, and give a staging copy a bucket of its own. " +
-		"Only if this database replaces the owner, after a restore or a move, run: catbirdctl files take"
+		"Only if this database is the rightful owner, as after a restore or a move, run: catbirdctl files take"
 }
 
 // Problems describes what stops users, and what the operator can do about it.
 func (s Status) Problems() (problems []string) {
 	if s.State == Foreign {
 		problems = append(problems, "the store for files does not belong to this database: "+s.Reason+". Uploads are refused, and deletions wait. "+s.cure())
-	} else if s.Reason != "" {
-		problems = append(problems, "deletions of files wait: "+s.Reason+". "+probationCure)
+	} else if s.State == Contested {
+		problems = append(problems, "deletions of files wait: "+hasRival+". "+rivalCure)
 	}
 	if s.Failure != "" {
 		problems = append(problems, "the store for files does not work: "+s.Failure)
 	}
 	return problems
 }
+
+func (s Status) addsOnly() bool { return s.State == Resuming || s.State == Contested }
 
 // SweepRefused reports whether the last sweep found too many strays to delete them without the operator.
 func (s Status) SweepRefused() bool { return implausible(s.Files, s.Strays) }
@@ -84,6 +89,8 @@ func (s Status) refusal() error {
 	switch {
 	case s.Reason != "":
 		return fmt.Errorf("%w: %s", ErrNotOwned, s.Reason)
+	case s.State == Contested:
+		return fmt.Errorf("%w: %s", ErrNotOwned, hasRival)
 	case s.State == Unusable:
 		return fmt.Errorf("%w: %s", ErrNotOwned, s.Failure)
 	default:

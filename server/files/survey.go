@@ -27,10 +27,10 @@ type survey struct {
 	newestListed, newestStray time.Time
 }
 
-// survey compares about limit files. It leaves out the strays whose keys are in ignored.
-func (g *Guard) survey(ctx context.Context, limit int64, ignored map[string]bool) (s survey, err error) {
+// survey compares about limit files. It leaves out the strays that were added from ignoreFrom on, unless that is zero.
+func (g *Guard) survey(ctx context.Context, limit int64, ignoreFrom time.Time) (s survey, err error) {
 	err = g.eachFile(ctx, func(id string, e blob.Entry, stray bool) (bool, error) {
-		if stray && ignored[e.Key] {
+		if stray && !ignoreFrom.IsZero() && !e.Modified.Before(ignoreFrom) {
 			return true, nil
 		}
 		// A file that was deleted after the listing has no record either.

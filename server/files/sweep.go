@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -11,12 +12,8 @@ import (
 	"catbird/persistence/blob"
 )
 
-const (
-	// hold is how long a stray is kept after a sweep has first found it. It is the time to undo a restore.
-	hold = 7 * 24 * time.Hour
-	// tempAge is when a temporary object counts as abandoned.
-	tempAge = 24 * time.Hour
-)
+// tempAge is when a temporary object counts as abandoned.
+const tempAge = 24 * time.Hour
 
 // Sweep is the result of a sweep. Files and Strays do not include the deleted files.
 type Sweep struct {
@@ -28,7 +25,8 @@ type Sweep struct {
 // Sweep looks for strays: files from a PUT that took very long, or from after the backup from which the database was
 // restored. It deletes those that a sweep found at least seven days ago, unless there are implausibly many.
 //
-// If confirmed is not 0, it must be the number of strays. They are then all deleted at once.
+// If confirmed is not 0, it must be the number of strays. They are then all deleted at once, unless the term began
+// less than seven days ago.
 func (g *Guard) Sweep(ctx context.Context, confirmed int64) (result Sweep, err error) {
 	if err := g.requireOwned(ctx); err != nil {
 		return result, err
@@ -37,14 +35,20 @@ func (g *Guard) Sweep(ctx context.Context, confirmed int64) (result Sweep, err e
 	if err != nil {
 		return result, err
 	}
-	s, err := g.survey(ctx, math.MaxInt64, nil)
+	s, err := g.survey(ctx, math.MaxInt64, time.Time{})
 	if err != nil {
 		return result, err
 	}
-	switch confirmed {
-	case 0:
+	if contested, err := g.objectToUploads(ctx, v, s); contested {
+		return result, cmp.Or(err, Status{State: Contested}.refusal())
+	}
+	switch end := g.holdEnd(v.marker.Began); {
+	case confirmed == 0:
 		result.Deleted, err = g.deleteDue(ctx, v.marker.Term, s)
-	case s.strays:
+	case !end.IsZero():
+		err = conversation.NewError(conversation.InvalidRequest,
+			"this database got the bucket less than seven days ago, and these files may be another one's; they can be deleted from %s", end.UTC().Format(time.RFC3339))
+	case confirmed == s.strays:
 		result.Deleted, err = g.deleteStrays(ctx, confirmed)
 	default:
 		err = conversation.NewError(conversation.InvalidRequest, "the store has %d files without a record, not %d; nothing was deleted", s.strays, confirmed)

@@ -52,7 +52,10 @@ func TestLargeDeletionNeedsConfirmation(t *testing.T) {
 	if !onBucket(t, bucket, db).Status().SweepRefused() || !strings.Contains(n.logged.String(), "sweep refused") {
 		t.Error("the refusal is not reported")
 	}
-	if _, err := n.Sweep(t.Context(), 19); err == nil || len(bucket.Keys("uploads/")) != 23 {
+	if _, err := n.Sweep(t.Context(), 20); err == nil || !strings.Contains(err.Error(), "seven days") {
+		t.Errorf("right after the adoption: %v", err)
+	}
+	if _, err := n.after(hold).Sweep(t.Context(), 19); err == nil || len(bucket.Keys("uploads/")) != 23 {
 		t.Errorf("a wrong count: %v", err)
 	}
 	n.sweeps(20, Sweep{Files: 3, Deleted: 20})

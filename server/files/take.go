@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"strings"
+	"time"
 
 	"catbird/conversation"
 	"catbird/internal/ctxwait"
@@ -21,14 +22,14 @@ var errInUse = conversation.NewError(conversation.InvalidRequest,
 // Take makes the database the owner of the store. The nodes of every other database stop changing it.
 //
 // Unless force is set, it first watches a bucket for takeRounds. It refuses with InvalidRequest if another database
-// is at work there, or if the database has nothing to do with the store's files.
+// is at work there, or if the database has nothing to do with the store's files. The hold applies in either case.
 func (g *Guard) Take(ctx context.Context, force bool) (Status, error) {
 	status, err := g.check(ctx, beforeDelete)
 	if err == nil && !force && status.State != Owned {
 		err = g.checkTake(ctx)
 	}
 	if err == nil {
-		err = g.startTerm(ctx, force)
+		err = g.takeOver(ctx)
 	}
 	if err != nil {
 		return Status{}, err
@@ -42,7 +43,7 @@ func (g *Guard) checkTake(ctx context.Context) error {
 		return err
 	}
 	if len(v.claims) == 0 {
-		s, err := g.survey(ctx, sampleSize, nil)
+		s, err := g.survey(ctx, sampleSize, time.Time{})
 		if err != nil {
 			return err
 		}
@@ -51,18 +52,10 @@ func (g *Guard) checkTake(ctx context.Context) error {
 				"this database has never owned this store, and lacks %d of its %d files; check DATABASE_URL and S3_BUCKET, or use --force", s.strays, s.files)
 		}
 	}
-	switch {
-	case g.bucket == nil:
+	if g.bucket == nil || !v.marked { // nodes of release 0.3 show no sign of life
 		return nil
-	case v.marked:
-		return g.awaitSilence(ctx, v)
 	}
-	// Nodes of release 0.3 show no sign of life in the bucket.
-	interrupted, err := g.wasInterrupted(ctx)
-	if interrupted {
-		return conversation.NewError(conversation.InvalidRequest, "%s; if no other installation uses the bucket, use --force", onProbation)
-	}
-	return err
+	return g.awaitSilence(ctx, v)
 }
 
 // awaitSilence returns nil when no other database has shown a sign of life for longer than a running owner would.
@@ -103,24 +96,49 @@ func (g *Guard) writeHeartbeat(ctx context.Context, v view) error {
 	return inStore(blob.Write(ctx, g.store, heartbeatKey, []byte(v.instance+" "+rand.Text())))
 }
 
-func (g *Guard) startTerm(ctx context.Context, force bool) error {
+func (g *Guard) takeOver(ctx context.Context) error {
 	done, err := g.takeTurn(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
 	v, err := g.read(ctx)
-	if err != nil {
-		return err
+	if err == nil {
+		_, err = g.beginTerm(ctx, v, true)
 	}
-	// After a restore, the messages of these uploads may be in the database that was replaced.
+	return err
+}
+
+// beginTerm replaces the marker's term. taken is true if the operator has asked for that.
+func (g *Guard) beginTerm(ctx context.Context, v view, taken bool) (Status, error) {
+	// The database that is replaced may have messages with these uploads.
 	if err := g.db.HoldUnattachedUploads(ctx, hold); err != nil {
-		return err
+		return Status{}, err
 	}
-	if err := g.write(ctx, v, marker{Store: cmp.Or(v.marker.Store, rand.Text()), Term: rand.Text(), Forks: v.marker.Forks}); err != nil {
-		return err
+	m := g.nextTerm(v, taken)
+	if err := g.write(ctx, v, m); err != nil {
+		return Status{}, err
 	}
-	g.history.adoption = adoption{}
-	g.log.Info("took over the store for files", "forced", force)
-	return nil
+	g.log.Info("took over the store for files", "by_command", taken)
+	return Status{State: Owned, HeldUntil: g.holdEnd(m.Since)}, nil
+}
+
+// nextTerm returns the marker of a new term in a store that may have another database's files. A directory gets no
+// hold: it is not shared, and a full disk needs deletions at once.
+func (g *Guard) nextTerm(v view, taken bool) marker {
+	old, now := v.marker, g.now()
+	m := marker{Store: cmp.Or(old.Store, rand.Text()), Term: rand.Text()}
+	if g.bucket == nil {
+		return m
+	}
+	m.Began, m.Since = now, now
+	if old.Store == "" {
+		m.Adoption = &adoption{now.Truncate(time.Second), taken} // buckets state times in whole seconds
+		return m
+	}
+	m.Forks = old.forksWith(fork{Term: old.Term, Counter: old.Counter, Sites: old.Sites})
+	if old.Adoption != nil {
+		m.Adoption = &adoption{old.Adoption.First, taken}
+	}
+	return m
 }

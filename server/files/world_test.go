@@ -197,3 +197,18 @@ func (n *node) changesNothing(bucket *fakes3.Bucket) {
 		n.t.Errorf("the reason is not reported: problems %v, log %s", n.Status().Problems(), &n.logged)
 	}
 }
+
+// deletesNothing expects a deletion to be refused.
+func (n *node) deletesNothing(bucket *fakes3.Bucket) *node {
+	n.t.Helper()
+	if err := n.Delete(n.t.Context(), bucket.Keys("uploads/")[0]); !errors.Is(err, ErrNotOwned) {
+		n.t.Fatalf("a deletion: %v, want ErrNotOwned", err)
+	}
+	return n
+}
+
+// after moves the node's clock, and lets it compare the files again.
+func (n *node) after(d time.Duration) *node {
+	n.now = func() time.Time { return time.Now().Add(d) }
+	return n.rounds(comparisonRounds)
+}

@@ -204,6 +204,14 @@ groups:
       summary: The store for files belongs to another database
       description: 'A node of {{ $labels.job }} refuses uploads and deletes no files. If its database replaces the owner, run catbirdctl files take.'
       runbook_url: docs/runbooks.md#catbirdfilestoreforeign
+  - alert: CatbirdFileStoreContested
+    expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="contested"}) > 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: Two installations use one bucket
+      description: '{{ $labels.job }} deletes no files. Stop the copy, and run catbirdctl files take on the original.'
+      runbook_url: docs/runbooks.md#catbirdfilestorecontested
   - alert: CatbirdFileSweepRefused
     expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="sweep_refused"}) > 0
     for: 2m

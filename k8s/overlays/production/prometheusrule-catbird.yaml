@@ -264,6 +264,17 @@ spec:
       for: 2m
       labels:
         severity: critical
+    - alert: CatbirdFileStoreContested
+      annotations:
+        description: '{{ $labels.job }} deletes no files. Stop the copy, and run catbirdctl
+          files take on the original.'
+        runbook_url: docs/runbooks.md#catbirdfilestorecontested
+        summary: Two installations use one bucket
+      expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="contested"})
+        > 0
+      for: 5m
+      labels:
+        severity: critical
     - alert: CatbirdFileSweepRefused
       annotations:
         description: The sweep of {{ $labels.job }} has found too many files without
