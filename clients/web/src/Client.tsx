@@ -4,6 +4,7 @@ import { CatbirdError, type Catbird } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { eraseLocalData, type Account } from './account.js'
 import { App } from './App.js'
+import { forgetDevice, rememberDevice } from './devices.js'
 import { usePreference } from './preferences.js'
 import { Failure } from './signin/Failure.js'
 import { Waiting } from './signin/Screen.js'
@@ -38,7 +39,7 @@ function watch(me: Catbird, report: (state: State) => void): () => void {
 }
 
 /** Opens the account's client, and shows the app or the reason why the client is not running. */
-export function Client({ account, onOpen }: { account: Account; onOpen: (me: Catbird) => void }) {
+export function Client({ account, onOpen }: { account: Account; onOpen?: (me: Catbird) => void }) {
   const [state, setState] = useState<State>({ waiting: 'Opening your messages…' })
   const readReceipts = usePreference(account, 'readReceipts') === 'on'
   const current = useRef<{ me: Catbird; unwatch: () => void } | undefined>(undefined)
@@ -56,12 +57,15 @@ export function Client({ account, onOpen }: { account: Account; onOpen: (me: Cat
     current.current?.unwatch()
     await current.current?.me.close()
     const me = await account.open({ readReceipts, protection: 'required' })
+    rememberDevice(account, me.deviceId)
     current.current = { me, unwatch: watch(me, setState) }
-    onOpen(me)
+    onOpen?.(me)
   }
 
   async function erase() {
     current.current?.unwatch()
+    // Offline, the device stays listed, and the next sign-in offers to remove it.
+    if (current.current?.me.online) forgetDevice(account, current.current.me.deviceId)
     await current.current?.me.signOut().catch(console.warn) // The next line also erases a store that has failed.
     await eraseLocalData(account)
     current.current = undefined

@@ -17,12 +17,7 @@ async function start() {
   const problem = await oauth.finishSignIn()
   const account = oauth.account()
   if (!account) return <SignIn signIn={handle => oauth.signIn(handle)} problem={problem} />
-  return <Client account={account} onOpen={keepStore} />
-}
-
-/** Asks the browser not to evict the keys and messages when space runs low. */
-function keepStore() {
-  navigator.storage.persist().catch(console.warn)
+  return <Client account={account} />
 }
 
 render(<Waiting text="Loading…" />, document.body)

@@ -170,7 +170,7 @@ test('a removed device says so, starts again, and restores a backup', async () =
   await heading(phone, 'This device was removed')
   await screenshots(phone, 'removed')
   await press(phone, 'Erase and start again')
-  await row(phone, 'Climbing').getByText('No messages yet').waitFor()
+  await row(phone, 'Climbing').getByText('Earlier messages are not on this device').waitFor()
 
   await openSettings(phone)
   await press(phone, /^Restore/)

@@ -29,6 +29,10 @@ export async function watchedContext(
 ): Promise<BrowserContext> {
   const context = await browser.newContext({ viewport: SIZES.desktop, hasTouch: touch })
   context.setDefaultTimeout(Number(process.env.PATIENCE ?? 60_000))
+  // Chromium refuses a new profile, and the app then shows a notice.
+  await context.addInitScript(() => {
+    if ('StorageManager' in window) StorageManager.prototype.persist = () => Promise.resolve(true)
+  })
   context.on('weberror', error => problems.push(error.error().stack ?? error.error().message))
   context.on('console', message => {
     if (/Content.Security.Policy|Trusted ?(Type|HTML|Script)/i.test(message.text())) problems.push(message.text())

@@ -10,6 +10,7 @@ import { Avatar, Icon } from '../ui/index.js'
 import { Activity } from './Activity.js'
 import { AloneBar, ClosedBar, UnprotectedBar } from './Bars.js'
 import { Composer } from './Composer.js'
+import { DeliveryBar } from './Delivery.js'
 import { Details } from './Details.js'
 import { draftOf } from './draft.js'
 import { count } from './format.js'
@@ -82,6 +83,7 @@ export function ChatView({ chat, onBack }: Props) {
       {writable && info.status === 'active' && directWith && !info.members.includes(directWith) && (
         <AloneBar did={directWith} />
       )}
+      {writable && <DeliveryBar chat={chat} />}
       {writable ? (
         <Composer chat={chat} viewport={viewport} />
       ) : isInvitation(info) ? (

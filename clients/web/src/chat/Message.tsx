@@ -24,6 +24,8 @@ const FAILURES: Record<string, string | undefined> = {
 const explainFailure = (error: MessageEntry['error']): string =>
   isServerFull(error) ? 'Not sent, because the server is full.' : (FAILURES[error?.code ?? ''] ?? 'Not sent.')
 
+const partlyMissed = (names: string[]) => `Sent, but not to a device of ${formatList(names)} that had yet to join.`
+
 /** What a message can request of its timeline. */
 export interface MessageActions {
   openMenu: (entry: MessageEntry, anchor: Element) => void
@@ -112,6 +114,9 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
           Not delivered to {formatList(entry.missedBy.map(nameOf))}, who had no device in this conversation.
         </div>
       )}
+      {entry.partlyMissedBy && !named && (
+        <div class="failure muted">{partlyMissed(entry.partlyMissedBy.map(nameOf))}</div>
+      )}
       {entry.status === 'failed' && (
         <div class="failure" role="alert">
           <span title={entry.error?.message}>{explainFailure(entry.error)}</span>
@@ -179,9 +184,9 @@ function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyT
 
 function Meta({ entry }: { entry: MessageEntry }) {
   const { me, nameOf } = useSession()
-  const { at, own, status, expiresAt } = entry
+  const { at, own, status, expiresAt, missedBy, partlyMissedBy } = entry
   const readers = entry.readBy.filter(did => did !== me.did)
-  const mark = (label: string, ...icons: ('clock' | 'check')[]) => (
+  const mark = (label: string, ...icons: ('clock' | 'check' | 'warning')[]) => (
     <span class="mark" role="img" aria-label={label} title={label}>
       {icons.map(name => (
         <Icon name={name} />
@@ -204,7 +209,9 @@ function Meta({ entry }: { entry: MessageEntry }) {
         !entry.deleted &&
         (readers.length > 0
           ? mark(`Read by ${formatList(readers.map(nameOf))}`, 'check', 'check')
-          : mark('Sent', 'check'))}
+          : missedBy
+            ? mark('Not delivered to everybody', 'warning')
+            : mark(partlyMissedBy ? partlyMissed(partlyMissedBy.map(nameOf)) : 'Sent', 'check'))}
     </small>
   )
 }

@@ -1,5 +1,6 @@
 import type { Conversation, ProfileChange } from '@catbird/client'
 import { useRef, useState } from 'preact/hooks'
+import { useInfo } from '../session.js'
 import { Avatar, Dialog, toast } from '../ui/index.js'
 import { useAction } from './hooks.js'
 import { toGroupPicture } from './picture.js'
@@ -9,7 +10,10 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
   const chooser = useRef<HTMLInputElement>(null)
   const [change, setChange] = useState<ProfileChange>({})
   const [busy, run] = useAction()
-  const { name, description, picture } = { ...chat.info, ...change }
+  const [agreed, setAgreed] = useState(false)
+  const info = useInfo(chat)
+  const replacesAll = info.profileMissing && agreed
+  const { name, description, picture } = { ...info, ...change }
   const set = (fields: ProfileChange) => {
     setChange(before => ({ ...before, ...fields }))
   }
@@ -19,7 +23,8 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
     if (file) set({ picture: await toGroupPicture(file) })
   }
   const save = async () => {
-    if (Object.keys(change).length > 0) await chat.setProfile(change)
+    const whole = { name, description, picture: picture ?? null }
+    if (Object.keys(change).length > 0) await chat.setProfile(replacesAll ? whole : change)
     onClose()
   }
   return (
@@ -77,6 +82,25 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
             }}
           />
         </label>
+        {info.profileMissing && (
+          <>
+            <p role="alert">
+              This device does not have the group’s current name, description and picture. They arrive when another
+              member is online.
+            </p>
+            <label class="check">
+              <input
+                type="checkbox"
+                required
+                checked={agreed}
+                onChange={() => {
+                  setAgreed(!agreed)
+                }}
+              />
+              Replace all three for everybody
+            </label>
+          </>
+        )}
         <div class="dialog-actions">
           <button type="button" onClick={onClose}>
             Cancel

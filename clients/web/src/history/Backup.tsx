@@ -2,6 +2,7 @@ import { exportHistory, importHistory, newRecoveryCode, type HistoryProgress } f
 import { useRef, useState } from 'preact/hooks'
 import { countOf } from '../format.js'
 import { useAction } from '../hooks.js'
+import { setPreference } from '../preferences.js'
 import { saveFile } from '../save.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
@@ -11,7 +12,7 @@ import { Progress } from './Progress.js'
 
 export function CreateBackup() {
   const { me } = useSession()
-  const { hide } = useShell()
+  const { account, hide } = useShell()
   const action = useAction()
   const [code] = useState(newRecoveryCode)
   const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
@@ -19,6 +20,7 @@ export function CreateBackup() {
     const archive = exportHistory(me, code, { signal, onProgress })
     const headers = { 'content-type': 'application/octet-stream' }
     saveFile(await new Response(archive, { headers }).blob(), 'history', 'catbird')
+    setPreference(account, 'backupSuggested', 'done')
     toast('The backup is in your downloads.')
     hide()
   }

@@ -1,5 +1,12 @@
-import { requestHistory, type HistoryOptions, type HistoryProgress, type HistoryRequest } from '@catbird/client/archive'
+import {
+  ownHistoryRequest,
+  requestHistory,
+  type HistoryOptions,
+  type HistoryProgress,
+  type HistoryRequest,
+} from '@catbird/client/archive'
 import { useEffect, useState } from 'preact/hooks'
+import { devicesChanged, loadDevices } from '../devices.js'
 import { countOf, deviceName } from '../format.js'
 import { useAction, useLoaded } from '../hooks.js'
 import { setPreference } from '../preferences.js'
@@ -85,7 +92,14 @@ function Transfer({ title, instruction, code, transfer, end }: Props) {
 export function ReceiveHistory() {
   const { me } = useSession()
   const { account, hide } = useShell()
-  const { value: request, error } = useLoaded(() => requestHistory(me), [me])
+  const { value, error } = useLoaded(async () => {
+    const { others } = await loadDevices(me, account)
+    // A confirmed transfer needs no other device once its archive is uploaded.
+    if (others.length > 0 || (await ownHistoryRequest(me))?.confirmed)
+      return { request: await requestHistory(me), others }
+    devicesChanged()
+    throw new Error('Your account has no other device. Restore a backup instead.')
+  }, [me])
   const title = 'Get your history'
   if (error)
     return (
@@ -93,11 +107,13 @@ export function ReceiveHistory() {
         <Problem text={error} />
       </Dialog>
     )
-  if (!request) return null
+  if (!value) return null
+  const { request, others } = value
+  const names = others.map(({ deviceId }) => deviceName(deviceId)).join(' or ')
   return (
     <Transfer
       title={title}
-      instruction="Open Catbird on a device that has your messages, and answer the request there."
+      instruction={`Open Catbird on ${names}, and answer the request there. If you no longer have it, remove it in the settings.`}
       code={async signal => (request.confirmed ? undefined : request.code({ signal }))}
       transfer={async options => {
         setPreference(account, 'historyOffered', 'started')

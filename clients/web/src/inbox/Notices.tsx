@@ -1,14 +1,17 @@
+import type { DeviceInfo } from '@catbird/client'
 import { ownHistoryRequest, watchHistoryRequests, type HistoryRequest } from '@catbird/client/archive'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
-import { deviceName } from '../format.js'
+import { devicesChanged, forgetDevice, useDevices, type OwnDevices } from '../devices.js'
+import { dayOrTime, deviceName } from '../format.js'
+import { CreateBackup } from '../history/Backup.js'
 import { ReceiveHistory, SendHistory } from '../history/Transfer.js'
 import { useEvents, useLoaded } from '../hooks.js'
 import { preference, setPreference, usePreference } from '../preferences.js'
 import { navigate, SETTINGS } from '../route.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
-import { Icon, type IconName } from '../ui/index.js'
+import { Icon, toast, type IconName } from '../ui/index.js'
 
 /** A reconnect that is faster than this needs no notice. */
 const OFFLINE_AFTER_MS = 2000
@@ -16,12 +19,15 @@ const MAX_NEW_DEVICES = 10
 
 /** What concerns the whole device, above both panes. */
 export function Notices() {
+  const { value: devices } = useDevices()
   return (
     <div class="notices" role="status">
       <Offline />
       <NewDevices />
       <HistoryRequests />
-      <HistoryOffer />
+      <HistoryOffer devices={devices} />
+      <LostDevices lost={devices?.lost} />
+      <Eviction />
     </div>
   )
 }
@@ -140,18 +146,22 @@ function HistoryRequests() {
 }
 
 /** Offers a transfer to a device that is not the account's first, and to one whose transfer was interrupted. */
-function HistoryOffer() {
+function HistoryOffer({ devices }: { devices?: OwnDevices }) {
   const { me } = useSession()
   const { account, show } = useShell()
   const offered = usePreference(account, 'historyOffered')
-  const { value: offer } = useLoaded(async () => {
-    if ((await ownHistoryRequest(me))?.confirmed) return 'The transfer of your history is not finished.'
-    if (offered) return ''
-    const devices = await me.listDevices()
-    const since = Date.parse(devices.find(({ deviceId }) => deviceId === me.deviceId)?.registeredAt ?? '')
-    const hasOlder = devices.some(({ registeredAt }) => registeredAt && Date.parse(registeredAt) < since)
-    return hasOlder ? 'Earlier messages are on your other devices.' : ''
-  }, [me, offered])
+  const { value: unfinished } = useLoaded(async () => (await ownHistoryRequest(me))?.confirmed, [me, offered])
+  const since = Date.parse(devices?.all.find(({ deviceId }) => deviceId === me.deviceId)?.registeredAt ?? '')
+  const [source] = (devices?.others ?? [])
+    .filter(({ registeredAt }) => registeredAt && Date.parse(registeredAt) < since)
+    .sort((a, b) => (b.lastSeenAt ?? '').localeCompare(a.lastSeenAt ?? ''))
+  // A device that has lost its data stays listed.
+  const seen = source?.lastSeenAt ? `, last seen ${dayOrTime(source.lastSeenAt)}` : ''
+  const offer = unfinished
+    ? 'The transfer of your history is not finished.'
+    : !offered &&
+      source &&
+      `Do you still have ${deviceName(source.deviceId)}${seen}? It can send your earlier messages.`
   if (!offer || offered === 'dismissed') return null
   return (
     <Notice
@@ -167,6 +177,53 @@ function HistoryOffer() {
       }}
     >
       {offer}
+    </Notice>
+  )
+}
+
+/** Until an earlier device of this browser is removed, senders take their messages for delivered. */
+function LostDevices({ lost = [] }: { lost?: DeviceInfo[] }) {
+  const { me } = useSession()
+  const { account } = useShell()
+  if (lost.length === 0) return null
+  const remove = async () => {
+    for (const { deviceId } of lost) {
+      await me.removeDevice(deviceId, { retire: true })
+      forgetDevice(account, deviceId)
+    }
+  }
+  return (
+    <Notice icon="warning" action={['Remove', () => void remove().catch(toast).finally(devicesChanged)]}>
+      This browser no longer has the data of{' '}
+      <strong>{lost.map(({ deviceId }) => deviceName(deviceId)).join(', ')}</strong>, which your account still lists. A
+      backup can bring your messages back.
+    </Notice>
+  )
+}
+
+/** Asks the browser not to evict the keys and messages when space runs low, and suggests a backup if it refuses. */
+function Eviction() {
+  const { me } = useSession()
+  const { account, show } = useShell()
+  const suggested = usePreference(account, 'backupSuggested')
+  const { value: persistent, error } = useLoaded(() => navigator.storage.persist(), [])
+  useEvents(me, 'conversation', 'change')
+  const isRefused = persistent === false || error !== undefined
+  if (!isRefused || suggested || !me.conversations().some(({ info }) => info.lastMessage)) return null
+  return (
+    <Notice
+      icon="warning"
+      action={[
+        'Back up',
+        () => {
+          show(<CreateBackup />)
+        },
+      ]}
+      onDismiss={() => {
+        setPreference(account, 'backupSuggested', 'dismissed')
+      }}
+    >
+      This browser may erase your messages to free space. Keep a backup.
     </Notice>
   )
 }

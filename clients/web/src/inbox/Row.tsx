@@ -30,6 +30,7 @@ function previewOf(info: ConversationInfo, { me, nameOf }: Session): string {
     return info.invitedBy ? `Invited by ${nameOf(info.invitedBy)}` : 'You are invited'
   }
   const last = info.lastMessage
+  if (!last && info.gaps.length > 0) return 'Earlier messages are not on this device'
   if (!last) return info.status === 'joining' ? 'Joining…' : 'No messages yet'
   const text = last.text || (last.files ? countOf(last.files, 'attachment') : 'A message')
   if (last.sender === me.did) return `You: ${text}`

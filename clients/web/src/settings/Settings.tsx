@@ -1,13 +1,13 @@
 import type { VNode } from 'preact'
-import { useEffect } from 'preact/hooks'
+import { devicesChanged, loadDevices, useDevices } from '../devices.js'
 import { CreateBackup, RestoreBackup } from '../history/Backup.js'
 import { ReceiveHistory } from '../history/Transfer.js'
-import { useAction, useLoaded } from '../hooks.js'
+import { useAction } from '../hooks.js'
 import { setPreference, usePreference } from '../preferences.js'
 import { saveFile } from '../save.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
-import { confirmSignOut } from '../signin/Failure.js'
+import { confirmSignOut } from '../signin/signout.js'
 import { Problem } from '../ui/Form.js'
 import { Avatar, Icon } from '../ui/index.js'
 import { Blocked } from './Blocked.js'
@@ -18,6 +18,7 @@ import { DeviceList } from './DeviceList.js'
 export function Settings({ onBack }: { onBack: () => void }) {
   const { me, nameOf } = useSession()
   const { show } = useShell()
+  const { value: devices, error } = useDevices()
   const opens = (dialog: VNode) => () => {
     show(dialog)
   }
@@ -38,15 +39,22 @@ export function Settings({ onBack }: { onBack: () => void }) {
           </div>
         </div>
         <h3>Devices</h3>
-        <Devices />
+        <DeviceList
+          devices={devices?.all}
+          problem={error}
+          own={me.deviceId}
+          remove={(id, how) => me.removeDevice(id, how).then(devicesChanged)}
+        />
         <h3>Message history</h3>
         <ul class="card">
-          <Item
-            label="Transfer"
-            title="Get history from another device"
-            onClick={opens(<ReceiveHistory />)}
-            text="A new device starts without earlier messages."
-          />
+          {devices && devices.others.length > 0 && (
+            <Item
+              label="Transfer"
+              title="Get history from another device"
+              onClick={opens(<ReceiveHistory />)}
+              text="A new device starts without earlier messages."
+            />
+          )}
           <Item
             label="Back up"
             title="Back up to a file"
@@ -100,21 +108,6 @@ function Item({ title, text, label, danger, busy, onClick }: ItemProps) {
   )
 }
 
-function Devices() {
-  const { me } = useSession()
-  const { value, error, reload } = useLoaded(() => me.listDevices(), [me])
-  useEffect(() => me.on('device', reload), [me])
-  useEffect(() => me.on('online', reload), [me])
-  return (
-    <DeviceList
-      devices={value}
-      problem={error}
-      own={me.deviceId}
-      remove={(id, how) => me.removeDevice(id, how).then(reload)}
-    />
-  )
-}
-
 function ReadReceipts() {
   const { account } = useShell()
   const on = usePreference(account, 'readReceipts') === 'on'
@@ -139,13 +132,17 @@ function ReadReceipts() {
 
 function AccountItems() {
   const { me } = useSession()
-  const { show, signOut } = useShell()
+  const { account, show, signOut } = useShell()
   const { busy, error, run } = useAction()
   const download = async () => {
     saveFile(await me.exportAccount(), 'catbird-account', 'jsonl')
   }
   const askToSignOut = async () => {
-    if (await confirmSignOut(me.online)) signOut()
+    const others = loadDevices(me, account).then(devices => devices.others)
+    const backUp = () => {
+      show(<CreateBackup />)
+    }
+    if (await confirmSignOut(others, me.online, backUp)) signOut()
   }
   return (
     <>

@@ -1,11 +1,12 @@
 import { Catbird, type RemoveDeviceOptions } from '@catbird/client'
 import type { Account } from '../account.js'
+import { othersAmong } from '../devices.js'
 import { codeOf, describe } from '../errors.js'
 import { useAction, useLoaded } from '../hooks.js'
 import { DeviceList } from '../settings/DeviceList.js'
 import { Problem } from '../ui/Form.js'
-import { confirm } from '../ui/index.js'
 import { Screen } from './Screen.js'
+import { confirmSignOut } from './signout.js'
 
 const EXPLANATIONS: Partial<Record<string, [title: string, text: string]>> = {
   SignedOut: ['Your session has expired', 'Sign in again to continue. Your messages are still on this device.'],
@@ -31,16 +32,6 @@ const EXPLANATIONS: Partial<Record<string, [title: string, text: string]>> = {
   ],
   Closed: ['Catbird has stopped', 'You may have signed out in another tab.'],
 }
-
-/** Without a connection, signing out cannot remove the device at the server. */
-export const confirmSignOut = (online = navigator.onLine) =>
-  confirm({
-    title: 'Sign out?',
-    text:
-      'This erases all messages and keys from this browser. To keep your history, first make a backup or transfer it to another device.' +
-      (online ? '' : ' You are offline, so this device stays on your account until you remove it on another one.'),
-    action: 'Sign out and erase',
-  })
 
 interface Props {
   error: unknown
@@ -72,7 +63,11 @@ export function Failure({ error, account, onRetry, onRestart, onSignOut }: Props
     },
   ]
   const signOut = async () => {
-    if (await confirmSignOut()) onSignOut()
+    const others = account.options().then(async options => {
+      const devices = await Catbird.listDevices(options)
+      return othersAmong(devices, account)
+    })
+    if (await confirmSignOut(others)) onSignOut()
   }
   return (
     <Screen title={title}>

@@ -10,6 +10,8 @@ interface Question {
   text: string
   /** The label of the button that confirms. */
   action: string
+  /** A further button, which cancels and then runs its function. */
+  instead?: [label: string, onClick: () => void]
 }
 
 let notice = ''
@@ -48,6 +50,7 @@ export function Overlays() {
     popover.current?.hidePopover()
     popover.current?.showPopover()
   }, [notice])
+  const instead = question?.instead
   const cancel = () => question?.answer(false)
   useLayoutEffect(() => {
     // After the back button, a question would refer to a conversation that is no longer shown.
@@ -65,6 +68,16 @@ export function Overlays() {
             <button autofocus onClick={cancel}>
               Cancel
             </button>
+            {instead && (
+              <button
+                onClick={() => {
+                  cancel()
+                  instead[1]()
+                }}
+              >
+                {instead[0]}
+              </button>
+            )}
             <button class="primary danger" onClick={() => question?.answer(true)}>
               {question.action}
             </button>
