@@ -134,3 +134,21 @@ test('a new device shows a gap also if the messages have left the server, and no
   await cluster.expire(id, sent?.seq ?? 0)
   assert.deepEqual(gapsOf((await signIn(t, bob, id, 'tablet')).chat), ['newDevice'])
 })
+
+for (const deviceId of ['laptop', 'phone']) {
+  test(`the sender is told when an invitee has signed out, and in again as ${deviceId}`, async t => {
+    const [alice, bob] = await Promise.all([open(t), open(t)])
+    const { id } = await alice.direct(bob.did)
+    await alice.conversation(id).post('first')
+    await alice.close()
+    await bob.signOut()
+    const again = await open(t, { did: bob.did, deviceId })
+    const back = await open(t, alice.options)
+    const chat = back.conversation(id)
+    assert.deepEqual((await chat.entry(await chat.post('second')))?.missedBy, [bob.did])
+    const bobChat = await joined(again, id)
+    await offers(back, chat, 2)
+    await chat.sendAgain()
+    await showsMessages(bobChat, 'first', 'second')
+  })
+}

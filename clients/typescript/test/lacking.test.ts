@@ -185,3 +185,34 @@ test('many imported messages stay in order among stored ones, in every page', as
   while (timeline.hasNewer) await timeline.loadNewer()
   assert.deepEqual(timeline.entries.map(describeEntry), expected.slice(-5))
 })
+
+test('what the server has withheld from a device stays a gap on one that imports its archive', async t => {
+  const { bob, aliceChat, id } = await pair(t)
+  await bob.close()
+  await aliceChat.post('one')
+  const withheld = await aliceChat.entry(await aliceChat.post('two'))
+  await aliceChat.post('three')
+  const { lastSeq } = await cluster.call<{ lastSeq: number }>(bob.did, 'getMessages', { convoId: id, sinceSeq: 0 })
+  const withholding: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init)
+    if (!response.ok || !response.url.includes('getMessages')) return response
+    const page = (await response.json()) as { messages: { seq: number }[] }
+    const periods = [{ fromSeq: 1, toSeq: lastSeq - 2 }, { fromSeq: lastSeq }]
+    return Response.json({ ...page, periods, messages: page.messages.filter(({ seq }) => seq !== withheld?.seq) })
+  }
+  const back = await open(t, { ...bob.options, fetch: withholding })
+  await shows(await back.conversation(id).timeline(), 'one', '[missing]', 'three')
+  const restore = await backUp(back)
+  await back.close()
+
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const chat = await joined(phone, id)
+  await restore(phone)
+  await shows(await chat.timeline(), 'one', '[missing]', 'three')
+  await chat.leave()
+  const tablet = await open(t, { did: bob.did, deviceId: 'tablet' })
+  await restore(tablet)
+  await restore(tablet)
+  await shows(await tablet.conversation(id).timeline(), 'one', '[missing]', 'three')
+  assert.deepEqual(gapsOf(tablet.conversation(id)), ['withheld'])
+})

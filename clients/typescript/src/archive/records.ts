@@ -1,5 +1,5 @@
 // What the frames of an archive contain. Readers ignore unknown fields and unknown kinds of records.
-import type { ArchivedConversation, Covered } from '../model/types.js'
+import type { ArchivedConversation, Covered, Gap } from '../model/types.js'
 import { MAX_ENCODED_BYTES } from '../protection/profile.js'
 import type { Archived } from '../timeline/types.js'
 import { damaged } from './format.js'
@@ -8,6 +8,9 @@ export type ArchiveRecord =
   | { kind: 'start'; did: string; createdAt: string; total: number }
   | { kind: 'messages'; conversation: ArchivedConversation; messages: Archived[] }
   | { kind: 'end' }
+
+/** That the exporting device was new means nothing to another one. */
+const GAP_REASONS = ['expired', 'keysLost', 'undecryptable', 'untrusted', 'unverified', 'restored', 'withheld'] as const
 
 const fieldsOf = (value: unknown) => Object(value) as Record<string, unknown>
 const optional = <T>(value: unknown, read: (value: unknown) => T) => (value === undefined ? undefined : read(value))
@@ -42,12 +45,21 @@ export function toConversation(value: unknown): ArchivedConversation {
     replacedBy: optional(fields.replacedBy, convoId),
     profile: optional(fields.profile, profile),
     covers: optional(fields.covers, covers => list(covers, toCovered)),
+    gaps: optional(fields.gaps, gaps => list(gaps, toGaps).flat()),
   }
 }
 
 function toCovered(value: unknown): Covered {
   const fields = fieldsOf(value)
   return { fromSeq: count(fields.fromSeq), toSeq: count(fields.toSeq), until: optional(fields.until, time) }
+}
+
+/** Returns nothing for a reason that a later version has added. */
+function toGaps(value: unknown): Omit<Gap, 'position'>[] {
+  const fields = fieldsOf(value)
+  const reason = GAP_REASONS.find(known => known === fields.reason)
+  const sender = optional(fields.sender, short)
+  return reason ? [{ reason, fromSeq: count(fields.fromSeq), toSeq: count(fields.toSeq), ...(sender && { sender }) }] : []
 }
 
 function toMessage(value: unknown): Archived {

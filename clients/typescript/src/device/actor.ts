@@ -199,9 +199,9 @@ export class Actor {
     ])
   }
 
-  /** Closes the gaps that an archive has filled. */
-  async noteImported(covers: Covered[]): Promise<void> {
-    if (covers.length > 0) await this.#ensure(current => noteImported(current, covers))
+  /** Closes the gaps that an archive has filled, and takes over its own. */
+  async noteImported(covers: Covered[], gaps: ArchivedConversation['gaps'] = []): Promise<void> {
+    if (covers.length + gaps.length > 0) await this.#ensure(current => noteImported(current, covers, gaps))
   }
 
   skipSendAgain(): Promise<void> {

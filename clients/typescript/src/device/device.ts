@@ -140,7 +140,7 @@ export class Device implements Operations, Backend {
       await within(LISTING_PATIENCE_MS, this.#listing.fetch(conversation.id)).catch(() => undefined)
     await this.#actors.adopt(conversation)
     await this.#timelines.import(conversation.id, messages)
-    await this.#actors.get(conversation.id).noteImported(conversation.covers ?? spanOf(messages))
+    await this.#actors.get(conversation.id).noteImported(conversation.covers ?? spanOf(messages), conversation.gaps)
   }
 
   async accept(convoId: string) {

@@ -249,6 +249,8 @@ export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'nam
   profile?: Uint8Array
   /** What the archive has of the log, once these messages are stored. Archives of release 0.3 do not say. */
   covers?: Covered[]
+  /** What it lacks, and why. */
+  gaps?: Omit<Gap, 'position'>[]
 }
 
 /** What the server must do with a typed message. */

@@ -62,12 +62,17 @@ const before = (ranges: readonly Covered[], fromSeq: number) =>
 export const forgetCoverage = ({ imported }: Snapshot, fromSeq: number) =>
   patchMessages({ imported: imported && before(imported, fromSeq) })
 
-/** Returns the patch for an archive whose messages are stored. */
-export function noteImported(snapshot: Snapshot, covers: Covered[]): Patch {
+/** Returns the patch for an archive whose messages are stored. Its gaps count where the device knows no better. */
+export function noteImported(snapshot: Snapshot, covers: Covered[], lacked: Omit<Gap, 'position'>[]): Patch {
   const { info, loss, closedGaps = [], imported: earlier = [] } = snapshot
   const mayBeLost = loss && Date.parse(covers.at(-1)?.until ?? '0') <= loss.until
   const imported = merged([...earlier, ...(mayBeLost ? before(covers, loss.fromSeq) : covers)])
-  const gaps = info.gaps.flatMap(gap => unfilled(gap, imported))
+  const own = info.gaps.flatMap(gap => unfilled(gap, imported))
+  const known = [...own, ...coverageOf(snapshot)]
+  const inherited = lacked
+    .filter(gap => !known.some(({ fromSeq, toSeq }) => fromSeq <= gap.toSeq && gap.fromSeq <= toSeq))
+    .map(gap => ({ ...gap, position: 0 }))
+  const gaps = [...inherited, ...own].slice(-MAX_GAPS)
   const closed = info.gaps.map(gapId).filter(id => !gaps.some(gap => gapId(gap) === id))
   return [
     patchMessages({ imported, info: { gaps } }),

@@ -267,7 +267,11 @@ export class History {
     const closed = closedGaps.filter(id => !info.gaps.some(gap => gapId(gap) === id))
     for (const id of closed) if (!this.#closed.includes(id)) await this.#closeGap(id)
     this.#closed = closed
-    if (imported !== this.#imported) for (const gap of info.gaps) await this.#updateGap(gap, info.gaps)
+    for (const gap of imported === this.#imported ? [] : info.gaps) {
+      await this.#updateGap(gap, info.gaps)
+      // It has come with an archive.
+      if (!progress.cleared && !(await this.rows.find(gapId(gap)))) await this.#updateGap(gap, info.gaps, this.#now())
+    }
     this.#imported = imported
     return true
   }

@@ -55,16 +55,16 @@ export async function listFor(rows: Index, time: number): Promise<string> {
   return IMPORTED
 }
 
-/** Moves a gap before the imported messages that follow it in the log. Reports whether there were any. */
+/** Moves a gap before the messages that follow it in the log. Reports whether there were any. */
 export async function placeGap(rows: Index, found: Found<EventRow & { kind: 'missing' }>): Promise<boolean> {
-  const time = await firstImportedAfter(rows, found)
+  const time = await firstMessageAfter(rows, found)
   if (time === undefined) return false
   rows.put({ ...found, row: { ...found.row, id: randomId(), closed: true } })
   rows.append(await listFor(rows, time - 1), { ...found.row, at: new Date(time - 1).toISOString() })
   return true
 }
 
-async function firstImportedAfter(rows: Index, gap: Found<EventRow & { kind: 'missing' }>) {
+async function firstMessageAfter(rows: Index, gap: Found<EventRow & { kind: 'missing' }>) {
   const ranges = rangesOf(rows.progress.runs)
   const earlier = ranges.slice(0, ranges.findIndex(range => contains(range, gap)) + 1).reverse()
   let time: number | undefined
@@ -72,8 +72,9 @@ async function firstImportedAfter(rows: Index, gap: Found<EventRow & { kind: 'mi
     for await (const { index, row } of rows.walk(list, (i === 0 ? gap.index : to) - 1, -1)) {
       if (index < from) break
       if (row.kind !== 'message') continue
-      if (list === MAIN || row.source.seq <= gap.row.gap.toSeq) return time
-      time = Date.parse(row.source.at)
+      const { seq, position, at } = row.source
+      if (seq <= gap.row.gap.toSeq || (list === MAIN && position < gap.row.gap.position)) return time
+      time = Date.parse(at)
     }
   }
   return time

@@ -52,7 +52,8 @@ export async function exportPage(history: History, cursor = '0.0'): Promise<Arch
   const { snapshot, state, did } = history
   const clearedTo = cleared && (start < end ? (await state.readMessage(start)).seq - 1 : snapshot.seq)
   const profile = shownProfile(state.current, did)
-  const closing = { covers: coverageOf(snapshot, clearedTo), ...(profile?.hash && { profile: profile.bytes }) }
+  const gaps = cleared ? snapshot.info.gaps.filter(gap => gap.position > start) : snapshot.info.gaps
+  const closing = { covers: coverageOf(snapshot, clearedTo), gaps, ...(profile?.hash && { profile: profile.bytes }) }
   return { messages, total, closing }
 }
 
