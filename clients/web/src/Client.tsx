@@ -85,6 +85,7 @@ export function Client({ account, onOpen }: { account: Account; onOpen?: (me: Ca
       running.unwatch = watch(running.me, setState)
       throw error
     }
+    forgetDevice(account, running.me.deviceId)
     signOut()
   }
 

@@ -10,7 +10,7 @@ const mark = (page: Page, text: string, name: string) => message(page, text).get
 
 const refusePersistence = (page: Page) =>
   page.addInitScript(() => {
-    navigator.storage.persist = () => Promise.resolve(false)
+    if (isSecureContext) navigator.storage.persist = () => Promise.resolve(false)
   })
 
 test('a member who loses the only device', async t => {

@@ -3,7 +3,7 @@ import { ownHistoryRequest, watchHistoryRequests, type HistoryRequest } from '@c
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import { devicesChanged, forgetDevice, useDevices, type OwnDevices } from '../devices.js'
-import { dayOrTime, deviceName } from '../format.js'
+import { deviceName } from '../format.js'
 import { CreateBackup } from '../history/Backup.js'
 import { ReceiveHistory, SendHistory } from '../history/Transfer.js'
 import { useEvents, useLoaded } from '../hooks.js'
@@ -155,13 +155,10 @@ function HistoryOffer({ devices }: { devices?: OwnDevices }) {
   const [source] = (devices?.others ?? [])
     .filter(({ registeredAt }) => registeredAt && Date.parse(registeredAt) < since)
     .sort((a, b) => (b.lastSeenAt ?? '').localeCompare(a.lastSeenAt ?? ''))
-  // A device that has lost its data stays listed.
-  const seen = source?.lastSeenAt ? `, last seen ${dayOrTime(source.lastSeenAt)}` : ''
+  // It is a question, because a device that has lost its data stays listed.
   const offer = unfinished
     ? 'The transfer of your history is not finished.'
-    : !offered &&
-      source &&
-      `Do you still have ${deviceName(source.deviceId)}${seen}? It can send your earlier messages.`
+    : !offered && source && `Still have ${deviceName(source.deviceId)}? It can send your history.`
   if (!offer || offered === 'dismissed') return null
   return (
     <Notice

@@ -6,7 +6,7 @@ import { confirm } from '../ui/index.js'
 /** How long the question waits for the list of devices. */
 const PATIENCE_MS = 3000
 
-const LAST = 'Until you sign in again, nobody can write to you. Without a backup, your messages are lost for good.'
+const LAST = 'Until you sign in again, no message reaches you. Without a backup, your messages are lost for good.'
 
 /** `others` are the account's other devices. Without a connection, signing out cannot remove this one at the server. */
 export async function confirmSignOut(
@@ -17,7 +17,7 @@ export async function confirmSignOut(
   const late = new Promise<undefined>(resolve => setTimeout(resolve, online ? PATIENCE_MS : 0))
   const names = (await Promise.race([others.catch(() => undefined), late]))?.map(({ deviceId }) => deviceName(deviceId))
   const consequence = !names
-    ? 'If this is your only device, nobody can write to you until you sign in again, and only a backup keeps your messages.'
+    ? 'If this is your only device, no message reaches you until you sign in again, and only a backup keeps your messages.'
     : names.length === 0
       ? LAST
       : `Your account also lists ${formatList(names)}. To keep your history, first transfer it or make a backup.`
