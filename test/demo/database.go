@@ -88,15 +88,18 @@ func replaceDatabase(file, backup string) error {
 	return os.WriteFile(file, data, 0o600)
 }
 
-// expire ends the retention of a conversation's application messages up to a sequence number.
+// expire ends the retention of a conversation's application messages up to a sequence number, and of their files.
 func (d *databaseControls) expire(ctx context.Context, query url.Values) (string, error) {
 	seq, err := strconv.ParseInt(query.Get("seq"), 10, 64)
 	if err != nil {
 		return "", fmt.Errorf("seq: %w", err)
 	}
 	return "", d.exec(ctx, `
-		UPDATE messages SET expires_at = min(expires_at, ?)
-		WHERE convo_id = ? AND seq <= ? AND message_type = 'app' AND expires_at IS NOT NULL`,
+		UPDATE catbird_attachments SET expires_at = min(expires_at, ?1) WHERE convo_id = ?2 AND seq <= ?3;
+		UPDATE catbird_uploads AS u SET expires_at = (SELECT max(expires_at) FROM catbird_attachments WHERE upload_id = u.id)
+		WHERE id IN (SELECT upload_id FROM catbird_attachments WHERE convo_id = ?2 AND seq <= ?3);
+		UPDATE messages SET expires_at = min(expires_at, ?1)
+		WHERE convo_id = ?2 AND seq <= ?3 AND message_type = 'app' AND expires_at IS NOT NULL`,
 		time.Now().UnixMicro(), query.Get("convo"), seq)
 }
 

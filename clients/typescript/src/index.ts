@@ -12,7 +12,9 @@ export type { MessageEntry, Timeline, TimelineEntry, TimelineOptions } from './t
 export { tsMls } from './mls/tsmls.js'
 export type {
   Attachment,
+  FileUsage,
   LastMessage,
+  NewFile,
   Typed,
   CreateOptions,
   Permission,

@@ -6,6 +6,7 @@ import { build } from 'esbuild'
 import { fromPart, safeName, toPart, uploadIdOf } from '../src/content/attachment.js'
 import { launch } from './support/browser.js'
 import { cluster, methodOf, newDid, open } from './support/clients.js'
+import { limitedStore } from './support/files.js'
 import { Cluster, LONG } from './support/cluster.js'
 
 type Transfer = (url: URL, init: RequestInit) => Promise<Response>
@@ -54,7 +55,8 @@ test('files: names are safe to save, and survive the message format', () => {
 })
 
 test('files', async t => {
-  const { me, chat, network } = await chatWithNetwork(t)
+  // Without room in the store, every download uses the network.
+  const { me, chat, network } = await chatWithNetwork(t, { store: limitedStore(key => !key.startsWith('file/')) })
   const data = randomBytes(300_000)
   const up = recordProgress()
   const file = await chat.upload(new File([data], 'a.png', { type: 'image/png' }), up)

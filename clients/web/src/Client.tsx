@@ -8,7 +8,7 @@ import { forgetDevice, rememberDevice } from './devices.js'
 import { usePreference } from './preferences.js'
 import { Failure } from './signin/Failure.js'
 import { Waiting } from './signin/Screen.js'
-import { Overlays } from './ui/index.js'
+import { Overlays, toast } from './ui/index.js'
 
 const REFUSALS: string[] = ['AccountBanned', 'AccountInactive', 'AccountNotAllowed']
 
@@ -29,6 +29,7 @@ function watch(me: Catbird, report: (state: State) => void): () => void {
     }),
     me.on('error', error => {
       if (REFUSALS.includes(error.code)) report({ error })
+      else if (error.code === 'StoreFull') toast(error)
       else if (!error.temporary) console.warn(error)
     }),
   ]

@@ -6,6 +6,8 @@ const TEXTS: Partial<Record<string, string>> = {
   TokenUnavailable: 'The server of your account cannot be reached. Try again later.',
   SignedOut: 'Your session has expired. Sign in again.',
   NoKeyPackages: 'This account cannot be invited at the moment.',
+  StoreFull: 'This device has no room for more photos and files. You can free space in the settings.',
+  UploadTooLarge: 'The file is too large for this server.',
   TransferEnded: 'The transfer was canceled on the other device, or has expired.',
   WrongAccount: 'This backup belongs to another account.',
   ArchiveDamaged: 'This file is not a Catbird backup, or it is damaged.',

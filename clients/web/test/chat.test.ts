@@ -154,7 +154,6 @@ test('a conversation', async t => {
     const svg = { name: 'route.svg', mimeType: 'image/svg+xml', buffer: Buffer.from('<svg onload="alert(1)"/>') }
     await bob.locator('.composer [type=file]').setInputFiles([picture, svg])
     await bob.getByText('24 bytes').waitFor()
-    await bob.getByRole('progressbar').waitFor({ state: 'detached' })
     await say(bob, 'From last time')
     await message(alice, 'From last time').getByRole('img', { name: 'summit.png' }).waitFor()
     assert.equal(await message(alice, 'From last time').locator('img').count(), 1)
@@ -169,8 +168,7 @@ test('a conversation', async t => {
     await alice.keyboard.press('Escape')
   })
 
-  await t.test('a pasted or dropped file can be canceled while it uploads', async () => {
-    await alice.route('**/*.createUpload', () => undefined)
+  await t.test('a pasted or dropped file can be removed again', async () => {
     await box(alice).evaluate(input => {
       const data = (name: string) => {
         const transfer = new DataTransfer()
@@ -182,14 +180,11 @@ test('a conversation', async t => {
     })
     await choose(alice, 'From last time', 'Reply')
     await box(alice).fill('Here are my notes')
-    await alice.keyboard.press('Enter')
-    await alice.getByText('Wait until the files are uploaded.').waitFor()
     await screenshots(alice, 'chat-composer')
     for (const name of ['Remove pasted.txt', 'Remove dropped.txt', 'Cancel the reply'])
       await button(alice, name).click()
     await box(alice).and(alice.locator(':focus')).waitFor()
-    await alice.getByRole('progressbar').first().waitFor({ state: 'detached' })
-    await alice.unrouteAll({ behavior: 'ignoreErrors' })
+    await alice.getByRole('list', { name: 'Attachments' }).waitFor({ state: 'detached' })
   })
 
   await t.test('a draft stays with its conversation, also after a reload', async () => {

@@ -1,5 +1,7 @@
 import type { Api } from '../api/api.js'
 import type { Lifetime } from '../base/async.js'
+import type { KeptFiles } from '../files/kept.js'
+import type { Uploader } from '../files/uploader.js'
 import type { Engine, Signer } from '../mls/engine.js'
 import type { DeviceEvent, Protection } from '../model/types.js'
 import type { Records } from '../store/store.js'
@@ -14,6 +16,8 @@ export interface Context {
   engine: Engine
   lifetime: Lifetime
   records: Records
+  files: KeptFiles
+  uploader: Uploader
   signer: Signer
   /** Whether the device is connected and receives live events. */
   online: boolean

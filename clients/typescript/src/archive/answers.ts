@@ -15,6 +15,7 @@ const DAY_MS = 24 * 3600_000
 /** An approved transfer. `position` is missing until the first part is uploaded. */
 export interface Upload extends PartList {
   position?: WritePosition
+  files?: boolean
 }
 
 export interface Answer {

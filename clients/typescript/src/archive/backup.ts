@@ -7,20 +7,20 @@ import { Container, HEADER_BYTES, newSalt } from './format.js'
 import { exclusive, Note } from './notes.js'
 import { store, verify, type Archive, type ReadPosition } from './reader.js'
 import { abortable, ByteReader, chunksOf, type Chunks } from './streams.js'
-import type { ArchiveSource, HistoryOptions, HistorySummary } from './types.js'
+import type { ArchiveSource, ExportOptions, HistoryOptions, HistorySummary } from './types.js'
 import { startWriting, writeNext, type WritePosition } from './writer.js'
 
 const SLICE_BYTES = 1 << 20
 
 /** Returns the archive of this device's history. It is written while the stream is read. */
-export function exportHistory(me: Catbird, code: string, options: HistoryOptions = {}): ReadableStream<Uint8Array> {
+export function exportHistory(me: Catbird, code: string, options: ExportOptions = {}): ReadableStream<Uint8Array> {
   const secret = secretOf(code)
   let container: Container | undefined
   let position: WritePosition | undefined
   return new ReadableStream<Uint8Array>({
     async pull(controller) {
       container ??= await Container.create(secret, newSalt())
-      position ??= await startWriting(me, options.signal)
+      position ??= await startWriting(me, options)
       for (;;) {
         const next = await writeNext(me, container, position, options)
         position = next.position

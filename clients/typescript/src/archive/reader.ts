@@ -1,6 +1,7 @@
 // Reads an archive twice: once to verify all of it, and once to store its messages.
-import { CatbirdError } from '../base/errors.js'
+import { CatbirdError, hasCode } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
+import { endsFile, FileImport } from './files.js'
 import { damaged, HEADER_BYTES, type Container } from './format.js'
 import { toRecord, type ArchiveRecord } from './records.js'
 import { ByteReader, type Chunks } from './streams.js'
@@ -44,6 +45,7 @@ function advance(position: ReadPosition, record: ArchiveRecord | undefined, size
   if (record?.kind === 'start') return { ...next, did: record.did, createdAt: record.createdAt, total: record.total }
   if (record?.kind === 'end') return { ...next, total: next.messages, ended: true }
   if (!record) return next
+  if (record.kind === 'file') return endsFile(record) ? { ...next, files: (next.files ?? 0) + 1 } : next
   const convoId = record.conversation.id
   const conversations = next.conversations + (convoId === next.convoId ? 0 : 1)
   return { ...next, convoId, conversations, messages: next.messages + record.messages.length }
@@ -86,7 +88,10 @@ export async function verify(
   return last
 }
 
-/** Stores the rest of a verified archive. A frame that is repeated after a crash adds nothing. */
+/**
+ * Stores the rest of a verified archive. A frame that is repeated after a crash adds nothing.
+ * If a file does not fit, it stores the remaining messages first, and then throws StoreFull.
+ */
 export async function store(
   me: Catbird,
   archive: Archive,
@@ -94,10 +99,20 @@ export async function store(
   { onProgress, signal }: HistoryOptions,
   save: (position: ReadPosition) => Promise<void>,
 ): Promise<HistorySummary> {
+  const fileImport = new FileImport(me)
+  let full: CatbirdError | undefined
   for await (const { record, position } of readRecords(archive, imported, signal)) {
     if (record?.kind === 'messages') await me.link.call('importMessages', record.conversation, record.messages)
-    await save(position)
+    try {
+      if (record?.kind === 'file' && !full) await fileImport.add(record)
+    } catch (error) {
+      if (!hasCode(error, 'StoreFull')) throw error
+      full = error as CatbirdError
+    }
+    if (!full && (record?.kind !== 'file' || endsFile(record))) await save(position)
     onProgress?.({ phase: 'importing', done: position.messages, total: verified.messages })
   }
-  return { conversations: verified.conversations, messages: verified.messages, createdAt: verified.createdAt }
+  if (full) throw full
+  const { conversations, messages, files, createdAt } = verified
+  return { conversations, messages, ...(files && { files }), createdAt }
 }

@@ -1,12 +1,17 @@
 // What the frames of an archive contain. Readers ignore unknown fields and unknown kinds of records.
+import type { FileRef } from '../files/ref.js'
 import type { ArchivedConversation, Covered, Gap } from '../model/types.js'
 import { MAX_ENCODED_BYTES } from '../protection/profile.js'
 import type { Archived } from '../timeline/types.js'
 import { damaged } from './format.js'
 
+/** A piece of an encrypted file. */
+export type FileRecord = FileRef & { kind: 'file'; offset: number; data: Uint8Array }
+
 export type ArchiveRecord =
   | { kind: 'start'; did: string; createdAt: string; total: number }
   | { kind: 'messages'; conversation: ArchivedConversation; messages: Archived[] }
+  | FileRecord
   | { kind: 'end' }
 
 /** That the exporting device was new means nothing to another one. */
@@ -87,6 +92,15 @@ export function toRecord(value: unknown): ArchiveRecord | undefined {
         kind: 'messages',
         conversation: toConversation(fields.conversation),
         messages: list(fields.messages, toMessage),
+      }
+    case 'file':
+      return {
+        kind: 'file',
+        convoId: convoId(fields.convoId),
+        sha256: bytes(fields.sha256),
+        size: count(fields.size),
+        offset: count(fields.offset),
+        data: bytes(fields.data),
       }
     case 'end':
       return { kind: 'end' }

@@ -11,7 +11,7 @@ import { fetchRequest, waitFor } from './mailbox.js'
 import { exclusive } from './notes.js'
 import { deleteParts, sealList, uploadParts } from './parts.js'
 import { concat } from './streams.js'
-import type { HistoryOptions, HistoryRequest } from './types.js'
+import type { ExportOptions, HistoryOptions, HistoryRequest } from './types.js'
 import { startWriting, writeNext } from './writer.js'
 
 const WATCH_POLL_MS = 300_000
@@ -94,7 +94,7 @@ class OtherRequest implements HistoryRequest {
     return (await this.#agree(await updateAnswer(me, this.id, { requesterKey }))).code
   }
 
-  approve(options: HistoryOptions = {}): Promise<void> {
+  approve(options: ExportOptions = {}): Promise<void> {
     return exclusive(this.#me, `send/${this.id}`, () => this.#send(options), options.signal)
   }
 
@@ -103,10 +103,10 @@ class OtherRequest implements HistoryRequest {
     await refreshAnswers(this.#me)
   }
 
-  async #send(options: HistoryOptions): Promise<void> {
+  async #send(options: ExportOptions): Promise<void> {
     const me = this.#me
     const answer = await findAnswer(me, this.id)
-    let upload = answer?.upload ?? { salt: newSalt(), parts: [] }
+    let upload = answer?.upload ?? { salt: newSalt(), parts: [], files: options.files }
     try {
       await fetchRequest(me, this.id, options.signal)
       const { secret, listKey } = await this.#agree(answer)
@@ -138,7 +138,7 @@ class OtherRequest implements HistoryRequest {
 }
 
 async function uploadNext(me: Catbird, container: Container, upload: Upload, options: HistoryOptions): Promise<Upload> {
-  let position = upload.position ?? (await startWriting(me, options.signal))
+  let position = upload.position ?? (await startWriting(me, { ...options, files: upload.files }))
   const end = position.size + Math.min(Math.max(position.size / 16, MIN_PART_SIZE), MAX_PART_SIZE)
   const chunks: Uint8Array[] = []
   while (!position.ended && position.size < end) {

@@ -13,10 +13,17 @@ export interface HistoryOptions {
   signal?: AbortSignal
 }
 
+export interface ExportOptions extends HistoryOptions {
+  /** Whether the archive includes the files that this device keeps. Default: false. */
+  files?: boolean
+}
+
 /** What an archive contains, including messages that this device already had. */
 export interface HistorySummary {
   conversations: number
   messages: number
+  /** Missing if it has none. */
+  files?: number
   /** When the archive was written. */
   createdAt: string
 }
@@ -48,8 +55,8 @@ export interface HistoryRequest {
   readonly status: 'new' | 'comparing' | 'approved' | 'sent'
   /** Makes this device the one that answers, and returns the code that the user must compare. */
   code(options?: Pick<HistoryOptions, 'signal'>): Promise<string>
-  /** Call it once the user has said that the codes match. It uploads the archive, or continues to. */
-  approve(options?: HistoryOptions): Promise<void>
+  /** Call it once the user has said that the codes match. It uploads the archive, or continues to with the same `files`. */
+  approve(options?: ExportOptions): Promise<void>
   /** Ends the request on both devices. */
   reject(): Promise<void>
 }

@@ -1,10 +1,11 @@
 // Turns the history of a device into the frames of an archive.
 import type { Catbird } from '../client/catbird.js'
 import type { Archived, ArchivedPage } from '../timeline/types.js'
+import { filesOf, nextPiece, type FilesLeft } from './files.js'
 import type { Container } from './format.js'
 import { toConversation, type ArchiveRecord } from './records.js'
 import { concat } from './streams.js'
-import type { HistoryOptions } from './types.js'
+import type { ExportOptions, HistoryOptions } from './types.js'
 
 // A frame ends with the message that reaches one of these limits.
 const FRAME_MESSAGES = 1000
@@ -17,6 +18,8 @@ export interface WritePosition {
   /** The conversations that are left, and where the first of them continues. */
   convoIds: string[]
   cursor?: string
+  /** Set if the archive includes files. */
+  filesLeft?: FilesLeft
   /** The number of frames, messages and uncompressed bytes so far. */
   frames: number
   messages: number
@@ -30,8 +33,9 @@ const NO_PAGE: ArchivedPage = { messages: [], total: 0 }
 const sizeOf = (messages: Archived[]) => messages.reduce((sum, m) => sum + m.data.length + MESSAGE_OVERHEAD, 0)
 
 /** Returns the position before the header. */
-export async function startWriting(me: Catbird, signal?: AbortSignal): Promise<WritePosition> {
+export async function startWriting(me: Catbird, { signal, files }: ExportOptions): Promise<WritePosition> {
   const position: WritePosition = { convoIds: [], frames: 0, messages: 0, size: 0, total: 0 }
+  if (files) position.filesLeft = { files: [], index: 0 }
   for (const { id } of me.conversations()) {
     signal?.throwIfAborted()
     position.total += (await me.link.call('exportMessages', id)).total
@@ -64,6 +68,11 @@ async function nextRecords(
     const createdAt = new Date().toISOString()
     return { records: [{ kind: 'start', did: me.did, createdAt, total: from.total }], position: from }
   }
+  if (from.filesLeft?.files.length) {
+    const { record, left } = await nextPiece(me, from.filesLeft)
+    const size = from.size + (record?.data.length ?? 0)
+    return { records: record ? [record] : [], position: { ...from, filesLeft: left, size } }
+  }
   const [id] = from.convoIds
   if (id === undefined) return { records: [{ kind: 'end' }], position: { ...from, ended: true } }
 
@@ -80,6 +89,7 @@ async function nextRecords(
       ...from,
       convoIds: cursor === undefined ? from.convoIds.slice(1) : from.convoIds,
       cursor,
+      filesLeft: from.filesLeft && filesOf(messages, id),
       messages: from.messages + messages.length,
       size: from.size + sizeOf(messages),
     },

@@ -20,6 +20,7 @@ export type ClientErrorCode =
   | 'QueueFull'
   | 'SignedOut' // The user must sign in again. Queued changes are kept.
   | 'StoreFailed' // The store cannot be read or written, or the key is wrong.
+  | 'StoreFull' // The store has no room for a file. The client continues. See Catbird.freeFiles.
   | 'StoreLocked' // Another process uses the store.
   | 'StoreTooNew' // A later version of this package has written the store. It was not changed.
   | 'TimedOut' // readNotification has reached its time limit.
@@ -30,6 +31,7 @@ export type ClientErrorCode =
   | 'UnconfirmedMembers' // The group has an account that no member is known to have added. See Conversation.approve.
   | 'Unexpected'
   | 'UntrustedDevice' // Identity.verify has rejected a device.
+  | 'UploadFailed' // The server responds, but the bytes of a file have not reached its store for ten minutes.
   | 'WrongAccount' // The archive belongs to another account.
   | 'WrongRecoveryCode' // The code is mistyped, or belongs to another archive.
 

@@ -9,7 +9,9 @@ import { Device } from '../device/device.js'
 import type { Backend } from '../device/operations.js'
 import { signOut } from '../device/signout.js'
 import { SharedDevice } from '../device/tabs.js'
-import type { Link } from '../files/transfer.js'
+import type { FileLink } from '../files/files.js'
+import { Slots } from '../files/slots.js'
+import { networkOf } from '../files/transfer.js'
 import {
   checkDid,
   checkDids,
@@ -27,6 +29,7 @@ import type {
   CreateOptions,
   DeviceEvent,
   DeviceInfo,
+  FileUsage,
   Gap,
   NewDevice,
   Options,
@@ -38,6 +41,9 @@ import { inboxOf } from './inbox.js'
 const MAX_INVITED = 99
 const MAX_ASKED = 1000
 const WIND_UP_TIMEOUT_MS = 5000
+const CONCURRENT_STAGING = 2
+/** How long close() waits for the files that the app has just posted to be stored. */
+const STAGING_TIMEOUT_MS = 30_000
 
 /** The events of a client, and the arguments of their listeners. */
 export interface Events {
@@ -74,7 +80,7 @@ export class Catbird {
   readonly #handles: Handles
   readonly #order = new CallOrder()
   /** @internal */
-  readonly link: Link
+  readonly link: FileLink & Pick<Backend, 'call'>
   #backend!: Backend
   #deletion?: AccountDeletion
   #online = false
@@ -84,11 +90,10 @@ export class Catbird {
   private constructor(
     readonly did: string,
     readonly deviceId: string,
-    { service, fetch }: Link['options'],
     options: Options,
   ) {
     const call: Backend['call'] = (method, ...args) => this.#backend.call(method, ...args)
-    this.link = { call, options: { service, fetch }, lifetime: new Lifetime() }
+    this.link = { call, options: networkOf(options), lifetime: new Lifetime(), staging: new Slots(CONCURRENT_STAGING) }
     this.#options = options
     this.#handles = new Handles(options.identity, this.link.lifetime)
     this.#owner = {
@@ -107,11 +112,8 @@ export class Catbird {
    * Throws TooManyDevices if the account has 10 others: see Catbird.listDevices and Catbird.removeDevice.
    */
   static async open(options: Options): Promise<Catbird> {
-    const given = options
-    options = checkOptions(given)
-    // Without a fetch of the app, uploads can use XMLHttpRequest, which reports their progress.
-    const network = { service: options.service, fetch: given.fetch && options.fetch }
-    const client = new Catbird(options.did, options.deviceId, network, options)
+    options = checkOptions(options)
+    const client = new Catbird(options.did, options.deviceId, options)
     const receive = (event: DeviceEvent) => client.#receive(event)
     const { sharedName } = options.store
     client.#backend = sharedName ? new SharedDevice(sharedName, options, receive) : await Device.open(options, receive)
@@ -258,6 +260,16 @@ export class Catbird {
     await this.#backend.call('removeDevice', checkListedDeviceId(deviceId), checkRetire(how))
   }
 
+  /** Returns what the files of all conversations take on this device. */
+  fileUsage(): Promise<FileUsage> {
+    return this.#backend.call('fileUsage')
+  }
+
+  /** Removes the kept files from this device, except those of unsent messages. The server may no longer have them. */
+  freeFiles(): Promise<void> {
+    return this.#backend.call('freeFiles')
+  }
+
   /** Returns what the server stores about the account, one JSON object per line. Messages are encrypted in it. */
   exportAccount(): Promise<Blob> {
     return exportAccount(this.#options)
@@ -282,6 +294,10 @@ export class Catbird {
   /** Disconnects and releases the store. Unsent changes reject with Closed, but continue after the next open(). */
   async close(): Promise<void> {
     this.#stop(new CatbirdError('Closed', 'the client is closed'))
+    const staged = this.link.lifetime.saved()
+    // Their messages, and those that have waited behind them, are queued before the next timer runs.
+    if (staged)
+      await within(STAGING_TIMEOUT_MS, staged, () => undefined).then(() => new Promise(done => setTimeout(done)))
     await this.#backend.close()
   }
 

@@ -2,11 +2,12 @@ import { CallOrder } from '../atproto/callorder.js'
 import type { Handles } from '../atproto/handles.js'
 import { Deferred } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
-import { CatbirdError, ignore, toError } from '../base/errors.js'
+import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import { checkDraft, checkEmoji, checkMessageId, checkText, composeMessage, type Draft } from '../content/compose.js'
 import type { Backend } from '../device/operations.js'
-import { discardUpload, download, upload, type UploadOptions } from '../files/files.js'
-import type { Link, TransferOptions } from '../files/transfer.js'
+import { discardUpload, download, stage, upload, type FileLink, type UploadOptions } from '../files/files.js'
+import type { FileRef } from '../files/ref.js'
+import type { TransferOptions } from '../files/transfer.js'
 import {
   checkChangeId,
   checkContent,
@@ -19,6 +20,7 @@ import {
 import type {
   Attachment,
   ConversationInfo,
+  FileUsage,
   Intent,
   MemberDevice,
   Message,
@@ -37,7 +39,7 @@ const MAX_ADDED = 50
 export interface Owner {
   did: string
   call: Backend['call']
-  link: Link
+  link: FileLink
   handles: Handles
   conversation(id: string): Conversation
   report(error: CatbirdError, conversation: Conversation): void
@@ -84,12 +86,29 @@ export class Conversation {
   /**
    * Sends a typed message, and returns its id once the server has stored it. Until then, timelines show it as pending.
    * If it cannot be sent, the call rejects, and the message stays as a failed entry. `id` works as for send().
+   * Its files are stored on the device, and uploaded when it is its turn.
    */
   async post(draft: string | Draft, options: { id?: string } = {}): Promise<string> {
-    const message = composeMessage({ did: this.#owner.did, convoId: this.id }, checkDraft(draft, this.id))
+    const { did, link, call } = this.#owner
+    const { files = [], ...rest } = checkDraft(draft, this.id)
     this.#lastTyping = 0
     const id = checkChangeId(options.id ?? randomId())
-    return this.#order.run(options.id !== undefined, named => this.#owner.call('post', this.id, id, message, named))
+    const named = options.id !== undefined
+    const compose = (known: Attachment[]) => composeMessage({ did, convoId: this.id }, { ...rest, files: known })
+    const reserved: FileRef[] = []
+    const message = files.every(file => 'url' in file && !('data' in file))
+      ? compose(files as Attachment[])
+      : link.lifetime.saving(stage(link, this.id, files, reserved).then(compose))
+    try {
+      return await this.#order.run(message, composed => call('post', this.id, id, composed, named))
+    } catch (error) {
+      const earlier = named && hasCode(error, 'StoreFull') && (await call('earlierPost', this.id, id))
+      if (earlier) return earlier
+      throw error
+    } finally {
+      // If this fails, the reservation ends by itself.
+      if (reserved.length > 0) await call('unreserveFiles', reserved).catch(() => undefined)
+    }
   }
 
   /** Replaces the text of one of your messages. Its files stay. */
@@ -200,11 +219,12 @@ export class Conversation {
     }
   }
 
-  /** Encrypts and stores a file. Pass the result to post() within a day. */
+  /** Uploads a file ahead of its message, and waits out an outage. Pass the result to post() within a day. */
   async upload(file: Blob | Uint8Array, options: UploadOptions = {}): Promise<Attachment> {
     const { replacedBy } = this.#info
     if (replacedBy) throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${replacedBy}`)
-    return upload(this.#owner.link, this.id, file, options)
+    const { name, type, description } = options
+    return upload(this.#owner.link, this.id, { data: file, name, type, description }, options)
   }
 
   /** Deletes a result of upload() and frees its quota, unless a sent message has it. */
@@ -212,9 +232,19 @@ export class Conversation {
     return discardUpload(this.#owner.link, file)
   }
 
-  /** Fetches, verifies and decrypts a file of a message. It never fetches a foreign URL. */
+  /** Returns a file of a message from the device, or else fetches and keeps it. It never fetches a foreign URL. */
   download(file: Attachment, options: TransferOptions = {}): Promise<Blob> {
     return download(this.#owner.link, file, options)
+  }
+
+  /** Returns what the files of the conversation and its predecessors take on this device. */
+  fileUsage(): Promise<FileUsage> {
+    return this.#owner.call('fileUsage', this.id)
+  }
+
+  /** Like Catbird.freeFiles, for the conversation and its predecessors. */
+  freeFiles(): Promise<void> {
+    return this.#owner.call('freeFiles', this.id)
   }
 
   /** Adds up to 50 accounts with all their devices. Existing members are skipped. */

@@ -5,6 +5,8 @@ type External = Extract<Part, { kind: 'external' }>
 
 /** What AES-GCM adds to a file. */
 export const TAG_BYTES = 16
+/** The number of files in one message. */
+export const MAX_FILES = 32
 export const BINARY = 'application/octet-stream'
 
 const AES_128_GCM = 1

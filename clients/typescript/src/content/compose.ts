@@ -2,23 +2,22 @@
 import { fromUtf8, toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { checkContent, trim } from '../model/input.js'
-import type { Attachment, Sending } from '../model/types.js'
-import { toPart, uploadIdOf } from './attachment.js'
+import type { Attachment, NewFile, Sending } from '../model/types.js'
+import { MAX_FILES, toPart, uploadIdOf } from './attachment.js'
 import { MAX_EMOJI_LENGTH } from './meaning.js'
 import { Disposition, encodeContent, newContent, textPart, withOrder, type Content, type Part } from './mimi.js'
 
-const MAX_FILES = 32
 /** Ten years. */
 const MAX_EXPIRES_IN = 315_360_000
 const EACH_BY_ITSELF = 2
 
 /** A message for post(). It needs text or a file. */
-export interface Draft {
+export interface Draft<File = Blob | NewFile | Attachment> {
   text?: string
   /** The id of the message that it answers. */
   replyTo?: string
-  /** Up to 32 results of upload() in the same conversation. */
-  files?: Attachment[]
+  /** Up to 32 files, or results of upload() in the same conversation. */
+  files?: File[]
   /** The seconds after which the message disappears, counted from when the server receives it. */
   expiresIn?: number
 }
@@ -61,7 +60,7 @@ export function checkEmoji(value: unknown): string {
 /** Keyboards differ in whether they add a variation selector. */
 export const emojiKey = (emoji: string) => emoji.replaceAll('\ufe0f', '').normalize()
 
-export function checkDraft(value: unknown, convoId: string): Draft {
+export function checkDraft(value: unknown, convoId: string): Draft<NewFile | Attachment> {
   if (typeof value === 'string') return { text: checkText(value) }
   if (typeof value !== 'object' || value === null) throw invalid('a message is a string or an object such as { text }')
   const { text, replyTo, files, expiresIn } = value as Record<string, unknown>
@@ -79,14 +78,18 @@ function checkExpiresIn(value: unknown): number {
   throw invalid(`expiresIn must be 1 to ${String(MAX_EXPIRES_IN)} seconds`)
 }
 
-function checkFiles(value: unknown, convoId: string): Attachment[] {
+function checkFiles(value: unknown, convoId: string): (NewFile | Attachment)[] {
   if (!Array.isArray(value) || value.length > MAX_FILES)
-    throw invalid(`files must be a list of at most ${String(MAX_FILES)} attachments`)
+    throw invalid(`files must be a list of at most ${String(MAX_FILES)} files`)
   return value.map((file: unknown) => {
+    if (file instanceof Blob || file instanceof Uint8Array) return { data: file }
+    if ('data' in Object(file)) return file as NewFile
     const { url, key } = Object(file) as Partial<Attachment>
     if (typeof url === 'string' && key instanceof Uint8Array && uploadIdOf(file as Attachment, convoId) !== undefined)
       return file as Attachment
-    throw invalid('each file must be a result of upload() in this conversation')
+    throw invalid(
+      'each file must be a Blob, an object such as { data, name }, or a result of upload() in this conversation',
+    )
   })
 }
 
@@ -97,7 +100,11 @@ export function compose(author: Author, fields: Partial<Content> & { part: Part 
 }
 
 /** With `edit`, it replaces that message. */
-export function composeMessage(author: Author, draft: Draft, edit?: { replaces: string; order: number }): Composed {
+export function composeMessage(
+  author: Author,
+  draft: Draft<Attachment>,
+  edit?: { replaces: string; order: number },
+): Composed {
   const { text = '', files = [], replyTo, expiresIn } = draft
   const parts = [...(text === '' ? [] : [textPart(text)]), ...files.map(file => toPart(file))]
   const [first] = parts

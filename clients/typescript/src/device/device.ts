@@ -8,6 +8,7 @@ import { importKey } from '../base/bytes.js'
 import { CatbirdError, forApp, hasCode, toData, toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import type { Composed } from '../content/compose.js'
+import type { FileRef } from '../files/ref.js'
 import type { ArchivedConversation, Change, DeviceEvent, Options, Unconfirmed } from '../model/types.js'
 import { Records } from '../store/store.js'
 import { Timelines } from '../timeline/timelines.js'
@@ -16,6 +17,7 @@ import type { Action, Archived, Query, Reacted } from '../timeline/types.js'
 import { devicesIn, safetyNumberIn } from '../trust/safety.js'
 import { Actors } from './actors.js'
 import { Directs } from './direct.js'
+import { Keeper } from './keeper.js'
 import { Listing } from './listing.js'
 import { createContext, openStore } from './open.js'
 import type { Backend, Operations, Result } from './operations.js'
@@ -34,6 +36,7 @@ export class Device implements Operations, Backend {
   readonly #timelines: Timelines
   readonly #directs: Directs
   readonly #connected = new Deferred()
+  readonly #keeper: Keeper
   #closed?: Promise<void>
   /** The conversation whose timeline was read last. */
   #shown?: string
@@ -46,6 +49,7 @@ export class Device implements Operations, Backend {
     this.#timelines = new Timelines(context, id => this.#actors.get(id).outbox, readReceipts)
     this.#actors = new Actors(context, this.#timelines.follower, id => this.#listing.refetch(id))
     this.#listing = new Listing(context, this.#actors, this.#timelines)
+    this.#keeper = new Keeper(context, this.#timelines.follower)
     this.#directs = new Directs(context, this.#actors, this.#listing)
   }
 
@@ -57,6 +61,7 @@ export class Device implements Operations, Backend {
     try {
       const observe = (event: DeviceEvent) => {
         if (event.kind === 'device') device.#timelines.noteDevice(event.device)
+        if (event.kind === 'info') device.#keeper.noteInfo(event.info)
         emit(event)
       }
       const device: Device = new Device(await createContext(options, lifetime, records, observe), options)
@@ -106,6 +111,10 @@ export class Device implements Operations, Backend {
 
   post(convoId: string, changeId: string, message: Composed, named: boolean) {
     return this.#timelines.post(convoId, changeId, message, named)
+  }
+
+  earlierPost(convoId: string, changeId: string) {
+    return this.#timelines.earlierPost(convoId, changeId)
   }
 
   act(convoId: string, changeId: string, action: Action) {
@@ -192,6 +201,26 @@ export class Device implements Operations, Backend {
 
   async deleteUpload(input: Input<'deleteUpload'>) {
     await this.context.api.call('deleteUpload', input)
+  }
+
+  keepFile(file: FileRef, bytes: Blob, reserveMs: number) {
+    return this.#keeper.keep(file, bytes, reserveMs)
+  }
+
+  readFile(file: FileRef, index: number, claim: boolean) {
+    return this.#keeper.readPiece(file, index, claim)
+  }
+
+  unreserveFiles(files: FileRef[]) {
+    return this.#keeper.unreserve(files)
+  }
+
+  fileUsage(convoId?: string) {
+    return this.#keeper.usage(convoId)
+  }
+
+  freeFiles(convoId?: string) {
+    return this.#keeper.free(convoId)
   }
 
   block(did: string) {
@@ -304,10 +333,12 @@ export class Device implements Operations, Backend {
     registration.expiry.wake()
     this.#timelines.follower.review()
     for (const actor of this.#actors.all()) actor.wake()
+    this.#keeper.start()
 
     const ended = new Deferred()
     await lifetime.during(() => ended.promise, ended.resolve)
     this.#listing.stop()
+    this.#keeper.stop()
     this.#timelines.follower.stop()
     keyPackages.refill.stop()
     this.context.directory.stop()
@@ -361,5 +392,6 @@ export class Device implements Operations, Backend {
     void this.context.api.session.checkTime()
     this.#timelines.follower.review()
     this.context.keyPackages.check()
+    this.#keeper.retry()
   }
 }

@@ -7,6 +7,9 @@ import { Registration } from '../account/registration.js'
 import { Api } from '../api/api.js'
 import { within, type Lifetime } from '../base/async.js'
 import { forApp, toData, toError } from '../base/errors.js'
+import { KeptFiles } from '../files/kept.js'
+import { linkTo } from '../files/transfer.js'
+import { Uploader } from '../files/uploader.js'
 import type { Signer } from '../mls/engine.js'
 import { tsMls } from '../mls/tsmls.js'
 import type { Options } from '../model/types.js'
@@ -50,7 +53,22 @@ export async function createContext(
   }
   const lookups = new Lookups(options.identity, { lifetime, records, report })
   const { protection = 'preferred' } = options
-  const base = { api, engine, lifetime, lookups, records, signer, online: false, protection, emit, report }
+  const files = new KeptFiles(records, () => api.session.now(), options.fetchFilesUpTo ?? 0)
+  const uploader = new Uploader(linkTo(api, options, lifetime), files, emit)
+  const base = {
+    api,
+    engine,
+    files,
+    uploader,
+    lifetime,
+    lookups,
+    records,
+    signer,
+    online: false,
+    protection,
+    emit,
+    report,
+  }
   const context: Context = Object.assign(base, { directory: new Directory(base) })
   const keyPackages = new KeyPackages(context)
   return Object.assign(context, { keyPackages, registration: new Registration(context, options, keyPackages) })

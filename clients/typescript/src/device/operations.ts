@@ -1,10 +1,11 @@
 import type { Input, Output } from '../api/http.js'
+import type { FileOperations } from '../files/files.js'
 import type { Change, DeviceInfo, MemberDevice, Unconfirmed } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 import type { TimelineOperations } from '../timeline/types.js'
 
 /** The operations of a device. Each can be repeated safely when another tab takes over. */
-export interface Operations extends TimelineOperations {
+export interface Operations extends TimelineOperations, FileOperations {
   /** Emits the state of the connection and of all conversations. */
   announce(): Promise<void>
   change(convoId: string, change: Change): Promise<void>

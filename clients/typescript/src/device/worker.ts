@@ -19,6 +19,7 @@ import { replace } from '../send/replacement.js'
 import { Requests } from '../send/requests.js'
 import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
+import { Uploads } from '../send/uploads.js'
 import { repairBy } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import { Outbox } from '../state/outbox.js'
@@ -78,6 +79,7 @@ export class Worker {
   readonly #latecomers: Latecomers
   readonly #requests: Requests
   readonly #submitter: Submitter
+  readonly #uploads: Uploads
   #checkMembers = false
   /** The events that getMembers has yet to explain. */
   #events = 0
@@ -113,6 +115,7 @@ export class Worker {
     this.#upkeep = new Upkeep(context, state, { ...parts, requests: this.#requests }, task)
     const reportLoss = (convoId: string, loss: Loss) => host.reportLoss(convoId, loss)
     this.#departure = new Departure(context, state, { ...parts, holds, starts, log, task, joiner, trust, reportLoss })
+    this.#uploads = new Uploads(device, state.id, outbox, task)
     this.#submitter = new Submitter(context, state, log, entries, joiner, outbox, erasures)
   }
 
@@ -165,6 +168,7 @@ export class Worker {
   }
 
   async step(): Promise<void> {
+    this.#uploads.review()
     try {
       await (this.state.current.locked ? this.#runLocked() : this.#run())
     } catch (error) {
@@ -243,6 +247,7 @@ export class Worker {
       // A change never fails while the server may have stored it.
       if (error.temporary || state.current.pending || error.code === 'NotAccepted') throw error
       if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && (await this.#retryAfterConflict())) return
+      if (pending && this.#uploads.mayHaveExpired(error, change)) return this.task.wake()
       const refused = pending?.next && group && hasCode(error, 'InvalidCommit', 'NotAuthorized')
       if (refused && this.guard.charter() && (await this.roster.mayExplainRefusal())) return this.task.wake()
       await this.#fail(error, change)
@@ -425,6 +430,7 @@ export class Worker {
     if (info.status === 'replaced' && change.kind !== 'leave')
       throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${info.replacedBy}`)
     if (!group || repair === 'rejoin' || !info.accepted) return true // The device is still joining.
+    if (change.kind === 'send' && !(await this.#uploads.areReady(change))) return false
     const grace = change.kind === 'send' && this.#delayed < MAX_DELAYS ? this.#rejoins.takeGrace() : 0
     if (grace > 0) {
       this.#delayed++

@@ -1,9 +1,12 @@
-// Encrypts files for an upload, and verifies and decrypts downloads.
+// The calling tab's side of files: it encrypts, transfers, verifies and decrypts them, and the device keeps them.
+import { within } from '../base/async.js'
 import { equal, importKey } from '../base/bytes.js'
-import { CatbirdError } from '../base/errors.js'
+import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { BINARY, fileUrl, locate, mediaType, safeName, TAG_BYTES } from '../content/attachment.js'
-import type { Attachment } from '../model/types.js'
-import { damaged } from './exchange.js'
+import type { Attachment, FileUsage, NewFile } from '../model/types.js'
+import { damaged, unlessAborted } from './exchange.js'
+import { countPieces, PIECE_BYTES, unsentUrl, uploadOf, type FileRef } from './ref.js'
+import type { Slots } from './slots.js'
 import { checkRoom, digest, getBytes, MAX_BYTES, putBytes, type Link, type TransferOptions } from './transfer.js'
 
 const KEY_BYTES = 16
@@ -11,59 +14,148 @@ const NONCE_BYTES = 12
 const MAX_TEXT_LENGTH = 4096
 // The server's default limit. For a larger file, the server is asked before the file is read.
 const USUAL_MAX_BYTES = 50 << 20
+const ROOM_TIMEOUT_MS = 3000
+/** How long a file waits for its message: within one call of post(), and after upload(). */
+export const STAGED_MS = 3_600_000
+const UPLOADED_MS = 86_400_000
 // The URL of a Blob has the app's origin, so a Blob gets only a type that cannot run scripts there.
 const PASSIVE_TYPE =
   /^(image\/(a?png|avif|bmp|gif|hei[cf]|jpeg|webp)|(audio|video)\/[\w.-]+|text\/plain|application\/pdf)$/
 
-export interface UploadOptions extends TransferOptions {
-  /** Default: the name of a File. */
-  name?: string
-  /** Default: the type of a Blob, or else application/octet-stream. */
-  type?: string
-  /** A text for those who cannot see the file. */
-  description?: string
+export interface UploadOptions extends TransferOptions, Omit<NewFile, 'data'> {}
+
+/** The operations of a device that concern kept files. Each can be repeated safely. */
+export interface FileOperations {
+  /** Keeps verified ciphertext if a message has it, or else for `reserveMs`. Throws StoreFull. */
+  keepFile(file: FileRef, bytes: Blob, reserveMs: number): Promise<void>
+  /** Returns a piece of a kept file. With `claim`, the caller downloads the file if it is missing. */
+  readFile(file: FileRef, index: number, claim: boolean): Promise<Uint8Array | undefined>
+  /** Removes reserved files, unless a message has them by now. */
+  unreserveFiles(files: FileRef[]): Promise<void>
+  /** Without a conversation, these concern the whole device. */
+  fileUsage(convoId?: string): Promise<FileUsage>
+  freeFiles(convoId?: string): Promise<void>
 }
+
+export interface FileLink extends Link {
+  call: Link['call'] &
+    (<M extends keyof FileOperations>(
+      method: M,
+      ...args: Parameters<FileOperations[M]>
+    ) => Promise<Awaited<ReturnType<FileOperations[M]>>>)
+  /** Limits the files that post() has in memory. */
+  staging: Slots
+}
+
+/** A file whose arguments are checked. */
+type Checked = Pick<Attachment, 'name' | 'type' | 'description'> & { blob: Blob }
 
 export async function upload(
-  link: Link,
+  link: FileLink,
   convoId: string,
-  file: Blob | Uint8Array,
-  options: UploadOptions,
+  given: NewFile,
+  options: TransferOptions,
 ): Promise<Attachment> {
-  const source = checkFile(file)
-  const isBlob = source instanceof Blob
-  const name = safeName(checkText('name', options.name ?? (file as Partial<File>).name))
-  const type = mediaType(checkText('type', options.type ?? (isBlob ? source.type : '')))
-  const description = checkText('description', options.description)
-  const size = isBlob ? source.size : source.length
-  if (size > MAX_BYTES - TAG_BYTES) throw new CatbirdError('UploadTooLarge', 'a file must be smaller than 2 GiB')
-  if (size > USUAL_MAX_BYTES) await checkRoom(link, convoId, size + TAG_BYTES, options.signal)
-  options.signal?.throwIfAborted()
-
-  const key = crypto.getRandomValues(new Uint8Array(KEY_BYTES))
-  const nonce = crypto.getRandomValues(new Uint8Array(NONCE_BYTES))
-  const plaintext = isBlob ? await source.arrayBuffer().catch(unreadable) : source.slice()
-  const bytes = new Uint8Array(await crypto.subtle.encrypt(gcm(nonce), await importKey(key), plaintext))
-  const sha256 = await digest(bytes)
-  const id = await putBytes(link, bytes, { ...forPlaintext(options), convoId, sha256 })
-  return { url: fileUrl(convoId, id), name, type, size: bytes.length - TAG_BYTES, description, key, nonce, sha256 }
+  const { signal } = options
+  const checked = check(given)
+  await checkSize(link, convoId, checked, signal)
+  signal?.throwIfAborted()
+  const { file, ref, bytes } = await encrypt(convoId, checked)
+  const id = await putBytes(link, bytes, { ...forPlaintext(options), convoId, sha256: ref.sha256, patient: true })
+  await link.call('keepFile', ref, new Blob([bytes]), UPLOADED_MS).catch(ignore('StoreFull'))
+  return { ...file, url: fileUrl(convoId, id) }
 }
 
-export async function download(link: Link, file: Attachment, options: TransferOptions): Promise<Blob> {
-  const place = placeOf(file)
+/**
+ * Encrypts and stores the new files of a message, which its outbox then uploads. It copies its arguments at once.
+ * `reserved` receives what the caller must unreserve.
+ */
+export function stage(link: FileLink, convoId: string, files: (NewFile | Attachment)[], reserved: FileRef[]) {
+  const all = files.map(file => ('data' in file ? check(file) : { ...file }))
+  const store = async (checked: Checked) => {
+    const { file, ref, bytes } = await encrypt(convoId, checked)
+    reserved.push(ref)
+    await link.call('keepFile', ref, new Blob([bytes]), STAGED_MS)
+    return file
+  }
+  return link.staging.run(async () => {
+    const staged: Attachment[] = []
+    for (const file of all) if ('blob' in file) await checkSize(link, convoId, file)
+    for (const file of all) staged.push('blob' in file ? await store(file) : file)
+    return staged
+  })
+}
+
+export async function download(link: FileLink, file: Attachment, options: TransferOptions): Promise<Blob> {
+  placeOf(file)
+  const upload = uploadOf(file)
+  if (!upload) throw damaged('has no usable hash')
   if (file.key.length !== KEY_BYTES || file.nonce.length !== NONCE_BYTES) throw damaged('has no usable key')
-  const bytes = await getBytes(link, { ...place, size: file.size + TAG_BYTES }, forPlaintext(options))
-  if (!equal(await digest(bytes), file.sha256)) throw damaged('does not have the hash that its message states')
+  const kept = await readKept(link, upload, options)
+  const bytes = kept ?? (await getBytes(link, upload, forPlaintext(options)))
+  if (!kept && !equal(await digest(bytes), file.sha256)) throw damaged('does not have the hash that its message states')
   const plaintext = await crypto.subtle.decrypt(gcm(file.nonce), await importKey(file.key), bytes).catch(() => {
     throw damaged('cannot be decrypted with the key in its message')
   })
+  if (kept) queueMicrotask(() => options.onProgress?.(file.size, file.size))
+  else await link.call('keepFile', upload, new Blob([bytes]), 0).catch(ignore('StoreFull'))
   options.signal?.throwIfAborted()
   const type = mediaType(file.type)
   return new Blob([plaintext], { type: PASSIVE_TYPE.test(type) ? type : BINARY })
 }
 
-export async function discardUpload(link: Link, file: Attachment): Promise<void> {
-  await link.call('deleteUpload', placeOf(file))
+export async function discardUpload(link: FileLink, file: Attachment): Promise<void> {
+  const place = placeOf(file)
+  await link.call('unreserveFiles', [uploadOf(file) ?? []].flat())
+  await link.call('deleteUpload', place)
+}
+
+/** Returns undefined unless the device has the whole file, undamaged. */
+async function readKept(link: FileLink, file: FileRef, { signal }: TransferOptions) {
+  let bytes: Uint8Array<ArrayBuffer> | undefined
+  for (let index = 0; index < countPieces(file); index++) {
+    const piece = await unlessAborted(signal, () => link.call('readFile', file, index, index === 0))
+    if (!piece) return undefined
+    ;(bytes ??= new Uint8Array(file.size)).set(piece, index * PIECE_BYTES)
+  }
+  return bytes && equal(await digest(bytes), file.sha256) ? bytes : undefined
+}
+
+function check({ data, name, type, description }: NewFile): Checked {
+  const blob = checkFile(data)
+  if (blob.size > MAX_BYTES - TAG_BYTES) throw new CatbirdError('UploadTooLarge', 'a file must be smaller than 2 GiB')
+  return {
+    blob,
+    name: safeName(checkText('name', name ?? (data as Partial<File>).name)),
+    type: mediaType(checkText('type', type ?? blob.type)),
+    description: checkText('description', description),
+  }
+}
+
+/** If the server cannot be asked, the upload finds out. */
+async function checkSize(link: Link, convoId: string, { blob }: Checked, signal?: AbortSignal): Promise<void> {
+  if (blob.size <= USUAL_MAX_BYTES) return
+  const asked = checkRoom(link, convoId, blob.size + TAG_BYTES, signal).catch((error: unknown) => {
+    if (!toError(error).temporary) throw error
+  })
+  await within(ROOM_TIMEOUT_MS, asked, () => undefined)
+}
+
+async function encrypt(convoId: string, { blob, ...fields }: Checked) {
+  const key = crypto.getRandomValues(new Uint8Array(KEY_BYTES))
+  const nonce = crypto.getRandomValues(new Uint8Array(NONCE_BYTES))
+  const plaintext = await blob.arrayBuffer().catch(unreadable)
+  const bytes = new Uint8Array(await crypto.subtle.encrypt(gcm(nonce), await importKey(key), plaintext))
+  const ref: FileRef = { convoId, sha256: await digest(bytes), size: bytes.length }
+  const file: Attachment = {
+    url: unsentUrl(ref),
+    ...fields,
+    size: ref.size - TAG_BYTES,
+    key,
+    nonce,
+    sha256: ref.sha256,
+  }
+  return { file, ref, bytes }
 }
 
 function placeOf(file: Attachment): { convoId: string; id: string } {
@@ -85,10 +177,9 @@ function forPlaintext({ signal, onProgress }: TransferOptions): TransferOptions 
   }
 }
 
-function checkFile(file: unknown): Blob | Uint8Array {
+function checkFile(file: unknown): Blob {
   if (file instanceof Blob) return file
-  if (ArrayBuffer.isView(file)) return new Uint8Array(file.buffer, file.byteOffset, file.byteLength)
-  if (file instanceof ArrayBuffer) return new Uint8Array(file)
+  if (ArrayBuffer.isView(file) || file instanceof ArrayBuffer) return new Blob([file as BufferSource])
   throw new CatbirdError('InvalidRequest', 'a file must be a Blob or a Uint8Array')
 }
 

@@ -1,21 +1,30 @@
-// Moves bytes to and from the server's store for files. It runs in the calling tab: only URLs come from the device.
+// Moves bytes to and from the server's store for files. It runs in the device, or in the calling tab.
+import { isWorthRepeating, type Api } from '../api/api.js'
+import type { Input, Output } from '../api/http.js'
 import { backoff, within, type Lifetime } from '../base/async.js'
 import { randomId, toHex } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
-import type { Backend } from '../device/operations.js'
 import type { Options } from '../model/types.js'
 import { damaged, get, put, StatusError, unlessAborted, type Exchange } from './exchange.js'
 
 const MAX_ATTEMPTS = 8
 const MAX_PAUSE_MS = 5000
+// The later messages wait for an upload, so one that fails while the server responds must end.
+const UPLOAD_PATIENCE_MS = 600_000
 // How long a canceled upload waits for the release of its quota, which then continues in the background.
 const RELEASE_TIMEOUT_MS = 1000
+// Sending less than this again takes no longer than asking whether it has arrived.
+const SMALL_BYTES = 256 << 10
 /** A file is encrypted in one piece, and WebCrypto accepts less than 2 GiB. */
 export const MAX_BYTES = 2 ** 31 - 1024
 
 /** What a transfer needs from its client. */
 export interface Link {
-  call: Backend['call']
+  call: {
+    (method: 'createUpload', input: Input<'createUpload'>): Promise<Output<'createUpload'>>
+    (method: 'getDownload', input: Input<'getDownload'>): Promise<Output<'getDownload'>>
+    (method: 'deleteUpload', input: Input<'deleteUpload'>): Promise<unknown>
+  }
   options: Pick<Options, 'service' | 'fetch'>
   /** Ends when the client closes. */
   lifetime: Lifetime
@@ -28,36 +37,72 @@ export interface TransferOptions {
   onProgress?: (done: number, total: number) => void
 }
 
+export interface PutOptions extends TransferOptions {
+  /** Without it, the upload is private. */
+  convoId?: string
+  sha256?: Uint8Array
+  /** Finds an earlier upload of the same bytes. */
+  idempotencyKey?: string
+  /** Waits for as long as the server is out of reach. */
+  patient?: boolean
+}
+
+export const networkOf = ({ service, fetch, usesDefaultFetch }: Options): Link['options'] => ({
+  service,
+  fetch: usesDefaultFetch ? undefined : fetch,
+})
+
+export const linkTo = (api: Pick<Api, 'call'>, options: Options, lifetime: Lifetime): Link => ({
+  call: api.call.bind(api),
+  options: networkOf(options),
+  lifetime,
+})
+
 export const digest = async (bytes: Uint8Array<ArrayBuffer>) =>
   new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))
 
-/** Stores the bytes, and returns the id of the upload. Without `convoId` it is private. A failure frees the quota. */
-export function putBytes(
-  link: Link,
-  content: Uint8Array,
-  options: TransferOptions & { convoId?: string; sha256?: Uint8Array } = {},
-): Promise<string> {
+/** Stores the bytes, and returns the id of the upload. A failure frees the quota. */
+export function putBytes(link: Link, content: Uint8Array, options: PutOptions = {}): Promise<string> {
   const bytes = content as Uint8Array<ArrayBuffer>
-  const { convoId } = options
-  return transfer(link, bytes.length, options, async ({ signal, attempt }) => {
+  const { convoId, idempotencyKey = randomId(), patient = false } = options
+  const mayBeStored = options.idempotencyKey !== undefined && bytes.length > SMALL_BYTES
+  return transfer(link, bytes.length, options, async ({ signal, attempt, pause }) => {
     const sha256 = toHex(options.sha256 ?? (await digest(bytes)))
-    const input = { convoId, size: bytes.length, sha256, idempotencyKey: randomId() }
-    let reserved: Promise<{ id: string }> | undefined
+    const input = { convoId, size: bytes.length, sha256, idempotencyKey }
+    let reserved: Promise<{ id: string } | undefined> | undefined
+    let failingSince: number | undefined
+    async function ask<T>(call: () => Promise<T>): Promise<T> {
+      for (let failures = 0; ; failures++) {
+        try {
+          return await unlessAborted(signal, call)
+        } catch (error) {
+          if (!patient || signal.aborted || !isWorthRepeating(toError(error))) throw error
+          failingSince = undefined
+          await pause(failures)
+        }
+      }
+    }
     try {
       for (let failures = 0; ; failures++) {
-        const { id, url, headers } = await unlessAborted(signal, () => {
+        const { id, url, headers } = await ask(() => {
           const created = link.call('createUpload', input).catch(explainOldServer)
-          reserved ??= created
+          const earlier = reserved
+          reserved = created.catch(() => earlier)
           return created
         })
         // If only the response was lost, the bytes need not be sent again.
         const find = () => link.call('getDownload', { convoId, id }).catch(ignore('UploadNotFound'))
-        if (failures > 0 && (await unlessAborted(signal, find))) return id
+        if ((failures > 0 || mayBeStored) && (await ask(find))) return id
         const fields = new Headers(headers.map(({ name, value }): [string, string] => [name, value]))
         const send = async (exchange: Exchange) => {
           checkStored(await put(exchange, fields, bytes))
         }
-        if (await attempt(url, failures, send)) return id
+        const error = await attempt(url, send)
+        if (!error) return id
+        if (!patient && failures + 1 >= MAX_ATTEMPTS) throw error
+        if (performance.now() - (failingSince ??= performance.now()) > UPLOAD_PATIENCE_MS)
+          throw new CatbirdError('UploadFailed', error.message, { cause: error })
+        await pause(failures)
       }
     } catch (error) {
       await release(link, convoId, reserved)
@@ -81,7 +126,7 @@ export function getBytes(
   { convoId, id, size }: { convoId?: string; id: string; size: number },
   options: TransferOptions = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
-  return transfer(link, size, options, async ({ signal, attempt }) => {
+  return transfer(link, size, options, async ({ signal, attempt, pause }) => {
     let bytes: Uint8Array<ArrayBuffer> | undefined
     let received = 0
     for (let failures = 0; ; failures++) {
@@ -98,7 +143,10 @@ export function getBytes(
         }
         return get({ ...exchange, onProgress }, target, before).catch(explainMissingFile)
       }
-      if (await attempt(found.url, failures, fill)) return target
+      const error = await attempt(found.url, fill)
+      if (!error) return target
+      if (failures + 1 >= MAX_ATTEMPTS) throw error
+      await pause(failures)
       if (received - before > size / 100) failures = 0
     }
   })
@@ -106,8 +154,9 @@ export function getBytes(
 
 interface Transfer {
   signal: AbortSignal
-  /** Runs one request. If it should be repeated, this pauses and returns false. */
-  attempt: (url: string, failures: number, request: (exchange: Exchange) => Promise<void>) => Promise<boolean>
+  /** Runs one request. It returns a temporary error, and throws any other. */
+  attempt: (url: string, request: (exchange: Exchange) => Promise<void>) => Promise<CatbirdError | undefined>
+  pause: (failures: number) => Promise<void>
 }
 
 /** Runs a transfer with a signal that also aborts when the client closes. */
@@ -132,23 +181,23 @@ async function transfer<T>(
   const onProgress = (done: number) => {
     if (done < total) report(done)
   }
-  const attempt: Transfer['attempt'] = async (url, failures, request) => {
+  const attempt: Transfer['attempt'] = async (url, request) => {
     try {
       report(0)
       await request({ url: new URL(url, service), fetch, signal, onProgress })
       report(total)
-      return true
+      return undefined
     } catch (cause) {
       signal.throwIfAborted()
       const error = toError(cause, 'NetworkError', true)
-      if (!error.temporary || failures + 1 >= MAX_ATTEMPTS) throw error
-      await unlessAborted(signal, () => lifetime.sleep(backoff(failures, MAX_PAUSE_MS)))
-      return false
+      if (!error.temporary) throw error
+      return error
     }
   }
+  const pause = (failures: number) => unlessAborted(signal, () => lifetime.sleep(backoff(failures, MAX_PAUSE_MS)))
   options.signal?.addEventListener('abort', abort)
   try {
-    return await lifetime.during(() => work({ signal, attempt }), abort)
+    return await lifetime.during(() => work({ signal, attempt, pause }), abort)
   } finally {
     options.signal?.removeEventListener('abort', abort)
   }
@@ -161,7 +210,11 @@ function checkStored(status: number): void {
 }
 
 /** The server deletes an abandoned upload after a day, so a failure here loses nothing. */
-function release(link: Link, convoId: string | undefined, reserved?: Promise<{ id: string }>): Promise<unknown> {
+function release(
+  link: Link,
+  convoId: string | undefined,
+  reserved?: Promise<{ id: string } | undefined>,
+): Promise<unknown> {
   const deleted = Promise.resolve(reserved).then(
     upload => upload && link.call('deleteUpload', { convoId, id: upload.id }),
   )

@@ -5,6 +5,7 @@ import { ACTIONS, MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PI
 import type { AccountOptions, Options, Picture, Policy, ProfileChange, RemoveDeviceOptions } from './types.js'
 
 const MAX_DID_LENGTH = 512
+const DEFAULT_FETCHED_BYTES = 10 << 20
 // The server's limit of 10 MiB includes the framing and the signature of MLS.
 const MAX_CONTENT_BYTES = (10 << 20) - 256
 
@@ -142,6 +143,8 @@ export function checkOptions(options: Options): Options {
     ...checkAccountOptions(options),
     protection,
     readReceipts: options.readReceipts === true,
+    fetchFilesUpTo: checkCount('fetchFilesUpTo', options.fetchFilesUpTo ?? DEFAULT_FETCHED_BYTES),
+    usesDefaultFetch: !options.fetch,
     deviceId: checkDeviceId(options.deviceId),
     store,
     storeKey,

@@ -30,6 +30,10 @@ export interface Options {
   protection?: Protection
   /** Whether markRead() also tells the other members which messages were read. Default: false. */
   readReceipts?: boolean
+  /** The size in bytes up to which the client fetches and keeps files by itself. 0 turns that off. Default: 10 MiB. */
+  fetchFilesUpTo?: number
+  /** @internal Whether `fetch` is only the default. Uploads can then use XMLHttpRequest, which reports their progress. */
+  usesDefaultFetch?: boolean
 }
 
 export type Protection = 'off' | 'preferred' | 'required' | 'strict'
@@ -148,6 +152,23 @@ export interface Attachment {
   nonce: Uint8Array
   /** The hash of the encrypted file. */
   sha256: Uint8Array
+}
+
+/** A file for post(), with what a Blob cannot say. */
+export interface NewFile {
+  data: Blob | Uint8Array
+  /** Default: the name of a File. */
+  name?: string
+  /** Default: the type of a Blob, or else application/octet-stream. */
+  type?: string
+  /** A text for those who cannot see the file. */
+  description?: string
+}
+
+/** The files that a device keeps. */
+export interface FileUsage {
+  files: number
+  bytes: number
 }
 
 export type StoredMessage = Omit<Message, 'text' | 'id' | 'typed'>

@@ -4,6 +4,7 @@ import { equal } from '../base/bytes.js'
 import { toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { idOf } from '../content/meaning.js'
+import { reportTag } from '../content/mimi.js'
 import type { Group, Leaf, Processed } from '../mls/engine.js'
 import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
 import { charterOf } from '../protection/extension.js'
@@ -73,8 +74,11 @@ export class Entries {
     // An earlier attempt was stored, but the device has lost its record of it.
     const own = entry.sender === context.signer.did ? this.outbox.find(header?.messageId) : undefined
     if (own && !(own.kind === 'resend' && own.forRejoined)) {
-      const settled = pending?.completes === own.key && queue.unstage()
-      return this.#complete(own, mark, message, [read, keysMayBeUsed(state.current), settled])
+      const settled = [keysMayBeUsed(state.current), pending?.completes === own.key && queue.unstage()]
+      // That attempt may have named other uploads. Its content is then read like that of any other message.
+      const differs = own.kind === 'send' && header?.reportTag && !equal(header.reportTag, reportTag(own.data))
+      if (!differs) return this.#complete(own, mark, message, [read, settled])
+      await this.outbox.finish(own, settled)
     }
     const isCommit = entry.messageType === 'commit'
     let patch: Patch | undefined

@@ -7,6 +7,7 @@ import { emptySnapshot, type Outgoing, type Queued, type Snapshot } from './snap
 const LARGE = [
   'pending',
   'finished',
+  'renames',
   'trusted',
   'holds',
   'usedWelcomes',

@@ -4,6 +4,7 @@ import { CatbirdError, fromData, hasCode, toData } from '../base/errors.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import type { Change } from '../model/types.js'
 import { patchQueue, type Patch } from './patch.js'
+import { hasUnsentFiles, Renamer, type Rename } from './renames.js'
 import type { Outgoing, Queued, Snapshot } from './snapshot.js'
 import type { State } from './state.js'
 
@@ -15,7 +16,7 @@ const MAX_FAILED = 100
 export type Ticket = { outcome: Promise<void> }
 
 /** What code outside the conversation's task can use. Each method records a request. */
-export type OutboxRequests = Pick<Outbox, 'add' | 'queue' | 'retry' | 'discard' | 'cancel'>
+export type OutboxRequests = Pick<Outbox, 'add' | 'queue' | 'retry' | 'discard' | 'cancel' | 'revise'>
 
 /** The stored queue of a conversation's changes, and the callers that wait for them. */
 export class Outbox {
@@ -63,14 +64,16 @@ export class Outbox {
         if (outbox.length >= MAX_QUEUED)
           throw new CatbirdError('QueueFull', `${MAX_QUEUED} changes are waiting to be sent`, { temporary: true })
         const { patch, asOf } = this.noteChange(change)
-        const entry = {
+        const renamer = new Renamer(this.state.current, this.state.self)
+        const entry = renamer.update({
           ...change,
           key: randomId(),
           asOf,
           ...(change.kind === 'send' && { queuedAt: this.state.now() }),
-        }
+        })
         await this.state.update(
           patch,
+          renamer.patch,
           patchQueue({ outbox: enqueue(this.state.current, entry), failed: failed.filter(c => c.id !== retried) }),
         )
       }
@@ -94,7 +97,6 @@ export class Outbox {
       if (rest.length < failed.length) await this.state.update(patchQueue({ failed: rest }))
     })
   }
-
 
   /** Resolves once every change that is queued now has an outcome. */
   async drained(): Promise<void> {
@@ -130,6 +132,25 @@ export class Outbox {
     })
   }
 
+  /** Gives files the URLs of their uploads. */
+  rename(urls: Rename[]): Promise<void> {
+    return this.state.update(new Renamer(this.state.current, this.state.self, urls).updateAll())
+  }
+
+  /** Replaces the content of a message that still waits for its files. Returns undefined if it is too late for that. */
+  revise({ key }: Outgoing, data: Uint8Array): Promise<Ticket | undefined> {
+    const revised = this.state.mailbox.request(async () => {
+      const { current, self } = this.state
+      const change = this.find(key)
+      if (change?.kind !== 'send' || !hasUnsentFiles(change)) return undefined
+      const renamer = new Renamer(current, self)
+      const outbox = current.outbox.map(other => (other === change ? renamer.replace(change, data) : other))
+      await this.state.update(renamer.updateAll(outbox, current.outbox.indexOf(change)))
+      return { outcome: this.#outcomeOf(change.id) }
+    })
+    return this.lifetime.saving(revised)
+  }
+
   #outcomeOf(id: string): Promise<void> {
     const waiter = this.#waiters.get(id) ?? new Deferred()
     this.#waiters.set(id, waiter)
@@ -142,7 +163,8 @@ export class Outbox {
   }
 
   /** Removes a change, in the same write as `patch`. Reports whether a caller was waiting. */
-  async finish(change: Queued, patch: Patch = [], error?: CatbirdError): Promise<boolean> {
+  async finish(known: Queued, patch: Patch = [], error?: CatbirdError): Promise<boolean> {
+    const change = this.find(known.key) ?? known // It may have been revised.
     const { outbox, redo, loss } = this.state.current
     if (change.lostAt) {
       // Members who never received the message must learn that it will not come.

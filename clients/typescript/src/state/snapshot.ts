@@ -9,6 +9,7 @@ import type { Offer } from '../protection/offer.js'
 import type { EncodedProfile } from '../protection/profile.js'
 import type { RosterLog } from '../protection/rosterlog.js'
 import type { Heard, Hole } from './heard.js'
+import type { Rename } from './renames.js'
 import type { Deletion, Trail } from './trail.js'
 
 /** `forRejoined` is set if the server has the message, but a device that has rejoined after a restore could not read it. */
@@ -175,6 +176,8 @@ export interface Queue {
   finished: readonly { id: string; error?: ErrorData; messageId?: string }[]
   /** The messages of post() that could not be sent, until the user retries or discards them. */
   failed: readonly Outgoing[]
+  /** The latest new names of unsent messages and their files, oldest first. */
+  renames?: readonly Rename[]
   /** The latest loss that this device has noticed, and whether it must still tell the others. */
   loss?: Noticed
 }

@@ -73,6 +73,10 @@ export class State {
     return this.#stored ?? this.#current
   }
 
+  get self(): string {
+    return this.context.signer.did
+  }
+
   async load(): Promise<void> {
     const parts = await this.#parts.load()
     if (!parts) return

@@ -116,10 +116,20 @@ export class Records {
   ) {}
 
   get<T>(key: string): Promise<T | undefined> {
-    return this.#enqueue(`read ${key}; check storeKey`, async () => {
-      const bytes = await this.store.get(key)
-      return bytes && (decode(this.secret ? await unseal(this.secret, key, bytes) : bytes) as T)
-    })
+    return this.#enqueue(`read ${key}; check storeKey`, async () => this.#decode<T>(key, await this.store.get(key)))
+  }
+
+  /** Like get, for a record that the device can do without. One that cannot be decrypted counts as missing. */
+  tryGet<T>(key: string): Promise<T | undefined> {
+    return this.#enqueue(`read ${key}`, async () =>
+      this.#decode<T>(key, await this.store.get(key)).catch(() => undefined),
+    )
+  }
+
+  /** Like set, for a record that the device can do without. It returns a failure instead of stopping the device. */
+  trySet(key: string, value: unknown): Promise<Error | undefined> {
+    const failure = (cause: unknown) => new Error(String(cause), { cause })
+    return this.#enqueue(`write ${key}`, () => this.#write(key, pack(value)).then(() => undefined, failure))
   }
 
   /** Like get, but throws StoreFailed if the record is missing. */
@@ -134,9 +144,7 @@ export class Records {
   }
 
   setPacked(key: string, bytes: Uint8Array): Promise<void> {
-    return this.#enqueue(`write ${key}`, async () =>
-      this.store.set(key, this.secret ? await seal(this.secret, key, bytes) : bytes),
-    )
+    return this.#enqueue(`write ${key}`, () => this.#write(key, bytes))
   }
 
   delete(key: string): Promise<void> {
@@ -146,6 +154,14 @@ export class Records {
   async close(): Promise<void> {
     await this.#last
     await within(STORE_TIMEOUT_MS, this.store.close())
+  }
+
+  async #decode<T>(key: string, bytes: Uint8Array | undefined): Promise<T | undefined> {
+    return bytes && (decode(this.secret ? await unseal(this.secret, key, bytes) : bytes) as T)
+  }
+
+  async #write(key: string, bytes: Uint8Array): Promise<void> {
+    return this.store.set(key, this.secret ? await seal(this.secret, key, bytes) : bytes)
   }
 
   #enqueue<T>(action: string, operation: () => Promise<T>): Promise<T> {

@@ -6,6 +6,9 @@ import { compose, composeMessage, emojiKey, emptyPart, type Composed } from '../
 import { nextOrder, type MessageRow, type Source } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
 import { decodeContent, Disposition, textPart } from '../content/mimi.js'
+import { STAGED_MS } from '../files/files.js'
+import { unsentUrl, uploadOf } from '../files/ref.js'
+import type { Attachment } from '../model/types.js'
 import { deleteEntries } from '../receive/erasures.js'
 import type { Queued } from '../state/snapshot.js'
 import type { History } from './history.js'
@@ -89,13 +92,24 @@ export function isSameAction(change: Queued, action: Action): change is Extract<
   return kind === wanted && target === action.target
 }
 
-/** Returns a failed message of a replaced conversation as a new message of its successor. */
-export async function carryOver(history: History, view: View, message: Message): Promise<Composed> {
-  const { text, files } = await view.contentOf(message)
-  if (files.length > 0)
-    throw new CatbirdError('ConvoReplaced', 'the files belong to the replaced conversation: upload and post them again')
-  const draft = { text, replyTo: message.row.replyTo, expiresIn: message.change?.typed?.expiresIn }
+/** Returns an unsent message as a new one of `history`, which may be its successor. `text` replaces its own. */
+export async function carryOver(history: History, view: View, message: Message, text?: string): Promise<Composed> {
+  const content = await view.contentOf(message)
+  const files: Attachment[] = []
+  for (const file of content.files) files.push(message.owner === history ? file : await copyFile(history, file))
+  const { row, change } = message
+  const draft = { text: text ?? content.text, files, replyTo: row.replyTo, expiresIn: change?.typed?.expiresIn }
   return composeMessage({ did: history.did, convoId: history.id }, draft)
+}
+
+/** An upload belongs to one conversation, so the successor needs its own. */
+async function copyFile({ id, files }: History, file: Attachment): Promise<Attachment> {
+  const original = uploadOf(file)
+  if (!original || !(await files.readPiece(original, 0)))
+    throw new CatbirdError('ConvoReplaced', 'the files belong to the replaced conversation: post them again')
+  const copy = { ...original, convoId: id }
+  await files.write(copy, files.sourceOf(original), STAGED_MS)
+  return { ...file, url: unsentUrl(copy) }
 }
 
 /**

@@ -56,6 +56,7 @@ export class Follower {
       this.histories.delete(id)
       if (history) this.#behind.delete(history)
       if (history) this.#overdue.delete(history)
+      await this.context.files.forget(id)
       await this.context.records.delete(`timeline/${id}`)
     })
   }

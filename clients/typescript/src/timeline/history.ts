@@ -1,11 +1,14 @@
 import type { Context } from '../account/context.js'
 import { randomId } from '../base/bytes.js'
 import type { Source } from '../content/fold.js'
+import type { KeptFiles } from '../files/kept.js'
+import type { Progress as UploadProgress } from '../files/uploader.js'
 import type { Gap } from '../model/types.js'
 import { addGap, gapId } from '../state/gaps.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
 import { Contents, type Erasure } from './contents.js'
+import { noteUnsentFiles, releaseFiles } from './files.js'
 import { add, expire, factOf, type Fact } from './indexer.js'
 import { membersIn, membersOnTheWay } from './members.js'
 import { MAIN, Rows, type Cache, type EventRow, type Found } from './rows.js'
@@ -37,6 +40,8 @@ export interface Progress {
   clearing?: { next: number; end: number; keys: string[] }
   /** The position up to which the history was cleared, and the gaps that ended it. */
   cleared?: { position: number; gaps: string[] }
+  /** The stored messages and imported pages before these do not hold their files yet. Release 0.3 lacks it. */
+  unheld?: { position: number; page: number }
 }
 
 /** A change that belongs before the stored message at `position`. */
@@ -68,6 +73,7 @@ export class History {
   #wasBehind = false
   #notes: Note[] = []
   #unsaved = 0
+  #hasNotedUnsent = false
   /** The ids of the closed gaps whose rows are hidden. */
   #closed: readonly string[] = []
   /** The imports that the rows of gaps reflect. */
@@ -98,6 +104,15 @@ export class History {
   /** Reports whether a row has probably disappeared. It is hidden at once, and erased when that is certain. */
   isOverdue({ expiresAt = Infinity }: { expiresAt?: number }): boolean {
     return expiresAt <= this.context.api.session.clock.estimate()
+  }
+
+  get files(): KeptFiles {
+    return this.context.files
+  }
+
+  /** The progress of uploads, by the key of their change. */
+  get uploads(): ReadonlyMap<string, UploadProgress> {
+    return this.context.uploader.progress
   }
 
   get isSaved(): boolean {
@@ -173,6 +188,11 @@ export class History {
     this.#unsaved += urgent ? MAX_UNSAVED : 1
   }
 
+  /** Records a change of the progress that nothing shows. */
+  noteProgress(): void {
+    this.#unsaved++
+  }
+
   /** Makes the next save() erase the content. */
   erase(sources: Source[], why: Erasure): void {
     for (const source of sources) this.rows.progress.erasing.push({ source, why })
@@ -183,10 +203,14 @@ export class History {
   async step(): Promise<boolean> {
     const { progress } = this.rows
     const snapshot = this.#latest
+    progress.unheld ??= { position: progress.position, page: progress.imports.next }
     if (progress.clearing) await this.#clearSome(progress.clearing)
     else if (progress.imports.next < progress.imports.end) await this.#indexImported()
     else if ((await this.#indexStored(snapshot)) && (await this.#expire())) {
-      this.changed ||= this.snapshot.outbox !== snapshot.outbox || this.snapshot.failed !== snapshot.failed
+      const hasOtherUnsent = this.snapshot.outbox !== snapshot.outbox || this.snapshot.failed !== snapshot.failed
+      if (hasOtherUnsent || !this.#hasNotedUnsent) await noteUnsentFiles(this, snapshot)
+      this.#hasNotedUnsent = true
+      this.changed ||= hasOtherUnsent
       this.snapshot = snapshot
       await this.#adoptCount()
       return true
@@ -205,6 +229,7 @@ export class History {
     for (const { source, why } of progress.erasing) {
       const holder = this.holderOf(source)
       if (holder && source.offset === undefined) holder.#facts.delete(source.position)
+      if (holder) await releaseFiles(holder, source)
       await holder?.contents.erase(source, why)
     }
     progress.erasing = []
@@ -235,7 +260,10 @@ export class History {
     const end = Math.min(clearing.end, clearing.next + BATCH)
     for (; clearing.next < end; clearing.next++) await this.state.eraseMessage(clearing.next, 'cleared')
     for (const key of clearing.keys.splice(0, BATCH)) await this.cache.delete(key)
-    if (clearing.next >= clearing.end && clearing.keys.length === 0) this.rows.progress.clearing = undefined
+    if (clearing.next >= clearing.end && clearing.keys.length === 0) {
+      await this.files.releaseAll(this.id)
+      this.rows.progress.clearing = undefined
+    }
     this.touch()
   }
 

@@ -12,7 +12,9 @@ import {
   type Source,
 } from '../content/fold.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, type Meaning } from '../content/meaning.js'
+import { uploadsIn, type Upload } from '../files/ref.js'
 import type { Item } from '../state/snapshot.js'
+import { holdFiles } from './files.js'
 import type { History } from './history.js'
 import { HIDDEN, MAIN, type Found, type ReferenceRow, type Row } from './rows.js'
 import { listFor } from './runs.js'
@@ -27,6 +29,8 @@ const MAX_COPIES = 10
 export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, 'files'> {
   id: string
   files: number
+  /** The files that it holds. */
+  uploads: Upload[]
 }
 
 /** Cuts a text between characters. The result is a copy, which does not keep the whole text in memory. */
@@ -38,7 +42,8 @@ export const preview = (text: string) =>
 export function factOf(item: Item, convoId: string): Fact {
   const { seq, createdAt, sender, deviceId, late, byAdmin, erased } = item
   const { text, files, read, ...meaning } = meaningOf(item, 4 * PREVIEW_LENGTH)
-  const short = { text: text.length > PREVIEW_LENGTH ? preview(text) : text, read: read?.slice(-MAX_RECEIPT) }
+  const uploads = meaning.kind === 'message' ? uploadsIn(files, convoId) : []
+  const short = { uploads, text: text.length > PREVIEW_LENGTH ? preview(text) : text, read: read?.slice(-MAX_RECEIPT) }
   const id = idOf(item, convoId)
   return { ...meaning, ...short, id, seq, createdAt, sender, deviceId, late, byAdmin, erased, files: files.length }
 }
@@ -65,6 +70,7 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
     return
   }
   if (kind === 'message' || kind === 'unknown') {
+    await holdFiles(history, fact.uploads, place)
     if (isNew)
       await appendMessage(history, fact, { kind: 'message', id, sender, source, replyTo: fact.replyTo, expiresAt })
     else addCopy(history, known, source)

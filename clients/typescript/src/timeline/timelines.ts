@@ -1,12 +1,13 @@
 import type { Context } from '../account/context.js'
 import type { ConvoView } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
-import { CatbirdError, ignore } from '../base/errors.js'
+import { CatbirdError, fromData, ignore } from '../base/errors.js'
 import { compose, type Composed } from '../content/compose.js'
 import { meaningOf } from '../content/meaning.js'
 import { contentId, encodeReceipt, roomUri } from '../content/mimi.js'
 import type { NewDevice } from '../model/types.js'
 import type { OutboxRequests, Ticket } from '../state/outbox.js'
+import { currentName, hasUnsentFiles } from '../state/renames.js'
 import type { Item } from '../state/snapshot.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Follower } from './follower.js'
@@ -39,7 +40,16 @@ export class Timelines {
     const messageId = contentId(message.data, this.context.signer.did, roomUri(convoId))
     await this.outboxOf(convoId).add({ kind: 'send', id, ...message, ...(named && { messageId }) })
     // An earlier message with this id is sent instead.
-    return state.current.finished.find(change => change.id === id)?.messageId ?? messageId
+    return state.current.finished.find(change => change.id === id)?.messageId ?? currentName(state.current, messageId)
+  }
+
+  async earlierPost(convoId: string, id: string): Promise<string | undefined> {
+    const { state } = this.#history(convoId)
+    const queued = state.current.outbox.find(change => change.id === id)
+    if (queued?.kind === 'send') await this.outboxOf(convoId).add(queued)
+    const finished = state.current.finished.find(change => change.id === id)
+    if (finished?.error) throw fromData(finished.error)
+    return finished?.messageId
   }
 
   async act(convoId: string, changeId: string, action: Action): Promise<void> {
@@ -178,6 +188,11 @@ export class Timelines {
     const outbox = this.outboxOf(owner.id)
     const tickets: Ticket[] = []
     let erased: number[] | undefined
+    // A separate edit would be lost if the upload failed, because the message then gets another id.
+    if (action.kind === 'edit' && change && !change.error && hasUnsentFiles(change)) {
+      const revised = await outbox.revise(change, (await carryOver(owner, view, message, action.text)).data)
+      if (revised) return { message, tickets: [revised], erased }
+    }
     const mayHaveArrived = action.kind === 'delete' && change?.error?.code === 'OutcomeUnknown'
     if (change?.error && !mayHaveArrived) {
       if (action.kind === 'retry' && owner !== history) {

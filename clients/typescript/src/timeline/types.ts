@@ -6,6 +6,7 @@ export interface MessageEntry {
   kind: 'message'
   /** Identifies the entry in a list. It stays the same when a pending message is sent. */
   key: string
+  /** It changes when the files of a pending message have been uploaded. Calls still accept the earlier one. */
   id: string
   /** The conversation in which it was sent. That can be a predecessor of the timeline's conversation. */
   convoId: string
@@ -23,6 +24,8 @@ export interface MessageEntry {
   partlyMissedBy?: string[]
   text: string
   files: Attachment[]
+  /** For a pending message with files to upload, the bytes that have arrived. */
+  progress?: { done: number; total: number }
   /** It has no `sender` if the device lacks that message, and no `text` if that is deleted or has expired. */
   replyTo?: { id: string; sender?: string; text?: string }
   edited: boolean
@@ -122,6 +125,8 @@ export type Action = { target: string } & (
 export interface TimelineOperations {
   /** Returns the id of the message. With `named`, the app has chosen `changeId`, and may use it again. */
   post(convoId: string, changeId: string, message: Composed, named: boolean): Promise<string>
+  /** Waits for the message with this change id, and returns its id. Returns undefined if there is none. */
+  earlierPost(convoId: string, changeId: string): Promise<string | undefined>
   act(convoId: string, changeId: string, action: Action): Promise<void>
   timeline(convoId: string, query: Query): Promise<Slice>
   entry(convoId: string, id: string): Promise<MessageEntry | undefined>

@@ -2,7 +2,10 @@
 import { emojiKey } from '../content/compose.js'
 import { fold, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
 import { meaningOf, type Meaning } from '../content/meaning.js'
+import { isUnsent } from '../files/ref.js'
+import { sizeOf } from '../files/uploader.js'
 import type { LastMessage } from '../model/types.js'
+import { currentName, firstName } from '../state/renames.js'
 import type { Item, Outgoing } from '../state/snapshot.js'
 import type { History } from './history.js'
 import { factOf, locate, preview, referenceOf, type Fact } from './indexer.js'
@@ -28,6 +31,8 @@ interface Unsent {
 const END_OF_TIME = '9999-12-31T00:00:00.000Z'
 const NOTHING: Meaning = { kind: 'message', text: '', files: [] }
 const unsentCache = new WeakMap<Outgoing, Unsent>()
+
+const keyOf = ({ owner, row }: Message) => firstName(owner.snapshot, row.id)
 
 function unsentIn(history: History): Unsent[] {
   const { failed, outbox } = history.snapshot
@@ -71,8 +76,9 @@ export class View {
     }
     const push = async (place: Place, message: Message) => {
       const version = await this.#versionOf(message)
-      const entry = known[message.row.id] === version ? undefined : await this.entryOf(message)
-      slice.items.push({ key: message.row.id, version, place, entry })
+      const key = keyOf(message)
+      const entry = known[key] === version ? undefined : await this.entryOf(message)
+      slice.items.push({ key, version, place, entry })
     }
     for await (const { place, owner, row } of this.#walk(start, 1)) {
       if (slice.items.length >= count) return { ...slice, hasNewer: true }
@@ -84,7 +90,8 @@ export class View {
   }
 
   /** Returns a message that is stored, pending or failed. It may have expired. */
-  async find(id: string): Promise<Message | undefined> {
+  async find(known: string): Promise<Message | undefined> {
+    const id = this.#chain.reduce((name, owner) => currentName(owner.snapshot, name), known)
     const found = await locate(this.history, id)
     if (found?.row.kind !== 'message') return (await this.#unsentMessages()).find(message => message.row.id === id)
     const { owner, row } = found
@@ -95,10 +102,11 @@ export class View {
     const { owner, row, change } = message
     const { kind, text, files } = await this.contentOf(message)
     const sent = row.sender === owner.did && !change && !row.erased && (await owner.contents.read(row.source))
+    const progress = this.#progressOf(message)
     const error = change?.error && { code: change.error.code, message: change.error.message }
     return {
       kind: 'message',
-      key: row.id,
+      key: keyOf(message),
       id: row.id,
       convoId: owner.id,
       at: row.source.at,
@@ -111,6 +119,7 @@ export class View {
       ...(sent && sent.partlyMissedBy && { partlyMissedBy: [...sent.partlyMissedBy] }),
       text,
       files,
+      ...(progress && { progress }),
       ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),
       edited: !row.erased && (row.edits?.length ?? 0) > 0,
       deleted: row.erased !== undefined,
@@ -149,7 +158,8 @@ export class View {
   }
 
   /** Returns a text that changes whenever the entry does. */
-  async #versionOf({ owner, row, change }: Message): Promise<string> {
+  async #versionOf(message: Message): Promise<string> {
+    const { owner, row, change } = message
     const content = (of?: MessageRow) => of && (of.erased ?? of.edits?.at(-1) ?? 0)
     const quoted = row.replyTo === undefined ? undefined : await this.find(row.replyTo)
     const reactions = row.reactions?.map(({ id }) => id.slice(0, 16))
@@ -161,7 +171,17 @@ export class View {
       change?.key,
       change?.error,
       row.sender === owner.did && owner.state.current.delivery?.sentAgain,
+      row.id.slice(0, 16),
+      this.#progressOf(message),
     ])
+  }
+
+  #progressOf({ owner, change }: Message): MessageEntry['progress'] {
+    if (!change || change.error) return undefined
+    const uploads = this.#unsent.find(unsent => unsent.change === change)?.fact.uploads ?? []
+    const waiting = uploads.filter(({ id }) => isUnsent(id))
+    const progress = owner.uploads.get(change.key)
+    return progress ? { ...progress } : waiting.length > 0 ? { done: 0, total: sizeOf(waiting) } : undefined
   }
 
   #unsentMessages(): Promise<Message[]> {

@@ -2,6 +2,7 @@
 import type { Conversation } from '@catbird/client'
 import { exportHistory, importHistory, newRecoveryCode } from '@catbird/client/archive'
 import type { Device } from './device.js'
+import { keptBy } from './files.js'
 import type { Sent } from './ledger.js'
 import type { Random } from './random.js'
 import type { World } from './world.js'
@@ -13,6 +14,8 @@ export interface Archive {
   /** The messages that the old device had shown before the export, and those whose deletion it had applied. */
   kept: Sent[]
   deleted: Sent[]
+  /** The names of the files that it must have. */
+  files: string[]
   /** When the last import began, and whether it has resolved. */
   attempt?: { at: number; resolved: boolean }
 }
@@ -40,10 +43,12 @@ function exportArchive(world: World, from: Device, to: Device): Promise<unknown>
   const kept = messages.filter(sent => hasReceived(from, sent))
   const deleted = messages.filter(sent => hasDeletion(world, from, sent))
   const code = newRecoveryCode()
+  const withFiles = world.step % 3 > 0
+  const files = withFiles ? keptBy(world, from) : []
   return world.call(from, `exports its history for ${to.name}`, neverFails, async () => {
     if (!client) return
-    const bytes = new Uint8Array(await new Response(exportHistory(client, code)).arrayBuffer())
-    world.archives.push({ to, code, bytes, kept, deleted })
+    const bytes = new Uint8Array(await new Response(exportHistory(client, code, { files: withFiles })).arrayBuffer())
+    world.archives.push({ to, code, bytes, kept, deleted, files: world.files.freed.has(from) ? [] : files })
   })
 }
 
@@ -55,6 +60,7 @@ async function importArchive(world: World, archive: Archive): Promise<void> {
     if (!to.client) return
     await importHistory(to.client, bytes, code)
     attempt.resolved = true
+    for (const name of archive.files) world.files.keep(to, name, attempt.at)
   })
   if (!attempt.resolved) archive.attempt = undefined // The user tries again.
 }

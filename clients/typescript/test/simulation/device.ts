@@ -232,6 +232,7 @@ export class Device {
         const sent = this.world.ledger.sent.get(message.text)
         sent?.seqs.add(message.seq)
         if (sent) Object.assign(sent, { id: message.id, times: new Set(sent.times).add(message.createdAt) })
+        if (sent?.draft?.files) sent.files = message.typed?.files
         if (sent) (sent.readers ??= []).push({ device: this.name, account: this.account.name })
         if (sent?.device === this.name) sent.missedBy ??= this.#namesOf(message.missedBy ?? [])
         if (shown.push(message) >= chat.info.messageCount) break

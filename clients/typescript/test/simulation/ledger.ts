@@ -1,6 +1,7 @@
 // The ledger records what happened in a run, and checks the promise: a message whose send() resolved appears
 // exactly once, in order, on every device that was in the group, or a justified gap covers it.
 // Times are logical: they only order the records.
+import type { Attachment } from '@catbird/client'
 import type { Draft } from './posts.js'
 
 export type Gap = { reason: string; fromSeq: number; toSeq: number; position?: number }
@@ -18,6 +19,8 @@ export interface Sent extends Span, Holder {
   fresh?: boolean
   /** Set if it is sent with post(). */
   draft?: Draft
+  /** Its attachments, once a device has shown it. */
+  files?: Attachment[]
   /** It disappears, or somebody has tried to delete it. No device must show it. */
   withdrawn?: boolean
   /** Its id in the timeline, and every createdAt with which a device has shown it. */
@@ -139,7 +142,6 @@ export class Ledger {
       // A restore can undo an upgrade. Devices that have seen it send nothing until the creator has repeated it.
       NotProtected: !m.fresh && this.breakable.has(m.convo) && this.#causes('restore').length > 0,
       GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo),
-      UploadNotFound: m.draft?.files !== undefined && this.#causes('restore').length > 0,
       OutcomeUnknown: this.#causes('expiry').some(c => c.convo === m.convo) || this.#befell('rollback', m.device),
     }
     return acceptable[m.outcome] ? [] : [`${m.device} in ${m.convo}: the outcome of ${m.text} is ${m.outcome}`]

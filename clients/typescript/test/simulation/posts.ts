@@ -1,7 +1,8 @@
-// What users do with typed messages, files and direct conversations.
+// What users do with typed messages and direct conversations.
 import type { Conversation, Message } from '@catbird/client'
 import { inviteRefusals, pickChat, refusals, type Action } from './actions.js'
 import type { Device } from './device.js'
+import { fileActions } from './files.js'
 import type { Sent } from './ledger.js'
 import type { Random } from './random.js'
 import type { World } from './world.js'
@@ -69,24 +70,6 @@ const postDisappearing: Action = (world, random) => {
   return choice?.device.send(choice.chat.id, false, { expiresIn: random.between(1, 4) })
 }
 
-const postFile: Action = (world, random) => {
-  const choice = pickChat(world, random)
-  if (!choice) return undefined
-  const { device, chat } = choice
-  const name = `file ${String(world.step)}`
-  const draft: Draft = {}
-  // An upload is not queued, so temporary failures reach the app.
-  const upload = async () => {
-    const file = await chat.upload(Buffer.from(name), { name }).catch((error: unknown) => {
-      if (!(error as { temporary?: boolean }).temporary) throw error
-    })
-    draft.files = file ? [file] : undefined
-  }
-  return world
-    .call(device, `uploads ${name} to ${chat.id}`, refusals(world, device, chat), upload)
-    .then(() => (draft.files && !device.retired ? device.send(chat.id, false, draft) : undefined))
-}
-
 const react: Action = (world, random) => {
   const target = pickTarget(world, random)
   if (!target) return undefined
@@ -143,4 +126,16 @@ const direct: Action = (world, random) => {
 }
 
 /** An action that is listed several times is chosen more often. */
-export const postActions = [reply, postDisappearing, postFile, react, react, edit, edit, remove, remove, remove, direct]
+export const postActions = [
+  reply,
+  postDisappearing,
+  ...fileActions,
+  react,
+  react,
+  edit,
+  edit,
+  remove,
+  remove,
+  remove,
+  direct,
+]

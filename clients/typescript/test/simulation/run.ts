@@ -5,6 +5,7 @@ import { disagreements } from './agreement.js'
 import { archiveProblems, importedTexts, moveHistory } from './archives.js'
 import { doubts } from './doubts.js'
 import { faults, type End } from './faults.js'
+import { fileProblems } from './files.js'
 import type { Hostile } from './hostile.js'
 import { lackProblems } from './lacks.js'
 import type { View } from './ledger.js'
@@ -187,6 +188,7 @@ async function removeFrom(world: World, id: string, { accounts }: Hostile): Prom
 async function settle(world: World): Promise<View[]> {
   await exchangeMessages(world)
   await until(world, () => disagreements(world))
+  await until(world, () => fileProblems(world)) // The next check downloads the files.
   await until(world, () => timelineProblems(world))
   await until(world, () => archiveProblems(world))
   await until(world, () => lackProblems(world))

@@ -29,6 +29,8 @@ class Facts {
 }
 
 export class Traffic {
+  /** The number of requests for a file. */
+  downloads = 0
   readonly #facts = new Map<string, Facts>()
 
   of(convo: string): Facts {
@@ -42,6 +44,7 @@ export class Traffic {
     const { groupId = '', convoId = groupId, commit } = query as Record<string, string | undefined>
     const facts = this.of(convoId)
     const found = (status === 200 && output.startsWith('{') ? JSON.parse(output) : {}) as Output
+    if (method === 'getDownload') this.downloads++
     if (method === 'getBookmark') facts.bookmark ??= Buffer.from(found.roster ?? '', 'base64')
     if (['sendMessage', 'addMembers'].includes(method)) facts.hasEncrypted = true
     if (status !== 200) return

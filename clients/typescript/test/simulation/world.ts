@@ -4,6 +4,7 @@ import type { Archive } from './archives.js'
 import { inRealTime } from './clock.js'
 import { Consent } from './consent.js'
 import { codeOf, Device, INTERRUPTED } from './device.js'
+import { Files } from './files.js'
 import { Hostile } from './hostile.js'
 import type { Missed, Renaming } from './lacks.js'
 import { Ledger } from './ledger.js'
@@ -47,6 +48,7 @@ export class World {
   readonly archives: Archive[] = []
   readonly renamings: Renaming[] = []
   readonly missed: Missed[] = []
+  readonly files = new Files()
   readonly tally: Tally = { events: [], questions: [] }
   /** Violations that the ledger does not check. */
   readonly problems: string[] = []

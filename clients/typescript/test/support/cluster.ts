@@ -48,7 +48,7 @@ export class Cluster extends DevServer {
     await this.request('POST', `restore?${new URLSearchParams({ backup })}`)
   }
 
-  /** Ends the retention of a conversation's application messages up to and including `upToSeq`. */
+  /** Ends the retention of a conversation's application messages and their files, up to and including `upToSeq`. */
   async expire(convoId: string, upToSeq: number): Promise<void> {
     await this.request('POST', `expire?${new URLSearchParams({ convo: convoId, seq: String(upToSeq) })}`)
   }

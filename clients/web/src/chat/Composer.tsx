@@ -3,7 +3,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { useRefresh, useSession } from '../session.js'
 import { Icon } from '../ui/index.js'
 import { isPicture } from './downloads.js'
-import { draftOf, type Draft, type Upload } from './draft.js'
+import { draftOf, type Draft } from './draft.js'
 import { formatSize } from './format.js'
 import { isTouch, useObjectUrl } from './hooks.js'
 import { Menu, MenuItem } from './Menu.js'
@@ -31,7 +31,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const refresh = useRefresh()
   const input = useRef<HTMLTextAreaElement>(null)
   const chooser = useRef<HTMLInputElement>(null)
-  const { text, editing, replyTo, uploads, expiresIn } = draft
+  const { text, editing, replyTo, files: attached, expiresIn } = draft
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
   useQuoteUpdates(draft)
   useLayoutEffect(() => {
@@ -82,10 +82,10 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
       }}
     >
       <Context draft={draft} />
-      {uploads.length > 0 && !editing && (
+      {attached.length > 0 && !editing && (
         <ul class="uploads" aria-label="Attachments">
-          {uploads.map(upload => (
-            <UploadItem key={upload.id} draft={draft} upload={upload} />
+          {attached.map(file => (
+            <AttachedFile key={file} draft={draft} file={file} />
           ))}
         </ul>
       )}
@@ -191,8 +191,7 @@ function Context({ draft }: { draft: Draft }) {
   )
 }
 
-function UploadItem({ draft, upload }: { draft: Draft; upload: Upload }) {
-  const { file, result, error, progress } = upload
+function AttachedFile({ draft, file }: { draft: Draft; file: File }) {
   const url = useObjectUrl(isPicture(file) ? file : undefined)
   const name = plain(file.name)
   return (
@@ -200,27 +199,14 @@ function UploadItem({ draft, upload }: { draft: Draft; upload: Upload }) {
       <span class="upload-preview">{url ? <img src={url} alt="" /> : <Icon name="file" />}</span>
       <span class="upload-text">
         <bdi class="ellipsis">{name}</bdi>
-        {error ? (
-          <small class="danger" role="alert">
-            {error}.{' '}
-            {upload.retryable && (
-              <button type="button" class="text-button" onClick={() => void draft.upload(upload)}>
-                Retry
-              </button>
-            )}
-          </small>
-        ) : result ? (
-          <small>{formatSize(file.size)}</small>
-        ) : (
-          <progress aria-label={`Uploading ${name}`} value={progress} />
-        )}
+        <small>{formatSize(file.size)}</small>
       </span>
       <button
         type="button"
         class="icon-button"
         aria-label={`Remove ${name}`}
         onClick={() => {
-          draft.detach(upload)
+          draft.detach(file)
         }}
       >
         <Icon name="close" />

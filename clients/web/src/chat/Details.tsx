@@ -1,6 +1,7 @@
 import type { Conversation, Permission, Policy } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { useInfo, useSession } from '../session.js'
+import { FileSpace } from '../settings/FileSpace.js'
 import { titleOf } from '../titles.js'
 import { Avatar, confirm, Dialog, Icon, toast } from '../ui/index.js'
 import { useAction } from './hooks.js'
@@ -62,6 +63,11 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
           are. That ends when all members use a current app.
         </small>
       )}
+      <div class="details-section">
+        <div class="details-row details-files">
+          <FileSpace of={chat} />
+        </div>
+      </div>
       <div class="details-section details-actions">
         <button
           aria-disabled={busy}

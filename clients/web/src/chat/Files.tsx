@@ -1,7 +1,7 @@
 import type { Attachment, Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { Dialog, Icon } from '../ui/index.js'
-import { explainDownload, fetchPicture, isPicture, save } from './downloads.js'
+import { explainDownload, fetchPicture, isPicture, keyOf, save } from './downloads.js'
 import { formatSize } from './format.js'
 import { useObjectUrl } from './hooks.js'
 import { plain } from './text.js'
@@ -20,12 +20,12 @@ export function Files({ chat, files }: { chat: Conversation; files: Attachment[]
       {pictures.length > 0 && (
         <div class="pictures">
           {pictures.map(file => (
-            <Picture key={file.url} chat={chat} file={file} />
+            <Picture key={keyOf(file)} chat={chat} file={file} />
           ))}
         </div>
       )}
       {others.map(file => (
-        <Download key={file.url} chat={chat} file={file} />
+        <Download key={keyOf(file)} chat={chat} file={file} />
       ))}
     </>
   )

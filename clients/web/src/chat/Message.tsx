@@ -4,7 +4,7 @@ import { isServerFull } from '../errors.js'
 import { useSession } from '../session.js'
 import { Avatar, Icon, toast } from '../ui/index.js'
 import { Files } from './Files.js'
-import { formatList, formatMoment, formatTime } from './format.js'
+import { formatList, formatMoment, formatSize, formatTime } from './format.js'
 import { isTouch } from './hooks.js'
 import { Name } from './Name.js'
 import { excerpt, isEmojiOnly, plain, toSpans } from './text.js'
@@ -19,6 +19,9 @@ const FAILURES: Record<string, string | undefined> = {
   MessageTooLarge: 'Not sent, because it is too large.',
   OutcomeUnknown: 'This message may not have been sent.',
   QuotaExceeded: 'Not sent, because your storage is full.',
+  UploadTooLarge: 'Not sent, because a file is too large.',
+  UploadsDisabled: 'Not sent, because this server accepts no files.',
+  UploadFailed: 'Not sent, because a file could not be uploaded.',
 }
 
 const explainFailure = (error: MessageEntry['error']): string =>
@@ -109,6 +112,7 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
         )}
       </div>
       {entry.reactions.length > 0 && <Reactions chat={chat} entry={entry} writable={writable} />}
+      {entry.progress && <Sending chat={chat} id={entry.id} {...entry.progress} />}
       {entry.missedBy && (
         <div class="failure">
           Not delivered to {formatList(entry.missedBy.map(nameOf))}, who had no device in this conversation.
@@ -125,6 +129,20 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
         </div>
       )}
     </article>
+  )
+}
+
+function Sending({ chat, id, done, total }: { chat: Conversation; id: string; done: number; total: number }) {
+  return (
+    <div class="sending">
+      <small>
+        {formatSize(done)} of {formatSize(total)}
+      </small>
+      <progress aria-label="Upload" value={done} max={total || 1} />
+      <button class="text-button" onClick={() => void chat.delete(id).catch(toast)}>
+        Cancel
+      </button>
+    </div>
   )
 }
 

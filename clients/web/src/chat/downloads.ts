@@ -1,4 +1,4 @@
-// Fetches attachments, and keeps recent pictures so that scrolling does not fetch them again.
+// Fetches attachments, and keeps recent pictures so that scrolling does not read them again.
 import type { Attachment, Conversation } from '@catbird/client'
 import { codeOf } from '../errors.js'
 
@@ -15,8 +15,11 @@ const pictures = new Map<string, Blob>()
 export const isPicture = ({ type, size }: { type: string; size: number }): boolean =>
   PICTURE_TYPES.includes(type) && size <= MAX_PICTURE_BYTES
 
+/** Identifies the content. The URL of a pending file changes when it is uploaded. */
+export const keyOf = ({ type, sha256, key }: Attachment): string => [type, sha256.join(), key.join()].join(' ')
+
 export async function fetchPicture(chat: Conversation, file: Attachment, signal: AbortSignal): Promise<Blob> {
-  const key = [file.url, file.type, file.sha256.join(), file.key.join()].join(' ')
+  const key = keyOf(file)
   const blob = pictures.get(key) ?? (await chat.download(file, { signal }))
   pictures.delete(key)
   pictures.set(key, blob)

@@ -1,28 +1,14 @@
-// What the user is about to send. It outlives the composer, so uploads continue while another conversation is open.
-import { CatbirdError, type Attachment, type Catbird, type Conversation, type MessageEntry } from '@catbird/client'
-import { codeOf, isServerFull } from '../errors.js'
+// What the user is about to send. It outlives the composer, so it stays while another conversation is open.
+import { CatbirdError, type Catbird, type Conversation, type MessageEntry } from '@catbird/client'
 import { toast } from '../ui/index.js'
 
 const MAX_FILES = 32
 const MAX_TEXT_LENGTH = 65_536
 /** After these errors, the timeline has no failed entry from which the user could retry. */
-const NOT_QUEUED: string[] = ['QueueFull', 'InvalidRequest', 'StoreLocked']
-
-export interface Upload {
-  id: number
-  file: File
-  /** From 0 to 1. */
-  progress: number
-  result?: Attachment
-  error?: string
-  /** Whether another attempt could succeed. */
-  retryable?: boolean
-  controller: AbortController
-}
+const NOT_QUEUED: string[] = ['QueueFull', 'InvalidRequest', 'StoreLocked', 'StoreFull']
 
 const drafts = new WeakMap<Conversation, Draft>()
 const prefixOf = (did: string) => `catbird.draft/${did}/`
-let uploadCount = 0
 
 function load(key: string): { text: string; expiresIn: number } {
   try {
@@ -42,7 +28,7 @@ export class Draft {
   replyTo?: MessageEntry
   /** While a message is edited, the text of the new message waits. */
   editing?: { entry: MessageEntry; text: string }
-  uploads: Upload[] = []
+  files: File[] = []
   /** The seconds after which the user's messages disappear, or 0. */
   expiresIn: number
   #text: string
@@ -74,7 +60,7 @@ export class Draft {
   }
 
   get isEmpty(): boolean {
-    return this.text.trim() === '' && (this.editing?.entry.files ?? this.uploads).length === 0
+    return this.text.trim() === '' && (this.editing?.entry.files ?? this.files).length === 0
   }
 
   subscribe(listener: () => void): () => void {
@@ -121,37 +107,14 @@ export class Draft {
   }
 
   attach(files: File[]): void {
-    const room = MAX_FILES - this.uploads.length
+    const room = MAX_FILES - this.files.length
     if (files.length > room) toast(`A message can have at most ${String(MAX_FILES)} files.`)
-    for (const file of files.slice(0, room)) {
-      const upload = { id: uploadCount++, file, progress: 0, controller: new AbortController() }
-      this.uploads.push(upload)
-      void this.upload(upload)
-    }
-  }
-
-  /** Starts an upload, or repeats a failed one. */
-  async upload(upload: Upload): Promise<void> {
-    const onProgress = (done: number, total: number) => {
-      upload.progress = done / (total || 1)
-      this.#changed()
-    }
-    upload.error = undefined
-    onProgress(0, 1)
-    try {
-      upload.result = await this.chat.upload(upload.file, { signal: upload.controller.signal, onProgress })
-    } catch (error) {
-      upload.error = explainUpload(error)
-      upload.retryable = !['UploadTooLarge', 'UploadsDisabled'].includes(codeOf(error) ?? '')
-    }
+    this.files = [...this.files, ...files.slice(0, room)]
     this.#changed()
   }
 
-  detach(upload: Upload): void {
-    upload.controller.abort()
-    // If this fails, the server deletes the unused upload after a day.
-    if (upload.result) this.chat.discardUpload(upload.result).catch(() => undefined)
-    this.uploads = this.uploads.filter(other => other !== upload)
+  detach(file: File): void {
+    this.files = this.files.filter(other => other !== file)
     this.#changed()
   }
 
@@ -167,10 +130,7 @@ export class Draft {
   #problem(): string | undefined {
     if (this.text.length > MAX_TEXT_LENGTH)
       return `A message can have at most ${MAX_TEXT_LENGTH.toLocaleString()} characters. Send this text as a file.`
-    if (this.editing) return undefined
-    const failed = this.uploads.find(upload => upload.error)
-    if (failed) return `A file could not be uploaded. ${failed.retryable ? 'Retry or remove' : 'Remove'} it.`
-    return this.uploads.some(upload => !upload.result) ? 'Wait until the files are uploaded.' : undefined
+    return undefined
   }
 
   async #submitEdit(editing: NonNullable<Draft['editing']>): Promise<void> {
@@ -185,18 +145,17 @@ export class Draft {
   }
 
   async #post(): Promise<void> {
-    const { text, replyTo, uploads } = this
+    const { text, replyTo, files } = this
     this.replyTo = undefined
-    this.uploads = []
+    this.files = []
     this.write('')
     try {
-      const files = uploads.flatMap(upload => upload.result ?? [])
       await this.chat.post({ text: tidy(text), replyTo: replyTo?.id, files, expiresIn: this.expiresIn || undefined })
     } catch (error) {
       if (error instanceof CatbirdError && !NOT_QUEUED.includes(error.code)) return
       toast(error)
       this.replyTo ??= replyTo
-      this.uploads.unshift(...uploads)
+      this.files = [...files, ...this.files]
       this.#text = [text, this.#text].filter(Boolean).join('\n')
       this.#save()
     }
@@ -222,19 +181,6 @@ export class Draft {
 function tidy(text: string): string {
   const trimmed = text.trim()
   return trimmed.includes('\n') ? text.trimEnd().replace(/^\s*\n/, '') : trimmed
-}
-
-function explainUpload(error: unknown): string {
-  switch (codeOf(error)) {
-    case 'UploadTooLarge':
-      return 'Too large'
-    case 'QuotaExceeded':
-      return isServerFull(error) ? 'The server is full' : 'Your storage is full'
-    case 'UploadsDisabled':
-      return 'This server accepts no files'
-    default:
-      return 'Upload failed'
-  }
 }
 
 function findDraft(chat: Conversation, did: string): Draft {

@@ -23,5 +23,6 @@ export function formatDay(at: string): string {
 
 export function formatSize(bytes: number): string {
   if (bytes < 1000) return count(bytes, 'byte')
-  return bytes < 999_500 ? `${(bytes / 1e3).toFixed()} kB` : `${(bytes / 1e6).toFixed(1)} MB`
+  if (bytes < 999_500) return `${(bytes / 1e3).toFixed()} kB`
+  return bytes < 999_950_000 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`
 }

@@ -5,6 +5,7 @@ import { useAction } from '../hooks.js'
 import { setPreference } from '../preferences.js'
 import { saveFile } from '../save.js'
 import { useSession } from '../session.js'
+import { IncludeFiles } from '../settings/FileSpace.js'
 import { useShell } from '../shell.js'
 import { Form, VerbatimField } from '../ui/Form.js'
 import { Dialog, toast } from '../ui/index.js'
@@ -15,9 +16,10 @@ export function CreateBackup() {
   const { account, hide } = useShell()
   const action = useAction()
   const [code] = useState(newRecoveryCode)
+  const [files, setFiles] = useState(true)
   const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
   async function save(signal: AbortSignal) {
-    const archive = exportHistory(me, code, { signal, onProgress })
+    const archive = exportHistory(me, code, { files, signal, onProgress })
     const headers = { 'content-type': 'application/octet-stream' }
     saveFile(await new Response(archive, { headers }).blob(), 'history', 'catbird')
     setPreference(account, 'backupSuggested', 'done')
@@ -32,6 +34,7 @@ export function CreateBackup() {
         <label class="check">
           <input type="checkbox" required autofocus />I have saved the code in a safe place
         </label>
+        <IncludeFiles checked={files} onChange={setFiles} />
         {action.busy && <Progress progress={progress} />}
       </Form>
     </Dialog>

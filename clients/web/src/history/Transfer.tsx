@@ -5,12 +5,14 @@ import {
   type HistoryProgress,
   type HistoryRequest,
 } from '@catbird/client/archive'
+import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { devicesChanged, loadDevices } from '../devices.js'
 import { countOf, deviceName } from '../format.js'
 import { useAction, useLoaded } from '../hooks.js'
 import { setPreference } from '../preferences.js'
 import { useSession } from '../session.js'
+import { IncludeFiles } from '../settings/FileSpace.js'
 import { useShell } from '../shell.js'
 import { Problem } from '../ui/Form.js'
 import { Dialog, toast } from '../ui/index.js'
@@ -25,10 +27,12 @@ interface Props {
   /** Returns the text that reports success. */
   transfer: (options: HistoryOptions) => Promise<string>
   end: () => Promise<void>
+  /** What the user can choose beside the code. */
+  choices?: VNode
 }
 
 /** One side of a transfer: the comparison of the code, and then the progress. Closing it pauses the transfer. */
-function Transfer({ title, instruction, code, transfer, end }: Props) {
+function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
   const { hide } = useShell()
   const action = useAction()
   const [confirmed, setConfirmed] = useState(false)
@@ -66,6 +70,7 @@ function Transfer({ title, instruction, code, transfer, end }: Props) {
               is yours, and in front of you.
             </p>
             <p class="secret">{comparison.code.replace(/\D/g, '').replace(/(\d{3})(?=\d)/g, '$1 ')}</p>
+            {choices}
           </>
         )}
         {action.busy && <Progress progress={progress} />}
@@ -132,16 +137,18 @@ export function ReceiveHistory() {
 /** The side of the device that has the messages. */
 export function SendHistory({ request }: { request: HistoryRequest }) {
   const { deviceId, status } = request
+  const [files, setFiles] = useState(true)
   return (
     <Transfer
       title="Send your history"
       instruction={`Keep the request open on ${deviceName(deviceId)}.`}
       code={async signal => (status === 'approved' ? undefined : { code: await request.code({ signal }), deviceId })}
       transfer={async options => {
-        await request.approve(options)
+        await request.approve({ ...options, files })
         return 'Your history was sent.'
       }}
       end={() => request.reject()}
+      choices={<IncludeFiles checked={files} onChange={setFiles} />}
     />
   )
 }

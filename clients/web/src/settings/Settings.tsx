@@ -13,6 +13,7 @@ import { Avatar, Icon } from '../ui/index.js'
 import { Blocked } from './Blocked.js'
 import { DeleteAccount } from './DeleteAccount.js'
 import { DeviceList } from './DeviceList.js'
+import { FileSpace } from './FileSpace.js'
 
 /** The page for devices, history, privacy and the account. */
 export function Settings({ onBack }: { onBack: () => void }) {
@@ -67,6 +68,12 @@ export function Settings({ onBack }: { onBack: () => void }) {
             onClick={opens(<RestoreBackup />)}
             text="Adds its messages to those on this device."
           />
+        </ul>
+        <h3>Storage</h3>
+        <ul class="card">
+          <li>
+            <FileSpace of={me} />
+          </li>
         </ul>
         <h3>Privacy</h3>
         <ul class="card">

@@ -1,0 +1,211 @@
+import type { Context } from '../account/context.js'
+import { backoff, Task } from '../base/async.js'
+import { equal } from '../base/bytes.js'
+import { hasCode, toError } from '../base/errors.js'
+import { damaged } from '../files/exchange.js'
+import type { Source } from '../files/pieces.js'
+import { nameOf, PIECE_BYTES, type FileRef, type Upload } from '../files/ref.js'
+import { digest, getBytes, type Link } from '../files/transfer.js'
+import type { ConversationInfo, FileUsage } from '../model/types.js'
+import { shownInfo } from '../state/standing.js'
+import { holdEarlierFiles } from '../timeline/files.js'
+import type { Follower } from '../timeline/follower.js'
+import type { History } from '../timeline/history.js'
+
+const MAX_PAUSE_MS = 600_000
+/** How long a file that the app is downloading is left to the app. */
+const CLAIM_MS = 60_000
+const MAX_CLAIMS = 1000
+
+const keyOf = (file: FileRef) => `${file.convoId}/${nameOf(file)}`
+
+/** The device's side of kept files. In the background, it fetches the small ones, one at a time. */
+export class Keeper {
+  readonly #task = new Task(
+    () => this.#run(),
+    error => {
+      this.context.report(error)
+    },
+  )
+  /** The conversations to look at now, and those that have something left for later. */
+  readonly #due = new Set<string>()
+  readonly #later = new Set<string>()
+  readonly #invitations = new Set<string>()
+  readonly #claims = new Map<string, number>()
+  #fetching?: { key: string; done: Promise<unknown> }
+  #retryAt = Infinity
+  #failures = 0
+  #isFull = false
+
+  constructor(
+    private readonly context: Context,
+    private readonly follower: Follower,
+  ) {}
+
+  start(): void {
+    this.context.files.onDue = convoId => {
+      this.#wake(convoId)
+    }
+    for (const convoId of this.follower.histories.keys()) this.#wake(convoId)
+  }
+
+  stop(): void {
+    this.#task.stop()
+  }
+
+  /** Tries again what has been left for later. */
+  retry(): void {
+    this.#retryAt = 0
+    this.#task.wake()
+  }
+
+  noteInfo({ id, accepted }: ConversationInfo): void {
+    if (accepted && this.#invitations.delete(id)) this.#wake(id)
+  }
+
+  /** Stores bytes that the caller has verified. */
+  async keep(file: FileRef, bytes: Blob, reserveMs: number): Promise<void> {
+    const history = this.follower.histories.get(file.convoId)
+    if (!history) return
+    await this.#indexed(history)
+    const source: Source = async index =>
+      new Uint8Array(await bytes.slice(index * PIECE_BYTES, (index + 1) * PIECE_BYTES).arrayBuffer())
+    await this.#write(file, source, reserveMs)
+  }
+
+  /** With `claim`, the caller downloads the file if it is missing. So it is not fetched twice. */
+  async readPiece(file: FileRef, index: number, claim: boolean): Promise<Uint8Array | undefined> {
+    if (!this.follower.histories.has(file.convoId)) return undefined
+    const key = keyOf(file)
+    if (claim) {
+      this.#claims.delete(key)
+      this.#claims.set(key, performance.now() + CLAIM_MS)
+      const [oldest = key] = this.#claims.keys()
+      if (this.#claims.size > MAX_CLAIMS) this.#claims.delete(oldest)
+      if (this.#fetching?.key === key) await this.#fetching.done
+    }
+    return this.context.files.readPiece(file, index)
+  }
+
+  /** Removes files that were reserved for a message, unless one has them by now. */
+  async unreserve(files: FileRef[]): Promise<void> {
+    for (const file of files) {
+      const history = this.follower.histories.get(file.convoId)
+      if (history) await this.follower.read(history, () => this.context.files.unreserve(file), 1)
+    }
+  }
+
+  async usage(convoId?: string): Promise<FileUsage> {
+    const histories = this.#select(convoId)
+    for (const history of histories) if (await this.context.files.hasAny(history.id)) await this.#indexed(history)
+    return this.context.files.usage(histories.map(({ id }) => id))
+  }
+
+  async free(convoId?: string): Promise<void> {
+    for (const history of this.#select(convoId)) {
+      // Otherwise files of earlier messages would be fetched right afterwards.
+      await this.#holdEarlier(history)
+      await this.context.files.free(history.id)
+    }
+    this.#isFull = false
+    this.retry()
+  }
+
+  /** Returns a conversation with its predecessors, or all. */
+  #select(convoId?: string): History[] {
+    const { histories } = this.follower
+    return convoId === undefined ? [...histories.values()] : (histories.get(convoId)?.chain() ?? [])
+  }
+
+  #indexed(history: History): Promise<void> {
+    return this.follower.read(history, () => undefined, 1)
+  }
+
+  async #holdEarlier(history: History): Promise<void> {
+    const isGone = () => this.follower.histories.get(history.id) !== history
+    while (!isGone() && !(await this.follower.read(history, () => isGone() || holdEarlierFiles(history), 1)));
+  }
+
+  #wake(convoId: string): void {
+    this.#due.add(convoId)
+    this.#task.wake()
+  }
+
+  async #run(): Promise<void> {
+    if (performance.now() >= this.#retryAt) {
+      for (const convoId of this.#later) this.#due.add(convoId)
+      this.#later.clear()
+      this.#retryAt = Infinity
+    }
+    for (const convoId of this.#due) {
+      this.#due.delete(convoId)
+      const history = this.follower.histories.get(convoId)
+      if (history) await this.#visit(history)
+    }
+    if (this.#later.size > 0) this.#retryWithin(MAX_PAUSE_MS)
+  }
+
+  async #visit(history: History): Promise<void> {
+    const { id, state } = history
+    const { files, signer } = this.context
+    this.#later.add(id)
+    await this.#holdEarlier(history)
+    for await (const file of files.review(id)) {
+      // The server would learn that the invitation was seen, and a stranger could fill the store.
+      if (!shownInfo(state.current, signer.did).accepted) this.#invitations.add(id)
+      else if (this.context.online && (await files.isWanted(file))) await this.#fetchUnlessClaimed(file)
+    }
+    if (await files.isSettled(id)) this.#later.delete(id)
+  }
+
+  async #fetchUnlessClaimed(file: Upload): Promise<void> {
+    const key = keyOf(file)
+    const claimed = (this.#claims.get(key) ?? 0) - performance.now()
+    if (claimed > 0) this.#retryWithin(claimed)
+    if (claimed > 0 || this.#isFull) return
+    const done = this.#fetch(file)
+    this.#fetching = { key, done: done.catch(() => undefined) }
+    await done.finally(() => (this.#fetching = undefined))
+  }
+
+  async #fetch(file: Upload): Promise<void> {
+    try {
+      const bytes = await getBytes(this.#backgroundLink(), file)
+      if (!equal(await digest(bytes), file.sha256)) throw damaged('does not have the hash that its message states')
+      await this.#write(file, index => bytes.subarray(index * PIECE_BYTES, (index + 1) * PIECE_BYTES), 0)
+      this.#failures = 0
+    } catch (error) {
+      this.context.lifetime.throwIfEnded()
+      // The app learns why a file is missing when it asks for it.
+      if (toError(error).temporary) this.#retryWithin(backoff(this.#failures++ + 4, MAX_PAUSE_MS))
+      else if (!hasCode(error, 'StoreFull')) await this.context.files.giveUp(file)
+    }
+  }
+
+  #backgroundLink(): Link {
+    const api = this.context.api.background()
+    return { ...this.context.uploader.link, call: api.call.bind(api) }
+  }
+
+  /** A full store is reported once. Nothing is fetched until space is freed, or a pause has passed. */
+  async #write(file: FileRef, source: Source, reserveMs: number): Promise<void> {
+    try {
+      await this.context.files.write(file, source, reserveMs)
+    } catch (error) {
+      if (hasCode(error, 'StoreFull') && !this.#isFull) {
+        this.#isFull = true
+        if (reserveMs === 0) this.context.report(error, file.convoId)
+        void this.context.lifetime.sleep(MAX_PAUSE_MS).then(() => {
+          this.#isFull = false
+          this.retry()
+        })
+      }
+      throw error
+    }
+  }
+
+  #retryWithin(ms: number): void {
+    this.#retryAt = Math.min(this.#retryAt, performance.now() + ms)
+    this.#task.wakeWithin(this.#retryAt - performance.now() + 1)
+  }
+}

@@ -1,0 +1,73 @@
+import type { Records } from '../store/store.js'
+
+/** What the device knows about a file. */
+export interface Entry {
+  name: string
+  size: number
+  /** The stored messages that have the file. */
+  holders: string[]
+  /** `partial` is stored before the first piece, so that no crash leaves pieces that nothing names. */
+  state?: 'partial' | 'kept'
+  /** Set while the device has yet to fetch the file by itself. */
+  wanted?: { id: string; sha256: Uint8Array }
+  /** Until this time, the file stays although no message has it. */
+  reservedUntil?: number
+}
+
+/** The pages that exist, and whether each is unsettled. */
+type Head = Record<string, boolean>
+
+export const pageOf = (name: string) => name.slice(0, 2)
+
+/** A settled entry changes only when a message or the user changes it, so nothing has to look at it after a start. */
+const isSettled = (entry: Entry) => entry.state !== 'partial' && !entry.wanted && entry.holders.length > 0
+
+/**
+ * Lists the files of each conversation, because a store cannot list its keys. The entries are spread over 256 pages by
+ * their hash. The head names a page before it is written, and until it is deleted. Writes must not overlap.
+ */
+export class Catalog {
+  readonly #heads = new Map<string, Promise<Head>>()
+
+  constructor(private readonly records: Records) {}
+
+  async pages(convoId: string, which: 'all' | 'unsettled'): Promise<string[]> {
+    const head = await this.#head(convoId)
+    return Object.keys(head).filter(page => which === 'all' || head[page])
+  }
+
+  async read(convoId: string, page: string): Promise<Entry[]> {
+    if (!(page in (await this.#head(convoId)))) return []
+    return (await this.records.get<Entry[]>(`files/${convoId}/${page}`)) ?? []
+  }
+
+  /** Without `changed`, it only corrects the head. */
+  async write(convoId: string, page: string, entries: Entry[], changed: boolean): Promise<void> {
+    const key = `files/${convoId}/${page}`
+    const unsettled = entries.length > 0 ? !entries.every(isSettled) : undefined
+    const comesFirst = unsettled === true || !(page in (await this.#head(convoId)))
+    if (comesFirst) await this.#mark(convoId, page, unsettled)
+    if (changed) await (entries.length > 0 ? this.records.set(key, entries) : this.records.delete(key))
+    await this.#mark(convoId, page, unsettled)
+  }
+
+  /** Frees the memory of a conversation that is gone. */
+  forget(convoId: string): void {
+    this.#heads.delete(convoId)
+  }
+
+  async #mark(convoId: string, page: string, unsettled: boolean | undefined): Promise<void> {
+    const { [page]: before, ...others } = await this.#head(convoId)
+    if (before === unsettled) return
+    const head = unsettled === undefined ? others : { ...others, [page]: unsettled }
+    const key = `files/${convoId}`
+    await (Object.keys(head).length > 0 ? this.records.set(key, head) : this.records.delete(key))
+    this.#heads.set(convoId, Promise.resolve(head))
+  }
+
+  #head(convoId: string): Promise<Head> {
+    const head = this.#heads.get(convoId) ?? this.records.get<Head>(`files/${convoId}`).then(stored => stored ?? {})
+    this.#heads.set(convoId, head)
+    return head
+  }
+}

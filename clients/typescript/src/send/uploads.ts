@@ -1,0 +1,121 @@
+import type { WorkerContext } from '../account/context.js'
+import type { Task } from '../base/async.js'
+import { hasCode } from '../base/errors.js'
+import { fileUrl } from '../content/attachment.js'
+import { meaningOf } from '../content/meaning.js'
+import { isUnsent, uploadsIn } from '../files/ref.js'
+import type { Outbox } from '../state/outbox.js'
+import { hasUnsentFiles, type Rename } from '../state/renames.js'
+import type { Outgoing, Queued } from '../state/snapshot.js'
+
+/** How often one message has its files checked after the server has missed one. */
+const MAX_DOUBTS = 3
+
+/** The uploads for one change. */
+interface Job {
+  key: string
+  doubts: number
+  /** Whether the server has missed a file since the last attempt began. */
+  doubted: boolean
+  attempt?: Attempt
+}
+
+interface Attempt {
+  controller: AbortController
+  urls: Rename[]
+  /** The uploads that this attempt has made for files that had none. */
+  created: string[]
+  outcome?: { error?: unknown }
+}
+
+/**
+ * Uploads the files of the next message in the background, so that the task goes on reading the log. It starts only
+ * when the message is next, because the server deletes an upload that no message has after a day.
+ */
+export class Uploads {
+  readonly #jobs = new Map<string, Job>()
+
+  constructor(
+    private readonly context: Pick<WorkerContext, 'uploader'>,
+    private readonly convoId: string,
+    private readonly outbox: Outbox,
+    private readonly task: Task,
+  ) {}
+
+  /** Reports whether the message can be encrypted. Otherwise the task is woken in time. Throws if an upload has failed. */
+  async areReady(change: Outgoing): Promise<boolean> {
+    if (!hasUnsentFiles(change) && !this.#jobs.has(change.key)) return true
+    const job = this.#jobOf(change)
+    const { attempt } = job
+    if (!attempt) {
+      if (!job.doubted && !hasUnsentFiles(change)) return true
+      job.attempt = this.#start(change, job.doubted)
+    } else if (attempt.outcome) {
+      if ('error' in attempt.outcome) {
+        this.#end(job)
+        throw attempt.outcome.error
+      }
+      await this.outbox.rename(attempt.urls)
+      job.attempt = undefined
+      job.doubted = false
+      this.task.wake()
+    }
+    return false
+  }
+
+  /** Reports whether a refusal may be about an upload that has expired. The next attempt then repeats that upload. */
+  mayHaveExpired(error: unknown, change?: Queued): boolean {
+    if (!hasCode(error, 'UploadNotFound') || change?.kind !== 'send' || !change.typed?.attachments) return false
+    const job = this.#jobOf(change)
+    job.doubted = true
+    return job.doubts++ < MAX_DOUBTS
+  }
+
+  /** Ends the uploads of messages that have left the outbox. */
+  review(): void {
+    for (const job of this.#jobs.values()) {
+      if (this.outbox.find(job.key)) continue
+      this.#end(job)
+      this.#jobs.delete(job.key)
+    }
+  }
+
+  #jobOf({ key }: Outgoing): Job {
+    const job = this.#jobs.get(key) ?? { key, doubts: 0, doubted: false }
+    this.#jobs.set(key, job)
+    return job
+  }
+
+  #start({ key, data }: Outgoing, check: boolean): Attempt {
+    const attempt: Attempt = { controller: new AbortController(), urls: [], created: [] }
+    const all = uploadsIn(meaningOf({ data, typed: true, createdAt: '' }).files, this.convoId)
+    const files = [...new Map(all.map(file => [file.id, file])).values()]
+    const run = async () => {
+      for await (const [file, id] of this.context.uploader.upload(key, files, check, attempt.controller.signal)) {
+        attempt.urls.push([fileUrl(this.convoId, file.id), fileUrl(this.convoId, id)])
+        if (isUnsent(file.id)) attempt.created.push(id)
+      }
+    }
+    const end = (outcome: Attempt['outcome']) => {
+      attempt.outcome = outcome
+      this.task.wake()
+    }
+    run().then(
+      () => {
+        end({})
+      },
+      (error: unknown) => {
+        end({ error })
+      },
+    )
+    return attempt
+  }
+
+  #end(job: Job): void {
+    const { uploader } = this.context
+    job.attempt?.controller.abort()
+    for (const id of job.attempt?.created ?? []) uploader.discard(this.convoId, id)
+    job.attempt = undefined
+    uploader.progress.delete(job.key)
+  }
+}
