@@ -68,9 +68,10 @@ func (s Status) cure() string {
 
 // Problems describes what stops users, and what the operator can do about it.
 func (s Status) Problems() (problems []string) {
-	if s.State == Foreign {
+	switch s.State {
+	case Foreign:
 		problems = append(problems, "the store for files does not belong to this database: "+s.Reason+". Uploads are refused, and deletions wait. "+s.cure())
-	} else if s.State == Contested {
+	case Contested:
 		problems = append(problems, "deletions of files wait: "+hasRival+". "+rivalCure)
 	}
 	if s.Failure != "" {
