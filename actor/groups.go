@@ -116,7 +116,7 @@ func (b *batch) supply(snap *snapshot, need error) (err error) {
 			return err
 		}
 		fresh := *snap
-		fresh.state, b.consentFresh = snap.state.WithConsent(consent), true
+		fresh.state, b.consentFresh, b.idle = snap.state.WithConsent(consent), true, consent.Idle
 		b.a.snap.Store(&fresh)
 		return nil
 	}

@@ -14,6 +14,8 @@ type Env struct {
 	// ConsentCached reports that invitees of the state may have accepted since it was read. Decide
 	// then returns [ErrNeedsConsent] instead of a result that depends on it.
 	ConsentCached bool
+	// Idle is [Consent.Idle]. It counts only without ConsentCached.
+	Idle []string
 	// RemovedDevices is [Request.RemovedDevices]. Decide sets it.
 	RemovedDevices []string
 	// Stored, if not nil, is called with the batch after a direct write has been stored. Decide
@@ -105,13 +107,13 @@ func (c Leave) decide(env Env, convo string, s State, r *Request) (Change, State
 	}
 	ch, next := startEpoch(env, s, r, c.Commit, c.GroupInfo)
 	next.Members = s.Members.Without(target)
-	if err := next.checkCreatorKnown(env); err != nil {
+	next, err := next.withSuccessor(env)
+	if err = cmp.Or(err, next.checkCreatorKnown(env)); err != nil {
 		return Change{}, s, err
 	}
 	ch.Members = []MemberChange{{DID: target, Left: true, LeftSeq: next.Seq, At: env.Now}}
 	ch.finish(env, r, next, OpLeave)
 	if len(c.Commit) > 0 {
-		var err error
 		if ch, next, err = (submission{convo: convo, caller: r.Caller, commit: c.Commit, info: c.GroupInfo}).protect(env, s, ch, next); err != nil {
 			return Change{}, s, err
 		}

@@ -18,6 +18,9 @@ var ErrNotAccepted = NewError(NotAccepted, "accept the conversation first")
 type Consent struct {
 	Creator  string
 	Invitees []string
+	// Idle are the members without a device that was seen within [IdleAfter], the most recently seen first.
+	// One who has no device counts as seen [AbsentAfter] ago.
+	Idle []string
 }
 
 // WithConsent returns s with the consent that was just read from the database.

@@ -184,6 +184,9 @@ type Devices interface {
 	// memberships that were stored without a device ID belong to an implicit device with the ID "",
 	// which is listed until it is removed.
 	ListDevices(ctx context.Context, dids []string) ([]Device, error)
+	// PresentDevices is ListDevices without the devices that were last seen [conversation.AbsentAfter] ago or
+	// earlier. A partial Roster has their return at once, and their absence after the next DeleteExpired.
+	PresentDevices(ctx context.Context, dids []string) ([]Device, error)
 	// DeviceDetails returns the devices that ListDevices returns for did, with their times.
 	DeviceDetails(ctx context.Context, did string) ([]DeviceDetails, error)
 	// WasDeviceRemoved reports whether a device is among the account's newest

@@ -13,9 +13,9 @@ type deviceView struct {
 	DeviceID string `json:"deviceId"`
 }
 
-// devicesOf returns a list of devices for each DID.
+// devicesOf returns for each DID the devices that belong in its groups.
 func (rt *Router) devicesOf(r *request, dids ...string) (map[string][]deviceView, error) {
-	devices, err := rt.config.Store.ListDevices(r.ctx, dids)
+	devices, err := rt.config.Store.PresentDevices(r.ctx, dids)
 	if err != nil {
 		return nil, err
 	}

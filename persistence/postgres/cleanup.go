@@ -149,6 +149,7 @@ func (c *cleanup) deleteWithoutLock() error {
 		{"delete history requests", deleteExpiredHistoryRequestsSQL, []any{pgx.NamedArgs{"limit": c.batch}}, new(int64)},
 		{"delete release requests", deleteReleaseRequestsSQL, []any{c.batch}, &c.counts.ReleaseRequests},
 		{"delete access tokens", deleteExpiredAccessTokensSQL, []any{c.batch}, &c.counts.AccessTokens},
+		{"record absences", recordAbsencesSQL, []any{pgx.NamedArgs{"seconds": conversation.AbsentAfter.Seconds(), "limit": c.batch}}, new(int64)},
 	} {
 		err := c.sendWithRetry(kind.operation, func(b *pgx.Batch) {
 			b.Queue(kind.sql, kind.args...).Exec(func(tag pgconn.CommandTag) error {

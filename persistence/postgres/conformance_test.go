@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -84,4 +85,8 @@ func (r rawWriter) SetVersion(ctx context.Context, convo string, epoch, seq int6
 
 func (r rawWriter) ForgetReadPosition(ctx context.Context, convo, did string) error {
 	return r.exec(ctx, `UPDATE members SET catbird_read_seq = 0, catbird_read_count = catbird_read - 1 WHERE convo_id = $1 AND member_did = $2`, convo, did)
+}
+
+func (r rawWriter) SetLastSeen(ctx context.Context, did, device string, at time.Time) error {
+	return r.exec(ctx, `UPDATE catbird_devices SET last_seen_at = $3 WHERE did = $1 AND id = $2`, did, device, at)
 }

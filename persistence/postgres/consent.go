@@ -70,11 +70,17 @@ func (s *Store) Accept(ctx context.Context, convo, caller string) error {
 }
 
 const consentSQL = `
-SELECT coalesce(c.creator_did, ''), ARRAY(SELECT m.member_did FROM members m WHERE m.convo_id = c.id AND m.left_at IS NULL AND ` + memberInvited + `)
+SELECT coalesce(c.creator_did, ''), ARRAY(SELECT m.member_did FROM members m WHERE m.convo_id = c.id AND m.left_at IS NULL AND ` + memberInvited + `),
+	ARRAY(SELECT m.member_did FROM members m CROSS JOIN LATERAL (
+			SELECT coalesce(max(d.last_seen_at), now() - make_interval(secs => @absent)) AS at FROM catbird_devices d WHERE d.did = m.member_did AND NOT d.removed
+		) seen
+		WHERE m.convo_id = c.id AND m.left_at IS NULL AND seen.at <= now() - make_interval(secs => @idle)
+		ORDER BY seen.at DESC, m.joined_at NULLS FIRST, m.member_did COLLATE "C")
 FROM conversations c WHERE c.id = @convo`
 
 func queueLoadConsent(b *pgx.Batch, convo string, c *conversation.Consent) {
-	b.Queue(consentSQL, pgx.NamedArgs{"convo": convo}).QueryRow(func(row pgx.Row) error { return row.Scan(&c.Creator, &c.Invitees) })
+	args := pgx.NamedArgs{"convo": convo, "idle": conversation.IdleAfter.Seconds(), "absent": conversation.AbsentAfter.Seconds()}
+	b.Queue(consentSQL, args).QueryRow(func(row pgx.Row) error { return row.Scan(&c.Creator, &c.Invitees, &c.Idle) })
 }
 
 // LoadConsent reads who has not accepted a conversation.

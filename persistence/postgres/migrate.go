@@ -107,6 +107,7 @@ func (s *Store) provider(db *sql.DB) (*goose.Provider, error) {
 			goose.NewGoMigration(13, &goose.GoFunc{RunDB: addKeyPackageColumns}, nil),
 			goose.NewGoMigration(20, &goose.GoFunc{RunDB: addTombstones}, nil),
 			goose.NewGoMigration(64, &goose.GoFunc{RunDB: buildLookupIndexes}, nil),
+			goose.NewGoMigration(74, &goose.GoFunc{RunDB: buildAbsenceIndex}, nil),
 		),
 	)
 }

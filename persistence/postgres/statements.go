@@ -33,6 +33,7 @@ type statements struct {
 	countKeyPackages   string
 	listKeyPackages    string
 	listDevices        string
+	presentDevices     string
 	findKeyPackages    string
 	reachable          string
 	deleteKeyPackages  string
@@ -65,6 +66,7 @@ func newStatements(sch schema, legacy bool) *statements {
 		countKeyPackages:   sch.countKeyPackagesSQL(),
 		listKeyPackages:    sch.listKeyPackagesSQL(),
 		listDevices:        sch.listDevicesSQL(),
+		presentDevices:     sch.presentDevicesSQL(),
 		findKeyPackages:    sch.findKeyPackagesSQL(),
 		reachable:          fill(reachableSQL, "key_packages", sch.keyPackages),
 		deleteKeyPackages:  sch.deleteKeyPackagesSQL(),

@@ -34,7 +34,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 		"sweep": {sweepText, 3}, "old commits": {oldCommitsSQL, 3},
 		"delete requests": {deleteRequestsSQL, 2}, "delete key packages": {st.deleteKeyPackages, 1}, "delete uses": {deleteKeyPackageUsesSQL, 2}, "delete welcomes": {deleteWelcomesSQL, 3},
 		"unused welcomes": {unusedWelcomesSQL, 2}, "delete welcome data": {deleteWelcomeDataSQL, 1}, "legacy welcomes": {fillLegacyWelcomesSQL, 1},
-		"devices": {st.listDevices, 1}, "siblings": {siblingDevicesSQL, 2}, "touch": {touchConvosSQL, 1}, "replace": {replaceSQL, 2},
+		"devices": {st.listDevices, 1}, "present devices": {st.presentDevices, 2}, "siblings": {siblingDevicesSQL, 2}, "touch": {touchConvosSQL, 1}, "replace": {replaceSQL, 2},
 		"list key packages": {st.listKeyPackages, 2}, "drop key packages": {st.dropKeyPackages, 5}, "count key packages": {st.countKeyPackages, 3},
 		"group info": {groupInfoSQL, 2}, "pending welcomes": {pendingWelcomesSQL, 4}, "unread members": {unreadMembersSQL, 2}, "memberships": {someMembershipsSQL, 2},
 		"overview": {overviewSQL, 1}, "overview members": {overviewMembersSQL, 1}, "overview epochs": {overviewEpochsSQL, 1},
@@ -48,7 +48,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 	for _, named := range []string{
 		st.convosByID.members, insertPeriodsSQL, nextWelcomeSQL, st.confirmWelcomes, allPendingWelcomesSQL, deviceSeenSQL, wasDeviceRemovedSQL,
 		checkBlocksSQL, checkSuccessorSQL, checkInvitationsSQL, insertInvitationsSQL, deleteInvitationsSQL, insertBlockSQL, listBlocksSQL, invitationsFromSQL,
-		expiredSQL, trimExpiredSQL, trimCommitsSQL,
+		expiredSQL, trimExpiredSQL, trimCommitsSQL, recordAbsencesSQL,
 		keepProposalsSQL, deleteUsedKeyPackagesSQL, savePushMarkSQL, deletePushMarkSQL, pageEndSQL, recentMessagesSQL,
 	} {
 		sql, args, err := pgx.NamedArgs{}.RewriteQuery(timeout(t), nil, named, nil)

@@ -68,6 +68,7 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 		{"delete history requests", new(int64), deleteRows(deleteExpiredHistoryRequests, sql.Named("now", micros(now)), sql.Named("limit", batch))},
 		{"delete release requests", &out.ReleaseRequests, deleteRows(deleteReleaseRequests, batch)},
 		{"delete access tokens", &out.AccessTokens, deleteRows(deleteExpiredAccessTokens, micros(now), batch)},
+		{"record absences", new(int64), deleteRows(recordAbsences, before(conversation.AbsentAfter), batch)},
 	}
 	for _, step := range steps {
 		err := s.write(ctx, step.operation, func(c *conn) (err error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 	_ "modernc.org/sqlite"
@@ -88,5 +89,10 @@ func (r *rawWriter) SetVersion(ctx context.Context, convo string, epoch, seq int
 
 func (r *rawWriter) ForgetReadPosition(ctx context.Context, convo, did string) error {
 	_, err := r.db.ExecContext(ctx, `UPDATE members SET catbird_read_seq = 0, catbird_read_count = catbird_read - 1 WHERE convo_id = ?1 AND member_did = ?2`, convo, did)
+	return err
+}
+
+func (r *rawWriter) SetLastSeen(ctx context.Context, did, device string, at time.Time) error {
+	_, err := r.db.ExecContext(ctx, `UPDATE catbird_devices SET last_seen_at = ?3 WHERE did = ?1 AND id = ?2`, did, device, at.UnixMicro())
 	return err
 }

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"time"
 
 	"catbird/conversation"
 )
@@ -52,6 +53,16 @@ func loadConsent(c *conn, convo string) (consent conversation.Consent, err error
 	}
 	consent.Invitees, err = selectAll(c, oneField[string],
 		`SELECT member_did FROM members WHERE convo_id = ?1 AND left_at IS NULL AND catbird_invited`, convo)
+	if err != nil {
+		return consent, err
+	}
+	now := time.Now()
+	consent.Idle, err = selectAll(c, oneField[string], `
+		SELECT member_did FROM (
+			SELECT member_did, joined_at, (SELECT coalesce(max(last_seen_at), ?3) FROM catbird_devices WHERE did = m.member_did) AS seen
+			FROM members m WHERE convo_id = ?1 AND left_at IS NULL
+		) WHERE seen <= ?2 ORDER BY seen DESC, joined_at, member_did`,
+		convo, micros(now.Add(-conversation.IdleAfter)), micros(now.Add(-conversation.AbsentAfter)))
 	return consent, err
 }
 

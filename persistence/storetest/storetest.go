@@ -34,6 +34,8 @@ type Raw interface {
 	DeleteMessage(ctx context.Context, id string) error
 	// ForgetReadPosition leaves a member's row as a mark by an earlier release would.
 	ForgetReadPosition(ctx context.Context, convo, did string) error
+	// SetLastSeen overwrites the time at which a device was last seen.
+	SetLastSeen(ctx context.Context, did, device string, at time.Time) error
 	// SetVersion overwrites the epoch and the seq of a conversation.
 	SetVersion(ctx context.Context, convo string, epoch, seq int64) error
 }
@@ -96,6 +98,6 @@ func tests() []test {
 		blockTests, invitationTests, refusalTests, groupTests,
 		uploadTests, attachmentTests, fileStoreTests, reportTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,
-		concurrencyTests, transcriptTests, periodTests, deviceHistoryTests, retentionTests, pushTests, propertyTests,
+		concurrencyTests, transcriptTests, periodTests, deviceHistoryTests, absenceTests, retentionTests, pushTests, propertyTests,
 	)
 }

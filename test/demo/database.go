@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// databaseControls lets tests back up and restore the embedded database, and expire messages.
+// databaseControls lets tests back up and restore the embedded database, expire messages, and age devices.
 type databaseControls struct {
 	*chatServer
 	dir     string // --data
@@ -23,7 +23,7 @@ type databaseControls struct {
 
 func (d *databaseControls) register(ctx context.Context, mux *http.ServeMux) {
 	for name, action := range map[string]func(context.Context, url.Values) (string, error){
-		"backup": d.backup, "restore": d.restore, "expire": d.expire,
+		"backup": d.backup, "restore": d.restore, "expire": d.expire, "age": d.age,
 	} {
 		mux.HandleFunc("POST /dev/"+name, func(w http.ResponseWriter, r *http.Request) {
 			d.control.Lock()
@@ -101,6 +101,16 @@ func (d *databaseControls) expire(ctx context.Context, query url.Values) (string
 		UPDATE messages SET expires_at = min(expires_at, ?1)
 		WHERE convo_id = ?2 AND seq <= ?3 AND message_type = 'app' AND expires_at IS NOT NULL`,
 		time.Now().UnixMicro(), query.Get("convo"), seq)
+}
+
+// age makes a device look as if it was last seen a number of days ago.
+func (d *databaseControls) age(ctx context.Context, query url.Values) (string, error) {
+	days, err := strconv.Atoi(query.Get("days"))
+	if err != nil {
+		return "", fmt.Errorf("days: %w", err)
+	}
+	return "", d.exec(ctx, `UPDATE catbird_devices SET last_seen_at = ? WHERE did = ? AND id = ?`,
+		time.Now().AddDate(0, 0, -days).UnixMicro(), query.Get("did"), query.Get("device"))
 }
 
 // exec runs a statement on a separate connection. The server's store has registered the driver.

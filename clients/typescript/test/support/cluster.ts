@@ -53,6 +53,11 @@ export class Cluster extends DevServer {
     await this.request('POST', `expire?${new URLSearchParams({ convo: convoId, seq: String(upToSeq) })}`)
   }
 
+  /** Makes a closed device look as if it was last seen `days` ago. */
+  async age(did: string, device: string, days: number): Promise<void> {
+    await this.request('POST', `age?${new URLSearchParams({ did, device, days: String(days) })}`)
+  }
+
   /** Restarts the nodes in turn, alternating kill and stop, until `work` is done. Returns the number of restarts. */
   async whileRestarting(work: () => Promise<unknown>): Promise<number> {
     let done = false

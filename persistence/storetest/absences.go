@@ -1,0 +1,90 @@
+package storetest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+var absenceTests = []test{
+	{name: "AbsentDevicesLeaveAndReturn", ownStore: true, run: absentDevicesLeaveAndReturn},
+	{name: "ActiveMembersSucceedTheCreator", run: activeMembersSucceedTheCreator},
+}
+
+func (f *fixture) lastSeen(did, device string, days int) {
+	f.t.Helper()
+	f.ok(f.Raw.SetLastSeen(f.ctx, did, device, time.Now().Add(-time.Duration(days)*24*time.Hour)), "set the time")
+}
+
+func absentDevicesLeaveAndReturn(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo := f.convo(alice, bob)
+	f.publishFor(bob, "old", "1")
+	f.publishFor(bob, "phone", "2")
+	cursor := ""
+	expect := func(when string, changed bool, ids ...string) {
+		f.t.Helper()
+		devices, err := f.Store.PresentDevices(f.ctx, []string{bob})
+		f.ok(err, "list devices")
+		var want []persistence.Device
+		for _, id := range ids {
+			want = append(want, persistence.Device{DID: bob, ID: id})
+		}
+		equal(f, fmt.Sprint(devices), fmt.Sprint(want), "devices "+when)
+		r, err := f.Store.Roster(f.ctx, convo, alice, cursor)
+		f.ok(err, "read the members")
+		cursor = r.Cursor
+		got := false
+		for _, m := range r.Members {
+			got = got || m.DID == bob && m.Changed
+		}
+		equal(f, got, changed || f.LegacyServer, "a change "+when)
+	}
+	f.lastSeen(bob, "old", 366)
+	f.lastSeen(bob, "phone", 364)
+	expect("after a year", true, "phone")
+	equal(f, len(f.deviceIDs(bob)), 2, "registered devices")
+	for _, changed := range []bool{true, false} {
+		_, err := f.Store.DeleteExpired(f.ctx, persistence.Retention{Requests: time.Hour, Sessions: time.Hour}, 10)
+		f.ok(err, "clean up")
+		expect("after the cleanup", changed, "phone")
+	}
+	for _, changed := range []bool{true, false} {
+		_, err := f.Store.AddAccessToken(f.ctx, []byte(newID()), bob, "old", persistence.TokenOrigin{}, time.Hour, 10)
+		f.ok(err, "add a token")
+		expect("after a session", changed, "old", "phone")
+	}
+}
+
+func activeMembersSucceedTheCreator(_ *testing.T, f *fixture) {
+	// In the order of joining, with the days since each was seen. -1 stands for no device.
+	days, succession := []int{0, 400, -1, 90, 40, 20, 1}, []int{0, 5, 6, 4, 3, 2, 1}
+	dids := make([]string, len(days))
+	for i := range days {
+		dids[i] = f.did(fmt.Sprint("member", i))
+	}
+	invitee := f.did("invitee")
+	f.publishFor(invitee, "phone", "1")
+	convo := f.mustInvite(dids[0], invitee)
+	for i, did := range dids {
+		if i > 0 {
+			f.executeDirect(convo, dids[0], add(did))
+			f.ok(f.Store.Accept(f.ctx, convo, did), "accept")
+		}
+		if days[i] >= 0 {
+			f.publishFor(did, "old", "1")
+			f.publishFor(did, "phone", "2")
+			f.lastSeen(did, "old", 500)
+			f.lastSeen(did, "phone", days[i])
+		}
+	}
+	for _, i := range succession {
+		consent, err := f.Store.LoadConsent(f.ctx, convo)
+		f.ok(err, "read consent")
+		equal(f, consent.Creator, dids[i], "the creator")
+		f.executeDirect(convo, dids[i], conversation.Leave{})
+	}
+}
