@@ -3907,6 +3907,9 @@ components:
         deviceId:
           description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
           type: string
+        installedAt:
+          format: date-time
+          type: string
       required:
         - deviceId
       type: object

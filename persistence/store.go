@@ -186,7 +186,7 @@ type Devices interface {
 	ListDevices(ctx context.Context, dids []string) ([]Device, error)
 	// PresentDevices is ListDevices without the devices that were last seen [conversation.AbsentAfter] ago or
 	// earlier. A partial Roster has their return at once, and their absence after the next DeleteExpired.
-	PresentDevices(ctx context.Context, dids []string) ([]Device, error)
+	PresentDevices(ctx context.Context, dids []string) ([]PresentDevice, error)
 	// DeviceDetails returns the devices that ListDevices returns for did, with their times.
 	DeviceDetails(ctx context.Context, did string) ([]DeviceDetails, error)
 	// WasDeviceRemoved reports whether a device is among the account's newest

@@ -259,6 +259,12 @@ type KeyPackageUpload struct {
 // Device is a device of an account.
 type Device struct{ DID, ID string }
 
+// PresentDevice describes a device to other members.
+type PresentDevice struct {
+	Device
+	InstalledAt time.Time // when it registered, or replaced all its key packages as a new installation does
+}
+
 // DeviceDetails describes a device to its own account. Unknown times are zero.
 type DeviceDetails struct {
 	ID           string

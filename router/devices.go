@@ -10,7 +10,8 @@ import (
 )
 
 type deviceView struct {
-	DeviceID string `json:"deviceId"`
+	DeviceID    string     `json:"deviceId"`
+	InstalledAt *xrpc.Time `json:"installedAt,omitempty"`
 }
 
 // devicesOf returns for each DID the devices that belong in its groups.
@@ -24,7 +25,7 @@ func (rt *Router) devicesOf(r *request, dids ...string) (map[string][]deviceView
 		out[did] = []deviceView{}
 	}
 	for _, d := range devices {
-		out[d.DID] = append(out[d.DID], deviceView{d.ID})
+		out[d.DID] = append(out[d.DID], deviceView{d.ID, viewKnownTime(d.InstalledAt)})
 	}
 	return out, rt.inFlight.reserve(r, int64(len(dids)+len(devices))*memberSize)
 }

@@ -3,6 +3,7 @@ package router
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -139,7 +140,7 @@ func TestRemoveDevice(t *testing.T) {
 	e.get(bob, "getWelcome", "convoId", group, "deviceId", "laptop").want(t, "")
 	e.get(alice, "getKeyPackages", "dids", bob).wantEach(t, "keyPackages", "deviceId", "laptop")
 	members := e.get(alice, "getMembers", "convoId", group).wantEach(t, "members", "did", alice, bob).list("members")
-	if got := fmt.Sprint(members[0]["devices"], members[1]["devices"]); got != "[] [map[deviceId:laptop]]" {
+	if got := fmt.Sprint(members[0]["devices"], members[1]["devices"]); !regexp.MustCompile(`^\[] \[map\[deviceId:laptop installedAt:[^]]+]]$`).MatchString(got) {
 		t.Errorf("devices %s, want none for alice and the laptop for bob", got)
 	}
 }

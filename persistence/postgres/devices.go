@@ -31,12 +31,11 @@ SELECT EXISTS (SELECT FROM catbird_removed_devices WHERE account = @account AND 
 
 // touchConvosSQL increases the revisions of a member's conversations. Like an append, a
 // transaction must lock them in order and before any key package.
-// An invitee of a protected conversation causes no events in it, and neither does a hidden invitee.
+// A hidden invitee causes no events.
 var touchConvosSQL = `
 UPDATE conversations SET catbird_rev = coalesce(catbird_rev, 0) + 1 WHERE id = ANY(ARRAY(
 	SELECT c.id FROM conversations c WHERE c.id = ANY(ARRAY(SELECT m.convo_id FROM members m WHERE m.member_did = $1 AND m.left_at IS NULL
 			AND ` + memberVisible("$1") + `))
-		AND NOT (SELECT ` + memberLocked + ` FROM members m WHERE m.convo_id = c.id AND m.member_did = $1)
 	ORDER BY c.id FOR UPDATE))
 RETURNING id, catbird_rev`
 

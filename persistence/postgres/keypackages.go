@@ -111,11 +111,14 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 			}
 			b.Queue(st.insertKeyPackage, r.Caller, p.Device, k.CipherSuite, k.Data, hex.EncodeToString(k.Hash), k.Expires, k.LastResort)
 		}
-		if !known {
+		if !known || p.Replace {
 			b.Queue(touchConvosSQL, r.Caller).Query(collectInto(&change.Convos))
 		}
 		b.Queue(st.dropKeyPackages, r.Caller, p.Device, hashes, p.Replace, lastResorts)
 		b.Queue(upsertDeviceSQL, account, r.Caller, p.Device, false)
+		if p.Replace {
+			b.Queue(`UPDATE catbird_devices SET replaced_at = now() WHERE did = $1 AND id = $2`, r.Caller, p.Device)
+		}
 		b.Queue(st.countKeyPackages, account, p.Device, suites).QueryRow(func(row pgx.Row) error { return row.Scan(&count) })
 		if r.Key != "" {
 			b.Queue(recordUploadSQL, r.ID, r.Caller, string(conversation.OpPublishKeyPackage), r.Key, r.Digest)

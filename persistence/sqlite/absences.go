@@ -9,9 +9,9 @@ import (
 )
 
 // PresentDevices returns the devices of accounts, except those that are absent.
-func (s *Store) PresentDevices(ctx context.Context, dids []string) ([]persistence.Device, error) {
-	return queryAll(ctx, s, "list devices", func(d *persistence.Device) []any { return []any{&d.DID, &d.ID} }, `
-		SELECT did, id FROM catbird_devices WHERE did IN (SELECT value FROM json_each(?1)) AND (last_seen_at <= ?2) IS NOT TRUE ORDER BY did, id`,
+func (s *Store) PresentDevices(ctx context.Context, dids []string) ([]persistence.PresentDevice, error) {
+	return queryAll(ctx, s, "list devices", func(d *persistence.PresentDevice) []any { return []any{&d.DID, &d.ID, (*storedTime)(&d.InstalledAt)} }, `
+		SELECT did, id, coalesce(replaced_at, registered_at) FROM catbird_devices WHERE did IN (SELECT value FROM json_each(?1)) AND (last_seen_at <= ?2) IS NOT TRUE ORDER BY did, id`,
 		jsonList(dids), micros(time.Now().Add(-conversation.AbsentAfter)))
 }
 

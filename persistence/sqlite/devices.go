@@ -93,12 +93,10 @@ func (s *Store) RemoveDevice(ctx context.Context, did, device string) (change pe
 	return change, err
 }
 
-// touchConvos increases the revisions of a member's conversations. An invitee of a protected
-// conversation causes no events in it, and neither does a hidden invitee.
+// touchConvos increases the revisions of a member's conversations. A hidden invitee causes no events.
 func touchConvos(c *conn, did string) ([]persistence.Revision, error) {
 	return selectAll(c, func(r *persistence.Revision) []any { return []any{&r.Convo, &r.Rev} }, `
 		UPDATE conversations SET catbird_rev = catbird_rev + 1
 		WHERE id IN (SELECT convo_id FROM members m WHERE member_did = ?1 AND left_at IS NULL AND NOT `+hiddenFromCaller+`)
-			AND NOT (catbird_protected AND (SELECT m.catbird_invited FROM members m WHERE m.convo_id = conversations.id AND m.member_did = ?1))
 		RETURNING id, catbird_rev`, did)
 }

@@ -78,10 +78,16 @@ func admitDevice(c *conn, p persistence.KeyPackageUpload) (change persistence.De
 	if err != nil {
 		return change, err
 	}
-	if err := p.Origin.CheckUpload(until, known); err != nil || known {
+	if err := p.Origin.CheckUpload(until, known); err != nil {
 		return change, err
 	}
-	change.Registered = true
-	change.Convos, err = addDevice(c, did, p.Device)
+	if change.Registered = !known; !known {
+		change.Convos, err = addDevice(c, did, p.Device)
+	} else if p.Replace {
+		change.Convos, err = touchConvos(c, did)
+	}
+	if err == nil && p.Replace {
+		_, err = c.exec(`UPDATE catbird_devices SET replaced_at = last_seen_at WHERE did = ?1 AND id = ?2`, did, p.Device)
+	}
 	return change, err
 }

@@ -11,6 +11,7 @@ import (
 
 var absenceTests = []test{
 	{name: "AbsentDevicesLeaveAndReturn", ownStore: true, run: absentDevicesLeaveAndReturn},
+	{name: "ReinstallIsAChangeOfMembers", run: reinstallIsAChangeOfMembers},
 	{name: "ActiveMembersSucceedTheCreator", run: activeMembersSucceedTheCreator},
 }
 
@@ -29,11 +30,11 @@ func absentDevicesLeaveAndReturn(_ *testing.T, f *fixture) {
 		f.t.Helper()
 		devices, err := f.Store.PresentDevices(f.ctx, []string{bob})
 		f.ok(err, "list devices")
-		var want []persistence.Device
-		for _, id := range ids {
-			want = append(want, persistence.Device{DID: bob, ID: id})
+		var present []string
+		for _, d := range devices {
+			present = append(present, d.ID)
 		}
-		equal(f, fmt.Sprint(devices), fmt.Sprint(want), "devices "+when)
+		equal(f, fmt.Sprint(present), fmt.Sprint(ids), "devices "+when)
 		r, err := f.Store.Roster(f.ctx, convo, alice, cursor)
 		f.ok(err, "read the members")
 		cursor = r.Cursor
@@ -57,6 +58,29 @@ func absentDevicesLeaveAndReturn(_ *testing.T, f *fixture) {
 		f.ok(err, "add a token")
 		expect("after a session", changed, "old", "phone")
 	}
+}
+
+func reinstallIsAChangeOfMembers(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo := f.convo(alice, bob)
+	f.publishFor(bob, "phone", "1")
+	before, err := f.Store.Roster(f.ctx, convo, alice, "")
+	f.ok(err, "read the members")
+	p := newUpload(bob, "phone", "2")
+	p.Replace = true
+	change, err := f.Store.PublishKeyPackages(f.ctx, p)
+	f.ok(err, "replace the key packages")
+	equal(f, len(change.Convos), 1, "conversations that get an event")
+	devices, err := f.Store.PresentDevices(f.ctx, []string{bob})
+	f.ok(err, "list devices")
+	equal(f, len(devices) == 1 && time.Since(devices[0].InstalledAt).Abs() < time.Hour, true, "having a time of replacement")
+	after, err := f.Store.Roster(f.ctx, convo, alice, before.Cursor)
+	f.ok(err, "read the changes")
+	changed := false
+	for _, m := range after.Members {
+		changed = changed || m.DID == bob && m.Changed
+	}
+	equal(f, changed, true, "a change")
 }
 
 func activeMembersSucceedTheCreator(_ *testing.T, f *fixture) {

@@ -100,15 +100,14 @@ var groupTests = []test{
 		_, err := f.Store.Accepted(f.ctx, h.convo, f.did("stranger"))
 		f.failsWith(err, conversation.NotMember, "consent of a stranger")
 	}},
-	{name: "InviteeTouchesOnlyPlainConversations", run: func(_ *testing.T, f *fixture) {
+	{name: "InviteeTouchesItsConversations", run: func(_ *testing.T, f *fixture) {
 		p := f.protected()
-		plain := f.convo(p.alice, p.bob)
+		f.convo(p.alice, p.bob)
 		change, err := f.Store.PublishKeyPackages(f.ctx, persistence.KeyPackageUpload{
 			Request: &conversation.Request{ID: newID(), Caller: p.bob}, Device: "laptop", Limit: 1,
 		})
 		f.ok(err, "register a device")
-		equal(f, len(change.Convos), 1, "changed conversations")
-		equal(f, change.Convos[0].Convo, plain, "changed conversation")
+		equal(f, len(change.Convos), 2, "changed conversations")
 	}},
 }
 

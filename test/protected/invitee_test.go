@@ -72,9 +72,13 @@ func testInviteeCausesNoEvents(t *testing.T, api *catbird.Client) {
 	w.ok(w.bob.UpdateRead(ctx, w.id, 2))
 	w.ok(errorOf(w.bob.ConfirmWelcome(ctx, catbird.ConfirmWelcome{ConvoID: w.id, Success: true})))
 	w.fails(w.bob.SendEphemeral(ctx, w.id, []byte("typing")), conversation.NotAccepted, "")
-	w.ok(w.bob.RemoveDevice(ctx, "phone"))
 	if kinds := sendAndAwait(3); len(kinds) > 0 {
 		t.Errorf("got the events %v", kinds)
+	}
+	// The exception: the members must stop encrypting to a removed device.
+	w.ok(w.bob.RemoveDevice(ctx, "phone"))
+	if e, _ := events.Next(); e.Kind != "convo" {
+		t.Errorf("got the event %q after the removal of a device", e.Kind)
 	}
 }
 

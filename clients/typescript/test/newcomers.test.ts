@@ -1,7 +1,7 @@
 // With an honest server, new members and new devices write without being asked, whatever has become of the others.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import type { Conversation } from '@catbird/client'
+import { Catbird, type Conversation } from '@catbird/client'
 import {
   assertTexts,
   deactivated,
@@ -150,6 +150,32 @@ test('a leave that is repeated after a restart does not end a later membership',
   await (await joined(again, id)).send('back')
   await again.conversation(id).send('and staying')
   await assertTexts(aliceChat, 'back', 'and staying')
+})
+
+for (const [what, deviceId, signsOut] of [
+  ['signs out', 'other', true],
+  ['signs out and in with the same id', 'laptop', true],
+  ['reinstalls with the same id', 'laptop', false],
+] as const)
+  test(`a sender stops encrypting to an invitee who ${what}, and is told`, async t => {
+    const [alice, bob] = await Promise.all([open(t), open(t)])
+    const aliceChat = await alice.create({ members: [bob.did] })
+    await aliceChat.post('for the first device')
+    await alice.close()
+    await (signsOut ? bob.signOut() : bob.close())
+    await open(t, { did: bob.did, deviceId })
+    const chat = (await open(t, alice.options)).conversation(aliceChat.id)
+    assert.deepEqual((await chat.entry(await chat.post('for nobody')))?.missedBy, [bob.did])
+  })
+
+test('a sender who is online stops encrypting to the stolen device of an invitee', async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const chat = await alice.create({ members: [bob.did] })
+  await chat.post('before')
+  await bob.close()
+  await Catbird.removeDevice(bob.options, bob.deviceId)
+  await until(alice, 'change', () => chat.info.unreachable?.includes(bob.did))
+  assert.deepEqual((await chat.entry(await chat.post('after')))?.missedBy, [bob.did])
 })
 
 test('a new device is asked about the members who came while its account had no device', async t => {

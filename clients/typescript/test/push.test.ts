@@ -34,6 +34,7 @@ import {
   open,
   reaches,
   texts,
+  until,
 } from './support/clients.js'
 import { Cluster, LONG } from './support/cluster.js'
 
@@ -107,6 +108,27 @@ test('push: a typed message has its latest text, and shows nothing once it is de
   await app.close()
   await chat.delete(id)
   assert.equal(await readNotification(bob.options, fields), undefined)
+})
+
+test('push: the latest edit wins, even if the server swaps two', async t => {
+  const { alice, bob, chat, shown } = await start(t)
+  await bob.close()
+  const second = await open(t, { did: alice.did, deviceId: 'phone' })
+  const phone = await until(second, 'change', () => second.conversations().find(({ info }) => info.name === 'Climbing'))
+  const id = await chat.post('first')
+  const fields = await newest(alice, chat)
+  await chat.edit(id, 'older')
+  await texts(phone, 'older')
+  await phone.edit(id, 'latest')
+  const swapping: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init)
+    if (methodOf(url) !== 'getMessages') return response
+    const page = (await response.json()) as { messages: { seq: number; messageType: string; ciphertext: unknown }[] }
+    const [a, b] = page.messages.filter(({ seq, messageType }) => seq > fields.seq && messageType === 'app')
+    if (a && b) [a.ciphertext, b.ciphertext] = [b.ciphertext, a.ciphertext]
+    return Response.json(page)
+  }
+  assert.deepEqual(await readNotification({ ...bob.options, fetch: swapping }, fields), shown('latest'))
 })
 
 test('push: a message is shown after replacements that the app has not seen', { skip: !LONG }, async t => {

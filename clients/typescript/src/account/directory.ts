@@ -17,11 +17,18 @@ interface Known {
   /** The ids in the server's latest list, and how often that list has changed. */
   listed?: string[]
   version: number
+  /** The latest time at which one of them was installed. It may have a new key since, under its old id. */
+  installedAt?: string
   /** The devices that were announced, or that the account had from the start. */
   seen: Seen[]
 }
 
 const idsOf = (devices: { deviceId: string }[]) => devices.map(device => device.deviceId).sort()
+const lastInstalled = (devices: Member['devices'] = []) =>
+  devices
+    .flatMap(device => device.installedAt ?? [])
+    .sort()
+    .at(-1)
 const firstKnown = (listed: string[] | undefined): Known => ({
   listed,
   version: 0,
@@ -58,9 +65,15 @@ export class Directory {
   }
 
   /** Takes note of the server's list of an account's devices. New ones are announced in the background. */
-  async noteListed(did: string, devices: { deviceId: string }[]): Promise<void> {
+  async noteListed(did: string, devices: Member['devices']): Promise<void> {
     const listed = idsOf(devices)
-    await this.#accounts.update(did, known => known ?? firstKnown(listed))
+    const installedAt = lastInstalled(devices)
+    await this.#accounts.update(did, known => {
+      if (!known) return { ...firstKnown(listed), installedAt }
+      if (installedAt === undefined || installedAt <= (known.installedAt ?? '')) return known
+      if (JSON.stringify(known.listed) === JSON.stringify(listed)) this.rechecks.request(did, installedAt)
+      return { ...known, installedAt }
+    })
     const known = await this.#accounts.get(did)
     const change = JSON.stringify([did, known?.version, listed])
     if (!known || JSON.stringify(known.listed) === JSON.stringify(listed) || this.#updating.has(change)) return
@@ -88,7 +101,8 @@ export class Directory {
       const known = await this.#accounts.get(did)
       const unseen = leaves.filter(leaf => known && !hasSeen(known, leaf))
       const member = known ? undefined : await members(did)
-      const announced = await this.#see(did, leaves, firstKnown(member && idsOf(member.devices)))
+      const first = { ...firstKnown(member && idsOf(member.devices)), installedAt: lastInstalled(member?.devices) }
+      const announced = await this.#see(did, leaves, first)
       for (const leaf of unseen) if (announced.includes(leaf)) this.rechecks.request(did, `added ${fingerprint(leaf)}`)
     }
   }

@@ -65,6 +65,7 @@ export interface ConvoView {
 export interface DeviceView {
   /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
   deviceId: string
+  installedAt?: string
 }
 
 export interface EventMessage {

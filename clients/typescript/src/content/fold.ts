@@ -104,7 +104,7 @@ export const nextOrder = ({ edits = [] }: MessageRow, now: number) =>
  * Sorts edits by what their sender has signed. The server's time places only those of clients that state no order:
  * each follows the edits that the server received before it.
  */
-function inOrder(edits: Source[]): Source[] {
+export function inOrder<Edit extends Pick<Source, 'at' | 'seq' | 'signed'>>(edits: Edit[]): Edit[] {
   const byTime = edits.toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq)
   let highest = 0
   const ranked = byTime.map(edit => {

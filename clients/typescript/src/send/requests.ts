@@ -56,7 +56,7 @@ type Of<K extends Queued['kind']> = Extract<Queued, { kind: K }>
 export class Requests {
   #invitation?: { change: Queued; startedAt: number }
   readonly #clearance: Clearance
-  /** The profile that this device's commits have last asked for. */
+  /** The request for the profile that this device's commits have last made. */
   #askedFor?: string
   /** The peers of the epoch in which this device has last tried an upgrade. */
   #upgraded?: Leaf[]
@@ -77,8 +77,17 @@ export class Requests {
   }
 
   get mustAskForProfile(): boolean {
-    const { lackedProfile } = this.parts.amendments
-    return lackedProfile !== undefined && lackedProfile !== this.#askedFor
+    const request = this.#profileRequest
+    return request !== undefined && request !== this.#askedFor
+  }
+
+  /** An answer may have come from a member who was unconfirmed, or may be lost in a restore. Then it is a new request. */
+  get #profileRequest(): string | undefined {
+    const { amendments, guard } = this.parts
+    const hash = amendments.lackedProfile
+    return hash === undefined
+      ? undefined
+      : JSON.stringify([hash, !guard.objection('message'), this.state.current.rosterLog?.rejoinedAt])
   }
 
   /** Prepares the message, or a commit that must come before it. Returns false if it has to wait for a lookup. */
@@ -385,7 +394,7 @@ export class Requests {
 
   async #commit(group: Group, remove: Leaf[], change?: Queued, amendment?: Amendment): Promise<void> {
     const options = this.#options(await this.parts.amendments.options(group, remove, amendment))
-    this.#askedFor = this.parts.amendments.lackedProfile
+    this.#askedFor = this.#profileRequest
     await this.#stageCommit(await group.commit([], remove, options), { completes: change?.key })
   }
 

@@ -26,9 +26,9 @@ export async function startRosters(records: Records, self: string, engine: Engin
   }
 }
 
-/** Whatever the account has accepted stays accepted. */
-function plainOffer({ info }: Snapshot): Snapshot['offer'] {
-  return info.accepted
+/** That the account has accepted is only the server's word, unless the user has done something here. */
+function plainOffer({ info, finished, outbox }: Snapshot): Snapshot['offer'] {
+  return info.accepted && (outbox.length > 0 || finished.some(({ error }) => !error))
     ? { kind: 'plain', grants: info.members.map(member), withRoles: true, accepted: true }
     : undefined
 }

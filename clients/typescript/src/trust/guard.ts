@@ -161,9 +161,10 @@ export class Guard {
 
   /** Notes what the user asks for. A removal counts at once, whatever the server answers. */
   noteChange(change: Change): { patch: Patch; asOf?: Queued['asOf'] } {
-    const { rosterLog = NO_LOG } = this.state.current
+    const { group, rosterLog = NO_LOG } = this.state.current
     const isRemoval = change.kind === 'remove' && this.mayRemove(change.did)
-    const present = change.kind === 'add' ? both(change.dids, membersIn(this.roster.state)) : []
+    const inState = () => (this.charter() ? membersIn(this.roster.state) : accountsOf(group?.peers ?? []))
+    const present = change.kind === 'add' ? both(change.dids, inState()) : []
     return {
       patch: isRemoval ? this.noteRemoval([member(change.did)]) : this.starts.noteChange(change),
       asOf: change.kind === 'add' || change.kind === 'create' ? { time: rosterLog.now, present } : undefined,

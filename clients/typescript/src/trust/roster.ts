@@ -19,8 +19,6 @@ const MAX_BLOCKED_MS = 5 * 60_000
 // `blockedSince` may be from an earlier process, so this one must also have seen the failure persist.
 const MIN_BLOCKED_HERE_MS = 5000
 const STALL_CHECK_MS = 1000
-/** With more invitees than this, their keys wait for the daily lookup. */
-const MAX_RECHECKED = 10
 
 type Device = Pick<Leaf, 'did' | 'deviceId'>
 
@@ -42,7 +40,6 @@ export class Roster {
   #absent?: { peers: Leaf[]; devices: Device[] }
   #leafless?: { peers: Leaf[]; dids: string[] }
   #blockedHereSince?: number
-  #recheckedVersion = 0
   /** The epoch and the members after the last refusal of a commit. */
   #refusedWith?: string
   readonly #stalls = new Stalls()
@@ -187,7 +184,6 @@ export class Roster {
   async unwantedInMessage(group: Group): Promise<Leaf[] | undefined> {
     const unlisted = await this.unlisted(group)
     if (unlisted.length > 0) return this.unwantedInCommit(group)
-    this.#recheckInvitees()
     const doubts = await this.trust.checkPeers(group.peers)
     if (doubts?.rejected.length) return doubts.rejected
     const stalling = group.extension && doubts?.unknown.length !== 0 ? await this.#stalling(group) : []
@@ -199,14 +195,6 @@ export class Roster {
     if (this.state.current.blockedSince !== undefined)
       await this.state.update(patchEvidence({ blockedSince: undefined }))
     return []
-  }
-
-  /** A device that is installed again under its id changes no list. Unlike a member's, an invitee's keeps the old leaf. */
-  #recheckInvitees(): void {
-    if (this.#recheckedVersion === this.#fetchedVersion) return
-    this.#recheckedVersion = this.#fetchedVersion
-    const invitees = this.#members.filter(member => !member.accepted)
-    if (invitees.length <= MAX_RECHECKED) this.trust.recheck(invitees.map(member => member.did))
   }
 
   /** Returns the leaves of a protected group whose lookups have delayed messages for too long. */

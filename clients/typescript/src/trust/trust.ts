@@ -4,7 +4,6 @@ import type { KeyHolder } from '../account/rechecks.js'
 import { standingOf } from '../account/verdicts.js'
 import type { Member } from '../api/api.js'
 import { within, type Task } from '../base/async.js'
-import { randomId } from '../base/bytes.js'
 import { hasCode } from '../base/errors.js'
 import type { DeviceKey, Leaf } from '../mls/engine.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
@@ -71,11 +70,6 @@ export class Trust implements KeyHolder {
   noteMembers(members: Member[]): void {
     this.#watch.setMembers(members)
     if (this.mayLookUp) this.#watch.report()
-  }
-
-  /** Looks up the keys of these accounts again. The next checkPeers() waits briefly for that. */
-  recheck(dids: string[]): void {
-    for (const did of this.mayLookUp ? dids : []) this.context.directory.rechecks.request(did, randomId())
   }
 
   /** Takes note of the leaves of an epoch, which may have ended by the time the log is read to its end. */
