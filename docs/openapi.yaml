@@ -632,7 +632,7 @@ paths:
                     format: date-time
                     type: string
                   features:
-                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, bookmarks.'
+                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, bookmarks, notices.'
                     items:
                       type: string
                     type: array
@@ -2053,6 +2053,80 @@ paths:
         - Overloaded
         - Unavailable
         - Draining
+  /xrpc/blue.catbird.mls.getNotices:
+    get:
+      description: Returns up to 1,000 of a conversation's signed deletions or timers, in no particular order.
+      operationId: getNotices
+      parameters:
+        - in: query
+          name: convoId
+          required: true
+          schema:
+            description: The MLS group id in lower-case hexadecimal.
+            maxLength: 256
+            pattern: ^[!-~]+$
+            type: string
+        - in: query
+          name: kind
+          required: true
+          schema:
+            description: deletion or timer.
+            type: string
+        - in: query
+          name: cursor
+          required: false
+          schema:
+            description: Continues after a page. The last page has none.
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  cursor:
+                    description: Continues after a page. The last page has none.
+                    type: string
+                  notices:
+                    items:
+                      $ref: '#/components/schemas/noticeView'
+                    type: array
+                required:
+                  - notices
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
+        - NotAccepted
+        - InvalidCursor
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
   /xrpc/blue.catbird.mls.getReachable:
     get:
       description: Returns those of the accounts that have a key package for you.
@@ -2659,6 +2733,92 @@ paths:
         - ConvoNotFound
         - NotMember
         - NotAccepted
+        - QuotaExceeded
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
+  /xrpc/blue.catbird.mls.putNotice:
+    post:
+      description: Stores a signed deletion or timer for the devices that cannot read its message.
+      operationId: putNotice
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  maxLength: 256
+                  pattern: ^[!-~]+$
+                  type: string
+                kind:
+                  description: deletion or timer.
+                  type: string
+                notice:
+                  description: A device's signature of the change. The server does not read it. At most 0 KiB before encoding.
+                  oneOf:
+                    - properties:
+                        $bytes:
+                          contentEncoding: base64
+                          description: Base64.
+                          type: string
+                      required:
+                        - $bytes
+                      type: object
+                    - contentEncoding: base64
+                      description: Base64.
+                      type: string
+              required:
+                - convoId
+                - kind
+                - notice
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
+        - NotAccepted
+        - ConvoReplaced
         - QuotaExceeded
         - InvalidRequest
         - AuthenticationRequired
@@ -3883,6 +4043,10 @@ components:
         replaces:
           description: The id of the predecessor.
           type: string
+        timerAt:
+          description: 'In getConvos: when the newest notice of a timer was stored. Missing if there is none.'
+          format: date-time
+          type: string
         unreadCount:
           description: Unread messages from other members, counted even before you accept the conversation.
           format: int64
@@ -4413,6 +4577,26 @@ components:
       required:
         - currentEpoch
         - commits
+      type: object
+    noticeView:
+      properties:
+        admin:
+          description: True if the sender could delete the messages of others when it stored the notice.
+          type: boolean
+        createdAt:
+          format: date-time
+          type: string
+        notice:
+          contentEncoding: base64
+          description: Base64.
+          type: string
+        sender:
+          description: A DID. Empty if the sender is unknown.
+          type: string
+      required:
+        - sender
+        - notice
+        - createdAt
       type: object
     ownDeviceView:
       properties:

@@ -39,6 +39,7 @@ const (
 	RecordMembership    RecordKind = "membership"
 	RecordBookmark      RecordKind = "bookmark"
 	RecordRoster        RecordKind = "roster"
+	RecordNotice        RecordKind = "notice"
 	// RecordMessage and RecordCommit are the kinds of [Exports.SentRecords].
 	RecordMessage RecordKind = "message"
 	RecordCommit  RecordKind = "commit"
@@ -47,7 +48,7 @@ const (
 // RecordKinds are the kinds of [Exports.AccountRecords], in the order of an export.
 var RecordKinds = []RecordKind{
 	RecordDevice, RecordRemovedDevice, RecordSession, RecordKeyPackage, RecordBlock, RecordInvitation, RecordHistory,
-	RecordFile, RecordReport, RecordWelcome, RecordMembership, RecordBookmark, RecordRoster,
+	RecordFile, RecordReport, RecordWelcome, RecordMembership, RecordBookmark, RecordRoster, RecordNotice,
 }
 
 // exportSteps are RecordKinds, with the messages after the memberships. Cursors contain an index, and pass

@@ -22,6 +22,7 @@ type Store interface {
 	Devices
 	HistoryRequests
 	Bookmarks
+	Notices
 	Blocks
 	Deletions
 	Reports

@@ -21,7 +21,7 @@ type Usage interface {
 	// ListUsage returns up to limit accounts whose estimate is at least bytes, those with the oldest
 	// count first.
 	ListUsage(ctx context.Context, bytes int64, limit int) ([]AccountUsage, error)
-	// CountUsage adds up the readable messages and commits that an account has sent, and its bookmarks,
+	// CountUsage adds up the readable messages and commits that an account has sent, its bookmarks and notices,
 	// stores the result, and returns it. It reads the logs of all conversations of the account.
 	CountUsage(ctx context.Context, account string) (int64, error)
 }

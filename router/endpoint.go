@@ -48,6 +48,8 @@ func endpoints() []endpoint {
 		query("getGroupInfo", (*Router).getGroupInfo),
 		procedure("putBookmark", maxBodyBookmark, (*Router).putBookmark),
 		query("getBookmark", (*Router).getBookmark),
+		procedure("putNotice", maxBodyDefault, (*Router).putNotice),
+		query("getNotices", (*Router).getNotices),
 		query("getWelcomes", (*Router).getWelcomes),
 		procedure("acceptConvo", maxBodyDefault, (*Router).acceptConvo),
 		procedure("replaceConvo", maxBodyDefault, (*Router).replaceConvo),

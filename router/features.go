@@ -12,5 +12,5 @@ func (rt *Router) features() []string {
 	if rt.config.Policy.AnyMemberRemoves {
 		features = append(features, "anyMemberRemoves")
 	}
-	return append(features, "bookmarks")
+	return append(features, "bookmarks", "notices")
 }

@@ -38,6 +38,7 @@ type Dispatcher interface {
 type Store interface {
 	persistence.HistoryRequests
 	persistence.Bookmarks
+	persistence.Notices
 	persistence.Devices
 	persistence.Blocks
 	persistence.Contacts

@@ -43,6 +43,7 @@ type convoView struct {
 	Replaces       string        `json:"replaces,omitempty"`
 	Direct         bool          `json:"direct,omitempty"`
 	DirectWith     string        `json:"directWith,omitempty"`
+	TimerAt        *xrpc.Time    `json:"timerAt,omitempty"`
 }
 
 type messageView struct {

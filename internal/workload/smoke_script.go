@@ -88,6 +88,7 @@ func (s *script) steps() []step {
 		{"alice uploads and downloads a file", "createUpload", []string{stepCreate}, s.storeFile},
 		{"alice replaces the conversation", "replaceConvo", []string{stepAdd}, s.replace},
 		{"alice stores a bookmark", "putBookmark", []string{stepCreate}, s.storeBookmark},
+		{"alice stores a notice", "putNotice", []string{stepCreate}, s.storeNotice},
 		{stepBobLeave, "leaveConvo", []string{stepAdd}, s.leave},
 		{stepClose, "leaveConvo", []string{stepBobLeave}, s.close},
 		{"alice may not read it any more", "getEpoch", []string{stepClose}, s.checkClosed},

@@ -138,6 +138,11 @@ func (c *cleanup) deleteWithoutLock() error {
 			[]any{pgx.NamedArgs{"seconds": conversation.InvitationRecordLife.Seconds(), "limit": c.batch}},
 			new(int64),
 		},
+		{
+			"delete notices", deleteNoticesSQL,
+			[]any{pgx.NamedArgs{"seconds": conversation.DeletionNoticeLife.Seconds(), "limit": c.batch}},
+			new(int64),
+		},
 		{"delete uses of key packages", deleteKeyPackageUsesSQL, []any{conversation.KeyPackageWindow.Seconds(), c.batch}, new(int64)},
 		{
 			"delete welcomes", deleteWelcomesSQL,

@@ -83,6 +83,10 @@ func (r rawWriter) SetVersion(ctx context.Context, convo string, epoch, seq int6
 	return r.exec(ctx, `UPDATE conversations SET current_epoch = $2, catbird_seq = $3 WHERE id = $1`, convo, epoch, seq)
 }
 
+func (r rawWriter) AgeNotices(ctx context.Context, convo string, by time.Duration) error {
+	return r.exec(ctx, `UPDATE catbird_notices SET created_at = created_at - make_interval(secs => $2) WHERE convo_id = $1`, convo, by.Seconds())
+}
+
 func (r rawWriter) ForgetReadPosition(ctx context.Context, convo, did string) error {
 	return r.exec(ctx, `UPDATE members SET catbird_read_seq = 0, catbird_read_count = catbird_read - 1 WHERE convo_id = $1 AND member_did = $2`, convo, did)
 }

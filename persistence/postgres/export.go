@@ -33,6 +33,8 @@ var recordsSQL = map[persistence.RecordKind]string{
 		FROM catbird_history_requests WHERE account = @account`,
 	persistence.RecordBookmark: `SELECT convo_id, '', convo_id, account, '', '', '', 0, created_at, NULL::timestamptz, data
 		FROM catbird_bookmarks WHERE account = @account`,
+	persistence.RecordNotice: `SELECT concat_ws(' ', convo_id, kind, id), '', convo_id, sender_did, '', '', kind, 0, created_at, NULL::timestamptz, data
+		FROM catbird_notices WHERE account = @account`,
 	persistence.RecordRoster: `SELECT b.convo_id, '', b.convo_id, b.account, '', '', '', 0, NULL::timestamptz, NULL::timestamptz, r.data
 		FROM ` + bookmarksWithRosters + ` WHERE b.account = @account`,
 	// The time is that of the file's last message, so that it does not reveal a report.

@@ -29,7 +29,8 @@ ON CONFLICT (account) DO UPDATE SET estimate = u.estimate + excluded.estimate`
 	// countUsageSQL also returns the estimate of the same snapshot. octet_length reads no ciphertext.
 	countUsageSQL = `
 SELECT coalesce(sum(g.bytes), 0)::bigint + (SELECT coalesce(sum(octet_length(b.data) + octet_length(r.data) + @overhead::bigint), 0)::bigint
-		FROM ` + bookmarksWithRosters + ` WHERE b.account = @account),
+		FROM ` + bookmarksWithRosters + ` WHERE b.account = @account)
+		+ (SELECT coalesce(sum(octet_length(data) + @overhead::bigint), 0)::bigint FROM catbird_notices WHERE account = @account),
 	coalesce((SELECT estimate FROM catbird_usage WHERE account = @account), 0)
 FROM members m CROSS JOIN LATERAL (
 	SELECT sum(octet_length(g.ciphertext) + @overhead::bigint) AS bytes FROM messages g

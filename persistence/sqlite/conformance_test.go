@@ -87,6 +87,11 @@ func (r *rawWriter) SetVersion(ctx context.Context, convo string, epoch, seq int
 	return err
 }
 
+func (r *rawWriter) AgeNotices(ctx context.Context, convo string, by time.Duration) error {
+	_, err := r.db.ExecContext(ctx, `UPDATE catbird_notices SET created_at = created_at - ?2 WHERE convo_id = ?1`, convo, by.Microseconds())
+	return err
+}
+
 func (r *rawWriter) ForgetReadPosition(ctx context.Context, convo, did string) error {
 	_, err := r.db.ExecContext(ctx, `UPDATE members SET catbird_read_seq = 0, catbird_read_count = catbird_read - 1 WHERE convo_id = ?1 AND member_did = ?2`, convo, did)
 	return err

@@ -37,6 +37,7 @@ var purgeRest = []string{
 	`DELETE FROM catbird_attachments WHERE convo_id = @convo`,
 	`DELETE FROM catbird_groups WHERE convo_id = @convo`,
 	`DELETE FROM catbird_group_infos WHERE convo_id = @convo`,
+	`DELETE FROM catbird_notices WHERE convo_id = @convo`,
 	`DELETE FROM welcome_messages WHERE convo_id = @convo`,
 	`DELETE FROM catbird_periods WHERE convo_id = @convo`,
 	`DELETE FROM catbird_requests WHERE convo_id = @convo AND key IS NOT NULL`,

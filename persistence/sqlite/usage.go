@@ -19,7 +19,8 @@ const (
 
 	// countUsage also returns the estimate of the same snapshot. length reads no ciphertext.
 	countUsage = `SELECT coalesce(sum(length(g.ciphertext) + @overhead), 0)
-			+ (SELECT coalesce(sum(length(b.data) + length(r.data) + @overhead), 0) FROM ` + bookmarksWithRosters + ` WHERE b.account = @account),
+			+ (SELECT coalesce(sum(length(b.data) + length(r.data) + @overhead), 0) FROM ` + bookmarksWithRosters + ` WHERE b.account = @account)
+			+ (SELECT coalesce(sum(length(data) + @overhead), 0) FROM catbird_notices WHERE account = @account),
 			coalesce((SELECT estimate FROM catbird_usage WHERE account = @account), 0)
 		FROM members m CROSS JOIN messages g ON g.convo_id = m.convo_id AND g.sender_did = m.member_did
 		WHERE m.user_did = @account AND (g.message_type <> 'app' OR g.expires_at IS NULL OR g.expires_at > @now)`

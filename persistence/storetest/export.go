@@ -55,6 +55,7 @@ func (f *fixture) populate(account string) map[persistence.RecordKind][]persiste
 	file := f.createUpload(newFile(created, account))
 	report := f.report(account, other, joined)
 	f.putBookmark(created, did, "bookmark", "roster")
+	f.putNotice(created, conversation.NoticeTimer, did, "notice")
 	return map[persistence.RecordKind][]persistence.Record{
 		persistence.RecordDevice:        {{DID: did, Device: "phone", Since: anyTime, Until: anyTime}},
 		persistence.RecordRemovedDevice: {{DID: did, Device: "lost"}},
@@ -70,6 +71,7 @@ func (f *fixture) populate(account string) map[persistence.RecordKind][]persiste
 		persistence.RecordWelcome:    {{Convo: joined, DID: did, Device: "phone", Since: anyTime}},
 		persistence.RecordBookmark:   {{Convo: created, DID: account, Data: []byte("bookmark"), Since: anyTime}},
 		persistence.RecordRoster:     {{Convo: created, DID: account, Data: []byte("roster")}},
+		persistence.RecordNotice:     {{Convo: created, DID: did, Text: "timer", Data: []byte("notice"), Since: anyTime}},
 		persistence.RecordMembership: {
 			{Convo: joined, DID: did, Other: other, Number: 1, Since: anyTime},
 			{Convo: created, DID: did, Other: did, Text: "name\ndescription", Since: anyTime},

@@ -36,6 +36,8 @@ type Raw interface {
 	ForgetReadPosition(ctx context.Context, convo, did string) error
 	// SetLastSeen overwrites the time at which a device was last seen.
 	SetLastSeen(ctx context.Context, did, device string, at time.Time) error
+	// AgeNotices moves the notices of a conversation into the past.
+	AgeNotices(ctx context.Context, convo string, by time.Duration) error
 	// SetVersion overwrites the epoch and the seq of a conversation.
 	SetVersion(ctx context.Context, convo string, epoch, seq int64) error
 }
@@ -94,7 +96,7 @@ func tests() []test {
 		historyRequestTests, banTests, usageTests, contactTests, exportTests, erasureTests, revocationTests,
 		appendTests, deletionTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
-		decisionTests, bookmarkTests, rosterTests,
+		decisionTests, bookmarkTests, noticeTests, rosterTests,
 		blockTests, invitationTests, refusalTests, groupTests,
 		uploadTests, attachmentTests, fileStoreTests, reportTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,

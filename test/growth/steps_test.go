@@ -145,6 +145,12 @@ var conversationSteps = []step{
 		return errors.Join(a.PutBookmark(ctx, live, b), a.PutBookmark(ctx, live, b))
 	}),
 	as(newcomer, "getBookmark", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return errorOf(a.GetBookmark(ctx, live)) }),
+	as(newcomer, "putNotice", 0, func(ctx context.Context, w *world, a *catbird.Caller) error {
+		return errors.Join(a.PutNotice(ctx, live, "deletion", []byte(w.id(0))), a.PutNotice(ctx, live, "timer", []byte("timer")))
+	}),
+	as(newcomer, "getNotices", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error {
+		return errorOf(a.GetNotices(ctx, live, "timer", ""))
+	}),
 	as(newcomer, "getGroupInfo", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error {
 		return errorOf(a.GetGroupInfo(ctx, live))
 	}),

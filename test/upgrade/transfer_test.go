@@ -108,7 +108,7 @@ func allReads(t *testing.T) (reads []exchange) {
 	}
 	for i := 1; i <= 5; i++ {
 		convo := fmt.Sprintf("convoId=aa%02d", i)
-		for _, q := range []string{"getMessages?markRead=false&", "getEpoch?", "getCommits?fromEpoch=0&", "getMembers?", "getGroupInfo?", "getBookmark?"} {
+		for _, q := range []string{"getMessages?markRead=false&", "getEpoch?", "getCommits?fromEpoch=0&", "getMembers?", "getGroupInfo?", "getBookmark?", "getNotices?kind=timer&"} {
 			queries = append(queries, q+convo)
 		}
 		for _, device := range devices[:3] {
@@ -158,6 +158,7 @@ func TestTransferKeepsEveryAnswer(t *testing.T) {
 	writes, _ := script(releases[len(releases)-1])
 	writes = append(writes, historyWrites()...)
 	writes = append(writes, post(erin, "putBookmark", object{"convoId": "aa05", "bookmark": b64("bookmark"), "roster": b64("roster")}))
+	writes = append(writes, post(erin, "putNotice", object{"convoId": "aa05", "kind": "timer", "notice": b64("notice")}))
 	for _, e := range writes {
 		delete(e.Body, "expires") // the answers must not depend on the time
 		e.succeed(t, old.URL)

@@ -81,6 +81,7 @@ const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
   getKeyPackages: 'keyPackages',
   getMembers: 'members',
   getMessages: 'lastSeq',
+  getNotices: 'notices',
   getReachable: 'dids',
   getBookmark: 'bookmark',
   getWelcome: 'welcome',

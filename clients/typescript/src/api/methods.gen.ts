@@ -60,6 +60,8 @@ export interface ConvoView {
   direct?: boolean
   /** The other account of a direct conversation, even if it is not a member now. */
   directWith?: string
+  /** In getConvos: when the newest notice of a timer was stored. Missing if there is none. */
+  timerAt?: string
 }
 
 export interface DeviceView {
@@ -201,6 +203,16 @@ export interface MissedCommits {
   more?: boolean
 }
 
+export interface NoticeView {
+  /** A DID. Empty if the sender is unknown. */
+  sender: string
+  /** True if the sender could delete the messages of others when it stored the notice. */
+  admin?: boolean
+  /** Base64. */
+  notice: string
+  createdAt: string
+}
+
 export interface OwnDeviceView {
   /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
   deviceId: string
@@ -298,7 +310,7 @@ export interface Methods {
       expiresAt: string
       /** The current time on the node. */
       serverTime: string
-      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, bookmarks. */
+      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, bookmarks, notices. */
       features: string[]
     }
   }
@@ -763,6 +775,34 @@ export interface Methods {
       roster: string
     }
   }
+  /** Stores a signed deletion or timer for the devices that cannot read its message. */
+  putNotice: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId: string
+      /** deletion or timer. */
+      kind: string
+      /** A device's signature of the change. The server does not read it. At most 0 KiB before encoding. */
+      notice: Bytes
+    }
+    output: Record<string, never>
+  }
+  /** Returns up to 1,000 of a conversation's signed deletions or timers, in no particular order. */
+  getNotices: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId: string
+      /** deletion or timer. */
+      kind: string
+      /** Continues after a page. The last page has none. */
+      cursor?: string
+    }
+    output: {
+      notices: NoticeView[]
+      /** Continues after a page. The last page has none. */
+      cursor?: string
+    }
+  }
   /** Lists a device's unconfirmed welcomes. */
   getWelcomes: {
     input: {
@@ -995,6 +1035,8 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   getGroupInfo: 'GET',
   putBookmark: 'POST',
   getBookmark: 'GET',
+  putNotice: 'POST',
+  getNotices: 'GET',
   getWelcomes: 'GET',
   acceptConvo: 'POST',
   replaceConvo: 'POST',

@@ -1,0 +1,25 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	catbird "catbird/clients/go"
+	"catbird/conversation"
+)
+
+// storeNotice is optional, because older token files and servers lack the methods.
+func (s *script) storeNotice(ctx context.Context) error {
+	const kind = string(conversation.NoticeDeletion)
+	var got catbird.NoticesPage
+	err := s.alice.PutNotice(ctx, s.id, kind, []byte(s.id))
+	if err == nil {
+		got, err = s.alice.GetNotices(ctx, s.id, kind, "")
+	}
+	if errors.Is(err, errMissingToken) || catbird.NameOf(err) == conversation.MethodNotFound {
+		return fmt.Errorf("%w: %w", errOptional, err)
+	}
+	return cmp.Or(err, checkEqual("notices", len(got.Notices), 1))
+}

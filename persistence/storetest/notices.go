@@ -1,0 +1,149 @@
+package storetest
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+var noticeTests = []test{
+	{name: "NoticesAreForMembers", run: noticesAreForMembers},
+	{name: "NoticesComeInPages", run: noticesComeInPages},
+	{name: "NoticesOutlastTheirSender", run: noticesOutlastTheirSender},
+	{name: "DeletionNoticesLastAYear", ownStore: true, run: deletionNoticesLastAYear},
+	{name: "TimerNoticesAreBounded", run: timerNoticesAreBounded},
+}
+
+const deletionNotice, timerNotice = conversation.NoticeDeletion, conversation.NoticeTimer
+
+func (f *fixture) tryPutNotice(convo string, kind conversation.NoticeKind, did, data string) error {
+	return f.Store.PutNotice(f.ctx, convo, kind, persistence.Notice{Sender: did, Data: []byte(data)})
+}
+
+func (f *fixture) putNotice(convo string, kind conversation.NoticeKind, did, data string) {
+	f.t.Helper()
+	f.ok(f.tryPutNotice(convo, kind, did, data), "store a notice")
+}
+
+// notices returns the sorted data of the notices, or the error's code.
+func (f *fixture) notices(convo string, kind conversation.NoticeKind, did string) string {
+	found, err := f.Store.Notices(f.ctx, persistence.NoticesQuery{Convo: convo, Caller: did, Kind: kind, Limit: 100})
+	if err != nil {
+		return string(conversation.CodeOf(err))
+	}
+	data := make([]string, len(found))
+	for i, n := range found {
+		data[i] = string(n.Data)
+	}
+	slices.Sort(data)
+	return strings.Join(data, " ")
+}
+
+func noticesAreForMembers(_ *testing.T, f *fixture) {
+	alice, bob, carol := f.did("alice"), f.did("bob"), f.did("carol")
+	convo := f.convo(alice, bob)
+	f.putNotice(convo, deletionNotice, alice, "first")
+	f.putNotice(convo, deletionNotice, alice, "first")
+	f.putNotice(convo, timerNotice, alice, "timer")
+	f.failsWith(f.tryPutNotice(convo, deletionNotice, carol, "c"), conversation.NotMember, "notice of an outsider")
+	f.failsWith(f.tryPutNotice(newConvoID(), deletionNotice, alice, "a"), conversation.ConvoNotFound, "notice without a conversation")
+	f.executeDirect(convo, bob, conversation.Leave{Target: bob})
+	f.failsWith(f.tryPutNotice(convo, deletionNotice, bob, "b"), conversation.NotMember, "notice of a former member")
+	f.executeDirect(convo, alice, conversation.Send{Ciphertext: []byte("later"), Epoch: 1})
+	f.putNotice(convo, deletionNotice, alice, "second")
+
+	equal(f, f.notices(convo, deletionNotice, alice), "first second", "notices for a member")
+	equal(f, f.notices(convo, deletionNotice, bob), "first", "notices for a former member")
+	equal(f, f.notices(convo, deletionNotice, carol), "NotMember", "notices for an outsider")
+	equal(f, f.notices(newConvoID(), deletionNotice, alice), "ConvoNotFound", "notices without a conversation")
+
+	f.executeDirect(convo, alice, conversation.Replace{NewConvo: f.convo(alice)})
+	f.failsWith(f.tryPutNotice(convo, timerNotice, alice, "late"), conversation.ConvoReplaced, "timer after the replacement")
+	equal(f, f.notices(convo, timerNotice, alice), "timer", "timers")
+}
+
+func noticesComeInPages(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	convo := f.convo(alice)
+	for i := range 5 {
+		f.putNotice(convo, deletionNotice, alice, strconv.Itoa(i))
+	}
+	seen := map[string]bool{}
+	q := persistence.NoticesQuery{Convo: convo, Caller: alice, Kind: deletionNotice, Limit: 2}
+	for _, want := range []int{2, 2, 1, 0} {
+		page, err := f.Store.Notices(f.ctx, q)
+		f.ok(err, "read a page")
+		equal(f, len(page), want, "size of the page")
+		for _, n := range page {
+			seen[string(n.Data)], q.After = true, n.ID()
+		}
+	}
+	equal(f, len(seen), 5, "different notices")
+	counted, err := f.Store.CountUsage(f.ctx, alice)
+	f.ok(err, "count usage")
+	equal(f, counted, 5*(1+persistence.EntryOverhead), "stored bytes")
+}
+
+func noticesOutlastTheirSender(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo := f.convo(alice, bob)
+	f.ok(f.Store.PutNotice(f.ctx, convo, deletionNotice, persistence.Notice{Sender: alice, Admin: true, Data: []byte("a")}), "store a notice")
+	f.executeDirect(convo, alice, conversation.Leave{Target: alice})
+	f.ok(f.Store.ForgetMember(f.ctx, convo, alice), "forget the sender")
+	_, err := f.Store.EraseAccountRows(f.ctx, alice, 100)
+	f.ok(err, "erase the sender")
+	found, err := f.Store.Notices(f.ctx, persistence.NoticesQuery{Convo: convo, Caller: bob, Kind: deletionNotice, Limit: 1})
+	f.ok(err, "read notices")
+	equal(f, len(found) == 1 && found[0].Sender == alice && found[0].Admin, true, "the admin's notice")
+
+	f.executeDirect(convo, bob, conversation.Leave{Target: bob})
+	f.purge(persistence.Purge{Convo: convo, Kept: persistence.Forever, Erased: bob, Limit: 100})
+	records, err := f.Store.AccountRecords(f.ctx, alice, persistence.RecordNotice, "", 1)
+	f.ok(err, "read records")
+	equal(f, len(records), 0, "notices of a purged conversation")
+}
+
+func deletionNoticesLastAYear(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	convo := f.convo(alice)
+	f.putNotice(convo, deletionNotice, alice, "deletion")
+	f.putNotice(convo, timerNotice, alice, "timer")
+	for _, step := range []struct {
+		days time.Duration
+		want string
+	}{{365, "deletion"}, {2, ""}} {
+		f.ok(f.Raw.AgeNotices(f.ctx, convo, step.days*24*time.Hour), "age the notices")
+		f.deleteExpired(persistence.Retention{}, 10)
+		equal(f, f.notices(convo, deletionNotice, alice), step.want, "deletions")
+		equal(f, f.notices(convo, timerNotice, alice), "timer", "timers")
+	}
+}
+
+func timerNoticesAreBounded(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo, other := f.convo(alice, bob), f.convo(alice)
+	newest := func() time.Time {
+		times, err := f.Store.TimerTimes(f.ctx, []string{convo, other})
+		f.ok(err, "read the times")
+		equal(f, len(times), 1, "conversations with a timer")
+		return times[convo]
+	}
+	f.putNotice(other, deletionNotice, alice, "deletion")
+	f.putNotice(convo, timerNotice, alice, "alice")
+	first := newest()
+	want := []string{"alice"}
+	for i := range conversation.MaxTimerNotices + 1 {
+		data := "bob" + strconv.Itoa(100+i)
+		f.putNotice(convo, timerNotice, bob, data)
+		if i > 0 {
+			want = append(want, data)
+		}
+	}
+	equal(f, f.notices(convo, timerNotice, alice), strings.Join(want, " "), "timers")
+	equal(f, newest().After(first), true, "the time has advanced")
+}

@@ -1,0 +1,108 @@
+package router
+
+import (
+	"slices"
+	"strings"
+
+	"catbird/conversation"
+	"catbird/persistence"
+	"catbird/router/xrpc"
+)
+
+type putNoticeInput struct {
+	ConvoID string     `json:"convoId" xrpc:"required"`
+	Kind    string     `json:"kind" xrpc:"required"`
+	Notice  xrpc.Bytes `json:"notice" xrpc:"required"`
+}
+
+type putNoticeOutput struct{}
+
+// putNotice stores a signed deletion or timer. Like a commit, it can use the reserve of the quota of bytes.
+func (rt *Router) putNotice(r *request, in *putNoticeInput) (out putNoticeOutput, err error) {
+	convo, err := r.setConvo(in.ConvoID)
+	kind := conversation.NoticeKind(in.Kind)
+	switch {
+	case err != nil:
+		return out, err
+	case kind.Validate() != nil:
+		return out, kind.Validate()
+	case len(in.Notice) == 0:
+		return out, conversation.NewError(conversation.InvalidRequest, "notice: must not be empty")
+	case len(in.Notice) > conversation.MaxNotice:
+		return out, conversation.NewError(conversation.MessageTooLarge, "notice: more than %d bytes", conversation.MaxNotice)
+	}
+	if err := rt.config.Quotas.CheckBytes(r.caller, true); err != nil {
+		return out, err
+	}
+	roster, err := rt.config.Store.Roster(r.ctx, convo, r.caller, "")
+	if err != nil {
+		return out, err
+	}
+	admin := !roster.Direct && slices.Contains(adminsOf(roster), r.caller)
+	err = rt.config.Store.PutNotice(r.ctx, convo, kind, persistence.Notice{Sender: r.caller, Admin: admin, Data: in.Notice})
+	rt.countWrite(r, len(in.Notice), err)
+	return out, err
+}
+
+type getNoticesInput struct {
+	ConvoID string `json:"convoId" xrpc:"required"`
+	Kind    string `json:"kind" xrpc:"required"`
+	Cursor  string `json:"cursor"`
+}
+
+type getNoticesOutput struct {
+	Notices []noticeView `json:"notices"`
+	Cursor  string       `json:"cursor,omitempty"`
+}
+
+type noticeView struct {
+	Sender    string    `json:"sender"`
+	Admin     bool      `json:"admin,omitempty"`
+	Notice    []byte    `json:"notice"`
+	CreatedAt xrpc.Time `json:"createdAt"`
+}
+
+// getNotices returns a page of a conversation's deletions or timers.
+func (rt *Router) getNotices(r *request, in *getNoticesInput) (out getNoticesOutput, err error) {
+	convo, err := r.setConvo(in.ConvoID)
+	kind := conversation.NoticeKind(in.Kind)
+	switch {
+	case err != nil:
+		return out, err
+	case kind.Validate() != nil:
+		return out, kind.Validate()
+	case strings.Trim(in.Cursor, "0123456789abcdef") != "":
+		return out, conversation.NewError(conversation.InvalidCursor, "cursor: is not from getNotices")
+	}
+	q := persistence.NoticesQuery{Convo: convo, Caller: r.caller, Kind: kind, After: in.Cursor, Limit: conversation.MaxNoticesPage}
+	notices, err := rt.config.Store.Notices(r.ctx, q)
+	if err != nil {
+		return out, err
+	}
+	out.Notices = make([]noticeView, len(notices))
+	for i, n := range notices {
+		out.Notices[i] = noticeView{Sender: n.Sender, Admin: n.Admin, Notice: n.Data, CreatedAt: viewTime(n.CreatedAt)}
+	}
+	if len(notices) == q.Limit {
+		out.Cursor = notices[q.Limit-1].ID()
+	}
+	return out, rt.inFlight.reserve(r, int64(len(notices))*conversation.MaxNotice*responseCopies)
+}
+
+// addTimerTimes sets the field that tells a device whether it has to call getNotices for the timer.
+func (rt *Router) addTimerTimes(r *request, views []convoView) error {
+	if len(views) == 0 {
+		return nil
+	}
+	ids := make([]string, len(views))
+	for i := range views {
+		ids[i] = views[i].ID
+	}
+	times, err := rt.config.Store.TimerTimes(r.ctx, ids)
+	for i := range views {
+		if at, ok := times[views[i].ID]; ok {
+			views[i].TimerAt = new(viewTime(at))
+		}
+	}
+	return err
+}
