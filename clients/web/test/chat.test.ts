@@ -217,6 +217,8 @@ test('a conversation', async t => {
     await button(bob, 'Disappearing messages: Off').click()
     await screenshots(bob, 'chat-timer')
     await bob.getByRole('menuitemradio', { name: '1 hour' }).click()
+    await log(alice).getByText('bob set messages to disappear after 1 hour').waitFor()
+    await button(alice, 'Disappearing messages: 1 hour').waitFor()
     await say(bob, 'The door code is 4711')
     await message(alice, '4711').getByRole('img', { name: 'Disappears on' }).waitFor()
     await bob.evaluate(id => me.conversation(id).post({ text: 'Gone soon', expiresIn: 4 }), id)

@@ -279,7 +279,8 @@ export class Catbird {
    * Erases the account at the server, withdraws the records of its devices and closes the client. This cannot be
    * undone. The store stays: call signOut() to wipe it. After a failure, call it again.
    */
-  deleteAccount(): Promise<void> {
+  async deleteAccount(): Promise<void> {
+    await this.#windUp() // A deletion that is still queued would be lost.
     this.#deletion ??= new AccountDeletion(this.#options)
     return this.#deletion.run(() => this.close())
   }
@@ -306,9 +307,13 @@ export class Catbird {
    * closed client. Offline, it still wipes the store, and the device stays listed until another one removes it.
    */
   async signOut(): Promise<void> {
+    await this.#windUp()
+    return signOut(this.#options, () => this.close())
+  }
+
+  async #windUp(): Promise<void> {
     const finishing = this.#online && this.#backend.call('windUp').catch(() => undefined)
     if (finishing) await within(WIND_UP_TIMEOUT_MS, finishing, () => undefined)
-    return signOut(this.#options, () => this.close())
   }
 
   #stop(reason: CatbirdError): void {

@@ -3,7 +3,16 @@ import type { Handles } from '../atproto/handles.js'
 import { Deferred } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
-import { checkDraft, checkEmoji, checkMessageId, checkText, composeMessage, type Draft } from '../content/compose.js'
+import {
+  checkDraft,
+  checkEmoji,
+  checkMessageId,
+  checkText,
+  checkTimer,
+  composeMessage,
+  limitedBy,
+  type Draft,
+} from '../content/compose.js'
 import type { Backend } from '../device/operations.js'
 import { discardUpload, download, stage, upload, type FileLink, type UploadOptions } from '../files/files.js'
 import type { FileRef } from '../files/ref.js'
@@ -58,6 +67,8 @@ export class Conversation {
   #info: ConversationInfo
   #closed?: CatbirdError
   #lastTyping = 0
+  /** The timer of the last call of setTimer(), until that has an outcome. */
+  #timer?: { seconds: number }
 
   /** @internal */
   constructor(owner: Owner, info: ConversationInfo) {
@@ -90,7 +101,7 @@ export class Conversation {
    */
   async post(draft: string | Draft, options: { id?: string } = {}): Promise<string> {
     const { did, link, call } = this.#owner
-    const { files = [], ...rest } = checkDraft(draft, this.id)
+    const { files = [], ...rest } = this.#timed(checkDraft(draft, this.id))
     this.#lastTyping = 0
     const id = checkChangeId(options.id ?? randomId())
     const named = options.id !== undefined
@@ -119,6 +130,21 @@ export class Conversation {
   /** Deletes one of your messages, or as an admin any message, from all devices and the server. It cannot be undone. */
   async delete(id: string): Promise<void> {
     await this.#act({ kind: 'delete', target: checkMessageId(id) })
+  }
+
+  /** Returns the members who have joined since the message was sent. An edit would be encrypted to them too. */
+  async newcomers(id: string): Promise<string[]> {
+    return this.#owner.call('newcomers', this.id, checkMessageId(id))
+  }
+
+  /** Makes the later messages of all members disappear after this many seconds. 0 turns that off. */
+  async setTimer(seconds: number): Promise<void> {
+    const timer = (this.#timer = { seconds: checkTimer(seconds) })
+    try {
+      await this.#order.run(timer, () => this.#owner.call('setTimer', this.id, randomId(), timer.seconds))
+    } finally {
+      if (this.#timer === timer) this.#timer = undefined
+    }
   }
 
   async react(id: string, emoji: string): Promise<void> {
@@ -357,6 +383,10 @@ export class Conversation {
   /** @internal */
   entriesChanged(): void {
     for (const wake of this.#timelines) wake()
+  }
+
+  #timed<D extends Pick<Draft, 'expiresIn'>>(draft: D): D {
+    return { ...draft, expiresIn: limitedBy(this.#timer?.seconds ?? this.#info.timer, draft.expiresIn) }
   }
 
   #act(action: Action): Promise<void> {

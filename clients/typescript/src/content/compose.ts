@@ -2,13 +2,22 @@
 import { fromUtf8, toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { checkContent, trim } from '../model/input.js'
-import type { Attachment, NewFile, Sending } from '../model/types.js'
+import { MAX_EXPIRES_IN } from '../model/limits.js'
+import type { Attachment, NewFile, Sending, Setting } from '../model/types.js'
 import { MAX_FILES, toPart, uploadIdOf } from './attachment.js'
 import { MAX_EMOJI_LENGTH } from './meaning.js'
-import { Disposition, encodeContent, newContent, textPart, withOrder, type Content, type Part } from './mimi.js'
+import {
+  Disposition,
+  encodeContent,
+  encodeReceipt,
+  newContent,
+  textPart,
+  withOrder,
+  withSetting,
+  type Content,
+  type Part,
+} from './mimi.js'
 
-/** Ten years. */
-const MAX_EXPIRES_IN = 315_360_000
 const EACH_BY_ITSELF = 2
 
 /** A message for post(). It needs text or a file. */
@@ -78,6 +87,15 @@ function checkExpiresIn(value: unknown): number {
   throw invalid(`expiresIn must be 1 to ${String(MAX_EXPIRES_IN)} seconds`)
 }
 
+export function checkTimer(value: unknown): number {
+  if (typeof value === 'number' && value >= 0 && value <= MAX_EXPIRES_IN) return Math.ceil(value)
+  throw invalid(`the timer must be 1 to ${String(MAX_EXPIRES_IN)} seconds, or 0 to turn it off`)
+}
+
+/** A message can disappear sooner than the timer says, but not later. A timer of 0 is off. */
+export const limitedBy = (timer = 0, expiresIn?: number) =>
+  timer > 0 ? Math.min(timer, expiresIn ?? timer) : expiresIn
+
 function checkFiles(value: unknown, convoId: string): (NewFile | Attachment)[] {
   if (!Array.isArray(value) || value.length > MAX_FILES)
     throw invalid(`files must be a list of at most ${String(MAX_FILES)} files`)
@@ -103,7 +121,7 @@ export function compose(author: Author, fields: Partial<Content> & { part: Part 
 export function composeMessage(
   author: Author,
   draft: Draft<Attachment>,
-  edit?: { replaces: string; order: number },
+  edit?: { replaces: string; order: number; sent?: number },
 ): Composed {
   const { text = '', files = [], replyTo, expiresIn } = draft
   const parts = [...(text === '' ? [] : [textPart(text)]), ...files.map(file => toPart(file))]
@@ -116,8 +134,24 @@ export function composeMessage(
   // An edit does not bind the files again, because they last as long as the first version.
   const attachments = [...new Set(files.flatMap(file => uploadIdOf(file, author.convoId) ?? []))]
   const typed = edit ? { silent: true } : attachments.length > 0 && { attachments }
-  const fields = edit && { replaces: edit.replaces, extensions: withOrder(edit.order) }
+  const fields = edit && { replaces: edit.replaces, extensions: withOrder(edit.order, edit.sent) }
   return compose(author, { ...fields, part, inReplyTo: replyTo }, { ...typed, expiresIn })
+}
+
+/** With `inReplyTo`, it takes back a reaction to that message. */
+export function composeDeletion(
+  author: Author,
+  fields: Pick<Partial<Content>, 'inReplyTo' | 'salt'> & { replaces: string },
+  erases: number[] = [],
+): Composed {
+  const part = emptyPart(fields.inReplyTo === undefined ? Disposition.render : Disposition.reaction)
+  return compose(author, { ...fields, part }, { silent: true, erases, deletes: fields.replaces })
+}
+
+/** To a client that does not know timers, it is a receipt for no message. */
+export function composeTimer(author: Author, { order, seconds }: Setting): Composed {
+  const fields = { part: encodeReceipt([]), extensions: withSetting(order, seconds) }
+  return compose(author, fields, { silent: true, timer: { order, seconds } })
 }
 
 export const emptyPart = (disposition: number): Part => ({ disposition, language: '', kind: 'empty' })

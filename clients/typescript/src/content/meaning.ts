@@ -11,7 +11,9 @@ import {
   orderOf,
   receiptIn,
   roomUri,
+  targetSentOf,
   textOf,
+  timerOf,
   type Content,
 } from './mimi.js'
 
@@ -22,8 +24,10 @@ const MAX_TIME = 8.64e15
 
 export interface Meaning extends Typed {
   text: string
-  /** For an edit, its place among the others, if its sender has stated one. */
+  /** For an edit or a timer, its place among the others, if its sender has stated one. */
   order?: number
+  /** For an edit, when its message was sent, if its sender has stated that. */
+  targetSent?: number
 }
 
 /** The fields of a stored message from which its id and its meaning follow. */
@@ -35,6 +39,8 @@ export interface Raw {
   typed?: true
   /** For a repetition, the createdAt of the original in milliseconds. */
   firstSent?: number
+  /** The conversation's timer when it was sent, in seconds. */
+  keptFor?: number
   /** The id of an erased message, which no longer follows from its data. */
   messageId?: string
 }
@@ -46,14 +52,18 @@ export function idOf({ sender, createdAt, data, id, typed, messageId }: Raw, con
   return `01${toHex(sha256(toUtf8([sender, convoId, id ?? createdAt].join('\0'))).subarray(0, 31))}`
 }
 
+export const sentAt = ({ createdAt, firstSent }: Pick<Raw, 'createdAt' | 'firstSent'>) =>
+  Math.min(Date.parse(createdAt), firstSent ?? Infinity)
+
 /** It never throws: malformed content is `unknown`. It decodes at most `maxBytes` of a message of send(). */
-export function meaningOf({ data, typed, createdAt, firstSent }: Omit<Raw, 'sender'>, maxBytes = Infinity): Meaning {
-  if (!typed) return { kind: 'message', text: fromUtf8(data.subarray(0, maxBytes)), files: [] }
+export function meaningOf(raw: Omit<Raw, 'sender'>, maxBytes = Infinity): Meaning {
+  const { data, typed } = raw
+  if (!typed) return { kind: 'message', text: fromUtf8(data.subarray(0, maxBytes)), files: [], ...expiryOf(raw) }
   try {
     const content = decodeContent(data)
-    return { ...classify(content), ...expiryOf(content, Math.min(Date.parse(createdAt), firstSent ?? Infinity)) }
+    return { ...classify(content), ...expiryOf(raw, content) }
   } catch {
-    return { kind: 'unknown', text: '', files: [] }
+    return { kind: 'unknown', text: '', files: [], ...expiryOf(raw) }
   }
 }
 
@@ -62,19 +72,22 @@ function classify(content: Content): Meaning {
   const nothing = { text: '', files: [] }
   if (replaces !== undefined && part.kind === 'empty') return { ...nothing, kind: 'deletion', target: replaces }
   const read = receiptIn(part)
+  const timer = timerOf(content)
+  if (read && timer !== undefined) return { ...nothing, kind: 'timer', timer, order: orderOf(content) }
   if (read) return { ...nothing, kind: 'receipt', read }
   const text = textOf(part)
   if (part.disposition === Disposition.reaction && replaces === undefined && inReplyTo !== undefined)
     return { kind: 'reaction', target: inReplyTo, text, files: [] }
   const files = externalParts(part).map(external => fromPart(external))
-  if (replaces !== undefined) return { kind: 'edit', target: replaces, text, files, order: orderOf(content) }
+  if (replaces !== undefined)
+    return { kind: 'edit', target: replaces, text, files, order: orderOf(content), targetSent: targetSentOf(content) }
   const kind = text === '' && files.length === 0 ? 'unknown' : 'message'
   return { kind, text, files, ...(inReplyTo !== undefined && { replyTo: inReplyTo }) }
 }
 
-function expiryOf({ expires }: Content, sentAt: number): Pick<Typed, 'expiresAt'> {
-  if (!expires) return {}
-  const time = (expires.relative ? sentAt : 0) + expires.seconds * 1000
+function expiryOf(raw: Omit<Raw, 'sender'>, { expires }: Partial<Content> = {}): Pick<Typed, 'expiresAt'> {
+  const stated = expires ? (expires.relative ? sentAt(raw) : 0) + expires.seconds * 1000 : Infinity
+  const time = Math.min(stated, raw.keptFor ? sentAt(raw) + raw.keptFor * 1000 : Infinity)
   return time <= MAX_TIME ? { expiresAt: new Date(time).toISOString() } : {}
 }
 

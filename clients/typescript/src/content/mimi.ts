@@ -63,6 +63,8 @@ const UINT32 = 0xffffffff
 const SENDER_EXTENSION = 1
 const ROOM_EXTENSION = 2
 const ORDER_EXTENSION = 'blue.catbird.order'
+const SENT_EXTENSION = 'blue.catbird.sent'
+const TIMER_EXTENSION = 'blue.catbird.timer'
 const CHOOSE_ONE = 0
 const STATUS_READ = 2
 const TEXT_TYPE = 'text/plain;charset=utf-8'
@@ -261,13 +263,26 @@ export function isFrom({ extensions }: Content, sender: string, convoId: string)
   return allows(SENDER_EXTENSION, sender) && allows(ROOM_EXTENSION, roomUri(convoId))
 }
 
-/** Returns the extensions of an edit that replaces all edits with a lower order. */
-export const withOrder = (order: number): Content['extensions'] => new Map([[ORDER_EXTENSION, order]])
+/** Reports whether the message names this sender and this conversation. */
+export const namesAuthor = ({ extensions }: Content, sender: string, convoId: string) =>
+  extensions.get(SENDER_EXTENSION) === sender && extensions.get(ROOM_EXTENSION) === roomUri(convoId)
 
-export function orderOf({ extensions }: Content): number | undefined {
-  const order = extensions.get(ORDER_EXTENSION)
-  return typeof order === 'number' && Number.isSafeInteger(order) && order > 0 ? order : undefined
+/** Returns the extensions of an edit that replaces all edits with a lower order, of a message from the time `sent`. */
+export function withOrder(order: number, sent?: number): Content['extensions'] {
+  const extensions: Content['extensions'] = new Map([[ORDER_EXTENSION, order]])
+  return sent === undefined ? extensions : extensions.set(SENT_EXTENSION, sent)
 }
+
+export const withSetting = (order: number, seconds: number) => withOrder(order).set(TIMER_EXTENSION, seconds)
+
+function integerIn({ extensions }: Content, name: string, min: number): number | undefined {
+  const value = extensions.get(name)
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= min ? value : undefined
+}
+
+export const orderOf = (content: Content) => integerIn(content, ORDER_EXTENSION, 1)
+export const targetSentOf = (content: Content) => integerIn(content, SENT_EXTENSION, 1)
+export const timerOf = (content: Content) => integerIn(content, TIMER_EXTENSION, 0)
 
 export function textPart(text: string, disposition: number = Disposition.render): Part {
   return { disposition, language: '', kind: 'inline', contentType: TEXT_TYPE, content: toUtf8(text) }

@@ -8,6 +8,7 @@ import { encodeProfile, withHash } from '../protection/profile.js'
 import { previewWelcome, type Listed } from '../send/invitation.js'
 import { noteImported } from '../state/coverage.js'
 import { forgetLacked } from '../state/delivery.js'
+import { noteImport } from '../state/missed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { Patch } from '../state/patch.js'
 import type { Snapshot } from '../state/snapshot.js'
@@ -206,6 +207,12 @@ export class Actor {
 
   skipSendAgain(): Promise<void> {
     return this.#ensure(forgetLacked)
+  }
+
+  /** An archive may have brought messages that were deleted since it was made. */
+  async doubtImported(): Promise<void> {
+    await this.#ensure(current => noteImport(current, this.context.signer.did))
+    this.wake()
   }
 
   /** Stops the task and deletes the state. */

@@ -72,6 +72,10 @@ export class Actors implements Host {
     await this.get(convoId).reportLoss(loss)
   }
 
+  timersOf(convoId: string) {
+    return this.find(convoId)?.state.current.timers
+  }
+
   /** Adds a conversation from an archive, or completes a removed one. */
   async adopt(archived: ArchivedConversation): Promise<void> {
     const known = this.#actors.get(archived.id)

@@ -121,6 +121,14 @@ export class Device implements Operations, Backend {
     return this.#timelines.act(convoId, changeId, action)
   }
 
+  setTimer(convoId: string, changeId: string, seconds: number) {
+    return this.#timelines.setTimer(convoId, changeId, seconds)
+  }
+
+  newcomers(convoId: string, id: string) {
+    return this.#timelines.newcomers(convoId, id)
+  }
+
   timeline(convoId: string, query: Query) {
     this.#shown = convoId
     this.#actors.find(convoId)?.reviewDevices()
@@ -150,6 +158,7 @@ export class Device implements Operations, Backend {
     await this.#actors.adopt(conversation)
     await this.#timelines.import(conversation.id, messages)
     await this.#actors.get(conversation.id).noteImported(conversation.covers ?? spanOf(messages), conversation.gaps)
+    for (const id of this.#timelines.withSuccessors(conversation.id)) await this.#actors.get(id).doubtImported()
   }
 
   async accept(convoId: string) {
@@ -165,6 +174,7 @@ export class Device implements Operations, Backend {
   }
 
   async windUp() {
+    await this.context.lifetime.saved()
     // A change that is stuck must not hold up the bookmarks.
     await Promise.all([this.#saveBookmarks(), ...this.#actors.all().map(actor => actor.drained())])
     await this.#saveBookmarks()

@@ -9,6 +9,7 @@ import { Entries } from '../receive/entries.js'
 import { Erasures } from '../receive/erasures.js'
 import { Joiner } from '../receive/joiner.js'
 import { Log } from '../receive/log.js'
+import { Notices } from '../receive/notices.js'
 import { Rejoins } from '../receive/rejoins.js'
 import { Amendments } from '../send/amendments.js'
 import { Departure } from '../send/departure.js'
@@ -24,7 +25,7 @@ import { repairBy } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import { Outbox } from '../state/outbox.js'
 import { isKeyUnused, postponeIfLate, timeToRotation } from '../state/rotation.js'
-import type { Queued } from '../state/snapshot.js'
+import type { Queued, Snapshot } from '../state/snapshot.js'
 import { isEstablished } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import { taskContext, type TaskContext } from '../state/taskcontext.js'
@@ -50,6 +51,7 @@ export interface Host {
   reportLoss(convoId: string, loss: Loss): Promise<void>
   /** Fetches the conversation's entry of getConvos in the background. */
   refetch(convoId: string): void
+  timersOf(convoId: string): Snapshot['timers']
 }
 
 /**
@@ -75,6 +77,7 @@ export class Worker {
   readonly #upkeep: Upkeep
   readonly #holds: Holds
   readonly #erasures: Erasures
+  readonly #notices: Notices
   readonly #joiner: Joiner
   readonly #latecomers: Latecomers
   readonly #requests: Requests
@@ -106,7 +109,8 @@ export class Worker {
     const erasures = (this.#erasures = new Erasures(context, state))
     // The deletion may have missed an edit or a repetition.
     state.onOwnDeleted = position => erasures.queue(position).then(() => task.wake())
-    const entries = new Entries(context, state, outbox, trust, holds, guard, this.#rejoins, erasures)
+    const notices = (this.#notices = new Notices(context, state, holds, task, id => host.timersOf(id)))
+    const entries = new Entries(context, state, outbox, trust, holds, guard, this.#rejoins, erasures, notices)
     const log = (this.log = new Log(context, state, entries, holds))
     const joiner = (this.#joiner = new Joiner(context, state, log, entries, guard))
     this.#latecomers = new Latecomers(context, roster, task)
@@ -148,6 +152,7 @@ export class Worker {
     const { view, asOf } = entry
     this.#checkReplacement ||= state.current.info.replacedBy !== undefined && view.replacedBy === undefined
     await this.invitation.observe(entry, preview)
+    this.#notices.observe(view)
     this.log.observe(view, asOf.interruptions)
     const known = listedIn(state.current)
     const listed = view.members?.map(m => m.did) ?? known
@@ -259,6 +264,7 @@ export class Worker {
     if (moved) this.#delayed = 0
     if (moved) this.#conflicts = { total: 0, unexplained: 0, seq: 0 }
     if (!waiting && (pending || change || moved || state.current.pending)) this.task.wake()
+    else await this.#notices.review()
   }
 
   /** Reports whether to try again. Losing a race is never final, because the winner has made progress. */
@@ -322,6 +328,7 @@ export class Worker {
     if (group && this.log.isCurrent) await this.#trust.dropRevoked(group.peers)
     if (group) this.#trust.prefetch(group.peers)
     await this.guard.settle()
+    await this.#notices.readTimers()
     if (state.current.lostConsent) await this.invitation.accept() // A restore may have undone that.
     // Only an entry of getConvos, which names the creator, shows whether the conversation is an invitation.
     if (!state.current.info.accepted) return state.ensure(state.current.creator !== undefined && membership.active())

@@ -127,10 +127,12 @@ export interface Message {
 
 /** What a typed message is. Nothing here proves that its sender may edit or delete the target. */
 export interface Typed {
-  kind: 'message' | 'edit' | 'deletion' | 'reaction' | 'receipt' | 'unknown'
+  kind: 'message' | 'edit' | 'deletion' | 'reaction' | 'receipt' | 'timer' | 'unknown'
   /** The id of the message that it edits, deletes or reacts to. A deletion also takes back a reaction. */
   target?: string
   replyTo?: string
+  /** For a timer, its seconds, or 0 if it is turned off. */
+  timer?: number
   /** For a receipt, the ids of the messages that were read. */
   read?: string[]
   files: Attachment[]
@@ -222,6 +224,8 @@ export interface ConversationInfo extends Profile {
   toSendAgain?: number
   /** Set while the device lacks the current profile. It shows an earlier one or none, until a member passes it on. */
   profileMissing?: true
+  /** The seconds after which new messages disappear. A change of this device counts as soon as it is queued. */
+  timer?: number
   /** A `broken` conversation has an MLS group that this device cannot join. */
   status: 'joining' | 'active' | 'broken' | 'replaced' | 'removed'
   /** False for an invitation, which shows no messages until accept() or send(). */
@@ -274,6 +278,12 @@ export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'nam
   gaps?: Omit<Gap, 'position'>[]
 }
 
+/** A setting of the timer for disappearing messages. That with the highest `order` wins. */
+export interface Setting {
+  order: number
+  seconds: number
+}
+
 /** What the server must do with a typed message. */
 export interface Sending {
   /** It causes no unread count and no push. */
@@ -284,6 +294,9 @@ export interface Sending {
   attachments?: string[]
   /** The positions of the stored messages that the server must delete together with this change. */
   erases?: number[]
+  /** The id that it deletes, or the timer that it sets. The server keeps a notice of these. */
+  deletes?: string
+  timer?: Setting
 }
 
 /** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */

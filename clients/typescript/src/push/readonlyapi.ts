@@ -3,7 +3,7 @@ import type { Input, Method, Output } from '../api/http.js'
 import type { Origin } from '../api/pace.js'
 import { CatbirdError } from '../base/errors.js'
 
-const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getWelcome', 'acceptConvo', 'deleteSession']
+const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getNotices', 'getWelcome', 'acceptConvo', 'deleteSession']
 
 /** Leaves everything on the server as the app expects to find it. */
 export class ReadOnlyApi extends Api {

@@ -29,6 +29,7 @@ import type { Holds } from '../trust/holds.js'
 import type { Trust } from '../trust/trust.js'
 import type { Erasures } from './erasures.js'
 import { followLink } from './links.js'
+import type { Notices } from './notices.js'
 import type { Rejoins } from './rejoins.js'
 import { Repetitions } from './repetitions.js'
 import { afterRejoin, duplicateKey, hasRead, MAX_COMPARED } from './rewind.js'
@@ -54,6 +55,7 @@ export class Entries {
     private readonly guard: Guard,
     private readonly rejoins: Rejoins,
     private readonly erasures: Erasures,
+    private readonly notices: Notices,
   ) {
     this.#repetitions = new Repetitions(state, holds)
   }
@@ -62,6 +64,7 @@ export class Entries {
   async apply(entry: Entry): Promise<void> {
     const { context, state } = this
     await state.mailbox.serve()
+    await this.notices.readTimers()
     await this.holds.awaken()
     const { group, pending } = state.current
     const message = bytesOf(entry.ciphertext)

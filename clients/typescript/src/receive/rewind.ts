@@ -118,8 +118,9 @@ async function compareMessages(state: State, log: ServerLog, atLeast = Infinity)
   let common: Mark | undefined
   for (let position = messageCount - 1; position >= Math.max(0, messageCount - MAX_COMPARED); position--) {
     if (common && position < atLeast) break
-    const { seq, createdAt, sender, deviceId, id, repeatable, late, erased, sending } =
+    const { seq, createdAt, sender, deviceId, id, repeatable, late, erased, sending, fromNotice } =
       await state.readMessage(position)
+    if (fromNotice) continue
     const message = { seq, createdAt, sender, deviceId, id, repeatable, erased, sending, position }
     if (!(await log.keeps(message))) lost.unshift(message)
     else if (!late) common ??= { seq, createdAt }
@@ -162,7 +163,8 @@ export async function hasRead(state: State, notice: Loss): Promise<boolean> {
   // The device may have missed an earlier restore, and read the entries that have replaced those of the notice.
   if (notice.toSeq > loss.toSeq) return false
   for (let position = info.messageCount - 1; position >= Math.max(0, info.messageCount - MAX_COMPARED); position--) {
-    const { seq, createdAt, late } = await state.readMessage(position)
+    const { seq, createdAt, late, fromNotice } = await state.readMessage(position)
+    if (fromNotice) continue
     const time = Date.parse(createdAt)
     if (time <= notice.until && !late) break
     if (notice.until < time && time <= loss.until && seq <= notice.toSeq) return false

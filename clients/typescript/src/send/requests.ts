@@ -35,6 +35,7 @@ import type { Pending, Queued } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import { expiryOnServer } from '../state/timers.js'
 import { linkFor } from '../state/trail.js'
 import { isWithdrawn, secondsLeft } from '../state/typed.js'
 import { notProtected, type Guard } from '../trust/guard.js'
@@ -106,7 +107,8 @@ export class Requests {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members now')
       await outbox.finish(change, [], change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
     } else if (await this.#isProven(group, 'message')) {
-      if (change.kind === 'send') await this.#encrypt(group, change, change.data, change.typed)
+      if (change.kind === 'send')
+        await this.#encrypt(group, change, change.data, change.typed, expiryOnServer(state.current, change.typed))
       else await (change.kind === 'resend' ? this.#repeat(group, change) : this.#sendAgain(group, change))
     } else {
       return state.current.pending !== undefined
@@ -306,7 +308,7 @@ export class Requests {
     const item = await this.state.readMessage(change.position)
     const expiresIn = secondsLeft(item, this.context.api.session.now())
     if (item.erased || (expiresIn ?? 1) <= 0) return // The next step drops it.
-    await this.#encrypt(group, change, item.data, item.typed && { ...item.sending, expiresIn })
+    await this.#encrypt(group, change, item.data, item.typed && { ...item.sending, expiresIn }, expiresIn)
   }
 
   /** Prepares the next message, or finishes the change. Devices that have the message recognize it by its id. */
@@ -326,7 +328,10 @@ export class Requests {
     // New devices of release 0.3 drop a message with the time of its original, so only a disappearing one has it.
     const id = encodeMessageId(item.id ?? change.key, expiresIn === undefined ? undefined : sentAt, sentAt)
     const sending = item.typed && { attachments: item.sending?.attachments, silent: kind === 'edit', expiresIn }
-    await this.#encrypt(group, change, item.data, sending, { position, header: concat([id, encodeSentAgain()]) })
+    await this.#encrypt(group, change, item.data, sending, expiresIn, {
+      position,
+      header: concat([id, encodeSentAgain()]),
+    })
   }
 
   async #encrypt(
@@ -334,6 +339,7 @@ export class Requests {
     change: Queued,
     data: Uint8Array,
     sending?: Sending,
+    expiresIn?: number,
     again?: { position: number; header: Uint8Array },
   ): Promise<void> {
     const { key, lostAt, mayRepeatSince } = change
@@ -349,7 +355,8 @@ export class Requests {
         sending ? encodeReportTag(reportTag(data)) : [],
       ]),
     )
-    const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId(), sending } as const
+    const timed = expiresIn === undefined ? sending : { ...sending, expiresIn }
+    const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId(), sending: timed } as const
     const missed = this.parts.roster.leafless(group)
     const partly = minus(accountsOf(this.parts.roster.absent(group)), [this.context.signer.did, ...missed])
     const pending: Pending = {

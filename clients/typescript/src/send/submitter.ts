@@ -7,6 +7,7 @@ import type { Entries } from '../receive/entries.js'
 import type { Erasures } from '../receive/erasures.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
+import { putNotice } from '../receive/notices.js'
 import { keysMayBeUsed } from '../state/epochs.js'
 import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
@@ -111,10 +112,12 @@ export class Submitter {
 
   async #sendTyped(message: Input<'sendMessage'>, sending: Sending, isRepetition: boolean) {
     const { api } = this.context
-    const { silent, expiresIn, attachments = [], erases = [] } = sending
+    const { silent, expiresIn, attachments = [], erases = [], deletes, timer } = sending
     // This comes first, so that a restore which brings the messages back also loses the deletion, and is noticed.
     if (erases.length > 0) await this.erasures.erase(erases).catch(ignore(...(isRepetition ? ['NotAuthorized'] : [])))
     await this.context.wait(device => device.api.session.accessToken())
+    if (deletes !== undefined) await putNotice(this.context, this.state.id, { kind: 'deletion', target: deletes })
+    if (timer) await putNotice(this.context, this.state.id, { kind: 'timer', ...timer })
     const has = (feature: string) => api.session.features.includes(feature)
     const input = { ...message, ...(has('deletions') && { silent, expiresIn }) }
     const send = (ids: string[]) =>

@@ -9,11 +9,22 @@ import { hasStarted, unconfirmedIn } from '../protection/roster.js'
 import { lacksProfile, shownProfile } from './profiles.js'
 import type { Queued, Snapshot } from './snapshot.js'
 import { hasBasis, isNeverPlain, leaflessIn, rosterIn } from './standing.js'
+import { nextSetting, queuedSetting } from './timers.js'
 
 /** Returns the accounts that the server has last listed. */
 export const listedIn = ({ listed, info }: Snapshot) => listed ?? info.members
 
-const SOURCES = ['creator', 'guarded', 'rosterLog', 'offer', 'vouched', 'profile', 'spareProfile', 'unlisted'] as const
+const SOURCES = [
+  'creator',
+  'guarded',
+  'rosterLog',
+  'offer',
+  'vouched',
+  'profile',
+  'spareProfile',
+  'unlisted',
+  'timers',
+] as const
 
 /** Most updates are messages, which change nothing that deriveInfo reads. */
 export const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) =>
@@ -22,6 +33,7 @@ export const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) 
   next.info.accepted !== before.info.accepted ||
   next.info.directWith !== before.info.directWith ||
   next.info.replacedBy !== before.info.replacedBy ||
+  queuedSetting(next) !== queuedSetting(before) ||
   isRemoving(next) !== isRemoving(before) ||
   SOURCES.some(name => next[name] !== before[name])
 
@@ -40,6 +52,7 @@ export function deriveInfo(
   const peers = next.group?.peers.filter(leaf => !unlisted.includes(nameOf(leaf)))
   const unreachable = peers ? leaflessIn(peers, members, self) : []
   const { directWith } = info
+  const timer = nextSetting(next)?.seconds ?? 0
   const pair = directWith !== undefined && {
     direct: minus(members, [self, directWith]).length + strangersIn(next.group, directWith, self).length === 0,
     admins: [],
@@ -52,6 +65,7 @@ export function deriveInfo(
     unconfirmed,
     unreachable: unreachable.length > 0 ? unreachable : undefined,
     profileMissing: lacksProfile(next, self) || undefined,
+    timer: timer > 0 ? timer : undefined,
     ...pair,
   }
   const differs = ([name, value]: [string, unknown]) =>

@@ -23,6 +23,7 @@ const LARGE = [
   'deletions',
   'holes',
   'closedGaps',
+  'timers',
   'listed',
   'knownMembers',
   'rosterLog',

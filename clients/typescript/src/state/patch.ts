@@ -1,7 +1,7 @@
 // A patch is the only way to change a snapshot. Each function here makes patches for one group of fields, and only
 // the folder that owns the group may import it. Other folders get finished patches from the owner, and combine them.
 import type { ConversationInfo, Gap } from '../model/types.js'
-import type { Evidence, Keys, Membership, Messages, Position, Queue, Snapshot, Trails } from './snapshot.js'
+import type { Evidence, Keys, Membership, Messages, Noted, Position, Queue, Snapshot, Trails } from './snapshot.js'
 
 declare const opaque: unique symbol
 
@@ -28,6 +28,7 @@ const seal = (fields: Fields) => fields as Patch
 export const patchPosition: Patcher<keyof Position> = seal
 export const patchKeys: Patcher<keyof Keys> = seal
 export const patchTrails: Patcher<keyof Trails> = seal
+export const patchNotices: Patcher<keyof Noted> = seal
 export const patchQueue: Patcher<keyof Queue> = seal
 export const patchEvidence: Patcher<keyof Evidence, 'held'> = seal
 export const patchMembership: Patcher<keyof Membership, ListedInfo | LinkedInfo> = seal

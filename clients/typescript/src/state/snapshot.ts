@@ -10,6 +10,8 @@ import type { EncodedProfile } from '../protection/profile.js'
 import type { RosterLog } from '../protection/rosterlog.js'
 import type { Heard, Hole } from './heard.js'
 import type { Rename } from './renames.js'
+import type { Missed } from './missed.js'
+import type { Timer } from './timers.js'
 import type { Deletion, Trail } from './trail.js'
 
 /** `forRejoined` is set if the server has the message, but a device that has rejoined after a restore could not read it. */
@@ -85,6 +87,12 @@ export interface Item extends StoredMessage {
   sending?: Sending
   /** For a typed message that arrived as a repetition, the createdAt of the original in milliseconds. */
   firstSent?: number
+  /** The conversation's timer when the message was sent, in seconds. */
+  keptFor?: number
+  /** Set for a message of send() in a plain conversation, which a device of release 0.2 may have under another id. */
+  plain?: true
+  /** Set if it was made from a notice, and so is no entry of the log. */
+  fromNotice?: true
   /** Why `data` is empty. */
   erased?: 'deleted' | 'expired' | 'cleared'
   /** The id by which other messages refer to this one. It is stored only where `data` may be gone. */
@@ -164,6 +172,17 @@ export interface Trails {
   holes?: readonly Hole[]
   /** The ids of the latest gaps that were taken back. */
   closedGaps?: readonly string[]
+}
+
+/** What the server's notices can complete. `state/` owns it: see timers and missed. */
+export interface Noted {
+  /** The latest settings of the timer. The last one is in force. */
+  timers?: readonly Timer[]
+  /** The `timerAt` of getConvos when the device last read the timers. */
+  timersAt?: string
+  /** Set while the device may lack a deletion or a timer. */
+  missed?: Missed
+  hasImports?: true
 }
 
 /** What the device has yet to send. `state/` owns it: see outbox and queue. */
@@ -253,7 +272,7 @@ export interface Messages {
 
 /** Everything about a conversation except its messages. Only a Patch changes it, and each update is atomic. */
 export type Snapshot = Readonly<
-  Position & Keys & Trails & Queue & Evidence & Membership & Messages & { info: Readonly<ConversationInfo> }
+  Position & Keys & Trails & Noted & Queue & Evidence & Membership & Messages & { info: Readonly<ConversationInfo> }
 >
 
 export function emptySnapshot(id: string): Snapshot {

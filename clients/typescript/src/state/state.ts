@@ -1,5 +1,6 @@
 import type { Context } from '../account/context.js'
 import { CatbirdError } from '../base/errors.js'
+import { withType } from '../content/legacy.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import type { Group } from '../mls/engine.js'
 import type { ConversationInfo, Summary } from '../model/types.js'
@@ -12,14 +13,19 @@ import { affectsInfo, deriveInfo, listedIn } from './info.js'
 import { decodeGroup, fromParts, toParts, WHOLE_GROUP } from './layout.js'
 import { Mailbox } from './mailbox.js'
 import { Messages } from './messages.js'
+import { missedAfter } from './missed.js'
 import { fieldsOf, patchMessages, type Fields, type Patch } from './patch.js'
 import { shownProfile } from './profiles.js'
 import { emptySnapshot, type Item, type Snapshot } from './snapshot.js'
-import { isUndecided, shownInfo } from './standing.js'
+import { isNeverPlain, isUndecided, shownInfo } from './standing.js'
+import { noteTimer, withTimer } from './timers.js'
 import { noteDeletion } from './trail.js'
 
 const HISTORY_PAGE = 100
 const HISTORY_PAGE_BYTES = 16 << 20
+
+/** A message or a reaction that still has its content. */
+export type Deletable = { sender: string; typed: boolean; imported: boolean }
 
 /** Follows what a State writes. */
 export interface Watcher {
@@ -28,6 +34,9 @@ export interface Watcher {
   stored(snapshot: Snapshot): void
   /** Resolves when the stored messages have had their effects, such as erasing others. */
   caughtUp(): Promise<void>
+  /** Looks for these ids in the conversation and its predecessors. */
+  findDeletable(ids: string[]): Promise<(Deletable | undefined)[]>
+  has(id: string): Promise<boolean>
 }
 
 /** What code outside the conversation's task can use. */
@@ -143,6 +152,7 @@ export class State {
     const next = {
       ...before,
       ...patch,
+      missed: missedAfter(before, { ...patch, missing }, this.context.signer.did),
       info: { ...before.info, ...given, gaps: gaps.reduce(addGap, given.gaps ?? before.info.gaps) },
     }
     const derived = affectsInfo(before, next, listed)
@@ -181,18 +191,31 @@ export class State {
    * Returns the patch that counts the next message. The update that stores the patch writes the message first. If the
    * process crashes in between, the device processes the entry again and overwrites the message.
    */
-  async writeMessage(message: Item): Promise<Patch> {
+  async writeMessage(item: Item): Promise<Patch> {
     this.mailbox.checkWriter()
+    const message = withTimer(this.current, item.typed || isNeverPlain(this.current) ? item : { ...item, plain: true })
     const { messageCount } = this.current.info
     this.watcher?.written(messageCount, message)
     this.#messages.add(messageCount, message)
     const deletion = noteDeletion(this.current, message, this.context.signer.did)
     const answer = noteAnswer(this.current, message, this.context.signer.did)
-    return [patchMessages({ info: { messageCount: messageCount + 1 } }), deletion, answer]
+    return [
+      patchMessages({ info: { messageCount: messageCount + 1 } }),
+      deletion,
+      answer,
+      noteTimer(this.current, message),
+    ]
   }
 
-  readMessage(position: number): Promise<Item> {
-    return this.#messages.read(position)
+  async readMessage(position: number): Promise<Item> {
+    return this.#withType(await this.#messages.read(position))
+  }
+
+  /** Release 0.2 has only plain groups, whose creator can delete the messages of others. */
+  #withType(stored: Item): Item {
+    const item = withType(stored, this.id)
+    const { creator, info } = this.current
+    return item !== stored && item.sender === creator && !info.direct ? { ...item, byAdmin: true } : item
   }
 
   /** Requests that the content of a message is removed. It keeps its position. */

@@ -1,6 +1,7 @@
 // A tombstone is what the server keeps of a message that was deleted or has disappeared.
 import type { Entry, Page } from '../api/api.js'
 import { keysMayBeUsed } from './epochs.js'
+import { mayHaveMissed } from './missed.js'
 import { patchKeys, type Patch } from './patch.js'
 import * as queue from './queue.js'
 import type { Mark, Pending, Snapshot } from './snapshot.js'
@@ -40,7 +41,8 @@ export function skipTombstone(before: Snapshot, entry: Entry, self: string, now:
     skipped: skipped + 1,
     tombstones: [...tombstones, { seq, createdAt }].slice(-MAX_REMEMBERED),
   })
-  if (entry.sender !== self) return patch
+  // The erasure of an account also takes its deletions.
+  if (entry.sender !== self) return [patch, entry.sender === '' && mayHaveMissed(before, self)]
   // It may be the pending message, or one that a copy of this device's store has sent with a key that looks unused.
   return [
     patch,

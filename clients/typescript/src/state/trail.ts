@@ -4,6 +4,7 @@ import { LINK_PLACES, shortId, type Earlier, type Link } from '../protection/lin
 import { patchTrails, type Patch } from './patch.js'
 import type { Item, Queued, Snapshot } from './snapshot.js'
 import { isNeverPlain } from './standing.js'
+import { withTimer } from './timers.js'
 
 /** A device keeps more than a link names, because deletions bring older ones back into it. */
 const MAX_LASTING = 24
@@ -77,7 +78,7 @@ export function linkFor(before: Snapshot, change: Queued, message: Content, now:
 export function noteSent(before: Snapshot, key: string, item: Item): Patch {
   const { attempt, stored } = trailOf(before)
   if (attempt?.key !== key) return []
-  const { kind, target = '', expiresAt } = meaningOf(item, 0)
+  const { kind, target = '', expiresAt } = meaningOf(withTimer(before, item), 0)
   const sent = {
     ...attempt,
     subject: shortId(kind === 'edit' ? target : idOf(item, before.info.id)),

@@ -1,5 +1,6 @@
 // What delivery needs to know about the content of a typed message.
 import { equal } from '../base/bytes.js'
+import { limitedBy } from '../content/compose.js'
 import { decodeContent, isFrom, reportTag } from '../content/mimi.js'
 import type { Item } from './snapshot.js'
 
@@ -14,9 +15,14 @@ export function isAuthentic({ data, sender }: Item, tag: Uint8Array, account: st
 }
 
 /** Returns the seconds until a message that this device has sent disappears. It is not positive afterwards. */
-export const secondsLeft = ({ sending, createdAt }: Pick<Item, 'sending' | 'createdAt'>, now: number) =>
-  sending?.expiresIn === undefined ? undefined : sending.expiresIn - Math.floor((now - Date.parse(createdAt)) / 1000)
+export function secondsLeft(
+  { sending, keptFor, createdAt }: Pick<Item, 'sending' | 'keptFor' | 'createdAt'>,
+  now: number,
+) {
+  const seconds = limitedBy(keptFor, sending?.expiresIn)
+  return seconds === undefined ? undefined : seconds - Math.floor((now - Date.parse(createdAt)) / 1000)
+}
 
 /** Reports whether the message was deleted or has disappeared, so that nobody misses it. */
-export const isWithdrawn = (item: Pick<Item, 'erased' | 'sending' | 'createdAt'>, now: number) =>
+export const isWithdrawn = (item: Pick<Item, 'erased' | 'sending' | 'keptFor' | 'createdAt'>, now: number) =>
   item.erased === 'deleted' || item.erased === 'expired' || (secondsLeft(item, now) ?? Infinity) <= 0

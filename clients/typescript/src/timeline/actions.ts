@@ -2,7 +2,7 @@
 import type { Context } from '../account/context.js'
 import { MAX_ATTEMPTS } from '../api/api.js'
 import { CatbirdError, ignore } from '../base/errors.js'
-import { compose, composeMessage, emojiKey, emptyPart, type Composed } from '../content/compose.js'
+import { compose, composeDeletion, composeMessage, emojiKey, type Composed } from '../content/compose.js'
 import { nextOrder, type MessageRow, type Source } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
 import { decodeContent, Disposition, textPart } from '../content/mimi.js'
@@ -12,6 +12,7 @@ import type { Attachment } from '../model/types.js'
 import { deleteEntries } from '../receive/erasures.js'
 import type { Queued } from '../state/snapshot.js'
 import type { History } from './history.js'
+import { otherIds } from './indexer.js'
 import type { Action } from './types.js'
 import type { Message, View } from './view.js'
 
@@ -51,12 +52,8 @@ export async function plan(
     (row.reactions ?? []).filter(
       other => other.sender === author.did && emojiKey(other.emoji ?? '') === emojiKey(emoji),
     )
-  const deletion = (replaces: string, disposition: number, sources: Source[], inReplyTo?: string) =>
-    compose(
-      author,
-      { replaces, inReplyTo, part: emptyPart(disposition) },
-      { silent: true, erases: positionsIn(history, owner, sources) },
-    )
+  const deletion = (replaces: string, sources: Source[], inReplyTo?: string) =>
+    composeDeletion(author, { replaces, inReplyTo }, positionsIn(history, owner, sources))
 
   switch (action.kind) {
     case 'edit': {
@@ -64,20 +61,24 @@ export async function plan(
       const { text, files } = await view.contentOf(message)
       if (text === action.text) return []
       // The device's own clock, because the server must have no say in the order.
-      const edit = { replaces: row.id, order: nextOrder(row, Date.now()) }
+      const edit = {
+        replaces: row.id,
+        order: nextOrder(row, Date.now()),
+        sent: change ? undefined : Date.parse(row.source.at),
+      }
       return [composeMessage(author, { text: action.text, files, replyTo: row.replyTo, expiresIn }, edit)]
     }
     case 'delete':
       if (!isOwn && ![history, owner].every(({ state }) => state.current.info.admins.includes(author.did)))
         throw notAllowed('only the author or an admin can delete a message')
-      return [deletion(row.id, Disposition.render, versionsOf(row))]
+      return [deletion(row.id, versionsOf(row)), ...(await otherIds(owner, row)).map(id => deletion(id, []))]
     case 'react': {
       if (reactionsWith(action.emoji).length > 0) return []
       const part = textPart(action.emoji, Disposition.reaction)
       return [compose(author, { inReplyTo: row.id, part }, { silent: true, expiresIn })]
     }
     case 'unreact':
-      return reactionsWith(action.emoji).map(({ id, source }) => deletion(id, Disposition.reaction, [source], row.id))
+      return reactionsWith(action.emoji).map(({ id, source }) => deletion(id, [source], row.id))
     default:
       return []
   }

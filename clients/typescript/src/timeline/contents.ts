@@ -1,4 +1,5 @@
 import type { Source } from '../content/fold.js'
+import { withType } from '../content/legacy.js'
 import type { Item } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
 import type { Records } from '../store/store.js'
@@ -28,8 +29,10 @@ export class Contents {
   }
 
   async imported(page: number): Promise<Item[]> {
-    if (this.#last?.page !== page)
-      this.#last = { page, items: (await this.records.get<Item[]>(this.keyOf(page))) ?? [] }
+    if (this.#last?.page !== page) {
+      const items = (await this.records.get<Item[]>(this.keyOf(page))) ?? []
+      this.#last = { page, items: items.map(item => withType(item, this.state.id)) }
+    }
     return this.#last.items
   }
 

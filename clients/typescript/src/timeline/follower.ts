@@ -1,8 +1,9 @@
-import type { Context } from '../account/context.js'
+import type { WorkerContext } from '../account/context.js'
 import { Task } from '../base/async.js'
 import type { StateView } from '../state/state.js'
 import { BATCH, History } from './history.js'
 import { countToSendAgain } from './lacked.js'
+import { findDeletable, locate } from './indexer.js'
 import { Cache } from './rows.js'
 import { lastMessageOf } from './view.js'
 
@@ -32,7 +33,7 @@ export class Follower {
   #reviewAt = Infinity
   #started = false
 
-  constructor(private readonly context: Context) {
+  constructor(private readonly context: WorkerContext) {
     this.#cache = new Cache(context.records)
   }
 
@@ -41,6 +42,8 @@ export class Follower {
     this.histories.set(state.id, history)
     state.watcher = {
       caughtUp: () => this.read(history, () => undefined, 1),
+      findDeletable: ids => this.read(history, () => findDeletable(history, ids)),
+      has: id => this.read(history, async () => (await locate(history, id)) !== undefined),
       written: (position, item) => {
         history.written(position, item)
       },

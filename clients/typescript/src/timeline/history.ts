@@ -1,9 +1,9 @@
-import type { Context } from '../account/context.js'
+import type { WorkerContext } from '../account/context.js'
 import { randomId } from '../base/bytes.js'
 import type { Source } from '../content/fold.js'
 import type { KeptFiles } from '../files/kept.js'
 import type { Progress as UploadProgress } from '../files/uploader.js'
-import type { Gap } from '../model/types.js'
+import type { Gap, Setting } from '../model/types.js'
 import { addGap, gapId } from '../state/gaps.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
@@ -11,6 +11,7 @@ import { Contents, type Erasure } from './contents.js'
 import { noteUnsentFiles, releaseFiles } from './files.js'
 import { add, expire, factOf, type Fact } from './indexer.js'
 import { membersIn, membersOnTheWay } from './members.js'
+import { allRows, repair, type Unchecked } from './repair.js'
 import { MAIN, Rows, type Cache, type EventRow, type Found } from './rows.js'
 import { placeGap, rangesOf, type Range, type Run } from './runs.js'
 import { adopt, type Reading } from './unread.js'
@@ -34,6 +35,12 @@ export interface Progress {
   reading: Reading
   activeAt: number
   members?: string[]
+  /** When the account first joined, or 0 if it was there from the start. */
+  joinedAt?: number
+  /** The latest timer that the index has. */
+  timer?: Setting
+  /** What repair() has yet to check. An index of release 0.3 lacks it. */
+  unchecked?: Unchecked
   /** Content that the rows have given up, and that may still be in the store. */
   erasing: { source: Source; why: Erasure }[]
   /** What clearHistory() has yet to remove: the stored messages in a range, and records. */
@@ -46,6 +53,8 @@ export interface Progress {
 
 /** A change that belongs before the stored message at `position`. */
 type Note = { position: number; at: string } & ({ members: string[] } | { did: string; deviceId: string })
+
+const idsOf = ({ id, alias }: Fact) => (alias === undefined ? [id] : [id, alias])
 
 const gapVersion = (gap: Gap) => `${gapId(gap)}/${String(gap.fromSeq)}/${String(gap.toSeq)}`
 
@@ -80,7 +89,7 @@ export class History {
   #imported: Snapshot['imported']
 
   constructor(
-    private readonly context: Context,
+    private readonly context: WorkerContext,
     readonly state: StateView,
     private readonly cache: Cache,
     private readonly others: Map<string, History>,
@@ -104,6 +113,10 @@ export class History {
   /** Reports whether a row has probably disappeared. It is hidden at once, and erased when that is certain. */
   isOverdue({ expiresAt = Infinity }: { expiresAt?: number }): boolean {
     return expiresAt <= this.context.api.session.clock.estimate()
+  }
+
+  get registeredAt(): number {
+    return this.context.registration.since
   }
 
   get files(): KeptFiles {
@@ -206,7 +219,7 @@ export class History {
     progress.unheld ??= { position: progress.position, page: progress.imports.next }
     if (progress.clearing) await this.#clearSome(progress.clearing)
     else if (progress.imports.next < progress.imports.end) await this.#indexImported()
-    else if ((await this.#indexStored(snapshot)) && (await this.#expire())) {
+    else if ((await this.#indexStored(snapshot)) && (await this.#repair()) && (await this.#expire())) {
       const hasOtherUnsent = this.snapshot.outbox !== snapshot.outbox || this.snapshot.failed !== snapshot.failed
       if (hasOtherUnsent || !this.#hasNotedUnsent) await noteUnsentFiles(this, snapshot)
       this.#hasNotedUnsent = true
@@ -249,6 +262,7 @@ export class History {
     progress.position = end
     progress.imports = { first: pages + 1, next: pages + 1, end: pages + 1, messages: 0 }
     progress.runs = []
+    progress.unchecked = {}
     progress.reading = { ...progress.reading, count: 0, marker: 0 }
     this.#facts.clear()
     this.contents.forget()
@@ -272,8 +286,8 @@ export class History {
     const batch: { fact: Fact; position: number; offset: number }[] = []
     for (; imports.next < imports.end && batch.length < 4 * BATCH; imports.next++)
       for (const [offset, item] of (await this.contents.imported(imports.next)).entries())
-        batch.push({ fact: factOf(item, this.id), position: imports.next, offset })
-    await this.rows.prefetch(batch.map(({ fact }) => fact.id))
+        batch.push({ fact: factOf(item, this.id, true), position: imports.next, offset })
+    await this.rows.prefetch(batch.flatMap(({ fact }) => idsOf(fact)))
     for (const { fact, ...place } of batch) await add(this, fact, place)
     this.touch()
   }
@@ -283,7 +297,7 @@ export class History {
     const facts: Fact[] = []
     for (let at = progress.position; at < info.messageCount && facts.length < BATCH; at++)
       facts.push(this.#facts.get(at) ?? factOf(await this.state.readMessage(at), this.id))
-    if (facts.length > MAX_FACTS) await this.rows.prefetch(facts.map(fact => fact.id))
+    if (facts.length > MAX_FACTS) await this.rows.prefetch(facts.flatMap(idsOf))
     for (const fact of facts) {
       await this.#addEvents(info.gaps, fact.createdAt)
       await add(this, fact, { position: progress.position++ })
@@ -302,6 +316,15 @@ export class History {
     }
     this.#imported = imported
     return true
+  }
+
+  /** Reports whether nothing was left to check. */
+  async #repair(): Promise<boolean> {
+    const unchecked = (this.rows.progress.unchecked ??= allRows(this))
+    if (Object.keys(unchecked).length === 0) return true
+    await repair(this, unchecked, BATCH)
+    this.touch()
+    return Object.keys(unchecked).length === 0
   }
 
   async #closeGap(id: string): Promise<void> {

@@ -11,11 +11,15 @@ import {
   type Reference,
   type Source,
 } from '../content/fold.js'
+import { legacyId } from '../content/legacy.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, type Meaning } from '../content/meaning.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
 import type { Item } from '../state/snapshot.js'
 import { holdFiles } from './files.js'
+import type { Deletable } from '../state/state.js'
+import { compareSettings, timerIn } from '../state/timers.js'
 import type { History } from './history.js'
+import { isForEarlierMembers } from './newcomers.js'
 import { HIDDEN, MAIN, type Found, type ReferenceRow, type Row } from './rows.js'
 import { listFor } from './runs.js'
 import { arrive, leave } from './unread.js'
@@ -31,6 +35,8 @@ export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, 'files'> 
   files: number
   /** The files that it holds. */
   uploads: Upload[]
+  /** The id that it may have on a device where release 0.2 has stored it. */
+  alias?: string
 }
 
 /** Cuts a text between characters. The result is a copy, which does not keep the whole text in memory. */
@@ -39,18 +45,33 @@ export const preview = (text: string) =>
     .slice(0, PREVIEW_LENGTH)
     .join('')
 
-export function factOf(item: Item, convoId: string): Fact {
-  const { seq, createdAt, sender, deviceId, late, byAdmin, erased } = item
+export function factOf(item: Item, convoId: string, mayBePlain = item.plain === true): Fact {
+  const { seq, createdAt, sender, deviceId, late, byAdmin, erased, firstSent } = item
   const { text, files, read, ...meaning } = meaningOf(item, 4 * PREVIEW_LENGTH)
   const uploads = meaning.kind === 'message' ? uploadsIn(files, convoId) : []
   const short = { uploads, text: text.length > PREVIEW_LENGTH ? preview(text) : text, read: read?.slice(-MAX_RECEIPT) }
   const id = idOf(item, convoId)
-  return { ...meaning, ...short, id, seq, createdAt, sender, deviceId, late, byAdmin, erased, files: files.length }
+  const alias = mayBePlain && !item.typed && item.id !== undefined ? legacyId(sender, createdAt, convoId) : undefined
+  return {
+    ...meaning,
+    ...short,
+    id,
+    alias,
+    firstSent,
+    seq,
+    createdAt,
+    sender,
+    deviceId,
+    late,
+    byAdmin,
+    erased,
+    files: files.length,
+  }
 }
 
 export function referenceOf(fact: Fact, source: Source): Reference | undefined {
   const { kind, id, sender, byAdmin, text, order } = fact
-  if (kind === 'message' || kind === 'unknown') return undefined
+  if (kind === 'message' || kind === 'unknown' || kind === 'timer') return undefined
   if (order !== undefined) return { kind, id, sender, source: { ...source, signed: { order, id } } }
   if (kind !== 'reaction') return { kind, id, sender, source, ...(kind === 'deletion' && { byAdmin }) }
   return text !== '' && text.length <= MAX_EMOJI_LENGTH ? { kind, id, sender, source, emoji: text } : undefined
@@ -63,7 +84,7 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
   const { id, sender, kind, target } = fact
   const source = { ...place, seq: fact.seq, at: fact.createdAt }
   const expiresAt = fact.expiresAt === undefined ? undefined : Date.parse(fact.expiresAt)
-  const known = await history.rows.find(id)
+  const known = await findKnown(history, fact)
   const isNew = !known || known.row.kind === 'awaited'
   if (known && 'erased' in known.row && known.row.erased) {
     history.erase([source], known.row.erased)
@@ -74,14 +95,64 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
     if (isNew)
       await appendMessage(history, fact, { kind: 'message', id, sender, source, replyTo: fact.replyTo, expiresAt })
     else addCopy(history, known, source)
+  } else if (kind === 'timer') {
+    if (source.offset === undefined) addTimer(history, fact)
   } else {
     const isReaction = kind === 'reaction' || undefined
     const row: ReferenceRow = { kind: 'reference', id, sender, source, target, isReaction, expiresAt }
     if (isNew) history.rows.append(HIDDEN, row)
     const reference = referenceOf(fact, source)
-    if (reference) for (const named of fact.read ?? [target ?? '']) await refer(history, named, reference)
+    if (reference) for (const named of fact.read ?? [target ?? '']) await refer(history, named, reference, fact)
   }
   if (isNew) await applyAwaited(history, id, known)
+  if (isNew && fact.alias !== undefined) await addAlias(history, { id, sender, source })
+}
+
+/** Returns the row of a message that the device already has, possibly from release 0.2. */
+export async function findKnown({ rows }: History, { id, alias }: Pick<Fact, 'id' | 'alias'>) {
+  const known = await rows.find(id)
+  const legacy = alias === undefined || (known && known.row.kind !== 'awaited') ? undefined : await rows.find(alias)
+  return legacy?.row.kind === 'message' && legacy.row.id === alias ? legacy : known
+}
+
+/** Lets the message also be found by the id that release 0.2 has given it. */
+export async function addAlias(history: History, { id, sender, source }: Pick<MessageRow, 'id' | 'sender' | 'source'>) {
+  const alias = legacyId(sender, source.at, history.id)
+  const known = await history.rows.find(alias)
+  if (known && known.row.kind !== 'awaited') return
+  history.rows.append(HIDDEN, { kind: 'reference', id: alias, sender, source, target: id, isAlias: true })
+  await applyAwaited(history, alias, known)
+}
+
+/** Returns the other id of a message, if it has one. */
+export async function otherIds({ id: convoId, rows }: History, { id, sender, source }: MessageRow): Promise<string[]> {
+  const alias = legacyId(sender, source.at, convoId)
+  return alias !== id && (await rows.find(alias))?.row.id === id ? [alias] : []
+}
+
+/** Only a setting that comes into force and changes something gets an entry. */
+function addTimer(history: History, fact: Fact): void {
+  const timer = timerIn(fact, fact)
+  const before = history.chain().find(({ rows }) => rows.progress.timer)?.rows.progress.timer
+  if (!timer || (before && compareSettings(before, timer) >= 0)) return
+  const { order, seconds } = timer
+  history.rows.progress.timer = { order, seconds }
+  if (seconds !== (before?.seconds ?? 0))
+    history.rows.append(MAIN, { kind: 'timer', id: fact.id, at: fact.createdAt, did: fact.sender, seconds })
+}
+
+export async function findDeletable(history: History, ids: string[]): Promise<(Deletable | undefined)[]> {
+  for (const { rows } of history.chain()) await rows.prefetch(ids)
+  const all: (Deletable | undefined)[] = []
+  for (const id of ids) {
+    const { owner, row } = (await locate(history, id)) ?? {}
+    const isLive = (row?.kind === 'message' || (row?.kind === 'reference' && row.isReaction === true)) && !row.erased
+    const item = isLive ? await owner?.contents.read(row.source) : undefined
+    // The server can compute an alias.
+    const typed = item?.typed === true && row?.id === id
+    all.push(isLive ? { sender: row.sender, typed, imported: row.source.offset !== undefined } : undefined)
+  }
+  return all
 }
 
 async function appendMessage(history: History, fact: Fact, row: MessageRow): Promise<void> {
@@ -120,16 +191,21 @@ export async function locate(history: History, id: string): Promise<(Found & { o
   return undefined
 }
 
-async function refer(history: History, target: string, reference: Reference): Promise<void> {
+async function refer(history: History, target: string, reference: Reference, fact: Fact): Promise<void> {
   const found = await locate(history, target)
   if (found) return apply(found.owner, found, carry(reference, history, found.owner))
+  const isReceivedEdit = reference.kind === 'edit' && reference.source.offset === undefined
+  if (isReceivedEdit && isForEarlierMembers(history, fact.targetSent)) {
+    history.erase([reference.source], 'cleared')
+    return
+  }
   const awaited =
     (await history.rows.find(target)) ??
     history.rows.append<Row>(HIDDEN, { kind: 'awaited', id: target, references: [] })
   if (awaited.row.kind === 'awaited') store(history, awaited, defer(awaited.row, reference), 'deleted')
 }
 
-async function applyAwaited(history: History, id: string, own?: Found): Promise<void> {
+export async function applyAwaited(history: History, id: string, own?: Found): Promise<void> {
   for (const from of [history, ...history.successors()]) {
     const awaited = from === history ? own : await from.rows.find(id)
     if (awaited?.row.kind !== 'awaited') continue

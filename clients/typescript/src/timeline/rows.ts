@@ -16,6 +16,7 @@ export const HIDDEN = 'hidden'
 export type EventRow = { id: string; at: string } & (
   | { kind: 'joined' | 'left'; did: string }
   | { kind: 'device'; did: string; deviceId: string }
+  | { kind: 'timer'; did: string; seconds: number }
   | { kind: 'missing'; gap: Gap; closed?: true }
 )
 
@@ -27,6 +28,8 @@ export interface ReferenceRow {
   source: Source
   target?: string
   isReaction?: boolean
+  /** Set if the row only gives its target a second id. */
+  isAlias?: true
   expiresAt?: number
   erased?: 'deleted' | 'expired'
 }
@@ -156,7 +159,15 @@ export class Rows<Progress> {
     return found
   }
 
-  /** Returns the row with this id. It returns an awaited one only if the message has not arrived since. */
+  /** Like put, for a row that has another id than before. */
+  rename(found: Found): void {
+    const list = this.lists[found.list]
+    if (list) list.sealed = Math.min(list.sealed, pageOf(found.index) * PAGE_ROWS)
+    this.#absent.delete(found.row.id)
+    this.put(found)
+  }
+
+  /** Returns the row with this id or alias. It returns an awaited one only if the message has not arrived since. */
   async find(id: string): Promise<Found | undefined> {
     if (this.#absent.has(id)) return undefined
     const print = fingerprint(id)
@@ -164,6 +175,7 @@ export class Rows<Progress> {
     for (const list of new Set([MAIN, ...Object.keys(this.lists)])) {
       for await (const index of this.#candidates(list, id, print)) {
         const row = await this.get(list, index)
+        if (row.id === id && row.kind === 'reference' && row.isAlias) return this.find(row.target ?? '')
         if (row.id === id && row.kind !== 'awaited') return { list, index, row }
         if (row.id === id) awaited = { list, index, row }
       }

@@ -1,18 +1,20 @@
-import type { Context } from '../account/context.js'
+import type { WorkerContext } from '../account/context.js'
 import type { ConvoView } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, ignore } from '../base/errors.js'
-import { compose, type Composed } from '../content/compose.js'
+import { compose, composeTimer, type Composed } from '../content/compose.js'
 import { meaningOf } from '../content/meaning.js'
 import { contentId, encodeReceipt, roomUri } from '../content/mimi.js'
 import type { NewDevice } from '../model/types.js'
 import type { OutboxRequests, Ticket } from '../state/outbox.js'
 import { currentName, hasUnsentFiles } from '../state/renames.js'
 import type { Item } from '../state/snapshot.js'
+import { MAX_LEAD_MS, nextSetting } from '../state/timers.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Follower } from './follower.js'
 import type { History } from './history.js'
 import { MAX_RECEIPT } from './indexer.js'
+import { joinedAtIn, newcomersSince } from './newcomers.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
 import { Marks } from './marks.js'
 import { checkArchived, exportPage, importPage } from './transfer.js'
@@ -26,9 +28,11 @@ const IMPORT_BATCH = 1024
 export class Timelines {
   readonly follower: Follower
   readonly #marks = new WeakMap<History, Marks>()
+  /** The order of the last timer that the app has set, which may not be in an outbox yet. */
+  #lastOrder = 0
 
   constructor(
-    private readonly context: Context,
+    private readonly context: WorkerContext,
     private readonly outboxOf: (convoId: string) => OutboxRequests,
     private readonly readReceipts: boolean,
   ) {
@@ -62,6 +66,29 @@ export class Timelines {
     // The message has failed.
     if (deleted.change) await this.outboxOf(deleted.owner.id).discard(deleted.change)
     else await eraseRest(this.context, history, deleted, erased)
+  }
+
+  setTimer(convoId: string, id: string, seconds: number): Promise<void> {
+    const { api, signer } = this.context
+    const { current } = this.#history(convoId).state
+    const now = Math.min(api.session.clock.estimate(), api.session.clock.earliest() + MAX_LEAD_MS / 2)
+    this.#lastOrder = Math.max(now, this.#lastOrder + 1)
+    const known = [nextSetting(current), current.timers?.at(-1)].map(setting => (setting?.order ?? 0) + 1)
+    const order = Math.max(this.#lastOrder, ...known)
+    const timer = composeTimer({ did: signer.did, convoId }, { order, seconds })
+    return this.outboxOf(convoId).add({ kind: 'send', id, ...timer })
+  }
+
+  async newcomers(convoId: string, id: string): Promise<string[]> {
+    const history = this.#history(convoId)
+    const message = await this.follower.read(history, () => new View(history).find(id))
+    if (!message) throw notFound(id)
+    return newcomersSince(this.context, history, message)
+  }
+
+  withSuccessors(convoId: string): string[] {
+    const successors = this.#history(convoId).successors()
+    return [convoId, ...successors.map(({ id }) => id)]
   }
 
   /** Returns a page of the stored messages. */
@@ -164,6 +191,11 @@ export class Timelines {
     const activeAt = Math.max(Date.parse(joinedAt), isNew ? Date.parse(view.lastMessageAt ?? joinedAt) : 0)
     if (activeAt > progress.activeAt) {
       progress.activeAt = activeAt
+      history.touch(false)
+    }
+    const memberSince = Math.min(joinedAtIn(view, history.did), progress.joinedAt ?? Infinity)
+    if (view.members && memberSince !== progress.joinedAt) {
+      progress.joinedAt = memberSince
       history.touch(false)
     }
     if (progress.reading.unsent) this.#inBackground(view.id, this.#marksOf(history).mark(progress.reading.seq))

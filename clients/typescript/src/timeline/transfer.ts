@@ -1,5 +1,6 @@
 // Moves the messages of a conversation out of the store and into it, for archives.
 import { CatbirdError } from '../base/errors.js'
+import { withType } from '../content/legacy.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import type { Covered } from '../model/types.js'
 import { coverageOf } from '../state/coverage.js'
@@ -21,7 +22,7 @@ const archived = ({ seq, createdAt, sender, deviceId, data, id, typed, byAdmin }
 })
 
 async function isLasting(history: History, item: Item): Promise<boolean> {
-  if (item.erased || !item.typed) return !item.erased
+  if (item.erased || !item.typed) return !item.erased && item.keptFor === undefined
   const { expiresAt, target } = meaningOf(item)
   if (expiresAt !== undefined) return false
   const row = target === undefined ? undefined : (await locate(history, target))?.row
@@ -74,7 +75,8 @@ export function checkArchived(messages: Archived[]): void {
 /** Stores the messages that the index lacks. The index must be up to date, and takes them up in its next steps. */
 export async function importPage(history: History, messages: Archived[], now: number): Promise<void> {
   const { rows, contents } = history
-  const byId = new Map(messages.map(message => [idOf(archived(message), history.id), archived(message)]))
+  const typed = messages.map(message => withType(archived(message), history.id))
+  const byId = new Map(typed.map(message => [idOf(message, history.id), message]))
   await rows.prefetch([...byId.keys()])
   const pages: { items: Item[]; bytes: number }[] = []
   for (const [messageId, message] of byId) {

@@ -42,6 +42,8 @@ export type TimelineEntry =
   | MessageEntry
   | { kind: 'joined' | 'left'; key: string; at: string; did: string }
   | { kind: 'device'; key: string; at: string; did: string; deviceId: string }
+  /** `did` has set the timer for disappearing messages. With 0 seconds, it has turned it off. */
+  | { kind: 'timer'; key: string; at: string; did: string; seconds: number }
   | { kind: 'missing'; key: string; at: string; gap: Gap }
 
 /** A window of a conversation's entries that keeps itself up to date. */
@@ -128,6 +130,8 @@ export interface TimelineOperations {
   /** Waits for the message with this change id, and returns its id. Returns undefined if there is none. */
   earlierPost(convoId: string, changeId: string): Promise<string | undefined>
   act(convoId: string, changeId: string, action: Action): Promise<void>
+  setTimer(convoId: string, changeId: string, seconds: number): Promise<void>
+  newcomers(convoId: string, id: string): Promise<string[]>
   timeline(convoId: string, query: Query): Promise<Slice>
   entry(convoId: string, id: string): Promise<MessageEntry | undefined>
   reportMessage(convoId: string, id: string, reason: string, text: string, reaction?: Reacted): Promise<void>

@@ -1,24 +1,16 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
-import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import { useRefresh, useSession } from '../session.js'
 import { Icon } from '../ui/index.js'
 import { isPicture } from './downloads.js'
 import { draftOf, type Draft } from './draft.js'
-import { formatSize } from './format.js'
+import { formatSize, formatTimer } from './format.js'
 import { isTouch, useObjectUrl } from './hooks.js'
-import { Menu, MenuItem } from './Menu.js'
 import { Name } from './Name.js'
 import { excerpt, plain } from './text.js'
+import { TimerButton } from './Timer.js'
 import type { Viewport } from './viewport.js'
 
-const TIMERS = new Map([
-  [0, 'Off'],
-  [30, '30 seconds'],
-  [300, '5 minutes'],
-  [3600, '1 hour'],
-  [86_400, '1 day'],
-  [604_800, '1 week'],
-])
 /** Safari ends a composition before it reports the key that has confirmed it, and marks that key only with this code. */
 const COMPOSING_KEY = 229
 /** The message that is being answered can be outside the timeline's window, so no event reports its changes. */
@@ -31,7 +23,8 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const refresh = useRefresh()
   const input = useRef<HTMLTextAreaElement>(null)
   const chooser = useRef<HTMLInputElement>(null)
-  const { text, editing, replyTo, files: attached, expiresIn } = draft
+  const { text, editing, replyTo, files: attached } = draft
+  const { timer } = chat.info
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
   useQuoteUpdates(draft)
   useLayoutEffect(() => {
@@ -117,7 +110,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
             rows={1}
             dir="auto"
             aria-label="Message"
-            placeholder={expiresIn && !editing ? `Disappears after ${TIMERS.get(expiresIn) ?? ''}` : 'Write a message'}
+            placeholder={timer && !editing ? `Disappears after ${formatTimer(timer)}` : 'Write a message'}
             value={text}
             onInput={({ currentTarget }) => {
               draft.write(currentTarget.value)
@@ -127,7 +120,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
             onPaste={onPaste}
           />
         </div>
-        <TimerButton draft={draft} />
+        <TimerButton chat={chat} disabled={editing !== undefined} />
         <button
           class="icon-button primary"
           aria-label={editing ? 'Save' : 'Send'}
@@ -212,49 +205,5 @@ function AttachedFile({ draft, file }: { draft: Draft; file: File }) {
         <Icon name="close" />
       </button>
     </li>
-  )
-}
-
-function TimerButton({ draft }: { draft: Draft }) {
-  const [anchor, setAnchor] = useState<Element>()
-  const label = `Disappearing messages: ${TIMERS.get(draft.expiresIn) ?? 'On'}`
-  return (
-    <>
-      <button
-        type="button"
-        class={draft.expiresIn ? 'icon-button timer-on' : 'icon-button'}
-        aria-label={label}
-        title={label}
-        aria-haspopup="menu"
-        disabled={draft.editing !== undefined}
-        onClick={event => {
-          setAnchor(event.currentTarget)
-        }}
-      >
-        <Icon name="clock" />
-      </button>
-      {anchor && (
-        <Menu
-          label="Disappearing messages"
-          anchor={anchor}
-          onClose={() => {
-            setAnchor(undefined)
-          }}
-        >
-          <small class="menu-title">Your new messages disappear after</small>
-          {[...TIMERS].map(([seconds, name]) => (
-            <MenuItem
-              key={seconds}
-              checked={seconds === draft.expiresIn}
-              onClick={() => {
-                draft.setTimer(seconds)
-              }}
-            >
-              {name}
-            </MenuItem>
-          ))}
-        </Menu>
-      )}
-    </>
   )
 }

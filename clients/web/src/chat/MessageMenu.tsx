@@ -35,7 +35,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
     toast('Copied.')
   }
   const remove = async () => {
-    const text = 'It is deleted for everybody. You cannot undo this.'
+    const text = `${sent ? 'It is deleted for everybody' : 'It is not sent'}. You cannot undo this.`
     if (await confirm({ title: 'Delete this message?', text, action: 'Delete' })) await chat.delete(entry.id)
   }
   return (

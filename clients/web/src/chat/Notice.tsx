@@ -1,7 +1,7 @@
 import type { Gap, MessageEntry, TimelineEntry } from '@catbird/client'
 import { useSession } from '../session.js'
 import { Icon } from '../ui/index.js'
-import { formatMoment } from './format.js'
+import { formatMoment, formatTimer } from './format.js'
 import { Name } from './Name.js'
 
 const GAPS: Record<Gap['reason'], string> = {
@@ -28,6 +28,13 @@ export function Notice({ entry }: { entry: Exclude<TimelineEntry, MessageEntry> 
       ) : entry.kind === 'missing' ? (
         <>
           <Icon name="warning" /> {GAPS[entry.gap.reason]}
+        </>
+      ) : entry.kind === 'timer' ? (
+        <>
+          <Icon name="clock" /> <Name did={entry.did} />{' '}
+          {entry.seconds > 0
+            ? `set messages to disappear after ${formatTimer(entry.seconds)}`
+            : 'turned off disappearing messages'}
         </>
       ) : entry.kind === 'device' ? (
         <>

@@ -1,6 +1,7 @@
 // What the user is about to send. It outlives the composer, so it stays while another conversation is open.
 import { CatbirdError, type Catbird, type Conversation, type MessageEntry } from '@catbird/client'
 import { toast } from '../ui/index.js'
+import { mayEdit } from './newcomers.js'
 
 const MAX_FILES = 32
 const MAX_TEXT_LENGTH = 65_536
@@ -10,12 +11,13 @@ const NOT_QUEUED: string[] = ['QueueFull', 'InvalidRequest', 'StoreLocked', 'Sto
 const drafts = new WeakMap<Conversation, Draft>()
 const prefixOf = (did: string) => `catbird.draft/${did}/`
 
-function load(key: string): { text: string; expiresIn: number } {
+function load(key: string): string {
   try {
     const { text, expiresIn } = JSON.parse(localStorage.getItem(key) ?? '{}') as Record<string, unknown>
-    return { text: typeof text === 'string' ? text : '', expiresIn: typeof expiresIn === 'number' ? expiresIn : 0 }
+    if (expiresIn) toast('The timer is now a setting of the whole conversation. Set it again to make messages disappear.')
+    return typeof text === 'string' ? text : ''
   } catch {
-    return { text: '', expiresIn: 0 } // The storage is disabled or damaged.
+    return '' // The storage is disabled or damaged.
   }
 }
 
@@ -29,8 +31,6 @@ export class Draft {
   /** While a message is edited, the text of the new message waits. */
   editing?: { entry: MessageEntry; text: string }
   files: File[] = []
-  /** The seconds after which the user's messages disappear, or 0. */
-  expiresIn: number
   #text: string
   readonly #key: string
   readonly #listeners = new Set<() => void>()
@@ -40,18 +40,16 @@ export class Draft {
     did: string,
   ) {
     this.#key = prefixOf(did) + chat.id
-    const { text, expiresIn } = load(this.#key)
-    this.#text = text
-    this.expiresIn = expiresIn
+    this.#text = load(this.#key)
+    this.#save() // It drops the timer that release 0.3 has stored here.
   }
 
-  /** Takes over the text and the timer of the conversation that this one replaces. */
+  /** Takes over the text of the conversation that this one replaces. */
   inherit(earlier: Draft): void {
-    if (earlier.#text === '' && earlier.expiresIn === 0) return
+    if (earlier.#text === '') return
     this.#text = [earlier.#text, this.#text].filter(Boolean).join('\n')
-    this.expiresIn ||= earlier.expiresIn
     earlier.#text = ''
-    earlier.setTimer(0)
+    earlier.#save()
     this.#save()
   }
 
@@ -71,11 +69,6 @@ export class Draft {
   write(text: string): void {
     if (this.editing) this.editing.text = text
     else this.#text = text
-    this.#save()
-  }
-
-  setTimer(seconds: number): void {
-    this.expiresIn = seconds
     this.#save()
   }
 
@@ -134,6 +127,7 @@ export class Draft {
   }
 
   async #submitEdit(editing: NonNullable<Draft['editing']>): Promise<void> {
+    if (!(await mayEdit(this.chat, editing)) || this.editing !== editing) return
     this.cancel()
     try {
       await this.chat.edit(editing.entry.id, tidy(editing.text))
@@ -150,7 +144,7 @@ export class Draft {
     this.files = []
     this.write('')
     try {
-      await this.chat.post({ text: tidy(text), replyTo: replyTo?.id, files, expiresIn: this.expiresIn || undefined })
+      await this.chat.post({ text: tidy(text), replyTo: replyTo?.id, files })
     } catch (error) {
       if (error instanceof CatbirdError && !NOT_QUEUED.includes(error.code)) return
       toast(error)
@@ -162,9 +156,9 @@ export class Draft {
   }
 
   #save(): void {
-    const saved = { text: this.#text.slice(0, MAX_TEXT_LENGTH), expiresIn: this.expiresIn }
+    const saved = { text: this.#text.slice(0, MAX_TEXT_LENGTH) }
     try {
-      if (saved.text || saved.expiresIn) localStorage.setItem(this.#key, JSON.stringify(saved))
+      if (saved.text) localStorage.setItem(this.#key, JSON.stringify(saved))
       else localStorage.removeItem(this.#key)
     } catch {
       // Without storage, the draft lasts until the page is closed.

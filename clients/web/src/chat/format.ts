@@ -26,3 +26,12 @@ export function formatSize(bytes: number): string {
   if (bytes < 999_500) return `${(bytes / 1e3).toFixed()} kB`
   return bytes < 999_950_000 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`
 }
+
+const TIMER_UNITS = { week: 604_800, day: 86_400, hour: 3600, minute: 60, second: 1 }
+
+/** Uses the largest unit that fits exactly, as in "90 minutes". */
+export function formatTimer(seconds: number): string {
+  if (seconds === 0) return 'Off'
+  const [unit, size] = Object.entries(TIMER_UNITS).find(([, size]) => seconds % size === 0) ?? ['second', 1]
+  return `${String(seconds / size)} ${unit}${seconds === size ? '' : 's'}`
+}

@@ -1,0 +1,230 @@
+// Reads the notices that the server keeps of deletions and timers, and stores those that the device has missed as
+// ordinary messages. See docs/protocol.md.
+import type { ConvoView } from '../api/api.js'
+import type { NoticeView } from '../api/methods.gen.js'
+import { backoff, type Task } from '../base/async.js'
+import { fromBase64, sha256, toUtf8 } from '../base/bytes.js'
+import { CatbirdError, hasCode, ignore } from '../base/errors.js'
+import { composeDeletion, composeTimer } from '../content/compose.js'
+import { contentId, roomUri } from '../content/mimi.js'
+import type { DeviceKey } from '../mls/engine.js'
+import { openNotice, signNotice, type Notice, type Opened } from '../protection/notice.js'
+import { listedIn } from '../state/info.js'
+import { mayHaveHistory, reviewed, timersRead, type Missed } from '../state/missed.js'
+import type { Item } from '../state/snapshot.js'
+import { isNeverPlain, isUndecided } from '../state/standing.js'
+import type { Deletable, State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
+import { addTimers, compareSettings, isValidTimer, type Timer } from '../state/timers.js'
+import type { Holds } from '../trust/holds.js'
+
+const MAX_PAGES = 1000
+const MAX_READ_TIMERS = 200
+const MAX_RETRY_MS = 3_600_000
+const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted']
+
+type Listed = Opened & Pick<NoticeView, 'admin' | 'createdAt'>
+
+/** Stores a notice on the server, if that keeps any. */
+export async function putNotice(context: TaskContext, convoId: string, notice: Notice): Promise<void> {
+  const { api, engine, signer } = context
+  const signed = api.session.features.includes('notices') && (await signNotice(engine, signer, convoId, notice))
+  if (!signed) return
+  const input = { convoId, kind: notice.kind, notice: { $bytes: signed } }
+  await withNotices(context, () => api.call('putNotice', input, 1))
+}
+
+/** During an upgrade, a node may lack the methods. The next session shows whether the server was downgraded. */
+async function withNotices<T>(context: TaskContext, call: () => Promise<T>): Promise<T> {
+  try {
+    return await call()
+  } catch (error) {
+    if (!hasCode(error, 'MethodNotFound')) throw error
+    await context.wait(async ({ api: { session } }) => {
+      const token = session.accessToken()
+      await token
+      session.discard(token)
+    })
+    throw new CatbirdError('Unavailable', 'a node of the server keeps no notices', { temporary: true })
+  }
+}
+
+export class Notices {
+  /** The `timerAt` of the last entry of getConvos, until the timers are read. */
+  #listed?: { timerAt?: string }
+  /** The value of api.interruptions at which the timers were last read. */
+  #timersReadAt = -1
+  /** Whether the server lacks the current timer, as in a successor or after a restore. */
+  #mustPublish = false
+  /** A review that could not finish, and until when it rests. */
+  #postponed?: { missed: Missed; held: number; until: number; failures: number }
+
+  constructor(
+    private readonly context: TaskContext,
+    private readonly state: State,
+    private readonly holds: Holds,
+    private readonly task: Task,
+    private readonly timersOf: (convoId: string) => readonly Timer[] | undefined,
+  ) {}
+
+  observe({ timerAt }: ConvoView): void {
+    const { timers, timersAt } = this.state.current
+    if (timerAt !== timersAt || (timers && !timerAt)) this.#listed = { timerAt }
+  }
+
+  /** Brings the timers up to date. Call it before each entry of the log, so that no message gets an outdated one. */
+  async readTimers(): Promise<void> {
+    const { context, state } = this
+    const isDue = this.#listed ?? (state.current.missed && this.#timersReadAt !== context.api.interruptions)
+    if (isDue && this.#mayRead) await this.#fetchTimers()
+    const { replaces } = state.current.info
+    const before = state.current.timers?.at(-1)
+    if (replaces !== undefined) await state.ensure(addTimers(state.current, this.timersOf(replaces) ?? []))
+    const after = state.current.timers?.at(-1)
+    if (after && (!before || compareSettings(before, after) < 0)) this.#mustPublish = true
+  }
+
+  /** Applies what the device has missed. Call it after reading the log, which usually has it. */
+  async review(): Promise<void> {
+    const { state } = this
+    const { missed, info } = state.current
+    if (info.status === 'joining' || state.current.locked) return
+    await this.readTimers()
+    await this.#settleTimer()
+    const held = state.current.holds.length
+    const last = this.#postponed
+    if (!missed || (last?.missed === missed && last.held === held && performance.now() < last.until)) return
+    if (this.#mayRead) await this.#fetchTimers()
+    await this.#settleTimer()
+    const isDecided = !mayHaveHistory(state.current) || (await this.#applyDeletions(missed))
+    // A held message is not in the timeline yet.
+    if (isDecided && held === 0) return state.ensure(state.current.missed === missed && reviewed())
+    const failures = (last?.failures ?? 0) + 1
+    const wait = isDecided ? MAX_RETRY_MS : backoff(failures + 3, MAX_RETRY_MS)
+    this.#postponed = { missed, held, failures, until: performance.now() + wait }
+    this.task.wakeWithin(wait + 1)
+  }
+
+  /** The signers of an invitation must not be looked up. */
+  get #mayRead(): boolean {
+    const { current } = this.state
+    return current.info.accepted && !current.locked && !isUndecided(current, this.context.signer.did)
+  }
+
+  async #fetchTimers(): Promise<void> {
+    const { context, state } = this
+    const [listed, { interruptions }] = [this.#listed, context.api]
+    const found: (Listed & { timer: Timer })[] = []
+    for await (const page of this.#pages('timer')) {
+      for (const entry of page) {
+        if (entry.notice.kind !== 'timer') continue
+        const { order, seconds } = entry.notice
+        found.push({ ...entry, timer: { order, seconds, by: entry.by.did, at: Date.parse(entry.createdAt) } })
+      }
+    }
+    const has = (timers: readonly Timer[], timer: Timer) => timers.some(known => compareSettings(known, timer) === 0)
+    const added: Timer[] = []
+    for (const entry of found.sort((a, b) => a.timer.at - b.timer.at).slice(-MAX_READ_TIMERS)) {
+      const isNew = !has([...(state.current.timers ?? []), ...added], entry.timer)
+      if (isNew && isValidTimer(entry.timer) && (await this.#maySetTimer(entry))) added.push(entry.timer)
+    }
+    await state.ensure(addTimers(state.current, added), listed && timersRead(listed.timerAt))
+    const current = state.current.timers?.at(-1)
+    this.#mustPublish = current !== undefined && !found.some(({ timer }) => compareSettings(timer, current) === 0)
+    this.#timersReadAt = interruptions
+    if (this.#listed === listed) this.#listed = undefined
+  }
+
+  /** Without proof, a timer counts for a device that has no history yet, and from a former member after a gap. */
+  async #maySetTimer({ by, isSigned }: Listed): Promise<boolean> {
+    const { info, missed } = this.state.current
+    if (!(await isSigned())) return false
+    if (info.messageCount === 0) return true
+    return info.members.includes(by.did) ? (await this.#isGenuine(by)) === true : missed !== undefined
+  }
+
+  /** Gives the current timer an entry in the timeline, and a notice on the server. */
+  async #settleTimer(): Promise<void> {
+    const { context, state } = this
+    const timer = state.current.timers?.at(-1)
+    if (timer && !timer.stored) {
+      const { data } = composeTimer({ did: timer.by, convoId: state.id }, timer)
+      await this.#store({ sender: timer.by, deviceId: '', createdAt: new Date(timer.at).toISOString(), data })
+    }
+    if (!timer || !this.#mustPublish || !this.#mayRead || state.current.info.status !== 'active') return
+    await putNotice(context, state.id, { kind: 'timer', ...timer }).catch(ignore(...NO_ACCESS))
+    this.#mustPublish = false
+  }
+
+  /** Returns false if a signer cannot be checked now. */
+  async #applyDeletions(missed: Missed): Promise<boolean> {
+    const { context, state } = this
+    let isDecided = true
+    for await (const page of this.#pages('deletion')) {
+      const targets = page.map(({ notice }) => (notice.kind === 'deletion' ? notice.target : ''))
+      const found = await context.wait(async () => state.watcher?.findDeletable(targets))
+      for (const [i, entry] of page.entries()) {
+        const [target = '', message] = [targets[i], found?.[i]]
+        const allowed = message && (await this.#mayDelete(entry, message, missed))
+        if (message && allowed === undefined) isDecided = false
+        if (message && allowed) await this.#storeDeletion(entry, target, entry.by.did !== message.sender)
+      }
+    }
+    return isDecided
+  }
+
+  /**
+   * Returns undefined if that cannot be found out now. The server does not know the id of a typed message before it is
+   * deleted, so the id shows that a member was involved. That must do where no other proof can exist.
+   */
+  async #mayDelete({ by, admin, isSigned }: Listed, message: Deletable, missed: Missed): Promise<boolean | undefined> {
+    const { current } = this.state
+    const isAuthor = by.did === message.sender
+    const isAdmin = admin === true && current.info.directWith === undefined && !current.info.direct
+    if ((!isAuthor && !isAdmin) || !(await isSigned())) return false
+    const hasRole = isAuthor || !isNeverPlain(current) || [...missed.admins, ...current.info.admins].includes(by.did)
+    const isPast = (missed.imported === true && message.imported) || (hasRole && !listedIn(current).includes(by.did))
+    return (message.typed && isPast) || (hasRole && this.#isGenuine(by))
+  }
+
+  /** A key that was genuine once stays so for notices: its record goes when its device is removed or its account erased. */
+  #isGenuine(key: DeviceKey): Promise<boolean | undefined> {
+    return this.context.wait(async ({ lookups }) => {
+      if (await lookups.verdicts.find(key)) return true
+      const standing = await lookups.ofSenderPromptly(key)
+      return standing && standing !== 'rejected'
+    })
+  }
+
+  async #storeDeletion({ by, createdAt }: Listed, target: string, byAdmin: boolean): Promise<void> {
+    const { context, state } = this
+    // A predecessor can refuse the deletion. With the same salt, the next review recognizes it.
+    const salt = toUtf8((await sha256(toUtf8(target))).slice(0, 16))
+    const { data } = composeDeletion({ did: by.did, convoId: state.id }, { replaces: target, salt })
+    if (await context.wait(async () => state.watcher?.has(contentId(data, by.did, roomUri(state.id))))) return
+    await this.#store({ sender: by.did, deviceId: by.deviceId, createdAt, data, ...(byAdmin && { byAdmin }) })
+  }
+
+  async #store(fields: Pick<Item, 'sender' | 'deviceId' | 'createdAt' | 'data' | 'byAdmin'>): Promise<void> {
+    const { state } = this
+    const item: Item = { ...fields, seq: state.current.seq, typed: true, late: true, fromNotice: true }
+    await this.holds.noteStored(item)
+    await state.update(await state.writeMessage(item))
+  }
+
+  async *#pages(kind: Notice['kind']): AsyncGenerator<Listed[], void> {
+    const { context } = this
+    const convoId = this.state.id
+    await context.wait(({ api }) => api.session.accessToken())
+    if (!context.api.session.features.includes('notices')) return
+    for (let pages = 0, cursor: string | undefined; pages < MAX_PAGES; pages++) {
+      const input = { convoId, kind, cursor }
+      const page = await withNotices(context, () => context.api.call('getNotices', input)).catch(ignore(...NO_ACCESS))
+      yield (page?.notices ?? []).flatMap(({ sender: did, notice, admin, createdAt }) => {
+        const opened = openNotice(context.engine, { convoId, did, kind }, fromBase64(notice))
+        return opened ? [{ ...opened, admin, createdAt }] : []
+      })
+      if (!(cursor = page?.cursor)) return
+    }
+  }
+}

@@ -1,0 +1,43 @@
+// An edit has the whole text, and is encrypted to today's members. Some of them could not read the message.
+import type { Context } from '../account/context.js'
+import type { ConvoView } from '../api/api.js'
+import { within } from '../base/async.js'
+import { minus } from '../protection/extension.js'
+import { readersOf } from '../state/epochs.js'
+import type { History } from './history.js'
+import type { Message } from './view.js'
+
+const PATIENCE_MS = 3000
+
+/** Returns when the account joined, or 0 if it was there from the start. */
+export function joinedAtIn({ members, createdAt }: ConvoView, self: string): number {
+  const joinedAt = members?.find(member => member.did === self)?.joinedAt ?? createdAt
+  return joinedAt > createdAt ? Date.parse(joinedAt) : 0
+}
+
+/**
+ * Reports whether an edit of a message that the device lacks is of one from before the account joined. Otherwise the
+ * message may still arrive, as from an archive. Release 0.3 does not state `sentAt`.
+ */
+export function isForEarlierMembers(history: History, sentAt?: number): boolean {
+  const chain = history.chain()
+  const times = chain.flatMap(owner => owner.rows.progress.joinedAt ?? [])
+  const joinedAt = times.length > 0 ? Math.min(...times) : 0
+  if (sentAt !== undefined) return sentAt < joinedAt
+  const lacksNothing = chain.every(({ state: { current } }) => current.holds.length + current.info.gaps.length === 0)
+  return history.registeredAt < joinedAt && lacksNothing
+}
+
+/** Returns the members who were none when the message was sent. Offline, it uses what the device has seen. */
+export async function newcomersSince({ api }: Context, history: History, { owner, row, change }: Message) {
+  if (change) return []
+  const { position, offset, at } = row.source
+  const asked = api.call('getMembers', { convoId: owner.id }, 1).catch(() => undefined)
+  const listed = await within(PATIENCE_MS, asked, () => undefined)
+  const earlier = listed
+    ? listed.members.flatMap(({ did, joinedAt }) => (joinedAt <= at ? [did] : []))
+    : readersOf(owner.state.current).flatMap(([did, from]) =>
+        from <= (offset === undefined ? position : 0) ? [did] : [],
+      )
+  return minus(history.state.current.info.members, [...earlier, history.did])
+}

@@ -1,0 +1,90 @@
+// Messages that a device has stored with release 0.2, while other devices had later releases.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import * as current from '@catbird/client'
+import { exportHistory, importHistory, newRecoveryCode } from '@catbird/client/archive'
+import { cluster, copyableStore, identity, joined, newDid, open, texts } from './support/clients.js'
+import { LONG } from './support/cluster.js'
+import { importClient, RELEASES, releasedUrl } from './support/released.js'
+import { describeEntry, messagesIn, recordsWith, when } from './support/timeline.js'
+
+const long = { skip: !LONG && 'runs in make test-long' }
+
+/** A device whose app is updated. */
+function installation(t: TestContext) {
+  const [did, store] = [newDid(), copyableStore()]
+  let client: current.Catbird | undefined
+  t.after(() => client?.close())
+  const run = async (release?: keyof typeof RELEASES) => {
+    await client?.close()
+    const { Catbird } = release ? await importClient(releasedUrl(RELEASES[release])) : current
+    const token = () => cluster.token(did)
+    return (client = await Catbird.open({ service: cluster.url, did, deviceId: 'laptop', token, store, identity }))
+  }
+  return { did, store, run }
+}
+
+async function showsAll(chat: current.Conversation, ...expected: string[]): Promise<void> {
+  const timeline = await chat.timeline({ limit: 100 })
+  await when(timeline, () => messagesIn(timeline).map(describeEntry).join() === expected.join())
+  timeline.close()
+}
+
+async function idOf(chat: current.Conversation, text: string): Promise<string> {
+  const timeline = await chat.timeline({ limit: 100 })
+  timeline.close()
+  return messagesIn(timeline).find(entry => entry.text === text)?.id ?? ''
+}
+
+for (const isMigrated of [true, false]) {
+  test(
+    `they can be deleted and expire, in stores that release 0.3 has ${isMigrated ? '' : 'not '}migrated`,
+    long,
+    async t => {
+      const [alice, bob] = [installation(t), installation(t)]
+      const oldBob = await bob.run('0.2')
+      let aliceChat = await (await alice.run(isMigrated ? '0.3' : undefined)).create({ members: [bob.did] })
+      const { id } = aliceChat
+      let bobChat = await joined(oldBob, id)
+      const postUntilStored = async (draft: { text: string; expiresIn?: number }) => {
+        const posted = await aliceChat.post(draft)
+        for await (const { text } of bobChat.messages()) if (text.includes(draft.text)) break
+        return posted
+      }
+      await bobChat.send('gone: of Bob')
+      await aliceChat.send('gone: of Alice')
+      const [typed, edited] = [await aliceChat.post('gone: typed'), await aliceChat.post('frist')]
+      await aliceChat.edit(edited, 'first')
+      await aliceChat.react(edited, '👍')
+      await aliceChat.delete(await postUntilStored({ text: 'gone: earlier' }))
+      await postUntilStored({ text: 'gone: expired', expiresIn: 3 })
+      // With these, the repaired rows are on a full page of the index.
+      const fillers = Array.from({ length: isMigrated ? 64 : 1 }, (_, i) => `filler ${String(i)}`)
+      for (const text of fillers) await aliceChat.send(text)
+      await texts(bobChat, fillers.at(-1))
+      const code = newRecoveryCode()
+      if (isMigrated) {
+        const timeline = await (await bob.run('0.3')).conversation(id).timeline()
+        await when(timeline, () => messagesIn(timeline).at(-1)?.text === fillers.at(-1))
+      }
+
+      const newBob = await bob.run()
+      bobChat = newBob.conversation(id)
+      aliceChat = (await alice.run()).conversation(id)
+      const shown = ['gone: of Bob', 'gone: of Alice', 'gone: typed', 'first (edited) 👍1', '(deleted)', ...fillers]
+      for (const chat of [aliceChat, bobChat]) await showsAll(chat, ...shown)
+      const backup = new Uint8Array(await new Response(exportHistory(newBob, code)).arrayBuffer())
+      await bobChat.delete(await idOf(bobChat, 'gone: of Bob'))
+      await aliceChat.delete(await idOf(aliceChat, 'gone: of Alice'))
+      await aliceChat.delete(typed)
+      const left = ['(deleted)', '(deleted)', '(deleted)', ...shown.slice(3)]
+      for (const chat of [aliceChat, bobChat]) await showsAll(chat, ...left)
+      assert.deepEqual([recordsWith(alice.store, 'gone: '), recordsWith(bob.store, 'gone: ')], [[], []])
+
+      const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+      const phoneChat = await joined(phone, id)
+      await importHistory(phone, backup, code)
+      await showsAll(phoneChat, ...left.toSpliced(4, 1))
+    },
+  )
+}

@@ -1,0 +1,190 @@
+// A deletion reaches a device that cannot read its message.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import { tsMls, type Conversation, type Options } from '@catbird/client'
+import { exportHistory, importHistory, newRecoveryCode } from '@catbird/client/archive'
+import { toBase64 } from '../src/base/bytes.js'
+import { signNotice } from '../src/protection/notice.js'
+import { cluster, copyableStore, joined, methodOf, open, reaches, texts, type Client } from './support/clients.js'
+import { recordsWith, showsMessages } from './support/timeline.js'
+
+const ALL = 1_000_000
+
+/** Returns a group of Alice, in which Carol has read two messages of `author` and then gone offline. */
+async function withCarolAway(t: TestContext, author: 'alice' | 'bob' = 'bob', protection?: Options['protection']) {
+  const store = copyableStore()
+  const options = { protection }
+  const [alice, bob, carol] = await Promise.all([open(t, options), open(t, options), open(t, { ...options, store })])
+  const aliceChat = await alice.create({ members: [bob.did, carol.did] })
+  const { id } = aliceChat
+  const [bobChat, carolChat] = [await joined(bob, id), await joined(carol, id)]
+  const chat = author === 'bob' ? bobChat : aliceChat
+  const target = await chat.post('regretted')
+  const kept = await chat.post('kept')
+  for (const reader of [aliceChat, bobChat, carolChat]) await texts(reader, 'kept')
+  await carol.close()
+  const returns = async (more: Partial<Options> = {}) => open(t, { ...carol.options, ...more })
+  const expectDeleted = async (shown: Conversation) => {
+    await showsMessages(shown, '(deleted)', 'kept')
+    assert.deepEqual(recordsWith(store, 'regretted'), [])
+  }
+  return { alice, bob, carol, aliceChat, bobChat, id, target, kept, returns, expectDeleted }
+}
+
+/** Deletes an account. It gets a session again once the erasure has finished. */
+async function erase(client: Client): Promise<void> {
+  await client.deleteAccount()
+  const signal = AbortSignal.timeout(60_000)
+  while (!(await cluster.call(client.did, 'createSession', {}).catch(() => false)))
+    await setTimeout(200, undefined, { signal })
+}
+
+test('a deletion outlasts the erasure of its author, who does not wait for it, on a device that nobody has seen', async t => {
+  const { bob, id, target, returns, expectDeleted } = await withCarolAway(t)
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const chat = await joined(phone, id)
+  const code = newRecoveryCode()
+  await importHistory(phone, await new Response(exportHistory(bob, code)).blob(), code)
+  chat.delete(target).catch(() => undefined)
+  await showsMessages(chat, '(deleted)', 'kept')
+  await erase(phone)
+  await expectDeleted((await returns()).conversation(id))
+})
+
+for (const protection of ['preferred', 'off'] as const) {
+  test(`a deletion outlasts the erasure of the admin who made it, with protection ${protection}`, async t => {
+    const { alice, aliceChat, id, target, returns, expectDeleted } = await withCarolAway(t, 'bob', protection)
+    await aliceChat.delete(target)
+    await erase(alice)
+    await expectDeleted((await returns()).conversation(id))
+  })
+}
+
+test('a deletion counts if its admin has left since', async t => {
+  const { aliceChat, id, target, returns, expectDeleted } = await withCarolAway(t)
+  await aliceChat.delete(target)
+  await aliceChat.leave()
+  await expectDeleted((await returns()).conversation(id))
+})
+
+const endings: Record<string, (t: TestContext, bob: Client, aliceChat: Conversation) => Promise<unknown>> = {
+  'has signed out': (_, bob) => bob.signOut(),
+  'was removed from the group': (_, bob, aliceChat) => aliceChat.remove(bob.did),
+  'was removed as stolen': async (t, bob) => (await open(t, { did: bob.did, deviceId: 'new' })).removeDevice('laptop'),
+}
+for (const [name, end] of Object.entries(endings)) {
+  test(`a deletion outlasts the retention, from a device that ${name}`, async t => {
+    const { bob, aliceChat, bobChat, id, target, returns, expectDeleted } = await withCarolAway(t)
+    await bobChat.delete(target)
+    await end(t, bob, aliceChat)
+    await aliceChat.updateKeys()
+    await cluster.expire(id, ALL)
+    await expectDeleted((await returns()).conversation(id))
+  })
+}
+
+test('an expired deletion reaches a device whose account was removed afterwards', async t => {
+  const { carol, aliceChat, bobChat, id, target, returns, expectDeleted } = await withCarolAway(t)
+  await bobChat.delete(target)
+  await aliceChat.remove(carol.did)
+  await cluster.expire(id, ALL)
+  await expectDeleted((await returns()).conversation(id))
+})
+
+test('a deletion from the time between two memberships counts', async t => {
+  const { carol, aliceChat, bobChat, id, target, returns, expectDeleted } = await withCarolAway(t)
+  await aliceChat.remove(carol.did)
+  const back = await returns()
+  await reaches(back, id, 'removed')
+  await bobChat.delete(target)
+  await aliceChat.add(carol.did)
+  await expectDeleted(await joined(back, id))
+})
+
+test('an expired deletion in a successor reaches the predecessor, although the welcome is gone too', async t => {
+  const { aliceChat, target, returns, expectDeleted } = await withCarolAway(t, 'alice')
+  const successor = await aliceChat.replace()
+  await successor.delete(target)
+  await cluster.expire(successor.id, ALL)
+  const back = await returns({
+    fetch: (url, init) =>
+      methodOf(url) === 'getWelcome'
+        ? Promise.resolve(Response.json({ error: 'WelcomeNotFound' }, { status: 404 }))
+        : fetch(url, init),
+  })
+  await expectDeleted(await reaches(back, successor.id, 'active'))
+})
+
+test('an older backup brings back no deleted message and no reaction that was taken back', async t => {
+  const { carol, bobChat, id, target, kept, returns } = await withCarolAway(t)
+  await bobChat.react(kept, '👍')
+  const laptop = await returns()
+  await showsMessages(laptop.conversation(id), 'regretted', 'kept 👍1')
+  const code = newRecoveryCode()
+  const backup = new Uint8Array(await new Response(exportHistory(laptop, code)).arrayBuffer())
+  await laptop.close()
+  await bobChat.delete(target)
+  await bobChat.unreact(kept, '👍')
+  const store = copyableStore()
+  const phone = await open(t, { did: carol.did, deviceId: 'phone', store })
+  const chat = await joined(phone, id)
+  for (let round = 0; round < 2; round++) {
+    await importHistory(phone, backup, code)
+    await showsMessages(chat, '(deleted)', 'kept')
+    assert.deepEqual(recordsWith(store, 'regretted'), [])
+    await chat.clearHistory()
+  }
+})
+
+test('a notice deletes nothing without the right, or with a key that the author never had', async t => {
+  const { alice, bob, carol, aliceChat, bobChat, id, target, kept, returns, expectDeleted } = await withCarolAway(
+    t,
+    'alice',
+  )
+  const engine = await tsMls()
+  for (const { did } of [bob, alice]) {
+    const signed = await signNotice(engine, await engine.createSigner(did, 'laptop'), id, {
+      kind: 'deletion',
+      target: kept,
+    })
+    await cluster.call(did, 'putNotice', {
+      convoId: id,
+      kind: 'deletion',
+      notice: { $bytes: toBase64(signed ?? new Uint8Array()) },
+    })
+  }
+  await cluster.call(bob.did, 'putNotice', { convoId: id, kind: 'deletion', notice: { $bytes: 'AQID' } })
+  await bobChat.leave()
+  await aliceChat.delete(target)
+  await cluster.expire(id, ALL)
+  const chat = (await returns()).conversation(id)
+  await expectDeleted(chat)
+  await chat.post('last') // It follows the review.
+  await showsMessages(chat, '(deleted)', 'kept', 'last')
+  assert.equal(chat.info.members.includes(carol.did), true)
+})
+
+test('a member who joins later keeps nothing of an edit, and the author can ask who that is', async t => {
+  const { bob, aliceChat, bobChat, id, kept } = await withCarolAway(t)
+  assert.deepEqual(await bobChat.newcomers(kept), [])
+  const store = copyableStore()
+  const dave = await open(t, { store })
+  await aliceChat.add(dave.did)
+  await bobChat.edit(kept, 'private, while invited')
+  const daveChat = await joined(dave, id)
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const phoneChat = await joined(phone, id)
+  const code = newRecoveryCode()
+  const backup = new Uint8Array(await new Response(exportHistory(bob, code)).arrayBuffer())
+  const reading = texts(daveChat, 'last')
+  await bobChat.edit(kept, 'private')
+  assert.deepEqual(await bobChat.newcomers(await bobChat.post('last')), [])
+  assert.deepEqual((await reading).filter(Boolean), ['last'])
+  assert.deepEqual([recordsWith(store, 'private,'), await bobChat.newcomers(kept)], [[], [dave.did]])
+
+  // A new device of an earlier member needs the edit.
+  await texts(phoneChat, 'last')
+  await importHistory(phone, backup, code)
+  await showsMessages(phoneChat, 'regretted', 'private (edited)', 'last')
+})

@@ -1,0 +1,171 @@
+// The timer for disappearing messages is a setting of the conversation.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Conversation } from '@catbird/client'
+import {
+  cluster,
+  copyableStore,
+  gapsOf,
+  joined,
+  newDid,
+  open,
+  pair,
+  reaches,
+  texts,
+  until,
+  type Client,
+} from './support/clients.js'
+import { LONG } from './support/cluster.js'
+import { Network } from './support/network.js'
+import { importClient, RELEASES, releasedUrl } from './support/released.js'
+import { messagesIn, recordsWith, when } from './support/timeline.js'
+
+const HOUR = 3600
+
+/** Waits until the timeline has these messages, each with its lifetime in seconds, and these settings. */
+async function showsTimed(chat: Conversation, ...expected: string[]): Promise<void> {
+  const timeline = await chat.timeline()
+  const shown = () =>
+    timeline.entries.flatMap(entry => {
+      if (entry.kind === 'timer') return [`[${String(entry.seconds)}]`]
+      if (entry.kind !== 'message') return []
+      const { text, at, expiresAt } = entry
+      return [expiresAt ? `${text} ${String((Date.parse(expiresAt) - Date.parse(at)) / 1000)}` : text]
+    })
+  await when(timeline, () => shown().join() === expected.join()).catch(() => {
+    assert.deepEqual(shown(), expected)
+  })
+  timeline.close()
+}
+
+const learns = (client: Client, chat: Conversation, seconds?: number) =>
+  until(client, 'change', () => chat.info.timer === seconds)
+
+test('all members follow the timer, with post() and send(), until one turns it off', async t => {
+  const { bob, aliceChat, bobChat } = await pair(t)
+  await Promise.all([aliceChat.post('before'), aliceChat.setTimer(HOUR), aliceChat.post('first')])
+  await learns(bob, bobChat, HOUR)
+  await bobChat.send('bytes')
+  await bobChat.post({ text: 'longer', expiresIn: 2 * HOUR })
+  await bobChat.post({ text: 'shorter', expiresIn: 600 })
+  await bobChat.setTimer(HOUR)
+  await Promise.all([bobChat.setTimer(0), bobChat.post('after')])
+  for (const chat of [aliceChat, bobChat]) {
+    await showsTimed(chat, 'before', '[3600]', 'first 3600', 'bytes 3600', 'longer 3600', 'shorter 600', '[0]', 'after')
+    assert.deepEqual([chat.info.timer, gapsOf(chat)], [undefined, []])
+  }
+  for (const bad of [-1, NaN, '5', 1e10, undefined])
+    await assert.rejects(bobChat.setTimer(bad as number), { code: 'InvalidRequest' })
+})
+
+test('a message of send() leaves the devices and the server, and causes no gap', async t => {
+  const store = copyableStore()
+  const { alice, bob, aliceChat, id } = await pair(t, { store })
+  await bob.close()
+  await aliceChat.setTimer(1)
+  await aliceChat.send('fleeting')
+  await showsTimed(aliceChat, '[1]')
+  await aliceChat.setTimer(0)
+  await aliceChat.post('last')
+  await until(alice, 'change', () => aliceChat.info.lastMessage?.text === 'last')
+  const back = (await open(t, bob.options)).conversation(id)
+  await showsTimed(back, '[1]', '[0]', 'last')
+  const { deleted } = await cluster.call<{ deleted?: unknown[] }>(bob.did, 'getMessages', {
+    convoId: id,
+    deleted: true,
+  })
+  assert.deepEqual([deleted?.length, recordsWith(store, 'fleeting'), gapsOf(back)], [1, [], []])
+})
+
+for (const protection of ['preferred', 'off'] as const) {
+  test(`new members and devices follow it while all others are away, with protection ${protection}`, async t => {
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t, { protection })
+    await bobChat.setTimer(HOUR)
+    await bob.signOut()
+    const first = await open(t)
+    await first.close()
+    await aliceChat.add(first.did)
+    await alice.signOut()
+    await cluster.expire(id, 1000)
+    for (const options of [first.options, { did: alice.did, deviceId: 'phone', protection }]) {
+      const client = await open(t, options)
+      const chat = await joined(client, id)
+      await chat.post('hello')
+      await showsTimed(chat, '[3600]', 'hello 3600')
+      assert.equal(chat.info.timer, HOUR)
+    }
+  })
+}
+
+test('of two settings at once, the same wins everywhere, also for a message from the outbox', async t => {
+  const network = new Network()
+  const { alice, bob, aliceChat: first, bobChat, id } = await pair(t, { fetch: network.fetch })
+  network.cut()
+  first.setTimer(2 * HOUR).catch(() => undefined)
+  await learns(alice, first, 2 * HOUR)
+  first.post('written offline').catch(() => undefined)
+  await showsTimed(first, 'written offline')
+  await alice.close()
+  await bobChat.setTimer(HOUR)
+  network.mend()
+  const back = await open(t, alice.options)
+  for (const [client, chat] of [
+    [back, back.conversation(id)],
+    [bob, bobChat],
+  ] as const) {
+    await showsTimed(chat, '[3600]', 'written offline 3600')
+    await learns(client, chat, HOUR)
+  }
+})
+
+test('a device that has missed the end of the timer keeps the later messages', async t => {
+  const { bob, aliceChat, bobChat, id } = await pair(t)
+  await aliceChat.setTimer(1)
+  await learns(bob, bobChat, 1)
+  await bob.close()
+  await aliceChat.setTimer(0)
+  await cluster.expire(id, 1000)
+  await aliceChat.post('lasting')
+  await aliceChat.setTimer(HOUR)
+  await aliceChat.post('last')
+  await showsTimed((await open(t, bob.options)).conversation(id), '[1]', 'lasting', '[3600]', 'last 3600')
+})
+
+test('a successor keeps the timer, also for those who join it later', async t => {
+  const { bob, aliceChat } = await pair(t)
+  await aliceChat.setTimer(HOUR)
+  const successor = await aliceChat.replace()
+  await successor.post('first')
+  const bobChat = await reaches(bob, successor.id, 'active')
+  await showsTimed(bobChat, '[3600]', 'first 3600')
+  const carol = await open(t)
+  await successor.add(carol.did)
+  await learns(carol, await joined(carol, successor.id), HOUR)
+  await bobChat.setTimer(0)
+  await showsTimed(successor, '[3600]', 'first 3600', '[0]')
+})
+
+test(
+  'a client of release 0.3 shows no entry for the timer, and its messages disappear for the others',
+  { skip: !LONG && 'runs in make test-long' },
+  async t => {
+    const released = await importClient(releasedUrl(RELEASES['0.3']))
+    const [alice, did] = [await open(t), newDid()]
+    const old = await released.Catbird.open({
+      ...alice.options,
+      did,
+      token: () => cluster.token(did),
+      store: released.memoryStore(),
+    })
+    t.after(() => old.close())
+    const chat = await alice.create({ members: [did] })
+    const oldChat = await joined(old, chat.id)
+    await chat.setTimer(HOUR)
+    await chat.post('new')
+    await texts(oldChat, 'new')
+    await oldChat.post('old')
+    await showsTimed(chat, '[3600]', 'new 3600', 'old 3600')
+    await showsTimed(oldChat, 'new 3600', 'old')
+    assert.equal(messagesIn(await oldChat.timeline()).length, 2)
+  },
+)
