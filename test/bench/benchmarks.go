@@ -42,6 +42,7 @@ var benchmarks = []benchmark{
 	{"protected-memory", "", (*suite).protectedMemory},
 	{"buffers", "", growthTest("TestBuffers|Test.*Cover.*", "every route and job, at one size and at ten times that size", "no more than its own work")},
 	{"member-changes", "", growthTest("TestChangeOfMembers", "a join with 300 members online / 30", "<= 15")},
+	{"client-catchup", "", (*suite).clientCatchUp},
 	{"growth-members", "", (*suite).growMembers},
 	{"growth-conversations", "", (*suite).growConvos},
 	{"growth-messages", "", (*suite).growMessages},

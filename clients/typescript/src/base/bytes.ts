@@ -1,6 +1,9 @@
-export const toUtf8 = (text: string) => new TextEncoder().encode(text)
-export const fromUtf8 = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
-export const toHex = (bytes: Uint8Array) => Array.from(bytes, b => b.toString(16).padStart(2, '0')).join('')
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()]
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+
+export const toUtf8 = (text: string) => encoder.encode(text)
+export const fromUtf8 = (bytes: Uint8Array) => decoder.decode(bytes)
+export const toHex = (bytes: Uint8Array) => Array.from(bytes, byte => HEX[byte]).join('')
 export const fromHex = (hex: string) => Uint8Array.from(hex.match(/../g) ?? [], pair => parseInt(pair, 16))
 export const randomId = () => toHex(crypto.getRandomValues(new Uint8Array(16)))
 
@@ -33,7 +36,7 @@ export const sha256 = async (bytes: Uint8Array) =>
 export const importKey = (raw: Uint8Array) =>
   crypto.subtle.importKey('raw', raw.slice(), 'AES-GCM', false, ['encrypt', 'decrypt'])
 
-const NONCE_BYTES = 12
+export const NONCE_BYTES = 12
 
 /** Encrypts with AES-GCM and a random nonce. Decryption requires the same context. */
 export async function seal(key: CryptoKey, context: string, data: Uint8Array): Promise<Uint8Array> {

@@ -1,5 +1,6 @@
 // The link by which a message names the earlier messages of its device. See docs/protocol.md.
-import { importKey, seal, unseal } from '../base/bytes.js'
+import { importKey, NONCE_BYTES, seal } from '../base/bytes.js'
+import { decryptGcm } from '../base/crypto.js'
 import { concat, Reader } from '../base/tls.js'
 import type { Group } from '../mls/engine.js'
 
@@ -30,10 +31,10 @@ export interface Link {
 export const shortId = (id: string) => parseInt(id.slice(-2 * WORD_BYTES), 16)
 
 /** By the peers, which all states of an epoch share. */
-const keys = new WeakMap<object, Promise<CryptoKey>>()
+const keys = new WeakMap<object, Promise<Uint8Array>>()
 
-function keyOf(group: Group): Promise<CryptoKey> {
-  const key = keys.get(group.peers) ?? group.exportSecret('blue.catbird.mls.link').then(importKey)
+function keyOf(group: Group): Promise<Uint8Array> {
+  const key = keys.get(group.peers) ?? group.exportSecret('blue.catbird.mls.link')
   keys.set(group.peers, key)
   return key
 }
@@ -47,13 +48,14 @@ export async function sealLink(group: Group, link: Link): Promise<Uint8Array> {
     ...[epoch, subject, parent, expires].map(value => integer(value, WORD_BYTES)),
   ])
   const unused = new Uint8Array((LINK_PLACES - link.earlier.length) * PLACE_BYTES)
-  return seal(await keyOf(group), '', concat([integer(link.number, NUMBER_BYTES), ...places, unused]))
+  return seal(await importKey(await keyOf(group)), '', concat([integer(link.number, NUMBER_BYTES), ...places, unused]))
 }
 
 /** Returns undefined if the link is malformed. */
 export async function openLink(group: Group, sealed: Uint8Array): Promise<Link | undefined> {
   try {
-    const reader = new Reader(await unseal(await keyOf(group), '', sealed))
+    const [nonce, ciphertext] = [sealed.subarray(0, NONCE_BYTES), sealed.subarray(NONCE_BYTES)]
+    const reader = new Reader(await decryptGcm(await keyOf(group), nonce, new Uint8Array(), ciphertext))
     const word = () => reader.integer(WORD_BYTES)
     const link: Link = { number: reader.integer(NUMBER_BYTES), earlier: [] }
     while (!reader.done) {

@@ -303,6 +303,7 @@ export class History {
       await add(this, fact, { position: progress.position++ })
       this.touch(false)
     }
+    this.#keepFacts(MAX_FACTS + Math.min(this.state.current.info.messageCount - progress.position, BATCH))
     if (progress.position < info.messageCount) return false
     await this.#addEvents(info.gaps, this.#now())
     // A new gap can have the id of a closed one.
@@ -405,8 +406,16 @@ export class History {
   #remember(position: number, fact: Fact): void {
     this.#facts.delete(position)
     this.#facts.set(position, fact)
-    const [oldest = position] = this.#facts.keys()
-    if (this.#facts.size > MAX_FACTS) this.#facts.delete(oldest)
+    // The messages of a backlog arrive together, and the index needs each of them next.
+    const unindexed = Math.min(Math.max(0, position - this.rows.progress.position), BATCH)
+    this.#keepFacts(MAX_FACTS + unindexed)
+  }
+
+  #keepFacts(count: number): void {
+    for (const oldest of this.#facts.keys()) {
+      if (this.#facts.size <= count) return
+      this.#facts.delete(oldest)
+    }
   }
 
   /** Reports whether the members may have changed. */

@@ -16,6 +16,7 @@ import {
 import { deriveKey, derivePrivateMessageNonce } from 'ts-mls/secretTree.js'
 import type { ReuseGuard } from 'ts-mls/sender.js'
 import { equal, toUtf8 } from '../../base/bytes.js'
+import { verifyEd25519 } from '../../base/crypto.js'
 import { RATCHET_STEPS, type Setup } from './config.js'
 import type { Epoch } from './epoch.js'
 import type { Ratchet, Ratchets } from './ratchets.js'
@@ -92,7 +93,7 @@ export async function decryptApplication(
   if (content?.contentType !== 'application') throw invalid('the content of the message is malformed')
 
   const signed = signedContent(groupContext, sender.index, content.applicationData, message.authenticatedData)
-  if (!(await suite.signature.verify(sender.signatureKey, write(signed), content.auth.signature)))
+  if (!(await verifyEd25519(sender.signatureKey, write(signed), content.auth.signature)))
     throw invalid('the signature of the message is invalid')
   return { sender, data: content.applicationData, ratchets: ratchets.withApplication(sender.index, next) }
 }

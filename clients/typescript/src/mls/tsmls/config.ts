@@ -1,6 +1,7 @@
 import { expand, extract } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { defaultClientConfig } from 'ts-mls/clientConfig.js'
+import { decryptGcm } from '../../base/crypto.js'
 import { identityOf, leavesOf } from './wire.js'
 import * as mls from 'ts-mls'
 
@@ -45,6 +46,7 @@ export async function createSetup(oldGroupInfo: boolean): Promise<Setup> {
   suite.hash.digest = data => promised(() => sha256(data))
   suite.kdf.extract = (salt, secret) => promised(() => extract(sha256, secret, salt))
   suite.kdf.expand = (key, info, length) => promised(() => expand(sha256, key, info, length))
+  suite.hpke.decryptAead = (key, nonce, aad, data) => decryptGcm(key, nonce, aad ?? new Uint8Array(), data)
   const config: Config = {
     ...defaultClientConfig,
     // The log is ordered, so old keys are never needed. TsMlsGroup drops those of past epochs.
