@@ -1,7 +1,7 @@
 import type { Period } from '../api/api.js'
 import type { Gap } from '../model/types.js'
 import { patchMessages, patchTrails, type Patch } from './patch.js'
-import type { Mark } from './snapshot.js'
+import type { Mark, Snapshot } from './snapshot.js'
 
 export const MAX_GAPS = 100
 
@@ -15,8 +15,11 @@ export const missed = (reason: Gap['reason'], ...ranges: { fromSeq: number; toSe
 ]
 
 /** Records that messages up to this entry were sent before the device existed. The first entry is always a commit. */
-export const missedEarlier = (toSeq: number, until: string) =>
-  patchMessages({ missing: [{ reason: 'newDevice', fromSeq: Math.min(2, toSeq), toSeq, until }] })
+export function missedEarlier({ info, loss }: Snapshot, toSeq: number, until: string): Patch {
+  // After a restore, the device reads those entries again.
+  if (loss || info.messageCount > 0) return []
+  return patchMessages({ missing: [{ reason: 'newDevice', fromSeq: Math.min(2, toSeq), toSeq, until }] })
+}
 
 export const missedEntry = (reason: Gap['reason'], { seq }: Mark) => missed(reason, { fromSeq: seq, toSeq: seq })
 
