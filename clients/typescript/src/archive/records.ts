@@ -64,7 +64,9 @@ function toGaps(value: unknown): Omit<Gap, 'position'>[] {
   const fields = fieldsOf(value)
   const reason = GAP_REASONS.find(known => known === fields.reason)
   const sender = optional(fields.sender, short)
-  return reason ? [{ reason, fromSeq: count(fields.fromSeq), toSeq: count(fields.toSeq), ...(sender && { sender }) }] : []
+  return reason
+    ? [{ reason, fromSeq: count(fields.fromSeq), toSeq: count(fields.toSeq), ...(sender && { sender }) }]
+    : []
 }
 
 function toMessage(value: unknown): Archived {

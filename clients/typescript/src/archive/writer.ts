@@ -82,7 +82,8 @@ async function nextRecords(
   // A conversation without messages can still have a profile, and a last page can be empty.
   const isWorthAFrame = closing && (from.cursor !== undefined || (closing.profile && info?.accepted))
   if (parts.length === 0 && isWorthAFrame) parts.push([])
-  const conversationAt = (i: number) => toConversation({ ...info, gaps: undefined, covers: [], ...(i === parts.length - 1 && closing) })
+  const conversationAt = (i: number) =>
+    toConversation({ ...info, gaps: undefined, covers: [], ...(i === parts.length - 1 && closing) })
   return {
     records: parts.map((part, i) => ({ kind: 'messages', conversation: conversationAt(i), messages: part })),
     position: {

@@ -281,7 +281,8 @@ export class Entries {
 
   async #skipMessage(entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
     if (header?.isProposal) return []
-    if (Date.parse(entry.createdAt) < this.context.registration.since) return missedEarlier(this.state.current, entry.seq, entry.createdAt)
+    if (Date.parse(entry.createdAt) < this.context.registration.since)
+      return missedEarlier(this.state.current, entry.seq, entry.createdAt)
     return (await this.#isDuplicate(entry, await messageIdOf(message, header), header))
       ? []
       : missedEntry('keysLost', entry)

@@ -129,7 +129,10 @@ export class Log {
     const [last, message] = [entries.at(-1), entries.findLast(isMessage)]
     // The messages may be further back, or have expired.
     const until = message?.createdAt ?? this.#lastMessageAt
-    const gap = until !== undefined && isEarlier(until) && missedEarlier(state.current, message?.seq ?? last?.seq ?? end - 1, until)
+    const gap =
+      until !== undefined &&
+      isEarlier(until) &&
+      missedEarlier(state.current, message?.seq ?? last?.seq ?? end - 1, until)
     if (last || gap) await state.update(last && readUpTo(last), gap)
   }
 

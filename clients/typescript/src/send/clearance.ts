@@ -51,9 +51,9 @@ export class Clearance {
   awaitProfile(change: Queued): void {
     if (this.#awaited?.change !== change) this.#awaited = { change, until: performance.now() + PROFILE_PATIENCE_MS }
     const wait = this.#awaited.until - performance.now()
-    if (wait > 0) return this.task.wakeWithin(wait)
     const cure = 'try again when another member has been online, or set name, description and picture together'
-    throw new CatbirdError('ProfileMissing', `this device lacks the current profile: ${cure}`)
+    if (wait <= 0) throw new CatbirdError('ProfileMissing', `this device lacks the current profile: ${cure}`)
+    this.task.wakeWithin(wait)
   }
 
   /** Returns the accounts of an addition that nobody has removed since. It throws if the caller cannot know of that. */

@@ -315,8 +315,10 @@ export class Requests {
   async #sendAgain(group: Group, change: Of<'sendAgain'>): Promise<void> {
     const { context, state } = this
     const position = await nextToSendAgain(context, state, change.end)
-    if (position === undefined)
-      return void (await this.parts.outbox.finish(change, settleLacked(state.current, change.end)))
+    if (position === undefined) {
+      await this.parts.outbox.finish(change, settleLacked(state.current, change.end))
+      return
+    }
     if (!group.peers.some(leaf => leaf.did === state.current.info.directWith))
       throw new CatbirdError('NoKeyPackages', 'the other account has no device in the conversation')
     const item = await state.readMessage(position)
