@@ -152,3 +152,19 @@ for (const deviceId of ['laptop', 'phone']) {
     await showsMessages(bobChat, 'first', 'second')
   })
 }
+
+test('a message that is sent again keeps its file, its later edit, and the time at which it disappears', async t => {
+  const { alice, bob, aliceChat, id } = await directPair(t)
+  await bob.signOut()
+  await aliceChat.setTimer(3600)
+  await aliceChat.send('raw')
+  const photo = await aliceChat.post({ text: 'phto', files: [await aliceChat.upload(Buffer.from('pixels'))] })
+  const { chat } = await signIn(t, bob, id)
+  await offers(alice, aliceChat, 2)
+  await aliceChat.edit(photo, 'photo')
+  await aliceChat.sendAgain()
+  const received = messagesIn(await showsMessages(chat, 'raw', 'photo (edited)'))
+  for (const { id, expiresAt } of received) assert.equal(expiresAt, (await aliceChat.entry(id))?.expiresAt ?? 'set')
+  const [file] = received.flatMap(entry => entry.files)
+  assert.equal(file && (await (await chat.download(file)).text()), 'pixels')
+})
