@@ -36,7 +36,7 @@ export function App({ me, ...actions }: { me: Catbird } & Omit<Shell, 'show' | '
 
 function Pane({ route }: { route: string }) {
   const { me } = useSession()
-  useEvents(me, 'conversation', 'change')
+  useEvents(me, 'conversation', 'change', 'forgotten')
   const all = me.conversations()
   const chat = all.find(({ id }) => routeOf(id) === route)
   const successor = all.find(({ id }) => id === chat?.info.replacedBy)

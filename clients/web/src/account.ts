@@ -1,4 +1,4 @@
-import type { AccountOptions, Catbird, Options } from '@catbird/client'
+import { indexedDBStore, type AccountOptions, type Catbird, type Options } from '@catbird/client'
 import { forgetDrafts } from './chat/draft.js'
 
 /** A signed-in account, from OAuth or from the demo. */
@@ -19,6 +19,13 @@ export interface Account {
 export async function eraseLocalData({ did, storeName }: Account): Promise<void> {
   forgetDrafts(did)
   for (const key of Object.keys(localStorage)) if (key.startsWith(`${storeName}/`)) localStorage.removeItem(key)
+  await indexedDBStore(storeName)
+    .wipe?.()
+    .catch(() => deleteDatabase(storeName))
+}
+
+/** Also works if the database cannot be opened. */
+async function deleteDatabase(storeName: string): Promise<void> {
   await new Promise((resolve, reject) => {
     const request = indexedDB.deleteDatabase(storeName)
     request.onsuccess = resolve

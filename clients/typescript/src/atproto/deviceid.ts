@@ -33,7 +33,9 @@ export async function keepDeviceId(options: StoreOptions, beforeFirst: () => Pro
   const create = () => withRecords(options, () => store.open(), claim)
   if (!store.sharedName) return create()
   const signal = AbortSignal.timeout(STORE_TIMEOUT_MS)
-  return await navigator.locks.request(`${store.sharedName}/deviceId`, { signal }, create)
+  // Opening the store would interrupt a tab that has started in the meantime.
+  const find = async () => (await storedDeviceId(options)) ?? create()
+  return await navigator.locks.request(`${store.sharedName}/deviceId`, { signal }, find)
 }
 
 async function readId(records: Records): Promise<string | undefined> {

@@ -53,6 +53,8 @@ export interface Events {
   change: [conversation: Conversation]
   /** The account has left or was removed. */
   removed: [conversation: Conversation]
+  /** forget() has deleted the conversation from this device. */
+  forgotten: [conversation: Conversation]
   /** Messages are missing. The gap is also stored in `info.gaps`. */
   gap: [conversation: Conversation, gap: Gap]
   /** A device of this account has read up to `seq`. */
@@ -181,7 +183,8 @@ export class Catbird {
 
   /**
    * Returns the one conversation of this account and `did`, and creates or accepts it if necessary.
-   * If that account has left, it is invited again. A stored conversation is also returned offline.
+   * If that account has left, it is invited again, unless it is blocked.
+   * A stored conversation is also returned offline.
    */
   async direct(did: string): Promise<Conversation> {
     const id = await this.#order.run(this.#handles.toDids([did]), ([other]) => {
@@ -226,7 +229,7 @@ export class Catbird {
 
   /**
    * Blocks an account on all devices. It cannot tell, but can no longer invite this account, and its pending
-   * invitations become `removed`. Accepted conversations continue.
+   * invitations become `removed`. This account leaves their direct conversation. Groups continue.
    */
   async block(did: string): Promise<void> {
     await this.#order.run(this.#handles.toDids([did]), ([found = '']) => this.#backend.call('block', found))
@@ -333,6 +336,10 @@ export class Catbird {
         return this.#update(event.info)
       case 'timeline':
         return conversation?.entriesChanged()
+      case 'stored':
+        return conversation?.changeStored(event.changeId)
+      case 'forgotten':
+        return conversation && this.#forget(conversation)
       case 'gap':
         return conversation && this.#emit('gap', conversation, event.gap)
       case 'device':
@@ -355,6 +362,15 @@ export class Catbird {
         if (this.#online !== event.online) this.#emit('online', event.online)
         this.#online = event.online
     }
+  }
+
+  #forget(conversation: Conversation): void {
+    this.#conversations.delete(conversation.id)
+    conversation.update(
+      { ...conversation.info, lastMessage: undefined, unread: 0 },
+      new CatbirdError('Closed', 'the conversation is forgotten'),
+    )
+    this.#emit('forgotten', conversation)
   }
 
   #update(info: ConversationInfo): void {

@@ -44,6 +44,11 @@ import { toMessage } from './message.js'
 const TYPING_INTERVAL_MS = 2000
 const MAX_ADDED = 50
 
+export interface WriteOptions {
+  /** Called once the device has stored the change, also offline. Keep what the user has typed until then. */
+  onStored?: () => void
+}
+
 /** @internal */
 export interface Owner {
   did: string
@@ -63,6 +68,7 @@ export class Conversation {
   readonly #owner: Owner
   readonly #readers = new Set<() => void>()
   readonly #timelines = new Set<() => void>()
+  readonly #storing = new Set<(changeId: string) => void>()
   readonly #order = new CallOrder()
   #info: ConversationInfo
   #closed?: CatbirdError
@@ -89,9 +95,10 @@ export class Conversation {
    * Encrypts and sends a message. To repeat the call safely after a crash, pass an `id`: if one of
    * the last 200 changes has the same id, the call returns that change's outcome.
    */
-  async send(content: string | Uint8Array, options: { id?: string } = {}): Promise<void> {
+  async send(content: string | Uint8Array, options: WriteOptions & { id?: string } = {}): Promise<void> {
     this.#lastTyping = 0
-    await this.#change({ kind: 'send', data: checkContent(content) }, checkChangeId(options.id ?? randomId()))
+    const id = checkChangeId(options.id ?? randomId())
+    await this.#write(id, options, () => this.#change({ kind: 'send', data: checkContent(content) }, id))
   }
 
   /**
@@ -99,7 +106,7 @@ export class Conversation {
    * If it cannot be sent, the call rejects, and the message stays as a failed entry. `id` works as for send().
    * Its files are stored on the device, and uploaded when it is its turn.
    */
-  async post(draft: string | Draft, options: { id?: string } = {}): Promise<string> {
+  async post(draft: string | Draft, options: WriteOptions & { id?: string } = {}): Promise<string> {
     const { did, link, call } = this.#owner
     const { files = [], ...rest } = this.#timed(checkDraft(draft, this.id))
     this.#lastTyping = 0
@@ -111,7 +118,9 @@ export class Conversation {
       ? compose(files as Attachment[])
       : link.lifetime.saving(stage(link, this.id, files, reserved).then(compose))
     try {
-      return await this.#order.run(message, composed => call('post', this.id, id, composed, named))
+      return await this.#write(id, options, () =>
+        this.#order.run(message, composed => call('post', this.id, id, composed, named)),
+      )
     } catch (error) {
       const earlier = named && hasCode(error, 'StoreFull') && (await call('earlierPost', this.id, id))
       if (earlier) return earlier
@@ -123,8 +132,12 @@ export class Conversation {
   }
 
   /** Replaces the text of one of your messages. Its files stay. */
-  async edit(id: string, text: string): Promise<void> {
-    await this.#act({ kind: 'edit', target: checkMessageId(id), text: checkText(text) })
+  async edit(id: string, text: string, options: WriteOptions = {}): Promise<void> {
+    const [action, changeId] = [
+      { kind: 'edit', target: checkMessageId(id), text: checkText(text) } as const,
+      randomId(),
+    ]
+    await this.#write(`${changeId}/0`, options, () => this.#act(action, changeId))
   }
 
   /** Deletes one of your messages, or as an admin any message, from all devices and the server. It cannot be undone. */
@@ -213,6 +226,14 @@ export class Conversation {
   }
 
   /**
+   * Deletes the conversation and its predecessors from this device, with their messages and files. It must have
+   * ended: call leave() first. The client emits `forgotten`, and other devices keep theirs.
+   */
+  forget(): Promise<void> {
+    return this.#order.run(this.id, id => this.#owner.call('forget', id))
+  }
+
+  /**
    * Yields the stored messages, skipping the first `from`, and then new ones, including your own.
    * It ends when the conversation is removed or replaced and holds no message, the client closes, or the signal aborts.
    */
@@ -225,7 +246,7 @@ export class Conversation {
     try {
       while (!signal?.aborted && !this.#closed) {
         if (from < this.#info.messageCount) {
-          const page = await this.#owner.call('history', this.id, from).catch(ignore('Closed'))
+          const page = await this.#owner.call('history', this.id, from).catch(ignore('Closed', 'ConvoNotFound'))
           for (const message of page ?? []) {
             if (signal?.aborted) return
             from++
@@ -389,8 +410,30 @@ export class Conversation {
     return { ...draft, expiresIn: limitedBy(this.#timer?.seconds ?? this.#info.timer, draft.expiresIn) }
   }
 
-  #act(action: Action): Promise<void> {
-    return this.#order.run(action, () => this.#owner.call('act', this.id, randomId(), action))
+  /** @internal */
+  changeStored(changeId: string): void {
+    for (const notify of this.#storing) notify(changeId)
+  }
+
+  /** A call that has nothing left to store succeeds without the event. */
+  async #write<T>(id: string, { onStored }: WriteOptions, call: () => Promise<T>): Promise<T> {
+    if (onStored === undefined) return call()
+    if (typeof onStored !== 'function') throw new CatbirdError('InvalidRequest', 'onStored must be a function')
+    const notify = (changeId: string) => {
+      if (changeId === id && this.#storing.delete(notify)) queueMicrotask(onStored)
+    }
+    this.#storing.add(notify)
+    try {
+      const result = await call()
+      notify(id)
+      return result
+    } finally {
+      this.#storing.delete(notify)
+    }
+  }
+
+  #act(action: Action, changeId = randomId()): Promise<void> {
+    return this.#order.run(action, () => this.#owner.call('act', this.id, changeId, action))
   }
 
   #change(intent: Intent | Promise<Intent>, id = randomId()): Promise<void> {

@@ -1,7 +1,7 @@
 import type { WorkerContext } from '../account/context.js'
 import type { ConvoView, Entry } from '../api/api.js'
 import { backoff, Deferred, Task } from '../base/async.js'
-import { hasCode, ignore } from '../base/errors.js'
+import { CatbirdError, hasCode, ignore } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
 import type { ArchivedConversation, Covered, Unconfirmed } from '../model/types.js'
 import { encodeProfile, withHash } from '../protection/profile.js'
@@ -11,9 +11,11 @@ import { forgetLacked } from '../state/delivery.js'
 import { noteImport } from '../state/missed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { Patch } from '../state/patch.js'
+import type { Remnant } from '../state/remnant.js'
 import type { Snapshot } from '../state/snapshot.js'
 import { State, type StateView } from '../state/state.js'
 import { Bookmarks, fetchBookmark } from '../trust/bookmarks.js'
+import { heldKeysOf } from '../trust/holds.js'
 import { Worker, type Host } from './worker.js'
 import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
@@ -44,8 +46,9 @@ export class Actor {
     private readonly context: WorkerContext,
     private readonly host: Host,
     readonly id: string,
+    remnant?: Remnant,
   ) {
-    this.#state = new State(context, id)
+    this.#state = new State(context, id, remnant)
     this.#worker = new Worker(context, host, this.#state, this.#task)
     this.#bookmarks = new Bookmarks(context, this.#state)
   }
@@ -219,6 +222,18 @@ export class Actor {
   delete(): Promise<void> {
     this.stop()
     return this.#state.delete()
+  }
+
+  /** Stops the conversation for good, unless `check` throws. Returns the keys of its state and its held messages. */
+  end(check: () => void): Promise<string[]> {
+    return this.#state.mailbox.request(() => {
+      check()
+      this.stop()
+      const reason = new CatbirdError('ConvoNotFound', `this device has forgotten the conversation ${this.id}`)
+      this.#state.mailbox.close(reason)
+      this.#worker.outbox.abandon(reason)
+      return [...this.#state.keys, ...heldKeysOf(this.state.current)]
+    })
   }
 
   // Others

@@ -3,21 +3,28 @@ import { CatbirdError } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
 import type { ArchivedConversation, Change } from '../model/types.js'
 import { checkEquals } from '../protection/pair.js'
+import { readRemnant, type Remnant } from '../state/remnant.js'
 import type { Follower } from '../timeline/follower.js'
 import { Actor } from './actor.js'
+import { Forgetting } from './forget.js'
 import type { Host } from './worker.js'
 
 /** The conversations of a device, and their stored index. */
 export class Actors implements Host {
+  readonly forgetting: Forgetting
+  readonly #dropped = new Set<string>()
   readonly #actors = new Map<string, Actor>()
 
   constructor(
     private readonly context: WorkerContext,
     private readonly follower: Follower,
     readonly refetch: (convoId: string) => void,
-  ) {}
+  ) {
+    this.forgetting = new Forgetting(context, this, follower)
+  }
 
   async load(): Promise<void> {
+    await this.forgetting.resume()
     for (const id of (await this.context.records.get<string[]>('conversations')) ?? []) await this.#add(id).load()
   }
 
@@ -38,9 +45,25 @@ export class Actors implements Host {
 
   /** Adds the conversations that the device lacks. */
   async ensure(ids: string[]): Promise<void> {
-    const known = this.#actors.size
-    for (const id of ids) if (!this.#actors.has(id)) this.#add(id)
-    if (this.#actors.size > known) await this.#saveIndex()
+    let added = false
+    for (const id of ids.filter(id => !this.#actors.has(id))) added = (await this.#admit(id)) || added
+    if (added) await this.#saveIndex()
+  }
+
+  /** Stops routing to a conversation. It stays in the stored index until unlist(). */
+  drop(id: string): void {
+    this.#actors.delete(id)
+    this.#dropped.add(id)
+  }
+
+  async unlist(id: string): Promise<void> {
+    const { records } = this.context
+    if (this.#dropped.delete(id)) return this.#saveIndex()
+    const stored = (await records.get<string[]>('conversations')) ?? [] // The device is starting.
+    await records.set(
+      'conversations',
+      stored.filter(other => other !== id),
+    )
   }
 
   /** Queues a change and waits for its outcome. A conversation that cannot be created is forgotten. */
@@ -52,7 +75,8 @@ export class Actors implements Host {
     }
     const { lifetime } = this.context
     try {
-      const queued = this.ensure([convoId]).then(() => this.get(convoId).outbox.queue(change))
+      if (!this.#actors.has(convoId)) this.#add(convoId)
+      const queued = this.#saveIndex().then(() => this.get(convoId).outbox.queue(change))
       await (
         await lifetime.saving(queued)
       ).outcome
@@ -78,19 +102,29 @@ export class Actors implements Host {
 
   /** Adds a conversation from an archive, or completes a removed one. */
   async adopt(archived: ArchivedConversation): Promise<void> {
-    const known = this.#actors.get(archived.id)
-    await (known ?? this.#add(archived.id)).adopt(archived, !known)
-    if (!known) await this.#saveIndex()
+    const isNew = await this.#admit(archived.id)
+    await this.get(archived.id).adopt(archived, isNew)
+    if (isNew) await this.#saveIndex()
   }
 
-  #add(id: string): Actor {
-    const actor = new Actor(this.context, this, id)
+  /** Adds a conversation, with what is left if it was forgotten. Returns false if the device has it. */
+  async #admit(id: string): Promise<boolean> {
+    if (this.#actors.has(id)) return false
+    await this.forgetting.settled(id)
+    const remnant = await readRemnant(this.context.records, id)
+    if (this.#actors.has(id)) return false
+    this.#add(id, remnant)
+    return true
+  }
+
+  #add(id: string, remnant?: Remnant): Actor {
+    const actor = new Actor(this.context, this, id, remnant)
     this.#actors.set(id, actor)
     this.follower.follow(actor.state)
     return actor
   }
 
   #saveIndex(): Promise<void> {
-    return this.context.records.set('conversations', [...this.#actors.keys()])
+    return this.context.records.set('conversations', [...this.#actors.keys(), ...this.#dropped])
   }
 }

@@ -105,6 +105,11 @@ export class Device implements Operations, Backend {
     return this.#actors.change(convoId, change)
   }
 
+  async remembers(convoId: string, changeId: string) {
+    const { outbox = [], finished = [] } = this.#actors.find(convoId)?.state.current ?? {}
+    return [...outbox, ...finished].some(change => change.id === changeId)
+  }
+
   history(convoId: string, from: number) {
     return this.#timelines.stored(convoId, from)
   }
@@ -145,6 +150,10 @@ export class Device implements Operations, Backend {
 
   clearHistory(convoId: string) {
     return this.#timelines.clear(convoId)
+  }
+
+  forget(convoId: string) {
+    return this.#actors.forgetting.forget(convoId)
   }
 
   exportMessages(convoId: string, cursor?: string) {
@@ -233,8 +242,9 @@ export class Device implements Operations, Backend {
     return this.#keeper.free(convoId)
   }
 
-  block(did: string) {
-    return this.#changeBlock('blockAccount', did)
+  async block(did: string) {
+    await this.#changeBlock('blockAccount', did)
+    await this.#directs.end(did)
   }
 
   unblock(did: string) {

@@ -33,6 +33,25 @@ export class Directs {
     return running
   }
 
+  /** Leaves the conversations with a blocked account, except the invitations that the block hides. */
+  async end(did: string): Promise<void> {
+    const { api } = this.context
+    const leaveKnown = () => {
+      const open = this.actors.all().filter(({ state }) => {
+        const { info, outbox } = state.current
+        // A queued message accepts an invitation, and no block hides a successor.
+        const isVisible = info.accepted || info.replaces !== undefined || outbox.length > 0
+        return info.directWith === did && info.status !== 'removed' && isVisible
+      })
+      return Promise.all(open.map(({ id }) => this.actors.change(id, { kind: 'leave', id: randomId() })))
+    }
+    await leaveKnown()
+    if (!api.session.features.includes('directConversations') || did.includes('#')) return
+    // Another device may have started or accepted one.
+    const { convoId } = await api.call('getDirect', { did })
+    if (convoId) await this.listing.fetch(convoId).then(leaveKnown)
+  }
+
   async #search(did: string): Promise<string> {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       const id = await this.#try(did, attempt).catch(
@@ -51,7 +70,7 @@ export class Directs {
     if (!answer) return known?.id
     if (answer.convoId) return this.#enter(answer.convoId, did)
     if (attempt < SUCCESSOR_ATTEMPTS && this.#awaitsSuccessor(did)) return undefined
-    if (attempt > 1 && (await listBlocks(this.context.api)).includes(did))
+    if ((await listBlocks(this.context.api)).includes(did))
       throw new CatbirdError('NotAuthorized', `you have blocked ${did}; unblock the account first`)
     const { accepted, status } = known?.state.current.info ?? {}
     if (!known || !accepted || status === 'broken') return this.#create(did)

@@ -2,6 +2,7 @@ import type { Context } from '../account/context.js'
 import type { ConvoView } from '../api/api.js'
 import type { Input, Output } from '../api/http.js'
 import { Task } from '../base/async.js'
+import { ignore } from '../base/errors.js'
 import type { Listed } from '../send/invitation.js'
 import { isEstablished } from '../state/standing.js'
 import type { Timelines } from '../timeline/timelines.js'
@@ -65,14 +66,16 @@ export class Listing {
   }
 
   async #listAll(): Promise<void> {
-    const unlisted = new Set(this.actors.all().filter(({ state }) => state.current.info.status !== 'removed'))
+    const unlisted = new Set(
+      this.actors.all().flatMap(({ id, state }) => (state.current.info.status === 'removed' ? [] : [id])),
+    )
     let cursor: string | undefined
     do {
       const page = await this.#fetchPage({ limit: 100, cursor })
-      for (const view of page.conversations) unlisted.delete(this.actors.get(view.id))
+      for (const view of page.conversations) unlisted.delete(view.id)
       cursor = page.cursor
     } while (cursor)
-    for (const actor of unlisted) actor.checkMembers()
+    for (const id of unlisted) this.actors.find(id)?.checkMembers()
   }
 
   async #fetchPage(query: Input<'getConvos'>, depth = 0): Promise<Output<'getConvos'>> {
@@ -83,8 +86,10 @@ export class Listing {
       accepted && this.#isEstablished(id) && guarded === this.actors.get(id).state.current.guarded
     if (query.members === false && !page.conversations.every(isUsual))
       return this.#fetchPage({ convoId: query.convoId }, depth)
+    page.conversations = await this.actors.forgetting.admit(page.conversations, asOf.time)
     await this.actors.ensure(page.conversations.map(view => view.id))
-    for (const view of page.conversations) await this.#observe({ view, asOf }, depth)
+    // The app may forget a conversation in the meantime.
+    for (const view of page.conversations) await this.#observe({ view, asOf }, depth).catch(ignore('ConvoNotFound'))
     return page
   }
 
@@ -113,7 +118,7 @@ export class Listing {
     let cursor: string | undefined
     do {
       const page = await context.api.background().call('getWelcomes', { deviceId, former: true, limit: 100, cursor })
-      const ids = page.welcomes.map(welcome => welcome.convoId)
+      const ids = (await actors.forgetting.admitWelcomes(page.welcomes)).map(welcome => welcome.convoId)
       const past = ids.filter(id => (actors.find(id)?.state.current.info.status ?? 'removed') === 'removed')
       await actors.ensure(past)
       for (const { convoId, accepted } of page.welcomes)

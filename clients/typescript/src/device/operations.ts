@@ -9,7 +9,10 @@ export interface Operations extends TimelineOperations, FileOperations {
   /** Emits the state of the connection and of all conversations. */
   announce(): Promise<void>
   change(convoId: string, change: Change): Promise<void>
+  /** Reports whether a change is queued, or its outcome is still known. */
+  remembers(convoId: string, changeId: string): Promise<boolean>
   history(convoId: string, from: number): Promise<Item[]>
+  forget(convoId: string): Promise<void>
   accept(convoId: string): Promise<void>
   approve(convoId: string, shown: Unconfirmed): Promise<void>
   skipSendAgain(convoId: string): Promise<void>

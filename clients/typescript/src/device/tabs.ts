@@ -1,21 +1,39 @@
+import { storedDeviceId } from '../atproto/deviceid.js'
 import { Deferred, within } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, toData, type ErrorData } from '../base/errors.js'
 import type { DeviceEvent, Options } from '../model/types.js'
 import { Device } from './device.js'
+import { Election, fenced } from './election.js'
 import type { Backend, Operations, Result } from './operations.js'
 
 const MAX_CALLS = 1000
 // Longer than the other tab can need to register a device on a slow connection.
 const ANNOUNCE_TIMEOUT_MS = 300_000
 const RELEASE_TIMEOUT_MS = 5000
+const PING_INTERVAL_MS = 500
+// Counting them instead of the time keeps a tab that was frozen itself from blaming the leader.
+const MAX_UNANSWERED_PINGS = 4
 
-type Call = { kind: 'call'; id: string; method: keyof Operations; args: Parameters<Operations[keyof Operations]> }
-type Packet =
-  | Call
+type Call = {
+  kind: 'call'
+  id: string
+  method: keyof Operations
+  args: Parameters<Operations[keyof Operations]>
+  /** The change that a leader has stored for this call. */
+  stored?: { convoId: string; changeId: string }
+}
+type Request = Call | { kind: 'ping' }
+type Report =
   | { kind: 'result'; id: string; value?: unknown; error?: ErrorData }
   | { kind: 'event'; event: DeviceEvent }
   | { kind: 'elected' }
+  | { kind: 'pong' }
+/** Each leader has a higher `term` than the one before. Release 0.3 sends none. */
+type Packet = (Request | Report) & { term?: number }
+
+/** One turn of this tab as the leader. */
+type Turn = { term: number; ended: AbortSignal; device?: Device }
 
 const channelName = (name: string, { did, deviceId }: Options) => `${name}/${did}#${deviceId}`
 
@@ -31,47 +49,68 @@ export async function withoutTabs(name: string, options: Options, reason: Catbir
   })
 }
 
+/** Reports whether a change belongs to the call. That of an action has a suffix. */
+function isChangeOf({ args }: Call, changeId: string): boolean {
+  const given: unknown = args[1]
+  const id = typeof given === 'object' && given !== null && 'id' in given ? given.id : given
+  return typeof id === 'string' && (changeId === id || changeId === `${id}/0`)
+}
+
+/** A tab can be frozen for so long that the device forgets the outcome. Repeating the call would then apply it twice. */
+async function execute(device: Device, { method, args, stored }: Call): Promise<unknown> {
+  if (stored && !(await device.call('remembers', stored.convoId, stored.changeId)))
+    throw new CatbirdError('OutcomeUnknown', 'another tab has finished the change')
+  return device.call(method, ...args)
+}
+
 /**
  * Shares a device between browser tabs. The tab that holds a Web Lock runs the device, and the
- * others call it through a BroadcastChannel. When that tab closes, another one gets the lock,
- * and all tabs repeat their pending calls.
+ * others call it through a BroadcastChannel. When that tab closes or stops responding, another
+ * one gets the lock, and all tabs repeat their pending calls.
  */
 export class SharedDevice implements Backend {
   readonly #channel: BroadcastChannel
   readonly #calls = new Map<string, { call: Call; result: Deferred<unknown> }>()
-  readonly #closing = new AbortController()
+  readonly #election: Election
   readonly #released: Promise<unknown>
-  #device?: Device
+  readonly #pings?: ReturnType<typeof setInterval>
+  #closed?: CatbirdError
+  #turn?: Turn
+  #term = 0
+  #unanswered = 0
+  /** Whether any tab has opened the device for this one. */
+  #wasOpen = false
 
   constructor(
     name: string,
     options: Options,
     private readonly emit: (event: DeviceEvent) => void,
   ) {
+    const { preempts = false } = options.store
     // The identity is part of the name, so that no tab acts as another account by mistake.
     this.#channel = new BroadcastChannel(channelName(name, options))
     this.#channel.onmessage = ({ data }) => this.#receive(data)
-    this.#released = navigator.locks
-      .request(this.#channel.name, { signal: this.#closing.signal }, () => this.#lead(name, options))
-      .catch(error => {
-        if (!this.#closing.signal.aborted)
-          this.#receive({ kind: 'event', event: { kind: 'failed', error: toData(error) } })
-      })
+    this.#election = new Election(this.#channel.name, preempts, ended => this.#lead(name, options, ended))
+    this.#released = this.#election.run().catch(error => {
+      if (!this.#closed) this.#receive({ kind: 'event', event: { kind: 'failed', error: toData(error) } })
+    })
+    if (preempts) this.#pings = setInterval(() => this.#checkLeader(), PING_INTERVAL_MS)
   }
 
   async call<M extends keyof Operations>(method: M, ...args: Parameters<Operations[M]>): Promise<Result<M>> {
-    this.#closing.signal.throwIfAborted()
-    if (this.#device) return this.#device.call(method, ...args)
-    if (this.#calls.size >= MAX_CALLS)
+    if (this.#closed) throw this.#closed
+    if (!this.#leading?.device && this.#calls.size >= MAX_CALLS)
       throw new CatbirdError('QueueFull', 'too many calls are waiting for another tab', { temporary: true })
     const call: Call = { kind: 'call', id: randomId(), method, args }
     const result = new Deferred<unknown>()
     this.#calls.set(call.id, { call, result })
-    this.#broadcast(call)
+    this.#submit(call, result)
     const locked = () =>
       Promise.reject(new CatbirdError('StoreLocked', 'another tab holds the store, and does not respond'))
     const answer = method === 'announce' ? within<unknown>(ANNOUNCE_TIMEOUT_MS, result.promise, locked) : result.promise
-    return answer.finally(() => this.#calls.delete(call.id)) as Promise<Result<M>>
+    const value = await answer.finally(() => this.#calls.delete(call.id))
+    this.#wasOpen = true
+    return value as Result<M>
   }
 
   async close(): Promise<void> {
@@ -79,52 +118,115 @@ export class SharedDevice implements Backend {
     await this.#released
   }
 
+  get #leading(): Turn | undefined {
+    return this.#turn?.ended.aborted ? undefined : this.#turn
+  }
+
   #stop(reason: CatbirdError): void {
-    this.#closing.abort(reason)
+    this.#closed ??= reason
+    clearInterval(this.#pings)
+    this.#election.stop()
     this.#channel.close()
     for (const { result } of this.#calls.values()) result.reject(reason)
   }
 
-  async #lead(name: string, options: Options): Promise<void> {
-    const { signal } = this.#closing
-    this.#broadcast({ kind: 'event', event: { kind: 'online', online: false } }) // The last leader's connection is gone.
-    // This second lock keeps two accounts from claiming an empty store concurrently.
-    this.#device = await navigator.locks.request(name, { signal }, () =>
-      Device.open(options, event => this.#broadcast({ kind: 'event', event })),
-    )
-    this.#broadcast({ kind: 'elected' })
-    await this.#device.announce()
-    if (!signal.aborted) await new Promise(resolve => signal.addEventListener('abort', resolve))
-    await this.#device.close()
+  /** A tab that nobody looks at, and that waits for nothing, leaves a frozen leader alone. */
+  #checkLeader(): void {
+    const isIdle = typeof document !== 'undefined' && document.hidden && this.#calls.size === 0
+    if (isIdle || this.#leading) {
+      this.#unanswered = 0
+    } else if (this.#unanswered++ < MAX_UNANSWERED_PINGS) {
+      this.#request({ kind: 'ping' })
+    } else {
+      this.#unanswered = 0
+      void this.#election.takeOver()
+    }
+  }
+
+  async #lead(name: string, options: Options, ended: AbortSignal): Promise<void> {
+    this.#term = Math.max(this.#term + 1, Date.now())
+    const turn: Turn = (this.#turn = { term: this.#term, ended })
+    this.#report(turn, { kind: 'event', event: { kind: 'online', online: false } }) // The last leader's connection is gone.
+    // A tab that was frozen during a sign-out must not register the device again.
+    if (this.#wasOpen && (await storedDeviceId(options)) !== options.deviceId)
+      throw new CatbirdError('SignedOut', 'the store of this device was erased')
+    if (ended.aborted) return
+    const guarded = fenced(options, () => ended.aborted || this.#election.resign())
+    const open = () => Device.open(guarded, event => this.#report(turn, { kind: 'event', event }))
+    // The fence, or else this second lock, keeps two accounts from claiming an empty store concurrently.
+    const device = await (options.store.preempts ? open() : navigator.locks.request(name, { signal: ended }, open))
+    try {
+      turn.device = device
+      this.#report(turn, { kind: 'elected' })
+      await device.announce()
+      if (!ended.aborted) await new Promise(resolve => ended.addEventListener('abort', resolve))
+    } finally {
+      await device.close()
+    }
+  }
+
+  #submit(call: Call, result: Deferred<unknown>): void {
+    const turn = this.#leading
+    if (!turn?.device) return this.#request(call)
+    // After the turn, the next leader answers.
+    execute(turn.device, call).then(result.resolve, error => turn.ended.aborted || result.reject(error))
+  }
+
+  #request(request: Request): void {
+    if (!this.#closed) this.#channel.postMessage({ ...request, term: this.#term } satisfies Packet)
   }
 
   /** Sends a packet to all tabs, including this one. */
-  #broadcast(packet: Packet): void {
-    if (this.#closing.signal.aborted) return
-    this.#channel.postMessage(packet)
-    this.#receive(packet)
+  #report({ term, ended }: Turn, report: Report): void {
+    if (ended.aborted) return
+    this.#channel.postMessage({ ...report, term } satisfies Packet)
+    this.#receive(report)
   }
 
   #receive(packet: Packet): void {
-    switch (packet.kind) {
-      case 'call':
-        this.#device?.call(packet.method, ...packet.args).then(
-          value => this.#broadcast({ kind: 'result', id: packet.id, value }),
-          error => this.#broadcast({ kind: 'result', id: packet.id, error: toData(error) }),
-        )
+    const { term = this.#term } = packet
+    if (term > this.#term) {
+      this.#term = term
+      this.#unanswered = 0
+      this.#election.resign()
+    }
+    if (packet.kind === 'call' || packet.kind === 'ping') this.#answer(packet)
+    else if (term === this.#term) this.#follow(packet) // A thawed leader may report its old state.
+  }
+
+  #answer(request: Request): void {
+    const turn = this.#leading
+    // Chromium still delivers messages to a frozen tab, but runs none of its timers.
+    if (turn && request.kind === 'ping') setTimeout(() => this.#report(turn, { kind: 'pong' }))
+    if (!turn?.device || request.kind === 'ping') return
+    execute(turn.device, request).then(
+      value => this.#report(turn, { kind: 'result', id: request.id, value }),
+      error => this.#report(turn, { kind: 'result', id: request.id, error: toData(error) }),
+    )
+  }
+
+  #follow(report: Report): void {
+    switch (report.kind) {
+      case 'pong':
+        this.#unanswered = 0
         break
       case 'result': {
-        const result = this.#calls.get(packet.id)?.result
-        if (packet.error) result?.reject(fromData(packet.error))
-        else result?.resolve(packet.value)
+        const result = this.#calls.get(report.id)?.result
+        if (report.error) result?.reject(fromData(report.error))
+        else result?.resolve(report.value)
         break
       }
-      case 'event':
-        if (packet.event.kind === 'failed') this.#stop(fromData(packet.event.error))
-        this.emit(packet.event)
+      case 'event': {
+        const { event } = report
+        if (event.kind === 'failed') this.#stop(fromData(event.error))
+        if (event.kind === 'stored')
+          for (const { call } of this.#calls.values())
+            if (call.args[0] === event.convoId && isChangeOf(call, event.changeId)) call.stored = event
+        this.emit(event)
         break
+      }
       case 'elected':
-        for (const { call } of this.#calls.values()) this.#broadcast(call)
+        for (const { call, result } of this.#calls.values()) this.#submit(call, result)
     }
   }
 }

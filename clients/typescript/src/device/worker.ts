@@ -14,6 +14,7 @@ import { Rejoins } from '../receive/rejoins.js'
 import { Amendments } from '../send/amendments.js'
 import { Departure } from '../send/departure.js'
 import { evict } from '../send/evictions.js'
+import { Handover } from '../send/handover.js'
 import { Invitation, type Listed, type Preview } from '../send/invitation.js'
 import { Latecomers } from '../send/latecomers.js'
 import { replace } from '../send/replacement.js'
@@ -73,6 +74,7 @@ export class Worker {
   private readonly context: TaskContext
   readonly #trust: Trust
   readonly #departure: Departure
+  readonly #handover: Handover
   readonly #rejoins = new Rejoins()
   readonly #upkeep: Upkeep
   readonly #holds: Holds
@@ -116,6 +118,7 @@ export class Worker {
     this.#latecomers = new Latecomers(context, roster, task)
     const parts = { roster, outbox, guard, amendments: new Amendments(context, state, roster, guard) }
     this.#requests = new Requests(context, state, { ...parts, latecomers: this.#latecomers }, task)
+    this.#handover = new Handover(device.signer.did, state, { ...parts, requests: this.#requests })
     this.#upkeep = new Upkeep(context, state, { ...parts, requests: this.#requests }, task)
     const reportLoss = (convoId: string, loss: Loss) => host.reportLoss(convoId, loss)
     this.#departure = new Departure(context, state, { ...parts, holds, starts, log, task, joiner, trust, reportLoss })
@@ -426,7 +429,7 @@ export class Worker {
     // Whatever the user does with an invitation, other than declining it, accepts it.
     if (!accepted && isOpen && !replacedBy && change.kind !== 'leave') await this.invitation.accept()
     const mustAnnounce = state.current.loss?.notice === 'due' && isOpen && (accepted || state.current.lostConsent)
-    if (change.kind === 'leave' && !mustAnnounce) return this.#departure.leave(change).then(() => true)
+    if (change.kind === 'leave' && !mustAnnounce) return this.#leave(change).then(() => true)
     if (change.kind === 'replace') return this.#replace(change).then(() => true)
 
     await this.#sync()
@@ -457,6 +460,14 @@ export class Worker {
       default:
         return this.#requests.updateKeys(group, change.kind === 'updateKeys' ? change : undefined).then(() => true)
     }
+  }
+
+  async #leave(change: Queued): Promise<void> {
+    const handsOver = await this.#handover.prepare(change.key).catch((cause: unknown) => {
+      if (toError(cause).temporary || hasCode(cause, 'EpochMismatch')) throw cause
+      return false
+    })
+    if (!handsOver) await this.#departure.leave(change)
   }
 
   async #replace(change: Extract<Queued, { kind: 'replace' }>): Promise<void> {

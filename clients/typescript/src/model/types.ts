@@ -328,6 +328,8 @@ export type DeviceEvent =
   | { kind: 'timeline'; convoId: string }
   | { kind: 'gap'; convoId: string; gap: Gap }
   | { kind: 'device'; device: NewDevice }
+  | { kind: 'stored'; convoId: string; changeId: string }
+  | { kind: 'forgotten'; convoId: string }
   | { kind: 'mailbox' }
   | { kind: 'signedOut'; signedOut: boolean }
   | { kind: 'read'; convoId: string; seq: number }

@@ -29,6 +29,12 @@ export function checkEquals({ directWith }: ConversationInfo, change: Intent, se
   if (refusal) throw new CatbirdError('NotAuthorized', refusal)
 }
 
+/** Throws if the other account of a direct conversation has left it, so that nobody would get a message. */
+export function checkPartner(directWith: string | undefined, listed: string[]): void {
+  if (directWith !== undefined && !listed.includes(directWith))
+    throw new CatbirdError('TargetNotMember', `${directWith} has left this conversation; call direct() to reach it`)
+}
+
 function refusalOf(change: Intent, other: string, self: string): string | undefined {
   const removes = change.kind === 'remove' ? [change.did] : change.kind === 'replace' ? change.without : []
   if (removes?.includes(other)) return 'the other member cannot be removed from a direct conversation; leave it instead'

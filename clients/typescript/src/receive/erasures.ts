@@ -4,7 +4,7 @@ import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Header } from '../mls/header.js'
 import { patchPosition } from '../state/patch.js'
 import type { Item, Mark } from '../state/snapshot.js'
-import type { State } from '../state/state.js'
+import type { State, StateView } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import type { Records } from '../store/store.js'
 import { duplicateKey, keyOf } from './rewind.js'
@@ -64,6 +64,25 @@ export async function marksOf(records: Records, convoId: string, item: Item): Pr
   return [{ seq: item.seq, createdAt: item.createdAt }, ...(copies ?? [])]
 }
 
+// A store cannot list its keys, so each of these records is numbered.
+const countKey = (convoId: string) => `copies/${convoId}/count`
+const numberKey = (convoId: string, n: number) => `copies/${convoId}/number/${String(n)}`
+
+/** Returns the keys of all records about repetitions. Release 0.3 has not numbered its own. */
+export async function copyKeysOf(records: Records, state: StateView): Promise<string[]> {
+  const keys = [countKey(state.id)]
+  const count = (await records.get<number>(countKey(state.id))) ?? 0
+  for (let n = 0; n < count; n++) {
+    const key = await records.get<string>(numberKey(state.id, n))
+    if (key !== undefined) keys.push(key, numberKey(state.id, n))
+  }
+  for (let position = 0; position < state.current.info.messageCount; position++) {
+    const key = await copiesKey(state.id, keyOf(await state.readMessage(position)))
+    if (await records.get(key)) keys.push(key)
+  }
+  return keys
+}
+
 /** Deletes stored messages from the server. A repetition has a seq of its own, so it records where it has seen one. */
 export class Erasures {
   constructor(
@@ -80,7 +99,13 @@ export class Erasures {
     if (!unreadable && (header.firstSent ?? header.mayRepeatSince) === undefined) return
     const { records } = this.context
     const key = await copiesKey(this.state.id, duplicateKey(sender, header.messageId))
-    const others = ((await records.get<Mark[]>(key)) ?? []).filter(copy => copy.seq !== seq)
+    const known = await records.get<Mark[]>(key)
+    if (!known) {
+      const count = (await records.get<number>(countKey(this.state.id))) ?? 0
+      await records.set(countKey(this.state.id), count + 1)
+      await records.set(numberKey(this.state.id, count), key)
+    }
+    const others = (known ?? []).filter(copy => copy.seq !== seq)
     await records.set(key, [...others, { seq, createdAt }].slice(-MAX_COPIES))
   }
 

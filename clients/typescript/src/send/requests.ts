@@ -20,7 +20,7 @@ import type { Policy, ProfileChange, Sending } from '../model/types.js'
 import { accountsOf, both, minus } from '../protection/extension.js'
 import { admin, open, standingOf } from '../protection/grants.js'
 import { sealLink } from '../protection/link.js'
-import { DIRECT_POLICY } from '../protection/pair.js'
+import { checkPartner, DIRECT_POLICY } from '../protection/pair.js'
 import { encodeProfile, type EncodedProfile } from '../protection/profile.js'
 import { hasStarted } from '../protection/roster.js'
 import { NO_LOG } from '../protection/rosterlog.js'
@@ -98,6 +98,8 @@ export class Requests {
     if (change.kind === 'resend' && (await this.#dropIfErased(change))) return true
     await this.context.wait(({ registration }) => registration.awaitRecord())
     if (!(await this.#clearReaders(group))) return state.current.pending !== undefined
+    if (change.kind === 'send' && !change.typed?.silent && !change.canceled)
+      checkPartner(state.current.info.directWith, listedIn(state.current))
     const { repair, loss } = state.current
     if (group.hasProposals || repair || loss?.notice === 'due' || isRotationDue(state.current)) {
       await this.#commit(group, [])

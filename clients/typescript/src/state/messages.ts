@@ -81,6 +81,16 @@ export class Messages {
     else await this.records.set(this.#ownKey(position), item)
   }
 
+  /** Deletes all `count` messages, and what a crash may have left after them. */
+  async deleteAll(count: number): Promise<void> {
+    for (let start = 0; start <= count; start += PAGE_MESSAGES) {
+      const page = await this.#page(start)
+      const end = Math.min(start + PAGE_MESSAGES, Math.max(count, start + page.length) + 1)
+      for (let at = start; at < end; at++) if (!page[at - start]) await this.records.delete(this.#ownKey(at))
+      await this.#writePage(start, [])
+    }
+  }
+
   #page(position: number): Promise<Page> {
     const key = this.#pageKey(position)
     return this.#keep(key, this.#cache.get(key) ?? this.records.get<Page>(key).then(page => page ?? []))

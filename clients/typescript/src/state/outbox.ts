@@ -77,6 +77,7 @@ export class Outbox {
           patchQueue({ outbox: enqueue(this.state.current, entry), failed: failed.filter(c => c.id !== retried) }),
         )
       }
+      this.state.announceStored(change.id)
       this.onQueued()
       return { outcome: this.#outcomeOf(change.id) }
     })
@@ -149,6 +150,11 @@ export class Outbox {
       return { outcome: this.#outcomeOf(change.id) }
     })
     return this.lifetime.saving(revised)
+  }
+
+  /** Rejects the calls that wait, because the conversation is gone. */
+  abandon(reason: CatbirdError): void {
+    for (const waiter of this.#waiters.values()) waiter.reject(reason)
   }
 
   #outcomeOf(id: string): Promise<void> {

@@ -16,6 +16,7 @@ import { Messages } from './messages.js'
 import { missedAfter } from './missed.js'
 import { fieldsOf, patchMessages, type Fields, type Patch } from './patch.js'
 import { shownProfile } from './profiles.js'
+import { readRemnant, revive, type Remnant } from './remnant.js'
 import { emptySnapshot, type Item, type Snapshot } from './snapshot.js'
 import { isNeverPlain, isUndecided, shownInfo } from './standing.js'
 import { noteTimer, withTimer } from './timers.js'
@@ -65,10 +66,11 @@ export class State {
   constructor(
     private readonly context: Context,
     readonly id: string,
+    remnant?: Remnant,
   ) {
     const { pace } = context.api
     this.mailbox = new Mailbox({ take: () => pace.step(id), mustYield: () => pace.pauses(id) })
-    this.#current = emptySnapshot(id)
+    this.#current = remnant ? revive(id, remnant) : emptySnapshot(id)
     this.#messages = new Messages(context.records, id)
     this.#parts = new Parts(context.records, `conversation/${id}`)
   }
@@ -86,8 +88,15 @@ export class State {
     return this.context.signer.did
   }
 
+  /** The keys of the records that hold the snapshot. */
+  get keys(): string[] {
+    return this.#parts.keys
+  }
+
   async load(): Promise<void> {
     const parts = await this.#parts.load()
+    const remnant = !parts && (await readRemnant(this.context.records, this.id))
+    if (remnant) this.#current = revive(this.id, remnant)
     if (!parts) return
     const { snapshot, group } = fromParts(this.id, parts)
     const loaded = { ...snapshot, group: group && this.#decode(group) }
@@ -178,6 +187,11 @@ export class State {
   announce(snapshot = this.current): void {
     const info = shownInfo(snapshot, this.context.signer.did)
     if (info.members.length > 0) this.context.emit({ kind: 'info', info: { ...info, ...this.#summary } })
+  }
+
+  /** Tells the caller of a change, in whichever tab it is, that the outbox has it. */
+  announceStored(changeId: string): void {
+    this.context.emit({ kind: 'stored', convoId: this.id, changeId })
   }
 
   /** Sets the fields of `info` that follow from the messages, and announces them if they have changed. */

@@ -84,6 +84,14 @@ export class Parts {
     await Promise.all(writes)
   }
 
+  /** The keys of all its records, and of those that a crash may have left. */
+  get keys(): string[] {
+    return [
+      this.key,
+      ...Object.keys(this.#values).flatMap(name => [0, 1].map(slot => this.#recordKey(`${name}/${String(slot)}`))),
+    ]
+  }
+
   async delete(): Promise<void> {
     await this.records.delete(this.key)
     for (const pair of this.#slots) await this.records.delete(this.#recordKey(pair.join('/')))

@@ -1,5 +1,4 @@
 import { decode, encode } from '@msgpack/msgpack'
-import { deleteDB, openDB, type IDBPDatabase } from 'idb'
 import { within, type Lifetime } from '../base/async.js'
 import { seal, unseal } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
@@ -8,6 +7,8 @@ import { CatbirdError } from '../base/errors.js'
 export interface Store {
   /** Set if browser tabs share the store. Tabs with the same name elect one that opens it. */
   readonly sharedName?: string
+  /** Set if open() makes every later call on an earlier OpenStore fail with StoreLocked. A tab can then replace a frozen one. */
+  readonly preempts?: boolean
   /** Opens the store for exclusive use, or throws StoreLocked. */
   open(): Promise<OpenStore>
   /** Opens the store without locking it, even if it is open elsewhere. readNotification prefers it to open(). */
@@ -42,39 +43,6 @@ export function memoryStore(): Store {
         set: async (key, value) => void values.set(key, value.slice()),
         delete: async key => void values.delete(key),
         close: async () => void (locked = false),
-      }
-    },
-  }
-}
-
-/** Returns a store in the IndexedDB database `name`. Any number of tabs can use it concurrently. */
-export function indexedDBStore(name: string): Store {
-  async function connect() {
-    const db: IDBPDatabase = await openDB(name, 1, {
-      upgrade: db => db.createObjectStore('values'),
-      blocking: () => db.close(), // Another tab wipes the store.
-    })
-    return db
-  }
-  return {
-    sharedName: `catbird/${name}`,
-    async wipe() {
-      // A frozen tab delays the deletion of the database, but not that of its values.
-      const db = await connect()
-      await db.clear('values').finally(() => db.close())
-      await new Promise((resolve, reject) => deleteDB(name, { blocked: resolve }).then(resolve, reject))
-    },
-    async open() {
-      const db = await connect()
-      return {
-        get: key => db.get('values', key),
-        async set(key, value) {
-          // A lost write would make the device encrypt with the same key twice.
-          const tx = db.transaction('values', 'readwrite', { durability: 'strict' })
-          await Promise.all([tx.store.put(value, key), tx.done])
-        },
-        delete: key => db.delete('values', key),
-        close: async () => db.close(),
       }
     },
   }

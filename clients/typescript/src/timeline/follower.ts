@@ -1,5 +1,6 @@
 import type { WorkerContext } from '../account/context.js'
 import { Task } from '../base/async.js'
+import { CatbirdError } from '../base/errors.js'
 import type { StateView } from '../state/state.js'
 import { BATCH, History } from './history.js'
 import { countToSendAgain } from './lacked.js'
@@ -53,6 +54,22 @@ export class Follower {
     }
   }
 
+  /** Stops following a conversation, and returns the keys of its pages. */
+  release(id: string): Promise<string[]> {
+    return this.exclusive(async () => {
+      const history = this.histories.get(id)
+      if (!history) return []
+      const successors = history.successors()
+      this.histories.delete(id)
+      this.#behind.delete(history)
+      this.#overdue.delete(history)
+      for (const successor of successors) await this.#publish(successor)
+      const keys = history.dropPages()
+      this.#cache.evict(keys)
+      return keys
+    })
+  }
+
   async forget(id: string): Promise<void> {
     await this.exclusive(async () => {
       const history = this.histories.get(id)
@@ -102,6 +119,8 @@ export class Follower {
   async read<T>(history: History, work: () => T | Promise<T>, depth = Infinity): Promise<T> {
     for (;;) {
       const done = await this.exclusive(async () => {
+        if (this.histories.get(history.id) !== history)
+          throw new CatbirdError('ConvoNotFound', `this device has no conversation ${history.id}`)
         for (const owner of history.chain().slice(0, depth).reverse()) if (!(await this.#step(owner))) return undefined
         const value = await work()
         await this.#settle(history)

@@ -249,14 +249,22 @@ export class History {
     this.#unsaved++
   }
 
+  /** Empties the rows, and returns the keys of their pages and of the imported messages. */
+  dropPages(): string[] {
+    const { imports, clearing } = this.rows.progress
+    // A crash may have left a page that is not counted.
+    const imported = Array.from({ length: imports.end - imports.first + 1 }, (_, i) =>
+      this.contents.keyOf(imports.first + i),
+    )
+    return [...(clearing?.keys ?? []), ...this.rows.reset(), ...imported]
+  }
+
   /** Empties the index. The following steps erase the content. */
   async clear(): Promise<void> {
     const { progress } = this.rows
     const { messageCount: end, gaps } = this.#latest.info
-    const { first, end: pages } = progress.imports
-    // A crash may have left a page that is not counted.
-    const imported = Array.from({ length: pages - first + 1 }, (_, i) => this.contents.keyOf(first + i))
-    const keys = [...(progress.clearing?.keys ?? []), ...this.rows.reset(), ...imported]
+    const pages = progress.imports.end
+    const keys = this.dropPages()
     progress.clearing = { next: progress.clearing?.next ?? progress.cleared?.position ?? 0, end, keys }
     progress.cleared = { position: end, gaps: gaps.filter(gap => gap.position === end).map(gapVersion) }
     progress.position = end

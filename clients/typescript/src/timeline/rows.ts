@@ -96,6 +96,10 @@ export class Cache {
     return this.records.delete(key)
   }
 
+  evict(keys: string[]): void {
+    for (const key of keys) this.#values.delete(key)
+  }
+
   #keep(key: string, value: unknown[]): void {
     this.#values.delete(key)
     this.#values.set(key, value)

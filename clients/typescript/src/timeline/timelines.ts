@@ -223,6 +223,7 @@ export class Timelines {
     // A separate edit would be lost if the upload failed, because the message then gets another id.
     if (action.kind === 'edit' && change && !change.error && hasUnsentFiles(change)) {
       const revised = await outbox.revise(change, (await carryOver(owner, view, message, action.text)).data)
+      if (revised) this.context.emit({ kind: 'stored', convoId: history.id, changeId: `${changeId}/0` })
       if (revised) return { message, tickets: [revised], erased }
     }
     const mayHaveArrived = action.kind === 'delete' && change?.error?.code === 'OutcomeUnknown'

@@ -7,7 +7,7 @@ import { meaningOf } from '../content/meaning.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { missedEntry } from '../state/gaps.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
-import type { Hold, Item } from '../state/snapshot.js'
+import type { Hold, Item, Snapshot } from '../state/snapshot.js'
 import { isUndecided } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { Guard } from './guard.js'
@@ -30,6 +30,14 @@ type Kept = Hold & {
 const count = (holds: readonly Hold[]) => holds.reduce((sum, hold) => sum + hold.next - hold.first, 0)
 const patchFor = (holds: Kept[]): Patch =>
   patchEvidence({ holds, info: { held: count(holds.filter(hold => !hold.dormant)) } })
+
+const heldKey = (convoId: string, hold: Hold, n: number) => `held/${convoId}/${hold.id}/${String(n)}`
+
+/** Returns the keys of the held messages. A crash may have left one more than a hold counts. */
+export const heldKeysOf = ({ info, holds }: Snapshot) =>
+  holds.flatMap(hold =>
+    Array.from({ length: hold.next - hold.first + 1 }, (_, i) => heldKey(info.id, hold, hold.first + i)),
+  )
 
 type Verdict = Standing | 'unverified'
 /** `seq` is that of the hold's first message. */
@@ -202,6 +210,6 @@ export class Holds {
   }
 
   #key(hold: Hold, n: number): string {
-    return `held/${this.state.id}/${hold.id}/${String(n)}`
+    return heldKey(this.state.id, hold, n)
   }
 }

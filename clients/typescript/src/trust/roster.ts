@@ -72,6 +72,11 @@ export class Roster {
     return this.#members.filter(member => member.admin).map(member => member.did)
   }
 
+  /** The members who have accepted and have a device, according to the last refresh(). */
+  get present(): string[] {
+    return this.#members.filter(member => member.accepted && member.devices.length > 0).map(member => member.did)
+  }
+
   /** Returns the account that has added `did`, according to the last refresh(). */
   addedBy(did: string): string | undefined {
     return this.#members.find(member => member.did === did)?.addedBy

@@ -59,7 +59,7 @@ export type Cause =
   | { kind: 'expiry'; convo: string; upToSeq: number }
   | ({ kind: 'restore' } & Span) // from the start of the backup to the end of the restore
   | { kind: 'rollback'; device: string; at: number }
-  | { kind: 'newDevice' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
+  | { kind: 'absence' | 'newDevice' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
   | { kind: 'outage'; account: string }
   | { kind: 'replace' | 'unfinishedDeletion'; convo: string }
   | { kind: 'attack'; convo: string; name: string; at: number }
@@ -277,7 +277,9 @@ export class Ledger {
         return (
           restored ||
           (outage(view.account) && (!sender || this.#wasLeftOut(sender, view))) ||
-          (['rollback', 'badKeyPackages', 'deletedRecord'] as const).some(kind => this.#befell(kind, view.device))
+          (['rollback', 'badKeyPackages', 'deletedRecord', 'absence'] as const).some(kind =>
+            this.#befell(kind, view.device),
+          )
         )
       case 'undecryptable':
         return restored || this.#befell('rollback', view.device) || this.#befell('rollback', sender?.device)

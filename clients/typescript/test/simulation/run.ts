@@ -4,6 +4,7 @@ import { actions, createGroup, refusals, replaceGroup, send } from './actions.js
 import { disagreements } from './agreement.js'
 import { archiveProblems, importedTexts, moveHistory } from './archives.js'
 import { doubts } from './doubts.js'
+import { endConversations } from './endings.js'
 import { faults, type End } from './faults.js'
 import { fileProblems } from './files.js'
 import type { Hostile } from './hostile.js'
@@ -34,6 +35,7 @@ export async function simulate(cluster: Cluster, seed: number, steps: number) {
     await finishCalls(world)
     if (world.hostile) await expel(world, world.hostile)
     const views = await settle(world)
+    await endConversations(world, problems => until(world, problems))
     const imports = world.archives.filter(archive => archive.attempt?.resolved).length
     return {
       ledger: world.ledger,

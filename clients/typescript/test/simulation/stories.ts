@@ -4,6 +4,7 @@ import { pickChat, setMember, type Choice } from './actions.js'
 import type { Account } from './account.js'
 import type { Device } from './device.js'
 import { onlyDeviceLost, renameFromNewDevice } from './lacks.js'
+import { absence } from './endings.js'
 import type { Random } from './random.js'
 import type { Group, World } from './world.js'
 
@@ -135,6 +136,7 @@ export const stories: Record<string, Story> = {
   reinstall: (world, random) => giveUp(world, random, true),
   deactivation,
   secondInvitation,
+  absence,
   onlyDeviceLost,
   renameFromNewDevice,
 }

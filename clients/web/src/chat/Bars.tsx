@@ -1,11 +1,15 @@
 // The bars that explain why the user cannot write.
 import type { Conversation } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
+import { useLayoutEffect } from 'preact/hooks'
+import { useEvents } from '../hooks.js'
 import { navigate, routeOf } from '../route.js'
-import { useInfo, useSession } from '../session.js'
+import { useInfo, useRefresh, useSession } from '../session.js'
 import { openDirect } from './block.js'
+import { draftOf } from './draft.js'
 import { useAction } from './hooks.js'
 import { Name } from './Name.js'
+import { isDeserted } from './rights.js'
 
 export function Bar({
   label,
@@ -79,10 +83,40 @@ export function ClosedBar({ chat }: { chat: Conversation }) {
   )
 }
 
-/** Says that nobody receives the messages of a direct conversation. */
+/** Shows the text that the user was writing when the composer went away. */
+export function UnsentBar({ chat }: { chat: Conversation }) {
+  const draft = draftOf(chat, useSession().me)
+  const refresh = useRefresh()
+  useLayoutEffect(() => draft.subscribe(refresh), [draft])
+  if (draft.text.trim() === '') return null
+  const text = (
+    <>
+      <small>Not sent</small>
+      <p class="unsent" dir="auto">
+        {draft.text}
+      </p>
+    </>
+  )
+  return (
+    <Bar label="Not sent" text={text}>
+      <button
+        onClick={() => {
+          if (draft.editing) draft.cancel()
+          else draft.write('')
+        }}
+      >
+        Discard
+      </button>
+    </Bar>
+  )
+}
+
+/** Takes the composer's place in a direct conversation that the other account has left. */
 export function AloneBar({ did }: { did: string }) {
   const { me } = useSession()
   const [busy, run] = useAction()
+  useEvents(me, 'change')
+  const hasNew = me.inbox().some(({ info }) => info.directWith === did && !isDeserted(info))
   const invite = async () => {
     const opened = await openDirect(me, did)
     if (opened) navigate(routeOf(opened.id))
@@ -92,7 +126,7 @@ export function AloneBar({ did }: { did: string }) {
       label="Left"
       text={
         <>
-          <Name did={did} /> is not in this conversation, and does not receive your messages.
+          <Name did={did} /> {hasNew ? 'has a new chat with you.' : 'is not in this conversation.'}
         </>
       }
     >
@@ -102,7 +136,7 @@ export function AloneBar({ did }: { did: string }) {
           run(invite)
         }}
       >
-        Invite again
+        {hasNew ? 'Open it' : 'Invite again'}
       </button>
     </Bar>
   )

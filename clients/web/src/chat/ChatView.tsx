@@ -8,14 +8,14 @@ import { useInfo, useSession } from '../session.js'
 import { titleOf } from '../titles.js'
 import { Avatar, Icon } from '../ui/index.js'
 import { Activity } from './Activity.js'
-import { AloneBar, ClosedBar, UnprotectedBar } from './Bars.js'
+import { AloneBar, ClosedBar, UnprotectedBar, UnsentBar } from './Bars.js'
 import { Composer } from './Composer.js'
 import { DeliveryBar } from './Delivery.js'
 import { Details } from './Details.js'
 import { draftOf } from './draft.js'
 import { count } from './format.js'
 import { InvitationBar, UnconfirmedBar } from './Questions.js'
-import { canWrite, isInvitation, isMember, isOpen } from './rights.js'
+import { canWrite, isDeserted, isInvitation, isMember, isOpen } from './rights.js'
 import { plain } from './text.js'
 import { Timeline } from './Timeline.js'
 import { Viewport } from './viewport.js'
@@ -40,7 +40,8 @@ export function ChatView({ chat, onBack }: Props) {
   const [showsDetails, setShowsDetails] = useState(false)
   const [dragging, setDragging] = useState(false)
   const title = plain(titleOf(info, session))
-  const writable = canWrite(info)
+  const alone = canWrite(info) && info.status === 'active' && isDeserted(info)
+  const writable = canWrite(info) && !alone
   const { directWith, unconfirmed } = info
 
   // Leaving waits for the server, and the user may have opened another conversation by then.
@@ -80,12 +81,12 @@ export function ChatView({ chat, onBack }: Props) {
       <Timeline chat={chat} viewport={viewport} />
       <Activity chat={chat} />
       {writable && unconfirmed && <UnconfirmedBar chat={chat} unconfirmed={unconfirmed} />}
-      {writable && info.status === 'active' && directWith && !info.members.includes(directWith) && (
-        <AloneBar did={directWith} />
-      )}
       {writable && <DeliveryBar chat={chat} />}
+      {!writable && <UnsentBar chat={chat} />}
       {writable ? (
         <Composer chat={chat} viewport={viewport} />
+      ) : alone && directWith ? (
+        <AloneBar did={directWith} />
       ) : isInvitation(info) ? (
         <InvitationBar chat={chat} onDeclined={onLeft} />
       ) : isOpen(info) ? (

@@ -7,7 +7,7 @@ import { Avatar, confirm, Dialog, Icon, toast } from '../ui/index.js'
 import { useAction } from './hooks.js'
 import { Members } from './Members.js'
 import { ProfileDialog } from './ProfileDialog.js'
-import { isMember, may, mayGovern } from './rights.js'
+import { isDeserted, isMember, may, mayGovern } from './rights.js'
 import { plain } from './text.js'
 
 const POLICIES: [keyof Policy, string][] = [
@@ -28,9 +28,17 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
     await chat.clearHistory()
     onClose()
   }
+  const hasEnded = info.status === 'removed' || (isMember(info) && isDeserted(info))
+  const forget = async () => {
+    const text = 'Its messages and files are erased from this device. Other devices and members keep theirs.'
+    if (!(await confirm({ title: 'Delete this conversation?', text, action: 'Delete' }))) return
+    if (isMember(chat.info)) await chat.leave()
+    await chat.forget()
+    onLeft()
+  }
   const leave = async () => {
     const text =
-      'You receive no more messages on any of your devices. Those that you have stay until you clear the history.'
+      'You receive no more messages on any of your devices. Those that you have stay until you delete the conversation.'
     if (!(await confirm({ title: 'Leave this conversation?', text, action: 'Leave' }))) return
     await chat.leave()
     onLeft()
@@ -72,10 +80,10 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
         <button
           aria-disabled={busy}
           onClick={() => {
-            run(clear)
+            run(hasEnded ? forget : clear)
           }}
         >
-          Clear history
+          {hasEnded ? 'Delete chat' : 'Clear history'}
         </button>
         {isMember(info) && info.accepted && (
           <button

@@ -4,7 +4,7 @@ import { resolveAll } from '../resolve.js'
 import { navigate, routeOf } from '../route.js'
 import { useInfo, useSession } from '../session.js'
 import { AccountsInput, Avatar, confirm, Icon, toast } from '../ui/index.js'
-import { blockAccount, openDirect } from './block.js'
+import { openDirect } from './block.js'
 import { count, formatList } from './format.js'
 import { useAction } from './hooks.js'
 import { Menu, MenuItem } from './Menu.js'
@@ -141,7 +141,7 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
       ? 'You leave this conversation, and they cannot invite you again.'
       : 'They cannot invite you, and your direct chat ends. You still see their messages in groups that you share.'
     if (!(await confirm({ title: `Block ${nameOf(did)}?`, text, action: 'Block' }))) return
-    await blockAccount(me, did)
+    await me.block(did)
     onBlocked([...blocked, did])
   }
   const unblock = async () => {

@@ -2,7 +2,6 @@ import type { Conversation, MessageEntry } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { useSession } from '../session.js'
 import { Dialog, toast } from '../ui/index.js'
-import { blockAccount } from './block.js'
 import { useAction } from './hooks.js'
 import { Name } from './Name.js'
 import { excerpt, plain } from './text.js'
@@ -31,7 +30,7 @@ export function ReportDialog({
     await chat.report(entry.id, { reason: reason.trim() || undefined, text: entry.text, reaction })
     onClose()
     toast('Your report was sent.')
-    if (block) await blockAccount(me, sender)
+    if (block) await me.block(sender)
   }
   return (
     <Dialog title={reaction ? 'Report this reaction' : 'Report this message'} onClose={onClose}>
@@ -64,7 +63,9 @@ export function ReportDialog({
             <Name did={sender} />
           </b>
           <span class="ellipsis" dir="auto">
-            {plain(reaction?.emoji ?? excerpt(entry.text, 4)) || <i>{entry.deleted ? 'This message was deleted.' : 'Attachment'}</i>}
+            {plain(reaction?.emoji ?? excerpt(entry.text, 4)) || (
+              <i>{entry.deleted ? 'This message was deleted.' : 'Attachment'}</i>
+            )}
           </span>
         </blockquote>
         <p class="muted">

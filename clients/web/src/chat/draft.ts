@@ -1,37 +1,45 @@
 // What the user is about to send. It outlives the composer, so it stays while another conversation is open.
-import { CatbirdError, type Catbird, type Conversation, type MessageEntry } from '@catbird/client'
+import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
 import { toast } from '../ui/index.js'
+import { Field, joinLines } from './field.js'
 import { mayEdit } from './newcomers.js'
 
 const MAX_FILES = 32
 const MAX_TEXT_LENGTH = 65_536
-/** After these errors, the timeline has no failed entry from which the user could retry. */
-const NOT_QUEUED: string[] = ['QueueFull', 'InvalidRequest', 'StoreLocked', 'StoreFull']
 
 const drafts = new WeakMap<Conversation, Draft>()
+/** The latest draft for each key in localStorage. */
+const shared = new Map<string, Draft>()
 const prefixOf = (did: string) => `catbird.draft/${did}/`
 
-function load(key: string): string {
+function load(key: string): Record<string, unknown> {
   try {
-    const { text, expiresIn } = JSON.parse(localStorage.getItem(key) ?? '{}') as Record<string, unknown>
-    if (expiresIn) toast('The timer is now a setting of the whole conversation. Set it again to make messages disappear.')
-    return typeof text === 'string' ? text : ''
+    return { ...(JSON.parse(localStorage.getItem(key) ?? '{}') as object) }
   } catch {
-    return '' // The storage is disabled or damaged.
+    return {} // The storage is disabled or damaged.
   }
 }
+
+// Another tab has changed a draft. A tab that kept its own copy would overwrite that, or send it again.
+addEventListener('storage', ({ key }) => shared.get(key ?? '')?.reload())
 
 /** Deletes the account's unsent texts from this browser. */
 export function forgetDrafts(did: string): void {
   for (const key of Object.keys(localStorage)) if (key.startsWith(prefixOf(did))) localStorage.removeItem(key)
 }
 
+/** Deletes the unsent text of a conversation that the device has forgotten. */
+export function forgetDraft(chat: Conversation, did: string): void {
+  localStorage.removeItem(prefixOf(did) + chat.id)
+  shared.delete(prefixOf(did) + chat.id)
+}
+
 export class Draft {
   replyTo?: MessageEntry
   /** While a message is edited, the text of the new message waits. */
-  editing?: { entry: MessageEntry; text: string }
+  editing?: { entry: MessageEntry; text: string; submitted?: boolean }
   files: File[] = []
-  #text: string
+  readonly #field = new Field()
   readonly #key: string
   readonly #listeners = new Set<() => void>()
 
@@ -40,25 +48,49 @@ export class Draft {
     did: string,
   ) {
     this.#key = prefixOf(did) + chat.id
-    this.#text = load(this.#key)
-    this.#save() // It drops the timer that release 0.3 has stored here.
+    shared.set(this.#key, this)
+    this.reload()
+    this.#resumeEdit().catch(() => undefined)
+    // Release 0.3 has stored a timer here.
+    if (!load(this.#key).expiresIn) return
+    toast('The timer is now a setting of the whole conversation. Set it again to make messages disappear.')
+    this.#save()
+  }
+
+  /** Takes what is stored in the browser. */
+  reload(): void {
+    const { text } = load(this.#key)
+    this.#field.text = typeof text === 'string' ? text : ''
+    this.#changed()
+  }
+
+  async #resumeEdit(): Promise<void> {
+    const { editedId, editedText } = load(this.#key)
+    if (typeof editedId !== 'string' || typeof editedText !== 'string') return
+    const entry = await this.chat.entry(editedId)
+    if (entry && !entry.deleted) this.editing ??= { entry, text: editedText }
+    this.#save()
   }
 
   /** Takes over the text of the conversation that this one replaces. */
   inherit(earlier: Draft): void {
-    if (earlier.#text === '') return
-    this.#text = [earlier.#text, this.#text].filter(Boolean).join('\n')
-    earlier.#text = ''
+    const { unsent } = earlier.#field
+    if (unsent === '') return
+    this.#field.text = joinLines(unsent, this.#field.text)
+    earlier.#field.text = ''
     earlier.#save()
     this.#save()
   }
 
   get text(): string {
-    return this.editing?.text ?? this.#text
+    return this.editing?.text ?? this.#field.text
   }
 
   get isEmpty(): boolean {
-    return this.text.trim() === '' && (this.editing?.entry.files ?? this.files).length === 0
+    if (this.editing?.submitted) return true
+    return (
+      (this.editing?.text ?? this.#field.unsent).trim() === '' && (this.editing?.entry.files ?? this.files).length === 0
+    )
   }
 
   subscribe(listener: () => void): () => void {
@@ -67,15 +99,15 @@ export class Draft {
   }
 
   write(text: string): void {
-    if (this.editing) this.editing.text = text
-    else this.#text = text
+    if (this.editing) this.editing = { entry: this.editing.entry, text }
+    else this.#field.text = text
     this.#save()
   }
 
   reply(entry: MessageEntry): void {
     this.editing = undefined
     this.replyTo = entry
-    this.#changed()
+    this.#save()
   }
 
   /** Reads the message that is being answered again. If it is gone, the reply becomes a plain message. */
@@ -96,7 +128,7 @@ export class Draft {
   cancel(): void {
     if (this.editing) this.editing = undefined
     else this.replyTo = undefined
-    this.#changed()
+    this.#save()
   }
 
   attach(files: File[]): void {
@@ -128,37 +160,56 @@ export class Draft {
 
   async #submitEdit(editing: NonNullable<Draft['editing']>): Promise<void> {
     if (!(await mayEdit(this.chat, editing)) || this.editing !== editing) return
-    this.cancel()
+    if (editing.submitted) return
+    const onStored = () => {
+      if (this.editing === editing) this.cancel()
+    }
+    editing.submitted = true
+    this.#changed()
     try {
-      await this.chat.edit(editing.entry.id, tidy(editing.text))
+      await this.chat.edit(editing.entry.id, tidy(editing.text), { onStored })
     } catch (error) {
       toast(error)
+      editing.submitted = false
       this.editing ??= editing
-      this.#changed()
+      this.#save()
     }
   }
 
   async #post(): Promise<void> {
-    const { text, replyTo, files } = this
+    const { replyTo, files } = this
+    const text = this.#field.unsent
+    const settle = this.#field.claim()
+    const progress = { stored: false }
+    const onStored = () => {
+      progress.stored = true
+      settle(true)
+      this.#save()
+    }
     this.replyTo = undefined
     this.files = []
-    this.write('')
+    this.#changed()
     try {
-      await this.chat.post({ text: tidy(text), replyTo: replyTo?.id, files })
+      await this.chat.post({ text: tidy(text), replyTo: replyTo?.id, files }, { onStored })
     } catch (error) {
-      if (error instanceof CatbirdError && !NOT_QUEUED.includes(error.code)) return
+      if (progress.stored) return // The timeline has the message.
       toast(error)
       this.replyTo ??= replyTo
       this.files = [...files, ...this.files]
-      this.#text = [text, this.#text].filter(Boolean).join('\n')
+      settle(false)
       this.#save()
     }
   }
 
   #save(): void {
-    const saved = { text: this.#text.slice(0, MAX_TEXT_LENGTH) }
+    const edit = this.editing?.text === this.editing?.entry.text ? undefined : this.editing
+    const saved = {
+      text: this.#field.unstored,
+      editedId: edit?.entry.id,
+      editedText: edit?.text,
+    }
     try {
-      if (saved.text) localStorage.setItem(this.#key, JSON.stringify(saved))
+      if (saved.text || edit) localStorage.setItem(this.#key, JSON.stringify(saved))
       else localStorage.removeItem(this.#key)
     } catch {
       // Without storage, the draft lasts until the page is closed.

@@ -12,6 +12,10 @@ export const canWrite = (info: ConversationInfo): boolean => isOpen(info) && inf
 
 export const isMember = ({ status }: ConversationInfo): boolean => status !== 'removed' && status !== 'replaced'
 
+/** The other account has left a direct conversation, which then takes no messages. */
+export const isDeserted = ({ directWith, members }: ConversationInfo): boolean =>
+  directWith !== undefined && !members.includes(directWith)
+
 /** `accepted` is also false once the account has left or was removed. */
 export const isInvitation = (info: ConversationInfo): boolean => !info.accepted && isMember(info)
 

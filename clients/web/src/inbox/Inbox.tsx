@@ -6,7 +6,7 @@ import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { titleOf } from '../titles.js'
 import { Avatar, Icon } from '../ui/index.js'
-import { endedAmong, useRemoved } from './ended.js'
+import { useEnded } from './ended.js'
 import { NewDirect, NewGroup } from './NewChat.js'
 import { Link, Row } from './Row.js'
 
@@ -19,12 +19,13 @@ export function Inbox({ route }: { route: string }) {
   const { me, nameOf } = session
   const { show, account } = useShell()
   const [search, setSearch] = useState('')
-  useEvents(me, 'conversation', 'change', 'removed')
-  const ended = useRemoved(me, account)
-  const all = [...me.inbox(), ...ended].map(chat => chat.info)
+  useEvents(me, 'conversation', 'change', 'removed', 'forgotten')
+  const inbox = me.inbox()
+  const ended = new Set(useEnded(me, account, inbox).map(chat => chat.info))
+  const all = [...inbox.map(chat => chat.info), ...ended]
   const wanted = search.trim().replace(/^@/, '').toLowerCase()
   const found = wanted ? all.filter(info => titleOf(info, session).toLowerCase().includes(wanted)) : all
-  const hasEnded = endedAmong(all)
+  const hasEnded = (info: ConversationInfo) => ended.has(info)
   const invitations = found.filter(info => !hasEnded(info) && !info.accepted)
   const accepted = found.filter(info => !hasEnded(info) && info.accepted)
   const former = found.filter(hasEnded)

@@ -1,5 +1,4 @@
 import { useState } from 'preact/hooks'
-import { blockAccount } from '../chat/block.js'
 import { useAction, useLoaded } from '../hooks.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
@@ -17,7 +16,7 @@ export function Blocked() {
   const { value: dids, error, reload } = useLoaded(() => me.blocks(), [me])
   const action = useAction()
   async function block() {
-    await blockAccount(me, await me.resolve(handle))
+    await me.block(await me.resolve(handle))
     setHandle('')
     reload()
   }

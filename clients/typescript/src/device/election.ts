@@ -1,0 +1,103 @@
+// Decides which tab runs the device. The election only needs to be right eventually: the store lets one tab write.
+import { CatbirdError, hasCode } from '../base/errors.js'
+import type { Options } from '../model/types.js'
+import type { OpenStore } from '../store/store.js'
+
+const TAKE_OVER = Symbol('take over')
+
+/** Lets the tabs lead in the order in which they ask for a Web Lock, unless one takes the lock from a silent leader. */
+export class Election {
+  #turn = new AbortController()
+  #leading?: Promise<void>
+  #stopped = false
+
+  /** `preempts` is that of the store. `lead` must return soon after its signal aborts. */
+  constructor(
+    private readonly name: string,
+    private readonly preempts: boolean,
+    private readonly lead: (ended: AbortSignal) => Promise<void>,
+  ) {}
+
+  /** Takes part until stop(), or until `lead` fails. */
+  async run(): Promise<void> {
+    await (this.preempts
+      ? navigator.locks.request(this.#marker, { mode: 'shared' }, () => this.#takeTurns())
+      : this.#takeTurns())
+  }
+
+  /** Ends this tab's turn as the leader. It then waits for another one. */
+  resign(): void {
+    if (this.#leading) this.#turn.abort()
+  }
+
+  /** Takes the lock, unless its holder has a release whose writes the store cannot stop. */
+  async takeOver(): Promise<void> {
+    const turn = this.#turn
+    const { held = [] } = await navigator.locks.query()
+    const leader = held.find(({ name }) => name === this.name)?.clientId
+    const isFenced = held.some(({ name, clientId }) => name === this.#marker && clientId === leader)
+    if (isFenced && !this.#leading) turn.abort(TAKE_OVER)
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#turn.abort()
+  }
+
+  /** The lock that each tab shares if it can be taken over. */
+  get #marker(): string {
+    return `${this.name}/fenced`
+  }
+
+  async #takeTurns(): Promise<void> {
+    while (!this.#stopped) {
+      const steal = this.#turn.signal.reason === TAKE_OVER
+      const turn = (this.#turn = new AbortController())
+      const { signal } = turn
+      const lead = () => (signal.aborted ? undefined : (this.#leading = this.lead(signal)))
+      try {
+        await navigator.locks.request(this.name, steal ? { steal } : { signal }, lead)
+      } catch (error) {
+        const isStolen = error instanceof DOMException && error.name === 'AbortError'
+        if (!signal.aborted && !(isStolen && this.preempts)) throw error
+      } finally {
+        turn.abort()
+        await this.#leading?.catch(() => undefined)
+        this.#leading = undefined
+      }
+    }
+  }
+}
+
+/**
+ * Returns the options for one turn. `onLost` is called when the store shows that another tab has taken over.
+ * A request that changes something first asks the store, so that a thawed tab sends nothing from its old state.
+ */
+export function fenced(options: Options, onLost: () => void): Options {
+  const { store, fetch = globalThis.fetch } = options
+  if (!store.preempts) return options
+  let current: OpenStore | undefined
+  const watch = <T>(operation: Promise<T>) =>
+    operation.catch((error: unknown) => {
+      if (hasCode(error, 'StoreLocked')) onLost()
+      throw error
+    })
+  async function open(): Promise<OpenStore> {
+    const opened = await store.open()
+    return (current = {
+      get: key => watch(opened.get(key)),
+      set: (key, value) => watch(opened.set(key, value)),
+      delete: key => watch(opened.delete(key)),
+      close: () => opened.close(),
+    })
+  }
+  return {
+    ...options,
+    store: { open },
+    async fetch(input, init) {
+      if (!current) throw new CatbirdError('StoreLocked', 'the store is not open')
+      if (init?.method === 'POST') await current.get('version')
+      return fetch(input, init)
+    },
+  }
+}

@@ -1,0 +1,51 @@
+import { randomId } from '../base/bytes.js'
+import { both, minus } from '../protection/extension.js'
+import { membersIn } from '../protection/grants.js'
+import type { State } from '../state/state.js'
+import type { Guard } from '../trust/guard.js'
+import type { Roster } from '../trust/roster.js'
+import type { Requests } from './requests.js'
+
+/** Other members' commits must not keep the user from leaving. */
+const MAX_ATTEMPTS = 5
+const LOOKBACK = 100
+
+/**
+ * Lets an admin who leaves appoint another member if the remaining admins have no device. The server cannot do that:
+ * no roster accepts a successor while an admin stays.
+ */
+export class Handover {
+  #attempts = { key: '', count: 0 }
+
+  constructor(
+    private readonly self: string,
+    private readonly state: State,
+    private readonly parts: { roster: Roster; guard: Guard; requests: Requests },
+  ) {}
+
+  /** Reports whether it has prepared a commit that must come before the departure with this key. */
+  async prepare(key: string): Promise<boolean> {
+    const { guard, requests, roster } = this.parts
+    const { group, info, repair } = this.state.current
+    const admins = guard.charter()?.admins ?? []
+    if (!group || repair === 'rejoin' || info.replacedBy !== undefined || info.directWith !== undefined) return false
+    if (!admins.includes(this.self) || admins.length === 1) return false
+    await roster.refresh()
+    this.#attempts = { key, count: this.#attempts.key === key ? this.#attempts.count + 1 : 1 }
+    if (this.#attempts.count > MAX_ATTEMPTS) return false
+    const present = minus(roster.present, [this.self])
+    if (minus(roster.admins, [this.self]).length === 0 || both(admins, present).length > 0) return false
+    const appoint = await this.#mostActive(both(present, membersIn(guard.roster.granted)))
+    return appoint !== undefined && requests.configure(group, { kind: 'configure', appoint, id: '', key: randomId() })
+  }
+
+  /** Returns the candidate who has written last, or else the first. */
+  async #mostActive(candidates: string[]): Promise<string | undefined> {
+    const { messageCount } = this.state.current.info
+    for (let position = messageCount - 1; position >= Math.max(0, messageCount - LOOKBACK); position--) {
+      const { sender } = await this.state.readMessage(position)
+      if (candidates.includes(sender)) return sender
+    }
+    return candidates[0]
+  }
+}

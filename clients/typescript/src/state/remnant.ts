@@ -1,0 +1,46 @@
+// What a device keeps of a forgotten conversation. It names no conversation and no account.
+import { sha256, toUtf8 } from '../base/bytes.js'
+import { NO_LOG } from '../protection/rosterlog.js'
+import type { Records } from '../store/store.js'
+import { emptySnapshot, type Snapshot } from './snapshot.js'
+import { isNeverPlain } from './standing.js'
+
+/** If the account is added again, the device must read nothing twice, and use no welcome twice. */
+export interface Remnant extends Pick<Snapshot, 'seq' | 'anchor' | 'usedWelcomes' | 'welcomeEpoch' | 'left'> {
+  wasProtected: boolean
+  /** The server goes on listing a replaced conversation. */
+  wasReplaced: boolean
+}
+
+const keyOf = async (id: string) => `forgotten/${(await sha256(toUtf8(id))).slice(0, 32)}`
+
+export async function readRemnant(records: Records, id: string): Promise<Remnant | undefined> {
+  return records.get<Remnant>(await keyOf(id))
+}
+
+export async function writeRemnant(records: Records, snapshot: Snapshot): Promise<void> {
+  const { info, seq, anchor, usedWelcomes, welcomeEpoch, left } = snapshot
+  const remnant: Remnant = {
+    seq,
+    anchor,
+    usedWelcomes,
+    welcomeEpoch,
+    left,
+    wasProtected: isNeverPlain(snapshot),
+    wasReplaced: info.replacedBy !== undefined,
+  }
+  await records.set(await keyOf(info.id), remnant)
+}
+
+export function revive(id: string, remnant: Remnant): Snapshot {
+  const { seq, anchor, usedWelcomes, welcomeEpoch, left, wasProtected } = remnant
+  return {
+    ...emptySnapshot(id),
+    seq,
+    anchor,
+    usedWelcomes,
+    welcomeEpoch,
+    left,
+    ...(wasProtected && { rosterLog: NO_LOG }),
+  }
+}

@@ -1,0 +1,233 @@
+// How conversations end and age: blocks, returning accounts, long absences and forgetting.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import type { Catbird, Conversation, Options } from '@catbird/client'
+import {
+  assertTexts,
+  cluster,
+  copyableStore,
+  gapsOf,
+  joined,
+  methodOf,
+  next,
+  open,
+  pair,
+  reaches,
+  storedTexts,
+  until,
+  type Client,
+} from './support/clients.js'
+import { LONG } from './support/cluster.js'
+
+const long = { skip: !LONG && 'runs with LONG=1' }
+const ids = (chats: Conversation[]) => chats.map(chat => chat.id)
+
+/** Lets all of the account's conversations be listed, and returns a new one that comes after them. */
+async function afterListing(client: Catbird, by: Catbird): Promise<string> {
+  await until(client, 'online', () => client.online)
+  const { id } = await by.create({ members: [client.did] })
+  await joined(client, id)
+  return id
+}
+
+async function group(t: TestContext, size: number, options: Partial<Options> = {}) {
+  const clients = await Promise.all(Array.from({ length: size }, () => open(t, options)))
+  const chats = [await clients[0]!.create({ name: 'Climbing' })]
+  for (const client of clients.slice(1)) {
+    await chats[0]!.add(client.did)
+    chats.push(await joined(client, chats[0]!.id))
+  }
+  return { clients, chats, id: chats[0]!.id }
+}
+
+async function goAway(client: Client, days: number): Promise<void> {
+  await client.close()
+  await cluster.age(client.did, client.deviceId, days)
+}
+
+test('a block ends the direct conversation on all devices, and no group', async t => {
+  const { alice, bob, aliceChat: shared, bobChat } = await pair(t)
+  const first = await alice.direct(bob.did)
+  await bob.direct(alice.did)
+  const direct = await first.replace()
+  await bob.direct(alice.did)
+  // The blocking device has not listed its conversations yet.
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  await phone.block(alice.did)
+  assert.deepEqual(
+    ids((await cluster.call<{ conversations: Conversation[] }>(bob.did, 'getConvos', {})).conversations),
+    [shared.id],
+  )
+  await reaches(bob, direct.id, 'removed')
+  await assert.rejects(direct.post('hello?'), { code: 'TargetNotMember' })
+  await assert.rejects(alice.direct(bob.did), { code: 'NoKeyPackages' })
+  await assert.rejects(bob.direct(alice.did), { code: 'NotAuthorized' })
+  await shared.send('in the group')
+  await assertTexts(bobChat, 'in the group')
+})
+
+test('an account that returns has one direct conversation, and the old one takes no messages', long, async t => {
+  const [erin, bob] = await Promise.all([open(t), open(t)])
+  await erin.direct(bob.did)
+  const old = await bob.direct(erin.did)
+  const mistake = await old.post('mistake')
+  await old.post('hello')
+  await erin.deleteAccount()
+  const signal = AbortSignal.timeout(60_000)
+  while (!(await cluster.call(erin.did, 'createSession', {}).catch(() => false))) await setTimeout(200, 0, { signal })
+
+  const anew = await open(t, { did: erin.did, deviceId: 'new' })
+  const chat = await anew.direct(bob.did)
+  await reaches(bob, chat.id, 'active')
+  await assert.rejects(old.post('lost'), { code: 'TargetNotMember' })
+  await assert.rejects(old.send('lost'), { code: 'TargetNotMember' })
+  await old.delete(mistake)
+  assert.deepEqual(ids(bob.inbox()), [chat.id])
+  await (await bob.direct(erin.did)).send('welcome back')
+  await assertTexts(chat, 'welcome back')
+  await chat.leave()
+  await until(bob, 'change', () => bob.conversation(chat.id).info.members.length === 1)
+  assert.deepEqual(ids(bob.inbox()), [chat.id])
+})
+
+for (const protection of ['preferred', 'off'] as const) {
+  test(
+    `an active member succeeds the admin, and an absent device rejoins, with protection ${protection}`,
+    long,
+    async t => {
+      const { clients, chats, id } = await group(t, 3, { protection })
+      const [[, bob, carol], [aliceChat, , carolChat]] = [clients as [Client, Client, Client], chats]
+      const dave = await open(t, { protection })
+      await aliceChat!.send('before')
+      await assertTexts(chats[1]!, 'before')
+      await goAway(bob, 366)
+      await aliceChat!.leave()
+      await until(carol, 'change', () => carolChat!.info.admins.join() === carol.did)
+      await carolChat!.add(dave.did)
+      const daveChat = await joined(dave, id)
+      await carolChat!.send('away')
+      assert.deepEqual([await carolChat!.devices(bob.did), carolChat!.info.unreachable], [[], [bob.did]])
+
+      const announced: unknown[] = []
+      carol.on('device', device => announced.push(device))
+      const back = await open(t, bob.options)
+      await until(carol, 'change', () => !carolChat!.info.unreachable)
+      await carolChat!.send('welcome')
+      await assertTexts(back.conversation(id), 'before', 'welcome')
+      await back.conversation(id).send('thanks')
+      await assertTexts(daveChat, 'away', 'welcome', 'thanks')
+      for (const { info } of [back.conversation(id), carolChat!, daveChat])
+        assert.deepEqual([info.accepted, info.unconfirmed, info.admins], [true, undefined, [carol.did]])
+      assert.deepEqual([gapsOf(back.conversation(id)), announced, back.errors], [['keysLost'], [], []])
+    },
+  )
+}
+
+test('an admin who leaves appoints an active member if the other admins are absent', long, async t => {
+  const { clients, chats } = await group(t, 4)
+  const [, bob, , dave] = clients as [Client, Client, Client, Client]
+  const [aliceChat, , , daveChat] = chats as [Conversation, Conversation, Conversation, Conversation]
+  await aliceChat.appoint(bob.did)
+  await daveChat.send('here')
+  await assertTexts(aliceChat, 'here')
+  await goAway(bob, 366)
+  await aliceChat.leave()
+  await until(dave, 'change', () => daveChat.info.admins.includes(dave.did))
+  await daveChat.setProfile({ name: 'Managed' })
+  assert.equal(daveChat.info.unconfirmed, undefined)
+})
+
+test('forget() leaves nothing of a conversation, until the account is added again', async t => {
+  const store = copyableStore()
+  const [alice, bob] = await Promise.all([open(t), open(t, { store })])
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const first = await alice.create({ name: 'Climbing', members: [bob.did] })
+  await (await joined(bob, first.id)).post({ text: 'one', files: [new Blob([new Uint8Array(100_000)])] })
+  const aliceChat = await first.replace()
+  const [chat, onPhone] = [await joined(bob, aliceChat.id), await joined(phone, aliceChat.id)]
+  for (let i = 0; i < (LONG ? 70 : 2); i++) await aliceChat.send(`old ${String(i)}`)
+  await assert.rejects(chat.forget(), { code: 'InvalidRequest' })
+  await chat.leave()
+  const forgotten = next(bob, 'forgotten')
+  await Promise.all([chat.forget(), chat.forget()])
+  assert.deepEqual([(await forgotten)[0].id, bob.conversations()], [first.id, []])
+  await assert.rejects(chat.post('gone'), { code: 'ConvoNotFound' })
+  await bob.close()
+
+  const again = await open(t, bob.options)
+  const later = await afterListing(again, alice)
+  assert.deepEqual(ids(again.conversations()), [later])
+  const traces = [...store.values].filter(([key, value]) =>
+    [first.id, chat.id].some(id => key.includes(id) || Buffer.from(value).includes(id)),
+  )
+  assert.deepEqual(
+    traces.map(([key]) => key),
+    [],
+  )
+  assert.ok([...store.values.values()].every(value => value.length < 100_000))
+  await reaches(phone, chat.id, 'removed')
+  const kept = await storedTexts(onPhone)
+  assert.equal(kept[0], 'old 0')
+
+  await aliceChat.add(bob.did)
+  assert.equal((await reaches(again, chat.id, 'active')).info.accepted, false)
+  const revived = await joined(again, chat.id)
+  await aliceChat.send('new')
+  await assertTexts(revived, 'new')
+  await revived.send('back')
+  await assertTexts(onPhone, ...kept, 'new', 'back')
+  assert.deepEqual([gapsOf(revived), revived.info.unconfirmed, again.errors, phone.errors], [[], undefined, [], []])
+})
+
+test('a forgotten conversation stays away after a declined invitation and after a restore', long, async t => {
+  const { alice, bob, aliceChat, bobChat } = await pair(t)
+  const declined = await reaches(bob, (await alice.create({ members: [bob.did] })).id, 'active')
+  await aliceChat.send('old')
+  const backup = await cluster.backup()
+  for (const chat of [bobChat, declined]) await chat.leave().then(() => chat.forget())
+  await bob.close()
+  await cluster.restore(backup)
+  const calls: unknown[] = []
+  const again = await open(t, { ...bob.options, fetch: (url, init) => (calls.push(methodOf(url)), fetch(url, init)) })
+  const later = await afterListing(again, alice)
+  assert.deepEqual(ids(again.conversations()), [later])
+  await until(alice, 'change', () => aliceChat.info.members.length === 1)
+  assert.ok(calls.includes('getWelcomes'))
+})
+
+test('the next start finishes forgetting, wherever it was interrupted', long, async t => {
+  const store = copyableStore()
+  const { alice, aliceChat, id } = await pair(t, { store })
+  await aliceChat.post('one')
+  await aliceChat.leave()
+  await alice.close()
+  const offline = { ...alice.options, fetch: () => Promise.reject(new Error('offline')) }
+  for (let allowed = 0, done = false; !done; allowed += 1 + (allowed >> 2)) {
+    const copy = store.copy()
+    const [opened, budget] = [await copy.open(), { left: Infinity }]
+    const spend = (write: () => Promise<void>) => (budget.left-- > 0 ? write() : Promise.reject(new Error('crash')))
+    const crashing = {
+      ...opened,
+      set: (key: string, value: Uint8Array) => spend(() => opened.set(key, value)),
+      delete: (key: string) => spend(() => opened.delete(key)),
+    }
+    const client = await open(t, { ...offline, store: { open: () => Promise.resolve(crashing) } })
+    budget.left = allowed
+    done = await client
+      .conversation(id)
+      .forget()
+      .then(
+        () => true,
+        () => false,
+      )
+    await client.close()
+    const [chat] = (await open(t, { ...offline, store: copy })).conversations()
+    if (chat) assert.deepEqual([done, chat.info.lastMessage?.text], [false, 'one'])
+    else
+      assert.deepEqual(
+        [...copy.values.keys()].filter(key => key.includes(id)),
+        [],
+      )
+  }
+})

@@ -1,0 +1,117 @@
+// Real tabs in Chromium, of which the leader is frozen.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import type * as Client from '@catbird/client'
+import { build } from 'esbuild'
+import { launch } from './support/browser.js'
+import { assertTexts, cluster, gapsOf, joined, methodOf, newDid, open } from './support/clients.js'
+import { LONG } from './support/cluster.js'
+import { freeze } from './support/tabs.js'
+
+declare const client: typeof Client
+declare const me: Client.Catbird
+declare const token: () => Promise<string>
+
+const long = { skip: !LONG && 'runs with LONG=1' }
+const identity = { verify: () => Promise.resolve(true) }
+
+async function browserOf(t: TestContext) {
+  const [did, browser] = [newDid(), await launch()]
+  t.after(() => browser.close())
+  const context = await browser.newContext({ bypassCSP: true })
+  await context.exposeFunction('token', () => cluster.token(did))
+  async function blank() {
+    const bundle = await build({ entryPoints: ['dist/index.js'], bundle: true, write: false, globalName: 'client' })
+    const page = await context.newPage()
+    await page.goto(`${cluster.url}/dev/cluster`)
+    await page.addScriptTag({ content: bundle.outputFiles[0]?.text })
+    return page
+  }
+  async function tab() {
+    const page = await blank()
+    await page.evaluate(async did => {
+      const [store, identity] = [client.indexedDBStore(did), { verify: () => Promise.resolve(true) }]
+      const me = await client.Catbird.open({ service: location.origin, did, deviceId: 'web', token, store, identity })
+      Object.assign(globalThis, { me, stopped: new Promise(resolve => me.on('close', ({ code }) => resolve(code))) })
+    }, did)
+    return page
+  }
+  return { did, blank, tab }
+}
+
+test('a tab takes over from a frozen one, which then sends nothing of its own', long, async t => {
+  const [bob, { tab }] = await Promise.all([open(t, { identity }), browserOf(t)])
+  const tabs = [await tab(), await tab()]
+  const id = await tabs[0]!.evaluate(async members => (await me.create({ members })).id, [bob.did])
+  const bobChat = await joined(bob, id)
+  const sent: string[] = []
+  for (let round = 0; round < 3; round++) {
+    const [leader, other] = [tabs[round % 2]!, tabs[1 - (round % 2)]!]
+    // The leader is in the middle of its writes.
+    const early = [1, 2, 3].map(n => `early ${String(round)}.${String(n)}`)
+    await leader.evaluate(
+      ([id, ...texts]) =>
+        new Promise<void>(onStored => {
+          const [first, ...rest] = texts.map((text, i) => me.conversation(id).post(text, i === 2 ? { onStored } : {}))
+          Object.assign(globalThis, { posted: Promise.all([first, ...rest]) })
+        }),
+      [id, ...early] as const,
+    )
+    const thaw = await freeze(leader)
+    sent.push(...early, `meanwhile ${String(round)}`)
+    await other.evaluate(([id, text]) => me.conversation(id).post(text), [id, sent.at(-1)!] as const)
+    await other.evaluate(id => me.conversation(id).updateKeys(), id)
+    await thaw()
+    await leader.evaluate('posted')
+    const requests: unknown[] = []
+    leader.on('request', request => requests.push(methodOf(request.url())))
+    sent.push(`thawed ${String(round)}`)
+    await leader.evaluate(([id, text]) => me.conversation(id).post(text), [id, sent.at(-1)!] as const)
+    await assertTexts(bobChat, ...sent)
+    assert.ok(!requests.includes('sendMessage'))
+  }
+  for (const page of tabs)
+    await page.waitForFunction(([id, n]) => me.online && me.conversation(id).info.messageCount === n, [
+      id,
+      sent.length,
+    ] as const)
+  assert.deepEqual([gapsOf(bobChat), bob.errors], [[], []])
+})
+
+test('only the last connection to a store in IndexedDB can use it', long, async t => {
+  const page = await (await browserOf(t)).blank()
+  const outcomes = await page.evaluate(async () => {
+    const store = client.indexedDBStore('fence')
+    const codeOf = (call: Promise<unknown>) =>
+      call.then(String, (error: unknown) => (error as Client.CatbirdError).code)
+    const first = await store.open()
+    await first.set('key', Uint8Array.of(1))
+    const reader = await store.openReadOnly!()
+    await first.set('key', Uint8Array.of(2))
+    const later = await Promise.all([store.open(), store.open(), store.open()])
+    const stale = [first.set('key', new Uint8Array(1 << 20)), first.delete('key'), first.get('key')].map(codeOf)
+    const rivals = later.map(opened => codeOf(opened.set('other', Uint8Array.of(3))))
+    return [await Promise.all(stale), (await Promise.all(rivals)).sort(), String(await reader.get('key'))]
+  })
+  assert.deepEqual(outcomes, [
+    ['StoreLocked', 'StoreLocked', 'StoreLocked'],
+    ['StoreLocked', 'StoreLocked', 'undefined'],
+    '2',
+  ])
+})
+
+test('a new tab opens while all others are frozen, and its sign-out holds when they thaw', long, async t => {
+  const { did, tab } = await browserOf(t)
+  const frozen = [await tab(), await tab()]
+  const thaws = [await freeze(frozen[1]!), await freeze(frozen[0]!)]
+  const page = await tab()
+  await page.evaluate(async () => (await me.create()).post('note'))
+  await page.evaluate(() => me.signOut())
+  assert.equal(
+    await page.evaluate(async did => (await client.indexedDBStore(did).openReadOnly!()).get('device'), did),
+    undefined,
+  )
+  for (const thaw of thaws) await thaw()
+  for (const old of frozen) assert.equal(await old.evaluate('stopped'), 'SignedOut')
+  assert.deepEqual(await cluster.call(did, 'getDevices', {}), { devices: [] })
+})

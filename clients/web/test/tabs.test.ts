@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Page } from 'playwright-core'
+import { freeze } from '../../typescript/test/support/tabs.js'
+import { Field } from '../src/chat/field.js'
+import { box, button, choose, createGroup, log, message, say, show } from './chat-support.js'
+import { Demo } from './support.js'
+
+const shows = (page: Page, text: string) =>
+  page.waitForFunction(text => document.querySelector<HTMLTextAreaElement>('.composer textarea')?.value === text, text)
+
+test('the field keeps a text until it is stored', () => {
+  const field = new Field()
+  field.text = 'one'
+  const first = field.claim()
+  field.text = 'onetwo'
+  const second = field.claim()
+  field.text = 'onetwothr'
+  first(true)
+  assert.deepEqual([field.text, field.unsent], ['twothr', 'thr'])
+  field.text = 'other'
+  assert.equal(field.unstored, 'two\nother')
+  second(false)
+  assert.deepEqual([field.text, field.unsent], ['two\nother', 'two\nother'])
+})
+
+test('nothing that was typed is dropped', async t => {
+  const demo = await Demo.start()
+  t.after(() => demo.close())
+  const [leader, bob] = await Promise.all([demo.open('alice'), demo.open('bob')])
+  const id = await createGroup(leader, 'Climbing', ['bob'])
+  await show(bob, id)
+  await button(bob, 'Accept').click()
+  await say(leader, 'First')
+  const tab = await leader.context().newPage()
+  await tab.goto(leader.url())
+  await message(tab, 'First').waitFor()
+
+  await t.test('tabs share the draft', async () => {
+    await box(leader).fill('Sec')
+    await shows(tab, 'Sec')
+  })
+
+  await t.test('the visible tab takes over from a frozen one', async () => {
+    const thaw = await freeze(leader)
+    await box(tab).fill('Second')
+    const kept = await tab.evaluate(async () => {
+      for (let i = 0; i < 2; i++) document.querySelector<HTMLFormElement>('.composer')?.requestSubmit()
+      await new Promise(requestAnimationFrame)
+      return document.querySelector<HTMLTextAreaElement>('.composer textarea')?.value
+    })
+    assert.equal(kept, 'Second')
+    await message(bob, 'Second').waitFor()
+    await shows(tab, '')
+    await say(bob, 'Third')
+    await message(tab, 'Third').waitFor()
+    await thaw()
+    await message(leader, 'Third').waitFor()
+    await shows(leader, '')
+    await say(leader, 'Fourth')
+    await message(bob, 'Fourth').waitFor()
+    assert.deepEqual(await log(bob).locator('.message-text').allInnerTexts(), ['First', 'Second', 'Third', 'Fourth'])
+    await leader.close()
+  })
+
+  await t.test('a reload keeps an edit', async () => {
+    await choose(tab, 'Fourth', 'Edit')
+    await box(tab).fill('Fourth, edited')
+    await tab.reload()
+    await shows(tab, 'Fourth, edited')
+    await box(tab).press('Enter')
+    await message(bob, 'Fourth, edited').waitFor()
+    await shows(tab, '')
+  })
+
+  await t.test('a text stays if the store cannot take it', async () => {
+    await tab.evaluate(() => {
+      IDBObjectStore.prototype.put = () => {
+        throw new DOMException('the disk is full', 'QuotaExceededError')
+      }
+    })
+    await box(tab).fill('Fifth')
+    await box(tab).press('Enter')
+    await box(tab).waitFor({ state: 'detached' })
+    await tab.reload()
+    await shows(tab, 'Fifth')
+  })
+})
