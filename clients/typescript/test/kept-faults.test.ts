@@ -63,7 +63,8 @@ test('uploads wait for as long as the server is out of reach, but not for a stor
   const [uploaded] = await Promise.all([chat.upload(file), chat.post({ text: 'First', files: [file] })])
   await assertContent(chat, uploaded, file)
 
-  network.before = method => (network.offline = false) || (method === 'PUT' && Promise.reject(new TypeError('CORS')))
+  network.offline = false
+  network.before = method => method === 'PUT' && Promise.reject(new TypeError('CORS'))
   const failing = assert.rejects(chat.post({ text: 'Second', files: [file] }), { code: 'UploadFailed' })
   await Promise.all([failing, chat.post('Text')])
   network.before = () => undefined
