@@ -102,14 +102,14 @@ export class Forgetting {
   }
 
   async #forgetOne(actor: Actor): Promise<void> {
-    const { emit, records } = this.context
+    const { records } = this.context
     const { id, state } = actor
     const keys = await actor.end(() => {
       if (state.current.info.replacedBy === undefined) checkEnded(actor)
     })
     this.actors.drop(id)
     this.#at = performance.now()
-    emit({ kind: 'forgotten', convoId: id })
+    this.context.emit({ kind: 'forgotten', convoId: id })
     const indexKeys = await this.follower.release(id)
     const { messageCount } = state.current.info
     const plan = { id, messageCount, keys: [...keys, ...indexKeys, ...(await copyKeysOf(records, state))] }
