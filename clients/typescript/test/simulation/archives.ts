@@ -5,6 +5,7 @@ import type { Device } from './device.js'
 import { keptBy } from './files.js'
 import type { Sent } from './ledger.js'
 import type { Random } from './random.js'
+import { mayHaveTimer } from './withdrawals.js'
 import type { World } from './world.js'
 
 export interface Archive {
@@ -40,7 +41,7 @@ export function moveHistory(world: World, random: Random): Promise<unknown> | un
 function exportArchive(world: World, from: Device, to: Device): Promise<unknown> {
   const { client } = from
   const messages = [...world.ledger.sent.values()]
-  const kept = messages.filter(sent => hasReceived(from, sent))
+  const kept = messages.filter(sent => hasReceived(from, sent) && !mayHaveTimer(world, sent.convo))
   const deleted = messages.filter(sent => hasDeletion(world, from, sent))
   const code = newRecoveryCode()
   const withFiles = world.step % 3 > 0

@@ -121,6 +121,7 @@ export class Device {
     message.draft = draft ?? (this.world.random(text).chance(0.5) ? {} : undefined)
     message.withdrawn = draft?.expiresIn !== undefined
     ledger.sent.set(text, message)
+    this.world.withdrawals.timers.set(message, this.chat(convo)?.info.timer)
     this.world.consent.give(this.account, convo)
     this.#unsent.add(message)
     this.world.note(
@@ -229,6 +230,8 @@ export class Device {
   async #read(chat: Conversation, shown: Message[]): Promise<void> {
     if (shown.length < chat.info.messageCount) {
       for await (const message of chat.messages({ from: shown.length })) {
+        // With a clock that is ahead, a message looks expired until the server has answered.
+        if (message.erased === 'expired' && this.clock.offsetMs > 0 && this.world.step < Infinity) break
         const sent = this.world.ledger.sent.get(message.text)
         sent?.seqs.add(message.seq)
         if (sent) Object.assign(sent, { id: message.id, times: new Set(sent.times).add(message.createdAt) })

@@ -40,7 +40,7 @@ function pickTarget(world: World, random: Random, fits: (target: Target) => bool
 
 const isAuthor = ({ device, message }: Target) => message.sender === device.account.did
 
-function amend(world: World, target: Target, kind: Amendment['kind'], call: (id: string) => Promise<void>) {
+export function amend(world: World, target: Target, kind: Amendment['kind'], call: (id: string) => Promise<void>) {
   const { device, chat, message, sent } = target
   const amendment = { kind, target: sent, by: device, resolved: false }
   world.amendments.push(amendment)

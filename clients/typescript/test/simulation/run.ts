@@ -14,6 +14,7 @@ import { postActions } from './posts.js'
 import type { Random } from './random.js'
 import { stories, type Steps } from './stories.js'
 import { timelineProblems } from './timelines.js'
+import { withdrawalProblems } from './withdrawals.js'
 import { World } from './world.js'
 
 // Most steps wait for their call, unless it makes no progress. Other calls overlap with the next steps.
@@ -193,6 +194,7 @@ async function settle(world: World): Promise<View[]> {
   await until(world, () => fileProblems(world)) // The next check downloads the files.
   await until(world, () => timelineProblems(world))
   await until(world, () => archiveProblems(world))
+  await until(world, () => withdrawalProblems(world))
   await until(world, () => lackProblems(world))
   return collectViews(world)
 }
@@ -264,7 +266,11 @@ async function collectViews(world: World): Promise<View[]> {
       known: Boolean(device.chat(convo)),
       member: listed.get(device.account.name)!.some(c => c.id === convo),
       messages: (device.shown.get(convo) ?? []).filter(
-        m => m.sender !== world.hostile?.mallory.did && !m.erased && (m.typed?.kind ?? 'message') === 'message',
+        m =>
+          m.sender !== world.hostile?.mallory.did &&
+          !world.withdrawals.isGuest(m.sender) &&
+          !m.erased &&
+          (m.typed?.kind ?? 'message') === 'message',
       ),
       gaps: device.gaps(convo),
       imported: imported.get(device),

@@ -6,6 +6,7 @@ import type { Device } from './device.js'
 import { onlyDeviceLost, renameFromNewDevice } from './lacks.js'
 import { absence } from './endings.js'
 import type { Random } from './random.js'
+import { withdrawalStories } from './withdrawals.js'
 import type { Group, World } from './world.js'
 
 export type Steps = Generator<Promise<unknown> | undefined, void>
@@ -137,6 +138,7 @@ export const stories: Record<string, Story> = {
   deactivation,
   secondInvitation,
   absence,
+  ...withdrawalStories,
   onlyDeviceLost,
   renameFromNewDevice,
 }

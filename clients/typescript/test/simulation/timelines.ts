@@ -50,7 +50,7 @@ const hasMissedNothing = (world: World, device: Device, sent: Sent) =>
   device.gaps(sent.convo).every(gap => gap.reason === 'newDevice')
 
 /** After a restore, a change lasts only if its device could repeat it. */
-function isLasting(world: World, { by, target }: Amendment): boolean {
+export function isLasting(world: World, { by, target }: Amendment): boolean {
   if (!world.wasRestored) return true
   const forgot = world.ledger.causes.some(cause => cause.kind === 'rollback' && cause.device === by.name)
   return !by.retired && !forgot && isMemberSince(world, by, target) && !world.groups.get(target.convo)?.replaced

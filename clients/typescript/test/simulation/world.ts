@@ -12,6 +12,7 @@ import { Membership } from './membership.js'
 import type { Amendment } from './posts.js'
 import { Random } from './random.js'
 import type { Tally } from './tally.js'
+import { Withdrawals } from './withdrawals.js'
 
 /** `upgraded` starts like `plain`, and the apps turn protection on during the run. */
 const KINDS = ['protected', 'plain', 'upgraded', 'protected'] as const
@@ -45,6 +46,7 @@ export class World {
   /** The direct conversations, by the names of their accounts. */
   readonly directs = new Map<string, string>()
   readonly amendments: Amendment[] = []
+  readonly withdrawals = new Withdrawals()
   readonly archives: Archive[] = []
   readonly renamings: Renaming[] = []
   readonly missed: Missed[] = []

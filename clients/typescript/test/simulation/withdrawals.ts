@@ -1,0 +1,244 @@
+// Deletions that devices cannot read in the log, messages that are taken back unsent, and the timer.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Catbird, memoryStore, type Conversation, type MessageEntry } from '@catbird/client'
+import { Account } from './account.js'
+import { pickChat, refusals, setMember } from './actions.js'
+import { inRealTime } from './clock.js'
+import type { Device } from './device.js'
+import type { Sent } from './ledger.js'
+import { amend } from './posts.js'
+import type { Random } from './random.js'
+import type { Steps } from './stories.js'
+import { isLasting } from './timelines.js'
+import type { World } from './world.js'
+
+/** No message of a run lives that long. */
+const TIMERS = [0, 3600, 7200, 86_400]
+const PATIENCE = 8
+const WAIT_MS = 250
+
+interface Setting {
+  convo: string
+  seconds: number
+  /** Whether it has resolved, and its device had shown the setting before it. */
+  isCertain: boolean
+}
+
+/** What the run has done that only this file checks. */
+export class Withdrawals {
+  readonly settings: Setting[] = []
+  /** The timer that a device showed when it sent a message. */
+  readonly timers = new Map<Sent, number | undefined>()
+  readonly canceled: Sent[] = []
+  /** The accounts that have erased themselves, with the texts that they had deleted before. */
+  readonly guests = new Map<Account, { convo: string; text: string } | undefined>()
+
+  isGuest(did: string): boolean {
+    return [...this.guests.keys()].some(guest => guest.did === did)
+  }
+}
+
+function* waitFor(condition: () => unknown): Steps {
+  for (let i = 0; i < PATIENCE && !condition(); i++) yield sleep(WAIT_MS)
+}
+
+const hasText = ({ values }: Device, text: string) => [...values.values()].some(v => Buffer.from(v).includes(text))
+
+function* whileAway(world: World, device: Device, steps: Steps): Steps {
+  world.note(`${device.name} is away`)
+  device.running = false
+  yield device.close()
+  yield* steps
+  device.running = !device.retired
+}
+
+/** While a reader is away, the author deletes a message and perhaps leaves, and then the whole log expires. */
+function* lateDeletion(world: World, random: Random): Steps {
+  const choice = pickChat(world, random)
+  if (!choice) return
+  const { device, chat, group } = choice
+  const sending = device.send(chat.id, false, {})
+  const sent = [...world.ledger.sent.values()].at(-1)
+  yield sending
+  const find = ({ shown }: Device) => shown.get(chat.id)?.find(({ text }) => text === sent?.text)
+  const readers = () => world.remaining.filter(other => other !== device && find(other))
+  yield* waitFor(() => readers().length > 0)
+  const [reader, message] = [random.pick(readers()), find(device)]
+  if (!sent || !reader || !message || device.chat(chat.id) !== chat) return
+  function* deletion(target: Parameters<typeof amend>[1]): Steps {
+    target.sent.withdrawn = true
+    yield amend(world, target, 'delete', id => chat.delete(id))
+    const membership = group.memberships.get(device.account)
+    const mayLeave = membership?.period?.member && !group.replaced && device.chat(chat.id) === chat
+    if (mayLeave && random.chance(0.3)) yield setMember(world, { device, chat }, membership, false)
+    const upToSeq = Math.max(...world.ledger.stored.flatMap(({ convo, seq }) => (convo === chat.id ? [seq] : [0])))
+    world.ledger.causes.push({ kind: 'expiry', convo: chat.id, upToSeq })
+    world.trace(`${chat.id} expires up to ${String(upToSeq)}`)
+    yield world.cluster.expire(chat.id, upToSeq)
+  }
+  yield* whileAway(world, reader, deletion({ device, chat, message, sent }))
+}
+
+/** A stranger writes to an account. While a device is away, it deletes its message and then its account. */
+function* erasedAuthor(world: World, random: Random): Steps {
+  const reader = random.pick(world.remaining.filter(device => device.client))
+  const { guests } = world.withdrawals
+  if (!reader || guests.size > 0) return
+  const guest = new Account('guest')
+  guests.set(guest, undefined)
+  world.everybody.push(guest)
+  const text = '<regret of the guest>'
+  const story: { chat?: Conversation; client?: Catbird; id?: string } = {}
+  const write = async () => {
+    const { cluster, protection } = world
+    const [service, token, identity] = [cluster.url, () => cluster.token(guest.did), guest.identity(world.everybody)]
+    const options = { service, did: guest.did, deviceId: 'guest', token, identity, protection, store: memoryStore() }
+    story.client = await Catbird.open(options)
+    story.chat = await story.client.create({ members: [reader.account.did] })
+    story.id = await story.chat.post(text)
+  }
+  const regret = async ({ chat, client, id } = story) => {
+    if (!chat || !id) return
+    await chat.delete(id)
+    guests.set(guest, { convo: chat.id, text })
+    await client?.deleteAccount()
+    while (!(await world.cluster.call(guest.did, 'createSession', {}).catch(() => false))) await sleep(WAIT_MS)
+  }
+  /** Faults can keep the guest from getting anywhere. It then gives up. */
+  function* attempt(name: string, work: () => Promise<void>): Steps {
+    const progress = { isDone: false }
+    world.note(`the guest ${name}`)
+    const done = inRealTime(work).catch((error: unknown) => {
+      world.trace(`the guest fails: ${String(error)}`)
+    })
+    void done.then(() => (progress.isDone = true))
+    for (let i = 0; i < PATIENCE && !progress.isDone; i++) yield done
+  }
+  yield* attempt(`writes to ${reader.account.name}`, write)
+  yield* waitFor(() => hasText(reader, text))
+  yield* whileAway(world, reader, attempt('deletes its message and its account', regret))
+  yield story.client?.close()
+}
+
+/** A device without a connection writes a message, and deletes it. */
+function* secondThoughts(world: World, random: Random): Steps {
+  const choice = pickChat(world, random)
+  if (!choice || choice.device.link.offline) return
+  const { device, chat } = choice
+  device.link.offline = true
+  void device.send(chat.id, false, {})
+  const sent = [...world.ledger.sent.values()].at(-1)
+  if (!sent) return
+  sent.withdrawn = true
+  const cancel = async () => {
+    await sleep(WAIT_MS)
+    const entry = (await messagesOf(chat)).find(({ text, status }) => text === sent.text && status === 'pending')
+    const deleting = entry && chat.delete(entry.id)
+    deleting?.catch(() => undefined) // It is awaited below.
+    await sleep(WAIT_MS)
+    const wasOffline = device.link.offline && !(await messagesOf(chat)).some(({ text }) => text === sent.text)
+    device.link.offline = false
+    await deleting
+    if (entry && wasOffline) world.withdrawals.canceled.push(sent)
+  }
+  const usual = refusals(world, device, chat)
+  const mayFail = (code: string) => usual(code) || world.ledger.allows({ ...sent, outcome: code })
+  yield world.call(device, `takes back ${sent.text}`, mayFail, cancel).finally(() => (device.link.offline = false))
+}
+
+function* timer(world: World, random: Random): Steps {
+  const choice = pickChat(world, random)
+  if (!choice) return
+  const { device, chat } = choice
+  const { settings } = world.withdrawals
+  const before = settingsIn(world, chat.id).at(-1)
+  const seconds = random.pick(TIMERS.filter(other => other !== before?.seconds)) ?? 0
+  const isInformed = !before || (before.isCertain && (chat.info.timer ?? 0) === before.seconds)
+  const setting = { convo: chat.id, seconds, isCertain: false }
+  settings.push(setting)
+  const usual = refusals(world, device, chat)
+  const call = { convo: chat.id, device: device.name, account: device.account.name, from: world.ledger.now() }
+  const mayFail = (outcome: string) =>
+    usual(outcome) || world.ledger.allows({ ...call, to: world.ledger.now(), text: 'timer', outcome, seqs: new Set() })
+  yield world.call(device, `sets the timer of ${chat.id} to ${String(seconds)}`, mayFail, async () => {
+    await chat.setTimer(seconds)
+    setting.isCertain = isInformed
+  })
+}
+
+export const withdrawalStories = { lateDeletion, erasedAuthor, secondThoughts, timer }
+
+const settingsIn = (world: World, convo: string) =>
+  world.withdrawals.settings.filter(setting => world.consent.lineage(convo).includes(setting.convo))
+
+/** An archive has no disappearing messages. */
+export const mayHaveTimer = (world: World, convo: string) => settingsIn(world, convo).length > 0
+
+async function messagesOf(chat: Conversation): Promise<MessageEntry[]> {
+  const timeline = await chat.timeline()
+  timeline.close()
+  return timeline.entries.filter(entry => entry.kind === 'message')
+}
+
+/** Returns the problems that remain once everything has settled. */
+export async function withdrawalProblems(world: World): Promise<string[]> {
+  const chats = new Map<string, { device: Device; chat: Conversation }[]>()
+  for (const device of world.remaining) {
+    for (const id of await world.writableBy(device.account)) {
+      const chat = device.chat(id)
+      if (chat) chats.set(id, [...(chats.get(id) ?? []), { device, chat }])
+    }
+  }
+  const problems = await undeleted(world)
+  for (const { text, seqs, device } of world.withdrawals.canceled)
+    if (seqs.size > 0 && !wasRolledBack(world, device)) problems.push(`${text} was sent after its deletion`)
+  for (const [id, views] of chats) problems.push(...timerProblems(world, id, views))
+  for (const [sent, seconds] of world.withdrawals.timers)
+    problems.push(...(await lifetimeProblems(world, sent, seconds)))
+  return problems
+}
+
+const wasRolledBack = ({ ledger }: World, device?: string) =>
+  ledger.causes.some(cause => cause.kind === 'rollback' && (device ?? cause.device) === cause.device)
+
+/** No device of a member has a deleted text, whatever it has missed or imported. */
+async function undeleted(world: World): Promise<string[]> {
+  const deleted = world.amendments.flatMap(amendment => {
+    const { kind, resolved, by, target } = amendment
+    // A device that has never verified the key cannot tell its signature from a thief's.
+    const counts = kind === 'delete' && resolved && isLasting(world, amendment) && !world.ledger.hasLostKey(by.name)
+    return counts ? [target] : []
+  })
+  const ofGuests = world.wasRestored ? [] : [...world.withdrawals.guests.values()].flatMap(regret => regret ?? [])
+  const problems: string[] = []
+  for (const { convo, text } of [...deleted, ...ofGuests]) {
+    for (const device of world.remaining.filter(other => hasText(other, text)))
+      if (await world.isMember(device.account, convo)) problems.push(`${device.name} has the deleted ${text}`)
+  }
+  return problems
+}
+
+function* timerProblems(world: World, id: string, views: { device: Device; chat: Conversation }[]): Generator<string> {
+  const settings = settingsIn(world, id)
+  const last = settings.at(-1)
+  const isKnown = !last || (last.isCertain && !world.wasRestored && !wasRolledBack(world))
+  const expected = isKnown ? (last?.seconds ?? 0) : (views[0]?.chat.info.timer ?? 0)
+  for (const { device, chat } of views) {
+    const { timer: shown = 0 } = chat.info
+    if (shown !== expected) yield `${device.name} in ${id}: the timer is ${String(shown)}, expected ${String(expected)}`
+  }
+}
+
+/** A post lives no longer than the timer that its sender has shown. The last messages live exactly that long. */
+async function lifetimeProblems(world: World, sent: Sent, seconds = Infinity): Promise<string[]> {
+  if (sent.id === undefined || sent.withdrawn || !(sent.fresh === true || sent.draft)) return []
+  const problems: string[] = []
+  for (const device of world.remaining) {
+    const entry = await device.chat(sent.convo)?.entry(sent.id)
+    const lifetime = entry?.expiresAt ? (Date.parse(entry.expiresAt) - Date.parse(entry.at)) / 1000 : Infinity
+    const isExact = sent.fresh === true || !mayHaveTimer(world, sent.convo)
+    if (entry && (isExact ? lifetime !== seconds : lifetime > seconds))
+      problems.push(`${device.name} keeps ${sent.text} for ${String(lifetime)} s, with a timer of ${String(seconds)} s`)
+  }
+  return problems
+}
