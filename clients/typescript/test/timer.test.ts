@@ -1,12 +1,15 @@
 // The timer for disappearing messages is a setting of the conversation.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Conversation } from '@catbird/client'
+import { tsMls, type Conversation } from '@catbird/client'
+import { toBase64 } from '../src/base/bytes.js'
+import { signNotice } from '../src/protection/notice.js'
 import {
   cluster,
   copyableStore,
   gapsOf,
   joined,
+  methodOf,
   newDid,
   open,
   pair,
@@ -129,6 +132,36 @@ test('a device that has missed the end of the timer keeps the later messages', a
   await aliceChat.setTimer(HOUR)
   await aliceChat.post('last')
   await showsTimed((await open(t, bob.options)).conversation(id), '[1]', 'lasting', '[3600]', 'last 3600')
+})
+
+test('a timer without proof counts only on a new device, which never signs it', async t => {
+  const { alice, bobChat, id } = await pair(t)
+  await bobChat.post('before')
+  const engine = await tsMls()
+  const setting = { kind: 'timer', order: Date.now(), seconds: HOUR } as const
+  const signed = await signNotice(engine, await engine.createSigner(alice.did, 'laptop'), id, setting)
+  const timerAt = new Date().toISOString()
+  const notices = [{ sender: alice.did, notice: toBase64(signed ?? new Uint8Array()), createdAt: timerAt }]
+  const server = { lies: true, called: [] as unknown[] }
+  const lying: typeof fetch = async (url, init) => {
+    const method = methodOf(url)
+    server.called.push(method)
+    const response = await fetch(url, init)
+    if (!server.lies || (method !== 'getConvos' && method !== 'getNotices')) return response
+    const { conversations } = (await response.json()) as { conversations?: object[] }
+    return Response.json(
+      conversations ? { conversations: conversations.map(view => ({ ...view, timerAt })) } : { notices },
+    )
+  }
+  const phone = await open(t, { did: alice.did, deviceId: 'phone', fetch: lying })
+  await showsTimed(await joined(phone, id), '[3600]')
+  await phone.close()
+  server.lies = false
+  const back = await open(t, phone.options)
+  await until(back, 'online', () => back.online)
+  for (const text of ['first', 'last']) await back.conversation(id).post(text)
+  await texts(bobChat, 'last')
+  assert.deepEqual([server.called.includes('putNotice'), bobChat.info.timer], [false, undefined])
 })
 
 test('a successor keeps the timer, also for those who join it later', async t => {

@@ -142,6 +142,22 @@ test('a conversation', async t => {
     await bob.getByText('Replying to').waitFor({ state: 'detached' })
   })
 
+  await t.test('an edit asks first if somebody has joined since the message', async () => {
+    const first = message(alice, 'Climbing on Tuesday?').first()
+    await first.hover()
+    await button(first, 'Message actions').click()
+    await alice.getByRole('menuitem', { name: 'Edit' }).click()
+    await box(alice).fill('Climbing on Tuesday? At the old quarry')
+    await box(alice).press('Enter')
+    const question = dialog(alice, 'Send this edit to new members too?')
+    await question.getByText('1 member has joined').waitFor()
+    await screenshots(alice, 'chat-edit-newcomers')
+    await button(question, 'Cancel').click()
+    await button(alice, 'Save').click()
+    await button(question, 'Edit anyway').click()
+    await log(bob).locator('.message-text', { hasText: 'old quarry' }).waitFor()
+  })
+
   await t.test('a deleted message can still be reported', async () => {
     await choose(bob, 'This message was deleted.', 'Report')
     await bob.getByText('Its content is gone').waitFor()
@@ -219,6 +235,7 @@ test('a conversation', async t => {
     await bob.getByRole('menuitemradio', { name: '1 hour' }).click()
     await log(alice).getByText('bob set messages to disappear after 1 hour').waitFor()
     await button(alice, 'Disappearing messages: 1 hour').waitFor()
+    await screenshots(alice, 'chat-timer-set')
     await say(bob, 'The door code is 4711')
     await message(alice, '4711').getByRole('img', { name: 'Disappears on' }).waitFor()
     await bob.evaluate(id => me.conversation(id).post({ text: 'Gone soon', expiresIn: 4 }), id)

@@ -126,7 +126,8 @@ export class Notices {
     const added: Timer[] = []
     for (const entry of found.sort((a, b) => a.timer.at - b.timer.at).slice(-MAX_READ_TIMERS)) {
       const isNew = !has([...(state.current.timers ?? []), ...added], entry.timer)
-      if (isNew && isValidTimer(entry.timer) && (await this.#maySetTimer(entry))) added.push(entry.timer)
+      const timer = isNew && isValidTimer(entry.timer) && (await this.#checkTimer(entry, entry.timer))
+      if (timer) added.push(timer)
     }
     await state.ensure(addTimers(state.current, added), listed && timersRead(listed.timerAt))
     const current = state.current.timers?.at(-1)
@@ -135,12 +136,18 @@ export class Notices {
     if (this.#listed === listed) this.#listed = undefined
   }
 
-  /** Without proof, a timer counts for a device that has no history yet, and from a former member after a gap. */
-  async #maySetTimer({ by, isSigned }: Listed): Promise<boolean> {
+  /**
+   * Returns the timer if it counts. Without proof, it does for a device that has no history yet, from a member who
+   * cannot be checked now, and from a former member after a gap.
+   */
+  async #checkTimer({ by, isSigned }: Listed, timer: Timer): Promise<Timer | undefined> {
     const { info, missed } = this.state.current
-    if (!(await isSigned())) return false
-    if (info.messageCount === 0) return true
-    return info.members.includes(by.did) ? (await this.#isGenuine(by)) === true : missed !== undefined
+    if (!(await isSigned())) return undefined
+    const isMember = info.members.includes(by.did) && !info.unconfirmed?.members.includes(by.did)
+    const isGenuine = isMember && (await this.#isGenuine(by))
+    if (isGenuine) return timer
+    const counts = info.messageCount === 0 || isGenuine === undefined || (!isMember && missed !== undefined)
+    return counts ? { ...timer, unproven: true } : undefined
   }
 
   /** Gives the current timer an entry in the timeline, and a notice on the server. */
@@ -151,7 +158,8 @@ export class Notices {
       const { data } = composeTimer({ did: timer.by, convoId: state.id }, timer)
       await this.#store({ sender: timer.by, deviceId: '', createdAt: new Date(timer.at).toISOString(), data })
     }
-    if (!timer || !this.#mustPublish || !this.#mayRead || state.current.info.status !== 'active') return
+    if (!timer || timer.unproven || !this.#mustPublish || !this.#mayRead || state.current.info.status !== 'active')
+      return
     await putNotice(context, state.id, { kind: 'timer', ...timer }).catch(ignore(...NO_ACCESS))
     this.#mustPublish = false
   }

@@ -16,6 +16,8 @@ export interface Timer extends Setting {
   at: number
   /** Set once the timeline has it. */
   stored?: true
+  /** Set if it is only the server's word. The device follows it, but never signs it. */
+  unproven?: true
 }
 
 export const compareSettings = (a: Setting, b: Setting) => a.order - b.order || a.seconds - b.seconds
@@ -42,7 +44,8 @@ export function addTimers({ timers = [] }: Snapshot, added: readonly Timer[]): P
 /** Returns the patch for a message that is being stored, if it sets the timer. */
 export function noteTimer(before: Snapshot, item: Item): Patch {
   const timer = timerIn(item, meaningOf(item, 0))
-  return timer ? addTimers(before, [timer]) : []
+  const noticed = item.fromNotice && timer && before.timers?.find(known => compareSettings(known, timer) === 0)
+  return timer ? addTimers(before, [{ ...noticed, ...timer }]) : []
 }
 
 /** Gives a message the timer of the time when it was sent, because its sender may not know of timers, or of this one. */
