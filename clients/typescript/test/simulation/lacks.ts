@@ -127,7 +127,7 @@ export async function lackProblems(world: World): Promise<string[]> {
 
 /** Each field has a value that somebody has set, and that no later call has replaced. */
 function* profileProblems(world: World, device: Device, { id, info }: Conversation): Generator<string> {
-  if (info.direct || world.hostile || isProfileLost(world, id)) return
+  if (info.direct || world.hostile || isProfileLost(world, id) || id === world.withdrawals.guestChat) return
   if (info.profileMissing) yield `${device.name} in ${id} lacks the profile`
   const chain = [id]
   for (let at = info.replaces; at && !chain.includes(at); at = device.chat(at)?.info.replaces) chain.push(at)

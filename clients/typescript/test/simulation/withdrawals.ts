@@ -32,6 +32,8 @@ export class Withdrawals {
   readonly canceled: Sent[] = []
   /** The accounts that have erased themselves, with the texts that they had deleted before. */
   readonly guests = new Map<Account, { convo: string; text: string } | undefined>()
+  /** The guest may be gone before any other device has its profile. */
+  guestChat?: string
 
   isGuest(did: string): boolean {
     return [...this.guests.keys()].some(guest => guest.did === did)
@@ -94,7 +96,8 @@ function* erasedAuthor(world: World, random: Random): Steps {
     const [service, token, identity] = [cluster.url, () => cluster.token(guest.did), guest.identity(world.everybody)]
     const options = { service, did: guest.did, deviceId: 'guest', token, identity, protection, store: memoryStore() }
     story.client = await Catbird.open(options)
-    story.chat = await story.client.create({ members: [reader.account.did] })
+    story.chat = await story.client.create({ name: 'Climbing', members: [reader.account.did] })
+    world.withdrawals.guestChat = story.chat.id
     story.id = await story.chat.post(text)
   }
   const regret = async ({ chat, client, id } = story) => {
