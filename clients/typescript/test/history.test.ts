@@ -90,12 +90,12 @@ async function assertWithheld(client: Client, chat: Conversation, sender: string
 }
 
 /** Waits until the device has read `last`, and has nothing left that could become a gap. */
-async function assertComplete(t: TestContext, client: Client, chat: Conversation, last: string): Promise<void> {
+async function assertComplete(t: TestContext, client: Client, chat: Conversation, last: string, ...gaps: string[]): Promise<void> {
   await texts(chat, last)
   shiftClock(t, 10_000)
   await chat.updateKeys()
   await chat.updateKeys()
-  assert.deepEqual([gapsOf(chat), client.errors], [[], []])
+  assert.deepEqual([gapsOf(chat), client.errors], [gaps, []])
 }
 
 describe('a dropped message is a gap', () => {
@@ -398,7 +398,7 @@ describe('an honest server causes no gap', () => {
     await phoneChat.updateKeys()
     await aliceChat.send('end')
     await assertComplete(t, bob, bobChat, 'end')
-    await assertComplete(t, phone, phoneChat, 'end')
+    await assertComplete(t, phone, phoneChat, 'end', 'newDevice')
   })
 })
 

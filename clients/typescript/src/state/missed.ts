@@ -2,7 +2,7 @@
 import { union } from '../protection/extension.js'
 import { standingOf } from '../protection/grants.js'
 import { listedIn } from './info.js'
-import { patchNotices, type Fields, type Patch } from './patch.js'
+import { patchNoted, type Fields, type Patch } from './patch.js'
 import type { Snapshot } from './snapshot.js'
 import { basisOf } from './standing.js'
 
@@ -19,15 +19,15 @@ const missedIn = (before: Snapshot, self: string): Missed => ({
   admins: union(before.missed?.admins ?? [], standingOf(basisOf(before, self)).admins),
 })
 
-export const mayHaveMissed = (before: Snapshot, self: string): Patch => patchNotices({ missed: missedIn(before, self) })
+export const mayHaveMissed = (before: Snapshot, self: string): Patch => patchNoted({ missed: missedIn(before, self) })
 
 export const noteImport = (before: Snapshot, self: string): Patch =>
-  patchNotices({ missed: { ...missedIn(before, self), imported: true }, hasImports: true })
+  patchNoted({ missed: { ...missedIn(before, self), imported: true }, hasImports: true })
 
-export const reviewed = (): Patch => patchNotices({ missed: undefined })
+export const reviewed = (): Patch => patchNoted({ missed: undefined })
 
 /** Records the `timerAt` of getConvos up to which the device has read the timers. */
-export const timersRead = (timersAt?: string): Patch => patchNotices({ timersAt })
+export const timersRead = (timersAt?: string): Patch => patchNoted({ timersAt })
 
 export const mayHaveHistory = ({ info, hasImports }: Snapshot) =>
   info.messageCount > 0 || info.replaces !== undefined || hasImports === true

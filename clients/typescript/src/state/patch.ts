@@ -28,7 +28,7 @@ const seal = (fields: Fields) => fields as Patch
 export const patchPosition: Patcher<keyof Position> = seal
 export const patchKeys: Patcher<keyof Keys> = seal
 export const patchTrails: Patcher<keyof Trails> = seal
-export const patchNotices: Patcher<keyof Noted> = seal
+export const patchNoted: Patcher<keyof Noted> = seal
 export const patchQueue: Patcher<keyof Queue> = seal
 export const patchEvidence: Patcher<keyof Evidence, 'held'> = seal
 export const patchMembership: Patcher<keyof Membership, ListedInfo | LinkedInfo> = seal

@@ -3,7 +3,7 @@ import { limitedBy } from '../content/compose.js'
 import { meaningOf, sentAt } from '../content/meaning.js'
 import { MAX_EXPIRES_IN } from '../model/limits.js'
 import type { Sending, Setting } from '../model/types.js'
-import { patchNotices, type Patch } from './patch.js'
+import { patchNoted, type Patch } from './patch.js'
 import type { Item, Snapshot } from './snapshot.js'
 
 const MAX_TIMERS = 50
@@ -38,7 +38,7 @@ export function addTimers({ timers = [] }: Snapshot, added: readonly Timer[]): P
   const news = added.filter(isNews)
   if (news.length === 0) return []
   const kept = timers.filter(known => !news.some(timer => compareSettings(known, timer) === 0))
-  return patchNotices({ timers: [...kept, ...news].sort(compareSettings).slice(-MAX_TIMERS) })
+  return patchNoted({ timers: [...kept, ...news].sort(compareSettings).slice(-MAX_TIMERS) })
 }
 
 /** Returns the patch for a message that is being stored, if it sets the timer. */
