@@ -153,6 +153,11 @@ func (e *fixture) checkFormerMember() {
 	for name, m := range e.methods {
 		switch {
 		case m.input.Properties["convoId"] == nil, name == "getMessages", name == "getCommits", name == "getConvos", isAboutFiles(name):
+		case name == "getNotices":
+			e.mustSucceed(alice, "putNotice", map[string]any{"convoId": e.victimConvo, "kind": "deletion", "notice": b64("after carol has left")})
+			if l := e.mustSucceed(carol, name, map[string]any{"convoId": e.victimConvo, "kind": "deletion"})["notices"].([]any); len(l) != 0 {
+				e.t.Errorf("a former member gets the later notices %v", l)
+			}
 		case name == "reportMessage":
 			e.mustFail(carol, name, map[string]any{"convoId": e.victimConvo, "seq": 4, "content": b64("after carol has left")}, "InvalidReport")
 		default:
