@@ -20,7 +20,16 @@ async function withUnread(t: TestContext) {
   const { alice, aliceChat: chat, bobChat, id } = await pair(t, { fetch, store })
   const message = await bobChat.post({ text: 'door code', expiresIn: 3600 })
   await until(alice, 'change', () => chat.info.unread === 1)
-  return { alice, chat, bobChat, id, message, network, server, isStored: () => recordsWith(store, 'door code').length > 0 }
+  return {
+    alice,
+    chat,
+    bobChat,
+    id,
+    message,
+    network,
+    server,
+    isStored: () => recordsWith(store, 'door code').length > 0,
+  }
 }
 
 test('a start with the clock ahead erases nothing', async t => {

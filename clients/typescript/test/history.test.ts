@@ -90,7 +90,13 @@ async function assertWithheld(client: Client, chat: Conversation, sender: string
 }
 
 /** Waits until the device has read `last`, and has nothing left that could become a gap. */
-async function assertComplete(t: TestContext, client: Client, chat: Conversation, last: string, ...gaps: string[]): Promise<void> {
+async function assertComplete(
+  t: TestContext,
+  client: Client,
+  chat: Conversation,
+  last: string,
+  ...gaps: string[]
+): Promise<void> {
   await texts(chat, last)
   shiftClock(t, 10_000)
   await chat.updateKeys()
