@@ -3,9 +3,14 @@ const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(
 
 export const toUtf8 = (text: string) => encoder.encode(text)
 export const fromUtf8 = (bytes: Uint8Array) => decoder.decode(bytes)
-export const toHex = (bytes: Uint8Array) => Array.from(bytes, byte => HEX[byte]).join('')
 export const fromHex = (hex: string) => Uint8Array.from(hex.match(/../g) ?? [], pair => parseInt(pair, 16))
 export const randomId = () => toHex(crypto.getRandomValues(new Uint8Array(16)))
+
+export function toHex(bytes: Uint8Array): string {
+  const pairs = new Array<string | undefined>(bytes.length)
+  for (let i = 0; i < bytes.length; i++) pairs[i] = HEX[bytes[i]!]
+  return pairs.join('')
+}
 
 // Messages have up to 10 MiB, so base64 is converted in pieces, without a temporary value for each byte.
 const BASE64_GROUPS = 4096
@@ -28,7 +33,11 @@ export function fromBase64(text: string): Uint8Array {
 }
 
 /** Compares public values. It does not run in constant time. */
-export const equal = (a: Uint8Array, b: Uint8Array) => a.length === b.length && a.every((byte, i) => byte === b[i])
+export function equal(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
+  return true
+}
 
 export const sha256 = async (bytes: Uint8Array) =>
   toHex(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes.slice())))

@@ -45,5 +45,5 @@ export function decodeCbor(bytes: Uint8Array): unknown {
   // The slice() of a Buffer does not copy.
   const data = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
   const tokenizer = new BoundedTokenizer(data, OPTIONS)
-  return decode(data, { ...OPTIONS, tokenizer, tags: tokenizer.tags })
+  return decode(data, { tokenizer, tags: tokenizer.tags, ...OPTIONS })
 }

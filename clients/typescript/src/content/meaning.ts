@@ -5,7 +5,7 @@ import type { Typed } from '../model/types.js'
 import { fromPart } from './attachment.js'
 import {
   contentId,
-  decodeContent,
+  contentOf,
   Disposition,
   externalParts,
   orderOf,
@@ -60,7 +60,7 @@ export function meaningOf(raw: Omit<Raw, 'sender'>, maxBytes = Infinity): Meanin
   const { data, typed } = raw
   if (!typed) return { kind: 'message', text: fromUtf8(data.subarray(0, maxBytes)), files: [], ...expiryOf(raw) }
   try {
-    const content = decodeContent(data)
+    const content = contentOf(data)
     return { ...classify(content), ...expiryOf(raw, content) }
   } catch {
     return { kind: 'unknown', text: '', files: [], ...expiryOf(raw) }

@@ -1,7 +1,7 @@
 // The MIMI content format (draft-ietf-mimi-content-08).
 import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { fromHex, fromUtf8, toHex, toUtf8 } from '../base/bytes.js'
+import { equal, fromHex, fromUtf8, toHex, toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { decodeCbor, encodeCbor } from './cbor.js'
 
@@ -57,6 +57,7 @@ const ID_BYTES = 32
 const MAX_LEVELS = 4
 const MAX_PARTS = 1024
 const MAX_TOPIC_BYTES = 4096
+const MAX_REMEMBERED_BYTES = 4096
 const UINT8 = 0xff
 const UINT16 = 0xffff
 const UINT32 = 0xffffffff
@@ -138,7 +139,7 @@ function readPart(value: unknown, level = 1, seen = { parts: 0 }): Part {
       return { ...common, kind: 'empty' }
     case 1: {
       const [type, bytes] = asArray(fields, 'an inline part', 2)
-      return { ...common, kind: 'inline', contentType: asText(type, 'contentType'), content: asBytes(bytes, 'content') }
+      return { kind: 'inline', contentType: asText(type, 'contentType'), content: asBytes(bytes, 'content'), ...common }
     }
     case 2:
       return { ...common, ...readExternal(fields) }
@@ -230,6 +231,16 @@ export function decodeContent(bytes: Uint8Array): Content {
   }
 }
 
+let lastDecoded: { bytes: Uint8Array; content: Content } | undefined
+
+/** Like decodeContent, for the several steps that read an arriving message in turn. They share the result. */
+export function contentOf(bytes: Uint8Array): Readonly<Content> {
+  if (lastDecoded && equal(lastDecoded.bytes, bytes)) return lastDecoded.content
+  const content = decodeContent(bytes)
+  lastDecoded = bytes.length <= MAX_REMEMBERED_BYTES ? { bytes: new Uint8Array(bytes), content } : undefined
+  return content
+}
+
 /** The salt follows the one-byte heads of the array and of the byte string. */
 const saltOf = (bytes: Uint8Array) => bytes.subarray(2, 2 + SALT_BYTES)
 
@@ -301,7 +312,8 @@ function usableParts(part: Part): Part[] {
 /** Returns the plain text and Markdown of a part. A line break separates the texts of a multipart. */
 export function textOf(part: Part): string {
   return usableParts(part)
-    .flatMap(usable => (usable.kind === 'inline' ? [fromUtf8(usable.content)] : []))
+    .filter(usable => usable.kind === 'inline')
+    .map(({ content }) => fromUtf8(content))
     .join('\n')
 }
 

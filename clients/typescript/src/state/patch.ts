@@ -36,17 +36,16 @@ export const patchMessages: Patcher<keyof Messages | 'missing', 'messageCount' |
 
 const isList = (patch: Patch) => Array.isArray(patch)
 
-/** Returns the combined content of a patch. */
-export function fieldsOf(patch: Patch | false | undefined): Fields {
-  if (!patch) return {}
-  if (!isList(patch)) return patch as Fields
-  return (patch as Patch[]).map(fieldsOf).reduce(
-    (all, next) => ({
-      ...all,
-      ...next,
-      ...(all.info && next.info && { info: { ...all.info, ...next.info } }),
-      ...(all.missing && next.missing && { missing: [...all.missing, ...next.missing] }),
-    }),
-    {},
-  )
+function addTo(all: Fields, patch: Patch | false | undefined): Fields {
+  if (!patch) return all
+  if (isList(patch)) return (patch as Patch[]).reduce(addTo, all)
+  const { info, missing } = all
+  const next = patch as Fields
+  Object.assign(all, next)
+  if (info && next.info) all.info = { ...info, ...next.info }
+  if (missing && next.missing) all.missing = [...missing, ...next.missing]
+  return all
 }
+
+/** Returns the combined content of a patch. */
+export const fieldsOf = (patch: Patch | false | undefined): Fields => addTo({}, patch)

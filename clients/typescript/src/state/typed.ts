@@ -1,14 +1,14 @@
 // What delivery needs to know about the content of a typed message.
 import { equal } from '../base/bytes.js'
 import { limitedBy } from '../content/compose.js'
-import { decodeContent, isFrom, reportTag } from '../content/mimi.js'
+import { contentOf, isFrom, reportTag } from '../content/mimi.js'
 import type { Item } from './snapshot.js'
 
 /** Reports whether a report of the message could be proved. `account` is its sender according to the server. */
 export function isAuthentic({ data, sender }: Item, tag: Uint8Array, account: string, convoId: string): boolean {
   if (sender !== account || !equal(tag, reportTag(data))) return false
   try {
-    return isFrom(decodeContent(data), sender, convoId)
+    return isFrom(contentOf(data), sender, convoId)
   } catch {
     return true // Content that cannot be decoded names nobody.
   }

@@ -52,9 +52,8 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
   const short = { uploads, text: text.length > PREVIEW_LENGTH ? preview(text) : text, read: read?.slice(-MAX_RECEIPT) }
   const id = idOf(item, convoId)
   const alias = mayBePlain && !item.typed && item.id !== undefined ? legacyId(sender, createdAt, convoId) : undefined
+  // V8 is slow to add fields to an object that starts with a spread.
   return {
-    ...meaning,
-    ...short,
     id,
     alias,
     firstSent,
@@ -66,6 +65,8 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
     byAdmin,
     erased,
     files: files.length,
+    ...meaning,
+    ...short,
   }
 }
 
@@ -82,7 +83,7 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
   // The index has what it has erased itself. Other messages were erased before they were stored.
   if (fact.erased) return
   const { id, sender, kind, target } = fact
-  const source = { ...place, seq: fact.seq, at: fact.createdAt }
+  const source = { seq: fact.seq, at: fact.createdAt, ...place }
   const expiresAt = fact.expiresAt === undefined ? undefined : Date.parse(fact.expiresAt)
   const known = await findKnown(history, fact)
   const isNew = !known || known.row.kind === 'awaited'
@@ -160,8 +161,8 @@ async function appendMessage(history: History, fact: Fact, row: MessageRow): Pro
   const time = Date.parse(fact.createdAt)
   progress.activeAt = Math.max(progress.activeAt, time)
   if (row.source.offset === undefined) {
-    const unread = arrive(progress.reading, { ...fact, own: fact.sender === history.did })
-    history.rows.append(MAIN, unread ? { ...row, unread } : row)
+    const unread = arrive(progress.reading, { own: fact.sender === history.did, ...fact })
+    history.rows.append(MAIN, unread ? { unread, ...row } : row)
     return
   }
   history.rows.append(await listFor(history.rows, time), row)
