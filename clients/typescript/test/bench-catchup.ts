@@ -12,7 +12,7 @@ import type { Cost, Job } from './bench-catchup-child.js'
 import type { Cluster } from './support/cluster.js'
 import { importClient, releasedUrl, RELEASES } from './support/released.js'
 
-const MESSAGES = 5000
+const MESSAGES = Number(process.env.MESSAGES ?? 5000)
 const ROUNDS = Number(process.env.ROUNDS ?? 3)
 const TIMEOUT_MS = 600_000
 const TEXT = 'Climbing on Thursday? The weather looks good, and I can bring the rope.'
@@ -79,7 +79,7 @@ export async function catchup(cluster: Cluster): Promise<void> {
       return times[ROUNDS >> 1]
     })
     const holds = current <= released / 3
-    console.log(`  ${(current / released).toFixed(2)} ×, at most a third: ${holds ? 'holds' : 'DOES NOT HOLD'}`)
+    console.log(`  ${(current / released).toFixed(3)} ×, at most a third: ${holds ? 'holds' : 'DOES NOT HOLD'}`)
     if (!holds) process.exitCode = 1
   } finally {
     rmSync(root, { recursive: true, force: true })

@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'
 import type { Conversation, Options } from '@catbird/client'
-import { Deferred } from '../src/base/async.js'
+import { Deferred, within } from '../src/base/async.js'
 import { copyableStore, joined, methodOf, newDid, open, shiftClock, storedTexts, until } from './support/clients.js'
 import { Cluster, LONG } from './support/cluster.js'
 
 const DAY = 86_400_000
+/** A wait fails if the device has sent nothing for this long. */
+const SILENCE_MS = 120_000
 const SIZES = process.env.CONVERSATIONS?.split(' ').map(Number) ?? (LONG ? [300, 1000] : [40])
 
 let limited: Cluster
@@ -39,7 +41,8 @@ function recorder(send: typeof fetch = fetch) {
   }
   const of = (...methods: string[]) => all.filter(({ method }) => methods.includes(method))
   const reach = async (count: number, method: string) => {
-    while (of(method).length < count) await changed.promise
+    const fail = () => assert.fail(`waited for ${String(count)} × ${method}, and got ${countsOf(all)}`)
+    while (of(method).length < count) await within(SILENCE_MS, changed.promise, fail)
   }
   return { all, running, of, reach, fetch: recording }
 }
