@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"path/filepath"
 
+	"golang.org/x/sys/unix"
+
 	"catbird/persistence/blob"
 	"catbird/persistence/blob/awschain"
 	"catbird/server/config"
@@ -62,7 +64,20 @@ func GuardFiles(ctx context.Context, cfg *config.Config, db files.Database, log 
 }
 
 func guardConfig(cfg *config.Config, store blob.Store, db files.Database, log *slog.Logger) files.Config {
-	return files.Config{Store: store, Database: db, Embedded: cfg.Embedded(), Service: cfg.Auth.ServiceDID, Logger: log.With("component", "app")}
+	c := files.Config{Store: store, Database: db, Service: cfg.Auth.ServiceDID, Logger: log.With("component", "app")}
+	if dir := cfg.Database.DataDir; cfg.Embedded() {
+		c.Embedded = &files.Inodes{Directory: inodeOf(filepath.Join(dir, blobsDir)), Database: inodeOf(filepath.Join(dir, EmbeddedFile))}
+	}
+	return c
+}
+
+// inodeOf returns 0 for a file that does not exist.
+func inodeOf(path string) uint64 {
+	var info unix.Stat_t
+	if unix.Stat(path, &info) != nil {
+		return 0
+	}
+	return info.Ino
 }
 
 // TakeFiles migrates the database configured in cfg, and makes it the owner of the configured files.

@@ -11,9 +11,11 @@ import (
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
+	"catbird/persistence/postgres"
 	"catbird/persistence/sqlite"
 	"catbird/router/admin"
 	"catbird/server"
+	"catbird/server/decisions"
 	"catbird/test/fakes3"
 	"catbird/test/harness"
 	"catbird/test/servers"
@@ -62,6 +64,40 @@ func take(t *testing.T, n *harness.Node) {
 	t.Helper()
 	_, err := n.Admin(t).TakeFiles(t.Context(), false)
 	succeeds(t, err)
+}
+
+// The dump of a staging copy is restored under production's name, and the operator then puts the original back.
+func TestWrongDatabaseErasesNobodyInTheRightOne(t *testing.T) {
+	t.Parallel()
+	url, dir := servers.Postgres(t), t.TempDir()
+	start := func(url, dir string) *harness.Node {
+		return harness.Start(t, harness.Postgres(url), harness.DataDir(dir))
+	}
+	succeeds(t, start(url, dir).Server.Stop(t.Context()))
+	wrong := servers.CopyPostgres(t, url)
+	staging := start(wrong, t.TempDir())
+	_, err := staging.Admin(t).Erase(t.Context(), alive)
+	succeeds(t, err)
+	succeeds(t, staging.Server.Stop(t.Context()))
+
+	// Records are named after the address, so the one of the wrong database moves to production's name.
+	recordOf := func(url string) string {
+		address, err := postgres.Address(url)
+		succeeds(t, err)
+		return decisions.FileOf(dir, address)
+	}
+	for range 2 {
+		mistaken := start(wrong, dir)
+		ban(t, mistaken, spammer)
+		succeeds(t, mistaken.Server.Stop(t.Context()))
+	}
+	succeeds(t, os.Rename(recordOf(wrong), recordOf(url)))
+
+	production := start(url, dir)
+	expectBans(t, production, spammer)
+	if list, err := production.Admin(t).Decisions(t.Context()); err != nil || len(list.Decisions) != 1 || list.Decisions[0].Account != alive {
+		t.Errorf("got %+v, %v; want the erasure to wait for a confirmation", list, err)
+	}
 }
 
 // A copy owns the bucket while the original is stopped.

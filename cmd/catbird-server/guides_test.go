@@ -85,7 +85,7 @@ func TestBackupGuideEmbedded(t *testing.T) {
 	c.expectModerated()
 	c.expectFile(c.file, fileContent)
 
-	m.run("cp /var/lib/catbird/moderation/embedded.jsonl /var/backups/catbird/", "systemctl stop catbird-server", "rm -r /var/lib/private/catbird*")
+	m.run("cp -r /var/lib/catbird/moderation /var/backups/catbird/", "systemctl stop catbird-server", "rm -r /var/lib/private/catbird*")
 	m.run(sections["On a new machine"]...)
 	m.awaitReady()
 	c.expectModerated()

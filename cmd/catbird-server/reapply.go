@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -83,16 +82,12 @@ func readDecisions(ctx context.Context, source config.Secret) (found decisions.S
 		})
 		return found, err
 	}
-	later := &salvage{decisions: decisions.Set{}}
+	later := newSalvage()
 	defer later.close()
 	err = later.add(ctx, path)
+	later.decisions.Merge(later.doubtful) // the operator sees the list first
 	if info, failure := os.Stat(path); failure != nil || !info.IsDir() {
 		return later.decisions, err
-	}
-	for _, dir := range []string{path, filepath.Join(path, decisions.DirName)} {
-		if err := later.decisions.ReadDir(ctx, dir); err != nil {
-			return nil, err
-		}
 	}
 	if errors.Is(err, fs.ErrNotExist) { // a node creates its record with the first decision
 		err = nil

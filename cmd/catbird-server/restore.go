@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -33,7 +32,7 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 	if err != nil {
 		return err
 	}
-	later := &salvage{decisions: decisions.Set{}}
+	later := newSalvage()
 	defer later.close()
 	var read []string
 	for _, path := range paths {
@@ -54,7 +53,7 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 		if files, err = filecopy.Copy(ctx, filecopy.Job{Listed: backup, To: linkingDir{dir, c.DataDir, paths}, From: sources, Progress: fileProgress(s)}); err != nil {
 			return err
 		}
-		return addToRecord(ctx, c.DataDir, later.decisions)
+		return later.save(ctx, c.DataDir)
 	})
 	if sqlite.IsFull(err) {
 		return fmt.Errorf("%w: free some space, or move the previous data directory to another disk and name it with --from; then run the command again", err)
@@ -69,6 +68,9 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 	reportFiles(s, files, c.DataDir, true)
 	for _, path := range read {
 		fmt.Fprintf(s.out, "The node will repeat the later bans and erasures in %s.\n", path)
+	}
+	if n := len(later.unconfirmed()); n > 0 {
+		fmt.Fprintf(s.out, "%d more may be those of another database. If the backup lacks them, their accounts are locked out until you run catbirdctl decisions.\n", n)
 	}
 	if _, err := os.Stat(decisions.FileOf(c.DataDir, "")); err != nil && len(read) == 0 {
 		warn(s, "bans and erasures after the backup are undone, unless the node has a bucket: run catbird-server reapply with the previous data directory, a later backup or a copy of the record")
@@ -95,18 +97,4 @@ func (c *restoreCmd) laterPaths(previous []string) ([]string, error) {
 		}
 	}
 	return paths, nil
-}
-
-// addToRecord adds decisions to the record of the embedded database, which the node applies before it serves.
-func addToRecord(ctx context.Context, dataDir string, later decisions.Set) error {
-	if len(later) == 0 {
-		return nil
-	}
-	place := decisions.InFile(decisions.FileOf(dataDir, ""))
-	unreadable := place.Read(ctx, later)
-	record, err := later.Encode()
-	if err := errors.Join(unreadable, err); err != nil {
-		return err
-	}
-	return place.Write(ctx, record)
 }

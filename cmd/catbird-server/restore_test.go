@@ -267,3 +267,29 @@ func TestCheckNamesTheRefusalOfTheBucket(t *testing.T) {
 		t.Fatalf("got %v, want the code of the bucket", err)
 	}
 }
+
+func TestWrongBackupErasesNobodyInTheRightOne(t *testing.T) {
+	dir, backups := sqlitetest.Dir(t), t.TempDir()
+	right, wrong := filepath.Join(backups, "right.db"), filepath.Join(backups, "wrong.db")
+	n := harness.Start(t, harness.DataDir(dir))
+	c := newChat(t, n.URL, n.Admin(t))
+	expectExit(t, nil, exitOK, "Verified 2 files", "backup", "--data-dir", dir, right)
+	stop(t, n)
+
+	staging := filepath.Join(t.TempDir(), "staging")
+	expectExit(t, nil, exitOK, "Restored", "restore", "--data-dir", staging, right)
+	n = harness.Start(t, harness.DataDir(staging))
+	c.on(n).moderate()
+	expectExit(t, nil, exitOK, "Saved", "backup", "--data-dir", staging, wrong)
+	stop(t, n)
+
+	check(t, os.Rename(dir, dir+".old"))
+	expectExit(t, nil, exitOK, "Restored", "restore", "--data-dir", dir, wrong)
+	stop(t, harness.Start(t, harness.DataDir(dir)))
+	check(t, os.Rename(dir, dir+".old2"))
+	expectExit(t, nil, exitOK, "2 more may be those of another database", "restore", "--data-dir", dir, right)
+	list, err := harness.Start(t, harness.DataDir(dir)).Admin(t).Decisions(t.Context())
+	if err != nil || len(list.Decisions) != 2 {
+		t.Errorf("got %+v, %v; want the ban and the erasure to wait for a confirmation", list, err)
+	}
+}

@@ -19,12 +19,16 @@ import (
 // salvage collects the decisions and the files of data directories, backups and records.
 type salvage struct {
 	decisions decisions.Set
-	files     []filecopy.Source
-	open      []*sqlite.Reader
+	// doubtful are the decisions that may be those of another database, and need a confirmation.
+	doubtful decisions.Set
+	files    []filecopy.Source
+	open     []*sqlite.Reader
 }
 
-// add adds what path has. After an error, it has added what it could read. Of a data directory, it takes only the
-// decisions of the embedded database.
+func newSalvage() *salvage { return &salvage{decisions: decisions.Set{}, doubtful: decisions.Set{}} }
+
+// add adds what path has. After an error, it has added what it could read. Of a data directory that has
+// records, only the decisions in that of the embedded database are beyond doubt.
 func (s *salvage) add(ctx context.Context, path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -32,7 +36,7 @@ func (s *salvage) add(ctx context.Context, path string) error {
 	}
 	if !info.IsDir() {
 		if isDatabase(path) {
-			return s.addDatabase(ctx, path)
+			return s.addDatabase(ctx, path, s.decisions)
 		}
 		return s.decisions.ReadFile(path)
 	}
@@ -41,8 +45,16 @@ func (s *salvage) add(ctx context.Context, path string) error {
 	if errors.Is(noRecord, fs.ErrNotExist) { // path may be a directory of records
 		noRecord = s.decisions.ReadFile(filepath.Join(path, filepath.Base(decisions.FileOf(path, ""))))
 	}
-	noDatabase := s.addDatabase(ctx, filepath.Join(path, server.EmbeddedFile))
-	switch {
+	ofDatabase := s.decisions
+	if _, err := os.Stat(filepath.Join(path, decisions.DirName)); err == nil {
+		ofDatabase = s.doubtful
+	}
+	noDatabase := s.addDatabase(ctx, filepath.Join(path, server.EmbeddedFile), ofDatabase)
+	switch others := errors.Join(s.doubtful.ReadDir(ctx, filepath.Join(path, decisions.DirName)), s.doubtful.ReadDir(ctx, path)); {
+	case others != nil:
+		return others
+	case errors.Is(noRecord, fs.ErrNotExist) && errors.Is(noDatabase, fs.ErrNotExist) && len(s.doubtful) > 0:
+		return nil
 	case errors.Is(noRecord, fs.ErrNotExist):
 		return noDatabase
 	case errors.Is(noDatabase, fs.ErrNotExist):
@@ -61,16 +73,36 @@ func (s *salvage) addFiles(ctx context.Context, path string) (*sqlite.Reader, er
 	return db, err
 }
 
-func (s *salvage) addDatabase(ctx context.Context, path string) error {
+func (s *salvage) addDatabase(ctx context.Context, path string, into decisions.Set) error {
 	db, err := s.addFiles(ctx, path)
 	if err != nil {
 		return err
 	}
 	all, err := db.Decisions(ctx)
 	for _, d := range all {
-		s.decisions.Add(d)
+		into.Add(d)
 	}
 	return err
+}
+
+func (s *salvage) unconfirmed() decisions.Set { return s.doubtful.Without(s.decisions) }
+
+// save adds the decisions to the records in a data directory, which the node reads before it serves.
+func (s *salvage) save(ctx context.Context, dataDir string) error {
+	path := decisions.FileOf(dataDir, "")
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	if err := decisions.AddUnconfirmed(ctx, path, s.unconfirmed()); err != nil || len(s.decisions) == 0 {
+		return err
+	}
+	place := decisions.InFile(path)
+	unreadable := place.Read(ctx, s.decisions)
+	record, err := s.decisions.Encode()
+	if err := errors.Join(unreadable, err); err != nil {
+		return err
+	}
+	return place.Write(ctx, record)
 }
 
 func (s *salvage) close() {

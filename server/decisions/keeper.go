@@ -42,12 +42,14 @@ type Keeper struct {
 
 	comparing semaphore // held during Compare, which alone uses these fields
 	version   persistence.DecisionsVersion
+	location  persistence.Location         // of the database, when version was read
 	erasing   []string                     // the accounts whose erasure is unfinished
 	erasingAt persistence.DecisionsVersion // when that was read; every new erasure changes the version
 
 	mu       sync.Mutex
 	stored   Set // what the database lists; it is replaced, never changed
-	own      Set // all decisions of the database and of own places since the start
+	own      Set // all decisions of own places, and those that the database has gained since the start
+	brought  Set // see [broughtName]
 	revision int // rises when own or stored changes
 	settled  bool
 	locked   map[string]persistence.Action
@@ -84,7 +86,7 @@ func (s semaphore) release() { <-s }
 
 // New returns a Keeper. Call Sync before the node serves.
 func New(cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, comparing: make(semaphore, 1), own: Set{}}
+	k := &Keeper{cfg: cfg, comparing: make(semaphore, 1), own: Set{}, brought: Set{}}
 	for _, p := range cfg.Places {
 		k.places = append(k.places, &place{Place: p, syncing: make(semaphore, 1)})
 	}
@@ -151,17 +153,28 @@ func (k *Keeper) excluded() bool { return k.cfg.Excluded != nil && k.cfg.Exclude
 
 func (k *Keeper) readDatabase(ctx context.Context) error {
 	version, err := k.cfg.Store.DecisionsVersion(ctx)
-	if err != nil || version == k.version {
+	if err != nil {
+		return err
+	}
+	at, err := k.cfg.Store.Locate(ctx)
+	if err != nil || version == k.version && at == k.location {
 		return err
 	}
 	stored, err := List(ctx, k.cfg.Store)
 	if err != nil {
 		return err
 	}
-	k.version = version
+	brings, err := k.brings(ctx, at)
+	if err != nil {
+		return err
+	}
+	k.version, k.location = version, at
 	k.mu.Lock()
 	k.stored, k.settled = stored, false
-	k.own.Merge(stored)
+	if brings {
+		k.brought.Merge(stored)
+	}
+	k.own.Merge(stored.Without(k.brought))
 	k.revision++
 	k.mu.Unlock()
 	k.cfg.Changed()
@@ -171,7 +184,7 @@ func (k *Keeper) readDatabase(ctx context.Context) error {
 // settle repeats the lost decisions, and locks out the accounts of those that it may not or cannot repeat.
 func (k *Keeper) settle(ctx context.Context) error {
 	k.mu.Lock()
-	stored, own := k.stored, k.own.without(k.stored)
+	stored, own := k.stored, k.own.Without(k.stored)
 	k.mu.Unlock()
 	pending, err := own.lost(ctx, k.cfg.Store, stored)
 	if err != nil {
@@ -270,6 +283,9 @@ func (k *Keeper) sync(running context.Context, p *place, limit time.Duration) {
 		}
 	}
 	revision, err := k.exchange(ctx, p)
+	if err == nil && p.Own() {
+		err = k.saveBrought(ctx, p)
+	}
 	if err == nil {
 		err = k.checkDurable(ctx, p)
 	}
@@ -308,7 +324,7 @@ func (k *Keeper) exchange(ctx context.Context, p *place) (revision int, err erro
 	p.loaded = false
 	if p.foreign = content; own {
 		p.foreign = nil
-		if len(content.without(k.own)) > 0 {
+		if len(content.Without(k.own)) > 0 {
 			k.own.Merge(content)
 			k.revision++
 		}
@@ -320,7 +336,7 @@ func (k *Keeper) exchange(ctx context.Context, p *place) (revision int, err erro
 	}
 	k.mu.Lock()
 	all, revision := maps.Clone(k.own), k.revision
-	lacking := len(all.without(content)) > 0
+	lacking := len(all.Without(content)) > 0
 	p.loaded, p.saved, p.behind = err == nil, content, lacking && !own
 	k.mu.Unlock()
 	if err != nil || !own || !lacking {

@@ -35,7 +35,9 @@ type Place struct {
 	refuses func() bool
 	// durable reports whether the place keeps the record through a restart. It is nil if the place always does.
 	durable func(ctx context.Context) (bool, error)
-	others  *section // nil unless the place has the records of other databases
+	// beside adds to the record of brought decisions. It may be nil.
+	beside func(ctx context.Context, more Set) error
+	others *section // nil unless the place has the records of other databases
 }
 
 // ofOthers returns the place for the records on a shelf that do not have one of the names.
@@ -66,10 +68,11 @@ func nameOf(address string) string {
 // InFile returns the place at a path of [FileOf].
 func InFile(path string) Place {
 	return Place{
-		Name:  path,
-		Read:  func(_ context.Context, into Set) error { return ignoreAbsent(into.ReadFile(path)) },
-		Write: func(_ context.Context, record []byte) error { return replaceFile(path, record) },
-		Own:   func() bool { return true },
+		Name:   path,
+		Read:   func(_ context.Context, into Set) error { return ignoreAbsent(into.ReadFile(path)) },
+		Write:  func(_ context.Context, record []byte) error { return replaceFile(path, record) },
+		Own:    func() bool { return true },
+		beside: func(ctx context.Context, more Set) error { return AddUnconfirmed(ctx, path, more) },
 	}
 }
 
@@ -102,6 +105,7 @@ func InBucket(bucket *files.Guard) []Place {
 			state := bucket.Status().State
 			return state == files.Owned || state == files.Resuming || state == files.Contested
 		},
+		beside: addTo(s, broughtName),
 		refuses: func() bool {
 			state := bucket.Status().State
 			return state == files.Foreign || state == files.Unusable
@@ -118,6 +122,7 @@ func InRedis(value Value, address string) []Place {
 		Write:   func(ctx context.Context, record []byte) error { return s.write(ctx, name, record) },
 		Own:     func() bool { return true },
 		durable: value.Durable,
+		beside:  addTo(s, broughtName),
 	}}
 }
 

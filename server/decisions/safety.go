@@ -30,7 +30,7 @@ func (k *Keeper) Problems() (unsaved, unapplied []string) {
 
 // unsaved returns the first result of Problems. The caller holds the lock.
 func (k *Keeper) unsaved() (problems []string) {
-	if len(k.places) == 0 && len(k.own) > 0 && !k.cfg.Optional {
+	if len(k.places) == 0 && len(k.stored) > 0 && !k.cfg.Optional {
 		return []string{noPlace}
 	}
 	for _, p := range k.places {
@@ -39,7 +39,7 @@ func (k *Keeper) unsaved() (problems []string) {
 			problems = append(problems, fmt.Sprintf("the record of bans and erasures (%s) cannot be read or written, so a restore could undo them; the log has the cause", p.Name))
 		case p.behind && p.refuses != nil && p.refuses():
 			problems = append(problems, fmt.Sprintf("the latest bans and erasures are not in %s, because this database does not own the bucket, so a restore could undo them", p.Name))
-		case p.volatile && len(k.own) > 0:
+		case p.volatile && len(k.stored) > 0:
 			problems = append(problems, inMemory)
 		}
 	}
@@ -60,7 +60,7 @@ func (k *Keeper) Unsaved(ctx context.Context, account string) []string {
 	for _, subject := range []string{persistence.SubjectBan, persistence.SubjectErasure} {
 		d, decided := k.stored[persistence.DecisionKey{Account: account, Subject: subject}]
 		for _, p := range k.places {
-			if decided && p.Write != nil && p.saved.lacks(d) {
+			if decided && !k.own.lacks(d) && p.Write != nil && p.saved.lacks(d) {
 				return []string{fmt.Sprintf("this change is not in %s yet, so a restore could undo it; /health reports if that lasts", p.Name)}
 			}
 		}

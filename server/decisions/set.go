@@ -40,8 +40,8 @@ func (s Set) lacks(d persistence.Decision) bool {
 	return !ok || have.At.Before(d.At)
 }
 
-// without returns the decisions of s that other lacks.
-func (s Set) without(other Set) Set {
+// Without returns the decisions of s that other lacks.
+func (s Set) Without(other Set) Set {
 	rest := Set{}
 	for key, d := range s {
 		if other.lacks(d) {
@@ -107,7 +107,7 @@ func List(ctx context.Context, store Store) (Set, error) {
 
 // lost returns the decisions of s that have not taken effect in a database that lists stored.
 func (s Set) lost(ctx context.Context, store Store, stored Set) (Set, error) {
-	lost := s.without(stored)
+	lost := s.Without(stored)
 	for key, d := range lost {
 		if d.Action != persistence.ActionEarlierErase {
 			continue

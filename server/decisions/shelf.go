@@ -172,7 +172,7 @@ func (s section) discard(ctx context.Context, unwanted func(Set) (Set, error)) e
 		if len(drop) == 0 {
 			continue
 		}
-		text, err := record.without(drop).Encode()
+		text, err := record.Without(drop).Encode()
 		if err == nil {
 			err = s.write(ctx, name, text)
 		}

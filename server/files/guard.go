@@ -25,8 +25,8 @@ type Database interface {
 type Config struct {
 	Store    blob.Store
 	Database Database
-	// Embedded is true if the database is in DATA_DIR. A directory then moves and is copied together with it.
-	Embedded bool
+	// Embedded is set if the database is in DATA_DIR.
+	Embedded *Inodes
 	// Service is the DID of the service. It distinguishes deployments whose databases have the same address.
 	Service string
 	// Excluded reports whether the node's cluster uses another database. The Guard then changes nothing. It may be nil.
@@ -36,18 +36,22 @@ type Config struct {
 	Logger   *slog.Logger
 }
 
+// Inodes identify a directory of files and the embedded database beside it. They stay the same if DATA_DIR is moved, and
+// both change if it is copied. If only that of the database changes, a copy shares the original's directory.
+type Inodes struct{ Directory, Database uint64 }
+
 // Guard is a [blob.Store] that changes its store only while the store belongs to the database. Otherwise it returns
 // [ErrNotOwned]. It is safe for concurrent use.
 type Guard struct {
-	store          blob.Store
-	bucket         *blob.S3 // nil if store is a directory
-	db             Database
-	besideDatabase bool
-	excluded       func() bool
-	service        string
-	interval       time.Duration
-	log            *slog.Logger
-	now            func() time.Time
+	store    blob.Store
+	bucket   *blob.S3 // nil if store is a directory
+	db       Database
+	inodes   *Inodes // nil unless store is a directory beside the database
+	excluded func() bool
+	service  string
+	interval time.Duration
+	log      *slog.Logger
+	now      func() time.Time
 
 	// turn is full during a check. Its holder owns history.
 	turn    chan struct{}
@@ -70,7 +74,7 @@ func New(cfg Config) *Guard {
 	if g.bucket, _ = cfg.Store.(*blob.S3); g.bucket != nil {
 		g.service = cfg.Service
 	} else {
-		g.besideDatabase = cfg.Embedded
+		g.inodes = cfg.Embedded
 	}
 	return g
 }

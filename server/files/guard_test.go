@@ -202,7 +202,10 @@ func TestDirectory(t *testing.T) {
 	dir, err := blob.OpenDir(path)
 	must(t, err)
 	on := func(db *database, embedded bool) *node {
-		return newNode(t, Config{Store: dir, Database: db, Embedded: embedded})
+		if embedded {
+			return newNode(t, Config{Store: dir, Database: db, Embedded: &Inodes{1, 2}})
+		}
+		return newNode(t, Config{Store: dir, Database: db})
 	}
 	db := newDatabase(t)
 	n := on(db, false).is(Owned, "")
@@ -228,4 +231,8 @@ func TestDirectory(t *testing.T) {
 	for range 2 {
 		restored.sweeps(0, Sweep{Files: 2, Strays: 1, Refused: true})
 	}
+
+	// A copy of the database shares the directory, or has a copy of it.
+	newNode(t, Config{Store: dir, Database: backup.snapshot(t), Embedded: &Inodes{1, 3}}).is(Foreign, otherSite)
+	newNode(t, Config{Store: dir, Database: backup.snapshot(t), Embedded: &Inodes{4, 3}}).is(Owned, "")
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -42,6 +43,7 @@ func (m marker) equal(other marker) bool {
 // view is what a store and a database say about each other.
 type view struct {
 	marked         bool
+	beside         bool // the store is a directory beside an embedded database; see [Inodes]
 	marker         marker
 	objection      bool                    // a rival has shown itself in the marker's term
 	claims         []persistence.FileClaim // on the marker's store
@@ -66,7 +68,8 @@ func (g *Guard) read(ctx context.Context) (v view, err error) {
 			return v, err
 		}
 	}
-	if g.besideDatabase {
+	if v.beside = g.inodes != nil; v.beside {
+		v.instance, v.site = digest(fmt.Sprint(*g.inodes)), digest(fmt.Sprint(g.inodes.Directory))
 		return v, nil
 	}
 	location, err := g.db.Locate(ctx)
@@ -94,8 +97,8 @@ func (v view) current() bool {
 	return v.marker.Instance == v.instance && slices.Contains(v.marker.Sites, v.site)
 }
 
-// decide returns the state of a store that has a marker. A directory is not shared: no other database can be
-// using it at the same time, so its counter does not matter and there is nothing to wait for.
+// decide returns the state of a store that has a marker. A directory is not shared: a second database is refused
+// at once, so its counter does not matter and there is nothing to wait for.
 func (v view) decide(shared bool) Status {
 	claim, claimed := v.claim()
 	foreign := func(reason string) Status { return Status{State: Foreign, Reason: reason} }
@@ -110,6 +113,9 @@ func (v view) decide(shared bool) Status {
 	case shared && claim.Counter+counterSlack < v.marker.Counter:
 		return foreign(behind)
 	case v.marker.Instance == v.instance:
+	case v.beside && slices.Index(v.marker.Sites, v.site) == len(v.marker.Sites)-1:
+		return foreign(otherSite)
+	case v.beside:
 	case !slices.Contains(v.marker.Sites, v.site):
 		return foreign(otherSite)
 	case shared:
