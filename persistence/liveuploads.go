@@ -7,7 +7,8 @@ import (
 
 // LiveUploads lists the files that the blob store must have.
 type LiveUploads interface {
-	// ListUploads returns up to limit live uploads, ordered by id, whose id is at least from.
+	// ListUploads returns up to limit live uploads, ordered by id, whose id is at least from. An upload that an
+	// unfinished erasure will delete is not live.
 	ListUploads(ctx context.Context, from string, limit int) ([]ListedUpload, error)
 }
 

@@ -24,17 +24,24 @@ const (
 )
 
 // buildRecord keeps the record in DATA_DIR if that is writable, in the bucket if there is one, and otherwise in Redis.
-func (s *Server) buildRecord(sharedStore bool) (err error) {
-	var address string
-	if !s.cfg.Embedded() && !sharedStore {
-		if address, err = postgres.Address(s.cfg.Database.URL.Reveal()); err != nil {
+func (s *Server) buildRecord(sharedStore bool) error {
+	var tenure func(context.Context) (string, error)
+	if db, ok := s.store.(*postgres.Store); ok && !sharedStore {
+		address, err := postgres.Address(s.cfg.Database.URL.Reveal())
+		if err != nil {
 			return fmt.Errorf("DATABASE_URL: %w", err)
 		}
+		tenure = func(ctx context.Context) (string, error) { return db.Tenure(ctx, address) }
 	}
 	var places []decisions.Place
-	if _, err := blob.OpenDir(s.cfg.Database.DataDir + "/" + decisions.DirName); err == nil && !sharedStore {
-		path := decisions.FileOf(s.cfg.Database.DataDir, address)
-		places = append(places, s.withReserve(decisions.InFile(path)), decisions.Beside(path))
+	dataDir := s.cfg.Database.DataDir
+	switch _, err := blob.OpenDir(dataDir + "/" + decisions.DirName); {
+	case err != nil || sharedStore:
+	case s.cfg.Embedded():
+		path := decisions.FileOf(dataDir, "")
+		places = []decisions.Place{s.withReserve(decisions.InFile(path)), decisions.Beside(path)}
+	default:
+		places = decisions.InDir(dataDir)
 	}
 	if s.cfg.Attachments.S3Bucket != "" {
 		places = append(places, decisions.InBucket(s.files)...)
@@ -42,13 +49,13 @@ func (s *Server) buildRecord(sharedStore bool) (err error) {
 	switch {
 	case len(places) > 0 || sharedStore:
 	case s.redis != nil:
-		places = decisions.InRedis(redis.Record{Client: s.redis, Label: s.cfg.Cluster.Label}, address)
+		places = decisions.InRedis(redis.Record{Client: s.redis, Label: s.cfg.Cluster.Label})
 	default:
 		s.log.Warn("no place for the record of bans and erasures, so a restore undoes them: set S3_BUCKET, or DATA_DIR to a writable directory")
 	}
 	s.recorded = len(places) > 0
 	s.record = decisions.New(decisions.Config{
-		Store: s.store, Places: places, Embedded: s.cfg.Embedded(), Optional: sharedStore,
+		Store: s.store, Places: places, Tenure: tenure, Embedded: s.cfg.Embedded(), Optional: sharedStore,
 		Changed: s.eraser.Wake, Excluded: s.excluded, Logger: s.log,
 	})
 	return nil

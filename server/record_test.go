@@ -9,15 +9,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	catbird "catbird/clients/go"
 	"catbird/conversation"
-	"catbird/persistence/postgres"
 	"catbird/persistence/sqlite"
 	"catbird/router/admin"
 	"catbird/server"
-	"catbird/server/decisions"
 	"catbird/test/fakes3"
 	"catbird/test/harness"
+	"catbird/test/network"
 	"catbird/test/servers"
 	"catbird/test/sqlitetest"
 )
@@ -66,38 +67,99 @@ func take(t *testing.T, n *harness.Node) {
 	succeeds(t, err)
 }
 
+// replaceDatabase puts a copy of another database at the address of url.
+func replaceDatabase(t *testing.T, url, other string) {
+	t.Helper()
+	name := func(url string) string {
+		c, err := pgconn.ParseConfig(url)
+		succeeds(t, err)
+		return c.Database
+	}
+	execSQL(t, other, "DROP DATABASE "+name(url)+" WITH (FORCE)", "CREATE DATABASE "+name(url)+" TEMPLATE "+name(other))
+}
+
+// eraseIn erases an account with a node that then stops.
+func eraseIn(t *testing.T, url, dir, account string) {
+	t.Helper()
+	n := harness.Start(t, harness.Postgres(url), harness.DataDir(dir))
+	_, err := n.Admin(t).Erase(t.Context(), account)
+	succeeds(t, err)
+	succeeds(t, n.Server.Stop(t.Context()))
+}
+
+// expectUnconfirmed checks that one decision, about account, waits for the operator.
+func expectUnconfirmed(t *testing.T, n *harness.Node, account string) {
+	t.Helper()
+	if list, err := n.Admin(t).Decisions(t.Context()); err != nil || len(list.Decisions) != 1 || list.Decisions[0].Account != account {
+		t.Fatalf("got %+v, %v; want the decision about %s to wait for a confirmation", list, err, account)
+	}
+}
+
 // The dump of a staging copy is restored under production's name, and the operator then puts the original back.
 func TestWrongDatabaseErasesNobodyInTheRightOne(t *testing.T) {
 	t.Parallel()
 	url, dir := servers.Postgres(t), t.TempDir()
-	start := func(url, dir string) *harness.Node {
-		return harness.Start(t, harness.Postgres(url), harness.DataDir(dir))
-	}
-	succeeds(t, start(url, dir).Server.Stop(t.Context()))
-	wrong := servers.CopyPostgres(t, url)
-	staging := start(wrong, t.TempDir())
-	_, err := staging.Admin(t).Erase(t.Context(), alive)
-	succeeds(t, err)
-	succeeds(t, staging.Server.Stop(t.Context()))
+	start := func() *harness.Node { return harness.Start(t, harness.Postgres(url), harness.DataDir(dir)) }
+	succeeds(t, start().Server.Stop(t.Context()))
+	original, wrong := servers.CopyPostgres(t, url), servers.CopyPostgres(t, url)
+	eraseIn(t, wrong, t.TempDir(), alive)
 
-	// Records are named after the address, so the one of the wrong database moves to production's name.
-	recordOf := func(url string) string {
-		address, err := postgres.Address(url)
-		succeeds(t, err)
-		return decisions.FileOf(dir, address)
-	}
+	replaceDatabase(t, url, wrong)
 	for range 2 {
-		mistaken := start(wrong, dir)
+		mistaken := start()
 		ban(t, mistaken, spammer)
 		succeeds(t, mistaken.Server.Stop(t.Context()))
 	}
-	succeeds(t, os.Rename(recordOf(wrong), recordOf(url)))
-
-	production := start(url, dir)
+	replaceDatabase(t, url, original)
+	production := start()
 	expectBans(t, production, spammer)
-	if list, err := production.Admin(t).Decisions(t.Context()); err != nil || len(list.Decisions) != 1 || list.Decisions[0].Account != alive {
-		t.Errorf("got %+v, %v; want the erasure to wait for a confirmation", list, err)
+	expectUnconfirmed(t, production, alive)
+}
+
+// A drill has tried an erasure at the address that the real restore uses later.
+func TestDrillErasesNobodyInTheRealRestore(t *testing.T) {
+	t.Parallel()
+	url, dir := servers.Postgres(t), t.TempDir()
+	succeeds(t, harness.Start(t, harness.Postgres(url)).Server.Stop(t.Context()))
+	restored := servers.CopyPostgres(t, url)
+	eraseIn(t, restored, dir, alive)
+
+	replaceDatabase(t, restored, url)
+	for range 2 {
+		n := harness.Start(t, harness.Postgres(restored), harness.DataDir(dir))
+		expectUnconfirmed(t, n, alive)
+		succeeds(t, n.Server.Stop(t.Context()))
 	}
+}
+
+// The address of a running node leads to another installation for a while.
+func TestUnrelatedDatabaseExchangesNoDecisions(t *testing.T) {
+	t.Parallel()
+	url, unrelated := servers.Postgres(t), servers.Postgres(t)
+	eraseIn(t, unrelated, t.TempDir(), alive)
+	proxy, proxied := network.ProxyURL(t, url)
+	n := harness.StartWithOptions(t, server.Options{
+		Config: harness.Settings(harness.Postgres(proxied), harness.DataDir(t.TempDir())),
+		Logger: harness.Logger(t), ModerationInterval: 50 * time.Millisecond,
+	})
+	ban(t, n, spammer)
+	proxy.Cut()
+	original := servers.CopyPostgres(t, url)
+
+	leadTo := func(database, lacks string) {
+		proxy.Cut()
+		replaceDatabase(t, url, database)
+		proxy.Restore()
+		harness.Await(t, "the decision about "+lacks+" to wait", func() bool {
+			list, err := n.Admin(t).Decisions(t.Context())
+			return err == nil && len(list.Decisions) == 1 && list.Decisions[0].Account == lacks
+		})
+		harness.Await(t, "the lock-out of "+lacks, func() bool { return refusal(t, n, lacks) != "" })
+	}
+	leadTo(unrelated, spammer)
+	expectBans(t, n)
+	leadTo(original, alive)
+	expectBans(t, n, spammer)
 }
 
 // A copy owns the bucket while the original is stopped.

@@ -17,21 +17,33 @@ const (
 	// A node looks for this many random files after each interval. catbirdctl check looks for all.
 	sampledFiles   = 10
 	sampleInterval = time.Minute
-	filesAreGone   = "most files that the database lists are missing: check S3_BUCKET and DATA_DIR, and run catbird-server import-files"
+	// resampleInterval applies while files are missing, so that the report ends soon after an import.
+	resampleInterval = 5 * time.Second
+	filesAreGone     = "most files that the database lists are missing: check S3_BUCKET and DATA_DIR, and run catbird-server import-files"
 )
 
 // sampleFiles notices that a restore or a move has left the files behind, until ctx is done.
 func (s *Server) sampleFiles(ctx context.Context) {
-	for again := true; again; again = pauseFor(ctx, sampleInterval, nil) {
-		round, cancel := context.WithTimeout(ctx, sampleInterval)
-		checked, missing, err := filecopy.Sample(round, s.store, s.blobs, sampledFiles)
-		cancel()
-		if err != nil { // the health check reports an outage of the database or the bucket
-			continue
+	for {
+		interval := sampleInterval
+		if s.sample(ctx); s.filesGone.Load() {
+			interval = resampleInterval
 		}
-		if gone := 2*missing > checked; !s.filesGone.Swap(gone) && gone {
-			s.log.Error(filesAreGone, "checked", checked, "missing", missing)
+		if !pauseFor(ctx, interval, nil) {
+			return
 		}
+	}
+}
+
+func (s *Server) sample(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, sampleInterval)
+	defer cancel()
+	checked, missing, err := filecopy.Sample(ctx, s.store, s.blobs, sampledFiles)
+	if err != nil { // the health check reports an outage of the database or the bucket
+		return
+	}
+	if gone := 2*missing > checked; !s.filesGone.Swap(gone) && gone {
+		s.log.Error(filesAreGone, "checked", checked, "missing", missing)
 	}
 }
 
@@ -90,6 +102,9 @@ func (c checkedFiles) Integrity(ctx context.Context, since time.Time) (persisten
 	if err == nil {
 		found.MissingFiles, err = filecopy.FindMissing(ctx, c.node.store, c.node.blobs, since)
 		err = explainFileError(err)
+	}
+	if err == nil && c.node.filesGone.Load() { // so that /health agrees with the check
+		c.node.sample(ctx)
 	}
 	return found, err
 }

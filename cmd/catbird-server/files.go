@@ -98,7 +98,7 @@ func importFiles(ctx context.Context, s streams, cfg *config.Config, db persiste
 		return result, err
 	}
 	defer releaseGuard()
-	result, err = filecopy.Copy(ctx, filecopy.Job{Listed: db, To: ownStore{store, guard}, From: from, Progress: fileProgress(s)})
+	result, err = filecopy.Copy(ctx, filecopy.Job{Listed: db, To: ownStore{store, guard}, From: from, Remove: store.Delete, Progress: fileProgress(s)})
 	if cfg.Attachments.S3Bucket == "" && result.Copied > 0 {
 		err = errors.Join(err, giveToOwner(cfg.Database.DataDir))
 	}

@@ -45,6 +45,10 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 	}
 	var files filecopy.Result
 	err = sqlite.Restore(ctx, c.File, c.DataDir, func(backup *sqlite.Reader) error {
+		// With a bucket, import-files is given this directory next, even if the backup has no files.
+		if err := os.MkdirAll(server.FilesDir(c.DataDir), 0o700); err != nil {
+			return err
+		}
 		dir, err := blob.OpenDir(server.FilesDir(c.DataDir))
 		if err != nil {
 			return err

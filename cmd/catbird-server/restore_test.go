@@ -151,6 +151,40 @@ func TestLostAndDamagedFiles(t *testing.T) {
 	c.on(harness.Start(t, harness.DataDir(restored))).expectFile(c.file, fileContent)
 }
 
+// The erasure is due later, so import-files meets it unfinished.
+func TestImportDuringAnErasure(t *testing.T) {
+	database, dir, export := servers.Postgres(t), t.TempDir(), t.TempDir()
+	env := []string{"DATABASE_URL=" + database, "DATA_DIR=" + dir}
+	n := harness.Start(t, harness.Postgres(database), harness.DataDir(dir))
+	c := newChat(t, n.URL, n.Admin(t))
+	stop(t, n)
+	expectExit(t, env, exitOK, "Verified 2 files", "export-files", export)
+	execSQL(t, database, "INSERT INTO catbird_erasures (account, requested_at, due_at) VALUES ('"+c.erased+"', now(), now() + interval '1 hour')")
+	check(t, os.RemoveAll(filepath.Join(dir, "blobs")))
+
+	n = harness.Start(t, harness.Postgres(database), harness.DataDir(dir))
+	c.on(n).awaitHealth("most files")
+	_, err := c.admin.TakeFiles(t.Context(), false)
+	check(t, err)
+	expectExit(t, env, exitOK, "and copied 1 of them", "import-files", export)
+	if found, err := c.admin.Integrity(t.Context(), ""); err != nil || !found.Clean() {
+		t.Errorf("got %+v, %v; want a clean check", found, err)
+	}
+	if _, _, health := harness.Get(t, n.URL+"/health"); strings.Contains(health, "most files") {
+		t.Errorf("after a clean check, the health is %s", health)
+	}
+}
+
+// As after a backup of release 0.3, only the bucket has the files.
+func TestImportAfterARestoreWithoutFiles(t *testing.T) {
+	bucket, dir, restored, backup := fakes3.Start(t), sqlitetest.Dir(t), t.TempDir(), filepath.Join(t.TempDir(), "backup.db")
+	expectExit(t, nil, exitOK, "without files", "backup", "--without-files", "--data-dir", dir, backup)
+	expectExit(t, nil, exitOK, "Restored", "restore", "--data-dir", restored, backup)
+	env := []string{"S3_BUCKET=" + fakes3.Name, "S3_ENDPOINT=" + bucket.URL, "S3_ACCESS_KEY_ID=id", "S3_SECRET_ACCESS_KEY=secret"}
+	expectExit(t, env, exitOK, "copied 0", "import-files", "--data-dir", restored, filepath.Join(restored, "blobs"))
+	check(t, os.Remove(filepath.Join(restored, "blobs")))
+}
+
 // TestRecordOfPostgreSQL restores a database without a bucket: to another address, and under a running node.
 func TestRecordOfPostgreSQL(t *testing.T) {
 	database, dir := servers.Postgres(t), t.TempDir()
@@ -287,9 +321,9 @@ func TestWrongBackupErasesNobodyInTheRightOne(t *testing.T) {
 	expectExit(t, nil, exitOK, "Restored", "restore", "--data-dir", dir, wrong)
 	stop(t, harness.Start(t, harness.DataDir(dir)))
 	check(t, os.Rename(dir, dir+".old2"))
-	expectExit(t, nil, exitOK, "2 more may be those of another database", "restore", "--data-dir", dir, right)
+	expectExit(t, nil, exitOK, "3 more may be those of another database", "restore", "--data-dir", dir, right)
 	list, err := harness.Start(t, harness.DataDir(dir)).Admin(t).Decisions(t.Context())
-	if err != nil || len(list.Decisions) != 2 {
-		t.Errorf("got %+v, %v; want the ban and the erasure to wait for a confirmation", list, err)
+	if err != nil || len(list.Decisions) != 3 {
+		t.Errorf("got %+v, %v; want the ban, the unban and the erasure to wait for a confirmation", list, err)
 	}
 }

@@ -41,6 +41,8 @@ type Job struct {
 	To           Target
 	// From is empty to only verify the target.
 	From []Source
+	// Remove deletes from the target a copy whose upload was deleted meanwhile. If it is nil, the copy stays.
+	Remove func(ctx context.Context, key string) error
 	// Progress may be nil. It is called after each file, never concurrently.
 	Progress func(Result)
 }
@@ -118,10 +120,8 @@ func (j *Job) copyFile(ctx context.Context, u persistence.ListedUpload) (copied 
 			return err
 		})
 		if failure == nil && err == nil {
-			if err := verify(ctx, j.To, u); err != nil {
-				return false, nil, fmt.Errorf("read the copy back: %w", err)
-			}
-			return true, nil, nil
+			cause, err = j.checkCopy(ctx, u)
+			return cause == nil && err == nil, cause, err
 		}
 		if failure == nil {
 			return false, nil, err
@@ -131,6 +131,23 @@ func (j *Job) copyFile(ctx context.Context, u persistence.ListedUpload) (copied 
 		}
 	}
 	return false, cause, nil
+}
+
+// checkCopy reads a copy back. A node marks an upload as deleted before it deletes the file, so it will also
+// delete every copy whose upload is still live after it was written.
+func (j *Job) checkCopy(ctx context.Context, u persistence.ListedUpload) (cause, err error) {
+	failure := verify(ctx, j.To, u)
+	if j.Remove != nil {
+		if live, err := isLive(ctx, cmp.Or(j.Live, j.Listed), u); err != nil {
+			return nil, err
+		} else if !live {
+			return errAbsent, j.Remove(ctx, persistence.UploadKey(u.ID))
+		}
+	}
+	if failure != nil {
+		return nil, fmt.Errorf("read the copy back: %w", failure)
+	}
+	return nil, nil
 }
 
 func verify(ctx context.Context, from Source, u persistence.ListedUpload) error {

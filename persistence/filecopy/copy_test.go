@@ -114,6 +114,17 @@ func TestCopy(t *testing.T) {
 	}
 }
 
+// The node deletes the file before the copy has been written, or right after it.
+func TestCopyLeavesNoDeletedFile(t *testing.T) {
+	for _, target := range []*memory{{}, {forgetful: true}} {
+		remove := func(_ context.Context, key string) error { target.Delete(key); return nil }
+		r, err := Copy(t.Context(), Job{Listed: newUploads(1), Live: uploads{}, To: target, From: []Source{storeWith("0000")}, Remove: remove})
+		if _, kept := target.Load(persistence.UploadKey("0000")); kept || err != nil || r.Verified+r.Lacking() > 0 {
+			t.Errorf("got %+v, %v, and a file: %v; want nothing", r, err, kept)
+		}
+	}
+}
+
 func TestCopyResumesAcrossPages(t *testing.T) {
 	listed, source := newUploads(2*pageSize+1), &memory{}
 	for _, u := range listed {

@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
 
@@ -48,6 +50,23 @@ func (s *Store) ApplyDecision(ctx context.Context, d persistence.Decision) error
 	return s.moderate(ctx, "repeat a decision", applyDecisionSQL, pgx.NamedArgs{
 		"account": d.Account, "subject": d.Action.Subject(), "action": string(d.Action), "at": d.At, "reason": persistence.RestoredBanReason,
 	})
+}
+
+// createTenureSQL never stores 0, which stands for a missing row.
+const createTenureSQL = `
+INSERT INTO catbird_versions VALUES (@name, uuid_hash_extended(gen_random_uuid(), 0) | 1) ON CONFLICT DO NOTHING`
+
+// Tenure returns a name for this database at an [Address]. It has a random number that the first call stores, so only
+// the copies that are made after that call get the same name there.
+func (s *Store) Tenure(ctx context.Context, address string) (string, error) {
+	name := fmt.Sprintf("address %.12x", sha256.Sum256([]byte(address)))
+	number, err := s.versionOf(ctx, "read the tenure", name)
+	if err == nil && number == 0 {
+		if err = s.moderate(ctx, "begin a tenure", createTenureSQL, pgx.NamedArgs{"name": name}); err == nil {
+			number, err = s.versionOf(ctx, "read the tenure", name)
+		}
+	}
+	return fmt.Sprint(address, " ", number), err
 }
 
 // RecordLocation returns where the database last had all decisions of the record.

@@ -7,8 +7,16 @@ import (
 	"catbird/persistence"
 )
 
-const listUploads = `SELECT id, convo_id, size, sha256, confirmed, created_at FROM catbird_uploads
-	WHERE id >= @from AND NOT deleted AND expires_at > @now ORDER BY id LIMIT @limit`
+const (
+	unexpiredUploads = `SELECT id, convo_id, size, sha256, confirmed, created_at FROM catbird_uploads u
+	WHERE id >= @from AND NOT deleted AND expires_at > @now`
+
+	listUnexpiredUploads = unexpiredUploads + ` ORDER BY id LIMIT @limit`
+
+	// listUploads leaves out what an unfinished erasure will delete.
+	listUploads = unexpiredUploads + ` AND (NOT EXISTS (SELECT 1 FROM catbird_erasures e WHERE e.account = u.account)
+		OR EXISTS (SELECT 1 FROM catbird_report_files f WHERE f.account = u.account AND f.upload_id = u.id)) ORDER BY id LIMIT @limit`
+)
 
 // ListUploads returns a page of the live uploads.
 func (s *Store) ListUploads(ctx context.Context, from string, limit int) (out []persistence.ListedUpload, err error) {
@@ -24,6 +32,12 @@ func selectUploads(c *conn, from string, limit int) (out []persistence.ListedUpl
 	if found, err := hasTable(c, "catbird_uploads"); !found {
 		return nil, err
 	}
+	statement := listUploads
+	if migrated, err := hasTable(c, "catbird_report_files"); err != nil {
+		return nil, err
+	} else if !migrated {
+		statement = listUnexpiredUploads
+	}
 	err = c.eachRow(func(rows *sql.Rows) error {
 		var u persistence.ListedUpload
 		var created int64
@@ -31,7 +45,7 @@ func selectUploads(c *conn, from string, limit int) (out []persistence.ListedUpl
 		u.CreatedAt = fromMicros(created)
 		out = append(out, u)
 		return err
-	}, listUploads, sql.Named("from", from), sql.Named("limit", limit), namedNow())
+	}, statement, sql.Named("from", from), sql.Named("limit", limit), namedNow())
 	return out, err
 }
 

@@ -124,7 +124,11 @@ func openReportsKeepTheirFiles(_ *testing.T, f *fixture) {
 	}
 	f.deleteMessages(convo, alice, seq)
 	expectDeleted("with the message", unreported)
-	_, err := f.Store.EraseAccountRows(f.ctx, alice, 10)
+	f.ok(f.Store.RequestErasure(f.ctx, alice), "request the erasure of the owner")
+	live, err := f.Store.ListUploads(f.ctx, "", 10)
+	f.ok(err, "list uploads")
+	equal(f, len(live) == 2 && live[0].ID == min(single, shared) && live[1].ID == max(single, shared), true, "only the files of reports are live")
+	_, err = f.Store.EraseAccountRows(f.ctx, alice, 10)
 	f.ok(err, "erase the owner")
 	expectDeleted("with the account", unsent)
 	_, err = f.Store.FindKeptUpload(f.ctx, "a", single)

@@ -26,13 +26,13 @@ func (k *Keeper) brings(ctx context.Context, at persistence.Location) (bool, err
 // saveBrought adds the decisions that only the database has to the record beside an own place.
 func (k *Keeper) saveBrought(ctx context.Context, p *place) error {
 	k.mu.Lock()
-	brought := k.brought.Without(k.own)
+	brought, beside := k.brought.Without(k.own), p.during(k.tenure).beside
 	maps.DeleteFunc(brought, func(_ persistence.DecisionKey, d persistence.Decision) bool { return k.stored.lacks(d) })
 	k.mu.Unlock()
-	if p.beside == nil || len(brought) == 0 {
+	if beside == nil || len(brought) == 0 {
 		return nil
 	}
-	return p.beside(ctx, brought)
+	return beside(ctx, brought)
 }
 
 // addTo returns a function that adds decisions to one record on a shelf.

@@ -14,12 +14,15 @@ const resolveSyncTimeout = 10 * time.Second
 
 // Unconfirmed returns the decisions that only the records of other databases have, oldest first.
 func (k *Keeper) Unconfirmed(ctx context.Context) ([]persistence.Decision, error) {
+	if _, err := k.Compare(ctx); err != nil { // reads the tenure
+		return nil, err
+	}
 	found := Set{}
 	for _, p := range k.places {
 		if p.others == nil {
 			continue
 		}
-		if err := p.Read(ctx, found); err != nil {
+		if err := p.during(k.currentTenure()).Read(ctx, found); err != nil {
 			return nil, fmt.Errorf("read %s: %w", p.Name, err)
 		}
 	}
@@ -56,7 +59,8 @@ func (k *Keeper) Discard(ctx context.Context, count int) error {
 		if p.others == nil {
 			continue
 		}
-		if err := p.others.discard(ctx, func(record Set) (Set, error) { return record.lost(ctx, k.cfg.Store, stored) }); err != nil {
+		others := p.during(k.currentTenure()).others
+		if err := others.discard(ctx, func(record Set) (Set, error) { return record.lost(ctx, k.cfg.Store, stored) }); err != nil {
 			return fmt.Errorf("change %s: %w", p.Name, err)
 		}
 	}

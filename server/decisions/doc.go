@@ -10,6 +10,7 @@
 // operator then chooses between [Keeper.Repeat] and [Keeper.Discard]. A bucket has a record for each term of an owner,
 // so that a takeover does not make the decisions of a copy those of the original. Likewise, the decisions that a
 // database already has when a node first sees it go to a record of their own, in case it is the wrong one.
+// Outside a bucket, a record belongs to the tenure of one database at one address; see [Config].
 //
 // A node serves only after it has read the record, unless its database cannot have been restored; see
 // [Keeper.CheckLoaded]. An erasure that the database has begun and not finished locks its account out on every node.

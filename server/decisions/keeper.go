@@ -24,6 +24,9 @@ const (
 type Config struct {
 	Store  Store
 	Places []Place
+	// Tenure names the database at its address. A backup from that address has the same tenure there, and a database
+	// that is new to the address has another. It is nil if the database is embedded.
+	Tenure func(context.Context) (string, error)
 	// Embedded is true if the database is in DATA_DIR, where it restarts with every node.
 	Embedded bool
 	// Optional is true if the node needs no place, as in a cluster for development.
@@ -47,10 +50,11 @@ type Keeper struct {
 	erasingAt persistence.DecisionsVersion // when that was read; every new erasure changes the version
 
 	mu       sync.Mutex
-	stored   Set // what the database lists; it is replaced, never changed
-	own      Set // all decisions of own places, and those that the database has gained since the start
-	brought  Set // see [broughtName]
-	revision int // rises when own or stored changes
+	tenure   string // own and brought belong to it
+	stored   Set    // what the database lists; it is replaced, never changed
+	own      Set    // all decisions of own places, and those that the database has gained since the start
+	brought  Set    // see [broughtName]
+	revision int    // rises when own or stored changes
 	settled  bool
 	locked   map[string]persistence.Action
 	failure  error // of repeating a decision
@@ -151,36 +155,6 @@ func (k *Keeper) readErasing(ctx context.Context) error {
 
 func (k *Keeper) excluded() bool { return k.cfg.Excluded != nil && k.cfg.Excluded() }
 
-func (k *Keeper) readDatabase(ctx context.Context) error {
-	version, err := k.cfg.Store.DecisionsVersion(ctx)
-	if err != nil {
-		return err
-	}
-	at, err := k.cfg.Store.Locate(ctx)
-	if err != nil || version == k.version && at == k.location {
-		return err
-	}
-	stored, err := List(ctx, k.cfg.Store)
-	if err != nil {
-		return err
-	}
-	brings, err := k.brings(ctx, at)
-	if err != nil {
-		return err
-	}
-	k.version, k.location = version, at
-	k.mu.Lock()
-	k.stored, k.settled = stored, false
-	if brings {
-		k.brought.Merge(stored)
-	}
-	k.own.Merge(stored.Without(k.brought))
-	k.revision++
-	k.mu.Unlock()
-	k.cfg.Changed()
-	return nil
-}
-
 // settle repeats the lost decisions, and locks out the accounts of those that it may not or cannot repeat.
 func (k *Keeper) settle(ctx context.Context) error {
 	k.mu.Lock()
@@ -277,10 +251,8 @@ func (k *Keeper) sync(running context.Context, p *place, limit time.Duration) {
 		return
 	}
 	defer p.syncing.release()
-	if !k.isDue(p) {
-		if _, err := k.Compare(ctx); err != nil || !k.isDue(p) { // the health check reports an outage
-			return
-		}
+	if _, err := k.Compare(ctx); err != nil || !k.isDue(p) { // the health check reports an outage
+		return
 	}
 	revision, err := k.exchange(ctx, p)
 	if err == nil && p.Own() {
@@ -314,10 +286,15 @@ func (k *Keeper) isDue(p *place) bool {
 // exchange reads a place, and adds what it lacks. A record that cannot be read is never replaced. If two nodes write
 // at once, the one with fewer decisions finds the others in the database, and writes again.
 func (k *Keeper) exchange(ctx context.Context, p *place) (revision int, err error) {
-	content := Set{}
-	err = p.Read(ctx, content)
+	content, tenure := Set{}, k.currentTenure()
+	at := p.during(tenure)
+	err = at.Read(ctx, content)
 	own := p.Own()
 	k.mu.Lock()
+	if k.tenure != tenure {
+		k.mu.Unlock()
+		return -1, err
+	}
 	if err != nil {
 		content.Merge(p.foreign)
 	}
@@ -335,6 +312,10 @@ func (k *Keeper) exchange(ctx context.Context, p *place) (revision int, err erro
 		return -1, err // the next round tries again
 	}
 	k.mu.Lock()
+	if k.tenure != tenure {
+		k.mu.Unlock()
+		return -1, err
+	}
 	all, revision := maps.Clone(k.own), k.revision
 	lacking := len(all.Without(content)) > 0
 	p.loaded, p.saved, p.behind = err == nil, content, lacking && !own
@@ -344,7 +325,7 @@ func (k *Keeper) exchange(ctx context.Context, p *place) (revision int, err erro
 	}
 	record, err := all.Encode()
 	if err == nil {
-		err = p.Write(ctx, record)
+		err = at.Write(ctx, record)
 	}
 	if err == nil {
 		k.mu.Lock()

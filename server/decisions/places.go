@@ -38,6 +38,25 @@ type Place struct {
 	// beside adds to the record of brought decisions. It may be nil.
 	beside func(ctx context.Context, more Set) error
 	others *section // nil unless the place has the records of other databases
+	// of returns the place for a tenure. It is nil if the place is the same for all.
+	of func(tenure string) Place
+}
+
+// during returns the place that has the records for a tenure; see [Config].
+func (p Place) during(tenure string) Place {
+	if p.of == nil {
+		return p
+	}
+	return p.of(tenure)
+}
+
+// byTenure returns places that follow the tenure of the node's database.
+func byTenure(name string, of func(tenure string) []Place) []Place {
+	places := of("")
+	for i := range places {
+		places[i].Name, places[i].of = name, func(tenure string) Place { return of(tenure)[i] }
+	}
+	return places
 }
 
 // ofOthers returns the place for the records on a shelf that do not have one of the names.
@@ -53,16 +72,16 @@ func only(name string) func(context.Context) ([]string, error) {
 	return func(context.Context) ([]string, error) { return []string{name}, nil }
 }
 
-// FileOf returns the path of the record for the database at an address, which is "" for the embedded one.
-func FileOf(dataDir, address string) string {
-	return filepath.Join(dataDir, DirName, nameOf(address)+extension)
+// FileOf returns the path of the record for a tenure, which is "" for the embedded database.
+func FileOf(dataDir, tenure string) string {
+	return filepath.Join(dataDir, DirName, nameOf(tenure)+extension)
 }
 
-func nameOf(address string) string {
-	if address == "" {
+func nameOf(tenure string) string {
+	if tenure == "" {
 		return "embedded"
 	}
-	return fmt.Sprintf("postgresql-%.6x", sha256.Sum256([]byte(address)))
+	return fmt.Sprintf("postgresql-%.6x", sha256.Sum256([]byte(tenure)))
 }
 
 // InFile returns the place at a path of [FileOf].
@@ -80,6 +99,14 @@ func InFile(path string) Place {
 func Beside(path string) Place {
 	dir, name := filepath.Dir(path), filepath.Base(path)
 	return ofOthers(dir, dirShelf{dir, name}, only(name))
+}
+
+// InDir returns two places in a data directory: the record for the database's tenure, and all others.
+func InDir(dataDir string) []Place {
+	return byTenure(filepath.Join(dataDir, DirName), func(tenure string) []Place {
+		path := FileOf(dataDir, tenure)
+		return []Place{InFile(path), Beside(path)}
+	})
 }
 
 // InBucket returns two places in a bucket: the records of the terms in the database's lineage, and all others.
@@ -113,17 +140,18 @@ func InBucket(bucket *files.Guard) []Place {
 	}}
 }
 
-// InRedis returns two places in Redis: the record for the database at an address, and all others.
-func InRedis(value Value, address string) []Place {
-	s, name := valueShelf{value}, nameOf(address)
-	return []Place{ofOthers("Redis", s, only(name)), {
-		Name:    "Redis",
-		Read:    section{shelf: s, names: only(name), named: true}.readInto,
-		Write:   func(ctx context.Context, record []byte) error { return s.write(ctx, name, record) },
-		Own:     func() bool { return true },
-		durable: value.Durable,
-		beside:  addTo(s, broughtName),
-	}}
+// InRedis returns two places in Redis: the record for the database's tenure, and all others.
+func InRedis(value Value) []Place {
+	return byTenure("Redis", func(tenure string) []Place {
+		s, name := valueShelf{value}, nameOf(tenure)
+		return []Place{ofOthers("", s, only(name)), {
+			Read:    section{shelf: s, names: only(name), named: true}.readInto,
+			Write:   func(ctx context.Context, record []byte) error { return s.write(ctx, name, record) },
+			Own:     func() bool { return true },
+			durable: value.Durable,
+			beside:  addTo(s, broughtName),
+		}}
+	})
 }
 
 // ReadFile adds the decisions of a record.
