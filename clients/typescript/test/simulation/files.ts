@@ -131,7 +131,7 @@ async function checkKept(world: World, device: Device, chat: Conversation, sent:
       if (content !== file.name || device.traffic.downloads !== before)
         problems.push(`${device.name} cannot read the kept ${file.name} of ${sent.text}: ${content}`)
     } else if (mustKeep(world, device, file.name) || (fetches && hasReceived)) {
-      problems.push(`${device.name} does not keep ${file.name} of ${sent.text}`)
+      problems.push(`${device.name} does not keep ${file.name} of ${sent.text}, at ${file.url}`)
     }
   }
   return problems
