@@ -92,11 +92,23 @@ func (e *Eraser) Work(ctx context.Context, steps int) (found bool, err error) {
 		if steps == 1 {
 			lease = 0
 		}
+		saved := *job
 		if held, err = e.advance(ctx, job, lease); err != nil {
+			e.handOver(ctx, saved)
 			return true, fmt.Errorf("step %q: %w", job.Step, err)
 		}
 	}
 	return true, nil
+}
+
+// handOver ends the reservation if the node is stopping, because the account is locked out until the erasure is finished.
+func (e *Eraser) handOver(ctx context.Context, job persistence.Erasure) {
+	if ctx.Err() == nil {
+		return
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_, _ = e.cfg.Store.SaveErasure(last, job, 0) // or the reservation expires
 }
 
 // advance carries out one step and saves the progress. held is false if this node has no more to do.

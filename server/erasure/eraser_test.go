@@ -167,6 +167,31 @@ func (crashing) SaveErasure(context.Context, persistence.Erasure, time.Duration)
 
 func (crashing) FinishErasure(context.Context, persistence.Erasure) error { return errCrash }
 
+// stopping is the store of a node that stops as soon as it has reserved an erasure.
+type stopping struct {
+	persistence.Store
+	stop func()
+}
+
+func (s stopping) TakeErasure(ctx context.Context, holder string, lease time.Duration) (*persistence.Erasure, error) {
+	defer s.stop()
+	return s.Store.TakeErasure(ctx, holder, lease)
+}
+
+func TestStoppingNodeLeavesTheErasureToOthers(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, harness.SQLite(t), harness.Actors(false))
+	w.check(w.node.Server.Stop(t.Context())) // it has an eraser of its own
+	w.check(w.store.RequestErasure(t.Context(), erin))
+	ctx, stop := context.WithCancel(t.Context())
+	if _, err := w.eraser(stopping{w.store, stop}, func(c *erasure.Config) { c.Lease = time.Hour }).Work(ctx, 2); err == nil {
+		t.Fatal("the node has not stopped")
+	}
+	if !must(w.eraser(w.store, nil).Work(t.Context(), 1)) {
+		t.Error("the erasure is still reserved")
+	}
+}
+
 func TestErasureResumesAfterEveryStep(t *testing.T) {
 	if testing.Short() {
 		t.Skip("repeats every step")
