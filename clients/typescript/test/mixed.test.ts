@@ -164,7 +164,11 @@ describe('clients of release 0.3 and current ones', long, () => {
         const members = await shareGroup(t, first, second, { protection: kind === 'plain' ? 'off' : 'required' })
         await exchangeTyped(members)
         if (kind === 'protected') await shareRoles(members)
-        for (const { chat } of members) assert.deepEqual([chat.info.protected, chat.info.gaps], [kind !== 'plain', []])
+        for (const { client, chat } of members) {
+          // Alice's phone has joined late, and only a current client reports that.
+          const gaps = second === current && client.deviceId === 'phone' ? ['newDevice'] : []
+          assert.deepEqual([chat.info.protected, chat.info.gaps.map(gap => gap.reason)], [kind !== 'plain', gaps])
+        }
       })
     }
   }
