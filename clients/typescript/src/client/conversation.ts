@@ -39,6 +39,7 @@ import type {
 import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
+import { copyOf } from './forward.js'
 import { toMessage } from './message.js'
 
 const TYPING_INTERVAL_MS = 2000
@@ -129,6 +130,15 @@ export class Conversation {
       // If this fails, the reservation ends by itself.
       if (reserved.length > 0) await call('unreserveFiles', reserved).catch(() => undefined)
     }
+  }
+
+  /**
+   * Posts a copy of a message in the conversation `to`, and returns the copy's id. It first downloads the files that
+   * the device lacks, and sends nothing if one is gone. The options are those of post().
+   */
+  async forward(id: string, to: Conversation, options: WriteOptions & { id?: string } = {}): Promise<string> {
+    if (!(to instanceof Conversation)) throw new CatbirdError('InvalidRequest', 'forward() needs a conversation')
+    return to.post(await copyOf(await this.entry(id), file => this.download(file)), options)
   }
 
   /** Replaces the text of one of your messages. Its files stay. */

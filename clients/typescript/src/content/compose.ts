@@ -7,6 +7,7 @@ import type { Attachment, NewFile, Sending, Setting } from '../model/types.js'
 import { MAX_FILES, toPart, uploadIdOf } from './attachment.js'
 import { MAX_EMOJI_LENGTH } from './meaning.js'
 import {
+  asForwarded,
   Disposition,
   encodeContent,
   encodeReceipt,
@@ -29,6 +30,8 @@ export interface Draft<File = Blob | NewFile | Attachment> {
   files?: File[]
   /** The seconds after which the message disappears, counted from when the server receives it. */
   expiresIn?: number
+  /** Marks it as a copy of another message, as forward() does. */
+  forwarded?: boolean
 }
 
 export interface Author {
@@ -72,13 +75,14 @@ export const emojiKey = (emoji: string) => emoji.replaceAll('\ufe0f', '').normal
 export function checkDraft(value: unknown, convoId: string): Draft<NewFile | Attachment> {
   if (typeof value === 'string') return { text: checkText(value) }
   if (typeof value !== 'object' || value === null) throw invalid('a message is a string or an object such as { text }')
-  const { text, replyTo, files, expiresIn } = value as Record<string, unknown>
+  const { text, replyTo, files, expiresIn, forwarded } = value as Record<string, unknown>
   const isSet = (field: unknown) => field !== undefined && field !== null
   return {
     text: checkText(text ?? ''),
     files: checkFiles(files ?? [], convoId),
     ...(isSet(replyTo) && { replyTo: checkMessageId(replyTo) }),
     ...(isSet(expiresIn) && { expiresIn: checkExpiresIn(expiresIn) }),
+    ...(forwarded === true && { forwarded }),
   }
 }
 
@@ -134,7 +138,9 @@ export function composeMessage(
   // An edit does not bind the files again, because they last as long as the first version.
   const attachments = [...new Set(files.flatMap(file => uploadIdOf(file, author.convoId) ?? []))]
   const typed = edit ? { silent: true } : attachments.length > 0 && { attachments }
-  const fields = edit && { replaces: edit.replaces, extensions: withOrder(edit.order, edit.sent) }
+  const fields = edit
+    ? { replaces: edit.replaces, extensions: withOrder(edit.order, edit.sent) }
+    : draft.forwarded && { extensions: asForwarded() }
   return compose(author, { ...fields, part, inReplyTo: replyTo }, { ...typed, expiresIn })
 }
 

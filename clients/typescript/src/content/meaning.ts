@@ -8,6 +8,7 @@ import {
   contentOf,
   Disposition,
   externalParts,
+  isForwarded,
   orderOf,
   receiptIn,
   roomUri,
@@ -82,7 +83,8 @@ function classify(content: Content): Meaning {
   if (replaces !== undefined)
     return { kind: 'edit', target: replaces, text, files, order: orderOf(content), targetSent: targetSentOf(content) }
   const kind = text === '' && files.length === 0 ? 'unknown' : 'message'
-  return { kind, text, files, ...(inReplyTo !== undefined && { replyTo: inReplyTo }) }
+  const forwarded = isForwarded(content) && { forwarded: true as const }
+  return { kind, text, files, ...(inReplyTo !== undefined && { replyTo: inReplyTo }), ...forwarded }
 }
 
 function expiryOf(raw: Omit<Raw, 'sender'>, { expires }: Partial<Content> = {}): Pick<Typed, 'expiresAt'> {

@@ -66,6 +66,7 @@ const ROOM_EXTENSION = 2
 const ORDER_EXTENSION = 'blue.catbird.order'
 const SENT_EXTENSION = 'blue.catbird.sent'
 const TIMER_EXTENSION = 'blue.catbird.timer'
+const FORWARDED_EXTENSION = 'blue.catbird.forwarded'
 const CHOOSE_ONE = 0
 const STATUS_READ = 2
 const TEXT_TYPE = 'text/plain;charset=utf-8'
@@ -286,6 +287,8 @@ export function withOrder(order: number, sent?: number): Content['extensions'] {
 
 export const withSetting = (order: number, seconds: number) => withOrder(order).set(TIMER_EXTENSION, seconds)
 
+export const asForwarded = (): Content['extensions'] => new Map([[FORWARDED_EXTENSION, 1]])
+
 function integerIn({ extensions }: Content, name: string, min: number): number | undefined {
   const value = extensions.get(name)
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= min ? value : undefined
@@ -293,6 +296,7 @@ function integerIn({ extensions }: Content, name: string, min: number): number |
 
 export const orderOf = (content: Content) => integerIn(content, ORDER_EXTENSION, 1)
 export const targetSentOf = (content: Content) => integerIn(content, SENT_EXTENSION, 1)
+export const isForwarded = (content: Content) => integerIn(content, FORWARDED_EXTENSION, 1) !== undefined
 export const timerOf = (content: Content) => integerIn(content, TIMER_EXTENSION, 0)
 
 export function textPart(text: string, disposition: number = Disposition.render): Part {

@@ -131,6 +131,8 @@ export interface Typed {
   /** The id of the message that it edits, deletes or reacts to. A deletion also takes back a reaction. */
   target?: string
   replyTo?: string
+  /** Set if its sender states that it is a copy of another message. */
+  forwarded?: true
   /** For a timer, its seconds, or 0 if it is turned off. */
   timer?: number
   /** For a receipt, the ids of the messages that were read. */

@@ -223,6 +223,8 @@ export interface Evidence {
   /** The hashes of the roster that this device has last signed and of its reason, and when the next one is due. */
   bookmarked?: { roster: string; occasion: string; dueAt?: number }
   profile?: EncodedProfile
+  /** The latest profile that the device has seen being set, and the account that has signed that commit. */
+  profileSetBy?: { hash: string; did: string }
   /** The profile of the group's state, until the roster allows showing it. */
   nextProfile?: EncodedProfile
   /** The profile from an archive or the predecessor. It counts as the group's only if their hashes agree. */

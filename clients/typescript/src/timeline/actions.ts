@@ -100,7 +100,8 @@ export async function carryOver(history: History, view: View, message: Message, 
   for (const file of content.files) files.push(message.owner === history ? file : await copyFile(history, file))
   const { row, change } = message
   const draft = { text: text ?? content.text, files, replyTo: row.replyTo, expiresIn: change?.typed?.expiresIn }
-  return composeMessage({ did: history.did, convoId: history.id }, draft)
+  const forwarded = text === undefined && content.forwarded
+  return composeMessage({ did: history.did, convoId: history.id }, { ...draft, forwarded })
 }
 
 /** An upload belongs to one conversation, so the successor needs its own. */

@@ -11,6 +11,7 @@ import { Contents, type Erasure } from './contents.js'
 import { noteUnsentFiles, releaseFiles } from './files.js'
 import { add, expire, factOf, type Fact } from './indexer.js'
 import { membersIn, membersOnTheWay } from './members.js'
+import { renamingBetween, type Renaming } from './renaming.js'
 import { allRows, repair, type Unchecked } from './repair.js'
 import { MAIN, Rows, type Cache, type EventRow, type Found } from './rows.js'
 import { placeGap, rangesOf, type Range, type Run } from './runs.js'
@@ -51,8 +52,9 @@ export interface Progress {
   unheld?: { position: number; page: number }
 }
 
+type Change = { members: string[] } | { did: string; deviceId: string } | Renaming
 /** A change that belongs before the stored message at `position`. */
-type Note = { position: number; at: string } & ({ members: string[] } | { did: string; deviceId: string })
+type Note = { position: number; at: string } & Change
 
 const idsOf = ({ id, alias }: Fact) => (alias === undefined ? [id] : [id, alias])
 
@@ -179,8 +181,11 @@ export class History {
     const { reading } = this.rows.progress
     if (snapshot.seq < before.seq) reading.seq = Math.min(reading.seq, snapshot.seq)
     const membersChanged = this.#noteMembers(before, snapshot)
+    const renaming = renamingBetween(before, snapshot)
+    if (renaming) this.#note(renaming)
     const isNews =
       membersChanged ||
+      renaming !== undefined ||
       snapshot.outbox !== before.outbox ||
       snapshot.failed !== before.failed ||
       snapshot.delivery !== before.delivery ||
@@ -350,6 +355,8 @@ export class History {
       if (gap.position === position && !cleared?.gaps.includes(gapVersion(gap))) await this.#updateGap(gap, gaps, at)
     for (let note; (note = this.#notes[0]) && note.position <= position; this.#notes.shift()) {
       if ('members' in note) this.#addMembers(note.members, note.at)
+      else if ('name' in note)
+        this.#addEvent({ kind: 'renamed', id: randomId(), at: note.at, did: note.did, name: note.name })
       else this.#addEvent({ kind: 'device', id: randomId(), at: note.at, did: note.did, deviceId: note.deviceId })
     }
   }
@@ -442,7 +449,7 @@ export class History {
     return true
   }
 
-  #note(change: { members: string[] } | { did: string; deviceId: string }): void {
+  #note(change: Change): void {
     // A list of members that is left out is made up for by the next one.
     if (this.#notes.length < MAX_NOTES)
       this.#notes.push({ ...change, position: this.#latest.info.messageCount, at: this.#now() })

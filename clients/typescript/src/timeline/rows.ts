@@ -17,6 +17,7 @@ export type EventRow = { id: string; at: string } & (
   | { kind: 'joined' | 'left'; did: string }
   | { kind: 'device'; did: string; deviceId: string }
   | { kind: 'timer'; did: string; seconds: number }
+  | { kind: 'renamed'; did?: string; name: string }
   | { kind: 'missing'; gap: Gap; closed?: true }
 )
 

@@ -28,6 +28,8 @@ export interface MessageEntry {
   progress?: { done: number; total: number }
   /** It has no `sender` if the device lacks that message, and no `text` if that is deleted or has expired. */
   replyTo?: { id: string; sender?: string; text?: string }
+  /** Set if its sender states that it is a copy of another message. */
+  forwarded?: true
   edited: boolean
   deleted: boolean
   /** Whether the content is malformed or of a type that this client cannot show. */
@@ -44,6 +46,8 @@ export type TimelineEntry =
   | { kind: 'device'; key: string; at: string; did: string; deviceId: string }
   /** `did` has set the timer for disappearing messages. With 0 seconds, it has turned it off. */
   | { kind: 'timer'; key: string; at: string; did: string; seconds: number }
+  /** The group has a new name, which may be empty. `did` has set it, if this device has seen that. */
+  | { kind: 'renamed'; key: string; at: string; did?: string; name: string }
   | { kind: 'missing'; key: string; at: string; gap: Gap }
 
 /** A window of a conversation's entries that keeps itself up to date. */

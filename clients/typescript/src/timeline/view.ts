@@ -100,7 +100,7 @@ export class View {
 
   async entryOf(message: Message): Promise<MessageEntry> {
     const { owner, row, change } = message
-    const { kind, text, files } = await this.contentOf(message)
+    const { kind, text, files, forwarded } = await this.contentOf(message)
     const sent = row.sender === owner.did && !change && !row.erased && (await owner.contents.read(row.source))
     const progress = this.#progressOf(message)
     const error = change?.error && { code: change.error.code, message: change.error.message }
@@ -121,6 +121,7 @@ export class View {
       files,
       ...(progress && { progress }),
       ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),
+      ...(forwarded && { forwarded }),
       edited: !row.erased && (row.edits?.length ?? 0) > 0,
       deleted: row.erased !== undefined,
       unsupported: kind === 'unknown' || (kind === 'edit' && text === '' && files.length === 0),

@@ -114,7 +114,7 @@ export class Guard {
     return [
       (changes || unlocks) && this.#record({ kind: 'commit', ...commit }),
       changes && this.#changed(),
-      profile && this.noteProfile(profile),
+      profile && [this.noteProfile(profile), noteAuthor(from, to, this.#self)],
       opened && patchEvidence({ askedForProfile: undefined }),
     ]
   }
@@ -280,7 +280,10 @@ export class Guard {
     const events: Happening[] = []
     if (offers) events.push({ kind: 'profile', hash: to.profileHash, isNew, ...signed })
     if (grants || changes.lost.length > 0) events.push({ kind: 'commit', ...changes, ...(grants && signed) })
-    return events.length > 0 ? recorded(this.state.current, this.#self, events, profile) : []
+    return [
+      events.length > 0 && recorded(this.state.current, this.#self, events, profile),
+      by && noteAuthor(from, to, by.did),
+    ]
   }
 
   #record(event: Happening): Patch {
@@ -296,6 +299,10 @@ export class Guard {
 function noteRequest(header?: Header): Patch {
   const asks = ((header?.asks ?? 0) & ASK_PROFILE) !== 0
   return asks || header?.sealedProfile !== undefined ? patchEvidence({ askedForProfile: asks }) : []
+}
+
+function noteAuthor(from: Charter, { profileHash: hash }: Charter, did: string): Patch {
+  return from.profileHash === hash ? [] : patchEvidence({ profileSetBy: { hash, did } })
 }
 
 function changesOf(from: Charter, to: Charter) {
