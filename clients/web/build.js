@@ -2,6 +2,7 @@
 import { copyFile, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { build } from 'esbuild'
+import { EMOJI_PACKAGE, emojiFile } from './build-emoji.js'
 
 const CLIENT = resolve('../typescript')
 const { exports } = JSON.parse(await readFile(`${CLIENT}/package.json`, 'utf8'))
@@ -37,6 +38,7 @@ async function buildPage(main, outdir, connectSources) {
   })
   const page = await readFile('public/index.html', 'utf8')
   await writeFile(`${outdir}/index.html`, page.replace('CONNECT_SOURCES', connectSources))
+  await writeFile(`${outdir}/emoji.json`, emojiFile())
   return Object.keys(metafile.inputs)
 }
 
@@ -44,7 +46,7 @@ async function buildPage(main, outdir, connectSources) {
 async function licensesOf(files) {
   const packages = new Set(files.flatMap(file => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []))
   const texts = [await readFile('../../LICENSE', 'utf8')]
-  for (const directory of [...packages, '../typescript/node_modules/ts-mls'].sort()) {
+  for (const directory of [...[...packages, '../typescript/node_modules/ts-mls'].sort(), EMOJI_PACKAGE]) {
     const { name, version, license } = JSON.parse(await readFile(`${directory}/package.json`, 'utf8'))
     texts.push(`===== ${name} ${version} (${license})`)
     for (const file of (await readdir(directory)).filter(file => /^licen[cs]e/i.test(file)).sort())

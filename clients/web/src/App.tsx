@@ -52,6 +52,7 @@ function Pane({ route }: { route: string }) {
   }, [route])
   return (
     <main ref={ref} class="pane" tabindex={-1}>
+      <h1 class="visually-hidden narrow-only">Catbird</h1>
       {chat ? (
         <ChatView key={chat.id} chat={chat} onBack={onBack} />
       ) : route === SETTINGS ? (

@@ -2,7 +2,7 @@ import { useLayoutEffect } from 'preact/hooks'
 import type { Account } from './account.js'
 import { useRefresh } from './session.js'
 
-type Name = 'readReceipts' | 'newDevices' | 'historyOffered' | 'backupSuggested'
+type Name = 'readReceipts' | 'newDevices' | 'historyOffered' | 'backupSuggested' | 'recentEmoji' | 'skinTone'
 
 /** Returns a value that the tabs of this device share, or '' if it is not set. */
 export const preference = (account: Account, name: Name): string =>

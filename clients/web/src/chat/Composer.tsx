@@ -1,5 +1,6 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import { EmojiButton } from '../emoji/EmojiButton.js'
 import { useRefresh, useSession } from '../session.js'
 import { Icon } from '../ui/index.js'
 import { isPicture } from './downloads.js'
@@ -120,6 +121,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
             onPaste={onPaste}
           />
         </div>
+        <EmojiButton field={input} />
         <TimerButton chat={chat} disabled={editing !== undefined} />
         <button
           class="icon-button primary"

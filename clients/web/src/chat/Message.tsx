@@ -5,6 +5,7 @@ import { useSession } from '../session.js'
 import { Avatar, Icon, toast } from '../ui/index.js'
 import { Files } from './Files.js'
 import { formatList, formatMoment, formatSize, formatTime } from './format.js'
+import { Forwarded } from './Forward.js'
 import { isTouch } from './hooks.js'
 import { Name } from './Name.js'
 import { excerpt, isEmojiOnly, plain, toSpans } from './text.js'
@@ -90,6 +91,7 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
           <div class={showsSender ? 'sender ellipsis' : 'visually-hidden'}>
             <Name did={sender} />
           </div>
+          {entry.forwarded && <Forwarded />}
           {replyTo && !deleted && <Quote replyTo={replyTo} onClick={actions.jumpTo} />}
           <Files chat={chat} files={entry.files} />
           <div class="bubble-text">
@@ -239,20 +241,19 @@ function Reactions({ chat, entry, writable }: Pick<Props, 'chat' | 'entry' | 'wr
   return (
     <div class="reactions">
       {entry.reactions.slice(0, MAX_REACTIONS).map(({ emoji, senders }) => {
-        const label = `${plain(emoji)} from ${formatList(senders.map(did => (did === me.did ? 'you' : nameOf(did))))}`
+        const names = formatList(senders.map(did => (did === me.did ? 'you' : nameOf(did))))
         return (
           <button
             key={emoji}
-            aria-label={label}
-            title={label}
+            aria-label={`${plain(emoji)} ${String(senders.length)} from ${names}`}
+            title={`${plain(emoji)} from ${names}`}
             aria-pressed={senders.includes(me.did)}
             disabled={!writable}
             onClick={() => {
               toggleReaction(chat, me.did, entry, emoji)
             }}
           >
-            <bdi class="ellipsis">{plain(emoji)}</bdi>
-            {senders.length}
+            <bdi class="ellipsis">{plain(emoji)}</bdi> {senders.length}
           </button>
         )
       })}

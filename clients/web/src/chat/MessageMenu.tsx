@@ -1,19 +1,20 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
-import { useState } from 'preact/hooks'
+import { EmojiPicker } from '../emoji/EmojiPicker.js'
 import { useSession } from '../session.js'
+import { useShell } from '../shell.js'
 import { confirm, Icon, toast } from '../ui/index.js'
 import { draftOf } from './draft.js'
 import { formatList, formatMoment } from './format.js'
+import { ForwardDialog } from './Forward.js'
 import { Menu, MenuItem } from './Menu.js'
 import { toggleReaction } from './Message.js'
 import { reactionsOfOthers } from './ReportDialog.js'
 import { canWrite } from './rights.js'
 import { plain } from './text.js'
 
-const FAVORITES = 6
+const FAVORITES = ['👍', '❤️', '😂', '😮', '😢', '🙏']
+const MAX_REACTIONS = 6
 const MAX_NAMES = 8
-const EMOJI =
-  '👍 ❤️ 😂 😮 😢 🙏 👎 🎉 🔥 👏 🙌 💪 👀 ✅ 😊 😍 🤔 😅 😎 🥳 😭 😡 😴 🤗 🤯 🤞 👌 👋 💯 ⭐ ☕ 🍻 🎂 🚀 ❌'.split(' ')
 
 interface Props {
   chat: Conversation
@@ -25,11 +26,14 @@ interface Props {
 
 export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
   const { me } = useSession()
-  const [allEmoji, setAllEmoji] = useState(false)
+  const { show, hide } = useShell()
   const draft = draftOf(chat, me)
   const sent = entry.status === 'sent'
   const writable = canWrite(chat.info) && entry.status !== 'failed' && !entry.deleted
 
+  const react = (emoji: string) => {
+    toggleReaction(chat, me.did, entry, emoji)
+  }
   const copy = async () => {
     await navigator.clipboard.writeText(entry.text)
     toast('Copied.')
@@ -42,32 +46,29 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
     <Menu label="Message actions" anchor={anchor} onClose={onClose}>
       {writable && (
         <div class="menu-emoji" role="group" aria-label="React">
-          {EMOJI.slice(0, allEmoji ? undefined : FAVORITES).map(emoji => (
+          {FAVORITES.map(emoji => (
             <button
               key={emoji}
               role="menuitem"
               class="icon-button"
               aria-label={`React with ${emoji}`}
               onClick={() => {
-                toggleReaction(chat, me.did, entry, emoji)
+                react(emoji)
               }}
             >
               {emoji}
             </button>
           ))}
-          {!allEmoji && (
-            <button
-              role="menuitem"
-              class="icon-button"
-              aria-label="More reactions"
-              aria-haspopup="true"
-              onClick={() => {
-                setAllEmoji(true)
-              }}
-            >
-              <Icon name="plus" />
-            </button>
-          )}
+          <button
+            role="menuitem"
+            class="icon-button"
+            aria-label="More reactions"
+            onClick={() => {
+              show(<EmojiPicker onPick={react} onClose={hide} />)
+            }}
+          >
+            <Icon name="plus" />
+          </button>
         </div>
       )}
       {writable && (
@@ -78,6 +79,16 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
           }}
         >
           Reply
+        </MenuItem>
+      )}
+      {sent && !entry.deleted && !entry.unsupported && (
+        <MenuItem
+          icon="forward"
+          onClick={() => {
+            show(<ForwardDialog from={chat} id={entry.id} />)
+          }}
+        >
+          Forward
         </MenuItem>
       )}
       {entry.text && (
@@ -123,7 +134,7 @@ function Facts({ entry }: { entry: MessageEntry }) {
       <span>{formatMoment(entry.at)}</span>
       {entry.expiresAt && <span>Disappears on {formatMoment(entry.expiresAt)}</span>}
       {entry.own && readers.length > 0 && <span>Read by {names(readers)}</span>}
-      {entry.reactions.slice(0, FAVORITES).map(({ emoji, senders }) => (
+      {entry.reactions.slice(0, MAX_REACTIONS).map(({ emoji, senders }) => (
         <span key={emoji}>
           <bdi>{plain(emoji)}</bdi> {names(senders)}
         </span>

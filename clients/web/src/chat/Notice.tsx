@@ -3,6 +3,7 @@ import { useSession } from '../session.js'
 import { Icon } from '../ui/index.js'
 import { formatMoment, formatTimer } from './format.js'
 import { Name } from './Name.js'
+import { plain } from './text.js'
 
 const GAPS: Record<Gap['reason'], string> = {
   expired: 'Some messages expired before this device received them.',
@@ -13,6 +14,21 @@ const GAPS: Record<Gap['reason'], string> = {
   unverified: 'Messages from a device that could not be verified are missing.',
   restored: 'Some messages were lost when the server was restored. They may still arrive.',
   withheld: 'The server has not delivered something that was sent earlier.',
+}
+
+function Renamed({ did, name }: { did?: string; name: string }) {
+  return (
+    <>
+      <Icon name="edit" /> {did ? <Name did={did} /> : 'A member'}{' '}
+      {name.trim() ? (
+        <>
+          renamed the group to “<bdi>{plain(name)}</bdi>”
+        </>
+      ) : (
+        'removed the group’s name'
+      )}
+    </>
+  )
 }
 
 /** An entry that is not a message. */
@@ -36,6 +52,8 @@ export function Notice({ entry }: { entry: Exclude<TimelineEntry, MessageEntry> 
             ? `set messages to disappear after ${formatTimer(entry.seconds)}`
             : 'turned off disappearing messages'}
         </>
+      ) : entry.kind === 'renamed' ? (
+        <Renamed did={entry.did} name={entry.name} />
       ) : entry.kind === 'device' ? (
         <>
           <Icon name="device" /> <Name did={entry.did} /> signed in on a new device

@@ -23,7 +23,7 @@ export function Notices() {
   return (
     <div class="notices" role="status">
       <Offline />
-      <NewDevices />
+      <NewDevices devices={devices?.all} />
       <HistoryRequests />
       <HistoryOffer devices={devices} />
       <LostDevices lost={devices?.lost} />
@@ -88,12 +88,15 @@ function Offline() {
   return shown ? <Notice icon="clock">You are offline. Messages are sent when the connection is back.</Notice> : null
 }
 
-/** The client reports a device only once, so the notice is stored until the user has seen it. */
-function NewDevices() {
+/** The client reports a device only once, so the notice is stored until the user has seen it or the device is gone. */
+function NewDevices({ devices = [] }: { devices?: DeviceInfo[] }) {
   const { me } = useSession()
   const { account } = useShell()
   const parse = (stored: string) => stored.split('\n').filter(Boolean)
-  const names = parse(usePreference(account, 'newDevices'))
+  const reported = parse(usePreference(account, 'newDevices'))
+  const names = devices
+    .filter(({ deviceId }) => reported.includes(deviceId) || reported.includes(deviceName(deviceId)))
+    .map(({ deviceId }) => deviceName(deviceId))
   useLayoutEffect(
     () =>
       me.on('device', ({ did, deviceId }) => {

@@ -1,0 +1,108 @@
+import './forward.css'
+import type { Conversation } from '@catbird/client'
+import { useState } from 'preact/hooks'
+import { describe } from '../errors.js'
+import { useAction } from '../hooks.js'
+import { useSession } from '../session.js'
+import { useShell } from '../shell.js'
+import { titleOf } from '../titles.js'
+import { Form } from '../ui/Form.js'
+import { Avatar, Dialog, Icon, toast } from '../ui/index.js'
+import { canWrite, isDeserted } from './rights.js'
+import { plain } from './text.js'
+
+const MAX_SHOWN = 50
+const NONE_CHOSEN = 'Choose a conversation.'
+
+/** The mark of a forwarded message. */
+export function Forwarded() {
+  return (
+    <small class="forwarded">
+      <Icon name="forward" /> Forwarded
+    </small>
+  )
+}
+
+/** Resolves when the copy is in the outbox, from where it is also sent after an outage. */
+const queueCopy = (from: Conversation, id: string, to: Conversation) =>
+  new Promise<unknown>((resolve, reject) => {
+    from
+      .forward(id, to, {
+        onStored: () => {
+          resolve(undefined)
+        },
+      })
+      .then(resolve, reject)
+  })
+
+/** Asks to which conversations the message `id` goes. */
+export function ForwardDialog({ from, id }: { from: Conversation; id: string }) {
+  const session = useSession()
+  const { hide } = useShell()
+  const [query, setQuery] = useState('')
+  const [chosen, setChosen] = useState<Conversation[]>([])
+  const action = useAction()
+  const title = ({ info }: Conversation) => plain(titleOf(info, session))
+  const handle = ({ info }: Conversation) => (info.directWith ? session.nameOf(info.directWith) : '')
+  const wanted = query.trim().replace(/^@/, '').toLowerCase()
+  // The order is fixed, so that a new message does not move a row under the pointer.
+  const [all] = useState(() => session.me.inbox().filter(({ info }) => canWrite(info) && !isDeserted(info)))
+  const found = all.filter(chat => `${title(chat)} ${handle(chat)}`.toLowerCase().includes(wanted)).slice(0, MAX_SHOWN)
+  const drop = (chat: Conversation) => {
+    setChosen(before => before.filter(other => other !== chat))
+  }
+  async function submit(signal: AbortSignal) {
+    const [first] = chosen
+    if (!first) throw new Error(NONE_CHOSEN)
+    for (const chat of chosen) {
+      if (signal.aborted) return
+      await queueCopy(from, id, chat).catch((cause: unknown) => {
+        throw new Error(`Not forwarded to ${title(chat)}. ${describe(cause)}`, { cause })
+      })
+      drop(chat) // Another attempt leaves it out.
+    }
+    if (!signal.aborted) hide()
+    toast(`Forwarded to ${chosen.length > 1 ? `${String(chosen.length)} conversations` : title(first)}.`)
+  }
+  return (
+    <Dialog title="Forward to" onClose={hide}>
+      <Form
+        action={chosen.length > 0 && action.error === NONE_CHOSEN ? { ...action, error: '' } : action}
+        label="Forward"
+        onSubmit={submit}
+      >
+        <input
+          type="search"
+          aria-label="Find a conversation"
+          placeholder="Search"
+          value={query}
+          onInput={event => {
+            setQuery(event.currentTarget.value)
+          }}
+        />
+        <div class="forward-targets" role="group" aria-label="Recipients">
+          {all
+            .filter(chat => found.includes(chat) || chosen.includes(chat))
+            .map(chat => (
+              <label key={chat.id}>
+                <Avatar name={title(chat)} picture={chat.info.direct ? undefined : chat.info.picture} />
+                <span class="ellipsis">
+                  <bdi>{title(chat)}</bdi>
+                  {handle(chat) && handle(chat) !== title(chat) && <small class="ellipsis">{handle(chat)}</small>}
+                </span>
+                <input
+                  type="checkbox"
+                  checked={chosen.includes(chat)}
+                  onChange={event => {
+                    if (event.currentTarget.checked) setChosen([...chosen, chat])
+                    else drop(chat)
+                  }}
+                />
+              </label>
+            ))}
+          {found.length === 0 && <p class="muted">No conversation was found.</p>}
+        </div>
+      </Form>
+    </Dialog>
+  )
+}

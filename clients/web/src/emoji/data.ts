@@ -1,0 +1,59 @@
+// The list of emoji, which the build takes from Emojibase.
+
+export interface Emoji {
+  text: string
+  label: string
+  /** Further words to find it by. */
+  tags: string
+  /** The version of Unicode Emoji that has added it. */
+  version: number
+  /** The variants from the lightest to the darkest skin. */
+  tones?: string[]
+}
+
+export interface Category {
+  name: string
+  emoji: Emoji[]
+}
+
+const TIMEOUT_MS = 30_000
+/** Every system that can run the app has the emoji before this version. */
+const RECENT_VERSION = 13
+
+let loaded: Category[] | undefined
+
+/** Fetches the emoji from the app's folder, and leaves out those that this device cannot draw. */
+export async function loadEmoji(): Promise<Category[]> {
+  if (loaded) return loaded
+  const response = await fetch('emoji.json', { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => undefined)
+  if (!response?.ok) throw new Error('The emoji cannot be loaded. Check your connection, and try again.')
+  const categories = (await response.json()) as Category[]
+  const context = document.createElement('canvas').getContext('2d')
+  if (context) context.font = `16px ${getComputedStyle(document.body).getPropertyValue('--emoji-font')}`
+  // A missing emoji is drawn as a narrow box, or as its parts.
+  const widthOf = (text: string) => context?.measureText(text).width
+  const usual = widthOf('🥑')
+  const isDrawn = ({ text, version }: Emoji) => version < RECENT_VERSION || widthOf(text) === usual
+  return (loaded = categories.map(({ name, emoji }) => ({ name, emoji: emoji.filter(isDrawn) })))
+}
+
+const wordsIn = (text: string) =>
+  text
+    .toLowerCase()
+    .normalize('NFD')
+    .replace(/\p{M}/gu, '')
+    .split(/[\s:,_“”-]+/)
+    .filter(Boolean)
+
+/** Returns the emoji in which each word of the query starts a word. Whole words, and then names, come first. */
+export function findEmoji(all: Emoji[], query: string): Emoji[] {
+  const wanted = wordsIn(query)
+  const hasAll = (words: string[]) => wanted.every(start => words.some(word => word.startsWith(start)))
+  const ranked = all.flatMap(emoji => {
+    const name = wordsIn(emoji.label)
+    const words = [...name, ...wordsIn(`${emoji.tags} ${emoji.text}`)]
+    const merits = [name.join() === wanted.join(), wanted.every(word => words.includes(word)), hasAll(name)]
+    return hasAll(words) ? [{ emoji, rank: merits.filter(Boolean).length }] : []
+  })
+  return ranked.sort((a, b) => b.rank - a.rank).map(({ emoji }) => emoji)
+}
