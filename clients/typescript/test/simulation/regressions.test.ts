@@ -15,10 +15,12 @@ import {
   pair,
   reaches,
   shiftClock,
+  texts,
   until,
 } from '../support/clients.js'
 import { LONG } from '../support/cluster.js'
 import { forgeJoin } from '../support/mls.js'
+import { Network } from '../support/network.js'
 
 test('a device notices a restore even if the entries that took the place of its last ones have expired', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await pair(t)
@@ -296,4 +298,52 @@ test('a device without a welcome is not active until it has joined, after anothe
   answer.resolve()
   assert.equal(status, 'joining')
   await reaches(phone, id, 'active')
+})
+
+test('a device that has missed an upgrade and a departure can add the member again', async t => {
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t, { protection: 'off' })
+  const tablet = await open(t, { did: alice.did, deviceId: 'tablet', protection: 'off' })
+  await (await joined(tablet, id)).send('plain')
+  await Promise.all([assertTexts(aliceChat, 'plain'), tablet.close()])
+  await alice.close()
+  const laptop = await open(t, { ...alice.options, protection: undefined })
+  await until(bob, 'change', () => bobChat.info.protected)
+  await bobChat.leave()
+  await laptop.conversation(id).updateKeys()
+
+  const network = new Network()
+  network.cut()
+  const again = await open(t, { ...tablet.options, fetch: network.fetch })
+  const adding = again.conversation(id).add(bob.did)
+  await Promise.all([adding, again.conversation(id).post('queued', { onStored: () => network.mend() })])
+  assert.equal((await texts(await joined(bob, id), 'queued')).at(-1), 'queued')
+})
+
+test('a device asks for the profile again once it has approved the member who answered', async t => {
+  const after = (method: string) => {
+    const called = new Deferred()
+    const watching: typeof fetch = async (url, init) => {
+      const response = await fetch(url, init)
+      if (methodOf(url) === method && response.ok) called.resolve()
+      return response
+    }
+    return { fetch: watching, called: called.promise }
+  }
+  const [bookmark, answer] = [after('putBookmark'), after('commit')]
+  const { alice, bob, bobChat, id } = await pair(t, { fetch: bookmark.fetch })
+  await bookmark.called
+  await alice.close()
+  const carol = await open(t, { fetch: answer.fetch })
+  await bobChat.add(carol.did)
+  const carolChat = await joined(carol, id)
+  await bob.close()
+
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  const chat = await reaches(phone, id, 'active')
+  await answer.called
+  await carolChat.send('after the answer')
+  await until(phone, 'change', () => chat.info.held + chat.info.messageCount > 0)
+  assert.deepEqual([chat.info.name, chat.info.unconfirmed?.members], ['', [carol.did]])
+  await chat.approve()
+  assert.equal(await until(phone, 'change', () => chat.info.name || undefined), carolChat.info.name)
 })
