@@ -1442,6 +1442,10 @@ paths:
                     items:
                       $ref: '#/components/schemas/ownDeviceView'
                     type: array
+                  removedAt:
+                    description: 'With the status removed: the time of the device''s last removal.'
+                    format: date-time
+                    type: string
                   status:
                     description: With deviceId. A device is unknown if the service has no record of it, for example after a restore from a backup.
                     enum:

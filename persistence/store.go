@@ -190,9 +190,9 @@ type Devices interface {
 	PresentDevices(ctx context.Context, dids []string) ([]PresentDevice, error)
 	// DeviceDetails returns the devices that ListDevices returns for did, with their times.
 	DeviceDetails(ctx context.Context, did string) ([]DeviceDetails, error)
-	// WasDeviceRemoved reports whether a device is among the account's newest
-	// [conversation.MaxRemovedDevices] removals. It may have registered again since.
-	WasDeviceRemoved(ctx context.Context, did, device string) (bool, error)
+	// DeviceRemovedAt returns when a device was last removed, or nil if it is not among the account's
+	// newest [conversation.MaxRemovedDevices] removals. It may have registered again since.
+	DeviceRemovedAt(ctx context.Context, did, device string) (*time.Time, error)
 	// RemovedDevices returns the ids of did's devices that were removed and have not registered again.
 	RemovedDevices(ctx context.Context, did string) ([]string, error)
 	// RemoveDevice deletes a device with its key packages, pending welcomes and access tokens. It

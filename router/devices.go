@@ -51,8 +51,9 @@ type ownDeviceView struct {
 }
 
 type getDevicesOutput struct {
-	Devices []ownDeviceView `json:"devices"`
-	Status  string          `json:"status,omitempty"`
+	Devices   []ownDeviceView `json:"devices"`
+	Status    string          `json:"status,omitempty"`
+	RemovedAt *xrpc.Time      `json:"removedAt,omitempty"`
 }
 
 // getDevices returns the caller's devices, and the status of the device that the input names.
@@ -66,25 +67,25 @@ func (rt *Router) getDevices(r *request, in *getDevicesInput) (getDevicesOutput,
 		out.Devices[i] = ownDeviceView{d.ID, viewKnownTime(d.RegisteredAt), viewKnownTime(d.LastSeenAt)}
 	}
 	if in.DeviceID != "" {
-		out.Status, err = rt.deviceStatus(r, in.DeviceID, devices)
+		out.Status, out.RemovedAt, err = rt.deviceStatus(r, in.DeviceID, devices)
 	}
 	return out, err
 }
 
 // deviceStatus reads the removals after the registered devices, so that a device that is removed in
 // between is never reported as unknown.
-func (rt *Router) deviceStatus(r *request, id string, registered []persistence.DeviceDetails) (string, error) {
+func (rt *Router) deviceStatus(r *request, id string, registered []persistence.DeviceDetails) (status string, removedAt *xrpc.Time, err error) {
 	if err := conversation.CheckDeviceID(id); err != nil {
-		return "", err
+		return "", nil, err
 	}
 	if slices.ContainsFunc(registered, func(d persistence.DeviceDetails) bool { return d.ID == id }) {
-		return "registered", nil
+		return "registered", nil, nil
 	}
-	removed, err := rt.config.Store.WasDeviceRemoved(r.ctx, r.caller, id)
-	if removed {
-		return "removed", err
+	at, err := rt.config.Store.DeviceRemovedAt(r.ctx, r.caller, id)
+	if at == nil {
+		return "unknown", nil, err
 	}
-	return "unknown", err
+	return "removed", viewKnownTime(*at), err
 }
 
 type removeDeviceInput struct {

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -23,10 +24,10 @@ SET removed = excluded.removed, last_seen_at = now()`
 
 	deviceSeenSQL = `UPDATE catbird_devices SET last_seen_at = now() WHERE did = @did AND id = @device AND NOT removed`
 
-	// wasDeviceRemovedSQL also checks catbird_devices, where the device "" keeps its row.
-	wasDeviceRemovedSQL = `
-SELECT EXISTS (SELECT FROM catbird_removed_devices WHERE account = @account AND did = @did AND id = @device)
-	OR EXISTS (SELECT FROM catbird_devices WHERE did = @did AND id = @device AND removed)`
+	// deviceRemovedAtSQL also checks catbird_devices, where the device "" keeps its row, without a time.
+	deviceRemovedAtSQL = `
+SELECT coalesce((SELECT removed_at FROM catbird_removed_devices WHERE account = @account AND did = @did AND id = @device),
+	(SELECT now() FROM catbird_devices WHERE did = @did AND id = @device AND removed))`
 )
 
 // touchConvosSQL increases the revisions of a member's conversations. Like an append, a
@@ -80,11 +81,11 @@ func (s *Store) DeviceDetails(ctx context.Context, did string) (devices []persis
 	return devices, err
 }
 
-// WasDeviceRemoved reports whether a removal of the device is recorded.
-func (s *Store) WasDeviceRemoved(ctx context.Context, did, device string) (removed bool, err error) {
+// DeviceRemovedAt returns the time of the device's last removal, or nil.
+func (s *Store) DeviceRemovedAt(ctx context.Context, did, device string) (at *time.Time, err error) {
 	args := pgx.NamedArgs{"account": conversation.Account(did), "did": did, "device": device}
-	err = s.queryRow(ctx, s.main, "find a removed device", reads, wasDeviceRemovedSQL, []any{args}, func(r pgx.Row) error { return r.Scan(&removed) })
-	return removed, err
+	err = s.queryRow(ctx, s.main, "find a removed device", reads, deviceRemovedAtSQL, []any{args}, func(r pgx.Row) error { return r.Scan(&at) })
+	return at, err
 }
 
 // RemoveDevice deletes a device and everything that belongs to it.

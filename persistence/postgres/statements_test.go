@@ -46,7 +46,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 		}
 	}
 	for _, named := range []string{
-		st.convosByID.members, insertPeriodsSQL, nextWelcomeSQL, st.confirmWelcomes, allPendingWelcomesSQL, deviceSeenSQL, wasDeviceRemovedSQL,
+		st.convosByID.members, insertPeriodsSQL, nextWelcomeSQL, st.confirmWelcomes, allPendingWelcomesSQL, deviceSeenSQL, deviceRemovedAtSQL,
 		checkBlocksSQL, checkSuccessorSQL, checkInvitationsSQL, insertInvitationsSQL, deleteInvitationsSQL, insertBlockSQL, listBlocksSQL, invitationsFromSQL,
 		expiredSQL, trimExpiredSQL, trimCommitsSQL, recordAbsencesSQL,
 		keepProposalsSQL, deleteUsedKeyPackagesSQL, savePushMarkSQL, deletePushMarkSQL, pageEndSQL, recentMessagesSQL,

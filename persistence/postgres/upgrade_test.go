@@ -17,8 +17,8 @@ func TestRemovalByAnEarlierVersionIsRecorded(t *testing.T) {
 		t.Errorf("got devices %+v, %v, want one with a registration time", got, err)
 	}
 	run(t, conn, `DELETE FROM catbird_devices WHERE did = $1 AND id = 'phone'`, bob)
-	if removed, err := s.WasDeviceRemoved(timeout(t), bob, "phone"); err != nil || !removed {
-		t.Errorf("got removed %v, %v, want true", removed, err)
+	if at, err := s.DeviceRemovedAt(timeout(t), bob, "phone"); err != nil || at == nil {
+		t.Errorf("got removed at %v, %v, want a time", at, err)
 	}
 }
 

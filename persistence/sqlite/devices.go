@@ -25,13 +25,13 @@ func (s *Store) DeviceDetails(ctx context.Context, did string) ([]persistence.De
 	}, `SELECT id, registered_at, last_seen_at FROM catbird_devices WHERE did = ?1 ORDER BY id`, did)
 }
 
-// WasDeviceRemoved reports whether a removal of the device is recorded.
-func (s *Store) WasDeviceRemoved(ctx context.Context, did, device string) (removed bool, err error) {
+// DeviceRemovedAt returns the time of the device's last removal, or nil.
+func (s *Store) DeviceRemovedAt(ctx context.Context, did, device string) (at *time.Time, err error) {
 	err = s.query(ctx, "find removed device", func(c *conn) error {
-		return c.row(`SELECT EXISTS (SELECT 1 FROM catbird_removed_devices WHERE account = ?1 AND did = ?2 AND id = ?3)`,
-			conversation.Account(did), did, device).scan(&removed)
+		return c.row(`SELECT max(number) FROM catbird_removed_devices WHERE account = ?1 AND did = ?2 AND id = ?3`,
+			conversation.Account(did), did, device).scan(optionalTime{&at})
 	})
-	return removed, err
+	return at, err
 }
 
 // markDeviceSeen updates last_seen_at, and reports whether the device is registered.

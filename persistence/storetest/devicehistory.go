@@ -21,11 +21,16 @@ func (f *fixture) removeDevice(did, device string) {
 	f.ok(err, "remove a device")
 }
 
+func (f *fixture) removedAt(did, device string) *time.Time {
+	f.t.Helper()
+	at, err := f.Store.DeviceRemovedAt(f.ctx, did, device)
+	f.ok(err, "look for a removal")
+	return at
+}
+
 func (f *fixture) wasRemoved(did, device string) bool {
 	f.t.Helper()
-	removed, err := f.Store.WasDeviceRemoved(f.ctx, did, device)
-	f.ok(err, "look for a removal")
-	return removed
+	return f.removedAt(did, device) != nil
 }
 
 func (f *fixture) onlyDevice(did string) persistence.DeviceDetails {
@@ -65,6 +70,11 @@ func removalsAreRecorded(_ *testing.T, f *fixture) {
 		equal(f, f.wasRemoved(bob, device), true, device+": removed")
 		equal(f, f.wasRemoved(f.did("alice"), device), false, device+": removed in another account")
 	}
+	first := *f.removedAt(bob, "phone")
+	equal(f, time.Since(first).Abs() < time.Hour, true, "the removal has its time")
+	f.publishFor(bob, "phone", "2")
+	f.removeDevice(bob, "phone")
+	equal(f, f.removedAt(bob, "phone").After(first), true, "the second removal is later")
 	equal(f, len(f.deviceIDs(bob)), 0, "devices")
 	for i := range conversation.MaxDevices { // removals do not count toward the limit
 		f.publishFor(bob, fmt.Sprint(i), "1")

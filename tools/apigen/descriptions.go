@@ -251,6 +251,7 @@ var fields = map[string]field{
 	"getMembers.removed":         {text: "With partial: the accounts that have left. It can name one that was never listed.", pattern: didPattern},
 	"getMembers.admins":          {text: "With partial: all admins, including those who are not in members.", pattern: didPattern},
 	"getDevices.status":          {text: "With deviceId. A device is unknown if the service has no record of it, for example after a restore from a backup.", values: []string{"registered", "removed", "unknown"}},
+	"getDevices.removedAt":       {text: "With the status removed: the time of the device's last removal."},
 	"periodView.fromSeq":         {text: "The first seq that you can read."},
 	"periodView.toSeq":           {text: "The last seq that you can read. Missing while you are a member."},
 	"getReachable.dids":          {max: conversation.MaxKeyPackageDIDs},

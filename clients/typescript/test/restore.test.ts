@@ -65,6 +65,24 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     assert.deepEqual(proven, [true])
   },
 
+  async 'a device that was installed under the id of a signed-out one survives, until it is removed'(t, steps) {
+    const { bob, aliceChat, id } = await pair(t)
+    const old = await open(t, { did: bob.did, deviceId: 'tablet' })
+    await joined(old, id)
+    await old.signOut()
+    await steps.backup()
+    const tablet = await open(t, { did: bob.did, deviceId: 'tablet' })
+    await joined(tablet, id)
+    await tablet.close()
+    await steps.restore()
+    const again = await open(t, tablet.options)
+    await again.conversation(id).send('back')
+    await assertTexts(aliceChat, 'back')
+    await again.close()
+    await bob.removeDevice('tablet')
+    assert.equal((await next(await open(t, tablet.options), 'close'))[0].code, 'DeviceRemoved')
+  },
+
   async 'a lost direct conversation comes back as the one of its accounts'(t, { backup, restore }) {
     const [alice, bob] = await Promise.all([open(t), open(t)])
     await backup()

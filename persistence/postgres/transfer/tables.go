@@ -85,7 +85,7 @@ var tables = []table{
 	{
 		name: "catbird_removed_devices", order: "account, did, id",
 		same: "account did id",
-		// Both columns only order the removals of an account. The numbers become times in 1970.
+		// The number is a time. Removals of release 0.3 have small numbers, which become times in 1970.
 		computed: []computedColumn{{"removed_at", "number"}},
 		omitted:  "number",
 	},

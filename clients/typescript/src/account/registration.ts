@@ -19,6 +19,8 @@ interface Stored {
   since: number
   /** Whether a server that records removals has listed the device. Only then is a missing device not a removed one. */
   tracked: boolean
+  /** When an earlier device with this id was removed. A restore can bring that removal back. */
+  predecessorRemovedAt?: string
   /** The devices that this one has removed, so that it can repeat a removal that the server has lost. */
   removals: { deviceId: string; registeredAt?: string; at: number }[]
 }
@@ -77,7 +79,7 @@ export class Registration {
         : (await api.call('getDevices', { deviceId }, attempts)).status === 'unknown'
       if (lost) await api.call('removeDevice', { deviceId }, attempts)
     }
-    if (found.status === 'unknown') await this.#registerAgain()
+    if (this.#isLost(found)) await this.#registerAgain()
   }
 
   /** Waits briefly for the first check of the device's record, because others drop messages that they cannot verify. */
@@ -109,7 +111,7 @@ export class Registration {
   // The record is published first, so that nobody receives a key package that cannot be verified.
   async #register(): Promise<void> {
     const { api, records, signer } = this.context
-    const { devices, status } = await api.call('getDevices', { deviceId: signer.deviceId })
+    const { devices, status, removedAt } = await api.call('getDevices', { deviceId: signer.deviceId })
     const known = devices.find(device => device.deviceId === signer.deviceId)
     if (!known && devices.length >= MAX_DEVICES) {
       const cure = 'list them with Catbird.listDevices, and remove one with Catbird.removeDevice'
@@ -126,7 +128,7 @@ export class Registration {
       throw error
     })
     await this.context.directory.noteListed(signer.did, known ? devices : [...devices, signer])
-    await this.#save({ since, tracked: status !== undefined })
+    await this.#save({ since, tracked: status !== undefined, ...(removedAt && { predecessorRemovedAt: removedAt }) })
     await records.set('registered', true)
     this.#recordChecked.resolve()
   }
@@ -142,10 +144,16 @@ export class Registration {
     })
   }
 
-  async #stopIfRemoved({ devices, status }: Devices): Promise<void> {
+  /** Returns whether the server has no record of this installation. */
+  #isLost({ status, removedAt }: Devices): boolean {
+    return status === 'unknown' || (removedAt !== undefined && removedAt <= (this.#stored.predecessorRemovedAt ?? ''))
+  }
+
+  async #stopIfRemoved(found: Devices): Promise<void> {
+    const { devices, status } = found
     const { lifetime, signer } = this.context
     const listed = devices.some(device => device.deviceId === signer.deviceId)
-    if (!listed && status === 'unknown' && this.#stored.tracked) return
+    if (!listed && this.#isLost(found) && this.#stored.tracked) return
     const tracked = listed && status !== undefined
     if (tracked !== this.#stored.tracked) await this.#save({ tracked })
     if (listed) return

@@ -644,6 +644,8 @@ export interface Methods {
       devices: OwnDeviceView[]
       /** With deviceId. A device is unknown if the service has no record of it, for example after a restore from a backup. */
       status?: 'registered' | 'removed' | 'unknown'
+      /** With the status removed: the time of the device's last removal. */
+      removedAt?: string
     }
   }
   /** Deletes a device with its key packages, welcomes and sessions, and revokes the account's earlier tokens. */
