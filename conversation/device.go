@@ -7,6 +7,8 @@ import "regexp"
 const (
 	MaxDevices  = 10 // per account
 	MaxDeviceID = 64 // characters
+	// MaxDeviceName limits the name that a device shows to its own account, in characters.
+	MaxDeviceName = 64
 	// MaxRemovedDevices is how many removals a store keeps for each account. The limit is part of
 	// the database schema.
 	MaxRemovedDevices = 1000

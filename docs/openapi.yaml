@@ -1993,6 +1993,12 @@ paths:
           schema:
             description: With deleted=true, the page includes the tombstones of deleted and disappeared messages. They count towards limit.
             type: boolean
+        - in: query
+          name: preview
+          required: false
+          schema:
+            description: Also works for the invitee of a direct conversation, and marks nothing as read.
+            type: boolean
       responses:
         "200":
           content:
@@ -2589,6 +2595,10 @@ paths:
                   description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
                   maxLength: 64
                   pattern: ^[A-Za-z0-9._~-]*$
+                  type: string
+                deviceName:
+                  description: A name such as Firefox on Linux, which only getDevices returns. Without it, the name stays.
+                  maxLength: 64
                   type: string
                 idempotencyKey:
                   description: For 24 hours, a retry with this key does not repeat the change.
@@ -4610,6 +4620,9 @@ components:
         lastSeenAt:
           description: When the device last called createSession or publishKeyPackages. Missing if unknown.
           format: date-time
+          type: string
+        name:
+          description: The last deviceName of publishKeyPackages.
           type: string
         registeredAt:
           description: Changes only if the device is removed and registers again. Missing if unknown.

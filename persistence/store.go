@@ -113,7 +113,7 @@ type Writes interface {
 // Reads contains the methods that read conversations. They change nothing, and need no owner. Each call
 // sees one consistent snapshot. Callers who are not members get NotMember. Current and former members
 // can read the log of every period of their membership. Invitees of a protected conversation get
-// NotAccepted from Messages, Commits and GroupInfo.
+// NotAccepted from Messages, Commits and GroupInfo, except with [MessagesQuery].Preview.
 type Reads interface {
 	// Epoch returns the current epoch.
 	Epoch(ctx context.Context, convo, caller string) (int64, error)

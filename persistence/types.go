@@ -117,6 +117,8 @@ type MessagesQuery struct {
 	SinceID  string
 	// Tombstones includes the rows of deleted and disappeared messages; see [Deletions].
 	Tombstones bool
+	// Preview also admits the invitee of a protected conversation, if that is direct.
+	Preview bool
 }
 
 // MessagesPage is a page of the log, oldest first.
@@ -250,6 +252,7 @@ type KeyPackage struct {
 type KeyPackageUpload struct {
 	Request  *conversation.Request
 	Device   string
+	Name     string       // of the device; "" keeps the stored one
 	Packages []KeyPackage // DID and Device are ignored
 	Replace  bool         // delete the device's other key packages
 	Limit    int          // maximum usable key packages per cipher suite, excluding the last resort
@@ -268,6 +271,7 @@ type PresentDevice struct {
 // DeviceDetails describes a device to its own account. Unknown times are zero.
 type DeviceDetails struct {
 	ID           string
+	Name         string
 	RegisteredAt time.Time
 	LastSeenAt   time.Time // when it last created an access token or published key packages
 }

@@ -46,6 +46,7 @@ type getDevicesInput struct {
 // ownDeviceView is a deviceView with the fields that only its own account may see.
 type ownDeviceView struct {
 	DeviceID     string     `json:"deviceId"`
+	Name         string     `json:"name,omitempty"`
 	RegisteredAt *xrpc.Time `json:"registeredAt,omitempty"`
 	LastSeenAt   *xrpc.Time `json:"lastSeenAt,omitempty"`
 }
@@ -64,7 +65,7 @@ func (rt *Router) getDevices(r *request, in *getDevicesInput) (getDevicesOutput,
 	}
 	out := getDevicesOutput{Devices: make([]ownDeviceView, len(devices))}
 	for i, d := range devices {
-		out.Devices[i] = ownDeviceView{d.ID, viewKnownTime(d.RegisteredAt), viewKnownTime(d.LastSeenAt)}
+		out.Devices[i] = ownDeviceView{d.ID, d.Name, viewKnownTime(d.RegisteredAt), viewKnownTime(d.LastSeenAt)}
 	}
 	if in.DeviceID != "" {
 		out.Status, out.RemovedAt, err = rt.deviceStatus(r, in.DeviceID, devices)

@@ -40,6 +40,7 @@ type publishKeyPackagesInput struct {
 	KeyPackages    []keyPackageInput `json:"keyPackages" xrpc:"required"`
 	Replace        bool              `json:"replace"`
 	IdempotencyKey string            `json:"idempotencyKey"`
+	DeviceName     string            `json:"deviceName" digest:"deviceName"`
 }
 
 type supplyView struct {
@@ -81,14 +82,17 @@ func (rt *Router) publishKeyPackages(r *request, in *publishKeyPackagesInput) (p
 func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) error {
 	change, err := r.newChange("", in.IdempotencyKey, body)
 	origin, originErr := rt.config.Verifier.Origin(r.ctx, r.token)
-	if err := cmp.Or(err, conversation.CheckDeviceID(in.DeviceID), originErr); err != nil {
+	nameErr := conversation.CheckText("deviceName", in.DeviceName, conversation.MaxDeviceName)
+	if err := cmp.Or(err, conversation.CheckDeviceID(in.DeviceID), nameErr, originErr); err != nil {
 		return err
 	}
 	if len(in.KeyPackages) > conversation.MaxKeyPackages*2+len(conversation.CipherSuites) { // bounds the transaction
 		return conversation.NewError(conversation.TooManyKeyPackages, "keyPackages: publish the supply of at most two cipher suites at once")
 	}
 	now := rt.now()
-	p := persistence.KeyPackageUpload{Request: change, Device: in.DeviceID, Replace: in.Replace, Limit: conversation.MaxKeyPackages, Origin: origin}
+	p := persistence.KeyPackageUpload{
+		Request: change, Device: in.DeviceID, Name: in.DeviceName, Replace: in.Replace, Limit: conversation.MaxKeyPackages, Origin: origin,
+	}
 	for _, k := range in.KeyPackages {
 		if err := k.validate(now); err != nil {
 			return err

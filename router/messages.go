@@ -71,6 +71,8 @@ type getMessagesInput struct {
 	MarkRead     *bool  `json:"markRead"` // defaults to true
 	// Deleted requests tombstones. Clients that ignore them would not get past a page without messages.
 	Deleted bool `json:"deleted"`
+	// Preview lets the invitee of a direct conversation read before it answers.
+	Preview bool `json:"preview"`
 }
 
 type getMessagesOutput struct {
@@ -115,7 +117,7 @@ func (rt *Router) getMessages(r *request, in *getMessagesInput) (getMessagesOutp
 	if err := rt.inFlight.reserve(r, responseSize(page.Messages)); err != nil {
 		return getMessagesOutput{}, err
 	}
-	if page.Unread && (in.MarkRead == nil || *in.MarkRead) {
+	if page.Unread && !in.Preview && (in.MarkRead == nil || *in.MarkRead) {
 		_, err := rt.config.Store.MarkRead(r.ctx, q.Convo, r.caller, page.LastSeq)
 		if err != nil && conversation.CodeOf(err) != conversation.NotMember { // the caller may have left meanwhile
 			return getMessagesOutput{}, fmt.Errorf("reset the unread count: %w", err)
@@ -154,6 +156,7 @@ func (in *getMessagesInput) query(r *request) (persistence.MessagesQuery, error)
 	}
 	return persistence.MessagesQuery{
 		Convo: convo, Caller: r.caller, Limit: limit, SinceSeq: in.SinceSeq, SinceID: in.SinceMessage + in.Cursor, Tombstones: in.Deleted,
+		Preview: in.Preview,
 	}, nil
 }
 

@@ -66,6 +66,7 @@ func (a *Caller) GetDevices(ctx context.Context) ([]Device, error) {
 // DeviceDetails describes one of the caller's own devices. Unknown times are zero.
 type DeviceDetails struct {
 	DeviceID     string    `json:"deviceId"`
+	Name         string    `json:"name"` // empty unless the device has published one
 	RegisteredAt time.Time `json:"registeredAt"`
 	LastSeenAt   time.Time `json:"lastSeenAt"` // when it last created a session or published key packages
 }

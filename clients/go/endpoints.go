@@ -96,6 +96,9 @@ func (a *Caller) GetMessages(ctx context.Context, in GetMessages) (out Messages,
 	if in.Deleted {
 		q.Set("deleted", "true")
 	}
+	if in.Preview {
+		q.Set("preview", "true")
+	}
 	if in.KeepUnread {
 		q.Set("markRead", "false")
 	}

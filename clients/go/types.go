@@ -220,6 +220,8 @@ type GetMessages struct {
 	KeepUnread bool
 	// Deleted requests tombstones, which count towards Limit.
 	Deleted bool
+	// Preview also works for the invitee of a direct conversation, and marks nothing as read.
+	Preview bool
 }
 
 // Messages is a page of a conversation's log, oldest first. LastSeq is the sequence number of

@@ -20,7 +20,7 @@ const (
 
 	upsertDeviceSQL = `
 INSERT INTO catbird_devices (account, did, id, removed) VALUES ($1, $2, $3, $4) ON CONFLICT (did, id) DO UPDATE
-SET removed = excluded.removed, last_seen_at = now()`
+SET removed = excluded.removed, last_seen_at = now(), name = CASE WHEN NOT excluded.removed THEN catbird_devices.name END`
 
 	deviceSeenSQL = `UPDATE catbird_devices SET last_seen_at = now() WHERE did = @did AND id = @device AND NOT removed`
 
@@ -62,7 +62,7 @@ func (s *Store) ListDevices(ctx context.Context, dids []string) ([]persistence.D
 
 func (sch schema) deviceDetailsSQL() string {
 	return `
-SELECT l.id, d.registered_at, d.last_seen_at FROM (` + sch.listDevicesSQL() + `) l (did, id)
+SELECT l.id, coalesce(d.name, ''), d.registered_at, d.last_seen_at FROM (` + sch.listDevicesSQL() + `) l (did, id)
 LEFT JOIN catbird_devices d ON d.did = ANY($1::text[]) AND d.id = l.id COLLATE "default" ORDER BY l.id`
 }
 
@@ -74,7 +74,7 @@ func (s *Store) DeviceDetails(ctx context.Context, did string) (devices []persis
 	}
 	err = s.queryRows(ctx, s.main, "list devices", st.deviceDetails, []any{[]string{did}}, func() { devices = nil }, func(r pgx.Rows) error {
 		var d persistence.DeviceDetails
-		err := r.Scan(&d.ID, (*utcTime)(&d.RegisteredAt), (*utcTime)(&d.LastSeenAt))
+		err := r.Scan(&d.ID, &d.Name, (*utcTime)(&d.RegisteredAt), (*utcTime)(&d.LastSeenAt))
 		devices = append(devices, d)
 		return err
 	})

@@ -119,6 +119,9 @@ func (st *statements) publish(ctx context.Context, conn *pgx.Conn, p persistence
 		if p.Replace {
 			b.Queue(`UPDATE catbird_devices SET replaced_at = now() WHERE did = $1 AND id = $2`, r.Caller, p.Device)
 		}
+		if p.Name != "" {
+			b.Queue(`UPDATE catbird_devices SET name = $3 WHERE did = $1 AND id = $2`, r.Caller, p.Device, p.Name)
+		}
 		b.Queue(st.countKeyPackages, account, p.Device, suites).QueryRow(func(row pgx.Row) error { return row.Scan(&count) })
 		if r.Key != "" {
 			b.Queue(recordUploadSQL, r.ID, r.Caller, string(conversation.OpPublishKeyPackage), r.Key, r.Digest)

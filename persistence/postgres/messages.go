@@ -26,7 +26,7 @@ SELECT c.id, {legacy_rows} AS legacy, m.member_did IS NOT NULL AS known, m.left_
 		(SELECT coalesce(g.seq, 0) FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NULL AND g.created_at <= m.left_at
 			ORDER BY coalesce(g.seq, 0) DESC LIMIT 1), 0)) END AS last,
 	m.member_did IS NOT NULL AND m.left_at IS NULL AND {unread} > 0 AS unread,
-	` + memberLocked + ` AS locked
+	` + memberLocked + ` AS locked, c.catbird_direct IS NOT NULL AS direct
 FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = $2
 WHERE c.id = $1`
 
@@ -37,7 +37,7 @@ const messagesSQL = `
 WITH h AS MATERIALIZED ({head}), since AS MATERIALIZED ({since}), periods AS MATERIALIZED (
 	SELECT * FROM ({periods}) s WHERE s.last >= {start} OR s.first = (SELECT first FROM h)
 )
-SELECT h.known, h.locked, h.last, h.unread, (SELECT count(*) FROM since), p.id, coalesce(p.sender_did, ''), coalesce(p.message_type, ''),
+SELECT h.known, h.locked, h.direct, h.last, h.unread, (SELECT count(*) FROM since), p.id, coalesce(p.sender_did, ''), coalesce(p.message_type, ''),
 	coalesce(p.epoch, 0), coalesce(p.place, 0), CASE WHEN p.n = 1 OR p.total <= {bytes} THEN coalesce(p.ciphertext, ''::bytea) END,
 	p.created_at, coalesce(p.catbird_embed_type, ''), coalesce(p.catbird_embed_uri, ''), p.catbird_silent IS TRUE, p.deleted IS TRUE,
 	CASE WHEN coalesce(p.n, 1) = 1 THEN ARRAY(SELECT ARRAY[s.first, s.last, (s.left_at IS NULL)::int] FROM periods s ORDER BY s.first) END
@@ -142,14 +142,14 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 		texts = tombstonesTexts[kind]
 	}
 	var page persistence.MessagesPage
-	var exists, isMember, locked bool
+	var exists, isMember, locked, direct bool
 	var since int
 	var rows []messageRow
 	err := s.queryRows(ctx, s.main, "read messages", texts.of(limit+1), args,
 		func() { page, exists, rows = persistence.MessagesPage{}, false, nil }, func(r pgx.Rows) error {
 			var m messageRow
 			var periods [][]int64
-			err := r.Scan(&isMember, &locked, &page.LastSeq, &page.Unread, &since, &m.id, &m.Sender, &m.kind, &m.Epoch, &m.Seq, &m.Ciphertext,
+			err := r.Scan(&isMember, &locked, &direct, &page.LastSeq, &page.Unread, &since, &m.id, &m.Sender, &m.kind, &m.Epoch, &m.Seq, &m.Ciphertext,
 				&m.at, &m.EmbedType, &m.EmbedURI, &m.Silent, &m.Deleted, &periods)
 			exists = true
 			if len(periods) > 0 {
@@ -168,7 +168,7 @@ func (s *Store) Messages(ctx context.Context, q persistence.MessagesQuery) (pers
 		return persistence.MessagesPage{}, convoNotFound()
 	case !isMember:
 		return persistence.MessagesPage{}, notMember()
-	case locked:
+	case locked && (!q.Preview || !direct):
 		return persistence.MessagesPage{}, conversation.ErrNotAccepted
 	case since == 0:
 		return persistence.MessagesPage{}, conversation.NewError(conversation.InvalidCursor, "sinceMessage: is not a message of this conversation")

@@ -5,7 +5,8 @@ import "context"
 // access describes the part of a conversation that a caller may read.
 type access struct {
 	active bool
-	locked bool  // the caller is an invitee of a protected conversation
+	locked bool // the caller is an invitee of a protected conversation
+	direct bool
 	first  int64 // the lowest seq; 0 means all
 	last   int64 // the highest seq
 	unread int64 // 0 for former members
@@ -22,9 +23,9 @@ func readAccess(c *conn, convo, caller string) (access, error) {
 			m.member_did IS NOT NULL, m.member_did IS NOT NULL AND m.left_at IS NULL, coalesce(m.catbird_left_seq, 0),
 			coalesce(m.catbird_joined_seq, 0),
 			coalesce(CASE WHEN m.left_at IS NULL THEN `+memberUnread+` END, 0),
-			c.catbird_protected AND coalesce(m.catbird_invited, 0)
+			c.catbird_protected AND coalesce(m.catbird_invited, 0), c.catbird_direct IS NOT NULL
 		FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
-		WHERE c.id = ?1`, convo, caller).found(&a.last, &member, &a.active, &leftSeq, &a.first, &a.unread, &a.locked)
+		WHERE c.id = ?1`, convo, caller).found(&a.last, &member, &a.active, &leftSeq, &a.first, &a.unread, &a.locked, &a.direct)
 	switch {
 	case err != nil:
 		return access{}, err

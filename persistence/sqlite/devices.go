@@ -21,8 +21,8 @@ func (s *Store) ListDevices(ctx context.Context, dids []string) (devices []persi
 // DeviceDetails returns the devices of did with their times.
 func (s *Store) DeviceDetails(ctx context.Context, did string) ([]persistence.DeviceDetails, error) {
 	return queryAll(ctx, s, "list devices", func(d *persistence.DeviceDetails) []any {
-		return []any{&d.ID, (*storedTime)(&d.RegisteredAt), (*storedTime)(&d.LastSeenAt)}
-	}, `SELECT id, registered_at, last_seen_at FROM catbird_devices WHERE did = ?1 ORDER BY id`, did)
+		return []any{&d.ID, &d.Name, (*storedTime)(&d.RegisteredAt), (*storedTime)(&d.LastSeenAt)}
+	}, `SELECT id, coalesce(name, ''), registered_at, last_seen_at FROM catbird_devices WHERE did = ?1 ORDER BY id`, did)
 }
 
 // DeviceRemovedAt returns the time of the device's last removal, or nil.

@@ -30,7 +30,7 @@ func messagesPage(c *conn, q persistence.MessagesQuery) (persistence.MessagesPag
 	if err != nil {
 		return persistence.MessagesPage{}, err
 	}
-	if a.locked {
+	if a.locked && (!q.Preview || !a.direct) {
 		return persistence.MessagesPage{}, conversation.ErrNotAccepted
 	}
 	p := persistence.MessagesPage{LastSeq: a.last, Unread: a.unread > 0}

@@ -89,5 +89,8 @@ func admitDevice(c *conn, p persistence.KeyPackageUpload) (change persistence.De
 	if err == nil && p.Replace {
 		_, err = c.exec(`UPDATE catbird_devices SET replaced_at = last_seen_at WHERE did = ?1 AND id = ?2`, did, p.Device)
 	}
+	if err == nil && p.Name != "" {
+		_, err = c.exec(`UPDATE catbird_devices SET name = ?3 WHERE did = ?1 AND id = ?2`, did, p.Device, p.Name)
+	}
 	return change, err
 }

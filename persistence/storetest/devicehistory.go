@@ -11,6 +11,7 @@ import (
 
 var deviceHistoryTests = []test{
 	{name: "DeviceTimes", run: deviceTimes},
+	{name: "DeviceNames", run: deviceNames},
 	{name: "RemovalsAreRecorded", run: removalsAreRecorded},
 	{name: "RemovalsAreBounded", run: removalsAreBounded},
 }
@@ -58,6 +59,23 @@ func deviceTimes(_ *testing.T, f *fixture) {
 		f.removeDevice(bob, device)
 		f.publishFor(bob, device, "3")
 		equal(f, f.onlyDevice(bob).RegisteredAt.After(third.LastSeenAt), true, "a new registration time")
+	}
+}
+
+func deviceNames(_ *testing.T, f *fixture) {
+	for _, device := range []string{"phone", ""} {
+		bob := f.did("bob" + device)
+		for _, name := range []string{"Firefox on Linux", "Bob’s phone"} {
+			upload := newUpload(bob, device)
+			upload.Name = name
+			_, err := f.Store.PublishKeyPackages(f.ctx, upload)
+			f.ok(err, "publish only a name")
+			f.publishFor(bob, device, name)
+			equal(f, f.onlyDevice(bob).Name, name, "name after an upload without one")
+		}
+		f.removeDevice(bob, device)
+		f.publishFor(bob, device, "3")
+		equal(f, f.onlyDevice(bob).Name, "", "name after a removal")
 	}
 }
 

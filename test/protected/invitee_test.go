@@ -101,3 +101,23 @@ func testWelcomeShowsConsent(t *testing.T, api *catbird.Client) {
 		t.Error("a former member cannot read its period")
 	}
 }
+
+func testDirectPreview(t *testing.T, api *catbird.Client) {
+	group, w, ctx := newInvited(t, api), newWorld(t, api), t.Context()
+	w.fails(errorOf(group.bob.GetMessages(ctx, catbird.GetMessages{ConvoID: group.id, Preview: true})), conversation.NotAccepted, "")
+
+	creation := w.creation(w.roles(w.alice), w.bob)
+	creation.direct = true
+	w.ok(creation.send())
+	w.ok(w.send(w.alice, w.message(private, conversation.ContentApplication)))
+	preview := catbird.GetMessages{ConvoID: w.id, Preview: true}
+	page, err := w.bob.GetMessages(ctx, preview)
+	if err != nil || len(page.Messages) != 2 {
+		t.Fatalf("got %d entries, %v; want the commit and the message", len(page.Messages), err)
+	}
+	if view := w.view(w.bob); view.Accepted || view.UnreadCount != 1 {
+		t.Errorf("got accepted %v and %d unread messages after a preview", view.Accepted, view.UnreadCount)
+	}
+	w.fails(errorOf(w.bob.GetMessages(ctx, catbird.GetMessages{ConvoID: w.id})), conversation.NotAccepted, "")
+	w.fails(errorOf(w.carol.GetMessages(ctx, preview)), conversation.NotMember, "")
+}

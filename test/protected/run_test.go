@@ -19,7 +19,7 @@ var scenarios = map[string]func(*testing.T, *catbird.Client){
 	"Permissions": testPermissions, "Admins": testAdmins, "Succession": testSuccession, "Departures": testDepartures,
 	"Replace": testReplace, "PlainCreator": testPlainCreator,
 	"DirectRace": testDirectRace, "DirectInput": testDirectInput, "DirectEquals": testDirectEquals,
-	"DirectSuccessor": testDirectSuccessor, "DirectBlock": testDirectBlock,
+	"DirectSuccessor": testDirectSuccessor, "DirectBlock": testDirectBlock, "DirectPreview": testDirectPreview,
 	"Invitee": testInvitee, "InviteeCausesNoEvents": testInviteeCausesNoEvents, "WelcomeShowsConsent": testWelcomeShowsConsent,
 }
 

@@ -6,6 +6,7 @@ import { repositoryIdentity, type RepositoryOptions } from './atproto/repository
 import { ServiceAuth } from './atproto/serviceauth.js'
 import { CatbirdError } from './base/errors.js'
 import { Catbird } from './client/catbird.js'
+import { browserName } from './model/browsername.js'
 import { checkOptions } from './model/input.js'
 import type { Options } from './model/types.js'
 import { indexedDBStore } from './store/indexeddb.js'
@@ -38,6 +39,7 @@ export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Prom
     ...rest,
     did,
     deviceId: rest.deviceId ?? 'unknown',
+    deviceName: rest.deviceName ?? browserName(),
     store: rest.store ?? defaultStore(did),
     token: lxm => auth.token(lxm),
     identity:

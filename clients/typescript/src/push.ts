@@ -8,6 +8,8 @@ import { Reader } from './push/reader.js'
 import { ReadOnlyApi } from './push/readonlyapi.js'
 import type { OpenStore } from './store/store.js'
 
+export { readPerson } from './push/person.js'
+
 const DEFAULT_TIMEOUT_MS = 20_000
 const MAX_TIMEOUT_MS = 600_000
 const CLEANUP_MS = 1000

@@ -77,7 +77,7 @@ var tables = []table{
 			catbird_fetched_at catbird_welcome catbird_device`,
 		computed: []computedColumn{{"catbird_past", "nullif(catbird_past, false)"}, {"welcome_data", "x''"}},
 	},
-	{name: "catbird_devices", order: "did, id", same: "account did id registered_at last_seen_at absent_since replaced_at"},
+	{name: "catbird_devices", order: "did, id", same: "account did id registered_at last_seen_at absent_since replaced_at name"},
 	{
 		name: "catbird_history_requests", order: "account, did, requester",
 		same: "account did requester id created_at expires_at responder responder_key requester_key archive",

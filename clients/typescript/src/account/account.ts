@@ -3,6 +3,7 @@ import { backoff, Lifetime } from '../base/async.js'
 import { CatbirdError, forApp, toError } from '../base/errors.js'
 import { IDENTITY_TIMEOUT_MS } from '../model/identity.js'
 import { checkAccountOptions } from '../model/input.js'
+import { toLabel } from '../model/person.js'
 import type { AccountOptions, DeviceInfo, RemoveDeviceOptions } from '../model/types.js'
 
 const UNPUBLISH_ATTEMPTS = 3
@@ -16,7 +17,8 @@ export class Account {
   ) {}
 
   async listDevices(): Promise<DeviceInfo[]> {
-    return (await this.api.call('getDevices', {})).devices
+    const { devices } = await this.api.call('getDevices', {})
+    return devices.map(({ name, ...device }) => ({ ...device, ...(toLabel(name) && { name: toLabel(name) }) }))
   }
 
   /** `onRemoved` runs between the removal at the server and that of the record, which may fail. */

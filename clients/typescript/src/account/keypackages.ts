@@ -30,11 +30,21 @@ export class KeyPackages {
   #offered = new Set<string>()
   readonly #valid = new WeakSet<Stored>()
   #last: Promise<unknown> = Promise.resolve()
+  /** Whether the server lists the device with another name, or with none. */
+  #isMisnamed = false
 
-  constructor(private readonly context: Context) {}
+  constructor(
+    private readonly context: Context,
+    private readonly deviceName?: string,
+  ) {}
 
   async load(): Promise<void> {
     this.stored = (await this.context.records.get('keyPackages')) ?? []
+  }
+
+  /** Each upload names the device. If the server has another name, the next publish() makes one just for that. */
+  noteListedName(name?: string): void {
+    this.#isMisnamed = this.deviceName !== undefined && name !== this.deviceName
   }
 
   /** Calls publish() in the background. */
@@ -65,6 +75,7 @@ export class KeyPackages {
       const renew = needsLastResort || usable.length < listed.length
       this.#used = renew ? 0 : lacking
       if (renew) await this.#upload(lacking, needsLastResort, replace)
+      else if (this.#isMisnamed) await this.#upload(0, false, false)
     })
   }
 
@@ -121,7 +132,7 @@ export class KeyPackages {
     }
     while (created.length < count) await create(false)
     if (lastResort) await create(true)
-    if (created.length === 0) return
+    if (created.length === 0 && !this.#isMisnamed) return
 
     for (const keyPackage of created) {
       this.#valid.add(keyPackage)
@@ -135,10 +146,12 @@ export class KeyPackages {
     }))
     await api.call('publishKeyPackages', {
       deviceId: signer.deviceId,
+      deviceName: this.deviceName,
       keyPackages,
       replace,
       idempotencyKey: randomId(),
     })
+    this.#isMisnamed = false
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {

@@ -156,6 +156,7 @@ export class Registration {
     if (!listed && this.#isLost(found) && this.#stored.tracked) return
     const tracked = listed && status !== undefined
     if (tracked !== this.#stored.tracked) await this.#save({ tracked })
+    this.keyPackages.noteListedName(devices.find(device => device.deviceId === signer.deviceId)?.name)
     if (listed) return
     lifetime.end(new CatbirdError('DeviceRemoved', 'this device was removed from the account'))
     lifetime.throwIfEnded()

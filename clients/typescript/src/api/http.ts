@@ -207,8 +207,13 @@ export class Http {
 
 /** Returns the body if it is a JSON object. Throws if it has more than `maxBytes`. */
 export async function readObject(response: Response, maxBytes: number, onProgress?: () => void) {
+  return parseObject(await readBody(response, maxBytes, onProgress))
+}
+
+/** Throws if the body has more than `maxBytes`. */
+export async function readBody(response: Response, maxBytes: number, onProgress?: () => void): Promise<Uint8Array> {
   const reader = response.body?.getReader()
-  if (!reader) return parseObject(toUtf8(await response.text()))
+  if (!reader) return toUtf8(await response.text())
   let buffer = new Uint8Array(Math.min(Number(response.headers.get('content-length')) || 0, maxBytes))
   let length = 0
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
@@ -226,5 +231,5 @@ export async function readObject(response: Response, maxBytes: number, onProgres
     buffer.set(chunk.value, length)
     length = needed
   }
-  return parseObject(buffer.subarray(0, length))
+  return buffer.subarray(0, length)
 }

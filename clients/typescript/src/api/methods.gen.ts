@@ -216,6 +216,8 @@ export interface NoticeView {
 export interface OwnDeviceView {
   /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
   deviceId: string
+  /** The last deviceName of publishKeyPackages. */
+  name?: string
   /** Changes only if the device is removed and registers again. Missing if unknown. */
   registeredAt?: string
   /** When the device last called createSession or publishKeyPackages. Missing if unknown. */
@@ -486,6 +488,8 @@ export interface Methods {
       markRead?: boolean
       /** With deleted=true, the page includes the tombstones of deleted and disappeared messages. They count towards limit. */
       deleted?: boolean
+      /** Also works for the invitee of a direct conversation, and marks nothing as read. */
+      preview?: boolean
     }
     output: {
       messages: MessageView[]
@@ -619,6 +623,8 @@ export interface Methods {
       replace?: boolean
       /** For 24 hours, a retry with this key does not repeat the change. */
       idempotencyKey?: string
+      /** A name such as Firefox on Linux, which only getDevices returns. Without it, the name stays. */
+      deviceName?: string
     }
     output: {
       supply: SupplyView[]

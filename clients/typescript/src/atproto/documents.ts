@@ -3,7 +3,7 @@ import { trim } from '../model/input.js'
 import { checkAddresses, isLoopback, isPermitted, type Allowed } from './addresses.js'
 import type { RepositoryOptions } from './repository.js'
 import { isHandle } from './syntax.js'
-import { getJson, XrpcError, xrpcPath } from './xrpc.js'
+import { getBytes, getJson, XrpcError, xrpcPath } from './xrpc.js'
 
 export const RESOLVABLE_DID = /^did:(plc|web):([a-z0-9.-]+)$/
 
@@ -72,9 +72,18 @@ export class Documents {
 
   /** Fetches from a permitted host that another account has chosen. An app's own fetch may resolve names differently. */
   async getForeign(url: string | URL, maxBytes?: number): Promise<Json> {
-    const { hostname } = new URL(url)
-    if (!this.#allowed.allowPrivate && !this.#fetch && !isLoopback(hostname)) await checkAddresses(hostname)
+    await this.#checkHost(new URL(url))
     return getJson(url, this.#fetch, maxBytes)
+  }
+
+  /** Like getForeign, for a blob. */
+  async getForeignBytes(url: URL, maxBytes: number): Promise<Uint8Array> {
+    await this.#checkHost(url)
+    return getBytes(url, this.#fetch, maxBytes)
+  }
+
+  async #checkHost({ hostname }: URL): Promise<void> {
+    if (!this.#allowed.allowPrivate && !this.#fetch && !isLoopback(hostname)) await checkAddresses(hostname)
   }
 
   async resolve(handle: string): Promise<string | undefined> {

@@ -10,6 +10,7 @@ import {
   type Keys,
 } from './devicerecords.js'
 import { Documents, RESOLVABLE_DID } from './documents.js'
+import { readPicture, readProfile } from './profiles.js'
 
 export type { DeviceRecord }
 
@@ -55,6 +56,9 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
       resolve: handle => documents.resolve(handle),
       handleOf: did => documents.handleOf(did),
     }),
+
+    profileOf: did => readProfile(documents, did),
+    pictureOf: (did, pictureId) => readPicture(documents, did, pictureId),
 
     async verify({ did, deviceId, signatureKey }, lookup) {
       const found = await (await DeviceRecords.of(documents, did))?.get(deviceId)

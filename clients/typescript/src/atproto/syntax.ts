@@ -6,6 +6,8 @@ const MAX_HANDLE_LENGTH = 253
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
 /** An AT URI, or a profile's URL in Bluesky or a similar app, with or without the scheme. */
 const LINK = /^(?:at:\/\/|(?:https?:\/\/)?[\w.-]+(?::\d+)?\/profile\/)([^/?#]+)(?:[/?#]\S*)?$/i
+/** A result of chatLink(), or its fragment. */
+export const CHAT_LINK = /^(?:https?:\/\/[^\s#]+)?#\/with\/([^\s/?#]+)\/?$/i
 
 const isName = (name: string) => name.length <= MAX_HANDLE_LENGTH && name.split('.').every(label => LABEL.test(label))
 
@@ -19,7 +21,7 @@ export const isHandle = (name: string) => isName(name) && /\.[a-z][^.]*$/.test(n
 export function parseAccount(typed: unknown): { did: string } | { handle: string } | undefined {
   const text = typeof typed === 'string' ? trim(typed) : ''
   if (text.length > MAX_TYPED_LENGTH) return undefined
-  const linked = LINK.exec(text)?.[1]
+  const linked = (CHAT_LINK.exec(text) ?? LINK.exec(text))?.[1]
   const name = trim(trim(linked ? unescapeSegment(linked) : text).replace(/^[@＠]/, ''))
   if (name.startsWith('did:')) return { did: name }
   if (/[\s/\\:@?#%]/.test(name) || !URL.canParse(`https://${name}`)) return undefined

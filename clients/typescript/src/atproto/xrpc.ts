@@ -1,6 +1,7 @@
-import { readObject } from '../api/http.js'
+import { readBody, readObject } from '../api/http.js'
 
 const TIMEOUT_MS = 10_000
+const BLOB_TIMEOUT_MS = 25_000
 const MAX_RESPONSE_BYTES = 65_536
 
 /** A response that is not a result. Session reads `status` and `error` to detect a sign-out. */
@@ -33,6 +34,15 @@ export async function requestJson(
 /** Fetches a JSON object. It follows no redirect, which could lead to a private address. */
 export const getJson = (url: string | URL, fetch = globalThis.fetch, maxBytes?: number) =>
   requestJson(String(url), signal => fetch(url, { redirect: 'error', cache: 'no-store', signal }), { maxBytes })
+
+/** Like getJson, for a blob. */
+export async function getBytes(url: URL, fetch = globalThis.fetch, maxBytes: number): Promise<Uint8Array> {
+  const signal = AbortSignal.timeout(BLOB_TIMEOUT_MS)
+  const response = await fetch(url, { redirect: 'error', cache: 'no-store', signal })
+  const body = await readBody(response, maxBytes)
+  if (!response.ok) throw new XrpcError(String(url), response.status)
+  return body
+}
 
 export function xrpcPath(method: string, params: Record<string, string>): string {
   const query = new URLSearchParams(params).toString()

@@ -23,6 +23,7 @@ import {
   checkRetire,
   trim,
 } from '../model/input.js'
+import type { Person } from '../model/person.js'
 import type {
   AccountOptions,
   ConversationInfo,
@@ -62,6 +63,8 @@ export interface Events {
   typing: [conversation: Conversation, did: string]
   /** This account or a member of an accepted conversation has a new device, or a device has a new key. */
   device: [device: NewDevice]
+  /** A lookup that person() has started has found another handle, name or picture. */
+  person: [person: Person]
   /** @internal */
   mailbox: []
   online: [online: boolean]
@@ -212,6 +215,14 @@ export class Catbird {
   }
 
   /**
+   * Returns the stored handle, name and picture of an account, without waiting for the network. For this account and
+   * the members of accepted conversations, it also looks them up hourly, and emits `person` if they have changed.
+   */
+  async person(did: string): Promise<Person> {
+    return this.#backend.call('person', checkDid(did, { fragment: true }))
+  }
+
+  /**
    * Reports for up to 1,000 accounts whether they have a device that this account can invite.
    * The keys of the result are the DIDs, and the handles and URLs as they were passed.
    */
@@ -344,6 +355,8 @@ export class Catbird {
         return conversation && this.#emit('gap', conversation, event.gap)
       case 'device':
         return this.#emit('device', event.device)
+      case 'person':
+        return this.#emit('person', event.person)
       case 'mailbox':
         return this.#emit('mailbox')
       case 'signedOut':

@@ -26,6 +26,7 @@ import {
   checkPolicy,
   checkProfile,
 } from '../model/input.js'
+import type { InvitationPreview } from '../model/preview.js'
 import type {
   Attachment,
   ConversationInfo,
@@ -41,6 +42,7 @@ import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timelin
 import { TimelineWindow } from '../timeline/window.js'
 import { copyOf } from './forward.js'
 import { toMessage } from './message.js'
+import { followPreview } from './preview.js'
 
 const TYPING_INTERVAL_MS = 2000
 const MAX_ADDED = 50
@@ -274,6 +276,19 @@ export class Conversation {
       this.#readers.delete(wake)
       signal?.removeEventListener('abort', wake)
     }
+  }
+
+  /**
+   * Yields the first messages of a direct invitation, and again whenever they change. They are not verified, and the
+   * sender cannot notice that they were read. Once it is no longer an invitation, the last result is empty.
+   */
+  preview({ signal }: { signal?: AbortSignal } = {}): AsyncGenerator<InvitationPreview, void> {
+    const isOpen = () => {
+      const { direct, accepted, status } = this.#info
+      return direct && !accepted && status !== 'removed' && status !== 'replaced' && !this.#closed
+    }
+    const read = (knownSeq?: number) => this.#owner.call('preview', this.id, knownSeq)
+    return followPreview({ read, isOpen, readers: this.#readers }, signal)
   }
 
   /** Uploads a file ahead of its message, and waits out an outage. Pass the result to post() within a day. */

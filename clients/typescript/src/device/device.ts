@@ -10,6 +10,7 @@ import { bytesOf } from '../base/json.js'
 import type { Composed } from '../content/compose.js'
 import type { FileRef } from '../files/ref.js'
 import type { ArchivedConversation, Change, DeviceEvent, Options, Unconfirmed } from '../model/types.js'
+import { readPreview } from '../receive/preview.js'
 import { Records } from '../store/store.js'
 import { Timelines } from '../timeline/timelines.js'
 import { spanOf } from '../timeline/transfer.js'
@@ -21,6 +22,7 @@ import { Keeper } from './keeper.js'
 import { Listing } from './listing.js'
 import { createContext, openStore } from './open.js'
 import type { Backend, Operations, Result } from './operations.js'
+import { People } from './people.js'
 import { receiveTyping, sendTyping } from './typing.js'
 
 /** How long close() waits for the changes that the app has just made to be stored. */
@@ -35,6 +37,7 @@ export class Device implements Operations, Backend {
   readonly #listing: Listing
   readonly #timelines: Timelines
   readonly #directs: Directs
+  readonly #people: People
   readonly #connected = new Deferred()
   readonly #keeper: Keeper
   #closed?: Promise<void>
@@ -44,10 +47,11 @@ export class Device implements Operations, Backend {
 
   private constructor(
     private readonly context: WorkerContext,
-    { readReceipts = false }: Options,
+    { readReceipts = false, identity }: Options,
   ) {
     this.#timelines = new Timelines(context, id => this.#actors.get(id).outbox, readReceipts)
     this.#actors = new Actors(context, this.#timelines.follower, id => this.#listing.refetch(id))
+    this.#people = new People(context, identity, this.#actors)
     this.#listing = new Listing(context, this.#actors, this.#timelines)
     this.#keeper = new Keeper(context, this.#timelines.follower)
     this.#directs = new Directs(context, this.#actors, this.#listing)
@@ -152,8 +156,9 @@ export class Device implements Operations, Backend {
     return this.#timelines.clear(convoId)
   }
 
-  forget(convoId: string) {
-    return this.#actors.forgetting.forget(convoId)
+  async forget(convoId: string) {
+    await this.#actors.forgetting.forget(convoId)
+    await this.#people.prune()
   }
 
   exportMessages(convoId: string, cursor?: string) {
@@ -172,6 +177,17 @@ export class Device implements Operations, Backend {
 
   async accept(convoId: string) {
     await this.#actors.get(convoId).accept()
+  }
+
+  async preview(convoId: string, knownSeq?: number) {
+    const actor = this.#actors.get(convoId)
+    // A plain invitation can read its log, but no event announces new messages.
+    if (!actor.state.current.locked) await this.#listing.fetch(convoId).then(() => actor.catchUp())
+    return readPreview(this.context, actor.state.stored, knownSeq)
+  }
+
+  person(did: string) {
+    return this.#people.get(did)
   }
 
   approve(convoId: string, shown: Unconfirmed) {

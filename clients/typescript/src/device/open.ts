@@ -70,6 +70,6 @@ export async function createContext(
     report,
   }
   const context: Context = Object.assign(base, { directory: new Directory(base) })
-  const keyPackages = new KeyPackages(context)
+  const keyPackages = new KeyPackages(context, options.deviceName)
   return Object.assign(context, { keyPackages, registration: new Registration(context, options, keyPackages) })
 }

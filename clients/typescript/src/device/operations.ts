@@ -1,5 +1,7 @@
 import type { Input, Output } from '../api/http.js'
 import type { FileOperations } from '../files/files.js'
+import type { Person } from '../model/person.js'
+import type { Previewed } from '../model/preview.js'
 import type { Change, DeviceInfo, MemberDevice, Unconfirmed } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 import type { TimelineOperations } from '../timeline/types.js'
@@ -14,6 +16,9 @@ export interface Operations extends TimelineOperations, FileOperations {
   history(convoId: string, from: number): Promise<Item[]>
   forget(convoId: string): Promise<void>
   accept(convoId: string): Promise<void>
+  /** Returns undefined if the log still ends at `knownSeq`. */
+  preview(convoId: string, knownSeq?: number): Promise<Previewed | undefined>
+  person(did: string): Promise<Person>
   approve(convoId: string, shown: Unconfirmed): Promise<void>
   skipSendAgain(convoId: string): Promise<void>
   /** Finishes the queued changes, and stores the bookmarks that are not due yet. */

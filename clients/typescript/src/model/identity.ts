@@ -1,5 +1,6 @@
 import { equal, sha256, toUtf8 } from '../base/bytes.js'
 import type { DeviceKey } from '../mls/engine.js'
+import type { PublicProfile } from './person.js'
 
 export const IDENTITY_TIMEOUT_MS = 30_000
 
@@ -27,6 +28,10 @@ export interface Identity {
   resolve?(handle: string): Promise<string | undefined>
   /** Returns the handle of a DID, if each points to the other. Throw if that cannot be checked now. */
   handleOf?(did: string): Promise<string | undefined>
+  /** Returns the public profile of an account, which may be empty. Throw if it cannot be read now. */
+  profileOf?(did: string): Promise<PublicProfile>
+  /** Returns the picture that profileOf has named: a PNG or a JPEG of at most 1 MB. Throw if it cannot be read now. */
+  pictureOf?(did: string, pictureId: string): Promise<Uint8Array | undefined>
 }
 
 /** A part of the device's store that is reserved for the Identity. */

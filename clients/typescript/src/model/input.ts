@@ -2,9 +2,11 @@
 import { toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { ACTIONS, MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PICTURE_TYPES } from './limits.js'
+import { toLabel } from './person.js'
 import type { AccountOptions, Options, Picture, Policy, ProfileChange, RemoveDeviceOptions } from './types.js'
 
 const MAX_DID_LENGTH = 512
+const MAX_DEVICE_NAME_LENGTH = 64
 const DEFAULT_FETCHED_BYTES = 10 << 20
 // The server's limit of 10 MiB includes the framing and the signature of MLS.
 const MAX_CONTENT_BYTES = (10 << 20) - 256
@@ -146,6 +148,7 @@ export function checkOptions(options: Options): Options {
     fetchFilesUpTo: checkCount('fetchFilesUpTo', options.fetchFilesUpTo ?? DEFAULT_FETCHED_BYTES),
     usesDefaultFetch: !options.fetch,
     deviceId: checkDeviceId(options.deviceId),
+    deviceName: toLabel(checkText('deviceName', options.deviceName ?? '', MAX_DEVICE_NAME_LENGTH)) || undefined,
     store,
     storeKey,
     identity,

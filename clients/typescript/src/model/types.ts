@@ -2,6 +2,7 @@ import type { ErrorData } from '../base/errors.js'
 import type { Engine } from '../mls/engine.js'
 import type { Store } from '../store/store.js'
 import type { Identity } from './identity.js'
+import type { Person } from './person.js'
 
 export interface Options {
   /** The URL of the server or its load balancer. */
@@ -9,6 +10,8 @@ export interface Options {
   did: string
   /** Names this installation within the account: 1 to 64 URL-safe characters. */
   deviceId: string
+  /** Up to 64 characters, such as browserName(). Only the server and the account's own devices see it. */
+  deviceName?: string
   /**
    * Returns a new service token for the method `lxm`, from com.atproto.server.getServiceAuth, within 30 seconds.
    * If the user is signed out, throw the PDS's error or a CatbirdError with the code SignedOut.
@@ -81,6 +84,8 @@ export type AccountOptions = Pick<Options, 'service' | 'did' | 'token' | 'fetch'
 
 export interface DeviceInfo {
   deviceId: string
+  /** Its `deviceName`, which any device of the account can choose. */
+  name?: string
   registeredAt?: string
   /** When the device last started a session. A connected device does that every hour. */
   lastSeenAt?: string
@@ -330,6 +335,7 @@ export type DeviceEvent =
   | { kind: 'timeline'; convoId: string }
   | { kind: 'gap'; convoId: string; gap: Gap }
   | { kind: 'device'; device: NewDevice }
+  | { kind: 'person'; person: Person }
   | { kind: 'stored'; convoId: string; changeId: string }
   | { kind: 'forgotten'; convoId: string }
   | { kind: 'mailbox' }

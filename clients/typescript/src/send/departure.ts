@@ -70,6 +70,9 @@ export class Departure {
     if (successor && loss && (loss.notice === 'due' || redo.some(c => c.kind === 'resend')))
       await this.context.wait(() => this.parts.reportLoss(successor, loss))
     await this.parts.holds.awaken(true)
+    // Nobody is removed from a direct conversation. But a block hides a plain one, whose messages must then stay.
+    const isDeclined = status === 'removed' && info.direct && !info.accepted && (info.protected || current.left)
+    if (isDeclined) await this.parts.holds.discard()
     await this.state.update(
       status === 'removed' && this.parts.starts.noteEnd(),
       this.parts.trust.clear(),

@@ -131,6 +131,17 @@ export class Holds {
     if (decided.length < dormant.length) await state.update(patchFor(awake))
   }
 
+  /** Deletes the messages of an invitation that the user has declined. */
+  async discard(): Promise<void> {
+    for (const hold of this.#all.filter(({ dormant }) => dormant)) {
+      for (let n = hold.first; n < hold.next; n++) {
+        await this.state.update(this.#replace({ ...hold, first: n + 1 }))
+        await this.context.records.delete(this.#key(hold, n))
+        this.#content.remove(this.#key(hold, n))
+      }
+    }
+  }
+
   /** Whether only this device has yet to accept. It then keeps even the messages of devices that it knows. */
   get #isUndecided(): boolean {
     const isOpen = this.trust.mayLookUp && this.state.current.info.status !== 'removed'

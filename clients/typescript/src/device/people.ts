@@ -1,0 +1,94 @@
+import type { Context } from '../account/context.js'
+import { PeopleCache, toPerson, type StoredPerson } from '../account/peoplecache.js'
+import { toPortrait } from '../account/portrait.js'
+import { Slots } from '../files/slots.js'
+import { IDENTITY_TIMEOUT_MS, type Identity } from '../model/identity.js'
+import { toDisplayName, type Person } from '../model/person.js'
+import { shownInfo } from '../state/standing.js'
+import type { Actors } from './actors.js'
+
+const CONCURRENT_LOOKUPS = 4
+const MAX_WAITING = 1000
+const REFRESH_MS = 3_600_000
+const RETRY_MS = 60_000
+
+/** Looks up the handles, names and pictures of the accounts that the user has chosen to talk to. */
+export class People {
+  readonly #cache: PeopleCache
+  readonly #slots = new Slots(CONCURRENT_LOOKUPS)
+  /** The accounts whose lookup is running or has just ended, and when the next one may start. */
+  readonly #resting = new Map<string, number>()
+
+  constructor(
+    private readonly context: Context,
+    private readonly identity: Identity,
+    private readonly actors: Actors,
+  ) {
+    this.#cache = new PeopleCache(context.records)
+  }
+
+  /** Returns what the store has, and starts a lookup if one is due. */
+  async get(did: string): Promise<Person> {
+    const stored = await this.#cache.get(did)
+    const isOld = Math.abs(Date.now() - (stored.checkedAt ?? 0)) >= REFRESH_MS
+    if (isOld && this.#isContact(did)) this.#schedule(did)
+    return toPerson(stored)
+  }
+
+  /** Deletes the people who are in no stored conversation. */
+  prune(): Promise<void> {
+    const infos = this.actors.all().map(({ state }) => state.current.info)
+    const dids = infos.flatMap(({ members, directWith }) => [...members, directWith ?? ''])
+    return this.#cache.keepOnly(new Set([this.context.signer.did, ...dids]))
+  }
+
+  /** A lookup shows the user's address to a host that the account has chosen, so an invitation must cause none. */
+  #isContact(did: string): boolean {
+    const self = this.context.signer.did
+    const has = ({ state }: ReturnType<Actors['get']>) => {
+      const { members, directWith, unconfirmed } = state.current.info
+      const isIn = (members.includes(did) || directWith === did) && !unconfirmed?.members.includes(did)
+      return isIn && shownInfo(state.current, self).accepted
+    }
+    return did === self || this.actors.all().some(has)
+  }
+
+  #schedule(did: string): void {
+    for (const [other, until] of this.#resting) if (until <= performance.now()) this.#resting.delete(other)
+    if (this.#resting.has(did) || this.#resting.size >= MAX_WAITING) return
+    this.#resting.set(did, Infinity)
+    // After a failure, the app shows what it has until it asks again.
+    const rest = () => this.#resting.set(did, performance.now() + RETRY_MS)
+    this.#slots.run(() => this.#lookUp(did)).then(rest, rest)
+  }
+
+  /** Stores each part when it arrives, because the handle must not wait for a slow PDS. */
+  async #lookUp(did: string): Promise<void> {
+    const { identity } = this
+    const ask = <T>(call: () => Promise<T> | undefined) =>
+      this.context.lifetime.limit(IDENTITY_TIMEOUT_MS, async () => {
+        if (!this.#isContact(did)) throw new Error(`${did} is no longer in an accepted conversation`)
+        return call()
+      })
+    const [named] = await Promise.allSettled([
+      ask(() => identity.handleOf?.(did)).then(handle => this.#update(did, { handle })),
+    ])
+    const { displayName, pictureId } = (await ask(() => identity.profileOf?.(did))) ?? {}
+    const stored = await this.#update(did, { displayName: toDisplayName(displayName) })
+    if (pictureId !== stored.pictureId) {
+      const data = pictureId === undefined ? undefined : await ask(() => identity.pictureOf?.(did, pictureId))
+      await this.#update(did, { pictureId, picture: data && (await toPortrait(data)) })
+    }
+    if (named.status === 'fulfilled') await this.#update(did, { checkedAt: Date.now() })
+  }
+
+  async #update(did: string, change: Partial<StoredPerson>): Promise<StoredPerson> {
+    const before = await this.#cache.get(did)
+    const after = { ...before, ...change }
+    const isNews = (['handle', 'displayName', 'pictureId'] as const).some(name => after[name] !== before[name])
+    if ((!isNews && after.checkedAt === before.checkedAt) || !this.#isContact(did)) return before
+    await this.#cache.set(after)
+    if (isNews) this.context.emit({ kind: 'person', person: toPerson(after) })
+    return after
+  }
+}
