@@ -1,16 +1,20 @@
-import { Catbird, indexedDBStore, trustOnFirstUse, type Identity, type Options } from '@catbird/client'
+import { browserName, Catbird, indexedDBStore, trustOnFirstUse, type Identity, type Options } from '@catbird/client'
 import type { DevServer } from '../../typescript/test/support/dev.js'
 import type { Account } from '../src/account.js'
+import { demoProfiles, DISPLAY_NAMES } from './profiles.js'
 
 export const USERS = ['alice', 'bob', 'carol']
 export const didOf = (user: string) => `did:example:${user}`
 
-/** Returns a device of a demo account. `run` identifies the demo's database. */
-export function demoAccount(server: DevServer, run: string, user: string, device: string): Account {
+/** Returns a device of a demo account. `run` identifies the demo's database. A `plain` one has no names but handles. */
+export function demoAccount(server: DevServer, run: string, user: string, device: string, plain: boolean): Account {
   const did = didOf(user)
   const storeName = `${run}/${did}/${device}`
+  const displayNames = plain ? {} : { ...DISPLAY_NAMES }
+  Object.assign(window, { displayNames }) // for the browser's console and the tests
   const identity: Identity = {
     ...trustOnFirstUse(),
+    ...demoProfiles(displayNames),
     resolve: handle => Promise.resolve(USERS.includes(handle) ? didOf(handle) : undefined),
     handleOf: account => Promise.resolve(USERS.find(name => didOf(name) === account)),
   }
@@ -19,7 +23,8 @@ export function demoAccount(server: DevServer, run: string, user: string, device
     const deviceId = localStorage.getItem(`${storeName}/id`) ?? `${device}-${crypto.randomUUID().slice(0, 4)}`
     localStorage.setItem(`${storeName}/id`, deviceId)
     const store = indexedDBStore(storeName)
-    return { service: server.url, did, deviceId, token: () => server.token(did), store, identity }
+    const deviceName = plain ? undefined : browserName()
+    return { service: server.url, did, deviceId, deviceName, token: () => server.token(did), store, identity }
   }
   const chooseAccount = () => {
     location.replace('?user=')

@@ -1,4 +1,4 @@
-// The app of `make chat`. The query names the `user` and the `device`, and `plain` omits the panel and the tour.
+// The app of `make chat`. The query names the `user` and the `device`, and `plain` omits the panel, the tour and the profiles.
 import type { Catbird } from '@catbird/client'
 import { render } from 'preact'
 import { DevServer } from '../../typescript/test/support/dev.js'
@@ -22,7 +22,7 @@ function onOpen(me: Catbird) {
 render(
   USERS.includes(user) ? (
     <>
-      <Client account={demoAccount(server, run, user, device)} onOpen={onOpen} />
+      <Client account={demoAccount(server, run, user, device, query.has('plain'))} onOpen={onOpen} />
       {!query.has('plain') && <Panel server={server} run={run} />}
     </>
   ) : (

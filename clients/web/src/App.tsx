@@ -1,4 +1,4 @@
-import type { Catbird } from '@catbird/client'
+import { accountInLink, type Catbird } from '@catbird/client'
 import type { VNode } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { ChatView } from './chat/ChatView.js'
@@ -6,6 +6,7 @@ import { useEvents } from './hooks.js'
 import { Inbox } from './inbox/Inbox.js'
 import { Notices } from './inbox/Notices.js'
 import { useNamedSession } from './names.js'
+import { StartChat } from './people/StartChat.js'
 import { LIST, navigate, routeOf, SETTINGS, useRoute } from './route.js'
 import { SessionContext, useSession } from './session.js'
 import { Settings } from './settings/Settings.js'
@@ -40,6 +41,7 @@ function Pane({ route }: { route: string }) {
   const all = me.conversations()
   const chat = all.find(({ id }) => routeOf(id) === route)
   const successor = all.find(({ id }) => id === chat?.info.replacedBy)
+  const linked = accountInLink(route)
   const ref = useRef<HTMLElement>(null)
   const onBack = () => {
     navigate(LIST)
@@ -57,6 +59,8 @@ function Pane({ route }: { route: string }) {
         <ChatView key={chat.id} chat={chat} onBack={onBack} />
       ) : route === SETTINGS ? (
         <Settings onBack={onBack} />
+      ) : linked ? (
+        <StartChat key={linked} account={linked} onBack={onBack} />
       ) : (
         <div class="placeholder">
           <Icon name="lock" />

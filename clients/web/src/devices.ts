@@ -3,6 +3,7 @@ import type { Catbird, DeviceInfo } from '@catbird/client'
 import { useEffect } from 'preact/hooks'
 import type { Account } from './account.js'
 import { useLoaded } from './hooks.js'
+import { noteDevices } from './people/devicenames.js'
 import { useSession } from './session.js'
 import { useShell } from './shell.js'
 
@@ -51,7 +52,7 @@ export const othersAmong = (devices: DeviceInfo[], account: Account) =>
   devices.filter(({ deviceId }) => !remembered(account).includes(deviceId))
 
 export async function loadDevices(me: Catbird, account: Account): Promise<OwnDevices> {
-  const all = await me.listDevices()
+  const all = noteDevices(await me.listDevices())
   const rest = all.filter(({ deviceId }) => deviceId !== me.deviceId)
   const others = othersAmong(rest, account)
   return { all, others, lost: rest.filter(device => !others.includes(device)) }

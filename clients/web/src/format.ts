@@ -1,3 +1,5 @@
+import { listedName } from './people/devicenames.js'
+
 const DAY_MS = 86_400_000
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' })
 const weekday = new Intl.DateTimeFormat(undefined, { weekday: 'short' })
@@ -20,8 +22,10 @@ export function dayOrTime(time: string): string {
 
 export const countOf = (count: number, noun: string) => `${count.toLocaleString()} ${noun}${count === 1 ? '' : 's'}`
 
-/** Shortens a random id, and keeps one that an app has chosen. */
+/** Without a name, it shortens a random id, and keeps one that an app has chosen. */
 export function deviceName(deviceId: string): string {
+  const name = listedName(deviceId)
+  if (name) return name
   if (/^[\da-f-]{24,}$/.test(deviceId)) return `Device ${deviceId.slice(0, 8)}`
   return deviceId || 'Default device'
 }

@@ -1,29 +1,108 @@
-import type { Catbird } from '@catbird/client'
-import { useMemo, useState } from 'preact/hooks'
+import type { Catbird, ConversationInfo, Person } from '@catbird/client'
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import type { Session } from './session.js'
 
 const MAX_NAMES = 10_000
-const RETRY_MS = 30_000
-const REFRESH_MS = 3_600_000
+/** The client decides when a lookup is due. Asking it again also repeats one that has failed. */
+const ASK_AGAIN_MS = 65_000
 
-/** Returns the session of a client. It is a new object whenever a handle has changed, so that its users render again. */
+/** The accounts that the app has shown. */
+class Names {
+  readonly #known = new Map<string, { person: Person; staleAt: number }>()
+
+  constructor(
+    private readonly me: Catbird,
+    private readonly onChange: () => void,
+  ) {}
+
+  get(did: string): Person {
+    if (this.#known.size >= MAX_NAMES) this.#known.clear()
+    const entry = this.#known.get(did) ?? { person: { did }, staleAt: 0 }
+    this.#known.set(did, entry)
+    if (entry.staleAt < Date.now()) {
+      entry.staleAt = Date.now() + ASK_AGAIN_MS
+      this.#load(did, entry.person).catch(() => undefined) // The app shows what it has.
+    }
+    return entry.person
+  }
+
+  /** Returns the display name, unless another account has the same one. */
+  shortName(did: string): string {
+    const { handle = did, displayName } = this.get(did)
+    const isTwin = ({ person }: { person: Person }) => person.did !== did && person.displayName === displayName
+    return displayName === undefined || [...this.#known.values()].some(isTwin) ? handle : displayName
+  }
+
+  update({ did, ...change }: Person): void {
+    const entry = this.#known.get(did)
+    if (!entry) return
+    const before = entry.person
+    const after = { ...before, ...change }
+    if (isSamePicture(before, after)) after.picture = before.picture
+    if (after.handle === before.handle && after.displayName === before.displayName && after.picture === before.picture)
+      return
+    entry.person = after
+    this.onChange()
+  }
+
+  /** Makes the next render ask the client again. */
+  doubt(dids: string[]): void {
+    for (const did of dids) {
+      const entry = this.#known.get(did)
+      if (entry) entry.staleAt = 0
+    }
+    this.onChange()
+  }
+
+  /** The stored handle serves until a lookup answers. It is not renewed once the account is no longer a contact. */
+  async #load(did: string, known: Person): Promise<void> {
+    const { handle, displayName, picture } = await this.me.person(did)
+    this.update({ did, displayName, picture, ...(!known.handle && handle && { handle }) })
+    this.update({ did, handle: await this.me.handleOf(did) })
+  }
+}
+
+function isSamePicture({ picture: a }: Person, { picture: b }: Person): boolean {
+  return a?.data.length === b?.data.length && (a?.data.every((byte, i) => byte === b?.data[i]) ?? true)
+}
+
+/** Returns the session of a client. It is a new object whenever a person has changed, so that its users render again. */
 export function useNamedSession(me: Catbird): Session {
   const [version, setVersion] = useState(0)
-  const names = useMemo(() => new Map<string, { handle?: string; staleAt: number }>(), [me.did])
+  const names = useMemo(
+    () =>
+      new Names(me, () => {
+        setVersion(count => count + 1)
+      }),
+    [me],
+  )
+  useLayoutEffect(() => {
+    const stateOf = ({ accepted, members, unconfirmed }: ConversationInfo) =>
+      [accepted, members.length, unconfirmed?.members.length].join()
+    const states = new Map(me.conversations().map(({ id, info }) => [id, stateOf(info)]))
+    const stops = [
+      me.on('person', person => {
+        names.update({ handle: undefined, displayName: undefined, picture: undefined, ...person })
+      }),
+      // Accepting a conversation allows the lookups of its members.
+      me.on('change', ({ id, info }) => {
+        if (states.get(id) !== stateOf(info)) names.doubt(info.members)
+        states.set(id, stateOf(info))
+      }),
+      me.on('forgotten', ({ id }) => states.delete(id)),
+    ]
+    return () => {
+      for (const stop of stops) stop()
+    }
+  }, [names])
 
-  async function lookUp(did: string, known?: string) {
-    if (names.size >= MAX_NAMES) names.clear()
-    names.set(did, { handle: known, staleAt: Infinity })
-    const handle = await me.handleOf(did).catch(() => known)
-    names.set(did, { handle, staleAt: Date.now() + (handle ? REFRESH_MS : RETRY_MS) })
-    if (handle !== known) setVersion(count => count + 1)
-  }
-
-  function nameOf(did: string) {
-    const name = names.get(did)
-    if (!name || name.staleAt < Date.now()) void lookUp(did, name?.handle)
-    return name?.handle ?? did
-  }
-
-  return useMemo(() => ({ me, nameOf }), [me, version])
+  return useMemo(
+    () => ({
+      me,
+      nameOf: did => names.get(did).handle ?? did,
+      shortNameOf: did => names.shortName(did),
+      personOf: did => names.get(did),
+    }),
+    [names, version],
+  )
 }

@@ -1,4 +1,4 @@
-import type { Catbird, Conversation, ConversationInfo } from '@catbird/client'
+import type { Catbird, Conversation, ConversationInfo, Person } from '@catbird/client'
 import { createContext } from 'preact'
 import { useContext, useLayoutEffect, useReducer } from 'preact/hooks'
 
@@ -7,11 +7,14 @@ export interface Session {
   me: Catbird
   /** Returns the handle once it is known, and the DID until then. */
   nameOf: (did: string) => string
+  /** Returns the display name, or else `nameOf`. Use it only where the handle is one tap away, and in no question. */
+  shortNameOf: (did: string) => string
+  personOf: (did: string) => Person
 }
 
 export const SessionContext = createContext<Session | undefined>(undefined)
 
-/** Returns the session. The component renders again when a handle becomes known. */
+/** Returns the session. The component renders again when a handle or a profile becomes known. */
 export function useSession(): Session {
   const session = useContext(SessionContext)
   if (!session) throw new Error('useSession needs an open client')

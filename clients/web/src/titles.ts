@@ -3,12 +3,18 @@ import type { Session } from './session.js'
 
 const NAMED_MEMBERS = 3
 
-/** Returns the title of a conversation. A direct one always has the other account's name, which nobody can choose. */
-export function titleOf(info: ConversationInfo, { me, nameOf }: Session): string {
-  if (info.directWith) return nameOf(info.directWith)
+/** Returns the title of a conversation. That of a direct one always has the handle, which nobody can choose. */
+export function titleOf(info: ConversationInfo, session: Session): string {
+  const { did, handle, displayName } = info.directWith ? session.personOf(info.directWith) : {}
+  return displayName ? `${displayName} (${handle ? `@${handle}` : String(did)})` : shortTitleOf(info, session)
+}
+
+/** Like `titleOf`, for the places that show `Handle` beside it. */
+export function shortTitleOf(info: ConversationInfo, { me, nameOf, personOf, shortNameOf }: Session): string {
+  if (info.directWith) return personOf(info.directWith).displayName ?? nameOf(info.directWith)
   if (info.name.trim()) return info.name
   const others = info.members.filter(did => did !== me.did)
   if (others.length === 0) return 'Only you'
-  const names = others.slice(0, NAMED_MEMBERS).map(nameOf).join(', ')
+  const names = others.slice(0, NAMED_MEMBERS).map(shortNameOf).join(', ')
   return others.length > NAMED_MEMBERS ? `${names} and ${String(others.length - NAMED_MEMBERS)} more` : names
 }

@@ -40,7 +40,7 @@ function useTypists(chat: Conversation): string[] {
 
 /** The line below the timeline, which says who is typing. It also reads new messages to a screen reader. */
 export function Activity({ chat }: { chat: Conversation }) {
-  const { me, nameOf } = useSession()
+  const { me, nameOf, shortNameOf } = useSession()
   const { lastMessage, held, status, accepted } = useInfo(chat)
   const openedWith = useRef(lastMessage?.at ?? '')
   const typists = useTypists(chat)
@@ -48,7 +48,8 @@ export function Activity({ chat }: { chat: Conversation }) {
 
   let text = ''
   if (typists.length > MAX_NAMES) text = 'Several people are typing…'
-  else if (typists.length > 0) text = `${formatList(typists.map(nameOf))} ${typists.length > 1 ? 'are' : 'is'} typing…`
+  else if (typists.length > 0)
+    text = `${formatList(typists.map(shortNameOf))} ${typists.length > 1 ? 'are' : 'is'} typing…`
   else if (held > 0) text = `Verifying the sender of ${count(held, 'message')}…`
   else if (status === 'joining' && accepted) text = 'Joining the conversation…'
   return (

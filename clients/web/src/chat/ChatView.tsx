@@ -3,10 +3,11 @@ import './message.css'
 import './details.css'
 import type { Conversation, ConversationInfo } from '@catbird/client'
 import { useMemo, useState } from 'preact/hooks'
+import { ChatFace, Handle } from '../people/Person.js'
 import { routeOf } from '../route.js'
 import { useInfo, useSession } from '../session.js'
-import { titleOf } from '../titles.js'
-import { Avatar, Icon } from '../ui/index.js'
+import { shortTitleOf } from '../titles.js'
+import { Icon } from '../ui/index.js'
 import { Activity } from './Activity.js'
 import { AloneBar, ClosedBar, UnprotectedBar, UnsentBar } from './Bars.js'
 import { Composer } from './Composer.js'
@@ -39,7 +40,7 @@ export function ChatView({ chat, onBack }: Props) {
   const viewport = useMemo(() => new Viewport(chat), [chat])
   const [showsDetails, setShowsDetails] = useState(false)
   const [dragging, setDragging] = useState(false)
-  const title = plain(titleOf(info, session))
+  const title = plain(shortTitleOf(info, session))
   const alone = canWrite(info) && info.status === 'active' && isDeserted(info)
   const writable = canWrite(info) && !alone
   const { directWith, unconfirmed } = info
@@ -60,12 +61,15 @@ export function ChatView({ chat, onBack }: Props) {
         <button class="icon-button chat-back" aria-label="Back" onClick={onBack}>
           <Icon name="back" />
         </button>
-        <Avatar name={title} picture={info.direct ? undefined : info.picture} />
+        <ChatFace info={info} />
         <div class="chat-title">
           <h2 class="ellipsis" tabIndex={-1}>
             <bdi>{title}</bdi>
           </h2>
-          <small class="ellipsis">{subtitleOf(info)}</small>
+          <small class="ellipsis">
+            <Handle did={directWith} />
+            {subtitleOf(info)}
+          </small>
         </div>
         <button
           class="icon-button"

@@ -164,7 +164,7 @@ function Context({ draft }: { draft: Draft }) {
             'Editing'
           ) : (
             <>
-              Replying to <Name did={entry.sender} you="yourself" />
+              Replying to <Name did={entry.sender} you="yourself" short />
             </>
           )}
         </b>

@@ -1,9 +1,10 @@
 import type { Conversation, Permission, Policy } from '@catbird/client'
 import { useState } from 'preact/hooks'
+import { ChatFace, Handle } from '../people/Person.js'
 import { useInfo, useSession } from '../session.js'
 import { FileSpace } from '../settings/FileSpace.js'
-import { titleOf } from '../titles.js'
-import { Avatar, confirm, Dialog, Icon, toast } from '../ui/index.js'
+import { shortTitleOf } from '../titles.js'
+import { confirm, Dialog, Icon, toast } from '../ui/index.js'
 import { useAction } from './hooks.js'
 import { Members } from './Members.js'
 import { ProfileDialog } from './ProfileDialog.js'
@@ -21,7 +22,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
   const info = useInfo(chat)
   const [editing, setEditing] = useState(false)
   const [busy, run] = useAction()
-  const title = plain(titleOf(info, session))
+  const title = plain(shortTitleOf(info, session))
   const clear = async () => {
     const text = 'The messages are erased from this device. Other devices and members keep theirs.'
     if (!(await confirm({ title: 'Clear the history?', text, action: 'Clear' }))) return
@@ -46,8 +47,9 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
   return (
     <Dialog title="Details" onClose={onClose} focusField={false}>
       <div class="details-profile">
-        <Avatar name={title} picture={info.direct ? undefined : info.picture} />
+        <ChatFace info={info} />
         <h3 dir="auto">{title}</h3>
+        <Handle did={info.directWith} />
         {info.description && (
           <p class="muted" dir="auto">
             {plain(info.description)}

@@ -2,8 +2,9 @@ import { CatbirdError, type Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { resolveAll } from '../resolve.js'
 import { navigate, routeOf } from '../route.js'
+import { Face, Who } from '../people/Person.js'
 import { useInfo, useSession } from '../session.js'
-import { AccountsInput, Avatar, confirm, Icon, toast } from '../ui/index.js'
+import { AccountsInput, confirm, Icon, toast } from '../ui/index.js'
 import { openDirect } from './block.js'
 import { count, formatList } from './format.js'
 import { useAction } from './hooks.js'
@@ -47,10 +48,8 @@ export function Members({ chat }: { chat: Conversation }) {
       <ul class="members">
         {members.slice(0, shown).map(did => (
           <li key={did}>
-            <Avatar name={nameOf(did)} />
-            <bdi class="ellipsis" title={did}>
-              {nameOf(did)}
-            </bdi>
+            <Face did={did} />
+            <Who did={did} stacked />
             {badgesOf(did).map(badge => (
               <small key={badge} class="member-badge">
                 {badge}

@@ -1,8 +1,9 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { isServerFull } from '../errors.js'
+import { Face, Who } from '../people/Person.js'
 import { useSession } from '../session.js'
-import { Avatar, Icon, toast } from '../ui/index.js'
+import { Icon, toast } from '../ui/index.js'
 import { Files } from './Files.js'
 import { formatList, formatMoment, formatSize, formatTime } from './format.js'
 import { Forwarded } from './Forward.js'
@@ -80,7 +81,7 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
         if (isOnContent(event)) openMenu(event)
       }}
     >
-      {showsSender && <Avatar name={nameOf(sender)} />}
+      {showsSender && <Face did={sender} />}
       <div class="message-line">
         <div
           class="bubble"
@@ -88,8 +89,8 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
             if (isTouch() && isOnContent(event)) openMenu(event)
           }}
         >
-          <div class={showsSender ? 'sender ellipsis' : 'visually-hidden'}>
-            <Name did={sender} />
+          <div class={showsSender ? 'sender' : 'visually-hidden'}>
+            {showsSender ? <Who did={sender} /> : <Name did={sender} />}
           </div>
           {entry.forwarded && <Forwarded />}
           {replyTo && !deleted && <Quote replyTo={replyTo} onClick={actions.jumpTo} />}
@@ -192,7 +193,7 @@ function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyT
       <span class="visually-hidden">In reply to</span>
       {sender && (
         <b class="ellipsis">
-          <Name did={sender} />
+          <Name did={sender} short />
         </b>
       )}
       <span class="ellipsis" dir="auto">

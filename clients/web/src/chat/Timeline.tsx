@@ -1,6 +1,7 @@
 import type { Conversation, MessageEntry, TimelineEntry } from '@catbird/client'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { describe } from '../errors.js'
+import { Preview } from '../people/Preview.js'
 import { useInfo, useRefresh } from '../session.js'
 import { Icon, toast } from '../ui/index.js'
 import { count, dayOf, formatDay } from './format.js'
@@ -8,7 +9,7 @@ import { Message, type MessageActions } from './Message.js'
 import { MessageMenu } from './MessageMenu.js'
 import { Notice } from './Notice.js'
 import { ReportDialog } from './ReportDialog.js'
-import { canWrite } from './rights.js'
+import { canWrite, isInvitation } from './rights.js'
 import type { Viewport } from './viewport.js'
 
 /** Messages of one sender form a group unless they are further apart than this. */
@@ -85,6 +86,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
               {...shared}
             />
           ))}
+          {info.direct && isInvitation(info) && !info.acceptedElsewhere && <Preview chat={chat} />}
           {failure !== undefined && (
             <p class="chat-notice" role="alert">
               {describe(failure)}{' '}

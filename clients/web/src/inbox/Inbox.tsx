@@ -1,11 +1,12 @@
 import type { ConversationInfo } from '@catbird/client'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { useEvents } from '../hooks.js'
+import { Face, Who } from '../people/Person.js'
 import { LIST, navigate, routeOf, SETTINGS } from '../route.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { titleOf } from '../titles.js'
-import { Avatar, Icon } from '../ui/index.js'
+import { Icon } from '../ui/index.js'
 import { useEnded } from './ended.js'
 import { NewDirect, NewGroup } from './NewChat.js'
 import { Link, Row } from './Row.js'
@@ -16,7 +17,7 @@ const SEARCH_FROM = 8
 /** The account's invitations and conversations. */
 export function Inbox({ route }: { route: string }) {
   const session = useSession()
-  const { me, nameOf } = session
+  const { me } = session
   const { show, account } = useShell()
   const [search, setSearch] = useState('')
   useEvents(me, 'conversation', 'change', 'removed', 'forgotten')
@@ -91,8 +92,10 @@ export function Inbox({ route }: { route: string }) {
       </div>
       <footer>
         <Link to={SETTINGS} route={route}>
-          <Avatar name={nameOf(me.did)} />
-          <strong class="ellipsis">{nameOf(me.did)}</strong>
+          <Face did={me.did} />
+          <strong>
+            <Who did={me.did} stacked />
+          </strong>
           <span class="visually-hidden">Settings</span>
           <Icon name="settings" />
         </Link>

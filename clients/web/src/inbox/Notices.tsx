@@ -101,7 +101,7 @@ function NewDevices({ devices = [] }: { devices?: DeviceInfo[] }) {
     () =>
       me.on('device', ({ did, deviceId }) => {
         if (did !== me.did) return
-        const all = new Set([...parse(preference(account, 'newDevices')), deviceName(deviceId)])
+        const all = new Set([...parse(preference(account, 'newDevices')), deviceId])
         setPreference(account, 'newDevices', [...all].slice(-MAX_NEW_DEVICES).join('\n'))
       }),
     [me],

@@ -2,10 +2,10 @@ import type { ConversationInfo } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
 import { isInvitation } from '../chat/rights.js'
 import { countOf, shortTime } from '../format.js'
+import { ChatFace } from '../people/Person.js'
 import { navigate, routeOf } from '../route.js'
 import { useSession, type Session } from '../session.js'
 import { titleOf } from '../titles.js'
-import { Avatar } from '../ui/index.js'
 
 const MAX_BADGE = 99
 
@@ -23,7 +23,7 @@ export function Link({ to, route, children }: { to: string; route: string; child
   )
 }
 
-function previewOf(info: ConversationInfo, { me, nameOf }: Session): string {
+function previewOf(info: ConversationInfo, { me, nameOf, shortNameOf }: Session): string {
   if (isInvitation(info)) {
     if (info.acceptedElsewhere) return 'Check the members to continue'
     if (info.direct) return 'Wants to chat with you'
@@ -34,20 +34,20 @@ function previewOf(info: ConversationInfo, { me, nameOf }: Session): string {
   if (!last) return info.status === 'joining' ? 'Joining…' : 'No messages yet'
   const text = last.text || (last.files ? countOf(last.files, 'attachment') : 'A message')
   if (last.sender === me.did) return `You: ${text}`
-  return info.direct ? text : `${nameOf(last.sender)}: ${text}`
+  return info.direct ? text : `${shortNameOf(last.sender)}: ${text}`
 }
 
 /** One conversation in the list. */
 export function Row({ info, route }: { info: ConversationInfo; route: string }) {
   const session = useSession()
-  const title = titleOf(info, session)
+  const title = info.directWith ? session.shortNameOf(info.directWith) : titleOf(info, session)
   return (
     <li>
       <Link to={routeOf(info.id)} route={route}>
-        <Avatar name={title} picture={!isInvitation(info) && !info.direct ? info.picture : undefined} />
+        <ChatFace info={isInvitation(info) ? { ...info, picture: undefined } : info} />
         <span class="inbox-text">
           <span>
-            <strong class="ellipsis">
+            <strong class="ellipsis" title={titleOf(info, session)}>
               <bdi>{title}</bdi>
             </strong>
             <time dateTime={info.activeAt}>{shortTime(info.activeAt)}</time>

@@ -3,13 +3,15 @@ import { devicesChanged, loadDevices, useDevices } from '../devices.js'
 import { CreateBackup, RestoreBackup } from '../history/Backup.js'
 import { ReceiveHistory } from '../history/Transfer.js'
 import { useAction } from '../hooks.js'
+import { OwnLink } from '../people/OwnLink.js'
+import { Face, Who } from '../people/Person.js'
 import { setPreference, usePreference } from '../preferences.js'
 import { saveFile } from '../save.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { confirmSignOut } from '../signin/signout.js'
 import { Problem } from '../ui/Form.js'
-import { Avatar, Icon } from '../ui/index.js'
+import { Icon } from '../ui/index.js'
 import { Blocked } from './Blocked.js'
 import { DeleteAccount } from './DeleteAccount.js'
 import { DeviceList } from './DeviceList.js'
@@ -17,7 +19,7 @@ import { FileSpace } from './FileSpace.js'
 
 /** The page for devices, history, privacy and the account. */
 export function Settings({ onBack }: { onBack: () => void }) {
-  const { me, nameOf } = useSession()
+  const { me } = useSession()
   const { show } = useShell()
   const { value: devices, error } = useDevices()
   const opens = (dialog: VNode) => () => {
@@ -33,12 +35,18 @@ export function Settings({ onBack }: { onBack: () => void }) {
       </header>
       <div class="settings-body">
         <div class="settings-account">
-          <Avatar name={nameOf(me.did)} />
+          <Face did={me.did} />
           <div>
-            <strong>{nameOf(me.did)}</strong>
+            <strong>
+              <Who did={me.did} />
+            </strong>
             <small>{me.did}</small>
           </div>
         </div>
+        <h3>Share</h3>
+        <ul class="card">
+          <OwnLink />
+        </ul>
         <h3>Devices</h3>
         <DeviceList
           devices={devices?.all}

@@ -3,6 +3,7 @@ import type { Account } from '../account.js'
 import { othersAmong } from '../devices.js'
 import { codeOf, describe } from '../errors.js'
 import { useAction, useLoaded } from '../hooks.js'
+import { noteDevices } from '../people/devicenames.js'
 import { DeviceList } from '../settings/DeviceList.js'
 import { Problem } from '../ui/Form.js'
 import { Screen } from './Screen.js'
@@ -64,7 +65,7 @@ export function Failure({ error, account, onRetry, onRestart, onSignOut }: Props
   ]
   const signOut = async () => {
     const others = account.options().then(async options => {
-      const devices = await Catbird.listDevices(options)
+      const devices = noteDevices(await Catbird.listDevices(options))
       return othersAmong(devices, account)
     })
     if (await confirmSignOut(others)) onSignOut()
@@ -85,7 +86,7 @@ export function Failure({ error, account, onRetry, onRestart, onSignOut }: Props
 }
 
 function DeviceChoice({ account, onRemoved }: { account: Account; onRemoved: () => void }) {
-  const devices = useLoaded(async () => Catbird.listDevices(await account.options()), [account])
+  const devices = useLoaded(async () => noteDevices(await Catbird.listDevices(await account.options())), [account])
   async function remove(deviceId: string, how: RemoveDeviceOptions) {
     await Catbird.removeDevice(await account.options(), deviceId, how)
     onRemoved()

@@ -13,6 +13,7 @@ import { CatbirdError, indexedDBStore } from '@catbird/client'
 import { oauthScope, openWithAgent, optionsFor } from '@catbird/client/atproto'
 import type { Account } from '../account.js'
 import { describe } from '../errors.js'
+import { linkFragment, restoreLink } from '../people/link.js'
 import { fetchObject, type Config } from './config.js'
 
 const ACCOUNT_KEY = 'catbird/account'
@@ -69,7 +70,10 @@ export class OAuth {
       fetch: fetchWithTimeout,
     })
     addEventListener('storage', ({ key }) => {
-      if (key === ACCOUNT_KEY) location.replace(home) // Another tab has signed in or out.
+      if (key !== ACCOUNT_KEY) return
+      // Another tab has signed in or out.
+      history.replaceState(null, '', home + linkFragment())
+      location.reload()
     })
     return new OAuth(client, config)
   }
@@ -78,7 +82,7 @@ export class OAuth {
   async signIn(text: string): Promise<void> {
     const account = accountIn(text)
     try {
-      location.assign(await this.client.authorize(account))
+      location.assign(await this.client.authorize(account, { state: linkFragment() || undefined }))
     } catch (cause) {
       if (!(cause instanceof OAuthResolverError)) throw cause
       throw new Error(`No account was found for “${account}”. Check the spelling and your connection.`, { cause })
@@ -90,10 +94,12 @@ export class OAuth {
     const params = this.client.readCallbackParams()
     if (!params) return undefined
     try {
-      const { session } = await this.client.initCallback(params)
+      const { session, state } = await this.client.initCallback(params)
+      restoreLink(state)
       localStorage.setItem(ACCOUNT_KEY, session.did)
       return undefined
     } catch (error) {
+      if (error instanceof OAuthCallbackError) restoreLink(error.state)
       const denied = error instanceof OAuthCallbackError && params.get('error') === 'access_denied'
       return denied ? 'The sign-in was canceled.' : `The sign-in has failed. ${describe(error)}`
     }

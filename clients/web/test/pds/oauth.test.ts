@@ -6,12 +6,13 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { extname } from 'node:path'
 import { after, before, test } from 'node:test'
-import { memoryStore, type Catbird } from '@catbird/client'
+import { chatLink, memoryStore, type Catbird } from '@catbird/client'
 import { oauthScope, openWithAgent } from '@catbird/client/atproto'
 import type { Browser, Page } from 'playwright-core'
 import { approveOAuth, Network, type Account } from '../../../typescript/test/pds/network.js'
 import { launch } from '../../../typescript/test/support/browser.js'
 import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from '../actions.js'
+import { drawPicture } from '../chat-support.js'
 import { screenshots, watchedContext } from '../support.js'
 
 const TYPES: Record<string, string> = {
@@ -33,6 +34,7 @@ let network: Network
 let browser: Browser
 let page: Page
 let home: string
+let origins: string[]
 let alice: Account
 let bob: Catbird
 
@@ -43,14 +45,10 @@ before(async () => {
   browser = await launch()
   alice = await network.createAccount('alice')
   bob = await openWithAgent((await network.createAccount('bob', 1)).agent, { ...network.options, store: memoryStore() })
-  const origins = [home, network.service, network.plcUrl, network.handleResolver, ...network.pdsUrls]
-  page = await (
-    await watchedContext(
-      browser,
-      origins.map(url => new URL(url).origin),
-      problems,
-    )
-  ).newPage()
+  origins = [home, network.service, network.plcUrl, network.handleResolver, ...network.pdsUrls].map(
+    url => new URL(url).origin,
+  )
+  page = await (await watchedContext(browser, origins, problems)).newPage()
 })
 
 after(async () => {
@@ -158,6 +156,56 @@ test('an expired session keeps the messages', async () => {
   await row(page, 'Welcome back').click()
   await page.getByText('Hello from another PDS').waitFor()
   assert.equal(await deviceRecords(), 1)
+})
+
+test('a link survives the sign-in, and a profile is read from its PDS only after the click', async () => {
+  const [carol, dave] = await Promise.all([network.createAccount('carol', 1), network.createAccount('dave')])
+  const other = await (await watchedContext(browser, origins, problems)).newPage()
+  const { data } = await carol.agent.call<{ blob: unknown }>(
+    'com.atproto.repo.uploadBlob',
+    {},
+    await drawPicture(other),
+    {
+      encoding: 'image/png',
+    },
+  )
+  const record = { $type: 'app.bsky.actor.profile', displayName: 'Carol Okafor', avatar: data.blob }
+  await carol.agent.call(
+    'com.atproto.repo.putRecord',
+    {},
+    { repo: carol.did, collection: record.$type, rkey: 'self', record },
+  )
+  const client = await openWithAgent(carol.agent, { ...network.options, store: memoryStore() })
+  const asked: string[] = []
+  other.on('request', request => {
+    if (request.url().includes(`=${encodeURIComponent(carol.did)}`)) asked.push(request.url())
+  })
+  try {
+    await other.goto(chatLink(home, carol.did))
+    await other.getByText('This link starts a chat').waitFor()
+    await screenshots(other, 'link-sign-in')
+    await submit(other, 'Your handle', dave.handle)
+    await approveOAuth(other, dave.password)
+    await heading(other, 'carol.test')
+    assert.deepEqual([other.url(), asked, client.conversations()], [chatLink(home, carol.did), [], []])
+
+    await press(other, 'Start chat')
+    await heading(other, 'Carol Okafor')
+    await other.locator('.chat-header').getByText('@carol.test').waitFor()
+    await row(other, 'Carol Okafor').locator('img').waitFor()
+    assert.equal(
+      await row(other, 'Carol Okafor')
+        .locator('img')
+        .evaluate((img: HTMLImageElement) => img.decode().then(() => img.naturalWidth)),
+      256,
+    )
+    await openSettings(other)
+    await other.getByRole('list', { name: 'Devices' }).getByText('Chrome on Linux').waitFor()
+    const query = { repo: dave.did, collection: 'blue.catbird.mls.device' }
+    assert.doesNotMatch(JSON.stringify((await dave.agent.call('com.atproto.repo.listRecords', query)).data), /Chrome/)
+  } finally {
+    await Promise.all([client.close(), other.context().close()])
+  }
 })
 
 test('signing out leaves nothing of the account', async () => {

@@ -1,0 +1,41 @@
+import './people.css'
+import type { ConversationInfo } from '@catbird/client'
+import { useSession } from '../session.js'
+import { titleOf } from '../titles.js'
+import { Avatar } from '../ui/index.js'
+
+/** The picture of an account, or else its initial. */
+export function Face({ did }: { did: string }) {
+  const { handle = did, displayName = handle, picture } = useSession().personOf(did)
+  return <Avatar name={displayName} picture={picture} />
+}
+
+/** The picture of a conversation. */
+export function ChatFace({ info }: { info: ConversationInfo }) {
+  const session = useSession()
+  if (info.directWith) return <Face did={info.directWith} />
+  return <Avatar name={titleOf(info, session)} picture={info.picture} />
+}
+
+/** The display name with the handle, or only the handle. The name is shortened first, and the handle never. */
+export function Who({ did, stacked }: { did: string; stacked?: boolean }) {
+  const { handle, displayName } = useSession().personOf(did)
+  return (
+    <span class={stacked ? 'who stacked' : 'who'}>
+      {displayName ? (
+        <>
+          <bdi class="ellipsis">{displayName}</bdi> <Handle did={did} />
+        </>
+      ) : (
+        <bdi>{handle ?? did}</bdi>
+      )}
+    </span>
+  )
+}
+
+/** The handle that belongs beside a display name. Without such a name, it is already shown in its place. */
+export function Handle({ did }: { did?: string }) {
+  const { personOf } = useSession()
+  const { handle, displayName } = did ? personOf(did) : {}
+  return displayName ? <bdi class="handle">{handle ? `@${handle}` : did}</bdi> : null
+}

@@ -1,0 +1,140 @@
+// Names and faces, links that start a chat, the names of devices, and reading a request.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Page } from 'playwright-core'
+import { heading, list, openSettings, press, problem, row } from './actions.js'
+import { box, button, createGroup, dialog, log, message, say, show } from './chat-support.js'
+import { Demo, screenshots } from './support.js'
+
+const unverified = (page: Page) => page.getByRole('region', { name: 'Not yet verified' })
+const goTo = (page: Page, hash: string) => page.evaluate(hash => void (location.hash = hash), hash)
+
+/** Gives the accounts profiles, as this page sees them. */
+const giveNames = (page: Page, names: Record<string, string>) =>
+  page.evaluate(names => void Object.assign(Reflect.get(window, 'displayNames') as object, names), names)
+
+test('people', async t => {
+  const demo = await Demo.start()
+  t.after(() => demo.close())
+  const [alice, bob] = await Promise.all([demo.open('alice'), demo.open('bob')])
+  await giveNames(alice, { bob: 'Bob Lindqvist', carol: 'Bob\u202e Lindqvist' })
+  await giveNames(bob, { alice: 'Alice Moreno', carol: 'alice.example' })
+
+  await t.test('a link starts a chat only after a click', async () => {
+    await bob.context().grantPermissions(['clipboard-read', 'clipboard-write'])
+    await openSettings(bob)
+    await press(bob, 'Copy your chat link')
+    await bob.getByText('Your link is copied.').waitFor()
+    const link = new URL(await bob.evaluate(() => navigator.clipboard.readText()))
+    assert.equal(link.href, `${demo.cluster.url}/#/with/did:example:bob`)
+    await goTo(bob, link.hash)
+    await heading(bob, 'This is your link')
+    await screenshots(bob, 'link-own')
+
+    await goTo(alice, '#/with/carol')
+    await press(alice, 'Start chat')
+    await problem(alice, 'There is no device to invite for')
+    await goTo(alice, link.hash)
+    await alice.getByRole('heading', { name: 'bob', exact: true }).waitFor()
+    await screenshots(alice, 'link')
+    assert.equal(await alice.evaluate(() => me.conversations().length), 0)
+    await press(alice, 'Start chat')
+    await heading(alice, 'Bob Lindqvist')
+    await box(alice).waitFor()
+  })
+
+  await t.test('a request can be read before it is answered', async () => {
+    await say(alice, 'Hi Bob, we met at the wall. The route is at https://example.com/route')
+    await alice.evaluate(async () => {
+      const chat = me.inbox()[0]!
+      await chat.post({ text: 'And a photo of it', files: [new File(['bytes'], 'wall.png', { type: 'image/png' })] })
+      await chat.post('Wrong chat')
+      await chat.post('Thursdy?')
+    })
+    const calls = new Set<string>()
+    bob.on('request', request => calls.add(/[^./]+$/.exec(new URL(request.url()).pathname)?.[0] ?? ''))
+    await row(bob, 'Wants to chat with you').click()
+    await unverified(bob).getByText('Wrong chat').waitFor()
+    await alice.evaluate(async () => {
+      const chat = me.inbox()[0]!
+      const timeline = await chat.timeline()
+      const [wrong, typo] = timeline.entries.flatMap(entry => (entry.kind === 'message' ? [entry.id] : [])).slice(-2)
+      timeline.close()
+      await chat.delete(wrong!)
+      await chat.edit(typo!, 'Thursday?')
+    })
+    await unverified(bob).getByText('Thursday?').waitFor()
+    await unverified(bob).getByText('1 file, available after you accept').waitFor()
+    assert.equal(await unverified(bob).getByText('Wrong chat').count(), 0)
+    assert.equal(await bob.locator('.chat :is(a, img), .inbox img').count(), 0)
+    assert.equal(await bob.getByText('Alice Moreno').count(), 0)
+    await screenshots(bob, 'request')
+    assert.deepEqual(
+      [...calls].filter(call => !/^(get(Welcome|Messages|Members|Convos|Devices)|svg)$/.test(call)),
+      [],
+    )
+
+    await button(bob, 'Accept').click()
+    await message(bob, 'Thursday?').waitFor()
+    assert.deepEqual([await log(bob).getByText('Thursday?').count(), await unverified(bob).count()], [1, 0])
+    await heading(bob, 'Alice Moreno')
+    await row(bob, 'Alice Moreno').locator('img').waitFor()
+    await bob.locator('.chat-header').getByText('@alice').waitFor()
+    await screenshots(bob, 'request-accepted')
+  })
+
+  const carol = await demo.open('carol', { tour: true })
+
+  await t.test('declining erases a request', async () => {
+    await carol.evaluate(async () => (await me.direct('bob')).post('Buy my rope'))
+    await row(bob, 'carol').click()
+    await unverified(bob).getByText('Buy my rope').waitFor()
+    const chat = await bob.evaluate(() => location.hash)
+    await button(bob, 'Decline').click()
+    await heading(bob, 'Choose a conversation')
+    await goTo(bob, chat)
+    await bob.locator('.chat-header').getByText('Ended').waitFor()
+    assert.equal(await bob.getByText('Buy my rope').count(), 0)
+  })
+
+  await t.test('a name does not pass for somebody else', async () => {
+    const id = await createGroup(alice, 'Climbing', ['bob', 'carol'])
+    for (const page of [bob, carol]) {
+      await show(page, id)
+      await button(page, 'Accept').click()
+      await say(page, page === bob ? 'I am Bob' : 'No, I am Bob')
+    }
+    assert.match(
+      await message(alice, /^I am Bob/)
+        .locator('.sender')
+        .innerText(),
+      /^Bob Lindqvist\s@bob$/,
+    )
+    await message(alice, 'No, I am Bob').getByText('Bob Lindqvist @carol').waitFor()
+    await row(alice, 'carol: No, I am Bob').waitFor()
+    await screenshots(alice, 'names')
+    await button(alice, 'Details').click()
+    await dialog(alice, 'Details').getByText('Bob Lindqvist @carol').waitFor()
+    await screenshots(alice, 'names-members')
+    await alice.keyboard.press('Escape')
+
+    await message(bob, 'No, I am Bob').locator('.avatar img').waitFor()
+    assert.equal(await message(bob, 'No, I am Bob').locator('.sender').innerText(), 'carol')
+  })
+
+  await t.test('names and faces are there after a reload without a connection', async () => {
+    await bob.route('**/xrpc/**', route => route.abort())
+    await bob.reload() // The page no longer has the profiles either.
+    await row(bob, 'Alice Moreno').locator('img').waitFor()
+  })
+
+  await t.test('devices have names', async () => {
+    await openSettings(carol)
+    await carol.getByRole('list', { name: 'Devices' }).getByText('Chrome on Linux', { exact: true }).waitFor()
+    await list(carol).getByText('Carol Okafor @carol').waitFor()
+    const phone = await demo.open('carol', { tour: true, device: 'phone' })
+    await carol.getByText(/New on your account: Chrome on Linux \(phone-/).waitFor()
+    await phone.context().close()
+    await screenshots(carol, 'settings-names')
+  })
+})
