@@ -1,7 +1,6 @@
 /** A message of an invitation. Nothing proves who has written it, so show it as not verified. */
 export interface UnverifiedMessage {
-  /** Identifies the message within the preview. */
-  key: string
+  id: string
   /** When the server received it. */
   at: string
   /** The start of its latest version. */

@@ -145,7 +145,7 @@ function fold(items: Item[], convoId: string, now: number): UnverifiedMessage[] 
       }))
       const edit = inOrder(edits).at(-1)
       const [first] = [expiresAt ?? [], edit?.expiresAt ?? []].flat().sort((a, b) => Date.parse(a) - Date.parse(b))
-      const shown = { key: id, at, text: startOf(edit?.text ?? text), files: files.length, edited: edit !== undefined }
+      const shown = { id, at, text: startOf(edit?.text ?? text), files: files.length, edited: edit !== undefined }
       return { ...shown, ...(first && { expiresAt: first }) }
     })
 }

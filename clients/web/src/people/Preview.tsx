@@ -53,7 +53,7 @@ export function Preview({ chat }: { chat: Conversation }) {
         that you read it.
       </p>
       {preview.messages.map(message => (
-        <Unverified key={message.key} {...message} />
+        <Unverified key={message.id} {...message} />
       ))}
       {preview.more && <p class="chat-notice">Accept to read more.</p>}
     </section>
