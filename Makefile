@@ -30,7 +30,7 @@ PROCESS_TESTS     := TestNodeFailures TestNodeStoppedInTheMiddleOfAnAppend TestR
 SLOW_SERVER_TESTS := TestTwoServersOnOneDatabase TestEventsAcrossNodes TestConcurrentChangesAreNumberedConsecutively \
 	TestDatabaseOutage TestStalledDatabaseAndLostResponses TestOwnerHintAvoidsForwarding TestTraceAcrossNodes \
 	TestPushSurvivesTheKillOfASingleNode TestClusterInAdminAPI TestRedisOutageInAdminAPI TestHangingCollector \
-	TestShutdownResetsAlmostNoConnection TestClientResubscribes TestPoolExhausted
+	TestShutdownResetsAlmostNoConnection TestClientResubscribes TestPoolExhausted TestWebPushAndWebhookOnASingleNode
 pattern = '^($(subst $() ,|,$(strip $(1))))$$'
 # This is the slowest of the other packages, so it starts next.
 FIRST := catbird/persistence/postgres
@@ -86,7 +86,7 @@ demo-race: cc
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds test-lexicons ## Also run what CI skips: the models, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
+test-long: cc lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds test-unifiedpush test-lexicons ## Also run what CI skips: the models, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
 	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --planned
@@ -112,7 +112,7 @@ test-web: client-js demo-race ## Test the chat app in Chromium
 	@NEED_CHROMIUM=1 $(WITH_DEMO) $(WEB) test
 
 # The first run installs the reference PDS into .tools/pds, or into PDS_INSTALL.
-.PHONY: pds test-pds pds-network
+.PHONY: pds test-pds pds-network test-unifiedpush
 pds-network: build web
 	@sh clients/typescript/test/pds/install.sh
 
@@ -143,6 +143,9 @@ test-client-more: client-js demo-race
 
 test-client-long: ## Also test the TypeScript client with 20 clients, with SIGKILL at every step, and in Chromium
 	@LONG=1 NEED_CHROMIUM=1 $(MAKE) --no-print-directory test-client
+
+test-unifiedpush: client-js demo-race ## Test Web Push with ntfy as a UnifiedPush server (needs ntfy or micromamba)
+	@ntfy=$$(sh tools/ntfy.sh) && NTFY=$$ntfy $(WITH_DEMO) $(NPM) run --silent test:unifiedpush
 
 test-simulation: client ## Check that clients lose no message under random faults, with 200 seeds (SEED=7 or SEED=1-20: only those)
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo

@@ -51,6 +51,8 @@ const (
 	UploadsDisabled        Code = "UploadsDisabled"
 	UploadTooLarge         Code = "UploadTooLarge"
 	UploadNotFound         Code = "UploadNotFound"
+	PushUnavailable        Code = "PushUnavailable"
+	PushKeyChanged         Code = "PushKeyChanged"
 	QuotaExceeded          Code = "QuotaExceeded"
 	RateLimitExceeded      Code = "RateLimitExceeded"
 	KeyPackageLimit        Code = "KeyPackageLimit"

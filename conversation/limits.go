@@ -30,6 +30,8 @@ const (
 	MaxDID              = 512  // characters
 	MaxEmbedType        = 64   // characters
 	MaxEmbedURI         = 2048 // characters
+	MaxPushEndpoint     = 2048
+	MaxPushURL          = 256
 	MaxPage             = 100
 	DefaultPage         = 50
 	MaxCommits          = 500

@@ -632,7 +632,7 @@ paths:
                     format: date-time
                     type: string
                   features:
-                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, bookmarks, notices.'
+                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, webPush, bookmarks, notices, mutes.'
                     items:
                       type: string
                     type: array
@@ -949,6 +949,64 @@ paths:
         - ConvoNotFound
         - NotMember
         - NotAuthorized
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
+  /xrpc/blue.catbird.mls.deletePushSubscription:
+    post:
+      description: Ends the Web Push subscription of a device, if it has one.
+      operationId: deletePushSubscription
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                deviceId:
+                  description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
+                  maxLength: 64
+                  pattern: ^[A-Za-z0-9._~-]*$
+                  type: string
+              required:
+                - deviceId
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -2137,6 +2195,51 @@ paths:
         - Overloaded
         - Unavailable
         - Draining
+  /xrpc/blue.catbird.mls.getPushKey:
+    get:
+      description: Returns the key for which a device subscribes to Web Push.
+      operationId: getPushKey
+      parameters: []
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  serverKey:
+                    description: The server's public key for Web Push (RFC 8292), in base64url.
+                    type: string
+                required:
+                  - serverKey
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
+        - PushUnavailable
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
   /xrpc/blue.catbird.mls.getReachable:
     get:
       description: Returns those of the accounts that have a key package for you.
@@ -2497,6 +2600,68 @@ paths:
         - Overloaded
         - Unavailable
         - Draining
+  /xrpc/blue.catbird.mls.muteConvo:
+    post:
+      description: Stops the push notifications of a conversation and its successors, for all of your devices.
+      operationId: muteConvo
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  maxLength: 256
+                  pattern: ^[!-~]+$
+                  type: string
+              required:
+                - convoId
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
   /xrpc/blue.catbird.mls.publishKeyPackage:
     post:
       description: Stores one key package of the device `""`.
@@ -2833,6 +2998,91 @@ paths:
         - NotMember
         - NotAccepted
         - ConvoReplaced
+        - QuotaExceeded
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
+  /xrpc/blue.catbird.mls.putPushSubscription:
+    post:
+      description: Replaces the Web Push subscription of a registered device.
+      operationId: putPushSubscription
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                auth:
+                  description: The subscription's authentication secret, in base64url.
+                  type: string
+                deviceId:
+                  description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
+                  maxLength: 64
+                  pattern: ^[A-Za-z0-9._~-]*$
+                  type: string
+                endpoint:
+                  description: The URL of the subscription at its push service. It must be public, and use https.
+                  maxLength: 2048
+                  type: string
+                p256dh:
+                  description: The subscription's public key, in base64url.
+                  type: string
+                serverKey:
+                  description: The server's public key for Web Push (RFC 8292), in base64url.
+                  type: string
+                url:
+                  description: The page that a click opens if the browser shows the notification by itself. {convoId} is replaced.
+                  maxLength: 256
+                  type: string
+              required:
+                - deviceId
+                - endpoint
+                - p256dh
+                - auth
+                - serverKey
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - PushUnavailable
+        - PushKeyChanged
+        - NotAuthorized
         - QuotaExceeded
         - InvalidRequest
         - AuthenticationRequired
@@ -3337,6 +3587,12 @@ paths:
           schema:
             description: 'Requests #bookmark events.'
             type: boolean
+        - in: query
+          name: preferences
+          required: false
+          schema:
+            description: 'Requests #preferences events.'
+            type: boolean
       responses:
         "101":
           content:
@@ -3412,6 +3668,68 @@ paths:
         "504":
           $ref: '#/components/responses/GatewayTimeout'
       x-errors:
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
+  /xrpc/blue.catbird.mls.unmuteConvo:
+    post:
+      description: Resumes the push notifications of a conversation.
+      operationId: unmuteConvo
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  maxLength: 256
+                  pattern: ^[!-~]+$
+                  type: string
+              required:
+                - convoId
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -3604,6 +3922,7 @@ components:
                   - InvalidKeyPackage
                   - InvalidReport
                   - InvalidRequest
+                  - PushUnavailable
                   - QuotaExceeded
                   - TooManyBlocks
                   - TooManyDevices
@@ -3630,6 +3949,7 @@ components:
         - InvalidKeyPackage: Empty or oversized key package.
         - InvalidReport: You cannot read this message, or it does not prove this content.
         - InvalidRequest: The message names a missing or invalid field.
+        - PushUnavailable: Web Push is turned off.
         - QuotaExceeded: Your account has too many conversations, messages, files or open reports. The message says what to do. With the `reason` `StorageFull`, the server has no room, and any method that adds data can return it.
         - TooManyBlocks: More than 10000 per account.
         - TooManyDevices: More than 10 per account.
@@ -3664,6 +3984,7 @@ components:
                   - DirectConvoExists
                   - EpochMismatch
                   - IdempotencyConflict
+                  - PushKeyChanged
                   - TargetNotMember
                 type: string
               message:
@@ -3684,6 +4005,7 @@ components:
         - DirectConvoExists: The two accounts already have a live direct conversation. Call getDirect.
         - EpochMismatch: Another commit came first.
         - IdempotencyConflict: The key was used with another body.
+        - PushKeyChanged: The subscription is for another key. Call getPushKey, and subscribe again.
         - TargetNotMember: `targetDid` is not a member.
       headers:
         X-Request-Id:
@@ -4048,6 +4370,9 @@ components:
           type: array
         metadata:
           $ref: '#/components/schemas/metadataView'
+        muted:
+          description: True if you have muted the conversation. Nodes of release 0.3 omit it.
+          type: boolean
         protected:
           description: True if the members and roles are part of the MLS state.
           type: boolean
@@ -4309,6 +4634,19 @@ components:
                 $type:
                   enum:
                     - blue.catbird.mls.subscribeEvents#bookmark
+                  type: string
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  type: string
+              required:
+                - $type
+                - convoId
+              type: object
+            - description: You changed your preferences for a conversation, such as `muted`. Call getConvos. Sent with `preferences=true`.
+              properties:
+                $type:
+                  enum:
+                    - blue.catbird.mls.subscribeEvents#preferences
                   type: string
                 convoId:
                   description: The MLS group id in lower-case hexadecimal.

@@ -11,17 +11,18 @@ type Kind string
 
 // The kinds of events.
 const (
-	Ready     Kind = "ready"     // all changes stored from now on will be sent
-	Message   Kind = "message"   // a new row of the log
-	Changed   Kind = "changed"   // the log has rows up to Seq that were not sent
-	Convo     Kind = "convo"     // members or other properties of a conversation have changed
-	Welcome   Kind = "welcome"   // the account was added and has a welcome
-	Read      Kind = "read"      // another device has read up to Seq
-	Ephemeral Kind = "ephemeral" // a member sent a payload that is not stored
-	Reconnect Kind = "reconnect" // the connection is closing; reconnect after Event.After
-	Heartbeat Kind = "heartbeat" // the connection is alive
-	Devices   Kind = "devices"   // the account has a new device, one has replaced its key packages, or a history request has changed
-	Bookmark  Kind = "bookmark"  // a device of the account has stored a bookmark
+	Ready       Kind = "ready"       // all changes stored from now on will be sent
+	Message     Kind = "message"     // a new row of the log
+	Changed     Kind = "changed"     // the log has rows up to Seq that were not sent
+	Convo       Kind = "convo"       // members or other properties of a conversation have changed
+	Welcome     Kind = "welcome"     // the account was added and has a welcome
+	Read        Kind = "read"        // another device has read up to Seq
+	Ephemeral   Kind = "ephemeral"   // a member sent a payload that is not stored
+	Reconnect   Kind = "reconnect"   // the connection is closing; reconnect after Event.After
+	Heartbeat   Kind = "heartbeat"   // the connection is alive
+	Devices     Kind = "devices"     // the account has a new device, one has replaced its key packages, or a history request has changed
+	Bookmark    Kind = "bookmark"    // a device of the account has stored a bookmark
+	Preferences Kind = "preferences" // the account has changed its preferences for a conversation, such as mute
 )
 
 // MaxCiphertext is the size of the largest ciphertext that an event includes, in bytes.

@@ -18,6 +18,8 @@ type Store struct {
 	// OnMessageStored is called for each stored application message that is not silent, at least once,
 	// and for every retry of a message. It must not block, and may be nil.
 	OnMessageStored func(convo, sender string, seq int64, at time.Time)
+	// OnInvited is like OnMessageStored, for each time at which a conversation has invited accounts.
+	OnInvited func(convo string, at time.Time)
 
 	mu    sync.Mutex
 	nodes map[string]bool // the sessions that were live when they were last read
@@ -50,7 +52,7 @@ func (s *Store) Lookup(ctx context.Context, convos []string, requests []persiste
 	found, err := s.Store.Lookup(ctx, convos, requests)
 	for i, prior := range found {
 		if prior != nil && convos[i] != "" {
-			s.republish(ctx, convos[i], requests[i].Caller, requests[i].Endpoint, prior.Result.Seq)
+			s.republish(ctx, convos[i], requests[i].Caller, requests[i].Endpoint, prior.Result)
 		}
 	}
 	return found, err
@@ -65,7 +67,7 @@ func (s *Store) ExecuteDirect(ctx context.Context, r *conversation.Request, env 
 	}
 	result, err := s.Store.ExecuteDirect(ctx, r, env)
 	if err == nil && !stored { // an earlier attempt stored the write, but may not have published it
-		s.republish(ctx, r.Convo, r.Caller, r.Command.Op(), result.Seq)
+		s.republish(ctx, r.Convo, r.Caller, r.Command.Op(), result)
 	}
 	if errors.Is(err, persistence.ErrOutcomeUnknown) { // even if the client has disconnected
 		s.hub.publisher.add(notification{Convo: r.Convo, Compare: true})
@@ -81,7 +83,7 @@ func (s *Store) Create(ctx context.Context, c persistence.CreateRequest) (respon
 	case err != nil:
 		s.compareIfUnknown(err)
 	case repeated:
-		s.republish(ctx, c.Request.Convo, c.Request.Caller, conversation.OpCreate, 0)
+		s.republish(ctx, c.Request.Convo, c.Request.Caller, conversation.OpCreate, conversation.Result{})
 	default:
 		s.publish(c.Batch)
 	}
@@ -196,12 +198,17 @@ func (s *Store) publish(batches ...*conversation.WriteBatch) {
 	}
 }
 
-// notifyOthers reports a write to recipients outside its conversation's channel: the Sent callback,
+// notifyOthers reports a write to recipients outside its conversation's channel: the callbacks,
 // the successor's subscribers, and new members.
 func (s *Store) notifyOthers(wb *conversation.WriteBatch) {
 	for i := range wb.Rows {
 		if r := &wb.Rows[i]; s.OnMessageStored != nil && r.Kind == conversation.KindApp && !r.Silent {
 			s.OnMessageStored(wb.Convo, r.Sender, r.Seq, r.At)
+		}
+	}
+	for _, m := range wb.Invitations() {
+		if s.OnInvited != nil {
+			s.OnInvited(wb.Convo, m.At)
 		}
 	}
 	if wb.ReplacedBy != "" { // the successor has changed, too
@@ -225,13 +232,21 @@ func (s *Store) notifyOthers(wb *conversation.WriteBatch) {
 	}
 }
 
+// retryWindow is how long a retry can notify invitees. Beyond it, repeating a request would be a way to
+// pester them.
+const retryWindow = time.Minute
+
 // republish announces a write that an earlier attempt stored, perhaps without publishing it.
-func (s *Store) republish(ctx context.Context, convo, caller string, op conversation.Op, seq int64) {
+func (s *Store) republish(ctx context.Context, convo, caller string, op conversation.Op, result conversation.Result) {
 	s.hub.publisher.add(notification{Convo: convo, Compare: true})
 	switch op {
 	case conversation.OpSend:
 		if s.OnMessageStored != nil {
-			s.OnMessageStored(convo, caller, seq, time.Now())
+			at := time.Now()
+			if at.Sub(result.At) < retryWindow {
+				at = result.At
+			}
+			s.OnMessageStored(convo, caller, result.Seq, at)
 		}
 	case conversation.OpCreate, conversation.OpAddMembers: // new members do not receive the conversation's channel yet
 		view, err := s.Convo(ctx, convo, caller)
@@ -240,6 +255,9 @@ func (s *Store) republish(ctx context.Context, convo, caller string, op conversa
 		}
 		for _, m := range view.Members {
 			s.hub.publisher.add(notification{Convo: convo, DID: m.DID})
+			if s.OnInvited != nil && time.Since(m.JoinedAt) < retryWindow {
+				s.OnInvited(convo, m.JoinedAt)
+			}
 		}
 	}
 }

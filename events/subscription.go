@@ -29,10 +29,11 @@ type Subscription struct {
 	did     string
 	session []byte
 	// Hub.mu guards these.
-	convos           map[*convo]consent
-	registered       bool
-	watchesDevices   bool
-	watchesBookmarks bool
+	convos             map[*convo]consent
+	registered         bool
+	watchesDevices     bool
+	watchesBookmarks   bool
+	watchesPreferences bool
 
 	mu        sync.Mutex
 	conn      Conn // nil before Start

@@ -40,6 +40,8 @@ const (
 	RecordBookmark      RecordKind = "bookmark"
 	RecordRoster        RecordKind = "roster"
 	RecordNotice        RecordKind = "notice"
+	RecordPush          RecordKind = "pushSubscription"
+	RecordMute          RecordKind = "mute"
 	// RecordMessage and RecordCommit are the kinds of [Exports.SentRecords].
 	RecordMessage RecordKind = "message"
 	RecordCommit  RecordKind = "commit"
@@ -49,6 +51,7 @@ const (
 var RecordKinds = []RecordKind{
 	RecordDevice, RecordRemovedDevice, RecordSession, RecordKeyPackage, RecordBlock, RecordInvitation, RecordHistory,
 	RecordFile, RecordReport, RecordWelcome, RecordMembership, RecordBookmark, RecordRoster, RecordNotice,
+	RecordPush, RecordMute,
 }
 
 // exportSteps are RecordKinds, with the messages after the memberships. Cursors contain an index, and pass

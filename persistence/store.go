@@ -32,6 +32,8 @@ type Store interface {
 	AccessTokens
 	Revocations
 	PushMarks
+	PushSubscriptions
+	Alerts
 	Uploads
 	FileStores
 	Erasures
@@ -128,8 +130,8 @@ type Reads interface {
 	// memberships in convos.
 	Memberships(ctx context.Context, dids, convos []string) ([]Membership, error)
 	// Unread returns the active members who have an unread message up to seqs[i] in convos[i], and
-	// who have accepted that conversation or a predecessor. It reads each member and each recent
-	// message once.
+	// who have accepted that conversation or a predecessor, unless they have muted it. It reads each
+	// member and each recent message once.
 	Unread(ctx context.Context, convos []string, seqs []int64) ([]UnreadCount, error)
 	// Convo returns a conversation as the caller sees it.
 	Convo(ctx context.Context, convo, caller string) (ConvoView, error)

@@ -177,7 +177,7 @@ type ConvoView struct {
 	// Invited reports whether another account added the member and the member has not yet accepted
 	// the conversation.
 	Invited              bool
-	Protected            bool
+	Protected, Muted     bool
 	ReplacedBy, Replaces string // IDs of the successor and predecessor; "" if there is none
 	Direct               conversation.Pair
 }

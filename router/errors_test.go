@@ -40,6 +40,13 @@ func postCall(did, name string, body obj) func(*env) response {
 	return func(e *env) response { return e.post(did, name, body) }
 }
 
+// otherPushKey is a server whose key no subscription is for.
+type otherPushKey struct{ WebPush }
+
+func (otherPushKey) Subscribe(context.Context, persistence.PushSubscription) error {
+	return persistence.ErrPushKeyChanged
+}
+
 func createTwoMemberConvo(e *env) { e.createConvo(bob) }
 
 // errorTests provoke every error of the API.
@@ -117,7 +124,12 @@ var errorTests = map[conversation.Code]errorTest{
 	conversation.MethodNotFound:     {call: postCall(alice, "deleteEverything", obj{})},
 
 	conversation.UploadsDisabled: {call: createUploadCall(1)},
-	conversation.InvalidReport:   {setUp: createTwoMemberConvo, call: postCall(bob, "reportMessage", obj{"convoId": group, "seq": 1, "content": []byte("x")})},
+	conversation.PushUnavailable: {call: func(e *env) response { return e.get(alice, "getPushKey") }},
+	conversation.PushKeyChanged: {
+		configure: func(c *Config) { c.WebPush = otherPushKey{} },
+		call:      postCall(alice, "putPushSubscription", obj{"deviceId": "phone", "endpoint": "x", "p256dh": "AA", "auth": "AA==", "serverKey": "AA"}),
+	},
+	conversation.InvalidReport: {setUp: createTwoMemberConvo, call: postCall(bob, "reportMessage", obj{"convoId": group, "seq": 1, "content": []byte("x")})},
 	conversation.AccountBanned: {configure: func(c *Config) { c.Gate = moderation.NewGate(c.Store.(persistence.Bans), nil, func() {}) }, call: func(e *env) response {
 		if err := e.rt.config.Gate.Ban(e.t.Context(), alice, ""); err != nil {
 			e.t.Fatal(err)

@@ -12,5 +12,8 @@ func (rt *Router) features() []string {
 	if rt.config.Policy.AnyMemberRemoves {
 		features = append(features, "anyMemberRemoves")
 	}
-	return append(features, "bookmarks", "notices")
+	if rt.config.WebPush != nil {
+		features = append(features, "webPush")
+	}
+	return append(features, "bookmarks", "notices", "mutes")
 }

@@ -44,6 +44,8 @@ type Store interface {
 	persistence.Contacts
 	persistence.Uploads
 	persistence.Exports
+	Mute(ctx context.Context, convo, caller string, muted bool) error
+	DeletePushSubscription(ctx context.Context, did, device, endpoint string) error
 	RequestErasure(ctx context.Context, account string) error
 	FindErasure(ctx context.Context, account string) (*persistence.Erasure, error)
 	Epoch(ctx context.Context, convo, caller string) (int64, error)
@@ -98,6 +100,8 @@ type Config struct {
 	Policy conversation.Policy
 	// Files configures attachments. The zero value refuses uploads.
 	Files Files
+	// WebPush stores subscriptions. If it is nil, they are refused.
+	WebPush WebPush
 	// ErasureRequested is called when an account must be erased. It must not block, and may be nil.
 	ErasureRequested func()
 	// Gate and Quotas apply bans and the limits of accounts. Each may be nil.

@@ -44,9 +44,10 @@ const (
 )
 
 type subscribeEventsInput struct {
-	Heartbeat bool `json:"heartbeat"`
-	Devices   bool `json:"devices"`
-	Bookmarks bool `json:"bookmarks"`
+	Heartbeat   bool `json:"heartbeat"`
+	Devices     bool `json:"devices"`
+	Bookmarks   bool `json:"bookmarks"`
+	Preferences bool `json:"preferences"`
 }
 
 var upgrader = websocket.Upgrader{
@@ -79,6 +80,9 @@ func (rt *Router) subscribeEvents(r *request, in *subscribeEventsInput) error {
 	}
 	if in.Bookmarks {
 		s.WatchBookmarks()
+	}
+	if in.Preferences {
+		s.WatchPreferences()
 	}
 	ws, err := upgrader.Upgrade(r.writer, r.http, http.Header{headerRequestID: {r.tracing.id}})
 	if err != nil {
@@ -259,7 +263,7 @@ type (
 		LastSeq int64     `json:"lastSeq"`
 		Epoch   int64     `json:"epoch"`
 	}
-	convoEvent struct { // also for welcomes and bookmarks
+	convoEvent struct { // also for welcomes, bookmarks and preferences
 		Type    eventType `json:"$type"`
 		ConvoID string    `json:"convoId"`
 	}
@@ -312,7 +316,7 @@ func eventPayload(e events.Event) any {
 		return messageEvent{name, e.Convo, viewEventMessage(e)}
 	case events.Changed:
 		return changedEvent{name, e.Convo, e.Seq, e.Epoch}
-	case events.Convo, events.Welcome, events.Bookmark:
+	case events.Convo, events.Welcome, events.Bookmark, events.Preferences:
 		return convoEvent{name, e.Convo}
 	case events.Read:
 		return readEvent{name, e.Convo, e.Seq}

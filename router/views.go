@@ -44,6 +44,7 @@ type convoView struct {
 	Direct         bool          `json:"direct,omitempty"`
 	DirectWith     string        `json:"directWith,omitempty"`
 	TimerAt        *xrpc.Time    `json:"timerAt,omitempty"`
+	Muted          bool          `json:"muted,omitempty"`
 }
 
 type messageView struct {
@@ -73,7 +74,7 @@ func viewConvo(v persistence.ConvoView, caller string) convoView {
 		ID: v.ID, GroupID: v.GroupID, Creator: v.Creator, Members: make([]memberView, len(v.Members)),
 		Epoch: v.Epoch, CipherSuite: v.CipherSuite, CreatedAt: viewTime(v.CreatedAt),
 		LastSeq: v.LastSeq, UnreadCount: v.Unread, WelcomePending: v.WelcomePending, Metadata: viewMetadata(v.Name, v.Description),
-		Accepted: !v.Invited, Protected: v.Protected, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
+		Accepted: !v.Invited, Protected: v.Protected, Muted: v.Muted, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
 		Direct: v.Direct != "", DirectWith: v.Direct.Other(caller),
 		LastMessageAt: viewKnownTime(v.LastMessageAt), LastEntryAt: viewKnownTime(v.LastEntryAt),
 	}

@@ -171,7 +171,7 @@ func TestEventsLostByAnotherNodeAreAnnounced(t *testing.T) {
 }
 
 func pushTo(url string) harness.Option {
-	return func(c *config.Config) { c.Push = config.Push{URL: config.Secret(url), Secret: harness.ClusterSecret} }
+	return func(c *config.Config) { c.Push.URL, c.Push.Secret = config.Secret(url), harness.ClusterSecret }
 }
 
 func TestPushWebhook(t *testing.T) {
@@ -192,7 +192,10 @@ func TestPushWebhook(t *testing.T) {
 		if err := errors.Join(err, verifier.Verify(body, r.Header), json.Unmarshal(body, &in)); err != nil {
 			t.Error(err)
 		}
-		batch.Store(&in.Notifications)
+		// Invitations also notify, if a slow machine accepts them late.
+		if messages := slices.DeleteFunc(in.Notifications, func(n push.Notification) bool { return n.Invitation }); len(messages) > 0 {
+			batch.Store(&messages)
+		}
 	}))
 	t.Cleanup(webhook.Close)
 	api := harness.Client(t, nil, harness.Start(t, harness.Postgres(servers.Postgres(t)), harness.Actors(true), pushTo(webhook.URL)).URL)

@@ -73,6 +73,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		MessageRecords:    func() bool { return !s.noMessageRecords.Load() },
 		SupportsProtected: s.cluster.SupportsProtected,
 		ErasureRequested:  s.erasureRequested,
+		WebPush:           s.push.webPush,
 		Gate:              s.moderator.gate,
 		Quotas:            s.moderator.quotas,
 		Files: router.Files{

@@ -4,38 +4,115 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"catbird/events/push"
+	"catbird/events/push/webpush"
+	"catbird/internal/ctxwait"
+	"catbird/router"
+	"catbird/router/auth"
 )
 
-// buildPush starts reporting unread messages, if a webhook is configured.
+// subscriptionPoll is how often a node looks for the first subscription. It is below the time that a
+// message waits for its notification.
+const subscriptionPoll = 3 * time.Second
+
+// pushState is a node's push notifications.
+type pushState struct {
+	recovery *push.Recovery // nil if there is neither a webhook nor Web Push
+	webPush  router.WebPush // nil if it is off
+	// subscribed is set once any device has had a subscription. Until then, Web Push reads and writes nothing else.
+	subscribed atomic.Bool
+}
+
+// buildPush starts reporting unread messages. The webhook and Web Push each have a notifier, so that a
+// failing webhook does not delay Web Push.
 func (s *Server) buildPush(log *slog.Logger) error {
-	if s.cfg.Push.URL == "" {
+	base := push.Config{Store: s.store, LatestMessages: s.store.LatestMessages, Invitations: s.store, Logger: log.With("component", "events")}
+	var notifiers []*push.Notifier
+	if s.cfg.Push.URL != "" {
+		webhook, err := push.NewWebhook(s.cfg.Push.URL.Reveal(), s.cfg.Push.Secret.Reveal())
+		if err != nil {
+			return fmt.Errorf("PUSH_WEBHOOK_SECRET: %w", err)
+		}
+		webhook.Badges = s.store.Badges
+		s.hooks.Add("push webhook", 0, func(context.Context) error {
+			webhook.Close()
+			return nil
+		})
+		cfg := base
+		cfg.Send, cfg.Registerer = webhook.Send, s.registry
+		notifiers = append(notifiers, push.Start(cfg))
+	}
+	if s.cfg.Push.Web {
+		cfg := base
+		cfg.Send, cfg.Wanted = s.buildWebPush(base.Logger).Send, s.push.subscribed.Load
+		cfg.Registerer = prometheus.WrapRegistererWithPrefix("web_", s.registry)
+		notifiers = append(notifiers, push.Start(cfg))
+	}
+	if len(notifiers) == 0 {
 		return nil
 	}
-	webhook, err := push.NewWebhook(s.cfg.Push.URL.Reveal(), s.cfg.Push.Secret.Reveal())
-	if err != nil {
-		return fmt.Errorf("PUSH_WEBHOOK_SECRET: %w", err)
-	}
-	notifier := push.Start(push.Config{
-		Store: s.store, LatestMessages: s.store.LatestMessages, Send: webhook.Send, Logger: log.With("component", "events"), Registerer: s.registry,
-	})
-	s.eventStore.OnMessageStored = notifier.Add
-	s.push = push.StartRecovery(notifier, s.store, s.cfg.Cluster.LeaseTTL)
+	s.push.recovery = push.StartRecovery(s.store, s.cfg.Cluster.LeaseTTL, notifiers...)
+	s.eventStore.OnMessageStored, s.eventStore.OnInvited = s.push.recovery.Add, s.push.recovery.AddInvitation
 	s.hooks.Add("push notifications", s.cfg.Drain.Timeout/3, func(ctx context.Context) error {
-		s.push.Stop(ctx)
-		webhook.Close()
+		s.push.recovery.Stop(ctx)
 		return nil
 	})
 	return nil
 }
 
-// beginPushRecovery lets other nodes finish this node's notifications. The node needs a session.
-func (s *Server) beginPushRecovery(ctx context.Context) {
-	if s.push == nil {
-		return
+func (s *Server) buildWebPush(log *slog.Logger) *webpush.Sender {
+	sender := webpush.NewSender(webpush.Config{
+		Store: s.store, Guard: webpush.Guard{IsPublic: auth.IsPublicAddress, AllowedHosts: s.cfg.Push.AllowHosts},
+		Contact: s.cfg.PushContact(), OnSubscribe: s.noteSubscription, Logger: log, Registerer: s.registry,
+	})
+	s.push.webPush = sender
+	s.hooks.Add("web push", s.cfg.Drain.Timeout/10, func(ctx context.Context) error {
+		sender.Stop(ctx)
+		return nil
+	})
+	return sender
+}
+
+// beginPush is called when the node has a session, before it serves clients.
+func (s *Server) beginPush(ctx context.Context) {
+	if s.cfg.Push.URL != "" {
+		s.beginPushRecovery(ctx)
 	}
-	s.push.Begin(ctx, func() string {
+	if s.cfg.Push.Web {
+		s.lookForSubscriptions(ctx)
+	}
+}
+
+// awaitSubscriptions returns when a device has subscribed at any node.
+func (s *Server) awaitSubscriptions(ctx context.Context) {
+	for bool(s.cfg.Push.Web) && !s.push.subscribed.Load() && ctx.Err() == nil {
+		ctxwait.Sleep(ctx, subscriptionPoll)
+		s.lookForSubscriptions(ctx)
+	}
+}
+
+func (s *Server) lookForSubscriptions(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Limits.RequestTimeout)
+	defer cancel()
+	if found, _ := s.store.HasPushSubscriptions(ctx); found { // the health check reports a failing database
+		s.noteSubscription(ctx)
+	}
+}
+
+func (s *Server) noteSubscription(ctx context.Context) {
+	if !s.push.subscribed.Swap(true) {
+		s.beginPushRecovery(ctx)
+	}
+}
+
+// beginPushRecovery lets other nodes finish this node's notifications.
+func (s *Server) beginPushRecovery(ctx context.Context) {
+	s.push.recovery.Begin(ctx, func() string {
 		if session := s.cluster.Session.Current(); session != nil {
 			return session.ID()
 		}

@@ -22,6 +22,8 @@ type recordingWebhook struct {
 	env     []string // makes a node call it
 	down    atomic.Bool
 	refused atomic.Int64
+	// Invitations are kept apart, because they also notify if a slow machine accepts them late.
+	invited, badges sync.Map // by DID
 
 	mu       sync.Mutex
 	received []push.Notification
@@ -30,7 +32,12 @@ type recordingWebhook struct {
 func newRecordingWebhook(t *testing.T) *recordingWebhook {
 	h := &recordingWebhook{}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var in struct{ Notifications []push.Notification }
+		var in struct {
+			Notifications []struct {
+				push.Notification
+				Badge int64
+			}
+		}
 		if err := json.NewDecoder(r.Body).Decode(&in); err != nil || h.down.Load() {
 			h.refused.Add(1)
 			w.WriteHeader(http.StatusBadGateway)
@@ -38,11 +45,23 @@ func newRecordingWebhook(t *testing.T) *recordingWebhook {
 		}
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.received = append(h.received, in.Notifications...)
+		for _, n := range in.Notifications {
+			if n.Invitation {
+				h.invited.Store(n.DID, true)
+				continue
+			}
+			h.badges.Store(n.DID, n.Badge)
+			h.received = append(h.received, n.Notification)
+		}
 	}))
 	t.Cleanup(s.Close)
 	h.env = []string{"PUSH_WEBHOOK_URL=" + s.URL, "PUSH_WEBHOOK_SECRET=" + harness.ClusterSecret}
 	return h
+}
+
+func (h *recordingWebhook) hasInvited(did string) bool {
+	_, ok := h.invited.Load(did)
+	return ok
 }
 
 // expect waits for the notifications, and fails if there are others.

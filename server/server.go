@@ -16,7 +16,6 @@ import (
 	"catbird/cluster"
 	"catbird/cluster/transport"
 	"catbird/events"
-	"catbird/events/push"
 	"catbird/internal/shutdown"
 	"catbird/persistence/blob"
 	"catbird/persistence/redis"
@@ -63,8 +62,8 @@ type Server struct {
 	store       Store
 	redis       *redis.Client // nil without REDIS_URL
 	events      *events.Hub
-	eventStore  *events.Store  // wraps store and publishes each change
-	push        *push.Recovery // nil without a webhook
+	eventStore  *events.Store // wraps store and publishes each change
+	push        pushState
 	cluster     *cluster.Cluster
 	files       *files.Guard // nil if uploads are refused
 	blobs       blob.Store   // files, or a nil interface

@@ -75,6 +75,7 @@ func (s *Server) start(ctx context.Context) error {
 			return
 		}
 		background.Go(func() { s.awaitNoMessageRecords(run) })
+		background.Go(func() { s.awaitSubscriptions(run) })
 		background.Go(func() { s.moderator.run(run) })
 		background.Go(func() { s.storage.run(run, s.moderator.interval) })
 		if s.files != nil {
@@ -103,7 +104,7 @@ func (s *Server) join(ctx context.Context) error {
 		return err
 	}
 	s.databaseReady.Store(true)
-	s.beginPushRecovery(ctx)
+	s.beginPush(ctx)
 	if s.state.CompareAndSwap(int32(Joining), int32(Ready)) { // unless it is already draining
 		s.log.Info("node ready")
 	}

@@ -15,16 +15,17 @@ import (
 
 // The kinds of events.
 const (
-	EventReady     = "ready"     // everything that is stored from now on is sent
-	EventMessage   = "message"   // a new entry of a conversation's log
-	EventChanged   = "changed"   // the log has entries up to LastSeq that were not sent
-	EventConvo     = "convo"     // members or other properties have changed, see GetConvos
-	EventWelcome   = "welcome"   // the caller was added to a conversation, see GetWelcome
-	EventRead      = "read"      // another device has read up to Seq
-	EventEphemeral = "ephemeral" // a Payload from Sender that is not stored
-	EventReconnect = "reconnect" // the connection closes after AfterMs
-	EventHeartbeat = "heartbeat" // the connection is alive, see OpenEventsWithHeartbeat
-	EventBookmark  = "bookmark"  // a device of the account has stored a bookmark, see OpenEventsWithBookmarks
+	EventReady       = "ready"       // everything that is stored from now on is sent
+	EventMessage     = "message"     // a new entry of a conversation's log
+	EventChanged     = "changed"     // the log has entries up to LastSeq that were not sent
+	EventConvo       = "convo"       // members or other properties have changed, see GetConvos
+	EventWelcome     = "welcome"     // the caller was added to a conversation, see GetWelcome
+	EventRead        = "read"        // another device has read up to Seq
+	EventEphemeral   = "ephemeral"   // a Payload from Sender that is not stored
+	EventReconnect   = "reconnect"   // the connection closes after AfterMs
+	EventHeartbeat   = "heartbeat"   // the connection is alive, see OpenEventsWithHeartbeat
+	EventBookmark    = "bookmark"    // a device of the account has stored a bookmark, see OpenEventsWithBookmarks
+	EventPreferences = "preferences" // the account has changed a preference such as mute, see OpenEventsWithPreferences
 )
 
 // Event is an event received from [Events]. Kind determines which fields are set.

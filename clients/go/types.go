@@ -171,6 +171,7 @@ type Convo struct {
 	Metadata       *Metadata  `json:"metadata"`
 	Accepted       bool       `json:"accepted"` // see [Caller.AcceptConvo]
 	Protected      bool       `json:"protected"`
+	Muted          bool       `json:"muted"`      // see [Caller.MuteConvo]
 	ReplacedBy     string     `json:"replacedBy"` // see [Caller.ReplaceConvo]
 	Replaces       string     `json:"replaces"`
 	Direct         bool       `json:"direct"`

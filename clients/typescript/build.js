@@ -70,6 +70,7 @@ await build({
     'test/mls/all.ts',
     'test/pds/all.ts',
     'test/pds/main.ts',
+    'test/unifiedpush.test.ts',
     'test/crash-child.ts',
     'test/push-child.ts',
     'test/bench.ts',

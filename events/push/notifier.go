@@ -1,5 +1,5 @@
-// Package push reports unread messages to the operator's webhook, which wakes phones through
-// APNs or FCM.
+// Package push finds unread messages and invitations, and reports them to the operator's webhook or to
+// package webpush.
 //
 // A message costs one map update. Five seconds later, the [Notifier] of the node that stored it
 // reads which members have not read it. It reads a busy conversation at most once in five
@@ -48,12 +48,15 @@ const (
 )
 
 // Notification reports that an account has not read the message with Seq. Unread is its unread
-// count in that conversation.
+// count in that conversation. With Invitation, the account has not accepted the conversation, and Seq is
+// that of a [persistence.Invitee].
 type Notification struct {
 	DID     string `json:"did"`
 	ConvoID string `json:"convoId"`
 	Seq     int64  `json:"seq"`
 	Unread  int64  `json:"unread"`
+
+	Invitation bool `json:"invitation,omitempty"`
 }
 
 // Store reads unread counts; see [persistence.Reads].
@@ -61,7 +64,7 @@ type Store interface {
 	Unread(ctx context.Context, convos []string, seqs []int64) ([]persistence.UnreadCount, error)
 }
 
-// Config configures a Notifier. Only Registerer and LatestMessages may be nil.
+// Config configures a Notifier. Store, Send and Logger are required.
 type Config struct {
 	Store      Store
 	Send       func(ctx context.Context, id string, batch []Notification) error // see [Webhook.Send]
@@ -69,6 +72,9 @@ type Config struct {
 	Registerer prometheus.Registerer
 	// LatestMessages finds out which messages still exist; see [persistence.Deletions].
 	LatestMessages func(ctx context.Context, convos []string, seqs []int64) ([][]persistence.RecentMessage, error)
+	Invitations    Invitations
+	// Wanted reports whether anybody can receive a notification. If not, the Notifier reads nothing.
+	Wanted func() bool
 }
 
 // Notifier finds and reports unread messages. It is safe for concurrent use.
@@ -114,7 +120,9 @@ type convo struct {
 	strikes  int       // see readPatience
 }
 
-func (c *convo) isDue(now time.Time) bool { return c.due.seq > 0 && now.Sub(c.lastRead) >= readDelay }
+func (c *convo) isDue(now time.Time) bool {
+	return !c.due.since.IsZero() && now.Sub(c.lastRead) >= readDelay
+}
 
 // period contains the messages of one tick.
 type period struct {
@@ -123,18 +131,18 @@ type period struct {
 }
 
 // newestMessages identifies the newest message in a set, and the newest message by a different
-// sender.
+// sender. An invitation counts as a message with seq 0.
 type newestMessages struct {
 	sender        string
 	seq, otherSeq int64
-	since         time.Time // of the oldest message in the set
+	since, until  time.Time // of the oldest and the newest message in the set
 }
 
 func (l *newestMessages) merge(other newestMessages) {
 	if other.seq > l.seq {
 		*l, other = other, *l
 	}
-	l.since = earliest(l.since, other.since)
+	l.since, l.until = earliest(l.since, other.since), latest(l.until, other.until)
 	l.otherSeq = max(l.otherSeq, other.lastSeqFromOthers(l.sender))
 }
 
@@ -158,7 +166,7 @@ func (c *convo) age(now time.Time) {
 // Start returns a running Notifier. The caller must call Stop.
 func Start(cfg Config) *Notifier {
 	outcomes := promauto.With(cfg.Registerer).NewCounterVec(prometheus.CounterOpts{
-		Name: "push_notifications_total", Help: "Notifications for the push webhook: sent, failed (they are retried), or dropped because too many wait.",
+		Name: "push_notifications_total", Help: "Notifications of accounts: sent, failed (they are retried), or dropped because too many wait.",
 	}, []string{"outcome"})
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &Notifier{
@@ -199,7 +207,7 @@ func (n *Notifier) Add(convoID, sender string, seq int64, at time.Time) {
 	if len(c.recent) == 0 || now.After(c.recent[len(c.recent)-1].end) {
 		c.recent = append(c.recent, period{end: now.Add(tick)})
 	}
-	c.recent[len(c.recent)-1].merge(newestMessages{sender: sender, seq: seq, since: at})
+	c.recent[len(c.recent)-1].merge(newestMessages{sender: sender, seq: seq, since: at, until: at})
 }
 
 // unreportedSince returns a time that no message precedes that may still have to be reported, or the
@@ -267,7 +275,7 @@ func (n *Notifier) dueConvos(now time.Time) (due map[string]newestMessages, bySt
 	for id, c := range n.convos {
 		c.age(now)
 		slow := c.strikes == slowStrikes
-		if c.due.seq == 0 && len(c.recent) == 0 && (!slow || now.Sub(c.lastRead) > slowMemory) {
+		if c.due.since.IsZero() && len(c.recent) == 0 && (!slow || now.Sub(c.lastRead) > slowMemory) {
 			delete(n.convos, id)
 		} else if c.isDue(now) && !slow {
 			due[id], c.newlyDue, byStrikes[c.strikes] = c.due, time.Time{}, append(byStrikes[c.strikes], id)
@@ -282,11 +290,7 @@ func (n *Notifier) readBatches(ctx context.Context, convos []string, size int, d
 		if len(n.waiting) >= maxWaiting {
 			break
 		}
-		seqs := make([]int64, len(ids))
-		for i, id := range ids {
-			seqs[i] = due[id].seq
-		}
-		counts, err := n.readQuickly(ctx, ids, seqs)
+		found, err := readQuickly(ctx, func(ctx context.Context) (audience, error) { return n.read(ctx, ids, due) })
 		if errors.Is(err, errSlow) {
 			n.strike(ids...)
 			break
@@ -294,22 +298,21 @@ func (n *Notifier) readBatches(ctx context.Context, convos []string, size int, d
 		if err != nil {
 			return err
 		}
-		n.enqueue(ids, due, counts, now)
+		n.enqueue(ids, due, found, now)
 	}
 	return nil
 }
 
 // enqueue turns the due messages of conversations that were read into waiting notifications.
-func (n *Notifier) enqueue(ids []string, due map[string]newestMessages, counts []persistence.UnreadCount, now time.Time) {
-	for _, u := range counts {
+func (n *Notifier) enqueue(ids []string, due map[string]newestMessages, found audience, now time.Time) {
+	for _, u := range found.counts {
 		messages := due[u.Convo]
 		if seq := messages.lastSeqFromOthers(u.DID); seq > 0 {
-			to := recipient{u.DID, u.Convo} // a retry may have added an older message again
-			old := n.waiting[to]
-			n.waiting[to] = waitingNotification{
-				Notification{DID: u.DID, ConvoID: u.Convo, Seq: max(seq, old.Seq), Unread: u.Count}, earliest(old.since, messages.since),
-			}
+			n.wait(Notification{DID: u.DID, ConvoID: u.Convo, Seq: seq, Unread: u.Count}, messages.since)
 		}
+	}
+	for _, i := range found.invitees {
+		n.wait(Notification{DID: i.DID, ConvoID: i.Convo, Seq: i.Seq, Unread: i.Unread, Invitation: true}, due[i.Convo].since)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -322,6 +325,14 @@ func (n *Notifier) enqueue(ids []string, due map[string]newestMessages, counts [
 			c.due.since = c.newlyDue
 		}
 	}
+}
+
+// wait replaces the waiting notification of an account and a conversation.
+func (n *Notifier) wait(next Notification, since time.Time) {
+	to := recipient{next.DID, next.ConvoID}
+	old := n.waiting[to]
+	next.Seq = max(next.Seq, old.Seq) // a retry may have added an older message again
+	n.waiting[to] = waitingNotification{next, earliest(old.since, since)}
 }
 
 // send repeats the request that failed, and then sends the waiting notifications of the accounts

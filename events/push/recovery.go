@@ -3,6 +3,7 @@ package push
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,19 +21,19 @@ const (
 )
 
 // Recovery keeps notifications from being lost with their node. It regularly saves a mark: the time
-// before which the Notifier has reported everything. It also takes the marks that other nodes have
-// abandoned, and passes the messages since then to the Notifier.
+// before which its Notifiers have reported everything. It also takes the marks that other nodes have
+// abandoned, and passes the messages and invitations since then to the Notifiers.
 //
 // The database does not record which node stored a message. So Recovery passes on the messages of
 // all nodes, and some notifications are sent twice.
 type Recovery struct {
-	notifier *Notifier
-	store    persistence.PushMarks
-	ttl      time.Duration
-	log      *slog.Logger
-	started  time.Time
-	cancel   context.CancelFunc
-	running  sync.WaitGroup
+	notifiers []*Notifier
+	store     persistence.PushMarks
+	ttl       time.Duration
+	log       *slog.Logger
+	started   time.Time
+	cancel    context.CancelFunc
+	running   sync.WaitGroup
 
 	mu       sync.Mutex    // held during calls to the store
 	current  func() string // nil until Begin
@@ -47,14 +48,24 @@ type scan struct {
 	after string
 }
 
-// StartRecovery returns a Recovery for n, which waits for Begin. Other nodes take over if it has not
-// saved its mark for ttl. The caller must call its Stop instead of n.Stop.
-func StartRecovery(n *Notifier, store persistence.PushMarks, ttl time.Duration) *Recovery {
+// StartRecovery returns a Recovery for one or more Notifiers, which waits for Begin. Other nodes take over if
+// it has not saved its mark for ttl. The caller must call its Stop instead of theirs.
+func StartRecovery(store persistence.PushMarks, ttl time.Duration, notifiers ...*Notifier) *Recovery {
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &Recovery{notifier: n, store: store, ttl: ttl, log: n.cfg.Logger, started: time.Now(), cancel: cancel}
+	r := &Recovery{notifiers: notifiers, store: store, ttl: ttl, log: notifiers[0].cfg.Logger, started: time.Now(), cancel: cancel}
 	r.running.Go(func() { r.run(ctx) })
 	return r
 }
+
+// Add passes a stored message to all Notifiers; see [Notifier.Add].
+func (r *Recovery) Add(convo, sender string, seq int64, at time.Time) {
+	for _, n := range r.notifiers {
+		n.Add(convo, sender, seq, at)
+	}
+}
+
+// AddInvitation is like Add for the invitations that were stored with the time at.
+func (r *Recovery) AddInvitation(convo string, at time.Time) { r.Add(convo, "", 0, at) }
 
 // Begin makes one attempt to save the first mark. session returns the ID of the node's session, or
 // "" while it has none.
@@ -65,9 +76,13 @@ func (r *Recovery) Begin(ctx context.Context, session func() string) {
 	r.step(ctx, r.save)
 }
 
-// Stop stops the Notifier. If that leaves anything unreported, the mark stays for another node.
+// Stop stops the Notifiers. If that leaves anything unreported, the mark stays for another node.
 func (r *Recovery) Stop(ctx context.Context) {
-	r.notifier.Stop(ctx) // meanwhile, run keeps the mark from expiring
+	var stopping sync.WaitGroup
+	for _, n := range r.notifiers {
+		stopping.Go(func() { n.Stop(ctx) })
+	}
+	stopping.Wait() // meanwhile, run keeps the mark from expiring
 	r.cancel()
 	r.running.Wait()
 	r.step(ctx, func(ctx context.Context) error {
@@ -158,23 +173,38 @@ func (r *Recovery) deleteObsolete(ctx context.Context) error {
 
 // unreportedSince returns the zero time if nothing is left to report.
 func (r *Recovery) unreportedSince() time.Time {
-	return earliest(r.scan.since, r.notifier.unreportedSince())
+	since := r.scan.since
+	for _, n := range r.notifiers {
+		since = earliest(since, n.unreportedSince())
+	}
+	return since
 }
 
-// canScan reports whether there is a scan, and the Notifier has room for it besides new messages.
+// canScan reports whether there is a scan, and the Notifiers have room for it besides new messages.
 func (r *Recovery) canScan() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return !r.scan.since.IsZero() && r.notifier.waitingConvos() < maxConvos/2
+	return !r.scan.since.IsZero() && !slices.ContainsFunc(r.notifiers, func(n *Notifier) bool { return n.waitingConvos() >= maxConvos/2 })
 }
 
 func (r *Recovery) scanPage(ctx context.Context) error {
+	if invitations := r.notifiers[0].cfg.Invitations; invitations != nil && r.scan.after == "" {
+		windows, err := invitations.RecentInvitations(ctx, r.scan.since, maxConvos/4)
+		if err != nil {
+			return err
+		}
+		for _, w := range windows {
+			r.AddInvitation(w.Convo, w.Since)
+			r.AddInvitation(w.Convo, w.Until)
+		}
+	}
 	found, next, err := r.store.RecentMessages(ctx, r.scan.since, r.scan.after, scanBatch)
 	if err != nil {
 		return err
 	}
 	for _, m := range found {
-		r.notifier.Add(m.Convo, m.Sender, m.Seq, m.At)
+		r.AddInvitation(m.Convo, r.scan.since) // an earlier message may be the first of an invitee
+		r.Add(m.Convo, m.Sender, m.Seq, m.At)
 	}
 	if r.scan.after = next; next == "" {
 		r.scan = scan{}

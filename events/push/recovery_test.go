@@ -61,7 +61,7 @@ func (c *fakeCluster) RecentMessages(_ context.Context, since time.Time, after s
 }
 
 func (c *fakeCluster) start(t *testing.T, session func() string) *Recovery {
-	r := StartRecovery(Start(Config{Store: c, Send: c.send, Logger: slog.New(slog.DiscardHandler)}), c, testTTL)
+	r := StartRecovery(c, testTTL, Start(Config{Store: c, Send: c.send, Logger: slog.New(slog.DiscardHandler)}))
 	r.Begin(t.Context(), session)
 	t.Cleanup(func() { kill(r) })
 	return r
@@ -76,14 +76,14 @@ func (c *fakeCluster) store(convo string, at time.Time) {
 
 func (c *fakeCluster) sendAt(r *Recovery, convo string) {
 	c.store(convo, time.Now())
-	r.notifier.Add(convo, "alice", 1, time.Now())
+	r.Add(convo, "alice", 1, time.Now())
 }
 
 func kill(r *Recovery) {
 	r.cancel()
-	r.notifier.cancel()
+	r.notifiers[0].cancel()
 	r.running.Wait()
-	r.notifier.running.Wait()
+	r.notifiers[0].running.Wait()
 }
 
 func session(id string) func() string { return func() string { return id } }

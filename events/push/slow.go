@@ -28,24 +28,24 @@ var errSlow = errors.New("the read was given up")
 
 // slowRead is the result of a read in the background.
 type slowRead struct {
-	convo  string
-	due    newestMessages
-	counts []persistence.UnreadCount
-	took   time.Duration
-	err    error
+	convo string
+	due   newestMessages
+	found audience
+	took  time.Duration
+	err   error
 }
 
 // readQuickly returns errSlow if the conversations may be the cause of a failure. It cancels the read
 // instead of setting a deadline, which the store would take for an outage.
-func (n *Notifier) readQuickly(ctx context.Context, convos []string, seqs []int64) ([]persistence.UnreadCount, error) {
+func readQuickly[T any](ctx context.Context, read func(context.Context) (T, error)) (T, error) {
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer time.AfterFunc(readPatience, cancel).Stop()
-	counts, err := n.cfg.Store.Unread(call, convos, seqs)
+	found, err := read(call)
 	if err != nil && ctx.Err() == nil && (call.Err() != nil || !errors.Is(err, persistence.ErrUnavailable)) {
-		return nil, fmt.Errorf("%w: %w", errSlow, err)
+		return found, fmt.Errorf("%w: %w", errSlow, err)
 	}
-	return counts, err
+	return found, err
 }
 
 // strike records that a read of conversations was given up.
@@ -93,7 +93,7 @@ func (n *Notifier) startSlowRead(ctx context.Context, now time.Time) {
 	n.running.Go(func() {
 		call, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
-		r.counts, r.err = n.cfg.Store.Unread(call, []string{r.convo}, []int64{r.due.seq})
+		r.found, r.err = n.read(call, []string{r.convo}, map[string]newestMessages{r.convo: r.due})
 		r.took = time.Since(now)
 		n.slowDone <- r
 	})
@@ -108,7 +108,7 @@ func (n *Notifier) finishSlowRead(now time.Time) {
 		return
 	}
 	if r.err == nil {
-		n.enqueue([]string{r.convo}, map[string]newestMessages{r.convo: r.due}, r.counts, now)
+		n.enqueue([]string{r.convo}, map[string]newestMessages{r.convo: r.due}, r.found, now)
 	} else if !errors.Is(r.err, context.Canceled) {
 		n.cfg.Logger.Warn("push notifications of one conversation delayed", "convo", r.convo, "error", r.err)
 	}

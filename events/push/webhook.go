@@ -17,9 +17,15 @@ import (
 // Webhook posts notifications, signed with HMAC-SHA256 as https://www.standardwebhooks.com
 // specifies.
 type Webhook struct {
+	// Badges adds the accounts' totals to the notifications, unless it is nil.
+	Badges BadgeReader
+
 	url    string
 	signer *standardwebhooks.Webhook
 	client *http.Client
+	// A retry has the same body, so it has the totals of its first attempt.
+	lastID string
+	totals Totals
 }
 
 // NewWebhook returns a Webhook. secret is the signing key in base64, with or without the prefix
@@ -37,8 +43,20 @@ func NewWebhook(endpoint, secret string) (*Webhook, error) {
 }
 
 // Send posts one batch with id as its Webhook-Id. It fails unless the response has a status of 2xx.
+// It is not safe for concurrent use.
 func (w *Webhook) Send(ctx context.Context, id string, batch []Notification) error {
-	return w.Post(ctx, id, map[string][]Notification{"notifications": batch})
+	if w.Badges != nil && id != w.lastID {
+		w.lastID, w.totals = id, w.Badges.Totals(ctx, batch)
+	}
+	type entry struct {
+		Notification
+		Badge *int64 `json:"badge,omitempty"`
+	}
+	entries := make([]entry, len(batch))
+	for i, n := range batch {
+		entries[i] = entry{n, w.totals.Of(n.DID)}
+	}
+	return w.Post(ctx, id, map[string][]entry{"notifications": entries})
 }
 
 // Post is like Send for any value that can be encoded as JSON.

@@ -24,7 +24,7 @@ func (n *Notifier) dropWithdrawn(ctx context.Context, now time.Time) error {
 	}
 	recipients := map[position][]recipient{}
 	for to, w := range n.waiting {
-		if !n.throttled[to.did].After(now) {
+		if !w.Invitation && !n.throttled[to.did].After(now) {
 			at := position{to.convo, w.Seq}
 			recipients[at] = append(recipients[at], to)
 		}
@@ -91,7 +91,10 @@ func (n *Notifier) fallBack(ctx context.Context, recipients []recipient, earlier
 // recipients, because a needless notification is better than a lost one.
 func (n *Notifier) unreadUpTo(ctx context.Context, m persistence.RecentMessage, recipients []recipient) (counts []persistence.UnreadCount, err error) {
 	if !n.isSlow(m.Convo) {
-		if counts, err = n.readQuickly(ctx, []string{m.Convo}, []int64{m.Seq}); !errors.Is(err, errSlow) {
+		counts, err = readQuickly(ctx, func(ctx context.Context) ([]persistence.UnreadCount, error) {
+			return n.cfg.Store.Unread(ctx, []string{m.Convo}, []int64{m.Seq})
+		})
+		if !errors.Is(err, errSlow) {
 			return counts, err
 		}
 		n.strike(m.Convo)

@@ -35,6 +35,10 @@ var recordsSQL = map[persistence.RecordKind]string{
 		FROM catbird_bookmarks WHERE account = @account`,
 	persistence.RecordNotice: `SELECT concat_ws(' ', convo_id, kind, id), '', convo_id, sender_did, '', '', kind, 0, created_at, NULL::timestamptz, data
 		FROM catbird_notices WHERE account = @account`,
+	persistence.RecordPush: `SELECT did || ' ' || device, '', '', did, '', device, endpoint, 0, NULL::timestamptz, NULL::timestamptz, ''::bytea
+		FROM catbird_push_subscriptions WHERE account = @account`,
+	persistence.RecordMute: `SELECT m.convo_id || ' ' || m.member_did, '', m.convo_id, m.member_did, '', '', '', 0, NULL::timestamptz, NULL::timestamptz, ''::bytea
+		FROM ` + accountMembers + ` m WHERE m.catbird_muted`,
 	persistence.RecordRoster: `SELECT b.convo_id, '', b.convo_id, b.account, '', '', '', 0, NULL::timestamptz, NULL::timestamptz, r.data
 		FROM ` + bookmarksWithRosters + ` WHERE b.account = @account`,
 	// The time is that of the file's last message, so that it does not reveal a report.

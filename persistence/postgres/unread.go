@@ -267,7 +267,7 @@ CROSS JOIN LATERAL (
 			CASE WHEN ` + legacyMayWrite + ` THEN ` + memberUnread + ` ELSE c.catbird_messages - coalesce(m.catbird_own, 0) - coalesce(m.catbird_read, 0)
 				+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) END AS unread
 		FROM members m LEFT JOIN sent own ON own.did = m.member_did
-		WHERE m.convo_id = c.id AND m.left_at IS NULL
+		WHERE m.convo_id = c.id AND m.left_at IS NULL AND NOT ` + memberMuted + `
 			AND (CASE WHEN ` + legacyMayWrite + ` THEN NOT ` + memberInvited + ` ELSE m.catbird_invited IS NOT TRUE OR own.last > m.catbird_joined_seq END
 				OR c.catbird_replaces IS NOT NULL AND catbird_inherits_consent(c.id, m.member_did))
 		OFFSET 0

@@ -27,6 +27,10 @@ var recordStatements = map[persistence.RecordKind]string{
 		FROM catbird_bookmarks WHERE account = @account`,
 	persistence.RecordNotice: `SELECT concat_ws(' ', convo_id, kind, id), '', convo_id, sender_did, '', '', kind, 0, created_at, NULL, data
 		FROM catbird_notices WHERE account = @account`,
+	persistence.RecordPush: `SELECT did || ' ' || device, '', '', did, '', device, endpoint, 0, NULL, NULL, NULL
+		FROM catbird_push_subscriptions WHERE account = @account`,
+	persistence.RecordMute: `SELECT convo_id || ' ' || member_did, '', convo_id, member_did, '', '', '', 0, NULL, NULL, NULL
+		FROM members WHERE user_did = @account AND catbird_muted`,
 	persistence.RecordRoster: `SELECT b.convo_id, '', b.convo_id, b.account, '', '', '', 0, NULL, NULL, r.data
 		FROM ` + bookmarksWithRosters + ` WHERE b.account = @account`,
 	// The time is that of the file's last message, so that it does not reveal a report.

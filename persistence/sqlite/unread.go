@@ -120,6 +120,7 @@ var unreadMembers = `
 		+ (SELECT coalesce(sum(uncounted), 0) FROM sent) - coalesce(own.uncounted, 0) AS unread, ` + readSeq + `
 	FROM conversations c JOIN members m ON m.convo_id = c.id LEFT JOIN sent own ON own.did = m.member_did
 	WHERE c.id = ?1 AND m.left_at IS NULL AND unread > (SELECT coalesce(sum(later), 0) FROM sent) - coalesce(own.later, 0)
+		AND NOT ` + memberMuted + `
 		AND (NOT m.catbird_invited OR c.catbird_replaces IS NOT NULL AND ` + inheritsConsent("?1", "m.member_did") + `)`
 
 // Unread returns the members who have an unread message up to a seq.

@@ -56,6 +56,8 @@ func (f *fixture) populate(account string) map[persistence.RecordKind][]persiste
 	report := f.report(account, other, joined)
 	f.putBookmark(created, did, "bookmark", "roster")
 	f.putNotice(created, conversation.NoticeTimer, did, "notice")
+	f.mute(created, did, true)
+	f.ok(f.Store.PutPushSubscription(f.ctx, f.subscription(did, "phone", "endpoint")), "subscribe")
 	return map[persistence.RecordKind][]persistence.Record{
 		persistence.RecordDevice:        {{DID: did, Device: "phone", Since: anyTime, Until: anyTime}},
 		persistence.RecordRemovedDevice: {{DID: did, Device: "lost"}},
@@ -72,6 +74,8 @@ func (f *fixture) populate(account string) map[persistence.RecordKind][]persiste
 		persistence.RecordBookmark:   {{Convo: created, DID: account, Data: []byte("bookmark"), Since: anyTime}},
 		persistence.RecordRoster:     {{Convo: created, DID: account, Data: []byte("roster")}},
 		persistence.RecordNotice:     {{Convo: created, DID: did, Text: "timer", Data: []byte("notice"), Since: anyTime}},
+		persistence.RecordPush:       {{DID: did, Device: "phone", Text: "endpoint"}},
+		persistence.RecordMute:       {{Convo: created, DID: did}},
 		persistence.RecordMembership: {
 			{Convo: joined, DID: did, Other: other, Number: 1, Since: anyTime},
 			{Convo: created, DID: did, Other: did, Text: "name\ndescription", Since: anyTime},

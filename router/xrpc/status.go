@@ -49,6 +49,8 @@ var Statuses = map[conversation.Code]int{
 	conversation.UploadsDisabled:        http.StatusBadRequest,
 	conversation.UploadTooLarge:         http.StatusBadRequest,
 	conversation.UploadNotFound:         http.StatusNotFound,
+	conversation.PushUnavailable:        http.StatusBadRequest,
+	conversation.PushKeyChanged:         http.StatusConflict,
 	conversation.QuotaExceeded:          http.StatusBadRequest,
 	conversation.RateLimitExceeded:      http.StatusTooManyRequests,
 	conversation.InvitationLimit:        http.StatusTooManyRequests,

@@ -101,9 +101,13 @@ type Limits struct {
 	TrustedProxies []string      `name:"trusted-proxies" env:"TRUSTED_PROXIES" help:"Addresses or networks of proxies whose X-Forwarded-For header is trusted, separated by commas."`
 }
 
-// Push configures the webhook that receives reports of unread messages.
+// Push configures Web Push, and the webhook that receives reports of unread messages.
 type Push struct {
-	URL    Secret `name:"push-webhook-url" env:"PUSH_WEBHOOK_URL" help:"Webhook that is called when a message is still unread after 5 seconds. If empty, nothing is reported."`
+	Web        Switch   `name:"web-push" env:"WEB_PUSH" default:"true" help:"Let devices subscribe to Web Push, and send notifications to their push services."`
+	Contact    string   `name:"web-push-contact" env:"WEB_PUSH_CONTACT" help:"Where push services can reach you: a mailto: or https: URL. If empty, PUBLIC_URL, or the host of SERVICE_DID with https."`
+	AllowHosts []string `name:"web-push-allow-hosts" env:"WEB_PUSH_ALLOW_HOSTS" help:"Your own push services, which may have a private address and use http: host:port, or a host for all its ports, separated by commas. Every user can make nodes post to them."`
+
+	URL    Secret `name:"push-webhook-url" env:"PUSH_WEBHOOK_URL" help:"Webhook that is called when a message is still unread after 5 seconds. If empty, none is called."`
 	Secret Secret `name:"push-webhook-secret" env:"PUSH_WEBHOOK_SECRET" help:"Key that signs the requests: 32 random bytes in base64, as printed by catbirdctl secret, or a whsec_… secret. Required with PUSH_WEBHOOK_URL."`
 }
 

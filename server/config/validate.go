@@ -391,8 +391,6 @@ func checkScheme(name string, v Secret, allowed ...string) error {
 	return nil
 }
 
-func (c *Config) validatePush() error { return checkWebhook("PUSH", c.Push.URL, c.Push.Secret) }
-
 // checkWebhook checks the settings whose names start with kind.
 func checkWebhook(kind string, endpoint, secret Secret) error {
 	if endpoint == "" {

@@ -140,6 +140,8 @@ func (w *world) populate() {
 	w.check(phone.DeleteMessages(ctx, group, w.send(group, erin, secret)))
 	w.create(direct, erin, bob)
 	w.send(direct, erin, secret)
+	w.check(phone.MuteConvo(ctx, direct))
+	w.check(phone.PutPushSubscription(ctx, must(harness.NewPushSubscription(ctx, phone, "https://localhost:1/"))))
 	for i, convo := range []string{group, group, direct} { // the first roster is replaced
 		w.check(phone.PutBookmark(ctx, convo, catbird.Bookmark{Bookmark: []byte(secret), Roster: fmt.Append(nil, secret, i)}))
 	}

@@ -42,6 +42,7 @@ func startCluster(ctx context.Context, f *flags, out io.Writer) (*cluster, error
 		// Tokens can be used again, so that the printed requests can be pasted more than once.
 		"DEV_TOKENS=true", "JWT_SECRET=" + c.tokenKey, "ENFORCE_LXM=false", "ENFORCE_JTI=false",
 		"LOG_LEVEL=warn,app=info,cluster=info",
+		"WEB_PUSH_ALLOW_HOSTS=127.0.0.1",
 	}
 	if f.Nodes > 1 {
 		var err error

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	catbird "catbird/clients/go"
 	"catbird/persistence/postgres/transfer"
 	"catbird/router"
 	"catbird/server/config"
@@ -101,7 +102,7 @@ func historyWrites() []exchange {
 func allReads(t *testing.T) (reads []exchange) {
 	t.Helper()
 	queries := []string{"getConvos", "getConvos?accepted=true", "getConvos?accepted=false", "getDevices", "getBlocks", "exportAccount?limit=1"}
-	queries = append(queries, "getHistoryRequests", "getDirect?did="+erin, "getReachable?dids="+erin+"&dids="+bob)
+	queries = append(queries, "getPushKey", "getHistoryRequests", "getDirect?did="+erin, "getReachable?dids="+erin+"&dids="+bob)
 	devices := []string{"", "deviceId=phone", "deviceId=tablet", "deviceId=stolen"}
 	for _, device := range devices {
 		queries = append(queries, "getDevices?"+device, "listKeyPackages?"+device, "getWelcomes?"+device, "getWelcomes?former=true&"+device)
@@ -159,9 +160,14 @@ func TestTransferKeepsEveryAnswer(t *testing.T) {
 	writes = append(writes, historyWrites()...)
 	writes = append(writes, post(erin, "putBookmark", object{"convoId": "aa05", "bookmark": b64("bookmark"), "roster": b64("roster")}))
 	writes = append(writes, post(erin, "putNotice", object{"convoId": "aa05", "kind": "timer", "notice": b64("notice")}))
+	writes = append(writes, post(erin, "muteConvo", object{"convoId": "aa05"}))
 	for _, e := range writes {
 		delete(e.Body, "expires") // the answers must not depend on the time
 		e.succeed(t, old.URL)
+	}
+	tablet := harness.Client(t, func(cfg *catbird.Config) { cfg.DeviceID = "tablet" }, old.URL).As(erin)
+	if err := tablet.PutPushSubscription(t.Context(), must(harness.NewPushSubscription(t.Context(), tablet, "https://localhost:1/"))); err != nil {
+		t.Fatal(err)
 	}
 	retries := slices.DeleteFunc(writes, func(e exchange) bool { return e.Body["idempotencyKey"] == nil })
 	for i, e := range retries {

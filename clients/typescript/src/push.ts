@@ -1,18 +1,22 @@
 // The entry point @catbird/client/push. See docs/push.md.
+import { Handles } from './atproto/handles.js'
 import { Lifetime, within } from './base/async.js'
 import { CatbirdError, toError } from './base/errors.js'
 import { checkOptions, trim } from './model/input.js'
 import type { Options } from './model/types.js'
+import { parsePush, type Push } from './push/payload.js'
 import { previewOf } from './push/preview.js'
 import { Reader } from './push/reader.js'
 import { ReadOnlyApi } from './push/readonlyapi.js'
 import type { OpenStore } from './store/store.js'
 
 export { readPerson } from './push/person.js'
+export { parsePush, type Push } from './push/payload.js'
 
 const DEFAULT_TIMEOUT_MS = 20_000
 const MAX_TIMEOUT_MS = 600_000
 const CLEANUP_MS = 1000
+const HANDLE_MS = 3000
 
 /** The fields of the server's webhook that name a message. Push services often turn `seq` into a string. */
 export interface PushFields {
@@ -30,6 +34,44 @@ export interface NotifiedMessage {
   files: number
 }
 
+/** What to show for a Web Push. */
+export interface PushContent extends NotifiedMessage {
+  direct: boolean
+  /** Whether the account has yet to accept. Then `sender` is the inviter, and neither it nor the rest is verified. */
+  invitation: boolean
+  /** The verified handle of `sender`, if it was found in time. */
+  handle?: string
+}
+
+/**
+ * Like readNotification, for the result of parsePush. It also describes invitations, for which it contacts only the
+ * server. It resolves to undefined for a push to another account.
+ */
+export async function readPush(
+  options: Options,
+  push: Push,
+  { timeoutMs = DEFAULT_TIMEOUT_MS }: { timeoutMs?: number } = {},
+): Promise<PushContent | undefined> {
+  options = checkOptions(options)
+  const checked = parsePush(push)
+  if (!checked) throw new CatbirdError('InvalidRequest', 'push must be a result of parsePush')
+  if (checked.did !== options.did) return undefined
+  const deadline = performance.now() + timeoutMs
+  const content = await readContent(options, checked, true, timeoutMs)
+  // The lookup of a handle contacts its domain, which would tell an inviter the user's address.
+  if (!content || content.invitation) return content
+  const handle = await findHandle(options, content.sender, Math.min(HANDLE_MS, deadline - performance.now()))
+  return handle === undefined ? content : { ...content, handle }
+}
+
+async function findHandle({ identity }: Options, did: string, timeoutMs: number): Promise<string | undefined> {
+  const lifetime = new Lifetime()
+  const lookup = new Handles(identity, lifetime).handleOf(did, () => true).catch(() => undefined)
+  const handle = await within(Math.max(timeoutMs, 1), lookup, () => undefined)
+  lifetime.end(new CatbirdError('Closed', 'the notification was read'))
+  return handle
+}
+
 /**
  * Decrypts the message that a push notification names, whether or not the app is running. It writes nothing to the
  * store, and marks nothing as read. It resolves to undefined if there is nothing to show.
@@ -41,8 +83,18 @@ export async function readNotification(
   fields: PushFields,
   { timeoutMs = DEFAULT_TIMEOUT_MS }: { timeoutMs?: number } = {},
 ): Promise<NotifiedMessage | undefined> {
-  options = checkOptions(options)
-  const { convoId, seq } = checkFields(fields)
+  const content = await readContent(checkOptions(options), checkFields(fields), false, timeoutMs)
+  if (!content) return undefined
+  const { direct: _direct, invitation: _invitation, ...message } = content
+  return message
+}
+
+async function readContent(
+  options: Options,
+  { convoId, seq }: { convoId: string; seq: number },
+  withInvitation: boolean,
+  timeoutMs: number,
+): Promise<PushContent | undefined> {
   if (!(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS))
     throw new CatbirdError('InvalidRequest', `timeoutMs must be between 1 and ${String(MAX_TIMEOUT_MS)}`)
 
@@ -50,9 +102,12 @@ export async function readNotification(
   const api = new ReadOnlyApi(options, lifetime)
   const opening = openForReading(options)
   const read = async () => {
-    const found = await new Reader(options, api, lifetime, convoId, seq).find(await opening)
-    const preview = found && previewOf(found, convoId, api.session.now())
-    return preview && { convoId, name: found.name, sender: found.item.sender, ...preview }
+    const found = await new Reader(options, api, lifetime, convoId, seq, withInvitation).find(await opening)
+    if (!found) return undefined
+    const about = { convoId, name: found.info.name, direct: found.info.direct }
+    if ('inviter' in found) return { ...about, invitation: true, sender: found.inviter, text: '', files: 0 }
+    const preview = previewOf(found, convoId, api.session.now())
+    return preview && { ...about, invitation: false, sender: found.item.sender, ...preview }
   }
   const cleanup: Promise<unknown>[] = []
   try {

@@ -33,7 +33,7 @@ export async function subscribe(context: WorkerContext, onEvent: (event: ServerE
 
 async function connect({ api, lifetime }: WorkerContext, onEvent: (event: ServerEvent) => void): Promise<void> {
   const Socket = globalThis.WebSocket ?? (await import('ws')).default
-  const query = 'heartbeat=true&devices=true&bookmarks=true'
+  const query = 'heartbeat=true&devices=true&bookmarks=true&preferences=true'
   const url = `${api.http.url('subscribeEvents').href.replace(/^http/, 'ws')}?${query}`
   const socket = new Socket(url, ['xrpc.v1.json', `bearer.${await api.session.accessToken()}`])
   const ended = new Deferred()

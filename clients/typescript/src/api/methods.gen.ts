@@ -62,6 +62,8 @@ export interface ConvoView {
   directWith?: string
   /** In getConvos: when the newest notice of a timer was stored. Missing if there is none. */
   timerAt?: string
+  /** True if you have muted the conversation. Nodes of release 0.3 omit it. */
+  muted?: boolean
 }
 
 export interface DeviceView {
@@ -312,7 +314,7 @@ export interface Methods {
       expiresAt: string
       /** The current time on the node. */
       serverTime: string
-      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, bookmarks, notices. */
+      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, webPush, bookmarks, notices, mutes. */
       features: string[]
     }
   }
@@ -875,6 +877,56 @@ export interface Methods {
       cursor?: string
     }
   }
+  /** Stops the push notifications of a conversation and its successors, for all of your devices. */
+  muteConvo: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId: string
+    }
+    output: Record<string, never>
+  }
+  /** Resumes the push notifications of a conversation. */
+  unmuteConvo: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId: string
+    }
+    output: Record<string, never>
+  }
+  /** Returns the key for which a device subscribes to Web Push. */
+  getPushKey: {
+    input: Record<string, never>
+    output: {
+      /** The server's public key for Web Push (RFC 8292), in base64url. */
+      serverKey: string
+    }
+  }
+  /** Replaces the Web Push subscription of a registered device. */
+  putPushSubscription: {
+    input: {
+      /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
+      deviceId: string
+      /** The URL of the subscription at its push service. It must be public, and use https. */
+      endpoint: string
+      /** The subscription's public key, in base64url. */
+      p256dh: string
+      /** The subscription's authentication secret, in base64url. */
+      auth: string
+      /** The server's public key for Web Push (RFC 8292), in base64url. */
+      serverKey: string
+      /** The page that a click opens if the browser shows the notification by itself. {convoId} is replaced. */
+      url?: string
+    }
+    output: Record<string, never>
+  }
+  /** Ends the Web Push subscription of a device, if it has one. */
+  deletePushSubscription: {
+    input: {
+      /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
+      deviceId: string
+    }
+    output: Record<string, never>
+  }
   /** Reserves quota for an encrypted file, and returns where to PUT it. */
   createUpload: {
     input: {
@@ -1008,6 +1060,11 @@ export interface Events {
     /** The MLS group id in lower-case hexadecimal. */
     convoId: string
   }
+  /** You changed your preferences for a conversation, such as `muted`. Call getConvos. Sent with `preferences=true`. */
+  preferences: {
+    /** The MLS group id in lower-case hexadecimal. */
+    convoId: string
+  }
 }
 
 export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
@@ -1051,6 +1108,11 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   blockAccount: 'POST',
   unblockAccount: 'POST',
   getBlocks: 'GET',
+  muteConvo: 'POST',
+  unmuteConvo: 'POST',
+  getPushKey: 'GET',
+  putPushSubscription: 'POST',
+  deletePushSubscription: 'POST',
   createUpload: 'POST',
   getDownload: 'GET',
   deleteUpload: 'POST',

@@ -17,13 +17,14 @@ export type ClientErrorCode =
   | 'NotProtected' // The call needs a protected conversation.
   | 'OutcomeUnknown' // The response was lost, and the message would have expired by now. It is not sent again.
   | 'ProfileMissing' // The device lacks the profile, so a change of a part would erase the rest.
+  | 'PushNotRenewed' // Options.renewPush threw an error.
   | 'QueueFull'
   | 'SignedOut' // The user must sign in again. Queued changes are kept.
   | 'StoreFailed' // The store cannot be read or written, or the key is wrong.
   | 'StoreFull' // The store has no room for a file. The client continues. See Catbird.freeFiles.
   | 'StoreLocked' // Another process uses the store.
   | 'StoreTooNew' // A later version of this package has written the store. It was not changed.
-  | 'TimedOut' // readNotification has reached its time limit.
+  | 'TimedOut' // readNotification or readPush has reached its time limit.
   | 'TokenUnavailable' // Options.token threw an error or did not return.
   | 'TooManyTransfers' // The device has answered 20 history requests within a day.
   | 'TransferEnded' // The history request was rejected, canceled or answered elsewhere, or has expired.

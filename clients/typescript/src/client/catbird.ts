@@ -24,6 +24,7 @@ import {
   trim,
 } from '../model/input.js'
 import type { Person } from '../model/person.js'
+import { checkSubscription, type PushOptions, type PushSubscriptionData } from '../model/push.js'
 import type {
   AccountOptions,
   ConversationInfo,
@@ -254,6 +255,26 @@ export class Catbird {
   /** Returns the DIDs of the blocked accounts. */
   blocks(): Promise<string[]> {
     return this.#backend.call('blocks')
+  }
+
+  /** Returns the server's key for Web Push subscriptions, in base64url. Throws PushUnavailable if it has none. */
+  pushKey(): Promise<string> {
+    return this.#backend.call('pushKey')
+  }
+
+  /** Makes the server send this device's notifications to a subscription, which replaces any earlier one. */
+  async subscribePush(subscription: PushSubscriptionData, options: PushOptions): Promise<void> {
+    await this.#backend.call('subscribePush', checkSubscription(subscription, options))
+  }
+
+  /** Ends this device's notifications. Offline, that takes effect with the next connect. */
+  unsubscribePush(): Promise<void> {
+    return this.#backend.call('unsubscribePush')
+  }
+
+  /** Reports whether this device is subscribed. It also works offline. */
+  pushSubscribed(): Promise<boolean> {
+    return this.#backend.call('pushSubscribed')
   }
 
   /** Returns the ids of the account's devices. */

@@ -337,6 +337,16 @@ export class Conversation {
     return this.#change({ kind: 'leave' })
   }
 
+  /** Stops the push notifications of this conversation on all devices of the account. It needs the network. */
+  mute(): Promise<void> {
+    return this.#owner.call('mute', this.id, true)
+  }
+
+  /** Resumes the push notifications. */
+  unmute(): Promise<void> {
+    return this.#owner.call('mute', this.id, false)
+  }
+
   /** Accepts an invitation. */
   accept(): Promise<void> {
     return this.#owner.call('accept', this.id)

@@ -1,6 +1,7 @@
 import type { WorkerContext } from '../account/context.js'
 import { findReachable } from '../account/invitees.js'
 import { subscribe, type ServerEvent } from '../account/subscription.js'
+import { WebPush } from '../account/webpush.js'
 import { listBlocks } from '../api/blocks.js'
 import type { Input } from '../api/http.js'
 import { Deferred, Lifetime, within } from '../base/async.js'
@@ -9,6 +10,7 @@ import { CatbirdError, forApp, hasCode, toData, toError } from '../base/errors.j
 import { bytesOf } from '../base/json.js'
 import type { Composed } from '../content/compose.js'
 import type { FileRef } from '../files/ref.js'
+import type { PushRegistration } from '../model/push.js'
 import type { ArchivedConversation, Change, DeviceEvent, Options, Unconfirmed } from '../model/types.js'
 import { readPreview } from '../receive/preview.js'
 import { Records } from '../store/store.js'
@@ -40,14 +42,16 @@ export class Device implements Operations, Backend {
   readonly #people: People
   readonly #connected = new Deferred()
   readonly #keeper: Keeper
+  readonly #push: WebPush
   #closed?: Promise<void>
   /** The conversation whose timeline was read last. */
   #shown?: string
   #lastBlock: Promise<unknown> = Promise.resolve()
+  #lastMute: Promise<unknown> = Promise.resolve()
 
   private constructor(
     private readonly context: WorkerContext,
-    { readReceipts = false, identity }: Options,
+    { readReceipts = false, identity, renewPush }: Options,
   ) {
     this.#timelines = new Timelines(context, id => this.#actors.get(id).outbox, readReceipts)
     this.#actors = new Actors(context, this.#timelines.follower, id => this.#listing.refetch(id))
@@ -55,6 +59,7 @@ export class Device implements Operations, Backend {
     this.#listing = new Listing(context, this.#actors, this.#timelines)
     this.#keeper = new Keeper(context, this.#timelines.follower)
     this.#directs = new Directs(context, this.#actors, this.#listing)
+    this.#push = new WebPush(context, renewPush)
   }
 
   static async open(options: Options, emit: (event: DeviceEvent) => void): Promise<Device> {
@@ -277,6 +282,28 @@ export class Device implements Operations, Backend {
     return listBlocks(this.context.api)
   }
 
+  async mute(convoId: string, muted: boolean) {
+    const call = () => this.context.api.call(muted ? 'muteConvo' : 'unmuteConvo', { convoId })
+    await (this.#lastMute = this.#lastMute.then(call, call))
+    await this.#listing.fetch(convoId)
+  }
+
+  pushKey() {
+    return this.#push.key()
+  }
+
+  subscribePush(registration: PushRegistration) {
+    return this.#push.subscribe(registration)
+  }
+
+  unsubscribePush() {
+    return this.#push.unsubscribe()
+  }
+
+  pushSubscribed() {
+    return this.#push.isSubscribed()
+  }
+
   direct(did: string) {
     return this.#directs.find(did)
   }
@@ -375,6 +402,7 @@ export class Device implements Operations, Backend {
     await lifetime.during(() => ended.promise, ended.resolve)
     this.#listing.stop()
     this.#keeper.stop()
+    this.#push.task.stop()
     this.#timelines.follower.stop()
     keyPackages.refill.stop()
     this.context.directory.stop()
@@ -407,6 +435,8 @@ export class Device implements Operations, Backend {
       case 'bookmark':
         if (actor.wantsBookmark) this.#listing.refetch(actor.id)
         return
+      case 'preferences':
+        return this.#listing.refetch(actor.id)
       case 'read':
         this.#timelines.noteRead(actor.id, event.seq)
         return this.context.emit({ kind: 'read', convoId: actor.id, seq: event.seq })
@@ -429,5 +459,6 @@ export class Device implements Operations, Backend {
     this.#timelines.follower.review()
     this.context.keyPackages.check()
     this.#keeper.retry()
+    this.#push.task.wake()
   }
 }

@@ -2,6 +2,7 @@ import type { Input, Output } from '../api/http.js'
 import type { FileOperations } from '../files/files.js'
 import type { Person } from '../model/person.js'
 import type { Previewed } from '../model/preview.js'
+import type { PushRegistration } from '../model/push.js'
 import type { Change, DeviceInfo, MemberDevice, Unconfirmed } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 import type { TimelineOperations } from '../timeline/types.js'
@@ -33,6 +34,11 @@ export interface Operations extends TimelineOperations, FileOperations {
   block(did: string): Promise<void>
   unblock(did: string): Promise<void>
   blocks(): Promise<string[]>
+  mute(convoId: string, muted: boolean): Promise<void>
+  pushKey(): Promise<string>
+  subscribePush(registration: PushRegistration): Promise<void>
+  unsubscribePush(): Promise<void>
+  pushSubscribed(): Promise<boolean>
   /** Returns the id of the direct conversation with an account. */
   direct(did: string): Promise<string>
   reachable(dids: string[]): Promise<string[]>

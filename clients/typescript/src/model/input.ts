@@ -138,7 +138,8 @@ export function checkOptions(options: Options): Options {
     throw invalid('identity must be an Identity, such as repositoryIdentity()')
   if (typeof storeKey === 'string' || (storeKey instanceof Uint8Array && ![16, 24, 32].includes(storeKey.length)))
     throw invalid('storeKey must be 32 random bytes or an AES-GCM key')
-  const { protection = 'preferred' } = options
+  const { protection = 'preferred', renewPush } = options
+  if (!['undefined', 'function'].includes(typeof renewPush)) throw invalid('renewPush must be a function')
   if (!['off', 'preferred', 'required', 'strict'].includes(protection))
     throw invalid('protection must be "off", "preferred", "required" or "strict"')
   return {
@@ -153,6 +154,7 @@ export function checkOptions(options: Options): Options {
     storeKey,
     identity,
     engine: options.engine,
+    renewPush,
   }
 }
 

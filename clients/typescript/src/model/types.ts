@@ -3,6 +3,7 @@ import type { Engine } from '../mls/engine.js'
 import type { Store } from '../store/store.js'
 import type { Identity } from './identity.js'
 import type { Person } from './person.js'
+import type { PushSubscriptionData } from './push.js'
 
 export interface Options {
   /** The URL of the server or its load balancer. */
@@ -35,6 +36,11 @@ export interface Options {
   readReceipts?: boolean
   /** The size in bytes up to which the client fetches and keeps files by itself. 0 turns that off. Default: 10 MiB. */
   fetchFilesUpTo?: number
+  /**
+   * Returns the current Web Push subscription for the server's key; see subscribeInBrowser. After subscribePush(), the
+   * client calls it on each connect, so that a new key or an expired subscription does not end the notifications.
+   */
+  renewPush?: (serverKey: string) => Promise<PushSubscriptionData>
   /** @internal Whether `fetch` is only the default. Uploads can then use XMLHttpRequest, which reports their progress. */
   usesDefaultFetch?: boolean
 }
@@ -247,6 +253,8 @@ export interface ConversationInfo extends Profile {
   directWith?: string
   replacedBy?: string
   replaces?: string
+  /** Set if the account gets no push notifications for the conversation. */
+  muted?: true
   /** The number of messages in this device's store. */
   messageCount: number
   /** The number of messages that appear once their sender's device can be verified. */

@@ -6,16 +6,22 @@ import { CatbirdError, ignore } from '../base/errors.js'
 import { Actor } from '../device/actor.js'
 import { createContext } from '../device/open.js'
 import { tsMls } from '../mls/tsmls.js'
-import type { Options } from '../model/types.js'
+import type { ConversationInfo, Options } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 import { Records, type OpenStore } from '../store/store.js'
 import { StoreView } from './view.js'
 
-/** A verified message, with the name of its conversation and the messages that follow it, oldest first. */
+/** A verified message, with its conversation and the messages that follow it, oldest first. */
 export interface Found {
-  name: string
+  info: ConversationInfo
   item: Item
   later: Item[]
+}
+
+/** A conversation that the account has not accepted. */
+export interface Invited {
+  info: ConversationInfo
+  inviter: string
 }
 
 /** The view was changed while it was being read. */
@@ -32,7 +38,7 @@ const NO_DEVICE = { change: refuse, reportLoss: refuse, refetch: () => undefined
  * No background task runs, so nothing is encrypted and nothing is sent. The app later reads the same entries itself.
  */
 export class Reader {
-  #onServer?: Promise<{ convo: ConvoView; entry: Entry } | undefined>
+  #onServer?: Promise<{ convo: ConvoView; entry?: Entry } | undefined>
 
   constructor(
     private readonly options: Options,
@@ -40,9 +46,10 @@ export class Reader {
     private readonly lifetime: Lifetime,
     private readonly convoId: string,
     private readonly seq: number,
+    private readonly withInvitation: boolean,
   ) {}
 
-  async find(store: Pick<OpenStore, 'get'>): Promise<Found | undefined> {
+  async find(store: Pick<OpenStore, 'get'>): Promise<Found | Invited | undefined> {
     const { storeKey } = this.options
     const key = storeKey instanceof Uint8Array ? await importKey(storeKey) : storeKey
     const options = { ...this.options, engine: this.options.engine ?? (await tsMls()) }
@@ -59,7 +66,11 @@ export class Reader {
     }
   }
 
-  async #attempt(options: Options, records: Records, view: StoreView): Promise<Found | undefined | typeof RETRY> {
+  async #attempt(
+    options: Options,
+    records: Records,
+    view: StoreView,
+  ): Promise<Found | Invited | undefined | typeof RETRY> {
     const context = await this.#openContext(options, records)
     const onServer = await (this.#onServer ??= this.#askServer(context))
     if (!onServer) return undefined
@@ -70,6 +81,7 @@ export class Reader {
 
     const asOf = { interruptions: this.api.interruptions, time: performance.now() }
     await actor.observe({ view: onServer.convo, asOf })
+    if (!onServer.entry) return invitationIn(actor, onServer.convo, options.did)
     await actor.readOnly(onServer.entry.sender)
     const found = await findItem(actor, onServer.entry)
     // The app may have used the welcome in the meantime. Then the store has the keys.
@@ -86,7 +98,7 @@ export class Reader {
     return context
   }
 
-  /** Returns undefined unless the account has accepted the conversation and the server still has the message. */
+  /** Returns undefined if the server no longer has the message. An invitation has no entry. */
   async #askServer(context: WorkerContext) {
     const { api, convoId, seq } = this
     let convo = await this.#getConvo(convoId)
@@ -94,7 +106,8 @@ export class Reader {
       await api.call('acceptConvo', { convoId }).catch(ignore('NotMember', 'ConvoReplaced'))
       convo = await this.#getConvo(convoId)
     }
-    if (!convo?.accepted) return undefined
+    if (!convo?.accepted) return convo && this.withInvitation ? { convo } : undefined
+    if (seq === 0) return undefined
     const page = await api
       .call('getMessages', { convoId, sinceSeq: seq - 1, limit: 1, markRead: false })
       .catch(ignore('NotMember', 'NotAccepted', 'ConvoNotFound'))
@@ -125,13 +138,18 @@ async function load(context: WorkerContext, convoId: string): Promise<Actor> {
   return actor
 }
 
+function invitationIn({ state }: Actor, { members, creator }: ConvoView, self: string): Invited {
+  const { info } = state.current
+  return { info, inviter: info.invitedBy ?? members?.find(({ did }) => did === self)?.addedBy ?? creator }
+}
+
 /** Searches from the newest message. A seq alone is ambiguous, because a restored server uses it again. */
 async function findItem({ state }: Actor, { seq, createdAt }: Entry): Promise<Found | undefined> {
   const later: Item[] = []
   for (let position = state.current.info.messageCount - 1; position >= 0; position--) {
     const item = await state.readMessage(position)
     if (item.seq === seq && item.createdAt === createdAt)
-      return { name: state.current.info.name, item, later: later.reverse() }
+      return { info: state.current.info, item, later: later.reverse() }
     if (item.createdAt < createdAt && item.seq < seq && !item.late) break
     later.push(item)
   }

@@ -94,6 +94,7 @@ export function viewed(before: Snapshot, view: ConvoView, self: string, isAccept
       ...relationsIn(isSettled ? { ...view, directWith: undefined } : view, info, self),
       replacedBy: view.replacedBy ?? info.replacedBy,
       replaces: view.replaces ?? info.replaces,
+      muted: view.muted ? true : undefined,
     },
   })
 }

@@ -1,0 +1,56 @@
+package catbird
+
+import (
+	"context"
+	"net/url"
+)
+
+// PushSubscription is a device's Web Push subscription. The keys are in base64url, as browsers give them.
+type PushSubscription struct {
+	Endpoint string `json:"endpoint"`
+	P256DH   string `json:"p256dh"`
+	Auth     string `json:"auth"`
+	// ServerKey is the result of GetPushKey for which the subscription was made.
+	ServerKey string `json:"serverKey"`
+	// URL is what a click on a notification opens. The server replaces {convoId} in it.
+	URL string `json:"url,omitempty"`
+}
+
+// GetPushKey returns the server's public key for Web Push, in base64url.
+func (a *Caller) GetPushKey(ctx context.Context) (string, error) {
+	var out struct {
+		ServerKey string `json:"serverKey"`
+	}
+	err := a.query(ctx, "getPushKey", url.Values{}, &out)
+	return out.ServerKey, err
+}
+
+// PutPushSubscription replaces the subscription of this device, which must be registered. After the error PushKeyChanged,
+// subscribe at the push service again.
+func (a *Caller) PutPushSubscription(ctx context.Context, s PushSubscription) error {
+	body := struct {
+		Device
+		PushSubscription
+	}{a.c.device(), s}
+	return a.c.do(ctx, request{endpoint: "putPushSubscription", did: a.did, body: body, idempotent: true}, nil)
+}
+
+// DeletePushSubscription ends the subscription of this device, if it has one.
+func (a *Caller) DeletePushSubscription(ctx context.Context) error {
+	return a.c.do(ctx, request{endpoint: "deletePushSubscription", did: a.did, body: a.c.device(), idempotent: true}, nil)
+}
+
+// MuteConvo stops the push notifications of a conversation for all devices of the account.
+func (a *Caller) MuteConvo(ctx context.Context, convoID string) error {
+	return a.c.do(ctx, request{endpoint: "muteConvo", did: a.did, body: map[string]any{"convoId": convoID}, idempotent: true}, nil)
+}
+
+// UnmuteConvo resumes the push notifications of a conversation.
+func (a *Caller) UnmuteConvo(ctx context.Context, convoID string) error {
+	return a.c.do(ctx, request{endpoint: "unmuteConvo", did: a.did, body: map[string]any{"convoId": convoID}, idempotent: true}, nil)
+}
+
+// OpenEventsWithPreferences is like OpenEvents, but the server also sends [EventPreferences].
+func (a *Caller) OpenEventsWithPreferences(ctx context.Context) (*Events, error) {
+	return a.openEvents(ctx, url.Values{"preferences": {"true"}})
+}

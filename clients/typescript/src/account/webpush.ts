@@ -1,0 +1,129 @@
+import type { Caller } from '../api/api.js'
+import { Task } from '../base/async.js'
+import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
+import { checkSubscription, type PushRegistration } from '../model/push.js'
+import type { Options } from '../model/types.js'
+import type { Context } from './context.js'
+
+const RECORD = 'push'
+const RENEW_TIMEOUT_MS = 30_000
+/** The server has no Web Push, or has not been upgraded yet. */
+const NOT_OFFERED = ['PushUnavailable', 'MethodNotFound']
+
+/** `ended` stays in the store, because a restore can bring the subscription back. */
+type Stored = PushRegistration | 'ended' | undefined
+
+/** Keeps the device's subscription at the server as the user has left it. */
+export class WebPush {
+  /** Must be woken after each connect, which is when the server's key or its database may have changed. */
+  readonly task = new Task(
+    () => this.#repair(),
+    error => {
+      this.context.report(error)
+    },
+  )
+  #last: Promise<unknown> = Promise.resolve()
+  #changes = 0
+
+  constructor(
+    private readonly context: Context,
+    private readonly renew: Options['renewPush'],
+  ) {}
+
+  async key(api: Caller = this.context.api): Promise<string> {
+    return (await api.call('getPushKey', {}).catch(explainMissingMethod)).serverKey
+  }
+
+  async isSubscribed(): Promise<boolean> {
+    return typeof (await this.context.records.get<Stored>(RECORD)) === 'object'
+  }
+
+  subscribe(registration: PushRegistration): Promise<void> {
+    return this.#change(async () => {
+      await this.#put(this.context.api, registration).catch(explainMissingMethod)
+      await this.context.records.set(RECORD, registration)
+    })
+  }
+
+  /** Offline, or after a failure, the server learns of it later. */
+  unsubscribe(): Promise<void> {
+    return this.#change(async () => {
+      const { api, online, records } = this.context
+      await records.set(RECORD, 'ended' satisfies Stored)
+      const isDone =
+        online &&
+        (await this.#delete(api).then(
+          () => true,
+          () => false,
+        ))
+      if (!isDone && this.context.online) this.task.wake()
+    })
+  }
+
+  async #repair(): Promise<void> {
+    const api = this.context.api.background()
+    await this.#last
+    const changes = this.#changes
+    const stored = await this.context.records.get<Stored>(RECORD)
+    if (stored === undefined) return
+    const next = stored === 'ended' ? stored : await this.#renewed(api, stored).catch(ignore(...NOT_OFFERED))
+    await this.#inTurn(async () => {
+      if (next === undefined || changes !== this.#changes) return
+      await (next === 'ended' ? this.#delete(api) : this.#register(api, next))
+    })
+  }
+
+  async #renewed(api: Caller, stored: PushRegistration): Promise<PushRegistration> {
+    const { renew } = this
+    if (!renew) return stored
+    const serverKey = await this.key(api)
+    try {
+      const subscription = await this.context.lifetime.limit(RENEW_TIMEOUT_MS, () => renew(serverKey))
+      return checkSubscription(subscription, { serverKey, url: stored.url })
+    } catch (error) {
+      // The user may have withdrawn the permission, so trying again before the next connect would not help.
+      this.context.report(toError(error, 'PushNotRenewed'))
+      return stored
+    }
+  }
+
+  async #register(api: Caller, registration: PushRegistration): Promise<void> {
+    const { records, report } = this.context
+    try {
+      await this.#put(api, registration)
+      await records.set(RECORD, registration)
+    } catch (error) {
+      if (hasCode(error, ...NOT_OFFERED)) return
+      if (!hasCode(error, 'PushKeyChanged', 'InvalidRequest')) throw error
+      // With renewPush, the next connect can still succeed.
+      if (!this.renew) await records.set(RECORD, 'ended' satisfies Stored)
+      report(error)
+    }
+  }
+
+  async #put(api: Caller, registration: PushRegistration): Promise<void> {
+    await api.call('putPushSubscription', { ...registration, deviceId: this.context.signer.deviceId })
+  }
+
+  async #delete(api: Caller): Promise<void> {
+    await api.call('deletePushSubscription', { deviceId: this.context.signer.deviceId }).catch(ignore('MethodNotFound'))
+  }
+
+  #change(work: () => Promise<void>): Promise<void> {
+    this.#changes++
+    return this.#inTurn(work)
+  }
+
+  /** Concurrent requests could overtake each other, so each waits for the one before. */
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const done = this.#last.then(work)
+    this.#last = done.catch(() => undefined)
+    return done
+  }
+}
+
+function explainMissingMethod(error: unknown): never {
+  throw hasCode(error, 'MethodNotFound')
+    ? new CatbirdError('PushUnavailable', 'the server is too old for Web Push')
+    : error
+}

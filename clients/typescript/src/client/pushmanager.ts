@@ -1,0 +1,27 @@
+import { equal, fromBase64 } from '../base/bytes.js'
+import type { PushSubscriptionData } from '../model/push.js'
+
+interface BrowserSubscription {
+  readonly options: { readonly applicationServerKey: ArrayBuffer | null }
+  toJSON(): PushSubscriptionData
+  unsubscribe(): Promise<unknown>
+}
+
+/** The part of the browser's PushManager that is used, so that programs for Node need no DOM types. */
+interface BrowserPushManager {
+  getSubscription(): Promise<BrowserSubscription | null>
+  subscribe(options: { userVisibleOnly: boolean; applicationServerKey: ArrayBuffer }): Promise<BrowserSubscription>
+}
+
+/** Returns the browser's subscription for `serverKey`. It makes one if there is none, and ends one for another key. */
+export async function subscribeInBrowser(
+  manager: BrowserPushManager,
+  serverKey: string,
+): Promise<PushSubscriptionData> {
+  const key = Uint8Array.from(fromBase64(serverKey.replaceAll('-', '+').replaceAll('_', '/')))
+  const current = await manager.getSubscription()
+  const currentKey = current?.options.applicationServerKey
+  if (currentKey && equal(new Uint8Array(currentKey), key)) return current.toJSON()
+  await current?.unsubscribe()
+  return (await manager.subscribe({ userVisibleOnly: true, applicationServerKey: key.buffer })).toJSON()
+}

@@ -1,0 +1,91 @@
+package webpush
+
+import (
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+var errNotPublic = errors.New("must be a public address")
+
+// Guard decides where requests may go.
+type Guard struct {
+	// IsPublic reports whether an address belongs to the Internet.
+	IsPublic func(netip.Addr) bool
+	// AllowedHosts may have private addresses, and use HTTP. Each is a host, or host:port for one port.
+	AllowedHosts []string
+}
+
+func (g Guard) allows(u *url.URL) bool {
+	return slices.ContainsFunc(g.AllowedHosts, func(host string) bool {
+		return strings.EqualFold(strings.Trim(host, "[]"), u.Hostname()) || strings.EqualFold(host, net.JoinHostPort(u.Hostname(), portOf(u)))
+	})
+}
+
+// parse checks what the URL of an endpoint reveals. The addresses of a name are checked when it is dialed.
+func (g Guard) parse(endpoint string) (*url.URL, error) {
+	u, err := parseURL(endpoint)
+	if err != nil || g.allows(u) {
+		return u, err
+	}
+	if u.Scheme != "https" {
+		return nil, errors.New("must begin with https://")
+	}
+	if address, err := netip.ParseAddr(u.Hostname()); err == nil && !g.IsPublic(address) {
+		return nil, errNotPublic
+	}
+	return u, nil
+}
+
+// checkAddress is the Control function of a net.Dialer, so a name cannot change its address after the check.
+func (g Guard) checkAddress(_, address string, _ syscall.RawConn) error {
+	if to, err := netip.ParseAddrPort(address); err != nil || !g.IsPublic(to.Addr()) {
+		return errNotPublic
+	}
+	return nil
+}
+
+// newTransport uses no proxy, because a proxy would connect to any address. Unlike an http.Client, a
+// transport follows no redirects, and keeps the URL out of its errors.
+func newTransport(control func(network, address string, c syscall.RawConn) error) *http.Transport {
+	return &http.Transport{
+		DialContext:       (&net.Dialer{Timeout: requestTimeout, Control: control}).DialContext,
+		ForceAttemptHTTP2: true, HTTP2: &http.HTTP2Config{SendPingTimeout: time.Minute},
+		TLSHandshakeTimeout: requestTimeout, MaxResponseHeaderBytes: 32 << 10, DisableCompression: true,
+		MaxIdleConns: totalSlots, MaxIdleConnsPerHost: hostSlots, IdleConnTimeout: 90 * time.Second,
+	}
+}
+
+// parseURL accepts absolute http and https URLs in printable ASCII. Its errors do not contain the URL.
+func parseURL(text string) (*url.URL, error) {
+	u, err := url.Parse(text)
+	switch {
+	case err != nil, strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }):
+		return nil, errors.New("is not a URL")
+	case u.Scheme != "https" && u.Scheme != "http", u.Hostname() == "":
+		return nil, errors.New("must begin with https:// and a host")
+	case u.User != nil:
+		return nil, errors.New("must not have a user or a password")
+	}
+	return u, nil
+}
+
+var defaultPorts = map[string]string{"http": "80", "https": "443"}
+
+func portOf(u *url.URL) string {
+	if port := u.Port(); port != "" {
+		return port
+	}
+	return defaultPorts[u.Scheme]
+}
+
+// originOf serializes an origin as in RFC 6454, which is what push services compare a token's audience with.
+func originOf(u *url.URL) string {
+	return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), ":"+defaultPorts[u.Scheme])
+}

@@ -1,0 +1,73 @@
+package webpush
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"catbird/events/push"
+)
+
+// payload has the format of Declarative Web Push, which Safari can show without a service worker. Its
+// versions differ in where they expect the options.
+type payload struct {
+	WebPush int `json:"web_push,omitempty"`
+	options
+	Notification notification `json:"notification"`
+}
+
+type options struct {
+	Mutable  bool   `json:"mutable"`
+	AppBadge *int64 `json:"app_badge,omitempty"`
+}
+
+type notification struct {
+	Title    string `json:"title"`
+	Navigate string `json:"navigate,omitempty"`
+	Tag      string `json:"tag"`
+	options
+	Data data `json:"data"`
+}
+
+type data struct {
+	Kind    string `json:"kind"`
+	DID     string `json:"did"`
+	ConvoID string `json:"convoId"`
+	Seq     int64  `json:"seq"`
+	Unread  int64  `json:"unread"`
+	Badge   *int64 `json:"badge,omitempty"`
+}
+
+// encodePayload returns the text of a push. badge is nil if it is unknown, and link may be "".
+func encodePayload(n push.Notification, badge *int64, link string) ([]byte, error) {
+	kind, o := "message", options{Mutable: true, AppBadge: badge}
+	if n.Invitation {
+		kind = "invitation"
+	}
+	p := payload{options: o, Notification: notification{
+		Title: "New " + kind, Tag: n.ConvoID, options: o, Data: data{kind, n.DID, n.ConvoID, n.Seq, n.Unread, badge},
+	}}
+	if link != "" { // the format requires it
+		p.WebPush, p.Notification.Navigate = 8030, strings.Replace(link, "{convoId}", url.QueryEscape(n.ConvoID), 1)
+	}
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(p); err != nil {
+		return nil, fmt.Errorf("encode the payload: %w", err)
+	}
+	return bytes.TrimSpace(text.Bytes()), nil
+}
+
+// topic lets a push service replace an undelivered push of the same conversation. It differs for each
+// subscription, so the service cannot tell by it who is in a conversation with whom.
+func topic(convo string, auth []byte) string {
+	mac := hmac.New(sha256.New, auth)
+	mac.Write([]byte("catbird topic " + convo))
+	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil)[:24])
+}

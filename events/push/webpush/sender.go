@@ -1,0 +1,124 @@
+package webpush
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"golang.org/x/time/rate"
+
+	"catbird/events/push"
+	"catbird/internal/ctxwait"
+	"catbird/persistence"
+)
+
+// Store is the part of [persistence.Store] that a Sender uses.
+type Store interface {
+	persistence.PushSubscriptions
+	Badges(ctx context.Context, dids []string) ([]persistence.Badge, error)
+}
+
+// Config configures a Sender. Only Contact and Registerer may be empty.
+type Config struct {
+	Store Store
+	Guard Guard
+	// Contact is the mailto: or https: URL at which push services can reach the operator.
+	Contact string
+	// OnSubscribe is called after a subscription was stored.
+	OnSubscribe func(ctx context.Context)
+	Logger      *slog.Logger
+	Registerer  prometheus.Registerer
+}
+
+// Sender stores subscriptions and sends pushes to them. It is safe for concurrent use.
+type Sender struct {
+	cfg             Config
+	public, private http.RoundTripper // for all hosts, and for the allowed ones
+	tokens          tokens
+	first, retries  *slots
+	outcomes        *prometheus.CounterVec
+	warnings        rate.Sometimes
+
+	// stopping ends the pauses before retries, and stopped also the requests.
+	stopping, stopped context.Context
+	beginStop, abort  context.CancelFunc
+	running           sync.WaitGroup
+
+	mu     sync.Mutex
+	queues map[address][]*message // each has a goroutine, and lacks the message that is being sent
+	queued int                    // including those
+}
+
+// message is one push to one subscription.
+type message struct {
+	push.Notification
+	badge  *int64
+	target *persistence.PushTarget
+}
+
+// NewSender returns a Sender. The caller must call Stop.
+func NewSender(cfg Config) *Sender {
+	s := &Sender{
+		cfg: cfg, public: newTransport(cfg.Guard.checkAddress), private: newTransport(nil), first: newSlots(), retries: newSlots(),
+		warnings: rate.Sometimes{Interval: time.Minute}, queues: map[address][]*message{},
+	}
+	s.stopped, s.abort = context.WithCancel(context.Background())
+	s.stopping, s.beginStop = context.WithCancel(s.stopped)
+	metrics := promauto.With(cfg.Registerer)
+	s.outcomes = metrics.NewCounterVec(prometheus.CounterOpts{
+		Name: "web_push_requests_total",
+		Help: "Pushes to subscriptions: sent, gone (the subscription is deleted), failed (it is retried), refused by the push service, " +
+			"forbidden because the address is private, or dropped after the last attempt or because too many wait.",
+	}, []string{"outcome"})
+	for _, o := range []outcome{sent, gone, failed, refused, forbidden, dropped} {
+		s.count(o, 0)
+	}
+	metrics.NewGaugeFunc(prometheus.GaugeOpts{Name: "web_push_queued", Help: "Pushes that are being sent, or wait for that."}, func() float64 {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return float64(s.queued)
+	})
+	return s
+}
+
+// Send queues a push for each subscription of the accounts in batch. It waits for the database, but not for
+// any push service. It is the Send of a [push.Config].
+func (s *Sender) Send(ctx context.Context, _ string, batch []push.Notification) error {
+	call, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	found, err := s.cfg.Store.PushTargets(call, push.Accounts(batch))
+	if err != nil {
+		return err
+	}
+	targets := map[string][]*persistence.PushTarget{}
+	for _, t := range found {
+		targets[t.DID] = append(targets[t.DID], &t)
+	}
+	batch = slices.DeleteFunc(slices.Clone(batch), func(n push.Notification) bool { return targets[n.DID] == nil })
+	totals := push.BadgeReader(s.cfg.Store.Badges).Totals(ctx, batch)
+	for _, n := range batch {
+		for _, t := range targets[n.DID] {
+			s.enqueue(&message{n, totals.Of(n.DID), t})
+		}
+	}
+	return nil
+}
+
+// Stop sends the queued pushes until ctx is done, apart from those of endpoints that fail. Send must have
+// returned.
+func (s *Sender) Stop(ctx context.Context) {
+	s.beginStop()
+	_ = ctxwait.Group(ctx, &s.running) // the rest is counted as dropped
+	s.abort()
+	s.running.Wait()
+	for _, transport := range []http.RoundTripper{s.public, s.private} {
+		(&http.Client{Transport: transport}).CloseIdleConnections()
+	}
+}
+
+func (s *Sender) count(o outcome, n int) { s.outcomes.WithLabelValues(string(o)).Add(float64(n)) }

@@ -1,0 +1,50 @@
+package persistence
+
+import (
+	"context"
+	"time"
+)
+
+// Alerts decides, together with [Reads.Unread], who receives a push notification and what it says.
+type Alerts interface {
+	// Mute sets whether an active member has muted a conversation. The setting outlasts a departure. A
+	// member who has never set it has the setting of the nearest of the last 8 predecessors.
+	Mute(ctx context.Context, convo, caller string, muted bool) error
+	// Invitees returns the members whom Unread leaves out because they have not accepted, and who were
+	// invited within a window or got their first message in it. A first message that is deleted has no
+	// substitute, so each invitation matches at most two points in time. It leaves out members who have
+	// muted the conversation or blocked their inviter.
+	Invitees(ctx context.Context, windows []Window) ([]Invitee, error)
+	// RecentInvitations returns up to limit conversations with an open invitation that is not older than
+	// since, each with the time of the newest.
+	RecentInvitations(ctx context.Context, since time.Time, limit int) ([]Window, error)
+	// Badges returns the total of each of dids: its unread messages, but 1 for an invitation. Muted and
+	// replaced conversations do not count. It reads at most [BadgeDepth] memberships of each.
+	Badges(ctx context.Context, dids []string) ([]Badge, error)
+}
+
+const (
+	// FirstMessageDepth is how many rows after an invitation Invitees searches for the first message.
+	FirstMessageDepth = 32
+	// BadgeDepth bounds the work of Badges for one account.
+	BadgeDepth = 2000
+)
+
+// Window is a period in a conversation. It includes both ends.
+type Window struct {
+	Convo        string
+	Since, Until time.Time
+}
+
+// Invitee is a member who has not accepted. Seq is that of the first message since the invitation, or
+// else the end of the log at the time of the invitation.
+type Invitee struct {
+	DID, Convo  string
+	Seq, Unread int64
+}
+
+// Badge is the number that an account's app shows on its icon.
+type Badge struct {
+	DID   string
+	Total int64
+}

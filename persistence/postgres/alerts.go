@@ -1,0 +1,81 @@
+package postgres
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/persistence"
+)
+
+const (
+	// memberMuted is true if m, a row of members, has muted c, its conversation.
+	memberMuted = `coalesce(m.catbird_muted, c.catbird_replaces IS NOT NULL AND catbird_inherits_mute(c.id, m.member_did))`
+
+	// memberAsked is true if the app of m shows c as an invitation.
+	memberAsked = `(` + memberInvited + ` AND (c.catbird_replaces IS NULL OR NOT catbird_inherits_consent(c.id, m.member_did)))`
+
+	muteSQL = `UPDATE members SET catbird_muted = @muted WHERE convo_id = @convo AND member_did = @caller AND left_at IS NULL`
+
+	recentInvitationsSQL = `
+SELECT convo_id, @since::timestamptz, max(created_at) FROM catbird_invitations WHERE created_at >= @since AND NOT ended GROUP BY convo_id LIMIT @limit`
+)
+
+var (
+	inviteesSQL = `
+SELECT m.member_did, c.id, coalesce(f.seq, m.catbird_joined_seq, 0), greatest(` + shownUnread + `, 0)::bigint
+FROM unnest(@convos::text[], @since::timestamptz[], @until::timestamptz[]) u (id, since, until)
+CROSS JOIN LATERAL (SELECT * FROM members m WHERE m.convo_id = u.id AND m.catbird_invited AND m.left_at IS NULL OFFSET 0) m
+CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
+LEFT JOIN LATERAL (
+	SELECT g.seq, g.created_at, ` + notifiable + ` AS notifiable FROM messages g
+	WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.seq > m.catbird_joined_seq AND g.seq <= m.catbird_joined_seq + @depth::bigint
+		AND g.message_type = 'app' AND (g.catbird_silent IS NULL OR g.expires_at = ` + tombstoneExpiry + `)
+	ORDER BY g.seq LIMIT 1
+) f ON f.notifiable
+WHERE CASE WHEN m.joined_at BETWEEN u.since AND u.until OR f.created_at BETWEEN u.since AND u.until
+	THEN ` + memberAsked + ` AND NOT ` + memberMuted + ` AND ` + memberVisible("m.member_did") + ` END`
+
+	badgesSQL = `
+SELECT u.did, (
+	SELECT coalesce(sum(CASE WHEN c.catbird_replaced_by IS NOT NULL OR ` + memberMuted + ` THEN 0
+		WHEN ` + memberAsked + ` THEN ` + notHidden("c.id", "u.did") + `::int ELSE greatest(` + shownUnread + `, 0) END), 0)::bigint
+	FROM (SELECT * FROM members m WHERE m.member_did = u.did ORDER BY m.convo_id LIMIT @depth) m
+	CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
+	WHERE m.left_at IS NULL
+) FROM unnest(@dids::text[]) u (did)`
+)
+
+// Mute sets whether a member has muted a conversation.
+func (s *Store) Mute(ctx context.Context, convo, caller string, muted bool) error {
+	var memberErr *error
+	err := s.pipeline(ctx, s.main, "mute a conversation", changes, func(b *pgx.Batch) {
+		memberErr = queueMembershipCheck(b, membershipSQL, convo, caller)
+		b.Queue(muteSQL, pgx.NamedArgs{"convo": convo, "caller": caller, "muted": muted})
+	})
+	if err != nil {
+		return err
+	}
+	return *memberErr
+}
+
+// Invitees returns the members who were invited, or got their first message, within a window.
+func (s *Store) Invitees(ctx context.Context, windows []persistence.Window) ([]persistence.Invitee, error) {
+	convos, since, until := make([]string, len(windows)), make([]time.Time, len(windows)), make([]time.Time, len(windows))
+	for i, w := range windows {
+		convos[i], since[i], until[i] = w.Convo, w.Since, w.Until
+	}
+	return selectAll[persistence.Invitee](ctx, s, "read invitees", reads, inviteesSQL,
+		pgx.NamedArgs{"convos": convos, "since": since, "until": until, "depth": persistence.FirstMessageDepth})
+}
+
+// RecentInvitations returns the conversations with recent open invitations.
+func (s *Store) RecentInvitations(ctx context.Context, since time.Time, limit int) ([]persistence.Window, error) {
+	return selectAll[persistence.Window](ctx, s, "read recent invitations", reads, recentInvitationsSQL, pgx.NamedArgs{"since": since, "limit": limit})
+}
+
+// Badges returns the total of unread messages and invitations of each DID.
+func (s *Store) Badges(ctx context.Context, dids []string) ([]persistence.Badge, error) {
+	return selectAll[persistence.Badge](ctx, s, "read badges", reads, badgesSQL, pgx.NamedArgs{"dids": dids, "depth": persistence.BadgeDepth})
+}

@@ -1,0 +1,84 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+const (
+	insertPushKeySQL = `INSERT INTO catbird_push_key (id, public_key, private_key) VALUES (1, @public, @private) ON CONFLICT DO NOTHING`
+	pushKeySQL       = `SELECT public_key FROM catbird_push_key`
+
+	// putPushSubscriptionSQL writes nothing if the subscription is unchanged, as it is for most connects.
+	putPushSubscriptionSQL = `
+WITH device AS MATERIALIZED (
+	SELECT account, did, id FROM catbird_devices WHERE did = @did AND id = @device AND id <> '' FOR KEY SHARE
+), key AS MATERIALIZED (
+	SELECT public_key FROM catbird_push_key WHERE public_key = @server_key
+), stored AS (
+	INSERT INTO catbird_push_subscriptions AS s (account, did, device, endpoint, p256dh, auth, server_key, url)
+	SELECT d.account, d.did, d.id, @endpoint::text, @p256dh::bytea, @auth::bytea, k.public_key, @url::text FROM device d, key k
+	ON CONFLICT (account, did, device) DO UPDATE
+	SET endpoint = excluded.endpoint, p256dh = excluded.p256dh, auth = excluded.auth, server_key = excluded.server_key, url = excluded.url
+	WHERE s IS DISTINCT FROM excluded
+)
+SELECT EXISTS (SELECT FROM key), EXISTS (SELECT FROM device)`
+
+	deletePushSubscriptionSQL = `
+DELETE FROM catbird_push_subscriptions WHERE account = @account AND did = @did AND device = @device AND @endpoint::text IN ('', endpoint)`
+
+	pushTargetsSQL = `
+SELECT s.did, s.device, s.endpoint, s.p256dh, s.auth, s.server_key, s.url, k.private_key FROM unnest(@dids::text[]) u (did)
+CROSS JOIN LATERAL (SELECT * FROM catbird_push_subscriptions s WHERE s.did = u.did OFFSET 0) s
+JOIN catbird_push_key k ON k.public_key = s.server_key
+WHERE (SELECT true FROM catbird_bans b WHERE b.account = s.account) IS NULL`
+
+	anyPushSubscriptionSQL = `SELECT true FROM catbird_push_subscriptions ORDER BY account LIMIT 1`
+)
+
+// EnsurePushKey returns the server's public key.
+func (s *Store) EnsurePushKey(ctx context.Context, fresh persistence.PushKey) (public []byte, err error) {
+	err = s.pipeline(ctx, s.main, "read the push key", changes, func(b *pgx.Batch) {
+		b.Queue(insertPushKeySQL, pgx.NamedArgs{"public": fresh.Public, "private": fresh.Private})
+		b.Queue(pushKeySQL).QueryRow(func(row pgx.Row) error { return row.Scan(&public) })
+	})
+	return public, err
+}
+
+// PutPushSubscription replaces the subscription of a device.
+func (s *Store) PutPushSubscription(ctx context.Context, p persistence.PushSubscription) error {
+	found, err := selectAll[struct{ Key, Device bool }](ctx, s, "store a push subscription", changes, putPushSubscriptionSQL, pgx.NamedArgs{
+		"did": p.DID, "device": p.Device, "endpoint": p.Endpoint, "p256dh": p.P256DH, "auth": p.Auth, "server_key": p.ServerKey, "url": p.URL,
+	})
+	switch {
+	case err != nil:
+		return err
+	case !found[0].Key:
+		return persistence.ErrPushKeyChanged
+	case !found[0].Device:
+		return persistence.ErrUnknownDevice
+	}
+	return nil
+}
+
+// DeletePushSubscription deletes the subscription of a device.
+func (s *Store) DeletePushSubscription(ctx context.Context, did, device, endpoint string) error {
+	return s.pipeline(ctx, s.main, "delete a push subscription", changes, func(b *pgx.Batch) {
+		b.Queue(deletePushSubscriptionSQL, pgx.NamedArgs{"account": conversation.Account(did), "did": did, "device": device, "endpoint": endpoint})
+	})
+}
+
+// PushTargets returns the usable subscriptions of dids.
+func (s *Store) PushTargets(ctx context.Context, dids []string) ([]persistence.PushTarget, error) {
+	return selectAll[persistence.PushTarget](ctx, s, "read push subscriptions", reads, pushTargetsSQL, pgx.NamedArgs{"dids": dids})
+}
+
+// HasPushSubscriptions reports whether any device has a subscription.
+func (s *Store) HasPushSubscriptions(ctx context.Context) (bool, error) {
+	found, err := selectAll[struct{ Found bool }](ctx, s, "look for push subscriptions", reads, anyPushSubscriptionSQL)
+	return len(found) > 0, err
+}

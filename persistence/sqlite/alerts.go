@@ -1,0 +1,80 @@
+package sqlite
+
+import (
+	"context"
+	"time"
+
+	"catbird/persistence"
+)
+
+// memberMuted is true if m, a row of members, has muted c, its conversation.
+const memberMuted = `coalesce(m.catbird_muted, CASE WHEN c.catbird_replaces <> '' THEN (
+	WITH RECURSIVE earlier (id, muted, depth) AS (
+		SELECT c.id, NULL, 0
+		UNION ALL
+		SELECT s.catbird_replaces, (SELECT o.catbird_muted FROM members o WHERE o.convo_id = s.catbird_replaces AND o.member_did = m.member_did), earlier.depth + 1
+		FROM earlier JOIN conversations s ON s.id = earlier.id WHERE earlier.muted IS NULL AND earlier.depth < 8)
+	SELECT muted FROM earlier WHERE muted IS NOT NULL) END, 0)`
+
+var (
+	// memberAsked is true if the app of m shows c as an invitation.
+	memberAsked = `CASE WHEN m.catbird_invited THEN NOT ` + inheritsConsent("c.id", "m.member_did") + ` ELSE 0 END`
+
+	selectInvitees = `
+	SELECT m.member_did, c.id, coalesce(g.seq, m.catbird_joined_seq, 0), ` + shownUnread + `
+	FROM conversations c CROSS JOIN members m ON m.convo_id = c.id
+	LEFT JOIN messages g ON g.catbird_no = (
+		SELECT f.catbird_no FROM messages f WHERE f.convo_id = c.id AND f.seq > m.catbird_joined_seq AND f.seq <= m.catbird_joined_seq + ?4
+			AND f.message_type = 'app' AND (f.catbird_silent IS NULL OR +f.expires_at = 0) ORDER BY f.seq LIMIT 1) AND ` + notifiable + `
+	WHERE c.id = ?1 AND m.catbird_invited AND m.left_at IS NULL
+		AND CASE WHEN m.joined_at BETWEEN ?2 AND ?3 OR g.created_at BETWEEN ?2 AND ?3
+			THEN ` + memberAsked + ` AND NOT ` + memberMuted + ` AND NOT ` + hiddenFromMember + ` END`
+
+	selectBadges = `
+	SELECT u.value, (
+		SELECT coalesce(sum(CASE WHEN c.catbird_replaced_by <> '' OR ` + memberMuted + ` THEN 0
+			WHEN ` + memberAsked + ` THEN NOT ` + hiddenFromMember + ` ELSE ` + shownUnread + ` END), 0)
+		FROM (SELECT * FROM members WHERE member_did = u.value AND left_at IS NULL LIMIT ?2) m CROSS JOIN conversations c ON c.id = m.convo_id
+	) FROM json_each(?1) u`
+)
+
+// Mute sets whether a member has muted a conversation.
+func (s *Store) Mute(ctx context.Context, convo, caller string, muted bool) error {
+	return s.write(ctx, "mute a conversation", func(c *conn) error {
+		if err := checkActive(c, convo, caller); err != nil {
+			return err
+		}
+		_, err := c.exec(`UPDATE members SET catbird_muted = ?3 WHERE convo_id = ?1 AND member_did = ?2`, convo, caller, muted)
+		return err
+	})
+}
+
+// Invitees returns the members who were invited, or got their first message, within a window.
+func (s *Store) Invitees(ctx context.Context, windows []persistence.Window) (out []persistence.Invitee, err error) {
+	err = s.snapshot(ctx, "read invitees", func(c *conn) error {
+		for _, w := range windows {
+			found, err := selectAll(c, func(i *persistence.Invitee) []any { return []any{&i.DID, &i.Convo, &i.Seq, &i.Unread} },
+				selectInvitees, w.Convo, micros(w.Since), micros(w.Until), persistence.FirstMessageDepth)
+			if err != nil {
+				return err
+			}
+			out = append(out, found...)
+		}
+		return nil
+	})
+	return out, err
+}
+
+// RecentInvitations returns the conversations with recent open invitations.
+func (s *Store) RecentInvitations(ctx context.Context, since time.Time, limit int) ([]persistence.Window, error) {
+	return queryAll(ctx, s, "read recent invitations", func(w *persistence.Window) []any {
+		return []any{&w.Convo, (*storedTime)(&w.Since), (*storedTime)(&w.Until)}
+	}, `SELECT convo_id, ?1, max(created_at) FROM catbird_invitations INDEXED BY catbird_invitations_created
+		WHERE created_at >= ?1 AND NOT ended GROUP BY convo_id LIMIT ?2`, micros(since), limit)
+}
+
+// Badges returns the total of unread messages and invitations of each DID.
+func (s *Store) Badges(ctx context.Context, dids []string) ([]persistence.Badge, error) {
+	return queryAll(ctx, s, "read badges", func(b *persistence.Badge) []any { return []any{&b.DID, &b.Total} },
+		selectBadges, jsonList(dids), persistence.BadgeDepth)
+}

@@ -1,0 +1,84 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+
+	"catbird/persistence"
+)
+
+const (
+	insertPushKey = `INSERT OR IGNORE INTO catbird_push_key (id, public_key, private_key) VALUES (1, ?1, ?2)`
+
+	checkPushSubscription = `SELECT EXISTS (SELECT 1 FROM catbird_push_key WHERE public_key = @server_key),
+		EXISTS (SELECT 1 FROM catbird_devices WHERE did = @did AND id = @device AND id <> ''),
+		EXISTS (SELECT 1 FROM catbird_push_subscriptions WHERE did = @did AND device = @device
+			AND (endpoint, p256dh, auth, server_key, url) = (@endpoint, @p256dh, @auth, @server_key, @url))`
+
+	putPushSubscription = `REPLACE INTO catbird_push_subscriptions (account, did, device, endpoint, p256dh, auth, server_key, url)
+		SELECT account, did, id, @endpoint, @p256dh, @auth, @server_key, @url FROM catbird_devices WHERE did = @did AND id = @device`
+
+	deletePushSubscription = `DELETE FROM catbird_push_subscriptions WHERE did = ?1 AND device = ?2 AND ?3 IN ('', endpoint)`
+
+	pushTargets = `SELECT s.did, s.device, s.endpoint, s.p256dh, s.auth, s.server_key, s.url, k.private_key
+		FROM catbird_push_subscriptions s CROSS JOIN catbird_push_key k ON k.public_key = s.server_key
+		WHERE s.did IN (SELECT value FROM json_each(?1)) AND NOT EXISTS (SELECT 1 FROM catbird_bans b WHERE b.account = s.account)`
+)
+
+// EnsurePushKey returns the server's public key.
+func (s *Store) EnsurePushKey(ctx context.Context, fresh persistence.PushKey) (public []byte, err error) {
+	err = s.write(ctx, "read the push key", func(c *conn) error {
+		if _, err := c.exec(insertPushKey, fresh.Public, fresh.Private); err != nil {
+			return err
+		}
+		return c.row(`SELECT public_key FROM catbird_push_key`).scan(&public)
+	})
+	return public, err
+}
+
+// PutPushSubscription replaces the subscription of a device.
+func (s *Store) PutPushSubscription(ctx context.Context, p persistence.PushSubscription) error {
+	args := []any{
+		sql.Named("did", p.DID), sql.Named("device", p.Device), sql.Named("endpoint", p.Endpoint), sql.Named("p256dh", p.P256DH),
+		sql.Named("auth", p.Auth), sql.Named("server_key", p.ServerKey), sql.Named("url", p.URL),
+	}
+	return s.write(ctx, "store a push subscription", func(c *conn) error {
+		var key, device, unchanged bool
+		switch err := c.row(checkPushSubscription, args...).scan(&key, &device, &unchanged); {
+		case err != nil:
+			return err
+		case !key:
+			return persistence.ErrPushKeyChanged
+		case !device:
+			return persistence.ErrUnknownDevice
+		case unchanged:
+			return nil
+		}
+		if err := c.takeRoom(len(p.Endpoint) + len(p.URL)); err != nil {
+			return err
+		}
+		_, err := c.exec(putPushSubscription, args...)
+		return err
+	})
+}
+
+// DeletePushSubscription deletes the subscription of a device.
+func (s *Store) DeletePushSubscription(ctx context.Context, did, device, endpoint string) error {
+	return s.write(ctx, "delete a push subscription", func(c *conn) error {
+		_, err := c.exec(deletePushSubscription, did, device, endpoint)
+		return err
+	})
+}
+
+// PushTargets returns the usable subscriptions of dids.
+func (s *Store) PushTargets(ctx context.Context, dids []string) ([]persistence.PushTarget, error) {
+	return queryAll(ctx, s, "read push subscriptions", func(t *persistence.PushTarget) []any {
+		return []any{&t.DID, &t.Device, &t.Endpoint, &t.P256DH, &t.Auth, &t.ServerKey, &t.URL, &t.PrivateKey}
+	}, pushTargets, jsonList(dids))
+}
+
+// HasPushSubscriptions reports whether any device has a subscription.
+func (s *Store) HasPushSubscriptions(ctx context.Context) (bool, error) {
+	found, err := queryAll(ctx, s, "look for push subscriptions", oneField[bool], `SELECT 1 FROM catbird_push_subscriptions LIMIT 1`)
+	return len(found) > 0, err
+}

@@ -1,0 +1,32 @@
+package growth
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	catbird "catbird/clients/go"
+	"catbird/persistence"
+	"catbird/test/harness"
+)
+
+var pushSteps = []step{
+	as(alice, "getPushKey", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return errorOf(a.GetPushKey(ctx)) }),
+	as(alice, "putPushSubscription", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error {
+		return a.PutPushSubscription(ctx, must(harness.NewPushSubscription(ctx, a, "https://localhost:1/")))
+	}),
+	call("push: subscriptions", 0, func(ctx context.Context, w *world) error {
+		return errors.Join(errorOf(w.store.HasPushSubscriptions(ctx)), errorOf(w.store.PushTargets(ctx, []string{alice, bob})))
+	}),
+	as(alice, "deletePushSubscription", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return a.DeletePushSubscription(ctx) }),
+	as(alice, "muteConvo", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return a.MuteConvo(ctx, live) }),
+	as(alice, "unmuteConvo", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return a.UnmuteConvo(ctx, live) }),
+	call("push: invitees", members, func(ctx context.Context, w *world) error {
+		since := time.Now().Add(-time.Minute)
+		return errors.Join(errorOf(w.store.RecentInvitations(ctx, since, 100)),
+			errorOf(w.store.Invitees(ctx, []persistence.Window{{Convo: live, Since: since, Until: time.Now()}})))
+	}),
+	call("push: badges", 0, func(ctx context.Context, w *world) error {
+		return errorOf(w.store.Badges(ctx, []string{"did:plc:member3"}))
+	}),
+}
