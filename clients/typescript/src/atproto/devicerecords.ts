@@ -8,6 +8,7 @@ export const COLLECTION = 'blue.catbird.mls.device'
 const MAX_RETIRED_KEYS = 100
 const PAGE = { records: 50, bytes: 2 << 20 }
 const MAX_PAGES = 200
+const RECORD_KEY = /^(?!\.\.?$)[\w.:~-]{1,512}$/
 
 export type DeviceRecord = {
   $type: typeof COLLECTION
@@ -84,6 +85,8 @@ export class DeviceRecords {
    * request to an AppView, whose RecordNotFound proves nothing.
    */
   async get(deviceId: string): Promise<Found | undefined> {
+    // A PDS refuses the request, which would make the account look unreachable.
+    if (!RECORD_KEY.test(deviceId)) return undefined
     const found = await this.peek(deviceId)
     if (found) return found
     if (!(await this.#hostsAccount())) throw new Error(`${this.did} is not active at ${this.pds}`)

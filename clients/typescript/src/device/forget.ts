@@ -113,7 +113,7 @@ export class Forgetting {
     const indexKeys = await this.follower.release(id)
     const { messageCount } = state.current.info
     const plan = { id, messageCount, keys: [...keys, ...indexKeys, ...(await copyKeysOf(records, state))] }
-    await writeRemnant(records, state.current)
+    await writeRemnant(records, state.current, this.context.signer.did)
     await records.set(RECORD, plan)
     await this.#carryOut(plan)
   }

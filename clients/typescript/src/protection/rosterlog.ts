@@ -24,6 +24,8 @@ export interface RosterLog {
   now: number
   /** The time of the latest rejoin. */
   rejoinedAt?: number
+  /** Set if forget() has deleted removals. An old bookmark would undo them, so none counts. */
+  lacksRemovals?: true
 }
 
 export const NO_LOG: RosterLog = { base: NO_ROSTER, events: [], now: 1 }

@@ -3,6 +3,7 @@ import type { Task } from '../base/async.js'
 import { ignore } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { parseHeader } from '../mls/header.js'
+import { coversUnread, forgetCoverage } from '../state/coverage.js'
 import { epochStarted, keysMayBeUsed, keysSkipped } from '../state/epochs.js'
 import { missed, missedEarlier, whileMember } from '../state/gaps.js'
 import { reviewHoles } from '../state/heard.js'
@@ -88,7 +89,7 @@ export class Log {
   /** Applies the entries that notify() has announced. */
   async catchUp(): Promise<void> {
     const { state } = this
-    if (this.#suspect) await this.fetch()
+    if (this.#suspect || (this.context.online && coversUnread(state.current))) await this.fetch()
     while (state.current.group && state.current.seq < this.#lastSeq) {
       const entry = this.#confirmed ? this.#buffer.get(state.current.seq + 1) : undefined
       await (entry ? this.entries.apply(entry) : this.fetch())
@@ -163,9 +164,16 @@ export class Log {
       this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
       if (!(await state.batch(() => this.#applyPage(page, canApply, end)))) return
       if (!canApply() || state.current.seq >= end) return
-      if (!page.cursor) return this.#skipExpired(Math.min(page.lastSeq, end), page.periods)
+      if (!page.cursor) return this.#finish(page, end)
       await this.reviewMissing(undefined, BACKLOG_PATIENCE_MS)
     }
+  }
+
+  /** An archive has nothing beyond the last page, whatever seqs the server has told the device that made it. */
+  async #finish({ lastSeq, periods }: Page, end: number): Promise<void> {
+    await this.#skipExpired(Math.min(lastSeq, end), periods)
+    const { current } = this.state
+    if (lastSeq <= end && coversUnread(current)) await this.state.update(forgetCoverage(current, current.seq + 1))
   }
 
   /** Reports whether it has reached the end of the page. */

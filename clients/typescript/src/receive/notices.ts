@@ -5,17 +5,18 @@ import type { NoticeView } from '../api/methods.gen.js'
 import { backoff, type Task } from '../base/async.js'
 import { fromBase64, sha256, toUtf8 } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore } from '../base/errors.js'
-import { composeDeletion, composeTimer } from '../content/compose.js'
+import { composeDeletion } from '../content/compose.js'
 import { contentId, roomUri } from '../content/mimi.js'
 import type { DeviceKey } from '../mls/engine.js'
+import { adminsIn } from '../protection/grants.js'
 import { openNotice, signNotice, type Notice, type Opened } from '../protection/notice.js'
 import { listedIn } from '../state/info.js'
 import { mayHaveHistory, reviewed, timersRead, type Missed } from '../state/missed.js'
 import type { Item } from '../state/snapshot.js'
-import { isNeverPlain, isUndecided } from '../state/standing.js'
+import { basisOf, isNeverPlain, isUndecided } from '../state/standing.js'
 import type { Deletable, State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
-import { addTimers, compareSettings, isValidTimer, type Timer } from '../state/timers.js'
+import { addTimers, compareSettings, entryOf, isValidTimer, type Timer } from '../state/timers.js'
 import type { Holds } from '../trust/holds.js'
 
 const MAX_PAGES = 1000
@@ -153,11 +154,9 @@ export class Notices {
   /** Gives the current timer an entry in the timeline, and a notice on the server. */
   async #settleTimer(): Promise<void> {
     const { context, state } = this
+    const entry = entryOf(state.current)
+    if (entry) await state.update(await state.writeMessage(entry))
     const timer = state.current.timers?.at(-1)
-    if (timer && !timer.stored) {
-      const { data } = composeTimer({ did: timer.by, convoId: state.id }, timer)
-      await this.#store({ sender: timer.by, deviceId: '', createdAt: new Date(timer.at).toISOString(), data })
-    }
     if (!timer || timer.unproven || !this.#mustPublish || !this.#mayRead || state.current.info.status !== 'active')
       return
     await putNotice(context, state.id, { kind: 'timer', ...timer }).catch(ignore(...NO_ACCESS))
@@ -190,7 +189,8 @@ export class Notices {
     const isAuthor = by.did === message.sender
     const isAdmin = admin === true && current.info.directWith === undefined && !current.info.direct
     if ((!isAuthor && !isAdmin) || !(await isSigned())) return false
-    const hasRole = isAuthor || !isNeverPlain(current) || [...missed.admins, ...current.info.admins].includes(by.did)
+    const proven = [...missed.admins, ...adminsIn(basisOf(current, this.context.signer.did))]
+    const hasRole = isAuthor || !isNeverPlain(current) || proven.includes(by.did)
     const isPast = (missed.imported === true && message.imported) || (hasRole && !listedIn(current).includes(by.did))
     return (message.typed && isPast) || (hasRole && this.#isGenuine(by))
   }

@@ -59,6 +59,10 @@ const before = (ranges: readonly Covered[], fromSeq: number) =>
     .filter(range => range.fromSeq < fromSeq)
     .map(range => (range.toSeq < fromSeq ? range : { fromSeq: range.fromSeq, toSeq: fromSeq - 1 }))
 
+/** Reports whether a device with keys has imported entries that it has yet to read. */
+export const coversUnread = ({ group, imported, seq }: Snapshot) =>
+  group !== undefined && (imported?.at(-1)?.toSeq ?? 0) > seq
+
 export const forgetCoverage = ({ imported }: Snapshot, fromSeq: number) =>
   patchMessages({ imported: imported && before(imported, fromSeq) })
 

@@ -3,13 +3,14 @@ import { sha256, toUtf8 } from '../base/bytes.js'
 import { NO_LOG } from '../protection/rosterlog.js'
 import type { Records } from '../store/store.js'
 import { emptySnapshot, type Snapshot } from './snapshot.js'
-import { isNeverPlain } from './standing.js'
+import { isNeverPlain, rosterIn } from './standing.js'
 
 /** If the account is added again, the device must read nothing twice, and use no welcome twice. */
 export interface Remnant extends Pick<Snapshot, 'seq' | 'anchor' | 'usedWelcomes' | 'welcomeEpoch' | 'left'> {
   wasProtected: boolean
   /** The server goes on listing a replaced conversation. */
   wasReplaced: boolean
+  hadRemovals?: boolean
 }
 
 const keyOf = async (id: string) => `forgotten/${(await sha256(toUtf8(id))).slice(0, 32)}`
@@ -18,8 +19,8 @@ export async function readRemnant(records: Records, id: string): Promise<Remnant
   return records.get<Remnant>(await keyOf(id))
 }
 
-export async function writeRemnant(records: Records, snapshot: Snapshot): Promise<void> {
-  const { info, seq, anchor, usedWelcomes, welcomeEpoch, left } = snapshot
+export async function writeRemnant(records: Records, snapshot: Snapshot, self: string): Promise<void> {
+  const { info, rosterLog, seq, anchor, usedWelcomes, welcomeEpoch, left } = snapshot
   const remnant: Remnant = {
     seq,
     anchor,
@@ -28,12 +29,15 @@ export async function writeRemnant(records: Records, snapshot: Snapshot): Promis
     left,
     wasProtected: isNeverPlain(snapshot),
     wasReplaced: info.replacedBy !== undefined,
+    hadRemovals: rosterLog?.lacksRemovals ?? rosterIn(snapshot, self).removed.length > 0,
   }
   await records.set(await keyOf(info.id), remnant)
 }
 
 export function revive(id: string, remnant: Remnant): Snapshot {
-  const { seq, anchor, usedWelcomes, welcomeEpoch, left, wasProtected } = remnant
+  const { seq, anchor, usedWelcomes, welcomeEpoch, left, wasProtected, wasReplaced, hadRemovals } = remnant
+  // A successor may have left members out.
+  const lacksRemovals = wasReplaced || hadRemovals === true || undefined
   return {
     ...emptySnapshot(id),
     seq,
@@ -41,6 +45,6 @@ export function revive(id: string, remnant: Remnant): Snapshot {
     usedWelcomes,
     welcomeEpoch,
     left,
-    ...(wasProtected && { rosterLog: NO_LOG }),
+    ...(wasProtected && { rosterLog: { ...NO_LOG, lacksRemovals } }),
   }
 }

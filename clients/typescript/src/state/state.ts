@@ -19,7 +19,7 @@ import { shownProfile } from './profiles.js'
 import { readRemnant, revive, type Remnant } from './remnant.js'
 import { emptySnapshot, type Item, type Snapshot } from './snapshot.js'
 import { isNeverPlain, isUndecided, shownInfo } from './standing.js'
-import { noteTimer, withTimer } from './timers.js'
+import { entryBefore, noteTimer, withTimer } from './timers.js'
 import { noteDeletion } from './trail.js'
 
 const HISTORY_PAGE = 100
@@ -207,6 +207,8 @@ export class State {
    */
   async writeMessage(item: Item): Promise<Patch> {
     this.mailbox.checkWriter()
+    const timer = entryBefore(this.current, item)
+    if (timer) await this.update(await this.writeMessage(timer))
     const message = withTimer(this.current, item.typed || isNeverPlain(this.current) ? item : { ...item, plain: true })
     const { messageCount } = this.current.info
     this.watcher?.written(messageCount, message)
@@ -217,7 +219,7 @@ export class State {
       patchMessages({ info: { messageCount: messageCount + 1 } }),
       deletion,
       answer,
-      noteTimer(this.current, message),
+      noteTimer(this.current, message, this.context.signer.did),
     ]
   }
 

@@ -1,10 +1,12 @@
 // The timer for disappearing messages. The setting with the highest order wins, in whatever order settings arrive.
-import { limitedBy } from '../content/compose.js'
+import { composeTimer, limitedBy } from '../content/compose.js'
 import { meaningOf, sentAt } from '../content/meaning.js'
 import { MAX_EXPIRES_IN } from '../model/limits.js'
 import type { Sending, Setting } from '../model/types.js'
+import { member } from '../protection/grants.js'
 import { patchNoted, type Patch } from './patch.js'
 import type { Item, Snapshot } from './snapshot.js'
+import { basisOf, isNeverPlain } from './standing.js'
 
 const MAX_TIMERS = 50
 /** An order is a time. One far in the future would keep everybody from changing the timer. */
@@ -16,6 +18,8 @@ export interface Timer extends Setting {
   at: number
   /** Set once the timeline has it. */
   stored?: true
+  /** Its place in the log, if the timeline has it. */
+  seq?: number
   /** Set if it is only the server's word. The device follows it, but never signs it. */
   unproven?: true
 }
@@ -27,7 +31,7 @@ export const isValidTimer = ({ order, seconds, at }: Timer) =>
 
 /** Returns the setting that a stored message makes, if any. */
 export function timerIn(item: Omit<Item, 'data'>, { timer, order = 0 }: { timer?: number; order?: number }) {
-  const found: Timer = { order, seconds: timer ?? 0, by: item.sender, at: sentAt(item), stored: true }
+  const found: Timer = { order, seconds: timer ?? 0, by: item.sender, at: sentAt(item), stored: true, seq: item.seq }
   return timer !== undefined && isValidTimer(found) ? found : undefined
 }
 
@@ -42,17 +46,46 @@ export function addTimers({ timers = [] }: Snapshot, added: readonly Timer[]): P
 }
 
 /** Returns the patch for a message that is being stored, if it sets the timer. */
-export function noteTimer(before: Snapshot, item: Item): Patch {
+export function noteTimer(before: Snapshot, item: Item, self: string): Patch {
   const timer = timerIn(item, meaningOf(item, 0))
-  const noticed = item.fromNotice && timer && before.timers?.find(known => compareSettings(known, timer) === 0)
-  return timer ? addTimers(before, [{ ...noticed, ...timer }]) : []
+  if (!timer) return []
+  const noticed = item.fromNotice && before.timers?.find(known => compareSettings(known, timer) === 0)
+  const isStranger = isNeverPlain(before) && !basisOf(before, self).includes(member(item.sender))
+  return addTimers(before, [{ ...(noticed ?? (isStranger && { unproven: true })), ...timer }])
 }
 
-/** Gives a message the timer of the time when it was sent, because its sender may not know of timers, or of this one. */
-export function withTimer({ timers = [] }: Snapshot, item: Item): Item {
-  const seconds = timers.findLast(({ at }) => at <= sentAt(item))?.seconds
-  const kind = seconds ? meaningOf(item, 0).kind : undefined
-  return kind === 'message' || kind === 'unknown' ? { ...item, keptFor: seconds } : item
+/**
+ * Returns the timer of the time when a message was sent, because its sender may not know of timers, or of this one.
+ * That time is the server's word, so it never gives the message less than the timer that the timeline shows before it.
+ */
+function timerFor({ timers = [] }: Snapshot, item: Item): Timer | undefined {
+  const byTime = timers.findLast(({ at }) => at <= sentAt(item))
+  const kind = byTime?.seconds ? meaningOf(item, 0).kind : undefined
+  if (!byTime || (kind !== 'message' && kind !== 'unknown')) return undefined
+  const precedes = ({ stored, seq = Infinity }: Timer) => stored && (!item.late || seq < item.seq)
+  const shown = item.firstSent === undefined ? timers.findLast(precedes) : undefined
+  if (!shown || compareSettings(byTime, shown) >= 0) return byTime
+  if (shown.seconds === 0) return undefined
+  return shown.seconds > byTime.seconds ? shown : byTime
+}
+
+export function withTimer(before: Snapshot, item: Item): Item {
+  const timer = timerFor(before, item)
+  return timer ? { ...item, keptFor: timer.seconds } : item
+}
+
+/** Returns the message that puts a timer from a notice into the timeline, unless it or a later one is there. */
+export function entryOf({ timers = [], info, seq }: Snapshot, timer = timers.at(-1)): Item | undefined {
+  if (!timer || timers.some(other => other.stored && compareSettings(other, timer) >= 0)) return undefined
+  const { data } = composeTimer({ did: timer.by, convoId: info.id }, timer)
+  const createdAt = new Date(timer.at).toISOString()
+  return { sender: timer.by, deviceId: '', createdAt, data, seq, typed: true, late: true, fromNotice: true }
+}
+
+/** No message disappears by a timer that the timeline does not show. */
+export function entryBefore(before: Snapshot, item: Item): Item | undefined {
+  const timer = before.timers?.at(-1)?.stored ? undefined : timerFor(before, item)
+  return timer && entryOf(before, timer)
 }
 
 export const queuedSetting = ({ outbox }: Snapshot): Setting | undefined =>

@@ -109,6 +109,7 @@ export class Starts {
   /** Notes what another device of the account has verified. */
   noteVouched({ grants, replaces }: Vouched): Patch {
     const { current } = this.state
+    if (current.rosterLog?.lacksRemovals) return []
     if (hasStarted(this.#roster) && !this.#roster.provisional) return []
     // The server may have made up the link. Its predecessor's members must not get to join those of the bookmark.
     if ((current.info.replaces ?? replaces) !== replaces && hasBasis(current, this.#self)) return []
