@@ -1,11 +1,14 @@
 export { accountInLink, chatLink } from './atproto/chatlink.js'
 export { repositoryIdentity, type DeviceRecord, type RepositoryOptions } from './atproto/repository.js'
-export { Catbird, type Events } from './client/catbird.js'
+export { Catbird, type Events, type SearchResult } from './client/catbird.js'
+export type { SearchOptions } from './client/search.js'
+export { findMatches, type Match } from './content/match.js'
 export type { Draft } from './content/compose.js'
 export type { Conversation, WriteOptions } from './client/conversation.js'
 export { subscribeInBrowser } from './client/pushmanager.js'
 export type * from './mls/engine.js'
 export { CatbirdError, type ClientErrorCode, type ErrorCode } from './base/errors.js'
+export { prepareGroupPicture, preparePicture, prepareVideo, type PreparedFile } from './media/prepare.js'
 export type { UploadOptions } from './files/files.js'
 export type { TransferOptions } from './files/transfer.js'
 export { trustOnFirstUse, type Identity, type IdentityLookup, type IdentityStore } from './model/identity.js'
@@ -18,6 +21,7 @@ export { memoryStore, type OpenStore, type Store } from './store/store.js'
 export type { MessageEntry, Timeline, TimelineEntry, TimelineOptions } from './timeline/types.js'
 export { tsMls } from './mls/tsmls.js'
 export type {
+  Appearance,
   Attachment,
   FileUsage,
   LastMessage,

@@ -2,6 +2,7 @@
 import { catchup } from './bench-catchup.js'
 import { cpu, invitation, join, memory, stored } from './bench-cost.js'
 import { page } from './bench-page.js'
+import { search } from './bench-search.js'
 import { timeline } from './bench-timeline.js'
 import { upload } from './bench-upload.js'
 import { validation } from './bench-validation.js'
@@ -19,6 +20,7 @@ const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   timeline,
   catchup,
   page,
+  search,
 }
 const chosen = process.env.FIGURES?.match(/\S+/g) ?? Object.keys(figures)
 const unknown = chosen.filter(name => !(name in figures))

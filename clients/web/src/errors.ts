@@ -7,6 +7,7 @@ const TEXTS: Partial<Record<string, string>> = {
   SignedOut: 'Your session has expired. Sign in again.',
   NoKeyPackages: 'This account cannot be invited at the moment.',
   StoreFull: 'This device has no room for more photos and files. You can free space in the settings.',
+  PictureUnreadable: 'This file is not a picture that the browser can read. Choose a PNG, JPEG or WebP file.',
   UploadTooLarge: 'The file is too large for this server.',
   TransferEnded: 'The transfer was canceled on the other device, or has expired.',
   WrongAccount: 'This backup belongs to another account.',

@@ -171,7 +171,7 @@ test('a conversation', async t => {
     await bob.locator('.composer [type=file]').setInputFiles([picture, svg])
     await bob.getByText('24 bytes').waitFor()
     await say(bob, 'From last time')
-    await message(alice, 'From last time').getByRole('img', { name: 'summit.png' }).waitFor()
+    await message(alice, 'From last time').getByRole('img', { name: 'Picture' }).waitFor()
     assert.equal(await message(alice, 'From last time').locator('img').count(), 1)
     const [download] = await Promise.all([
       alice.waitForEvent('download'),
@@ -179,7 +179,7 @@ test('a conversation', async t => {
     ])
     assert.deepEqual([download.suggestedFilename(), await readFile(await download.path())], [svg.name, svg.buffer])
     await screenshots(alice, 'chat-timeline')
-    await button(alice, 'Enlarge summit.png').click()
+    await button(alice, 'Enlarge Picture').click()
     await screenshots(alice, 'chat-picture')
     await alice.keyboard.press('Escape')
   })

@@ -13,7 +13,7 @@ test('photos', async t => {
   const alice = await demo.open('alice')
   const id = await createGroup(alice, 'Climbing', [])
   const picture = { name: 'summit.png', mimeType: 'image/png', buffer: await drawPicture(alice) }
-  const photoIn = (page: Page) => message(page, 'The summit').getByRole('img', { name: picture.name })
+  const photoIn = (page: Page) => message(page, 'The summit').getByRole('img', { name: 'Picture' })
   const send = async (page: Page, text: string) => {
     await page.locator('.composer [type=file]').setInputFiles(picture)
     await box(page).fill(text)
@@ -42,7 +42,9 @@ test('photos', async t => {
   await t.test('stay when the server has deleted them, also in a backup', async () => {
     await demo.cluster.expire(id, 1000)
     await reload()
-    await photoIn(alice).waitFor()
+    await photoIn(alice).click()
+    await alice.waitForFunction(() => document.querySelector<HTMLImageElement>('.enlarged img')?.naturalWidth === 800)
+    await alice.keyboard.press('Escape')
     await button(alice, 'Details').click()
     await dialog(alice, 'Details').getByText('1 file,').waitFor()
     await screenshots(alice, 'files-details')
@@ -62,6 +64,7 @@ test('photos', async t => {
     await button(dialog(alice, 'Remove the photos'), 'Remove').click()
     await alice.getByText('0 files,').waitFor()
     await reload()
-    await message(alice, 'The summit').getByText('No longer available').waitFor()
+    await photoIn(alice).click()
+    await dialog(alice, 'Picture').getByText('No longer available').waitFor()
   })
 })

@@ -16,6 +16,7 @@ export type ClientErrorCode =
   | 'NoKeyPackages' // The account has no trusted device that can be added.
   | 'NotProtected' // The call needs a protected conversation.
   | 'OutcomeUnknown' // The response was lost, and the message would have expired by now. It is not sent again.
+  | 'PictureUnreadable' // A picture cannot be decoded here, so its metadata cannot be removed.
   | 'ProfileMissing' // The device lacks the profile, so a change of a part would erase the rest.
   | 'PushNotRenewed' // Options.renewPush threw an error.
   | 'QueueFull'

@@ -37,8 +37,10 @@ import type {
   Options,
   RemoveDeviceOptions,
 } from '../model/types.js'
+import type { MessageEntry } from '../timeline/types.js'
 import { Conversation, type Owner } from './conversation.js'
 import { inboxOf } from './inbox.js'
+import { search, type SearchOptions } from './search.js'
 
 const MAX_INVITED = 99
 const MAX_ASKED = 1000
@@ -47,12 +49,20 @@ const CONCURRENT_STAGING = 2
 /** How long close() waits for the files that the app has just posted to be stored. */
 const STAGING_TIMEOUT_MS = 30_000
 
+/** A message that search() has found, and the conversation whose timeline shows it. */
+export interface SearchResult {
+  conversation: Conversation
+  entry: MessageEntry
+}
+
 /** The events of a client, and the arguments of their listeners. */
 export interface Events {
   /** The account has created a conversation or was added to one. See conversations() for the stored ones. */
   conversation: [conversation: Conversation]
   /** The `info` of a conversation has changed. */
   change: [conversation: Conversation]
+  /** Entries may have changed. Timelines follow by themselves, but results of search() and entry() do not. */
+  timeline: [conversation: Conversation]
   /** The account has left or was removed. */
   removed: [conversation: Conversation]
   /** forget() has deleted the conversation from this device. */
@@ -167,6 +177,14 @@ export class Catbird {
     const conversation = this.#conversations.get(id)
     if (!conversation) throw new CatbirdError('ConvoNotFound', `this device has no conversation ${id}`)
     return conversation
+  }
+
+  /** Yields the messages of all conversations that have all words of the query, newest first. */
+  async *search(query: string, options: SearchOptions = {}): AsyncGenerator<SearchResult, void> {
+    for await (const { convoId, entry } of search(this.#owner.call, query, options)) {
+      const conversation = this.#conversations.get(convoId)
+      if (conversation) yield { conversation, entry }
+    }
   }
 
   /**
@@ -367,7 +385,8 @@ export class Catbird {
       case 'info':
         return this.#update(event.info)
       case 'timeline':
-        return conversation?.entriesChanged()
+        conversation?.entriesChanged()
+        return conversation && this.#emit('timeline', conversation)
       case 'stored':
         return conversation?.changeStored(event.changeId)
       case 'forgotten':

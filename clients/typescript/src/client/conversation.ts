@@ -43,6 +43,7 @@ import { TimelineWindow } from '../timeline/window.js'
 import { copyOf } from './forward.js'
 import { toMessage } from './message.js'
 import { followPreview } from './preview.js'
+import { search, type SearchOptions } from './search.js'
 
 const TYPING_INTERVAL_MS = 2000
 const MAX_ADDED = 50
@@ -232,6 +233,11 @@ export class Conversation {
     return this.#owner.call('entry', this.id, checkMessageId(id))
   }
 
+  /** Yields the messages of the timeline that have all words of the query, newest first. */
+  async *search(query: string, options: SearchOptions = {}): AsyncGenerator<MessageEntry, void> {
+    for await (const { entry } of search(this.#owner.call, query, options, this.id)) yield entry
+  }
+
   /** Erases the messages of the conversation and its predecessors from this device. Pending ones are still sent. */
   clearHistory(): Promise<void> {
     return this.#owner.call('clearHistory', this.id)
@@ -295,8 +301,7 @@ export class Conversation {
   async upload(file: Blob | Uint8Array, options: UploadOptions = {}): Promise<Attachment> {
     const { replacedBy } = this.#info
     if (replacedBy) throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${replacedBy}`)
-    const { name, type, description } = options
-    return upload(this.#owner.link, this.id, { data: file, name, type, description }, options)
+    return upload(this.#owner.link, this.id, { ...options, data: file }, options)
   }
 
   /** Deletes a result of upload() and frees its quota, unless a sent message has it. */

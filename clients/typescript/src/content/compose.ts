@@ -4,6 +4,7 @@ import { CatbirdError } from '../base/errors.js'
 import { checkContent, trim } from '../model/input.js'
 import { MAX_EXPIRES_IN } from '../model/limits.js'
 import type { Attachment, NewFile, Sending, Setting } from '../model/types.js'
+import { checkAppearance, withAppearances } from './appearance.js'
 import { MAX_FILES, toPart, uploadIdOf } from './attachment.js'
 import { MAX_EMOJI_LENGTH } from './meaning.js'
 import {
@@ -108,7 +109,7 @@ function checkFiles(value: unknown, convoId: string): (NewFile | Attachment)[] {
     if ('data' in Object(file)) return file as NewFile
     const { url, key } = Object(file) as Partial<Attachment>
     if (typeof url === 'string' && key instanceof Uint8Array && uploadIdOf(file as Attachment, convoId) !== undefined)
-      return file as Attachment
+      return { ...(file as Attachment), ...checkAppearance(file as Attachment) }
     throw invalid(
       'each file must be a Blob, an object such as { data, name }, or a result of upload() in this conversation',
     )
@@ -138,9 +139,8 @@ export function composeMessage(
   // An edit does not bind the files again, because they last as long as the first version.
   const attachments = [...new Set(files.flatMap(file => uploadIdOf(file, author.convoId) ?? []))]
   const typed = edit ? { silent: true } : attachments.length > 0 && { attachments }
-  const fields = edit
-    ? { replaces: edit.replaces, extensions: withOrder(edit.order, edit.sent) }
-    : draft.forwarded && { extensions: asForwarded() }
+  const stated = edit ? withOrder(edit.order, edit.sent) : draft.forwarded ? asForwarded() : undefined
+  const fields = { replaces: edit?.replaces, extensions: withAppearances(files, stated) }
   return compose(author, { ...fields, part, inReplyTo: replyTo }, { ...typed, expiresIn })
 }
 

@@ -2,6 +2,7 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import { fromUtf8, toHex, toUtf8 } from '../base/bytes.js'
 import type { Typed } from '../model/types.js'
+import { appearanceOf } from './appearance.js'
 import { fromPart } from './attachment.js'
 import {
   contentId,
@@ -79,7 +80,7 @@ function classify(content: Content): Meaning {
   const text = textOf(part)
   if (part.disposition === Disposition.reaction && replaces === undefined && inReplyTo !== undefined)
     return { kind: 'reaction', target: inReplyTo, text, files: [] }
-  const files = externalParts(part).map(external => fromPart(external))
+  const files = externalParts(part).map((external, i) => ({ ...fromPart(external), ...appearanceOf(content, i) }))
   if (replaces !== undefined)
     return { kind: 'edit', target: replaces, text, files, order: orderOf(content), targetSent: targetSentOf(content) }
   const kind = text === '' && files.length === 0 ? 'unknown' : 'message'

@@ -14,9 +14,10 @@ import type { PushRegistration } from '../model/push.js'
 import type { ArchivedConversation, Change, DeviceEvent, Options, Unconfirmed } from '../model/types.js'
 import { readPreview } from '../receive/preview.js'
 import { Records } from '../store/store.js'
+import { scanStarts } from '../timeline/search.js'
 import { Timelines } from '../timeline/timelines.js'
 import { spanOf } from '../timeline/transfer.js'
-import type { Action, Archived, Query, Reacted } from '../timeline/types.js'
+import type { Action, Archived, Query, Reacted, Scan } from '../timeline/types.js'
 import { devicesIn, safetyNumberIn } from '../trust/safety.js'
 import { Actors } from './actors.js'
 import { Directs } from './direct.js'
@@ -151,6 +152,14 @@ export class Device implements Operations, Backend {
 
   entry(convoId: string, id: string) {
     return this.#timelines.entry(convoId, id)
+  }
+
+  async scanStarts() {
+    return scanStarts(this.#timelines.follower.histories.values())
+  }
+
+  scan(scan: Scan) {
+    return this.#timelines.scan(scan)
   }
 
   reportMessage(convoId: string, id: string, reason: string, text = '', reaction?: Reacted) {

@@ -2,8 +2,9 @@
 import { within } from '../base/async.js'
 import { equal, importKey } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
+import { checkAppearance } from '../content/appearance.js'
 import { BINARY, fileUrl, locate, mediaType, safeName, TAG_BYTES } from '../content/attachment.js'
-import type { Attachment, FileUsage, NewFile } from '../model/types.js'
+import type { Appearance, Attachment, FileUsage, NewFile } from '../model/types.js'
 import { damaged, unlessAborted } from './exchange.js'
 import { countPieces, PIECE_BYTES, unsentUrl, uploadOf, type FileRef } from './ref.js'
 import type { Slots } from './slots.js'
@@ -48,7 +49,7 @@ export interface FileLink extends Link {
 }
 
 /** A file whose arguments are checked. */
-type Checked = Pick<Attachment, 'name' | 'type' | 'description'> & { blob: Blob }
+type Checked = Pick<Attachment, 'name' | 'type' | 'description'> & Appearance & { blob: Blob }
 
 export async function upload(
   link: FileLink,
@@ -121,7 +122,7 @@ async function readKept(link: FileLink, file: FileRef, { signal }: TransferOptio
   return bytes && equal(await digest(bytes), file.sha256) ? bytes : undefined
 }
 
-function check({ data, name, type, description }: NewFile): Checked {
+function check({ data, name, type, description, ...appearance }: NewFile): Checked {
   const blob = checkFile(data)
   if (blob.size > MAX_BYTES - TAG_BYTES) throw new CatbirdError('UploadTooLarge', 'a file must be smaller than 2 GiB')
   return {
@@ -129,6 +130,7 @@ function check({ data, name, type, description }: NewFile): Checked {
     name: safeName(checkText('name', name ?? (data as Partial<File>).name)),
     type: mediaType(checkText('type', type ?? blob.type)),
     description: checkText('description', description),
+    ...checkAppearance(appearance),
   }
 }
 

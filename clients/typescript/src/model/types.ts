@@ -152,8 +152,17 @@ export interface Typed {
   expiresAt?: string
 }
 
+/** How a picture or a video looks. It is part of the message, so an app can show it without the file. */
+export interface Appearance {
+  /** In pixels, as it is shown. The sender states both or neither, and the file may differ. */
+  width?: number
+  height?: number
+  /** A still picture of at most 1,024 by 1,024 pixels. It needs the dimensions. */
+  preview?: Picture
+}
+
 /** An encrypted file on the server, with the key to read it. `Conversation.upload` returns one. */
-export interface Attachment {
+export interface Attachment extends Appearance {
   /** The file's permanent name, `catbird:CONVO_ID/UPLOAD_ID`. Pass the attachment to `Conversation.download`. */
   url: string
   /** A name under which the file can be saved: without directories and control characters. It may be empty. */
@@ -170,7 +179,7 @@ export interface Attachment {
 }
 
 /** A file for post(), with what a Blob cannot say. */
-export interface NewFile {
+export interface NewFile extends Appearance {
   data: Blob | Uint8Array
   /** Default: the name of a File. */
   name?: string

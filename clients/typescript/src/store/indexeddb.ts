@@ -104,10 +104,21 @@ export function indexedDBStore(name: string): Store {
         await close()
         throw error
       })
-      async function get(key: string) {
-        const [later, value] = await transact(db, 'readonly', values => [values.count(fence), values.get(key)] as const)
+      /** Calls in a row share a transaction, which costs more than a value does. */
+      let next: { keys: string[]; requests: Promise<IDBRequest[]> } | undefined
+      async function read(keys: string[]) {
+        await Promise.resolve()
+        next = undefined
+        const request = (values: IDBObjectStore) => [values.count(fence), keys.map(key => values.get(key))] as const
+        const [later, requests] = await transact(db, 'readonly', request)
         if (later.result > 0) throw takenOver()
-        return value.result as Uint8Array | undefined
+        return requests
+      }
+      async function get(key: string) {
+        const keys = next?.keys ?? []
+        const index = keys.push(key) - 1
+        next ??= { keys, requests: read(keys) }
+        return (await next.requests)[index]?.result as Uint8Array | undefined
       }
       async function write(request: (values: IDBObjectStore) => void) {
         await transact(db, 'readwrite', values => {

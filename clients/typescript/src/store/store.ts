@@ -51,6 +51,9 @@ export function memoryStore(): Store {
 /** The time after which an operation of the store counts as failed. */
 export const STORE_TIMEOUT_MS = 120_000
 
+/** How many values are read at once. Each can be a message of 10 MiB. */
+export const MAX_READ_TOGETHER = 16
+
 const LARGE_BYTES = 1 << 16
 const BIN_32 = 0xc6
 
@@ -76,6 +79,8 @@ export function pack(value: unknown): Uint8Array {
  */
 export class Records {
   #last: Promise<unknown> = Promise.resolve()
+  /** The last operation, if it is a read that has not started. */
+  #read?: { keys: string[]; values: Promise<unknown[]> }
 
   constructor(
     private readonly store: OpenStore,
@@ -83,8 +88,18 @@ export class Records {
     private readonly secret?: CryptoKey,
   ) {}
 
+  /** Reads that wait next to each other run together. */
   get<T>(key: string): Promise<T | undefined> {
-    return this.#enqueue(`read ${key}; check storeKey`, async () => this.#decode<T>(key, await this.store.get(key)))
+    if (!this.#read || this.#read.keys.length >= MAX_READ_TOGETHER) {
+      const keys: string[] = []
+      const values = this.#enqueue(`read ${key}; check storeKey`, () => {
+        if (this.#read?.keys === keys) this.#read = undefined
+        return Promise.all(keys.map(async one => this.#decode(one, await this.store.get(one))))
+      })
+      this.#read = { keys, values }
+    }
+    const index = this.#read.keys.push(key) - 1
+    return this.#read.values.then(values => values[index] as T | undefined)
   }
 
   /** Like get, for a record that the device can do without. One that cannot be decrypted counts as missing. */
@@ -133,6 +148,7 @@ export class Records {
   }
 
   #enqueue<T>(action: string, operation: () => Promise<T>): Promise<T> {
+    this.#read = undefined
     const result = this.#last.then(async () => {
       this.lifetime.throwIfEnded()
       try {

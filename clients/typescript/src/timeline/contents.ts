@@ -9,7 +9,7 @@ export type Erasure = NonNullable<Item['erased']>
 /** Reads and erases the content of a conversation's stored and imported messages. */
 export class Contents {
   /** Neighboring entries are usually in the same page. */
-  #last?: { page: number; items: Item[] }
+  #last?: { page: number; items: Promise<Item[]> }
 
   constructor(
     private readonly records: Records,
@@ -28,10 +28,10 @@ export class Contents {
     await this.writeImported(position, items.with(offset, { ...item, data: new Uint8Array(), erased: why }))
   }
 
-  async imported(page: number): Promise<Item[]> {
+  imported(page: number): Promise<Item[]> {
     if (this.#last?.page !== page) {
-      const items = (await this.records.get<Item[]>(this.keyOf(page))) ?? []
-      this.#last = { page, items: items.map(item => withType(item, this.state.id)) }
+      const stored = this.records.get<Item[]>(this.keyOf(page))
+      this.#last = { page, items: stored.then((items = []) => items.map(item => withType(item, this.state.id))) }
     }
     return this.#last.items
   }

@@ -17,8 +17,9 @@ import { MAX_RECEIPT } from './indexer.js'
 import { joinedAtIn, newcomersSince } from './newcomers.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
 import { Marks } from './marks.js'
+import { scanStep } from './search.js'
 import { checkArchived, exportPage, importPage } from './transfer.js'
-import type { Action, Archived, ArchivedPage, MessageEntry, Query, Reacted, Slice } from './types.js'
+import type { Action, Archived, ArchivedPage, MessageEntry, Query, Reacted, Scan, ScanStep, Slice } from './types.js'
 import { readUpTo } from './unread.js'
 import { View } from './view.js'
 
@@ -115,6 +116,11 @@ export class Timelines {
       const message = await view.find(id)
       return message && message.row.erased !== 'expired' ? view.entryOf(message) : undefined
     })
+  }
+
+  scan(scan: Scan): Promise<ScanStep> {
+    const history = this.#history(scan.convoId)
+    return this.#show(history, () => scanStep(history, scan))
   }
 
   async report(convoId: string, id: string, reason: string, text: string, reaction?: Reacted): Promise<void> {

@@ -121,6 +121,26 @@ export interface Slice {
   hasNewer: boolean
 }
 
+/** A conversation to search, and a time in milliseconds that none of its messages is after. */
+export interface ScanStart {
+  convoId: string
+  time: number
+}
+
+/** Searches backwards, from a row or from the end. */
+export interface Scan {
+  convoId: string
+  terms: string[]
+  before?: Place
+}
+
+export interface ScanStep {
+  /** Newest first. */
+  hits: { id: string; time: number }[]
+  /** The last row that was read. It is missing at the start of the history. */
+  rest?: { before: Place; time: number }
+}
+
 export type Action = { target: string } & (
   | { kind: 'edit'; text: string }
   | { kind: 'react' | 'unreact'; emoji: string }
@@ -138,6 +158,8 @@ export interface TimelineOperations {
   newcomers(convoId: string, id: string): Promise<string[]>
   timeline(convoId: string, query: Query): Promise<Slice>
   entry(convoId: string, id: string): Promise<MessageEntry | undefined>
+  scanStarts(): Promise<ScanStart[]>
+  scan(scan: Scan): Promise<ScanStep>
   reportMessage(convoId: string, id: string, reason: string, text: string, reaction?: Reacted): Promise<void>
   clearHistory(convoId: string): Promise<void>
   /** Returns a page of messages, oldest first, without erased and disappearing ones. */

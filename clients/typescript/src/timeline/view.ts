@@ -65,8 +65,7 @@ export class View {
     const { id: convoId, rows } = this.history
     const end: Place = { convoId, generation: rows.generation, list: MAIN, index: rows.count(MAIN) }
     const unsent = await this.#unsentMessages()
-    const isValid = this.#chain.some(owner => owner.id === from?.convoId && owner.rows.generation === from.generation)
-    let start = from && isValid ? from : end
+    let start = from && this.#isValid(from) ? from : end
     let left = start === end ? back - unsent.length : back
     const slice: Slice = { items: [], hasOlder: false, hasNewer: false }
     for await (const { place } of this.#walk({ ...start, index: start.index - 1 }, -1)) {
@@ -87,6 +86,15 @@ export class View {
     }
     for (const message of unsent) await push(end, message)
     return slice
+  }
+
+  /** Yields the messages before a row, or all. Unsent ones have no place. A cleared history has none before a row. */
+  async *newestFirst(before?: Place): AsyncGenerator<{ message: Message; place?: Place }, void> {
+    if (!before) for (const message of (await this.#unsentMessages()).toReversed()) yield { message }
+    else if (!this.#isValid(before)) return
+    const start = before ?? { convoId: this.history.id, list: MAIN, index: this.history.rows.count(MAIN) }
+    for await (const { place, owner, row } of walk(this.#chain, { ...start, index: start.index - 1 }, -1))
+      if (row.kind === 'message') yield { place, message: this.#withUnsent({ owner, row }) }
   }
 
   /** Returns a message that is stored, pending or failed. It may have expired. */
@@ -141,6 +149,10 @@ export class View {
         : this.#unsent.find(({ change }) => change.key === source.queued)?.item
     // The files must not share their keys' memory with the outbox.
     return item && !item.erased ? meaningOf(item.typed ? { ...item, data: item.data.slice() } : item) : NOTHING
+  }
+
+  #isValid({ convoId, generation }: Place): boolean {
+    return this.#chain.some(owner => owner.id === convoId && owner.rows.generation === generation)
   }
 
   async #centered(query: Query): Promise<Query> {

@@ -5,6 +5,8 @@ import type { Conversation, ConversationInfo } from '@catbird/client'
 import { useMemo, useState } from 'preact/hooks'
 import { ChatFace, Handle } from '../people/Person.js'
 import { routeOf } from '../route.js'
+import { ChatSearch } from '../search/ChatSearch.js'
+import { useJumps } from '../search/jump.js'
 import { useInfo, useSession } from '../session.js'
 import { shortTitleOf } from '../titles.js'
 import { Icon } from '../ui/index.js'
@@ -41,6 +43,8 @@ export function ChatView({ chat, onBack }: Props) {
   const [showsDetails, setShowsDetails] = useState(false)
   const [dragging, setDragging] = useState(false)
   const title = plain(shortTitleOf(info, session))
+  const [searching, setSearching] = useState(false)
+  useJumps(chat, viewport)
   const alone = canWrite(info) && info.status === 'active' && isDeserted(info)
   const writable = canWrite(info) && !alone
   const { directWith, unconfirmed } = info
@@ -48,6 +52,10 @@ export function ChatView({ chat, onBack }: Props) {
   // Leaving waits for the server, and the user may have opened another conversation by then.
   const onLeft = () => {
     if (location.hash === routeOf(chat.id)) onBack()
+  }
+  const toggleSearch = () => {
+    setSearching(!searching)
+    viewport.unmark()
   }
   const onDrag = (event: DragEvent) => {
     if (!event.dataTransfer?.types.includes('Files')) return
@@ -71,6 +79,9 @@ export function ChatView({ chat, onBack }: Props) {
             {subtitleOf(info)}
           </small>
         </div>
+        <button class="icon-button" aria-label="Search" title="Search" aria-expanded={searching} onClick={toggleSearch}>
+          <Icon name="search" />
+        </button>
         <button
           class="icon-button"
           aria-label="Details"
@@ -82,6 +93,7 @@ export function ChatView({ chat, onBack }: Props) {
           <Icon name="info" />
         </button>
       </header>
+      {searching && <ChatSearch chat={chat} onClose={toggleSearch} />}
       <Timeline chat={chat} viewport={viewport} />
       <Activity chat={chat} />
       {writable && unconfirmed && <UnconfirmedBar chat={chat} unconfirmed={unconfirmed} />}

@@ -3,10 +3,11 @@ import { useLayoutEffect, useRef } from 'preact/hooks'
 import { EmojiButton } from '../emoji/EmojiButton.js'
 import { useRefresh, useSession } from '../session.js'
 import { Icon } from '../ui/index.js'
-import { isPicture } from './downloads.js'
+import { explainUnreadable } from './attached.js'
+import { AttachedFile } from './AttachedFile.js'
 import { draftOf, type Draft } from './draft.js'
-import { formatSize, formatTimer } from './format.js'
-import { isTouch, useObjectUrl } from './hooks.js'
+import { formatTimer } from './format.js'
+import { isTouch } from './hooks.js'
 import { Name } from './Name.js'
 import { excerpt, plain } from './text.js'
 import { TimerButton } from './Timer.js'
@@ -76,10 +77,15 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
       }}
     >
       <Context draft={draft} />
+      {draft.unreadable && (
+        <p class="upload-problem danger" role="alert">
+          {explainUnreadable(draft.unreadable)}
+        </p>
+      )}
       {attached.length > 0 && !editing && (
         <ul class="uploads" aria-label="Attachments">
           {attached.map(file => (
-            <AttachedFile key={file} draft={draft} file={file} />
+            <AttachedFile key={file} draft={draft} attached={file} />
           ))}
         </ul>
       )}
@@ -126,7 +132,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
         <button
           class="icon-button primary"
           aria-label={editing ? 'Save' : 'Send'}
-          aria-disabled={draft.isEmpty}
+          aria-disabled={draft.isEmpty || draft.unreadable !== undefined}
           onMouseDown={event => {
             event.preventDefault()
           }} // An on-screen keyboard stays open.
@@ -183,29 +189,5 @@ function Context({ draft }: { draft: Draft }) {
         <Icon name="close" />
       </button>
     </div>
-  )
-}
-
-function AttachedFile({ draft, file }: { draft: Draft; file: File }) {
-  const url = useObjectUrl(isPicture(file) ? file : undefined)
-  const name = plain(file.name)
-  return (
-    <li>
-      <span class="upload-preview">{url ? <img src={url} alt="" /> : <Icon name="file" />}</span>
-      <span class="upload-text">
-        <bdi class="ellipsis">{name}</bdi>
-        <small>{formatSize(file.size)}</small>
-      </span>
-      <button
-        type="button"
-        class="icon-button"
-        aria-label={`Remove ${name}`}
-        onClick={() => {
-          draft.detach(file)
-        }}
-      >
-        <Icon name="close" />
-      </button>
-    </li>
   )
 }

@@ -2,6 +2,7 @@ import type { Conversation, MessageEntry } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { isServerFull } from '../errors.js'
 import { Face, Who } from '../people/Person.js'
+import { around, Marked, matchesIn } from '../search/Marked.js'
 import { useSession } from '../session.js'
 import { Icon, toast } from '../ui/index.js'
 import { Files } from './Files.js'
@@ -47,6 +48,8 @@ interface Props {
   /** Whether the sender is shown, which a direct conversation does not need. */
   named: boolean
   writable: boolean
+  /** The search that has led to this message. Its words are marked. */
+  query?: string
   actions: MessageActions
 }
 
@@ -56,7 +59,7 @@ export function toggleReaction(chat: Conversation, did: string, entry: MessageEn
   ;(isSet ? chat.unreact(entry.id, emoji) : chat.react(entry.id, emoji)).catch(toast)
 }
 
-export function Message({ chat, entry, first, named, writable, actions }: Props) {
+export function Message({ chat, entry, first, named, writable, query, actions }: Props) {
   const { nameOf } = useSession()
   const { own, sender, replyTo, deleted, unsupported } = entry
   const showsSender = named && first && !own
@@ -68,7 +71,7 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
     if (anchor) actions.openMenu(entry, anchor)
   }
   const isOnContent = ({ target }: Event) =>
-    !(target as Element).closest('a, button, dialog') && !getSelection()?.toString()
+    !(target as Element).closest('a, button, dialog, audio, video') && !getSelection()?.toString()
   return (
     <article
       class={['message', own && 'own', first && 'first', named && 'named', entry.status].filter(Boolean).join(' ')}
@@ -94,11 +97,11 @@ export function Message({ chat, entry, first, named, writable, actions }: Props)
           </div>
           {entry.forwarded && <Forwarded />}
           {replyTo && !deleted && <Quote replyTo={replyTo} onClick={actions.jumpTo} />}
-          <Files chat={chat} files={entry.files} />
+          <Files chat={chat} files={entry.files} query={query} />
           <div class="bubble-text">
             {deleted && <p class="message-text absent">This message was deleted.</p>}
             {unsupported && !deleted && <p class="message-text absent">This app cannot show this message.</p>}
-            {entry.text && <Text text={entry.text} onExpand={actions.expand} />}
+            {entry.text && <Text text={entry.text} query={query} onExpand={actions.expand} />}
             <Meta entry={entry} />
           </div>
         </div>
@@ -150,9 +153,10 @@ function Sending({ chat, id, done, total }: { chat: Conversation; id: string; do
 }
 
 /** A long text is shown in steps, because a message can have megabytes. */
-function Text({ text, onExpand }: { text: string; onExpand: () => void }) {
+function Text({ text, query, onExpand }: { text: string; query?: string; onExpand: () => void }) {
   const [lines, setLines] = useState(FIRST_LINES)
   const shown = excerpt(text, lines)
+  const hidden = matchesIn(text, query).find(({ end }) => end > shown.length)
   const expand = () => {
     onExpand()
     setLines(lines * 8)
@@ -162,15 +166,15 @@ function Text({ text, onExpand }: { text: string; onExpand: () => void }) {
       {toSpans(shown).map(({ text, href }) =>
         href ? (
           <a href={href} dir="ltr" target="_blank" rel="noopener noreferrer">
-            {text}
+            <Marked text={text} query={query} />
           </a>
         ) : (
-          text
+          <Marked text={text} query={query} />
         ),
       )}
       {shown.length < text.length && (
         <>
-          …{' '}
+          …{hidden && <Marked text={`\n${plain(around(text, hidden))}`} query={query} />}{' '}
           <button class="text-button" onClick={expand}>
             Show more
           </button>

@@ -1,9 +1,8 @@
-import type { Conversation, ProfileChange } from '@catbird/client'
+import { prepareGroupPicture, type Conversation, type ProfileChange } from '@catbird/client'
 import { useRef, useState } from 'preact/hooks'
 import { useInfo } from '../session.js'
 import { Avatar, Dialog, toast } from '../ui/index.js'
 import { useAction } from './hooks.js'
-import { toGroupPicture } from './picture.js'
 
 /** Edits a group's profile. It sends only the changed fields, so that it undoes nobody else's change. */
 export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: () => void }) {
@@ -20,7 +19,7 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
   const choose = async (input: HTMLInputElement) => {
     const [file] = input.files ?? []
     input.value = ''
-    if (file) set({ picture: await toGroupPicture(file) })
+    if (file) set({ picture: await prepareGroupPicture(file) })
   }
   const save = async () => {
     const whole = { name, description, picture: picture ?? null }

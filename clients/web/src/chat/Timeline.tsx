@@ -83,6 +83,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
               entry={entry}
               previous={entries[i - 1]}
               unread={entry.key === firstUnread}
+              query={entry.key === viewport.found?.key ? viewport.found.query : undefined}
               {...shared}
             />
           ))}
@@ -135,6 +136,7 @@ interface RowProps {
   previous?: TimelineEntry
   /** Whether the unread messages start here. */
   unread: boolean
+  query?: string
   named: boolean
   writable: boolean
   accepted: boolean
@@ -162,5 +164,5 @@ function Row({ entry, previous, unread, accepted, today, ...rest }: RowProps) {
         )}
       </>
     )
-  }, [entry, previous, unread, accepted, today, rest.named, rest.writable])
+  }, [entry, previous, unread, accepted, today, rest.query, rest.named, rest.writable])
 }

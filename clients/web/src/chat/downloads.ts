@@ -1,6 +1,8 @@
 // Fetches attachments, and keeps recent pictures so that scrolling does not read them again.
 import type { Attachment, Conversation } from '@catbird/client'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { codeOf } from '../errors.js'
+import { formatSize } from './format.js'
 
 /** Formats that cannot run scripts or load anything else. SVG can. */
 const PICTURE_TYPES = ['image/png', 'image/jpeg', 'image/gif', 'image/webp', 'image/avif']
@@ -11,9 +13,12 @@ const SAVE_TIMEOUT_MS = 60_000
 
 const pictures = new Map<string, Blob>()
 
-/** Whether a file is shown in the page, and fetched without a click. */
-export const isPicture = ({ type, size }: { type: string; size: number }): boolean =>
-  PICTURE_TYPES.includes(type) && size <= MAX_PICTURE_BYTES
+/** Whether a file is shown in the page. Without a preview, it is fetched for that. */
+export const isPicture = ({ type, size, preview }: Attachment): boolean =>
+  PICTURE_TYPES.includes(type) && (preview !== undefined || size <= MAX_PICTURE_BYTES)
+
+/** A playlist would make the browser load other URLs. */
+export const isPlayable = ({ type }: Attachment): boolean => /^(audio|video)\/(?!.*(mpegurl|scpls))/.test(type)
 
 /** Identifies the content. The URL of a pending file changes when it is uploaded. */
 export const keyOf = ({ type, sha256, key }: Attachment): string => [type, sha256.join(), key.join()].join(' ')
@@ -30,6 +35,37 @@ export async function fetchPicture(chat: Conversation, file: Attachment, signal:
     bytes -= size
   }
   return blob
+}
+
+/** Tracks a download, which `toggle` starts or cancels. It ends with its component, unless `outlast` is set. */
+export function useDownload(
+  chat: Conversation,
+  file: Attachment,
+  onDone: (blob: Blob) => void,
+  { outlast = false } = {},
+) {
+  const running = useRef<AbortController | undefined>(undefined)
+  const [status, setStatus] = useState<string>()
+  useEffect(() => (outlast ? undefined : () => running.current?.abort()), [])
+  const download = async () => {
+    const { signal } = (running.current = new AbortController())
+    const onProgress = (done: number) => {
+      setStatus(`${formatSize(done)} of ${formatSize(file.size)}`)
+    }
+    try {
+      onProgress(0)
+      onDone(await chat.download(file, { signal, onProgress }))
+      setStatus(undefined)
+    } catch (error) {
+      setStatus(signal.aborted ? undefined : explainDownload(error))
+    }
+    running.current = undefined
+  }
+  const toggle = () => {
+    if (running.current) running.current.abort()
+    else void download()
+  }
+  return { status, running: running.current !== undefined, toggle }
 }
 
 /** Hands a file to the browser's downloads. It is never opened in the app's origin. */

@@ -1,6 +1,7 @@
 // What the user is about to send. It outlives the composer, so it stays while another conversation is open.
 import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
 import { toast } from '../ui/index.js'
+import { Attached } from './attached.js'
 import { Field, joinLines } from './field.js'
 import { mayEdit } from './newcomers.js'
 
@@ -38,9 +39,10 @@ export class Draft {
   replyTo?: MessageEntry
   /** While a message is edited, the text of the new message waits. */
   editing?: { entry: MessageEntry; text: string; submitted?: boolean }
-  files: File[] = []
+  files: Attached[] = []
   readonly #field = new Field()
   readonly #key: string
+  #lastTurn: Promise<unknown> = Promise.resolve()
   readonly #listeners = new Set<() => void>()
 
   constructor(
@@ -93,6 +95,11 @@ export class Draft {
     )
   }
 
+  /** A picture that keeps the message from being sent, until the user decides. */
+  get unreadable(): Attached | undefined {
+    return this.editing ? undefined : this.files.find(file => file.isUnreadable)
+  }
+
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
@@ -134,18 +141,26 @@ export class Draft {
   attach(files: File[]): void {
     const room = MAX_FILES - this.files.length
     if (files.length > room) toast(`A message can have at most ${String(MAX_FILES)} files.`)
-    this.files = [...this.files, ...files.slice(0, room)]
+    const onChange = () => {
+      this.#changed()
+    }
+    this.files = [...this.files, ...files.slice(0, room).map(file => new Attached(file, onChange))]
     this.#changed()
   }
 
-  detach(file: File): void {
+  sendAsFile(file: Attached, chosen: boolean): void {
+    file.asFile = chosen
+    this.#changed()
+  }
+
+  detach(file: Attached): void {
     this.files = this.files.filter(other => other !== file)
     this.#changed()
   }
 
   /** Sends the message or the edit. It returns false if the draft is not ready. */
   submit(): boolean {
-    if (this.isEmpty) return false
+    if (this.isEmpty || this.unreadable) return false
     const problem = this.#problem()
     if (problem) toast(problem)
     else void (this.editing ? this.#submitEdit(this.editing) : this.#post())
@@ -190,7 +205,10 @@ export class Draft {
     this.files = []
     this.#changed()
     try {
-      await this.chat.post({ text: tidy(text), replyTo: replyTo?.id, files }, { onStored })
+      // A text must not overtake pictures that are still being prepared.
+      const turn = this.#lastTurn.then(() => Promise.all(files.map(file => file.toSend())))
+      this.#lastTurn = turn.catch(() => undefined)
+      await this.chat.post({ text: tidy(text), replyTo: replyTo?.id, files: await turn }, { onStored })
     } catch (error) {
       if (progress.stored) return // The timeline has the message.
       toast(error)

@@ -17,12 +17,14 @@ export class Viewport {
   failure?: unknown
   /** The key of the first message that was unread when the conversation was opened. */
   firstUnread?: string
+  /** The message to which a search has led. */
+  found?: { key: string; query: string }
   /** Whether the newest entry is out of view. */
   away = false
   #scroller?: Scroller
   #view?: HTMLElement
   #render = (): void => undefined
-  /** Where to go once a new timeline has been rendered. */
+  /** Where to go after the next render. */
   #arrival?: { key?: string; highlight: boolean }
   #opening = 0
   #readTimer?: number
@@ -68,15 +70,21 @@ export class Viewport {
     else this.#scroller?.pin()
   }
 
-  async jumpTo(id: string): Promise<void> {
+  /** With `query`, it marks the words of that search in the message. */
+  async jumpTo(id: string, query?: string): Promise<void> {
     const entry = await this.chat.entry(id)
-    const row = this.#rowOf(entry?.key)
+    if (entry && query) this.found = { key: entry.key, query }
     if (!entry) toast('This message is not on this device.')
-    else if (!row) await this.#open(entry)
+    else if (!this.#rowOf(entry.key)) await this.#open(entry)
     else {
-      this.#scroller?.reveal(row)
-      highlight(row)
+      this.#arrival = { key: entry.key, highlight: true }
+      this.#render()
     }
+  }
+
+  unmark(): void {
+    this.found = undefined
+    this.#render()
   }
 
   release(): void {
@@ -151,6 +159,7 @@ export class Viewport {
 
 function highlight(row: HTMLElement): void {
   row.focus({ preventScroll: true })
+  row.querySelector('mark')?.scrollIntoView({ block: 'nearest' })
   const backgroundColor = getComputedStyle(row).outlineColor
   row.animate(
     { backgroundColor: [`color-mix(in srgb, ${backgroundColor} 22%, transparent)`, 'transparent'] },

@@ -3,6 +3,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { useEvents } from '../hooks.js'
 import { Face, Who } from '../people/Person.js'
 import { LIST, navigate, routeOf, SETTINGS } from '../route.js'
+import { MAX_QUERY_LENGTH, Results } from '../search/Results.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { titleOf } from '../titles.js'
@@ -12,7 +13,6 @@ import { NewDirect, NewGroup } from './NewChat.js'
 import { Link, Row } from './Row.js'
 
 const PAGE = 100
-const SEARCH_FROM = 8
 
 /** The account's invitations and conversations. */
 export function Inbox({ route }: { route: string }) {
@@ -61,10 +61,11 @@ export function Inbox({ route }: { route: string }) {
           <Icon name="edit" />
         </button>
       </header>
-      {(all.length >= SEARCH_FROM || search) && (
+      {(all.length > 0 || search) && (
         <input
           type="search"
-          aria-label="Search conversations"
+          aria-label="Search conversations and messages"
+          maxLength={MAX_QUERY_LENGTH}
           placeholder="Search"
           value={search}
           onInput={event => {
@@ -76,9 +77,11 @@ export function Inbox({ route }: { route: string }) {
         <Rows title="Invitations" infos={invitations} route={route} />
         <Rows title="Chats" infos={accepted} route={route} hideTitle={invitations.length === 0} />
         <Rows title="Ended" infos={former} route={route} />
-        {found.length === 0 && (
+        {wanted && <h2>Messages</h2>}
+        {wanted && <Results query={search.trim()} />}
+        {all.length === 0 && !wanted && (
           <div class="placeholder">
-            <p>{wanted ? 'No conversation has this name.' : 'No conversations yet.'}</p>
+            <p>No conversations yet.</p>
             <button
               class="primary"
               onClick={() => {

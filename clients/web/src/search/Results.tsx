@@ -1,0 +1,97 @@
+import type { Conversation } from '@catbird/client'
+import { useEffect, useMemo } from 'preact/hooks'
+import { Name } from '../chat/Name.js'
+import { plain } from '../chat/text.js'
+import { describe } from '../errors.js'
+import { countOf, shortTime } from '../format.js'
+import { routeOf } from '../route.js'
+import { useRefresh, useSession } from '../session.js'
+import { titleOf } from '../titles.js'
+import { Finder, MAX_RESULTS, type Result } from './finder.js'
+import { showResult } from './jump.js'
+import { Marked } from './Marked.js'
+
+export const MAX_QUERY_LENGTH = 256
+/** A search starts when the user has stopped typing for this long. */
+const DELAY_MS = 150
+
+function statusOf({ state, results, failure }: Finder): string {
+  if (failure !== undefined) return describe(failure)
+  if (state === 'searching') return 'Searching…'
+  if (results.length >= MAX_RESULTS) return 'There may be more. Add a word to find them.'
+  if (state === 'paused') return `The newest ${countOf(results.length, 'result')}`
+  return results.length > 0 ? countOf(results.length, 'result') : 'No message on this device has these words.'
+}
+
+/** The messages that match, in one conversation or in all. */
+export function Results({ chat, query }: { chat?: Conversation; query: string }) {
+  const { me } = useSession()
+  const refresh = useRefresh()
+  const finder = useMemo(() => new Finder(me, chat, query, refresh), [me, chat, query])
+  useEffect(() => {
+    let stop: (() => void) | undefined
+    const timer = setTimeout(() => (stop = finder.start()), DELAY_MS)
+    return () => {
+      clearTimeout(timer)
+      stop?.()
+    }
+  }, [finder])
+  const { results, state } = finder
+  return (
+    <div class="results">
+      {results.length > 0 && (
+        <ul aria-label="Search results">
+          {results.map(result => (
+            <Row key={`${result.chat.id}/${result.key}`} result={result} query={query} titled={!chat} />
+          ))}
+        </ul>
+      )}
+      <p class="results-status">
+        <small role="status">{statusOf(finder)}</small>
+        {state !== 'done' && results.length > 0 && results.length < MAX_RESULTS && (
+          <button
+            class="text-button"
+            aria-disabled={state === 'searching'}
+            onClick={() => {
+              if (state === 'paused') void finder.more()
+            }}
+          >
+            More results
+          </button>
+        )}
+      </p>
+    </div>
+  )
+}
+
+function Row({ result, query, titled }: { result: Result; query: string; titled: boolean }) {
+  const session = useSession()
+  const { chat, id, sender, at, excerpt } = result
+  const marked = useMemo(() => <Marked text={excerpt} query={query} />, [excerpt, query])
+  const onClick = (event: MouseEvent) => {
+    event.preventDefault()
+    showResult(chat, id, query)
+  }
+  return (
+    <li>
+      <a class="inbox-link" href={routeOf(chat.id)} onClick={onClick}>
+        <span class="inbox-text">
+          <span>
+            <strong class="ellipsis">
+              {titled ? <bdi>{plain(titleOf(chat.info, session))}</bdi> : <Name did={sender} />}
+            </strong>
+            <time dateTime={at}>{shortTime(at)}</time>
+          </span>
+          <span class="result-text">
+            {titled && sender !== chat.info.directWith && (
+              <>
+                <Name did={sender} />:{' '}
+              </>
+            )}
+            <bdi>{marked}</bdi>
+          </span>
+        </span>
+      </a>
+    </li>
+  )
+}

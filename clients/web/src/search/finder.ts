@@ -1,0 +1,92 @@
+// The results of one search, as far as the user has asked for them.
+import type { Catbird, Conversation, MessageEntry, SearchResult } from '@catbird/client'
+import { plain } from '../chat/text.js'
+import { around, matchesIn } from './Marked.js'
+
+const PAGE = 30
+export const MAX_RESULTS = 300
+
+export interface Result extends Pick<MessageEntry, 'id' | 'key' | 'sender' | 'at'> {
+  chat: Conversation
+  excerpt: string
+}
+
+export class Finder {
+  results: Result[] = []
+  /** It is `paused` when a page is full, and there may be more. */
+  state: 'searching' | 'paused' | 'done' = 'searching'
+  failure?: unknown
+  readonly #controller = new AbortController()
+  readonly #stream: AsyncGenerator<SearchResult | MessageEntry, void>
+  /** The conversations whose results may be outdated. */
+  readonly #changed = new Set<Conversation>()
+  #reviewing = false
+
+  constructor(
+    private readonly me: Catbird,
+    private readonly chat: Conversation | undefined,
+    private readonly query: string,
+    private readonly onChange: () => void,
+  ) {
+    this.#stream = (chat ?? me).search(query, { signal: this.#controller.signal })
+  }
+
+  /** Returns a function that stops. */
+  start(): () => void {
+    const review = (chat: Conversation) => void this.#review(chat)
+    const stops = [this.me.on('timeline', review), this.me.on('forgotten', review)]
+    void this.more()
+    return () => {
+      this.#controller.abort()
+      for (const stop of stops) stop()
+    }
+  }
+
+  async more(): Promise<void> {
+    this.state = 'searching'
+    this.onChange()
+    try {
+      for (let count = 0; count < PAGE; count++) {
+        const { value } = await this.#stream.next()
+        const chat = value && 'entry' in value ? value.conversation : this.chat
+        if (!value || !chat) return
+        const result = this.#toResult(chat, 'entry' in value ? value.entry : value)
+        if (result) this.results = [...this.results, result]
+        this.onChange()
+      }
+      this.state = 'paused'
+    } catch (error) {
+      this.failure = error
+    } finally {
+      if (this.state === 'searching') this.state = 'done'
+      this.onChange()
+    }
+  }
+
+  /** Keeps a text from staying on the screen after it was deleted or edited, or has expired. */
+  async #review(changed: Conversation): Promise<void> {
+    this.#changed.add(changed)
+    if (this.#reviewing) return
+    this.#reviewing = true
+    for (const chat of this.#changed) {
+      this.#changed.delete(chat)
+      for (const shown of this.results.filter(result => result.chat === chat)) {
+        if (this.#controller.signal.aborted) return
+        const entry = await chat.entry(shown.id).catch(() => undefined)
+        const current = entry && this.#toResult(chat, entry)
+        if (current?.excerpt === shown.excerpt) continue
+        this.results = this.results.flatMap(result => (result === shown ? (current ?? []) : result))
+        this.onChange()
+      }
+    }
+    this.#reviewing = false
+  }
+
+  #toResult(chat: Conversation, { id, key, sender, at, text, files }: MessageEntry): Result | undefined {
+    for (const candidate of [text, ...files.map(({ name }) => name)]) {
+      const [match] = matchesIn(candidate, this.query)
+      if (match) return { chat, id, key, sender, at, excerpt: plain(around(candidate, match)) }
+    }
+    return undefined
+  }
+}
