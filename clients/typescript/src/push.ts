@@ -3,6 +3,7 @@ import { Handles } from './atproto/handles.js'
 import { Lifetime, within } from './base/async.js'
 import { CatbirdError, toError } from './base/errors.js'
 import { checkOptions, trim } from './model/input.js'
+import type { UnverifiedMessage } from './model/preview.js'
 import type { Options } from './model/types.js'
 import { parsePush, type Push } from './push/payload.js'
 import { previewOf } from './push/preview.js'
@@ -39,6 +40,8 @@ export interface PushContent extends NotifiedMessage {
   direct: boolean
   /** Whether the account has yet to accept. Then `sender` is the inviter, and neither it nor the rest is verified. */
   invitation: boolean
+  /** For a direct invitation, its first message. Nothing proves who has written it, so `text` stays empty. */
+  unverified?: UnverifiedMessage
   /** The verified handle of `sender`, if it was found in time. */
   handle?: string
 }
@@ -105,7 +108,10 @@ async function readContent(
     const found = await new Reader(options, api, lifetime, convoId, seq, withInvitation).find(await opening)
     if (!found) return undefined
     const about = { convoId, name: found.info.name, direct: found.info.direct }
-    if ('inviter' in found) return { ...about, invitation: true, sender: found.inviter, text: '', files: 0 }
+    if ('inviter' in found) {
+      const { inviter: sender, first: unverified } = found
+      return { ...about, invitation: true, sender, text: '', files: 0, ...(unverified && { unverified }) }
+    }
     const preview = previewOf(found, convoId, api.session.now())
     return preview && { ...about, invitation: false, sender: found.item.sender, ...preview }
   }

@@ -88,13 +88,13 @@ describe('web push', { concurrency: true }, () => {
     assert.equal(await readPush(alice.options, push), undefined)
   })
 
-  for (const kind of ['direct', 'protected', 'plain'])
-    test(`an invitation to a ${kind} conversation notifies, and reading it looks up nobody`, async t => {
+  for (const kind of ['protected direct', 'plain direct', 'protected group', 'plain group'])
+    test(`an invitation to a ${kind} chat notifies, and reading it looks up nobody`, async t => {
       const { subscribe } = await start(t)
-      const [alice, bob] = await Promise.all([open(t, { protection: kind === 'plain' ? 'off' : 'required' }), open(t)])
+      const [alice, bob] = await Promise.all([open(t, { protection: kind.startsWith('plain') ? 'off' : 'required' }), open(t)])
       const inbox = await subscribe(bob)
       await bob.close()
-      const direct = kind === 'direct'
+      const direct = kind.endsWith('direct')
       const chat = await (direct ? alice.direct(bob.did) : alice.create({ name: 'Climbing', members: [bob.did] }))
       await chat.post('Hello')
 
@@ -105,7 +105,9 @@ describe('web push', { concurrency: true }, () => {
       const lookUp = t.mock.fn(() => Promise.reject(new Error('looked up')))
       const identity = { ...bob.options.identity, verify: lookUp, handleOf: lookUp }
       const shown = { convoId: chat.id, name: direct ? '' : 'Climbing', direct, invitation: true, sender: alice.did }
-      assert.deepEqual(await readPush({ ...bob.options, identity }, push), { ...shown, text: '', files: 0 })
+      const { unverified, ...content } = (await readPush({ ...bob.options, identity }, push)) ?? {}
+      assert.deepEqual(content, { ...shown, text: '', files: 0 })
+      assert.equal(unverified?.text, direct ? 'Hello' : undefined)
       assert.equal(lookUp.mock.callCount(), 0)
     })
 

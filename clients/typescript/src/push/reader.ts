@@ -6,7 +6,9 @@ import { CatbirdError, ignore } from '../base/errors.js'
 import { Actor } from '../device/actor.js'
 import { createContext } from '../device/open.js'
 import { tsMls } from '../mls/tsmls.js'
+import type { UnverifiedMessage } from '../model/preview.js'
 import type { ConversationInfo, Options } from '../model/types.js'
+import { readPreview } from '../receive/preview.js'
 import type { Item } from '../state/snapshot.js'
 import { Records, type OpenStore } from '../store/store.js'
 import { StoreView } from './view.js'
@@ -22,6 +24,7 @@ export interface Found {
 export interface Invited {
   info: ConversationInfo
   inviter: string
+  first?: UnverifiedMessage
 }
 
 /** The view was changed while it was being read. */
@@ -81,7 +84,7 @@ export class Reader {
 
     const asOf = { interruptions: this.api.interruptions, time: performance.now() }
     await actor.observe({ view: onServer.convo, asOf })
-    if (!onServer.entry) return invitationIn(actor, onServer.convo, options.did)
+    if (!onServer.entry) return invitationIn(context, actor, onServer.convo)
     await actor.readOnly(onServer.entry.sender)
     const found = await findItem(actor, onServer.entry)
     // The app may have used the welcome in the meantime. Then the store has the keys.
@@ -138,9 +141,13 @@ async function load(context: WorkerContext, convoId: string): Promise<Actor> {
   return actor
 }
 
-function invitationIn({ state }: Actor, { members, creator }: ConvoView, self: string): Invited {
-  const { info } = state.current
-  return { info, inviter: info.invitedBy ?? members?.find(({ did }) => did === self)?.addedBy ?? creator }
+async function invitationIn(context: WorkerContext, actor: Actor, { members, creator }: ConvoView): Promise<Invited> {
+  const { info, locked } = actor.state.current
+  const addedBy = members?.find(({ did }) => did === context.signer.did)?.addedBy
+  // A plain conversation holds its messages. Without a sender to verify, reading them looks up nobody.
+  if (info.direct && !locked) await actor.readOnly('')
+  const preview = await readPreview(context, actor.state.current)
+  return { info, inviter: info.invitedBy ?? addedBy ?? creator, first: preview?.messages[0] }
 }
 
 /** Searches from the newest message. A seq alone is ambiguous, because a restored server uses it again. */
