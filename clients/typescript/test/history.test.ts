@@ -233,6 +233,47 @@ describe('a dropped message is a gap', () => {
   })
 })
 
+describe('what the server can still do', () => {
+  test('a withheld last message becomes a gap with the next one of its device', async t => {
+    const { alice, aliceChat, id, latest, read } = await away(t)
+    await aliceChat.post('dropped')
+    const { back, chat } = await read(outsidePeriods(await latest()))
+    await chat.send('reply')
+    assert.deepEqual(gapsOf(chat), [])
+    await (await new Liar().open(t, alice.options)).conversation(id).post('later')
+    await assertWithheld(back, chat, alice.did)
+  })
+
+  test('two devices can be reordered, and lose nothing by it', async t => {
+    const { liar, aliceChat, id, latest, read } = await away(t)
+    const carol = await liar.open(t)
+    await aliceChat.add(carol.did)
+    const carolChat = await joined(carol, id)
+    await carolChat.updateKeys()
+    await aliceChat.post('question')
+    await carolChat.post('answer')
+    const seq = await latest()
+    await aliceChat.post('end')
+    const swapped = { [seq - 1]: seq, [seq]: seq - 1 }
+    const { back, chat } = await read(page => {
+      page.messages = page.messages.map(e => ({ ...e, seq: swapped[e.seq] ?? e.seq })).sort((a, b) => a.seq - b.seq)
+    })
+    await showsMessages(chat, 'before', 'answer', 'question', 'end')
+    await assertComplete(t, back, chat, 'end')
+  })
+
+  test('a drop with a false reason is a gap of that kind', async t => {
+    const { aliceChat, latest, read } = await away(t)
+    await aliceChat.post('dropped')
+    const seq = await latest()
+    await aliceChat.post('later')
+    const { back, chat } = await read(page => {
+      page.messages = page.messages.filter(entry => entry.seq !== seq)
+    })
+    await assertComplete(t, back, chat, 'later', 'expired')
+  })
+})
+
 describe('the latest edit wins', () => {
   test('whatever the server’s times and the clocks of two devices say', async t => {
     const { alice, aliceChat, liar, id, latest, read } = await away(t)

@@ -20,4 +20,6 @@ test('every row about the server in docs/security.md names a test that exists', 
     assert(titles.length > 0, row)
     for (const title of titles) assert(sources.includes(title), `there is no test "${title}"`)
   }
+  for (const [, title] of section.matchAll(/\("([^"]+)"\)/g))
+    assert(sources.includes(title!), `there is no test "${title}"`)
 })
