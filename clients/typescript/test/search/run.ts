@@ -131,7 +131,8 @@ class Run {
     updateKeys: () => this.#change(grants => grants),
     add: () => {
       const did = membersIn(this.#contested)[0]!
-      const wasPresent = this.#guard.roster.state.includes(member(did))
+      const state = this.#guard.charter() ? this.#guard.roster.state : (this.#position?.grants ?? [])
+      const wasPresent = state.includes(member(did))
       const { asOf } = this.#guard.noteChange({ kind: 'add', id: '', dids: [did] })
       if (!this.#addition) this.#addition = { did, asOf: asOf!, wasPresent }
       else return this.#add(this.#addition)
