@@ -38,7 +38,7 @@ type batch struct {
 	group        *conversation.Group // of the current snapshot; nil until a message needs it
 	loaded       bool                // the conversation was claimed after the messages arrived
 	consentFresh bool                // the snapshot's consent was read after the messages arrived
-	idle         []string            // of that consent
+	idle, absent []string            // of that consent
 }
 
 // run processes a's mailbox, one batch after another, until it is empty or the actor has stopped.
@@ -90,7 +90,7 @@ func (b *batch) load() (s *snapshot, justLoaded, ok bool) {
 	}
 	b.a.invalidate()
 	b.r.groups.drop(b.a)
-	b.group, b.consentFresh, b.idle = nil, false, nil
+	b.group, b.consentFresh, b.idle, b.absent = nil, false, nil, nil
 	claim, err := b.r.journal.claims.submit(claimRequest{session.ID(), b.a.convo})
 	if err != nil || claim.Outcome != persistence.ClaimGranted {
 		b.claimFailed(claim, err)

@@ -45,7 +45,7 @@ func (b *batch) decideAll(snap *snapshot, prior []*conversation.PriorResult) dec
 		state:    snap.state,
 		outcomes: make([]outcome, 0, len(messages)),
 	}
-	env := conversation.Env{Now: time.Now().UTC().Truncate(time.Microsecond), Policy: b.r.cfg.Policy, ConsentCached: !b.consentFresh, Idle: b.idle}
+	env := conversation.Env{Now: time.Now().UTC().Truncate(time.Microsecond), Policy: b.r.cfg.Policy, ConsentCached: !b.consentFresh, Idle: b.idle, Absent: b.absent}
 	d.state.Group = b.group
 	seen := duplicateFinder{batchSize: len(messages)}
 	for i, m := range messages {

@@ -116,7 +116,7 @@ func (b *batch) supply(snap *snapshot, need error) (err error) {
 			return err
 		}
 		fresh := *snap
-		fresh.state, b.consentFresh, b.idle = snap.state.WithConsent(consent), true, consent.Idle
+		fresh.state, b.consentFresh, b.idle, b.absent = snap.state.WithConsent(consent), true, consent.Idle, consent.Absent
 		b.a.snap.Store(&fresh)
 		return nil
 	}

@@ -14,8 +14,8 @@ type Env struct {
 	// ConsentCached reports that invitees of the state may have accepted since it was read. Decide
 	// then returns [ErrNeedsConsent] instead of a result that depends on it.
 	ConsentCached bool
-	// Idle is [Consent.Idle]. It counts only without ConsentCached.
-	Idle []string
+	// Idle and Absent are those of [Consent]. They count only without ConsentCached.
+	Idle, Absent []string
 	// RemovedDevices is [Request.RemovedDevices]. Decide sets it.
 	RemovedDevices []string
 	// Stored, if not nil, is called with the batch after a direct write has been stored. Decide
@@ -101,7 +101,7 @@ func (c Leave) decide(env Env, convo string, s State, r *Request) (Change, State
 		return Change{}, s, NewError(TargetNotMember, "%s is not a member", target)
 	}
 	if target != r.Caller {
-		if err := s.checkMayRemove(env, r.Caller, target); err != nil {
+		if err := s.unlessAbandoned(env, r.Caller, target, s.checkMayRemove(env, r.Caller, target)); err != nil {
 			return Change{}, s, err
 		}
 	}

@@ -21,6 +21,8 @@ type Consent struct {
 	// Idle are the members without a device that was seen within [IdleAfter], the most recently seen first.
 	// One who has no device counts as seen [AbsentAfter] ago.
 	Idle []string
+	// Absent are the members who have devices, none of which was seen within [AbsentAfter].
+	Absent []string
 }
 
 // WithConsent returns s with the consent that was just read from the database.

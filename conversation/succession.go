@@ -34,3 +34,24 @@ func (s State) withSuccessor(env Env) (State, error) {
 	}
 	return s, nil
 }
+
+// unlessAbandoned returns the refusal of a removal, unless the target is an admin and all admins are absent. Any member
+// may then remove them, which lets the role pass on. Clients accept no successor while an admin is still a member.
+func (s State) unlessAbandoned(env Env, caller, target string, refusal error) error {
+	var listed []string
+	if s.Protected {
+		listed = s.Group.roles.Admins
+	}
+	admins := s.Admins(listed)
+	if refusal == nil || s.Direct != "" || !slices.Contains(admins, target) {
+		return refusal
+	}
+	if env.ConsentCached {
+		return ErrNeedsConsent
+	}
+	isPresent := func(did string) bool { return !slices.Contains(env.Absent, did) }
+	if !s.Members.Accepted(caller) || slices.ContainsFunc(admins, isPresent) {
+		return refusal
+	}
+	return nil
+}

@@ -26,7 +26,7 @@ func Decide(env conversation.Env, s conversation.State, fence int64, r *conversa
 			if err != nil {
 				return conversation.Result{}, nil, err
 			}
-			s, env.ConsentCached, env.Idle = s.WithConsent(c), false, c.Idle
+			s, env.ConsentCached, env.Idle, env.Absent = s.WithConsent(c), false, c.Idle, c.Absent
 		case err != nil:
 			return conversation.Result{}, nil, err
 		default:

@@ -166,6 +166,7 @@ type Joins interface {
 	ConfirmWelcomes(ctx context.Context, convo, caller, device string, seq int64) error
 	// Accept records that a member consents to the conversation. Sending a message has the same
 	// effect in a plain conversation. If an invitee has the creator's role, it passes to the caller.
+	// It returns NotMember if a block hides the invitation.
 	Accept(ctx context.Context, convo, caller string) error
 }
 

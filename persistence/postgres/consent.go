@@ -45,7 +45,14 @@ UPDATE conversations c SET creator_did = p.heir FROM passed p WHERE c.id = p.id 
 		"admins", admins, "invited", memberInvited, "written", convoWritten)
 }
 
-const acceptSQL = `UPDATE members SET catbird_invited = false WHERE convo_id = @convo AND member_did = @caller AND left_at IS NULL`
+var (
+	visibleMembershipSQL = `
+SELECT m.member_did IS NOT NULL FROM conversations c
+LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = $2 AND m.left_at IS NULL AND ` + memberVisible("$2") + ` WHERE c.id = $1`
+
+	acceptSQL = `UPDATE members m SET catbird_invited = false
+WHERE m.convo_id = @convo AND m.member_did = @caller AND m.left_at IS NULL AND ` + memberVisible("@caller")
+)
 
 // Accept records that a member consents to a conversation. It locks the conversation, so that a
 // concurrent change of the creator sees the consent.
@@ -58,7 +65,7 @@ func (s *Store) Accept(ctx context.Context, convo, caller string) error {
 	settle := pgx.NamedArgs{"convos": []string{convo}, "append": false}
 	err = s.pipeline(ctx, s.main, "accept a conversation", changes, func(b *pgx.Batch) {
 		b.Queue(lockSQL, []string{convo})
-		memberErr = queueMembershipCheck(b, membershipSQL, convo, caller)
+		memberErr = queueMembershipCheck(b, visibleMembershipSQL, convo, caller)
 		b.Queue(st.settleCreator, settle) // an earlier acceptance comes first
 		b.Queue(acceptSQL, pgx.NamedArgs{"convo": convo, "caller": caller})
 		b.Queue(st.settleCreator, settle)
@@ -71,16 +78,17 @@ func (s *Store) Accept(ctx context.Context, convo, caller string) error {
 
 const consentSQL = `
 SELECT coalesce(c.creator_did, ''), ARRAY(SELECT m.member_did FROM members m WHERE m.convo_id = c.id AND m.left_at IS NULL AND ` + memberInvited + `),
-	ARRAY(SELECT m.member_did FROM members m CROSS JOIN LATERAL (
-			SELECT coalesce(max(d.last_seen_at), now() - make_interval(secs => @absent)) AS at FROM catbird_devices d WHERE d.did = m.member_did AND NOT d.removed
-		) seen
-		WHERE m.convo_id = c.id AND m.left_at IS NULL AND seen.at <= now() - make_interval(secs => @idle)
-		ORDER BY seen.at DESC, m.joined_at NULLS FIRST, m.member_did COLLATE "C")
-FROM conversations c WHERE c.id = @convo`
+	coalesce(i.idle, '{}'), coalesce(i.absent, '{}')
+FROM conversations c CROSS JOIN LATERAL (
+	SELECT array_agg(m.member_did ORDER BY coalesce(seen.at, now() - make_interval(secs => @absent)) DESC, m.joined_at NULLS FIRST, m.member_did COLLATE "C") AS idle,
+		array_agg(m.member_did) FILTER (WHERE seen.at <= now() - make_interval(secs => @absent)) AS absent
+	FROM members m CROSS JOIN LATERAL (SELECT max(d.last_seen_at) AS at FROM catbird_devices d WHERE d.did = m.member_did AND NOT d.removed) seen
+	WHERE m.convo_id = c.id AND m.left_at IS NULL AND (seen.at > now() - make_interval(secs => @idle)) IS NOT TRUE
+) i WHERE c.id = @convo`
 
 func queueLoadConsent(b *pgx.Batch, convo string, c *conversation.Consent) {
 	args := pgx.NamedArgs{"convo": convo, "idle": conversation.IdleAfter.Seconds(), "absent": conversation.AbsentAfter.Seconds()}
-	b.Queue(consentSQL, args).QueryRow(func(row pgx.Row) error { return row.Scan(&c.Creator, &c.Invitees, &c.Idle) })
+	b.Queue(consentSQL, args).QueryRow(func(row pgx.Row) error { return row.Scan(&c.Creator, &c.Invitees, &c.Idle, &c.Absent) })
 }
 
 // LoadConsent reads who has not accepted a conversation.

@@ -13,6 +13,9 @@ func (s *Store) Accept(ctx context.Context, convo, caller string) error {
 		if err := checkActive(c, convo, caller); err != nil {
 			return err
 		}
+		if err := checkVisible(c, convo, caller, notMember); err != nil {
+			return err
+		}
 		if err := settleCreator(c, convo); err != nil { // an earlier acceptance comes first
 			return err
 		}
@@ -63,6 +66,12 @@ func loadConsent(c *conn, convo string) (consent conversation.Consent, err error
 			FROM members m WHERE convo_id = ?1 AND left_at IS NULL
 		) WHERE seen <= ?2 ORDER BY seen DESC, joined_at, member_did`,
 		convo, micros(now.Add(-conversation.IdleAfter)), micros(now.Add(-conversation.AbsentAfter)))
+	if err != nil {
+		return consent, err
+	}
+	consent.Absent, err = selectAll(c, oneField[string], `
+		SELECT value FROM json_each(?1) WHERE (SELECT max(last_seen_at) FROM catbird_devices WHERE did = value) <= ?2`,
+		jsonList(consent.Idle), micros(now.Add(-conversation.AbsentAfter)))
 	return consent, err
 }
 

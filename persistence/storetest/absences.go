@@ -13,6 +13,7 @@ var absenceTests = []test{
 	{name: "AbsentDevicesLeaveAndReturn", ownStore: true, run: absentDevicesLeaveAndReturn},
 	{name: "ReinstallIsAChangeOfMembers", run: reinstallIsAChangeOfMembers},
 	{name: "ActiveMembersSucceedTheCreator", run: activeMembersSucceedTheCreator},
+	{name: "MembersRemoveAnAbsentCreator", run: membersRemoveAnAbsentCreator},
 }
 
 func (f *fixture) lastSeen(did, device string, days int) {
@@ -111,4 +112,29 @@ func activeMembersSucceedTheCreator(_ *testing.T, f *fixture) {
 		equal(f, consent.Creator, dids[i], "the creator")
 		f.executeDirect(convo, dids[i], conversation.Leave{})
 	}
+}
+
+func membersRemoveAnAbsentCreator(_ *testing.T, f *fixture) {
+	alice, bob, carol, invitee := f.did("alice"), f.did("bob"), f.did("carol"), f.did("invitee")
+	convo := f.mustInvite(alice, bob, carol, invitee)
+	for _, did := range []string{bob, carol} {
+		f.ok(f.Store.Accept(f.ctx, convo, did), "accept")
+		f.publishFor(did, "phone", "1")
+	}
+	f.lastSeen(bob, "phone", 400)
+	refuses := func(caller, target, when string) {
+		f.t.Helper()
+		f.failsWith(f.tryExecuteDirect(convo, caller, conversation.Leave{Target: target}), conversation.NotAuthorized, when)
+	}
+	refuses(carol, alice, "remove a creator who may have just signed out")
+	f.publishFor(alice, "phone", "1")
+	f.lastSeen(alice, "phone", 364)
+	refuses(carol, alice, "remove the creator within a year")
+	f.lastSeen(alice, "phone", 366)
+	refuses(invitee, alice, "remove the creator as an invitee")
+	refuses(carol, bob, "remove another absent member")
+	f.executeDirect(convo, carol, conversation.Leave{Target: alice})
+	consent, err := f.Store.LoadConsent(f.ctx, convo)
+	f.ok(err, "read consent")
+	equal(f, consent.Creator, carol, "the creator")
 }

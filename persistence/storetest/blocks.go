@@ -30,6 +30,9 @@ func (f *fixture) expectVisible(convo, did string, want bool) {
 	accepted := false
 	_, err := f.Store.Convo(f.ctx, convo, did)
 	equal(f, conversation.CodeOf(err) != conversation.NotMember, want, "readable")
+	if !want {
+		f.failsWith(f.Store.Accept(f.ctx, convo, did), conversation.NotMember, "accept a hidden invitation")
+	}
 	for _, q := range []persistence.ConvosQuery{{}, {Convo: convo}, {Accepted: &accepted}} {
 		q.Caller, q.Limit = did, conversation.MaxPage
 		page, err := f.Store.Convos(f.ctx, q)
