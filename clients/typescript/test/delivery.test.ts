@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Conversation } from '@catbird/client'
+import { backUp } from './support/backups.js'
 import { cluster, gapsOf, joined, open, pair, storedTexts, texts, until, type Client } from './support/clients.js'
 import { messagesIn, shows, showsMessages, when } from './support/timeline.js'
 
@@ -167,4 +168,22 @@ test('a message that is sent again keeps its file, its later edit, and the time 
   for (const { id, expiresAt } of received) assert.equal(expiresAt, (await aliceChat.entry(id))?.expiresAt ?? 'set')
   const [file] = received.flatMap(entry => entry.files)
   assert.equal(file && (await (await chat.download(file)).text()), 'pixels')
+})
+
+test('a message from before the timer lasts when it is sent again, and a backup says who has missed it', async t => {
+  const { alice, bob, aliceChat, id } = await directPair(t)
+  await bob.signOut()
+  await until(alice, 'change', () => aliceChat.info.unreachable)
+  const lasting = await aliceChat.post('lasting')
+  await aliceChat.setTimer(3600)
+  const other = await signIn(t, alice, id)
+  const restore = await backUp(alice)
+  await restore(other.client)
+  assert.deepEqual((await other.chat.entry(lasting))?.missedBy, [bob.did])
+
+  const { chat } = await signIn(t, bob, id)
+  await offers(alice, aliceChat, 1)
+  await aliceChat.sendAgain()
+  const [received] = messagesIn(await showsMessages(chat, 'lasting'))
+  assert.deepEqual([chat.info.timer, received?.expiresAt], [3600, undefined])
 })

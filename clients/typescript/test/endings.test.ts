@@ -18,7 +18,10 @@ import {
   until,
   type Client,
 } from './support/clients.js'
+import { Deferred } from '../src/base/async.js'
 import { LONG } from './support/cluster.js'
+import { Network } from './support/network.js'
+import { showsMessages } from './support/timeline.js'
 
 const long = { skip: !LONG && 'runs with LONG=1' }
 const ids = (chats: Conversation[]) => chats.map(chat => chat.id)
@@ -65,6 +68,39 @@ test('a block ends the direct conversation on all devices, and no group', async 
   await assert.rejects(bob.direct(alice.did), { code: 'NotAuthorized' })
   await shared.send('in the group')
   await assertTexts(bobChat, 'in the group')
+})
+
+test('a block waits for no message, and sends only the deletions', async t => {
+  const network = new Network()
+  const [alice, bob] = await Promise.all([open(t, { fetch: network.fetch }), open(t)])
+  const chat = await alice.direct(bob.did)
+  const bobChat = await joined(bob, chat.id)
+  const regretted = await chat.post('regretted')
+  network.refuses = method => method === 'createUpload'
+  const refused = network.refused.promise
+  const photo = assert.rejects(chat.post({ text: 'photo', files: [new Blob(['pixels'])] }), { code: 'NotMember' })
+  await refused
+  const deleted = chat.delete(regretted)
+  await showsMessages(chat, '(deleted)', 'photo (pending)')
+  await Promise.all([alice.block(bob.did), photo, deleted])
+  await showsMessages(chat, '(deleted)', 'photo (failed)')
+  await showsMessages(bobChat, '(deleted)')
+})
+
+test('a message that waits on another device does not accept the invitation of a blocked account', long, async t => {
+  const network = new Network()
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: network.fetch })
+  const { id } = await alice.direct(bob.did)
+  await reaches(phone, id, 'active')
+  await phone.close()
+  network.cut()
+  const offline = await open(t, phone.options)
+  await bob.block(alice.did)
+  const posted = offline.conversation(id).post('who are you?')
+  network.mend()
+  await assert.rejects(posted, { code: 'NotMember' })
+  await reaches(offline, id, 'removed')
 })
 
 test('an account that returns has one direct conversation, and the old one takes no messages', long, async t => {
@@ -136,6 +172,71 @@ test('an admin who leaves appoints an active member if the other admins are abse
   await until(dave, 'change', () => daveChat.info.admins.includes(dave.did))
   await daveChat.setProfile({ name: 'Managed' })
   assert.equal(daveChat.info.unconfirmed, undefined)
+})
+
+test('a member removes an admin who is absent, and an active member succeeds', long, async t => {
+  const { clients, chats, id } = await group(t, 3)
+  const [alice, bob, carol] = clients as [Client, Client, Client]
+  const [first, bobChat, carolChat] = chats as [Conversation, Conversation, Conversation]
+  await first.setPolicy({ remove: 'admins' })
+  await goAway(alice, 364)
+  await assert.rejects(carolChat.remove(alice.did), { code: 'NotAuthorized' })
+  await goAway(alice, 366)
+  await assert.rejects(carolChat.remove(bob.did), { code: 'NotAuthorized' })
+  await carolChat.remove(alice.did)
+  await until(bob, 'change', () => bobChat.info.admins.join() === bob.did)
+  await bobChat.add(alice.did)
+  await until(carol, 'change', () => carolChat.info.admins.join() === bob.did)
+  await bobChat.remove(carol.did)
+  const back = await open(t, alice.options)
+  await until(back, 'change', () => !back.conversation(id).info.accepted)
+  const aliceChat = await joined(back, id)
+  await until(back, 'change', () => aliceChat.info.unconfirmed?.admins.join() === bob.did)
+  await aliceChat.approve() // Only the server has said that she was absent.
+  await aliceChat.send('back')
+  await assertTexts(bobChat, 'back')
+  assert.deepEqual([aliceChat.info.admins, bobChat.info.unconfirmed], [[bob.did], undefined])
+})
+
+test('the sender learns that a device is back after a year, and can send again', long, async t => {
+  const [before, bob] = await Promise.all([open(t), open(t)])
+  const { id } = await before.direct(bob.did)
+  await joined(bob, id)
+  await Promise.all([goAway(bob, 366), before.close()])
+  const alice = await open(t, before.options)
+  const chat = alice.conversation(id)
+  await chat.post('still there?')
+  assert.deepEqual(chat.info.unreachable, [bob.did])
+  await open(t, bob.options)
+  await until(alice, 'change', () => !chat.info.unreachable && chat.info.toSendAgain === 1)
+})
+
+test('a file that arrives after forget() is not stored', async t => {
+  const [store, started, released] = [copyableStore(), new Deferred(), new Deferred()]
+  const slow: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init)
+    if (new Request(url).url.includes('/xrpc/')) return response
+    const bytes = await response.arrayBuffer()
+    started.resolve()
+    await released.promise
+    return new Response(bytes, response)
+  }
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t, { store, fetch: slow })
+  await bobChat.post({ files: [new Blob(['late'])] })
+  await started.promise
+  await aliceChat.leave()
+  await aliceChat.forget()
+  released.resolve()
+  // The device fetches one file at a time.
+  const next = await bob.create({ members: [alice.did] })
+  await next.post({ files: [new Blob(['next'])] })
+  await joined(alice, next.id)
+  const signal = AbortSignal.timeout(60_000)
+  while ((await alice.fileUsage()).files === 0) await setTimeout(20, 0, { signal })
+  assert.deepEqual(
+    [...store.values.keys()].filter(key => key.includes(id)),
+    [],
+  )
 })
 
 test('forget() leaves nothing of a conversation, until the account is added again', async t => {

@@ -80,6 +80,7 @@ function toMessage(value: unknown): Archived {
     id: optional(fields.id, short),
     typed: flag(fields.typed),
     byAdmin: flag(fields.byAdmin),
+    missedBy: optional(fields.missedBy, dids => list(dids, short)),
   }
 }
 

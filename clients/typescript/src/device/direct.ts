@@ -43,7 +43,7 @@ export class Directs {
         const isVisible = info.accepted || info.replaces !== undefined || outbox.length > 0
         return info.directWith === did && info.status !== 'removed' && isVisible
       })
-      return Promise.all(open.map(({ id }) => this.actors.change(id, { kind: 'leave', id: randomId() })))
+      return Promise.all(open.map(({ id }) => this.actors.change(id, { kind: 'leave', id: randomId(), urgent: true })))
     }
     await leaveKnown()
     if (!api.session.features.includes('directConversations') || did.includes('#')) return

@@ -189,6 +189,7 @@ export class Keeper {
 
   /** A full store is reported once. Nothing is fetched until space is freed, or a pause has passed. */
   async #write(file: FileRef, source: Source, reserveMs: number): Promise<void> {
+    if (!this.follower.histories.has(file.convoId)) return // It was forgotten during the download.
     try {
       await this.context.files.write(file, source, reserveMs)
     } catch (error) {

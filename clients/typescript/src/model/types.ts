@@ -343,7 +343,8 @@ export type Intent =
   /** `end` is the number of stored messages when the user asked. */
   | { kind: 'sendAgain'; end: number }
   | { kind: 'updateKeys' }
-  | { kind: 'leave' }
+  /** With `urgent`, it overtakes the messages that wait, which then fail. */
+  | { kind: 'leave'; urgent?: true }
 
 export type Change = Intent & { id: string }
 

@@ -222,8 +222,9 @@ export class Entries {
     const { did, deviceId } = result.sender
     const item: Item = { seq, createdAt, sender: did, deviceId, data: result.data, id }
     if (did === this.context.signer.did) Object.assign(item, this.#missedBy())
-    // The conversation's timer also applies to a message of send().
-    if (header?.isSentAgain && header.firstSent) item.firstSent = header.firstSent
+    // It follows the timer of the time when it was written. Only a disappearing message states that as `firstSent`.
+    const firstSent = header?.isSentAgain && (header.firstSent ?? header.mayRepeatSince)
+    if (firstSent) item.firstSent = firstSent
     if (header?.reportTag) {
       if (!isAuthentic(item, header.reportTag, entry.sender, this.state.id))
         return [keysUsed(result.group), missedEntry('undecryptable', entry)]

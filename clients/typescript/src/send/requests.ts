@@ -209,14 +209,22 @@ export class Requests {
     const remove = group.peers.filter(leaf => leaf.did === change.did || unlisted.includes(leaf))
     const amendment = { removed: change.did }
     const hasLeft = change.eviction !== undefined || roster.departed(group).includes(change.did)
-    if (!hasLeft && group.extension && !guard.mayRemove(change.did))
-      throw new CatbirdError('NotAuthorized', `only an admin can remove ${change.did}`)
+    if (!hasLeft && group.extension && !guard.mayRemove(change.did)) return this.#evictAbsentAdmin(change)
     if (!change.lostAt) await this.state.ensure(guard.noteRemovalOnce(change.did))
     if (hasLeft) return this.#commit(group, remove, change, amendment)
     const commit = await group.commit([], remove, this.#options(await amendments.options(group, remove, amendment)))
     const input = { convoId: this.state.id, targetDid: change.did, ...commitInput(commit) }
     roster.invalidate()
     await this.#stage(commit, { method: 'leaveConvo', input }, { completes: change.key, rotates: true })
+  }
+
+  /** The server lets any member remove an admin once all admins have been absent for a year. */
+  async #evictAbsentAdmin(change: Of<'remove'>): Promise<void> {
+    const { roster } = this.parts
+    await roster.refresh()
+    if (!roster.admins.includes(change.did) || both(roster.admins, roster.present).length > 0)
+      throw new CatbirdError('NotAuthorized', `only an admin can remove ${change.did}`)
+    await this.state.update(queue.evicting(this.state.current, change, 'started'))
   }
 
   /** Prepares a change of the roles or the profile. Returns false if it has to wait. */

@@ -1,5 +1,6 @@
 // The changes of a conversation's state when the device enters an epoch, uses its keys, or loses them.
 import type { Group } from '../mls/engine.js'
+import { leavesChanged } from './membership.js'
 import { patchKeys, type Patch } from './patch.js'
 import type { Mark, Snapshot } from './snapshot.js'
 
@@ -16,7 +17,10 @@ export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch 
   const entered: Snapshot['entered'] = unchanged
     ? before.entered
     : [...stayed, ...added.map((did): [string, number] => [did, messageCount])]
-  return patchKeys({ group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered })
+  return [
+    patchKeys({ group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered }),
+    leavesChanged(before, group),
+  ]
 }
 
 /** The device has read the commit of an epoch that it had entered with a welcome. */

@@ -1,5 +1,7 @@
 // The changes of a conversation's status, members and consent. docs/architecture.md draws them.
+import { nameOf } from '../account/lookups.js'
 import type { ConvoView } from '../api/api.js'
+import type { Group } from '../mls/engine.js'
 import type { ArchivedConversation, ConversationInfo } from '../model/types.js'
 import { relationsIn } from '../protection/pair.js'
 import { listedIn } from './info.js'
@@ -33,6 +35,10 @@ export const listed = ({ info }: Snapshot, members: string[]): Patch => [
 /** The server's list lacks the devices of these leaves. */
 export const unlisted = (before: Snapshot, names: string[]): Patch =>
   names.join() === (before.unlisted ?? []).join() ? [] : patchMembership({ unlisted: names })
+
+/** A device that returns after its leaf was removed is listed again, and no event announces that. */
+export const leavesChanged = (before: Snapshot, { peers }: Group): Patch =>
+  unlisted(before, before.unlisted?.filter(name => peers.some(leaf => nameOf(leaf) === name)) ?? [])
 
 /** This device has created the conversation. A protected one has its name in the profile instead. */
 export const created = (self: string, others: string[], name?: string) =>

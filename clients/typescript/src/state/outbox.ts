@@ -12,6 +12,9 @@ const MAX_QUEUED = 100
 const MAX_FINISHED = 200
 const MAX_FAILED = 100
 
+export const isDeletion = (change?: Queued): change is Outgoing =>
+  change?.kind === 'send' && change.typed?.deletes !== undefined
+
 /** A change that is stored. */
 export type Ticket = { outcome: Promise<void> }
 
@@ -218,6 +221,10 @@ export class Outbox {
  * of that account. A plain conversation has none, and keeps the order.
  */
 function enqueue({ outbox, rosterLog }: Snapshot, change: Queued): Queued[] {
+  if (change.kind === 'leave' && change.urgent) {
+    const ahead = outbox.filter(other => other.kind === 'create' || other.canceled === true || isDeletion(other))
+    return [...ahead, change, ...outbox.filter(other => !ahead.includes(other))]
+  }
   if (change.kind !== 'remove') return [...outbox, change]
   const staysAhead = (other: Queued) =>
     other.kind === 'add'

@@ -83,6 +83,7 @@ export interface Archived {
   id?: string
   typed?: true
   byAdmin?: true
+  missedBy?: string[]
 }
 
 export interface ArchivedPage {
