@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { box, button, dialog, message, say, show } from './chat-support.js'
+import { row } from './actions.js'
+import { box, button, createGroup, dialog, message, say, show } from './chat-support.js'
 import { Demo, screenshots } from './support.js'
 
-test('a direct chat that was left for a new one ends, and can be deleted', async t => {
+test('a conversation that has ended can be deleted, and one without an admin taken over', async t => {
   const demo = await Demo.start()
   t.after(() => demo.close())
   const [alice, bob] = await Promise.all([demo.open('alice'), demo.open('bob')])
@@ -31,4 +32,43 @@ test('a direct chat that was left for a new one ends, and can be deleted', async
   await alice.waitForURL(url => !url.hash.includes(old))
   const traces = await alice.evaluate(id => Object.keys(localStorage).filter(key => key.includes(id)), old)
   assert.deepEqual([traces, await alice.evaluate(() => me.conversations().length)], [[], 1])
+
+  for (const how of ['removed', 'replaced']) {
+    await t.test(`a group without messages, ${how}`, async () => {
+      const id = await createGroup(bob, how, ['alice'])
+      await show(alice, id)
+      await button(alice, 'Accept').click()
+      await box(alice).waitFor()
+      await bob.evaluate(
+        async ([id, how]) => {
+          const chat = me.conversation(id)
+          await (how === 'removed' ? chat.remove('alice') : chat.replace({ without: ['did:example:alice'] }))
+        },
+        [id, how] as const,
+      )
+      await box(alice).waitFor({ state: 'detached' })
+      await row(alice, how).waitFor()
+      await button(alice, 'Details').click()
+      await button(alice, 'Delete chat').click()
+      await button(dialog(alice, 'Delete this conversation?'), 'Delete').click()
+      await row(alice, how).waitFor({ state: 'detached' })
+    })
+  }
+
+  await t.test('a member removes an admin who is absent', async () => {
+    const id = await createGroup(bob, 'Climbing', ['alice'])
+    await show(alice, id)
+    await button(alice, 'Accept').click()
+    await box(alice).waitFor()
+    const device = await bob.evaluate(() => me.close().then(() => me.deviceId))
+    await demo.cluster.age('did:example:bob', device, 366)
+    await alice.reload()
+    await alice.getByRole('region', { name: 'No device' }).waitFor()
+    await button(alice, 'Details').click()
+    await button(alice, 'Actions for bob').click()
+    await alice.getByRole('menuitem', { name: 'Remove from group' }).click()
+    await screenshots(alice, 'absent-admin')
+    await button(dialog(alice, 'Remove bob?'), 'Remove').click()
+    await button(alice, 'Edit group').waitFor()
+  })
 })

@@ -60,17 +60,51 @@ test('nothing that was typed is dropped', async t => {
     await say(leader, 'Fourth')
     await message(bob, 'Fourth').waitFor()
     assert.deepEqual(await log(bob).locator('.message-text').allInnerTexts(), ['First', 'Second', 'Third', 'Fourth'])
-    await leader.close()
   })
 
-  await t.test('a reload keeps an edit', async () => {
+  await t.test('a reload keeps an edit, also while another tab types', async () => {
     await choose(tab, 'Fourth', 'Edit')
     await box(tab).fill('Fourth, edited')
+    await leader.waitForFunction(() => Object.values(localStorage).join().includes('Fourth, edited'))
+    for (const text of ['other', '']) await box(leader).fill(text)
+    await leader.close()
     await tab.reload()
     await shows(tab, 'Fourth, edited')
     await box(tab).press('Enter')
     await message(bob, 'Fourth, edited').waitFor()
     await shows(tab, '')
+  })
+
+  await t.test('an edit stays as a text after Reply, and when its message goes', async () => {
+    await choose(tab, 'First', 'Edit')
+    await box(tab).fill('First, edited')
+    await choose(tab, 'Third', 'Reply')
+    await button(tab, 'Cancel the reply').click()
+    await shows(tab, 'First, edited')
+    await choose(tab, 'Second', 'Edit')
+    await box(tab).fill('2nd')
+    await tab.evaluate(async id => {
+      const chat = me.conversation(id)
+      const { entries } = await chat.timeline()
+      for (const entry of entries) if (entry.kind === 'message' && entry.text === 'Second') await chat.delete(entry.id)
+    }, id)
+    await shows(tab, 'First, edited\n2nd')
+    assert.equal(await tab.locator('.composer-context').count(), 0)
+  })
+
+  await t.test('an edit and the files move to the successor', async () => {
+    await tab
+      .locator('.composer input[type=file]')
+      .setInputFiles({ name: 'a.txt', mimeType: 'text/plain', buffer: Buffer.from('a') })
+    await choose(tab, 'First', 'Edit')
+    await box(tab).fill('1st')
+    await tab.evaluate(async id => void (await me.conversation(id).replace()), id)
+    await tab.waitForURL(url => !url.hash.includes(id))
+    await shows(tab, '1st')
+    await box(tab).press('Enter')
+    await message(bob, '1st').waitFor()
+    await shows(tab, 'First, edited\n2nd')
+    await button(tab, 'Remove a.txt').click()
   })
 
   await t.test('a text stays if the store cannot take it', async () => {

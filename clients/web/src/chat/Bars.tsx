@@ -61,7 +61,10 @@ export function ClosedBar({ chat }: { chat: Conversation }) {
   if (info.status === 'replaced') {
     const successor = me.conversations().find(({ id }) => id === info.replacedBy)
     return (
-      <Bar label="Replaced" text="This conversation continues in a new one.">
+      <Bar
+        label="Replaced"
+        text={`This conversation continues in a new one${successor ? '' : ', which you are not in'}.`}
+      >
         {successor && button('Open it', () => Promise.resolve(successor))}
       </Bar>
     )

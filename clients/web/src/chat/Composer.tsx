@@ -144,9 +144,9 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   )
 }
 
-/** Keeps the message that is being answered current, so that a deleted or expired text does not stay on the screen. */
+/** Keeps the quoted message current, so that a deleted or expired text does not stay on the screen. */
 function useQuoteUpdates(draft: Draft): void {
-  const id = draft.replyTo?.id
+  const id = (draft.editing?.entry ?? draft.replyTo)?.id
   useLayoutEffect(() => {
     if (!id) return undefined
     const update = () => void draft.updateQuote().catch(() => undefined)

@@ -29,11 +29,11 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
     await chat.clearHistory()
     onClose()
   }
-  const hasEnded = info.status === 'removed' || (isMember(info) && isDeserted(info))
+  const hasEnded = !isMember(info) || isDeserted(info)
   const forget = async () => {
     const text = 'Its messages and files are erased from this device. Other devices and members keep theirs.'
     if (!(await confirm({ title: 'Delete this conversation?', text, action: 'Delete' }))) return
-    if (isMember(chat.info)) await chat.leave()
+    if (chat.info.status !== 'removed') await chat.leave()
     await chat.forget()
     onLeft()
   }

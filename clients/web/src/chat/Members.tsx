@@ -9,7 +9,7 @@ import { openDirect } from './block.js'
 import { count, formatList } from './format.js'
 import { useAction } from './hooks.js'
 import { Menu, MenuItem } from './Menu.js'
-import { canWrite, isMember, may, mayGovern } from './rights.js'
+import { canWrite, isAbandoned, isMember, may, mayGovern } from './rights.js'
 import { SafetyDialog } from './SafetyDialog.js'
 
 /** Each name that is shown costs a lookup, and a group can have thousands of members. */
@@ -129,8 +129,11 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
     const direct = await openDirect(me, did)
     if (direct) navigate(routeOf(direct.id))
   }
+  const mayRemove = may(info, me.did, 'remove') && (!isAdmin || info.admins.includes(me.did))
   const remove = async () => {
-    const text = 'They keep the messages that they have, but receive no new ones.'
+    const text = mayRemove
+      ? 'They keep the messages that they have, but receive no new ones.'
+      : 'This works only if no admin has been here for a year. An active member then becomes the admin.'
     if (!(await confirm({ title: `Remove ${nameOf(did)}?`, text, action: 'Remove' }))) return
     onRemove()
     await chat.remove(did)
@@ -169,7 +172,7 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
           {isAdmin ? 'Dismiss as admin' : 'Make admin'}
         </MenuItem>
       )}
-      {isOther && may(info, me.did, 'remove') && (!isAdmin || info.admins.includes(me.did)) && (
+      {isOther && (mayRemove || (isAdmin && isAbandoned(info))) && (
         <MenuItem icon="close" danger onClick={start(remove)}>
           Remove from group
         </MenuItem>

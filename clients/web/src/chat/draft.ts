@@ -43,6 +43,8 @@ export class Draft {
   readonly #field = new Field()
   readonly #key: string
   #lastTurn: Promise<unknown> = Promise.resolve()
+  /** Whether the stored edit is this tab's. */
+  #hasSavedEdit = false
   readonly #listeners = new Set<() => void>()
 
   constructor(
@@ -70,16 +72,29 @@ export class Draft {
     const { editedId, editedText } = load(this.#key)
     if (typeof editedId !== 'string' || typeof editedText !== 'string') return
     const entry = await this.chat.entry(editedId)
-    if (entry && !entry.deleted) this.editing ??= { entry, text: editedText }
+    if (this.editing) return
+    if (entry && !entry.deleted) this.editing = { entry, text: editedText }
+    else this.#keepEdit(editedText)
+    this.#hasSavedEdit = true
     this.#save()
   }
 
-  /** Takes over the text of the conversation that this one replaces. */
+  /** Takes over the draft of the conversation that this one replaces. */
   inherit(earlier: Draft): void {
     const { unsent } = earlier.#field
-    if (unsent === '') return
+    const editing = earlier.editing?.submitted ? undefined : earlier.editing
+    if (unsent === '' && earlier.files.length === 0 && !editing && !earlier.replyTo) return
     this.#field.text = joinLines(unsent, this.#field.text)
+    this.files = [...earlier.files, ...this.files]
+    this.replyTo ??= earlier.replyTo
+    if (editing) {
+      this.#interruptEdit()
+      this.editing = editing
+      earlier.editing = undefined
+    }
     earlier.#field.text = ''
+    earlier.files = []
+    earlier.replyTo = undefined
     earlier.#save()
     this.#save()
   }
@@ -112,13 +127,19 @@ export class Draft {
   }
 
   reply(entry: MessageEntry): void {
-    this.editing = undefined
+    this.#interruptEdit()
     this.replyTo = entry
     this.#save()
   }
 
-  /** Reads the message that is being answered again. If it is gone, the reply becomes a plain message. */
+  /** Reads the message that is being answered or edited again. If it is gone, the text becomes a plain message. */
   async updateQuote(): Promise<void> {
+    const edited = this.editing?.entry
+    const isGone = edited && ((await this.chat.entry(edited.id))?.deleted ?? true)
+    if (isGone && this.editing?.entry === edited) {
+      this.#interruptEdit()
+      this.#save()
+    }
     const quoted = this.replyTo
     const entry = quoted && (await this.chat.entry(quoted.id))
     if (this.replyTo !== quoted || (entry?.text === quoted?.text && !entry?.deleted)) return
@@ -127,8 +148,22 @@ export class Draft {
   }
 
   edit(entry: MessageEntry): void {
+    if (this.editing?.entry.id === entry.id) return
+    this.#interruptEdit()
     this.editing = { entry, text: entry.text }
-    this.#changed()
+    this.#save()
+  }
+
+  /** Ends an edit that the user has neither saved nor canceled. */
+  #interruptEdit(): void {
+    const { editing } = this
+    this.editing = undefined
+    if (editing && !editing.submitted && editing.text !== editing.entry.text) this.#keepEdit(editing.text)
+  }
+
+  #keepEdit(text: string): void {
+    this.#field.text = joinLines(this.#field.text, text)
+    toast('Your edit was not saved. Its text is in the message field.')
   }
 
   /** Ends the edit, or else the reply. */
@@ -221,13 +256,12 @@ export class Draft {
 
   #save(): void {
     const edit = this.editing?.text === this.editing?.entry.text ? undefined : this.editing
-    const saved = {
-      text: this.#field.unstored,
-      editedId: edit?.entry.id,
-      editedText: edit?.text,
-    }
+    const own = { editedId: edit?.entry.id, editedText: edit?.text }
+    const { editedId, editedText } = (edit ?? this.#hasSavedEdit) ? own : load(this.#key)
+    const saved = { text: this.#field.unstored, editedId, editedText }
+    this.#hasSavedEdit = edit !== undefined
     try {
-      if (saved.text || edit) localStorage.setItem(this.#key, JSON.stringify(saved))
+      if (saved.text || editedId) localStorage.setItem(this.#key, JSON.stringify(saved))
       else localStorage.removeItem(this.#key)
     } catch {
       // Without storage, the draft lasts until the page is closed.

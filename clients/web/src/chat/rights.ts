@@ -28,3 +28,7 @@ export function may(info: ConversationInfo, did: string, action: keyof Policy): 
 
 export const mayGovern = (info: ConversationInfo, did: string): boolean =>
   canWrite(info) && info.protected && info.admins.includes(did)
+
+/** No admin has a device in the group. After a year, the server lets any member remove them. */
+export const isAbandoned = (info: ConversationInfo): boolean =>
+  canWrite(info) && info.admins.length > 0 && info.admins.every(did => info.unreachable?.includes(did))

@@ -6,7 +6,7 @@ import { forgetDraft } from '../chat/draft.js'
 import { isInvitation } from '../chat/rights.js'
 
 /**
- * Returns the conversations with messages that the inbox leaves out: those that the account has left or was removed
+ * Returns the conversations that the inbox leaves out: those that the account has left or was removed
  * from, and direct ones that the other account has left for a new one.
  * A declined invitation has the same info, so the browser notes which conversations were never more than that.
  */
@@ -29,9 +29,11 @@ export function useEnded(me: Catbird, account: Account, inbox: Conversation[]): 
     }
   }, [me])
   const shown = new Set(inbox)
+  const ids = new Set(me.conversations().map(({ id }) => id))
+  const wasAccepted = ({ id, info }: Conversation) =>
+    (localStorage.getItem(keyOf(id)) ?? (info.lastMessage && 'yes')) === 'yes'
   return me
     .conversations()
-    .filter(chat => chat.info.status === 'removed' || (!shown.has(chat) && !chat.info.replacedBy))
-    .filter(({ id, info }) => info.lastMessage && localStorage.getItem(keyOf(id)) !== 'no')
+    .filter(chat => !shown.has(chat) && !ids.has(chat.info.replacedBy ?? '') && wasAccepted(chat))
     .sort((a, b) => b.info.activeAt.localeCompare(a.info.activeAt))
 }
