@@ -117,7 +117,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
             rows={1}
             dir="auto"
             aria-label="Message"
-            placeholder={timer && !editing ? `Disappears after ${formatTimer(timer)}` : 'Write a message'}
+            placeholder={timer && !editing ? `Kept for ${formatTimer(timer)}` : 'Write a message'}
             value={text}
             onInput={({ currentTarget }) => {
               draft.write(currentTarget.value)
