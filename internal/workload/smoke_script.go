@@ -89,6 +89,8 @@ func (s *script) steps() []step {
 		{"alice replaces the conversation", "replaceConvo", []string{stepAdd}, s.replace},
 		{"alice stores a bookmark", "putBookmark", []string{stepCreate}, s.storeBookmark},
 		{"alice stores a notice", "putNotice", []string{stepCreate}, s.storeNotice},
+		{"alice mutes and unmutes", "muteConvo", []string{stepCreate}, s.mute},
+		{"a subscription for a wrong key is rejected", "putPushSubscription", []string{stepDevice}, s.subscribe},
 		{stepBobLeave, "leaveConvo", []string{stepAdd}, s.leave},
 		{stepClose, "leaveConvo", []string{stepBobLeave}, s.close},
 		{"alice may not read it any more", "getEpoch", []string{stepClose}, s.checkClosed},

@@ -15,8 +15,9 @@ var pushSteps = []step{
 	as(alice, "putPushSubscription", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error {
 		return a.PutPushSubscription(ctx, must(harness.NewPushSubscription(ctx, a, "https://localhost:1/")))
 	}),
+	call("awaitSubscriptions", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.HasPushSubscriptions(ctx)) }),
 	call("push: subscriptions", 0, func(ctx context.Context, w *world) error {
-		return errors.Join(errorOf(w.store.HasPushSubscriptions(ctx)), errorOf(w.store.PushTargets(ctx, []string{alice, bob})))
+		return errorOf(w.store.PushTargets(ctx, []string{alice, bob}))
 	}),
 	as(alice, "deletePushSubscription", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return a.DeletePushSubscription(ctx) }),
 	as(alice, "muteConvo", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return a.MuteConvo(ctx, live) }),
@@ -26,7 +27,7 @@ var pushSteps = []step{
 		return errors.Join(errorOf(w.store.RecentInvitations(ctx, since, 100)),
 			errorOf(w.store.Invitees(ctx, []persistence.Window{{Convo: live, Since: since, Until: time.Now()}})))
 	}),
-	call("push: badges", 0, func(ctx context.Context, w *world) error {
-		return errorOf(w.store.Badges(ctx, []string{"did:plc:member3"}))
+	call("push: badges", convos, func(ctx context.Context, w *world) error {
+		return errorOf(w.store.Badges(ctx, []string{alice, "did:plc:member3"}))
 	}),
 }

@@ -1,0 +1,48 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"crypto/ecdh"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+
+	catbird "catbird/clients/go"
+	"catbird/conversation"
+)
+
+// mute is optional, because older token files and servers lack the methods.
+func (s *script) mute(ctx context.Context) error {
+	err := s.alice.MuteConvo(ctx, s.id)
+	if err == nil {
+		err = s.alice.UnmuteConvo(ctx, s.id)
+	}
+	return optionalPush(err)
+}
+
+// subscribe uses a wrong key, so that the server stores nothing and contacts no push service.
+func (s *script) subscribe(ctx context.Context) error {
+	if _, err := s.bob.GetPushKey(ctx); err != nil {
+		return optionalPush(err)
+	}
+	key, err := ecdh.P256().GenerateKey(rand.Reader)
+	if err != nil {
+		return err
+	}
+	encode := base64.RawURLEncoding.EncodeToString
+	public := encode(key.PublicKey().Bytes())
+	err = s.bob.PutPushSubscription(ctx, catbird.PushSubscription{Endpoint: "https://localhost:1/", P256DH: public, Auth: encode(key.Bytes()[:16]), ServerKey: public})
+	if catbird.NameOf(err) != conversation.PushKeyChanged {
+		return cmp.Or(optionalPush(err), errors.New("the subscription was stored"))
+	}
+	return optionalPush(s.bob.DeletePushSubscription(ctx))
+}
+
+func optionalPush(err error) error {
+	if name := catbird.NameOf(err); errors.Is(err, errMissingToken) || name == conversation.MethodNotFound || name == conversation.PushUnavailable {
+		return fmt.Errorf("%w: %w", errOptional, err)
+	}
+	return err
+}
