@@ -91,7 +91,10 @@ describe('web push', { concurrency: true }, () => {
   for (const kind of ['protected direct', 'plain direct', 'protected group', 'plain group'])
     test(`an invitation to a ${kind} chat notifies, and reading it looks up nobody`, async t => {
       const { subscribe } = await start(t)
-      const [alice, bob] = await Promise.all([open(t, { protection: kind.startsWith('plain') ? 'off' : 'required' }), open(t)])
+      const [alice, bob] = await Promise.all([
+        open(t, { protection: kind.startsWith('plain') ? 'off' : 'required' }),
+        open(t),
+      ])
       const inbox = await subscribe(bob)
       await bob.close()
       const direct = kind.endsWith('direct')

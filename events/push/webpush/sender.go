@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 	"golang.org/x/time/rate"
 
 	"catbird/events/push"
@@ -45,7 +44,7 @@ type Sender struct {
 	warnings        rate.Sometimes
 
 	// stopping ends the pauses before retries, and stopped also the requests.
-	stopping, stopped context.Context
+	stopping, stopped context.Context //nolint:containedctx // the queues outlast the calls of Send
 	beginStop, abort  context.CancelFunc
 	running           sync.WaitGroup
 
@@ -69,8 +68,7 @@ func NewSender(cfg Config) *Sender {
 	}
 	s.stopped, s.abort = context.WithCancel(context.Background())
 	s.stopping, s.beginStop = context.WithCancel(s.stopped)
-	metrics := promauto.With(cfg.Registerer)
-	s.outcomes = metrics.NewCounterVec(prometheus.CounterOpts{
+	s.outcomes = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "web_push_requests_total",
 		Help: "Pushes to subscriptions: sent, gone (the subscription is deleted), failed (it is retried), refused by the push service, " +
 			"forbidden because the address is private, or dropped after the last attempt or because too many wait.",
@@ -78,11 +76,14 @@ func NewSender(cfg Config) *Sender {
 	for _, o := range []outcome{sent, gone, failed, refused, forbidden, dropped} {
 		s.count(o, 0)
 	}
-	metrics.NewGaugeFunc(prometheus.GaugeOpts{Name: "web_push_queued", Help: "Pushes that are being sent, or wait for that."}, func() float64 {
+	queued := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "web_push_queued", Help: "Pushes that are being sent, or wait for that."}, func() float64 {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return float64(s.queued)
 	})
+	if cfg.Registerer != nil {
+		cfg.Registerer.MustRegister(s.outcomes, queued)
+	}
 	return s
 }
 

@@ -110,7 +110,7 @@ func (w *world) notify(endpoint string, convos ...string) {
 
 // after lets virtual time pass, and returns the requests since the last call.
 func (w *world) after(d time.Duration) (requests []*http.Request) {
-	time.Sleep(d)
+	<-time.After(d)
 	synctest.Wait()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -156,8 +156,16 @@ func TestResponses(t *testing.T) {
 		outcome  outcome
 		requests int
 	}{
-		{200, sent, 1}, {201, sent, 1}, {404, gone, 1}, {410, gone, 1}, {301, refused, 1}, {401, refused, 1}, {403, refused, 1},
-		{429, failed, maxAttempts}, {503, failed, maxAttempts}, {0, failed, maxAttempts},
+		{200, sent, 1},
+		{201, sent, 1},
+		{404, gone, 1},
+		{410, gone, 1},
+		{301, refused, 1},
+		{401, refused, 1},
+		{403, refused, 1},
+		{429, failed, maxAttempts},
+		{503, failed, maxAttempts},
+		{0, failed, maxAttempts},
 	} {
 		t.Run(fmt.Sprint(c.status), func(t *testing.T) {
 			simulate(t, always(c.status), func(t *testing.T, w *world) {

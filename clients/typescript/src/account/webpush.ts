@@ -88,7 +88,7 @@ export class WebPush {
   }
 
   async #register(api: Caller, registration: PushRegistration): Promise<void> {
-    const { records, report } = this.context
+    const { records } = this.context
     try {
       await this.#put(api, registration)
       await records.set(RECORD, registration)
@@ -97,7 +97,7 @@ export class WebPush {
       if (!hasCode(error, 'PushKeyChanged', 'InvalidRequest')) throw error
       // With renewPush, the next connect can still succeed.
       if (!this.renew) await records.set(RECORD, 'ended' satisfies Stored)
-      report(error)
+      this.context.report(error)
     }
   }
 
