@@ -2,34 +2,18 @@
 import { decode, encode } from '@msgpack/msgpack'
 import type { Catbird } from '@catbird/client'
 import type { Page } from 'playwright-core'
-import { message, receive } from './bench-timeline.js'
+import { receive } from './bench-timeline.js'
 import { launch } from './support/browser.js'
 import { Cluster } from './support/cluster.js'
 
 declare const me: Catbird
 
 const MESSAGES = Number(process.env.MESSAGES ?? 100_000)
-const ORIGINS = process.env.ORIGINS?.split(' ') ?? ['imported', 'received']
 const BATCH = 5000
 const PAGE = 64
 /** It is in the newest message, and in each ten thousandth before that. */
 const QUERY = '0000'
 const TARGETS = { 'first result (ms)': 1000, 'key to frame, 95th percentile (ms)': 100, 'growth of the heap (MB)': 16 }
-
-async function importAll(page: Page, id: string): Promise<void> {
-  for (let at = 0; at < MESSAGES; at += BATCH) {
-    const messages = Array.from({ length: BATCH }, (_, i) => message(id, at + i + 1))
-    const json = JSON.stringify(messages.map(one => ({ ...one, data: Buffer.from(one.data).toString('latin1') })))
-    await page.evaluate(
-      ({ id, json }) => {
-        const toBytes = (text: string) => Uint8Array.from(text, char => char.charCodeAt(0))
-        const messages = JSON.parse(json, (key, value) => (key === 'data' ? toBytes(value) : value))
-        return me.link.call('importMessages', me.conversation(id).info, messages)
-      },
-      { id, json },
-    )
-  }
-}
 
 /** Writes records into the page's store, and returns those whose keys have `wanted`. An empty one is deleted. */
 function exchange(page: Page, records: [string, string][], wanted?: string) {
@@ -55,33 +39,26 @@ function exchange(page: Page, records: [string, string][], wanted?: string) {
   )
 }
 
-/** Messages that arrive one at a time have a record each, which is the slowest case. */
-async function receiveAll(page: Page, id: string): Promise<void> {
-  await page.evaluate(() => me.close())
+/** Changes the store of a closed client, and opens the conversation. */
+async function write(page: Page, id: string, all: (readonly [string, Uint8Array])[]): Promise<void> {
+  const records = all.map(([key, bytes]): [string, string] => [key, Buffer.from(bytes).toString('latin1')])
+  while (records.length > 0) await exchange(page, records.splice(0, BATCH))
+  await page.evaluate(id => void (location.hash = `#/chat/${id}`), id)
+  await page.reload()
+  await page.getByRole('article').first().waitFor()
+}
+
+/** Stores each message in a record of its own and in a page, which the client prefers. Returns the keys of the pages. */
+async function fill(page: Page, id: string): Promise<string[]> {
   const stored = await exchange(page, [], `conversation/${id}`)
   const values = new Map<string, Uint8Array>(stored.map(([key, text]) => [key, Buffer.from(text, 'latin1')]))
   receive(values, id, MESSAGES)
-  // The index is built much faster from pages, so the messages are also in those until it is done.
   const pages = Array.from({ length: Math.ceil(MESSAGES / PAGE) }, (_, n) => {
     const items = Array.from({ length: PAGE }, (_, i) => values.get(`message/${id}/${n * PAGE + i}`) ?? []).flat()
     return [`messages/${id}/${n}`, encode(items.map(item => decode(item)))] as const
   })
-  const write = async (all: (readonly [string, Uint8Array])[]) => {
-    const records = all.map(([key, bytes]): [string, string] => [key, Buffer.from(bytes).toString('latin1')])
-    while (records.length > 0) await exchange(page, records.splice(0, BATCH))
-    await page.reload()
-    await page.getByRole('navigation').waitFor()
-  }
-  await write([...pages, ...values])
-  await page.evaluate(
-    id =>
-      me
-        .conversation(id)
-        .timeline()
-        .then(() => me.close()),
-    id,
-  )
-  await write(pages.map(([key]) => [key, new Uint8Array()]))
+  await write(page, id, [...pages, ...values])
+  return pages.map(([key]) => key)
 }
 
 /** Searches everything, and types into the message field until that is done. */
@@ -108,37 +85,44 @@ async function measure(page: Page) {
   })
   await page.getByRole('searchbox').fill(QUERY)
   await page.getByRole('textbox', { name: 'Message', exact: true }).focus()
-  while (!(await watched.evaluate(times => times.end))) await page.keyboard.type('abcd', { delay: 150 })
+  let halfway = 0
+  while (!(await watched.evaluate(times => times.end))) {
+    await page.keyboard.type('abcd', { delay: 150 })
+    if (!halfway && (await page.locator('.results a').count()) > MESSAGES / 20_000) halfway = await heap()
+  }
   const { start, first, end, keys } = await watched.jsonValue()
   const found = await results.count()
   if (found !== Math.floor(MESSAGES / 10_000)) throw new Error(`the search has found ${found} messages`)
   keys.sort((a, b) => a - b)
   console.log(`  all results: ${((end - start) / 1000).toFixed(1)} s, during which ${keys.length} keys were pressed`)
-  return [first - start, keys[Math.ceil(0.95 * keys.length) - 1] ?? NaN, (await heap()) - before]
+  return [first - start, keys[Math.ceil(0.95 * keys.length) - 1] ?? NaN, Math.max(halfway, await heap()) - before]
+}
+
+async function report(page: Page, how: string): Promise<void> {
+  console.log(`searching ${MESSAGES.toLocaleString('en')} messages that have arrived ${how}`)
+  const figures = await measure(page)
+  for (const [i, [name, target]] of Object.entries(TARGETS).entries()) {
+    const holds = figures[i]! <= target
+    console.log(`  ${name}: ${figures[i]!.toFixed(1)}, at most ${target}: ${holds ? 'holds' : 'DOES NOT HOLD'}`)
+    if (!holds) process.exitCode = 1
+  }
+  await page.evaluate(() => me.close())
 }
 
 export async function search(): Promise<void> {
   const browser = await launch()
   const cluster = await Cluster.start({}, 1, '../web/build/demo')
   try {
-    for (const origin of ORIGINS) {
-      const page = await browser.newPage()
-      page.setDefaultTimeout(900_000)
-      await page.goto(`${cluster.url}/?plain&user=${origin === 'imported' ? 'alice' : 'bob'}`)
-      await page.getByRole('navigation').waitFor()
-      const id = await page.evaluate(async () => (await me.create()).id)
-      await (origin === 'imported' ? importAll : receiveAll)(page, id)
-      await page.evaluate(id => void (location.hash = `#/chat/${id}`), id)
-      await page.getByRole('article').first().waitFor()
-      console.log(`searching ${MESSAGES.toLocaleString('en')} ${origin} messages`)
-      const figures = await measure(page)
-      for (const [i, [name, target]] of Object.entries(TARGETS).entries()) {
-        const holds = figures[i]! <= target
-        console.log(`  ${name}: ${figures[i]!.toFixed(1)}, at most ${target}: ${holds ? 'holds' : 'DOES NOT HOLD'}`)
-        if (!holds) process.exitCode = 1
-      }
-      await page.close()
-    }
+    const page = await browser.newPage()
+    page.setDefaultTimeout(900_000)
+    await page.goto(`${cluster.url}/?plain`)
+    await page.getByRole('navigation').waitFor()
+    const id = await page.evaluate(async () => (await me.create()).id)
+    await page.evaluate(() => me.close())
+    const pages = await fill(page, id)
+    await report(page, 'together')
+    await write(page, id, pages.map(key => [key, new Uint8Array()]))
+    await report(page, 'one at a time')
   } finally {
     await browser.close()
     await cluster.close()

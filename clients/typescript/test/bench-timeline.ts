@@ -14,7 +14,7 @@ const TARGET = 2
 
 type Origin = 'received' | 'imported'
 
-export function message(convoId: string, seq: number): Archived {
+function message(convoId: string, seq: number): Archived {
   const sender = `did:plc:${'a'.repeat(24)}`
   const { data } = composeMessage({ did: sender, convoId }, { text: `message ${String(seq)} of the benchmark` })
   return { seq, sender, deviceId: 'phone', createdAt: new Date(1e12 + seq * 1000).toISOString(), data, typed: true }
