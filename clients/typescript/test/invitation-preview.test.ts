@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Conversation, InvitationPreview, Options } from '@catbird/client'
-import { copyableStore, identity, methodOf, open, reaches, storedTexts, texts } from './support/clients.js'
+import { copyableStore, identity, methodOf, open, reaches, shiftClock, storedTexts, texts } from './support/clients.js'
 
 const PATIENCE_MS = 60_000
 
@@ -69,7 +69,7 @@ test('a preview stores nothing and tells the sender nothing, and accepting shows
     [[true, false, false], [0, 1, 0], false],
   )
   assert.deepEqual(
-    calls.filter(call => !/^get(Welcome|Messages|Members|Convos)$/.test(call ?? '')),
+    calls.filter(call => !/^(get(?!Download)|list|createSession)/.test(call ?? '')),
     [],
   )
   assert.deepEqual([chat.info.messageCount, chat.info.lastMessage, stores('Hello')], [0, undefined, false])
@@ -91,11 +91,12 @@ test('a preview follows deletions, and its messages disappear while offline too'
   await shows('First')
   await sent.delete(id)
   await sent.post('Stays')
-  await sent.setTimer(8)
+  await sent.setTimer(3600)
   await sent.send('Untyped')
   await sent.post('Typed')
   await shows('Stays', 'Untyped', 'Typed')
   network.isDown = true
+  shiftClock(t, 3_600_000)
   await shows('Stays')
 })
 

@@ -3,12 +3,20 @@ import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import type { Session } from './session.js'
 
 const MAX_NAMES = 10_000
+const RETRY_MS = 30_000
 /** The client decides when a lookup is due. Asking it again also repeats one that has failed. */
 const ASK_AGAIN_MS = 65_000
 
+interface Entry {
+  person: Person
+  staleAt: number
+  /** The state of the lookup of its handle. */
+  lookup?: 'running' | 'done'
+}
+
 /** The accounts that the app has shown. */
 class Names {
-  readonly #known = new Map<string, { person: Person; staleAt: number }>()
+  readonly #known = new Map<string, Entry>()
 
   constructor(
     private readonly me: Catbird,
@@ -17,12 +25,13 @@ class Names {
 
   get(did: string): Person {
     if (this.#known.size >= MAX_NAMES) this.#known.clear()
-    const entry = this.#known.get(did) ?? { person: { did }, staleAt: 0 }
+    const entry: Entry = this.#known.get(did) ?? { person: { did }, staleAt: 0 }
     this.#known.set(did, entry)
     if (entry.staleAt < Date.now()) {
       entry.staleAt = Date.now() + ASK_AGAIN_MS
-      this.#load(did, entry.person).catch(() => undefined) // The app shows what it has.
+      this.#load(entry).catch(() => undefined) // The app shows what it has.
     }
+    if (!entry.lookup) void this.#lookUpHandle(entry)
     return entry.person
   }
 
@@ -55,10 +64,24 @@ class Names {
   }
 
   /** The stored handle serves until a lookup answers. It is not renewed once the account is no longer a contact. */
-  async #load(did: string, known: Person): Promise<void> {
-    const { handle, displayName, picture } = await this.me.person(did)
-    this.update({ did, displayName, picture, ...(!known.handle && handle && { handle }) })
-    this.update({ did, handle: await this.me.handleOf(did) })
+  async #load(entry: Entry): Promise<void> {
+    const { did, handle, displayName, picture } = await this.me.person(entry.person.did)
+    this.update({ did, displayName, picture, ...(entry.lookup !== 'done' && handle && { handle }) })
+  }
+
+  /** Only a timer repeats it: a stranger who hosts its handle must not see when the user opens its request. */
+  async #lookUpHandle(entry: Entry): Promise<void> {
+    const { did } = entry.person
+    entry.lookup = 'running'
+    try {
+      this.update({ did, handle: await this.me.handleOf(did) })
+      entry.lookup = 'done'
+    } catch {
+      setTimeout(() => {
+        entry.lookup = undefined
+        this.onChange()
+      }, RETRY_MS)
+    }
   }
 }
 

@@ -52,7 +52,10 @@ test('people', async t => {
       await chat.post('Thursdy?')
     })
     const calls = new Set<string>()
-    bob.on('request', request => calls.add(/[^./]+$/.exec(new URL(request.url()).pathname)?.[0] ?? ''))
+    bob.on('request', request => {
+      const [, method] = /\/xrpc\/[\w.]+\.(\w+)/.exec(request.url()) ?? []
+      if (method) calls.add(method)
+    })
     await row(bob, 'Wants to chat with you').click()
     await unverified(bob).getByText('Wrong chat').waitFor()
     await alice.evaluate(async () => {
@@ -70,7 +73,7 @@ test('people', async t => {
     assert.equal(await bob.getByText('Alice Moreno').count(), 0)
     await screenshots(bob, 'request')
     assert.deepEqual(
-      [...calls].filter(call => !/^(get(Welcome|Messages|Members|Convos|Devices)|svg)$/.test(call)),
+      [...calls].filter(call => !/^(get(?!Download)|list|createSession)/.test(call)),
       [],
     )
 
@@ -86,9 +89,10 @@ test('people', async t => {
   const carol = await demo.open('carol', { tour: true })
 
   await t.test('declining erases a request', async () => {
-    await carol.evaluate(async () => (await me.direct('bob')).post('Buy my rope'))
+    await carol.evaluate(async () => (await me.direct('bob')).post(`${'Hello!\n'.repeat(40)}Buy my rope`))
     await row(bob, 'carol').click()
     await unverified(bob).getByText('Buy my rope').waitFor()
+    await screenshots(bob, 'request-long')
     const chat = await bob.evaluate(() => location.hash)
     await button(bob, 'Decline').click()
     await heading(bob, 'Choose a conversation')

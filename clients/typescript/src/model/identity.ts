@@ -30,7 +30,7 @@ export interface Identity {
   handleOf?(did: string): Promise<string | undefined>
   /** Returns the public profile of an account, which may be empty. Throw if it cannot be read now. */
   profileOf?(did: string): Promise<PublicProfile>
-  /** Returns the picture that profileOf has named: a PNG or a JPEG of at most 1 MB. Throw if it cannot be read now. */
+  /** Returns the picture that profileOf has named: PNG, JPEG or WebP, up to 1 MB. Throw if it cannot be read now. */
   pictureOf?(did: string, pictureId: string): Promise<Uint8Array | undefined>
 }
 
