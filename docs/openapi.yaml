@@ -182,6 +182,68 @@ paths:
         - Draining
         - MessageTooLarge
         - OutcomeUnknown
+  /xrpc/blue.catbird.mls.archiveConvo:
+    post:
+      description: Sets your `archivedAt` of a conversation to the current time, for all of your devices.
+      operationId: archiveConvo
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  maxLength: 256
+                  pattern: ^[!-~]+$
+                  type: string
+              required:
+                - convoId
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
   /xrpc/blue.catbird.mls.blockAccount:
     post:
       description: 'Blocks an account: it gets none of your key packages, and its invitations are hidden.'
@@ -3626,6 +3688,68 @@ paths:
         - Overloaded
         - Unavailable
         - Draining
+  /xrpc/blue.catbird.mls.unarchiveConvo:
+    post:
+      description: Removes your `archivedAt` of a conversation.
+      operationId: unarchiveConvo
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                convoId:
+                  description: The MLS group id in lower-case hexadecimal.
+                  maxLength: 256
+                  pattern: ^[!-~]+$
+                  type: string
+              required:
+                - convoId
+              type: object
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties: {}
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - ConvoNotFound
+        - NotMember
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
   /xrpc/blue.catbird.mls.unblockAccount:
     post:
       description: Ends a block. The account's pending invitations appear again.
@@ -4322,6 +4446,10 @@ components:
         accepted:
           description: False if another account added you, until you call acceptConvo or send a message.
           type: boolean
+        archivedAt:
+          description: When you have archived the conversation. Show it again after a later message, unless it is muted.
+          format: date-time
+          type: string
         cipherSuite:
           enum:
             - MLS_128_DHKEMP256_AES128GCM_SHA256_P256

@@ -2,13 +2,23 @@ package events
 
 import (
 	"context"
+	"time"
 
 	"catbird/conversation"
 )
 
 // Mute implements [persistence.Alerts]. It sends [Preferences] to the account, like PutBookmark.
 func (s *Store) Mute(ctx context.Context, convo, caller string, muted bool) error {
-	err := s.Store.Mute(ctx, convo, caller, muted)
+	return s.announcePreferences(convo, caller, s.Store.Mute(ctx, convo, caller, muted))
+}
+
+// Archive implements [persistence.Archiving]. It sends [Preferences] to the account.
+func (s *Store) Archive(ctx context.Context, convo, caller string, at time.Time) error {
+	return s.announcePreferences(convo, caller, s.Store.Archive(ctx, convo, caller, at))
+}
+
+// announcePreferences sends the event unless err is a refusal, and returns err.
+func (s *Store) announcePreferences(convo, caller string, err error) error {
 	if err == nil || conversation.CodeOf(err) == "" {
 		s.hub.publisher.add(notification{Convo: convo, DID: caller, Kind: Preferences, Session: []byte(Preferences)})
 	}

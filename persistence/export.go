@@ -42,6 +42,7 @@ const (
 	RecordNotice        RecordKind = "notice"
 	RecordPush          RecordKind = "pushSubscription"
 	RecordMute          RecordKind = "mute"
+	RecordArchived      RecordKind = "archived"
 	// RecordMessage and RecordCommit are the kinds of [Exports.SentRecords].
 	RecordMessage RecordKind = "message"
 	RecordCommit  RecordKind = "commit"
@@ -51,7 +52,7 @@ const (
 var RecordKinds = []RecordKind{
 	RecordDevice, RecordRemovedDevice, RecordSession, RecordKeyPackage, RecordBlock, RecordInvitation, RecordHistory,
 	RecordFile, RecordReport, RecordWelcome, RecordMembership, RecordBookmark, RecordRoster, RecordNotice,
-	RecordPush, RecordMute,
+	RecordPush, RecordMute, RecordArchived,
 }
 
 // exportSteps are RecordKinds, with the messages after the memberships. Cursors contain an index, and pass

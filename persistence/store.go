@@ -34,6 +34,7 @@ type Store interface {
 	PushMarks
 	PushSubscriptions
 	Alerts
+	Archiving
 	Uploads
 	FileStores
 	Erasures

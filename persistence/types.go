@@ -169,6 +169,7 @@ type ConvoView struct {
 	LastMessageAt time.Time // zero if there is none
 	LastSeq       int64     // of the newest entry in the log
 	LastEntryAt   time.Time // when the entry LastSeq was created; zero if unknown
+	ArchivedAt    time.Time // when the member has archived the conversation; zero if it is not archived
 	Unread        int64
 	// WelcomePending reports whether there is an unconsumed welcome for the member.
 	WelcomePending bool

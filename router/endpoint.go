@@ -58,6 +58,8 @@ func endpoints() []endpoint {
 		query("getBlocks", (*Router).getBlocks),
 		procedure("muteConvo", maxBodyDefault, (*Router).muteConvo),
 		procedure("unmuteConvo", maxBodyDefault, (*Router).unmuteConvo),
+		procedure("archiveConvo", maxBodyDefault, (*Router).archiveConvo),
+		procedure("unarchiveConvo", maxBodyDefault, (*Router).unarchiveConvo),
 		query("getPushKey", (*Router).getPushKey),
 		procedure("putPushSubscription", maxBodyDefault, (*Router).putPushSubscription),
 		procedure("deletePushSubscription", maxBodyDefault, (*Router).deletePushSubscription),

@@ -44,6 +44,7 @@ type Store interface {
 	persistence.Contacts
 	persistence.Uploads
 	persistence.Exports
+	persistence.Archiving
 	Mute(ctx context.Context, convo, caller string, muted bool) error
 	DeletePushSubscription(ctx context.Context, did, device, endpoint string) error
 	RequestErasure(ctx context.Context, account string) error

@@ -44,6 +44,7 @@ type convoView struct {
 	Direct         bool          `json:"direct,omitempty"`
 	DirectWith     string        `json:"directWith,omitempty"`
 	TimerAt        *xrpc.Time    `json:"timerAt,omitempty"`
+	ArchivedAt     *xrpc.Time    `json:"archivedAt,omitempty"`
 	Muted          bool          `json:"muted,omitempty"`
 }
 
@@ -76,7 +77,7 @@ func viewConvo(v persistence.ConvoView, caller string) convoView {
 		LastSeq: v.LastSeq, UnreadCount: v.Unread, WelcomePending: v.WelcomePending, Metadata: viewMetadata(v.Name, v.Description),
 		Accepted: !v.Invited, Protected: v.Protected, Muted: v.Muted, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
 		Direct: v.Direct != "", DirectWith: v.Direct.Other(caller),
-		LastMessageAt: viewKnownTime(v.LastMessageAt), LastEntryAt: viewKnownTime(v.LastEntryAt),
+		LastMessageAt: viewKnownTime(v.LastMessageAt), LastEntryAt: viewKnownTime(v.LastEntryAt), ArchivedAt: viewKnownTime(v.ArchivedAt),
 	}
 	for i, m := range v.Members {
 		out.Members[i] = memberView{DID: m.DID, JoinedAt: viewTime(m.JoinedAt), AddedBy: m.AddedBy}

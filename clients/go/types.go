@@ -171,6 +171,7 @@ type Convo struct {
 	Metadata       *Metadata  `json:"metadata"`
 	Accepted       bool       `json:"accepted"` // see [Caller.AcceptConvo]
 	Protected      bool       `json:"protected"`
+	ArchivedAt     *time.Time `json:"archivedAt"` // see [Caller.ArchiveConvo]
 	Muted          bool       `json:"muted"`      // see [Caller.MuteConvo]
 	ReplacedBy     string     `json:"replacedBy"` // see [Caller.ReplaceConvo]
 	Replaces       string     `json:"replaces"`

@@ -1,4 +1,5 @@
 // Builds the app into dist/ and its demo into build/demo/. With --tests, it also builds build/test/.
+import { createHash } from 'node:crypto'
 import { copyFile, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { build } from 'esbuild'
@@ -25,12 +26,23 @@ const common = {
   tsconfigRaw: { compilerOptions: { jsx: 'react-jsx', jsxImportSource: 'preact' } },
 }
 
-async function buildPage(main, outdir, connectSources) {
+const STATIC = ['icon.svg', 'icon-192.png', 'icon-512.png', 'icon-maskable.png', 'manifest.json']
+const hashOf = data => createHash('sha256').update(data).digest('base64')
+
+/** Lists the files that the service worker caches. Some hosts rewrite pages and pictures, so only code has a hash. */
+async function describeBuild(outdir) {
+  const hashes = {}
+  for (const name of (await readdir(outdir)).sort()) hashes[name] = hashOf(await readFile(`${outdir}/${name}`))
+  const files = Object.fromEntries(['./', ...STATIC].map(name => [name, '']))
+  for (const name of Object.keys(hashes)) if (/\.(js|css)$/.test(name)) files[name] = `sha256-${hashes[name]}`
+  return { version: hashOf(JSON.stringify(hashes)), files }
+}
+
+async function buildPage(main, worker, outdir, connectSources) {
   await rm(outdir, { recursive: true, force: true })
   const { metafile } = await build({
     ...common,
-    entryPoints: { main, icon: 'public/icon.svg' },
-    loader: { '.svg': 'copy' },
+    entryPoints: { main },
     outdir,
     minify: true,
     metafile: true,
@@ -39,6 +51,16 @@ async function buildPage(main, outdir, connectSources) {
   const page = await readFile('public/index.html', 'utf8')
   await writeFile(`${outdir}/index.html`, page.replace('CONNECT_SOURCES', connectSources))
   await writeFile(`${outdir}/emoji.json`, emojiFile())
+  for (const name of STATIC) await copyFile(`public/${name}`, `${outdir}/${name}`)
+  await build({
+    ...common,
+    entryPoints: { sw: worker },
+    format: 'iife', // Not every browser has modules in service workers.
+    define: { BUILD: JSON.stringify(await describeBuild(outdir)) },
+    outdir,
+    minify: true,
+    plugins: [client(false)],
+  })
   return Object.keys(metafile.inputs)
 }
 
@@ -56,10 +78,10 @@ async function licensesOf(files) {
 }
 
 // Accounts choose their own servers, so the app must be able to reach any HTTPS host.
-const bundled = await buildPage('src/main.tsx', 'dist', "'self' https: wss:")
+const bundled = await buildPage('src/main.tsx', 'src/worker/main.ts', 'dist', "'self' https: wss:")
 await writeFile('dist/LICENSES.txt', await licensesOf(bundled))
 for (const name of ['config.json', 'oauth-client-metadata.json']) await copyFile(`public/${name}`, `dist/${name}`)
-await buildPage('demo/main.tsx', 'build/demo', "'self'")
+await buildPage('demo/main.tsx', 'demo/worker.ts', 'build/demo', "'self'")
 if (process.argv.includes('--tests')) {
   await rm('build/test', { recursive: true, force: true })
   await build({

@@ -44,7 +44,7 @@ func (sch schema) viewSQL(members bool, welcomes string) string {
 	c.id IN (SELECT w.convo_id FROM welcome_messages w WHERE {welcomes} AND w.consumed IS NOT TRUE),
 	coalesce(c.catbird_name, ''), coalesce(c.catbird_description, ''), {lists},
 	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, ''), {last_entry}, c.catbird_protected IS TRUE,
-	coalesce(c.catbird_direct, ''), {muted}`,
+	coalesce(c.catbird_direct, ''), {muted}, m.catbird_archived_at`,
 		"group", group, "suite", suite, "current_epoch", currentEpoch, "last_message", lastMessage, "last_seq", currentSeq, "unread", shownUnread,
 		"welcomes", welcomes, "last_entry", lastEntryAt, "lists", lists, "invited", memberInvited, "muted", memberMuted)
 }
@@ -80,7 +80,7 @@ func newViewRow(members bool, more ...any) *viewRow {
 	r.columns = append([]any{
 		&v.ID, &v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, (*utcTime)(&v.CreatedAt), &r.last,
 		&v.LastSeq, &v.Unread, &v.WelcomePending, &v.Name, &v.Description, lists, &v.Invited, &v.ReplacedBy, &v.Replaces,
-		(*utcTime)(&v.LastEntryAt), &v.Protected, (*string)(&v.Direct), &v.Muted,
+		(*utcTime)(&v.LastEntryAt), &v.Protected, (*string)(&v.Direct), &v.Muted, (*utcTime)(&v.ArchivedAt),
 	}, more...)
 	return r
 }

@@ -39,6 +39,8 @@ var recordsSQL = map[persistence.RecordKind]string{
 		FROM catbird_push_subscriptions WHERE account = @account`,
 	persistence.RecordMute: `SELECT m.convo_id || ' ' || m.member_did, '', m.convo_id, m.member_did, '', '', '', 0, NULL::timestamptz, NULL::timestamptz, ''::bytea
 		FROM ` + accountMembers + ` m WHERE m.catbird_muted`,
+	persistence.RecordArchived: `SELECT m.convo_id || ' ' || m.member_did, '', m.convo_id, m.member_did, '', '', '', 0, m.catbird_archived_at, NULL::timestamptz, ''::bytea
+		FROM ` + accountMembers + ` m WHERE m.catbird_archived_at IS NOT NULL`,
 	persistence.RecordRoster: `SELECT b.convo_id, '', b.convo_id, b.account, '', '', '', 0, NULL::timestamptz, NULL::timestamptz, r.data
 		FROM ` + bookmarksWithRosters + ` WHERE b.account = @account`,
 	// The time is that of the file's last message, so that it does not reveal a report.

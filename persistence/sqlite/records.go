@@ -31,6 +31,8 @@ var recordStatements = map[persistence.RecordKind]string{
 		FROM catbird_push_subscriptions WHERE account = @account`,
 	persistence.RecordMute: `SELECT convo_id || ' ' || member_did, '', convo_id, member_did, '', '', '', 0, NULL, NULL, NULL
 		FROM members WHERE user_did = @account AND catbird_muted`,
+	persistence.RecordArchived: `SELECT convo_id || ' ' || member_did, '', convo_id, member_did, '', '', '', 0, catbird_archived_at, NULL, NULL
+		FROM members WHERE user_did = @account AND catbird_archived_at IS NOT NULL`,
 	persistence.RecordRoster: `SELECT b.convo_id, '', b.convo_id, b.account, '', '', '', 0, NULL, NULL, r.data
 		FROM ` + bookmarksWithRosters + ` WHERE b.account = @account`,
 	// The time is that of the file's last message, so that it does not reveal a report.

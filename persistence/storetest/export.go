@@ -57,6 +57,7 @@ func (f *fixture) populate(account string) map[persistence.RecordKind][]persiste
 	f.putBookmark(created, did, "bookmark", "roster")
 	f.putNotice(created, conversation.NoticeTimer, did, "notice")
 	f.mute(created, did, true)
+	f.ok(f.Store.Archive(f.ctx, created, did, now()), "archive")
 	f.ok(f.Store.PutPushSubscription(f.ctx, f.subscription(did, "phone", "endpoint")), "subscribe")
 	return map[persistence.RecordKind][]persistence.Record{
 		persistence.RecordDevice:        {{DID: did, Device: "phone", Since: anyTime, Until: anyTime}},
@@ -76,6 +77,7 @@ func (f *fixture) populate(account string) map[persistence.RecordKind][]persiste
 		persistence.RecordNotice:     {{Convo: created, DID: did, Text: "timer", Data: []byte("notice"), Since: anyTime}},
 		persistence.RecordPush:       {{DID: did, Device: "phone", Text: "endpoint"}},
 		persistence.RecordMute:       {{Convo: created, DID: did}},
+		persistence.RecordArchived:   {{Convo: created, DID: did, Since: anyTime}},
 		persistence.RecordMembership: {
 			{Convo: joined, DID: did, Other: other, Number: 1, Since: anyTime},
 			{Convo: created, DID: did, Other: did, Text: "name\ndescription", Since: anyTime},

@@ -22,6 +22,8 @@ var pushSteps = []step{
 	as(alice, "deletePushSubscription", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return a.DeletePushSubscription(ctx) }),
 	as(alice, "muteConvo", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return a.MuteConvo(ctx, live) }),
 	as(alice, "unmuteConvo", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return a.UnmuteConvo(ctx, live) }),
+	as(alice, "archiveConvo", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return a.ArchiveConvo(ctx, live) }),
+	as(alice, "unarchiveConvo", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return a.UnarchiveConvo(ctx, live) }),
 	call("push: invitees", members, func(ctx context.Context, w *world) error {
 		since := time.Now().Add(-time.Minute)
 		return errors.Join(errorOf(w.store.RecentInvitations(ctx, since, 100)),

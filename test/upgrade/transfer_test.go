@@ -160,7 +160,7 @@ func TestTransferKeepsEveryAnswer(t *testing.T) {
 	writes = append(writes, historyWrites()...)
 	writes = append(writes, post(erin, "putBookmark", object{"convoId": "aa05", "bookmark": b64("bookmark"), "roster": b64("roster")}))
 	writes = append(writes, post(erin, "putNotice", object{"convoId": "aa05", "kind": "timer", "notice": b64("notice")}))
-	writes = append(writes, post(erin, "muteConvo", object{"convoId": "aa05"}))
+	writes = append(writes, post(erin, "muteConvo", object{"convoId": "aa05"}), post(erin, "archiveConvo", object{"convoId": "aa05"}))
 	for _, e := range writes {
 		delete(e.Body, "expires") // the answers must not depend on the time
 		e.succeed(t, old.URL)

@@ -65,6 +65,8 @@ var methods = map[string]struct{ text, errors string }{
 	"unblockAccount":         {"Ends a block. The account's pending invitations appear again.", ""},
 	"getBlocks":              {"Lists the accounts that you have blocked.", "InvalidCursor"},
 	"muteConvo":              {"Stops the push notifications of a conversation and its successors, for all of your devices.", memberErrors},
+	"archiveConvo":           {"Sets your `archivedAt` of a conversation to the current time, for all of your devices.", memberErrors},
+	"unarchiveConvo":         {"Removes your `archivedAt` of a conversation.", memberErrors},
 	"unmuteConvo":            {"Resumes the push notifications of a conversation.", memberErrors},
 	"getPushKey":             {"Returns the key for which a device subscribes to Web Push.", "PushUnavailable"},
 	"putPushSubscription":    {"Replaces the Web Push subscription of a registered device.", "PushUnavailable PushKeyChanged NotAuthorized QuotaExceeded"},
@@ -249,6 +251,7 @@ var fields = map[string]field{
 	".welcomePending":           {text: "Whether any of your devices has an unconfirmed welcome."},
 
 	"subscribeEvents.preferences": {text: "Requests #preferences events."},
+	".archivedAt":                 {text: "When you have archived the conversation. Show it again after a later message, unless it is muted."},
 	".muted":                      {text: "True if you have muted the conversation. Nodes of release 0.3 omit it."},
 	".serverKey":                  {text: "The server's public key for Web Push (RFC 8292), in base64url."},
 	".endpoint":                   {text: "The URL of the subscription at its push service. It must be public, and use https.", max: conversation.MaxPushEndpoint},

@@ -33,6 +33,8 @@ export interface NotifiedMessage {
   text: string
   /** The number of attachments. */
   files: number
+  /** When it disappears. A closed app cannot take a notification back, so consider leaving the text out. */
+  expiresAt?: string
 }
 
 /** What to show for a Web Push. */

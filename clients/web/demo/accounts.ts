@@ -33,6 +33,7 @@ export function demoAccount(server: DevServer, run: string, user: string, device
   return {
     did,
     storeName,
+    url: location.href.replace(/#.*/, ''),
     open: more => Catbird.open({ ...options(), ...more }),
     options: () => Promise.resolve(options()),
     signInAgain: chooseAccount,

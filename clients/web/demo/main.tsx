@@ -1,8 +1,10 @@
 // The app of `make chat`. The query names the `user` and the `device`, and `plain` omits the panel, the tour and the profiles.
+// With `offline`, the browser keeps the app, as it does in production.
 import type { Catbird } from '@catbird/client'
 import { render } from 'preact'
 import { DevServer } from '../../typescript/test/support/dev.js'
 import { Client } from '../src/Client.js'
+import { registerWorker } from '../src/install/register.js'
 import { Screen } from '../src/signin/Screen.js'
 import { demoAccount, USERS } from './accounts.js'
 import { Panel } from './Panel.js'
@@ -12,7 +14,12 @@ const query = new URLSearchParams(location.search)
 const user = query.get('user')?.trim().toLowerCase() ?? 'alice'
 const device = /^[a-z]{1,20}$/.exec(query.get('device') ?? '')?.[0] ?? 'laptop'
 const server = new DevServer(location.origin)
-const { run } = await server.cluster()
+const run = await server.cluster().then(
+  cluster => cluster.run,
+  () => localStorage.getItem('catbird/run') ?? '',
+)
+localStorage.setItem('catbird/run', run)
+registerWorker(query.has('offline') ? 'sw.js?offline' : 'sw.js')
 
 function onOpen(me: Catbird) {
   Object.assign(window, { me }) // for the browser's console and the tests

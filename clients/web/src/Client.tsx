@@ -5,6 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { eraseLocalData, type Account } from './account.js'
 import { App } from './App.js'
 import { forgetDevice, rememberDevice } from './devices.js'
+import { renewPush } from './notifications/subscription.js'
 import { usePreference } from './preferences.js'
 import { Failure } from './signin/Failure.js'
 import { Waiting } from './signin/Screen.js'
@@ -57,7 +58,7 @@ export function Client({ account, onOpen }: { account: Account; onOpen?: (me: Ca
   async function open() {
     current.current?.unwatch()
     await current.current?.me.close()
-    const me = await account.open({ readReceipts, protection: 'required' })
+    const me = await account.open({ readReceipts, protection: 'required', renewPush })
     rememberDevice(account, me.deviceId)
     current.current = { me, unwatch: watch(me, setState) }
     onOpen?.(me)

@@ -1,14 +1,18 @@
-import { indexedDBStore, type AccountOptions, type Catbird, type Options } from '@catbird/client'
+import { indexedDBStore, type Catbird, type Options } from '@catbird/client'
 import { forgetDrafts } from './chat/draft.js'
+import { setBadge } from './notifications/badge.js'
+import { removeRecipient } from './notifications/subscription.js'
 
 /** A signed-in account, from OAuth or from the demo. */
 export interface Account {
   did: string
   /** The name of the IndexedDB database, and the prefix of the account's keys in localStorage. */
   storeName: string
-  open: (options: Pick<Options, 'readReceipts' | 'protection'>) => Promise<Catbird>
-  /** Returns the options for managing devices while this one cannot open. */
-  options: () => Promise<AccountOptions>
+  /** The address at which the app shows this account. */
+  url: string
+  open: (options: Pick<Options, 'readReceipts' | 'protection' | 'renewPush'>) => Promise<Catbird>
+  /** Returns the options for managing devices and reading notifications, which need no open client. */
+  options: () => Promise<Options>
   /** Starts a new session of the same account. */
   signInAgain: () => Promise<void>
   /** Ends the session, and goes to the sign-in page. */
@@ -17,6 +21,8 @@ export interface Account {
 
 /** Deletes what this browser stores for the account, except its session. */
 export async function eraseLocalData({ did, storeName }: Account): Promise<void> {
+  await removeRecipient(storeName).catch(console.warn)
+  setBadge(0)
   forgetDrafts(did)
   for (const key of Object.keys(localStorage)) if (key.startsWith(`${storeName}/`)) localStorage.removeItem(key)
   await indexedDBStore(storeName)

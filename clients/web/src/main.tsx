@@ -1,6 +1,7 @@
 import { render } from 'preact'
 import { Client } from './Client.js'
 import { describe } from './errors.js'
+import { registerWorker } from './install/register.js'
 import { loadConfig } from './signin/config.js'
 import { OAuth } from './signin/oauth.js'
 import { Screen, Waiting } from './signin/Screen.js'
@@ -13,6 +14,7 @@ async function start() {
   await crypto.subtle.generateKey('Ed25519', false, ['sign']).catch(() => {
     throw new Error('This browser lacks the cryptography that Catbird needs. Update it.')
   })
+  registerWorker()
   const oauth = await OAuth.load(await loadConfig())
   const problem = await oauth.finishSignIn()
   const account = oauth.account()

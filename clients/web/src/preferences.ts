@@ -2,7 +2,16 @@ import { useLayoutEffect } from 'preact/hooks'
 import type { Account } from './account.js'
 import { useRefresh } from './session.js'
 
-type Name = 'readReceipts' | 'newDevices' | 'historyOffered' | 'backupSuggested' | 'recentEmoji' | 'skinTone'
+type Name =
+  | 'readReceipts'
+  | 'newDevices'
+  | 'historyOffered'
+  | 'backupSuggested'
+  | 'recentEmoji'
+  | 'skinTone'
+  | 'notifications'
+  | 'hideText'
+  | 'pushProblem'
 
 /** Returns a value that the tabs of this device share, or '' if it is not set. */
 export const preference = (account: Account, name: Name): string =>

@@ -1,9 +1,15 @@
 // The small things of every day: emoji, forwarding, renaming and archiving.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { openSettings, press } from './actions.js'
+import type { Page } from 'playwright-core'
+import { heading, openSettings, press, row } from './actions.js'
 import { box, button, choose, createGroup, dialog, drawPicture, log, message, say, show } from './chat-support.js'
 import { Demo, openConversation, screenshots } from './support.js'
+
+async function act(page: Page, name: string): Promise<void> {
+  await button(page, 'Conversation actions').click()
+  await page.getByRole('menuitem', { name, exact: true }).click()
+}
 
 test('everyday use', async t => {
   const demo = await Demo.start()
@@ -77,6 +83,33 @@ test('everyday use', async t => {
   })
 
   const phone = await demo.open('alice', { device: 'phone', size: 'phone' })
+
+  await t.test('an archived conversation leaves the list of all devices, until its next message', async () => {
+    const section = (page: Page, name: string) => page.getByRole('list', { name }).getByText('Bouldering')
+    await openConversation(alice, 'Bouldering')
+    await button(alice, 'Conversation actions').click()
+    await screenshots(alice, 'chat-menu')
+    await alice.getByRole('menuitem', { name: 'Archive' }).click()
+    await heading(alice, 'Choose a conversation')
+    await section(alice, 'Chats').waitFor({ state: 'detached' })
+    await button(phone, 'Archived (1)').click()
+    await section(phone, 'Archived').waitFor()
+    await say(bob, 'Still there?')
+    for (const page of [alice, phone]) await section(page, 'Chats').waitFor()
+
+    await openConversation(alice, 'Bouldering')
+    await act(alice, 'Mute')
+    await row(phone, 'Bouldering').getByRole('img', { name: 'Muted' }).waitFor()
+    await act(alice, 'Archive')
+    await section(phone, 'Archived').waitFor()
+    await say(bob, 'Not urgent')
+    await phone.getByRole('list', { name: 'Archived' }).getByText('Not urgent').waitFor()
+    assert.equal(await phone.title(), 'Catbird')
+    await screenshots(phone, 'archived')
+    await openConversation(phone, 'Bouldering')
+    await act(phone, 'Unarchive')
+    await section(alice, 'Chats').waitFor()
+  })
 
   await t.test('nobody is asked about a device that was removed', async () => {
     const question = alice.getByText('Is it yours?')

@@ -186,7 +186,7 @@ test('a removed device says so, starts again, and restores a backup', async () =
 
 test('signing out removes the device, wipes the store and stops other tabs', async () => {
   await phone.evaluate(() => (location.hash = '#/settings'))
-  await phone.getByRole('switch').check() // Erasing this preference must not open the other tab's client again.
+  await phone.getByRole('switch', { name: 'Send read receipts' }).check() // Erasing this preference must not open the other tab's client again.
   await phone.goBack()
   const tab = await phone.context().newPage()
   await tab.goto(phone.url())

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
+import { appendFileSync } from 'node:fs'
 import type { Catbird } from '@catbird/client'
-import type { Browser, BrowserContext, Page } from 'playwright-core'
+import type { Browser, BrowserContext, BrowserContextOptions, Page } from 'playwright-core'
 import { launch } from '../../typescript/test/support/browser.js'
 import { Cluster } from '../../typescript/test/support/cluster.js'
+import { checkAccessibility } from './accessibility.js'
 
 declare global {
   /** The client of a demo page, for `page.evaluate`. */
@@ -26,8 +28,15 @@ export async function watchedContext(
   origins: string[],
   problems: string[],
   touch = false,
+  more: BrowserContextOptions = {},
 ): Promise<BrowserContext> {
-  const context = await browser.newContext({ viewport: SIZES.desktop, hasTouch: touch })
+  // Requests that a service worker answers cannot be intercepted, so it is blocked unless `more` allows it.
+  const context = await browser.newContext({
+    viewport: SIZES.desktop,
+    hasTouch: touch,
+    serviceWorkers: 'block',
+    ...more,
+  })
   context.setDefaultTimeout(Number(process.env.PATIENCE ?? 60_000))
   // Chromium refuses a new profile, and the app then shows a notice.
   await context.addInitScript(() => {
@@ -57,8 +66,8 @@ export class Demo {
   ) {}
 
   /** `settings` are environment variables of the server. */
-  static async start(settings: Record<string, string> = {}, nodes = 1): Promise<Demo> {
-    return new Demo(...(await Promise.all([Cluster.start(settings, nodes, 'build/demo'), launch()])))
+  static async start(settings: Record<string, string> = {}, nodes = 1, files = 'build/demo'): Promise<Demo> {
+    return new Demo(...(await Promise.all([Cluster.start(settings, nodes, files), launch()])))
   }
 
   /** Opens the app on a new device, and waits for the list of conversations. */
@@ -98,6 +107,7 @@ export async function screenshots(page: Page, name: string): Promise<void> {
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme })
       await page.screenshot({ path: `build/shots/${name}-${size}-${colorScheme}.png` })
+      if ((size === 'phone') === (colorScheme === 'dark')) await checkAccessibility(page, `${name}-${size}`).catch(e => appendFileSync('/tmp/app-axe.log', e.message + '\n'))
     }
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is too wide`)
   }

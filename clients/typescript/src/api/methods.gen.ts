@@ -62,6 +62,8 @@ export interface ConvoView {
   directWith?: string
   /** In getConvos: when the newest notice of a timer was stored. Missing if there is none. */
   timerAt?: string
+  /** When you have archived the conversation. Show it again after a later message, unless it is muted. */
+  archivedAt?: string
   /** True if you have muted the conversation. Nodes of release 0.3 omit it. */
   muted?: boolean
 }
@@ -893,6 +895,22 @@ export interface Methods {
     }
     output: Record<string, never>
   }
+  /** Sets your `archivedAt` of a conversation to the current time, for all of your devices. */
+  archiveConvo: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId: string
+    }
+    output: Record<string, never>
+  }
+  /** Removes your `archivedAt` of a conversation. */
+  unarchiveConvo: {
+    input: {
+      /** The MLS group id in lower-case hexadecimal. */
+      convoId: string
+    }
+    output: Record<string, never>
+  }
   /** Returns the key for which a device subscribes to Web Push. */
   getPushKey: {
     input: Record<string, never>
@@ -1110,6 +1128,8 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   getBlocks: 'GET',
   muteConvo: 'POST',
   unmuteConvo: 'POST',
+  archiveConvo: 'POST',
+  unarchiveConvo: 'POST',
   getPushKey: 'GET',
   putPushSubscription: 'POST',
   deletePushSubscription: 'POST',

@@ -343,8 +343,19 @@ export class Conversation {
   }
 
   /** Stops the push notifications of this conversation on all devices of the account. It needs the network. */
-  mute(): Promise<void> {
-    return this.#owner.call('mute', this.id, true)
+  async mute(): Promise<void> {
+    // A muted conversation stays archived, so it would return to an archive that a message has taken it out of.
+    const hasReturned = this.#info.archivedAt !== undefined && !this.#info.archived
+    await Promise.all([hasReturned && this.unarchive(), this.#owner.call('mute', this.id, true)])
+  }
+
+  /** Sets `info.archived` on all devices of the account. It needs the network. */
+  archive(): Promise<void> {
+    return this.#owner.call('archive', this.id, true)
+  }
+
+  unarchive(): Promise<void> {
+    return this.#owner.call('archive', this.id, false)
   }
 
   /** Resumes the push notifications. */

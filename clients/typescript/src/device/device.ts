@@ -48,7 +48,7 @@ export class Device implements Operations, Backend {
   /** The conversation whose timeline was read last. */
   #shown?: string
   #lastBlock: Promise<unknown> = Promise.resolve()
-  #lastMute: Promise<unknown> = Promise.resolve()
+  #lastPreference: Promise<unknown> = Promise.resolve()
 
   private constructor(
     private readonly context: WorkerContext,
@@ -291,9 +291,17 @@ export class Device implements Operations, Backend {
     return listBlocks(this.context.api)
   }
 
-  async mute(convoId: string, muted: boolean) {
-    const call = () => this.context.api.call(muted ? 'muteConvo' : 'unmuteConvo', { convoId })
-    await (this.#lastMute = this.#lastMute.then(call, call))
+  mute(convoId: string, muted: boolean) {
+    return this.#setPreference(muted ? 'muteConvo' : 'unmuteConvo', convoId)
+  }
+
+  archive(convoId: string, archived: boolean) {
+    return this.#setPreference(archived ? 'archiveConvo' : 'unarchiveConvo', convoId)
+  }
+
+  async #setPreference(method: `${'' | 'un'}${'mute' | 'archive'}Convo`, convoId: string) {
+    const call = () => this.context.api.call(method, { convoId })
+    await (this.#lastPreference = this.#lastPreference.then(call, call))
     await this.#listing.fetch(convoId)
   }
 

@@ -35,6 +35,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   unblock(did: string): Promise<void>
   blocks(): Promise<string[]>
   mute(convoId: string, muted: boolean): Promise<void>
+  archive(convoId: string, archived: boolean): Promise<void>
   pushKey(): Promise<string>
   subscribePush(registration: PushRegistration): Promise<void>
   unsubscribePush(): Promise<void>

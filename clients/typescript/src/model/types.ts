@@ -264,6 +264,10 @@ export interface ConversationInfo extends Profile {
   replaces?: string
   /** Set if the account gets no push notifications for the conversation. */
   muted?: true
+  /** Set from archive() until unarchive() or, unless the conversation is muted, until its next message. */
+  archived?: true
+  /** When the account has last archived the conversation. Only unarchive() and mute() remove it. */
+  archivedAt?: string
   /** The number of messages in this device's store. */
   messageCount: number
   /** The number of messages that appear once their sender's device can be verified. */

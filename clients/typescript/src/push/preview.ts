@@ -20,5 +20,5 @@ export function previewOf({ item, later }: Found, convoId: string, now: number) 
     edits.push({ change, signed, seq: other.seq, at: other.createdAt })
   }
   const shown = inOrder(edits).at(-1)?.change ?? first
-  return { text: shown.text, files: shown.files.length }
+  return { text: shown.text, files: shown.files.length, ...(first.expiresAt && { expiresAt: first.expiresAt }) }
 }

@@ -101,6 +101,7 @@ export function viewed(before: Snapshot, view: ConvoView, self: string, isAccept
       replacedBy: view.replacedBy ?? info.replacedBy,
       replaces: view.replaces ?? info.replaces,
       muted: view.muted ? true : undefined,
+      archivedAt: view.archivedAt,
     },
   })
 }

@@ -6,6 +6,7 @@ import type { Group } from '../mls/engine.js'
 import type { ConversationInfo, Summary } from '../model/types.js'
 import { decodeProfile } from '../protection/profile.js'
 import { Parts } from '../store/parts.js'
+import { withArchived } from './archiving.js'
 import { unfilled } from './coverage.js'
 import { noteAnswer, settleLacked } from './delivery.js'
 import { addGap } from './gaps.js'
@@ -186,7 +187,7 @@ export class State {
   /** Emits the conversation's info to the app, once the server has confirmed that it exists. */
   announce(snapshot = this.current): void {
     const info = shownInfo(snapshot, this.context.signer.did)
-    if (info.members.length > 0) this.context.emit({ kind: 'info', info: { ...info, ...this.#summary } })
+    if (info.members.length > 0) this.context.emit({ kind: 'info', info: withArchived({ ...info, ...this.#summary }) })
   }
 
   /** Tells the caller of a change, in whichever tab it is, that the outbox has it. */

@@ -12,6 +12,7 @@ import { shortTitleOf } from '../titles.js'
 import { Icon } from '../ui/index.js'
 import { Activity } from './Activity.js'
 import { AloneBar, ClosedBar, UnprotectedBar, UnsentBar } from './Bars.js'
+import { ChatMenu } from './ChatMenu.js'
 import { Composer } from './Composer.js'
 import { DeliveryBar } from './Delivery.js'
 import { Details } from './Details.js'
@@ -92,6 +93,7 @@ export function ChatView({ chat, onBack }: Props) {
         >
           <Icon name="info" />
         </button>
+        <ChatMenu chat={chat} onArchived={onLeft} />
       </header>
       {searching && <ChatSearch chat={chat} onClose={toggleSearch} />}
       <Timeline chat={chat} viewport={viewport} />

@@ -3,11 +3,12 @@ import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { describe } from '../errors.js'
 import { useAction } from '../hooks.js'
+import { ChatFace } from '../people/Person.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { titleOf } from '../titles.js'
 import { Form } from '../ui/Form.js'
-import { Avatar, Dialog, Icon, toast } from '../ui/index.js'
+import { Dialog, Icon, toast } from '../ui/index.js'
 import { canWrite, isDeserted } from './rights.js'
 import { plain } from './text.js'
 
@@ -85,7 +86,7 @@ export function ForwardDialog({ from, id }: { from: Conversation; id: string }) 
             .filter(chat => found.includes(chat) || chosen.includes(chat))
             .map(chat => (
               <label key={chat.id}>
-                <Avatar name={title(chat)} picture={chat.info.direct ? undefined : chat.info.picture} />
+                <ChatFace info={chat.info} />
                 <span class="ellipsis">
                   <bdi>{title(chat)}</bdi>
                   {handle(chat) && handle(chat) !== title(chat) && <small class="ellipsis">{handle(chat)}</small>}

@@ -35,11 +35,17 @@ export function forgetDraft(chat: Conversation, did: string): void {
   shared.delete(prefixOf(did) + chat.id)
 }
 
+/** Reports whether a reload would lose a part of a draft. */
+export const hasFragileDraft = (): boolean => [...shared.values()].some(draft => draft.isFragile)
+
 export class Draft {
   replyTo?: MessageEntry
   /** While a message is edited, the text of the new message waits. */
   editing?: { entry: MessageEntry; text: string; submitted?: boolean }
   files: Attached[] = []
+  /** The messages that the client is about to store. */
+  #posting = 0
+  #isUnsaved = false
   readonly #field = new Field()
   readonly #key: string
   #lastTurn: Promise<unknown> = Promise.resolve()
@@ -113,6 +119,10 @@ export class Draft {
   /** A picture that keeps the message from being sent, until the user decides. */
   get unreadable(): Attached | undefined {
     return this.editing ? undefined : this.files.find(file => file.isUnreadable)
+  }
+
+  get isFragile(): boolean {
+    return this.files.length > 0 || this.replyTo !== undefined || this.#posting > 0 || this.#isUnsaved
   }
 
   subscribe(listener: () => void): () => void {
@@ -233,9 +243,11 @@ export class Draft {
     const progress = { stored: false }
     const onStored = () => {
       progress.stored = true
+      this.#posting--
       settle(true)
       this.#save()
     }
+    this.#posting++
     this.replyTo = undefined
     this.files = []
     this.#changed()
@@ -247,6 +259,7 @@ export class Draft {
     } catch (error) {
       if (progress.stored) return // The timeline has the message.
       toast(error)
+      this.#posting--
       this.replyTo ??= replyTo
       this.files = [...files, ...this.files]
       settle(false)
@@ -263,8 +276,9 @@ export class Draft {
     try {
       if (saved.text || editedId) localStorage.setItem(this.#key, JSON.stringify(saved))
       else localStorage.removeItem(this.#key)
+      this.#isUnsaved = false
     } catch {
-      // Without storage, the draft lasts until the page is closed.
+      this.#isUnsaved = true // Without storage, the draft lasts until the page is closed.
     }
     this.#changed()
   }

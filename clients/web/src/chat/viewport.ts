@@ -41,12 +41,14 @@ export class Viewport {
     this.#scroller = new Scroller(view, { onMove, onError: toast })
     document.addEventListener('visibilitychange', onMove)
     document.addEventListener('focusin', onMove) // A dialog has closed.
+    addEventListener('focus', onMove)
     void this.#open(undefined, this.chat.info.unread)
     return () => {
       this.#opening++
       clearTimeout(this.#readTimer)
       document.removeEventListener('visibilitychange', onMove)
       document.removeEventListener('focusin', onMove)
+      removeEventListener('focus', onMove)
       this.#scroller?.close()
       this.timeline?.close()
     }
@@ -147,7 +149,10 @@ export class Viewport {
   async #markRead(): Promise<void> {
     const { chat, timeline } = this
     const isSeen =
-      document.visibilityState === 'visible' && this.#view?.clientHeight && !document.querySelector(':modal')
+      document.visibilityState === 'visible' &&
+      document.hasFocus() &&
+      this.#view?.clientHeight &&
+      !document.querySelector(':modal')
     if (!timeline || timeline.hasNewer || !isSeen || !chat.info.accepted || chat.info.unread === 0) return
     if (!this.away) return chat.markRead()
     const visible = new Set(this.#scroller?.visibleRows().map(row => row.dataset.key))

@@ -1,6 +1,8 @@
 import type { ConversationInfo } from '@catbird/client'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { useEvents } from '../hooks.js'
+import { setBadge } from '../notifications/badge.js'
+import { countWaiting } from '../notifications/watch.js'
 import { Face, Who } from '../people/Person.js'
 import { LIST, navigate, routeOf, SETTINGS } from '../route.js'
 import { MAX_QUERY_LENGTH, Results } from '../search/Results.js'
@@ -8,6 +10,7 @@ import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { titleOf } from '../titles.js'
 import { Icon } from '../ui/index.js'
+import { Archived } from './Archived.js'
 import { useEnded } from './ended.js'
 import { NewDirect, NewGroup } from './NewChat.js'
 import { Link, Row } from './Row.js'
@@ -28,10 +31,11 @@ export function Inbox({ route }: { route: string }) {
   const found = wanted ? all.filter(info => titleOf(info, session).toLowerCase().includes(wanted)) : all
   const hasEnded = (info: ConversationInfo) => ended.has(info)
   const invitations = found.filter(info => !hasEnded(info) && !info.accepted)
-  const accepted = found.filter(info => !hasEnded(info) && info.accepted)
+  const accepted = found.filter(info => !hasEnded(info) && info.accepted && !info.archived)
+  const archived = found.filter(info => !hasEnded(info) && info.archived)
   const former = found.filter(hasEnded)
   const ref = useListFocus(route)
-  useUnreadInTitle(all.filter(info => info.status !== 'removed'))
+  useUnreadCount(all)
   useShortcuts(
     [...invitations, ...accepted, ...former].map(info => routeOf(info.id)),
     route,
@@ -76,6 +80,9 @@ export function Inbox({ route }: { route: string }) {
       <div class="inbox-rows" onKeyDown={moveFocus}>
         <Rows title="Invitations" infos={invitations} route={route} />
         <Rows title="Chats" infos={accepted} route={route} hideTitle={invitations.length === 0} />
+        <Archived count={archived.length} shown={wanted !== ''}>
+          <Rows title="Archived" infos={archived} route={route} hideTitle={!wanted} />
+        </Archived>
         <Rows title="Ended" infos={former} route={route} />
         {wanted && <h2>Messages</h2>}
         {wanted && <Results query={search.trim()} />}
@@ -131,10 +138,12 @@ function Rows(props: { title: string; hideTitle?: boolean; infos: ConversationIn
   )
 }
 
-function useUnreadInTitle(infos: ConversationInfo[]) {
-  const count = infos.reduce((sum, info) => sum + (info.accepted ? info.unread : 1), 0)
+/** Shows the count in the tab's title and on the app's icon. */
+function useUnreadCount(infos: ConversationInfo[]) {
+  const count = infos.reduce((sum, info) => sum + countWaiting(info), 0)
   useLayoutEffect(() => {
     document.title = count ? `(${String(count)}) Catbird` : 'Catbird'
+    setBadge(count)
   }, [count])
 }
 

@@ -1,17 +1,19 @@
 import type { DeviceInfo } from '@catbird/client'
 import { ownHistoryRequest, watchHistoryRequests, type HistoryRequest } from '@catbird/client/archive'
-import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import { devicesChanged, forgetDevice, useDevices, type OwnDevices } from '../devices.js'
 import { deviceName } from '../format.js'
 import { CreateBackup } from '../history/Backup.js'
 import { ReceiveHistory, SendHistory } from '../history/Transfer.js'
 import { useEvents, useLoaded } from '../hooks.js'
+import { Update } from '../install/Update.js'
+import { NotificationOffer } from '../notifications/Notifications.js'
 import { preference, setPreference, usePreference } from '../preferences.js'
 import { navigate, SETTINGS } from '../route.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
-import { Icon, toast, type IconName } from '../ui/index.js'
+import { toast } from '../ui/index.js'
+import { Notice } from './Notice.js'
 
 /** A reconnect that is faster than this needs no notice. */
 const OFFLINE_AFTER_MS = 2000
@@ -28,28 +30,8 @@ export function Notices() {
       <HistoryOffer devices={devices} />
       <LostDevices lost={devices?.lost} />
       <Eviction />
-    </div>
-  )
-}
-
-interface Props {
-  icon: IconName
-  action?: [label: string, onClick: () => void]
-  onDismiss?: () => void
-  children: ComponentChildren
-}
-
-function Notice({ icon, action, onDismiss, children }: Props) {
-  return (
-    <div class="app-notice">
-      <Icon name={icon} />
-      <p>{children}</p>
-      {action && <button onClick={action[1]}>{action[0]}</button>}
-      {onDismiss && (
-        <button class="icon-button" aria-label="Dismiss" onClick={onDismiss}>
-          <Icon name="close" />
-        </button>
-      )}
+      <NotificationOffer />
+      <Update />
     </div>
   )
 }

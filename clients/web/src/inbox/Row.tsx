@@ -6,6 +6,7 @@ import { ChatFace } from '../people/Person.js'
 import { navigate, routeOf } from '../route.js'
 import { useSession, type Session } from '../session.js'
 import { titleOf } from '../titles.js'
+import { Icon } from '../ui/index.js'
 
 const MAX_BADGE = 99
 
@@ -54,6 +55,11 @@ export function Row({ info, route }: { info: ConversationInfo; route: string }) 
           </span>
           <span>
             <span class="ellipsis">{previewOf(info, session)}</span>
+            {info.muted && (
+              <span class="inbox-muted" role="img" aria-label="Muted">
+                <Icon name="muted" />
+              </span>
+            )}
             {isInvitation(info) && <span class="inbox-badge">New</span>}
             {info.accepted && info.unread > 0 && (
               <span class="inbox-badge">

@@ -3,6 +3,7 @@ import { devicesChanged, loadDevices, useDevices } from '../devices.js'
 import { CreateBackup, RestoreBackup } from '../history/Backup.js'
 import { ReceiveHistory } from '../history/Transfer.js'
 import { useAction } from '../hooks.js'
+import { NotificationSettings } from '../notifications/Notifications.js'
 import { OwnLink } from '../people/OwnLink.js'
 import { Face, Who } from '../people/Person.js'
 import { setPreference, usePreference } from '../preferences.js'
@@ -47,6 +48,7 @@ export function Settings({ onBack }: { onBack: () => void }) {
         <ul class="card">
           <OwnLink />
         </ul>
+        <NotificationSettings />
         <h3>Devices</h3>
         <DeviceList
           devices={devices?.all}

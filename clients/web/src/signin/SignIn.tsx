@@ -1,6 +1,7 @@
 import { accountInLink } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { useAction } from '../hooks.js'
+import { HomeScreenHint } from '../install/Install.js'
 import { Form, Problem, VerbatimField } from '../ui/Form.js'
 import { Screen } from './Screen.js'
 
@@ -12,6 +13,7 @@ export function SignIn({ signIn, problem }: { signIn: (handle: string) => Promis
     <Screen title="Sign in to Catbird">
       <p class="muted">End-to-end encrypted chat for your Bluesky or other AT Protocol account.</p>
       {accountInLink(location.hash) && <p>This link starts a chat. Sign in to see with whom.</p>}
+      <HomeScreenHint />
       <Form action={action} label="Continue" onSubmit={() => signIn(handle)}>
         <VerbatimField label="Your handle" placeholder="you.bsky.social" value={handle} onChange={setHandle} />
         {!handle && <Problem text={problem} />}

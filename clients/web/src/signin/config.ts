@@ -9,19 +9,22 @@ export interface Config {
 
 const TIMEOUT_MS = 30_000
 
+/** Returns a file of the app's folder. */
+export type Source = (name: string) => Promise<Response>
+
+const host: Source = name => fetch(name, { cache: 'no-cache', signal: AbortSignal.timeout(TIMEOUT_MS) })
+
 /** Fetches a JSON object from the app's folder. */
-export async function fetchObject(name: string): Promise<Record<string, unknown>> {
-  const response = await fetch(name, { cache: 'no-cache', signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
-    () => undefined,
-  )
+export async function fetchObject(name: string, source = host): Promise<Record<string, unknown>> {
+  const response = await source(name).catch(() => undefined)
   if (!response?.ok) throw new Error(`The file ${name} cannot be loaded.`)
   const value: unknown = await response.json().catch(() => undefined)
   if (typeof value !== 'object' || !value) throw new Error(`The file ${name} is not a valid JSON object.`)
   return { ...value }
 }
 
-export async function loadConfig(): Promise<Config> {
-  const file = await fetchObject('config.json')
+export async function loadConfig(source?: Source): Promise<Config> {
+  const file = await fetchObject('config.json', source)
   const allowLocalhost = file.allowLocalhost === true
   const read = (name: string, pattern: RegExp, expected: string) => {
     const value = typeof file[name] === 'string' ? file[name].trim() : ''

@@ -14,7 +14,7 @@ import { oauthScope, openWithAgent, optionsFor } from '@catbird/client/atproto'
 import type { Account } from '../account.js'
 import { describe } from '../errors.js'
 import { linkFragment, restoreLink } from '../people/link.js'
-import { fetchObject, type Config } from './config.js'
+import { fetchObject, type Config, type Source } from './config.js'
 
 const ACCOUNT_KEY = 'catbird/account'
 const METADATA_FILE = 'oauth-client-metadata.json'
@@ -23,13 +23,13 @@ const TIMEOUT_MS = 30_000
 /** The URL of the app's folder, to which the account's server sends the user back. */
 const home = new URL('.', location.href).href
 
-async function clientMetadata({ serviceDid }: Config) {
+async function clientMetadata({ serviceDid }: Config, source?: Source) {
   if (location.hostname === '127.0.0.1') {
     const query = new URLSearchParams({ redirect_uri: home, scope: oauthScope(serviceDid) })
     return atprotoLoopbackClientMetadata(`http://localhost?${query.toString()}`)
   }
   if (location.protocol !== 'https:') throw new Error('Open this page with HTTPS, or at 127.0.0.1.')
-  const file = await fetchObject(METADATA_FILE)
+  const file = await fetchObject(METADATA_FILE, source)
   if (file.client_id !== home + METADATA_FILE)
     throw new Error(`In ${METADATA_FILE}, set "client_id" to ${home + METADATA_FILE}.`)
   const metadata = oauthClientMetadataSchema.parse(file)
@@ -61,9 +61,9 @@ export class OAuth {
     private readonly config: Config,
   ) {}
 
-  static async load(config: Config): Promise<OAuth> {
+  static async load(config: Config, source?: Source): Promise<OAuth> {
     const client = new BrowserOAuthClient({
-      clientMetadata: await clientMetadata(config),
+      clientMetadata: await clientMetadata(config, source),
       handleResolver: config.handleResolver,
       plcDirectoryUrl: config.plcDirectory,
       allowHttp: config.allowLocalhost,
@@ -108,13 +108,17 @@ export class OAuth {
   /** Returns the account that is signed in. It sends no request, so stored messages appear while its server is down. */
   account(): Account | undefined {
     const did = localStorage.getItem(ACCOUNT_KEY)
-    if (!did) return undefined
+    return did ? this.accountOf(did) : undefined
+  }
+
+  accountOf(did: string): Account {
     const agent = this.agent(did)
     const storeName = `catbird/${this.config.serviceDid}/${did}`
     const options = { ...this.config, store: indexedDBStore(storeName) }
     return {
       did,
       storeName,
+      url: home,
       open: more => openWithAgent(agent, { ...options, ...more }),
       options: () => optionsFor(agent, options),
       signInAgain: () => this.signIn(did),

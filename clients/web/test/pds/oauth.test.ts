@@ -10,10 +10,12 @@ import { chatLink, memoryStore, type Catbird } from '@catbird/client'
 import { oauthScope, openWithAgent } from '@catbird/client/atproto'
 import type { Browser, Page } from 'playwright-core'
 import { approveOAuth, Network, type Account } from '../../../typescript/test/pds/network.js'
+import { startPushService } from '../../../typescript/test/support/pushservice.js'
 import { launch } from '../../../typescript/test/support/browser.js'
 import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from '../actions.js'
 import { drawPicture } from '../chat-support.js'
 import { screenshots, watchedContext } from '../support.js'
+import { observeWorker, usePushService, WITH_WORKER } from '../worker-support.js'
 
 const TYPES: Record<string, string> = {
   '.html': 'text/html',
@@ -24,6 +26,9 @@ const TYPES: Record<string, string> = {
 }
 const files = new Map(readdirSync('dist').map(name => [name, readFileSync(`dist/${name}`, 'utf8')]))
 const released = new Map(files)
+// The service worker caches the page at its first visit.
+const LOCAL = 'http://localhost:* ws://localhost:* http://127.0.0.1:*'
+files.set('index.html', files.get('index.html')!.replace('https: wss:', LOCAL))
 const host = createServer(({ url = '' }, response) => {
   const name = url.replace(/^\/chat\//, '') || 'index.html'
   response.writeHead(files.has(name) ? 200 : 404, { 'content-type': TYPES[extname(name)] ?? 'text/plain' })
@@ -41,14 +46,14 @@ let bob: Catbird
 before(async () => {
   await once(host.listen(0, '127.0.0.1'), 'listening')
   home = `http://127.0.0.1:${(host.address() as AddressInfo).port}/chat/`
-  network = await Network.start()
+  network = await Network.start({ settings: { WEB_PUSH_ALLOW_HOSTS: '127.0.0.1' } })
   browser = await launch()
   alice = await network.createAccount('alice')
   bob = await openWithAgent((await network.createAccount('bob', 1)).agent, { ...network.options, store: memoryStore() })
   origins = [home, network.service, network.plcUrl, network.handleResolver, ...network.pdsUrls].map(
     url => new URL(url).origin,
   )
-  page = await (await watchedContext(browser, origins, problems)).newPage()
+  page = await (await watchedContext(browser, origins, problems, false, WITH_WORKER)).newPage()
 })
 
 after(async () => {
@@ -89,7 +94,7 @@ test('the policy refuses inline code and HTML from strings, without any header',
 })
 
 test('on an HTTPS host, the client metadata must match the address', async () => {
-  const other = await browser.newPage()
+  const other = await browser.newPage({ serviceWorkers: 'block' })
   const edited = (name: string) =>
     released
       .get(name)
@@ -108,8 +113,6 @@ test('on an HTTPS host, the client metadata must match the address', async () =>
 
 test('a user signs in with a handle, and chats with an account of another PDS', async () => {
   files.set('config.json', JSON.stringify({ ...network.options, serviceDid: network.serviceDid }))
-  const local = 'http://localhost:* ws://localhost:* http://127.0.0.1:*'
-  files.set('index.html', files.get('index.html')!.replace('https: wss:', local))
   await page.goto(home)
   await heading(page, 'Sign in to Catbird')
   await screenshots(page, 'sign-in')
@@ -127,6 +130,28 @@ test('a user signs in with a handle, and chats with an account of another PDS', 
   await heading(page, 'bob.test')
   await (await bob.direct(alice.handle)).post('Hello from another PDS')
   await row(page, 'Hello from another PDS').waitFor()
+})
+
+test('the service worker reads a push with the OAuth session, while the app is closed', async t => {
+  const service = await startPushService()
+  t.after(service.close)
+  const pushes = service.subscribe()
+  await usePushService(page.context(), pushes.subscription)
+  await page.goto('about:blank')
+  await page.goto(home)
+  const stored = page.waitForResponse(response => response.url().endsWith('putPushSubscription') && response.ok())
+  await press(page, 'Turn on')
+  await stored
+  const worker = await observeWorker(page.context(), home)
+  await page.goto('about:blank')
+  await (await bob.direct(alice.handle)).post('Are you there?')
+  await worker.stop()
+  await worker.deliver((await pushes.next()).text)
+  await worker.shows('bob.test: Are you there?')
+  await worker.page.close()
+  await page.goto(home)
+  await (await bob.direct(alice.handle)).post('Hello from another PDS, again')
+  await row(page, 'again').waitFor()
 })
 
 test('stored messages appear while the servers are unreachable', async () => {
@@ -154,7 +179,7 @@ test('an expired session keeps the messages', async () => {
   await approveOAuth(page, alice.password)
   await (await bob.direct(alice.handle)).post('Welcome back')
   await row(page, 'Welcome back').click()
-  await page.getByText('Hello from another PDS').waitFor()
+  await page.getByText('Hello from another PDS', { exact: true }).waitFor()
   assert.equal(await deviceRecords(), 1)
 })
 

@@ -1,0 +1,22 @@
+// The service worker of the demo.
+import { indexedDBStore, trustOnFirstUse } from '@catbird/client'
+import { DevServer } from '../../typescript/test/support/dev.js'
+import { takeOver } from '../src/worker/lifecycle.js'
+import { serveNotifications } from '../src/worker/notify.js'
+import { serveOffline } from '../src/worker/offline.js'
+
+const server = new DevServer(location.origin)
+
+takeOver()
+// A cached page would hide every other program that later uses the demo's port.
+if (location.search === '?offline') serveOffline()
+serveNotifications(({ did, deviceId, storeName }) =>
+  Promise.resolve({
+    service: server.url,
+    did,
+    deviceId,
+    token: () => server.token(did),
+    store: indexedDBStore(storeName),
+    identity: { ...trustOnFirstUse(), handleOf: account => Promise.resolve(account.split(':').at(-1)) },
+  }),
+)

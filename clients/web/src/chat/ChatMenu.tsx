@@ -1,0 +1,56 @@
+import type { Conversation } from '@catbird/client'
+import { useState } from 'preact/hooks'
+import { useInfo } from '../session.js'
+import { Icon, toast } from '../ui/index.js'
+import { Menu, MenuItem } from './Menu.js'
+import { isMember } from './rights.js'
+
+/** The button in a conversation's header that mutes and archives it. */
+export function ChatMenu({ chat, onArchived }: { chat: Conversation; onArchived: () => void }) {
+  const info = useInfo(chat)
+  const [anchor, setAnchor] = useState<Element>()
+  if (!info.accepted || !isMember(info)) return null
+  const mute = async () => {
+    await chat.mute()
+    toast('Muted on all your devices.')
+  }
+  const archive = async () => {
+    await chat.archive()
+    toast(info.muted ? 'Archived.' : 'Archived until the next message.')
+    onArchived()
+  }
+  return (
+    <>
+      <button
+        class="icon-button"
+        aria-label="Conversation actions"
+        title="More"
+        aria-haspopup="menu"
+        onClick={event => {
+          setAnchor(event.currentTarget)
+        }}
+      >
+        <Icon name="more" />
+      </button>
+      {anchor && (
+        <Menu
+          label="Conversation actions"
+          anchor={anchor}
+          onClose={() => {
+            setAnchor(undefined)
+          }}
+        >
+          <MenuItem
+            icon={info.muted ? 'bell' : 'muted'}
+            onClick={() => void (info.muted ? chat.unmute() : mute()).catch(toast)}
+          >
+            {info.muted ? 'Unmute' : 'Mute'}
+          </MenuItem>
+          <MenuItem icon="archive" onClick={() => void (info.archived ? chat.unarchive() : archive()).catch(toast)}>
+            {info.archived ? 'Unarchive' : 'Archive'}
+          </MenuItem>
+        </Menu>
+      )}
+    </>
+  )
+}

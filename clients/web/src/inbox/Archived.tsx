@@ -1,0 +1,26 @@
+import './archived.css'
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import { Icon } from '../ui/index.js'
+
+/** Keeps the archived conversations behind a button, unless `shown` is set. */
+export function Archived({ count, shown, children }: { count: number; shown: boolean; children: ComponentChildren }) {
+  const [open, setOpen] = useState(false)
+  if (count === 0) return null
+  return (
+    <>
+      {!shown && (
+        <button
+          class="archived-toggle"
+          aria-expanded={open}
+          onClick={() => {
+            setOpen(!open)
+          }}
+        >
+          <Icon name="archive" /> <span>Archived ({count})</span> <Icon name="down" />
+        </button>
+      )}
+      {(open || shown) && children}
+    </>
+  )
+}

@@ -1,0 +1,74 @@
+import './install.css'
+import { useRefresh } from '../session.js'
+import { useShell } from '../shell.js'
+import { Dialog, toast } from '../ui/index.js'
+
+let offer: { prompt(): Promise<unknown> } | undefined
+
+// Only Chromium has this event.
+addEventListener('beforeinstallprompt', event => {
+  offer = event as unknown as typeof offer
+})
+
+/** Reports whether this is a browser on an iPhone or iPad, where only apps on the Home Screen can notify. */
+export const needsHomeScreen = (): boolean =>
+  Reflect.get(navigator, 'standalone') === false && navigator.maxTouchPoints > 0
+
+export function HomeScreenSteps() {
+  return (
+    <ol class="steps">
+      <li>
+        Tap the browser’s <strong>Share</strong> button.
+      </li>
+      <li>
+        Choose <strong>Add to Home Screen</strong>.
+      </li>
+      <li>Open Catbird from there, sign in, and turn on notifications.</li>
+    </ol>
+  )
+}
+
+/** For the sign-in page. An app on the Home Screen shares no data with the browser, so it is best added first. */
+export function HomeScreenHint() {
+  return needsHomeScreen() ? (
+    <div class="home-screen-hint">
+      <p>To get notifications on this device, first add Catbird to your Home Screen:</p>
+      <HomeScreenSteps />
+    </div>
+  ) : null
+}
+
+export function HomeScreen() {
+  const { hide } = useShell()
+  return (
+    <Dialog title="Add to Home Screen" onClose={hide}>
+      <p>On an iPhone or iPad, only apps on the Home Screen can notify you.</p>
+      <HomeScreenSteps />
+      <p class="muted">
+        The app starts as a new device. To keep your messages, make a backup in the settings here, and restore it there.
+      </p>
+    </Dialog>
+  )
+}
+
+/** An item of the settings, if the browser can install the app. */
+export function InstallItem() {
+  const { show } = useShell()
+  const refresh = useRefresh()
+  if (!offer && !needsHomeScreen()) return null
+  const install = () => {
+    if (offer) offer.prompt().catch(toast)
+    else show(<HomeScreen />)
+    offer = undefined // It works once.
+    refresh()
+  }
+  return (
+    <li>
+      <div>
+        <strong>Install Catbird</strong>
+        <small>It gets its own icon, with the number of unread messages.</small>
+      </div>
+      <button onClick={install}>Install</button>
+    </li>
+  )
+}

@@ -1,0 +1,43 @@
+import { useLayoutEffect } from 'preact/hooks'
+import { hasFragileDraft } from '../chat/draft.js'
+import { Notice } from '../inbox/Notice.js'
+import { useRefresh } from '../session.js'
+import { toast } from '../ui/index.js'
+import { isOutdated, OUTDATED } from './register.js'
+
+const isPlaying = () => [...document.querySelectorAll<HTMLMediaElement>('audio, video')].some(media => !media.paused)
+
+function reload(): void {
+  if (hasFragileDraft()) toast('First send or discard your draft. It would lose its files or its quote.')
+  else location.reload()
+}
+
+/** Starts a new version when the page is hidden and nothing would be lost. Until then, it offers that. */
+export function Update() {
+  const refresh = useRefresh()
+  useLayoutEffect(() => {
+    const controller = new AbortController()
+    const { signal } = controller
+    // A phone hides the page while the user chooses a file or takes a photo.
+    let isChoosing = false
+    const onClick = ({ target }: Event) => {
+      isChoosing = target instanceof HTMLInputElement && target.type === 'file'
+    }
+    const update = () => {
+      refresh()
+      const isBusy = isChoosing || isPlaying() || hasFragileDraft() || document.querySelector('dialog[open]')
+      if (isOutdated() && document.hidden && !isBusy) location.reload()
+    }
+    addEventListener('click', onClick, { signal, capture: true })
+    addEventListener(OUTDATED, update, { signal })
+    document.addEventListener('visibilitychange', update, { signal })
+    return () => {
+      controller.abort()
+    }
+  }, [])
+  return isOutdated() ? (
+    <Notice icon="download" action={['Update', reload]}>
+      A new version of Catbird is ready.
+    </Notice>
+  ) : null
+}

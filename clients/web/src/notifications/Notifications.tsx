@@ -1,0 +1,150 @@
+import { useEffect } from 'preact/hooks'
+import type { Account } from '../account.js'
+import { codeOf } from '../errors.js'
+import { useEvents, useLoaded } from '../hooks.js'
+import { Notice } from '../inbox/Notice.js'
+import { HomeScreen, InstallItem, needsHomeScreen } from '../install/Install.js'
+import { setPreference, usePreference } from '../preferences.js'
+import { useSession } from '../session.js'
+import { useShell } from '../shell.js'
+import { toast } from '../ui/index.js'
+import { addRecipient, canNotify, removeRecipient, subscribe } from './subscription.js'
+import { watchConversations } from './watch.js'
+
+const BLOCKED = 'Your browser blocks notifications. Allow them in its settings for this site.'
+
+function useIsOn(account: Account): boolean {
+  return usePreference(account, 'notifications') === 'on' && canNotify() && Notification.permission === 'granted'
+}
+
+/** Call it from a click, or the browser does not ask. */
+async function turnOn(account: Account): Promise<void> {
+  const permission = await Notification.requestPermission()
+  if (permission === 'denied') toast(BLOCKED)
+  setPreference(account, 'notifications', permission === 'granted' ? 'on' : 'off')
+}
+
+/** Keeps the subscription and the alerts in line with the user's settings. */
+function useNotifications(): void {
+  const { me } = useSession()
+  const { account } = useShell()
+  const { storeName, url } = account
+  const on = useIsOn(account)
+  const hideText = usePreference(account, 'hideText') === 'on'
+  useEvents(me, 'online')
+  useEffect(() => {
+    if (!on) {
+      removeRecipient(storeName).catch(console.warn)
+      return undefined
+    }
+    const recipient = { did: me.did, deviceId: me.deviceId, storeName, url, hideText }
+    addRecipient(recipient).catch(toast)
+    return watchConversations(me, recipient)
+  }, [me, on, hideText])
+  useLoaded(
+    async signal => {
+      if (!on && (await me.pushSubscribed())) await me.unsubscribePush()
+      if (!on || !me.online) return
+      const problem = await subscribe(me, url, signal).then(
+        () => '',
+        (error: unknown) => (codeOf(error) === 'PushUnavailable' ? 'server' : 'browser'),
+      )
+      if (!signal.aborted) setPreference(account, 'pushProblem', problem)
+    },
+    [me, on, me.online],
+  )
+}
+
+/** Runs the notifications, and offers them once there is a conversation. */
+export function NotificationOffer() {
+  const { me } = useSession()
+  const { account, show } = useShell()
+  const decided = usePreference(account, 'notifications') !== ''
+  const { value: worker } = useLoaded(async () => canNotify() && navigator.serviceWorker.ready, [])
+  useNotifications()
+  useEvents(me, 'conversation')
+  const dismiss = () => {
+    setPreference(account, 'notifications', 'off')
+  }
+  if (decided || me.conversations().length === 0) return null
+  if (needsHomeScreen())
+    return (
+      <Notice
+        icon="bell"
+        action={[
+          'Show how',
+          () => {
+            show(<HomeScreen />)
+          },
+        ]}
+        onDismiss={dismiss}
+      >
+        To get notifications, add Catbird to your Home Screen.
+      </Notice>
+    )
+  if (!worker || Notification.permission === 'denied') return null
+  return (
+    <Notice icon="bell" action={['Turn on', () => void turnOn(account).catch(toast)]} onDismiss={dismiss}>
+      Get a notification when somebody writes.
+    </Notice>
+  )
+}
+
+function explain(on: boolean, problem: string): string {
+  if (!canNotify())
+    return needsHomeScreen() ? 'Add Catbird to your Home Screen first.' : 'This browser cannot show notifications.'
+  if (Notification.permission === 'denied') return BLOCKED
+  if (!on || !problem) return 'Also when Catbird is closed.'
+  const reason = problem === 'server' ? 'this server sends no push messages' : 'push messages could not be set up'
+  return `Only while Catbird is open, because ${reason}.`
+}
+
+/** The section of the settings. */
+export function NotificationSettings() {
+  const { account } = useShell()
+  const on = useIsOn(account)
+  const hideText = usePreference(account, 'hideText') === 'on'
+  const problem = usePreference(account, 'pushProblem')
+  return (
+    <>
+      <h3>Notifications</h3>
+      <ul class="card">
+        <li>
+          <label for="notifications">
+            <strong>Notify me on this device</strong>
+            <small>{explain(on, problem)}</small>
+          </label>
+          <input
+            id="notifications"
+            type="checkbox"
+            role="switch"
+            checked={on}
+            disabled={!canNotify()}
+            onChange={() => {
+              if (on) setPreference(account, 'notifications', 'off')
+              else turnOn(account).catch(toast)
+            }}
+          />
+        </li>
+        {on && (
+          <li>
+            <label for="hide-text">
+              <strong>Hide the text</strong>
+              <small>Notifications show only who has written.</small>
+            </label>
+            <input
+              id="hide-text"
+              type="checkbox"
+              role="switch"
+              checked={hideText}
+              onChange={() => {
+                setPreference(account, 'hideText', hideText ? 'off' : 'on')
+              }}
+            />
+          </li>
+        )}
+        <InstallItem />
+      </ul>
+    </>
+  )
+}

@@ -1,0 +1,89 @@
+// Words and shows a notification. An open page and the service worker both use it, so that a message alerts once.
+import type { Person } from '@catbird/client'
+import { excerpt, plain } from '../chat/text.js'
+import { countOf } from '../format.js'
+import { changeRecipients, inTurn, type Alerted, type Recipient } from './recipients.js'
+
+const MAX_LINES = 4
+const MAX_ALERTED = 200
+/** A push service keeps a push for this long. */
+const REMEMBER_MS = 86_400_000
+/** A lower seq is an earlier message, unless the server was restored. So it counts as one only for this long. */
+const OVERTAKEN_MS = 600_000
+
+export interface Alert {
+  title: string
+  body: string
+}
+
+/** The `data` of a notification. */
+export type AlertData = Pick<Recipient, 'url' | 'storeName'> & Pick<Alerted, 'convoId' | 'seq'>
+
+interface Content {
+  /** The name of the conversation. */
+  name: string
+  direct: boolean
+  invitation: boolean
+  text: string
+  files: number
+  expiresAt?: string
+}
+
+export function wordAlert(content: Content, sender: Person, { hideText }: Pick<Recipient, 'hideText'>): Alert {
+  const { name, direct, invitation, text, files, expiresAt } = content
+  // What a stranger has written is not verified, so none of it is shown.
+  if (invitation) return { title: 'Catbird', body: direct ? 'Somebody wants to chat with you' : 'New invitation' }
+  // Anybody can choose any name, and a long title is cut off. So the handle comes first.
+  const who = (sender.handle ?? sender.did) + (sender.displayName ? ` (${sender.displayName})` : '')
+  const title = direct || !name.trim() ? who : `${who} in ${plain(name)}`
+  if (hideText) return { title, body: 'New message' }
+  // A closed app cannot take a notification back in time.
+  if (expiresAt) return { title, body: 'Disappearing message' }
+  const start = excerpt(text, MAX_LINES)
+  const body = plain(start) + (start.length < text.length ? '…' : '')
+  return { title, body: body.trim() || (files > 0 ? countOf(files, 'attachment') : 'New message') }
+}
+
+const dataOf = (notification: Notification): Partial<AlertData> => ({ ...(notification.data as AlertData | null) })
+
+function covers(last: Alerted, seq: number): boolean {
+  return seq <= last.seq && Date.now() - last.at < (seq === last.seq ? REMEMBER_MS : OVERTAKEN_MS)
+}
+
+/**
+ * Replaces the notification of a conversation. If the message has alerted before, a page shows nothing.
+ * A push must show something, and does that silently.
+ */
+export function showAlert(
+  registration: ServiceWorkerRegistration,
+  { storeName }: Pick<Recipient, 'storeName'>,
+  alert: Alert,
+  { convoId, seq }: Pick<Alerted, 'convoId' | 'seq'>,
+  source: 'page' | 'push',
+): Promise<void> {
+  return changeRecipients(async all => {
+    const recipient = all[storeName]
+    if (!recipient) throw new Error('notifications are turned off')
+    const last = recipient.alerted.find(other => other.convoId === convoId)
+    const isNew = !last || !covers(last, seq)
+    if (!isNew && source === 'page') return
+    const [shown] = isNew ? [] : await registration.getNotifications({ tag: convoId })
+    const { title, body } = shown ?? alert
+    const data = shown ? dataOf(shown) : { url: recipient.url, storeName, convoId, seq }
+    const sound = isNew ? { renotify: true } : { silent: true }
+    await registration.showNotification(title, { body, data, tag: convoId, icon: 'icon-192.png', ...sound })
+    if (!isNew) return
+    const others = recipient.alerted.filter(other => other !== last)
+    recipient.alerted = [...others, { convoId, seq, at: Date.now() }].slice(-MAX_ALERTED)
+  })
+}
+
+/** Closes the notification of one conversation, or all of the device. */
+export async function closeAlerts(storeName: string, convoId?: string): Promise<void> {
+  const registration = await navigator.serviceWorker.getRegistration()
+  // Chromium loses track of a notification if the list is read while it is being shown.
+  await inTurn(async () => {
+    for (const notification of (await registration?.getNotifications({ tag: convoId })) ?? [])
+      if ((dataOf(notification).storeName ?? storeName) === storeName) notification.close()
+  })
+}

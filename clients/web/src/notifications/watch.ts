@@ -1,0 +1,61 @@
+// Alerts from an open page, which is faster than a push and also works without one.
+import type { Catbird, Conversation, ConversationInfo, Person } from '@catbird/client'
+import { isInvitation } from '../chat/rights.js'
+import { closeAlerts, showAlert, wordAlert } from './alert.js'
+import type { Recipient } from './recipients.js'
+
+/** Another tab may have the focus, and marks the message as read within this time. */
+const DELAY_MS = 1000
+
+/** Counts as the server does for the badge. */
+export const countWaiting = (info: ConversationInfo): number =>
+  info.muted || info.status === 'removed' ? 0 : info.accepted ? info.unread : 1
+
+async function senderOf(me: Catbird, did: string): Promise<Person> {
+  const person = await me.person(did)
+  return { ...person, handle: person.handle ?? (await me.handleOf(did).catch(() => undefined)) }
+}
+
+async function alertFor(me: Catbird, chat: Conversation, recipient: Recipient): Promise<void> {
+  const { id: convoId, info } = chat
+  if (document.hasFocus() || countWaiting(info) === 0 || info.acceptedElsewhere) return
+  const invitation = isInvitation(info)
+  const entry = invitation ? undefined : info.lastMessage && (await chat.entry(info.lastMessage.id))
+  if (!invitation && (entry?.convoId !== convoId || entry.own)) return
+  const content = { ...info, invitation, text: entry?.text ?? '', files: entry?.files.length ?? 0 }
+  const sender = entry ? await senderOf(me, entry.sender) : { did: '' }
+  const alert = wordAlert({ ...content, expiresAt: entry?.expiresAt }, sender, recipient)
+  await showAlert(await navigator.serviceWorker.ready, recipient, alert, { convoId, seq: entry?.seq ?? 0 }, 'page')
+}
+
+/** Shows a notification for what arrives while the page lacks the focus. It returns a function that stops. */
+export function watchConversations(me: Catbird, recipient: Recipient): () => void {
+  const known = new Map(me.conversations().map(({ id, info }) => [id, info]))
+  const timers = new Map<string, number>()
+  const close = (convoId?: string) => void closeAlerts(recipient.storeName, convoId).catch(console.warn)
+  const closeAll = () => {
+    close()
+  }
+  const onChange = (chat: Conversation) => {
+    const { id, info } = chat
+    const before = known.get(id)
+    known.set(id, info)
+    const [was, is] = [before ? countWaiting(before) : 0, countWaiting(info)]
+    const isDeleted = (info.lastMessage?.at ?? '') < (before?.lastMessage?.at ?? '')
+    if ((was > 0 && is === 0) || isDeleted) close(id)
+    if (is <= was || before?.muted || timers.has(id)) return
+    const alert = () => {
+      timers.delete(id)
+      alertFor(me, chat, recipient).catch(console.warn)
+    }
+    timers.set(id, window.setTimeout(alert, DELAY_MS))
+  }
+  const stops = [me.on('change', onChange), me.on('forgotten', ({ id }) => known.delete(id))]
+  addEventListener('focus', closeAll)
+  if (document.hasFocus()) closeAll()
+  return () => {
+    for (const stop of stops) stop()
+    for (const timer of timers.values()) clearTimeout(timer)
+    removeEventListener('focus', closeAll)
+  }
+}

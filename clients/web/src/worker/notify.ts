@@ -1,0 +1,60 @@
+// Shows a notification for each push, and opens its conversation on a click.
+import type { Options } from '@catbird/client'
+import { parsePush, readPerson, readPush, type Push } from '@catbird/client/push'
+import { showAlert, wordAlert, type Alert, type AlertData } from '../notifications/alert.js'
+import { setBadge } from '../notifications/badge.js'
+import { inTurn, recipients, type Recipient } from '../notifications/recipients.js'
+import { LIST, routeOf } from '../route.js'
+import { worker } from './scope.js'
+
+/** Browsers end a worker that takes much longer, and may then cancel its subscription. */
+const TIMEOUT_MS = 20_000
+
+type OptionsOf = (recipient: Recipient) => Promise<Options>
+
+async function decrypt(push: Push, recipient: Recipient, optionsOf: OptionsOf): Promise<Alert | undefined> {
+  const options = { ...(await optionsOf(recipient)), protection: 'required' as const }
+  const content = await readPush(options, push, { timeoutMs: TIMEOUT_MS })
+  if (!content) return undefined
+  const person = await readPerson(options, content.sender)
+  return wordAlert(content, { ...person, handle: content.handle ?? person.handle }, recipient)
+}
+
+/** It shows something whatever goes wrong: Safari cancels a subscription whose pushes show nothing. */
+async function onPush(push: Push | undefined, optionsOf: OptionsOf): Promise<void> {
+  const isInvitation = push?.kind === 'invitation'
+  const general = { title: 'Catbird', body: isInvitation ? 'New invitation' : 'New message' }
+  try {
+    const recipient = (await recipients()).find(({ did }) => did === push?.did)
+    if (!push || !recipient) throw new Error('the push is for no account of this browser')
+    if (push.badge !== undefined) setBadge(push.badge)
+    const late = new Promise<undefined>(resolve => setTimeout(resolve, TIMEOUT_MS))
+    const alert = await Promise.race([decrypt(push, recipient, optionsOf).catch(console.warn), late])
+    const about = { convoId: push.convoId, seq: isInvitation ? 0 : push.seq }
+    await showAlert(worker.registration, recipient, alert ?? general, about, 'push')
+  } catch (error) {
+    console.warn(error)
+    const show = () => worker.registration.showNotification(general.title, { body: general.body, tag: 'general' })
+    await inTurn(show).catch(show)
+  }
+}
+
+async function open({ url = worker.registration.scope, convoId }: Partial<AlertData>): Promise<void> {
+  const route = convoId ? routeOf(convoId) : LIST
+  const windows = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true })
+  const pages = windows.filter(page => page.url.replace(/(index\.html)?([?#].*)?$/, '') === worker.registration.scope)
+  const page = pages.find(other => other.url.split('#')[0] === url) ?? pages[0]
+  // Navigating from here would reload the page, which drops the files of a draft.
+  page?.postMessage({ route })
+  await (page?.focus() ?? worker.clients.openWindow(url + route))
+}
+
+export function serveNotifications(optionsOf: OptionsOf): void {
+  worker.addEventListener('push', event => {
+    event.waitUntil(onPush(parsePush(event.notification?.data ?? event.data?.text()), optionsOf))
+  })
+  worker.addEventListener('notificationclick', event => {
+    event.notification.close()
+    event.waitUntil(open({ ...(event.notification.data as Partial<AlertData> | null) }))
+  })
+}

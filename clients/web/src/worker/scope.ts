@@ -1,0 +1,38 @@
+// The types of a service worker. TypeScript's own conflict with those of a page, whose code the worker shares.
+
+export interface ExtendableEvent extends Event {
+  waitUntil(work: Promise<unknown>): void
+}
+
+export interface FetchEvent extends ExtendableEvent {
+  request: Request
+  respondWith(response: Promise<Response>): void
+}
+
+interface Events {
+  install: ExtendableEvent
+  activate: ExtendableEvent
+  fetch: FetchEvent
+  /** Safari passes a declarative push as a notification. */
+  push: ExtendableEvent & { data: { text(): string } | null; notification?: Notification | null }
+  notificationclick: ExtendableEvent & { notification: Notification }
+}
+
+interface Page {
+  url: string
+  focus(): Promise<unknown>
+  postMessage(message: unknown): void
+}
+
+interface Scope {
+  registration: ServiceWorkerRegistration
+  clients: {
+    claim(): Promise<void>
+    matchAll(options: { type: 'window'; includeUncontrolled: boolean }): Promise<Page[]>
+    openWindow(url: string): Promise<unknown>
+  }
+  skipWaiting(): Promise<void>
+  addEventListener<E extends keyof Events>(name: E, listener: (event: Events[E]) => void): void
+}
+
+export const worker = self as unknown as Scope

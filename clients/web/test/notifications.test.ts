@@ -1,0 +1,165 @@
+// The whole way of a notification: the server pushes to a service on loopback, whose payload Chromium receives.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Catbird, memoryStore, trustOnFirstUse } from '@catbird/client'
+import { startPushService } from '../../typescript/test/support/pushservice.js'
+import { list, openSettings, press, signOut } from './actions.js'
+import { box, button, message, show } from './chat-support.js'
+import { Demo, screenshots, watchedContext } from './support.js'
+import { becomes, observeWorker, setWindow, usePushService, WITH_WORKER } from './worker-support.js'
+
+const [ALICE, BOB] = ['did:example:alice', 'did:example:bob']
+
+test('notifications', async t => {
+  const [demo, service] = await Promise.all([Demo.start(), startPushService()])
+  const { url } = demo.cluster
+  const token = () => demo.cluster.token(ALICE)
+  const alice = await Catbird.open({
+    service: url,
+    did: ALICE,
+    deviceId: 'laptop',
+    token,
+    store: memoryStore(),
+    identity: trustOnFirstUse(),
+  })
+  t.after(async () => {
+    service.close()
+    await alice.close()
+    await demo.close()
+  })
+  const pushes = service.subscribe()
+  const context = await watchedContext(demo.browser, [url], demo.problems, false, WITH_WORKER)
+  await usePushService(context, pushes.subscription)
+  const alerts: string[] = []
+  await context.exposeFunction('noteAlert', (body: string) => alerts.push(body))
+  await context.addInitScript(() => {
+    if (!isSecureContext) return
+    const { showNotification } = ServiceWorkerRegistration.prototype
+    ServiceWorkerRegistration.prototype.showNotification = async function (title, options) {
+      await Reflect.get(window, 'noteAlert')(options?.body)
+      return showNotification.call(this, title, options)
+    }
+    navigator.setAppBadge = async count => void Reflect.set(window, 'badge', count)
+  })
+  const home = `${url}/?user=bob&plain`
+  const openApp = async (address = home) => {
+    const page = await context.newPage()
+    await page.goto(address)
+    await list(page).waitFor()
+    return page
+  }
+  let bob = await openApp()
+  const worker = await observeWorker(context, `${url}/`)
+  const chat = await alice.create({ name: 'Climbing', members: [BOB] })
+  await show(bob, chat.id)
+  await button(bob, 'Accept').click()
+  const counts = (count: number) => bob.waitForFunction(count => Reflect.get(window, 'badge') === count, count)
+  /** Returns the push for the newest message. Earlier ones may still be on their way. */
+  const pushFor = async (id: string) => {
+    const { seq } = (await chat.entry(id))!
+    for (;;) {
+      const { text } = await pushes.next()
+      if (JSON.parse(text).notification.data.seq === seq) return text
+    }
+  }
+  let payload = ''
+
+  await t.test('are offered once there is a conversation', async () => {
+    await bob.getByText('Get a notification when somebody writes.').waitFor()
+    await screenshots(bob, 'notifications-offer')
+    await press(bob, 'Turn on')
+    await becomes(() => bob.evaluate(() => me.pushSubscribed()), true)
+  })
+
+  await t.test('show the sender and the text while the app is closed, and a click opens the conversation', async () => {
+    await bob.close()
+    payload = await pushFor(await chat.post('Tuesday at six?'))
+    await worker.stop()
+    await worker.deliver(payload)
+    await worker.shows('alice in Climbing: Tuesday at six?')
+    const opened = await worker.click()
+    assert.equal(opened, `${home}#/chat/${chat.id}`)
+    await worker.shows()
+    bob = await openApp(opened)
+    await message(bob, 'Tuesday at six?').waitFor()
+    await bob.waitForFunction(id => me.conversation(id).info.unread === 0, chat.id)
+  })
+
+  await t.test('alert once from two tabs without the focus and a push, and nothing is marked as read', async () => {
+    const tab = await openApp()
+    await Promise.all([setWindow(bob, 'blurred'), setWindow(tab, 'hidden')])
+    const id = await chat.post('Or Thursday?')
+    await worker.shows('alice in Climbing: Or Thursday?')
+    await message(bob, 'Or Thursday?').waitFor()
+    await counts(1)
+    // The server pushes only what is still unread after five seconds.
+    await worker.deliver(await pushFor(id))
+    await worker.shows('alice in Climbing: Or Thursday? (silent)')
+    assert.deepEqual(alerts, ['Or Thursday?'])
+    await tab.close()
+    await setWindow(bob, 'focused')
+    await counts(0)
+    await worker.shows()
+  })
+
+  await t.test('lead an open app to the conversation without a reload', async () => {
+    await box(bob).fill('A draft')
+    await openSettings(bob)
+    await setWindow(bob, 'hidden')
+    await chat.post({ text: 'The code is 1234', expiresIn: 3600 })
+    await worker.shows('alice in Climbing: Disappearing message')
+    await bob.evaluate(() => Reflect.set(window, 'isSame', true))
+    assert.equal(await worker.click(), '')
+    await message(bob, 'The code is 1234').waitFor()
+    assert.ok(await bob.evaluate(() => Reflect.get(window, 'isSame')))
+  })
+
+  await t.test('go away when their message is deleted', async () => {
+    const id = await chat.post('Wrong group')
+    await worker.shows('alice in Climbing: Wrong group')
+    await chat.delete(id)
+    await worker.shows()
+  })
+
+  await t.test('leave out a muted conversation, and announce an invitation', async () => {
+    await button(bob, 'Conversation actions').click()
+    await bob.getByRole('menuitem', { name: 'Mute' }).click()
+    await counts(0)
+    await chat.post('Not urgent')
+    await message(bob, 'Not urgent').waitFor()
+    await (await alice.direct(BOB)).post('Psst')
+    await worker.shows('Catbird: Somebody wants to chat with you')
+    await counts(1)
+    assert.ok(!alerts.includes('Not urgent'))
+    await setWindow(bob, 'focused')
+    await worker.shows()
+  })
+
+  await t.test('can hide the text', async () => {
+    await openSettings(bob)
+    await bob.getByRole('switch', { name: 'Hide the text' }).check()
+    await screenshots(bob, 'notifications-settings')
+    await worker.deliver(payload)
+    await worker.shows('alice in Climbing: New message (silent)')
+  })
+
+  await t.test('show something for a push that cannot be read, also after signing out', async () => {
+    await setWindow(bob, 'focused')
+    await worker.shows()
+    await worker.deliver(payload.replaceAll(chat.id, 'abcdef'))
+    await worker.shows('Catbird: New message')
+    await signOut(bob)
+    await bob.getByText('Choose a demo account').waitFor()
+    await worker.shows()
+    assert.deepEqual(await bob.evaluate(async () => [localStorage.getItem('subscribed'), await caches.keys()]), [
+      null,
+      [],
+    ])
+    for (const data of [payload, 'not JSON']) {
+      await worker.deliver(data)
+      await worker.shows('Catbird: New message')
+      await worker.click()
+      await worker.shows()
+    }
+  })
+})

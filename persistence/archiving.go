@@ -1,0 +1,13 @@
+package persistence
+
+import (
+	"context"
+	"time"
+)
+
+// Archiving stores which conversations a member has put away. Only clients act on that.
+type Archiving interface {
+	// Archive sets [ConvoView.ArchivedAt] of an active member. The zero time takes the conversation out
+	// of the archive. A successor does not inherit the time.
+	Archive(ctx context.Context, convo, caller string, at time.Time) error
+}
