@@ -1670,6 +1670,13 @@ paths:
           required: true
           schema:
             type: string
+        - in: query
+          name: sha256
+          required: false
+          schema:
+            description: SHA-256 of the encrypted file. If the upload is gone, it finds one with which the message was sent again.
+            pattern: ^[0-9a-fA-F]{64}$
+            type: string
       responses:
         "200":
           content:

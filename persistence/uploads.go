@@ -29,6 +29,8 @@ type Uploads interface {
 	// FindUpload returns a live upload if it belongs to the caller's account, or if the caller can read a
 	// message that has it. Otherwise it returns UploadNotFound. convo is "" for a private upload.
 	FindUpload(ctx context.Context, convo, caller, id string) (Upload, error)
+	// UploadsWithHash returns the newest live uploads of a conversation that have this hash and a message.
+	UploadsWithHash(ctx context.Context, convo string, sha256 []byte, limit int) ([]Upload, error)
 	// DeleteUpload ends an account's upload. It does nothing if there is none, or if a message has it.
 	DeleteUpload(ctx context.Context, convo, account, id string) error
 

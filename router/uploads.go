@@ -40,10 +40,13 @@ const (
 	uploadURLLife   = 10 * time.Minute
 	uploadTime      = 20 * time.Minute
 	downloadURLLife = 5 * time.Minute
+	// maxSameUploads is how many uploads of one file getDownload tries.
+	maxSameUploads = 5
 )
 
 var (
 	errUploadsDisabled = conversation.NewError(conversation.UploadsDisabled, "this service has no store for files; its operator must set S3_BUCKET")
+	errBadHash         = conversation.NewError(conversation.InvalidRequest, "sha256: must be 64 hexadecimal characters")
 	errFileStore       = conversation.NewError(conversation.Unavailable, "the store for files is unavailable")
 )
 
@@ -111,7 +114,7 @@ func (rt *Router) newUpload(r *request, in *createUploadInput) (u persistence.Ne
 	hash, err := hex.DecodeString(in.SHA256)
 	switch {
 	case err != nil || len(hash) != sha256.Size:
-		return u, conversation.NewError(conversation.InvalidRequest, "sha256: must be 64 hexadecimal characters")
+		return u, errBadHash
 	case in.Size < 1:
 		return u, conversation.NewError(conversation.InvalidRequest, "size: must be at least 1")
 	case files.Store == nil:
@@ -142,6 +145,12 @@ type uploadInput struct {
 	ID      string `json:"id" xrpc:"required"`
 }
 
+type getDownloadInput struct {
+	ConvoID string `json:"convoId"`
+	ID      string `json:"id" xrpc:"required"`
+	SHA256  string `json:"sha256"`
+}
+
 type getDownloadOutput struct {
 	URL       string    `json:"url"`
 	Size      int64     `json:"size"`
@@ -149,7 +158,7 @@ type getDownloadOutput struct {
 }
 
 // getDownload returns where to fetch a file.
-func (rt *Router) getDownload(r *request, in *uploadInput) (out getDownloadOutput, err error) {
+func (rt *Router) getDownload(r *request, in *getDownloadInput) (out getDownloadOutput, err error) {
 	convo, err := r.setOptionalConvo(in.ConvoID)
 	switch {
 	case err != nil:
@@ -157,7 +166,7 @@ func (rt *Router) getDownload(r *request, in *uploadInput) (out getDownloadOutpu
 	case !conversation.IsUploadID(in.ID):
 		return out, conversation.ErrUploadNotFound
 	}
-	upload, err := rt.config.Store.FindUpload(r.ctx, convo, r.caller, in.ID)
+	upload, err := rt.findUpload(r, convo, in)
 	switch {
 	case err != nil:
 		return out, err
@@ -173,6 +182,28 @@ func (rt *Router) getDownload(r *request, in *uploadInput) (out getDownloadOutpu
 		return out, rt.fileStoreError(r, err)
 	}
 	return out, nil
+}
+
+// findUpload returns the upload with the id, or else another one of the same file that the caller may download.
+func (rt *Router) findUpload(r *request, convo string, in *getDownloadInput) (persistence.Upload, error) {
+	hash, err := hex.DecodeString(in.SHA256)
+	if in.SHA256 != "" && (err != nil || len(hash) != sha256.Size) {
+		return persistence.Upload{}, errBadHash
+	}
+	upload, err := rt.config.Store.FindUpload(r.ctx, convo, r.caller, in.ID)
+	if in.SHA256 == "" || conversation.CodeOf(err) != conversation.UploadNotFound {
+		return upload, err
+	}
+	others, err := rt.config.Store.UploadsWithHash(r.ctx, convo, hash, maxSameUploads)
+	if err != nil {
+		return upload, err
+	}
+	for _, other := range others {
+		if upload, err = rt.config.Store.FindUpload(r.ctx, convo, r.caller, other.ID); conversation.CodeOf(err) != conversation.UploadNotFound {
+			return upload, err
+		}
+	}
+	return upload, conversation.ErrUploadNotFound
 }
 
 // checkArrived returns UploadNotFound unless the blob store has the bytes of an upload.

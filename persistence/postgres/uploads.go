@@ -136,6 +136,16 @@ func (s *Store) FindUpload(ctx context.Context, convo, caller, id string) (persi
 	return found[0], nil
 }
 
+const uploadsWithHashSQL = `
+WITH same AS MATERIALIZED (SELECT * FROM catbird_uploads WHERE convo_id = @convo AND sha256 = @sha256)
+SELECT id, size, confirmed FROM same WHERE attached AND NOT deleted AND expires_at > now() ORDER BY created_at DESC LIMIT @limit`
+
+// UploadsWithHash returns the uploads of a file.
+func (s *Store) UploadsWithHash(ctx context.Context, convo string, sha256 []byte, limit int) ([]persistence.Upload, error) {
+	return selectAll[persistence.Upload](ctx, s, "find uploads by their hash", reads, uploadsWithHashSQL,
+		pgx.NamedArgs{"convo": convo, "sha256": sha256, "limit": limit})
+}
+
 const deleteUploadSQL = `
 UPDATE catbird_uploads SET deleted = true, expires_at = created_at
 WHERE account = @account AND id = @id AND convo_id = @convo AND NOT attached AND NOT deleted`

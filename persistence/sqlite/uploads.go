@@ -116,6 +116,14 @@ func (s *Store) FindUpload(ctx context.Context, convo, caller, id string) (u per
 	return u, err
 }
 
+// UploadsWithHash returns the uploads of a file.
+func (s *Store) UploadsWithHash(ctx context.Context, convo string, sha256 []byte, limit int) ([]persistence.Upload, error) {
+	return queryAll(ctx, s, "find uploads by their hash", uploadFields, `
+		SELECT id, size, confirmed FROM catbird_uploads
+		WHERE convo_id = @convo AND sha256 = @sha256 AND attached AND NOT deleted AND expires_at > @now ORDER BY created_at DESC LIMIT @limit`,
+		sql.Named("convo", convo), sql.Named("sha256", sha256), namedNow(), sql.Named("limit", limit))
+}
+
 // canReadAttachment reports whether the caller can read a message that has owner's upload.
 func canReadAttachment(c *conn, convo, caller, owner, id string) (bool, error) {
 	a, err := readAccess(c, convo, caller)

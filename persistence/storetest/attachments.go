@@ -13,6 +13,7 @@ var attachmentTests = []test{
 	{name: "AttachmentsFollowPeriods", ownStore: true, run: attachmentsFollowPeriods},
 	{name: "AttachmentsAreHiddenFromInvitees", run: attachmentsAreHiddenFromInvitees},
 	{name: "AttachmentsAreAllOrNothing", run: attachmentsAreAllOrNothing},
+	{name: "AttachmentsAreFoundByHash", run: attachmentsAreFoundByHash},
 	{name: "AttachmentsGoWithTheirLastMessage", ownStore: true, run: attachmentsGoWithTheirLastMessage},
 	{name: "AttachmentsRaceWithDeletion", run: attachmentsRaceWithDeletion},
 }
@@ -64,6 +65,21 @@ func attachmentsAreHiddenFromInvitees(_ *testing.T, f *fixture) {
 	equal(f, f.canDownload(h.convo, bob, id), false, "download by an invitee of a protected conversation")
 	f.ok(f.Store.Accept(f.ctx, h.convo, bob), "accept")
 	equal(f, f.canDownload(h.convo, bob, id), true, "download after accepting")
+}
+
+func attachmentsAreFoundByHash(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	convo, other := f.convo(alice), f.convo(alice)
+	sent, expired := f.arrived(convo, alice), f.arrived(convo, alice)
+	f.arrived(convo, alice)
+	f.executeDirect(convo, alice, sendFiles(0, sent))
+	f.executeDirectAt(expiredEnv(), convo, alice, sendFiles(0, expired))
+	f.executeDirect(other, alice, sendFiles(0, f.arrived(other, alice)))
+	for hash, want := range map[string][]persistence.Upload{"hash": {{ID: sent, Size: 10, Confirmed: true}}, "other": nil} {
+		got, err := f.Store.UploadsWithHash(f.ctx, convo, []byte(hash), 5)
+		f.ok(err, "find by hash")
+		equal(f, fmt.Sprint(got), fmt.Sprint(want), "uploads with "+hash)
+	}
 }
 
 func attachmentsAreAllOrNothing(_ *testing.T, f *fixture) {

@@ -149,7 +149,7 @@ func validValues(convo string) func(name string, s *schema) any {
 			return 1
 		case s.Type == "integer":
 			return 0
-		case name == "hash":
+		case name == "hash" || name == "sha256":
 			return strings.Repeat("00", 32)
 		default:
 			return b64("bytes of " + name)

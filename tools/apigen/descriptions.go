@@ -286,6 +286,7 @@ var fields = map[string]field{
 	"createUpload.size":          {text: "The size of the encrypted file in bytes.", min: 1},
 	"createUpload.url":           {text: "Relative to the service if it starts with a slash. Status 412 means that an earlier PUT has arrived."},
 	"getDownload.expiresAt":      {text: "The GET must start before this time."},
+	"getDownload.sha256":         {text: "SHA-256 of the encrypted file. If the upload is gone, it finds one with which the message was sent again.", pattern: "^[0-9a-fA-F]{64}$"},
 	"getDownload.url":            {text: "Relative to the service if it starts with a slash. Send no Authorization header."},
 	"headerView.name":            {text: "The name of an HTTP header."},
 	"getConvos.accepted":         {text: "Returns only accepted conversations, or only invitations. By default, both."},

@@ -973,6 +973,8 @@ export interface Methods {
       /** The MLS group id in lower-case hexadecimal. */
       convoId?: string
       id: string
+      /** SHA-256 of the encrypted file. If the upload is gone, it finds one with which the message was sent again. */
+      sha256?: string
     }
     output: {
       /** Relative to the service if it starts with a slash. Send no Authorization header. */
